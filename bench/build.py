@@ -1,17 +1,19 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""What building costs: ./dev bench build [COMMIT] [--only demo|test|loop] [--jobs N] [--json]
+"""What building costs: ./dev bench build [COMMIT] [--only demo|test|loop] [--jobs N] [--again] [--json]
 
-Builds this tree, with what is changed in it and known to git, and COMMIT, if given, one after the other,
+Builds COMMIT, if given, and this tree, with what is changed in it and known to git, one after the other,
 each in a scratch worktree with an empty compiler cache of its own:
   demo   what ./dev demo builds, from nothing
-  test   what ./dev test builds, from nothing (after `demo` only the rest, and the sum is shown)
+  test   what ./dev test builds, from nothing (after `demo` only the rest, and the sum is shown), and as
+         `whole` all of ./dev test: that, and running the tests
   loop   the daily loop in the preset dev: one source of the master changed, its unit test built and run;
          the median of three, after a build that is not counted
 
 Processor time (user + system, of all processes) is what to compare: a busy machine changes it little and wall
 time much. Memory is the largest sum of what all processes of a build held at one moment, looked at five times a
-second; shared pages count once for each. Everything takes an hour or two; `--only demo` a quarter of it."""
+second; shared pages count once for each. A tree takes from 20 minutes to an hour, so what COMMIT cost is
+remembered until the machine starts again."""
 
 import argparse
 import json
@@ -30,7 +32,7 @@ from pathlib import Path
 TOP = Path(__file__).resolve().parent.parent
 PARTS = ("demo", "test", "loop")
 DEMO = ["release shardctl master chunkserver ballast"]
-TEST = ["release", "asan-ubsan", "fuzz gateway_input_fuzz"]
+TEST = ["release", "asan-ubsan", "fuzz $(basename -s .cc tests/fuzz/*_fuzz.cc)"]
 EDITED = "placement.cc"  # of the master, in whichever folder a commit has it
 ROUNDS = 3
 
@@ -137,9 +139,19 @@ class Tree:
             found["test"] = self.build(TEST)
             if "demo" in found:
                 found["test"] = together(found["demo"], found["test"])
+            failed = self.folder / "build/failed"
+            found["whole"] = together(found["test"], self._run(f"./dev test || touch {failed}"))
+            if failed.exists():
+                print(f"tests failed in {self.folder}; their time counts as it is", file=sys.stderr)
         if "loop" in parts:
             found["loop"] = self.loop()
         return found
+
+
+def remembered(commit, parts, jobs):
+    """The file for what a commit has cost since this machine started."""
+    boot = Path("/proc/sys/kernel/random/boot_id").read_text().strip()
+    return TOP / "build" / f"cost-{commit[:12]}-{'-'.join(parts)}-{jobs or 0}-{boot}.json"
 
 
 def remove(scratch, keep_logs):
@@ -151,13 +163,13 @@ def remove(scratch, keep_logs):
         shutil.rmtree(scratch, ignore_errors=True)
 
 
-def show(results, parts):
+def show(results):
     print(f"{'part':6} {'tree':12} {'processor, s':>13} {'wall, s':>9} {'memory, MiB':>12} {'of processor time':>18}")
-    for part in parts:
-        last = results[-1]["parts"][part]["cpu_s"]
+    for part in results[0]["parts"]:
+        first = results[0]["parts"][part]["cpu_s"]
         for result in results:
             one = result["parts"][part]
-            share = f"{one['cpu_s'] / last:.2f}" if len(results) > 1 else ""
+            share = f"{one['cpu_s'] / first:.2f}" if len(results) > 1 else ""
             print(f"{part:6} {result['tree']:12} {one['cpu_s']:13.1f} {one['wall_s']:9.1f} {one['peak_mib']:12.0f}"
                   f" {share:>18}")
 
@@ -167,23 +179,30 @@ def main():
     parser.add_argument("commit", nargs="?", help="what to compare with")
     parser.add_argument("--only", choices=PARTS, help="one part alone")
     parser.add_argument("--jobs", type=int, help="compilers at a time (default: as ./dev build)")
+    parser.add_argument("--again", action="store_true", help="build COMMIT even if its cost is remembered")
     parser.add_argument("--json", action="store_true")
     arguments = parser.parse_args()
     parts = [arguments.only] if arguments.only else list(PARTS)
     # A commit of what is changed and not committed, if anything is; it is on no branch.
-    trees = [("this tree", git("stash", "create") or git("rev-parse", "HEAD"))]
+    trees = [("this tree", git("stash", "create") or git("rev-parse", "HEAD"), None)]
     if arguments.commit:
         commit = git("rev-parse", "--verify", f"{arguments.commit}^{{commit}}")
-        trees.append((commit[:12], commit))
+        trees.insert(0, (commit[:12], commit, remembered(commit, parts, arguments.jobs)))
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     scratch = Path(tempfile.mkdtemp(prefix="ballast-build-"))
     failed = True
     try:
         results = []
-        for number, (name, commit) in enumerate(trees):
-            print(f"building {name} in {scratch}", file=sys.stderr)
-            results.append({"tree": name, "commit": commit,
-                            "parts": Tree(commit, scratch, number, arguments.jobs).measure(parts)})
+        for number, (name, commit, memory) in enumerate(trees):
+            if memory and memory.exists() and not arguments.again:
+                print(f"{name}: as measured on {time.ctime(memory.stat().st_mtime)}", file=sys.stderr)
+                found = json.loads(memory.read_text())
+            else:
+                print(f"building {name} in {scratch}", file=sys.stderr)
+                found = Tree(commit, scratch, number, arguments.jobs).measure(parts)
+                if memory:
+                    memory.write_text(json.dumps(found))
+            results.append({"tree": name, "commit": commit, "parts": found})
         failed = False
     except Failed as failure:
         sys.exit(f"build: {failure}")
@@ -192,7 +211,7 @@ def main():
     if arguments.json:
         print(json.dumps(results, indent=2))
     else:
-        show(results, parts)
+        show(results)
 
 
 if __name__ == "__main__":
