@@ -20,6 +20,7 @@ set(BALLAST_RAFT_ROOT ${CMAKE_SOURCE_DIR}/build/deps/raft CACHE PATH
 include(cmake/dependencies.cmake)
 include(cmake/targets.cmake)
 include(cmake/protobuf.cmake)
+include(cmake/precompiled.cmake)
 enable_testing()
 
 add_subdirectory(protos)
@@ -30,3 +31,4 @@ add_subdirectory(gateway)
 add_subdirectory(services/standalone)  # stands on all of these
 add_subdirectory(tests)
 add_subdirectory(bench)
+ballast_precompile()

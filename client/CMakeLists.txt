@@ -22,7 +22,6 @@ if(BALLAST_GRPC)
     SOURCES local_io.cc range_receiver.cc
     ALONE chunk_io.cc
     DEPS common_rpc)
-  target_precompile_headers(client_chunk_io REUSE_FROM common_rpc)
 
   # What callers link: the logic with its adapters.
   ballast_library(client

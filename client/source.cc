@@ -28,16 +28,16 @@ absl::Status ReadError(const std::string& name, int error) {
 }
 
 // Owns the descriptor if asked to.
-class Descriptor {
+class OwnedFd {
  public:
-  Descriptor(int fd, bool owned) : fd_(fd), owned_(owned) {}
-  ~Descriptor() {
+  OwnedFd(int fd, bool owned) : fd_(fd), owned_(owned) {}
+  ~OwnedFd() {
     if (owned_) {
       ::close(fd_);
     }
   }
-  Descriptor(const Descriptor&) = delete;
-  Descriptor& operator=(const Descriptor&) = delete;
+  OwnedFd(const OwnedFd&) = delete;
+  OwnedFd& operator=(const OwnedFd&) = delete;
   int get() const { return fd_; }
 
  private:
@@ -47,7 +47,7 @@ class Descriptor {
 
 class RegularFileSource final : public Source {
  public:
-  RegularFileSource(std::unique_ptr<Descriptor> fd, std::string name, const struct stat& facts)
+  RegularFileSource(std::unique_ptr<OwnedFd> fd, std::string name, const struct stat& facts)
       : fd_(std::move(fd)), name_(std::move(name)), facts_(facts) {}
 
   bool rereadable() const override { return true; }
@@ -97,14 +97,14 @@ class RegularFileSource final : public Source {
   }
 
  private:
-  const std::unique_ptr<Descriptor> fd_;
+  const std::unique_ptr<OwnedFd> fd_;
   const std::string name_;
   const struct stat facts_;
 };
 
 class PipeSource final : public Source {
  public:
-  PipeSource(std::unique_ptr<Descriptor> fd, std::string name)
+  PipeSource(std::unique_ptr<OwnedFd> fd, std::string name)
       : fd_(std::move(fd)), name_(std::move(name)) {}
 
   bool rereadable() const override { return false; }
@@ -136,7 +136,7 @@ class PipeSource final : public Source {
   }
 
  private:
-  const std::unique_ptr<Descriptor> fd_;
+  const std::unique_ptr<OwnedFd> fd_;
   const std::string name_;
   bool ended_ = false;
 };
@@ -183,7 +183,7 @@ class CallbackSource final : public Source {
   bool ended_ = false;
 };
 
-absl::StatusOr<std::unique_ptr<Source>> Classify(std::unique_ptr<Descriptor> fd,
+absl::StatusOr<std::unique_ptr<Source>> Classify(std::unique_ptr<OwnedFd> fd,
                                                  const std::string& name) {
   struct stat facts;
   if (::fstat(fd->get(), &facts) != 0) {
@@ -208,11 +208,11 @@ absl::StatusOr<std::unique_ptr<Source>> OpenFileSource(const std::string& path) 
   if (fd < 0) {
     return absl::ErrnoToStatus(errno, absl::StrCat("opening ", path));
   }
-  return Classify(std::make_unique<Descriptor>(fd, true), path);
+  return Classify(std::make_unique<OwnedFd>(fd, true), path);
 }
 
 absl::StatusOr<std::unique_ptr<Source>> MakeDescriptorSource(int fd, const std::string& name) {
-  return Classify(std::make_unique<Descriptor>(fd, false), name);
+  return Classify(std::make_unique<OwnedFd>(fd, false), name);
 }
 
 std::unique_ptr<Source> MakeStringSource(absl::string_view bytes) {

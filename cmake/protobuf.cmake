@@ -74,5 +74,7 @@ function(ballast_protos)
   if(BALLAST_GRPC)
     ballast_generated(${arg_SERVICES} ${services})
     target_link_libraries(${arg_SERVICES} PUBLIC ${arg_MESSAGES} gRPC::grpc++)
+    # Stubs of every method in three styles, most of them never called; the others do little but call the library.
+    target_compile_options(${arg_SERVICES} PRIVATE -O0)
   endif()
 endfunction()

@@ -18,16 +18,18 @@ if(CMAKE_BUILD_TYPE STREQUAL "Debug")
   target_compile_definitions(ballast_flags INTERFACE _GLIBCXX_ASSERTIONS)
 endif()
 if(CMAKE_BUILD_TYPE STREQUAL "Release")
-  # -O2 with symbols for perf, without NDEBUG being of any meaning here: CHECK stays on always.
-  set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1 -DNDEBUG")
-  set(CMAKE_C_FLAGS_RELEASE "-O2 -g1 -DNDEBUG")
+  # NDEBUG is for the libraries' headers: CHECK stays on always.
+  set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG")
+  set(CMAKE_C_FLAGS_RELEASE "-O2 -DNDEBUG")
 endif()
 if(BALLAST_SANITIZE)
-  target_compile_options(ballast_flags INTERFACE
+  set(BALLAST_SANITIZER_FLAGS
     -fsanitize=${BALLAST_SANITIZE} -fno-sanitize-recover=all
     -fno-sanitize=null,object-size)  # AddressSanitizer tells of most
+  target_compile_options(ballast_flags INTERFACE ${BALLAST_SANITIZER_FLAGS})
   target_link_options(ballast_flags INTERFACE -fsanitize=${BALLAST_SANITIZE})
 endif()
+target_link_options(ballast_flags INTERFACE LINKER:--as-needed)  # as Debian's g++ does by itself
 find_program(BALLAST_LLD NAMES ld.lld ld.lld-14)
 if(BALLAST_LLD)
   target_link_options(ballast_flags INTERFACE -fuse-ld=lld)
@@ -37,7 +39,7 @@ endif()
 # template is instantiated once, not once a source. Where people edit and build again, every source
 # stays an object of its own.
 option(BALLAST_UNITY "Compile the sources of a target together" OFF)
-set(BALLAST_UNITY_SOURCES 12)
+set(BALLAST_UNITY_SOURCES 32)
 
 # ballast_sources(TARGET [SOURCES ...] [ALONE ...])
 # ALONE are sources that are never compiled together with others: their unnamed namespace has a name
@@ -46,6 +48,7 @@ set(BALLAST_UNITY_SOURCES 12)
 # so that no other clone could have them from the compiler cache.
 function(ballast_sources target)
   cmake_parse_arguments(arg "" "" "SOURCES;ALONE" ${ARGN})
+  set_property(GLOBAL APPEND PROPERTY BALLAST_TARGETS ${target})
   target_sources(${target} PRIVATE ${arg_ALONE})
   set(together ${arg_SOURCES})
   list(FILTER together INCLUDE REGEX "\\.cc$")
@@ -94,25 +97,21 @@ endfunction()
 # No test is compiled and run twice by ./dev test: a preset names the rings it is for (decision 0010).
 set(BALLAST_RINGS unit sim integration CACHE STRING "Rings of tests to build and run by default")
 
-# ballast_uses_grpc(OUT LIBRARIES...): ON if one of them needs gRPC, itself or through others.
-function(ballast_uses_grpc out)
-  set(${out} OFF PARENT_SCOPE)
+# ballast_all_libraries(OUT LIBRARIES...): these, and those that they need.
+function(ballast_all_libraries out)
   set(seen "")
   set(libraries ${ARGN})
   while(libraries)
     list(POP_FRONT libraries library)
-    if(library MATCHES "gRPC::")
-      set(${out} ON PARENT_SCOPE)
-      return()
-    endif()
     if(TARGET ${library} AND NOT library IN_LIST seen)
       list(APPEND seen ${library})
       get_target_property(more ${library} INTERFACE_LINK_LIBRARIES)
-      if(more)
+      if(more AND NOT library MATCHES "::")
         list(APPEND libraries ${more})
       endif()
     endif()
   endwhile()
+  set(${out} ${seen} PARENT_SCOPE)
 endfunction()
 
 # ballast_test(NAME LABEL <unit|sim|integration> SOURCES ... [ALONE ...] [DEPS ...] [TIMEOUT s] [PLAIN])
@@ -129,12 +128,15 @@ function(ballast_test name)
   add_executable(${name})
   ballast_sources(${name} SOURCES ${arg_SOURCES} ALONE ${arg_ALONE})
   target_link_libraries(${name} PRIVATE ballast_flags ${arg_DEPS} GTest::gmock GTest::gtest_main)
+  if(NOT arg_LABEL STREQUAL "sim")
+    target_compile_options(${name} PRIVATE -O0)
+  endif()
   if(BALLAST_SANITIZE)
     target_compile_options(${name} PRIVATE -fno-sanitize=undefined)  # libraries have it; see decision 0015
   endif()
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-  ballast_uses_grpc(uses_grpc ${arg_DEPS})
-  if(NOT arg_LABEL IN_LIST BALLAST_RINGS AND NOT uses_grpc AND NOT arg_PLAIN)
+  ballast_all_libraries(libraries ${arg_DEPS})
+  if(NOT arg_LABEL IN_LIST BALLAST_RINGS AND NOT "gRPC::grpc++" IN_LIST libraries AND NOT arg_PLAIN)
     set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
     return()
   endif()

@@ -54,7 +54,6 @@ if(BALLAST_GRPC)
     ALONE embedded/config_group.cc remote/remote_backend.cc
     DEPS gateway_backend_core gateway_scratch client chunkserver_hosting master_server
          shardctl_server)
-  target_precompile_headers(gateway_backends REUSE_FROM common_rpc)
 
   # What the programs with an S3 endpoint have in common.
   ballast_library(s3_endpoint_flags SOURCES s3/endpoint_flags.cc DEPS s3_endpoint common_cli)

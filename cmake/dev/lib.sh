@@ -186,7 +186,7 @@ build() {
     *) die "no preset '$preset'; there are release, dev, asan-ubsan, fuzz and tidy" ;;
   esac
   export CCACHE_SLOPPINESS="${CCACHE_SLOPPINESS:-pch_defines,time_macros,include_file_mtime,include_file_ctime}"
-  export CCACHE_BASEDIR="$BALLAST_TOP" CCACHE_NOHASHDIR=1
+  export CCACHE_BASEDIR="$BALLAST_TOP" CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1 CCACHE_PCH_EXTSUM=1
   if [ ! -f "build/$preset/build.ninja" ] || [ CMakePresets.json -nt "build/$preset/build.ninja" ]; then
     say "configuring $preset"
     cmake --fresh --preset "$preset" >"build/configure-$preset.log" 2>&1 || {
@@ -196,6 +196,8 @@ build() {
   fi
   # ninja would start two more: each may take a gigabyte, and no processor is left for them.
   export CMAKE_BUILD_PARALLEL_LEVEL="${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}"
+  # Huge pages for the compilers' heaps, where the system gives them only to who asks.
+  local -x GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864
   say "building $preset"
   if [ $# -gt 0 ]; then
     cmake --build "build/$preset" --target "$@"

@@ -53,6 +53,9 @@ bool NeedsQuotes(absl::string_view value) {
 
 }  // namespace
 
+LogField::LogField(absl::string_view k, const absl::AlphaNum& v) : key(k), value(v.Piece()) {}
+LogField::~LogField() = default;
+
 void Log(LogLevel level, absl::string_view event, std::initializer_list<LogField> fields) {
   if (!Logger().should_log(ToSpdlog(level))) {
     return;

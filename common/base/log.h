@@ -20,7 +20,8 @@ namespace ballast {
 enum class LogLevel { kDebug, kInfo, kWarning, kError };
 
 struct LogField {
-  LogField(absl::string_view k, const absl::AlphaNum& v) : key(k), value(v.Piece()) {}
+  LogField(absl::string_view k, const absl::AlphaNum& v);
+  ~LogField();  // not inline: there are hundreds of callers
   std::string key;
   std::string value;
 };

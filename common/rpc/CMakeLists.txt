@@ -7,5 +7,4 @@ if(BALLAST_GRPC)
             health_check.cc own_address.cc raw_block_codec.cc shardctl_client.cc shardctl_watcher.cc status_bridge.cc unary_call.cc
     DEPS common_env common_retry common_types ballast_grpc gRPC::grpc++)
   target_link_libraries(common_rpc PRIVATE gRPC::grpc++_reflection)
-  target_precompile_headers(common_rpc PRIVATE <grpcpp/grpcpp.h>)
 endif()

@@ -2,12 +2,12 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
-#include "absl/container/btree_map.h"
-#include "absl/container/btree_set.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/inlined_vector.h"
 #include "absl/strings/string_view.h"
@@ -113,7 +113,7 @@ class AdoptedChunks {
   struct Server {
     SteadyTime listed_at;
     absl::flat_hash_map<ChunkHandle, Replica> replicas;
-    absl::btree_set<ChunkHandle> copies_for_reply;
+    std::set<ChunkHandle> copies_for_reply;
   };
   struct Chunk {
     std::string name;
@@ -128,7 +128,7 @@ class AdoptedChunks {
   const absl::Duration list_age_max_;
   absl::flat_hash_map<std::string, ChunkHandle> handles_;
   absl::flat_hash_map<ChunkHandle, Chunk> chunks_;
-  absl::btree_map<ServerIndex, Server> servers_;
+  std::map<ServerIndex, Server> servers_;
 };
 
 }  // namespace ballast::gateway

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -9,7 +10,6 @@
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
-#include "absl/container/btree_map.h"
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
@@ -71,11 +71,11 @@ class CommandRunner {
   std::atomic<bool> stopping_{false};
 
   // Finished and not reported yet: how many of the commands were deletes. Used on the executor.
-  absl::btree_map<RelayedServer*, int> to_report_;
+  std::map<RelayedServer*, int> to_report_;
 
   absl::Mutex mu_;
-  SteadyCondition deletes_ended_;                                   // some of deletes_
-  absl::btree_map<ServerIndex, int> deletes_ ABSL_GUARDED_BY(mu_);  // not reported yet
+  SteadyCondition deletes_ended_;                            // some of deletes_
+  std::map<ServerIndex, int> deletes_ ABSL_GUARDED_BY(mu_);  // not reported yet
 
   std::unique_ptr<Executor> executor_;  // one thread that blocks on disks and reports
   std::unique_ptr<chunkserver::HostedServers> hosted_;  // ends before executor_

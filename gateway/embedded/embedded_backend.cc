@@ -204,7 +204,7 @@ absl::StatusOr<HeartbeatCommands> EmbeddedBackend::Heartbeat(const ServerHeartbe
 
   // The reply names copies that came with this heartbeat, even if they have ended already, and those
   // that came between messages and are still running.
-  absl::btree_set<ChunkHandle> to_copy;
+  std::set<ChunkHandle> to_copy;
   for (const v1::Command& command : received) {
     if (command.has_replicate()) {
       to_copy.insert(ChunkHandle(command.handle()));

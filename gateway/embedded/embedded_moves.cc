@@ -143,6 +143,7 @@ void EmbeddedBackend::RunMoves(absl::Span<const KnownMove> moves,
     }
     absl::MutexLock lock(&shared_.mu);
     return std::none_of(made.begin(), made.end(), [&](const KnownMove& move) {
+      shared_.mu.AssertHeld();
       return shared_.chunks.Holds(move.from->index, move.handle);
     });
   });

@@ -2,10 +2,10 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 
-#include "absl/container/btree_map.h"
 #include "absl/status/statusor.h"
 #include "common/env/executor.h"
 #include "common/rpc/grpc_server.h"
@@ -61,7 +61,7 @@ class GroupController {
   bool stopping_ = false;
   ShardOwners owners_;
   uint64_t last_call_id_ = 0;
-  absl::btree_map<uint64_t, WatchCall> waiting_;
+  std::map<uint64_t, WatchCall> waiting_;
 
   std::unique_ptr<Control> control_;
   std::unique_ptr<Groups> groups_;

@@ -2,8 +2,8 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 
-#include "absl/container/btree_map.h"
 #include "common/types/ids.h"
 #include "gateway/embedded/adopted_chunks.h"
 
@@ -37,7 +37,7 @@ class ReportedUsage {
 
   const uint64_t chunk_bytes_;
   const uint64_t default_capacity_bytes_;
-  absl::btree_map<ServerIndex, uint64_t> capacities_;  // of servers for which it can be computed
+  std::map<ServerIndex, uint64_t> capacities_;  // of servers for which it can be computed
 };
 
 }  // namespace ballast::gateway

@@ -2,10 +2,10 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
-#include "absl/container/btree_map.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "common/types/ids.h"
@@ -49,8 +49,8 @@ class ShardOwners {
 
   std::vector<Shard> shards_;
   ConfigVersion version_;
-  absl::btree_map<std::string, GroupId> numbers_;      // by node
-  absl::btree_map<GroupId, v1::GroupInfo> addresses_;  // of groups that had a configuration
+  std::map<std::string, GroupId, std::less<>> numbers_;  // by node
+  std::map<GroupId, v1::GroupInfo> addresses_;           // of groups that had a configuration
 };
 
 }  // namespace ballast::gateway

@@ -2,12 +2,12 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
-#include "absl/container/btree_map.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -142,7 +142,7 @@ class HeartbeatRelay {
   ChannelPool channels_;  // heartbeats have connections of their own
 
   mutable absl::Mutex mu_;
-  absl::btree_map<std::string, std::unique_ptr<RelayedServer>> servers_ ABSL_GUARDED_BY(mu_);
+  std::map<std::string, std::unique_ptr<RelayedServer>, std::less<>> servers_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace ballast::gateway

@@ -71,7 +71,7 @@ class ServerLookup {
   }
 
  private:
-  absl::btree_map<std::string, std::vector<std::string>> ids_;
+  std::map<std::string, std::vector<std::string>, std::less<>> ids_;
 };
 
 // A boot epoch for servers that only messages name, above those of all earlier gateways: the time,

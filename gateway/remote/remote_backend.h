@@ -2,12 +2,12 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
-#include "absl/container/btree_map.h"
 #include "absl/synchronization/mutex.h"
 #include "gateway/backends.h"
 #include "gateway/remote/client_backend.h"
@@ -52,7 +52,7 @@ class RemoteBackend final : public ClientBackend {
   // Boot epoch of the servers whose heartbeats this gateway sends.
   uint64_t boot_epoch_ ABSL_GUARDED_BY(mu_) = 0;
   // For each server, how many names in its last heartbeat are no handles of this cluster.
-  absl::btree_map<std::string, uint64_t> other_names_;
+  std::map<std::string, uint64_t, std::less<>> other_names_;
 };
 
 }  // namespace ballast::gateway

@@ -25,7 +25,6 @@ if(BALLAST_GRPC)
     SOURCES chain_forwarder.cc chunk_data_service.cc data_context.cc local_service.cc read_stream.cc
             store_directory.cc write_stream.cc
     DEPS chunkserver_control common_rpc)
-  target_precompile_headers(chunkserver_service REUSE_FROM common_rpc)
   # Many chunk servers behind one endpoint, without heartbeats: for those who speak for them.
   ballast_library(chunkserver_hosting
     SOURCES control/grpc_chunk_sources.cc hosted_servers.cc

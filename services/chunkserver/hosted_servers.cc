@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/chunkserver/hosted_servers.h"
 
+#include <map>
 #include <tuple>
 #include <utility>
 
-#include "absl/container/btree_map.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
@@ -66,7 +66,7 @@ struct HostedServers::Hosted {
   const std::unique_ptr<ServerIdentity> identity;
   ChunkStore store;
   ChunkCopier copier;
-  absl::btree_map<Key, std::vector<OnResult>> waiters;
+  std::map<Key, std::vector<OnResult>> waiters;
   CommandRunner runner;
 };
 

@@ -581,10 +581,10 @@ std::string ChunkChecker::Unfinished() const {
       }
     }
     for (ServerIndex server : record->LoggedServers()) {
-      const bool there = std::any_of(disks_.begin(), disks_.end(), [&](const auto& disk) {
-        const auto id = static_cast<DiskId>(&disk - disks_.data());
-        return disk->server == server && (chunk.sound.contains(id) || chunk.rotten.contains(id));
-      });
+      bool there = false;
+      for (DiskId id = 0; id < disks_.size(); ++id) {
+        there |= ServerOn(id) == server && (chunk.sound.contains(id) || chunk.rotten.contains(id));
+      }
       const bool lost = std::all_of(disks_.begin(), disks_.end(), [&](const auto& disk) {
         return disk->server != server || disk->lost;
       });

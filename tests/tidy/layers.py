@@ -41,7 +41,7 @@ ONLY_IN = [
     (r"^pugixml", r"gateway/s3/"),
     (r"^xxhash\.h$", r"common/routing/"),
     (r"^(grpc|grpcpp)/|\.grpc\.pb\.h$",
-     rf"(?!{PURE})(common/rpc/|common/raft/|services/|client/|gateway/|bench/|tests/)"),
+     rf"(?!{PURE})(common/rpc/|common/raft/|services/|client/|gateway/|bench/|tests/|cmake/)"),
 ]
 
 RULES = [
@@ -81,6 +81,7 @@ RULES = [
       r"gateway/\w+\.h"]),
     (r"gateway/", [r"common/", r"client/", r"services/", MESSAGES, STUBS, r"gateway/"]),
     (r"client/", [r"common/", MESSAGES, STUBS, r"client/"]),
+    (r"cmake/precompiled/", [MESSAGES, STUBS]),
     (r"examples/", [ANY]),
     (r"bench/", [ANY]),
     (r"tests/", [ANY]),

@@ -266,7 +266,7 @@ void GroupSession::Reconnect(const absl::Status& why) {
 }
 
 void GroupSession::SetShards(const std::vector<ShardId>& shards) {
-  absl::btree_set<ShardId> wanted(shards.begin(), shards.end());
+  std::set<ShardId> wanted(shards.begin(), shards.end());
   std::vector<ShardId> added;
   std::vector<ShardId> removed;
   std::set_difference(wanted.begin(), wanted.end(), shards_.begin(), shards_.end(),

@@ -6,11 +6,11 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/container/btree_set.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "common/env/clock.h"
@@ -91,7 +91,7 @@ class GroupSession {
   World& world_;
   const uint64_t source_;
   const GroupMembers members_;
-  absl::btree_set<ShardId> shards_;
+  std::set<ShardId> shards_;
   ChunkStore::ReporterId reporter_;
   LeaderRoute route_;
   Backoff backoff_;

@@ -3,10 +3,10 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "absl/container/btree_map.h"
-#include "absl/container/btree_set.h"
 #include "absl/functional/function_ref.h"
 #include "common/base/crc32c.h"
 #include "common/types/ids.h"
@@ -78,7 +78,7 @@ class ChunkIndex {
   static ReplicaFacts Unpack(const Packed& packed);
 
   absl::btree_map<uint64_t, Packed> chunks_;
-  absl::btree_set<uint64_t> corrupt_;
+  std::set<uint64_t> corrupt_;
   uint64_t bytes_on_disk_ = 0;
 };
 

@@ -2,9 +2,9 @@
 #include "services/chunkserver/core/command_queue.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
-#include "absl/container/btree_set.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/base/uuid.h"
@@ -174,7 +174,7 @@ void CommandQueue::OnFencesDurable(uint64_t version) {
 }
 
 std::optional<CommandQueue::Next> CommandQueue::TakeNext() {
-  absl::btree_set<uint64_t> busy;
+  std::set<uint64_t> busy;
   for (auto it = queue_.begin(); it != queue_.end(); ++it) {
     const v1::Command& command = it->queued.command;
     if (it->cancelled) {

@@ -2,9 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 
-#include "absl/container/btree_map.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "common/types/ids.h"
@@ -39,7 +39,7 @@ class FenceTable {
   static absl::StatusOr<FenceTable> Decode(absl::string_view bytes);
 
  private:
-  absl::btree_map<ShardId, FencePair> highest_;
+  std::map<ShardId, FencePair> highest_;
   uint64_t version_ = 0;
 };
 

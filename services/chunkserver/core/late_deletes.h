@@ -4,8 +4,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
 
-#include "absl/container/btree_map.h"
 #include "common/types/ids.h"
 #include "services/chunkserver/core/fence_table.h"
 
@@ -52,9 +52,9 @@ class LateDeletes {
   }
 
   const size_t chunks_max_;
-  absl::btree_map<ChunkHandle, Asked> wanted_;
+  std::map<ChunkHandle, Asked> wanted_;
   std::deque<Order> order_;  // as they came; those that were asked for again later are out of date
-  absl::btree_map<ShardId, Asked> forgotten_;  // the highest of the shard's that left wanted_
+  std::map<ShardId, Asked> forgotten_;  // the highest of the shard's that left wanted_
 };
 
 }  // namespace ballast::chunkserver

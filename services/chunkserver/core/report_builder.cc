@@ -183,7 +183,7 @@ void ReportBuilder::Build(size_t replicas_max, size_t reports_max, bool with_hea
   const size_t all_max = static_cast<size_t>(out->size()) + reports_max;
   const auto room = [&] { return all_max - static_cast<size_t>(out->size()); };
   size_t replicas_left = replicas_max;
-  absl::btree_set<ShardId> reported;
+  std::set<ShardId> reported;
   while (!news_.empty() && replicas_left > 0 && room() > 0) {
     auto it = news_.lower_bound(next_news_);
     if (it == news_.end()) {
@@ -215,7 +215,7 @@ void ReportBuilder::Build(size_t replicas_max, size_t reports_max, bool with_hea
   }
 }
 
-void ReportBuilder::AddDigests(size_t reports_max, const absl::btree_set<ShardId>& reported,
+void ReportBuilder::AddDigests(size_t reports_max, const std::set<ShardId>& reported,
                                ReportList* out) {
   for (digests_due_ = std::min(digests_due_, shards_.size()); digests_due_ > 0 && reports_max > 0;
        --digests_due_) {

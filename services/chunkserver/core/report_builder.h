@@ -3,10 +3,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
+#include <set>
 
-#include "absl/container/btree_map.h"
-#include "absl/container/btree_set.h"
 #include "common/types/ids.h"
 #include "protos/chunkserver_control_service.pb.h"
 #include "services/chunkserver/core/chunk_index.h"
@@ -88,7 +88,7 @@ class ReportBuilder {
     uint64_t next = 0;  // while listing: nothing is said from this sequence on
     ToldLists told;
     // Chunks whose facts differ from what the master was told, with what it was told.
-    absl::btree_map<ChunkHandle, std::optional<ReplicaFacts>> changed;
+    std::map<ChunkHandle, std::optional<ReplicaFacts>> changed;
     bool Settled() const { return !listing && !offer_due; }
     bool HasNews() const { return !Settled() || !changed.empty(); }
   };
@@ -102,18 +102,18 @@ class ReportBuilder {
   // Each fills `report` and returns how many replicas and removals it used.
   size_t ListPage(ShardId id, Shard& shard, size_t replicas_max, v1::ShardReport* report);
   size_t Changes(Shard& shard, size_t replicas_max, v1::ShardReport* report);
-  void AddDigests(size_t reports_max, const absl::btree_set<ShardId>& reported, ReportList* out);
+  void AddDigests(size_t reports_max, const std::set<ShardId>& reported, ReportList* out);
   void AddHeat(size_t replicas_max, size_t reports_max, ReportList* out);
 
   const ChunkIndex& index_;
-  absl::btree_map<ShardId, Shard> shards_;
-  absl::btree_set<ShardId> news_;  // shards with something to send
-  ShardId next_news_;              // rotation, so that no shard waits for a large one
-  ShardId next_digest_;            // likewise
+  std::map<ShardId, Shard> shards_;
+  std::set<ShardId> news_;  // shards with something to send
+  ShardId next_news_;       // rotation, so that no shard waits for a large one
+  ShardId next_digest_;     // likewise
   size_t digests_due_ = 0;
   size_t settled_ = 0;  // shards that are told to their end
   ToldLists all_;       // their sum
-  absl::btree_map<ChunkHandle, uint32_t> heat_;
+  std::map<ChunkHandle, uint32_t> heat_;
 };
 
 }  // namespace ballast::chunkserver

@@ -4,9 +4,9 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <set>
 #include <vector>
 
-#include "absl/container/btree_set.h"
 #include "absl/status/status.h"
 #include "services/chunkserver/store/chunk_store.h"
 
@@ -37,7 +37,7 @@ class FolderAudit {
   ChunkStore& store_;
   std::vector<ChunkHandle> sample_;
   // Files that are no replicas for this server, and were looked at: of another cluster or version.
-  absl::btree_set<ChunkHandle> left_alone_;
+  std::set<ChunkHandle> left_alone_;
 };
 
 }  // namespace ballast::chunkserver

@@ -3,13 +3,13 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/container/btree_map.h"
-#include "absl/container/btree_set.h"
 #include "common/base/steady_time.h"
 #include "common/types/ids.h"
 #include "protos/chunkserver_control_service.pb.h"
@@ -108,10 +108,10 @@ class Fleet {
 
   ChunkCatalog& catalog_;
   const ServerDirectory& directory_;
-  absl::btree_map<ServerIndex, ServerReport> reports_;
-  absl::btree_map<ServerIndex, Promised> promised_;  // with at least one promise
-  absl::btree_set<ShardId> settled_;
-  absl::btree_map<ShardId, ServerIndex> waits_for_;  // a server that was found to keep it unsettled
+  std::map<ServerIndex, ServerReport> reports_;
+  std::map<ServerIndex, Promised> promised_;  // with at least one promise
+  std::set<ShardId> settled_;
+  std::map<ShardId, ServerIndex> waits_for_;  // a server that was found to keep it unsettled
 
   uint64_t changes_ = 0;             // of reports, promises and the registry
   std::optional<ClusterView> view_;  // as of view_changes_

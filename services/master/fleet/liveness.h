@@ -2,10 +2,10 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <vector>
 
-#include "absl/container/btree_map.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "common/base/steady_time.h"
@@ -182,7 +182,7 @@ class Liveness {
   LivenessLimits limits_;
   SteadyTime last_tick_;
   absl::Duration observed_ = absl::ZeroDuration();  // at last_tick_
-  absl::btree_map<ServerIndex, Server> servers_;
+  std::map<ServerIndex, Server> servers_;
   std::vector<ServerIndex> away_;
   std::vector<Transition> transitions_;
   uint64_t transition_count_ = 0;

@@ -2,9 +2,9 @@
 #include "services/master/fleet/placement.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 
-#include "absl/container/btree_map.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
 #include "common/base/check.h"
@@ -41,7 +41,7 @@ class Chooser {
   Chooser(absl::Span<const PlacementCandidate> candidates, uint64_t chunk_bytes, bool use_avoided,
           Rng& rng)
       : chunk_bytes_(chunk_bytes), rng_(rng) {
-    absl::btree_map<std::string, size_t> zones;
+    std::map<std::string, size_t, std::less<>> zones;
     for (const PlacementCandidate& c : candidates) {
       if (c.free_bytes < chunk_bytes || (c.avoid && !use_avoided)) {
         continue;

@@ -3,12 +3,13 @@
 
 #include <cstdint>
 #include <limits>
+#include <map>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
 #include "absl/container/btree_map.h"
-#include "absl/container/btree_set.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "absl/types/span.h"
@@ -175,7 +176,7 @@ class ReplicaMap {
   struct Server {
     Liveness::Holder holder;
     SteadyTime began_at;  // the stream
-    absl::btree_map<ShardId, List> lists;
+    std::map<ShardId, List> lists;
     std::optional<SteadyTime> digests_asked_at;
     // Over the lists of all owned shards; worked out when it is needed.
     bool summed = false;
@@ -226,21 +227,21 @@ class ReplicaMap {
   ChunkRecord* FindRecord(ChunkHandle handle) const;
 
   ChunkCatalog& catalog_;
-  absl::btree_map<ServerIndex, Server> servers_;
+  std::map<ServerIndex, Server> servers_;
   void SetKnown(ServerIndex server, ShardId shard, List& list);
   void NoteAbove(ChunkHandle handle, ServerIndex server);
   std::optional<ChunkHandle> FirstAbove(ShardId shard);
   // The lists' `known` again, by shard and server index.
-  absl::btree_map<ShardId, std::vector<bool>> known_;
+  std::map<ShardId, std::vector<bool>> known_;
   struct SpecialReplica {
     ReplicaFacts facts;
     bool verified = false;
   };
   absl::btree_map<SpecialKey, SpecialReplica> specials_;
-  absl::btree_set<ServerIndex> unmanaged_;
+  std::set<ServerIndex> unmanaged_;
   // The lowest replica above the mark on a managed server, by shard; it may be gone or skipped by
   // now.
-  absl::btree_map<ShardId, SpecialKey> above_;
+  std::map<ShardId, SpecialKey> above_;
 };
 
 }  // namespace ballast::master

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <map>
 #include <string>
 
-#include "absl/container/btree_map.h"
 #include "absl/strings/string_view.h"
 #include "common/types/ids.h"
 #include "protos/shardctl_service.pb.h"
@@ -40,8 +40,8 @@ class ServerDirectory {
   bool recalled_ = false;
   v1::Registry registry_;
   v1::Settings settings_ = DefaultSettings();
-  absl::btree_map<ServerIndex, int> by_index_;  // position in registry_.servers()
-  absl::btree_map<std::string, int> by_id_;     // likewise
+  std::map<ServerIndex, int> by_index_;            // position in registry_.servers()
+  std::map<std::string, int, std::less<>> by_id_;  // likewise
 };
 
 }  // namespace ballast::master

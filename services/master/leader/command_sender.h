@@ -3,10 +3,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
+#include <set>
 #include <vector>
 
-#include "absl/container/btree_map.h"
-#include "absl/container/btree_set.h"
 #include "absl/status/status.h"
 #include "common/types/ids.h"
 #include "protos/chunkserver_control_service.pb.h"
@@ -70,8 +70,8 @@ class CommandSender {
                 size_t under_way_max, bool is_long);
 
   Leader& leader_;
-  absl::btree_map<ServerIndex, Session> sessions_;
-  absl::btree_set<ServerIndex> waiting_;  // every server that commands wait for, and others
+  std::map<ServerIndex, Session> sessions_;
+  std::set<ServerIndex> waiting_;  // every server that commands wait for, and others
 };
 
 }  // namespace ballast::master

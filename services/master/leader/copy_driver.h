@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <map>
 #include <optional>
+#include <set>
 #include <utility>
 
-#include "absl/container/btree_map.h"
-#include "absl/container/btree_set.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -74,8 +74,8 @@ class CopyDriver {
   void Finish(CopyEffects::Finished& finished);
 
   Leader& leader_;
-  absl::btree_map<CopyId, Done> waiting_;
-  absl::btree_set<TrimKey> ending_;  // trims whose end is proposed
+  std::map<CopyId, Done> waiting_;
+  std::set<TrimKey> ending_;  // trims whose end is proposed
   LaterRun step_;
   Lifetime life_;
 };

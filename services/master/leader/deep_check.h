@@ -2,12 +2,12 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/container/btree_map.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "common/base/steady_time.h"
@@ -61,7 +61,7 @@ class DeepCheck {
     SteadyTime began;
     SteadyTime heard;  // the last answer
     std::vector<CheckedReplica> results;
-    absl::btree_map<Key, size_t> open;  // place in results
+    std::map<Key, size_t> open;  // place in results
     Done done;
   };
 

@@ -2,11 +2,11 @@
 #include "services/master/leader/fsck.h"
 
 #include <algorithm>
+#include <map>
 #include <string>
 #include <utility>
 
 #include "absl/algorithm/container.h"
-#include "absl/container/btree_map.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
 #include "common/types/error.h"
@@ -140,7 +140,7 @@ v1::FsckResponse Fsck::Examine(ChunkHandle after, ChunkHandle until) {
 
 Fsck::ToRead Fsck::ChooseToRead(ChunkHandle after) {
   ToRead chosen;
-  absl::btree_map<ServerIndex, uint64_t> bytes;
+  std::map<ServerIndex, uint64_t> bytes;
   size_t chunks = 0;
   for (const ShardId shard : leader_.catalog().owned_shards()) {
     if (shard < after.shard() || leader_.fleet.ReportsOf(shard) == nullptr) {

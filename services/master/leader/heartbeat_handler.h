@@ -2,11 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
-#include "absl/container/btree_map.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -100,8 +100,8 @@ class HeartbeatHandler {
   const std::string cluster_id_;
   uint64_t last_stream_;
   uint64_t last_session_ = 0;
-  absl::btree_map<uint64_t, Stream> streams_;
-  absl::btree_map<ServerIndex, Session> sessions_;
+  std::map<uint64_t, Stream> streams_;
+  std::map<ServerIndex, Session> sessions_;
   Lifetime life_;
 };
 

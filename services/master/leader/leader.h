@@ -2,10 +2,10 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
-#include "absl/container/btree_set.h"
 #include "common/base/rng.h"
 #include "common/env/clock.h"
 #include "common/env/executor.h"
@@ -140,9 +140,9 @@ class Leader final : public ChunkObserver {
   // What a refusal for want of room says of deleted objects.
   std::string RoomToCome() const;
 
-  absl::btree_set<Complaint> complaints_;  // of readers, since the last tick
-  bool skipping_ = false;                  // SkipHandles are on their way
-  size_t proposed_ = 0;                    // corrections of locations that are not answered
+  std::set<Complaint> complaints_;  // of readers, since the last tick
+  bool skipping_ = false;           // SkipHandles are on their way
+  size_t proposed_ = 0;             // corrections of locations that are not answered
   LaterRun tick_;
   Lifetime life_;
 };

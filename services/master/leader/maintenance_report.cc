@@ -2,11 +2,11 @@
 #include "services/master/leader/maintenance_report.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <utility>
 
 #include "absl/algorithm/container.h"
-#include "absl/container/btree_map.h"
 #include "absl/strings/str_cat.h"
 #include "common/types/error.h"
 #include "services/master/leader/leader.h"
@@ -74,7 +74,7 @@ v1::RepairState MaintenanceReport::Repair() {
     state.set_only_last_copies_ends_ms(
         absl::ToInt64Milliseconds(*repair.breaker().open_until() - leader_.Now()));
   }
-  absl::btree_map<std::string, uint64_t> reasons;
+  std::map<std::string, uint64_t, std::less<>> reasons;
   for (const auto& [handle, blocked] : repair.blocked()) {
     ++reasons[blocked.why];
   }
@@ -171,7 +171,7 @@ std::string MaintenanceReport::WhyNotDrained(ServerIndex server) {
   if (std::string held = repair.WhyNotTrim(); !held.empty()) {
     return held;
   }
-  absl::btree_map<absl::string_view, uint64_t> reasons;
+  std::map<absl::string_view, uint64_t> reasons;
   for (const auto& [handle, blocked] : repair.blocked()) {
     if (absl::c_linear_search(blocked.draining, server)) {
       ++reasons[blocked.why];

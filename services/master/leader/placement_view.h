@@ -2,10 +2,10 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
-#include "absl/container/btree_set.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "common/types/ids.h"
@@ -69,7 +69,7 @@ class PlacementView {
 
  private:
   static constexpr size_t kLeftToCallersMax = 65536;
-  absl::btree_set<DraftId> left_to_callers_;
+  std::set<DraftId> left_to_callers_;
 };
 
 }  // namespace ballast::master

@@ -4,10 +4,10 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
-#include "absl/container/btree_set.h"
 #include "absl/functional/any_invocable.h"
 #include "common/base/steady_time.h"
 #include "common/env/later.h"
@@ -85,9 +85,9 @@ class RebalanceLoop {
   bool asked_ = false;  // an operator wants one
   // The episode begins no more moves and ends, with this note.
   std::optional<std::string> stopping_;
-  SteadyTime not_before_;                  // no new episode by itself
-  absl::btree_set<ServerIndex> overfull_;  // servers that the last plan saw so
-  bool only_overfull_ = false;             // the episode levels nothing
+  SteadyTime not_before_;           // no new episode by itself
+  std::set<ServerIndex> overfull_;  // servers that the last plan saw so
+  bool only_overfull_ = false;      // the episode levels nothing
   std::string note_;
   std::string held_;                  // why nothing may begin now, as of the last tick
   std::vector<uint64_t> heartbeats_;  // of the episode's servers when its last move ended

@@ -2,11 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
-#include "absl/container/btree_map.h"
 #include "absl/container/inlined_vector.h"
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
@@ -85,7 +85,7 @@ class RepairLoop {
   const RepairQueue& queue() const { return queue_; }
   const LossBreaker& breaker() const { return breaker_; }
   // Why chunks cannot be repaired now; those not found so again for a round are forgotten. Bounded.
-  const absl::btree_map<ChunkHandle, Blocked>& blocked() const { return blocked_; }
+  const std::map<ChunkHandle, Blocked>& blocked() const { return blocked_; }
   // 0..100, of what a draining server held at most; never goes back.
   double DrainedPct(ServerIndex server) const;
 
@@ -121,8 +121,8 @@ class RepairLoop {
   SteadyTime last_change_;         // a server died, was away or came back
   std::vector<ServerIndex> away_;  // as seen at the last tick
   uint64_t round_ = 0;
-  absl::btree_map<ChunkHandle, Blocked> blocked_;
-  absl::btree_map<ServerIndex, DrainProgress> drains_;
+  std::map<ChunkHandle, Blocked> blocked_;
+  std::map<ServerIndex, DrainProgress> drains_;
   size_t trims_proposed_ = 0;
   // Rounds of the garbage planner after which what it has counted is true of all servers; none:
   // not all have reported.

@@ -29,7 +29,7 @@ ShardReceiver::ShardReceiver(Leader& leader, ShardPeers* peers)
     : leader_(leader), peers_(peers), step_(leader.executor(), [this] { Step(); }) {}
 
 void ShardReceiver::FindTasks() {
-  absl::erase_if(tasks_, [this](const auto& task) {  // a cancelled move is no task any more
+  erase_if(tasks_, [this](const auto& task) {  // a cancelled move is no task any more
     const Shard* const shard = leader_.machine().FindShard(task.first);
     return shard == nullptr || shard->move().version != task.second.version;
   });
@@ -56,7 +56,7 @@ void ShardReceiver::Step() {
     return;
   }
   FindTasks();
-  absl::btree_map<GroupId, int> under_way;
+  std::map<GroupId, int> under_way;
   for (const auto& [shard, task] : tasks_) {
     under_way[task.from] += task.phase == Phase::kImage || task.phase == Phase::kCommands ? 1 : 0;
   }

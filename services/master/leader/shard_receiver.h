@@ -2,9 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 
-#include "absl/container/btree_map.h"
 #include "absl/status/status.h"
 #include "common/base/steady_time.h"
 #include "common/env/later.h"
@@ -83,8 +83,8 @@ class ShardReceiver {
 
   Leader& leader_;
   ShardPeers* const peers_;
-  absl::btree_map<ShardId, Task> tasks_;
-  absl::btree_map<GroupId, SteadyTime> rests_until_;  // when the next shard of that group may begin
+  std::map<ShardId, Task> tasks_;
+  std::map<GroupId, SteadyTime> rests_until_;  // when the next shard of that group may begin
   uint64_t next_attempt_ = 1;
   bool finishing_ = false;
   LaterRun step_;

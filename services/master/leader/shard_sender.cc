@@ -218,7 +218,7 @@ void ShardSender::ReleaseShard(
 }
 
 void ShardSender::Tick() {
-  absl::erase_if(fetches_, [this](const auto& fetch) {
+  erase_if(fetches_, [this](const auto& fetch) {
     return leader_.Now() - fetch.second.used > kForgottenAfter;
   });
   if (fetches_.empty()) {

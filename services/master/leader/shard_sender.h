@@ -3,11 +3,11 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
-#include "absl/container/btree_map.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "common/base/crc32c.h"
@@ -75,7 +75,7 @@ class ShardSender {
 
   Leader& leader_;
   const size_t piece_bytes_;
-  absl::btree_map<ShardId, Fetch> fetches_;
+  std::map<ShardId, Fetch> fetches_;
   uint64_t next_fetch_;
   Lifetime life_;
 };

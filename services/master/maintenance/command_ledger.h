@@ -4,9 +4,9 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 
-#include "absl/container/btree_map.h"
 #include "absl/time/time.h"
 #include "common/base/steady_time.h"
 #include "common/types/ids.h"
@@ -64,8 +64,8 @@ class CommandLedger {
     bool failed = false;
   };
   struct Orders {
-    absl::btree_map<Key, Sent> by_key;
-    absl::btree_map<uint64_t, Key> by_id;        // those without a result
+    std::map<Key, Sent> by_key;
+    std::map<uint64_t, Key> by_id;               // those without a result
     std::array<size_t, kCommandKinds> counts{};  // of by_key, those that failed apart
   };
   static void Erase(Orders& orders, Key key);
@@ -73,7 +73,7 @@ class CommandLedger {
   static void EraseExpired(Orders& orders, SteadyTime now);
 
   uint64_t last_id_ = 0;
-  absl::btree_map<ServerIndex, Orders> servers_;
+  std::map<ServerIndex, Orders> servers_;
 };
 
 }  // namespace ballast::master

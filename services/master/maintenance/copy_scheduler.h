@@ -4,11 +4,11 @@
 #include <array>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
-#include "absl/container/btree_map.h"
-#include "absl/container/btree_set.h"
 #include "absl/container/inlined_vector.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -174,7 +174,7 @@ class CopyScheduler {
     CopyLanes lanes;
   };
   // What the start of one step has given away already.
-  using Granted = absl::btree_map<ServerIndex, uint64_t>;
+  using Granted = std::map<ServerIndex, uint64_t>;
 
   Budget& BudgetFor(const Copy& copy) {
     return budgets_[static_cast<size_t>(BudgetOf(copy.task.purpose))];
@@ -207,12 +207,12 @@ class CopyScheduler {
   std::array<Budget, kCopyBudgets> budgets_;
   CopyHistory history_;
   CopyId last_id_ = 0;
-  absl::btree_map<CopyId, Copy> copies_;
-  absl::btree_set<CopyId> under_way_;
-  absl::btree_set<CopyId> first_waiting_;  // waiting, and the first task of its chunk
-  CopyId next_waiting_ = 0;                // where the next step looks on in first_waiting_
-  absl::btree_map<ChunkHandle, std::deque<CopyId>> by_chunk_;  // in the order of their offers
-  absl::btree_map<uint64_t, CopyId> by_command_;
+  std::map<CopyId, Copy> copies_;
+  std::set<CopyId> under_way_;
+  std::set<CopyId> first_waiting_;  // waiting, and the first task of its chunk
+  CopyId next_waiting_ = 0;         // where the next step looks on in first_waiting_
+  std::map<ChunkHandle, std::deque<CopyId>> by_chunk_;  // in the order of their offers
+  std::map<uint64_t, CopyId> by_command_;
 };
 
 }  // namespace ballast::master

@@ -2,9 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <vector>
 
-#include "absl/container/btree_map.h"
 #include "absl/functional/function_ref.h"
 #include "common/types/ids.h"
 #include "services/master/fleet/replica_map.h"
@@ -57,8 +57,8 @@ class GarbagePlanner {
   ChunkHandle next_handle_;
   ServerIndex next_server_;
   uint64_t rounds_ = 0;
-  absl::btree_map<ServerIndex, uint64_t> counting_;     // of the round under way
-  absl::btree_map<ServerIndex, uint64_t> quarantined_;  // of the last one
+  std::map<ServerIndex, uint64_t> counting_;     // of the round under way
+  std::map<ServerIndex, uint64_t> quarantined_;  // of the last one
 };
 
 }  // namespace ballast::master

@@ -3,11 +3,11 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <vector>
 
-#include "absl/container/btree_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "common/types/ids.h"
 #include "services/master/fleet/cluster_view.h"
@@ -116,7 +116,7 @@ class RebalanceEpisode {
   ChunkWalk walk_;
   ChosenChunks chosen_;
   // By heat, in the order in which they were chosen; handed out once the plan is made.
-  absl::btree_map<uint8_t, std::deque<PlannedMove>> waiting_;
+  std::map<uint8_t, std::deque<PlannedMove>> waiting_;
   size_t waiting_count_ = 0;
   uint64_t waiting_bytes_ = 0;  // of the plan being made
   std::vector<BlockedBytes> blocked_;

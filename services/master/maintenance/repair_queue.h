@@ -3,6 +3,7 @@
 
 #include <array>
 #include <cstdint>
+#include <map>
 #include <optional>
 
 #include "absl/container/btree_map.h"
@@ -53,7 +54,7 @@ class RepairQueue {
       uint64_t bytes = 0;
       uint64_t damaged = 0;  // replicas beside these, which nothing is copied from
     };
-    absl::btree_map<ServerIndex, Left> draining;
+    std::map<ServerIndex, Left> draining;
     uint64_t bytes_short = 0;  // that copies for kOneLeft to kMoreLeft will write
   };
 

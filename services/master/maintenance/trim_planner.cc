@@ -44,7 +44,7 @@ void TrimPlanner::OnDeleted(ServerIndex server, ChunkHandle handle) {
 }
 
 void TrimPlanner::OnSessionEnded(ServerIndex server) {
-  absl::erase_if(checks_, [&](const auto& check) { return check.first.second == server; });
+  erase_if(checks_, [&](const auto& check) { return check.first.second == server; });
   for (auto& [key, progress] : progress_) {
     progress.done = progress.done && key.second != server;
   }

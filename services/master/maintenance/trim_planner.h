@@ -2,8 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <set>
 
-#include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
 #include "absl/functional/function_ref.h"
 #include "common/types/ids.h"
@@ -105,11 +106,11 @@ class TrimPlanner {
   // Drops what is known of trims of this chunk that are over.
   void Tidy(ChunkHandle handle, const TrimSet* trims);
 
-  absl::btree_set<ShardId> shards_;  // with trims; those without any more are dropped by a step
+  std::set<ShardId> shards_;  // with trims; those without any more are dropped by a step
   absl::btree_set<ChunkHandle> noted_;
-  absl::btree_map<Key, Progress> progress_;  // of trims that were looked at
-  absl::btree_map<Key, uint64_t> checks_;    // of other replicas of their chunks
-  Key next_;                                 // where the walk goes on
+  std::map<Key, Progress> progress_;  // of trims that were looked at
+  std::map<Key, uint64_t> checks_;    // of other replicas of their chunks
+  Key next_;                          // where the walk goes on
 };
 
 }  // namespace ballast::master

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <utility>
 
@@ -91,8 +92,7 @@ class DoomedList {
     return entry.removing ? 0 : entry.size_bytes * entry.wanted_replicas;
   }
 
-  absl::btree_map<std::pair<uint64_t, Generation>, DoomedEntry>
-      entries_;  // by (due_ms, generation)
+  std::map<std::pair<uint64_t, Generation>, DoomedEntry> entries_;  // by (due_ms, generation)
   absl::btree_map<Generation, uint64_t> due_of_;
   uint64_t handle_count_ = 0;
   uint64_t disk_bytes_ = 0;

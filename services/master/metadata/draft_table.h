@@ -2,14 +2,14 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <tuple>
 #include <utility>
 #include <vector>
 
-#include "absl/container/btree_map.h"
-#include "absl/container/btree_set.h"
 #include "common/base/crc32c.h"
 #include "common/types/ids.h"
 #include "services/master/metadata/chunk_table.h"
@@ -87,7 +87,7 @@ class Draft {
   uint64_t prefix_count_ = 0;
   uint64_t prefix_bytes_ = 0;
   Crc32c prefix_crc32c_;
-  absl::btree_map<uint32_t, uint64_t> pending_;  // position -> sequence, beyond the prefix
+  std::map<uint32_t, uint64_t> pending_;  // position -> sequence, beyond the prefix
   bool finished_ = false;
   uint64_t part_chunks_ = 0;
 };
@@ -162,11 +162,11 @@ class DraftTable {
   // The rules on what only uploads and their parts have.
   bool IsUploadSound(const mlog::Draft& proto) const;
 
-  absl::btree_map<DraftId, std::unique_ptr<Draft>> drafts_;
-  absl::btree_set<std::pair<uint64_t, DraftId>> by_due_;
-  absl::btree_map<uint64_t, OwnedRun> owned_;                      // by first sequence; disjoint
-  absl::btree_set<std::pair<std::string, DraftId>> uploads_;       // by key
-  absl::btree_set<std::tuple<DraftId, uint32_t, DraftId>> parts_;  // (upload, number, part)
+  std::map<DraftId, std::unique_ptr<Draft>> drafts_;
+  std::set<std::pair<uint64_t, DraftId>> by_due_;
+  std::map<uint64_t, OwnedRun> owned_;                      // by first sequence; disjoint
+  std::set<std::pair<std::string, DraftId>> uploads_;       // by key
+  std::set<std::tuple<DraftId, uint32_t, DraftId>> parts_;  // (upload, number, part)
 };
 
 }  // namespace ballast::master

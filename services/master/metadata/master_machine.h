@@ -3,13 +3,13 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/container/btree_map.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
@@ -190,7 +190,7 @@ class MasterMachine : public StateMachine {
   ConfigVersion config_version_;
   std::vector<GroupId> owners_;     // index = shard; empty before the first configuration
   std::vector<Accepted> accepted_;  // by place
-  absl::btree_map<ShardId, std::unique_ptr<Slot>> shards_;
+  std::map<ShardId, std::unique_ptr<Slot>> shards_;
 };
 
 // "shard-00042".

@@ -2,13 +2,13 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
@@ -185,7 +185,8 @@ class ObjectCut {
 
   std::shared_ptr<ObjectTable::State> state_;
   std::string read_;  // up to this key; no key is empty
-  absl::btree_map<std::string, std::optional<ObjectRecord>> kept_;  // beyond it: what was there
+  std::map<std::string, std::optional<ObjectRecord>, std::less<>>
+      kept_;  // beyond it: what was there
 };
 
 }  // namespace ballast::master

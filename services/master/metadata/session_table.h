@@ -2,12 +2,12 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/container/btree_map.h"
-#include "absl/container/btree_set.h"
 #include "common/types/ids.h"
 #include "services/master/metadata/results.h"
 
@@ -78,13 +78,13 @@ class SessionTable {
   struct Session {
     uint64_t last_used_ms = 0;
     uint64_t first_incomplete = 1;
-    absl::btree_map<uint64_t, Reply> replies;  // by sequence
+    std::map<uint64_t, Reply> replies;  // by sequence
   };
   static mlog::Session ToProto(SessionId id, const Session& session);
   void Touch(SessionId id, Session& session, uint64_t now_ms);
 
-  absl::btree_map<SessionId, Session> sessions_;
-  absl::btree_set<std::pair<uint64_t, SessionId>> by_use_;  // (last_used_ms, id) of each
+  std::map<SessionId, Session> sessions_;
+  std::set<std::pair<uint64_t, SessionId>> by_use_;  // (last_used_ms, id) of each
 };
 
 }  // namespace ballast::master

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
+#include <set>
 #include <utility>
 #include <vector>
 
-#include "absl/container/btree_set.h"
 #include "common/types/limits.h"
 #include "services/master/metadata/commands.h"
 #include "services/master/metadata/shard.h"
@@ -90,7 +90,7 @@ mlog::Result Shard::CommitUpload(const Draft& upload, const mlog::Command::Commi
   ToProtos(Merged(upload.metadata, *metadata), merged);
   metadata = CheckedMetadata(merged);
   if (!metadata.ok()) return Refusal(metadata.status());
-  absl::btree_set<uint64_t> named;
+  std::set<uint64_t> named;
   for (const uint64_t number : op.part_ids()) {
     const Draft* const part = drafts_.Find(DraftId(number));
     if (part == nullptr || part->upload != upload.id || !part->finished() ||

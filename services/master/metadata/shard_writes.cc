@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
+#include <map>
+#include <set>
 #include <utility>
 #include <vector>
 
-#include "absl/container/btree_map.h"
-#include "absl/container/btree_set.h"
 #include "common/base/check.h"
 #include "common/types/limits.h"
 #include "services/master/metadata/commands.h"
@@ -150,8 +150,8 @@ mlog::Result Shard::SealChunks(const mlog::Command::SealChunks& op, uint64_t now
     return Refusal(v1::REASON_INVALID_ARGUMENT, "more than 256 chunks");
   }
   // All are judged before any is sealed.
-  absl::btree_map<uint64_t, const mlog::SealedChunk*> fresh;  // by position
-  absl::btree_set<uint64_t> handles;
+  std::map<uint64_t, const mlog::SealedChunk*> fresh;  // by position
+  std::set<uint64_t> handles;
   for (const mlog::SealedChunk& chunk : op.chunks()) {
     if (absl::Status status = CheckSeal(*draft, chunk); !status.ok()) return Refusal(status);
     if (chunks_.Find(ChunkHandle(chunk.handle()).sequence()) != nullptr) continue;

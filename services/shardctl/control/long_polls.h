@@ -4,10 +4,10 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <utility>
 #include <vector>
 
-#include "absl/container/btree_map.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
@@ -125,7 +125,7 @@ class LongPolls {
 
   Executor& executor_;
   const LongPollLimits limits_;
-  absl::btree_map<uint64_t, Call> calls_;
+  std::map<uint64_t, Call> calls_;
   bool wake_posted_ = false;
 };
 

@@ -3,10 +3,10 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <utility>
 
-#include "absl/container/btree_map.h"
 #include "common/base/check.h"
 #include "common/routing/shard_router.h"
 
@@ -24,7 +24,7 @@ uint64_t Affinity(ShardId shard, GroupId group) {
 }
 
 // Shards that each group holds now; those of no group stand under 0.
-using Holdings = absl::btree_map<GroupId, std::vector<ShardId>>;
+using Holdings = std::map<GroupId, std::vector<ShardId>>;
 
 Holdings HoldingsOf(const std::vector<GroupId>& owners, const std::vector<GroupId>& groups) {
   Holdings holdings;
@@ -40,9 +40,9 @@ Holdings HoldingsOf(const std::vector<GroupId>& owners, const std::vector<GroupI
 
 // Each group's part, rounded down. What is left over goes, one each, to groups whose part is no whole number:
 // first to those that hold most above their target, ties to lower ids.
-absl::btree_map<GroupId, size_t> TargetsOf(const Holdings& holdings, size_t shard_count,
-                                           const std::vector<GroupId>& groups,
-                                           const GroupWeights& weights) {
+std::map<GroupId, size_t> TargetsOf(const Holdings& holdings, size_t shard_count,
+                                    const std::vector<GroupId>& groups,
+                                    const GroupWeights& weights) {
   const auto weight_of = [&](GroupId group) {
     const auto weight = weights.find(group);
     return weight == weights.end() ? size_t{1} : size_t{weight->second};
@@ -51,7 +51,7 @@ absl::btree_map<GroupId, size_t> TargetsOf(const Holdings& holdings, size_t shar
   for (const GroupId group : groups) {
     total += weight_of(group);
   }
-  absl::btree_map<GroupId, size_t> targets;
+  std::map<GroupId, size_t> targets;
   std::vector<std::pair<int64_t, GroupId>> rounded;  // what it holds above its target, negated
   size_t left = shard_count;
   for (const GroupId group : groups) {
@@ -74,7 +74,7 @@ absl::btree_map<GroupId, size_t> TargetsOf(const Holdings& holdings, size_t shar
 // What groups hold above their targets and what has no owner, by shard. A group lets go of the
 // shards that belong with it least.
 std::vector<ShardId> ShardsToPlace(const Holdings& holdings,
-                                   const absl::btree_map<GroupId, size_t>& targets) {
+                                   const std::map<GroupId, size_t>& targets) {
   std::vector<ShardId> homeless;
   for (const auto& [group, shards] : holdings) {
     std::vector<std::pair<uint64_t, ShardId>> ranked;
@@ -112,7 +112,7 @@ AssignmentPlan PlanLevel(const std::vector<GroupId>& owners, const std::vector<G
 
   const Holdings holdings = HoldingsOf(owners, groups);
   const auto targets = TargetsOf(holdings, owners.size(), groups, weights);
-  absl::btree_map<GroupId, size_t> room;  // only groups below their targets
+  std::map<GroupId, size_t> room;  // only groups below their targets
   for (const auto& [group, target] : targets) {
     if (holdings.at(group).size() < target) {
       room[group] = target - holdings.at(group).size();

@@ -2,9 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <vector>
 
-#include "absl/container/btree_map.h"
 #include "common/types/ids.h"
 
 // Decides which group owns which shard.
@@ -34,7 +34,7 @@ struct ShardMove {
 };
 
 // Of groups that are not there it is 1.
-using GroupWeights = absl::btree_map<GroupId, uint32_t>;
+using GroupWeights = std::map<GroupId, uint32_t>;
 
 struct AssignmentPlan {
   std::vector<GroupId> owners;   // index = shard, after the plan

@@ -256,8 +256,8 @@ absl::Status ConfigMachine::RestoreImage(const std::string& name, absl::string_v
   }
   ConfigTable configs(shard_count_);
   RETURN_IF_ERROR(configs.Restore(image));
-  absl::btree_map<uint32_t, log::Server> servers;
-  absl::btree_map<std::string, uint32_t> index_of;
+  std::map<uint32_t, log::Server> servers;
+  std::map<std::string, uint32_t, std::less<>> index_of;
   uint32_t previous = 0;
   size_t servers_bytes = 0;
   for (const log::Server& server : image.servers()) {

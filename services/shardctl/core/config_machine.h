@@ -2,10 +2,10 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
-#include "absl/container/btree_map.h"
 #include "common/raft/state_machine.h"
 #include "common/types/shard_config.h"
 #include "protos/shardctl_log.pb.h"
@@ -77,8 +77,8 @@ class ConfigMachine final : public StateMachine {
   RaftIndex applied_;
   ConfigTable configs_;
   uint64_t registry_version_ = 1;
-  absl::btree_map<uint32_t, v1::shardctl_log::Server> servers_;  // by server_index
-  absl::btree_map<std::string, uint32_t> index_of_;              // server_id -> server_index
+  std::map<uint32_t, v1::shardctl_log::Server> servers_;   // by server_index
+  std::map<std::string, uint32_t, std::less<>> index_of_;  // server_id -> server_index
   uint32_t next_server_index_ = 1;
   size_t servers_bytes_ = 0;  // of all servers in a message
   v1::shardctl_log::Settings settings_;

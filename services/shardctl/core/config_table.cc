@@ -109,8 +109,8 @@ const ShardConfig& ConfigTable::OwnedSince(ShardId shard) const {
   return *since;
 }
 
-absl::btree_set<GroupId> ConfigTable::EmptiedGroups() const {
-  absl::btree_set<GroupId> emptied = leaving_;
+std::set<GroupId> ConfigTable::EmptiedGroups() const {
+  std::set<GroupId> emptied = leaving_;
   for (const auto& [shard, migration] : migrations_) {
     emptied.erase(GroupId(migration.from_group()));
   }
@@ -132,7 +132,7 @@ void ConfigTable::Add(ShardConfig next, std::vector<ShardId> cancelled) {
       CHECK(migrations_.emplace(ShardId(i), migration).second) << "shard " << i << " is on its way";
     }
   }
-  const absl::btree_set<GroupId> emptied = EmptiedGroups();
+  const std::set<GroupId> emptied = EmptiedGroups();
   std::erase_if(next.groups,
                 [&](const GroupMembers& member) { return emptied.contains(member.group); });
   for (const GroupId group : emptied) {

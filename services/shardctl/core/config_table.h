@@ -3,10 +3,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
+#include <set>
 #include <vector>
 
-#include "absl/container/btree_map.h"
-#include "absl/container/btree_set.h"
 #include "absl/status/status.h"
 #include "common/types/ids.h"
 #include "common/types/shard_config.h"
@@ -63,8 +63,8 @@ class ConfigTable {
   ConfigVersion current_version() const { return ConfigVersion(configs_.size()); }
   // Null unless 1 <= version <= current_version(). Valid until the next change.
   const ShardConfig* Find(ConfigVersion version) const;
-  const absl::btree_map<ShardId, Migration>& migrations() const { return migrations_; }
-  const absl::btree_set<GroupId>& leaving() const { return leaving_; }
+  const std::map<ShardId, Migration>& migrations() const { return migrations_; }
+  const std::set<GroupId>& leaving() const { return leaving_; }
 
   void Save(v1::shardctl_log::Image* image) const;
   // DATA_LOSS: the image breaks an invariant; the table is empty then.
@@ -81,7 +81,7 @@ class ConfigTable {
   // The configuration that gave the shard to its owner. Requires: there is a configuration.
   const ShardConfig& OwnedSince(ShardId shard) const;
   // Groups that leave and from which nothing comes any more.
-  absl::btree_set<GroupId> EmptiedGroups() const;
+  std::set<GroupId> EmptiedGroups() const;
   // Makes `next` the current configuration, without emptied groups. What differs in its owners is
   // on its way from now on; `cancelled` of that is on its way back.
   void Add(ShardConfig next, std::vector<ShardId> cancelled = {});
@@ -89,8 +89,8 @@ class ConfigTable {
 
   uint32_t shard_count_;
   std::vector<ShardConfig> configs_;  // configs_[i] is number i + 1
-  absl::btree_map<ShardId, Migration> migrations_;
-  absl::btree_set<GroupId> leaving_;
+  std::map<ShardId, Migration> migrations_;
+  std::set<GroupId> leaving_;
 };
 
 }  // namespace ballast::shardctl

@@ -3,9 +3,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <string>
 
-#include "absl/container/btree_map.h"
 #include "common/routing/hash_ring.h"
 #include "protos/shardctl_log.pb.h"
 
@@ -32,7 +32,7 @@ class PoolRings {
   void MakeRoom(const std::string& keep);
 
   const size_t bytes_max_;
-  absl::btree_map<std::string, Kept> rings_;
+  std::map<std::string, Kept, std::less<>> rings_;
 };
 
 }  // namespace ballast::shardctl

@@ -3,10 +3,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
-#include "absl/container/btree_map.h"
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "common/routing/hash_ring.h"
@@ -42,7 +42,7 @@ class PoolTable {
   uint64_t version() const { return version_; }
   // Null if there is none. Valid until the next change.
   const Pool* Find(absl::string_view name) const;
-  const absl::btree_map<std::string, Pool>& pools() const { return pools_; }
+  const std::map<std::string, Pool, std::less<>>& pools() const { return pools_; }
 
   void Save(v1::shardctl_log::Image* image) const;
   // DATA_LOSS: the image breaks an invariant; the table is empty then.
@@ -52,7 +52,7 @@ class PoolTable {
  private:
   absl::Status Change(Pool pool);  // replaces the pool of this name, within the limits
 
-  absl::btree_map<std::string, Pool> pools_;
+  std::map<std::string, Pool, std::less<>> pools_;
   uint64_t version_ = 0;
   size_t bytes_ = 0;  // of all pools, serialised
 };
