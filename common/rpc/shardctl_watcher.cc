@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/rpc/shardctl_watcher.h"
 
+#include <optional>
 #include <utility>
 
 #include "absl/base/thread_annotations.h"
@@ -19,6 +20,8 @@
 
 namespace ballast {
 namespace {
+
+constexpr int kDeltasMax = 64;  // in one answer; each becomes a whole configuration here
 
 absl::Status Refuse(absl::string_view what) {
   return absl::DataLossError(absl::StrCat("shardctl's answer is wrong: ", what));
@@ -110,6 +113,7 @@ class ShardctlWatcher::Loop : public std::enable_shared_from_this<ShardctlWatche
       call->begun = RealClock().SteadyNow();
       call->watch_request.set_after_config_version(config_version_.value());
       call->watch_request.set_registry_version(registry_version_);
+      call->watch_request.set_takes_deltas(last_.has_value());
       call->watch_request.set_group_id(options_.group.value());
       call->watch_request.set_wait_ms(
           static_cast<uint32_t>(absl::ToInt64Milliseconds(options_.wait)));
@@ -208,6 +212,15 @@ class ShardctlWatcher::Loop : public std::enable_shared_from_this<ShardctlWatche
       shard_count_ = config.owners.size();
       configs.push_back(std::move(config));
     }
+    if (answer.deltas_size() > (last_.has_value() ? kDeltasMax : 0)) {
+      return Refuse("deltas that were not asked for");
+    }
+    for (const v1::ConfigurationDelta& delta : answer.deltas()) {
+      ASSIGN_OR_RETURN(ShardConfig config,
+                       (configs.empty() ? *last_ : configs.back()).After(delta));
+      expected = config.version;
+      configs.push_back(std::move(config));
+    }
     if (answer.config_version() < expected.value()) {
       return Refuse(absl::StrCat("its configurations end at ", answer.config_version(), ", but ",
                                  expected.value(), " was seen"));
@@ -225,6 +238,9 @@ class ShardctlWatcher::Loop : public std::enable_shared_from_this<ShardctlWatche
       if (events_.on_configuration != nullptr) {
         events_.on_configuration(config);
       }
+    }
+    if (!configs.empty()) {
+      last_ = std::move(configs.back());
     }
     if (answer.has_registry()) {
       registry_version_ = answer.registry().version();
@@ -268,6 +284,7 @@ class ShardctlWatcher::Loop : public std::enable_shared_from_this<ShardctlWatche
   std::string cluster_id_ ABSL_GUARDED_BY(mu_);
   bool identified_ ABSL_GUARDED_BY(mu_);
   ConfigVersion config_version_ ABSL_GUARDED_BY(mu_);
+  std::optional<ShardConfig> last_ ABSL_GUARDED_BY(mu_);  // that was delivered
   uint64_t registry_version_ ABSL_GUARDED_BY(mu_) = 0;
   size_t shard_count_ ABSL_GUARDED_BY(mu_) = 0;
   bool outage_ ABSL_GUARDED_BY(mu_) = false;

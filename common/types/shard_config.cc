@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
@@ -13,6 +14,60 @@
 #include "common/types/limits.h"
 
 namespace ballast {
+namespace {
+
+void Describe(const GroupMembers& group, v1::GroupInfo& info) {
+  info.set_group_id(group.group.value());
+  info.set_weight(group.weight);
+  for (const MasterEndpoint& master : group.masters) {
+    v1::MasterAddress* address = info.add_masters();
+    address->set_node_id(master.node.value());
+    address->set_address(master.address);
+  }
+}
+
+// Adds number, groups and cancelled shards of a configuration or a delta, and checks the whole.
+template <typename Proto>
+absl::StatusOr<ShardConfig> Completed(ShardConfig config, const Proto& proto) {
+  config.version = ConfigVersion(proto.version());
+  uint32_t previous = 0;
+  for (const v1::GroupInfo& group : proto.groups()) {
+    RETURN_IF_ERROR(ValidateGroup(group));
+    if (std::exchange(previous, group.group_id()) >= group.group_id()) {
+      return InvalidArgument("the groups of a configuration are not in order");
+    }
+    GroupMembers members{.group = GroupId(group.group_id()),
+                         .masters = {},
+                         .weight = std::max(group.weight(), uint32_t{1})};
+    for (const v1::MasterAddress& master : group.masters()) {
+      members.masters.push_back({NodeId(master.node_id()), master.address()});
+    }
+    std::sort(members.masters.begin(), members.masters.end(),
+              [](const MasterEndpoint& a, const MasterEndpoint& b) { return a.node < b.node; });
+    const auto place = std::partition_point(
+        config.groups.begin(), config.groups.end(),
+        [&](const GroupMembers& other) { return other.group < members.group; });
+    config.groups.insert(place, std::move(members));
+  }
+  for (size_t shard = 0; shard < config.owners.size(); ++shard) {
+    const GroupId owner = config.owners[shard];
+    if (owner.value() != 0 && config.FindGroup(owner) == nullptr) {
+      return InvalidArgument(absl::StrCat("shard ", shard, " has owner ", owner.value(),
+                                          ", which is not a group of the configuration"));
+    }
+  }
+  config.cancelled.clear();
+  for (const uint32_t shard : proto.cancelled()) {
+    if (shard >= config.owners.size() ||
+        (!config.cancelled.empty() && config.cancelled.back() >= ShardId(shard))) {
+      return InvalidArgument("the cancelled shards of a configuration are wrong");
+    }
+    config.cancelled.push_back(ShardId(shard));
+  }
+  return config;
+}
+
+}  // namespace
 
 const GroupMembers* ShardConfig::FindGroup(GroupId id) const {
   const auto it = std::lower_bound(groups.begin(), groups.end(), id,
@@ -60,44 +115,33 @@ absl::Status ValidateGroup(const v1::GroupInfo& group) {
 }
 
 absl::StatusOr<ShardConfig> ShardConfig::FromProto(const v1::Configuration& proto) {
-  ShardConfig config;
-  config.version = ConfigVersion(proto.version());
   if (proto.version() == 0 || proto.shard_owner_size() == 0 ||
       proto.shard_owner_size() > static_cast<int>(kShardsMax)) {
     return InvalidArgument("a configuration needs a number from 1 and 1 to 65536 shards");
   }
-  for (const v1::GroupInfo& group : proto.groups()) {
-    RETURN_IF_ERROR(ValidateGroup(group));
-    GroupMembers members{.group = GroupId(group.group_id()),
-                         .masters = {},
-                         .weight = std::max(group.weight(), uint32_t{1})};
-    for (const v1::MasterAddress& master : group.masters()) {
-      members.masters.push_back({NodeId(master.node_id()), master.address()});
-    }
-    std::sort(members.masters.begin(), members.masters.end(),
-              [](const MasterEndpoint& a, const MasterEndpoint& b) { return a.node < b.node; });
-    if (!config.groups.empty() && config.groups.back().group >= members.group) {
-      return InvalidArgument("the groups of a configuration are not in order");
-    }
-    config.groups.push_back(std::move(members));
+  ShardConfig config;
+  config.owners = std::vector<GroupId>(proto.shard_owner().begin(), proto.shard_owner().end());
+  return Completed(std::move(config), proto);
+}
+
+absl::StatusOr<ShardConfig> ShardConfig::After(const v1::ConfigurationDelta& delta) const {
+  if (delta.version() != version.Next().value() ||
+      delta.shards_size() != delta.shard_owner_size() ||
+      std::any_of(delta.shards().begin(), delta.shards().end(),
+                  [&](uint32_t shard) { return shard >= owners.size(); })) {
+    return InvalidArgument(absl::StrCat("a delta does not fit configuration ", version.value()));
   }
-  config.owners.reserve(static_cast<size_t>(proto.shard_owner_size()));
-  for (const uint32_t owner : proto.shard_owner()) {
-    const GroupId id(owner);
-    if (owner != 0 && config.FindGroup(id) == nullptr) {
-      return InvalidArgument(absl::StrCat("shard ", config.owners.size(), " has owner ", owner,
-                                          ", which is not a group of the configuration"));
-    }
-    config.owners.push_back(id);
+  ShardConfig next = *this;
+  for (int i = 0; i < delta.shards_size(); ++i) {
+    next.owners[delta.shards(i)] = GroupId(delta.shard_owner(i));
   }
-  for (const uint32_t shard : proto.cancelled()) {
-    if (shard >= config.owners.size() ||
-        (!config.cancelled.empty() && config.cancelled.back() >= ShardId(shard))) {
-      return InvalidArgument("the cancelled shards of a configuration are wrong");
-    }
-    config.cancelled.push_back(ShardId(shard));
+  std::set<uint32_t> gone(delta.removed_groups().begin(), delta.removed_groups().end());
+  for (const v1::GroupInfo& changed : delta.groups()) {
+    gone.insert(changed.group_id());
   }
-  return config;
+  std::erase_if(next.groups,
+                [&](const GroupMembers& old) { return gone.contains(old.group.value()); });
+  return Completed(std::move(next), delta);
 }
 
 v1::Configuration ShardConfig::ToProto() const {
@@ -107,19 +151,34 @@ v1::Configuration ShardConfig::ToProto() const {
     proto.add_shard_owner(owner.value());
   }
   for (const GroupMembers& group : groups) {
-    v1::GroupInfo* info = proto.add_groups();
-    info->set_group_id(group.group.value());
-    info->set_weight(group.weight);
-    for (const MasterEndpoint& master : group.masters) {
-      v1::MasterAddress* address = info->add_masters();
-      address->set_node_id(master.node.value());
-      address->set_address(master.address);
-    }
+    Describe(group, *proto.add_groups());
   }
   for (const ShardId shard : cancelled) {
     proto.add_cancelled(shard.value());
   }
   return proto;
+}
+
+v1::ConfigurationDelta ShardConfig::DeltaTo(const ShardConfig& next) const {
+  v1::ConfigurationDelta delta;
+  delta.set_version(next.version.value());
+  for (uint32_t shard = 0; shard < owners.size(); ++shard) {
+    if (owners[shard] != next.owners[shard]) {
+      delta.add_shards(shard);
+      delta.add_shard_owner(next.owners[shard].value());
+    }
+  }
+  for (const GroupMembers& group : next.groups) {
+    const GroupMembers* const old = FindGroup(group.group);
+    if (old == nullptr || *old != group) Describe(group, *delta.add_groups());
+  }
+  for (const GroupMembers& old : groups) {
+    if (next.FindGroup(old.group) == nullptr) delta.add_removed_groups(old.group.value());
+  }
+  for (const ShardId shard : next.cancelled) {
+    delta.add_cancelled(shard.value());
+  }
+  return delta;
 }
 
 }  // namespace ballast

@@ -41,6 +41,12 @@ struct ShardConfig {
 
   static absl::StatusOr<ShardConfig> FromProto(const v1::Configuration& proto);
   v1::Configuration ToProto() const;
+
+  // Requires: `next` has as many shards. Then After(DeltaTo(next)) == next.
+  v1::ConfigurationDelta DeltaTo(const ShardConfig& next) const;
+  // INVALID_ARGUMENT: the delta is not of the next number, does not fit, or breaks an invariant.
+  absl::StatusOr<ShardConfig> After(const v1::ConfigurationDelta& delta) const;
+
   friend bool operator==(const ShardConfig&, const ShardConfig&) = default;
 };
 

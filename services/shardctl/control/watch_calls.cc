@@ -19,12 +19,16 @@ absl::StatusOr<v1::WatchResponse> WatchCalls::AnswerTo(const v1::WatchRequest& r
   size_t bytes = 0;
   for (uint64_t n = request.after_config_version();
        n < machine_.current_version().value() &&
-       answer.configurations_size() < limits_.configurations_max &&
+       answer.configurations_size() + answer.deltas_size() < limits_.configurations_max &&
        bytes < limits_.configuration_bytes_max;
        ++n) {
-    v1::Configuration* configuration = answer.add_configurations();
-    *configuration = machine_.FindConfig(ConfigVersion(n + 1))->ToProto();
-    bytes += configuration->ByteSizeLong();
+    const ShardConfig& next = *machine_.FindConfig(ConfigVersion(n + 1));
+    if (request.takes_deltas() && request.after_config_version() > 0) {
+      bytes += (*answer.add_deltas() = machine_.FindConfig(ConfigVersion(n))->DeltaTo(next))
+                   .ByteSizeLong();
+    } else {
+      bytes += (*answer.add_configurations() = next.ToProto()).ByteSizeLong();
+    }
   }
   if (machine_.registry_version() != request.registry_version()) {
     if (registry_.version() != machine_.registry_version()) {

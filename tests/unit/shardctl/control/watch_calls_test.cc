@@ -55,6 +55,7 @@ class WatchCallsTest : public ::testing::Test {
     request.set_after_config_version(after);
     request.set_registry_version(registry);
     request.set_wait_ms(wait_ms);
+    request.set_takes_deltas(takes_deltas_);
     auto answer = std::make_shared<Answer>();
     calls_->Add(id, request, [answer](auto got) {
       EXPECT_FALSE(answer->has_value()) << "answered twice";
@@ -78,7 +79,31 @@ class WatchCallsTest : public ::testing::Test {
   PoolWatches pools_{*executor_, machine_};
   std::unique_ptr<WatchedMachine> watched_;
   uint64_t index_ = 0;
+  bool takes_deltas_ = false;
 };
+
+TEST_F(WatchCallsTest, DeltasSayOnlyWhatChangedAndFitOnlyTheConfigurationBefore) {
+  takes_deltas_ = true;
+  for (int i = 0; i < 3; ++i) AddConfiguration();
+  EXPECT_EQ((**Watch(1, 0, 1))->configurations_size(), 3) << "it has nothing to apply them to";
+  const v1::WatchResponse answer = ***Watch(2, 1, 1);
+  EXPECT_EQ(answer.configurations_size(), 0);
+  ASSERT_EQ(answer.deltas_size(), 2);
+  EXPECT_EQ(answer.deltas(0).shards_size(), 0);
+  const ShardConfig& first = *machine_.FindConfig(ConfigVersion(1));
+  EXPECT_TRUE(*first.After(answer.deltas(0)) == *machine_.FindConfig(ConfigVersion(2)));
+  EXPECT_FALSE(first.After(answer.deltas(1)).ok());
+  v1::ConfigurationDelta wrong = answer.deltas(0);
+  wrong.add_shards(4);
+  EXPECT_FALSE(first.After(wrong).ok()) << "a shard without its owner";
+  wrong.add_shard_owner(1);
+  EXPECT_FALSE(first.After(wrong).ok()) << "no such shard";
+  wrong.set_shards(0, 3);
+  EXPECT_TRUE(first.After(wrong).ok());
+  wrong.clear_groups();
+  wrong.add_removed_groups(1);
+  EXPECT_FALSE(first.After(wrong).ok()) << "an owner that is no group";
+}
 
 TEST_F(WatchCallsTest, ANewCallerGetsTheRegistryAtOnce) {
   const auto answer = Watch(1, 0, 0);
