@@ -1,16 +1,17 @@
 # Tests of this folder.
 ballast_test(raft_sim_test LABEL sim SOURCES raft_cluster.cc raft_faults.cc raft_sim_test.cc
   DEPS common_raft_driver raft_shim_for_tests test_support)
+ballast_library(sim_groups SOURCES committed_logs.cc group_log.cc sim_controllers.cc
+  DEPS master_leader shardctl_core test_support)
 ballast_test(chunk_sim_test LABEL sim
   SOURCES
     chunk_checkers.cc chunk_cluster.cc chunk_cluster_masters.cc chunk_faults.cc chunk_network.cc
-    chunk_sim_test.cc chunk_workload.cc chunk_world.cc group_log.cc order_checker.cc raft_group.cc
+    chunk_sim_test.cc chunk_workload.cc chunk_world.cc order_checker.cc raft_group.cc
     sim_chunk_server.cc sim_chunk_sources.cc sim_process.cc
   ALONE sim_master.cc
-  DEPS master_leader chunkserver_control common_raft_driver raft_shim_for_tests common_retry
+  DEPS sim_groups chunkserver_control common_raft_driver raft_shim_for_tests common_retry
        test_support)
-ballast_test(shard_sim_test LABEL sim SOURCES group_log.cc shard_cluster.cc shard_configurations.cc shard_sim_test.cc
-  DEPS master_leader shardctl_core test_support)
+ballast_test(shard_sim_test LABEL sim SOURCES shard_cluster.cc shard_sim_test.cc DEPS sim_groups)
 ballast_test(sim_twins_test LABEL unit
-  SOURCES group_log.cc sim_process.cc sim_twins_test.cc
-  DEPS test_support)
+  SOURCES sim_process.cc sim_twins_test.cc
+  DEPS sim_groups)

@@ -34,8 +34,8 @@ std::optional<ChunkHandle> HandleOf(absl::string_view path, const std::string& f
 
 }  // namespace
 
-ChunkChecker::ChunkChecker(SimScheduler& sim, uint64_t seed, GroupId group, uint32_t shard_count)
-    : sim_(sim), seed_(seed), log_(group, shard_count) {}
+ChunkChecker::ChunkChecker(SimScheduler& sim, uint64_t seed, size_t groups, uint32_t shard_count)
+    : sim_(sim), seed_(seed), log_(groups, shard_count) {}
 
 void ChunkChecker::Violate(const std::string& what) {
   if (violation_.empty()) {
@@ -83,9 +83,9 @@ void ChunkChecker::CheckHeldBack() {
   }
 }
 
-std::vector<ChunkChecker::Place> ChunkChecker::OnCommit(RaftIndex index,
+std::vector<ChunkChecker::Place> ChunkChecker::OnCommit(size_t group, RaftIndex index,
                                                         absl::string_view command) {
-  log_.Apply(index, command);
+  if (const auto broken = log_.Apply(group, index, command); !broken.empty()) Violate(broken);
   CheckHeldBack();
   std::vector<Place> fresh;
   std::map<Place, absl::Duration> trims;

@@ -17,6 +17,7 @@
 #include "services/chunkserver/store/chunk_store.h"
 #include "services/master/leader/member.h"
 #include "services/master/metadata/master_machine.h"
+#include "tests/sim/committed_logs.h"
 #include "tests/support/mem_file_system.h"
 #include "tests/support/sim_scheduler.h"
 
@@ -26,7 +27,7 @@ namespace ballast::testing {
 using DiskId = size_t;
 
 // What must hold after every step (DESIGN.md section 7), judged from outside: from the committed
-// log (a machine of its own applies it at once), from the disks' durable bytes, and from what
+// logs (CommittedLogs, with rules of its own), from the disks' durable bytes, and from what
 // clients were told; never from what a master or chunk server believes. The first broken rule goes
 // to violation().
 //
@@ -55,7 +56,7 @@ using DiskId = size_t;
 // Concurrency: one thread. Lifetime: outlives the use of the disks it watches.
 class ChunkChecker {
  public:
-  ChunkChecker(SimScheduler& sim, uint64_t seed, GroupId group, uint32_t shard_count);
+  ChunkChecker(SimScheduler& sim, uint64_t seed, size_t groups, uint32_t shard_count);
 
   const std::string& violation() const { return violation_; }
   void Violate(const std::string& what);
@@ -63,8 +64,8 @@ class ChunkChecker {
   // --- the log ---
   using Place = std::pair<ChunkHandle, ServerIndex>;
   // Returns the trims that this logged.
-  std::vector<Place> OnCommit(RaftIndex index, absl::string_view command);
-  const master::MasterMachine& log() const { return log_; }
+  std::vector<Place> OnCommit(size_t group, RaftIndex index, absl::string_view command);
+  const CommittedLogs& log() const { return log_; }
 
   void OnOldFolder() { old_folder_ = true; }
   // The log of a master that runs on an old copy of its folder has changed; null: it has ended.
@@ -195,7 +196,7 @@ class ChunkChecker {
 
   SimScheduler& sim_;
   const uint64_t seed_;
-  master::MasterMachine log_;
+  CommittedLogs log_;
   std::map<ChunkHandle, Chunk> chunks_;
   std::vector<ChunkHandle> made_;
   std::vector<std::unique_ptr<Disk>> disks_;

@@ -19,21 +19,21 @@ constexpr absl::Duration kConvergeLimit = absl::Minutes(15);
 
 }  // namespace
 
-ShardConfig ChunkCluster::MakeConfig() {
-  ShardConfig config;
-  config.version = ConfigVersion(1);
-  config.owners.assign(profile_.shards, GroupId(1));
-  GroupMembers& group = config.groups.emplace_back();
-  group.group = GroupId(1);
-  for (size_t i = 0; i < profile_.masters; ++i) {
-    MasterSlot& slot = masters_.emplace_back();
-    slot.place = {absl::StrCat("master", i), absl::StrCat("10.0.0.", i + 1, ":7500"),
-                  network_.AddNode(), i, kCluster};
-    slot.place.repair.surplus_hold_intervals = profile_.surplus_hold_intervals;
-    master_addresses_.push_back(slot.place.address);
-    group.masters.push_back({NodeId(static_cast<uint32_t>(i + 1)), slot.place.address});
+std::vector<GroupMembers> ChunkCluster::PlaceMasters() {
+  std::vector<GroupMembers> groups(profile_.groups);
+  master_addresses_.resize(profile_.groups);
+  for (size_t i = 0; i < profile_.groups * profile_.masters; ++i) {
+    SimMaster::Place& place = masters_.emplace_back().place;
+    place = {absl::StrCat("master", i), absl::StrCat("10.0.0.", i + 1, ":7500"), network_.AddNode(),
+             i % profile_.masters, kCluster};
+    place.group = i / profile_.masters;
+    place.repair.surplus_hold_intervals = profile_.surplus_hold_intervals;
+    master_addresses_[place.group].push_back(place.address);
+    GroupMembers& group = groups[place.group];
+    group.group = GroupId(static_cast<uint32_t>(place.group + 1));
+    group.masters.push_back({NodeId(static_cast<uint32_t>(place.member + 1)), place.address});
   }
-  return config;
+  return groups;
 }
 
 v1::Settings ChunkCluster::MakeSettings() const {
@@ -52,16 +52,20 @@ ChunkCluster::ChunkCluster(uint64_t seed, const Profile& profile)
     : seed_(seed),
       profile_(profile),
       sim_(seed),
-      checker_(sim_, seed, GroupId(1), profile.shards),
+      checker_(sim_, seed, profile.groups, profile.shards),
       orders_([this](const std::string& what) { checker_.Violate(what); }),
       network_(sim_),
       streams_(network_),
-      shardctl_(network_.AddNode(), MakeConfig(), MakeSettings()),
+      controllers_(sim_, profile.shards, PlaceMasters(),
+                   [this](const std::string& what) { checker_.Violate(what); }),
+      shardctl_(network_.AddNode(), MakeSettings()),
       world_{.sim = sim_,
              .network = network_,
              .streams = streams_,
              .checker = checker_,
              .shardctl = shardctl_,
+             .controllers = controllers_,
+             .masters = master_addresses_,
              .cluster_id = kCluster,
              .master_at = [this](const std::string& address) -> SimMaster* {
                for (const MasterSlot& slot : masters_) {
@@ -81,15 +85,17 @@ ChunkCluster::ChunkCluster(uint64_t seed, const Profile& profile)
              },
              .trace = [this](const std::string& event) { Trace(event); }} {
   streams_.SetTaps(MakeTaps());
-  MakeGroup();
-  for (size_t i = 0; i < profile_.masters; ++i) {
+  for (size_t i = 0; i < profile_.groups; ++i) {
+    groups_.push_back(MakeGroup(i));
+  }
+  for (size_t i = 0; i < masters_.size(); ++i) {
     StartMaster(i);
   }
   for (size_t i = 0; i < profile_.servers; ++i) {
     AddServer();
   }
   for (size_t i = 0; i < profile_.clients; ++i) {
-    clients_.push_back(std::make_unique<SimClient>(world_, i, master_addresses_));
+    clients_.push_back(std::make_unique<SimClient>(world_, i));
   }
 }
 
@@ -243,14 +249,14 @@ void ChunkCluster::SetDraining(size_t number, bool draining) {
 
 bool ChunkCluster::SayLate(size_t number) {
   const auto& boots = spoken_[servers_[number].server_id];
-  const std::optional<size_t> leader = group_->leader();
-  if (boots.size() < 2 || !leader.has_value() || masters_[*leader].impostor) {
+  const size_t leader = SomeLeader();
+  if (boots.size() < 2 || masters_[leader].impostor) {
     return false;
   }
   const auto old =
       std::next(boots.begin(), static_cast<std::ptrdiff_t>(rng().Below(boots.size() - 1)));
   Trace(absl::StrCat("boot ", old->first, " of ", servers_[number].place.name, " speaks"));
-  streams_.SayLate(servers_[number].place.node, kCluster, masters_[*leader].place.address,
+  streams_.SayLate(servers_[number].place.node, kCluster, masters_[leader].place.address,
                    old->second);
   return true;
 }
@@ -281,9 +287,9 @@ void ChunkCluster::AskRebalance(bool start) {
   }
 }
 
-void ChunkCluster::OnCommit(RaftIndex index, absl::string_view command) {
+void ChunkCluster::OnCommit(size_t group, RaftIndex index, absl::string_view command) {
   Trace(absl::StrCat("commit ", index.value(), " ", ComputeCrc32c(command).value));
-  for (const auto& [handle, server] : checker_.OnCommit(index, command)) {
+  for (const auto& [handle, server] : checker_.OnCommit(group, index, command)) {
     for (size_t number = 0; number < servers_.size() && on_trim_; ++number) {
       if (checker_.ServerOn(disk_id(number)) == server) {
         on_trim_(handle, number);
@@ -354,7 +360,7 @@ void ChunkCluster::ReadEverything() {
 
 void ChunkCluster::AwaitReports() {
   const auto reported = [this] {
-    const std::optional<size_t> number = group_->leader();
+    const std::optional<size_t> number = group_of(0).leader();
     SimMaster* const leader = number.has_value() ? master(*number) : nullptr;
     if (leader == nullptr || !leader->leads()) return false;
     master::Leader& state = *leader->member().leader();
@@ -381,17 +387,18 @@ void ChunkCluster::Converge() {
       StartMaster(i);
     }
     masters_[i].process->process().Resume();
+    if (profile_.real_logs) {
+      raft_group(i)->SetRoom(member_of(i), std::nullopt);
+      raft_group(i)->SetLatency(member_of(i), absl::Milliseconds(5));
+    } else {
+      // Whoever ran the wrong master made the servers heed its term; restarts get the group above it.
+      group_log(i)->RaiseTerm(impostor_term_);
+      group_log(i)->SetBeliefMax(absl::Milliseconds(200));
+    }
   }
-  if (group_log_ != nullptr) {
-    // Whoever ran the wrong master made the servers heed its term; restarts get the group above it.
-    group_log_->RaiseTerm(impostor_term_);
-    group_log_->SetBeliefMax(absl::Milliseconds(200));
+  for (const auto& group : groups_) {
+    group->ForceElection();
   }
-  for (size_t i = 0; i < masters_.size() && raft_group_ != nullptr; ++i) {
-    raft_group_->SetRoom(i, std::nullopt);
-    raft_group_->SetLatency(i, absl::Milliseconds(5));
-  }
-  group_->ForceElection();
   for (size_t i = 0; i < servers_.size(); ++i) {
     ServerSlot& slot = servers_[i];
     if (slot.lost) {
@@ -422,6 +429,9 @@ void ChunkCluster::Converge() {
   while (violation().empty()) {
     RunFor(absl::Seconds(2));
     unfinished = checker_.Unfinished();
+    for (const auto& [shard, migration] : controllers_.table().migrations()) {
+      absl::StrAppend(&unfinished, "\n  on its way: ", migration.ShortDebugString());
+    }
     if (unfinished.empty() || sim_.SteadyNow().SinceOrigin() > end) {
       break;
     }

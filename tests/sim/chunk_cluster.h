@@ -23,7 +23,7 @@
 
 namespace ballast::testing {
 
-// A whole cluster in virtual time: the masters of one group, chunk servers on disks of their own,
+// A whole cluster in virtual time: controllers, groups of masters, chunk servers on disks of their own,
 // clients, a network, and checkers that look at the world after every step. All chance comes from
 // one seed. The parts of masters and chunk servers are the real ones; see SimMaster and
 // SimChunkServer for what is left out. The masters' log is a RaftGroup, or a GroupLog, which is
@@ -33,7 +33,8 @@ namespace ballast::testing {
 class ChunkCluster {
  public:
   struct Profile {
-    size_t masters = 3;
+    size_t groups = 1;       // all but the first have not joined at the start
+    size_t masters = 3;      // of each
     bool real_logs = false;  // a RaftGroup
     size_t servers = 5;
     size_t clients = 3;
@@ -54,12 +55,16 @@ class ChunkCluster {
   SimMaster* master(size_t number) { return masters_[number].process.get(); }
   void StartMaster(size_t number);
   void KillMaster(size_t number);
-  SimGroup& group() { return *group_; }
-  // The same, as what it is; null if it is the other one.
-  GroupLog* group_log() { return group_log_; }
-  RaftGroup* raft_group() { return raft_group_; }
+  // Masters are numbered group by group. The log of this one's group, and its number there:
+  SimGroup& group_of(size_t number) { return *groups_[masters_[number].place.group]; }
+  size_t member_of(size_t number) const { return masters_[number].place.member; }
+  // The same log, as what it is; null if it is the other one.
+  GroupLog* group_log(size_t number = 0) { return dynamic_cast<GroupLog*>(&group_of(number)); }
+  RaftGroup* raft_group(size_t number = 0) { return dynamic_cast<RaftGroup*>(&group_of(number)); }
+  // The master that leads some group, or any of a group without a leader.
+  size_t SomeLeader();
 
-  // Only with a GroupLog: in place of master `number`, a process that believes in an old, empty or
+  // Only with one GroupLog: in place of master `number`, a process that believes in an old, empty or
   // foreign folder. Ends with EndImpostor, or when the master is started.
   enum class Folder { kOld, kEmpty, kForeign };
   void StartImpostor(size_t number, Folder folder);
@@ -109,6 +114,7 @@ class ChunkCluster {
   void StreamsBreak(NetNode node) { streams_.BreakStreamsOf(node); }
   ChunkChecker& checker() { return checker_; }
   SimShardctl& shardctl() { return shardctl_; }
+  SimControllers& controllers() { return controllers_; }
   const Profile& profile() const { return profile_; }
   SimClient& client(size_t number) { return *clients_[number]; }
   void StartClients();
@@ -153,13 +159,13 @@ class ChunkCluster {
     std::unique_ptr<SimChunkServer> process;
     bool lost = false;
   };
-  ShardConfig MakeConfig();
+  std::vector<GroupMembers> PlaceMasters();
   v1::Settings MakeSettings() const;
   std::string NewUuid();
   uint64_t OldFolder();
   void MoveSomething();
-  void MakeGroup();
-  void OnCommit(RaftIndex index, absl::string_view command);
+  std::unique_ptr<SimGroup> MakeGroup(size_t group);
+  void OnCommit(size_t group, RaftIndex index, absl::string_view command);
   // A machine that was made from a snapshot is what the log makes of it.
   void CheckRestored(uint64_t applied, const master::MasterMachine& restored);
   // Tells the checker which heartbeats a master accepted.
@@ -176,13 +182,12 @@ class ChunkCluster {
   OrderChecker orders_;
   ChunkNetwork network_;
   StreamHub streams_;
-  std::vector<MasterSlot> masters_;  // before shardctl_, whose configuration names them
-  std::vector<std::string> master_addresses_;
+  std::vector<MasterSlot> masters_;  // before controllers_, whose configurations name them
+  std::vector<std::vector<std::string>> master_addresses_;  // by group
+  SimControllers controllers_;
   SimShardctl shardctl_;
   ChunkWorld world_;
-  std::unique_ptr<SimGroup> group_;
-  GroupLog* group_log_ = nullptr;
-  RaftGroup* raft_group_ = nullptr;
+  std::vector<std::unique_ptr<SimGroup>> groups_;
   std::vector<ServerSlot> servers_;
   std::vector<std::unique_ptr<SimClient>> clients_;
   uint64_t heartbeats_before_ = 0;  // accepted from the sender of the one being handled

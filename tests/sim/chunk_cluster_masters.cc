@@ -14,17 +14,20 @@ constexpr char kForeignCluster[] = "f0f0f0f0-0000-4000-8000-000000000002";
 
 }  // namespace
 
-void ChunkCluster::MakeGroup() {
-  const auto on_commit = [this](RaftIndex index, absl::string_view command) {
-    OnCommit(index, command);
+std::unique_ptr<SimGroup> ChunkCluster::MakeGroup(size_t group) {
+  const size_t first = group * profile_.masters;
+  const auto on_commit = [this, group](RaftIndex index, absl::string_view command) {
+    OnCommit(group, index, command);
   };
   if (profile_.real_logs) {
     RaftGroup::World world;
-    world.send = [this](size_t from, size_t to, Task deliver) {
-      network_.Send(masters_[from].place.node, masters_[to].place.node, std::move(deliver));
+    world.send = [this, first](size_t from, size_t to, Task deliver) {
+      network_.Send(masters_[first + from].place.node, masters_[first + to].place.node,
+                    std::move(deliver));
     };
     world.on_commit = on_commit;
-    world.on_failure = [this](size_t i) {
+    world.on_failure = [this, first](size_t member) {
+      const size_t i = first + member;
       KillMaster(i);
       // Somebody starts it again.
       sim_.At(absl::Milliseconds(rng().Between(500, 4000)), [this, i] {
@@ -34,18 +37,16 @@ void ChunkCluster::MakeGroup() {
       });
     };
     world.violate = [this](const std::string& what) { checker_.Violate(what); };
-    auto group = std::make_unique<RaftGroup>(sim_, seed_, profile_.masters, std::move(world));
-    raft_group_ = group.get();
-    group_ = std::move(group);
-    return;
+    return std::make_unique<RaftGroup>(sim_, seed_ + group, profile_.masters, std::move(world));
   }
   GroupLog::World world;
-  world.runs = [this](size_t i) {
+  world.runs = [this, first](size_t member) {
+    const size_t i = first + member;
     return !masters_[i].impostor && masters_[i].process != nullptr &&
            !masters_[i].process->process().paused();
   };
-  world.converse = [this](size_t a, size_t b) {
-    return network_.Converse(masters_[a].place.node, masters_[b].place.node);
+  world.converse = [this, first](size_t a, size_t b) {
+    return network_.Converse(masters_[first + a].place.node, masters_[first + b].place.node);
   };
   world.on_commit = [on_commit](RaftIndex index, const GroupLog::Entry& entry) {
     on_commit(index, entry.command);
@@ -53,9 +54,12 @@ void ChunkCluster::MakeGroup() {
   world.on_restore = [this](uint64_t applied, const StateMachine& machine) {
     CheckRestored(applied, static_cast<const master::MasterMachine&>(machine));
   };
-  auto group = std::make_unique<GroupLog>(sim_, profile_.masters, std::move(world));
-  group_log_ = group.get();
-  group_ = std::move(group);
+  return std::make_unique<GroupLog>(sim_, profile_.masters, std::move(world));
+}
+
+size_t ChunkCluster::SomeLeader() {
+  const size_t group = rng().Below(groups_.size());
+  return group * profile_.masters + groups_[group]->leader().value_or(0);
 }
 
 void ChunkCluster::StartMaster(size_t number) {
@@ -63,7 +67,8 @@ void ChunkCluster::StartMaster(size_t number) {
   MasterSlot& slot = masters_[number];
   CHECK(slot.process == nullptr);
   Trace(absl::StrCat("start ", slot.place.name));
-  slot.process = std::make_unique<SimMaster>(world_, slot.place, *group_, master_addresses_);
+  slot.process = std::make_unique<SimMaster>(world_, slot.place, group_of(number),
+                                             master_addresses_[slot.place.group]);
 }
 
 void ChunkCluster::KillMaster(size_t number) {
@@ -97,11 +102,11 @@ void ChunkCluster::StartImpostor(size_t number, Folder folder, uint64_t entries)
                             }};
   slot.impostor_machine = std::make_unique<master::MasterMachine>(GroupId(1), profile_.shards);
   for (uint64_t index = 1; index <= entries; ++index) {
-    slot.impostor_machine->Apply(RaftIndex(index), group_log_->entry(index).command);
+    slot.impostor_machine->Apply(RaftIndex(index), group_log()->entry(index).command);
   }
-  slot.impostor_log = std::make_unique<GroupLog>(sim_, *group_log_, entries, std::move(world));
+  slot.impostor_log = std::make_unique<GroupLog>(sim_, *group_log(), entries, std::move(world));
   if (rng().OneIn(2)) {
-    slot.impostor_log->RaiseTerm(group_log_->term());  // it was restarted as often
+    slot.impostor_log->RaiseTerm(group_log()->term());  // it was restarted as often
   }
   SimMaster::Place place = slot.place;
   place.member = 0;
@@ -118,11 +123,11 @@ void ChunkCluster::StartImpostor(size_t number, Folder folder, uint64_t entries)
 // (a draft that was open then, and was committed since, would be expired by such a master:
 // docs/testing.md).
 uint64_t ChunkCluster::OldFolder() {
-  const uint64_t most = rng().Below(group_log_->committed() + 1);
+  const uint64_t most = rng().Below(group_log()->committed() + 1);
   master::MasterMachine machine(GroupId(1), profile_.shards);
   uint64_t found = 0;
   for (uint64_t index = 1; index <= most; ++index) {
-    machine.Apply(RaftIndex(index), group_log_->entry(index).command);
+    machine.Apply(RaftIndex(index), group_log()->entry(index).command);
     bool open = machine.Count().drafts > 0;
     machine.ForEachShard([&](const master::Shard& shard) { open |= !shard.trims().empty(); });
     found = open ? found : index;
@@ -142,9 +147,10 @@ void ChunkCluster::EndImpostor(size_t number) {
 }
 
 void ChunkCluster::CheckRestored(uint64_t applied, const master::MasterMachine& restored) {
-  master::MasterMachine machine(GroupId(1), profile_.shards);
+  master::MasterMachine machine(restored.group(), profile_.shards);
+  const GroupLog& log = *group_log((restored.group().value() - 1) * profile_.masters);
   for (uint64_t index = 1; index <= applied; ++index) {
-    machine.Apply(RaftIndex(index), group_log_->entry(index).command);
+    machine.Apply(RaftIndex(index), log.entry(index).command);
   }
   const auto facts = [](const master::MasterMachine& of) {
     std::string out;
@@ -165,10 +171,10 @@ void ChunkCluster::CheckRestored(uint64_t applied, const master::MasterMachine& 
 }
 
 void ChunkCluster::CheckMembersEqual() {
-  const master::MasterMachine& log = checker_.log();
   const auto applied = [&] {
     return std::all_of(masters_.begin(), masters_.end(), [&](const MasterSlot& slot) {
-      return slot.process != nullptr && slot.process->machine().applied() == log.applied();
+      return slot.process != nullptr && slot.process->machine().applied() ==
+                                            checker_.log().of_group(slot.place.group).applied();
     });
   };
   if (violation().empty() && !RunUntil(applied, absl::Minutes(1)) && violation().empty()) {
@@ -176,6 +182,7 @@ void ChunkCluster::CheckMembersEqual() {
   }
   for (size_t i = 0; i < masters_.size() && violation().empty(); ++i) {
     const master::MasterMachine& machine = masters_[i].process->machine();
+    const master::MasterMachine& log = checker_.log().of_group(masters_[i].place.group);
     for (const std::string& name : log.ImageNames()) {
       if (machine.ImageNames() != log.ImageNames() ||
           machine.TakeImage(name) != log.TakeImage(name)) {

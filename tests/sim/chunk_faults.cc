@@ -46,6 +46,23 @@ void ChunkFaults::Start() {
     }
   });
   Next();
+  if (cluster_.profile().groups > 1) {
+    Reconfigure();
+  }
+}
+
+void ChunkFaults::Reconfigure() {
+  Later(absl::Milliseconds(cluster_.rng().Between(10, 1500)), [this] {
+    if (!active_) {
+      return;
+    }
+    cluster_.controllers().ChangeAtRandom();
+    if (cluster_.rng().OneIn(8)) {
+      cluster_.controllers().FailAtRandom();
+      Did("controller fails");
+    }
+    Reconfigure();
+  });
 }
 
 void ChunkFaults::Next() {
@@ -337,7 +354,7 @@ bool ChunkFaults::KillMaster(size_t number) {
 }
 
 bool ChunkFaults::PauseSomeMaster() {
-  const size_t number = cluster_.group().leader().value_or(0);
+  const size_t number = cluster_.SomeLeader();
   SimMaster* const master = cluster_.master(number);
   if (master == nullptr) {
     return false;
@@ -354,15 +371,16 @@ bool ChunkFaults::PauseSomeMaster() {
 }
 
 bool ChunkFaults::ElectAnother() {
+  const size_t number = cluster_.rng().Below(cluster_.master_count());
   if (cluster_.rng().OneIn(3)) {
-    cluster_.group().TakeSnapshotOf(cluster_.rng().Below(cluster_.master_count()));
+    cluster_.group_of(number).TakeSnapshotOf(cluster_.member_of(number));
   }
-  cluster_.group().ForceElection();
+  cluster_.group_of(number).ForceElection();
   return Did("election");
 }
 
 bool ChunkFaults::TrySomeImpostor() {
-  if (!harsh_ || cluster_.rng().OneIn(2)) {
+  if (!harsh_ || cluster_.profile().groups > 1 || cluster_.rng().OneIn(2)) {
     return false;
   }
   const size_t number = cluster_.rng().Below(cluster_.master_count());
@@ -379,27 +397,28 @@ bool ChunkFaults::TrySomeImpostor() {
 }
 
 bool ChunkFaults::TormentSomeLog() {
-  RaftGroup& group = *cluster_.raft_group();
   const size_t number = cluster_.rng().Below(cluster_.master_count());
+  RaftGroup& group = *cluster_.raft_group(number);
+  const size_t member = cluster_.member_of(number);
   switch (cluster_.rng().Below(4)) {
     case 0:
-      if (!group.LoseDisk(number)) {
+      if (!group.LoseDisk(member)) {
         return false;
       }
       KillMaster(number);
       return Did("master formatted anew");
     case 1:
-      group.FailDiskSoon(number);
+      group.FailDiskSoon(member);
       Later(absl::Milliseconds(cluster_.rng().Between(5, 3000)),
             [this, number] { KillMaster(number); });
       return Did("master's disk fails");
     case 2:
-      group.SetRoom(number, cluster_.rng().Below(50'000));
+      group.SetRoom(member, cluster_.rng().Below(50'000));
       Later(absl::Milliseconds(cluster_.rng().Between(500, 8000)),
-            [this, number] { cluster_.raft_group()->SetRoom(number, std::nullopt); });
+            [&group, member] { group.SetRoom(member, std::nullopt); });
       return Did("master's disk full");
     default:
-      group.SetLatency(number, absl::Milliseconds(cluster_.rng().Between(1, 400)));
+      group.SetLatency(member, absl::Milliseconds(cluster_.rng().Between(1, 400)));
       return Did("master's disk slow");
   }
 }
@@ -427,9 +446,10 @@ bool ChunkFaults::AskForRebalancing() {
 bool ChunkFaults::CutSomeLink() {
   Rng& rng = cluster_.rng();
   const NetNode master = cluster_.node_of_master(rng.Below(cluster_.master_count()));
-  const NetNode other = cluster_.raft_group() != nullptr && rng.OneIn(2)
-                            ? cluster_.node_of_master(rng.Below(cluster_.master_count()))
-                            : cluster_.node_of_server(rng.Below(cluster_.server_count()));
+  const NetNode other =
+      (cluster_.profile().real_logs || cluster_.profile().groups > 1) && rng.OneIn(2)
+          ? cluster_.node_of_master(rng.Below(cluster_.master_count()))
+          : cluster_.node_of_server(rng.Below(cluster_.server_count()));
   const bool up = rng.OneIn(2);
   const NetNode from = up ? other : master;
   const NetNode to = up ? master : other;
@@ -442,7 +462,7 @@ bool ChunkFaults::CutSomeLink() {
 bool ChunkFaults::IsolateSomebody() {
   Rng& rng = cluster_.rng();
   const bool master = rng.OneIn(2);
-  cluster_.network().Isolate(master ? cluster_.node_of_master(cluster_.group().leader().value_or(0))
+  cluster_.network().Isolate(master ? cluster_.node_of_master(cluster_.SomeLeader())
                                     : cluster_.node_of_server(rng.Below(cluster_.server_count())));
   Later(absl::Milliseconds(rng.Between(100, 8000)), [this] { cluster_.network().Heal(); });
   return Did("isolation");
@@ -465,7 +485,8 @@ bool ChunkFaults::ChangeWeather() {
   cluster_.network().profile().delay_max = absl::Milliseconds(rng.Between(1, 60));
   cluster_.network().profile().loss_per_mille = static_cast<uint32_t>(rng.Below(60));
   if (cluster_.group_log() != nullptr) {
-    cluster_.group_log()->SetBeliefMax(absl::Milliseconds(rng.Between(100, 10'000)));
+    cluster_.group_log(cluster_.SomeLeader())
+        ->SetBeliefMax(absl::Milliseconds(rng.Between(100, 10'000)));
   }
   const size_t number = rng.Below(cluster_.server_count());
   if (cluster_.server(number) != nullptr) {

@@ -36,6 +36,8 @@ class ChunkFaults {
 
  private:
   void Next();
+  // Operators move shards between groups, again and again, while controllers fail.
+  void Reconfigure();
   void OneFault();
   void Later(absl::Duration delay, std::function<void()> task);
   bool Did(const std::string& kind);

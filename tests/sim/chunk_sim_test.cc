@@ -26,10 +26,11 @@ constexpr uint64_t kSmokeSeeds = 40;
 
 std::pair<uint64_t, uint64_t> Seeds() { return SimSeeds(1, kSmokeSeeds); }
 
-ChunkCluster::Profile ProfileOf(uint64_t seed, bool real_logs) {
+ChunkCluster::Profile ProfileOf(uint64_t seed, bool real_logs, size_t groups) {
   Rng rng(seed * 7919);
   ChunkCluster::Profile profile;
   profile.masters = seed % 4 == 3 ? 1 : 3;
+  profile.groups = groups;
   profile.real_logs = real_logs;
   profile.servers = rng.Between(3, 7);
   profile.clients = rng.Between(1, 3);
@@ -47,13 +48,14 @@ struct Total {
   uint64_t removed = 0;
   uint64_t trimmed = 0;
   uint64_t deaths = 0;
+  uint64_t migrations = 0;
   std::map<std::string, uint64_t> faults;
 };
 
 // One whole life of a cluster. Returns its trace.
-uint32_t Live(uint64_t seed, bool real_logs, absl::Duration faults_for, std::string* violation,
-              Total* total) {
-  ChunkCluster cluster(seed, ProfileOf(seed, real_logs));
+uint32_t Live(uint64_t seed, const ChunkCluster::Profile& profile, absl::Duration faults_for,
+              std::string* violation, Total* total) {
+  ChunkCluster cluster(seed, profile);
   if (seed % 4 == 1) {
     cluster.AwaitReports();  // of idle servers: no write gives occasion to ask
   }
@@ -67,6 +69,7 @@ uint32_t Live(uint64_t seed, bool real_logs, absl::Duration faults_for, std::str
   cluster.RunFor(absl::Seconds(4));  // whoever is to die soon does
   cluster.Converge();
   *violation = cluster.violation();
+  total->migrations += cluster.checker().log().migrations();
   total->puts += cluster.puts();
   total->copies += cluster.copies_done();
   total->acked += cluster.checker().counts().chunks_acked;
@@ -117,11 +120,11 @@ void WritePast(ChunkCluster& cluster, ShardId shard, uint64_t mark) {
   }
 }
 
-void LiveAll(uint64_t first, uint64_t last, bool real_logs) {
+void LiveAll(uint64_t first, uint64_t last, bool real_logs, size_t groups = 1) {
   Total total;
   for (uint64_t seed = first; seed <= last; ++seed) {
     std::string violation;
-    Live(seed, real_logs, absl::Seconds(40), &violation, &total);
+    Live(seed, ProfileOf(seed, real_logs, groups), absl::Seconds(40), &violation, &total);
     ASSERT_EQ(violation, "") << "again: BALLAST_SIM_SEEDS=" << seed
                              << " build/release/tests/chunk_sim_test --gtest_filter='*."
                              << ::testing::UnitTest::GetInstance()->current_test_info()->name()
@@ -130,13 +133,15 @@ void LiveAll(uint64_t first, uint64_t last, bool real_logs) {
   std::cout << "seeds " << first << ".." << last << ": " << total.puts << " puts, " << total.copies
             << " copies and moves, " << total.acked << " chunks acknowledged, " << total.reads
             << " chunks read, " << total.removed << " removed, " << total.trimmed
-            << " of them trimmed, " << total.deaths << " servers declared dead\n";
+            << " of them trimmed, " << total.deaths << " servers declared dead, "
+            << total.migrations << " shards migrated\n";
   for (const auto& [kind, count] : total.faults) {
     std::cout << "  " << count << " x " << kind << "\n";
   }
   const uint64_t seeds = last - first + 1;
   EXPECT_GT(total.puts, 5 * seeds) << "the runs were meant to do something";
   EXPECT_GT(total.removed, 2 * seeds);
+  EXPECT_GE(total.migrations, (groups - 1) * seeds);
 }
 
 class ChunkSimTest : public ::testing::Test {
@@ -154,6 +159,17 @@ TEST_F(ChunkSimTest, KeepsItsPromisesOnRealLogs) {
   LiveAll(first, last, /*real_logs=*/true);
 }
 
+// Writes, repairs, trims and deletes that one group began end when another one has the shard.
+TEST_F(ChunkSimTest, KeepsItsPromisesWhileShardsMigrate) {
+  const auto [first, last] = SimSeeds(1, kSmokeSeeds / 2);
+  LiveAll(first, last, /*real_logs=*/false, /*groups=*/3);
+}
+
+TEST_F(ChunkSimTest, KeepsItsPromisesWhileShardsMigrateOnRealLogs) {
+  const auto [first, last] = SimSeeds(1, kSmokeSeeds / 2);
+  LiveAll(first, last, /*real_logs=*/true, /*groups=*/2);
+}
+
 // A master that was put back to an old copy of its folder gives up the writes that were under way
 // then. They were committed since, and what was written after them says so, also when new writes
 // have come as far, and after restarts.
@@ -162,7 +178,7 @@ TEST_F(ChunkSimTest, AnOldCopyOfAMastersFolderDeletesNothingThatIsNewer) {
   for (uint64_t seed = 1; seed <= 12; ++seed) {
     SCOPED_TRACE(::testing::Message() << "seed " << seed);
     ChunkCluster cluster(seed, {.masters = 1, .servers = 4, .shards = 2});
-    const master::MasterMachine& log = cluster.checker().log();
+    const master::MasterMachine& log = cluster.checker().log().of_group(0);
     cluster.StartClients();
     ASSERT_TRUE(cluster.RunUntil([&] { return log.Count().chunks > 5 && log.Count().drafts > 0; },
                                  absl::Minutes(2)));
@@ -207,8 +223,9 @@ TEST_F(ChunkSimTest, TheSameSeedIsTheSameRun) {
     for (const bool real_logs : {false, true}) {
       Total total;
       std::string violation;
-      const uint32_t once = Live(seed, real_logs, absl::Seconds(15), &violation, &total);
-      const uint32_t again = Live(seed, real_logs, absl::Seconds(15), &violation, &total);
+      const ChunkCluster::Profile profile = ProfileOf(seed, real_logs, seed == 3 ? 2 : 1);
+      const uint32_t once = Live(seed, profile, absl::Seconds(15), &violation, &total);
+      const uint32_t again = Live(seed, profile, absl::Seconds(15), &violation, &total);
       EXPECT_EQ(once, again) << "seed " << seed;
     }
   }

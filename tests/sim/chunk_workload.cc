@@ -25,6 +25,21 @@ MasterAnswer Failed(const absl::Status& status) {
   return answer;
 }
 
+ShardId ShardOfRequest(const MasterRequest& request, uint32_t shard_count) {
+  const auto of = [shard_count](const auto& body) {
+    if constexpr (requires { body.key(); }) {
+      return ShardOfKey(body.key(), shard_count);
+    } else if constexpr (requires { body.draft_id(); }) {
+      return ChunkHandle(body.draft_id()).shard();
+    } else if constexpr (requires { body.handle(); }) {
+      return ChunkHandle(body.handle()).shard();
+    } else {
+      return body.shard;
+    }
+  };
+  return std::visit(of, request.body);
+}
+
 bool WorthAnotherTry(const absl::Status& status) {
   switch (ReasonOf(status)) {
     case v1::REASON_NOT_LEADER:
@@ -54,12 +69,13 @@ struct SimClient::Put {
   uint64_t bytes = 0;
 };
 
-SimClient::SimClient(ChunkWorld& world, size_t number, std::vector<std::string> masters)
+SimClient::SimClient(ChunkWorld& world, size_t number)
     : world_(world),
       number_(number),
       node_(world.network.AddNode()),
       alive_(std::make_shared<SimClient*>(this)),
-      route_(std::move(masters)) {}
+      routes_(world.masters.begin(), world.masters.end()),
+      owners_(world.controllers.current().owners) {}
 
 SimClient::~SimClient() = default;
 
@@ -89,14 +105,20 @@ void SimClient::Call(MasterRequest request, Done done) {
 }
 
 void SimClient::Try(std::shared_ptr<MasterRequest> request, int tries, Done done) {
-  const std::string address = route_.current();
-  const auto answered = Guard([this, request, tries, done](const MasterAnswer& answer) {
+  const uint32_t shard = ShardOfRequest(*request, world_.checker.log().shard_count()).value();
+  LeaderRoute* const route = &routes_[owners_[shard].value() - 1];
+  const std::string address = route->current();
+  const auto answered = Guard([=, this](const MasterAnswer& answer) {
+    if (ReasonOf(answer.status) == v1::REASON_WRONG_GROUP) {
+      const GroupId hint(DetailOf(answer.status)->serving_group());
+      owners_[shard] = hint.value() != 0 ? hint : world_.controllers.current().owners[shard];
+    }
     // A commit waits for servers to come back; a refused seal stays refused.
     const bool may_come_back = (std::holds_alternative<v1::CommitObjectRequest>(request->body) ||
                                 std::holds_alternative<v1::FinishPartRequest>(request->body)) &&
                                ReasonOf(answer.status) == v1::REASON_CHUNK_UNAVAILABLE;
     if (answer.status.ok() || !(may_come_back || WorthAnotherTry(answer.status))) {
-      route_.OnSuccess();
+      route->OnSuccess();
       if (ReasonOf(answer.status) == v1::REASON_SESSION_EXPIRED) {
         sessions_.clear();
       }
@@ -107,7 +129,7 @@ void SimClient::Try(std::shared_ptr<MasterRequest> request, int tries, Done done
       done(Failed(absl::DeadlineExceededError("tried too often")));
       return;
     }
-    const bool at_once = route_.OnFailure(answer.status);
+    const bool at_once = route->OnFailure(answer.status);
     Later(absl::Milliseconds(at_once ? 1 : world_.rng().Between(50, 600)),
           [this, request, tries, done] { Try(request, tries + 1, done); });
   });
@@ -533,10 +555,10 @@ void SimClient::ReadAll(std::function<void(std::string)> done) {
 void SimClient::CheckKeys() const {
   for (const auto& [key, possible] : keys_) {
     const auto object = world_.checker.log().FindObject(key);
-    const uint32_t crc = object.ok() ? (*object)->crc32c().value : 0;
+    const uint32_t crc = object != nullptr ? object->crc32c().value : 0;
     if (!possible.contains(crc)) {
       world_.checker.Violate(absl::StrCat("I1: ", key,
-                                          object.ok() ? " has another value than" : " is gone, not",
+                                          object != nullptr ? " has another value than" : " is gone, not",
                                           " what was acknowledged"));
     }
   }

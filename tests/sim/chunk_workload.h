@@ -22,7 +22,7 @@ namespace ballast::testing {
 // Concurrency: one thread. Ownership: world outlives it.
 class SimClient {
  public:
-  SimClient(ChunkWorld& world, size_t number, std::vector<std::string> masters);
+  SimClient(ChunkWorld& world, size_t number);
   ~SimClient();
 
   // Works until Stop.
@@ -79,7 +79,8 @@ class SimClient {
   const size_t number_;
   const NetNode node_;
   const std::shared_ptr<SimClient*> alive_;
-  LeaderRoute route_;
+  std::vector<LeaderRoute> routes_;  // of groups 1, 2, ...
+  std::vector<GroupId> owners_;      // of shards, as last heard
   bool working_ = false;
   bool busy_ = false;
   std::map<uint32_t, uint64_t> sessions_;   // by shard

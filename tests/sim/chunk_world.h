@@ -13,6 +13,7 @@
 #include "services/master/metadata/results.h"
 #include "tests/sim/chunk_checkers.h"
 #include "tests/sim/chunk_network.h"
+#include "tests/sim/sim_controllers.h"
 #include "tests/support/sim_scheduler.h"
 
 namespace ballast::testing {
@@ -20,18 +21,16 @@ namespace ballast::testing {
 class SimMaster;
 class SimChunkServer;
 
-// The shard controller as far as this world needs it: one configuration, the registry. Always up;
+// The controllers' registry; their configurations are SimControllers'. Always up;
 // its network may be cut. Concurrency: one thread.
 class SimShardctl {
  public:
-  SimShardctl(NetNode node, ShardConfig config, v1::Settings settings)
-      : node_(node), config_(std::move(config)) {
+  SimShardctl(NetNode node, v1::Settings settings) : node_(node) {
     registry_.set_version(1);
     *registry_.mutable_settings() = std::move(settings);
   }
 
   NetNode node() const { return node_; }
-  const ShardConfig& config() const { return config_; }
   const v1::Registry& registry() const { return registry_; }
 
   // As ConfigMachine: a lower boot epoch than registered is refused.
@@ -41,7 +40,6 @@ class SimShardctl {
 
  private:
   const NetNode node_;
-  const ShardConfig config_;
   v1::Registry registry_;
 };
 
@@ -52,6 +50,8 @@ struct ChunkWorld {
   StreamHub& streams;
   ChunkChecker& checker;
   SimShardctl& shardctl;
+  SimControllers& controllers;
+  const std::vector<std::vector<std::string>>& masters;  // addresses, of groups 1, 2, ...
   std::string cluster_id;
   // The process that listens at an address now; null if none does.
   std::function<SimMaster*(const std::string& address)> master_at;

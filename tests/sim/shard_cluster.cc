@@ -9,7 +9,6 @@
 #include "common/base/crc32c.h"
 #include "common/routing/shard_router.h"
 #include "common/types/error.h"
-#include "tests/sim/damaged_answer.h"
 
 namespace ballast::testing {
 namespace {
@@ -23,68 +22,15 @@ constexpr absl::Duration kConvergeMax = absl::Seconds(120);
 GroupId IdOf(size_t group) { return GroupId(static_cast<uint32_t>(group + 1)); }
 size_t IndexOf(GroupId group) { return group.value() - 1; }
 
+std::vector<GroupMembers> GroupsOf(size_t count) {
+  std::vector<GroupMembers> groups;
+  for (size_t g = 0; g < count; ++g) {
+    groups.push_back({.group = IdOf(g), .masters = {{NodeId(1), absl::StrCat("group", g, ":1")}}});
+  }
+  return groups;
+}
+
 }  // namespace
-
-// Calls of one node to leaders of other groups and to the controller. A call that is lost, on its way or
-// back, fails after a while.
-class ShardCluster::Peers final : public master::ShardPeers {
- public:
-  Peers(ShardCluster& cluster, Executor& executor) : cluster_(cluster), executor_(executor) {}
-
-  void FetchShard(GroupId from, const v1::FetchShardRequest& request,
-                  Done<v1::FetchShardResponse> done) override {
-    Call<v1::FetchShardResponse>(from, std::move(done), [request](auto& sender, auto answer) {
-      answer(sender.FetchShard(request));
-    });
-  }
-  void FetchCommands(GroupId from, const v1::FetchCommandsRequest& request,
-                     Done<v1::FetchCommandsResponse> done) override {
-    Call<v1::FetchCommandsResponse>(from, std::move(done), [request](auto& sender, auto answer) {
-      sender.FetchCommands(request, std::move(answer));
-    });
-  }
-  void ReleaseShard(GroupId from, const v1::ReleaseShardRequest& request,
-                    Done<v1::ReleaseShardResponse> done) override {
-    Call<v1::ReleaseShardResponse>(from, std::move(done), [request](auto& sender, auto answer) {
-      sender.ReleaseShard(request, std::move(answer));
-    });
-  }
-  void FinishMigrations(const v1::FinishMigrationsRequest& request,
-                        Done<v1::FinishMigrationsResponse> done) override;
-
- private:
-  template <typename Response>
-  using Answer = std::function<void(absl::StatusOr<Response>)>;
-
-  // The first answer counts, also if that is the timeout.
-  template <typename Response>
-  Answer<Response> Expect(Done<Response> done) {
-    auto once = std::make_shared<Done<Response>>(std::move(done));
-    const auto answer = [once](absl::StatusOr<Response> response) {
-      if (*once) {
-        std::exchange(*once, nullptr)(std::move(response));
-      }
-    };
-    executor_.RunAfter(kCallTimeout, [answer] { answer(absl::DeadlineExceededError("silence")); });
-    return [this, answer, alive = std::weak_ptr<bool>(alive_)](absl::StatusOr<Response> response) {
-      if (alive.expired() || cluster_.Lost()) {
-        return;
-      }
-      response = MaybeDamaged(cluster_.sim_.rng(), std::move(response));
-      cluster_.sim_.At(cluster_.Delay(), [this, answer, alive, response = std::move(response)] {
-        if (!alive.expired()) {
-          executor_.Post([answer, response] { answer(response); });
-        }
-      });
-    };
-  }
-  template <typename Response, typename Ask>
-  void Call(GroupId group, Done<Response> done, Ask ask);
-
-  ShardCluster& cluster_;
-  Executor& executor_;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
-};
 
 // One master process.
 class ShardCluster::Node {
@@ -92,7 +38,7 @@ class ShardCluster::Node {
   Node(ShardCluster& cluster, size_t group, size_t member, GroupLog& log)
       : cluster_(cluster),
         executor_(cluster.sim_.MakeExecutor()),
-        peers_(cluster, *executor_),
+        peers_(*executor_, cluster.sim_.rng(), cluster.controllers_, cluster.PeerNetwork()),
         machine_(IdOf(group), cluster.profile_.shards),
         member_(*executor_, cluster.sim_, machine_,
                 {.cluster_id = "simulated",
@@ -116,9 +62,8 @@ class ShardCluster::Node {
 
  private:
   void Poll() {
-    while (told_ < cluster_.table_.current_version() && !cluster_.Lost()) {
-      told_ = told_.Next();
-      member_.OnConfiguration(*cluster_.table_.Find(told_));
+    while (!cluster_.Lost() && cluster_.controllers_.Advance(config_)) {
+      member_.OnConfiguration(config_);
     }
     executor_->RunAfter(absl::Milliseconds(cluster_.sim_.rng().Between(5, 150)),
                         [this] { Poll(); });
@@ -126,18 +71,18 @@ class ShardCluster::Node {
 
   ShardCluster& cluster_;
   std::unique_ptr<Executor> executor_;
-  Peers peers_;
+  SimPeers peers_;
   master::MasterMachine machine_;
   master::Member member_;
   std::unique_ptr<ReplicatedLog> log_;
-  ConfigVersion told_;
+  ShardConfig config_;
 };
 
 struct ShardCluster::Group {
-  Group(GroupId id, uint32_t shards) : truth(id, shards) {}
+  explicit Group(const master::MasterMachine& committed) : truth(committed) {}
   std::unique_ptr<GroupLog> log;
   std::vector<std::unique_ptr<Node>> nodes;  // null: not running
-  master::MasterMachine truth;               // has applied what is committed
+  const master::MasterMachine& truth;        // has applied what is committed
 };
 
 struct ShardCluster::Client {
@@ -154,48 +99,28 @@ struct ShardCluster::Client {
   std::string value;
 };
 
-template <typename Response, typename Ask>
-void ShardCluster::Peers::Call(GroupId group, Done<Response> done, Ask ask) {
-  const Answer<Response> answer = Expect<Response>(std::move(done));
-  const size_t member = cluster_.sim_.rng().Below(cluster_.profile_.members);
-  cluster_.Send(IndexOf(group), member, [ask, answer](Node& node) {
-    if (node.member().leader() == nullptr) {
-      answer(NotLeaderError(""));
-    } else {
-      ask(node.member().leader()->sender, answer);
-    }
-  });
-}
-
-void ShardCluster::Peers::FinishMigrations(const v1::FinishMigrationsRequest& request,
-                                           Done<v1::FinishMigrationsResponse> done) {
-  const Answer<v1::FinishMigrationsResponse> answer =
-      Expect<v1::FinishMigrationsResponse>(std::move(done));
-  if (cluster_.Lost()) {
-    return;
-  }
-  cluster_.sim_.At(cluster_.Delay(), [this, alive = std::weak_ptr<bool>(alive_), request, answer] {
-    if (alive.expired()) {
-      return;
-    }
-    shardctl::ConfigTable::Command::FinishMigrations finish;
-    finish.set_group_id(request.group_id());
-    for (const auto& one : request.finished()) {
-      auto* const finished = finish.add_finished();
-      finished->set_shard(one.shard());
-      finished->set_config_version(one.config_version());
-    }
-    CHECK_OK(cluster_.table_.Apply(finish));
-    answer(v1::FinishMigrationsResponse());
-  });
+SimPeers::Network ShardCluster::PeerNetwork() {
+  const SimPeers::Link link = [this](std::function<void()> task) {
+    if (!Lost()) sim_.At(Delay(), std::move(task));
+  };
+  const auto to_group = [this, link](GroupId group, const SimPeers::AtMaster& task) {
+    Send(IndexOf(group), sim_.rng().Below(profile_.members),
+         [task, link](Node& node) { task(node.member(), link); });
+  };
+  return {to_group, link, link};
 }
 
 // --- the cluster ---------------------------------------------------------------------------------
 
 ShardCluster::ShardCluster(uint64_t seed, const Profile& profile)
-    : seed_(seed), profile_(profile), sim_(seed), table_(profile.shards) {
+    : seed_(seed),
+      profile_(profile),
+      sim_(seed),
+      logs_(profile.groups, profile.shards),
+      controllers_(sim_, profile.shards, GroupsOf(profile.groups),
+                   [this](const std::string& what) { Violate(what); }) {
   for (size_t g = 0; g < profile.groups; ++g) {
-    groups_.push_back(std::make_unique<Group>(IdOf(g), profile.shards));
+    groups_.push_back(std::make_unique<Group>(logs_.of_group(g)));
     Group& group = *groups_.back();
     group.log = std::make_unique<GroupLog>(
         sim_, profile.members,
@@ -210,11 +135,6 @@ ShardCluster::ShardCluster(uint64_t seed, const Profile& profile)
       Start(g, member);
     }
   }
-  shardctl::ConfigTable::Command::Join join;
-  join.mutable_group()->set_group_id(1);
-  join.mutable_group()->add_masters()->set_node_id(1);
-  join.mutable_group()->mutable_masters(0)->set_address("group1:1");
-  CHECK_OK(table_.Apply(join));
   for (size_t i = 0; i < profile.clients; ++i) {
     clients_.push_back(std::make_unique<Client>());
     clients_.back()->number = i;
@@ -268,31 +188,15 @@ void ShardCluster::Violate(const std::string& what) {
 }
 
 void ShardCluster::OnCommit(size_t group, RaftIndex index, const std::string& command) {
-  master::MasterMachine& truth = groups_[group]->truth;
-  const ConfigVersion before = truth.config_version();
-  if (!command.empty()) {
-    truth.Apply(index, command);
-  }
-  if (truth.config_version() != before && truth.config_version() != before.Next()) {
-    Violate(absl::StrCat("group ", group + 1, " skipped a configuration"));
-  }
-  CheckServed();
-}
-
-void ShardCluster::CheckServed() {
-  std::vector<int> served(profile_.shards);
-  for (const auto& group : groups_) {
-    group->truth.ForEachShard([&](const master::Shard& shard) {
-      if (shard.serving() && ++served[shard.id().value()] > 1) {
-        Violate(absl::StrCat("shard ", shard.id().value(), " is served by two groups", States()));
-      }
-    });
+  if (const std::string broken = logs_.Apply(group, index, command); !broken.empty()) {
+    Violate(broken + States());
   }
 }
 
 std::string ShardCluster::States() const {
-  std::string text = absl::StrCat("; configuration ", table_.current_version().value(), ", ",
-                                  table_.migrations().size(), " shards moving");
+  std::string text =
+      absl::StrCat("; configuration ", controllers_.table().current_version().value(), ", ",
+                   controllers_.table().migrations().size(), " shards moving");
   for (const auto& group : groups_) {
     absl::StrAppend(&text, "; group ", group->truth.group().value(), " at ",
                     group->truth.config_version().value(), ":");
@@ -340,9 +244,8 @@ void ShardCluster::Begin(Client& client) {
 
 GroupId ShardCluster::RouteOf(const Client& client, ShardId shard) const {
   const auto route = client.routes.find(shard);
-  return route != client.routes.end()
-             ? route->second
-             : table_.Find(table_.current_version())->owners[shard.value()];
+  return route != client.routes.end() ? route->second
+                                      : controllers_.current().owners[shard.value()];
 }
 
 // The same command until there is a definite answer.
@@ -484,7 +387,7 @@ void ShardCluster::OneFault() {
       }
       break;
     default:
-      OneConfiguration();
+      sim_.rng().OneIn(4) ? controllers_.FailAtRandom() : controllers_.ChangeAtRandom();
       break;
   }
   for (size_t m = 0; m < profile_.members; ++m) {
@@ -499,7 +402,7 @@ void ShardCluster::RunFaults(absl::Duration span) {
   while (sim_.SteadyNow().SinceOrigin() < end && violation_.empty()) {
     sim_.RunFor(absl::Milliseconds(sim_.rng().Between(5, 400)));
     if (sim_.rng().OneIn(3)) {
-      OneConfiguration();
+      controllers_.ChangeAtRandom();
     } else {
       OneFault();
     }
@@ -516,9 +419,10 @@ void ShardCluster::Converge() {
     }
   }
   const auto at_home = [this] {
-    const ShardConfig& config = *table_.Find(table_.current_version());
-    bool good = table_.migrations().empty() && std::none_of(clients_.begin(), clients_.end(),
-                                                            [](const auto& c) { return c->busy; });
+    const ShardConfig& config = controllers_.current();
+    bool good =
+        controllers_.table().migrations().empty() &&
+        std::none_of(clients_.begin(), clients_.end(), [](const auto& c) { return c->busy; });
     for (const auto& group : groups_) {
       good = good && group->truth.config_version() == config.version;
       group->truth.ForEachShard([&](const master::Shard& shard) {
@@ -550,7 +454,7 @@ void ShardCluster::Converge() {
   for (const auto& client : clients_) {
     for (const auto& [key, value] : client->values) {
       const ShardId shard = ShardOfKey(key, profile_.shards);
-      const GroupId owner = table_.Find(table_.current_version())->owners[shard.value()];
+      const GroupId owner = controllers_.current().owners[shard.value()];
       const auto object = groups_[IndexOf(owner)]->truth.FindObject(key);
       if (value.empty()) {  // read, and never written
         continue;

@@ -12,19 +12,19 @@
 
 #include "services/master/leader/member.h"
 #include "services/master/metadata/master_machine.h"
-#include "services/shardctl/core/config_table.h"
+#include "tests/sim/committed_logs.h"
 #include "tests/sim/group_log.h"
+#include "tests/sim/sim_peers.h"
 #include "tests/support/sim_scheduler.h"
 
 namespace ballast::testing {
 
 // Groups of masters between which shards move while clients write and read, in virtual time: the real
-// members with their leaders' senders and receivers of shards, the real table of configurations, and
+// members with their leaders' senders and receivers of shards, SimControllers, and
 // GroupLog for consensus. There are no chunk servers: values are inline. All chance comes from one seed.
 //
 // Oracles, the first broken rule goes to violation(); the state of a group is that of its committed log:
-//   - at most one group serves a shard
-//   - configurations are applied in order, none skipped
+//   - those of CommittedLogs and SimControllers
 //   - a request that succeeded was executed once: generations of a shard are given out once each, and there
 //     are as many as requests
 //   - a read returns the last value acknowledged before it began, or a later one
@@ -51,11 +51,10 @@ class ShardCluster {
   const std::string& violation() const { return violation_; }
   uint64_t writes() const { return writes_; }
   uint64_t reads() const { return reads_; }
-  uint64_t moves() const { return moves_; }
+  uint64_t moves() const { return logs_.migrations(); }
 
  private:
   class Node;
-  class Peers;
   struct Group;
   struct Client;
 
@@ -63,14 +62,13 @@ class ShardCluster {
   void Send(size_t group, size_t member, const std::function<void(Node&)>& task);
   absl::Duration Delay();
   bool Lost();
+  SimPeers::Network PeerNetwork();
 
   void Start(size_t group, size_t member);
   void Stop(size_t group, size_t member);
   void OnCommit(size_t group, RaftIndex index, const std::string& command);
-  void CheckServed();
 
   void OneFault();
-  void OneConfiguration();
 
   void Begin(Client& client);
   // Whom the client asks for the shard.
@@ -87,7 +85,8 @@ class ShardCluster {
   const uint64_t seed_;
   const Profile profile_;
   SimScheduler sim_;
-  shardctl::ConfigTable table_;
+  CommittedLogs logs_;
+  SimControllers controllers_;
   std::vector<std::unique_ptr<Group>> groups_;
   std::vector<std::unique_ptr<Client>> clients_;
   bool calm_ = false;  // faults have ceased
@@ -97,7 +96,6 @@ class ShardCluster {
   uint64_t next_value_ = 1;
   uint64_t writes_ = 0;
   uint64_t reads_ = 0;
-  uint64_t moves_ = 0;
   std::string violation_;
 };
 

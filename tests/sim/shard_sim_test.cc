@@ -30,7 +30,7 @@ TEST(ShardSimTest, EveryMutationIsExecutedOnceWhereverItsShardIs) {
   uint64_t moves = 0;
   for (uint64_t seed = first; seed <= last; ++seed) {
     ShardCluster cluster(seed, ProfileOf(seed));
-    cluster.RunFaults(absl::Seconds(20));
+    cluster.RunFaults(absl::Seconds(30));
     cluster.Converge();
     ASSERT_EQ(cluster.violation(), "") << "again: BALLAST_SIM_SEEDS=" << seed;
     writes += cluster.writes();

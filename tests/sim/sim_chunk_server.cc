@@ -175,8 +175,8 @@ void SimChunkServer::Register() {
 
 void SimChunkServer::WatchShardctl() {
   if (world_.network.Converse(place_.node, world_.shardctl.node())) {
-    if (!std::exchange(configured_, true)) {
-      heartbeater_->OnConfiguration(world_.shardctl.config());
+    while (world_.controllers.Advance(config_)) {
+      heartbeater_->OnConfiguration(config_);
     }
     const v1::Registry& registry = world_.shardctl.registry();
     if (registry.version() != std::exchange(registry_version_, registry.version())) {

@@ -106,7 +106,7 @@ class SimChunkServer {
   std::unique_ptr<chunkserver::Heartbeater> heartbeater_;
   bool news_posted_ = false;
   bool fatal_ = false;
-  bool configured_ = false;
+  ShardConfig config_;
   uint64_t registry_version_ = 0;
   uint64_t last_hop_ = 0;
   std::map<uint64_t, Hop> hops_;

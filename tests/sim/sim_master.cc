@@ -32,10 +32,15 @@ SimMaster::SimMaster(ChunkWorld& world, Place place, SimGroup& group,
       addresses_(std::move(addresses)),
       process_(world.sim, place_.name),
       executor_(process_.MakeExecutor()),
-      machine_(world.checker.log().group(), world.checker.log().shard_count()),
-      member_(
-          *executor_, world.sim, machine_,
-          {.cluster_id = place_.cluster_id, .seed = world.rng().Next(), .repair = place_.repair}) {
+      peers_(*executor_, world.rng(), world.controllers, PeerNetwork()),
+      machine_(world.checker.log().of_group(place_.group).group(),
+               world.checker.log().shard_count()),
+      member_(*executor_, world.sim, machine_,
+              {.cluster_id = place_.cluster_id,
+               .seed = world.rng().Next(),
+               .repair = place_.repair,
+               .peers = &peers_,
+               .image_piece_bytes = world.rng().Between(500, 10'000)}) {
   world_.streams.Listen(place_.address, place_.node, place_.cluster_id, member_);
   log_ = group.Open(place_.member, *executor_, process_.MakeExecutor(), machine_);
   executor_->Post([this] {
@@ -67,12 +72,38 @@ void SimMaster::OnRole(const ReplicatedLog::State& state) {
       state, leader == 0 || leader > addresses_.size() ? std::string() : addresses_[leader - 1]);
 }
 
+// Without `this`: messages outlive the process.
+SimPeers::Network SimMaster::PeerNetwork() const {
+  const auto link = [&world = world_](NetNode from, NetNode to) -> SimPeers::Link {
+    return [&world, from, to](std::function<void()> task) {
+      world.network.Send(from, to, std::move(task));
+    };
+  };
+  const NetNode here = place_.node;
+  const auto to_group = [&world = world_, link, here](GroupId group, SimPeers::AtMaster task) {
+    const std::vector<std::string>& members = world.masters[group.value() - 1];
+    std::string address = members[world.rng().Below(members.size())];
+    for (const std::string& other : members) {  // as a rule the caller knows who leads
+      SimMaster* const master = world.master_at(other);
+      if (master != nullptr && master->leads() && !world.rng().OneIn(10)) address = other;
+    }
+    if (world.master_at(address) == nullptr) return;
+    const NetNode there = world.master_at(address)->place().node;
+    link(here, there)([&world, address, task, back = link(there, here)] {
+      if (SimMaster* const master = world.master_at(address)) {
+        master->executor_->Post([master, task, back] { task(master->member_, back); });
+      }
+    });
+  };
+  return {to_group, link(here, world_.shardctl.node()), link(world_.shardctl.node(), here)};
+}
+
 void SimMaster::WatchShardctl() {
   if (world_.network.Converse(place_.node, world_.shardctl.node())) {
     // The first configuration may come long after the servers' lists.
-    if (!configured_ && world_.rng().OneIn(8)) {
-      configured_ = true;
-      member_.OnConfiguration(world_.shardctl.config());
+    const bool listens = config_.version.value() > 0 || world_.rng().OneIn(8);
+    while (listens && world_.controllers.Advance(config_)) {
+      member_.OnConfiguration(config_);
     }
     const v1::Registry& registry = world_.shardctl.registry();
     if (registry.version() != std::exchange(registry_version_, registry.version())) {

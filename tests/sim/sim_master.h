@@ -10,6 +10,7 @@
 #include "services/master/metadata/master_machine.h"
 #include "tests/sim/chunk_world.h"
 #include "tests/sim/sim_group.h"
+#include "tests/sim/sim_peers.h"
 #include "tests/sim/sim_process.h"
 
 namespace ballast::testing {
@@ -27,6 +28,7 @@ class SimMaster {
     size_t member = 0;
     std::string cluster_id;
     master::RepairLimits repair = {};
+    size_t group = 0;  // its id is one more
   };
 
   SimMaster(ChunkWorld& world, Place place, SimGroup& group, std::vector<std::string> addresses);
@@ -48,6 +50,7 @@ class SimMaster {
  private:
   void OnRole(const ReplicatedLog::State& state);
   void WatchShardctl();
+  SimPeers::Network PeerNetwork() const;
   using Complete = std::function<absl::Status(MasterAnswer&)>;
   void Mutate(master::mlog::Command command, MasterReply reply, Complete complete = nullptr);
   void HandleNow(const MasterRequest& request, MasterReply reply);
@@ -61,11 +64,12 @@ class SimMaster {
   const std::vector<std::string> addresses_;  // of the group's members
   SimProcess process_;
   std::unique_ptr<Executor> executor_;
+  SimPeers peers_;
   master::MasterMachine machine_;
   master::Member member_;
   std::unique_ptr<ReplicatedLog> log_;
   uint64_t registry_version_ = 0;
-  bool configured_ = false;
+  ShardConfig config_;
 };
 
 }  // namespace ballast::testing
