@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/gathering_master_api.h"
 
-#include <algorithm>
+#include <atomic>
 #include <deque>
 #include <map>
 #include <string>
@@ -12,7 +12,7 @@
 #include "absl/synchronization/mutex.h"
 #include "client/batch_size.h"
 #include "client/outcome.h"
-#include "common/env/steady_condition.h"
+#include "common/env/semaphore.h"
 
 namespace ballast::client {
 namespace {
@@ -46,11 +46,11 @@ struct Waiting {
     kSends,  // its own thread sends it, and all that is queued
     kDone,
   };
-  State state = State::kQueued;
-  v1::BatchRequest request;  // moved away when it is sent
-  absl::Status status;       // of the whole batch that it went with
+  std::atomic<State> state = State::kQueued;  // `status` and `response` are set before kDone
+  v1::BatchRequest request;                   // moved away when it is sent
+  absl::Status status;                        // of the whole batch that it went with
   v1::BatchResponse response;
-  SteadyCondition changed;
+  Semaphore woken;  // by another state, or by its cancellation
 };
 
 class GatheringMasterApi final : public MasterApi {
@@ -66,7 +66,6 @@ class GatheringMasterApi final : public MasterApi {
     Lane& lane = LaneTo(address);
     if (TryBegin(lane)) {
       const absl::Status status = inner_->Run(address, context, call);
-      absl::MutexLock lock(&lane.mu);
       EndTurn(lane);
       return status;
     }
@@ -127,38 +126,40 @@ class GatheringMasterApi final : public MasterApi {
   }
 
   // The call that has waited longest goes next, with all that it can take along.
-  static void EndTurn(Lane& lane) ABSL_EXCLUSIVE_LOCKS_REQUIRED(lane.mu) {
-    if (lane.queue.empty()) {
-      --lane.under_way;
-      return;
+  static void EndTurn(Lane& lane) {
+    std::shared_ptr<Waiting> next;
+    {
+      absl::MutexLock lock(&lane.mu);
+      if (lane.queue.empty()) {
+        --lane.under_way;
+        return;
+      }
+      // Out of the queue: the next turn to end must find another one.
+      next = std::move(lane.queue.front());
+      lane.queue.pop_front();
+      next->state = Waiting::State::kSends;
     }
-    // Out of the queue: the next turn to end must find another one.
-    const std::shared_ptr<Waiting> next = std::move(lane.queue.front());
-    lane.queue.pop_front();
-    next->state = Waiting::State::kSends;
-    next->changed.NotifyAll();
+    next->woken.Post();
   }
 
   // Until it is done, or to be sent by this thread; false: the caller has no more time for it.
   static bool Await(Lane& lane, const std::shared_ptr<Waiting>& own, const CallContext& context) {
-    const Cancellation::Hook hook(context.cancel, [&] { own->changed.NotifyAll(); });
-    const auto ready = [&] {
-      return own->state == Waiting::State::kSends || own->state == Waiting::State::kDone;
-    };
-    absl::MutexLock lock(&lane.mu);
-    if (lane.under_way < kUnderWayMax) {
-      ++lane.under_way;
-      own->state = Waiting::State::kSends;
-      return true;
+    {
+      absl::MutexLock lock(&lane.mu);
+      if (lane.under_way < kUnderWayMax) {
+        ++lane.under_way;
+        own->state = Waiting::State::kSends;
+        return true;
+      }
+      lane.queue.push_back(own);
     }
-    lane.queue.push_back(own);
-    own->changed.WaitFor(lane.mu, context.timeout, [&] {
-      return ready() || (context.cancel != nullptr && context.cancel->cancelled());
-    });
-    if (!ready()) {
-      lane.queue.erase(std::remove(lane.queue.begin(), lane.queue.end(), own), lane.queue.end());
+    const Cancellation::Hook hook(context.cancel, [&] { own->woken.Post(); });
+    own->woken.WaitFor(context.timeout);
+    if (own->state == Waiting::State::kQueued) {
+      absl::MutexLock lock(&lane.mu);
+      std::erase(lane.queue, own);  // from now on it gets no turn
     }
-    return ready();
+    return own->state != Waiting::State::kQueued;
   }
 
   // Sends this thread's own call with what is queued.
@@ -184,7 +185,6 @@ class GatheringMasterApi final : public MasterApi {
     if (status.ok() && response.outcomes_size() != request.operations_size()) {
       status = absl::InternalError("the master answered another number of operations");
     }
-    absl::MutexLock lock(&lane.mu);
     int next = 0;
     for (const std::shared_ptr<Waiting>& part : parts) {
       part->status = status;
@@ -192,7 +192,7 @@ class GatheringMasterApi final : public MasterApi {
         part->response.add_outcomes()->Swap(response.mutable_outcomes(next++));
       }
       part->state = Waiting::State::kDone;
-      part->changed.NotifyAll();
+      part->woken.Post();
     }
     EndTurn(lane);
   }

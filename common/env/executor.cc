@@ -4,10 +4,8 @@
 #include <pthread.h>
 
 #include <algorithm>
-#include <condition_variable>
 #include <deque>
 #include <map>
-#include <mutex>
 #include <optional>
 #include <thread>
 #include <utility>
@@ -17,6 +15,7 @@
 #include "absl/synchronization/mutex.h"
 #include "common/base/check.h"
 #include "common/env/clock.h"
+#include "common/env/semaphore.h"
 
 namespace ballast {
 namespace {
@@ -24,35 +23,6 @@ namespace {
 void NameThisThread(const std::string& name) {
   pthread_setname_np(pthread_self(), name.substr(0, 15).c_str());
 }
-
-// Wakes one thread that waits for it. Abseil's waits with a timeout end by the wall clock: one that
-// is set back by an hour would let every timer come an hour late. This one ends by the steady
-// clock.
-class Alarm {
- public:
-  // The wait that is under way, or else the next one, ends.
-  void Ring() {
-    // Notified with the lock held: whoever it wakes may end the executor, and this with it.
-    const std::lock_guard<std::mutex> lock(mu_);
-    rung_ = true;
-    condition_.notify_one();
-  }
-
-  // Until Ring or `at_most` is over; may also end earlier.
-  void Wait(absl::Duration at_most) {
-    std::unique_lock<std::mutex> lock(mu_);
-    condition_.wait_for(lock, absl::ToChronoNanoseconds(std::min(at_most, kWaitMax)),
-                        [this] { return rung_; });
-    rung_ = false;
-  }
-
- private:
-  static constexpr absl::Duration kWaitMax = absl::Hours(1);
-
-  std::mutex mu_;  // a leaf
-  std::condition_variable condition_;
-  bool rung_ = false;
-};
 
 class ThreadExecutor final : public Executor {
  public:
@@ -67,7 +37,7 @@ class ThreadExecutor final : public Executor {
       absl::MutexLock lock(&mu_);
       stopping_ = true;
     }
-    alarm_.Ring();
+    alarm_.Post();
     CHECK(std::this_thread::get_id() != thread_.get_id()) << "an executor cannot destroy itself";
     thread_.join();
   }
@@ -80,7 +50,7 @@ class ThreadExecutor final : public Executor {
       ring = std::exchange(asleep_, false);
     }
     if (ring) {
-      alarm_.Ring();
+      alarm_.Post();
     }
   }
 
@@ -96,7 +66,7 @@ class ThreadExecutor final : public Executor {
       ring = due.SinceOrigin() < watched_due_ && std::exchange(asleep_, false);
     }
     if (ring) {
-      alarm_.Ring();
+      alarm_.Post();
     }
     return id;
   }
@@ -143,7 +113,7 @@ class ThreadExecutor final : public Executor {
         }
       }
       if (due.has_value()) {
-        alarm_.Wait(*due - RealClock().SteadyNow().SinceOrigin());
+        alarm_.WaitFor(*due - RealClock().SteadyNow().SinceOrigin());
       } else {
         task();
       }
@@ -179,7 +149,7 @@ class ThreadExecutor final : public Executor {
   bool asleep_ ABSL_GUARDED_BY(mu_) = false;
   absl::Duration watched_due_ ABSL_GUARDED_BY(mu_) = absl::InfiniteDuration();  // while asleep
   TimerId next_timer_ ABSL_GUARDED_BY(mu_) = 1;
-  Alarm alarm_;
+  Semaphore alarm_;
   std::thread thread_;  // last: starts when everything above exists
 };
 

@@ -23,6 +23,7 @@ std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, absl::Dur
   args.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, third_ms);
   args.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 0);  // see grpc_server.cc
   args.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
+  args.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);  // callers do that; gRPC would keep a copy of each call
   args.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   // Servers come back within seconds; the default would wait up to two minutes.
   args.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 100);

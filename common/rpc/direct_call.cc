@@ -11,27 +11,29 @@ void DirectCall::Begin(std::shared_ptr<DirectCall> self) {
 }
 
 void DirectCall::Finish(const absl::Status& status) {
-  std::shared_ptr<DirectCall> self;  // ends behind the lock
-  absl::MutexLock lock(&mu_);
-  self = std::move(self_);
-  if (!outcome_.has_value()) {
-    outcome_ = status.ok() ? status : FromGrpc(ToGrpc(status));
-    changed_.NotifyAll();
+  std::shared_ptr<DirectCall> self;
+  {
+    absl::MutexLock lock(&mu_);
+    self = std::move(self_);
+    if (!outcome_.has_value()) {
+      outcome_ = status.ok() ? status : FromGrpc(ToGrpc(status));
+    }
   }
+  ended_.Post();
 }
 
 void DirectCall::Cancel() {
   absl::MutexLock lock(&mu_);
   if (!outcome_.has_value()) {
     outcome_ = absl::CancelledError("cancelled");
-    changed_.NotifyAll();
+    ended_.Post();
   }
 }
 
 absl::Status DirectCall::Wait(absl::Duration timeout, google::protobuf::Message* response_out) {
+  ended_.WaitFor(timeout);
   absl::MutexLock lock(&mu_);
-  const auto ended = [this]() ABSL_NO_THREAD_SAFETY_ANALYSIS { return outcome_.has_value(); };
-  if (!changed_.WaitFor(mu_, timeout, ended)) {
+  if (!outcome_.has_value()) {
     outcome_ = absl::DeadlineExceededError("no answer in time");
   }
   if (outcome_->ok()) {

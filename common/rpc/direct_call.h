@@ -11,7 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "common/env/steady_condition.h"
+#include "common/env/semaphore.h"
 #include "google/protobuf/message.h"
 
 namespace ballast {
@@ -38,7 +38,7 @@ class DirectCall : public grpc::CallbackServerContext {
   virtual google::protobuf::Message& response() = 0;
 
   absl::Mutex mu_;
-  SteadyCondition changed_;
+  Semaphore ended_;  // finished or cancelled
   std::optional<absl::Status> outcome_ ABSL_GUARDED_BY(mu_);
   std::shared_ptr<DirectCall> self_ ABSL_GUARDED_BY(mu_);
 };

@@ -20,7 +20,7 @@ BANNED = [
     ("the wall clock", r"\bsystem_clock\s*::\s*now\b|\bgettimeofday\b|\btime\s*\(\s*(nullptr|NULL|0)\s*\)",
      r"$^"),
     ("a clock behind common/env/clock.h's back", r"\bsteady_clock\s*::\s*now\b|\bclock_gettime\b",
-     r"common/env/clock\.cc$|bench/"),
+     r"common/env/(clock\.cc|semaphore\.h)$|bench/"),
     ("absl::Now(); deadlines are made by common/rpc/deadline.h", r"\babsl::Now\s*\(",
      r"common/env/clock\.cc$|bench/|tests/"),
     ("a wait that ends by the wall clock; use common/env/steady_condition.h",
