@@ -74,6 +74,9 @@ struct ChunkReadRequest {
   uint64_t offset_bytes = 0;
   uint64_t length_bytes = 0;  // 0: to the end; cut at the end of the chunk
   absl::Duration timeout = absl::Minutes(2);
+  // Where the sink is going to put the `length_bytes`, if that is known. They may be read to there at once, and are
+  // given to the sink all the same; what it was not given is unverified.
+  char* destination = nullptr;
 };
 
 struct ChunkReadResult {

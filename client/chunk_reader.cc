@@ -107,6 +107,7 @@ void ChunkReader::TryReplica(const Piece& piece, const v1::ReplicaLocation& repl
   request.offset_bytes = piece.begin + attempt.delivered;
   request.length_bytes = wanted;
   request.timeout = kReadTimeout;
+  request.destination = piece.destination == nullptr ? nullptr : piece.destination + offset;
   const ChunkReadResult result = transport_.ReadChunk(request, sink);
 
   if (!sink_status.ok()) {

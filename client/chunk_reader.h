@@ -24,7 +24,8 @@ struct Piece {
   v1::ChunkInfo chunk;
   uint64_t begin = 0;  // in the chunk, half-open
   uint64_t end = 0;
-  uint64_t out_offset = 0;  // of `begin` in the range being read
+  uint64_t out_offset = 0;      // of `begin` in the range being read
+  char* destination = nullptr;  // as in ChunkReadRequest
 
   uint64_t length() const { return end - begin; }
   bool IsWholeChunk() const { return begin == 0 && end == chunk.length_bytes(); }

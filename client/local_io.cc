@@ -26,6 +26,8 @@ constexpr absl::Duration kAnswerTimeout = absl::Seconds(1);
 constexpr int kAnswerTimeoutsMax = 60;
 // A server that is not on this machine may come to be, but not often.
 constexpr absl::Duration kElsewhereFor = absl::Seconds(10);
+// So much is still in the processor's cache when it has been read and is checked.
+constexpr uint64_t kCachedBytes = KiB(256);
 constexpr size_t kIdleMax = 32;
 constexpr size_t kServersMax = 65536;
 
@@ -94,21 +96,21 @@ std::unique_ptr<SharedBuffer> SharedBuffer::Make() {
 SharedBuffer::~SharedBuffer() { munmap(data_, 2 * kPartBytes); }
 
 LocalIo::Socket LocalIo::Take(const std::string& address) {
-  std::vector<Socket> dead;  // closed outside the lock
-  {
-    absl::MutexLock lock(&mu_);
+  while (true) {
+    absl::ReleasableMutexLock lock(&mu_);
     std::vector<Socket>& idle = idle_[address];
-    while (!idle.empty()) {
-      Socket socket = std::move(idle.back());
-      idle.pop_back();
-      if (socket->IsIdle()) {
-        return socket;
+    if (idle.empty()) {
+      const auto it = elsewhere_.find(address);
+      if (it != elsewhere_.end() && RealClock().SteadyNow() < it->second) {
+        return nullptr;
       }
-      dead.push_back(std::move(socket));
+      break;
     }
-    const auto it = elsewhere_.find(address);
-    if (it != elsewhere_.end() && RealClock().SteadyNow() < it->second) {
-      return nullptr;
+    Socket socket = std::move(idle.back());
+    idle.pop_back();
+    lock.Release();
+    if (socket->IsIdle()) {
+      return socket;
     }
   }
   auto socket = LocalSocket::Connect(absl::StrCat("ballast/", address), kAnswerTimeout);
@@ -160,16 +162,20 @@ absl::StatusOr<bool> LocalIo::Read(const ChunkReadRequest& request, RangeReceive
       static_cast<uint64_t>(chunk.block_crc32c_size()) != BlockCount(length)) {
     return false;
   }
-  const std::unique_ptr<BufferPool::Buffer> buffer = buffers_->Take();
   const uint64_t end = request.length_bytes == 0
                            ? length
                            : std::min(length, request.offset_bytes + request.length_bytes);
+  const bool in_place = request.destination != nullptr && request.offset_bytes % kBlockBytes == 0 &&
+                        (end == length || end % kBlockBytes == 0);
+  const std::unique_ptr<BufferPool::Buffer> buffer = in_place ? nullptr : buffers_->Take();
+  const uint64_t step = in_place ? kCachedBytes : buffer->size();
   for (uint64_t at = request.offset_bytes / kBlockBytes * kBlockBytes; at < end;) {
     // Whole blocks, of which the chunk's last may be short.
-    const uint64_t wanted = std::min(
-        {uint64_t{buffer->size()}, length - at, CeilDiv(end - at, kBlockBytes) * kBlockBytes});
-    uint64_t got =
-        ReadCached(answer->file.get(), chunk.data_offset_bytes() + at, wanted, buffer->data());
+    const uint64_t wanted =
+        std::min({step, length - at, CeilDiv(end - at, kBlockBytes) * kBlockBytes});
+    char* const data =
+        in_place ? request.destination + (at - request.offset_bytes) : buffer->data();
+    uint64_t got = ReadCached(answer->file.get(), chunk.data_offset_bytes() + at, wanted, data);
     if (got < wanted) {
       got = got / kBlockBytes * kBlockBytes;
     }
@@ -182,7 +188,7 @@ absl::StatusOr<bool> LocalIo::Read(const ChunkReadRequest& request, RangeReceive
     }
     absl::Status sunk;
     const absl::Status taken =
-        receiver.TakePieces(at, {absl::string_view(buffer->data(), got)}, blocks,
+        receiver.TakePieces(at, {absl::string_view(data, got)}, blocks,
                             [&](absl::string_view bytes) { return sunk = sink(bytes); });
     RETURN_IF_ERROR(sunk);
     if (!taken.ok()) {

@@ -22,7 +22,7 @@ namespace ballast::client {
 // Memory that other processes can be given as a file. Two parts of a chunk fit.
 class SharedBuffer {
  public:
-  static constexpr uint64_t kPartBytes = kBulkPayloadBytesMax;
+  static constexpr uint64_t kPartBytes = KiB(256);
 
   // Null: the system has no such files.
   static std::unique_ptr<SharedBuffer> Make();

@@ -46,14 +46,14 @@ class RangeReader {
       absl::MutexLock lock(&mu_);
       workers_ = static_cast<int>(count);
     }
-    if (pieces == 1) {
+    if (count == 1 && sink_.unordered()) {
       WorkerMain();
     }
-    for (uint64_t i = 0; pieces > 1 && i < count; ++i) {
+    for (uint64_t i = 0; count > 1 && i < count; ++i) {
       threads.emplace_back([this] { WorkerMain(); });
     }
     if (!sink_.unordered()) {
-      DeliverInOrder();
+      DeliverInOrder(/*fetches=*/count == 1);
     }
     for (std::thread& thread : threads) {
       thread.join();
@@ -66,7 +66,6 @@ class RangeReader {
   struct Buffer {
     std::unique_ptr<char[]> bytes;
     uint64_t length = 0;
-    bool filled = false;
     Piece piece;
     Crc32c crc32c;
   };
@@ -108,27 +107,25 @@ class RangeReader {
     return failure_.ok();
   }
 
-  void WorkerMain() {
-    while (true) {
-      Piece piece;
-      uint64_t index = 0;
-      const auto more = NextPiece(&piece, &index);
-      if (!more.ok()) {
-        Fail(more.status());
-        break;
-      }
-      if (!*more) {
-        break;
-      }
-      const absl::Status status =
-          sink_.unordered() ? ReadIntoSink(piece) : ReadIntoBuffer(std::move(piece), index);
-      if (!status.ok()) {
-        Fail(status);
-        break;
-      }
+  // False: there is no more, or the Get has failed.
+  bool FetchNext() {
+    Piece piece;
+    uint64_t index = 0;
+    const auto more = NextPiece(&piece, &index);
+    absl::Status status = more.status();
+    if (more.value_or(false)) {
+      status = sink_.unordered() ? ReadIntoSink(piece) : ReadIntoBuffer(std::move(piece), index);
+    } else if (status.ok() && stop_.cancelled()) {
+      status = absl::CancelledError("cancelled");
     }
-    if (get_.cancel != nullptr && get_.cancel->cancelled()) {
-      Fail(absl::CancelledError("cancelled"));
+    if (!status.ok()) {
+      Fail(status);
+    }
+    return status.ok() && *more;
+  }
+
+  void WorkerMain() {
+    while (FetchNext()) {
     }
     absl::MutexLock lock(&mu_);
     --workers_;
@@ -151,12 +148,14 @@ class RangeReader {
 
   absl::Status ReadIntoBuffer(Piece piece, uint64_t index) {
     Buffer buffer = TakeBuffer(piece.length());
+    piece.destination = buffer.bytes.get();
     ASSIGN_OR_RETURN(buffer.crc32c,
                      reader_.Read(piece, [&](uint64_t offset, absl::string_view bytes) {
-                       std::copy(bytes.begin(), bytes.end(), buffer.bytes.get() + offset);
+                       if (bytes.data() != piece.destination + offset) {
+                         std::copy(bytes.begin(), bytes.end(), piece.destination + offset);
+                       }
                        return absl::OkStatus();
                      }));
-    buffer.filled = true;
     buffer.piece = std::move(piece);
     absl::MutexLock lock(&mu_);
     ready_[index] = std::move(buffer);
@@ -179,10 +178,14 @@ class RangeReader {
     return buffer;
   }
 
-  void DeliverInOrder() {
+  // `fetches`: there are no workers.
+  void DeliverInOrder(bool fetches) {
     Crc32c chunk_crc;
     bool from_start = false;  // chunk_crc covers the chunk from its first byte
     for (uint64_t offset = begin_; offset < end_;) {
+      if (fetches && !FetchNext()) {
+        return;
+      }
       Buffer buffer;
       {
         absl::MutexLock lock(&mu_);

@@ -138,7 +138,7 @@ void PrepareClient(client::ClientOptions& options) {
   options.stream_chunk_bytes = MiB(4);
   options.puts_in_flight = 2;
   options.ordered_piece_bytes = MiB(1);
-  options.gets_in_flight = 2;
+  options.gets_in_flight = 1;  // the socket's buffer is sent while the next piece is read
 }
 
 struct Endpoint::State {
