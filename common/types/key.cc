@@ -11,7 +11,8 @@ namespace {
 
 bool IsUtf8(absl::string_view text, bool cut) {
   while (!text.empty()) {
-    const size_t bytes = Utf8CharacterBytes(text, cut);
+    const size_t bytes =
+        static_cast<unsigned char>(text.front()) < 0x80 ? 1 : Utf8CharacterBytes(text, cut);
     if (bytes == 0) {
       return false;
     }

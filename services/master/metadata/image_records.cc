@@ -11,8 +11,8 @@ namespace {
 
 constexpr size_t kFrameBytes = 8;
 
-void AppendU32(std::string& out, uint32_t value) {
-  for (int shift = 0; shift < 32; shift += 8) out.push_back(static_cast<char>(value >> shift));
+void WriteU32(char* out, uint32_t value) {
+  for (int shift = 0; shift < 32; shift += 8) *out++ = static_cast<char>(value >> shift);
 }
 
 uint32_t ReadU32(absl::string_view bytes) {
@@ -24,11 +24,13 @@ uint32_t ReadU32(absl::string_view bytes) {
 }  // namespace
 
 void ImageWriter::AppendFrame(const v1::master_log::ImageRecord& record) {
-  const std::string body = record.SerializeAsString();
-  CHECK_LE(body.size(), kImageRecordBytesMax);
-  AppendU32(bytes_, static_cast<uint32_t>(body.size()));
-  AppendU32(bytes_, ComputeCrc32c(body).value);
-  bytes_ += body;
+  const size_t length = record.ByteSizeLong();
+  CHECK_LE(length, kImageRecordBytesMax);
+  bytes_.resize(bytes_.size() + kFrameBytes + length);
+  char* const body = bytes_.data() + bytes_.size() - length;
+  record.SerializeWithCachedSizesToArray(reinterpret_cast<uint8_t*>(body));
+  WriteU32(body - kFrameBytes, static_cast<uint32_t>(length));
+  WriteU32(body - kFrameBytes + 4, ComputeCrc32c({body, length}).value);
 }
 
 void ImageWriter::Append(const v1::master_log::ImageRecord& record) {

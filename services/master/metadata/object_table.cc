@@ -100,6 +100,11 @@ std::optional<ObjectRecord> ObjectTable::Put(ObjectRecord record) {
   return record;
 }
 
+void ObjectTable::Append(ObjectRecord record) {
+  Keep(record.key());
+  state_->objects.insert(state_->objects.end(), std::move(record));
+}
+
 bool ObjectTable::Erase(absl::string_view key) {
   Keep(key);
   const auto it = state_->objects.find(key);

@@ -64,7 +64,10 @@ class ObjectRecord {
   size_t memory_bytes() const { return sizeof(*this) + BlockBytes(); }
 
   // The record will be read soon: for those who read many, and know which before they look at the first.
-  void Prefetch() const { __builtin_prefetch(block_); }
+  void Prefetch() const {
+    __builtin_prefetch(block_);
+    __builtin_prefetch(block_ + 64);
+  }
 
  private:
   friend class ObjectCut;
@@ -106,6 +109,9 @@ class ObjectTable {
 
   // Inserts, or replaces the object of the same key and returns that.
   std::optional<ObjectRecord> Put(ObjectRecord record);
+
+  // Put without a search. Requires: its key is behind all others.
+  void Append(ObjectRecord record);
 
   // Removes; false if there was none.
   bool Erase(absl::string_view key);
@@ -161,11 +167,15 @@ class ObjectCut {
   template <typename Fn>
   bool Read(Fn&& fn) {
     auto now = state_->objects.upper_bound(read_);
+    auto ahead = now;
+    for (int i = 0; i < kPrefetched && ahead != state_->objects.end(); ++i) ++ahead;
     while (now != state_->objects.end() || !kept_.empty()) {
+      if (ahead != state_->objects.end()) (ahead++)->Prefetch();
       const auto kept = kept_.begin();
       const bool is_kept =
           kept != kept_.end() && (now == state_->objects.end() || kept->first <= now->key());
-      read_ = is_kept ? kept->first : std::string(now->key());
+      const absl::string_view key = is_kept ? absl::string_view(kept->first) : now->key();
+      read_.assign(key.data(), key.size());
       bool more = true;
       if (!is_kept) {
         more = fn(*now);
@@ -181,6 +191,7 @@ class ObjectCut {
 
  private:
   friend class ObjectTable;
+  static constexpr int kPrefetched = 8;  // records lie anywhere in memory
   void Keep(absl::string_view key, const ObjectRecord* record);
 
   std::shared_ptr<ObjectTable::State> state_;

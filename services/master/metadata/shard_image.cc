@@ -97,7 +97,7 @@ class Shard::Importer {
   bool ClaimChunks(const ObjectRecord& object);
 
   Shard& shard_;
-  std::string last_key_;
+  ObjectFacts last_;  // of the latest object; its memory is used again
   uint64_t next_sequence_ = 1;
   uint64_t received_bytes_ = 0;
   int last_case_ = mlog::ImageRecord::kShardHeader;
@@ -138,7 +138,7 @@ absl::StatusOr<Shard::ImageStamp> Shard::Importer::ImportHeader(const mlog::Imag
 }
 
 bool Shard::Importer::ImportObject(const mlog::Object& proto) {
-  if (proto.key() <= last_key_ || !shard_.CheckKey(proto.key()).ok()) return false;
+  if (proto.key() <= last_.key || !shard_.CheckKey(proto.key()).ok()) return false;
   if (proto.generation() == 0 || proto.generation() > shard_.last_generation_) return false;
   absl::StatusOr<MetadataList> metadata = CheckedMetadata(proto.metadata());
   if (!metadata.ok()) return false;
@@ -153,8 +153,8 @@ bool Shard::Importer::ImportObject(const mlog::Object& proto) {
              proto.wanted_replicas() > kReplicasMax) {
     return false;
   }
-  last_key_ = proto.key();
-  ObjectFacts facts;
+  ObjectFacts& facts = last_;
+  facts.chunks.clear();
   facts.key = proto.key();
   facts.generation = Generation(proto.generation());
   facts.size_bytes = proto.size_bytes();
@@ -170,7 +170,7 @@ bool Shard::Importer::ImportObject(const mlog::Object& proto) {
     facts.chunks.push_back({run.first_sequence(), run.count()});
   }
   facts.metadata = *std::move(metadata);
-  shard_.objects_.Put(ObjectRecord(facts));
+  shard_.objects_.Append(ObjectRecord(facts));
   return true;
 }
 

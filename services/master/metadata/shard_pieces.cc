@@ -12,7 +12,8 @@ namespace {
 constexpr uint64_t kChunkBytes = 16;  // of an image, about
 
 void ExportObject(const ObjectRecord& record, mlog::Object& out) {
-  out.set_key(std::string(record.key()));
+  out.Clear();  // keeps its memory, as a cleared record would not
+  out.mutable_key()->assign(record.key().data(), record.key().size());
   out.set_generation(record.generation().value());
   out.set_size_bytes(record.size_bytes());
   out.set_crc32c(record.crc32c().value);
@@ -20,7 +21,7 @@ void ExportObject(const ObjectRecord& record, mlog::Object& out) {
   out.set_modified_unix_ms(record.modified_unix_ms());
   ToProtos(record.metadata(), *out.mutable_metadata());
   out.set_is_inline(record.is_inline());
-  out.set_inline_data(std::string(record.inline_data()));
+  out.mutable_inline_data()->assign(record.inline_data().data(), record.inline_data().size());
   for (const Run& run : record.chunks()) {
     mlog::Run& part = *out.add_chunks();
     part.set_first_sequence(run.first);
@@ -52,7 +53,6 @@ std::string ShardPieces::Next(size_t bytes) {
   mlog::ImageRecord record;
   const auto has_room = [&] { return writer_.size() < bytes; };
   const auto append = [&](const ObjectRecord& object) {
-    record.Clear();
     ExportObject(object, *record.mutable_object());
     const size_t before = writer_.size();
     writer_.Append(record);
