@@ -45,7 +45,8 @@ void ExpiryLoop::Tick() {
        looked < shard_count && outstanding_ < options_.commands_max && handles_left > 0; ++looked) {
     const Shard* shard = machine_.FindShard(next_);
     next_ = ShardId((next_.value() + 1) % shard_count);
-    if (shard != nullptr && shard->serving()) ProposeFor(*shard, now_ms, handles_left);
+    // Of a shard that leaves, the next owner ends what is due: whoever fetches it would have to begin anew.
+    if (shard != nullptr && shard->owned()) ProposeFor(*shard, now_ms, handles_left);
   }
 }
 
@@ -70,16 +71,13 @@ void ExpiryLoop::ProposeFor(const Shard& shard, uint64_t now_ms, uint64_t& handl
   const auto had_time = [awake_ms](uint64_t idle_ms) {
     return awake_ms >= std::min(idle_ms, kRenewalMsMax);
   };
-  // Of a shard that leaves, the next owner ends them: whoever fetches it would have to begin anew.
-  if (shard.owned()) {
-    mlog::Command drafts = command;
-    for (DraftId id : shard.drafts().Due(now_ms, kExpireMax)) {
-      if (had_time(shard.drafts().Find(id)->expiry_ms)) {
-        drafts.mutable_expire_drafts()->add_draft_ids(id.value());
-      }
+  mlog::Command drafts = command;
+  for (DraftId id : shard.drafts().Due(now_ms, kExpireMax)) {
+    if (had_time(shard.drafts().Find(id)->expiry_ms)) {
+      drafts.mutable_expire_drafts()->add_draft_ids(id.value());
     }
-    if (drafts.has_expire_drafts()) Propose(std::move(drafts));
   }
+  if (drafts.has_expire_drafts()) Propose(std::move(drafts));
   if (shard.doomed().HasDue(now_ms)) {
     const uint64_t handles =
         std::min<uint64_t>({handles_left, shard.doomed().handle_count(), kRemoveDoomedMax});
@@ -88,7 +86,7 @@ void ExpiryLoop::ProposeFor(const Shard& shard, uint64_t now_ms, uint64_t& handl
     remove.mutable_remove_doomed()->set_handles_max(static_cast<uint32_t>(handles));
     Propose(std::move(remove));
   }
-  if (!shard.owned() || session_idle_ms_ == 0 || !had_time(session_idle_ms_)) return;
+  if (session_idle_ms_ == 0 || !had_time(session_idle_ms_)) return;
   if (const auto idle = shard.sessions().Idle(session_idle_ms_, now_ms, kExpireMax);
       !idle.empty()) {
     mlog::Command expire = command;

@@ -115,7 +115,7 @@ void ShardSender::Record(ShardId shard, uint64_t now_ms, const mlog::Command& co
   if (it == fetches_.end()) {
     return;
   }
-  if (command.has_expire_drafts() || command.has_expire_sessions()) {
+  if (command.has_expire_drafts() || command.has_expire_sessions() || command.has_remove_doomed()) {
     // What these do depends on the clock, and the receiver has another one. The next image tells.
     fetches_.erase(it);
     return;
