@@ -26,6 +26,9 @@ using Outcome = v1::BatchResponse::Outcome;
 // Calls under way to one master before others begin to wait: one is being answered while the next
 // one is read.
 constexpr int kUnderWayMax = 2;
+// But only one while batches have so many calls: two would be half as long, and cost the group twice the messages
+// and syncs.
+constexpr size_t kCrowd = 8;
 // A longer Batch of the caller's own has nothing to gain.
 constexpr int kOperationsMax = 16;
 
@@ -86,6 +89,7 @@ class GatheringMasterApi final : public MasterApi {
   struct Lane {
     absl::Mutex mu;
     int under_way ABSL_GUARDED_BY(mu) = 0;
+    int under_way_max ABSL_GUARDED_BY(mu) = kUnderWayMax;
     std::deque<std::shared_ptr<Waiting>> queue ABSL_GUARDED_BY(mu);
   };
 
@@ -118,7 +122,7 @@ class GatheringMasterApi final : public MasterApi {
 
   static bool TryBegin(Lane& lane) {
     absl::MutexLock lock(&lane.mu);
-    if (lane.under_way == kUnderWayMax) {
+    if (lane.under_way >= lane.under_way_max) {
       return false;
     }
     ++lane.under_way;
@@ -130,7 +134,7 @@ class GatheringMasterApi final : public MasterApi {
     std::shared_ptr<Waiting> next;
     {
       absl::MutexLock lock(&lane.mu);
-      if (lane.queue.empty()) {
+      if (lane.queue.empty() || lane.under_way > lane.under_way_max) {
         --lane.under_way;
         return;
       }
@@ -146,7 +150,7 @@ class GatheringMasterApi final : public MasterApi {
   static bool Await(Lane& lane, const std::shared_ptr<Waiting>& own, const CallContext& context) {
     {
       absl::MutexLock lock(&lane.mu);
-      if (lane.under_way < kUnderWayMax) {
+      if (lane.under_way < lane.under_way_max) {
         ++lane.under_way;
         own->state = Waiting::State::kSends;
         return true;
@@ -178,6 +182,7 @@ class GatheringMasterApi final : public MasterApi {
           *request.add_operations() = std::move(operation);
         }
       }
+      lane.under_way_max = parts.size() >= kCrowd ? 1 : kUnderWayMax;
     }
     v1::BatchResponse response;
     absl::Status status =
