@@ -6,6 +6,7 @@
 #include <grpcpp/generic/generic_stub.h>
 
 #include <algorithm>
+#include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -267,6 +268,51 @@ absl::StatusOr<ChunkWriteResult> ChunkIo::WriteChunk(const ChunkWriteRequest& re
   result.length_bytes = messages.length_bytes();
   result.crc32c = messages.crc32c();
   result.server_ids.assign(response.server_ids().begin(), response.server_ids().end());
+  return result;
+}
+
+absl::StatusOr<ChunkWriteResult> ChunkIo::CopyChunk(const ChunkWriteRequest& request,
+                                                    const v1::CopyChunkRequest& from) {
+  RETURN_IF_ERROR(ValidateWrite(request));
+  std::vector<absl::StatusOr<Crc32c>> copies(request.chain.size());
+  const auto copy_to = [&](size_t i) -> absl::StatusOr<Crc32c> {
+    v1::CopyChunkRequest wire = from;
+    wire.set_handle(request.handle.value());
+    wire.set_server_id(request.chain[i].server_id());
+    // A server that has the bytes needs no network.
+    std::stable_partition(
+        wire.mutable_sources()->pointer_begin(), wire.mutable_sources()->pointer_end(),
+        [&](const v1::ReplicaLocation* source) { return source->server_id() == wire.server_id(); });
+    grpc::ClientContext context;
+    PrepareContext(context, impl_->options.cluster_id, request.timeout);
+    v1::CopyChunkResponse response;
+    RETURN_IF_ERROR(FromGrpc(v1::ChunkData::NewStub(impl_->control.Get(request.chain[i].address()))
+                                 ->CopyChunk(&context, wire, &response)));
+    return Crc32c{response.crc32c()};
+  };
+  {
+    std::vector<std::jthread> others;
+    for (size_t i = 1; i < copies.size(); ++i) {
+      others.emplace_back([&, i] { copies[i] = copy_to(i); });
+    }
+    copies[0] = copy_to(0);
+  }
+  ChunkWriteResult result;
+  for (size_t i = 0; i < copies.size(); ++i) {
+    const absl::Status& status = copies[i].status();
+    if (ReasonOf(status) == v1::REASON_COPY_FAILED || absl::IsUnimplemented(status)) {
+      return MakeError(v1::REASON_COPY_FAILED, status.message());
+    }
+    if (!status.ok()) {
+      return FailedAt(request, i, status);
+    }
+    if (*copies[i] != *copies[0]) {
+      return MakeError(v1::REASON_COPY_FAILED, "the replicas of the source differ");
+    }
+    result.server_ids.push_back(request.chain[i].server_id());
+  }
+  result.length_bytes = from.length_bytes();
+  result.crc32c = *copies[0];
   return result;
 }
 

@@ -113,6 +113,12 @@ class ChunkIo {
   //   RESOURCE_EXHAUSTED / NO_SPACE: hint.server_id names the full server
   absl::StatusOr<ChunkWriteResult> WriteChunk(const ChunkWriteRequest& request, ChunkSource source);
 
+  // As WriteChunk, but each server of the chain fetches the bytes itself, side by side. `from` lacks what `request`
+  // says: handle and server.
+  //   UNAVAILABLE / COPY_FAILED: they could not get the bytes, or do not know this call
+  absl::StatusOr<ChunkWriteResult> CopyChunk(const ChunkWriteRequest& request,
+                                             const v1::CopyChunkRequest& from);
+
   // Reads a range into `sink`. On failure what was delivered so far is right and counted.
   //   NOT_FOUND / CHUNK_NOT_FOUND, DATA_LOSS / CHECKSUM_MISMATCH: try another replica
   //   OUT_OF_RANGE / OUT_OF_RANGE: offset at or past the end

@@ -21,6 +21,8 @@ class ChunkTransport {
   virtual ~ChunkTransport() = default;
   virtual absl::StatusOr<ChunkWriteResult> WriteChunk(const ChunkWriteRequest& request,
                                                       ChunkSource source) = 0;
+  virtual absl::StatusOr<ChunkWriteResult> CopyChunk(const ChunkWriteRequest& request,
+                                                     const v1::CopyChunkRequest& from) = 0;
   virtual ChunkReadResult ReadChunk(const ChunkReadRequest& request, ChunkSink sink) = 0;
 };
 

@@ -100,6 +100,11 @@ absl::StatusOr<CopyResult> Client::Copy(const std::string& source, const std::st
   return copier.Copy(source, target, copy, state_->inline_bytes);
 }
 
+absl::StatusOr<std::unique_ptr<Source>> Client::OpenSource(const v1::ObjectInfo& object,
+                                                           ByteRange range, Cancellation* cancel) {
+  return state_->reader.OpenSource(object, range, cancel);
+}
+
 absl::StatusOr<v1::ObjectInfo> Client::Stat(const std::string& key, Cancellation* cancel) {
   ASSIGN_OR_RETURN(auto response, state_->metadata.Stat(key, CallControl{cancel, {}}));
   return std::move(*response.mutable_object());

@@ -122,6 +122,11 @@ class Client {
   absl::StatusOr<CopyResult> Copy(const std::string& source, const std::string& target,
                                   const CopyOptions& copy);
 
+  // A stored object as the source of this client's Put or PutPart, which chunk servers then copy.
+  absl::StatusOr<std::unique_ptr<Source>> OpenSource(const v1::ObjectInfo& object,
+                                                     ByteRange range = {},
+                                                     Cancellation* cancel = nullptr);
+
   // Facts of an object. NOT_FOUND / OBJECT_NOT_FOUND.
   absl::StatusOr<v1::ObjectInfo> Stat(const std::string& key, Cancellation* cancel = nullptr);
 

@@ -38,6 +38,10 @@ class ChunkIoTransport final : public ChunkTransport {
                                               ChunkSource source) override {
     return writes_.WriteChunk(request, source);
   }
+  absl::StatusOr<ChunkWriteResult> CopyChunk(const ChunkWriteRequest& request,
+                                             const v1::CopyChunkRequest& from) override {
+    return writes_.CopyChunk(request, from);
+  }
   ChunkReadResult ReadChunk(const ChunkReadRequest& request, ChunkSink sink) override {
     return reads_.ReadChunk(request, sink);
   }

@@ -2,7 +2,6 @@
 #include "client/draft_writer.h"
 
 #include <algorithm>
-#include <cstring>
 #include <set>
 #include <thread>
 #include <utility>
@@ -38,16 +37,6 @@ bool IsHopeless(const absl::Status& status) {
   return reason == v1::REASON_INVALID_ARGUMENT || reason == v1::REASON_WRONG_CLUSTER;
 }
 
-// Chunks of a stream are held in memory, so they are shorter: as long as its size, where that is
-// known, needs.
-uint64_t ChunkBytesFor(const Source& source, const ClientOptions& options) {
-  if (source.rereadable()) {
-    return options.chunk_bytes;
-  }
-  const uint64_t needed = CeilDiv(source.size_bytes().value_or(0), kChunksPerObjectMax);
-  return std::max(options.stream_chunk_bytes, CeilDiv(needed, kBlockBytes) * kBlockBytes);
-}
-
 }  // namespace
 
 DraftWriter::DraftWriter(MetadataClient& metadata, ChunkTransport& transport, ServerHealth& health,
@@ -61,7 +50,7 @@ DraftWriter::DraftWriter(MetadataClient& metadata, ChunkTransport& transport, Se
       source_(source),
       put_(put),
       part_(part),
-      chunk_bytes_(ChunkBytesFor(source, options)),
+      chunk_bytes_(ChunkBytes()),
       head_(std::move(head)) {}
 
 absl::StatusOr<PutResult> DraftWriter::Run() {
@@ -156,7 +145,7 @@ absl::Status DraftWriter::RunWorkers() {
 }
 
 void DraftWriter::WorkerMain() {
-  std::unique_ptr<char[]> buffer;
+  std::optional<ChunkBuffer> buffer;
   while (true) {
     auto job = NextJob(buffer);
     if (!job.ok()) {
@@ -216,76 +205,9 @@ void DraftWriter::TouchDraft() {
   draft_touched_ = RealClock().SteadyNow();
 }
 
-absl::StatusOr<std::unique_ptr<DraftWriter::Job>> DraftWriter::NextJob(
-    std::unique_ptr<char[]>& buffer) {
-  if (stop_.cancelled()) {
-    return absl::CancelledError("cancelled");
-  }
-  if (!source_.rereadable()) {
-    return NextStreamJob(buffer);
-  }
-  absl::MutexLock lock(&mu_);
-  const uint64_t offset = next_position_ * chunk_bytes_;
-  const uint64_t size = *source_.size_bytes();
-  if (offset >= size) {
-    return nullptr;
-  }
-  auto job = std::make_unique<Job>();
-  job->position = next_position_++;
-  job->length_bytes = std::min(chunk_bytes_, size - offset);
-  job->is_all = job->length_bytes == size;
-  return job;
-}
-
-absl::StatusOr<std::unique_ptr<DraftWriter::Job>> DraftWriter::NextStreamJob(
-    std::unique_ptr<char[]>& buffer) {
-  absl::MutexLock source_lock(&source_mu_);
-  if (stream_ended_) {
-    return nullptr;
-  }
-  // One byte more than there should be shows the end.
-  const uint64_t room =
-      std::min(chunk_bytes_,
-               std::max<uint64_t>(source_.size_bytes().value_or(chunk_bytes_), head_.size()) + 1);
-  if (buffer == nullptr) {
-    buffer.reset(new char[room]);  // not zeroed: pages are touched as they fill
-  }
-  uint64_t filled = std::min<uint64_t>(head_.size(), room);
-  std::memcpy(buffer.get(), head_.data(), filled);
-  head_.erase(0, filled);
-  if (filled < room) {
-    const uint64_t wanted = room - filled;
-    ASSIGN_OR_RETURN(const size_t n,
-                     source_.ReadAt(stream_offset_ + filled, buffer.get() + filled, wanted, stop_));
-    stream_ended_ = n < wanted;
-    filled += n;
-  }
-  if (filled == 0) {
-    return nullptr;
-  }
-  stream_offset_ += filled;
-  if (stream_offset_ > source_.size_bytes().value_or(stream_offset_)) {
-    RETURN_IF_ERROR(source_.CheckUnchanged());  // it may know why
-    return absl::FailedPreconditionError(
-        "the source has more bytes than it had at first; nothing was stored");
-  }
-  absl::MutexLock lock(&mu_);
-  if (next_position_ == kChunksPerObjectMax) {
-    return InvalidArgument(absl::StrCat(
-        "more than ", FormatBytes(chunk_bytes_ * kChunksPerObjectMax),
-        " from a source of unknown size; store it as a file, or choose larger chunks"));
-  }
-  auto job = std::make_unique<Job>();
-  job->position = next_position_++;
-  job->length_bytes = filled;
-  job->buffer = buffer.get();
-  job->is_all = stream_ended_ && job->position == 0;
-  return job;
-}
-
 // --- one chunk -------------------------------------------------------------------------------
 
-absl::Status DraftWriter::StoreChunk(const Job& job) {
+absl::Status DraftWriter::StoreChunk(Job& job) {
   RetryLoop loop(metadata_.environment(), options_.chunk_write_retry, &stop_);
   std::vector<std::string> failed_here;
   std::set<std::string> full;
@@ -322,6 +244,10 @@ absl::Status DraftWriter::StoreChunk(const Job& job) {
         if (put_.progress != nullptr) {
           put_.progress->bytes_done -= job.length_bytes;
         }
+      } else if (ReasonOf(status) == v1::REASON_COPY_FAILED && !job.copy.sources().empty()) {
+        job.copy
+            .clear_sources();  // a reader finds other replicas, reports bad ones, and knows why not
+        continue;
       } else if (IsHopeless(status)) {
         return status;
       } else {
@@ -366,9 +292,9 @@ absl::StatusOr<ChunkWriteResult> DraftWriter::TryChunk(
       return *source_status;
     }
     if (job.buffer != nullptr) {
-      std::memcpy(out, job.buffer + given, wanted);
+      RETURN_IF_ERROR(*source_status = job.buffer->Read(given, out, wanted));
     } else {
-      const auto n = source_.ReadAt(job.position * chunk_bytes_ + given, out, wanted, stop_);
+      const auto n = source_.ReadAt(job.offset_bytes + given, out, wanted, stop_);
       if (!n.ok()) {
         *source_status = n.status();
         return n.status();
@@ -376,8 +302,7 @@ absl::StatusOr<ChunkWriteResult> DraftWriter::TryChunk(
       if (*n < wanted) {
         *source_status = absl::FailedPreconditionError(absl::StrCat(
             "the source became shorter while it was being stored: ", *source_.size_bytes(),
-            " bytes at first, now ", job.position * chunk_bytes_ + given + *n,
-            "; nothing was stored"));
+            " bytes at first, now ", job.offset_bytes + given + *n, "; nothing was stored"));
         return *source_status;
       }
     }
@@ -392,9 +317,14 @@ absl::StatusOr<ChunkWriteResult> DraftWriter::TryChunk(
   request.chain = chain;
   request.length_hint_bytes = job.length_bytes;
   request.timeout = kChunkTimeout;
-  auto result = transport_.WriteChunk(request, give);
-  if (!result.ok() && put_.progress != nullptr) {
-    put_.progress->bytes_done -= given;
+  auto result = job.copy.sources().empty() ? transport_.WriteChunk(request, give)
+                                           : transport_.CopyChunk(request, job.copy);
+  if (put_.progress != nullptr) {
+    put_.progress->bytes_done += (result.ok() ? job.length_bytes : 0) - given;  // may wrap
+  }
+  if (result.ok() && job.crc32c.value_or(result->crc32c) != result->crc32c) {
+    *source_status = MakeError(v1::REASON_CHECKSUM_MISMATCH,
+                               "what was read does not have its checksum; nothing was stored");
   }
   if (result.ok() && result->length_bytes != job.length_bytes) {
     return absl::InternalError("a chunk was stored with another length");

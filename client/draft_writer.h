@@ -12,6 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
+#include "client/chunk_buffer.h"
 #include "client/chunk_transport.h"
 #include "client/metadata_client.h"
 #include "client/object_writer.h"
@@ -64,9 +65,12 @@ class DraftWriter {
   // One chunk of the object and where its bytes are.
   struct Job {
     uint64_t position = 0;
+    uint64_t offset_bytes = 0;  // in the source
     uint64_t length_bytes = 0;
-    const char* buffer = nullptr;  // null: reread from the source
-    bool is_all = false;           // the object has no other chunk
+    std::optional<Crc32c> crc32c;         // that the bytes must have
+    v1::CopyChunkRequest copy;            // if it has sources, servers fetch the bytes
+    const ChunkBuffer* buffer = nullptr;  // null: reread from the source
+    bool is_all = false;                  // the object has no other chunk
   };
   struct Done {
     uint32_t length_bytes = 0;  // 0: not yet
@@ -84,12 +88,16 @@ class DraftWriter {
   void Abort();
 
   void WorkerMain();
+  uint64_t ChunkBytes() const;
   // The next chunk, or nothing at the end or after a failure. `buffer` is this worker's.
-  absl::StatusOr<std::unique_ptr<Job>> NextJob(std::unique_ptr<char[]>& buffer);
-  absl::StatusOr<std::unique_ptr<Job>> NextStreamJob(std::unique_ptr<char[]>& buffer);
+  absl::StatusOr<std::unique_ptr<Job>> NextJob(std::optional<ChunkBuffer>& buffer);
+  // Says where the bytes at the job's offset are, and how many; none at the end.
+  absl::Status Locate(Job& job);
+  absl::Status ReadStream(std::optional<ChunkBuffer>& buffer, Job& job)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(source_mu_);
 
   // Writes one chunk and seals it, on other servers again and again if need be.
-  absl::Status StoreChunk(const Job& job);
+  absl::Status StoreChunk(Job& job);
   absl::StatusOr<ChunkWriteResult> TryChunk(const Job& job, const v1::ChunkPlacement& placement,
                                             const std::vector<v1::ReplicaLocation>& chain,
                                             absl::Status* source_status);
@@ -131,9 +139,9 @@ class DraftWriter {
   absl::Duration renew_every_;
   std::optional<absl::StatusOr<uint64_t>> committed_;  // the generation, or why there is none
 
-  absl::Mutex source_mu_;  // held while a stream is read; before mu_
+  absl::Mutex source_mu_;  // held while the next chunk is found; before mu_
   std::string head_ ABSL_GUARDED_BY(source_mu_);
-  uint64_t stream_offset_ ABSL_GUARDED_BY(source_mu_) = 0;
+  uint64_t next_offset_ ABSL_GUARDED_BY(source_mu_) = 0;
   bool stream_ended_ ABSL_GUARDED_BY(source_mu_) = false;
 
   absl::Mutex mu_;

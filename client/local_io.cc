@@ -63,7 +63,8 @@ absl::StatusOr<LocalSocket::Received> AnswerOf(LocalSocket& server, v1::LocalRes
   return answer;
 }
 
-// As the first server of a chain tells of itself and of later ones.
+}  // namespace
+
 absl::Status FailedAt(const ChunkWriteRequest& request, size_t index, const absl::Status& status) {
   if (index == 0 && ReasonOf(status) != v1::REASON_NO_SPACE) {
     return status;
@@ -76,8 +77,6 @@ absl::Status FailedAt(const ChunkWriteRequest& request, size_t index, const absl
   return MakeError(detail,
                    absl::StrCat("chunk server ", server.server_id(), ": ", status.message()));
 }
-
-}  // namespace
 
 // --- connections and memory -----------------------------------------------------------------------
 

@@ -19,6 +19,9 @@
 
 namespace ballast::client {
 
+// The failure of one server of a chain, as the first one tells of itself and of later ones.
+absl::Status FailedAt(const ChunkWriteRequest& request, size_t index, const absl::Status& status);
+
 // Memory that other processes can be given as a file. Two parts of a chunk fit.
 class SharedBuffer {
  public:

@@ -2,7 +2,6 @@
 #include "client/object_copier.h"
 
 #include "absl/strings/str_cat.h"
-#include "client/object_source.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 
@@ -43,8 +42,8 @@ absl::StatusOr<CopyResult> ObjectCopier::TryCopy(const v1::ObjectInfo& object,
   put.progress = copy.progress;
   CopyResult result;
   result.source_generation = object.generation();
-  ObjectSource reading(reader_, object, {}, copy.cancel);
-  ASSIGN_OR_RETURN(result.put, writer_.Put(target, reading.source(), put, inline_bytes));
+  ASSIGN_OR_RETURN(const auto reading, reader_.OpenSource(object, {}, copy.cancel));
+  ASSIGN_OR_RETURN(result.put, writer_.Put(target, *reading, put, inline_bytes));
   return result;
 }
 

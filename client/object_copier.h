@@ -24,13 +24,13 @@ struct CopyResult {
   PutResult put;
 };
 
-// Copies an object within the cluster: bytes and user metadata, through this process. It reads
-// while it writes and holds no more than a Get into a pipe and a Put from one.
+// Copies an object within the cluster: bytes and user metadata. Chunk servers fetch the bytes
+// from each other (object_source.h).
 //
 // Guarantees: the target is one generation of the source, bytes and metadata alike, or nothing
 // changed. A source that is replaced meanwhile is read to the end within its grace period; one that
 // was replaced just before the reading began is begun anew, three times at most. Concurrency:
-// thread-safe; one thread beside those of the Get and the Put, for as long as it lasts. Ownership:
+// thread-safe. Ownership:
 // reader and writer outlive it. Failure: INVALID_ARGUMENT (source and target are the same), the
 // reader's and the writer's errors.
 class ObjectCopier {

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/chunk_pages.h"
 #include "client/chunk_reader.h"
+#include "client/object_source.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 
@@ -265,15 +266,30 @@ class RangeReader {
   std::vector<std::unique_ptr<char[]>> spare_ ABSL_GUARDED_BY(mu_);
 };
 
-absl::Status DeliverInline(const v1::GetObjectResponse& object, uint64_t begin, uint64_t end,
-                           Sink& sink, const GetOptions& get) {
+absl::StatusOr<uint64_t> EndOf(ByteRange range, const std::string& key, uint64_t size) {
+  const uint64_t begin = range.offset_bytes;
+  if (begin > 0 && begin >= size) {
+    return MakeError(v1::REASON_OUT_OF_RANGE,
+                     absl::StrCat("the range begins at byte ", begin, ", '", key, "' has ", size));
+  }
+  return begin + std::min(range.length_bytes.value_or(size), size - begin);
+}
+
+absl::Status CheckInline(const v1::GetObjectResponse& object) {
   const std::string& value = object.inline_data();
   if (value.size() != object.object().size_bytes() ||
       ComputeCrc32c(value).value != object.object().crc32c()) {
     return MakeError(v1::REASON_CHECKSUM_MISMATCH, "the value does not have its checksum");
   }
+  return absl::OkStatus();
+}
+
+absl::Status DeliverInline(const v1::GetObjectResponse& object, uint64_t begin, uint64_t end,
+                           Sink& sink, const GetOptions& get) {
+  RETURN_IF_ERROR(CheckInline(object));
   if (begin < end) {
-    RETURN_IF_ERROR(sink.WriteAt(0, absl::string_view(value).substr(begin, end - begin)));
+    RETURN_IF_ERROR(
+        sink.WriteAt(0, absl::string_view(object.inline_data()).substr(begin, end - begin)));
   }
   if (get.progress != nullptr) {
     get.progress->bytes_done = end - begin;
@@ -293,11 +309,7 @@ absl::StatusOr<GetResult> ObjectReader::Get(const std::string& key, Sink& sink,
     ASSIGN_OR_RETURN(range, get.choose_range(object.object()));
   }
   const uint64_t begin = range.offset_bytes;
-  if (begin > 0 && begin >= size) {
-    return MakeError(v1::REASON_OUT_OF_RANGE,
-                     absl::StrCat("the range begins at byte ", begin, ", '", key, "' has ", size));
-  }
-  const uint64_t end = begin + std::min(range.length_bytes.value_or(size), size - begin);
+  ASSIGN_OR_RETURN(const uint64_t end, EndOf(range, key, size));
   if (get.progress != nullptr) {
     get.progress->bytes_total = end - begin;
   }
@@ -312,6 +324,25 @@ absl::StatusOr<GetResult> ObjectReader::Get(const std::string& key, Sink& sink,
   result.object = object.object();
   result.delivered_bytes = end - begin;
   return result;
+}
+
+absl::StatusOr<std::unique_ptr<Source>> ObjectReader::OpenSource(const v1::ObjectInfo& object,
+                                                                 ByteRange range,
+                                                                 Cancellation* cancel) {
+  ASSIGN_OR_RETURN(auto found,
+                   metadata_.GetObject(object.key(), CallControl{cancel, {}}, range.offset_bytes));
+  if (found.object().generation() != object.generation()) {
+    return MakeError(v1::REASON_GENERATION_GONE,
+                     absl::StrCat("'", object.key(), "' was replaced while it was being copied"));
+  }
+  if (found.object().is_inline()) {
+    RETURN_IF_ERROR(CheckInline(found));
+  }
+  ASSIGN_OR_RETURN(const uint64_t end, EndOf(range, object.key(), found.object().size_bytes()));
+  auto source = std::make_unique<ObjectSource>(metadata_, transport_, health_, options_,
+                                               std::move(found), range.offset_bytes, end, cancel);
+  RETURN_IF_ERROR(source->Check());
+  return source;
 }
 
 }  // namespace ballast::client

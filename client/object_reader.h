@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -56,6 +57,10 @@ class ObjectReader {
       : metadata_(metadata), transport_(transport), health_(health), options_(options) {}
 
   absl::StatusOr<GetResult> Get(const std::string& key, Sink& sink, const GetOptions& get);
+
+  // This generation of an object, to be put elsewhere; see ObjectSource. GENERATION_GONE: there is another one by now.
+  absl::StatusOr<std::unique_ptr<Source>> OpenSource(const v1::ObjectInfo& object, ByteRange range,
+                                                     Cancellation* cancel);
 
  private:
   MetadataClient& metadata_;

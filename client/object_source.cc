@@ -1,57 +1,83 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/object_source.h"
 
+#include <algorithm>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
-#include "common/types/error.h"
 
 namespace ballast::client {
 
-ObjectSource::ObjectSource(Get get, const v1::ObjectInfo& object, ByteRange range,
+ObjectSource::ObjectSource(MetadataClient& metadata, ChunkTransport& transport,
+                           ServerHealth& health, const ClientOptions& options,
+                           v1::GetObjectResponse object, uint64_t begin, uint64_t end,
                            Cancellation* cancel)
-    : get_(std::move(get)),
-      object_(object),
+    : object_(std::move(object)),
+      begin_(begin),
+      end_(end),
       hook_(cancel, [this] { stop_.Cancel(); }),
-      pipe_(range.length_bytes.value_or(object.size_bytes()),
-            [this] { return CheckSameGeneration(); }),
-      thread_([this, range] { Run(range); }) {}
+      pages_(metadata, object_, CallControl{&stop_, {}}),
+      reader_(metadata, transport, health, options, ReplicaChoice::kPreferred, pages_, stop_) {}
 
-ObjectSource::~ObjectSource() {
-  pipe_.CloseSource();
-  stop_.Cancel();
-  thread_.join();
+uint64_t ObjectSource::chunk_bytes() const {
+  uint64_t longest = kBlockBytes;
+  for (const v1::ChunkInfo& chunk : object_.chunks()) {
+    longest = std::max<uint64_t>(longest, chunk.length_bytes());
+  }
+  return longest;
 }
 
-void ObjectSource::Run(ByteRange range) {
-  GetOptions get;
-  get.offset_bytes = range.offset_bytes;
-  get.length_bytes = range.length_bytes;
-  get.cancel = &stop_;
-  const absl::StatusOr<GetResult> result = get_(object_.key(), pipe_.sink(), get);
-  {
-    absl::MutexLock lock(&mu_);
-    result_ = result;
-  }
-  if (!result.ok()) {
-    pipe_.Fail(result.status());
-  }
+absl::StatusOr<Piece> ObjectSource::PieceAt(uint64_t offset, uint64_t bytes_max) {
+  Piece piece;
+  ASSIGN_OR_RETURN(piece.chunk, pages_.Holding(begin_ + offset));
+  piece.begin = begin_ + offset - piece.chunk.offset_bytes();
+  piece.end = std::min({uint64_t{piece.chunk.length_bytes()}, end_ - piece.chunk.offset_bytes(),
+                        piece.begin + bytes_max});
+  return piece;
 }
 
-// Called when all has been read, so the Get is about to end or has ended.
-absl::Status ObjectSource::CheckSameGeneration() {
-  absl::MutexLock lock(&mu_);
-  const auto ended = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { return result_.has_value(); };
-  mu_.Await(absl::Condition(&ended));
-  if (!absl::IsCancelled(result_->status())) {  // else it had more bytes than this object
-    RETURN_IF_ERROR(result_->status());
+absl::StatusOr<size_t> ObjectSource::ReadAt(uint64_t offset, char* out, size_t bytes,
+                                            const Cancellation& stop) {
+  offset = std::min(offset, end_ - begin_);
+  bytes = std::min<uint64_t>(bytes, end_ - begin_ - offset);
+  if (in_chunks() == nullptr) {
+    return object_.inline_data().copy(out, bytes, begin_ + offset);
   }
-  if (result_->ok() && (*result_)->object.generation() == object_.generation()) {
-    return absl::OkStatus();
+  for (size_t done = 0; done < bytes;) {
+    if (stop.cancelled()) {
+      return absl::CancelledError("cancelled");
+    }
+    ASSIGN_OR_RETURN(const Piece piece, PieceAt(offset + done, bytes - done));
+    const auto deliver = [&](uint64_t at, absl::string_view got) {
+      got.copy(out + done + at, got.size());
+      return absl::OkStatus();
+    };
+    RETURN_IF_ERROR(reader_.Read(piece, deliver).status());
+    done += piece.length();
   }
-  return MakeError(v1::REASON_GENERATION_GONE,
-                   absl::StrCat("'", object_.key(), "' was replaced while it was being copied"));
+  return bytes;
+}
+
+absl::StatusOr<v1::CopyChunkRequest> ObjectSource::PlanCopy(uint64_t offset) {
+  ASSIGN_OR_RETURN(Piece piece, PieceAt(offset, kChunkBytesMax));
+  v1::CopyChunkRequest copy;
+  const uint64_t blocks_end =
+      piece.end == piece.chunk.length_bytes() ? piece.end : piece.end / kBlockBytes * kBlockBytes;
+  if (piece.begin % kBlockBytes == 0 && blocks_end > piece.begin) {
+    piece.end = blocks_end;
+    const auto& replicas = piece.chunk.replicas();
+    copy.mutable_sources()->Add(replicas.begin(),
+                                replicas.begin() + std::min<int>(replicas.size(), kReplicasMax));
+  } else {
+    piece.end = std::min(piece.end, (piece.begin / kBlockBytes + 1) * kBlockBytes);
+  }
+  copy.set_source_handle(piece.chunk.handle());
+  copy.set_offset_bytes(static_cast<uint32_t>(piece.begin));
+  copy.set_length_bytes(static_cast<uint32_t>(piece.length()));
+  if (piece.IsWholeChunk()) {
+    copy.set_crc32c(piece.chunk.crc32c());
+  }
+  return copy;
 }
 
 }  // namespace ballast::client

@@ -1,52 +1,50 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <functional>
+#include <cstdint>
 #include <optional>
-#include <string>
-#include <thread>
 
-#include "absl/base/thread_annotations.h"
-#include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
-#include "client/byte_pipe.h"
-#include "client/cancellation.h"
-#include "client/object_reader.h"
+#include "client/chunk_reader.h"
+#include "client/source.h"
 
 namespace ballast::client {
 
-// A range of a stored object as what a Put reads: a Get that runs on a thread of its own. The bytes are of
-// this generation, or CheckUnchanged fails with GENERATION_GONE.
-// Lifetime: what reads, the object and `cancel` outlive it.
-class ObjectSource {
+// A range of one generation of a stored object, as what a Put to the same cluster reads. Such a Put has chunk
+// servers copy it; ReadAt is for what they cannot: inline values, parts of blocks, and whatever they failed at.
+//
+// Thread-safe. Lifetime: all that it is given by reference or pointer outlives it. Failure: as ObjectReader::Get.
+class ObjectSource final : public Source {
  public:
-  // `reader`: a Client or an ObjectReader.
-  template <typename Reader>
-  ObjectSource(Reader& reader, const v1::ObjectInfo& object, ByteRange range = {},
-               Cancellation* cancel = nullptr)
-      : ObjectSource([&reader](const std::string& key, Sink& sink,
-                               const GetOptions& get) { return reader.Get(key, sink, get); },
-                     object, range, cancel) {}
-  ~ObjectSource();
+  // Requires: begin <= end <= the object's size.
+  ObjectSource(MetadataClient& metadata, ChunkTransport& transport, ServerHealth& health,
+               const ClientOptions& options, v1::GetObjectResponse object, uint64_t begin,
+               uint64_t end, Cancellation* cancel);
 
-  Source& source() { return pipe_.source(); }
+  // Must be OK before the rest is used.
+  absl::Status Check() const { return pages_.Check(); }
+
+  bool rereadable() const override { return true; }
+  std::optional<uint64_t> size_bytes() const override { return end_ - begin_; }
+  absl::StatusOr<size_t> ReadAt(uint64_t offset, char* out, size_t bytes,
+                                const Cancellation& stop) override;
+  ObjectSource* in_chunks() override { return object_.object().is_inline() ? nullptr : this; }
+
+  // How long its chunks are, going by the first ones.
+  uint64_t chunk_bytes() const;
+  // What one new chunk is to hold from this offset of the range on. Without sources: servers cannot copy it.
+  absl::StatusOr<v1::CopyChunkRequest> PlanCopy(uint64_t offset);
 
  private:
-  using Get = std::function<absl::StatusOr<GetResult>(const std::string& key, Sink& sink,
-                                                      const GetOptions& get)>;
+  // From this offset of the range to the end of its chunk, of the range, or of `bytes_max`.
+  absl::StatusOr<Piece> PieceAt(uint64_t offset, uint64_t bytes_max);
 
-  ObjectSource(Get get, const v1::ObjectInfo& object, ByteRange range, Cancellation* cancel);
-  void Run(ByteRange range);
-  absl::Status CheckSameGeneration();
-
-  const Get get_;
-  const v1::ObjectInfo& object_;
-  Cancellation stop_;  // the caller's cancellation, or the end of the Put
+  const v1::GetObjectResponse object_;
+  const uint64_t begin_;
+  const uint64_t end_;
+  Cancellation stop_;
   const Cancellation::Hook hook_;
-  absl::Mutex mu_;
-  std::optional<absl::StatusOr<GetResult>> result_ ABSL_GUARDED_BY(mu_);
-  BytePipe pipe_;
-  std::thread thread_;  // last: it uses all of the others
+  ChunkPages pages_;
+  ChunkReader reader_;
 };
 
 }  // namespace ballast::client

@@ -14,6 +14,8 @@
 
 namespace ballast::client {
 
+class ObjectSource;
+
 // Where a Put takes its bytes from.
 //
 // A *rereadable* source knows its size and gives the same bytes at any offset, from several threads
@@ -35,6 +37,9 @@ class Source {
 
   // Called before the commit: an error if what was read may be no single state of the data.
   virtual absl::Status CheckUnchanged() { return absl::OkStatus(); }
+
+  // Itself, if its bytes lie in chunks of the cluster, so that servers can copy them.
+  virtual ObjectSource* in_chunks() { return nullptr; }
 };
 
 // A regular file is rereadable, anything else that can be read (a pipe, a device) is read once.

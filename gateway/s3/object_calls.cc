@@ -10,7 +10,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "client/object_source.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/error.h"
@@ -76,8 +75,8 @@ absl::Status Rewrite(Call& call, const v1::ObjectInfo& object,
   change(put.metadata);
   put.replicas = object.wanted_replicas();
   put.if_generation_match = object.generation();
-  client::ObjectSource source(call.client, object);
-  return call.client.Put(object.key(), source.source(), put).status();
+  ASSIGN_OR_RETURN(const auto source, call.client.OpenSource(object));
+  return call.client.Put(object.key(), *source, put).status();
 }
 
 }  // namespace
@@ -384,8 +383,8 @@ absl::Status CopyObject(Call& call) {
     SetPair(put.metadata, kPartsName, "");  // the copy is one piece
     SetPair(put.metadata, kPartSizesName, "");
     SetPair(put.metadata, kUploadName, "");
-    client::ObjectSource source(call.client, object);
-    const auto result = call.client.Put(call.key(), source.source(), put);
+    const auto source = call.client.OpenSource(object);
+    const auto result = source.ok() ? call.client.Put(call.key(), **source, put) : source.status();
     if (ReasonOf(result.status()) == v1::REASON_GENERATION_GONE && tries < kReplacedMax) {
       continue;
     }

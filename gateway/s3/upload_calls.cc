@@ -11,7 +11,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/strip.h"
-#include "client/object_source.h"
 #include "client/uploads.h"
 #include "common/base/crc32c.h"
 #include "common/base/status_macros.h"
@@ -77,9 +76,9 @@ absl::Status CopyPart(Call& call, uint64_t upload, uint32_t number) {
     if (!parsed.has_value()) return MakeError(kInvalidArgument, "the range cannot be read");
     range = *parsed;
   }
-  client::ObjectSource source(call.client, object, range);
+  ASSIGN_OR_RETURN(const auto source, call.client.OpenSource(object, range));
   ASSIGN_OR_RETURN(const v1::PartInfo part,
-                   call.client.uploads().PutPart(call.key(), upload, number, source.source(), {}));
+                   call.client.uploads().PutPart(call.key(), upload, number, *source, {}));
   pugi::xml_document document;
   pugi::xml_node root = AddRoot(document, "CopyPartResult");
   AddText(root, "ETag", Quoted(EtagOf(part)));

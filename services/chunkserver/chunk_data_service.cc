@@ -13,6 +13,8 @@
 #include "common/rpc/raw_block_codec.h"
 #include "common/rpc/status_bridge.h"
 #include "common/types/error.h"
+#include "common/types/shard_config.h"
+#include "services/chunkserver/control/chunk_copier.h"
 #include "services/chunkserver/read_stream.h"
 #include "services/chunkserver/write_stream.h"
 
@@ -31,6 +33,29 @@ class RefusedRead final : public grpc::ServerWriteReactor<grpc::ByteBuffer> {
   explicit RefusedRead(const absl::Status& status) { Finish(ToGrpc(status)); }
   void OnDone() override { delete this; }
 };
+
+absl::StatusOr<CopyOrder> OrderOf(const v1::CopyChunkRequest& request) {
+  if (request.handle() == 0 || request.sources().empty() ||
+      request.sources_size() > static_cast<int>(kReplicasMax) ||
+      request.offset_bytes() % kBlockBytes != 0 || request.length_bytes() == 0 ||
+      uint64_t{request.offset_bytes()} + request.length_bytes() > kChunkBytesMax) {
+    return InvalidArgument(
+        "a copy needs a handle, 1 to 5 sources, and a range that begins with a block");
+  }
+  CopyOrder order;
+  for (const v1::ReplicaLocation& source : request.sources()) {
+    RETURN_IF_ERROR(ValidateAddress(source.address()));
+    order.sources.push_back(source);
+  }
+  order.handle = ChunkHandle(request.handle());
+  order.length_bytes = request.length_bytes();
+  order.source_handle = ChunkHandle(request.source_handle());
+  order.source_offset_bytes = request.offset_bytes();
+  if (request.has_crc32c()) {
+    order.crc32c = Crc32c{request.crc32c()};
+  }
+  return order;
+}
 
 }  // namespace
 
@@ -79,6 +104,32 @@ grpc::ServerWriteReactor<grpc::ByteBuffer>* ChunkDataService::ReadChunk(
     return new RefusedRead(entered);
   }
   return ReadStream::Start(context_, *call, parsed);
+}
+
+grpc::ServerUnaryReactor* ChunkDataService::CopyChunk(grpc::CallbackServerContext* call,
+                                                      const v1::CopyChunkRequest* request,
+                                                      v1::CopyChunkResponse* response) {
+  grpc::ServerUnaryReactor* reactor = call->DefaultReactor();
+  const auto begin = [&]() -> absl::Status {
+    RETURN_IF_ERROR(CheckClusterId(*call, context_.options.cluster_id));
+    ASSIGN_OR_RETURN(CopyOrder order, OrderOf(*request));
+    ASSIGN_OR_RETURN(const ServedStore* const served,
+                     context_.directory.Find(request->server_id()));
+    if (served->copier == nullptr) {
+      return absl::UnimplementedError("this server makes no copies");
+    }
+    RETURN_IF_ERROR(Enter(*call, /*is_stream=*/true, DataContext::Caller::kClient));
+    served->copier->Copy(std::move(order), [this, reactor, response](const CopyResult& result) {
+      response->set_crc32c(result.crc32c.value);
+      reactor->Finish(ToGrpc(result.status));
+      context_.Leave(DataContext::Caller::kClient);
+    });
+    return absl::OkStatus();
+  };
+  if (const absl::Status begun = begin(); !begun.ok()) {
+    reactor->Finish(ToGrpc(begun));
+  }
+  return reactor;
 }
 
 grpc::ServerUnaryReactor* ChunkDataService::StatChunk(grpc::CallbackServerContext* call,

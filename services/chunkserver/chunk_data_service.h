@@ -23,7 +23,8 @@ class ChunkDataService final
     : public v1::ChunkData::WithRawCallbackMethod_WriteChunk<
           v1::ChunkData::WithRawCallbackMethod_ReadChunk<
               v1::ChunkData::WithCallbackMethod_StatChunk<
-                  v1::ChunkData::WithCallbackMethod_GetServerStatus<v1::ChunkData::Service>>>> {
+                  v1::ChunkData::WithCallbackMethod_GetServerStatus<
+                      v1::ChunkData::WithCallbackMethod_CopyChunk<v1::ChunkData::Service>>>>> {
  public:
   ChunkDataService(const StoreDirectory& directory, ThreadPool& disk, BulkChannelPool& channels,
                    DataServiceOptions options)
@@ -38,6 +39,9 @@ class ChunkDataService final
                                                         grpc::ByteBuffer* response) override;
   grpc::ServerWriteReactor<grpc::ByteBuffer>* ReadChunk(grpc::CallbackServerContext* call,
                                                         const grpc::ByteBuffer* request) override;
+  grpc::ServerUnaryReactor* CopyChunk(grpc::CallbackServerContext* call,
+                                      const v1::CopyChunkRequest* request,
+                                      v1::CopyChunkResponse* response) override;
   grpc::ServerUnaryReactor* StatChunk(grpc::CallbackServerContext* call,
                                       const v1::StatChunkRequest* request,
                                       v1::StatChunkResponse* response) override;

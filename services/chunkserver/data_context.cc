@@ -73,7 +73,7 @@ void DataContext::Leave(Caller caller, ClientStream* stream) {
   if (caller == Caller::kOther) {
     --others_;
   } else {
-    --(added_.erase(stream) > 0 ? streams_ : given_up_);
+    --(stream == nullptr || added_.erase(stream) > 0 ? streams_ : given_up_);
   }
 }
 

@@ -84,9 +84,9 @@ class DataContext {
   // One more call. False: draining, or too many. Where there are too many of clients, the stream
   // that has stalled for longest is ended, and the new call has its place.
   bool TryEnter(Caller caller) ABSL_LOCKS_EXCLUDED(mu_);
-  // Belongs to every call of a client that has entered: from now on it may be ended for another.
+  // Belongs to every stream of a client that has entered: from now on it may be ended for another.
   void Add(const std::shared_ptr<ClientStream>& stream) ABSL_LOCKS_EXCLUDED(mu_);
-  // The end of a call that has entered; `stream`: as it was added.
+  // The end of a call that has entered; `stream`: as it was added, if it was.
   void Leave(Caller caller, ClientStream* stream = nullptr) ABSL_LOCKS_EXCLUDED(mu_);
   size_t Most(Caller caller) const {
     return caller == Caller::kClient ? options.streams_max : options.others_max;

@@ -160,7 +160,8 @@ absl::Status HostedServers::AddServer(const HostedServer& server) {
   RETURN_IF_ERROR(RecoverChunks(hosted->store, nullptr).status());
   const ServedStore served{.server_id = server.server_id,
                            .boot_epoch = hosted->identity->boot_epoch(),
-                           .store = &hosted->store};
+                           .store = &hosted->store,
+                           .copier = &hosted->copier};
   {
     absl::MutexLock lock(&mu_);
     if (!servers_.emplace(server.server_id, std::move(hosted)).second) {

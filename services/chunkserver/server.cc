@@ -149,9 +149,15 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
     }
   };
   server->store_ = std::make_unique<ChunkStore>(fs, std::move(store));
+  server->sources_ =
+      std::make_unique<GrpcChunkSources>(server->channels_, server->identity_->cluster_id());
+  server->copier_ = std::make_unique<ChunkCopier>(
+      *server->store_, [disk = server->disk_.get()](Task task) { disk->Post(std::move(task)); },
+      *server->sources_, *server->control_, RealClock(), ChunkCopierOptions());
   server->directory_.Add(ServedStore{.server_id = server->identity_->server_id(),
                                      .boot_epoch = server->identity_->boot_epoch(),
-                                     .store = server->store_.get()});
+                                     .store = server->store_.get(),
+                                     .copier = server->copier_.get()});
   DataServiceOptions data;
   data.cluster_id = server->identity_->cluster_id();
   data.traffic = server->traffic_.get();
@@ -214,9 +220,6 @@ void Server::State::StartControl(const Options& options, FenceTable fences) {
         });
   };
   const PostBlocking post_blocking = [this](Task task) { disk_->Post(std::move(task)); };
-  sources_ = std::make_unique<GrpcChunkSources>(channels_, identity_->cluster_id());
-  copier_ = std::make_unique<ChunkCopier>(*store_, post_blocking, *sources_, *control_, RealClock(),
-                                          ChunkCopierOptions());
   ScrubberOptions scrub;
   scrub.note_file = JoinPath(FolderOf(options), "scrub");
   scrubber_ =
@@ -285,15 +288,15 @@ Server::State::~State() {
     watcher_.reset();
     OnControl([this] { heartbeater_->SayStopping(); });
     shardctl_->Shutdown();
-    copier_->Cancel();
   }
+  copier_->Cancel();
   if (port_ != nullptr) {
     port_->Shutdown(kShutdownGrace);
   }
   service_->WaitIdle();
   registrar_.reset();
+  copier_->WaitIdle();
   if (heartbeater_ != nullptr) {
-    copier_->WaitIdle();
     // Ends the streams; whatever they and the pool still say falls on closed ears.
     gate_->Close();
     control_.reset();

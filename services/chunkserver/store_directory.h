@@ -14,11 +14,14 @@
 
 namespace ballast::chunkserver {
 
+class ChunkCopier;
+
 // One chunk server as its data service sees it.
 struct ServedStore {
   std::string server_id;
   uint64_t boot_epoch = 0;
   ChunkStore* store = nullptr;
+  ChunkCopier* copier = nullptr;  // null: CopyChunk is UNIMPLEMENTED
 };
 
 // The chunk servers behind one endpoint: usually one; a gateway hosts many.

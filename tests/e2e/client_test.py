@@ -111,7 +111,7 @@ class ClientTest(ClusterCase):
             self.assertEqual(target["crc32c"], source["crc32c"])
             self.assertEqual(target["generation"], copied["generation"])
             self.assertEqual(source["generation"], copied["source_generation"])
-            self.assertEqual(target["chunk_count"], 0 if size <= 4096 else -(-size // (16 * MIB)))
+            self.assertEqual(target["chunk_count"], source["chunk_count"])
         self.assertIn("no such object", self.refused(1, "cp", "cp/missing", "cp/other").lower())
         self.assertIn("onto itself", self.refused(2, "cp", "cp/to", "cp/to"))
         self.refused(1, "cp", "cp/from", "cp/to", "--if-generation-match", "0")

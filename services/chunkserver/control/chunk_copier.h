@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -32,11 +33,14 @@ struct ChunkCopierOptions {
   uint64_t message_bytes = KiB(512);
 };
 
-// What to copy: Command.Replicate.
+// What to copy: Command.Replicate, or CopyChunk.
 struct CopyOrder {
   ChunkHandle handle;
-  uint32_t length_bytes = 0;  // 1..kChunkBytesMax
-  Crc32c crc32c;
+  uint32_t length_bytes = 0;     // 1..kChunkBytesMax
+  std::optional<Crc32c> crc32c;  // absent: only blocks are checked
+  // Of a new chunk: the other one that has its bytes, from a multiple of kBlockBytes on. Absent: a replica.
+  std::optional<ChunkHandle> source_handle;
+  uint64_t source_offset_bytes = 0;
   std::vector<v1::ReplicaLocation> sources;                  // best first
   v1::TrafficClass traffic = v1::TRAFFIC_CLASS_UNSPECIFIED;  // sources are told
   std::shared_ptr<TrafficGate> gate;                         // what is received; null: no limit
@@ -47,6 +51,7 @@ struct CopyResult {
   // UNAVAILABLE / COPY_FAILED, which says what went wrong with which source.
   absl::Status status;
   uint64_t bytes = 0;  // received and kept; 0: it was here already
+  Crc32c crc32c = {};  // of the chunk, if OK
 };
 
 class CopyTask;

@@ -54,6 +54,8 @@ class SourceStream {
 struct SourceRequest {
   v1::ReplicaLocation source;
   ChunkHandle handle;
+  uint64_t offset_bytes = 0;
+  uint64_t length_bytes = 0;  // 0: to the end
   v1::TrafficClass traffic = v1::TRAFFIC_CLASS_UNSPECIFIED;
   uint64_t message_bytes = 0;   // of data, at most; whole blocks
   bool new_connection = false;  // idle ones to this address are not to be trusted
@@ -63,7 +65,7 @@ struct SourceRequest {
 class ChunkSources {
  public:
   virtual ~ChunkSources() = default;
-  // Begins to read the chunk from its front to its end. Never fails: what is wrong comes as on_end.
+  // Begins to read. Never fails: what is wrong comes as on_end.
   virtual std::shared_ptr<SourceStream> Open(const SourceRequest& request, SourceEvents events) = 0;
 };
 

@@ -184,7 +184,7 @@ void CopyTask::OnMessage(uint64_t attempt, SourceMessage message) {
   }
   reading_ = false;
   const uint64_t bytes = BytesOf(message);
-  if (message.offset_bytes != received_bytes_ || bytes == 0 ||
+  if (message.offset_bytes != order_.source_offset_bytes + received_bytes_ || bytes == 0 ||
       bytes > order_.length_bytes - received_bytes_) {
     FailSourceLocked(absl::InternalError(
         absl::StrCat(bytes, " bytes came at offset ", message.offset_bytes, ", after ",
@@ -266,6 +266,7 @@ absl::StatusOr<bool> CopyTask::Reserve() {
     return held.status();
   }
   ASSIGN_OR_RETURN(writer_, copier_.store_.StartWrite(order_.handle, order_.length_bytes));
+  written_crc_ = Crc32c();
   return true;
 }
 
@@ -300,7 +301,9 @@ void CopyTask::OpenSource() {
   failure_ = absl::OkStatus();
   SourceRequest request;
   request.source = order_.sources[next->source];
-  request.handle = order_.handle;
+  request.handle = order_.source_handle.value_or(order_.handle);
+  request.offset_bytes = order_.source_offset_bytes;
+  request.length_bytes = order_.source_handle.has_value() ? order_.length_bytes : 0;
   request.traffic = order_.traffic;
   request.message_bytes = message_bytes_;
   request.new_connection = next->new_connection;
@@ -326,6 +329,8 @@ void CopyTask::StoreMessage(const SourceMessage& message) {
   } else if (const absl::Status stored = writer_->Append(*blocks); !stored.ok()) {
     // INVALID_ARGUMENT is about what came, all else about the disk.
     (absl::IsInvalidArgument(stored) ? bad_source : fatal_) = stored;
+  } else {
+    written_crc_ = AppendBlocks(written_crc_, message.blocks, blocks->bytes());
   }
   absl::MutexLock lock(&mu_);
   --held_;
@@ -353,7 +358,8 @@ void CopyTask::CloseSource() {
   }
   if (failure.status.ok()) {
     // All of it came, so how the stream ended is of no interest.
-    const absl::Status prepared = writer_->Prepare(order_.length_bytes, order_.crc32c);
+    const absl::Status prepared =
+        writer_->Prepare(order_.length_bytes, order_.crc32c.value_or(written_crc_));
     if (ReasonOf(prepared) == v1::REASON_CHECKSUM_MISMATCH) {
       failure.status = prepared;
     } else {
@@ -381,7 +387,8 @@ void CopyTask::CloseSource() {
 }
 
 void CopyTask::EndWith(const absl::Status& status, uint64_t bytes) {
-  result_ = CopyResult{.status = status, .bytes = bytes};
+  result_ =
+      CopyResult{.status = status, .bytes = bytes, .crc32c = order_.crc32c.value_or(written_crc_)};
   absl::MutexLock lock(&mu_);
   phase_ = Phase::kEnding;
 }
@@ -394,7 +401,8 @@ void CopyTask::End() {
     working_ = false;
   }
   if (result_.status.ok()) {
-    LogInfo("chunk_copier.copied", {{"chunk", order_.handle.ToString()}, {"bytes", result_.bytes}});
+    Log(order_.source_handle.has_value() ? LogLevel::kDebug : LogLevel::kInfo,
+        "chunk_copier.copied", {{"chunk", order_.handle.ToString()}, {"bytes", result_.bytes}});
   } else {
     LogWarning("chunk_copier.failed", {{"chunk", order_.handle.ToString()},
                                        {"error", std::string(result_.status.message())}});

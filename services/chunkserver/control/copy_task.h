@@ -70,6 +70,7 @@ class CopyTask final : public std::enable_shared_from_this<CopyTask> {
   ChunkCopier::OnDone on_done_;
   SourcePlan plan_;
   std::unique_ptr<ChunkWriter> writer_;
+  Crc32c written_crc_;  // of what writer_ has got
   absl::Status fatal_;  // no other source would do better
   CopyResult result_;
 

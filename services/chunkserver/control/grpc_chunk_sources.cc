@@ -31,6 +31,8 @@ class GrpcSourceStream final : public SourceStream,
     context_.set_deadline(GrpcDeadline(request.timeout));
     v1::ReadChunkRequest wire;
     wire.set_handle(request.handle.value());
+    wire.set_offset_bytes(request.offset_bytes);
+    wire.set_length_bytes(request.length_bytes);
     wire.set_server_id(request.source.server_id());
     wire.set_traffic(request.traffic);
     wire.set_message_bytes(static_cast<uint32_t>(request.message_bytes));

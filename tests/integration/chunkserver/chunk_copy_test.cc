@@ -257,7 +257,7 @@ TEST_F(ChunkCopyTest, TheOrdersLengthAndChecksumDecide) {
     CopyOrder order = Order({a_.location()});
     order.length_bytes += what == 0 ? 1 : 0;
     order.length_bytes -= what == 1 ? 1 : 0;
-    order.crc32c.value ^= what == 2 ? 1 : 0;
+    order.crc32c->value ^= what == 2 ? 1 : 0;
     EXPECT_THAT(Copy(order).status, HasReason(v1::REASON_COPY_FAILED)) << what;
     EXPECT_THAT(target_.store().Stat(kHandle), HasReason(v1::REASON_CHUNK_NOT_FOUND));
     EXPECT_TRUE(target_.staging_empty());

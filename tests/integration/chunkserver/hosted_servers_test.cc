@@ -114,6 +114,37 @@ TEST_F(HostedServersTest, AChainMayPassThroughSeveralOfThem) {
   }
 }
 
+TEST_F(HostedServersTest, TheyMakeNewChunksOfRangesOfOthers) {
+  ASSERT_OK(servers_->AddServer(Spec(a_)));
+  ASSERT_OK(servers_->AddServer(Spec(b_)));
+  const std::string data = RandomBytes(MiB(2) + 5, 1);
+  ASSERT_OK(Write({a_}, kHandle, data));
+  client::ChunkWriteRequest to{.handle = kHandle, .chain = {Location(b_), Location(a_)}};
+  v1::CopyChunkRequest from;
+  from.set_source_handle(kHandle.value());
+  *from.add_sources() = Location(b_);  // which lacks it
+  *from.add_sources() = Location(a_);
+  const auto copy = [&](uint32_t offset, uint32_t length) {
+    to.handle = ChunkHandle(to.handle.value() + 1);
+    from.set_offset_bytes(offset);
+    from.set_length_bytes(length);
+    return io_.CopyChunk(to, from);
+  };
+  for (const uint32_t length : {KiB(64), MiB(1), MiB(1) + 5}) {
+    ASSERT_OK_AND_ASSIGN(const auto made, copy(MiB(1), length));
+    EXPECT_EQ(made.crc32c, ComputeCrc32c(data.substr(MiB(1), length)));
+    EXPECT_TRUE(*Read(a_, to.handle) == data.substr(MiB(1), length));
+    EXPECT_TRUE(*Read(b_, to.handle) == data.substr(MiB(1), length));
+  }
+  EXPECT_THAT(copy(1, KiB(64)), HasReason(v1::REASON_INVALID_ARGUMENT));
+  EXPECT_THAT(copy(0, 0), HasReason(v1::REASON_INVALID_ARGUMENT));
+  EXPECT_THAT(copy(0, 100), HasReason(v1::REASON_COPY_FAILED));
+  EXPECT_THAT(copy(0, MiB(3)), HasReason(v1::REASON_COPY_FAILED));
+  from.set_crc32c(1);
+  EXPECT_THAT(copy(0, MiB(1)), HasReason(v1::REASON_COPY_FAILED));
+  EXPECT_EQ(Status(b_)->chunk_count(), 3u);
+}
+
 TEST_F(HostedServersTest, RefusesIdsThatAreNotHereAndWantsOneWhenThereAreSeveral) {
   EXPECT_THAT(Status(""), HasReason(v1::REASON_UNKNOWN_SERVER));
   ASSERT_OK(servers_->AddServer(Spec(a_)));

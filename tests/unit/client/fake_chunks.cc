@@ -81,6 +81,26 @@ absl::StatusOr<ChunkWriteResult> FakeChunks::WriteChunk(const ChunkWriteRequest&
   return result;
 }
 
+absl::StatusOr<ChunkWriteResult> FakeChunks::CopyChunk(const ChunkWriteRequest& request,
+                                                       const v1::CopyChunkRequest& from) {
+  std::string data;
+  const auto read = ReadChunk({ChunkHandle(from.source_handle()), from.sources(0),
+                               from.offset_bytes(), from.length_bytes()},
+                              [&](absl::string_view bytes) {
+                                data += std::string(bytes);
+                                return absl::OkStatus();
+                              });
+  if (!read.status.ok() || (from.has_crc32c() && read.crc32c.value != from.crc32c())) {
+    return MakeError(v1::REASON_COPY_FAILED, "the first source will not do");
+  }
+  copied_bytes_ += data.size();
+  return WriteChunk(request, [&](char* out, size_t bytes) -> absl::StatusOr<size_t> {
+    bytes = data.copy(out, bytes);
+    data.erase(0, bytes);
+    return bytes;
+  });
+}
+
 ChunkReadResult FakeChunks::ReadChunk(const ChunkReadRequest& request, ChunkSink sink) {
   const std::string& id = request.replica.server_id();
   std::function<void()> action;

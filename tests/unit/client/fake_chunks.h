@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -32,6 +33,9 @@ class FakeChunks final : public ChunkTransport {
 
   absl::StatusOr<ChunkWriteResult> WriteChunk(const ChunkWriteRequest& request,
                                               ChunkSource source) override;
+  // A read and a write, which count as such.
+  absl::StatusOr<ChunkWriteResult> CopyChunk(const ChunkWriteRequest& request,
+                                             const v1::CopyChunkRequest& from) override;
   ChunkReadResult ReadChunk(const ChunkReadRequest& request, ChunkSink sink) override;
 
   // Runs `change` on one server's faults.
@@ -45,6 +49,7 @@ class FakeChunks final : public ChunkTransport {
   std::vector<ChunkReadRequest> reads() const;
   std::vector<ChunkWriteRequest> writes() const;
   size_t chunks_on(const std::string& server_id) const;
+  uint64_t copied_bytes() const { return copied_bytes_; }  // by CopyChunk
   int writes_at_once_max() const;
 
  private:
@@ -53,6 +58,7 @@ class FakeChunks final : public ChunkTransport {
     std::map<ChunkHandle, std::string> chunks;
   };
 
+  std::atomic<uint64_t> copied_bytes_{0};
   mutable absl::Mutex mu_;
   std::map<std::string, Server> servers_ ABSL_GUARDED_BY(mu_);
   std::vector<ChunkReadRequest> reads_ ABSL_GUARDED_BY(mu_);

@@ -2,9 +2,7 @@
 #include "client/object_copier.h"
 
 #include <atomic>
-#include <thread>
 
-#include "client/byte_pipe.h"
 #include "common/types/error.h"
 #include "tests/unit/client/client_fixture.h"
 
@@ -148,63 +146,41 @@ TEST_F(ObjectCopierTest, CancellationEndsBothSides) {
   ExpectNothingStored("b");
 }
 
-// --- the pipe
-// ---------------------------------------------------------------------------------
-
-class BytePipeTest : public ::testing::Test {
- protected:
-  absl::StatusOr<std::string> Read(size_t bytes) {
-    std::string out(bytes, '\0');
-    const auto n = pipe_.source().ReadAt(0, out.data(), bytes, stop_);
-    if (!n.ok()) return n.status();
-    out.resize(*n);
-    return out;
+TEST_F(ObjectCopierTest, ServersCopyAllButPartsOfBlocks) {
+  const std::string bytes = RandomBytes(KiB(128) * 3 + 17);
+  ASSERT_OK(Put("a", bytes));
+  const uint64_t cases[][3] = {{0, bytes.size(), bytes.size()},
+                               {KiB(64), KiB(128), KiB(128)},
+                               {1, KiB(320), KiB(256)},
+                               {5, 9000, 0},
+                               {KiB(128) - 2, 4, 0}};
+  for (const auto& [offset, length, by_servers] : cases) {
+    const uint64_t before = chunks_.copied_bytes();
+    ASSERT_OK_AND_ASSIGN(const auto source, reader_.OpenSource(master_.Find("a")->object(),
+                                                               {offset, length}, nullptr));
+    ASSERT_OK(writer_.Put("b", *source, {}, 4096));
+    EXPECT_TRUE(*Get("b") == bytes.substr(offset, length)) << offset;
+    EXPECT_EQ(chunks_.copied_bytes() - before, by_servers) << offset;
   }
-  static absl::Status Unchanged() { return absl::AbortedError("checked"); }
-
-  BytePipe pipe_{7, Unchanged};
-  Cancellation stop_;
-};
-
-TEST_F(BytePipeTest, ReadsAreFilledFromSeveralWritesAndEndAtTheEnd) {
-  std::thread writer([this] {
-    EXPECT_OK(pipe_.sink().WriteAt(0, "abc"));
-    EXPECT_OK(pipe_.sink().WriteAt(3, ""));
-    EXPECT_OK(pipe_.sink().WriteAt(3, "defg"));
-    EXPECT_OK(pipe_.sink().Finish());
-  });
-  EXPECT_EQ(*Read(5), "abcde");
-  EXPECT_EQ(*Read(5), "fg");
-  EXPECT_EQ(*Read(5), "");
-  writer.join();
-  EXPECT_FALSE(pipe_.sink().unordered());
-  EXPECT_FALSE(pipe_.source().rereadable());
-  EXPECT_EQ(pipe_.source().size_bytes(), 7u);
-  EXPECT_EQ(pipe_.source().CheckUnchanged().code(), absl::StatusCode::kAborted);
 }
 
-TEST_F(BytePipeTest, AnUnfinishedWriterIsNoEnd) {
-  std::thread writer([this] {
-    EXPECT_OK(pipe_.sink().WriteAt(0, "abc"));
-    pipe_.Fail(absl::DataLossError("wrong bytes"));
-    pipe_.Fail(absl::UnknownError("later"));
-  });
-  EXPECT_EQ(Read(5).status().code(), absl::StatusCode::kDataLoss);
-  writer.join();
+TEST_F(ObjectCopierTest, WhatServersCannotFetchGoesThroughTheClient) {
+  const std::string bytes = RandomBytes(KiB(100));
+  ASSERT_OK(Put("a", bytes));
+  chunks_.Set(chunks_.writes()[0].chain[0].server_id(),
+              [](FakeChunks::Faults& faults) { faults.missing = true; });
+  ASSERT_OK(Copy("a", "b"));
+  EXPECT_EQ(chunks_.copied_bytes(), 0u);
+  EXPECT_TRUE(*Get("b") == bytes);
 }
 
-TEST_F(BytePipeTest, AWriterWhoseReaderHasGoneStops) {
-  std::thread writer(
-      [this] { EXPECT_EQ(pipe_.sink().WriteAt(0, "abc").code(), absl::StatusCode::kCancelled); });
-  EXPECT_EQ(*Read(1), "a");
-  pipe_.CloseSource();
-  writer.join();
-  EXPECT_EQ(pipe_.sink().WriteAt(3, "d").code(), absl::StatusCode::kCancelled);
-}
-
-TEST_F(BytePipeTest, AReaderThatIsCancelledStopsWaiting) {
-  stop_.Cancel();
-  EXPECT_EQ(Read(1).status().code(), absl::StatusCode::kCancelled);
+TEST_F(ObjectCopierTest, WrongBytesWithFittingBlocksAreNotCopied) {
+  ASSERT_OK(Put("a", RandomBytes(KiB(128))));
+  for (const char* id : {"s1", "s2", "s3", "s4"}) {
+    chunks_.Set(id, [](FakeChunks::Faults& faults) { faults.wrong_bytes = true; });
+  }
+  EXPECT_THAT(Copy("a", "b"), HasReason(v1::REASON_CHECKSUM_MISMATCH));
+  ExpectNothingStored("b");
 }
 
 }  // namespace

@@ -172,7 +172,7 @@ TEST_F(ChunkCopierTest, TellsWhichSourceFailedWhy) {
 
 TEST_F(ChunkCopierTest, AWrongChecksumInTheOrderIsBelievedOverTheSources) {
   CopyOrder order = Order({kA, kB});
-  order.crc32c.value ^= 1;
+  order.crc32c->value ^= 1;
   EXPECT_THAT(Copy(order).status, HasReason(v1::REASON_COPY_FAILED));
   EXPECT_EQ(Asked(), (std::vector<std::string>{kA, kB}));
 }
