@@ -155,6 +155,13 @@ bool RaftLog::SpeaksFor(Peer& peer, NodeId id, const RaftMessage& message) {
     }
     return false;
   }
+  // A message of an earlier term may be a late one of the folder before the known one, which must stay.
+  const auto* const core = std::get_if<CoreMessage>(&message.body);
+  const uint64_t term =
+      core != nullptr ? core->core.term : std::max(message.asks.term, message.echoes.term);
+  if (peer.incarnation != 0 && term < core_term_) {
+    return true;
+  }
   if (!std::holds_alternative<EntryQuestion>(message.body)) {  // it has entered
     if (peer.incarnation != 0) {
       peer.retired.push_back(peer.incarnation);
