@@ -270,6 +270,7 @@ absl::Status Wal::StartSegment(size_t record_bytes) {
   ++syncs_;
   offset_ = content.size();
   segment_end_ = bytes;
+  zeroed_end_ = 0;
   segments_.push_back(Segment{.number = number});
   return absl::OkStatus();
 }
@@ -349,12 +350,24 @@ void Wal::Note(const WalRecord& record) {
   }
 }
 
+// The first write to an allocated block changes the file's extents, which its sync must write too. Short batches
+// leave that to one in many. What is behind the last record reads as zeros with or without this.
+void Wal::ZeroAhead() {
+  const uint64_t end = offset_ + buffer_.size();
+  const uint64_t bytes = std::min(options_.segment_bytes / 256, segment_end_ - end);
+  if (end > zeroed_end_ && buffer_.size() < bytes / 8) {
+    file_->WriteAt(end, std::string(bytes, '\0')).IgnoreError();  // the sync tells of a bad disk
+    zeroed_end_ = end + bytes;
+  }
+}
+
 absl::Status Wal::Flush() {
   if (buffer_.empty()) {
     return absl::OkStatus();
   }
   // Where writing needs room although it was allocated, the same bytes are written there again.
   RETURN_IF_ERROR(file_->WriteAt(offset_, buffer_));
+  ZeroAhead();
   if (const absl::Status synced = file_->Sync(); !synced.ok()) {
     return absl::IsResourceExhausted(synced) ? absl::DataLossError(synced.message()) : synced;
   }

@@ -79,6 +79,7 @@ class Wal {
   absl::Status WriteAll(const std::vector<WalRecord>& records);
   absl::Status Add(const WalRecord& record);
   absl::Status Flush();
+  void ZeroAhead();
   void DropUnneeded();
   void Note(const WalRecord& record);
   std::string SegmentPath(uint64_t number) const;
@@ -93,6 +94,7 @@ class Wal {
   std::unique_ptr<File> file_;    // the last
   uint64_t offset_ = 0;           // in it, where the next write goes
   uint64_t segment_end_ = 0;      // in it, where its room ends; 0: a new one is needed
+  uint64_t zeroed_end_ = 0;       // in it, up to where zeros were written
   uint64_t next_lsn_ = 1;
   uint64_t batch_ = 0;  // lsn of the first record of buffer_
   std::string buffer_;  // records of the current batch that are not written yet
