@@ -63,10 +63,9 @@ class ObjectRecord {
 
   size_t memory_bytes() const { return sizeof(*this) + BlockBytes(); }
 
-  // The record will be read soon: for those who read many, and know which before they look at the first.
-  void Prefetch() const {
-    __builtin_prefetch(block_);
-    __builtin_prefetch(block_ + 64);
+  // So much of the record will be read soon: for those who read many, and know which before they look at the first.
+  void Prefetch(size_t bytes) const {
+    for (size_t at = 0; at <= bytes; at += 64) __builtin_prefetch(block_ + at);
   }
 
  private:
@@ -170,7 +169,7 @@ class ObjectCut {
     auto ahead = now;
     for (int i = 0; i < kPrefetched && ahead != state_->objects.end(); ++i) ++ahead;
     while (now != state_->objects.end() || !kept_.empty()) {
-      if (ahead != state_->objects.end()) (ahead++)->Prefetch();
+      if (ahead != state_->objects.end()) (ahead++)->Prefetch(192);
       const auto kept = kept_.begin();
       const bool is_kept =
           kept != kept_.end() && (now == state_->objects.end() || kept->first <= now->key());
