@@ -40,12 +40,15 @@ ballast_library(s3_http
           s3/http/uri_coding.cc
   DEPS common_base common_env Boost::headers OpenSSL::SSL)
 
+# The XML of S3, and the rules that are written in it: pure.
+ballast_library(s3_documents SOURCES s3/cors.cc s3/lifecycle_rules.cc s3/xml.cc DEPS s3_http pugixml::pugixml)
+
 if(BALLAST_GRPC)
   # The operations of S3 on a cluster.
   ballast_library(s3_endpoint
-    SOURCES s3/bucket_calls.cc s3/buckets.cc s3/call.cc s3/cors.cc s3/endpoint.cc s3/errors.cc s3/lifecycle.cc s3/object_calls.cc
-            s3/object_facts.cc s3/rights.cc s3/streams.cc s3/upload_calls.cc s3/xml.cc
-    DEPS s3_http client pugixml::pugixml)
+    SOURCES s3/bucket_calls.cc s3/buckets.cc s3/call.cc s3/endpoint.cc s3/errors.cc s3/lifecycle.cc s3/object_calls.cc
+            s3/object_facts.cc s3/rights.cc s3/streams.cc s3/upload_calls.cc
+    DEPS s3_documents client)
   ballast_library(gateway_backends
     SOURCES embedded/chunk_adopter.cc embedded/embedded_backend.cc embedded/embedded_cluster.cc
             embedded/embedded_moves.cc embedded/group_controller.cc embedded/command_runner.cc

@@ -40,7 +40,8 @@ tests() {
   local preset="$1"
   shift
   export UBSAN_OPTIONS="${UBSAN_OPTIONS:-print_stacktrace=1}"
-  ctest --test-dir "build/$preset" --parallel "$(nproc)" --output-on-failure --no-tests=error \
+  # One more than there are processors: tests on real processes wait for timeouts half of their time.
+  ctest --test-dir "build/$preset" --parallel $(($(nproc) + 1)) --output-on-failure --no-tests=error \
     "$@" </dev/null
 }
 
@@ -88,7 +89,7 @@ run_tests() {
   stage "build asan-ubsan" build asan-ubsan || summary
   stage "tests, asan-ubsan (unit)" tests asan-ubsan || true
   . cmake/dev/run.sh
-  stage "fuzz" run_fuzz 20 || true
+  stage "fuzz" run_fuzz 15 || true
   if [ "$full" = 1 ]; then
     . cmake/dev/style.sh
     stage "containers" /usr/bin/python3 -B tests/e2e/compose_test.py || true

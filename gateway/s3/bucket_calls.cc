@@ -202,10 +202,9 @@ absl::Status AccessList(Call& call) {
 
 }  // namespace
 
-absl::Status CheckObjectAcl(const Call& call) {
-  ASSIGN_OR_RETURN(const std::optional<bool> is_public, PublicByHeaders(call.request));
-  return is_public.value_or(false) && !call.bucket.public_read ? OnlyWholeBuckets()
-                                                               : absl::OkStatus();
+absl::Status CheckObjectAcl(const Request& request, const Bucket& bucket) {
+  ASSIGN_OR_RETURN(const std::optional<bool> is_public, PublicByHeaders(request));
+  return is_public.value_or(false) && !bucket.public_read ? OnlyWholeBuckets() : absl::OkStatus();
 }
 
 absl::Status ListBuckets(Call& call, Rights& rights) {

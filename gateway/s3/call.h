@@ -38,6 +38,8 @@ struct Call {
 // The text of a body that is an XML document with this root, and `document` made of it. MalformedXML
 absl::StatusOr<std::string> ReadXml(Call& call, pugi::xml_document& document, const char* root);
 absl::Status SendXml(Call& call, const std::string& text);
+// NotImplemented for locks and encryption: what is asked for and not there must not seem to be given.
+absl::Status CheckProtection(const Request& request);
 
 // --- object_calls.cc ---
 // The body of an object or a part; that of a short one has its MD5 computed, for the ETag.
@@ -72,7 +74,7 @@ absl::Status HeadBucket(Call& call);
 absl::Status ListObjects(Call& call);
 absl::Status ListVersions(Call& call);  // each object once, as version "null"
 // OK unless everybody is to read the object alone: only whole buckets can be public.
-absl::Status CheckObjectAcl(const Call& call);
+absl::Status CheckObjectAcl(const Request& request, const Bucket& bucket);
 // Sub-resources of buckets, and `acl` of objects: false if there is none in the query.
 absl::StatusOr<bool> TryProperties(Call& call);
 

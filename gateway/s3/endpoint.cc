@@ -65,13 +65,6 @@ constexpr const char* kNotBuilt[] = {
     "metadataJournalTable",
 };
 
-// Protection that is asked for and not there must not seem to be given.
-constexpr const char* kNotBuiltHeaders[] = {
-    "x-amz-bucket-object-lock-enabled",
-    "x-amz-object-lock-",
-    "x-amz-server-side-encryption",
-};
-
 // What only callers with a key may read, also of buckets that everybody may read.
 constexpr const char* kSettings[] = {"acl",     "cors",     "lifecycle", "location",
                                      "tagging", "uploadId", "uploads"};
@@ -87,16 +80,7 @@ bool IsOfSignature(const QueryParameter& parameter) {
 
 // NotImplemented for what is asked of us and not built.
 absl::Status CheckBuilt(const Request& request, const Query& query) {
-  const auto not_built = [](absl::string_view name) {
-    return MakeError(kNotImplemented, absl::StrCat("'", name, "' is not there"));
-  };
-  for (const HeaderField& header : request.headers) {
-    for (const char* name : kNotBuiltHeaders) {
-      if (absl::StartsWith(header.name, name) && !absl::EqualsIgnoreCase(header.value, "false")) {
-        return not_built(header.name);
-      }
-    }
-  }
+  RETURN_IF_ERROR(CheckProtection(request));
   for (const QueryParameter& parameter : query.parameters()) {
     const auto is_it = [&](const char* name) { return parameter.name == name; };
     const bool built =
@@ -104,7 +88,8 @@ absl::Status CheckBuilt(const Request& request, const Query& query) {
             ? std::none_of(std::begin(kNotBuilt), std::end(kNotBuilt), is_it)
             : IsOfSignature(parameter) ||
                   std::any_of(std::begin(kKnownToWrites), std::end(kKnownToWrites), is_it);
-    if (!built) return not_built(parameter.name);
+    if (!built)
+      return MakeError(kNotImplemented, absl::StrCat("'", parameter.name, "' is not there"));
   }
   return absl::OkStatus();
 }

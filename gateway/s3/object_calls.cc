@@ -129,7 +129,7 @@ absl::StatusOr<std::optional<uint64_t>> ExpectedGeneration(Call& call) {
 
 absl::Status PutObject(Call& call) {
   RETURN_IF_ERROR(CheckKey(call.name));
-  RETURN_IF_ERROR(CheckObjectAcl(call));
+  RETURN_IF_ERROR(CheckObjectAcl(call.request, call.bucket));
   client::PutOptions put;
   ASSIGN_OR_RETURN(put.if_generation_match, ExpectedGeneration(call));
   ASSIGN_OR_RETURN(put.metadata, MetadataOf(call.request));
@@ -159,9 +159,16 @@ absl::Status PostForm(Call& call, Authenticator& authenticator, Rights& rights) 
   RETURN_IF_ERROR(CheckKey(name));
   client::PutOptions put;
   put.replicas = call.options.replicas;
+  std::vector<HeaderField> headers;  // that a PUT would have had
   for (const FormField& field : form->fields()) {
+    headers.push_back(
+        {field.name == "acl" ? "x-amz-acl" : absl::string_view(field.name), field.value});
     if (IsStoredHeader(field.name)) put.metadata.emplace_back(field.name, field.value);
   }
+  Request as_put;
+  as_put.headers = headers;
+  RETURN_IF_ERROR(CheckProtection(as_put));
+  RETURN_IF_ERROR(CheckObjectAcl(as_put, call.bucket));
   const auto source =
       MakeBodySource(*form, std::nullopt, {caller.file_bytes_min, caller.file_bytes_max});
   ASSIGN_OR_RETURN(const client::PutResult result,
@@ -346,7 +353,7 @@ absl::Status DeleteObjects(Call& call) {
 
 absl::Status CopyObject(Call& call) {
   RETURN_IF_ERROR(CheckKey(call.name));
-  RETURN_IF_ERROR(CheckObjectAcl(call));
+  RETURN_IF_ERROR(CheckObjectAcl(call.request, call.bucket));
   ASSIGN_OR_RETURN(const ObjectName from, ParseCopySource(call.request.Get("x-amz-copy-source")));
   RETURN_IF_ERROR(call.buckets.Find(from.bucket).status());
   const std::string source_key = absl::StrCat(from.bucket, "/", from.key);

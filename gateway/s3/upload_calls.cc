@@ -118,7 +118,7 @@ absl::Status SendCompleted(Call& call, const std::string& etag) {
 
 absl::Status CreateUpload(Call& call) {
   RETURN_IF_ERROR(CheckKey(call.name));
-  RETURN_IF_ERROR(CheckObjectAcl(call));
+  RETURN_IF_ERROR(CheckObjectAcl(call.request, call.bucket));
   client::UploadOptions upload;
   ASSIGN_OR_RETURN(upload.metadata, MetadataOf(call.request));
   upload.replicas = call.options.replicas;

@@ -5,6 +5,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "gateway/s3/errors.h"
 
 namespace ballast::s3 {
@@ -29,7 +30,8 @@ void AddNumber(pugi::xml_node node, const char* name, uint64_t number) {
 std::string ToText(const pugi::xml_document& document) {
   std::ostringstream out;
   document.save(out, "", pugi::format_raw);
-  return out.str();
+  // pugixml leaves a carriage return as it is, and every reader would make a line feed of it.
+  return absl::StrReplaceAll(out.str(), {{"\r", "&#13;"}});
 }
 
 absl::StatusOr<pugi::xml_node> ParseRoot(pugi::xml_document& document, absl::string_view text,

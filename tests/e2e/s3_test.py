@@ -4,6 +4,7 @@
 import base64
 import io
 import json
+import os
 import re
 import socket
 import ssl
@@ -90,6 +91,26 @@ class RequestsTest(S3Case):
             Bucket="parts", Key="odd", UploadId=upload,
             MultipartUpload={"Parts": [{"PartNumber": n, "ETag": etags[n]} for n in (1, 3)]})
         self.assertEqual(again["ETag"], self.client.head_object(Bucket="parts", Key="odd")["ETag"])
+
+    def test_copies_do_not_pass_through_the_endpoint(self):
+        def bytes_read():  # from files, as it reads the chunks of servers on its machine
+            with open(f"/proc/{self.cluster.pid('s3gateway')}/io", encoding="ascii") as counts:
+                return int(counts.readline().split()[1])
+
+        self.client.create_bucket(Bucket="copies")
+        body = os.urandom((9 << 20) + 5)
+        self.client.put_object(Bucket="copies", Key="a", Body=body)
+        before = bytes_read()
+        self.client.copy_object(Bucket="copies", Key="b", CopySource="copies/a")
+        upload = {"Bucket": "copies", "Key": "b"}
+        upload["UploadId"] = self.client.create_multipart_upload(**upload)["UploadId"]
+        part = self.client.upload_part_copy(**upload, PartNumber=1, CopySource="copies/b",
+                                            CopySourceRange="bytes=7-8999999")["CopyPartResult"]
+        self.client.complete_multipart_upload(**upload, MultipartUpload={
+            "Parts": [{"PartNumber": 1, "ETag": part["ETag"]}]})
+        self.assertLess(bytes_read() - before, 1 << 20)
+        self.assertTrue(self.client.get_object(Bucket="copies", Key="b")["Body"].read() == body[7:9000000])
+        self.assertGreater(bytes_read() - before, 1 << 20, "this is no way to see what passes")
 
     def test_copies_of_what_is_being_replaced_end(self):
         self.client.create_bucket(Bucket="copies")
@@ -267,13 +288,20 @@ class RequestsTest(S3Case):
                     self.assertEqual(status, 200)
             except urllib.error.HTTPError as refused:
                 self.assertEqual(refused.code, status)
-        form = self.client.generate_presigned_post("browsers", "from/${filename}", Fields={"Cache-Control": "no-store"},
-                                                   Conditions=[{"Cache-Control": "no-store"}])
-        fields = "".join(f'--B\r\nContent-Disposition: form-data; name="{name}"\r\n\r\n{value}\r\n'
-                         for name, value in form["fields"].items())
-        body = (fields + '--B\r\nContent-Disposition: form-data; name="file"; filename="f.txt"\r\n\r\nhello\r\n--B--\r\n')
-        urllib.request.urlopen(urllib.request.Request(url, body.encode(), {
-            "Content-Type": "multipart/form-data; boundary=B"})).close()
+
+        def post(asked):
+            form = self.client.generate_presigned_post("browsers", "from/${filename}", Fields=dict(asked),
+                                                       Conditions=[asked])
+            fields = "".join(f'--B\r\nContent-Disposition: form-data; name="{name}"\r\n\r\n{value}\r\n'
+                             for name, value in form["fields"].items())
+            file = '--B\r\nContent-Disposition: form-data; name="file"; filename="f.txt"\r\n\r\nhello\r\n--B--\r\n'
+            urllib.request.urlopen(urllib.request.Request(url, (fields + file).encode(), {
+                "Content-Type": "multipart/form-data; boundary=B"})).close()
+
+        post({"Cache-Control": "no-store"})
+        for not_built in ({"acl": "public-read"}, {"x-amz-server-side-encryption": "AES256"}):
+            with self.assertRaisesRegex(urllib.error.HTTPError, "501"):
+                post(not_built)
         got = self.client.get_object(Bucket="browsers", Key="from/f.txt")
         self.assertEqual((got["Body"].read(), got["CacheControl"]), (b"hello", "no-store"))
 
