@@ -10,10 +10,12 @@ turn and is alone meanwhile. Parts:
          for each of these; of 64 MiB always so many, since none might be complete by then.
   list   ours alone: pages of 1,000 keys at random places among --objects in 10,000 folders, one after
          another, and the same with a delimiter: pages of 1,000 folders.
+  memory ours alone: the most that an s3gateway holds with 1 to 64 PUTs of 64 MiB at once, and then as many GETs.
 
 A ratio is the median of the ratios of pairs."""
 
 import argparse
+import concurrent.futures
 import datetime
 import hashlib
 import hmac
@@ -21,6 +23,7 @@ import http.client
 import json
 import os
 import random
+import re
 import signal
 import statistics
 import subprocess
@@ -290,7 +293,46 @@ def print_list(result):
         print(f"page of 1,000 {what}: p50 {row['p50_ms']:.2f} ms, p99 {row['p99_ms']:.2f} ms")
 
 
-PARTS = {"load": (load, print_load), "list": (list_, print_list)}
+# --- memory --------------------------------------------------------------------------------------
+
+def memory(arguments):
+    """Peak resident MiB, by the requests in flight."""
+    body = (arguments.bodies / "bench" / str(64 * MIB)).read_bytes()
+    peaks = {}
+    with tempfile.TemporaryDirectory(prefix="ballast-bench-", dir="/dev/shm") as folder:
+        side = Ballast(Path(folder), arguments)
+        side.address = f"127.0.0.1:{free_ports(1)[0]}"
+        log = Path(folder) / "gateway.log"
+        with open(log, "wb") as output:
+            gateway = subprocess.Popen([BINARIES / "s3gateway", "--cluster", side.cluster, "--listen", side.address],
+                                       stderr=output)
+
+        def put_and_get(number):
+            side.put(f"/memory/{number}", body)
+            with urllib.request.urlopen(side.url("GET", f"/memory/{number}"), timeout=60) as answer:
+                if answer.read() != body:
+                    sys.exit("memory: other bytes came back")
+        try:
+            poll_until(lambda: "s3gateway.serving" in log.read_text(), 60, "s3gateway does not serve")
+            side.put("/memory")
+            for count in (1, 4) if arguments.quick else (1, 4, 16, 64):
+                with concurrent.futures.ThreadPoolExecutor(count) as threads:
+                    list(threads.map(put_and_get, range(count)))
+                status = Path(f"/proc/{gateway.pid}/status").read_text()
+                peaks[count] = int(re.search(r"VmHWM:\s*(\d+)", status).group(1)) / 1024
+        finally:
+            gateway.kill()
+            gateway.wait()
+            side.stop()
+    return peaks
+
+
+def print_memory(result):
+    for count, peak in result.items():
+        print(f"{count} in flight: {peak:.0f} MiB (goal {64 + 2 * count})")
+
+
+PARTS = {"load": (load, print_load), "list": (list_, print_list), "memory": (memory, print_memory)}
 
 
 def main():

@@ -4,7 +4,7 @@
 [--clients N..] [--rounds N] [--json]
 
   groups  Threads of one process read and write small objects through the client library. Meanwhile a
-          second group of masters joins and takes half of the shards, and leaves again: --rounds times. Says
+          second group of masters joins and takes a quarter of the shards, and leaves again: --rounds times. Says
           what the clients got done before and during the moves, the longest time that one of their operations
           took, and how many records a second changed groups.
   one     A single shard of 1, 16 and 256 MiB goes to the other group and back, --rounds times, while half of
@@ -97,6 +97,7 @@ def measure_one(cluster, mib, arguments):
 
 
 def measure(cluster, addresses, clients, arguments):
+    cluster.ballast("group", "weight", 1, 3)
     load = begin_load(cluster, "--keys", arguments.keys, "--clients", clients, "--time", f"{arguments.seconds}s")
     quiet = []
     moves = []
@@ -120,7 +121,7 @@ def measure(cluster, addresses, clients, arguments):
         "slowest_moving_ms": [max(slice_of(said, "slowest_ms", *span)) for span in moves],
         "move_s": [end - begin for begin, end in moves],
         "records_per_second": statistics.median(
-            arguments.keys / 2 / (end - begin) for begin, end in moves),
+            arguments.keys / 4 / (end - begin) for begin, end in moves),
         "errors": said["errors"],
     }
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# ./dev bench shards: half of the metadata moves to a second group of masters, under load; see shards.py.
+# ./dev bench shards: a quarter of the metadata moves to a second group of masters, under load; see shards.py.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . cmake/dev/lib.sh
