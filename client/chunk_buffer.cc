@@ -42,6 +42,9 @@ ChunkBuffer::ChunkBuffer(uint64_t capacity_bytes, uint64_t memory_bytes_max)
     } else {
       counted_in_process -= capacity_bytes;
       file_ = OwnedDescriptor(open(TemporaryFolder(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600));
+      if (posix_fallocate(file_.get(), 0, static_cast<off_t>(capacity_bytes)) != 0) {
+        file_ = OwnedDescriptor();
+      }
     }
   }
   // Not zeroed: pages are touched as they fill.

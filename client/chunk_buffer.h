@@ -14,7 +14,7 @@ namespace ballast::client {
 // One chunk of a source that cannot be read twice, kept until it is stored, since it may have to be sent again.
 //
 // In memory if it has about 1 MiB or less, or if all longer ones of this process stay within `memory_bytes_max`.
-// Otherwise in a file without a name in $TMPDIR or /var/tmp; where none can be made, in memory all the same.
+// Otherwise in a file without a name in $TMPDIR or /var/tmp; where there is no room, in memory all the same.
 // Concurrency: none. Failure: the source's errors; those of the file name its folder.
 class ChunkBuffer {
  public:

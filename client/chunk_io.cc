@@ -6,14 +6,15 @@
 #include <grpcpp/generic/generic_stub.h>
 
 #include <algorithm>
-#include <thread>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "client/local_io.h"
 #include "client/range_receiver.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
+#include "common/env/semaphore.h"
 #include "common/rpc/buffer_pool.h"
 #include "common/rpc/bulk_channel.h"
 #include "common/rpc/channel_pool.h"
@@ -29,6 +30,9 @@ namespace {
 
 constexpr char kWriteMethod[] = "/ballast.v1.ChunkData/WriteChunk";
 constexpr char kReadMethod[] = "/ballast.v1.ChunkData/ReadChunk";
+constexpr char kCopyMethod[] = "/ballast.v1.ChunkData/CopyChunk";
+// Copies cost their caller nothing, so nothing else would hold it back.
+constexpr unsigned kCopiesMax = 16;
 // Buffers that are kept between streams.
 constexpr size_t kBuffersKept = 16;
 
@@ -200,7 +204,8 @@ struct ChunkIo::Impl {
   BulkChannelPool channels;
   const std::shared_ptr<BufferPool> buffers;
   LocalIo local;
-  ChannelPool control;  // calls without bulk
+  Semaphore copies{kCopiesMax};  // that may still begin
+  ChannelPool control;           // calls without bulk
 
   // A call that has begun with its first message, and the connection it runs on.
   struct Begun {
@@ -274,8 +279,10 @@ absl::StatusOr<ChunkWriteResult> ChunkIo::WriteChunk(const ChunkWriteRequest& re
 absl::StatusOr<ChunkWriteResult> ChunkIo::CopyChunk(const ChunkWriteRequest& request,
                                                     const v1::CopyChunkRequest& from) {
   RETURN_IF_ERROR(ValidateWrite(request));
-  std::vector<absl::StatusOr<Crc32c>> copies(request.chain.size());
-  const auto copy_to = [&](size_t i) -> absl::StatusOr<Crc32c> {
+  impl_->copies.WaitFor(absl::InfiniteDuration());
+  const absl::Cleanup release = [this] { impl_->copies.Post(); };
+  std::vector<Impl::Begun> calls;
+  for (size_t i = 0; i < request.chain.size(); ++i) {
     v1::CopyChunkRequest wire = from;
     wire.set_handle(request.handle.value());
     wire.set_server_id(request.chain[i].server_id());
@@ -283,36 +290,32 @@ absl::StatusOr<ChunkWriteResult> ChunkIo::CopyChunk(const ChunkWriteRequest& req
     std::stable_partition(
         wire.mutable_sources()->pointer_begin(), wire.mutable_sources()->pointer_end(),
         [&](const v1::ReplicaLocation* source) { return source->server_id() == wire.server_id(); });
-    grpc::ClientContext context;
-    PrepareContext(context, impl_->options.cluster_id, request.timeout);
-    v1::CopyChunkResponse response;
-    RETURN_IF_ERROR(FromGrpc(v1::ChunkData::NewStub(impl_->control.Get(request.chain[i].address()))
-                                 ->CopyChunk(&context, wire, &response)));
-    return Crc32c{response.crc32c()};
-  };
-  {
-    std::vector<std::jthread> others;
-    for (size_t i = 1; i < copies.size(); ++i) {
-      others.emplace_back([&, i] { copies[i] = copy_to(i); });
-    }
-    copies[0] = copy_to(0);
+    calls.push_back(impl_->Begin(request.chain[i].address(), kCopyMethod, request.timeout,
+                                 SerializeMessage(wire), /*last=*/true));
   }
   ChunkWriteResult result;
-  for (size_t i = 0; i < copies.size(); ++i) {
-    const absl::Status& status = copies[i].status();
-    if (ReasonOf(status) == v1::REASON_COPY_FAILED || absl::IsUnimplemented(status)) {
+  result.length_bytes = from.length_bytes();
+  for (size_t i = 0; i < calls.size(); ++i) {
+    grpc::ByteBuffer answer;
+    if (calls[i].open) {
+      calls[i].call->Read(&answer);
+    }
+    const absl::Status status = calls[i].call->Finish();
+    if (ReasonOf(status) == v1::REASON_COPY_FAILED || absl::IsUnimplemented(status) ||
+        absl::IsDeadlineExceeded(status)) {
       return MakeError(v1::REASON_COPY_FAILED, status.message());
     }
     if (!status.ok()) {
       return FailedAt(request, i, status);
     }
-    if (*copies[i] != *copies[0]) {
-      return MakeError(v1::REASON_COPY_FAILED, "the replicas of the source differ");
+    calls[i].lease.KeepForReuse();
+    v1::CopyChunkResponse response;
+    if (!ParseMessage(answer, &response) || (i > 0 && response.crc32c() != result.crc32c.value)) {
+      return MakeError(v1::REASON_COPY_FAILED, "the servers have made different copies");
     }
+    result.crc32c = Crc32c{response.crc32c()};
     result.server_ids.push_back(request.chain[i].server_id());
   }
-  result.length_bytes = from.length_bytes();
-  result.crc32c = *copies[0];
   return result;
 }
 

@@ -114,8 +114,8 @@ class ChunkIo {
   absl::StatusOr<ChunkWriteResult> WriteChunk(const ChunkWriteRequest& request, ChunkSource source);
 
   // As WriteChunk, but each server of the chain fetches the bytes itself, side by side. `from` lacks what `request`
-  // says: handle and server.
-  //   UNAVAILABLE / COPY_FAILED: they could not get the bytes, or do not know this call
+  // says: handle and server. Waits while 16 others are under way.
+  //   UNAVAILABLE / COPY_FAILED: they could not get the bytes within stall_timeout, or do not know this call
   absl::StatusOr<ChunkWriteResult> CopyChunk(const ChunkWriteRequest& request,
                                              const v1::CopyChunkRequest& from);
 

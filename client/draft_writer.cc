@@ -218,6 +218,10 @@ absl::Status DraftWriter::StoreChunk(Job& job) {
         avoid.push_back(std::move(id));
       }
     }
+    auto& sources = *job.copy.mutable_sources();
+    std::stable_partition(
+        sources.pointer_begin(), sources.pointer_end(),
+        [&](const v1::ReplicaLocation* s) { return !Contains(avoid, s->server_id()); });
     absl::Status failed;
     const auto placement = TakePlacement(avoid);
     if (placement.ok() && placement->servers().empty()) {

@@ -18,7 +18,7 @@ namespace ballast {
 // this at once.
 class Semaphore {
  public:
-  Semaphore() { sem_init(&semaphore_, /*pshared=*/0, 0); }
+  explicit Semaphore(unsigned posted = 0) { sem_init(&semaphore_, /*pshared=*/0, posted); }
   ~Semaphore() { sem_destroy(&semaphore_); }
   Semaphore(const Semaphore&) = delete;
   Semaphore& operator=(const Semaphore&) = delete;

@@ -75,6 +75,10 @@ absl::Status CopyPart(Call& call, uint64_t upload, uint32_t number) {
     ASSIGN_OR_RETURN(const auto parsed, ParseRange(header, object.size_bytes()));
     if (!parsed.has_value()) return MakeError(kInvalidArgument, "the range cannot be read");
     range = *parsed;
+    // A reader's range is cut at the end; here that would lose bytes without a word.
+    if (!absl::EndsWith(header, absl::StrCat("-", range.offset_bytes + *range.length_bytes - 1))) {
+      return MakeError(kInvalidArgument, "the range must be bytes=FIRST-LAST, within the source");
+    }
   }
   ASSIGN_OR_RETURN(const auto source, call.client.OpenSource(object, range));
   ASSIGN_OR_RETURN(const v1::PartInfo part,

@@ -21,6 +21,9 @@
 namespace ballast::chunkserver {
 namespace {
 
+// Each holds some MiB, and needs a stream at its source.
+constexpr size_t kRunningCopiesMax = 32;
+
 // Calls that end before they begin.
 class RefusedWrite final : public grpc::ServerReadReactor<grpc::ByteBuffer> {
  public:
@@ -117,6 +120,9 @@ grpc::ServerUnaryReactor* ChunkDataService::CopyChunk(grpc::CallbackServerContex
                      context_.directory.Find(request->server_id()));
     if (served->copier == nullptr) {
       return absl::UnimplementedError("this server makes no copies");
+    }
+    if (served->copier->running() >= kRunningCopiesMax) {
+      return MakeError(v1::REASON_COPY_FAILED, "too many copies at a time; send the bytes");
     }
     RETURN_IF_ERROR(Enter(*call, /*is_stream=*/true, DataContext::Caller::kClient));
     served->copier->Copy(std::move(order), [this, reactor, response](const CopyResult& result) {
