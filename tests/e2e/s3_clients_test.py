@@ -8,6 +8,7 @@ import os
 import shutil
 import socket
 import subprocess
+import threading
 import unittest
 import urllib.error
 import urllib.request
@@ -35,8 +36,29 @@ class ClientsTest(S3Case):
                             "AWS_SECRET_ACCESS_KEY": self.s3["secret_key"],
                             "AWS_DEFAULT_REGION": "us-east-1"}
         self.environment.pop("AWS_CA_BUNDLE", None)
-        self.cluster.kill_process(self.cluster.leading_master())
-        self.cluster.kill_process("chunkserver1")
+        self.ended = threading.Event()
+        self.killer = threading.Thread(target=self.kill_when_bytes_arrive,
+                                       args=(self.cluster.leading_master(), self.chunk_files()))
+        self.killer.start()
+
+    def tearDown(self):
+        self.ended.set()
+        self.killer.join()
+        super().tearDown()
+
+    def chunk_files(self):
+        return {name: {file for _, _, files in os.walk(self.cluster.path(name) / "chunks") for file in files}
+                for name in self.cluster.names("chunkserver")}
+
+    def kill_when_bytes_arrive(self, master, before):
+        """The first server that stores a new chunk, so one that the client is at work with."""
+        known = set().union(*before.values())
+        while not self.ended.wait(0.005):
+            for server, files in self.chunk_files().items():
+                if files - known:
+                    self.cluster.kill_process(server)
+                    self.cluster.kill_process(master)
+                    return
 
     def run_client(self, *command):
         done = subprocess.run([str(word) for word in command], env=self.environment,
@@ -47,6 +69,16 @@ class ClientsTest(S3Case):
 
     def assert_same_folder(self, folder):
         self.run_client("diff", "-r", "data", folder)
+
+    def test_boto3(self):
+        self.client.create_bucket(Bucket="boto3")
+        for file in filter(os.path.isfile, (self.folder / "data").rglob("*")):
+            self.client.upload_file(str(file), "boto3", file.name)
+            self.client.copy({"Bucket": "boto3", "Key": file.name}, "boto3", "copy")
+            self.client.download_file("boto3", "copy", str(self.folder / "back"))
+            self.assert_same((self.folder / "back").read_bytes(), file.read_bytes())
+        self.killer.join(CALL_SECONDS)
+        self.assertFalse(self.killer.is_alive(), "nothing was killed")
 
     @unittest.skipUnless(shutil.which("rclone"), "rclone is not installed")
     def test_rclone(self):

@@ -22,7 +22,7 @@ from botocore.config import Config
 from botocore.credentials import Credentials
 from botocore.exceptions import ClientError
 
-from cluster_case import BINARIES, poll_until
+from cluster_case import BINARIES, TOP, poll_until
 from s3_case import S3Case
 
 
@@ -104,6 +104,8 @@ class RequestsTest(S3Case):
         self.client.copy_object(Bucket="copies", Key="b", CopySource="copies/a")
         upload = {"Bucket": "copies", "Key": "b"}
         upload["UploadId"] = self.client.create_multipart_upload(**upload)["UploadId"]
+        self.assert_refused("InvalidArgument", self.client.upload_part_copy, **upload, PartNumber=1,
+                            CopySource="copies/b", CopySourceRange=f"bytes=0-{len(body)}")
         part = self.client.upload_part_copy(**upload, PartNumber=1, CopySource="copies/b",
                                             CopySourceRange="bytes=7-8999999")["CopyPartResult"]
         self.client.complete_multipart_upload(**upload, MultipartUpload={
@@ -339,6 +341,37 @@ class RequestsTest(S3Case):
             self.send("PUT", "damaged/k", b"")
         self.assertEqual(refused.exception.code, 500)
         self.assertIn("odd", [one["Name"] for one in self.client.list_buckets()["Buckets"]])
+
+
+class DocumentTest(S3Case):
+    SERVERS = 3
+
+    def test_the_operations_that_are_answered_are_those_of_the_document(self):
+        """Every operation that boto3 knows, with the least that it needs, on a bucket of its own."""
+        def least(shape):
+            if shape.type_name == "structure":
+                return {name: least(shape.members[name]) for name in shape.required_members}
+            return {"list": [], "integer": 1, "boolean": False}.get(shape.type_name, "k")
+
+        answered = set()
+        for method, name in self.client.meta.method_to_api_mapping.items():
+            shape = self.client.meta.service_model.operation_model(name).input_shape
+            arguments = least(shape) if shape else {}
+            if "RequestRoute" in arguments:  # goes to another host
+                continue
+            bucket = name.lower()
+            self.client.create_bucket(Bucket=bucket)
+            self.client.put_object(Bucket=bucket, Key="k", Body=b"v")
+            real = {"Bucket": bucket, "CopySource": f"{bucket}/k"}
+            try:
+                getattr(self.client, method)(**{key: real.get(key, value) for key, value in arguments.items()})
+            except ClientError as error:
+                if error.response["Error"]["Code"] == "NotImplemented":
+                    self.assertEqual(self.client.get_object(Bucket=bucket, Key="k")["Body"].read(), b"v", name)
+                    continue
+            answered.add(name)
+        section = (TOP / "docs/s3.md").read_text().split("## Operations")[1].split("##")[0]
+        self.assertEqual(answered, set(re.findall(r"`(\w+)`", section)))
 
 
 class SecondEndpointTest(S3Case):
