@@ -104,8 +104,11 @@ SimPeers::Network ShardCluster::PeerNetwork() {
     if (!Lost()) sim_.At(Delay(), std::move(task));
   };
   const auto to_group = [this, link](GroupId group, const SimPeers::AtMaster& task) {
-    Send(IndexOf(group), sim_.rng().Below(profile_.members),
-         [task, link](Node& node) { task(node.member(), link); });
+    // As a rule the caller knows who leads.
+    const size_t any = sim_.rng().Below(profile_.members);
+    const size_t member =
+        sim_.rng().OneIn(10) ? any : groups_[IndexOf(group)]->log->leader().value_or(any);
+    Send(IndexOf(group), member, [task, link](Node& node) { task(node.member(), link); });
   };
   return {to_group, link, link};
 }
@@ -188,6 +191,9 @@ void ShardCluster::Violate(const std::string& what) {
 }
 
 void ShardCluster::OnCommit(size_t group, RaftIndex index, const std::string& command) {
+  master::mlog::Entry entry;
+  CHECK(entry.ParseFromString(command));
+  for (const Command& one : entry.commands()) committed_steps_.insert(one.op_case());
   if (const std::string broken = logs_.Apply(group, index, command); !broken.empty()) {
     Violate(broken + States());
   }
@@ -407,6 +413,17 @@ void ShardCluster::RunFaults(absl::Duration span) {
       OneFault();
     }
   }
+}
+
+bool ShardCluster::CrashAt(Command::OpCase step, size_t group, absl::Duration down) {
+  sim_.RunFor(absl::Seconds(4));
+  committed_steps_.clear();
+  controllers_.Join(1);
+  const bool came =
+      sim_.RunUntilTrue([&] { return committed_steps_.contains(step); }, absl::Seconds(20));
+  for (size_t member = 0; member < profile_.members; ++member) Stop(group, member);
+  sim_.RunFor(down);
+  return came;
 }
 
 void ShardCluster::Converge() {

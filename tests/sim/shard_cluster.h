@@ -46,6 +46,9 @@ class ShardCluster {
 
   // Random clients, configurations and faults for that long.
   void RunFaults(absl::Duration span);
+  // Instead: a second group joins while clients work. When either log has committed this step, all masters of one
+  // group are killed; returns after `down`. False: the step did not come.
+  bool CrashAt(master::mlog::Command::OpCase step, size_t group, absl::Duration down);
   void Converge();
 
   const std::string& violation() const { return violation_; }
@@ -89,6 +92,7 @@ class ShardCluster {
   SimControllers controllers_;
   std::vector<std::unique_ptr<Group>> groups_;
   std::vector<std::unique_ptr<Client>> clients_;
+  std::set<master::mlog::Command::OpCase> committed_steps_;
   bool calm_ = false;  // faults have ceased
 
   // (shard, generation) -> value: what was acknowledged.

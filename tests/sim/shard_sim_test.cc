@@ -42,5 +42,30 @@ TEST(ShardSimTest, EveryMutationIsExecutedOnceWhereverItsShardIs) {
   EXPECT_GT(moves, 10 * (last - first + 1)) << "the runs were meant to do something";
 }
 
+TEST(ShardSimTest, EitherGroupMayBeGoneAfterAnyStepForAMomentOrAMinute) {
+  using master::mlog::Command;
+  SetLogLevel(SimLogs() ? LogLevel::kInfo : LogLevel::kError);
+  uint64_t seed = 0;
+  for (const auto step : {Command::kApplyConfiguration, Command::kReceiveShard,
+                          Command::kReplayCommands, Command::kFreezeShard, Command::kInstallShard,
+                          Command::kReleaseShard, Command::kFinishShard}) {
+    for (const size_t group : {0, 1}) {
+      for (const absl::Duration down : {absl::Milliseconds(10), absl::Minutes(1)}) {
+        SCOPED_TRACE(::testing::Message()
+                     << "step " << step << ", group " << group << ", " << down);
+        bool came = false;  // a move during which nobody writes has nothing to replay
+        for (int tries = 0; tries < 10 && !came; ++tries) {
+          ShardCluster cluster(++seed, {.groups = 2, .clients = 16});
+          came = cluster.CrashAt(step, group, down);
+          cluster.Converge();
+          ASSERT_EQ(cluster.violation(), "");
+          EXPECT_EQ(cluster.moves(), 4u);
+        }
+        EXPECT_TRUE(came);
+      }
+    }
+  }
+}
+
 }  // namespace
 }  // namespace ballast::testing

@@ -41,11 +41,16 @@ SimControllers::SimControllers(SimScheduler& sim, uint32_t shard_count,
                                 const GroupLog::Entry& entry) { OnCommit(index, entry.command); }}),
       members_(kControllers) {
   for (size_t number = 0; number < kControllers; ++number) Start(number);
-  Command first;
-  *first.mutable_join()->mutable_group() = shardctl::ToLog(groups_.front());
-  while (table().current_version().value() == 0) {
-    Propose(first, [] {});
-    sim_.RunFor(absl::Milliseconds(100));
+  Join(0);
+}
+
+void SimControllers::Join(size_t group) {
+  Command command;
+  *command.mutable_join()->mutable_group() = shardctl::ToLog(groups_[group]);
+  for (const ConfigVersion before = table().current_version();
+       table().current_version() == before;) {
+    Propose(command, [] {});
+    sim_.RunUntilTrue([&] { return table().current_version() != before; }, absl::Milliseconds(100));
   }
 }
 

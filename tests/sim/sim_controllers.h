@@ -34,6 +34,8 @@ class SimControllers {
   // `done` runs if it is applied; a failure is silence.
   void Finish(const v1::FinishMigrationsRequest& request, std::function<void()> done);
 
+  // Lets time pass until this one of `groups` has joined.
+  void Join(size_t group);
   // An operator asks for a join, leave, move, weight or cancel.
   void ChangeAtRandom();
   // What is killed starts again within seconds.
