@@ -189,7 +189,7 @@ def part_command(binaries, verb, **flags):
         words += [verb] if own else []
         for name, value in flags.items():
             if (name not in shared) == own:
-                words += [f"--{name.replace('_', '-')}", str(value)]
+                words += [f"--{name.replace('_', '-')}={value}"]
     return words
 
 

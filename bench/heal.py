@@ -6,7 +6,8 @@ Three chunk servers, two replicas; one server is killed (kill -9), so that each 
 copies from the other what it does not have. In every folder:
   large      chunks of 64 MiB without limits, beside plain TCP programs that make as many copies of
              the same bytes with as many connections and processes: read, checksum, send, receive,
-             checksum, write, fsync of file and folder. In turn, --pairs times.
+             checksum, write, fsync of file and folder. In turn, --pairs times. Repair also reads each copy back
+             from the device before it counts; with --read-back the reference does so too.
   small      chunks of 64 KiB and of 8 KiB, likewise, two pairs at most
 then, in the first folder, limits: repair-mbps (each server) and repair-mbps-total (all together), what
 part of the limit is used while there is work, and the largest rate in any window of one second.
@@ -73,18 +74,18 @@ def heal(folder, load, settings):
         return row
 
 
-def reference(binaries, folder, row, chunk, streams):
+def reference(binaries, folder, row, chunk, streams, read_back):
     return run_part(binaries, "reference", folder=f"{folder}/ballast-bench-reference",
-                    chunk_bytes=chunk, chunks=row["chunks"], streams=streams)
+                    chunk_bytes=chunk, chunks=row["chunks"], streams=streams, read_back=str(read_back).lower())
 
 
-def pairs_of(folder, name, load, streams, pairs):
+def pairs_of(folder, name, load, streams, pairs, read_back):
     ours, theirs, ratios = [], [], []
     chunk = min(load["chunk_bytes"], load["object_bytes"])
     binaries = TOP / "build/release/bin"
     for pair in range(pairs):
         row = heal(folder, load, FREE)
-        other = reference(binaries, folder, row, chunk, streams)
+        other = reference(binaries, folder, row, chunk, streams, read_back)
         ours.append(row)
         theirs.append(other)
         ratios.append(100 * row["mb_per_s"] / other["mb_per_s"])
@@ -122,6 +123,7 @@ def main():
     parser.add_argument("--mbps", type=int, default=60,
                         help="the limits to be kept, once each; half of it with small chunks")
     parser.add_argument("--only", choices=("large", "small", "limits"), help="a part of it")
+    parser.add_argument("--read-back", action="store_true", help="the reference reads its copies back, too")
     parser.add_argument("--quick", action="store_true", help="small and once: does it work at all?")
     parser.add_argument("--json", action="store_true")
     arguments = parser.parse_args()
@@ -145,7 +147,7 @@ def main():
             if arguments.only in (None, name.split(",")[0]):
                 result["copies"].append(
                     pairs_of(folder, name, load, streams,
-                             pairs if name.startswith("large") else min(pairs, 2)))
+                             pairs if name.startswith("large") else min(pairs, 2), arguments.read_back))
     if arguments.only in (None, "limits"):
         for name, load, mbps in (
                 ("16 MiB", {"objects": 64 // scale, "object_bytes": 16 * MIB,

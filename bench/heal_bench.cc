@@ -32,7 +32,19 @@
 namespace ballast::bench {
 namespace {
 
+void ReadBack(const std::string& path) {
+  const int file = open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  CHECK(file >= 0) << path;
+  posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED);
+  std::string piece(MiB(1), '\0');
+  for (ssize_t got = 0; (got = read(file, piece.data(), piece.size())) > 0;) {
+    ComputeCrc32c({piece.data(), static_cast<size_t>(got)});
+  }
+  close(file);
+}
+
 struct Options {
+  bool read_back = false;
   std::string cluster = "127.0.0.1:7400";
   uint64_t objects = 16;
   uint64_t object_bytes = MiB(64);
@@ -234,6 +246,7 @@ int RunReference(const Options& options) {
     for (uint64_t chunk = next[target]++ * options.targets + target; chunk < options.chunks;
          chunk = next[target]++ * options.targets + target) {
       client.Pull(chunk, options.chunk_bytes, source_of(chunk), target);
+      if (options.read_back) ReadBack(absl::StrCat(options.folder, "/server", target, "/", chunk));
     }
   });
   const double seconds = Now() - begin;
@@ -279,6 +292,7 @@ int Main(int argc, char** argv) {
       .Uint("--servers", &options.servers, "Programs")
       .Uint("--targets", &options.targets, "Of these, the first so many receive")
       .Uint("--chunks", &options.chunks, "Chunks to copy")
+      .Bool("--read-back", &options.read_back, "Read each copy from the device, as repair does")
       .Uint("--streams", &options.streams, "Copies at once to a target, a connection each")
       .Bytes("--message-bytes", &options.message_bytes, "Bytes a message");
   command_line.Verb("hold", "Hold memory until standard input ends")
