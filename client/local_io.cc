@@ -164,7 +164,8 @@ absl::StatusOr<bool> LocalIo::Read(const ChunkReadRequest& request, RangeReceive
   const uint64_t end = request.length_bytes == 0
                            ? length
                            : std::min(length, request.offset_bytes + request.length_bytes);
-  const bool in_place = request.destination != nullptr && request.offset_bytes % kBlockBytes == 0 &&
+  const bool in_place = request.destination != nullptr && request.length_bytes != 0 &&
+                        request.offset_bytes % kBlockBytes == 0 &&
                         (end == length || end % kBlockBytes == 0);
   const std::unique_ptr<BufferPool::Buffer> buffer = in_place ? nullptr : buffers_->Take();
   const uint64_t step = in_place ? kCachedBytes : buffer->size();

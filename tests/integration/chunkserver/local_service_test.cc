@@ -79,6 +79,20 @@ class LocalServiceTest : public ::testing::Test {
   client::ChunkIo io_{{.cluster_id = kCluster, .connect_timeout = absl::Milliseconds(100)}};
 };
 
+TEST_F(LocalServiceTest, PutsNoMoreIntoADestinationThanItsLength) {
+  ASSERT_OK(Write(1, std::string(KiB(192), 'x')));
+  for (const uint64_t length : {uint64_t{0}, uint64_t{100}, KiB(64)}) {
+    std::string room(KiB(192), '-');
+    client::ChunkReadRequest request;
+    request.handle = ChunkHandle(ShardId(1), 1);
+    request.replica = one_.location();
+    request.length_bytes = length;
+    request.destination = room.data();
+    EXPECT_OK(io_.ReadChunk(request, [](absl::string_view) { return absl::OkStatus(); }).status);
+    EXPECT_EQ(room.find('x', length), std::string::npos) << length;
+  }
+}
+
 TEST_F(LocalServiceTest, WritesToAllServersAndReadsAnyRange) {
   uint64_t sequence = 0;
   for (const size_t bytes :
