@@ -119,7 +119,8 @@ void ChunkReader::TryReplica(const Piece& piece, const v1::ReplicaLocation& repl
   if (result.delivered_bytes > 0) {
     attempt.sources.insert(replica.server_id());
   }
-  absl::Status status = result.status;
+  // Once all of it has come, how the stream ended is of no interest; and a length of 0 would ask the next one for more.
+  absl::Status status = attempt.delivered == piece.length() ? absl::OkStatus() : result.status;
   if (status.ok() && attempt.delivered < piece.length()) {
     status = MakeError(v1::REASON_CHECKSUM_MISMATCH,
                        absl::StrCat("the replica at ", replica.address(), " is too short"));

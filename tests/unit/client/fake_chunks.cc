@@ -161,6 +161,9 @@ ChunkReadResult FakeChunks::ReadChunk(const ChunkReadRequest& request, ChunkSink
     result.delivered_bytes += n;
     at += n;
   }
+  if (faults.fails_after_last_byte) {
+    result.status = absl::UnavailableError("connection lost");
+  }
   return result;
 }
 

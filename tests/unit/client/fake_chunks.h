@@ -28,7 +28,8 @@ class FakeChunks final : public ChunkTransport {
     bool corrupt = false;                          // DATA_LOSS before the first byte of every read
     bool missing = false;                          // CHUNK_NOT_FOUND for every read
     bool wrong_bytes = false;  // every read gives other bytes, with checksums that fit them
-    bool too_short = false;    // every read ends one byte early, without an error
+    bool fails_after_last_byte = false;
+    bool too_short = false;  // every read ends one byte early, without an error
   };
 
   absl::StatusOr<ChunkWriteResult> WriteChunk(const ChunkWriteRequest& request,

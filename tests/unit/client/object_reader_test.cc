@@ -167,6 +167,14 @@ TEST_F(ObjectReaderTest, AServerKilledInMidReadIsReplacedWhereItStopped) {
   EXPECT_TRUE(resumed);
 }
 
+TEST_F(ObjectReaderTest, AFailureAfterTheLastByteIsNone) {
+  for (const char* server : {"s1", "s2", "s3"}) {
+    chunks_.Set(server, [](auto& f) { f.fails_after_last_byte = true; });
+  }
+  ExpectReadable();
+  EXPECT_TRUE(master_.reports().empty());
+}
+
 TEST_F(ObjectReaderTest, ASlowReplicaIsLeftAndThenAskedLast) {
   chunks_.Set("s1", [](auto& f) { f.stalls_in_read_after = 0; });
   ExpectReadable();
