@@ -6,28 +6,16 @@
 #include <grpcpp/generic/generic_stub.h>
 #include <stdlib.h>
 
-#include <memory>
 #include <mutex>
 #include <thread>
 
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "common/env/steady_condition.h"
+#include "common/env/semaphore.h"
 
 void grpc_kick_poller() __attribute__((weak));  // src/core/lib/iomgr/timer.h
 
 namespace ballast {
 namespace {
-
-// A call that fails at once, on a channel that leads nowhere.
-struct CallToNobody {
-  std::shared_ptr<grpc::Channel> channel =
-      grpc::CreateCustomChannel("", /*creds=*/nullptr, grpc::ChannelArguments());
-  grpc::ClientContext context;
-  const grpc::Slice nothing;
-  const grpc::ByteBuffer request{&nothing, 1};
-  grpc::ByteBuffer response;
-};
 
 // The library starts the threads that run callbacks with the first channel or server that has any,
 // and joins them when the last of these is destroyed. Our calls own their channels, so that may
@@ -36,34 +24,44 @@ struct CallToNobody {
 // request 32584; every release with these threads has it). A channel that had a callback and is
 // never destroyed keeps them. It is left to the end of the process on purpose: at its orderly end a
 // callback may still be running.
-void KeepCallbackThreads() {
-  static auto* const call = new CallToNobody;
-  grpc::GenericStub(call->channel)
-      .UnaryCall(&call->context, "/", grpc::StubOptions(), &call->request, &call->response,
-                 [](const grpc::Status&) {});
+grpc::GenericStub& StubToNobody() {
+  static auto* const stub = new grpc::GenericStub(
+      grpc::CreateCustomChannel("", /*creds=*/nullptr, grpc::ChannelArguments()));
+  return *stub;
 }
 
-// gRPC's timers (deadlines, keepalives, the pause before a channel connects again) are due by the
+// Has one of those threads run a callback: that of a call that fails at once.
+void CallNobody() {
+  struct Call {
+    grpc::ClientContext context;
+    const grpc::Slice nothing;
+    const grpc::ByteBuffer request{&nothing, 1};
+    grpc::ByteBuffer response;
+  };
+  auto* const call = new Call;
+  StubToNobody().UnaryCall(&call->context, "/", grpc::StubOptions(), &call->request,
+                           &call->response, [call](const grpc::Status&) { delete call; });
+}
+
+// Two kinds of the library's threads must not be left alone.
+//
+// One that had no callback to run for a second sleeps for 100 ms, and reads no socket meanwhile. After
+// a burst of calls all of them do so at the same time, and the next call waits. So one is kept busy.
+//
+// Timers (deadlines, keepalives, the pause before a channel connects again) are due by the
 // steady clock, but the thread that waits for the next one sleeps by Abseil's CondVar, and so by
 // the wall clock: set back by an hour in the meantime, no timer of the process goes off for an
 // hour, and no channel that had lost its server comes back. Woken, the thread looks at the steady
-// clock; so it is woken once a second. The function is the library's own, and no part of its
-// interface: where it has none of this name, nothing happens.
-void KeepTimersGoing() {
-  if (grpc_kick_poller == nullptr) {
-    return;
-  }
-  std::thread([] {
-    absl::Mutex mu;
-    SteadyCondition never;
-    while (true) {
-      {
-        absl::MutexLock lock(&mu);
-        never.WaitFor(mu, absl::Seconds(1), [] { return false; });
-      }
+// clock. The function for that is no part of the library's interface, and may be missing.
+[[noreturn]] void RunWakeUps() {
+  Semaphore never;
+  while (true) {
+    never.WaitFor(absl::Milliseconds(700));
+    CallNobody();
+    if (grpc_kick_poller != nullptr) {
       grpc_kick_poller();
     }
-  }).detach();
+  }
 }
 
 }  // namespace
@@ -75,8 +73,8 @@ void PrepareGrpcProcess() {
     // connection attempt. Its default of 5 s is how long a client would go on failing after its
     // server came back. An operator's own value wins.
     setenv("GRPC_CLIENT_CHANNEL_BACKUP_POLL_INTERVAL_MS", "100", /*overwrite=*/0);
-    KeepCallbackThreads();  // also keeps what the next one needs
-    KeepTimersGoing();
+    CallNobody();
+    std::thread(RunWakeUps).detach();
   });
 }
 

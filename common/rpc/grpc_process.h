@@ -8,7 +8,7 @@ namespace ballast {
 //
 // From then on a channel may be destroyed on any thread, also inside of a callback, and the threads
 // that run gRPC's callbacks stay until the process ends. A wall clock that is set back delays
-// gRPC's timers by a second at most.
+// gRPC's timers by a second at most, and a process that was idle answers at once.
 void PrepareGrpcProcess();
 
 }  // namespace ballast

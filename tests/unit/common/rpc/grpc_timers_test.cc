@@ -16,7 +16,7 @@
 #include "gtest/gtest.h"
 
 // In this program gRPC's libraries find this function in the place of Abseil's. It waits as
-// Abseil's does when the wall clock is set back by an hour in the meantime.
+// Abseil's does when the wall clock is set back by an hour in the meantime. A wait whose end has passed has no meantime.
 static std::atomic<int> waits_by_the_wall_clock{0};
 
 bool absl::CondVar::WaitWithDeadline(Mutex* mu, Time deadline) {
@@ -24,7 +24,7 @@ bool absl::CondVar::WaitWithDeadline(Mutex* mu, Time deadline) {
   static const auto wait = reinterpret_cast<Function>(
       dlsym(RTLD_NEXT, "_ZN4absl7debian37CondVar16WaitWithDeadlineEPNS0_5MutexENS0_4TimeE"));
   ++waits_by_the_wall_clock;
-  return wait(this, mu, deadline + Hours(1));
+  return wait(this, mu, deadline <= Now() ? deadline : deadline + Hours(1));
 }
 
 namespace ballast {
