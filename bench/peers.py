@@ -60,7 +60,6 @@ class Ballast:
     def heal(self, _, held):
         log = LogFollower(self.cluster.folder / "master1.log")
         lost = sum(file.is_file() for file in (self.cluster.path(VICTIM) / "chunks").rglob("*"))
-        self.cluster.ballast("settings", "--repair-mbps", 0)  # as MooseFS: no share is left to clients
         held.release()  # last copies are not left alone until the death is certain
         begin = time.time()
         self.cluster.kill_process(VICTIM)

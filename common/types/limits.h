@@ -34,7 +34,7 @@ inline constexpr size_t kRegistryBytesMax = MiB(3);
 
 // --- settings -----------------------------------------------------------------------------------
 inline constexpr uint32_t kMbpsMax = 1'000'000;  // MB/s of copies
-inline constexpr uint32_t kRepairServerMbpsDefault = 200;
+inline constexpr uint32_t kRepairServerMbpsDefault = 1000;
 inline constexpr uint32_t kRebalanceServerMbpsDefault = 50;
 inline constexpr uint32_t kScrubDaysDefault = 7;
 

@@ -22,8 +22,8 @@ constexpr double kFeltBytesPerSecond = 4e6;
 // Cuts below this are told of, at most so often.
 constexpr double kLoggedBelow = 0.5;
 constexpr absl::Duration kLogInterval = absl::Minutes(1);
-// What repair keeps of its limit, however slowly clients are served.
-constexpr double kRepairFactorMin = 0.5;
+// What repair keeps, however slowly clients are served; or half of its limit, if that is less.
+constexpr uint64_t kRepairBytesPerSecondMin = 100 * kMegabyte;
 
 uint64_t ShareOf(uint64_t total_bytes_per_second, uint32_t share_ppm) {
   if (total_bytes_per_second == 0) {
@@ -70,8 +70,9 @@ void TrafficControl::SetLimits(const v1::Settings& settings) {
 void TrafficControl::SetRatesLocked() {
   const double factor = monitor_.factor();
   // Of the limit, not of what really moves: a repair that has just begun is not to crawl.
-  const auto repair = static_cast<uint64_t>(static_cast<double>(limits_[kRepair].server) *
-                                            std::max(factor, kRepairFactorMin));
+  const uint64_t repair =
+      std::max(static_cast<uint64_t>(static_cast<double>(limits_[kRepair].server) * factor),
+               std::min(limits_[kRepair].server / 2, kRepairBytesPerSecondMin));
   gates_[kRepair].receive->SetRate(repair);
   gates_[kRepair].send->SetRate(repair);
   const uint64_t limit = limits_[kRebalance].server;

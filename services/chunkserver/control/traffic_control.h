@@ -26,7 +26,7 @@ namespace ballast::chunkserver {
 // limit in the whole cluster. Until settings are known their defaults hold. Clients' traffic is
 // never limited. Once told to, it watches how clients are served and cuts the rates of rebalancing
 // and repair, in both directions, by the factor of core/foreground_monitor.h; repair keeps at least
-// half of its limit, since another replica may be lost meanwhile. Concurrency: thread-safe, does
+// 100 MB/s or, if less, half of its limit, since another replica may be lost meanwhile. Concurrency: thread-safe, does
 // not block. Lifetime: the clock outlives it and all its gates; so does the executor, or it ends
 // when nobody asks a gate any more, and before this is destroyed if it backs off.
 class TrafficControl {

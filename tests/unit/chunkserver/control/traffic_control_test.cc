@@ -221,7 +221,9 @@ TEST_F(TrafficControlTest, ClientsAreNeverLimited) {
 TEST_F(TrafficControlTest, UntilSettingsAreKnownTheirDefaultsHold) {
   Meter repair(world_);
   AddCopy(v1::TRAFFIC_CLASS_REBALANCE, 0, {&all_});
-  AddCopy(v1::TRAFFIC_CLASS_REPAIR, 0, {&repair});
+  for (int i = 0; i < 8; ++i) {  // one Mover is slower than the limit
+    AddCopy(v1::TRAFFIC_CLASS_REPAIR, 0, {&repair});
+  }
   world_.RunFor(absl::Seconds(10));
   EXPECT_LE(all_.WorstSecond(), kRebalanceServerMbpsDefault * kMegabyte * 105 / 100);
   EXPECT_LE(repair.WorstSecond(), kRepairServerMbpsDefault * kMegabyte * 105 / 100);
@@ -320,6 +322,16 @@ TEST_F(BackOffTest, RepairYieldsButKeepsHalfOfItsLimit) {
   all_.Clear();
   world_.RunFor(absl::Seconds(1));
   EXPECT_GE(all_.Sum(), 200 * kMegabyte) << "no limit has no half";
+}
+
+TEST_F(BackOffTest, RepairAsShippedYieldsDownToAHundredMegabytesASecond) {
+  Serve(absl::Seconds(10), 0, all_);
+  AddCopy(v1::TRAFFIC_CLASS_REPAIR, 0, {&all_});
+  Serve(absl::Seconds(10), 10, all_);
+  all_.Clear();
+  Serve(absl::Seconds(5), 10, all_);
+  EXPECT_GE(all_.Sum(), 5 * 95 * kMegabyte);
+  EXPECT_LE(all_.Sum(), 5 * 105 * kMegabyte);
 }
 
 TEST_F(BackOffTest, ANewLimitDoesNotUndoTheCut) {
