@@ -159,7 +159,12 @@ void Liveness::Tick(SteadyTime now) {
   last_tick_ = std::max(last_tick_, now);
   const bool paused = gap > limits_.tick_gap_max();
   const bool full_window_for_all = gap >= limits_.pause();
+  const absl::Duration window = limits_.window();
+  const absl::Duration first_window = limits_.first_window();
+  const absl::Duration late_after = limits_.late_after();
+  bool any_left = false;
   for (auto& [index, server] : servers_) {
+    any_left |= server.left;
     if (server.state == LivenessState::kDead && !server.failed) {
       continue;
     }
@@ -172,10 +177,10 @@ void Liveness::Tick(SteadyTime now) {
     const absl::Duration silence = observed_ - server.silent_since;
     const bool was_heard = server.holder.has_value();
     if (server.failed) {
-      server.failed = silence < limits_.window();
-    } else if (silence < (was_heard ? limits_.window() : limits_.first_window())) {
+      server.failed = silence < window;
+    } else if (silence < (was_heard ? window : first_window)) {
       server.overdue = false;
-      if (server.state == LivenessState::kAlive && silence >= limits_.late_after()) {
+      if (server.state == LivenessState::kAlive && silence >= late_after) {
         Change(index, server, LivenessState::kSuspect);
       }
     } else if (server.overdue && !paused) {
@@ -187,7 +192,9 @@ void Liveness::Tick(SteadyTime now) {
       }
     }
   }
-  JudgeLeft();
+  if (any_left || !away_.empty()) {
+    JudgeLeft();
+  }
 }
 
 void Liveness::JudgeLeft() {

@@ -128,6 +128,9 @@ void RebalanceLoop::MaybeBegin() {
     if (std::exchange(asked_, false)) {
       note_ = "nothing to do: all servers are within the settling distance";
     }
+    // A look takes all servers, whose figures change once an interval.
+    not_before_ =
+        std::max(not_before_, leader_.Now() + leader_.fleet.liveness.limits().interval / 5);
     return;
   }
   LogInfo("master.rebalance_began", {{"bytes", goal.bytes()},
