@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "absl/container/flat_hash_set.h"
@@ -15,12 +16,15 @@ namespace {
 // Objects of a folder that are stepped over before the table is searched for its end.
 constexpr int kStepsMax = 8;
 // Memory brings many records in the time that it takes for one.
-constexpr int kPrefetched = 12;
+constexpr int kPrefetched = 24;
 
-// The folder that a key lies in; empty: none.
+// The folder that a key lies in if it has the prefix; empty: none.
 absl::string_view FolderOf(absl::string_view key, const ListQuery& query) {
-  if (query.delimiter.empty() || !absl::StartsWith(key, query.prefix)) return {};
-  const size_t at = key.find(query.delimiter, query.prefix.size());
+  if (query.delimiter.empty()) return {};
+  const size_t at =
+      query.delimiter.size() == 1
+          ? std::string_view(key.data(), key.size()).find(query.delimiter[0], query.prefix.size())
+          : key.find(query.delimiter, query.prefix.size());
   return at == absl::string_view::npos ? absl::string_view()
                                        : key.substr(0, at + query.delimiter.size());
 }
@@ -36,26 +40,34 @@ std::string Behind(absl::string_view folder) {
 // folders are in many tables, and to find one again costs a hash instead of a way through a heap.
 class LeastEntries {
  public:
-  explicit LeastEntries(const ListQuery& query) : query_(query) {}
+  explicit LeastEntries(const ListQuery& query) : query_(query) {
+    if (!query.delimiter.empty()) folders_.reserve(2 * query.limit);
+  }
 
-  // Takes up to `count` entries from `at` on, and moves it on; to the end when no further one can be among the least.
+  // Takes up to `count` objects from `at` on, and moves it on; to the end when no further one can be among the least.
   void Take(const ObjectTable& table, ObjectTable::Set::const_iterator& at, size_t count) {
     const auto end = table.End();
     auto ahead = at;
-    int lead = 0;  // of `ahead`
-    absl::string_view folder;
+    int lead = 0;                         // of `ahead`
+    const std::string* before = nullptr;  // only compared, to count steps
     for (int steps = 0; at != end;) {
-      for (; lead < kPrefetched && ahead != end; ++lead) (ahead++)->Prefetch(64);
-      const absl::string_view key = at->key();
-      if (folder.empty() || !absl::StartsWith(key, folder)) {
-        if (count-- == 0) return;
-        folder = FolderOf(key, query_);
-        steps = 0;
-        if ((folder.empty() && !absl::StartsWith(key, query_.prefix)) ||
-            !Add(folder.empty() ? ListEntry{key, &*at} : ListEntry{folder}))
-          break;
+      if (count-- == 0) return;
+      // The lead grows with the walk, which in most tables is short.
+      for (int i = 0; i < 4 && lead < kPrefetched && ahead != end; ++i, ++lead) {
+        ahead->Prefetch(64);
+        ++ahead;
       }
-      if (++steps <= kStepsMax) {
+      const absl::string_view key = at->key();
+      const absl::string_view folder = FolderOf(key, query_);
+      if (const auto known = folders_.find(folder); known != folders_.end()) {
+        steps = std::exchange(before, &*known) == &*known ? steps + 1 : 0;
+      } else if (absl::StartsWith(key, query_.prefix) &&
+                 Add(folder.empty() ? ListEntry{key, &*at} : ListEntry{folder})) {
+        steps = 0;
+      } else {
+        break;
+      }
+      if (steps < kStepsMax) {
         ++at;
         --lead;
       } else {
@@ -80,28 +92,28 @@ class LeastEntries {
 
   // False: it is behind all that are wanted.
   bool Add(const ListEntry& entry) {
-    if (entry.object == nullptr && folders_.contains(entry.key)) return true;
     if (heap_.size() > query_.limit) {
       if (heap_.front().key < entry.key) return false;
       folders_.erase(heap_.front().key);
       std::pop_heap(heap_.begin(), heap_.end(), kByKey);
       heap_.pop_back();
     }
-    if (entry.object == nullptr) folders_.insert(entry.key);
+    if (entry.object == nullptr) folders_.emplace(entry.key);
     heap_.push_back(entry);
     std::push_heap(heap_.begin(), heap_.end(), kByKey);
     return true;
   }
 
   const ListQuery& query_;
-  std::vector<ListEntry> heap_;                     // the greatest on top
-  absl::flat_hash_set<absl::string_view> folders_;  // those in it
+  std::vector<ListEntry> heap_;               // the greatest on top
+  absl::flat_hash_set<std::string> folders_;  // those in it; copies, which lie close together
 };
 
 }  // namespace
 
 ListPage ListObjects(const std::vector<const ObjectTable*>& tables, const ListQuery& query) {
-  const absl::string_view folder = FolderOf(query.after, query);
+  const absl::string_view folder =
+      absl::StartsWith(query.after, query.prefix) ? FolderOf(query.after, query) : "";
   const std::string behind = folder.empty() ? std::string() : Behind(folder);
   LeastEntries least(query);
   std::vector<ObjectTable::Set::const_iterator> positions;
