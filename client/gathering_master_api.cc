@@ -49,11 +49,12 @@ struct Waiting {
     kSends,  // its own thread sends it, and all that is queued
     kDone,
   };
-  std::atomic<State> state = State::kQueued;  // `status` and `response` are set before kDone
+  std::atomic<State> state = State::kQueued;  // what is answered is set before kDone
   v1::BatchRequest request;                   // moved away when it is sent
   absl::Status status;                        // of the whole batch that it went with
   v1::BatchResponse response;
-  Semaphore woken;  // by another state, or by its cancellation
+  std::shared_ptr<void> turn;  // its share of the turn in which it was answered
+  Semaphore woken;             // by another state, or by its cancellation
 };
 
 class GatheringMasterApi final : public MasterApi {
@@ -82,6 +83,7 @@ class GatheringMasterApi final : public MasterApi {
     if (own->state == Waiting::State::kSends) {
       SendAll(lane, own, address, context);
     }
+    own->turn.reset();
     return Take(*own, address, context, call);
   }
 
@@ -190,16 +192,18 @@ class GatheringMasterApi final : public MasterApi {
     if (status.ok() && response.outcomes_size() != request.operations_size()) {
       status = absl::InternalError("the master answered another number of operations");
     }
+    // The turn ends when the last caller has woken: those who ask again at once then fill the next batch.
+    const std::shared_ptr<Lane> turn(&lane, [](Lane* ended) { EndTurn(*ended); });
     int next = 0;
     for (const std::shared_ptr<Waiting>& part : parts) {
       part->status = status;
       for (int i = 0; status.ok() && i < part->request.operations_size(); ++i) {
         part->response.add_outcomes()->Swap(response.mutable_outcomes(next++));
       }
+      part->turn = turn;
       part->state = Waiting::State::kDone;
       part->woken.Post();
     }
-    EndTurn(lane);
   }
 
   // The call's own answer out of the batch's.
