@@ -155,7 +155,7 @@ absl::StatusOr<ListResult> Client::List(const ListOptions& options) {
   ObjectLister lister = Lister(options);
   ListResult result;
   ASSIGN_OR_RETURN(result.objects, lister.Next(options.limit));
-  result.more = result.objects.size() == options.limit;
+  result.more = lister.MayHaveMore();
   return result;
 }
 

@@ -103,6 +103,12 @@ absl::Status ObjectLister::Complete(size_t limit) {
   }
 }
 
+bool ObjectLister::MayHaveMore() const {
+  return !complete_ || std::any_of(pages_.begin(), pages_.end(), [this](const Page& page) {
+    return page.more || (!page.objects.empty() && page.objects.back().key() > last_key_);
+  });
+}
+
 absl::StatusOr<std::vector<v1::ObjectInfo>> ObjectLister::Next(size_t limit) {
   CHECK_GE(limit, 1u);
   std::vector<v1::ObjectInfo> objects;

@@ -40,6 +40,8 @@ class ObjectLister {
 
   // The next objects and folders, at most `limit` >= 1; fewer only at the end.
   absl::StatusOr<std::vector<v1::ObjectInfo>> Next(size_t limit);
+  // False: what Next has given was all. Asks nobody.
+  bool MayHaveMore() const;
 
  private:
   // All objects of `shards` from last_key_ to the last one here, or, without `more`, to the end.

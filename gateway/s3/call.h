@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <pugixml.hpp>
@@ -42,6 +43,8 @@ absl::Status SendXml(Call& call, const std::string& text);
 absl::Status CheckProtection(const Request& request);
 
 // --- object_calls.cc ---
+// Runs `answer`, and a few times more while an object is replaced between its look-up and its bytes and nothing was sent.
+absl::Status AgainIfReplaced(Call& call, const std::function<absl::Status()>& answer);
 // The body of an object or a part; that of a short one has its MD5 computed, for the ETag.
 absl::StatusOr<std::unique_ptr<Payload>> OpenContent(Call& call);
 // What the body's checksums add to the metadata, once it has been read.

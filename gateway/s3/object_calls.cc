@@ -81,6 +81,16 @@ absl::Status Rewrite(Call& call, const v1::ObjectInfo& object,
 
 }  // namespace
 
+absl::Status AgainIfReplaced(Call& call, const std::function<absl::Status()>& answer) {
+  for (int tries = 1;; ++tries) {
+    absl::Status status = answer();
+    if (ReasonOf(status) != v1::REASON_GENERATION_GONE || call.response.begun() ||
+        tries == kReplacedMax) {
+      return status;
+    }
+  }
+}
+
 absl::Status CheckKey(const ObjectName& name) {
   return name.key.size() > kKeyBytesMaxS3
              ? MakeError(kKeyTooLong, absl::StrCat("a key has at most ", kKeyBytesMaxS3, " bytes"))
@@ -265,16 +275,10 @@ absl::Status GetObject(Call& call) {
     RETURN_IF_ERROR(begin());
     return call.response.Write(bytes);
   });
-  for (int tries = 1;; ++tries) {
-    const absl::Status status = call.client.Get(call.key(), *sink, get).status();
-    // Replaced in the moment between its look-up and its bytes.
-    if (ReasonOf(status) != v1::REASON_GENERATION_GONE || call.response.begun() ||
-        tries == kReplacedMax) {
-      RETURN_IF_ERROR(status);
-      RETURN_IF_ERROR(begin());  // of an object without bytes
-      return call.response.End();
-    }
-  }
+  RETURN_IF_ERROR(
+      AgainIfReplaced(call, [&] { return call.client.Get(call.key(), *sink, get).status(); }));
+  RETURN_IF_ERROR(begin());  // of an object without bytes
+  return call.response.End();
 }
 
 // --- deleting -------------------------------------------------------------------------------------
@@ -370,7 +374,7 @@ absl::Status CopyObject(Call& call) {
   client::PutOptions put;
   ASSIGN_OR_RETURN(put.if_generation_match, ExpectedGeneration(call));
   put.replicas = call.options.replicas;
-  for (int tries = 1;; ++tries) {
+  return AgainIfReplaced(call, [&]() -> absl::Status {
     ASSIGN_OR_RETURN(const v1::ObjectInfo object, call.client.Stat(source_key));
     RETURN_IF_ERROR(CheckConditions(call.request, object, /*is_read=*/false, "x-amz-copy-source-"));
     put.metadata.clear();
@@ -390,19 +394,15 @@ absl::Status CopyObject(Call& call) {
     SetPair(put.metadata, kPartsName, "");  // the copy is one piece
     SetPair(put.metadata, kPartSizesName, "");
     SetPair(put.metadata, kUploadName, "");
-    const auto source = call.client.OpenSource(object);
-    const auto result = source.ok() ? call.client.Put(call.key(), **source, put) : source.status();
-    if (ReasonOf(result.status()) == v1::REASON_GENERATION_GONE && tries < kReplacedMax) {
-      continue;
-    }
-    RETURN_IF_ERROR(result.status());
+    ASSIGN_OR_RETURN(const auto source, call.client.OpenSource(object));
+    ASSIGN_OR_RETURN(const auto result, call.client.Put(call.key(), *source, put));
     pugi::xml_document document;
     pugi::xml_node root = AddRoot(document, "CopyObjectResult");
-    AddText(root, "ETag", Quoted(EtagOf(InfoOf(*result, put.metadata))));
+    AddText(root, "ETag", Quoted(EtagOf(InfoOf(result, put.metadata))));
     AddText(root, "LastModified",
             XmlDate(static_cast<uint64_t>(absl::ToUnixMillis(RealClock().WallNow()))));
     return SendXml(call, ToText(document));
-  }
+  });
 }
 
 // --- tags -----------------------------------------------------------------------------------------

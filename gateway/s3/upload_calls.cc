@@ -142,7 +142,8 @@ absl::Status PutPart(Call& call) {
     return MakeError(kInvalidArgument, "partNumber must be 1 to 10000");
   }
   if (call.request.Find("x-amz-copy-source").has_value()) {
-    return CopyPart(call, upload, static_cast<uint32_t>(number));
+    return AgainIfReplaced(call,
+                           [&] { return CopyPart(call, upload, static_cast<uint32_t>(number)); });
   }
   ASSIGN_OR_RETURN(const auto payload, OpenContent(call));
   client::PutOptions put;

@@ -127,6 +127,8 @@ class RequestsTest(S3Case):
                 client.put_object(Bucket="copies", Key="o", Body=b"short")
                 client.put_object(Bucket="copies", Key="o", Body=b"long" * 300_000)
         self.client.put_object(Bucket="copies", Key="o", Body=b"short")
+        upload = {"Bucket": "copies", "Key": "parts"}
+        upload["UploadId"] = self.client.create_multipart_upload(**upload)["UploadId"]
         writer = threading.Thread(target=overwrite)
         writer.start()
         try:
@@ -134,6 +136,9 @@ class RequestsTest(S3Case):
                 self.client.copy_object(Bucket="copies", Key=f"c{number}", CopySource="copies/o")
                 length = self.client.head_object(Bucket="copies", Key=f"c{number}")["ContentLength"]
                 self.assertIn(length, (5, 1_200_000))
+                self.client.upload_part_copy(**upload, PartNumber=number + 1, CopySource="copies/o")
+            for part in self.client.list_parts(**upload)["Parts"]:
+                self.assertIn(part["Size"], (5, 1_200_000))
         finally:
             stop.set()
             writer.join()
@@ -152,6 +157,8 @@ class RequestsTest(S3Case):
             found = [one.get("Prefix", one.get("Key")) for page in pages
                      for one in page.get("CommonPrefixes", []) + page.get("Contents", [])]
             self.assertEqual(found, ["a/", "b/", "c/", "z"])
+            for most in (30, 31):
+                self.assertEqual(getattr(self.client, call)(Bucket="lists", MaxKeys=most)["IsTruncated"], most < 31)
         self.assert_refused("BucketNotEmpty", self.client.delete_bucket, Bucket="lists")
         removed = self.client.delete_objects(
             Bucket="lists", Delete={"Objects": [{"Key": key} for key in keys + ["never-there"]]})
