@@ -198,7 +198,7 @@ struct ChunkIo::Impl {
       : options(std::move(options_in)),
         channels(options.idle_connections_max, options.connect_timeout),
         buffers(BufferPool::Make(options.message_bytes, kBuffersKept)),
-        local(options.cluster_id, buffers) {}
+        local(options, buffers) {}
 
   const ChunkIoOptions options;
   BulkChannelPool channels;

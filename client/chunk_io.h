@@ -14,6 +14,7 @@
 #include "common/base/crc32c.h"
 #include "common/types/ids.h"
 #include "common/types/limits.h"
+#include "common/types/local_chunk.h"
 #include "protos/chunkserver_data_service.pb.h"
 #include "protos/common.pb.h"
 
@@ -30,6 +31,8 @@ struct ChunkIoOptions {
   uint64_t message_bytes = KiB(512);
   // Connections kept open for the next stream, over all servers.
   size_t idle_connections_max = 32;
+  // As in ClientOptions.
+  FindOpenChunk find_open_chunk = nullptr;
 };
 
 // Where the bytes of a chunk come from: fills `out` with up to `bytes` bytes and returns how many;

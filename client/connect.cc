@@ -12,6 +12,7 @@
 #include "client/grpc_master_api.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "common/rpc/direct_call.h"
 #include "common/rpc/retry_policy.h"
 #include "common/types/error.h"
 #include "common/types/shard_config.h"
@@ -32,7 +33,8 @@ class ChunkIoTransport final : public ChunkTransport {
       : writes_({.cluster_id = cluster_id, .connect_timeout = options.stall_timeout}),
         reads_({.cluster_id = cluster_id,
                 .stall_timeout = options.stall_timeout,
-                .connect_timeout = std::min(kReadConnectTimeout, options.stall_timeout)}) {}
+                .connect_timeout = std::min(kReadConnectTimeout, options.stall_timeout),
+                .find_open_chunk = options.find_open_chunk}) {}
 
   absl::StatusOr<ChunkWriteResult> WriteChunk(const ChunkWriteRequest& request,
                                               ChunkSource source) override {
@@ -49,6 +51,27 @@ class ChunkIoTransport final : public ChunkTransport {
  private:
   ChunkIo writes_;
   ChunkIo reads_;
+};
+
+// Calls to a master in this process. They are not gathered: that costs more than such a call.
+class DirectMasterApi final : public MasterApi {
+ public:
+  DirectMasterApi(const ClientOptions& options, std::unique_ptr<MasterApi> others)
+      : start_(options.direct_call), others_(std::move(others)) {}
+
+  absl::Status Run(const std::string& address, const CallContext& context,
+                   const MethodCall& call) override {
+    const std::shared_ptr<DirectCall> direct = start_(address, call);
+    if (direct == nullptr) {
+      return others_->Run(address, context, call);
+    }
+    const Cancellation::Hook hook(context.cancel, [&] { direct->Cancel(); });
+    return direct->Wait(context.timeout, call.response);
+  }
+
+ private:
+  const decltype(ClientOptions::direct_call) start_;
+  const std::unique_ptr<MasterApi> others_;
 };
 
 bool IsChunkLength(uint64_t bytes) {
@@ -139,7 +162,10 @@ absl::StatusOr<std::unique_ptr<Client>> Client::Connect(ClientOptions options,
   const bool answers = known.configuration.version() == 0;
   const std::string cluster_id = known.facts.cluster_id();
   auto chunks = std::make_unique<ChunkIoTransport>(cluster_id, options);
-  auto masters = MakeGatheringMasterApi(MakeGrpcMasterApi(cluster_id, options.direct_call));
+  auto masters = MakeGatheringMasterApi(MakeGrpcMasterApi(cluster_id));
+  if (options.direct_call) {
+    masters = std::make_unique<DirectMasterApi>(options, std::move(masters));
+  }
   auto client = std::unique_ptr<Client>(new Client(
       std::make_unique<State>(std::move(options), std::move(known), std::move(controller),
                               std::move(masters), std::move(chunks))));

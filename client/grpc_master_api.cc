@@ -8,7 +8,6 @@
 #include "absl/strings/str_cat.h"
 #include "client/retry_loop.h"
 #include "common/rpc/channel_pool.h"
-#include "common/rpc/direct_call.h"
 #include "common/rpc/unary_call.h"
 #include "common/types/error.h"
 
@@ -17,15 +16,10 @@ namespace {
 
 class GrpcMasterApi final : public MasterApi {
  public:
-  GrpcMasterApi(std::string cluster_id, decltype(ClientOptions::direct_call) direct_call)
-      : cluster_id_(std::move(cluster_id)), direct_call_(std::move(direct_call)) {}
+  explicit GrpcMasterApi(std::string cluster_id) : cluster_id_(std::move(cluster_id)) {}
 
   absl::Status Run(const std::string& address, const CallContext& context,
                    const MethodCall& call) override {
-    if (const auto direct = direct_call_ ? direct_call_(address, call) : nullptr) {
-      const Cancellation::Hook hook(context.cancel, [&] { direct->Cancel(); });
-      return direct->Wait(context.timeout, call.response);
-    }
     grpc::ClientContext grpc_context;
     PrepareContext(grpc_context, cluster_id_, context.timeout);
     const Cancellation::Hook hook(context.cancel, [&] { grpc_context.TryCancel(); });
@@ -39,15 +33,13 @@ class GrpcMasterApi final : public MasterApi {
 
  private:
   const std::string cluster_id_;
-  const decltype(ClientOptions::direct_call) direct_call_;
   ChannelPool channels_;
 };
 
 }  // namespace
 
-std::unique_ptr<MasterApi> MakeGrpcMasterApi(const std::string& cluster_id,
-                                             decltype(ClientOptions::direct_call) direct_call) {
-  return std::make_unique<GrpcMasterApi>(cluster_id, std::move(direct_call));
+std::unique_ptr<MasterApi> MakeGrpcMasterApi(const std::string& cluster_id) {
+  return std::make_unique<GrpcMasterApi>(cluster_id);
 }
 
 }  // namespace ballast::client

@@ -135,12 +135,16 @@ void LocalIo::Return(const std::string& address, Socket socket) {
 
 // --- reading --------------------------------------------------------------------------------------
 
-absl::StatusOr<bool> LocalIo::Read(const ChunkReadRequest& request, RangeReceiver& receiver,
-                                   ChunkSink sink) {
+std::optional<LocalChunk> LocalIo::Open(const ChunkReadRequest& request) {
+  if (find_open_chunk_) {
+    if (auto chunk = find_open_chunk_(request.replica.server_id(), request.handle)) {
+      return chunk;
+    }
+  }
   const std::string& address = request.replica.address();
   Socket socket = Take(address);
   if (socket == nullptr) {
-    return false;
+    return std::nullopt;
   }
   v1::LocalRequest question;
   question.set_cluster_id(cluster_id_);
@@ -149,18 +153,34 @@ absl::StatusOr<bool> LocalIo::Read(const ChunkReadRequest& request, RangeReceive
   question.mutable_read();
   v1::LocalResponse chunk;
   if (!socket->Send(question.SerializeAsString()).ok()) {
-    return false;
+    return std::nullopt;
   }
-  const auto answer = socket->Receive();
+  auto answer = socket->Receive();
   if (!answer.ok() || !chunk.ParseFromString(answer->message)) {
-    return false;
+    return std::nullopt;
   }
   Return(address, std::move(socket));
   const uint64_t length = chunk.length_bytes();
   if (chunk.code() != 0 || answer->file.get() < 0 || length > kChunkBytesMax ||
       static_cast<uint64_t>(chunk.block_crc32c_size()) != BlockCount(length)) {
+    return std::nullopt;
+  }
+  const auto owner = std::make_shared<std::pair<OwnedDescriptor, std::vector<Crc32c>>>();
+  auto& [file, blocks] = *owner;
+  file = std::move(answer->file);
+  for (const uint32_t crc : chunk.block_crc32c()) {
+    blocks.push_back(Crc32c{crc});
+  }
+  return LocalChunk{file.get(), chunk.data_offset_bytes(), length, blocks, owner};
+}
+
+absl::StatusOr<bool> LocalIo::Read(const ChunkReadRequest& request, RangeReceiver& receiver,
+                                   ChunkSink sink) {
+  const std::optional<LocalChunk> chunk = Open(request);
+  if (!chunk.has_value()) {
     return false;
   }
+  const uint64_t length = chunk->length_bytes;
   const uint64_t end = request.length_bytes == 0
                            ? length
                            : std::min(length, request.offset_bytes + request.length_bytes);
@@ -175,17 +195,15 @@ absl::StatusOr<bool> LocalIo::Read(const ChunkReadRequest& request, RangeReceive
         std::min({step, length - at, CeilDiv(end - at, kBlockBytes) * kBlockBytes});
     char* const data =
         in_place ? request.destination + (at - request.offset_bytes) : buffer->data();
-    uint64_t got = ReadCached(answer->file.get(), chunk.data_offset_bytes() + at, wanted, data);
+    uint64_t got = ReadCached(chunk->descriptor, chunk->data_offset_bytes + at, wanted, data);
     if (got < wanted) {
       got = got / kBlockBytes * kBlockBytes;
     }
     if (got == 0) {
       return false;
     }
-    std::vector<Crc32c> blocks;
-    for (uint64_t block = at / kBlockBytes; block < BlockCount(at + got); ++block) {
-      blocks.push_back(Crc32c{chunk.block_crc32c(static_cast<int>(block))});
-    }
+    const std::vector<Crc32c> blocks(chunk->blocks.begin() + at / kBlockBytes,
+                                     chunk->blocks.begin() + BlockCount(at + got));
     absl::Status sunk;
     const absl::Status taken =
         receiver.TakePieces(at, {absl::string_view(data, got)}, blocks,

@@ -51,8 +51,10 @@ class SharedBuffer {
 // working leaves the rest to the network, without a word.
 class LocalIo {
  public:
-  LocalIo(std::string cluster_id, std::shared_ptr<BufferPool> buffers)
-      : cluster_id_(std::move(cluster_id)), buffers_(std::move(buffers)) {}
+  LocalIo(const ChunkIoOptions& options, std::shared_ptr<BufferPool> buffers)
+      : cluster_id_(options.cluster_id),
+        find_open_chunk_(options.find_open_chunk),
+        buffers_(std::move(buffers)) {}
 
   // Gives `receiver` what it can of the range, from its beginning; true: that was all. The status is the
   // sink's.
@@ -70,10 +72,12 @@ class LocalIo {
   Socket Take(const std::string& address);
   void Return(const std::string& address, Socket socket);
 
+  std::optional<LocalChunk> Open(const ChunkReadRequest& request);
   absl::StatusOr<ChunkWriteResult> WriteTo(std::vector<Socket>& servers, SharedBuffer& buffer,
                                            const ChunkWriteRequest& request, ChunkSource source);
 
   const std::string cluster_id_;
+  const FindOpenChunk find_open_chunk_;
   const std::shared_ptr<BufferPool> buffers_;
   absl::Mutex mu_;
   std::map<std::string, std::vector<Socket>> idle_ ABSL_GUARDED_BY(mu_);

@@ -12,6 +12,7 @@
 #include "client/retry_policy.h"
 #include "common/base/byte_units.h"
 #include "common/types/limits.h"
+#include "common/types/local_chunk.h"
 
 namespace ballast {
 class DirectCall;
@@ -90,6 +91,8 @@ struct ClientOptions {
   // For a client in the process of a master: begins a call without gRPC, if it can be made so; else null. Null: all go by gRPC.
   std::function<std::shared_ptr<DirectCall>(const std::string& address, const MethodCall& call)>
       direct_call;
+  // For a client in the process of chunk servers of its cluster. Null: they are asked as any on this machine.
+  FindOpenChunk find_open_chunk;
 
   // Called when an operation has been waiting for the cluster for longer than a second, at most
   // every five seconds: text for people ("no leader ... retrying"). Any thread; must not block.

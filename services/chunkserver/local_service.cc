@@ -155,6 +155,21 @@ void LocalService::Serve(Connection& connection) {
   connection.ended = true;
 }
 
+std::optional<LocalChunk> LocalService::FindOpen(const std::string& server_id, ChunkHandle handle) {
+  const SteadyTime begin = RealClock().SteadyNow();
+  const auto served = directory_.Find(server_id);
+  const auto open = served.ok() ? (*served)->store->FindOpen(handle) : nullptr;
+  if (open == nullptr) {
+    return std::nullopt;
+  }
+  (*served)->store->CountRead(handle);
+  if (traffic_ != nullptr) {
+    traffic_->OnServed(ForegroundMonitor::Kind::kRead, RealClock().SteadyNow() - begin);
+  }
+  return LocalChunk{open->file->descriptor(), kChunkPrefixBytes, open->header.length_bytes,
+                    open->header.blocks, open};
+}
+
 absl::Status LocalService::Read(ChunkStore& store, ChunkHandle handle, v1::LocalResponse& response,
                                 std::shared_ptr<const OpenChunk>& file) {
   ASSIGN_OR_RETURN(file, store.Open(handle));

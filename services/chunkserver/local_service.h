@@ -11,6 +11,7 @@
 #include "common/env/local_socket.h"
 #include "common/env/steady_condition.h"
 #include "common/rpc/buffer_pool.h"
+#include "common/types/local_chunk.h"
 #include "protos/chunkserver_local.pb.h"
 #include "services/chunkserver/data_context.h"
 #include "services/chunkserver/store_directory.h"
@@ -33,6 +34,9 @@ class LocalService {
   LocalService(const StoreDirectory& directory, const DataServiceOptions& options,
                const std::string& address);
   ~LocalService();
+
+  // A FindOpenChunk, on the thread of its caller. Counts as a read.
+  std::optional<LocalChunk> FindOpen(const std::string& server_id, ChunkHandle handle);
 
  private:
   struct Connection {

@@ -273,6 +273,11 @@ void Server::State::Scan() {
   }
 }
 
+std::optional<LocalChunk> Server::FindOpen(const std::string& server_id, ChunkHandle handle) {
+  return server_id == identity().server_id() ? state_->local_service_->FindOpen(server_id, handle)
+                                             : std::nullopt;
+}
+
 void Server::State::Fail(const absl::Status& status) {
   if (!failed_.exchange(true)) {
     on_failure_(status);

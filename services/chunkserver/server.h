@@ -8,6 +8,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "common/env/file_system.h"
+#include "common/types/local_chunk.h"
 #include "services/chunkserver/options.h"
 #include "services/chunkserver/store/chunk_store.h"
 #include "services/chunkserver/store/server_identity.h"
@@ -46,6 +47,8 @@ class Server {
   const std::string& address() const;
   const ServerIdentity& identity() const;
   ChunkStore& store();
+  // For clients in this process: a FindOpenChunk.
+  std::optional<LocalChunk> FindOpen(const std::string& server_id, ChunkHandle handle);
 
  private:
   struct State;  // keeps gRPC and the services out of this header, which many include

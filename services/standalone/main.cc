@@ -18,6 +18,9 @@
 #include "services/standalone/options.h"
 #include "services/standalone/store.h"
 
+// Read by jemalloc: threads keep the buffers of objects of a block or two.
+const char* malloc_conf = "tcache_max:131072";
+
 namespace ballast::standalone {
 namespace {
 

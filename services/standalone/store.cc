@@ -180,6 +180,12 @@ absl::StatusOr<std::string> Store::StartMetadata(const std::string& home,
   connect.direct_call = [this](const std::string& address_of, const MethodCall& call) {
     return master_->StartDirectCall(address_of, call);
   };
+  connect.find_open_chunk = [this](const std::string& server_id, ChunkHandle handle) {
+    for (const auto& server : chunkservers_) {  // all are there before anybody is given the client
+      if (auto chunk = server->FindOpen(server_id, handle)) return chunk;
+    }
+    return std::optional<LocalChunk>();
+  };
   connect.on_waiting = [](absl::string_view text) {
     LogWarning("ballastd.waits", {{"why", text}});
   };

@@ -198,19 +198,28 @@ absl::StatusOr<std::shared_ptr<const OpenChunk>> ChunkStore::OpenFile(ChunkHandl
   return open;
 }
 
+std::shared_ptr<const OpenChunk> ChunkStore::FindOpen(ChunkHandle handle) {
+  if (const auto facts = FindForUse(handle);
+      !facts.ok() || facts->state == ReplicaState::kCorrupt) {
+    return nullptr;
+  }
+  absl::MutexLock lock(&mu_);
+  const auto it = open_by_handle_.find(handle);
+  if (it == open_by_handle_.end()) {
+    return nullptr;
+  }
+  open_.splice(open_.begin(), open_, it->second);
+  return open_.front();
+}
+
 absl::StatusOr<std::shared_ptr<const OpenChunk>> ChunkStore::Open(ChunkHandle handle) {
+  if (auto open = FindOpen(handle)) {
+    return open;
+  }
   const uint64_t deletes = deletes_.load();
   ASSIGN_OR_RETURN(const ReplicaFacts facts, FindForUse(handle));
   if (facts.state == ReplicaState::kCorrupt) {
     return IsCorrupt(handle);
-  }
-  {
-    absl::MutexLock lock(&mu_);
-    const auto it = open_by_handle_.find(handle);
-    if (it != open_by_handle_.end()) {
-      open_.splice(open_.begin(), open_, it->second);
-      return open_.front();
-    }
   }
   absl::StatusOr<std::shared_ptr<const OpenChunk>> opened = OpenFile(handle, facts);
   if (!opened.ok()) {

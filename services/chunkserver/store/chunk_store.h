@@ -152,6 +152,8 @@ class ChunkStore {
   // The chunk's open file, with a whole and fitting header.
   //   NOT_FOUND / CHUNK_NOT_FOUND; DATA_LOSS / CHECKSUM_MISMATCH
   absl::StatusOr<std::shared_ptr<const OpenChunk>> Open(ChunkHandle handle);
+  // What Open gives if it need not ask the disk; otherwise null.
+  std::shared_ptr<const OpenChunk> FindOpen(ChunkHandle handle);
 
   // Reads `count` blocks from `first` on into `out` (kBlockBytes each, the chunk's last may be
   // short) and verifies them. Returns the number of bytes. Requires first + count <= number of

@@ -93,6 +93,29 @@ TEST_F(LocalServiceTest, PutsNoMoreIntoADestinationThanItsLength) {
   }
 }
 
+TEST_F(LocalServiceTest, WithinTheProcessItLendsWhatIsOpenAndStillThere) {
+  const std::string data = RandomBytes(200'000, 200'000);
+  ASSERT_OK(Write(1, data));
+  client::ChunkIo own({.cluster_id = kCluster,
+                       .connect_timeout = absl::Milliseconds(100),
+                       .find_open_chunk = [this](const std::string& id, ChunkHandle handle) {
+                         return one_.service->FindOpen(id, handle);
+                       }});
+  client::ChunkReadRequest request;
+  request.handle = ChunkHandle(ShardId(1), 1);
+  request.replica.set_server_id(one_.id);
+  request.replica.set_address("127.0.0.1:1");  // there is no other way to it
+  request.offset_bytes = 70'000;
+  EXPECT_FALSE(one_.service->FindOpen(one_.id, request.handle)) << "opening may wait for a disk";
+  ASSERT_OK(Read(one_, 1).first.status);
+  const auto read = own.ReadChunk(request, [](absl::string_view) { return absl::OkStatus(); });
+  EXPECT_OK(read.status);
+  EXPECT_EQ(read.crc32c, ComputeCrc32c(data.substr(70'000)));
+  EXPECT_FALSE(one_.service->FindOpen(two_.id, request.handle));
+  ASSERT_OK(one_.store->Delete(request.handle, 0));
+  EXPECT_FALSE(one_.service->FindOpen(one_.id, request.handle));
+}
+
 TEST_F(LocalServiceTest, WritesToAllServersAndReadsAnyRange) {
   uint64_t sequence = 0;
   for (const size_t bytes :

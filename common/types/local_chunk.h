@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "absl/types/span.h"
+#include "common/base/crc32c.h"
+#include "common/types/ids.h"
+
+namespace ballast {
+
+// A chunk's file as its server lends it to a reader on the same machine, for one read. Nothing in it is verified yet.
+struct LocalChunk {
+  int descriptor = -1;
+  uint64_t data_offset_bytes = 0;  // of the chunk's first byte in the file
+  uint64_t length_bytes = 0;
+  absl::Span<const Crc32c> blocks;    // all of them
+  std::shared_ptr<const void> owner;  // of descriptor and blocks
+};
+
+// The chunk, if its server is in this process and has it open. Thread-safe; never waits for a disk.
+using FindOpenChunk =
+    std::function<std::optional<LocalChunk>(const std::string& server_id, ChunkHandle handle)>;
+
+}  // namespace ballast
