@@ -8,7 +8,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "common/base/byte_units.h"
@@ -32,8 +31,9 @@ constexpr size_t kGivenMetadataBytesMax = kUserMetadataBytesMax - KiB(2);
 constexpr size_t kPartSizesBytesMax = KiB(1);
 
 std::string Derived(uint64_t identity, uint32_t crc32c, uint64_t size, absl::string_view parts) {
-  return absl::StrFormat("%016x%08x%08x-%s", identity, crc32c, static_cast<uint32_t>(size),
-                         parts.empty() ? "1" : parts);
+  return absl::StrCat(absl::Hex(identity, absl::kZeroPad16), absl::Hex(crc32c, absl::kZeroPad8),
+                      absl::Hex(static_cast<uint32_t>(size), absl::kZeroPad8), "-",
+                      parts.empty() ? "1" : parts);
 }
 
 std::optional<absl::Time> ParseHttpDate(absl::string_view text) {
@@ -99,8 +99,12 @@ std::string HttpDate(uint64_t unix_ms) {
 }
 
 std::string XmlDate(uint64_t unix_ms) {
-  return absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ",
-                          absl::FromUnixMillis(static_cast<int64_t>(unix_ms)), absl::UTCTimeZone());
+  // Not by FormatTime, which took a tenth of a list's time.
+  const absl::CivilSecond time = absl::CivilSecond(1970) + static_cast<int64_t>(unix_ms / 1000);
+  const auto two = [](int number) { return absl::Dec(number, absl::kZeroPad2); };
+  return absl::StrCat(time.year(), "-", two(time.month()), "-", two(time.day()), "T",
+                      two(time.hour()), ":", two(time.minute()), ":", two(time.second()), ".",
+                      absl::Dec(unix_ms % 1000, absl::kZeroPad3), "Z");
 }
 
 void DescribeObject(const v1::ObjectInfo& object, bool checksums,

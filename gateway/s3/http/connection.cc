@@ -5,6 +5,7 @@
 #include <boost/asio/socket_base.hpp>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "common/env/clock.h"
 
@@ -60,6 +61,11 @@ void Connection::Start() {
 
 void Connection::Continue() {
   while (SkipUnread() && !stream_.buffered().empty()) {
+    // Any answer may wait for the client, a refusal too.
+    if (--context_.idle_threads <= 0) {
+      context_.add_thread();
+    }
+    const absl::Cleanup idle_again = [this] { ++context_.idle_threads; };
     stream_.Skip(head_->Parse(stream_.buffered()));
     if (head_->refusal() != 0) {
       Refuse(head_->refusal());
@@ -110,9 +116,7 @@ bool Connection::Serve() {
                         head_->content_length(),
                         &body};
   Response response(*this, {head_->method() == "HEAD", head_->http10(), DateNow()});
-  ++context_.handling;
   context_.handler(request, response);
-  --context_.handling;
   if (!response.begun()) {
     response.Send(500).IgnoreError();  // whether it arrived is asked below
   }

@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -23,7 +24,8 @@ struct ConnectionContext {
   Server::Handler handler;
   ConnectionTable table;
   std::atomic<bool> stopping{false};
-  std::atomic<int> handling{0};  // requests, now
+  std::atomic<int> idle_threads{0};  // those that no client can hold up now
+  std::function<void()> add_thread;  // for when there is none
 };
 
 // One client's connection: reads heads without a thread, has requests handled on the thread on

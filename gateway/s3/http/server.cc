@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/http/server.h"
 
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -44,18 +45,19 @@ struct Server::State {
   boost::asio::io_context io;
   Tcp::acceptor acceptor{io};
   boost::asio::steady_timer pause{io};
-  std::vector<std::thread> threads;  // once it runs, the supervisor's
+  std::vector<std::thread> threads;  // added to under `mu`, while there are connections
   int port = 0;
   // Ends what waits too long, even while all of `threads` do.
   std::thread supervisor;
   absl::Mutex mu;
   SteadyCondition stopped_changed;
   bool stopped ABSL_GUARDED_BY(mu) = false;
+  bool warned ABSL_GUARDED_BY(mu) = false;  // that the system gives no more threads
 
   absl::Status Listen();
   void Accept();
   void Take(Tcp::socket socket);
-  void AddThreads(int count);
+  void AddThread();
   void Supervise();
 };
 
@@ -103,19 +105,30 @@ void Server::State::Take(Tcp::socket socket) {
   }
   Error ignored;
   socket.set_option(Tcp::no_delay(true), ignored);
+  if (socket.remote_endpoint(ignored).address().is_loopback()) {
+    // What waits here is sent on the time of a reader on this machine. Over a network it bridges our pauses instead.
+    const int unsent_bytes_max = 128 << 10;
+    setsockopt(socket.native_handle(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent_bytes_max,
+               sizeof(unsent_bytes_max));
+  }
   auto transport = tls != nullptr ? MakeTlsTransport(std::move(socket), *tls->current())
                                   : MakePlainTransport(std::move(socket));
   std::make_shared<Connection>(context, std::move(transport))->Start();
 }
 
-void Server::State::AddThreads(int count) {
+// No more than are needed: they take turns, and each finds the processor's cache cold.
+void Server::State::AddThread() {
+  absl::MutexLock lock(&mu);
+  if (std::ssize(threads) >= context.options.threads_max) {
+    return;
+  }
   try {
-    for (int i = 0; i < count; ++i) {
-      threads.emplace_back([this] { io.run(); });
+    threads.emplace_back([this] { io.run(); });
+    ++context.idle_threads;
+  } catch (const std::system_error& error) {  // those that there are go on
+    if (!std::exchange(warned, true)) {
+      LogWarning("http.no_more_threads", {{"threads", threads.size()}, {"reason", error.what()}});
     }
-  } catch (
-      const std::system_error& error) {  // the system gives no more: those that there are go on
-    LogWarning("http.no_more_threads", {{"threads", threads.size()}, {"reason", error.what()}});
   }
 }
 
@@ -133,10 +146,6 @@ void Server::State::Supervise() {
       }
     }
     context.table.CloseOverdue(RealClock().SteadyNow());
-    const int count = static_cast<int>(threads.size());
-    if (context.handling >= count) {
-      AddThreads(std::min(count, options.threads_max - count));
-    }
     if (tls != nullptr) {
       tls->Refresh();
     }
@@ -150,12 +159,15 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& optio
   auto state = std::make_unique<State>();
   state->context.options = options;
   state->context.handler = std::move(handler);
+  state->context.add_thread = [raw = state.get()] { raw->AddThread(); };
   if (options.tls.has_value()) {
     ASSIGN_OR_RETURN(state->tls, TlsContext::Load(*options.tls));
   }
   RETURN_IF_ERROR(state->Listen());
   state->Accept();
-  state->AddThreads(options.threads);
+  for (int i = 0; i < options.threads; ++i) {
+    state->AddThread();
+  }
   state->supervisor = std::thread([state = state.get()] { state->Supervise(); });
   return absl::WrapUnique(new Server(std::move(state)));
 }

@@ -26,7 +26,7 @@ struct ServerOptions {
   std::string address = "0.0.0.0";
   int port = 0;  // 0: any that is free
   std::optional<TlsFiles> tls = std::nullopt;
-  int threads = 256;
+  int threads = 8;                                      // to begin with
   int threads_max = 4096;                               // and so many handlers at a time
   size_t connections_max = 10'000;                      // more are closed at once
   size_t head_bytes_max = KiB(32);                      // more are answered with 431
@@ -39,8 +39,8 @@ struct ServerOptions {
 // HTTP/1.1 for handlers that block. A connection costs a thread only while its request is handled.
 //
 // A request whose head is complete and sound is given to the handler, on a thread of its own; any others
-// are answered here (400, 431, 501). Where many clients are slow, and all threads wait for them, more are
-// made within a second; they stay. The handler may take as long as it wants; only
+// are answered here (400, 431, 501). When the last free thread takes a request, another one is
+// made; they stay. The handler may take as long as it wants; only
 // waiting for the client has limits. If it returns without an answer, the client gets a 500.
 class Server {
  public:

@@ -74,13 +74,14 @@ void AppendHeaders(const Request& request, const std::vector<std::string>& names
   absl::StrAppend(&text, "\n", absl::StrJoin(names, ";"), "\n");
 }
 
-std::string SortedQuery(std::vector<std::pair<std::string, std::string>> parameters) {
+template <typename Text>
+std::string SortedQuery(std::vector<std::pair<Text, Text>> parameters) {
   std::sort(parameters.begin(), parameters.end());
   return absl::StrJoin(parameters, "&", absl::PairFormatter("="));
 }
 
 std::string QueryAsSent(absl::string_view raw_query) {
-  std::vector<std::pair<std::string, std::string>> parameters;
+  std::vector<std::pair<absl::string_view, absl::string_view>> parameters;
   for (const absl::string_view part : absl::StrSplit(raw_query, '&', absl::SkipEmpty())) {
     if (!absl::StartsWith(part, "X-Amz-Signature=")) {
       parameters.emplace_back(absl::StrSplit(part, absl::MaxSplits('=', 1)));

@@ -44,6 +44,7 @@ absl::string_view Query::Get(absl::string_view name) const {
 
 absl::StatusOr<Query> ParseQuery(absl::string_view raw_query) {
   std::vector<QueryParameter> parameters;
+  parameters.reserve(raw_query.empty() ? 0 : 8);  // of a presigned URL
   for (const absl::string_view part : absl::StrSplit(raw_query, '&', absl::SkipEmpty())) {
     const std::pair<absl::string_view, absl::string_view> sides =
         absl::StrSplit(part, absl::MaxSplits('=', 1));

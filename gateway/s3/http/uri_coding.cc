@@ -18,6 +18,9 @@ int HexDigit(char c) {
 }  // namespace
 
 absl::StatusOr<std::string> UriDecode(absl::string_view encoded, Plus plus) {
+  if (encoded.find('%') == encoded.npos && encoded.find('+') == encoded.npos) {
+    return std::string(encoded);
+  }
   std::string text;
   text.reserve(encoded.size());
   for (size_t i = 0; i < encoded.size(); ++i) {

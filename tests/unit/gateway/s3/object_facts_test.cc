@@ -176,5 +176,10 @@ TEST(LifecycleTest, RulesThatAreNotUnderstoodRemoveNothing) {
   EXPECT_EQ(rules[2].object_age, absl::InfiniteDuration());
 }
 
+TEST(XmlDateTest, IsIso8601ToTheMillisecond) {
+  EXPECT_EQ(XmlDate(0), "1970-01-01T00:00:00.000Z");
+  EXPECT_EQ(XmlDate(1'709'251'199'007), "2024-02-29T23:59:59.007Z");
+}
+
 }  // namespace
 }  // namespace ballast::s3

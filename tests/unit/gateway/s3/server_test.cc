@@ -159,7 +159,7 @@ TEST_F(ServerTest, AnswersOneRequestAfterAnotherOnAConnection) {
 }
 
 TEST_F(ServerTest, IdleConnectionsNeedNoThread) {
-  Start({.threads = 1});
+  Start({.threads = 1, .threads_max = 1});
   std::vector<std::unique_ptr<Client>> clients;
   for (int i = 0; i < 20; ++i) {
     clients.push_back(std::make_unique<Client>(server_->port()));
