@@ -39,6 +39,7 @@ TOP = Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(TOP / "cmake" / "dev"))
 sys.dont_write_bytecode = True
 
+from copy_watch import HeldMemory  # noqa: E402
 from local_cluster import free_ports, poll_until  # noqa: E402
 from radosgw import RadosGateway, environment  # noqa: E402
 
@@ -189,6 +190,7 @@ def put_rate(side, size, arguments):
     connections = ROWS[size][1]
     each = arguments.seconds * PUT_BYTES_A_SECOND // size // connections
     until = ["-t", str(arguments.seconds)] if size <= MIB else []
+    HeldMemory(BINARIES, each * size * connections).release()
     clients = [subprocess.Popen(
         [arguments.peers / "usr/bin/ab", "-q", "-k", "-c", "1", *until, "-n", str(each), "-T", "",  # -t sets -n, too
          "-u", arguments.bodies / "bench" / str(size), side.url("PUT", f"/bench/{size}-{number}")],

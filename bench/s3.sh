@@ -11,5 +11,5 @@ libraries=$(apt-get install --simulate --no-install-recommends radosgw ceph-osd 
   sed -nE 's/^Inst ((lib|python3-)[^ ]*) \(.*/\1/p')
 # shellcheck disable=SC2086
 unpack s3-peers radosgw ceph-mon ceph-osd ceph-common ceph-base nginx apache2-utils wrk $libraries
-build release ballastd s3gateway objects_bench >&2
+build release ballastd s3gateway objects_bench heal_bench >&2
 exec python3 bench/s3.py --peers build/deps/s3-peers "$@"
