@@ -41,6 +41,8 @@ class RemoteTest : public ::testing::Test {
     client::ClientOptions options;
     options.cluster = {cluster_->shardctl_address()};
     ASSERT_OK_AND_ASSIGN(client_, client::Client::Connect(std::move(options)));
+    // Waits until the master has its shards: lists that come before are ignored.
+    ASSERT_THAT(client_->Stat("nothing"), StatusIs(absl::StatusCode::kNotFound));
   }
   void Connect() {
     backend_.reset();
