@@ -2,6 +2,7 @@
 """MooseFS 3 on this machine: a master and its chunk servers below one folder, with the settings that
 it comes with, but for addresses, folders and the user, and that it does not raise its own priority."""
 
+import contextlib
 import grp
 import os
 import pwd
@@ -81,8 +82,10 @@ class MooseFs:
     def whole_copies(self, size):
         """How many chunk files of living servers hold at least so many bytes; a copy under way holds
         fewer."""
-        return sum(file.stat().st_blocks * 512 >= size for name in self.chunk_servers()
-                   for file in self.chunks(name).rglob("chunk_*.mfs"))
+        while True:
+            with contextlib.suppress(FileNotFoundError):  # a copy is renamed when it is whole
+                return sum(file.stat().st_blocks * 512 >= size for name in self.chunk_servers()
+                           for file in self.chunks(name).rglob("chunk_*.mfs"))
 
     def _start(self, name, program, settings):
         lines = {"WORKING_USER": pwd.getpwuid(os.geteuid()).pw_name,
