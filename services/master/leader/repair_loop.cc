@@ -79,7 +79,9 @@ void RepairLoop::OnTransition(const Liveness::Transition& change) {
     return;
   }
   const SteadyTime now = leader_.Now();
-  if (died) {
+  // One that this term has never heard was silent already when the operator spoke.
+  const bool given_up = released_ && change.from == LivenessState::kUnknown;
+  if (died && !given_up) {
     const bool was_open = breaker_.open();
     const absl::Duration silence =
         leader_.fleet.liveness.SinceHeartbeat(change.server, now).value_or(absl::ZeroDuration());
@@ -87,7 +89,7 @@ void RepairLoop::OnTransition(const Liveness::Transition& change) {
     if (breaker_.open() && !was_open) {
       LogWarning("master.loss_breaker_opened", {{"silent_servers", breaker_.silent_count()}});
     }
-  } else {
+  } else if (!died) {
     breaker_.OnBack(change.server, now);
   }
   last_change_ = now;
@@ -115,6 +117,7 @@ void RepairLoop::OnRegistryChanged() {
 }
 
 void RepairLoop::ReleaseBreaker() {
+  released_ = true;
   breaker_.Release();
   queue_.BeginRound();
 }

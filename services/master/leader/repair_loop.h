@@ -117,6 +117,7 @@ class RepairLoop {
   const RepairLimits limits_;
   RepairQueue queue_;
   LossBreaker breaker_;
+  bool released_ = false;  // by an operator, in this term
   SteadyTime fresh_since_;
   SteadyTime last_change_;         // a server died, was away or came back
   std::vector<ServerIndex> away_;  // as seen at the last tick

@@ -455,6 +455,19 @@ TEST_F(HealingTest, ANewLeaderThatNeverHeardManyServersWaitsForThem) {
   EXPECT_EQ(Readable(handle).size(), 2u);
 }
 
+TEST_F(HealingTest, AReleaseHoldsForServersThatANewLeaderHasNotGivenUpYet) {
+  StartServers(10);
+  Eager();
+  const ChunkHandle handle = Store({1, 5, 6}).handle;
+  sim_.RunFor(absl::Seconds(6));
+  for (uint32_t s : {1, 2, 4, 7}) Silence(s);
+  LeadAnew();
+  for (uint32_t s : {3, 5, 6, 8, 9, 10}) server(s).Connect();
+  leader().repair.ReleaseBreaker();
+  sim_.RunFor(absl::Seconds(60));
+  EXPECT_EQ(Readable(handle).size(), 3u);
+}
+
 TEST_F(HealingTest, ANewLeaderRepairsNothingBeforeEveryServerWasHeardOrGivenUp) {
   StartServers(4);
   Eager();
