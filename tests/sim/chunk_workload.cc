@@ -557,9 +557,9 @@ void SimClient::CheckKeys() const {
     const auto object = world_.checker.log().FindObject(key);
     const uint32_t crc = object != nullptr ? object->crc32c().value : 0;
     if (!possible.contains(crc)) {
-      world_.checker.Violate(absl::StrCat("I1: ", key,
-                                          object != nullptr ? " has another value than" : " is gone, not",
-                                          " what was acknowledged"));
+      world_.checker.Violate(
+          absl::StrCat("I1: ", key, object != nullptr ? " has another value than" : " is gone, not",
+                       " what was acknowledged"));
     }
   }
 }
