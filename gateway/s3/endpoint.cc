@@ -94,6 +94,18 @@ absl::Status CheckBuilt(const Request& request, const Query& query) {
   return absl::OkStatus();
 }
 
+// The handlers of these settings treat every method that they do not know as a write.
+absl::Status CheckMethodOfSetting(absl::string_view method, const Query& query) {
+  for (const absl::string_view setting : {"acl", "cors", "lifecycle", "tagging"}) {
+    const bool allowed =
+        method == "GET" || method == "PUT" || (method == "DELETE" && setting != "acl");
+    if (!allowed && query.Has(setting)) {
+      return MakeError(kMethodNotAllowed, absl::StrCat("'", setting, "' has no such method"));
+    }
+  }
+  return absl::OkStatus();
+}
+
 void SendError(const Request& request, const absl::Status& status, Response& response) {
   const absl::Status shown = ToS3(status);
   const S3Error error = ErrorOf(shown);
@@ -223,6 +235,7 @@ struct Endpoint::State {
       return method == "GET" ? ListBuckets(call, rights)
                              : MakeError(kMethodNotAllowed, "name a bucket");
     }
+    RETURN_IF_ERROR(CheckMethodOfSetting(method, call.query));
     ASSIGN_OR_RETURN(const bool answered, TryProperties(call));
     if (answered) return absl::OkStatus();
     RETURN_IF_ERROR(CheckBuilt(call.request, call.query));

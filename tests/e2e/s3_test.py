@@ -29,14 +29,35 @@ from s3_case import S3Case
 class RequestsTest(S3Case):
     SERVERS = 3
 
-    def send(self, method, path, body):
+    def send(self, method, path, body, headers=None):
         """What boto3 would not send, and without its repeats. Returns the answer's body."""
-        request = AWSRequest(method, f"{self.s3['endpoint_url']}/{path}", data=body)
+        request = AWSRequest(method, f"{self.s3['endpoint_url']}/{path}", data=body, headers=headers)
         S3SigV4Auth(Credentials(self.s3["access_key"], self.s3["secret_key"]), "s3",
                     "us-east-1").add_auth(request)
         with urllib.request.urlopen(urllib.request.Request(
                 request.url, request.data, dict(request.headers), method=method)) as answer:
             return answer.read()
+
+    def test_only_put_and_delete_change_a_setting(self):
+        client, bucket = self.client, {"Bucket": "settings"}
+        client.create_bucket(**bucket)
+        client.put_object(**bucket, Key="k", Body=b"v", Tagging="a=1")
+        client.put_bucket_tagging(**bucket, Tagging={"TagSet": [{"Key": "b", "Value": "2"}]})
+        client.put_bucket_cors(**bucket, CORSConfiguration={
+            "CORSRules": [{"AllowedMethods": ["GET"], "AllowedOrigins": ["*"]}]})
+        client.put_bucket_lifecycle_configuration(**bucket, LifecycleConfiguration={
+            "Rules": [{"Status": "Enabled", "Filter": {"Prefix": "x"}, "Expiration": {"Days": 1}}]})
+        paths = ["settings" + rest for rest in
+                 ("?acl", "?cors", "?lifecycle", "?tagging", "/k?tagging", "/k?acl")]
+        before = [self.send("GET", path, None) for path in paths]
+        requests = [(method, path) for method in ("HEAD", "OPTIONS", "PATCH") for path in paths]
+        requests += [("POST", path + "&delete") for path in paths] + [("DELETE", "settings?acl")]
+        for method, path in requests:
+            with self.subTest(method=method, path=path):
+                with self.assertRaises(urllib.error.HTTPError) as raised:
+                    self.send(method, path, None, {"x-amz-acl": "public-read"})
+                self.assertEqual(raised.exception.code, 405)
+        self.assertEqual([self.send("GET", path, None) for path in paths], before)
 
     def test_objects_come_back_with_all_that_was_said_of_them(self):
         self.client.create_bucket(Bucket="facts")
