@@ -8,6 +8,7 @@
 #include "absl/time/time.h"
 #include "common/raft/election.h"
 #include "common/types/limits.h"
+#include "common/types/node_storage.h"
 
 namespace ballast::master {
 
@@ -29,6 +30,7 @@ struct Options {
   std::string listen;  // empty: the address that format gave this node
   absl::Duration election_timeout = kElectionTimeoutDefault;
   std::vector<std::string> shardctl = {"127.0.0.1:7400"};
+  NodeStorageSource node_storage;  // set by ballastd only; valid until the server is destroyed
 };
 
 // Prints and exits where the command line asks for it or is wrong (exit code 2).

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+namespace ballast {
+
+// One directory that ballastd was given, or that its store had before.
+struct NodeDisk {
+  enum class Metadata {
+    kNone,     // holds no copy that counts
+    kSyncing,  // is receiving a copy
+    kCurrent,  // holds every acknowledged change of the master's and the controller's logs
+  };
+
+  std::string path;       // absolute; also the name of its chunk server
+  std::string server_id;  // of its chunk server; empty if that is not running
+  uint64_t device = 0;    // equal for directories on one device; 0: unknown
+  Metadata metadata = Metadata::kNone;
+  std::string problem;  // why the disk is failed or missing, for people; empty: healthy
+};
+
+// The disks of a ballastd process, and where its metadata is stored now.
+struct NodeStorage {
+  std::vector<NodeDisk> disks;
+  uint32_t metadata_copies_wanted = 1;
+};
+
+// Thread-safe; never waits for a disk.
+using NodeStorageSource = std::function<NodeStorage()>;
+
+}  // namespace ballast
