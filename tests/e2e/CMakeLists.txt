@@ -54,3 +54,14 @@ add_test(NAME configuration_doc
   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_SOURCE_DIR}/cmake/dev/configuration_docs.py --check
           ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${CMAKE_SOURCE_DIR}/docs/configuration.md)
 set_tests_properties(configuration_doc PROPERTIES LABELS integration TIMEOUT 60)
+
+# SUBJECT/NAME_test.py registers itself as SUBJECT_NAME_e2e. It runs in Debian's interpreter, and can import from
+# this directory and from cmake/dev.
+file(GLOB subject_tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */*_test.py)
+foreach(path IN LISTS subject_tests)
+  string(REGEX REPLACE "(.*)/(.*)_test\\.py" "\\1_\\2_e2e" name ${path})
+  add_test(NAME ${name} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${path})
+  set_tests_properties(${name} PROPERTIES LABELS integration TIMEOUT 1500)
+  set_property(TEST ${name} PROPERTY ENVIRONMENT BALLAST_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}
+    PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/cmake/dev)
+endforeach()
