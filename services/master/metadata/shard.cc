@@ -132,6 +132,7 @@ mlog::Result Shard::Execute(const mlog::Command& command, uint64_t now_ms) {
     case mlog::Command::kReleaseShard:
     case mlog::Command::kFinishShard:
     case mlog::Command::kKeepShard:
+    case mlog::Command::kSetLostServers:
     case mlog::Command::OP_NOT_SET:
       break;
   }
