@@ -20,6 +20,7 @@
 #include "common/env/executor.h"
 #include "common/env/file_system.h"
 #include "common/raft/craft_shim.h"
+#include "common/raft/directory_succession.h"
 #include "common/raft/log_cache.h"
 #include "common/raft/raft_disk.h"
 #include "common/raft/raft_message.h"
@@ -143,8 +144,8 @@ class RaftLog final : public ReplicatedLog {
     ReadContext echo_sent;   // the last one sent
     uint64_t confirmed = 0;  // its newest echo to us in this leadership
 
-    uint64_t incarnation = 0;       // of the folder that speaks for it; 0: not heard yet
-    std::vector<uint64_t> retired;  // of folders it had before
+    uint64_t incarnation = 0;  // of the folder that speaks for it; 0: not heard yet
+    DirectorySuccession directories;
     uint64_t heard_ms = 0;
     bool told_twice = false;
     // In this leadership: the last entry it acknowledged, and whether its folder is a new one since.

@@ -140,7 +140,12 @@ bool RaftLog::SpeaksFor(Peer& peer, NodeId id, const RaftMessage& message) {
     peer.heard_ms = NowMs();
     return true;
   }
-  if (std::count(peer.retired.begin(), peer.retired.end(), message.incarnation) != 0) {
+  const bool asks_to_enter = std::holds_alternative<EntryQuestion>(message.body);
+  const auto founder = voter_.founding.incarnations.find(id);
+  const bool is_founder =
+      founder != voter_.founding.incarnations.end() && founder->second == message.incarnation;
+  peer.directories.OnMessage(message.incarnation, peer.incarnation, asks_to_enter && !is_founder);
+  if (peer.directories.IsRetired(message.incarnation)) {
     return false;
   }
   const uint64_t silence_ms =
@@ -162,9 +167,9 @@ bool RaftLog::SpeaksFor(Peer& peer, NodeId id, const RaftMessage& message) {
   if (peer.incarnation != 0 && term < core_term_) {
     return true;
   }
-  if (!std::holds_alternative<EntryQuestion>(message.body)) {  // it has entered
+  if (!asks_to_enter) {  // it has entered
+    peer.directories.OnChange(peer.incarnation, message.incarnation);
     if (peer.incarnation != 0) {
-      peer.retired.push_back(peer.incarnation);
       peer.replaced = true;
     }
     peer.incarnation = message.incarnation;
