@@ -15,7 +15,7 @@ DiskReserve::DiskReserve(FileSystem& fs, std::string path) : fs_(fs), path_(std:
   file_ = *std::move(file);
   bytes_ = file_->Size().value_or(0);
   // A copied folder may hold it as a hole.
-  file_->Allocate(bytes_).IgnoreError();
+  Record(file_->Allocate(bytes_));
 }
 
 void DiskReserve::Fill(uint64_t wanted, uint64_t left_free) {
@@ -28,24 +28,24 @@ void DiskReserve::Fill(uint64_t wanted, uint64_t left_free) {
     return;
   }
   const auto space = fs_.Space(ParentPath(path_));
-  if (!space.ok() || space->free_bytes <= left_free) {
+  if (!Record(space.status()) || space->free_bytes <= left_free) {
     return;
   }
   if (file_ == nullptr) {
     auto file = fs_.Open(path_, OpenMode::kCreate);
-    if (!file.ok()) {
+    if (!Record(file.status())) {
       return;
     }
     file_ = *std::move(file);
-    fs_.SyncDir(ParentPath(path_)).IgnoreError();
+    Record(fs_.SyncDir(ParentPath(path_)));
   }
   const uint64_t target = bytes_ + std::min(wanted - bytes_, space->free_bytes - left_free);
-  if (file_->Allocate(target).ok()) {
+  if (Record(file_->Allocate(target))) {
     bytes_ = target;
-    file_->Sync().IgnoreError();  // else a power loss could give it to somebody else
+    Record(file_->Sync());  // else a power loss could give it to somebody else
   } else {
     // Some file systems keep what they had allocated before they met the end.
-    file_->Truncate(bytes_).IgnoreError();
+    Record(file_->Truncate(bytes_));
   }
 }
 
@@ -54,15 +54,27 @@ bool DiskReserve::GiveBack(uint64_t bytes) {
   return Shrink(bytes);
 }
 
+absl::Status DiskReserve::TakeError() {
+  absl::MutexLock lock(&mu_);
+  return std::exchange(error_, absl::OkStatus());
+}
+
+bool DiskReserve::Record(const absl::Status& status) {
+  if (!IsFull(status)) {
+    error_.Update(status);
+  }
+  return status.ok();
+}
+
 bool DiskReserve::Shrink(uint64_t bytes) {
   if (bytes_ == 0 || bytes == 0) {
     return false;
   }
   const uint64_t left = bytes_ - std::min(bytes, bytes_);
-  if (!file_->Truncate(left).ok()) {
+  if (!Record(file_->Truncate(left))) {
     return false;
   }
-  file_->Sync().IgnoreError();  // some file systems give blocks to others only then
+  Record(file_->Sync());  // some file systems give blocks to others only then
   bytes_ = left;
   return true;
 }

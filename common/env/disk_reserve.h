@@ -18,7 +18,7 @@ namespace ballast {
 // Guarantees: bytes() are allocated, as far as the file system can promise that, also after a power
 // loss; after a crash in a call any size may be left, and the next start goes on with it.
 // Thread-safe; all methods block.
-// Failure: what the disk refuses is missing from bytes(); nothing else happens.
+// Failure: what the disk refuses is missing from bytes(), and TakeError reports it.
 class DiskReserve {
  public:
   // Takes over the file at `path`, if there is one; its folder exists.
@@ -35,6 +35,9 @@ class DiskReserve {
 
   // Gives `bytes` back to the disk, or all there are. False if there are none.
   bool GiveBack(uint64_t bytes) ABSL_LOCKS_EXCLUDED(mu_);
+
+  // The first error, other than a full disk, of a change to the file since the last call; or OK.
+  absl::Status TakeError() ABSL_LOCKS_EXCLUDED(mu_);
 
   // Calls write(), which returns a status or something with one; if the disk was full, gives
   // `bytes` back and calls it once more.
@@ -55,6 +58,8 @@ class DiskReserve {
   }
 
   bool Shrink(uint64_t bytes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  // Keeps an error for TakeError. Returns status.ok().
+  bool Record(const absl::Status& status) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   FileSystem& fs_;
   const std::string path_;
@@ -62,6 +67,7 @@ class DiskReserve {
   // Null: could not be opened, or nothing was ever reserved.
   std::unique_ptr<File> file_ ABSL_GUARDED_BY(mu_);
   uint64_t bytes_ ABSL_GUARDED_BY(mu_) = 0;
+  absl::Status error_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace ballast

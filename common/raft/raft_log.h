@@ -252,6 +252,9 @@ class RaftLog final : public ReplicatedLog {
   void WriteIfIdle();
   void WriteBatch(uint64_t write, std::shared_ptr<const std::vector<WalRecord>> records);
   void Wrote(uint64_t write, const absl::Status& status, uint64_t syncs);
+  // Background work (reserve, snapshots, removals) tolerates errors. After one, this finds out
+  // whether the whole disk has failed, which an idle log would not notice otherwise.
+  void ProbeDisk();
   void ArmTimer(uint64_t deadline_ms);
   void StartTimer(uint64_t at_ms);
   void OnTimer();

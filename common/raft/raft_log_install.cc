@@ -134,6 +134,7 @@ void RaftLog::OnManifestPage(const FetchPage& page) {
         }
         if (!status.ok()) {
           EndFetch(status.ToString());
+          ProbeDisk();
           return;
         }
         fetch_->manifest = manifest;
@@ -160,6 +161,7 @@ void RaftLog::OnImagePage(const FetchPage& page) {
         }
         if (!status.ok()) {
           EndFetch(status.ToString());
+          ProbeDisk();
           return;
         }
         fetch_->offset = end;

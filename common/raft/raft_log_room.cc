@@ -55,15 +55,24 @@ void RaftLog::CheckRoom() {
   }
   checking_room_ = true;
   bytes_since_check_ = 0;
-  OnSnapshots<DiskRoom>(
-      [needed = ReserveNeeded(), log_bytes = log_reserve_bytes(), in_snapshot = own_.has_value()](
-          RaftDisk& disk) { return disk.KeepReserve(needed, log_bytes, in_snapshot); },
-      [this](const DiskRoom& room) {
+  struct Checked {
+    DiskRoom room;
+    absl::Status error;
+  };
+  OnSnapshots<Checked>(
+      [needed = ReserveNeeded(), log_bytes = log_reserve_bytes(),
+       in_snapshot = own_.has_value()](RaftDisk& disk) {
+        return Checked{disk.KeepReserve(needed, log_bytes, in_snapshot), disk.reserve.TakeError()};
+      },
+      [this](const Checked& checked) {
+        if (!checked.error.ok()) {
+          ProbeDisk();
+        }
         checking_room_ = false;
         if (std::exchange(check_room_again_, false)) {
           CheckRoom();
         } else if (failed_.ok()) {
-          SawRoom(room);
+          SawRoom(checked.room);
         }
       });
 }

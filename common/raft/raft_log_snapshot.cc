@@ -171,6 +171,9 @@ void RaftLog::EndOwnSnapshot(const absl::Status& status) {
                                        {"node", options_.self.value()},
                                        {"error", status.ToString()}});
     bytes_since_snapshot_ += own_->log_bytes;
+    if (!absl::IsResourceExhausted(status) && !absl::IsAborted(status)) {
+      ProbeDisk();
+    }
   }
   if (!status.ok() || growth_.verdict() != GrowthRule::Verdict::kAllowed) {
     // A disk that stays full is not to be busy with snapshots all the time.
@@ -237,6 +240,7 @@ void RaftLog::RemoveFiles(absl::AnyInvocable<absl::Status(RaftDisk&)> remove) {
   OnSnapshots<absl::Status>(std::move(remove), [this](const absl::Status& status) {
     if (!status.ok()) {  // costs space only; the next snapshot or start tries again
       LogWarning("raft.files_not_removed", {{"error", status.ToString()}});
+      ProbeDisk();
     }
     --removing_;
     CheckRoom();

@@ -240,13 +240,18 @@ void RaftLog::WriteBatch(uint64_t write, std::shared_ptr<const std::vector<WalRe
     absl::Status status;
     uint64_t syncs;
     std::vector<std::string> unneeded;
+    bool drop_failed;
   };
   OnDisk<Written>(
       [records](RaftDisk& disk) {
         absl::Status status = disk.wal->Write(*records);
-        return Written{std::move(status), disk.wal->syncs(), disk.wal->TakeUnneeded()};
+        return Written{std::move(status), disk.wal->syncs(), disk.wal->TakeUnneeded(),
+                       disk.wal->TakeDropFailed()};
       },
       [this, write, records](const Written& written) {
+        if (written.drop_failed) {
+          ProbeDisk();
+        }
         if (!written.unneeded.empty()) {
           RemoveFiles(
               [paths = written.unneeded](RaftDisk& disk) { return disk.RemoveSegments(paths); });
@@ -287,6 +292,18 @@ void RaftLog::Wrote(uint64_t write, const absl::Status& status, uint64_t syncs) 
     LoadImage(0);
   }
   CommitOwnSnapshotIfDurable();
+}
+
+void RaftLog::ProbeDisk() {
+  if (!failed_.ok()) {
+    return;
+  }
+  OnDisk<absl::Status>([](RaftDisk& disk) { return disk.wal->Probe(); },
+                       [this](const absl::Status& status) {
+                         if (!status.ok()) {
+                           Fail(status);
+                         }
+                       });
 }
 
 // --- timer --------------------------------------------------------------------------------------

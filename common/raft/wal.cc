@@ -287,6 +287,22 @@ absl::Status Wal::Write(const std::vector<WalRecord>& records) {
   return written;
 }
 
+absl::Status Wal::Probe() {
+  RETURN_IF_ERROR(failed_);
+  absl::Status status;
+  if (buffer_.empty() && offset_ < segment_end_) {
+    status = file_->WriteAt(offset_, std::string(1, '\0'));  // that byte is zero already
+  }
+  if (status.ok() || absl::IsResourceExhausted(status)) {
+    status = file_->Sync();
+  }
+  if (!status.ok()) {
+    failed_ = absl::FailedPreconditionError(
+        absl::StrCat("the log stopped after a failed write: ", status.message()));
+  }
+  return status;
+}
+
 absl::Status Wal::WriteAll(const std::vector<WalRecord>& records) {
   for (; next_record_ < records.size(); ++next_record_, next_entry_ = 0) {
     const WalRecord& record = records[next_record_];
@@ -386,6 +402,7 @@ void Wal::DropUnneeded() {
       unneeded_.push_back(path + ".tmp");
     } else if (!absl::IsNotFound(renamed)) {
       LogWarning("wal.not_removed", {{"error", renamed.ToString()}});
+      drop_failed_ = true;
       break;
     }
     segments_.pop_front();

@@ -55,6 +55,12 @@ class Wal {
   // have the same ones and goes on behind those.
   absl::Status Write(const std::vector<WalRecord>& records);
 
+  // Tests whether the disk still accepts a write and a sync, without adding a record. An error is
+  // final, as for Write; a write that finds the disk full is not an error.
+  absl::Status Probe();
+  // Whether a Write since the last call succeeded but could not drop an unneeded segment.
+  bool TakeDropFailed() { return std::exchange(drop_failed_, false); }
+
   // Files that no start reads, of segments that nobody needs since a TRIM or RESET. Who takes them removes
   // them once the folder is synced; those that are left the next start removes.
   std::vector<std::string> TakeUnneeded() { return std::exchange(unneeded_, {}); }
@@ -104,6 +110,7 @@ class Wal {
   uint64_t syncs_ = 0;
   WalBase state_;  // what all records up to now say
   bool trimmed_ = false;
+  bool drop_failed_ = false;
   std::vector<std::string> unneeded_;
 };
 
