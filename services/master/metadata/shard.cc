@@ -124,6 +124,7 @@ mlog::Result Shard::Execute(const mlog::Command& command, uint64_t now_ms) {
       return SetReplication(command.set_replication());
     case mlog::Command::kSkipHandles:
       return SkipHandles(ChunkHandle(command.skip_handles().seen_handle()));
+    case mlog::Command::kFollowDefaultReplicas:
     case mlog::Command::kApplyConfiguration:
     case mlog::Command::kReceiveShard:
     case mlog::Command::kReplayCommands:
