@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "common/base/check.h"
 #include "common/base/crc32c.h"
 #include "common/base/status_macros.h"
@@ -19,7 +20,7 @@
 namespace ballast {
 namespace {
 
-constexpr char kTitle[] = "ballast member folder, format 1";
+constexpr char kTitle[] = "ballast member folder, format ";
 constexpr uint64_t kIdentityBytesMax = KiB(4);
 
 std::string IdentityPath(const std::string& folder) { return JoinPath(folder, "identity"); }
@@ -28,6 +29,9 @@ absl::Status Validate(const MemberIdentity& identity) {
   if (identity.service.empty() ||
       identity.service.find_first_not_of("abcdefghijklmnopqrstuvwxyz") != std::string::npos) {
     return InvalidArgument("a service has a name of lower-case letters");
+  }
+  if (identity.format != kMemberFormatLegacy && identity.format != kMemberFormatCurrent) {
+    return InvalidArgument(absl::StrCat("unknown directory format ", identity.format));
   }
   if (!IsUuid(identity.cluster_id)) {
     return InvalidArgument("a cluster id is a UUID in lower case");
@@ -42,22 +46,41 @@ absl::Status Validate(const MemberIdentity& identity) {
   return absl::OkStatus();
 }
 
+std::string ChecksumLine(absl::string_view body) {
+  return absl::StrFormat("crc32c %08x\n", ComputeCrc32c(body).value);
+}
+
 std::string Encode(const MemberIdentity& identity) {
   std::string body =
-      absl::StrCat(kTitle, "\nservice ", identity.service, "\ncluster ", identity.cluster_id,
-                   "\nshards ", identity.shard_count, "\ngroup ", identity.group.value(), "\nnode ",
-                   identity.node.value(), "\n");
+      absl::StrCat(kTitle, identity.format, "\nservice ", identity.service, "\ncluster ",
+                   identity.cluster_id, "\nshards ", identity.shard_count, "\ngroup ",
+                   identity.group.value(), "\nnode ", identity.node.value(), "\n");
   for (const MasterEndpoint& voter : identity.voters) {
     absl::StrAppend(&body, "voter ", voter.node.value(), "=", voter.address, "\n");
   }
-  const std::string seal = absl::StrFormat("crc32c %08x\n", ComputeCrc32c(body).value);
-  return body + seal;
+  return body + ChecksumLine(body);
+}
+
+// The first and the last line are the same in every format. 0 if either is damaged.
+uint32_t IntactFormat(absl::string_view text) {
+  const absl::string_view body = text.substr(0, text.rfind("crc32c "));
+  absl::string_view title = body.substr(0, body.find('\n'));
+  uint32_t format = 0;
+  const bool intact = text.substr(body.size()) == ChecksumLine(body) &&
+                      absl::ConsumePrefix(&title, kTitle) && absl::SimpleAtoi(title, &format);
+  return intact ? format : 0;
 }
 
 // Strict: what Encode would not write is not read.
 absl::StatusOr<MemberIdentity> Decode(const std::string& path, const std::string& text) {
   const absl::Status damaged = absl::DataLossError(absl::StrCat(path, " is damaged"));
   MemberIdentity identity;
+  identity.format = IntactFormat(text);
+  if (identity.format > kMemberFormatCurrent) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        path, " has format ", identity.format, ", but this release supports formats up to ",
+        kMemberFormatCurrent, ": run a newer release"));
+  }
   std::vector<std::string> voters;
   uint32_t group = 0;
   uint32_t node = 0;
@@ -90,6 +113,11 @@ absl::StatusOr<MemberIdentity> Decode(const std::string& path, const std::string
     return damaged;
   }
   return identity;
+}
+
+absl::StatusOr<MemberIdentity> ReadIdentity(FileSystem& fs, const std::string& folder) {
+  ASSIGN_OR_RETURN(const std::string text, ReadFile(fs, IdentityPath(folder), kIdentityBytesMax));
+  return Decode(IdentityPath(folder), text);
 }
 
 absl::Status CheckFormattable(FileSystem& fs, const std::string& folder) {
@@ -200,8 +228,24 @@ absl::Status FormatMemberFolder(FileSystem& fs, const std::string& folder,
 
 absl::Status ChangeVoters(FileSystem& fs, const std::string& folder, MemberIdentity identity,
                           std::vector<MasterEndpoint> voters) {
+  ASSIGN_OR_RETURN(const MemberIdentity stored, ReadIdentity(fs, folder));
+  identity.format = stored.format;
   identity.voters = std::move(voters);
   RETURN_IF_ERROR(Validate(identity));
+  return WriteFileAtomically(fs, IdentityPath(folder), Encode(identity));
+}
+
+absl::StatusOr<MemberIdentity> DecodeMemberIdentity(const std::string& path,
+                                                    const std::string& text) {
+  return Decode(path, text);
+}
+
+absl::Status MarkCurrentFormat(FileSystem& fs, const std::string& folder) {
+  ASSIGN_OR_RETURN(MemberIdentity identity, ReadIdentity(fs, folder));
+  if (identity.format == kMemberFormatCurrent) {
+    return fs.SyncDir(folder);  // an earlier call may have been interrupted after its rename
+  }
+  identity.format = kMemberFormatCurrent;
   return WriteFileAtomically(fs, IdentityPath(folder), Encode(identity));
 }
 
@@ -218,8 +262,7 @@ absl::StatusOr<std::unique_ptr<MemberFolder>> MemberFolder::Open(FileSystem& fs,
                                             " format --folder ", folder, "' first"));
   }
   ASSIGN_OR_RETURN(std::unique_ptr<FileLock> lock, LockFolder(fs, folder));
-  ASSIGN_OR_RETURN(const std::string text, ReadFile(fs, IdentityPath(folder), kIdentityBytesMax));
-  ASSIGN_OR_RETURN(MemberIdentity identity, Decode(IdentityPath(folder), text));
+  ASSIGN_OR_RETURN(MemberIdentity identity, ReadIdentity(fs, folder));
   if (identity.service != service) {
     return absl::FailedPreconditionError(
         absl::StrCat(folder, " is the folder of a ", identity.service, ", not of a ", service));

@@ -24,6 +24,11 @@
 
 namespace ballast {
 
+// Formats of a member's directory (docs/formats/master_folder.md). Releases without feature levels
+// write and open only the legacy format. No release wrote format 2.
+inline constexpr uint32_t kMemberFormatLegacy = 1;
+inline constexpr uint32_t kMemberFormatCurrent = 3;
+
 struct MemberIdentity {
   std::string service;     // "shardctl" or "master": one does not open the other's folder
   std::string cluster_id;  // UUID
@@ -31,6 +36,7 @@ struct MemberIdentity {
   GroupId group;                       // 0 for shardctl's own log
   NodeId node;                         // one of `voters`
   std::vector<MasterEndpoint> voters;  // 1, 3 or 5, by node id
+  uint32_t format = kMemberFormatCurrent;
 
   // The address under which the others know this member.
   const std::string& address() const;
@@ -54,14 +60,26 @@ absl::Status FormatMemberFolder(FileSystem& fs, const std::string& folder,
                                 absl::AnyInvocable<absl::Status(const std::string&)> make_log);
 
 // Replaces the voters in the identity of a folder that the caller holds. Durable on return.
+// The directory keeps its format, whatever `identity` says.
 absl::Status ChangeVoters(FileSystem& fs, const std::string& folder, MemberIdentity identity,
                           std::vector<MasterEndpoint> voters);
+
+// Parses the content of an identity file; `path` is for messages.
+//   DATA_LOSS             damaged
+//   FAILED_PRECONDITION   intact, but written in the format of a newer release
+absl::StatusOr<MemberIdentity> DecodeMemberIdentity(const std::string& path,
+                                                    const std::string& text);
+
+// Gives the directory the current format, so that older releases refuse it. Call it before storing
+// anything that they would misread. Idempotent, atomic and durable on return. Takes no lock: the
+// caller excludes other writers of the identity. Errors: DecodeMemberIdentity's and the disk's.
+absl::Status MarkCurrentFormat(FileSystem& fs, const std::string& folder);
 
 // Holds the folder's lock until destroyed.
 class MemberFolder {
  public:
   //   NOT_FOUND             not formatted
-  //   FAILED_PRECONDITION   formatted for another service, or another process has it
+  //   FAILED_PRECONDITION   formatted for another service or by a newer release, or in use
   //   DATA_LOSS             the identity is damaged
   static absl::StatusOr<std::unique_ptr<MemberFolder>> Open(FileSystem& fs,
                                                             const std::string& folder,
