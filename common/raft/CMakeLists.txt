@@ -1,6 +1,5 @@
-# Interfaces alone, for services' cores: state_machine.h, replicated_log.h, transport.h.
-add_library(common_raft_interface INTERFACE)
-target_link_libraries(common_raft_interface INTERFACE common_types common_env)
+# For services' cores: state_machine.h, replicated_log.h, transport.h and the feature level's rules.
+ballast_library(common_raft_interface SOURCES level_rules.cc DEPS common_types common_env)
 
 # Who a member of a group is, for services' format and run.
 ballast_library(common_raft_folder SOURCES member_folder.cc DEPS common_types common_env)
@@ -17,7 +16,7 @@ endif()
 ballast_library(common_raft_driver
   SOURCES raft_log.cc raft_log_entry.cc raft_log_install.cc raft_log_open.cc raft_log_room.cc
           raft_log_snapshot.cc raft_log_step.cc raft_message.cc snapshot_store.cc voter_entry.cc
-          wal.cc wal_replay.cc
+          wal.cc wal_replay.cc format_marker.cc raft_log_level.cc
   ALONE wal_format.cc
   DEPS common_raft_interface)
 add_library(common_raft INTERFACE)

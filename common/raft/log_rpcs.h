@@ -111,6 +111,8 @@ class LogRpcs {
     response.set_durable_index(state.durable.value());
     response.set_catching_up(!state.whole);
     response.set_wal_syncs(state.wal_syncs);
+    response.set_feature_level(state.feature_level);
+    response.set_feature_level_supported(kFeatureLevelSupported);
     const ReplicatedLog::Room room = log->room();
     response.set_trouble(std::string(room.growth.message()));
     response.set_disk_free_bytes(room.free_bytes);

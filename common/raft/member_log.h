@@ -24,6 +24,10 @@ inline RaftLogOptions LogOptionsOf(const MemberIdentity& identity, const std::st
   }
   options.folder = log_folder;
   options.seed = MakeSeed();
+  options.feature_level_supported = kFeatureLevelSupported;
+  options.mark_format = [folder = ParentPath(log_folder)](FileSystem& fs) {
+    return MarkCurrentFormat(fs, folder);
+  };
   return options;
 }
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -11,6 +12,7 @@
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/env/disk_reserve.h"
+#include "common/raft/format_marker.h"
 #include "common/raft/growth_rule.h"
 #include "common/raft/snapshot_store.h"
 #include "common/raft/voter_entry.h"
@@ -21,11 +23,19 @@ namespace ballast {
 // The part of a RaftLog that blocks. One task at a time uses `wal`, and one at a time the rest, at the
 // same time as that. What meets a full disk is written with what the reserve gives back.
 struct RaftDisk {
-  RaftDisk(FileSystem& file_system, std::string folder_of_log, SnapshotStore::Owner owner)
+  RaftDisk(FileSystem& file_system, std::string folder_of_log, SnapshotStore::Owner owner,
+           std::function<absl::Status()> mark_format = nullptr)
       : fs(file_system),
         folder(std::move(folder_of_log)),
         reserve(fs, JoinPath(folder, "reserve")),
-        snapshots(fs, JoinPath(folder, "snapshot"), std::move(owner)) {}
+        snapshots(fs, JoinPath(folder, "snapshot"), std::move(owner)),
+        marker(std::move(mark_format)) {}
+
+  absl::Status WriteLog(const std::vector<WalRecord>& records) {
+    RETURN_IF_ERROR(
+        reserve.Spend(kFileOverheadBytes, [&] { return marker.BeforeWriting(records); }));
+    return wal->Write(records);
+  }
 
   // The next piece of an image of which `file` is written; returns what is then.
   absl::StatusOr<SnapshotFile> WritePiece(SnapshotId id, SnapshotFile file,
@@ -41,6 +51,8 @@ struct RaftDisk {
                          [&] { return snapshots.WritePage(id, name, offset, page); });
   }
   absl::Status CommitSnapshot(SnapshotId id, const std::vector<SnapshotFile>& files) {
+    RETURN_IF_ERROR(
+        reserve.Spend(kFileOverheadBytes, [&] { return marker.BeforeCommitting(files); }));
     return reserve.Spend(files.size() * 64 + kFileOverheadBytes,
                          [&] { return snapshots.CommitSnapshot(id, files).status(); });
   }
@@ -90,6 +102,7 @@ struct RaftDisk {
   DiskReserve reserve;
   std::unique_ptr<Wal> wal;
   SnapshotStore snapshots;
+  FormatMarker marker;
 };
 
 }  // namespace ballast

@@ -84,11 +84,19 @@ void RaftLog::Propose(std::string command, ProposeCallback done) {
   } else if (queued_.size() + waiting_.size() >= options_.proposals_max ||
              client_bytes_ + command.size() > options_.proposal_bytes_max) {
     refused = Overloaded();
+  } else if (IsLevelRecord(command)) {
+    refused = InvalidArgument("only the log itself raises the feature level");
+  } else {
+    refused = CheckRequiredLevel(machine_.RequiredLevel(command), state());
   }
   if (!refused.ok()) {
     PostToOwner([refused, done = std::move(done)]() mutable { done(refused); });
     return;
   }
+  Enqueue(std::move(command), std::move(done));
+}
+
+void RaftLog::Enqueue(std::string command, ProposeCallback done) {
   client_bytes_ += command.size();
   queued_.push_back({std::make_shared<const std::string>(std::move(command)), std::move(done)});
   Schedule();
@@ -236,7 +244,12 @@ void RaftLog::ApplyOne(uint64_t index) {
   const LogEntry entry = log_.At(index);
   std::string result;
   if (entry.type == EntryType::kCommand) {
-    result = machine_.Apply(RaftIndex(index), *entry.payload);
+    absl::StatusOr<std::string> applied = ApplyCommand(index, *entry.payload);
+    if (!applied.ok()) {
+      Fail(applied.status());
+      return;
+    }
+    result = *std::move(applied);
   }
   applied_ = index;
   bytes_since_snapshot_ += entry.bytes() + kEntryOverheadBytes;
@@ -312,6 +325,8 @@ ReplicatedLog::State RaftLog::state() const {
   state.durable = RaftIndex(reports_.reported());
   state.whole = begun_ && !BelowFloor();
   state.wal_syncs = wal_syncs_;
+  state.feature_level = level_;
+  state.feature_level_proposed = std::max(level_, level_in_flight_);
   return state;
 }
 
@@ -342,6 +357,9 @@ void RaftLog::TellRole() {
       observer_(now);
     }
   });
+  if (now.role == Role::kLeader) {
+    PollLevels(core_term_);
+  }
 }
 
 void RaftLog::TransferLeadership(NodeId to) {

@@ -21,6 +21,7 @@
 #include "common/env/file_system.h"
 #include "common/raft/craft_shim.h"
 #include "common/raft/directory_succession.h"
+#include "common/raft/level_rules.h"
 #include "common/raft/log_cache.h"
 #include "common/raft/raft_disk.h"
 #include "common/raft/raft_message.h"
@@ -72,6 +73,12 @@ struct RaftLogOptions {
   std::function<void(const absl::Status&)> on_failure;
   // Called on the executor when growth is refused for want of room (false), and when no longer.
   std::function<void(bool)> on_room;
+
+  // The highest feature level that the machine can apply; 0: it does not report any. A higher level
+  // or an unknown command in the log is a failure (on_failure).
+  FeatureLevel feature_level_supported = 0;
+  // Makes older releases refuse this member's directory (format_marker.h). May be null.
+  std::function<absl::Status(FileSystem&)> mark_format;
 };
 
 // ReplicatedLog on the consensus core, this folder's write-ahead log, snapshots and messages.
@@ -200,8 +207,8 @@ class RaftLog final : public ReplicatedLog {
   // On a small disk the log must not take most of it.
   static RaftLogOptions FitToDisk(FileSystem& fs, RaftLogOptions options);
   static ballast_craft_config CoreConfig(const RaftLogOptions& options);
-  static absl::StatusOr<Recovered> Recover(FileSystem& fs, const RaftLogOptions& options,
-                                           const std::string& configuration, StateMachine& machine);
+  absl::StatusOr<Recovered> Recover(FileSystem& fs, const RaftLogOptions& options,
+                                    const std::string& configuration);
   // Starts the core with what the disk says.
   void Begin();
   static uint64_t IncarnationOf(const RaftLogOptions& options) {
@@ -209,6 +216,7 @@ class RaftLog final : public ReplicatedLog {
   }
 
   // --- raft_log.cc: proposals, applying, roles ---
+  void Enqueue(std::string command, ProposeCallback done);
   void Schedule();
   void RunTurn();
   void HandOver();
@@ -276,6 +284,15 @@ class RaftLog final : public ReplicatedLog {
   bool SpeaksFor(Peer& peer, NodeId id, const RaftMessage& message);
   void CheckAcknowledged(NodeId from, const ballast_craft_message& result);
   void OnLostNotice(NodeId from, const ReadContext& asks, const LostNotice& notice);
+
+  // --- raft_log_level.cc ---
+  // Repeats while this member leads `term` and supports more than the group's level.
+  void PollLevels(uint64_t term);
+  void OnLevelQuery(NodeId from, const LevelQuery& query);
+  void OnLevelReport(NodeId from, const LevelReport& report);
+  // Both handle level records and pass everything else to the machine.
+  absl::StatusOr<std::string> ApplyCommand(uint64_t index, absl::string_view command);
+  absl::Status RestoreImage(const std::string& name, absl::string_view image);
 
   // --- raft_log_snapshot.cc ---
   // Nothing stands in the way of a snapshot now, and it would hold something new.
@@ -383,6 +400,11 @@ class RaftLog final : public ReplicatedLog {
   uint64_t context_ = 0;  // number of the newest read context; never falls
   RoleObserver observer_;
   State told_;
+
+  // Feature level.
+  FeatureLevel level_ = 0;
+  FeatureLevel level_in_flight_ = 0;  // proposed by this member; 0: none
+  LevelPoll level_poll_{options_.voters.size()};
 
   // Timer.
   uint64_t deadline_ms_ = 0;

@@ -274,7 +274,7 @@ void RaftLog::LoadImage(size_t file) {
           return;
         }
         const absl::Status restored =
-            image.ok() ? machine_.RestoreImage(install_files_[file].name, *image) : image.status();
+            image.ok() ? RestoreImage(install_files_[file].name, *image) : image.status();
         if (!restored.ok()) {
           Fail(restored);
           return;

@@ -181,17 +181,18 @@ absl::Status RaftLog::Grow(FileSystem& fs, const RaftLogOptions& lone,
 }
 
 absl::StatusOr<RaftLog::Recovered> RaftLog::Recover(FileSystem& fs, const RaftLogOptions& options,
-                                                    const std::string& configuration,
-                                                    StateMachine& machine) {
+                                                    const std::string& configuration) {
   ASSIGN_OR_RETURN(const bool formatted, fs.Exists(WalFolder(options)));
   if (!formatted) {
     return absl::NotFoundError(absl::StrCat(options.folder, " is not formatted"));
   }
   Recovered recovered;
-  recovered.disk = std::make_unique<RaftDisk>(fs, options.folder,
-                                              SnapshotStore::Owner{.cluster_id = options.cluster_id,
-                                                                   .group = options.group.value(),
-                                                                   .configuration = configuration});
+  recovered.disk = std::make_unique<RaftDisk>(
+      fs, options.folder,
+      SnapshotStore::Owner{.cluster_id = options.cluster_id,
+                           .group = options.group.value(),
+                           .configuration = configuration},
+      [&fs, mark = options.mark_format] { return mark ? mark(fs) : absl::OkStatus(); });
   SnapshotStore& snapshots = recovered.disk->snapshots;
   ASSIGN_OR_RETURN(recovered.disk->wal,
                    Wal::Open(fs, WalFolder(options), WalOptions(options, &recovered.disk->reserve),
@@ -209,11 +210,11 @@ absl::StatusOr<RaftLog::Recovered> RaftLog::Recover(FileSystem& fs, const RaftLo
   std::vector<WalRecord> records;
   if (found.newest.has_value()) {
     recovered.snapshot = found.newest->id;
-    machine.Reset();
+    machine_.Reset();
     for (const SnapshotFile& file : found.newest->files) {
       recovered.snapshot_bytes += file.bytes;
       ASSIGN_OR_RETURN(const std::string image, snapshots.ReadImage(found.newest->id, file));
-      RETURN_IF_ERROR(machine.RestoreImage(file.name, image));
+      RETURN_IF_ERROR(RestoreImage(file.name, image));
     }
     if (fit == Fit::kDropLog) {
       records.emplace_back(
@@ -250,7 +251,7 @@ absl::StatusOr<std::unique_ptr<RaftLog>> RaftLog::Open(RaftLogOptions options, C
   auto log = std::unique_ptr<RaftLog>(new RaftLog(FitToDisk(fs, std::move(options)), clock, owner,
                                                   disk, snapshots, transport, machine));
   ASSIGN_OR_RETURN(Recovered recovered,
-                   Recover(fs, log->options_, ConfigurationOf(log->core_.get()), machine));
+                   log->Recover(fs, log->options_, ConfigurationOf(log->core_.get())));
   log->disk_ = std::move(recovered.disk);
   log->wal_syncs_ = log->disk_->wal->syncs();
   log->snapshot_ = recovered.snapshot;

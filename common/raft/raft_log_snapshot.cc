@@ -71,7 +71,15 @@ void RaftLog::NextPiece() {
   std::string piece;
   while (piece.empty()) {
     if (own_->pieces == nullptr) {
-      if (own_->files.size() == own_->names.size()) {
+      if (own_->files.size() == own_->names.size() && level_ > 0) {
+        // Taken last, so that it covers a raise that was applied while the others were written.
+        own_->file = {.name = kLevelImageName, .bytes = 0, .crc = {}};
+        own_->pieces = std::make_unique<WholeImage>(EncodeLevelRecord(level_));
+        continue;
+      }
+      if (own_->files.size() >= own_->names.size()) {
+        std::sort(own_->files.begin(), own_->files.end(),
+                  [](const SnapshotFile& a, const SnapshotFile& b) { return a.name < b.name; });
         own_->written = true;
         CommitOwnSnapshotIfDurable();
         return;

@@ -173,6 +173,10 @@ void RaftLog::OnEnvelope(NodeId from, const std::string& bytes) {
     OnFetchPage(from, *page);
   } else if (const auto* lost = std::get_if<LostNotice>(&message->body)) {
     OnLostNotice(from, message->asks, *lost);
+  } else if (const auto* query = std::get_if<LevelQuery>(&message->body)) {
+    OnLevelQuery(from, *query);
+  } else if (const auto* report = std::get_if<LevelReport>(&message->body)) {
+    OnLevelReport(from, *report);
   }
   if (failed_.ok()) {
     OnContexts(from, *message);  // after the step: what counts is our term now
@@ -244,7 +248,7 @@ void RaftLog::WriteBatch(uint64_t write, std::shared_ptr<const std::vector<WalRe
   };
   OnDisk<Written>(
       [records](RaftDisk& disk) {
-        absl::Status status = disk.wal->Write(*records);
+        absl::Status status = disk.WriteLog(*records);
         return Written{std::move(status), disk.wal->syncs(), disk.wal->TakeUnneeded(),
                        disk.wal->TakeDropFailed()};
       },

@@ -20,7 +20,9 @@ enum Kind : uint8_t {
   kFetchPage = 4,
   kEntryQuestion = 5,
   kEntryAnswer = 6,
-  kLostNotice = 7
+  kLostNotice = 7,
+  kLevelQuery = 8,
+  kLevelReport = 9
 };
 
 constexpr size_t kVoterRecordBytesMax = 256;
@@ -78,6 +80,17 @@ struct BodyWriter {
   void operator()(const LostNotice& m) const {
     PutU8(out, kLostNotice);
     PutU64(out, m.acknowledged);
+  }
+  void operator()(const LevelQuery& m) const {
+    PutU8(out, kLevelQuery);
+    PutU64(out, m.term);
+    PutU64(out, m.round);
+  }
+  void operator()(const LevelReport& m) const {
+    PutU8(out, kLevelReport);
+    PutU64(out, m.query.term);
+    PutU64(out, m.query.round);
+    PutU32(out, m.supported);
   }
 };
 
@@ -208,6 +221,13 @@ absl::StatusOr<RaftMessage> DecodeRaftMessage(absl::string_view data) {
     }
     case kLostNotice:
       message.body = LostNotice{.acknowledged = in.U64()};
+      break;
+    case kLevelQuery:
+      message.body = LevelQuery{.term = in.U64(), .round = in.U64()};
+      break;
+    case kLevelReport:
+      message.body =
+          LevelReport{.query = {.term = in.U64(), .round = in.U64()}, .supported = in.U32()};
       break;
     default:
       return absl::DataLossError("consensus message of an unknown kind");

@@ -11,6 +11,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "common/raft/craft_shim.h"
+#include "common/raft/level_rules.h"
 #include "common/raft/log_cache.h"
 #include "common/raft/snapshot_store.h"
 #include "common/raft/voter_entry.h"
@@ -71,7 +72,7 @@ struct RaftMessage {
   ReadContext asks;          // stamped by a leader
   ReadContext echoes;        // answered by the receiver of `asks`
   std::variant<CoreMessage, ConfirmMessage, FetchRequest, FetchPage, EntryQuestion, EntryAnswer,
-               LostNotice>
+               LostNotice, LevelQuery, LevelReport>
       body;
 
   // What a member wants to say; the rest is filled in when it is sent.

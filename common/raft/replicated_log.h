@@ -8,6 +8,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "common/types/feature_level.h"
 #include "common/types/ids.h"
 
 namespace ballast {
@@ -30,7 +31,8 @@ class ReplicatedLog {
   // OK: the command is committed (durable on a majority) and applied here.
   // UNAVAILABLE / NOT_LEADER: refused before it was written; certainly not applied, ever.
   // UNAVAILABLE / OUTCOME_UNKNOWN: leadership was lost meanwhile; it may still be applied.
-  // INVALID_ARGUMENT: longer than kLogEntryBytesMax.
+  // INVALID_ARGUMENT: longer than kLogEntryBytesMax, or not understood by the machine; not written.
+  // FAILED_PRECONDITION / NOT_SUPPORTED_YET: it requires a higher feature level; not written.
   // RESOURCE_EXHAUSTED / OVERLOADED: too many proposals wait; not written.
   // RESOURCE_EXHAUSTED / METADATA_FULL: the disk has no room for anything; not written.
   using ProposeCallback = absl::AnyInvocable<void(absl::StatusOr<Applied>)>;
@@ -52,6 +54,10 @@ class ReplicatedLog {
     // as that is so, another disk that is lost may be one too many.
     bool whole = true;
     uint64_t wal_syncs = 0;  // fdatasync calls since start, for "fsyncs per put"
+    // The group's level as applied here, and the level once a raise that this leader has proposed
+    // is applied: feature_level <= feature_level_proposed.
+    FeatureLevel feature_level = 0;
+    FeatureLevel feature_level_proposed = 0;
   };
 
   // What the disk of this member allows, as of about a second ago.

@@ -10,7 +10,9 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "common/types/feature_level.h"
 #include "common/types/ids.h"
 
 namespace ballast {
@@ -24,6 +26,17 @@ class ImagePieces {
   virtual std::string Next(size_t bytes) = 0;
   // About how many are still to come, for people; 1 and more before the end.
   virtual uint64_t BytesLeft() const = 0;
+};
+
+// A small image, as a single piece.
+class WholeImage final : public ImagePieces {
+ public:
+  explicit WholeImage(std::string image) : image_(std::move(image)) {}
+  std::string Next(size_t) override { return std::exchange(image_, {}); }
+  uint64_t BytesLeft() const override { return std::max<uint64_t>(image_.size(), 1); }
+
+ private:
+  std::string image_;
 };
 
 // What a replicated log drives. Its state is cut into *images*, each with an applied index of its
@@ -47,6 +60,16 @@ class StateMachine {
   // image whose applied index is >= `index` are skipped; then the result may be empty.
   virtual std::string Apply(RaftIndex index, absl::string_view command) = 0;
 
+  // The lowest feature level at which `command` may be logged, or an error if this build does not
+  // understand all of it. The log refuses to propose such a command and halts instead of applying
+  // it. Depends on the bytes only.
+  virtual absl::StatusOr<FeatureLevel> RequiredLevel(absl::string_view /*command*/) const {
+    return FeatureLevel{0};
+  }
+
+  // False while a leader has to postpone raising the feature level.
+  virtual bool AllowsLevelRaise() const { return true; }
+
   // Stable names of all images ([a-z0-9-], at most 32 characters), sorted.
   virtual std::vector<std::string> ImageNames() const = 0;
 
@@ -55,13 +78,7 @@ class StateMachine {
 
   // The same bytes in pieces. A machine whose images are never large need not override it.
   virtual std::unique_ptr<ImagePieces> BeginImage(const std::string& name) const {
-    struct Whole : ImagePieces {
-      explicit Whole(std::string all) : image(std::move(all)) {}
-      std::string Next(size_t) override { return std::exchange(image, {}); }
-      uint64_t BytesLeft() const override { return std::max<uint64_t>(image.size(), 1); }
-      std::string image;
-    };
-    return std::make_unique<Whole>(TakeImage(name));
+    return std::make_unique<WholeImage>(TakeImage(name));
   }
 
   // Replaces one image. Every byte is treated as hostile: DATA_LOSS and unchanged state of that

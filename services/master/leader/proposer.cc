@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/base/check.h"
+#include "common/raft/level_rules.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "services/master/metadata/growth.h"
@@ -108,22 +109,34 @@ void Proposer::Send(mlog::Entry entry, std::vector<Done> callbacks) {
     return;
   }
   entry.set_stamp_ms(NowMs());
+  std::string bytes = entry.SerializeAsString();
+  if (callbacks.size() > 1 &&
+      !CheckRequiredLevel(machine_.RequiredLevel(bytes), log_->state()).ok()) {
+    // The log would refuse the whole entry. Sent separately, only the offending commands fail.
+    for (size_t i = 0; i < callbacks.size(); ++i) {
+      mlog::Entry single;
+      single.add_commands()->Swap(entry.mutable_commands(static_cast<int>(i)));
+      std::vector<Done> callback;
+      callback.push_back(std::move(callbacks[i]));
+      Send(std::move(single), std::move(callback));
+    }
+    return;
+  }
   in_flight_ += callbacks.size();
-  log_->Propose(entry.SerializeAsString(),
-                [this, callbacks = std::move(callbacks)](
-                    absl::StatusOr<ReplicatedLog::Applied> applied) mutable {
-                  in_flight_ -= callbacks.size();
-                  if (!applied.ok()) {
-                    for (Done& done : callbacks) done(applied.status());
-                    return;
-                  }
-                  mlog::EntryResult results;
-                  CHECK(results.ParseFromString(applied->result));
-                  CHECK_EQ(static_cast<size_t>(results.results_size()), callbacks.size());
-                  for (size_t i = 0; i < callbacks.size(); ++i) {
-                    callbacks[i](std::move(*results.mutable_results(static_cast<int>(i))));
-                  }
-                });
+  log_->Propose(std::move(bytes), [this, callbacks = std::move(callbacks)](
+                                      absl::StatusOr<ReplicatedLog::Applied> applied) mutable {
+    in_flight_ -= callbacks.size();
+    if (!applied.ok()) {
+      for (Done& done : callbacks) done(applied.status());
+      return;
+    }
+    mlog::EntryResult results;
+    CHECK(results.ParseFromString(applied->result));
+    CHECK_EQ(static_cast<size_t>(results.results_size()), callbacks.size());
+    for (size_t i = 0; i < callbacks.size(); ++i) {
+      callbacks[i](std::move(*results.mutable_results(static_cast<int>(i))));
+    }
+  });
 }
 
 }  // namespace ballast::master

@@ -39,6 +39,8 @@ class Proposer {
   // `log` drives the machine. Null: no longer; what waits is answered NOT_READY.
   void Attach(ReplicatedLog* log);
   ReplicatedLog* log() const { return log_; }
+  // The group's feature level: the log refuses commands that require a higher one.
+  FeatureLevel feature_level() const { return log_ == nullptr ? 0 : log_->state().feature_level; }
 
   // To be called from the log's role observer.
   void OnRole(const ReplicatedLog::State& state);

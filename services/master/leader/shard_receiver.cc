@@ -159,6 +159,7 @@ void ShardReceiver::AskForPiece(ShardId shard, Task& task) {
   request.set_config_version(task.version.value());
   request.set_fetch(task.fetch);
   request.set_offset_bytes(task.bytes);
+  request.set_feature_level(leader_.proposer().feature_level());
   peers_->FetchShard(
       task.from, request,
       Answered<v1::FetchShardResponse>(
@@ -211,6 +212,7 @@ void ShardReceiver::AskForCommands(ShardId shard, Task& task, bool freeze) {
   request.set_fetch(task.fetch);
   request.set_first(task.replayed);
   request.set_freeze(freeze);
+  request.set_feature_level(leader_.proposer().feature_level());
   task.asks_again = false;
   if (freeze && !task.freeze) {
     task.frozen_at = leader_.Now();

@@ -19,6 +19,23 @@ constexpr uint64_t kCommandBytesMax = MiB(256);  // of one shard; then its fetch
 constexpr absl::Duration kForgottenAfter = absl::Seconds(30);
 constexpr absl::Duration kSoon = absl::Milliseconds(20);
 
+// The shard may hold anything that this group's level allows. A raise in flight counts, because it
+// would be applied before the shard is frozen.
+absl::Status CheckReceiverLevel(Leader& leader, FeatureLevel receiver) {
+  const ReplicatedLog* const log = leader.proposer().log();
+  if (log == nullptr) {
+    return NotReadyError("the master is stopping", kSoon);
+  }
+  const FeatureLevel own = log->state().feature_level_proposed;
+  if (receiver >= own) {
+    return absl::OkStatus();
+  }
+  return MakeError(v1::REASON_NOT_SUPPORTED_YET,
+                   absl::StrCat("the shard requires feature level ", own,
+                                ", but the receiving group is at level ", receiver,
+                                ": upgrade and start all of its members"));
+}
+
 }  // namespace
 
 ShardSender::ShardSender(Leader& leader, size_t piece_bytes)
@@ -66,6 +83,7 @@ absl::StatusOr<v1::FetchShardResponse> ShardSender::FetchShard(
     return response;
   }
   RETURN_IF_ERROR(Check(id, ConfigVersion(request.config_version())));
+  RETURN_IF_ERROR(CheckReceiverLevel(leader_, request.feature_level()));
   if (request.fetch() == 0) {
     if (!fetches_.contains(id) && fetches_.size() >= kFetchesMax) {
       return NotReadyError("other shards are being fetched from here", kSoon);
@@ -138,6 +156,10 @@ void ShardSender::FetchCommands(
   if (absl::Status on_its_way = Check(id, ConfigVersion(request.config_version()));
       !on_its_way.ok()) {
     done(on_its_way);
+    return;
+  }
+  if (absl::Status level = CheckReceiverLevel(leader_, request.feature_level()); !level.ok()) {
+    done(level);
     return;
   }
   if (!request.freeze() || !leader_.machine().FindShard(id)->serving()) {

@@ -7,6 +7,7 @@ ballast_library(master_metadata
     draft_table.cc
     heat.cc
     image_records.cc
+    log_schema.cc
     machine_catalog.cc
     master_machine.cc
     master_machine_image.cc

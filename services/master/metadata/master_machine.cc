@@ -10,6 +10,7 @@
 #include "common/base/status_macros.h"
 #include "common/routing/shard_router.h"
 #include "common/types/limits.h"
+#include "services/master/metadata/log_schema.h"
 
 // Applying entries. Images: master_machine_image.cc; reads: master_machine_reads.cc.
 
@@ -19,6 +20,18 @@ MasterMachine::MasterMachine(GroupId group, uint32_t shard_count)
     : group_(group), shard_count_(shard_count) {
   CHECK_GT(group.value(), 0u);
   CHECK(shard_count > 0 && shard_count <= kShardsMax) << " shards " << shard_count;
+}
+
+absl::StatusOr<FeatureLevel> MasterMachine::RequiredLevel(absl::string_view command) const {
+  return LogSchema().RequiredLevel(command);
+}
+
+bool MasterMachine::AllowsLevelRaise() const {
+  return std::none_of(shards_.begin(), shards_.end(), [](const auto& slot) {
+    const Shard& shard = slot.second->shard;
+    return shard.move().peer.value() != 0 && (shard.state() == mlog::SHARD_STATE_LEAVING ||
+                                              shard.state() == mlog::SHARD_STATE_FROZEN);
+  });
 }
 
 std::string MasterMachine::Apply(RaftIndex index, absl::string_view command) {
@@ -32,6 +45,10 @@ std::string MasterMachine::Apply(RaftIndex index, absl::string_view command) {
   mlog::EntryResult results;
   for (int i = 0; i < entry.commands_size(); ++i) {
     const mlog::Command& one = entry.commands(i);
+    // The log halts earlier, with RequiredLevel's message; this protects callers without a log.
+    CHECK(one.op_case() != mlog::Command::OP_NOT_SET ||
+          mlog::Command::GetReflection()->GetUnknownFields(one).empty())
+        << " log entry " << index << " holds a command that this release does not understand";
     *results.add_results() =
         one.has_apply_configuration()
             ? ApplyConfiguration(one.apply_configuration(), {index, static_cast<uint32_t>(i)})

@@ -50,6 +50,9 @@ class MasterMachine : public StateMachine {
   std::unique_ptr<ImagePieces> BeginImage(const std::string& name) const override;
   absl::Status RestoreImage(const std::string& name, absl::string_view image) override;
   void Reset() override;
+  absl::StatusOr<FeatureLevel> RequiredLevel(absl::string_view command) const override;
+  // False while a shard migrates away: once frozen, it must remain acceptable to its receiver.
+  bool AllowsLevelRaise() const override;
 
   // Told of changes to chunk tables; at most one, set before the first Apply.
   void SetObserver(ChunkObserver* observer);

@@ -63,6 +63,9 @@ class WatchedMachine final : public StateMachine {
   std::string TakeImage(const std::string& name) const override { return machine_.TakeImage(name); }
   absl::Status RestoreImage(const std::string& name, absl::string_view image) override;
   void Reset() override;
+  absl::StatusOr<FeatureLevel> RequiredLevel(absl::string_view command) const override {
+    return machine_.RequiredLevel(command);
+  }
 
  private:
   void OnChange();

@@ -9,6 +9,7 @@
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "services/shardctl/core/command.h"
+#include "services/shardctl/core/log_schema.h"
 #include "services/shardctl/core/settings.h"
 
 namespace ballast::shardctl {
@@ -53,6 +54,13 @@ void ConfigMachine::Reset() {
   servers_bytes_ = 0;
   settings_ = DefaultSettings();
   pools_.Clear();
+}
+
+absl::StatusOr<FeatureLevel> ConfigMachine::RequiredLevel(absl::string_view command) const {
+  if (command.empty()) {
+    return InvalidArgument("a command without an operation");
+  }
+  return LogSchema().RequiredLevel(command);
 }
 
 std::string ConfigMachine::Apply(RaftIndex index, absl::string_view bytes) {

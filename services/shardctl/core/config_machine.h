@@ -48,6 +48,7 @@ class ConfigMachine final : public StateMachine {
   std::string TakeImage(const std::string& name) const override;
   absl::Status RestoreImage(const std::string& name, absl::string_view image) override;
   void Reset() override;
+  absl::StatusOr<FeatureLevel> RequiredLevel(absl::string_view command) const override;
 
   uint32_t shard_count() const { return shard_count_; }
   // 0 before the first Join.

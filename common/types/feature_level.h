@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+
+namespace ballast {
+
+// Determines which commands and fields a replicated group may log (docs/upgrading.md). Each group
+// records its level in its log and raises it when every member supports a higher one.
+//
+//   0   releases without feature levels; also a new log until its first raise
+//   1   members halt on what they do not understand; shard migration compares levels
+using FeatureLevel = uint32_t;
+
+// The highest level that this build can apply.
+inline constexpr FeatureLevel kFeatureLevelSupported = 1;
+
+}  // namespace ballast

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/master/metadata/log_schema.h"
+
+#include "protos/master_log.pb.h"
+
+namespace ballast::master {
+namespace {
+
+// One line for each command or field added after level 0, such as {"Command.new_command", 2}.
+// See "Adding a command or field" in docs/upgrading.md.
+std::vector<GatedField> GatedFields() {
+  // clang-format off
+  return {
+      {"Command.BeginUpload.replica_source", 1},
+      {"Command.BeginWrite.replica_source", 1},
+      {"Command.SetReplication.replica_source", 1},
+      {"Command.follow_default_replicas", 1},
+      {"Command.set_lost_servers", 1},
+  };
+  // clang-format on
+}
+
+}  // namespace
+
+const CommandSchema& LogSchema() {
+  static const auto* const kSchema =
+      new CommandSchema(*v1::master_log::Entry::descriptor(), GatedFields(),
+                        {{"Command.ReplayCommands.Applied.command", "Command"}});
+  return *kSchema;
+}
+
+}  // namespace ballast::master

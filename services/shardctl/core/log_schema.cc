@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/shardctl/core/log_schema.h"
+
+#include "protos/shardctl_log.pb.h"
+
+namespace ballast::shardctl {
+namespace {
+
+// One line for each command or field added after level 0, such as {"Command.new_command", 2}.
+// See "Adding a command or field" in docs/upgrading.md.
+std::vector<GatedField> GatedFields() { return {}; }
+
+}  // namespace
+
+const CommandSchema& LogSchema() {
+  static const auto* const kSchema =
+      new CommandSchema(*v1::shardctl_log::Command::descriptor(), GatedFields());
+  return *kSchema;
+}
+
+}  // namespace ballast::shardctl
