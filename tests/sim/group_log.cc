@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "common/base/check.h"
+#include "common/raft/level_rules.h"
 #include "common/types/error.h"
 
 namespace ballast::testing {
@@ -52,6 +53,11 @@ class GroupLog::Member final : public ReplicatedLog {
       Post([done = std::move(done)]() mutable { done(NotLeaderError("")); });
       return;
     }
+    if (absl::Status level = CheckRequiredLevel(machine_.RequiredLevel(command), state());
+        !level.ok()) {
+      Post([level, done = std::move(done)]() mutable { done(level); });
+      return;
+    }
     const absl::Duration now = group_->sim_.SteadyNow().SinceOrigin();
     const absl::Duration due = now + absl::Microseconds(group_->sim_.rng().Between(200, 6000));
     pending_.push_back({due, std::move(command), std::move(done)});
@@ -65,7 +71,11 @@ class GroupLog::Member final : public ReplicatedLog {
     AwaitRead(group_->committed(), state_.term, until, std::move(done));
   }
 
-  State state() const override { return state_; }
+  State state() const override {
+    State state = state_;
+    state.feature_level = state.feature_level_proposed = group_->feature_level_;
+    return state;
+  }
 
   void SetRoleObserver(RoleObserver observer) override {
     observer_ = std::move(observer);

@@ -61,6 +61,8 @@ class GroupLog final : public SimGroup {
   void TakeSnapshotOf(size_t member) override;
   // Deposed leaders learn of it within this time.
   void SetBeliefMax(absl::Duration belief_max) { belief_max_ = belief_max; }
+  // Takes effect on all members at once.
+  void SetFeatureLevel(FeatureLevel level) { feature_level_ = level; }
 
  private:
   class Member;
@@ -79,6 +81,7 @@ class GroupLog final : public SimGroup {
   const std::shared_ptr<GroupLog*> alive_;
   std::vector<Entry> entries_;
   RaftTerm term_;
+  FeatureLevel feature_level_ = kFeatureLevelSupported;
   std::optional<size_t> leader_;
   std::vector<Member*> members_;            // null: not running
   std::deque<std::string> orphans_;         // proposed by a leader that has died; may commit

@@ -74,6 +74,10 @@ class RaftGroup::Voter final : public ReplicatedLog, public RaftTransport, publi
     return machine_.RestoreImage(name, image);
   }
   void Reset() override { machine_.Reset(); }
+  absl::StatusOr<FeatureLevel> RequiredLevel(absl::string_view command) const override {
+    return machine_.RequiredLevel(command);
+  }
+  bool AllowsLevelRaise() const override { return machine_.AllowsLevelRaise(); }
 
  private:
   RaftGroup* const group_;
@@ -125,6 +129,7 @@ RaftLogOptions RaftGroup::OptionsOf(size_t member) {
   options.trailing_entries_max = static_cast<uint32_t>(rng.OneIn(3) ? 0 : rng.Below(150));
   options.apply_slice_entries_max = 20;
   options.fetch_page_bytes = rng.Between(1000, 20'000);
+  options.feature_level_supported = kFeatureLevelSupported;
   options.on_failure = [this, member](const absl::Status& status) { OnFailure(member, status); };
   return options;
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tests/support/local_log.h"
 
+#include "common/raft/level_rules.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
 
@@ -17,6 +18,11 @@ void LocalLog::Propose(std::string command, ProposeCallback done) {
   }
   if (command.size() > kLogEntryBytesMax) {
     owner_.Post([done = std::move(done)]() mutable { done(InvalidArgument("entry too long")); });
+    return;
+  }
+  if (absl::Status level = CheckRequiredLevel(machine_.RequiredLevel(command), state_);
+      !level.ok()) {
+    owner_.Post([level, done = std::move(done)]() mutable { done(level); });
     return;
   }
   owner_.Post([this, command = std::move(command), done = std::move(done)]() mutable {

@@ -19,6 +19,7 @@ class LocalLog final : public ReplicatedLog {
     state_.role = Role::kLeader;
     state_.term = RaftTerm(1);
     state_.leader = NodeId(1);
+    SetFeatureLevel(kFeatureLevelSupported);
   }
 
   void Propose(std::string command, ProposeCallback done) override;
@@ -30,6 +31,10 @@ class LocalLog final : public ReplicatedLog {
 
   // Becomes follower (of `leader`, if not 0) or leader of a new term. On the executor.
   void SetRole(Role role, NodeId leader = NodeId(0));
+
+  void SetFeatureLevel(FeatureLevel level) {
+    state_.feature_level = state_.feature_level_proposed = level;
+  }
 
   void SetRoom(Room room) { room_ = std::move(room); }
 
