@@ -11,6 +11,8 @@ ballast_protos(MESSAGES ballast_protos SERVICES ballast_grpc
     chunkserver_data_service.proto
     chunkserver_local.proto
     migration_service.proto
+    backup_service.proto
+    backup_log.proto
     gateway_service.proto
     raft_service.proto
     shardctl_log.proto

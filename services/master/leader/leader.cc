@@ -103,7 +103,7 @@ uint32_t Leader::HeatEpoch() const {
 v1::Fence Leader::FenceOf(ShardId shard) const {
   const Shard* const found = machine().FindShard(shard);
   v1::Fence fence;
-  fence.set_config_version(found == nullptr ? 0 : found->acquired_version().value());
+  fence.set_config_version(found == nullptr ? 0 : found->fence_version());
   fence.set_term(term_.value());
   return fence;
 }

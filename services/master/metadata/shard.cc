@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/metadata/shard.h"
 
+#include <algorithm>
 #include <limits>
 #include <optional>
 #include <utility>
@@ -289,7 +290,16 @@ mlog::Result Shard::SkipHandles(ChunkHandle seen) {
   }
   allocated_mark_ += kSkippedHandles;
   quarantined_below_ = allocated_mark_;
+  quarantine_exempt_.clear();
   return {};
+}
+
+bool Shard::IsQuarantined(uint64_t sequence) const {
+  if (sequence > quarantined_below_) return false;
+  const auto run = std::partition_point(
+      quarantine_exempt_.begin(), quarantine_exempt_.end(),
+      [sequence](const Run& exempt) { return exempt.first + exempt.count <= sequence; });
+  return run == quarantine_exempt_.end() || sequence < run->first;
 }
 
 }  // namespace ballast::master

@@ -108,6 +108,10 @@ class Shard {
   uint64_t last_generation() const { return last_generation_; }
   // Up to here nothing is garbage: the metadata were an old copy when the mark was here.
   uint64_t quarantined_below() const { return quarantined_below_; }
+  // True up to quarantined_below(), except for the handles that a restored backup accounts for.
+  bool IsQuarantined(uint64_t sequence) const;
+  // The first half of the fence of commands about this shard.
+  uint64_t fence_version() const { return fence_base_ + acquired_version_.value(); }
 
   bool IsAllocated(uint64_t sequence) const { return sequence > 0 && sequence <= allocated_mark_; }
   // True if an object, a doomed entry or a draft has this handle (a draft: sealed or not).
@@ -117,7 +121,7 @@ class Shard {
   // True only if no replica of this handle can ever be needed again: it was given out by this
   // shard, nothing has it, and it is not quarantined.
   bool IsProvableGarbage(uint64_t sequence) const {
-    return IsAllocated(sequence) && sequence > quarantined_below_ && !IsReferenced(sequence);
+    return IsAllocated(sequence) && !IsQuarantined(sequence) && !IsReferenced(sequence);
   }
 
   // --- image (protos/master_log.proto: ImageRecord) ---
@@ -226,6 +230,8 @@ class Shard {
   uint64_t last_session_ = 0;
   uint64_t last_generation_ = 0;
   uint64_t quarantined_below_ = 0;
+  Runs quarantine_exempt_;  // ascending, disjoint
+  uint64_t fence_base_ = 0;
   Move move_;
   ReceivedPieces received_;           // INCOMING: the image, until it is whole
   std::shared_ptr<Reading> reading_;  // what follows from that; null: to be made of it

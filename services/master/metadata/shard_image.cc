@@ -37,6 +37,12 @@ std::unique_ptr<ShardPieces> Shard::BeginImage(const ImageStamp& stamp) const {
   header.set_last_session(last_session_);
   header.set_last_generation(last_generation_);
   header.set_quarantined_below(quarantined_below_);
+  for (const Run& run : quarantine_exempt_) {
+    mlog::Run& exempt = *header.add_quarantine_exempt();
+    exempt.set_first_sequence(run.first);
+    exempt.set_count(run.count);
+  }
+  header.set_fence_base(fence_base_);
   header.set_peer_group(move_.peer.value());
   header.set_moving_version(move_.version.value());
   header.set_received_bytes(move_.received_bytes);
@@ -126,6 +132,16 @@ absl::StatusOr<Shard::ImageStamp> Shard::Importer::ImportHeader(const mlog::Imag
   shard_.last_session_ = header.last_session();
   shard_.last_generation_ = header.last_generation();
   shard_.quarantined_below_ = header.quarantined_below();
+  uint64_t exempt_end = 1;
+  for (const mlog::Run& run : header.quarantine_exempt()) {
+    if (run.first_sequence() < exempt_end || run.first_sequence() > header.quarantined_below() ||
+        run.count() == 0 || run.count() - 1 > header.quarantined_below() - run.first_sequence()) {
+      return absl::DataLossError("shard image: quarantine exemptions out of range");
+    }
+    exempt_end = run.first_sequence() + run.count();
+    shard_.quarantine_exempt_.push_back({run.first_sequence(), run.count()});
+  }
+  shard_.fence_base_ = header.fence_base();
   shard_.move_ = {.peer = GroupId(header.peer_group()),
                   .version = ConfigVersion(header.moving_version()),
                   .received_bytes = header.received_bytes(),
