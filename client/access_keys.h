@@ -15,13 +15,16 @@ namespace ballast::client {
 
 // Who may use the cluster through S3, and for what.
 struct AccessKey {
-  std::string id;      // 3..128 letters and digits
+  std::string id;      // 3..128 letters, digits and -_.@+, the first a letter or digit
   std::string secret;  // 8..128 printable characters without spaces
   bool read_only = false;
   std::vector<std::string>
       buckets;  // the only ones that it may use; empty: all, and to make new ones
   uint64_t created_unix_ms = 0;
 };
+
+// INVALID_ARGUMENT if the id or the secret is neither empty nor as above. Quotes neither.
+absl::Status ValidateAccessKey(const AccessKey& key);
 
 // The cluster's access keys: one small object each, below kReservedPrefix, as JSON.
 //
@@ -35,6 +38,9 @@ class AccessKeys {
   // Stores a key. An empty id or secret is drawn. ALREADY_EXISTS: there is one of this id. INVALID_ARGUMENT:
   // id or secret are not as above, or there are too many buckets.
   absl::StatusOr<AccessKey> Create(AccessKey wanted);
+  // Replaces a key's secret in one step and keeps its permissions. NOT_FOUND, INVALID_ARGUMENT;
+  // GENERATION_MISMATCH if the key was changed or removed meanwhile.
+  absl::Status SetSecret(const std::string& id, const std::string& secret);
   // By id.
   absl::StatusOr<std::vector<AccessKey>> List();
   // NOT_FOUND.

@@ -36,6 +36,8 @@ class FlagSet {
   // Absent unless it is given: tells an empty text from none.
   FlagSet& String(const std::string& name, std::optional<std::string>* value,
                   const std::string& help);
+  // Like String, but the value never appears in --help or in an error message.
+  FlagSet& Secret(const std::string& name, std::string* value, const std::string& help);
   // HOST:PORT, checked as IsBareIpv6 says; everything else about it is the caller's.
   FlagSet& Address(const std::string& name, std::string* value, const std::string& help);
   // Several, each HOST:PORT or NODE=HOST:PORT, with commas between or the flag repeated.
@@ -58,6 +60,9 @@ class FlagSet {
 
   // The last flag named is read from this environment variable, whatever the prefix; "": from none.
   FlagSet& Environment(const std::string& variable);
+  // A second name for the last flag ("--address"). For a positional argument of the program, its
+  // name in the config file ("disks").
+  FlagSet& Alias(const std::string& name);
   // The last flag named becomes mandatory.
   FlagSet& Required();
   // Text below the flags in --help: examples, notes.
