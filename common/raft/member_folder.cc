@@ -267,6 +267,12 @@ absl::StatusOr<std::unique_ptr<MemberFolder>> MemberFolder::Open(FileSystem& fs,
     return absl::FailedPreconditionError(
         absl::StrCat(folder, " is the folder of a ", identity.service, ", not of a ", service));
   }
+  ASSIGN_OR_RETURN(const bool mirrored, fs.Exists(JoinPath(folder, kMirroredMarker)));
+  if (mirrored) {
+    RETURN_IF_ERROR(
+        fs.Rename(JoinPath(folder, kMirroredMarker), JoinPath(folder, kDetachedMarker)));
+    RETURN_IF_ERROR(fs.SyncDir(folder));
+  }
   return std::unique_ptr<MemberFolder>(
       new MemberFolder(folder, std::move(lock), std::move(identity)));
 }

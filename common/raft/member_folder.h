@@ -29,6 +29,11 @@ namespace ballast {
 inline constexpr uint32_t kMemberFormatLegacy = 1;
 inline constexpr uint32_t kMemberFormatCurrent = 3;
 
+// Empty files in a directory of which ballastd keeps several copies. MemberFolder::Open renames the
+// first to the second, which tells ballastd that this copy was written to without the others.
+inline constexpr char kMirroredMarker[] = "mirrored";
+inline constexpr char kDetachedMarker[] = "detached";
+
 struct MemberIdentity {
   std::string service;     // "shardctl" or "master": one does not open the other's folder
   std::string cluster_id;  // UUID

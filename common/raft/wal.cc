@@ -122,7 +122,12 @@ absl::StatusOr<std::unique_ptr<Wal>> Wal::Open(FileSystem& fs, const std::string
   return wal;
 }
 
-absl::Status Wal::Recover(WalReplay* replay) {
+absl::Status Wal::Read(FileSystem& fs, const std::string& folder, const Options& options,
+                       WalReplay* replay) {
+  return Wal(fs, folder, options).ReadSegments(replay).status();
+}
+
+absl::StatusOr<std::vector<std::string>> Wal::ReadSegments(WalReplay* replay) {
   ASSIGN_OR_RETURN(const std::vector<std::string> names, fs_.List(folder_));
   std::vector<uint64_t> numbers;
   std::vector<std::string> unneeded;  // removed once all else is known to be whole
@@ -152,6 +157,11 @@ absl::Status Wal::Recover(WalReplay* replay) {
     segments_[i].index_max = replay->log().last_index();
   }
   RETURN_IF_ERROR(replay->Finish());
+  return unneeded;
+}
+
+absl::Status Wal::Recover(WalReplay* replay) {
+  ASSIGN_OR_RETURN(const std::vector<std::string> unneeded, ReadSegments(replay));
   // Whole: now the disk may be changed. Everything read counts as durable from here on, also what
   // a killed process wrote and never synced.
   ASSIGN_OR_RETURN(file_, fs_.Open(SegmentPath(segments_.back().number), OpenMode::kReadWrite));

@@ -49,6 +49,10 @@ class Wal {
   static absl::StatusOr<std::unique_ptr<Wal>> Open(FileSystem& fs, const std::string& folder,
                                                    const Options& options, WalReplay* replay);
 
+  // Reads the log as Open does, and changes nothing.
+  static absl::Status Read(FileSystem& fs, const std::string& folder, const Options& options,
+                           WalReplay* replay);
+
   // Appends all records with one write and one sync (more only where a segment ends in between).
   // Durable on return.
   // RESOURCE_EXHAUSTED: there is no room now. Some of the records may be written; the next call must
@@ -78,6 +82,8 @@ class Wal {
   Wal(FileSystem& fs, std::string folder, Options options)
       : fs_(fs), folder_(std::move(folder)), options_(std::move(options)) {}
 
+  // Returns the names of the files that are not needed.
+  absl::StatusOr<std::vector<std::string>> ReadSegments(WalReplay* replay);
   absl::Status Recover(WalReplay* replay);
   absl::Status ReadSegment(const Segment& segment, bool last, WalReplay* replay);
   // A new segment with room for `record_bytes` more.

@@ -90,6 +90,12 @@ absl::StatusOr<std::unique_ptr<ServerIdentity>> ServerIdentity::Open(FileSystem&
   return identity;
 }
 
+ServerIdentity::Stored ServerIdentity::Peek(FileSystem& fs, const std::string& folder) {
+  ServerIdentity stored(fs, folder);
+  stored.Read().IgnoreError();
+  return {stored.server_id_, stored.cluster_id_, stored.boot_epoch()};
+}
+
 absl::Status ServerIdentity::CheckFolder() const {
   absl::MutexLock lock(&epoch_mu_);
   return CheckFolderLocked();
@@ -152,7 +158,11 @@ absl::Status ServerIdentity::Read() {
 
 absl::StatusOr<FenceTable> ServerIdentity::LoadFences() const {
   ASSIGN_OR_RETURN(const std::string bytes, ReadFile(fs_, FencesPath(folder_), kFenceFileBytesMax));
-  return FenceTable::Decode(bytes);
+  absl::StatusOr<FenceTable> fences = FenceTable::Decode(bytes);
+  if (!fences.ok()) {
+    return absl::DataLossError(absl::StrCat(FencesPath(folder_), ": ", fences.status().message()));
+  }
+  return fences;
 }
 
 absl::Status ServerIdentity::StoreFences(absl::string_view encoded) {

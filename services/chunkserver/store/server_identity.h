@@ -41,6 +41,14 @@ class ServerIdentity {
   static absl::StatusOr<std::unique_ptr<ServerIdentity>> Open(FileSystem& fs,
                                                               const std::string& folder);
 
+  struct Stored {
+    std::string server_id;
+    std::string cluster_id;
+    uint64_t boot_epoch = 0;
+  };
+  // Reads a directory without locking or changing it. Fields that cannot be read are empty.
+  static Stored Peek(FileSystem& fs, const std::string& folder);
+
   const std::string& server_id() const { return server_id_; }
   const std::string& cluster_id() const { return cluster_id_; }
   uint64_t boot_epoch() const { return boot_epoch_.load(); }
