@@ -32,8 +32,8 @@ if(BALLAST_GRPC)
     SOURCES plan_bench.cc
     DEPS master_maintenance common_cli)
   # In its small form, so that it does not rot; what it prints is not judged.
-  add_test(NAME plan_bench_quick COMMAND plan_bench --quick)
-  set_tests_properties(plan_bench_quick PROPERTIES LABELS unit TIMEOUT 60)
+  ballast_add_test(plan_bench_quick LABEL unit
+    COMMAND $<TARGET_FILE:plan_bench> --quick)
 
   ballast_binary(read_cache_bench
     SOURCES read_cache_bench.cc
@@ -60,8 +60,8 @@ if(BALLAST_GRPC)
   endif()
   # Fails if a key moves between two servers that did not change or a look-up allocates; times are
   # not judged.
-  add_test(NAME ring_bench_quick COMMAND ring_bench --quick --keys 100000)
-  set_tests_properties(ring_bench_quick PROPERTIES LABELS unit TIMEOUT 120)
+  ballast_add_test(ring_bench_quick LABEL unit
+    COMMAND $<TARGET_FILE:ring_bench> --quick --keys 100000)
   ballast_binary(linearizability_bench
     SOURCES linearizability_bench.cc
     DEPS linearizability common_cli)

@@ -114,6 +114,20 @@ function(ballast_all_libraries out)
   set(${out} ${seen} PARENT_SCOPE)
 endfunction()
 
+# ballast_add_test(NAME LABEL <unit|sim|integration> [TIMEOUT s] COMMAND ...)
+# A ctest entry that runs under tests/watchdog. TIMEOUT is the limit of each case in it; ctest's own
+# limit, which would print no stacks, is only a backstop.
+function(ballast_add_test name)
+  cmake_parse_arguments(arg "" "LABEL;TIMEOUT" "COMMAND" ${ARGN})
+  if(NOT arg_TIMEOUT)
+    set(arg_TIMEOUT 300)
+  endif()
+  add_test(NAME ${name} COMMAND /usr/bin/python3 -B ${CMAKE_SOURCE_DIR}/tests/watchdog/watchdog.py
+    ${name} ${arg_TIMEOUT} ${arg_COMMAND})
+  set_tests_properties(${name} PROPERTIES LABELS ${arg_LABEL} TIMEOUT 14400
+    ENVIRONMENT "BALLAST_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};PYTHONDONTWRITEBYTECODE=1")
+endfunction()
+
 # ballast_test(NAME LABEL <unit|sim|integration> SOURCES ... [ALONE ...] [DEPS ...] [TIMEOUT s] [PLAIN])
 # One GoogleTest program, one ctest entry, labelled with its ring. Outside of BALLAST_RINGS it is built
 # only when asked for by name, unless the build with sanitizers cannot have it: it uses gRPC, or is PLAIN.
@@ -121,9 +135,6 @@ function(ballast_test name)
   cmake_parse_arguments(arg "PLAIN" "LABEL;TIMEOUT" "SOURCES;ALONE;DEPS" ${ARGN})
   if(NOT arg_LABEL)
     message(FATAL_ERROR "ballast_test(${name}) needs a LABEL")
-  endif()
-  if(NOT arg_TIMEOUT)
-    set(arg_TIMEOUT 1800)
   endif()
   add_executable(${name})
   ballast_sources(${name} SOURCES ${arg_SOURCES} ALONE ${arg_ALONE})
@@ -140,6 +151,6 @@ function(ballast_test name)
     set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
     return()
   endif()
-  add_test(NAME ${name} COMMAND ${name} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-  set_tests_properties(${name} PROPERTIES LABELS ${arg_LABEL} TIMEOUT ${arg_TIMEOUT})
+  ballast_add_test(${name} LABEL ${arg_LABEL} TIMEOUT ${arg_TIMEOUT} COMMAND $<TARGET_FILE:${name}>)
+  set_tests_properties(${name} PROPERTIES WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 endfunction()

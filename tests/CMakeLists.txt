@@ -9,7 +9,9 @@ if(BALLAST_GRPC)
 endif()
 
 if(NOT BALLAST_SANITIZE)
+  add_subdirectory(lint)
+  add_subdirectory(watchdog)
   find_package(Python3 REQUIRED COMPONENTS Interpreter)
-  add_test(NAME tidy_test COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/tidy/tidy_test.py)
-  set_tests_properties(tidy_test PROPERTIES LABELS unit TIMEOUT 60)
+  ballast_add_test(tidy_test LABEL unit
+    COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/tidy/tidy_test.py)
 endif()

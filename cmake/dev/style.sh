@@ -17,14 +17,6 @@ run_fmt() {
   esac
 }
 
-# Sources that differ from main (committed, staged, changed or new).
-changed_sources() {
-  {
-    git diff --name-only --diff-filter=d "$(git merge-base HEAD main 2>/dev/null || echo HEAD)"
-    git ls-files --others --exclude-standard
-  } | grep -E '\.cc$' | sort -u || true
-}
-
 # clang_tidy FILE...: over the tidy preset's compile commands; a header counts with its sources.
 clang_tidy() {
   [ $# -gt 0 ] || return 0
@@ -43,27 +35,34 @@ check_headers() {
       grep -E "error|warning" && { echo "not self-contained: {}"; exit 1; } || exit 0' sh "${flags[@]}"
 }
 
-run_lint() {
-  local all=0
-  case "${1:-}" in
-    "") ;;
-    --all) all=1 ;;
-    *) die "lint takes nothing or --all, not '$1'" ;;
-  esac
-  setup
-  python3 tests/tidy/tidy_test.py --quiet
+# lint_files [FILE...]: all linters on these files, or on all that were added after a0fa220.
+lint_files() {
+  install_packages cmake/dev/lint_packages.txt
+  /usr/bin/python3 -B tests/lint/lint.py "$@"
+}
+
+# Older files too. Needs a build of its own, and gives the static analyzer its full budget.
+lint_everything() {
   run_fmt --check
-  if command -v shellcheck >/dev/null; then
-    shellcheck -x dev .ci/run cmake/dev/*.sh docker/entrypoint.sh
-  else
-    say "shellcheck is not installed: scripts are not checked"
-  fi
+  shellcheck -x --exclude=SC2034,SC2119,SC2120 dev .ci/run cmake/dev/*.sh docker/entrypoint.sh
   build tidy
   local files
-  if [ "$all" = 1 ]; then
-    mapfile -d '' -t files < <(sources '*.cc')
-  else
-    mapfile -t files < <(changed_sources)
-  fi
+  mapfile -d '' -t files < <(sources '*.cc')
   clang_tidy "${files[@]}"
+}
+
+run_lint() {
+  case "$*" in
+    "" | --all)
+      setup
+      python3 tests/tidy/tidy_test.py --quiet
+      lint_files
+      [ $# = 0 ] || lint_everything
+      ;;
+    -*) die "lint takes file names or --all, not '$*'" ;;
+    *)
+      setup
+      lint_files "$@"
+      ;;
+  esac
 }

@@ -4,12 +4,23 @@
 
 STAGES=()
 FAILED=0
+BLOCKED_BY="" # the required stage that failed
 
-# stage NAME COMMAND...: runs it, notes seconds and outcome.
+# skipped TEXT: a line for the summary. The watchdog adds skipped test cases to the same file.
+skipped() { printf '%s\n' "$1" >>"$BALLAST_SKIPPED"; }
+
+# watched NAME SECONDS COMMAND...: a test outside of ctest, with that limit for each of its cases.
+watched() { /usr/bin/python3 -B tests/watchdog/watchdog.py "$@"; }
+
+# stage NAME COMMAND...: runs it, notes seconds and outcome. Never call it in a condition or before
+# "||": bash would ignore errexit in the whole stage, and only its last command could fail it.
 stage() {
   local name="$1" begin=$SECONDS status=0
   shift
-  # In a subshell with errexit of its own, which a condition would switch off.
+  if [ -n "$BLOCKED_BY" ]; then
+    skipped "stage '$name': '$BLOCKED_BY' failed"
+    return
+  fi
   set +e
   (
     set -e
@@ -21,18 +32,36 @@ stage() {
     STAGES+=("$(printf '%6d s  %s' $((SECONDS - begin)) "$name")")
   else
     STAGES+=("$(printf '%6d s  %s: FAILED' $((SECONDS - begin)) "$name")")
-    FAILED=1
+    FAILED=$((FAILED + 1))
   fi
-  return "$status"
+}
+
+# A stage without which no later one can run.
+required_stage() {
+  local before=$FAILED
+  stage "$@"
+  [ "$FAILED" = "$before" ] || BLOCKED_BY="$1"
+}
+
+# A stage that runs only with --full.
+full_stage() {
+  if [ -n "$BALLAST_FULL" ]; then
+    stage "$@"
+  else
+    skipped "stage '$1': needs ./dev test --full"
+  fi
 }
 
 summary() {
   say "summary (${SECONDS} s in all)"
   printf '%s\n' "${STAGES[@]}" >&2
-  if [ "$FAILED" = 0 ]; then
+  sed 's/^/ skipped  /' "$BALLAST_SKIPPED" >&2
+  [ "$FAILED" = 0 ] || die "$FAILED of ${#STAGES[@]} stages failed"
+  if [ -s "$BALLAST_SKIPPED" ]; then
+    printf 'all tests that ran passed; %d skipped\n' "$(wc -l <"$BALLAST_SKIPPED")" >&2
+  else
     printf 'all tests passed\n' >&2
   fi
-  exit "$FAILED"
 }
 
 # tests PRESET [CTEST ARGUMENTS...]
@@ -48,8 +77,8 @@ tests() {
 # The fixed seeds once more, where a use after free would show.
 run_sanitized_simulations() {
   build asan-ubsan raft_sim_test chunk_sim_test
-  build/asan-ubsan/tests/raft_sim_test
-  build/asan-ubsan/tests/chunk_sim_test
+  watched raft_sim_test 1800 build/asan-ubsan/tests/raft_sim_test
+  watched chunk_sim_test 1800 build/asan-ubsan/tests/chunk_sim_test
 }
 
 # install_s3_clients [all]: what s3_clients_test.py would otherwise pass over.
@@ -71,33 +100,43 @@ install_s3_clients() {
   fi
 }
 
+# All before the build: installing a package invalidates the precompiled headers.
+install_test_tools() {
+  install_packages cmake/dev/lint_packages.txt
+  if [ -n "$BALLAST_FULL" ]; then
+    install_s3_clients all
+  else
+    install_s3_clients
+  fi
+}
+
 run_tests() {
-  local full=0
   case "${1:-}" in
-    "") ;;
-    --full) full=1 ;;
+    "") export BALLAST_FULL="" ;;
+    --full) export BALLAST_FULL=1 ;;
     *) die "test takes nothing or --full, not '$1'" ;;
   esac
-  stage "setup" setup || summary
-  if [ "$full" = 1 ]; then
-    stage "S3 clients" install_s3_clients all || true
-  else
-    stage "S3 clients" install_s3_clients || true
-  fi
-  stage "build release" build release || summary
-  stage "tests, release" tests release || true
-  stage "build asan-ubsan" build asan-ubsan || summary
-  stage "tests, asan-ubsan (unit)" tests asan-ubsan || true
   . cmake/dev/run.sh
-  stage "fuzz" run_fuzz 15 || true
-  if [ "$full" = 1 ]; then
-    . cmake/dev/style.sh
-    stage "containers" /usr/bin/python3 -B tests/e2e/compose_test.py || true
-    stage "long simulations" run_sim 1000..3000 || true
-    stage "simulations, asan-ubsan" run_sanitized_simulations || true
-    stage "benches" build release benches || true
-    stage "lint" run_lint --all || true
-    stage "headers alone" check_headers || true
-  fi
+  . cmake/dev/style.sh
+  mkdir -p build
+  export BALLAST_SKIPPED="$BALLAST_TOP/build/skipped.txt"
+  : >"$BALLAST_SKIPPED"
+  required_stage "setup" setup
+  [ -f build/deps/raft-assert/lib/libraft.a ] ||
+    skipped "assertions of the consensus library: it could not be built from source"
+  stage "test tools" install_test_tools
+  required_stage "build release" build release
+  stage "lint" lint_files
+  stage "tests, lint" watched lint_test 300 /usr/bin/python3 -B tests/lint/lint_test.py
+  stage "tests, release" tests release
+  required_stage "build asan-ubsan" build asan-ubsan
+  stage "tests, asan-ubsan (unit)" tests asan-ubsan
+  stage "fuzz" run_fuzz 15
+  full_stage "containers" watched compose_test 3600 /usr/bin/python3 -B tests/e2e/compose_test.py
+  full_stage "long simulations" watched simulations 7200 ./dev sim 1000..3000
+  full_stage "simulations, asan-ubsan" run_sanitized_simulations
+  full_stage "benches" build release benches
+  full_stage "lint of older files" lint_everything
+  full_stage "headers alone" check_headers
   summary
 }

@@ -316,7 +316,7 @@ def main():
         sys.argv += ["--seed", str(arguments.seed)]  # for the same in namespaces
     without = enter_namespaces()
     if without:
-        say(f"no partitions, full disks and unmounted folders: {without}")
+        say(f"[  OMITTED ] partitions, full disks and unmounted folders: {without}")
     schedule = list(plan(arguments.seed, arguments.minutes * 60, arguments.gap, arguments.faults))
 
     folder = Path(arguments.folder or tempfile.mkdtemp(prefix="ballast-chaos-"))

@@ -1,10 +1,8 @@
 # Tests on the real programs, in Python's standard library; cluster_case.py has what they share.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
-# The timeout ends what hangs; a busy machine may take many times what an idle one does.
 function(ballast_e2e_test name)
-  add_test(NAME ${name}_e2e COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
-  set_tests_properties(${name}_e2e PROPERTIES LABELS integration TIMEOUT 1500
-    ENVIRONMENT "BALLAST_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};PYTHONDONTWRITEBYTECODE=1")
+  ballast_add_test(${name}_e2e LABEL integration
+    COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
 endfunction()
 
 ballast_e2e_test(address)
@@ -36,32 +34,29 @@ ballast_e2e_test(standalone)
 ballast_e2e_test(tour)
 
 # A slice of ./dev chaos: the schedule is always the same, its healing takes what it takes.
-add_test(NAME chaos_e2e COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_SOURCE_DIR}/tests/chaos/chaos.py 0.4
+ballast_add_test(chaos_e2e LABEL integration TIMEOUT 600
+  COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_SOURCE_DIR}/tests/chaos/chaos.py 0.4
   --seed 7 --clients 2 --gap 2 --leave-surplus)
-set_tests_properties(chaos_e2e PROPERTIES LABELS integration TIMEOUT 1500
-  ENVIRONMENT "BALLAST_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};PYTHONDONTWRITEBYTECODE=1")
 
 # The example client in Python against servers of the test's own or a cluster, and docker-compose.yml
 # without an engine: in the interpreter that Debian's packages are for.
 foreach(name python_ring python_routing python_vectors compose_file compose_replicated s3 s3_clients uploads writes)
-  add_test(NAME ${name}_e2e COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
-  set_tests_properties(${name}_e2e PROPERTIES LABELS integration TIMEOUT 1500
-    ENVIRONMENT "BALLAST_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};PYTHONDONTWRITEBYTECODE=1")
+  ballast_add_test(${name}_e2e LABEL integration
+    COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
 endforeach()
 
 # docs/configuration.md is what the programs say.
-add_test(NAME configuration_doc
+ballast_add_test(configuration_doc LABEL integration
   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_SOURCE_DIR}/cmake/dev/configuration_docs.py --check
           ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${CMAKE_SOURCE_DIR}/docs/configuration.md)
-set_tests_properties(configuration_doc PROPERTIES LABELS integration TIMEOUT 60)
 
 # SUBJECT/NAME_test.py registers itself as SUBJECT_NAME_e2e. It runs in Debian's interpreter, and can import from
 # this directory and from cmake/dev.
 file(GLOB subject_tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */*_test.py)
 foreach(path IN LISTS subject_tests)
   string(REGEX REPLACE "(.*)/(.*)_test\\.py" "\\1_\\2_e2e" name ${path})
-  add_test(NAME ${name} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${path})
-  set_tests_properties(${name} PROPERTIES LABELS integration TIMEOUT 1500)
-  set_property(TEST ${name} PROPERTY ENVIRONMENT BALLAST_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}
-    PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/cmake/dev)
+  ballast_add_test(${name} LABEL integration
+    COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${path})
+  set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT
+    PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/cmake/dev)
 endforeach()

@@ -30,6 +30,9 @@ class ClientOutputTest(ClusterCase):
         yield [str(self.cluster.binaries / "ballast")]
         if shutil.which("grpc_python_plugin"):
             yield PYTHON
+        else:
+            with self.subTest(client="Python"):
+                self.skipTest("grpc_python_plugin is not installed")
 
     def environment(self):
         return {**self.cluster.environment(), "BALLAST_PYTHON_STUBS": str(self.scratch / "stubs")}

@@ -117,6 +117,7 @@ class ClientsTest(S3Case):
         self.run_client("restic", "restore", "latest", "--target", "back")
         self.assert_same_folder("back/data")
 
+    @unittest.skipUnless(shutil.which("aws"), "awscli is not installed")
     def test_awscli(self):
         programs = {shutil.which("aws"), "/usr/bin/aws"}  # the user's own and Debian's frame bodies differently
         for number, aws in enumerate(sorted(one for one in programs if one and os.path.exists(one))):

@@ -12,9 +12,8 @@ function(ballast_fuzz name)
     ballast_binary(${name}_corpus_test SOURCES ${name}_fuzz.cc replay_corpus.cc DEPS ${arg_DEPS})
     set_target_properties(${name}_corpus_test PROPERTIES
       RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-    add_test(NAME ${name}_corpus_test
-      COMMAND ${name}_corpus_test ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
-    set_tests_properties(${name}_corpus_test PROPERTIES LABELS unit TIMEOUT 60)
+    ballast_add_test(${name}_corpus_test LABEL unit
+      COMMAND $<TARGET_FILE:${name}_corpus_test> ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
   endif()
 endfunction()
 

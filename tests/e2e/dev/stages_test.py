@@ -1,0 +1,44 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The summary and exit status of ./dev test, with its builds and tests replaced by shell functions."""
+
+import shutil
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+TOP = Path(__file__).resolve().parents[3]
+REPLACED = ("setup", "install_test_tools", "build", "lint_files", "watched", "tests", "run_fuzz")
+
+
+class StagesTest(unittest.TestCase):
+
+    def summary(self, status, **functions):
+        with tempfile.TemporaryDirectory() as directory:
+            shutil.copy(TOP / "dev", directory)
+            shutil.copytree(TOP / "cmake/dev", Path(directory, "cmake/dev"))
+            with Path(directory, "cmake/dev/style.sh").open("a") as sourced_last:
+                sourced_last.writelines(f"{name}() {{ {functions.get(name, 'true')}; }}\n" for name in REPLACED)
+            done = subprocess.run([Path(directory, "dev"), "test"], capture_output=True, text=True)
+        self.assertEqual(done.returncode, status, done.stderr)
+        return done.stderr
+
+    def test_skipped_stages_and_cases_are_named(self):
+        summary = self.summary(0, tests='echo "$1: no client" >>"$BALLAST_SKIPPED"')
+        self.assertIn("skipped  release: no client", summary)
+        self.assertIn("skipped  stage 'containers': needs ./dev test --full", summary)
+        self.assertNotIn("all tests passed", summary)
+
+    def test_any_command_fails_its_stage_and_later_stages_run(self):
+        summary = self.summary(1, lint_files="false; true")
+        self.assertIn(" s  lint: FAILED\n", summary)
+        self.assertIn(" s  fuzz\n", summary)
+
+    def test_a_failed_build_skips_the_remaining_stages(self):
+        summary = self.summary(1, build="false")
+        self.assertIn("skipped  stage 'tests, release': 'build release' failed", summary)
+        self.assertNotIn(" s  fuzz", summary)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,70 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Usage: lint.py [FILE...], normally through ./dev lint.
+
+Runs clang-format, clang-tidy, shellcheck, flake8 and mypy on the given files, or on all files that
+exempt.txt does not list. Exits with 1 if there are findings.
+"""
+
+import subprocess
+import sys
+from pathlib import Path
+from typing import Callable
+
+from clang_tidy import ClangTidy
+from file_selection import EXEMPT, language, new_files
+
+TOP = Path(__file__).resolve().parents[2]
+BUILD = TOP / "build/release"
+PYTHON = "/usr/bin/python3"  # the interpreter that Debian's flake8 and mypy are installed for
+
+
+def failure_of(*command: str | Path) -> str:
+    """The command's output if it fails, else nothing."""
+    done = subprocess.run(command, cwd=TOP, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                          errors="replace")
+    return "" if done.returncode == 0 else done.stdout or f"{command[0]} exited with {done.returncode}\n"
+
+
+def mypy(files: list[Path]) -> str:
+    """Exempt modules have no annotations, so everything imported from them has the type Any."""
+    config = BUILD / "lint/mypy.ini"
+    config.parent.mkdir(parents=True, exist_ok=True)
+    untyped = sorted({Path(name).stem for name in EXEMPT if name.endswith(".py")})
+    config.write_text(f"[mypy]\nmypy_path = cmake/dev\n[mypy-{','.join(untyped)}]\nfollow_imports = skip\n"
+                      "ignore_missing_imports = True\n")
+    command = [PYTHON, "-m", "mypy", "--strict", "--scripts-are-modules", f"--config-file={config}",
+               f"--cache-dir={config.with_name('mypy')}"]
+    # One run for each directory, because two of them can have modules with the same name.
+    return "".join(failure_of(*command, *[file for file in files if file.parent == directory])
+                   for directory in sorted({file.parent for file in files}))
+
+
+def main(names: list[str]) -> int:
+    files = [(TOP / name).resolve() for name in names or new_files(TOP)]
+    for file in files:
+        if not file.is_file():
+            sys.exit(f"lint: {file}: no such file")
+        if language(file) is None:
+            print(f"lint: no linter for {file}")
+    cxx, shell, python = ([file for file in files if language(file) == name] for name in ("c++", "shell", "python"))
+    linters: list[tuple[str, list[Path], Callable[[list[Path]], str]]] = [
+        ("shellcheck", shell, lambda paths: failure_of("shellcheck", "-x", *paths)),
+        ("flake8", python, lambda paths: failure_of(PYTHON, "-m", "flake8", *paths)),
+        ("mypy", [file for file in python if not file.is_relative_to(TOP / "tests")], mypy),
+        ("clang-format", cxx, lambda paths: failure_of("clang-format-14", "--dry-run", "-Werror", *paths)),
+        ("clang-tidy", cxx, lambda paths: ClangTidy(TOP, BUILD, paths).findings()),
+    ]
+    failed = False
+    for name, selected, linter in linters:
+        if selected:
+            findings = linter(selected)
+            print(f"{findings}{name}: {'FAILED' if findings else 'passed'} (files: {len(selected)})", flush=True)
+            failed |= bool(findings)
+    return int(failed)
+
+
+if __name__ == "__main__":
+    try:
+        sys.exit(main(sys.argv[1:]))
+    except (OSError, subprocess.CalledProcessError) as error:
+        sys.exit(f"lint: {error}")
