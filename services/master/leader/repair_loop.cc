@@ -16,6 +16,7 @@ constexpr uint64_t kBytesPerMb = 1'000'000;
 // Looked at when copies have ended: their chunks, and a little of the walk.
 constexpr size_t kNotedStep = 64;
 constexpr size_t kOffersMin = 16;
+constexpr FeatureLevel kLostServersLevel = 1;
 
 CopyPurpose PurposeOf(ChunkNeed need) {
   return need == ChunkNeed::kDrain    ? CopyPurpose::kDrain
@@ -28,6 +29,7 @@ CopyPurpose PurposeOf(ChunkNeed need) {
 RepairLoop::RepairLoop(Leader& leader, const RepairLimits& limits)
     : leader_(leader),
       limits_(limits),
+      lost_(leader.machine().lost_servers()),
       last_change_(leader.Now()),
       walk_on_(leader.executor(),
                [this] {
@@ -72,6 +74,9 @@ double RepairLoop::CapacityShare(ServerIndex server) const {
 
 void RepairLoop::OnTransition(const Liveness::Transition& change) {
   const bool died = change.to == LivenessState::kDead;
+  if (!died) {
+    lost_.OnBack(change.server);
+  }
   const v1::RegisteredServer* const server = leader_.fleet.directory().Find(change.server);
   // One that nothing is placed on has nothing that could be missed.
   if ((!died && change.from != LivenessState::kDead) || server == nullptr ||
@@ -79,9 +84,14 @@ void RepairLoop::OnTransition(const Liveness::Transition& change) {
     return;
   }
   const SteadyTime now = leader_.Now();
-  // One that this term has never heard was silent already when the operator spoke.
-  const bool given_up = released_ && change.from == LivenessState::kUnknown;
-  if (died && !given_up) {
+  // One that this term has never heard was silent already when the operator spoke, or when an
+  // earlier leader gave it up.
+  const bool given_up =
+      change.from == LivenessState::kUnknown && (released_ || lost_.lost().contains(change.server));
+  if (died && given_up) {
+    lost_.GiveUp(change.server);
+  } else if (died) {
+    lost_.OnDead(change.server, now);
     const bool was_open = breaker_.open();
     const absl::Duration silence =
         leader_.fleet.liveness.SinceHeartbeat(change.server, now).value_or(absl::ZeroDuration());
@@ -89,7 +99,7 @@ void RepairLoop::OnTransition(const Liveness::Transition& change) {
     if (breaker_.open() && !was_open) {
       LogWarning("master.loss_breaker_opened", {{"silent_servers", breaker_.silent_count()}});
     }
-  } else if (!died) {
+  } else {
     breaker_.OnBack(change.server, now);
   }
   last_change_ = now;
@@ -110,6 +120,7 @@ void RepairLoop::OnRegistryChanged() {
   for (const v1::RegisteredServer& server : leader_.fleet.directory().registry().servers()) {
     if (server.state() == v1::SERVER_STATE_REMOVED) {
       breaker_.OnBack(ServerIndex(server.server_index()), leader_.Now());
+      lost_.OnBack(ServerIndex(server.server_index()));
       drains_.erase(ServerIndex(server.server_index()));
     }
   }
@@ -119,13 +130,36 @@ void RepairLoop::OnRegistryChanged() {
 void RepairLoop::ReleaseBreaker() {
   released_ = true;
   breaker_.Release();
+  lost_.GiveUpUntil(leader_.Now());
+  LogLostServers();
   queue_.BeginRound();
+}
+
+void RepairLoop::LogLostServers() {
+  if (logging_lost_ || lost_.lost() == leader_.machine().lost_servers() ||
+      leader_.proposer().feature_level() < kLostServersLevel) {
+    return;
+  }
+  mlog::Command command;
+  mlog::Command::SetLostServers& op = *command.mutable_set_lost_servers();
+  for (const ServerIndex server : lost_.lost()) {
+    op.add_server_indexes(server.value());
+  }
+  logging_lost_ = true;
+  // After a failure the lists still differ, and the next tick tries again.
+  leader_.proposer().Propose(
+      std::move(command),
+      life_.Guard([this](const absl::StatusOr<mlog::Result>&) { logging_lost_ = false; }));
 }
 
 // --- the walk ------------------------------------------------------------------------------------
 
 void RepairLoop::Tick() {
   breaker_.Tick(leader_.Now());
+  if (!breaker_.open()) {
+    lost_.GiveUpUntil(leader_.Now() - breaker_.limits().within);
+  }
+  LogLostServers();
   SeeAway();
   const std::vector<ServerView>& servers = leader_.fleet.Servers().servers();
   const auto receivers = static_cast<size_t>(std::count_if(

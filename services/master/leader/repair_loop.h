@@ -15,6 +15,7 @@
 #include "services/master/fleet/liveness.h"
 #include "services/master/fleet/replica_status.h"
 #include "services/master/maintenance/loss_breaker.h"
+#include "services/master/maintenance/lost_servers.h"
 #include "services/master/maintenance/repair_planner.h"
 #include "services/master/maintenance/repair_queue.h"
 
@@ -109,6 +110,8 @@ class RepairLoop {
   void SeeReported();
   // Sees who is away now.
   void SeeAway();
+  // Brings the logged list of lost servers up to date.
+  void LogLostServers();
   double CapacityShare(ServerIndex server) const;
   // A fresh round, as something has happened that concerns many chunks.
   void BeginRound();
@@ -117,6 +120,8 @@ class RepairLoop {
   const RepairLimits limits_;
   RepairQueue queue_;
   LossBreaker breaker_;
+  LostServers lost_;
+  bool logging_lost_ = false;
   bool released_ = false;  // by an operator, in this term
   SteadyTime fresh_since_;
   SteadyTime last_change_;         // a server died, was away or came back

@@ -46,6 +46,7 @@ class LossBreaker {
   // An operator knows better. Servers that are silent now do not open it again.
   void Release();
 
+  const LossLimits& limits() const { return limits_; }
   bool open() const { return open_until_.has_value(); }
   // When it closes by itself; none while closed.
   std::optional<SteadyTime> open_until() const { return open_until_; }

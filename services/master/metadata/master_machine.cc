@@ -52,9 +52,21 @@ std::string MasterMachine::Apply(RaftIndex index, absl::string_view command) {
     *results.add_results() =
         one.has_apply_configuration()
             ? ApplyConfiguration(one.apply_configuration(), {index, static_cast<uint32_t>(i)})
-            : ApplyToShard(one, index);
+        : one.has_set_lost_servers() ? SetLostServers(one.set_lost_servers(), index)
+                                     : ApplyToShard(one, index);
   }
   return skipped_ ? std::string() : results.SerializeAsString();
+}
+
+mlog::Result MasterMachine::SetLostServers(const mlog::Command::SetLostServers& op,
+                                           RaftIndex index) {
+  if (index <= group_floor_.applied) {
+    skipped_ = true;
+  } else {
+    lost_servers_.clear();
+    for (uint32_t server : op.server_indexes()) lost_servers_.emplace(server);
+  }
+  return {};
 }
 
 mlog::Result MasterMachine::ApplyToShard(const mlog::Command& command, RaftIndex index) {
@@ -216,6 +228,7 @@ void MasterMachine::Reset() {
   config_version_ = ConfigVersion();
   owners_.clear();
   accepted_.clear();
+  lost_servers_.clear();
   if (observer_ == nullptr) return;
   for (ShardId id : dropped) observer_->OnShardReplaced(id);
 }

@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -73,6 +74,8 @@ class MasterMachine : public StateMachine {
   uint64_t group_time_ms() const;
   ConfigVersion config_version() const { return config_version_; }
   RaftIndex applied() const { return applied_; }
+  // Dead chunk servers that repair no longer waits for.
+  const std::set<ServerIndex>& lost_servers() const { return lost_servers_; }
 
   // --- shards ---
   // Null if there never was state for it.
@@ -173,6 +176,7 @@ class MasterMachine : public StateMachine {
   // The shard's move from here to that group is cancelled. False if that is of no interest: the shard comes
   // from there as any other.
   bool TakeBack(ShardId id, GroupId from, ConfigVersion version, RaftIndex index);
+  mlog::Result SetLostServers(const mlog::Command::SetLostServers& op, RaftIndex index);
   mlog::Result ApplyToShard(const mlog::Command& command, RaftIndex index);
   bool WasAccepted(Place place) const;
   std::string TakeGroupImage() const;
@@ -193,6 +197,7 @@ class MasterMachine : public StateMachine {
   ConfigVersion config_version_;
   std::vector<GroupId> owners_;     // index = shard; empty before the first configuration
   std::vector<Accepted> accepted_;  // by place
+  std::set<ServerIndex> lost_servers_;
   std::map<ShardId, std::unique_ptr<Slot>> shards_;
 };
 

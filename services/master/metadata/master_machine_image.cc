@@ -70,6 +70,7 @@ std::string MasterMachine::TakeGroupImage() const {
     out.set_index(accepted.place.index.value());
     out.set_command(accepted.place.command);
   }
+  for (ServerIndex server : lost_servers_) header.add_lost_servers(server.value());
   writer.Append(record);
   return writer.Finish();
 }
@@ -132,6 +133,8 @@ absl::Status MasterMachine::RestoreGroupImage(absl::string_view image) {
   owners_.clear();
   for (uint32_t owner : header.shard_owner()) owners_.push_back(GroupId(owner));
   accepted_ = std::move(accepted);
+  lost_servers_.clear();
+  for (uint32_t server : header.lost_servers()) lost_servers_.emplace(server);
   return absl::OkStatus();
 }
 
