@@ -1,3 +1,3 @@
 ballast_library(common_env
-  SOURCES clock.cc disk_reserve.cc executor.cc file_system.cc local_socket.cc posix_file_system.cc
+  SOURCES clock.cc device_id.cc disk_reserve.cc executor.cc file_system.cc local_socket.cc posix_file_system.cc
   DEPS common_base Threads::Threads)

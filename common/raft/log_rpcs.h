@@ -8,6 +8,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "common/env/device_id.h"
 #include "common/env/executor.h"
 #include "common/raft/replicated_log.h"
 #include "common/rpc/grpc_server.h"
@@ -33,6 +34,7 @@ class LogRpcs {
     std::string cluster_id;
     std::map<NodeId, std::string> addresses;  // of all members of the group
     NodeId node = NodeId();                   // this one
+    uint64_t device_id = 0;                   // of its directory
   };
 
   // `log`: the log in use now; null: none yet, or none any more.
@@ -116,6 +118,8 @@ class LogRpcs {
     const ReplicatedLog::Room room = log->room();
     response.set_trouble(std::string(room.growth.message()));
     response.set_disk_free_bytes(room.free_bytes);
+    response.set_device_id(facts_.device_id);
+    response.set_process_id(ProcessId());
     return true;
   }
 

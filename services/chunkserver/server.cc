@@ -13,6 +13,7 @@
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
 #include "common/env/clock.h"
+#include "common/env/device_id.h"
 #include "common/env/executor.h"
 #include "common/rpc/bulk_channel.h"
 #include "common/rpc/grpc_server.h"
@@ -91,7 +92,7 @@ struct Server::State {
   State(std::unique_ptr<ServerIdentity> identity, const Options& options,
         std::function<void(const absl::Status&)> on_failure);
   ~State();
-  void StartControl(const Options& options, FenceTable fences);
+  void StartControl(FileSystem& fs, const Options& options, FenceTable fences);
   void Register();
   void Scan();
   void Fail(const absl::Status& status);
@@ -170,7 +171,7 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
       {.address = options.advertise.empty() ? server->port_->address() : options.advertise,
        .remedy = "give --advertise HOST:PORT",
        .controllers = options.shardctl}));
-  server->StartControl(options, std::move(fences));
+  server->StartControl(fs, options, std::move(fences));
   server->local_service_ =
       std::make_unique<LocalService>(server->directory_, data, server->registration_.address());
   server->scan_->Post([raw = server.get()] { raw->Scan(); });
@@ -198,7 +199,7 @@ Server::State::State(std::unique_ptr<ServerIdentity> identity, const Options& op
       registrar_(MakeThreadExecutor("registrar")),
       scan_(MakeThreadExecutor("scan")) {}
 
-void Server::State::StartControl(const Options& options, FenceTable fences) {
+void Server::State::StartControl(FileSystem& fs, const Options& options, FenceTable fences) {
   registration_.set_server_id(identity_->server_id());
   registration_.set_address(options.advertise.empty() ? port_->address() : options.advertise);
   registration_.set_zone(options.zone);
@@ -209,6 +210,7 @@ void Server::State::StartControl(const Options& options, FenceTable fences) {
   heartbeat.zone = options.zone;
   heartbeat.address = registration_.address();
   heartbeat.incarnation = MakeSeed();
+  heartbeat.device_id = DeviceIdOfDirectory(fs, options.folder);
   Heartbeater::Callbacks callbacks;
   callbacks.register_server = [this] { registrar_->Post([this] { Register(); }); };
   callbacks.on_fatal = [this](const absl::Status& status) { Fail(status); };

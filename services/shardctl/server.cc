@@ -9,6 +9,7 @@
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
 #include "common/env/clock.h"
+#include "common/env/device_id.h"
 #include "common/env/executor.h"
 #include "common/env/run_and_wait.h"
 #include "common/raft/grpc_raft_transport.h"
@@ -57,7 +58,7 @@ absl::Status Grow(FileSystem& fs, const Options& options) {
 }
 
 struct Server::State {
-  explicit State(std::unique_ptr<MemberFolder> folder);
+  State(FileSystem& fs, std::unique_ptr<MemberFolder> folder);
   ~State();
 
   const MemberIdentity& identity() const { return folder_->identity(); }
@@ -80,7 +81,7 @@ struct Server::State {
   std::unique_ptr<RaftLog> log_;  // used on the executor
 };
 
-Server::State::State(std::unique_ptr<MemberFolder> folder)
+Server::State::State(FileSystem& fs, std::unique_ptr<MemberFolder> folder)
     : folder_(std::move(folder)),
       executor_(MakeThreadExecutor(kService)),
       disk_(MakeThreadExecutor("shardctl-disk")),
@@ -89,8 +90,8 @@ Server::State::State(std::unique_ptr<MemberFolder> folder)
       watches_(*executor_, machine_),
       pool_watches_(*executor_, machine_),
       watched_(machine_, watches_, pool_watches_),
-      calls_(*executor_,
-             {kService, identity().cluster_id, identity().Addresses(), identity().node}),
+      calls_(*executor_, {kService, identity().cluster_id, identity().Addresses(), identity().node,
+                          DeviceIdOfDirectory(fs, folder_->log_folder())}),
       service_(calls_, machine_, watches_),
       pools_(calls_, machine_, pool_watches_),
       transport_(std::make_unique<GrpcRaftTransport>(TransportOptionsOf(identity()), *executor_)) {
@@ -103,7 +104,7 @@ Server::State::State(std::unique_ptr<MemberFolder> folder)
 absl::StatusOr<std::unique_ptr<Server>> Server::Start(
     FileSystem& fs, const Options& options, std::function<void(const absl::Status&)> on_failure) {
   ASSIGN_OR_RETURN(auto folder, MemberFolder::Open(fs, options.folder, kService));
-  auto server = std::make_unique<State>(std::move(folder));
+  auto server = std::make_unique<State>(fs, std::move(folder));
   ASSIGN_OR_RETURN(
       server->port_,
       GrpcServer::Start(options.listen.empty() ? server->identity().address() : options.listen,

@@ -223,6 +223,9 @@ v1::Heartbeat Heartbeater::MakeHeartbeat() {
   heartbeat.set_capacity_bytes(usage.capacity_bytes);
   heartbeat.set_used_bytes(usage.used_bytes);
   heartbeat.set_incoming_bytes(usage.incoming_bytes);
+  heartbeat.set_device_id(options_.device_id);
+  heartbeat.set_available_bytes(usage.chunk_bytes_max -
+                                std::min(usage.chunk_bytes_max, usage.chunk_bytes));
   if (usage.capacity_bytes > 0) {
     heartbeat.set_disk_utilization_pct(std::min(
         100.0,

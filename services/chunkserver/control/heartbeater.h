@@ -30,6 +30,7 @@ struct HeartbeaterOptions {
   std::string address;                         // host:port under which others reach this server
   uint64_t incarnation = 0;                    // random per process
   absl::Duration interval = absl::Seconds(5);  // until the registry says otherwise
+  uint64_t device_id = 0;                      // common/env/device_id.h
 };
 
 // Speaks for this server to all masters: one session per group of the current configuration.

@@ -56,6 +56,13 @@ uint64_t ChunkStore::CapacityBytes(const SpaceInfo& space) const {
                                       : std::min(options_.capacity_bytes, space.capacity_bytes);
 }
 
+uint64_t ChunkStore::BytesLeftFree(const SpaceInfo& space) const {
+  // A master on the same disk must be able to grow while other servers take chunks.
+  return options_.free_bytes_min == 0
+             ? 0
+             : std::max(options_.free_bytes_min, std::min(space.capacity_bytes / 64, GiB(1)));
+}
+
 absl::Status ChunkStore::Reserve(uint64_t more_bytes, Backing backing) {
   const absl::StatusOr<SpaceInfo> found = fs_.Space(options_.folder);
   RETURN_IF_ERROR(DiskError(found.status()));
@@ -63,11 +70,7 @@ absl::Status ChunkStore::Reserve(uint64_t more_bytes, Backing backing) {
   absl::MutexLock lock(&mu_);
   const uint64_t taken = index_.bytes_on_disk() + reserved_bytes_;
   const uint64_t disk_bytes = backing == Backing::kDisk ? more_bytes : 0;
-  // A master on the same disk must be able to grow while other servers take chunks.
-  const uint64_t left_free =
-      options_.free_bytes_min == 0
-          ? 0
-          : std::max(options_.free_bytes_min, std::min(space.capacity_bytes / 64, GiB(1)));
+  const uint64_t left_free = BytesLeftFree(space);
   if (taken + more_bytes > CapacityBytes(space) || disk_bytes + left_free > space.free_bytes) {
     return MakeError(
         v1::REASON_NO_SPACE,
@@ -353,6 +356,11 @@ StoreUsage ChunkStore::Usage() {
   if (space.ok() && options_.capacity_bytes == 0) {
     // The file system is ours to fill, and whatever else is on it is not free.
     usage.used_bytes = std::max(usage.used_bytes, space->capacity_bytes - space->free_bytes);
+  }
+  if (space.ok()) {
+    const uint64_t ours = usage.chunk_bytes + space->free_bytes;
+    usage.chunk_bytes_max =
+        std::min(usage.capacity_bytes, ours - std::min(ours, BytesLeftFree(*space)));
   }
   usage.incoming_bytes = reserved_bytes_;
   usage.chunk_count = index_.size();

@@ -95,6 +95,7 @@ struct StoreUsage {
   uint64_t incoming_bytes = 0;  // reserved by writers
   uint64_t chunk_count = 0;
   uint64_t corrupt_count = 0;
+  uint64_t chunk_bytes_max = 0;  // chunk_bytes at which writes are refused
 };
 
 // The chunks of one server on its disk.
@@ -286,6 +287,7 @@ class ChunkStore {
   void Notify(ChunkHandle handle, const std::optional<ReplicaFacts>& before)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   uint64_t CapacityBytes(const SpaceInfo& space) const;
+  uint64_t BytesLeftFree(const SpaceInfo& space) const;
 
   FileSystem& fs_;
   const ChunkStoreOptions options_;
