@@ -73,7 +73,7 @@ absl::Status Rewrite(Call& call, const v1::ObjectInfo& object,
   }
   SetPair(put.metadata, kEtagName, EtagOf(object));  // the bytes are the same
   change(put.metadata);
-  put.replicas = object.wanted_replicas();
+  put.replicas = object.follows_default_replicas() ? 0 : object.wanted_replicas();
   put.if_generation_match = object.generation();
   ASSIGN_OR_RETURN(const auto source, call.client.OpenSource(object));
   return call.client.Put(object.key(), *source, put).status();

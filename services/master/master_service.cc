@@ -6,6 +6,9 @@
 #include <fstream>
 #include <vector>
 
+#include "common/base/printable.h"
+#include "common/env/device_id.h"
+#include "common/types/key.h"
 #include "services/master/leader/batch_call.h"
 #include "services/master/leader/object_reads.h"
 #include "services/master/leader/propose_all.h"
@@ -36,8 +39,10 @@ MasterService::MasterService(Member& member, PlacementView& view, Clock& clock,
       machine_(member.machine()),
       proposer_(member.proposer()),
       view_(view),
+      node_storage_(std::move(facts.node_storage)),
       rpcs_(member.executor(),
-            {"the master", std::move(facts.cluster_id), std::move(facts.addresses), facts.node},
+            {"the master", std::move(facts.cluster_id), std::move(facts.addresses), facts.node,
+             facts.device_id},
             [this] { return proposer_.log(); }) {}
 
 void MasterService::SetSettings(const v1::Settings& settings) {
@@ -206,6 +211,24 @@ grpc::ServerUnaryReactor* MasterService::ListServers(Context* context,
   });
 }
 
+v1::NodeStorageStatus MasterService::DescribeNodeStorage() const {
+  using Disk = v1::NodeStorageStatus::Disk;
+  const NodeStorage storage = node_storage_();
+  v1::NodeStorageStatus status;
+  status.set_metadata_copies_wanted(storage.metadata_copies_wanted);
+  for (const NodeDisk& disk : storage.disks) {
+    Disk& out = *status.add_disks();
+    out.set_path(IsValidUtf8(disk.path) ? disk.path : PrintableText(disk.path));
+    out.set_server_id(disk.server_id);
+    out.set_device_id(DeviceId(disk.device));
+    out.set_metadata(disk.metadata == NodeDisk::Metadata::kCurrent   ? Disk::METADATA_CURRENT
+                     : disk.metadata == NodeDisk::Metadata::kSyncing ? Disk::METADATA_SYNCING
+                                                                     : Disk::METADATA_NONE);
+    out.set_problem(PrintableText(disk.problem));
+  }
+  return status;
+}
+
 grpc::ServerUnaryReactor* MasterService::GetGroupStatus(Context* context,
                                                         const v1::GetGroupStatusRequest*,
                                                         v1::GetGroupStatusResponse* response) {
@@ -227,6 +250,7 @@ grpc::ServerUnaryReactor* MasterService::GetGroupStatus(Context* context,
                        response->set_doomed_count(counts.doomed);
                        response->set_session_count(counts.sessions);
                        response->set_resident_bytes(ResidentBytes());
+                       if (node_storage_) *response->mutable_node_storage() = DescribeNodeStorage();
                        if (member_.leader() != nullptr) {
                          const LocationPlanner::Health& health = leader().locations.health();
                          response->set_chunks_without_live_replica(health.without_live_replica);

@@ -13,6 +13,7 @@
 #include "common/raft/log_rpcs.h"
 #include "common/rpc/unary_answer.h"
 #include "common/types/ids.h"
+#include "common/types/node_storage.h"
 #include "protos/master_service.grpc.pb.h"
 #include "protos/shardctl_service.pb.h"
 #include "services/master/leader/member.h"
@@ -26,7 +27,9 @@ namespace ballast::master {
 struct MasterServiceFacts {
   std::string cluster_id;
   NodeId node;
-  std::map<NodeId, std::string> addresses;  // of all members of the group, for NOT_LEADER hints
+  std::map<NodeId, std::string> addresses;   // of all members of the group, for NOT_LEADER hints
+  uint64_t device_id = 0;                    // of its directory
+  NodeStorageSource node_storage = nullptr;  // only in ballastd
 };
 
 // The Master RPCs (protos/master_service.proto) on a machine that a replicated log drives.
@@ -112,6 +115,10 @@ class MasterService final : public v1::Master::CallbackService {
                             v1::PurgeQuarantinedResponse* response) override;
   Reactor* FreeDoomed(Context* context, const v1::FreeDoomedRequest* request,
                       v1::FreeDoomedResponse* response) override;
+  Reactor* ReclaimSpace(Context* context, const v1::ReclaimSpaceRequest* request,
+                        v1::ReclaimSpaceResponse* response) override;
+  Reactor* CountCopies(Context* context, const v1::CountCopiesRequest* request,
+                       v1::CountCopiesResponse* response) override;
   Reactor* ListMigrations(Context* context, const v1::ListMigrationsRequest* request,
                           v1::ListMigrationsResponse* response) override;
   Reactor* ListCopies(Context* context, const v1::ListCopiesRequest* request,
@@ -151,6 +158,8 @@ class MasterService final : public v1::Master::CallbackService {
   absl::Status CheckSettingsKnown() const;
   v1::Settings settings() const;
   CommandContext ContextNow() const;
+  // Requires: node_storage_ is set.
+  v1::NodeStorageStatus DescribeNodeStorage() const;
 
   // Requires: this node leads, which AsLeader and ReadAsLeader have made sure of.
   Leader& leader() { return *member_.leader(); }
@@ -160,6 +169,7 @@ class MasterService final : public v1::Master::CallbackService {
   const MasterMachine& machine_;  // on the executor; group and shard count never change
   Proposer& proposer_;            // on the executor
   PlacementView& view_;           // on the executor
+  const NodeStorageSource node_storage_;
   const LogRpcs rpcs_;
 
   mutable absl::Mutex mu_;

@@ -3,6 +3,7 @@
 
 #include "common/types/error.h"
 #include "common/types/key.h"
+#include "common/types/metadata_disks.h"
 #include "services/master/leader/move_call.h"
 #include "services/master/leader/object_reads.h"
 #include "services/master/leader/shorten_grace.h"
@@ -45,6 +46,7 @@ MasterService::Reactor* MasterService::GetMaintenance(Context* context,
                                                       v1::GetMaintenanceResponse* response) {
   return AskLeader(context, CheckMovesShown(request->moves_shown()), [this, request, response] {
     *response = leader().report.State(request->moves_shown());
+    if (node_storage_) HoldDrainsForMetadata(DescribeNodeStorage(), *response);
     const MasterMachine::Doomed doomed = machine_.SumDoomed();
     const uint64_t now_ms = proposer_.NowMs();
     const auto from_now = [&](uint64_t due_ms) {
@@ -183,6 +185,29 @@ MasterService::Reactor* MasterService::FreeDoomed(Context* context, const v1::Fr
                  [this, answer = std::move(answer)](const absl::Status& status) mutable {
                    answer.Finish(rpcs_.WithHint(status));
                  });
+  });
+}
+
+MasterService::Reactor* MasterService::ReclaimSpace(Context* context,
+                                                    const v1::ReclaimSpaceRequest*,
+                                                    v1::ReclaimSpaceResponse* response) {
+  return AskLeader(context, absl::OkStatus(), [this, response] {
+    leader().space.Reclaim();
+    response->set_in_progress(leader().space.InProgress());
+    return absl::OkStatus();
+  });
+}
+
+MasterService::Reactor* MasterService::CountCopies(Context* context,
+                                                   const v1::CountCopiesRequest* request,
+                                                   v1::CountCopiesResponse* response) {
+  return AsLeader(context, absl::OkStatus(), [this, request, response](UnaryAnswer answer) {
+    leader().census.Count(*request,
+                          [response, answer = std::move(answer)](
+                              const absl::StatusOr<v1::CountCopiesResponse>& counts) mutable {
+                            if (counts.ok()) *response = *counts;
+                            answer.Finish(counts.status());
+                          });
   });
 }
 

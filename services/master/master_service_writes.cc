@@ -124,9 +124,11 @@ grpc::ServerUnaryReactor* MasterService::AbortWrite(Context* context,
 grpc::ServerUnaryReactor* MasterService::SetReplication(Context* context,
                                                         const v1::SetReplicationRequest* request,
                                                         v1::SetReplicationResponse*) {
+  absl::Status checked = Check(*request, machine_.shard_count());
+  if (request->follow_default()) checked.Update(CheckSettingsKnown());
   return Mutate(
-      context, Check(*request, machine_.shard_count()),
-      [&] { return ToCommand(machine_.ShardOf(request->key()), *request); },
+      context, checked,
+      [&] { return ToCommand(machine_.ShardOf(request->key()), *request, settings()); },
       [](const mlog::Result&) { return absl::OkStatus(); });
 }
 

@@ -12,6 +12,7 @@
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
 #include "common/env/clock.h"
+#include "common/env/device_id.h"
 #include "common/env/executor.h"
 #include "common/env/run_and_wait.h"
 #include "common/raft/grpc_raft_transport.h"
@@ -110,7 +111,8 @@ Server::State::State(FileSystem& fs, const Options& options, std::unique_ptr<Mem
                .repair = {},
                .peers = peers_.get()}),
       master_service_(member_, member_, RealClock(),
-                      {identity().cluster_id, identity().node, addresses_}),
+                      {identity().cluster_id, identity().node, addresses_,
+                       DeviceIdOfDirectory(fs, options.folder), options.node_storage}),
       heartbeat_service_(member_, identity().cluster_id),
       migration_service_(member_, {"the master", identity().cluster_id, addresses_}),
       transport_(std::make_unique<GrpcRaftTransport>(TransportOptionsOf(identity()), *executor_)) {}

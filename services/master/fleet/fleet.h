@@ -35,6 +35,8 @@ struct ServerReport {
   v1::ServerHealth health = v1::SERVER_HEALTH_UNSPECIFIED;
   std::string health_text;
   std::string address;
+  uint64_t device_id = 0;
+  std::optional<uint64_t> available_bytes = std::nullopt;
   friend bool operator==(const ServerReport&, const ServerReport&) = default;
 };
 

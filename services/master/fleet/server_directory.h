@@ -26,6 +26,8 @@ class ServerDirectory {
   // False until the first registry came: then nobody can be told apart from a stranger.
   bool known() const { return registry_.version() > 0; }
   const v1::Registry& registry() const { return registry_; }
+  // True while the registry is the one from this master's disk, which may be outdated.
+  bool recalled() const { return recalled_; }
 
   // Null if there is no such server. Removed ones are found, too.
   const v1::RegisteredServer* Find(ServerIndex index) const;

@@ -2,9 +2,11 @@
 ballast_library(master_leader
   SOURCES
     batch_call.cc
+    census_queue.cc
     command_sender.cc
     copy_driver.cc
     deep_check.cc
+    default_replicas_loop.cc
     expiry_loop.cc
     explanations.cc
     fsck.cc
@@ -22,6 +24,7 @@ ballast_library(master_leader
     shard_receiver.cc
     shard_sender.cc
     shorten_grace.cc
+    space_reclaimer.cc
     write_replies.cc
   ALONE propose_all.cc
   DEPS master_maintenance common_env)

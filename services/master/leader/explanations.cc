@@ -95,6 +95,8 @@ std::vector<v1::ServerStatus> MaintenanceReport::Servers() {
       status.set_used_bytes(report->used_bytes);
       status.set_utilization_pct(report->utilization_pct);
       status.set_health(HealthText(*report));
+      status.set_device_id(report->device_id);
+      if (report->available_bytes.has_value()) status.set_available_bytes(*report->available_bytes);
       status.set_loading(report->health == v1::SERVER_HEALTH_LOADING);
     }
   }

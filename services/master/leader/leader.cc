@@ -58,6 +58,9 @@ Leader::Leader(const LeaderContext& context, RaftTerm term)
       checks(*this),
       report(*this),
       fsck(*this),
+      census(*this),
+      default_replicas(*this),
+      space(*this),
       expiry(context_.executor, context_.machine, context_.proposer, ExpiryLoop::Options()),
       sender(*this, context_.image_piece_bytes),
       receiver(*this, context_.peers),
@@ -125,6 +128,7 @@ void Leader::Tick() {
   rebalance.Tick();
   commands.Flush();
   CorrectLocations();
+  default_replicas.Tick();
   sender.Tick();
   receiver.Step();
 }
@@ -189,6 +193,7 @@ void Leader::DeleteGarbage() {
                [&](const GarbageReplica& replica) {
                  commands.Delete(replica.server, replica.handle, replica.length_bytes,
                                  v1::Command::Delete::CAUSE_GARBAGE);
+                 space.OnProgress();
                });
 }
 
@@ -279,13 +284,14 @@ absl::StatusOr<std::vector<Placement>> Leader::PlaceChunks(const PlacementReques
   }
   const ChunksToPlace wish{request.chunk_count, request.wanted_replicas, request.required_replicas,
                            request.chunk_bytes};
-  const absl::StatusOr<Chains> chains = ballast::master::PlaceChunks(
-      fleet.Candidates(request.avoid_server_ids), fleet.Census(), wish, rng_);
+  const std::vector<PlacementCandidate> candidates = fleet.Candidates(request.avoid_server_ids);
+  space.OnPlacement(candidates, wish);
+  const absl::StatusOr<Chains> chains =
+      ballast::master::PlaceChunks(candidates, fleet.Census(), wish, rng_);
   if (!chains.ok()) {
-    return ReasonOf(chains.status()) == v1::REASON_NO_SPACE
-               ? MakeError(v1::REASON_NO_SPACE,
-                           absl::StrCat(chains.status().message(), RoomToCome()))
-               : chains.status();
+    if (ReasonOf(chains.status()) != v1::REASON_NO_SPACE) return chains.status();
+    space.Reclaim();
+    return MakeError(v1::REASON_NO_SPACE, absl::StrCat(chains.status().message(), RoomToCome()));
   }
   std::vector<Placement> placements;
   for (const std::vector<ServerIndex>& chain : *chains) {
@@ -303,11 +309,8 @@ std::string Leader::RoomToCome() const {
   if (doomed.disk_bytes == 0) {
     return "";
   }
-  const uint64_t now_ms = machine().group_time_ms();
-  const uint64_t wait_ms = doomed.last_due_ms - std::min(now_ms, doomed.last_due_ms);
-  return absl::StrCat(
-      "; ", FormatBytes(doomed.disk_bytes), " of deleted objects become free within ",
-      absl::FormatDuration(absl::Seconds(wait_ms / 1000 + 1)), ", and at once with 'ballast free'");
+  return absl::StrCat("; ", FormatBytes(doomed.disk_bytes),
+                      " of deleted objects are being reclaimed");
 }
 
 std::vector<v1::ReplicaLocation> Leader::ReadableReplicas(ChunkHandle handle,

@@ -11,9 +11,11 @@
 #include "common/env/executor.h"
 #include "common/env/later.h"
 #include "services/master/fleet/fleet.h"
+#include "services/master/leader/census_queue.h"
 #include "services/master/leader/command_sender.h"
 #include "services/master/leader/copy_driver.h"
 #include "services/master/leader/deep_check.h"
+#include "services/master/leader/default_replicas_loop.h"
 #include "services/master/leader/expiry_loop.h"
 #include "services/master/leader/fsck.h"
 #include "services/master/leader/heartbeat_handler.h"
@@ -25,6 +27,7 @@
 #include "services/master/leader/shard_peers.h"
 #include "services/master/leader/shard_receiver.h"
 #include "services/master/leader/shard_sender.h"
+#include "services/master/leader/space_reclaimer.h"
 #include "services/master/maintenance/garbage_planner.h"
 #include "services/master/maintenance/location_planner.h"
 #include "services/master/metadata/machine_catalog.h"
@@ -121,6 +124,9 @@ class Leader final : public ChunkObserver {
   DeepCheck checks;
   MaintenanceReport report;
   Fsck fsck;
+  CensusQueue census;
+  DefaultReplicasLoop default_replicas;
+  SpaceReclaimer space;
   ExpiryLoop expiry;
   ShardSender sender;
   ShardReceiver receiver;

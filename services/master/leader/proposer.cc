@@ -10,6 +10,7 @@
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "services/master/metadata/growth.h"
+#include "services/master/metadata/replica_source.h"
 
 namespace ballast::master {
 namespace {
@@ -78,6 +79,8 @@ void Proposer::Propose(mlog::Command command, Done done) {
     Refuse(std::move(done), MakeError(detail, "too many commands wait for the log"));
     return;
   }
+  // While a raise is pending the log has the client retry, so that the source is recorded.
+  if (log_->state().feature_level_proposed < kReplicaSourceLevel) ClearReplicaSource(command);
   waiting_.push_back({std::move(command), std::move(done)});
   if (std::exchange(flush_posted_, true)) return;
   // Behind the turns that are queued already: their commands share the entry.

@@ -3,8 +3,10 @@ ballast_library(master_maintenance
   SOURCES
     balance_goal.cc
     command_ledger.cc
+    copy_census.cc
     copy_lanes.cc
     copy_scheduler.cc
+    default_replicas_planner.cc
     garbage_planner.cc
     loss_breaker.cc
     move_chooser.cc

@@ -51,6 +51,10 @@ void CopyPrecondition(const Request& request, Op& op) {
   }
 }
 
+ReplicaSource SourceOfRequested(uint32_t wanted_replicas) {
+  return wanted_replicas == 0 ? mlog::REPLICA_SOURCE_DEFAULT : mlog::REPLICA_SOURCE_EXPLICIT;
+}
+
 }  // namespace
 
 absl::StatusOr<MetadataList> CheckedMetadata(
@@ -107,6 +111,7 @@ mlog::Command ToCommand(ShardId shard, const v1::BeginWriteRequest& request, uin
   mlog::Command::BeginWrite& op = *command.mutable_begin_write();
   op.set_key(request.key());
   op.set_wanted_replicas(wanted);
+  op.set_replica_source(SourceOfRequested(request.wanted_replicas()));
   op.set_required_replicas(required);
   op.set_chunk_count(request.chunk_count());
   op.set_expiry_ms(context.draft_expiry_ms);
@@ -172,6 +177,16 @@ mlog::Command ToCommand(ShardId shard, const v1::SetReplicationRequest& request)
       Begin(shard, request.request(), mlog::Command::kSetReplication, WithoutIdentity(request));
   command.mutable_set_replication()->set_key(request.key());
   command.mutable_set_replication()->set_wanted_replicas(request.wanted_replicas());
+  command.mutable_set_replication()->set_replica_source(
+      SourceOfRequested(request.wanted_replicas()));
+  return command;
+}
+
+mlog::Command ToCommand(ShardId shard, const v1::SetReplicationRequest& request,
+                        const v1::Settings& settings) {
+  mlog::Command command = ToCommand(shard, request);
+  command.mutable_set_replication()->set_wanted_replicas(
+      ReplicasOf(request.wanted_replicas(), settings).wanted);
   return command;
 }
 
@@ -182,6 +197,7 @@ mlog::Command ToCommand(ShardId shard, const v1::BeginUploadRequest& request, ui
   mlog::Command::BeginUpload& op = *command.mutable_begin_upload();
   op.set_key(request.key());
   op.set_wanted_replicas(wanted);
+  op.set_replica_source(SourceOfRequested(request.wanted_replicas()));
   op.set_required_replicas(required);
   op.set_expiry_ms(request.keep_ms() == 0 ? kUploadKeepMsDefault : request.keep_ms());
   CopyMetadata(request.metadata(), *op.mutable_metadata());
@@ -228,7 +244,7 @@ mlog::Command ToCommand(const v1::BatchRequest::Operation& operation, uint32_t s
     case Operation::kCommitObject:
       return ToCommand(of_key(operation.commit_object()), operation.commit_object(), context);
     case Operation::kSetReplication:
-      return ToCommand(of_key(operation.set_replication()), operation.set_replication());
+      return ToCommand(of_key(operation.set_replication()), operation.set_replication(), settings);
     case Operation::kGetObject:
     case Operation::kStatObject:
     case Operation::OP_NOT_SET:

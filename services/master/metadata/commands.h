@@ -56,6 +56,9 @@ mlog::Command ToCommand(ShardId shard, const v1::CommitObjectRequest& request,
                         const CommandContext& context);
 mlog::Command ToCommand(ShardId shard, const v1::AbortWriteRequest& request);
 mlog::Command ToCommand(ShardId shard, const v1::SetReplicationRequest& request);
+// Also for requests with follow_default.
+mlog::Command ToCommand(ShardId shard, const v1::SetReplicationRequest& request,
+                        const v1::Settings& settings);
 mlog::Command ToCommand(ShardId shard, const v1::BeginUploadRequest& request, uint32_t wanted,
                         uint32_t required, const CommandContext& context);
 mlog::Command ToCommand(ShardId shard, const v1::FinishPartRequest& request,

@@ -173,6 +173,7 @@ mlog::Draft DraftTable::ToProto(const Draft& draft) {
   proto.set_draft_id(draft.id.value());
   proto.set_key(draft.key);
   proto.set_wanted_replicas(draft.wanted_replicas);
+  proto.set_replica_source(draft.replica_source);
   proto.set_required_replicas(draft.required_replicas);
   proto.set_renewed_ms(draft.renewed_ms);
   proto.set_expiry_ms(draft.expiry_ms);
@@ -214,13 +215,15 @@ bool DraftTable::Import(const mlog::Draft& proto, uint64_t allocated_mark, Chunk
   if (!drafts_.empty() && drafts_.rbegin()->first >= id) return false;
   if (drafts_.size() >= kDraftsPerShardMax || !ValidateKey(proto.key()).ok() ||
       proto.required_replicas() == 0 || proto.required_replicas() > proto.wanted_replicas() ||
-      proto.wanted_replicas() > kReplicasMax || !IsUploadSound(proto)) {
+      proto.wanted_replicas() > kReplicasMax || !IsUploadSound(proto) ||
+      !mlog::ReplicaSource_IsValid(proto.replica_source())) {
     return false;
   }
   Draft fresh;
   fresh.id = id;
   fresh.key = proto.key();
   fresh.wanted_replicas = proto.wanted_replicas();
+  fresh.replica_source = proto.replica_source();
   fresh.required_replicas = proto.required_replicas();
   fresh.renewed_ms = proto.renewed_ms();
   fresh.expiry_ms = proto.expiry_ms();

@@ -14,6 +14,7 @@
 #include "common/types/ids.h"
 #include "services/master/metadata/chunk_table.h"
 #include "services/master/metadata/object_table.h"
+#include "services/master/metadata/replica_source.h"
 #include "services/master/metadata/results.h"
 #include "services/master/metadata/runs.h"
 
@@ -35,6 +36,7 @@ class Draft {
   std::string key;
   uint32_t wanted_replicas = 0;
   uint32_t required_replicas = 0;
+  ReplicaSource replica_source = {};
   uint64_t renewed_ms = 0;  // group time
   uint64_t expiry_ms = 0;   // unrenewed for so long: may be ended
 

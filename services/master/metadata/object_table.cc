@@ -21,6 +21,7 @@ ObjectRecord::ObjectRecord(const ObjectFacts& facts) {
   header.run_count = facts.is_inline ? 0 : static_cast<uint32_t>(facts.chunks.size());
   header.key_bytes = static_cast<uint16_t>(facts.key.size());
   header.wanted_replicas = static_cast<uint8_t>(facts.wanted_replicas);
+  header.replica_source = static_cast<uint8_t>(facts.replica_source);
   header.is_inline = facts.is_inline;
   for (const auto& [name, value] : facts.metadata) {
     header.metadata_bytes +=
@@ -91,17 +92,20 @@ const ObjectRecord* ObjectTable::Find(absl::string_view key) const {
 
 std::optional<ObjectRecord> ObjectTable::Put(ObjectRecord record) {
   Keep(record.key());
+  Tally(record, 1);
   const auto it = state_->objects.lower_bound(record.key());
   if (it == End() || it->key() != record.key()) {
     state_->objects.insert(it, std::move(record));
     return std::nullopt;
   }
+  Tally(*it, -1);
   std::swap(const_cast<ObjectRecord&>(*it), record);  // the key, and so the order, stays
   return record;
 }
 
 void ObjectTable::Append(ObjectRecord record) {
   Keep(record.key());
+  Tally(record, 1);
   state_->objects.insert(state_->objects.end(), std::move(record));
 }
 
@@ -109,19 +113,44 @@ bool ObjectTable::Erase(absl::string_view key) {
   Keep(key);
   const auto it = state_->objects.find(key);
   if (it == End()) return false;
+  Tally(*it, -1);
   state_->objects.erase(it);
   return true;
 }
 
 bool ObjectTable::SetWanted(absl::string_view key, uint32_t wanted_replicas) {
+  const ObjectRecord* const record = Find(key);
+  return record != nullptr && SetWanted(key, wanted_replicas, record->replica_source());
+}
+
+bool ObjectTable::SetWanted(absl::string_view key, uint32_t wanted_replicas, ReplicaSource source) {
   Keep(key);
   const auto it = state_->objects.find(key);
   if (it == End()) return false;
   CHECK(!it->is_inline());
+  Tally(*it, -1);
   // The order is by key, so what else a record says may change in its place.
-  reinterpret_cast<ObjectRecord::Header*>(it->block_)->wanted_replicas =
-      static_cast<uint8_t>(wanted_replicas);
+  auto& header = *reinterpret_cast<ObjectRecord::Header*>(it->block_);
+  header.wanted_replicas = static_cast<uint8_t>(wanted_replicas);
+  header.replica_source = static_cast<uint8_t>(source);
+  Tally(*it, 1);
   return true;
+}
+
+void ObjectTable::Tally(const ObjectRecord& record, int change) {
+  if (record.is_inline()) return;
+  const auto it =
+      state_->chunked.try_emplace({record.replica_source(), record.wanted_replicas()}).first;
+  it->second += change;
+  if (it->second == 0) state_->chunked.erase(it);
+}
+
+uint64_t ObjectTable::CountChangedBy(const DefaultReplicas& setting) const {
+  uint64_t changed = 0;
+  for (const auto& [kind, count] : state_->chunked) {
+    if (setting.For(kind.first, kind.second) != kind.second) changed += count;
+  }
+  return changed;
 }
 
 ObjectTable::Set::const_iterator ObjectTable::Start(absl::string_view prefix,

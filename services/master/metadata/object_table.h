@@ -14,6 +14,7 @@
 #include "absl/types/span.h"
 #include "common/base/crc32c.h"
 #include "common/types/ids.h"
+#include "services/master/metadata/replica_source.h"
 #include "services/master/metadata/runs.h"
 
 namespace ballast::master {
@@ -34,6 +35,7 @@ struct ObjectFacts {
   uint32_t wanted_replicas = 0;  // chunked: 1..5
   Runs chunks;                   // chunked: in object order; none if size_bytes is 0
   MetadataList metadata;
+  ReplicaSource replica_source = {};  // chunked
 };
 
 // One generation of an object: immutable but for the replicas wanted, packed into a single block of
@@ -56,6 +58,9 @@ class ObjectRecord {
   uint64_t modified_unix_ms() const { return header().modified_unix_ms; }
   bool is_inline() const { return header().is_inline; }
   uint32_t wanted_replicas() const { return header().wanted_replicas; }
+  ReplicaSource replica_source() const {
+    return static_cast<ReplicaSource>(header().replica_source);
+  }
   absl::string_view inline_data() const;
   absl::Span<const Run> chunks() const;
   uint64_t chunk_count() const { return CountOf(chunks()); }
@@ -83,7 +88,8 @@ class ObjectRecord {
     uint32_t run_count;
     uint32_t metadata_bytes;
     uint16_t key_bytes;
-    uint8_t wanted_replicas;
+    uint8_t wanted_replicas : 4;
+    uint8_t replica_source : 4;
     bool is_inline;
   };
   const Header& header() const { return *reinterpret_cast<const Header*>(block_); }
@@ -117,6 +123,12 @@ class ObjectTable {
 
   // Changes the replicas wanted of an object that is not inline; false if there is no such object.
   bool SetWanted(absl::string_view key, uint32_t wanted_replicas);
+  bool SetWanted(absl::string_view key, uint32_t wanted_replicas, ReplicaSource source);
+
+  // Both take constant time.
+  bool all_inline() const { return state_->chunked.empty(); }
+  // The number of objects whose wanted replicas `setting` would change.
+  uint64_t CountChangedBy(const DefaultReplicas& setting) const;
 
   // fn(const ObjectRecord&) -> bool, in key order, for keys > `after` that start with `prefix`,
   // until fn returns false.
@@ -146,9 +158,12 @@ class ObjectTable {
   struct State {
     Set objects;
     std::vector<ObjectCut*> cuts;
+    // Objects that are not inline, by source and wanted replicas; no count is 0.
+    std::map<std::pair<ReplicaSource, uint32_t>, uint64_t> chunked;
   };
   // To be called before anything at `key` changes: whoever reads the table as it was keeps that.
   void Keep(absl::string_view key);
+  void Tally(const ObjectRecord& record, int change);
 
   std::shared_ptr<State> state_ = std::make_shared<State>();  // cuts may outlive the table
 };

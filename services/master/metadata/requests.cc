@@ -294,6 +294,11 @@ absl::Status Check(const v1::ListUploadsRequest& request) {
 absl::Status Check(const v1::SetReplicationRequest& request, uint32_t shard_count) {
   RETURN_IF_ERROR(ValidateKey(request.key()));
   RETURN_IF_ERROR(CheckIdentity(request.request(), ShardOfKey(request.key(), shard_count)));
+  if (request.follow_default()) {
+    return request.wanted_replicas() == 0
+               ? absl::OkStatus()
+               : InvalidArgument("give wanted_replicas or follow_default, not both");
+  }
   if (request.wanted_replicas() == 0 || request.wanted_replicas() > kReplicasMax) {
     return InvalidArgument("wanted_replicas is not 1..5");
   }
@@ -306,6 +311,9 @@ void FillInfo(const ObjectRecord& object, v1::ObjectInfo& info) {
   info.set_size_bytes(object.size_bytes());
   info.set_crc32c(object.crc32c().value);
   info.set_wanted_replicas(object.wanted_replicas());
+  info.set_follows_default_replicas(object.replica_source() ==
+                                    v1::master_log::REPLICA_SOURCE_DEFAULT);
+  info.set_explicit_replicas(object.replica_source() == v1::master_log::REPLICA_SOURCE_EXPLICIT);
   info.set_chunk_count(static_cast<uint32_t>(object.chunk_count()));
   info.set_is_inline(object.is_inline());
   info.set_modified_unix_ms(object.modified_unix_ms());

@@ -123,9 +123,10 @@ mlog::Result Shard::Execute(const mlog::Command& command, uint64_t now_ms) {
       return EndTrim(command.finish_trim().handle(), command.finish_trim().server_index(), true);
     case mlog::Command::kSetReplication:
       return SetReplication(command.set_replication());
+    case mlog::Command::kFollowDefaultReplicas:
+      return FollowDefaultReplicas(command.follow_default_replicas());
     case mlog::Command::kSkipHandles:
       return SkipHandles(ChunkHandle(command.skip_handles().seen_handle()));
-    case mlog::Command::kFollowDefaultReplicas:
     case mlog::Command::kApplyConfiguration:
     case mlog::Command::kReceiveShard:
     case mlog::Command::kReplayCommands:

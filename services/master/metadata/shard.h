@@ -103,6 +103,10 @@ class Shard {
   const DoomedList& doomed() const { return doomed_; }
   const SessionTable& sessions() const { return sessions_; }
   const TrimSet& trims() const { return trims_; }
+  // How default_replicas of the registry with this version applies here.
+  DefaultReplicas DefaultOf(uint32_t default_replicas, uint64_t registry_version) const {
+    return {default_replicas, registry_version >= followed_registry_version_};
+  }
   // Sequences 1..mark have been given out.
   uint64_t allocated_mark() const { return allocated_mark_; }
   uint64_t last_generation() const { return last_generation_; }
@@ -167,6 +171,9 @@ class Shard {
   mlog::Result CommitUpload(const Draft& upload, const mlog::Command::Commit& op, uint64_t now_ms);
   void EndParts(DraftId upload);
   mlog::Result SetReplication(const mlog::Command::SetReplication& op);
+  mlog::Result FollowDefaultReplicas(const mlog::Command::FollowDefaultReplicas& op);
+  void SetWanted(const ObjectRecord& object, uint32_t wanted_replicas, ReplicaSource source);
+  ReplicaSource SourceOnCommit(const Draft& draft, const mlog::Command::Commit& op) const;
   mlog::Result UpdateLocations(const mlog::Command::UpdateLocations& op);
   mlog::Result Trim(const mlog::Command::Trim& op);
   mlog::Result EndTrim(uint64_t handle, uint32_t server_index, bool gone);
@@ -198,6 +205,9 @@ class Shard {
   // Of what begins a write.
   template <typename Op>
   static absl::Status CheckReplicaCounts(const Op& op) {
+    if (!mlog::ReplicaSource_IsValid(op.replica_source())) {
+      return InvalidArgument("replica_source is unknown");
+    }
     if (op.wanted_replicas() == 0 || op.wanted_replicas() > kReplicasMax) {
       return InvalidArgument("wanted_replicas is not 1..5");
     }
@@ -227,6 +237,7 @@ class Shard {
   ConfigVersion acquired_version_;
   uint64_t allocated_mark_ = 0;
   uint64_t last_draft_ = 0;
+  uint64_t followed_registry_version_ = 0;
   uint64_t last_session_ = 0;
   uint64_t last_generation_ = 0;
   uint64_t quarantined_below_ = 0;

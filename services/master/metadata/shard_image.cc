@@ -34,6 +34,7 @@ std::unique_ptr<ShardPieces> Shard::BeginImage(const ImageStamp& stamp) const {
   header.set_acquired_config_version(acquired_version_.value());
   header.set_allocated_mark(allocated_mark_);
   header.set_last_draft(last_draft_);
+  header.set_followed_registry_version(followed_registry_version_);
   header.set_last_session(last_session_);
   header.set_last_generation(last_generation_);
   header.set_quarantined_below(quarantined_below_);
@@ -129,6 +130,7 @@ absl::StatusOr<Shard::ImageStamp> Shard::Importer::ImportHeader(const mlog::Imag
   shard_.acquired_version_ = ConfigVersion(header.acquired_config_version());
   shard_.allocated_mark_ = header.allocated_mark();
   shard_.last_draft_ = header.last_draft();
+  shard_.followed_registry_version_ = header.followed_registry_version();
   shard_.last_session_ = header.last_session();
   shard_.last_generation_ = header.last_generation();
   shard_.quarantined_below_ = header.quarantined_below();
@@ -158,6 +160,7 @@ bool Shard::Importer::ImportObject(const mlog::Object& proto) {
   if (proto.generation() == 0 || proto.generation() > shard_.last_generation_) return false;
   absl::StatusOr<MetadataList> metadata = CheckedMetadata(proto.metadata());
   if (!metadata.ok()) return false;
+  if (!mlog::ReplicaSource_IsValid(proto.replica_source())) return false;
   if (proto.is_inline()) {
     if (proto.inline_data().size() > kInlineBytesMax ||
         proto.inline_data().size() != proto.size_bytes() ||
@@ -179,6 +182,7 @@ bool Shard::Importer::ImportObject(const mlog::Object& proto) {
   facts.is_inline = proto.is_inline();
   facts.inline_data = proto.inline_data();
   facts.wanted_replicas = proto.wanted_replicas();
+  facts.replica_source = proto.replica_source();
   uint64_t count = 0;
   for (const mlog::Run& run : proto.chunks()) {
     if (run.count() == 0 || run.count() > kChunksPerObjectMax - count) return false;

@@ -18,6 +18,7 @@ void ExportObject(const ObjectRecord& record, mlog::Object& out) {
   out.set_size_bytes(record.size_bytes());
   out.set_crc32c(record.crc32c().value);
   out.set_wanted_replicas(record.wanted_replicas());
+  out.set_replica_source(record.replica_source());
   out.set_modified_unix_ms(record.modified_unix_ms());
   ToProtos(record.metadata(), *out.mutable_metadata());
   out.set_is_inline(record.is_inline());

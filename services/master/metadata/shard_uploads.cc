@@ -40,6 +40,7 @@ mlog::Result Shard::BeginUpload(const mlog::Command::BeginUpload& op, uint64_t n
   fresh.id = DraftId(ChunkHandle(id_, ++last_draft_).value());
   fresh.key = op.key();
   fresh.wanted_replicas = op.wanted_replicas();
+  fresh.replica_source = op.replica_source();
   fresh.required_replicas = op.required_replicas();
   fresh.renewed_ms = now_ms;
   fresh.expiry_ms = op.expiry_ms();
@@ -108,6 +109,7 @@ mlog::Result Shard::CommitUpload(const Draft& upload, const mlog::Command::Commi
   facts.key = op.key();
   facts.modified_unix_ms = op.modified_unix_ms();
   facts.wanted_replicas = upload.wanted_replicas;
+  facts.replica_source = upload.replica_source;
   facts.metadata = *std::move(metadata);
   for (const uint64_t number : named) EndDraft(DraftId(number), /*keep_chunks=*/true);
   EndDraft(upload.id, /*keep_chunks=*/false);

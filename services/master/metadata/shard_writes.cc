@@ -74,6 +74,7 @@ mlog::Result Shard::BeginWrite(const mlog::Command::BeginWrite& op, uint64_t now
   fresh.id = DraftId(ChunkHandle(id_, ++last_draft_).value());
   fresh.key = op.key();
   fresh.wanted_replicas = op.wanted_replicas();
+  fresh.replica_source = op.replica_source();
   fresh.required_replicas = op.required_replicas();
   fresh.renewed_ms = now_ms;
   fresh.expiry_ms = op.expiry_ms();
@@ -192,10 +193,23 @@ mlog::Result Shard::Commit(const mlog::Command::Commit& op, uint64_t now_ms) {
   facts.crc32c = Crc32c{op.crc32c()};
   facts.modified_unix_ms = op.modified_unix_ms();
   facts.wanted_replicas = draft->wanted_replicas;
+  facts.replica_source = SourceOnCommit(*draft, op);
   facts.chunks = draft->PrefixRuns();
   facts.metadata = *std::move(metadata);
   EndDraft(id, /*keep_chunks=*/true);
   return Install(std::move(facts), op.grace_ms(), now_ms);
+}
+
+// Clients change an object's metadata by rewriting it with the count that it has. That is no
+// request for this count, so an unrecorded source stays unrecorded.
+ReplicaSource Shard::SourceOnCommit(const Draft& draft, const mlog::Command::Commit& op) const {
+  const ObjectRecord* const old = op.has_if_generation_match() ? objects_.Find(op.key()) : nullptr;
+  const bool rewrites_unrecorded =
+      old != nullptr && draft.replica_source == mlog::REPLICA_SOURCE_EXPLICIT &&
+      old->replica_source() == mlog::REPLICA_SOURCE_UNSPECIFIED &&
+      old->wanted_replicas() == draft.wanted_replicas && old->size_bytes() == op.size_bytes() &&
+      old->crc32c() == Crc32c{op.crc32c()};
+  return rewrites_unrecorded ? mlog::REPLICA_SOURCE_UNSPECIFIED : draft.replica_source;
 }
 
 mlog::Result Shard::SetReplication(const mlog::Command::SetReplication& op) {
@@ -203,16 +217,41 @@ mlog::Result Shard::SetReplication(const mlog::Command::SetReplication& op) {
   if (op.wanted_replicas() == 0 || op.wanted_replicas() > kReplicasMax) {
     return Refusal(v1::REASON_INVALID_ARGUMENT, "wanted_replicas is not 1..5");
   }
+  if (!mlog::ReplicaSource_IsValid(op.replica_source())) {
+    return Refusal(v1::REASON_INVALID_ARGUMENT, "replica_source is unknown");
+  }
   const ObjectRecord* object = objects_.Find(op.key());
   if (object == nullptr) return Refusal(v1::REASON_OBJECT_NOT_FOUND, "no such object");
   if (object->is_inline()) {
     return Refusal(v1::REASON_OBJECT_INLINE, "the object is inline: its copies are the group's");
   }
-  for (const Run& run : object->chunks()) {
-    chunks_.SetWanted(run.first, run.first + run.count, op.wanted_replicas());
-  }
-  objects_.SetWanted(op.key(), op.wanted_replicas());
+  SetWanted(*object, op.wanted_replicas(), op.replica_source());
   return {};
+}
+
+mlog::Result Shard::FollowDefaultReplicas(const mlog::Command::FollowDefaultReplicas& op) {
+  if (op.default_replicas() == 0 || op.default_replicas() > kReplicasMax) {
+    return Refusal(v1::REASON_INVALID_ARGUMENT, "default_replicas is not 1..5");
+  }
+  if (static_cast<size_t>(op.keys_size()) > kFollowKeysMax) {
+    return Refusal(v1::REASON_INVALID_ARGUMENT, "more than 256 keys");
+  }
+  const DefaultReplicas setting = DefaultOf(op.default_replicas(), op.registry_version());
+  followed_registry_version_ = std::max(followed_registry_version_, op.registry_version());
+  for (const std::string& key : op.keys()) {
+    const ObjectRecord* const object = objects_.Find(key);
+    if (object == nullptr) continue;
+    const uint32_t wanted = setting.For(object->replica_source(), object->wanted_replicas());
+    if (wanted != object->wanted_replicas()) SetWanted(*object, wanted, object->replica_source());
+  }
+  return {};
+}
+
+void Shard::SetWanted(const ObjectRecord& object, uint32_t wanted_replicas, ReplicaSource source) {
+  for (const Run& run : object.chunks()) {
+    chunks_.SetWanted(run.first, run.end(), wanted_replicas);
+  }
+  objects_.SetWanted(object.key(), wanted_replicas, source);
 }
 
 void Shard::EndDraft(DraftId id, bool keep_chunks) {

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/master/leader/space_reclaimer.h"
+
+#include <algorithm>
+
+#include "absl/algorithm/container.h"
+#include "common/base/log.h"
+#include "services/master/leader/leader.h"
+#include "services/master/leader/shorten_grace.h"
+
+namespace ballast::master {
+
+void SpaceReclaimer::Reclaim() {
+  if (logging_) return;
+  const MasterMachine::Doomed doomed = leader_.machine().SumDoomed();
+  if (doomed.handles == 0) return;
+  if (!InProgress()) LogInfo("master.reclaiming_space", {{"bytes", doomed.disk_bytes}});
+  logging_ = true;
+  ShortenGrace(leader_.machine(), leader_.proposer(), 0, life_.Guard([this](const absl::Status&) {
+    logging_ = false;  // after a failure the writer's next attempt starts again
+    last_progress_ = leader_.Now();
+  }));
+}
+
+void SpaceReclaimer::OnPlacement(absl::Span<const PlacementCandidate> candidates,
+                                 const ChunksToPlace& write) {
+  const auto with_space = absl::c_count_if(candidates, [&](const PlacementCandidate& candidate) {
+    const auto& available = leader_.fleet.FindReport(candidate.server)->available_bytes;
+    return std::min(candidate.free_bytes, available.value_or(candidate.free_bytes)) >=
+           write.chunk_bytes;
+  });
+  if (static_cast<size_t>(with_space) <
+      std::min<size_t>(write.wanted_replicas, candidates.size())) {
+    Reclaim();
+  }
+}
+
+void SpaceReclaimer::OnProgress() {
+  if (InProgress()) last_progress_ = leader_.Now();
+}
+
+bool SpaceReclaimer::InProgress() const {
+  // A chunk server takes up to one interval to measure its file system and another to report it.
+  const absl::Duration report_delay = leader_.fleet.liveness.limits().interval * 2;
+  return logging_ || (last_progress_.has_value() && leader_.Now() - *last_progress_ < report_delay);
+}
+
+}  // namespace ballast::master

@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <optional>
+
+#include "absl/types/span.h"
+#include "common/base/steady_time.h"
+#include "common/env/later.h"
+#include "services/master/fleet/placement.h"
+
+namespace ballast::master {
+
+class Leader;
+
+// Ends the grace period of deleted objects when writes need their space, and knows whether space
+// is still being freed. Expiry and garbage collection do the deleting.
+//
+// Concurrency: everything on the executor.
+class SpaceReclaimer {
+ public:
+  explicit SpaceReclaimer(Leader& leader) : leader_(leader) {}
+
+  // Starts if there are deleted objects.
+  void Reclaim();
+  // Starts if lack of space would cost this write a replica.
+  void OnPlacement(absl::Span<const PlacementCandidate> candidates, const ChunksToPlace& write);
+  // A garbage replica is being deleted.
+  void OnProgress();
+
+  // True from the start until heartbeats have had time to report the last deletion.
+  bool InProgress() const;
+
+ private:
+  Leader& leader_;
+  bool logging_ = false;  // ShortenGrace is running
+  std::optional<SteadyTime> last_progress_;
+  Lifetime life_;
+};
+
+}  // namespace ballast::master

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/master/maintenance/default_replicas_planner.h"
+
+namespace ballast::master {
+
+std::optional<mlog::Command> DefaultReplicasPlanner::Plan(const MasterMachine& machine,
+                                                          const v1::Registry& registry,
+                                                          size_t visits_max) {
+  const uint32_t shard_count = machine.shard_count();
+  for (uint32_t seen = 0; seen < shard_count; ++seen, NextShard(shard_count)) {
+    const Shard* const shard = machine.FindShard(shard_);
+    if (shard == nullptr || !shard->owned()) continue;
+    const DefaultReplicas setting =
+        shard->DefaultOf(registry.settings().default_replicas(), registry.version());
+    if (shard->objects().CountChangedBy(setting) == 0) continue;
+
+    mlog::Command command;
+    command.set_shard(shard_.value());
+    mlog::Command::FollowDefaultReplicas& op = *command.mutable_follow_default_replicas();
+    op.set_default_replicas(setting.count);
+    op.set_registry_version(registry.version());
+    size_t visits = 0;
+    for (auto it = shard->objects().Start("", after_); it != shard->objects().End(); ++it) {
+      if (setting.For(it->replica_source(), it->wanted_replicas()) != it->wanted_replicas()) {
+        op.add_keys(std::string(it->key()));
+        visits += it->chunk_count();
+      }
+      if (++visits >= visits_max || static_cast<size_t>(op.keys_size()) == kFollowKeysMax) {
+        after_ = std::string(it->key());
+        return command;
+      }
+    }
+    NextShard(shard_count);
+    return command;
+  }
+  return std::nullopt;
+}
+
+void DefaultReplicasPlanner::NextShard(uint32_t shard_count) {
+  shard_ = ShardId((shard_.value() + 1) % shard_count);
+  after_.clear();
+}
+
+}  // namespace ballast::master

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+
+#include "common/types/feature_level.h"
+#include "protos/master_log.pb.h"
+
+// How objects follow the setting default_replicas. Part of the log's meaning: never to be changed.
+
+namespace ballast::master {
+
+using ReplicaSource = v1::master_log::ReplicaSource;
+
+// The log records replica sources from this level on.
+inline constexpr FeatureLevel kReplicaSourceLevel = 1;
+// Keys in one FollowDefaultReplicas command.
+inline constexpr size_t kFollowKeysMax = 256;
+
+// The setting, as it applies to one shard.
+struct DefaultReplicas {
+  uint32_t count = 0;
+  bool may_lower = true;  // false: the shard has followed a newer setting
+
+  // The number of replicas for an object that now wants `wanted`; 0, an inline object's, stays 0.
+  uint32_t For(ReplicaSource source, uint32_t wanted) const {
+    if (wanted == 0 || source == v1::master_log::REPLICA_SOURCE_EXPLICIT) return wanted;
+    return source == v1::master_log::REPLICA_SOURCE_DEFAULT && may_lower ? count
+                                                                         : std::max(wanted, count);
+  }
+};
+
+// Makes a client's command fit for a log below kReplicaSourceLevel.
+inline void ClearReplicaSource(v1::master_log::Command& command) {
+  if (command.has_begin_write()) command.mutable_begin_write()->clear_replica_source();
+  if (command.has_begin_upload()) command.mutable_begin_upload()->clear_replica_source();
+  if (command.has_set_replication()) command.mutable_set_replication()->clear_replica_source();
+}
+
+}  // namespace ballast::master
