@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/space_wait.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
@@ -102,7 +103,7 @@ absl::Status DraftWriter::Begin() {
     request.add_avoid_server_ids(std::move(id));
   }
   ASSIGN_OR_RETURN(const auto response,
-                   metadata_.Mutate<v1::BeginWriteResponse>(std::move(request), Control()));
+                   MutateWaitingForSpace<v1::BeginWriteResponse>(metadata_, request, Control()));
   draft_id_ = response.draft_id();
   required_replicas_ = std::max(response.required_replicas(), 1u);
   wanted_replicas_ = response.wanted_replicas();
@@ -155,7 +156,10 @@ void DraftWriter::WorkerMain() {
     if (*job == nullptr) {
       break;
     }
-    const absl::Status stored = StoreChunk(**job);
+    absl::Status stored = StoreChunk(**job);
+    for (SpaceWait wait(metadata_, &stop_); !stored.ok() && wait.ShouldRetry(stored);) {
+      stored = StoreChunk(**job);
+    }
     if (!stored.ok()) {
       Fail(stored);
       break;
@@ -183,7 +187,7 @@ void DraftWriter::RenewUntilWorkersEnd() {
         continue;
       }
     }
-    const auto renewed = Allocate(0, {});
+    const auto renewed = Allocate(0, chunk_bytes_, {});
     if (!renewed.ok()) {
       Fail(renewed.status());
     }
@@ -223,7 +227,7 @@ absl::Status DraftWriter::StoreChunk(Job& job) {
         sources.pointer_begin(), sources.pointer_end(),
         [&](const v1::ReplicaLocation* s) { return !Contains(avoid, s->server_id()); });
     absl::Status failed;
-    const auto placement = TakePlacement(avoid);
+    const auto placement = TakePlacement(job.length_bytes, avoid);
     if (placement.ok() && placement->servers().empty()) {
       return absl::InternalError("the master placed a chunk on no server");
     }
@@ -394,7 +398,7 @@ absl::Status DraftWriter::SealAndCommit(v1::SealChunksRequest seal,
 // --- handles ---------------------------------------------------------------------------------
 
 absl::StatusOr<v1::ChunkPlacement> DraftWriter::TakePlacement(
-    const std::vector<std::string>& avoid) {
+    uint64_t length_bytes, const std::vector<std::string>& avoid) {
   uint32_t count = 1;
   {
     absl::MutexLock lock(&mu_);
@@ -411,7 +415,7 @@ absl::StatusOr<v1::ChunkPlacement> DraftWriter::TakePlacement(
           ChunksLeftAtMost(), static_cast<uint64_t>(options_.puts_in_flight - 1)));
     }
   }
-  ASSIGN_OR_RETURN(auto fresh, Allocate(count, avoid));
+  ASSIGN_OR_RETURN(auto fresh, Allocate(count, count == 1 ? length_bytes : chunk_bytes_, avoid));
   if (fresh.empty()) {
     return absl::InternalError("the master allocated no chunk");
   }
@@ -423,11 +427,11 @@ absl::StatusOr<v1::ChunkPlacement> DraftWriter::TakePlacement(
 }
 
 absl::StatusOr<std::vector<v1::ChunkPlacement>> DraftWriter::Allocate(
-    uint32_t count, const std::vector<std::string>& avoid) {
+    uint32_t count, uint64_t length_bytes, const std::vector<std::string>& avoid) {
   v1::AllocateChunksRequest request;
   request.set_draft_id(draft_id_);
   request.set_chunk_count(count);
-  request.set_chunk_bytes(static_cast<uint32_t>(chunk_bytes_));
+  request.set_chunk_bytes(static_cast<uint32_t>(length_bytes));
   for (const std::string& id : avoid) {
     request.add_avoid_server_ids(id);
   }

@@ -108,8 +108,9 @@ class DraftWriter {
   absl::Status SealAndCommit(v1::SealChunksRequest seal, const ChunkWriteResult& result);
 
   // A handle nobody used, on servers other than `avoid` as far as there are others.
-  absl::StatusOr<v1::ChunkPlacement> TakePlacement(const std::vector<std::string>& avoid);
-  absl::StatusOr<std::vector<v1::ChunkPlacement>> Allocate(uint32_t count,
+  absl::StatusOr<v1::ChunkPlacement> TakePlacement(uint64_t length_bytes,
+                                                   const std::vector<std::string>& avoid);
+  absl::StatusOr<std::vector<v1::ChunkPlacement>> Allocate(uint32_t count, uint64_t length_bytes,
                                                            const std::vector<std::string>& avoid);
   // The chain of a placement: without servers to avoid, if enough others are left; else without
   // those that failed this very chunk; else all of it.

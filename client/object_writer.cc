@@ -6,6 +6,7 @@
 #include "absl/container/flat_hash_set.h"
 #include "absl/strings/str_cat.h"
 #include "client/draft_writer.h"
+#include "client/space_wait.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "common/types/key.h"
@@ -101,8 +102,8 @@ absl::StatusOr<PutResult> ObjectWriter::PutInline(const std::string& key, const 
   request.set_crc32c(result.crc32c.value);
   AddPrecondition(put, request);
   AddMetadata(put, request);
-  ASSIGN_OR_RETURN(const auto response, metadata_.Mutate<v1::PutInlineResponse>(
-                                            std::move(request), CallControl{put.cancel, {}}));
+  ASSIGN_OR_RETURN(const auto response, MutateWaitingForSpace<v1::PutInlineResponse>(
+                                            metadata_, request, CallControl{put.cancel, {}}));
   if (put.progress != nullptr) {
     put.progress->bytes_done = value.size();
   }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "client/draft_writer.h"
+#include "client/space_wait.h"
 #include "common/base/status_macros.h"
 
 namespace ballast::client {
@@ -25,8 +26,8 @@ absl::StatusOr<uint64_t> Uploads::Begin(const std::string& key, const UploadOpti
   request.set_wanted_replicas(upload.replicas);
   request.set_keep_ms(static_cast<uint64_t>(absl::ToInt64Milliseconds(upload.keep)));
   AddMetadata(upload.metadata, request);
-  ASSIGN_OR_RETURN(const auto response, metadata_.Mutate<v1::BeginUploadResponse>(
-                                            std::move(request), CallControl{upload.cancel, {}}));
+  ASSIGN_OR_RETURN(const auto response, MutateWaitingForSpace<v1::BeginUploadResponse>(
+                                            metadata_, request, CallControl{upload.cancel, {}}));
   return response.upload_id();
 }
 

@@ -11,6 +11,7 @@
 #include "absl/strings/str_format.h"
 #include "client/cli/command.h"
 #include "client/cli/group_text.h"
+#include "client/cli/server_lookup.h"
 #include "client/cli/server_names.h"
 #include "client/cli/text_output.h"
 #include "client/cli/verbs.h"
@@ -57,7 +58,7 @@ absl::Status RunFsck(Command& command) {
       return absl::InvalidArgumentError("--purge CHUNK needs 16 hexadecimal digits and --server");
     }
     ASSIGN_OR_RETURN(const v1::RegisteredServer server,
-                     FindServer(registry, command.options.servers.front()));
+                     LookUpServer(command, registry, command.options.servers.front()));
     RETURN_IF_ERROR(command.client->maintenance().PurgeQuarantined(handle, server.server_id(),
                                                                    command.control()));
     return PrintEither(command, "{}", "ordered to be deleted\n");
@@ -214,9 +215,9 @@ absl::Status RunExplain(Command& command) {
   v1::ExplainRequest request;
   uint64_t handle = 0;
   ASSIGN_OR_RETURN(const v1::Registry registry, command.client->Registry(&command.cancel));
-  const auto server = FindServer(registry, what);
-  if (server.ok()) {
-    request.set_server_id(server->server_id());
+  if (!MatchServers(registry, what).empty()) {
+    ASSIGN_OR_RETURN(const v1::RegisteredServer server, LookUpServer(command, registry, what));
+    request.set_server_id(server.server_id());
   } else if (what.size() == kHandleDigits && absl::SimpleHexAtoi(what, &handle)) {
     request.set_handle(handle);
   } else {

@@ -37,7 +37,11 @@ struct CliOptions {
   uint64_t offset_bytes = 0;
   std::optional<uint64_t> length_bytes;
   bool spread = false;
-  bool recursive = false;  // put, get: `file` is a folder
+  bool recursive = false;      // put, get: `file` is a folder
+  bool key_is_prefix = false;  // replicas
+
+  // status
+  bool check = false;
 
   // rm
   std::vector<std::string> keys;

@@ -98,15 +98,19 @@ Json Object(const v1::ObjectInfo& object) {
   for (const v1::UserMetadata& entry : object.metadata()) {
     metadata[entry.name()] = entry.value();
   }
-  return {{"key", object.key()},
-          {"generation", object.generation()},
-          {"size_bytes", object.size_bytes()},
-          {"crc32c", Hex(object.crc32c())},
-          {"inline", object.is_inline()},
-          {"chunk_count", object.chunk_count()},
-          {"wanted_replicas", object.wanted_replicas()},
-          {"modified_unix_ms", object.modified_unix_ms()},
-          {"metadata", metadata}};
+  Json json = {{"key", object.key()},
+               {"generation", object.generation()},
+               {"size_bytes", object.size_bytes()},
+               {"crc32c", Hex(object.crc32c())},
+               {"inline", object.is_inline()},
+               {"chunk_count", object.chunk_count()},
+               {"wanted_replicas", object.wanted_replicas()},
+               {"modified_unix_ms", object.modified_unix_ms()},
+               {"metadata", metadata}};
+  if (object.follows_default_replicas() || object.explicit_replicas()) {
+    json["replica_source"] = object.explicit_replicas() ? "explicit" : "default";
+  }
+  return json;
 }
 
 Json Server(const ServerView& view) {
@@ -193,6 +197,14 @@ std::string ReplicasJson(const std::string& key, uint32_t wanted_replicas) {
   return Dump({{"key", key}, {"wanted_replicas", wanted_replicas}});
 }
 
+std::string PrefixReplicasJson(const std::string& prefix, uint32_t wanted_replicas,
+                               const PrefixReplicas& done) {
+  return Dump({{"prefix", prefix},
+               {"wanted_replicas", wanted_replicas},
+               {"objects", done.objects},
+               {"inline_objects", done.inline_objects}});
+}
+
 std::string GetJson(const GetResult& result, const std::string& file, absl::Duration took) {
   return Dump({{"key", result.object.key()},
                {"generation", result.object.generation()},
@@ -247,6 +259,26 @@ std::string StatusJson(const ClusterStatus& status,
   if (!status.servers.ok()) {
     json["servers_error"] = Error(status.servers.status());
   }
+  return Dump(json);
+}
+
+std::string StatusJson(const ClusterStatus& status,
+                       const std::vector<MaintenanceClient::OfGroup>& groups,
+                       const Redundancy& redundancy) {
+  const auto or_null = [](const std::optional<uint32_t>& count) {
+    return count.has_value() ? Json(*count) : Json(nullptr);
+  };
+  Json json = Json::parse(StatusJson(status, groups));
+  json["redundancy"] = {{"summary", redundancy.text},
+                        {"known", redundancy.known},
+                        {"degraded", redundancy.degraded},
+                        {"disk_losses", or_null(redundancy.disk_losses)},
+                        {"directory_losses", or_null(redundancy.directory_losses)},
+                        {"objects_unavailable", redundancy.objects_unavailable},
+                        {"objects_with_one_copy", redundancy.objects_with_one_copy},
+                        {"objects_below_wanted", redundancy.objects_below_wanted},
+                        {"metadata_disks", redundancy.metadata_disks},
+                        {"warnings", redundancy.warnings}};
   return Dump(json);
 }
 

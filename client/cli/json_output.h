@@ -6,6 +6,8 @@
 
 #include "client/access_keys.h"
 #include "client/client.h"
+#include "client/redundancy.h"
+#include "client/replica_counts.h"
 #include "google/protobuf/message.h"
 
 namespace ballast::client {
@@ -23,6 +25,8 @@ std::string PutJson(const std::string& key, const PutResult& result, absl::Durat
 std::string CopyJson(const std::string& source, const std::string& target, const CopyResult& result,
                      absl::Duration took);
 std::string ReplicasJson(const std::string& key, uint32_t wanted_replicas);
+std::string PrefixReplicasJson(const std::string& prefix, uint32_t wanted_replicas,
+                               const PrefixReplicas& done);
 std::string GetJson(const GetResult& result, const std::string& file, absl::Duration took);
 // `status` OK: removed.
 std::string RemovedJson(const std::string& key, uint64_t generation, const absl::Status& status);
@@ -30,6 +34,10 @@ std::string RemovedJson(const std::string& key, uint64_t generation, const absl:
 // JSON form, under "maintenance"); empty if none could be asked.
 std::string StatusJson(const ClusterStatus& status,
                        const std::vector<MaintenanceClient::OfGroup>& groups);
+// The same with the field "redundancy".
+std::string StatusJson(const ClusterStatus& status,
+                       const std::vector<MaintenanceClient::OfGroup>& groups,
+                       const Redundancy& redundancy);
 std::string ServersJson(const ClusterStatus& status, bool with_removed = false);
 // The groups with the number of their shards, and of those on the way to and from each.
 std::string GroupsJson(const v1::QueryResponse& cluster);

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "client/cli/command.h"
@@ -15,8 +16,10 @@
 #include "client/cli/progress_bar.h"
 #include "client/cli/text_output.h"
 #include "client/cli/verbs.h"
+#include "client/replica_counts.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
+#include "common/types/error.h"
 #include "common/types/limits.h"
 #include "common/types/reserved_keys.h"
 
@@ -117,8 +120,33 @@ absl::Status RunCp(Command& command) {
 
 absl::Status RunReplicas(Command& command) {
   const CliOptions& options = command.options;
-  RETURN_IF_ERROR(command.client->SetReplication(options.key, options.replicas, &command.cancel));
-  return PrintEither(command, ReplicasJson(options.key, options.replicas), "");
+  if (!options.key_is_prefix) {
+    const absl::Status set =
+        SetObjectReplicas(*command.client, options.key, options.replicas, &command.cancel);
+    // S3 clients mark a directory with an empty object, which is inline.
+    const bool is_directory =
+        absl::EndsWith(options.key, "/") &&
+        (ReasonOf(set) == v1::REASON_OBJECT_NOT_FOUND || ReasonOf(set) == v1::REASON_OBJECT_INLINE);
+    if (!is_directory) {
+      RETURN_IF_ERROR(set);
+      return PrintEither(command, ReplicasJson(options.key, options.replicas), "");
+    }
+  }
+  ASSIGN_OR_RETURN(const PrefixReplicas done, SetPrefixReplicas(*command.client, options.key,
+                                                                options.replicas, &command.cancel));
+  if (done.objects + done.inline_objects == 0) {
+    return MakeError(v1::REASON_OBJECT_NOT_FOUND, "no object has this prefix");
+  }
+  std::string text = absl::StrCat(
+      done.objects, done.objects == 1 ? " object" : " objects", " set to ",
+      options.replicas == 0
+          ? "the store's setting"
+          : absl::StrCat(options.replicas, options.replicas == 1 ? " copy" : " copies"));
+  if (done.inline_objects > 0) {
+    absl::StrAppend(&text, "; ", done.inline_objects,
+                    " skipped (inline, stored with the metadata)");
+  }
+  return PrintEither(command, PrefixReplicasJson(options.key, options.replicas, done), text + "\n");
 }
 
 absl::Status RunLs(Command& command) {
@@ -304,9 +332,13 @@ absl::Status CheckCp(const Texts&, const std::set<std::string>&, CliOptions* opt
 
 absl::Status CheckReplicaCount(const Texts& raw, const std::set<std::string>&,
                                CliOptions* options) {
+  if (raw.replicas == "default") {
+    options->replicas = 0;
+    return absl::OkStatus();
+  }
   ASSIGN_OR_RETURN(const uint64_t replicas, ParseCount("N", raw.replicas));
   if (replicas < 1 || replicas > kReplicasMax) {
-    return Misuse(absl::StrCat("N: 1 to ", kReplicasMax, " copies"));
+    return Misuse(absl::StrCat("N: 1 to ", kReplicasMax, " copies, or default"));
   }
   options->replicas = static_cast<uint32_t>(replicas);
   return absl::OkStatus();
@@ -385,13 +417,16 @@ void AddObjectVerbs(Verbs& verbs) {
       .Footer(
           "The bytes pass through this command. Example: ballast cp films/film.mkv old/film.mkv");
   verbs
-      .Add("replicas", "Set how many copies of an object's chunks there should be", RunReplicas,
-           after_shared(CheckReplicaCount))
-      .Positional("KEY", &options.key, "The object's name")
-      .Positional("N", &raw.replicas, "Copies wanted, 1 to 5")
+      .Add("replicas", "Set the number of copies of an object, or of all under a prefix",
+           RunReplicas, after_shared(CheckReplicaCount))
+      .Positional("KEY", &options.key, "The object's name, or a prefix that ends with /")
+      .Positional("N", &raw.replicas, "Copies wanted, 1 to 5; default: follow the store's setting")
+      .Bool("--prefix", &options.key_is_prefix,
+            "Change all objects whose names begin with KEY, whatever it ends with")
+      .Environment("")
       .Footer(
-          "The cluster makes or removes copies in the background. Example: ballast replicas "
-          "films/film.mkv 2");
+          "Copies are added or removed in the background. Objects stored later are not affected.\n"
+          "Examples: ballast replicas films/film.mkv 2\n          ballast replicas films/ default");
   verbs.Add("ls", "List objects in the order of their names", RunLs, after_shared(CheckLs))
       .Positional("PREFIX", &options.prefix, "Only names that begin with this", false)
       .Uint("--limit", &options.limit, "Stop after this many; 0: all")

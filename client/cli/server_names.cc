@@ -7,6 +7,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 
 namespace ballast::client {
 
@@ -23,12 +24,12 @@ ServerNames NamesOf(v1::Registry registry) {
   };
 }
 
-absl::StatusOr<v1::RegisteredServer> FindServer(const v1::Registry& registry,
-                                                const std::string& what) {
+std::vector<v1::RegisteredServer> MatchServers(const v1::Registry& registry,
+                                               const std::string& what) {
   std::vector<v1::RegisteredServer> found;
   for (const v1::RegisteredServer& server : registry.servers()) {
     if (server.server_id() == what || server.name() == what || server.address() == what ||
-        (what.size() >= 8 && absl::StartsWith(server.server_id(), what))) {
+        (what.size() >= kServerIdPrefixMin && absl::StartsWith(server.server_id(), what))) {
       found.push_back(server);
     }
   }
@@ -38,14 +39,23 @@ absl::StatusOr<v1::RegisteredServer> FindServer(const v1::Registry& registry,
   if (!std::all_of(found.begin(), found.end(), was_removed)) {
     std::erase_if(found, was_removed);
   }
+  return found;
+}
+
+absl::StatusOr<v1::RegisteredServer> FindServer(const v1::Registry& registry,
+                                                const std::string& what) {
+  const std::vector<v1::RegisteredServer> found = MatchServers(registry, what);
   if (found.size() == 1) {
     return found[0];
   }
-  return absl::NotFoundError(
-      found.empty()
-          ? absl::StrCat("no chunk server is called '", what,
-                         "'; 'ballast servers' lists ids and addresses")
-          : absl::StrCat(found.size(), " chunk servers are called '", what, "': use the id"));
+  const std::string ids = absl::StrJoin(found, ", ", [](std::string* out, const auto& server) {
+    absl::StrAppend(out, server.server_id(), " at ", server.address());
+  });
+  return absl::NotFoundError(found.empty()
+                                 ? absl::StrCat("no chunk server is called '", what,
+                                                "'; 'ballast servers' lists ids and addresses")
+                                 : absl::StrCat(found.size(), " chunk servers are called '", what,
+                                                "': use the id (", ids, ")"));
 }
 
 }  // namespace ballast::client

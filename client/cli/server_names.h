@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "protos/shardctl_service.pb.h"
@@ -10,6 +11,8 @@
 // How people call chunk servers. Pure.
 
 namespace ballast::client {
+
+inline constexpr size_t kServerIdPrefixMin = 8;
 
 // How a chunk server is called where only its id is known.
 using ServerNames = std::function<std::string(const std::string& server_id)>;
@@ -21,5 +24,8 @@ ServerNames NamesOf(v1::Registry registry);
 // meant only if no other is called so.
 absl::StatusOr<v1::RegisteredServer> FindServer(const v1::Registry& registry,
                                                 const std::string& what);
+// All that FindServer chooses from, oldest first.
+std::vector<v1::RegisteredServer> MatchServers(const v1::Registry& registry,
+                                               const std::string& what);
 
 }  // namespace ballast::client

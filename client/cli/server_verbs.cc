@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
 #include <memory>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -9,12 +11,15 @@
 #include "absl/strings/str_join.h"
 #include "client/cli/command.h"
 #include "client/cli/json_output.h"
+#include "client/cli/server_lookup.h"
 #include "client/cli/server_names.h"
 #include "client/cli/text_output.h"
 #include "client/cli/verbs.h"
+#include "client/redundancy.h"
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
+#include "common/types/metadata_disks.h"
 
 // status, servers, free, drain, undrain.
 
@@ -93,18 +98,39 @@ std::string MaintenanceText(const v1::GetMaintenanceResponse& state) {
   return text;
 }
 
+std::string RedundancyText(const Redundancy& redundancy) {
+  std::string text = redundancy.text + "\n";
+  for (const std::string& warning : redundancy.warnings) {
+    absl::StrAppend(&text, "warning   ", warning, "\n");
+  }
+  if (!redundancy.metadata_disks.empty()) {
+    absl::StrAppend(&text, "metadata  on ",
+                    PrintableText(absl::StrJoin(redundancy.metadata_disks, ", ")), "\n");
+  }
+  return text;
+}
+
 absl::Status RunStatus(Command& command) {
   ASSIGN_OR_RETURN(const ClusterStatus status, command.client->Status(&command.cancel));
   // A master that cannot be asked is told of by the cluster's state already.
   const auto asked = command.client->maintenance().State(
       0, {&command.cancel, RetryLimits{.total = absl::Seconds(2)}});
-  const std::vector<MaintenanceClient::OfGroup> groups =
+  std::vector<MaintenanceClient::OfGroup> groups =
       asked.ok() ? *asked : std::vector<MaintenanceClient::OfGroup>();
+  // A leader knows only the disks of its own process.
+  for (MaintenanceClient::OfGroup& group : groups) {
+    for (const MemberStatus& member : status.members) {
+      if (member.status.ok())
+        HoldDrainsForMetadata(member.status->node_storage(), group.maintenance);
+    }
+  }
+  const Redundancy redundancy = GetRedundancy(*command.client, status, &command.cancel);
+  command.failed = command.options.check && (redundancy.degraded || !redundancy.known);
   if (command.options.json) {
-    RETURN_IF_ERROR(Print(StatusJson(status, groups) + "\n"));
+    RETURN_IF_ERROR(Print(StatusJson(status, groups, redundancy) + "\n"));
     return CheckServing(status);
   }
-  std::string text = StatusText(status);
+  std::string text = RedundancyText(redundancy) + StatusText(status);
   for (const MaintenanceClient::OfGroup& group : groups) {
     if (groups.size() > 1) absl::StrAppend(&text, "group ", group.group, "\n");
     absl::StrAppend(&text, MaintenanceText(group.maintenance));
@@ -154,14 +180,73 @@ std::string WhyNotRemove(const std::string& name, const v1::CheckRemovalResponse
   return "";
 }
 
+// Fails if removing `servers` leaves a ballastd without a disk that holds its metadata.
+absl::Status CheckMetadataStays(const ClusterStatus& status,
+                                const std::vector<v1::RegisteredServer>& servers) {
+  std::set<std::string> removing;
+  for (const v1::RegisteredServer& server : servers) removing.insert(server.server_id());
+  std::set<std::string> removed;
+  for (const v1::RegisteredServer& server : status.registry.servers()) {
+    if (server.state() == v1::SERVER_STATE_REMOVED) removed.insert(server.server_id());
+  }
+  for (const MemberStatus& member : status.members) {
+    if (!member.status.ok()) continue;
+    std::string leaving;
+    bool stays = false;
+    for (const v1::NodeStorageStatus::Disk& disk : member.status->node_storage().disks()) {
+      if (!HoldsCurrentMetadata(disk) || removed.contains(disk.server_id())) continue;
+      if (removing.contains(disk.server_id())) {
+        leaving = disk.path();
+      } else {
+        stays = true;
+      }
+    }
+    if (!leaving.empty() && !stays) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          leaving,
+          " holds the last copy of the metadata; first move it to another disk: ballast drain ",
+          ShellWord(leaving)));
+    }
+  }
+  return absl::OkStatus();
+}
+
+// A master that has just started waits three heartbeat intervals for a missing server, and cannot
+// judge a removal before. Updates `status` until that is over for `server`.
+absl::Status AwaitLiveness(Command& command, const v1::RegisteredServer& server,
+                           ClusterStatus& status) {
+  const auto is_unheard = [&](const v1::ServerStatus& other) {
+    return other.server_id() == server.server_id() && other.liveness() == v1::LIVENESS_UNKNOWN;
+  };
+  Pacer& pacer = RealPacer();
+  const absl::Duration interval =
+      absl::Milliseconds(status.registry.settings().heartbeat_interval_ms());
+  const SteadyTime deadline = pacer.Now() + std::min(command.options.timeout, interval * 10);
+  bool noted = command.options.quiet || command.options.json;
+  while (std::any_of(status.servers->begin(), status.servers->end(), is_unheard) &&
+         pacer.Now() < deadline && !command.cancel.cancelled()) {
+    if (!std::exchange(noted, true)) Note("waiting for the master to declare the server dead");
+    pacer.Wait(interval / 10, &command.cancel);
+    ASSIGN_OR_RETURN(status, command.client->Status(&command.cancel));
+    RETURN_IF_ERROR(status.servers.status());
+  }
+  return absl::OkStatus();
+}
+
 absl::Status RunServersRemove(Command& command) {
-  ASSIGN_OR_RETURN(const ClusterStatus status, command.client->Status(&command.cancel));
+  ASSIGN_OR_RETURN(ClusterStatus status, command.client->Status(&command.cancel));
   RETURN_IF_ERROR(status.servers.status());
   std::vector<v1::RegisteredServer> servers;  // all are known before any is removed
   for (const std::string& what : command.options.servers) {
-    ASSIGN_OR_RETURN(servers.emplace_back(), FindServer(status.registry, what));
+    ASSIGN_OR_RETURN(const NamedServers named, LookUpServers(command, status.registry, what));
+    if (named.replaced.empty()) servers.push_back(named.current);
+    servers.insert(servers.end(), named.replaced.begin(), named.replaced.end());
   }
+  RETURN_IF_ERROR(CheckMetadataStays(status, servers));
   for (const v1::RegisteredServer& server : servers) {
+    if (!command.options.force) {
+      RETURN_IF_ERROR(AwaitLiveness(command, server, status));
+    }
     const std::string name = NameOf(server);
     ASSIGN_OR_RETURN(
         const v1::CheckRemovalResponse check,
@@ -206,7 +291,7 @@ absl::Status SetState(Command& command, v1::ServerState state) {
   ASSIGN_OR_RETURN(const v1::Registry registry, command.client->Registry(&command.cancel));
   std::vector<v1::RegisteredServer> servers;  // all are known before any is changed
   for (const std::string& what : command.options.servers) {
-    ASSIGN_OR_RETURN(servers.emplace_back(), FindServer(registry, what));
+    ASSIGN_OR_RETURN(servers.emplace_back(), LookUpServer(command, registry, what));
   }
   for (const v1::RegisteredServer& server : servers) {
     v1::SetServerStateRequest request;
@@ -237,8 +322,12 @@ absl::Status CheckServers(const std::string& action, CliOptions* options) {
 
 void AddServerVerbs(Verbs& verbs) {
   CliOptions& options = verbs.options;
-  verbs.Add("status", "Show how the cluster is: groups, servers, chunks", RunStatus)
-      .Footer("Example: ballast status || echo 'a part of the cluster is away'");
+  verbs.Add("status", "Show what the store survives, and its groups, servers and chunks", RunStatus)
+      .Bool("--check", &options.check, "Exit with status 1 if redundancy is degraded or unknown")
+      .Environment("")
+      .Footer(
+          "Without --check, the exit status is 1 only if a group or the controllers have no "
+          "leader.\nExample: ballast status --check || echo 'the store needs attention'");
   const auto action = std::make_shared<std::string>();
   verbs
       .Add(
@@ -256,6 +345,7 @@ void AddServerVerbs(Verbs& verbs) {
       .Bool("--force", &options.force, "Remove them although data are lost; says which")
       .Environment("")
       .Footer(
+          "If a replaced disk and its successor have the same name, the replaced one is removed.\n"
           "A server is not removed while it holds a last copy. One that was removed comes back by "
           "'ballast undrain ID', with what it holds, or empty by formatting its folder anew.");
   verbs.Add("free", "Free the room of deleted and replaced objects now, not after the grace period",

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "client/cli/server_names.h"
 #include "client/retry_loop.h"
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
@@ -155,11 +156,13 @@ std::string ObjectText(const v1::ObjectInfo& object) {
              absl::StrCat(FormatBytes(object.size_bytes()), " (", object.size_bytes(), " bytes)")});
   table.Row({"generation", absl::StrCat(object.generation())});
   table.Row({"crc32c", absl::StrFormat("%08x", object.crc32c())});
-  table.Row({"stored", object.is_inline()
-                           ? "inline, with the metadata"
-                           : absl::StrCat(object.chunk_count(),
-                                          object.chunk_count() == 1 ? " chunk, " : " chunks, ",
-                                          object.wanted_replicas(), " copies wanted")});
+  table.Row({"stored",
+             object.is_inline()
+                 ? "inline, with the metadata"
+                 : absl::StrCat(
+                       object.chunk_count(), object.chunk_count() == 1 ? " chunk, " : " chunks, ",
+                       object.wanted_replicas(), " copies wanted",
+                       object.follows_default_replicas() ? " (the store's setting)" : "")});
   table.Row({"modified", TimeText(object.modified_unix_ms())});
   for (const v1::UserMetadata& entry : object.metadata()) {
     table.Row({absl::StrCat("meta.", PrintableKey(entry.name())), PrintableKey(entry.value())});
@@ -318,11 +321,17 @@ std::string ServersText(const ClusterStatus& status, bool with_removed) {
       {kRight, kLeft, kLeft, kLeft, kLeft, kLeft, kRight, kRight, kRight, kRight, kRight, kLeft});
   table.Row({"NO", "SERVER", "ADDRESS", "ZONE", "STATE", "LIVENESS", "USED", "CAPACITY", "%",
              "CHUNKS", "HEARD", "HEALTH"});
-  for (const ServerView& view : JoinServers(status, with_removed)) {
+  const std::vector<ServerView> views = JoinServers(status, with_removed);
+  std::map<std::string, int> name_uses;
+  for (const ServerView& view : views) ++name_uses[view.registered->name()];
+  for (const ServerView& view : views) {
     const v1::RegisteredServer& r = *view.registered;
     std::vector<std::string> row = {absl::StrCat(r.server_index()), NameOr(r.name(), r.server_id()),
                                     r.address(), r.zone().empty() ? "-" : r.zone(),
                                     std::string(StateName(r.state()))};
+    if (!r.name().empty() && name_uses[r.name()] > 1) {
+      absl::StrAppend(&row[1], " (", r.server_id().substr(0, kServerIdPrefixMin), ")");
+    }
     if (view.status == nullptr) {
       row.insert(row.end(), {"unknown", "-", "-", "-", "-", "-", "-"});
     } else {

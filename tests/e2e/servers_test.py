@@ -121,15 +121,14 @@ class RoomTest(ServersCase):
         self.cluster.wait_ready()
         self.put("first", self.random_bytes(150 * MIB, seed=4))
         self.ballast("rm", "first")
-        refusal = self.refusal("put", self.scratch / "source", "second")
-        self.assertIn("ballast free", refusal)
-        self.assertIn("300 MiB", refusal)
         self.assertIn("become free", self.ballast("status"))
         self.assertIn("300 MiB", self.ballast("free"))
         poll_until(lambda: self.fits("second"), SECONDS, "room")
         self.ballast("rm", "--now", "second")
         poll_until(lambda: self.fits("third"), SECONDS, "room")
         self.assertIn("no deleted objects", self.ballast("free"))
+        self.ballast("rm", "third")
+        self.ballast("put", self.scratch / "source", "fourth")  # reclaims the space itself
 
 
 if __name__ == "__main__":

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/cli/server_lookup.h"
+
+#include <filesystem>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/strip.h"
+#include "client/cli/server_names.h"
+#include "client/disk_states.h"
+#include "common/base/status_macros.h"
+
+namespace ballast::client {
+namespace {
+
+// The name that ballastd gives the server of directory `what`, if only that name is registered.
+std::string RegisteredSpelling(const v1::Registry& registry, const std::string& what) {
+  if (what.empty() || !MatchServers(registry, what).empty()) return what;
+  std::error_code error;
+  const std::filesystem::path absolute = std::filesystem::absolute(what, error);
+  for (const std::filesystem::path& path :
+       {absolute.lexically_normal(), std::filesystem::weakly_canonical(absolute, error)}) {
+    std::string name(absl::StripSuffix(path.native(), "/"));
+    if (!name.empty() && !MatchServers(registry, name).empty()) return name;
+  }
+  return what;
+}
+
+}  // namespace
+
+absl::StatusOr<NamedServers> ChooseServers(const v1::Registry& registry,
+                                           const std::set<std::string>& running_ids,
+                                           const std::string& what) {
+  std::vector<v1::RegisteredServer> found = MatchServers(registry, what);
+  const auto is_running = [&](const v1::RegisteredServer& server) {
+    return running_ids.contains(server.server_id());
+  };
+  const auto in_same_place = [&](const v1::RegisteredServer& server) {
+    return NameOf(server) == NameOf(found.front()) &&
+           OnSameHost(server.address(), found.front().address());
+  };
+  if (found.empty() || !absl::c_all_of(found, in_same_place) ||
+      absl::c_count_if(found, is_running) > 1) {
+    return FindServer(registry, what).status();
+  }
+  const auto current = std::find_if(found.begin(), found.end() - 1, is_running);
+  NamedServers named;
+  named.current = *current;
+  found.erase(current);
+  named.replaced = std::move(found);
+  return named;
+}
+
+absl::StatusOr<NamedServers> LookUpServers(Command& command, const v1::Registry& registry,
+                                           const std::string& what) {
+  const std::string name = RegisteredSpelling(registry, what);
+  std::set<std::string> running_ids;
+  if (MatchServers(registry, name).size() > 1) {
+    ASSIGN_OR_RETURN(const ClusterStatus status, command.client->Status(&command.cancel));
+    // One that has not reported yet may be running.
+    for (const DiskState& disk : DiskStates(status)) {
+      if (!disk.lost()) running_ids.insert(disk.server_id);
+    }
+  }
+  return ChooseServers(registry, running_ids, name);
+}
+
+absl::StatusOr<v1::RegisteredServer> LookUpServer(Command& command, const v1::Registry& registry,
+                                                  const std::string& what) {
+  ASSIGN_OR_RETURN(const NamedServers named, LookUpServers(command, registry, what));
+  return named.current;
+}
+
+}  // namespace ballast::client

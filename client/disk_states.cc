@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/disk_states.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "common/types/limits.h"
+
+namespace ballast::client {
+namespace {
+
+using NodeDiskStatus = v1::NodeStorageStatus::Disk;
+
+// No space for a whole chunk. Small disks are full below a tenth of their capacity instead.
+bool IsDiskFull(const v1::ServerStatus& server) {
+  return server.has_available_bytes() &&
+         server.available_bytes() <
+             std::min<uint64_t>(kChunkBytesMax, server.capacity_bytes() / 10);
+}
+
+void ApplyLeaderView(const v1::ServerStatus& server, bool draining, DiskState& disk) {
+  using Kind = DiskState::Kind;
+  disk.device_id = server.device_id();
+  const bool complains = !server.health().empty() && server.health() != "ok" && !server.loading();
+  if (server.liveness() == v1::LIVENESS_DEAD) {
+    disk.kind = Kind::kFailed;
+    disk.problem = complains && server.health() != "stopping" ? server.health()
+                                                              : "its chunk server does not respond";
+  } else if (server.liveness() == v1::LIVENESS_SUSPECT || complains) {
+    disk.kind = Kind::kUnhealthy;
+    disk.problem = complains ? server.health() : "its chunk server does not respond";
+  } else if (server.liveness() == v1::LIVENESS_ALIVE && !server.loading()) {
+    disk.kind = draining ? Kind::kDraining : IsDiskFull(server) ? Kind::kFull : Kind::kWritable;
+  }
+}
+
+// The directory of a ballastd that is, or was, this server's. Null if there is none.
+const NodeDiskStatus* FindNodeDisk(const ClusterStatus& status,
+                                   const v1::RegisteredServer& server) {
+  const NodeDiskStatus* same_path = nullptr;
+  for (const MemberStatus& member : status.members) {
+    if (!member.status.ok()) continue;
+    for (const NodeDiskStatus& disk : member.status->node_storage().disks()) {
+      if (disk.server_id() == server.server_id()) return &disk;
+      if (disk.path() == server.name() && OnSameHost(member.address, server.address())) {
+        same_path = &disk;
+      }
+    }
+  }
+  return same_path;
+}
+
+}  // namespace
+
+bool OnSameHost(absl::string_view a, absl::string_view b) {
+  return a.substr(0, a.rfind(':')) == b.substr(0, b.rfind(':'));
+}
+
+std::vector<DiskState> DiskStates(const ClusterStatus& status) {
+  std::map<std::string, const v1::ServerStatus*> reported;
+  if (status.servers.ok()) {
+    for (const v1::ServerStatus& server : *status.servers) reported[server.server_id()] = &server;
+  }
+  std::vector<DiskState> disks;
+  std::set<const NodeDiskStatus*> covered;
+  // Newest first: a failed path belongs to the last server that was registered with it.
+  for (int i = status.registry.servers_size() - 1; i >= 0; --i) {
+    const v1::RegisteredServer& server = status.registry.servers(i);
+    const NodeDiskStatus* const node_disk = FindNodeDisk(status, server);
+    const bool same_id = node_disk != nullptr && node_disk->server_id() == server.server_id();
+    if (same_id) covered.insert(node_disk);
+    if (server.no_placement() || server.state() == v1::SERVER_STATE_REMOVED) continue;
+    DiskState& disk = disks.emplace_back();
+    disk.name = server.name().empty() ? server.address() : server.name();
+    disk.server_id = server.server_id();
+    if (const auto it = reported.find(server.server_id()); it != reported.end()) {
+      ApplyLeaderView(*it->second, server.state() == v1::SERVER_STATE_DRAINING, disk);
+    }
+    if (node_disk == nullptr) continue;
+    if (!same_id && (!node_disk->server_id().empty() || !covered.insert(node_disk).second)) {
+      disk.kind = DiskState::Kind::kReplaced;
+    } else if (!node_disk->problem().empty()) {
+      disk.kind = DiskState::Kind::kFailed;
+      disk.problem = node_disk->problem();
+    }
+  }
+  std::reverse(disks.begin(), disks.end());
+  for (const MemberStatus& member : status.members) {
+    if (!member.status.ok()) continue;
+    for (const NodeDiskStatus& disk : member.status->node_storage().disks()) {
+      if (disk.problem().empty() || covered.contains(&disk)) continue;
+      disks.push_back(
+          {disk.path(), "", disk.device_id(), DiskState::Kind::kFailed, disk.problem()});
+    }
+  }
+  return disks;
+}
+
+}  // namespace ballast::client

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/strings/string_view.h"
+#include "client/client.h"
+
+// Combines what the registry, a leader and each ballastd know about data directories. Pure.
+
+namespace ballast::client {
+
+struct DiskState {
+  enum class Kind {
+    kWritable,
+    kDraining,
+    kFull,
+    kStarting,   // has not reported yet
+    kUnhealthy,  // late heartbeats or write errors; its copies may still be readable
+    kFailed,
+    kReplaced,  // still registered, but another disk has taken its path
+  };
+
+  std::string name;
+  std::string server_id;   // empty: it has no registered chunk server
+  uint64_t device_id = 0;  // 0: unknown
+  Kind kind = Kind::kStarting;
+  std::string problem;  // kUnhealthy and kFailed
+
+  bool lost() const { return kind == Kind::kFailed || kind == Kind::kReplaced; }
+};
+
+// Every chunk server that stores data and is not removed, then failed disks without one.
+std::vector<DiskState> DiskStates(const ClusterStatus& status);
+
+// Compares two host:port addresses without their ports.
+bool OnSameHost(absl::string_view a, absl::string_view b);
+
+}  // namespace ballast::client

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/client.h"
+
+namespace ballast::client {
+
+// What a store survives now. Surviving means that every object stays readable.
+struct Redundancy {
+  std::string text;    // one line: "survives the loss of any 2 disks"
+  bool known = false;  // false: `text` says what is missing
+  // Less redundancy than configured, or a failed disk or server. Sharing a device is not degraded.
+  // While !known, false only means that no such problem has been found.
+  bool degraded = false;
+  // How many may be lost at once, whichever they are. Set if known.
+  std::optional<uint32_t> disk_losses;       // directories on one device are one disk
+  std::optional<uint32_t> directory_losses;  // >= disk_losses
+  uint64_t objects_unavailable = 0;
+  uint64_t objects_with_one_copy = 0;  // inline objects are part of the metadata and not counted
+  uint64_t objects_below_wanted = 0;
+  std::vector<std::string> metadata_disks;  // directories of ballastd with a current copy
+  std::vector<std::string> warnings;        // one line each: a problem and what to do
+};
+
+// Asks the cluster; may take seconds with millions of objects. A failure gives !known.
+Redundancy GetRedundancy(Client& client, Cancellation* cancel = nullptr);
+// The same with a result of Client::Status that the caller already has.
+Redundancy GetRedundancy(Client& client, const ClusterStatus& status, Cancellation* cancel);
+
+}  // namespace ballast::client
