@@ -98,11 +98,14 @@ class Assessment {
   void Warn(const Parts&... parts) {
     result_.warnings.push_back(PrintableText(absl::StrCat(parts...)));
   }
-  void AddDirectory(uint64_t device, const std::string& name) {
+  // Sharing a device matters only among directories with the same `role`: they hold copies of
+  // the same thing.
+  void AddDirectory(uint64_t device, const std::string& name, absl::string_view role = "data") {
     if (device == 0) {
       Unknown(absl::StrCat(name, " does not report its device (older releases do not)"));
     } else if (!absl::c_linear_search(by_device_[device], name)) {
       by_device_[device].push_back(name);
+      if (!roles_.emplace(device, std::string(role)).second) shared_devices_.insert(device);
     }
   }
 
@@ -230,7 +233,7 @@ class Assessment {
         copies = it->second;
       } else {
         copies.push_back(member.status->device_id());
-        AddDirectory(member.status->device_id(), name);
+        AddDirectory(member.status->device_id(), name, group);
       }
     }
     if (absent > 0) {
@@ -272,10 +275,9 @@ class Assessment {
 
   void NoteSharedDevices() {
     std::set<std::string> notes;
-    size_t devices = 0;
-    for (auto& [device, names] : by_device_) {
-      if (names.size() < 2) continue;
-      ++devices;
+    const size_t devices = shared_devices_.size();
+    for (const uint64_t device : shared_devices_) {
+      std::vector<std::string>& names = by_device_[device];
       absl::c_sort(names);
       notes.insert(ListSubject(names, "", "are on one device"));
     }
@@ -307,6 +309,8 @@ class Assessment {
   std::vector<std::string> details_;
   std::map<uint64_t, LogCopies> mirrors_;  // by process: ballastd's master and controller share one
   std::map<uint64_t, std::vector<std::string>> by_device_;
+  std::set<std::pair<uint64_t, std::string>> roles_;  // device, role
+  std::set<uint64_t> shared_devices_;
   bool mirror_short_ = false;
   bool single_metadata_copy_ = false;
 };
