@@ -8,7 +8,7 @@ ballast_test(types_test LABEL unit
           routing/shard_router_test.cc
   DEPS common_types common_routing test_support)
 ballast_test(env_test LABEL unit
-  SOURCES env/disk_reserve_test.cc env/executor_test.cc env/file_system_contract_test.cc env/local_socket_test.cc env/posix_file_system_test.cc
+  SOURCES env/device_id_test.cc env/disk_reserve_test.cc env/executor_test.cc env/file_system_contract_test.cc env/local_socket_test.cc env/posix_file_system_test.cc
   DEPS common_env test_support)
 ballast_test(cli_test LABEL unit SOURCES cli/command_line_test.cc cli/descriptors_test.cc DEPS common_cli)
 if(BALLAST_GRPC)

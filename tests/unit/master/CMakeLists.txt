@@ -25,6 +25,9 @@ ballast_test(master_maintenance_test LABEL unit
         maintenance/repair_planner_test.cc maintenance/repair_queue_test.cc
         maintenance/trim_planner_test.cc
   DEPS master_maintenance test_support)
+ballast_test(master_redundancy_test LABEL unit
+  SOURCES redundancy/copy_census_test.cc redundancy/default_replicas_test.cc redundancy/space_reclaimer_test.cc
+  DEPS master_leader test_support)
 ballast_test(master_leader_test LABEL unit
   SOURCES
     leader/batch_call_test.cc leader/copy_driver_test.cc leader/expiry_loop_test.cc

@@ -1,0 +1,235 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/redundancy_rules.h"
+
+#include "absl/strings/str_cat.h"
+#include "client/disk_states.h"
+#include "common/types/metadata_disks.h"
+#include "gmock/gmock.h"
+
+namespace ballast::client {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using Disk = v1::NodeStorageStatus::Disk;
+using Numbers = std::vector<uint64_t>;
+
+class RedundancyRulesTest : public ::testing::Test {
+ protected:
+  RedundancyRulesTest() { status_.servers = std::vector<v1::ServerStatus>(); }
+
+  // Chunk servers /d1, /d2, ... on these devices.
+  void AddServers(const Numbers& devices, uint32_t replicas) {
+    status_.registry.mutable_settings()->set_default_replicas(replicas);
+    status_.registry.mutable_settings()->set_min_replicas(1);
+    for (const uint64_t device : devices) {
+      v1::RegisteredServer& entry = *status_.registry.add_servers();
+      entry.set_name(absl::StrCat("/d", status_.registry.servers_size()));
+      entry.set_server_id("id" + entry.name());
+      entry.set_address("host:1");
+      v1::ServerStatus& server = status_.servers->emplace_back();
+      server.set_server_id(entry.server_id());
+      server.set_liveness(v1::LIVENESS_ALIVE);
+      server.set_device_id(device);
+      server.set_capacity_bytes(1000);
+      server.set_available_bytes(500);
+    }
+  }
+  template <typename Response>
+  static Response Voter(uint64_t device, bool leads) {
+    Response response;
+    response.set_is_leader(leads);
+    response.set_leader_address("host:2");
+    response.set_device_id(device);
+    response.set_process_id(device);
+    return response;
+  }
+  void AddGroup(const Numbers& devices) {
+    const uint32_t group = ++status_.shard_count;
+    for (size_t i = 0; i < devices.size(); ++i) {
+      status_.members.push_back({group, absl::StrCat("host:", group, i),
+                                 Voter<v1::GetGroupStatusResponse>(devices[i], i == 0)});
+    }
+    SetObjects({}, {}, 0, group);
+  }
+  void AddControllers(const Numbers& devices) {
+    for (size_t i = 0; i < devices.size(); ++i) {
+      status_.controllers.push_back(
+          {absl::StrCat("host:", i), Voter<v1::GetControllerStatusResponse>(devices[i], i == 0)});
+    }
+  }
+  // The first voter is a ballastd with metadata on its first `replicas` disks.
+  void Standalone(const Numbers& devices, uint32_t replicas, const Numbers& voters = {99}) {
+    AddServers(devices, replicas);
+    AddGroup(voters);
+    AddControllers(voters);
+    node().set_metadata_copies_wanted(replicas);
+    for (size_t i = 0; i < devices.size(); ++i) {
+      Disk& disk = *node().add_disks();
+      disk.set_path(absl::StrCat("/d", i + 1));
+      disk.set_server_id("id" + disk.path());
+      disk.set_device_id(devices[i]);
+      disk.set_metadata(i < replicas ? Disk::METADATA_CURRENT : Disk::METADATA_NONE);
+    }
+  }
+  void Cluster(const Numbers& masters) {
+    AddServers({1, 2, 3, 4}, 3);
+    AddControllers({11, 12, 13, 14, 15});
+    AddGroup(masters);
+  }
+  void SetObjects(const Numbers& by_copies, const Numbers& by_devices, uint64_t below,
+                  uint32_t group = 1) {
+    v1::CountCopiesResponse counts;
+    counts.mutable_objects_by_copies()->Add(by_copies.begin(), by_copies.end());
+    counts.mutable_objects_by_devices()->Add(by_devices.begin(), by_devices.end());
+    counts.set_objects_below_wanted(below);
+    counts.set_shards_counted(1);
+    copies_[group] = counts;
+  }
+  v1::NodeStorageStatus& node() { return *status_.members[0].status->mutable_node_storage(); }
+  Redundancy Assess() const { return AssessRedundancy(status_, copies_); }
+
+  ClusterStatus status_;
+  GroupCopies copies_;
+};
+
+TEST_F(RedundancyRulesTest, ThreeCopiesOfEverythingSurviveTwoLosses) {
+  Standalone({1, 2, 3, 4}, 3);
+  EXPECT_EQ(Assess().text, "survives the loss of any 2 disks");
+  EXPECT_THAT(Assess().metadata_disks, ElementsAre("/d1", "/d2", "/d3"));
+  node().mutable_disks(2)->set_metadata(Disk::METADATA_SYNCING);
+  EXPECT_EQ(Assess().text,
+            "DEGRADED: survives the loss of any 1 disk; the metadata has 2 of 3 copies");
+}
+
+TEST_F(RedundancyRulesTest, OneCopyIsDegradedOnlyIfMoreAreWanted) {
+  Standalone({1, 2}, 2);
+  SetObjects({0, 412, 5}, {0, 412, 5}, 0);
+  EXPECT_EQ(Assess().text, "does not survive the loss of a disk; 412 objects have one copy");
+  SetObjects({0, 412, 5}, {0, 412, 5}, 412);
+  EXPECT_TRUE(Assess().degraded);
+  SetObjects({1}, {1}, 1);
+  EXPECT_EQ(Assess().text, "DEGRADED: data is unavailable; 1 object has no readable copy");
+}
+
+TEST_F(RedundancyRulesTest, ASharedDeviceIsStatedButNotDegraded) {
+  Standalone({1, 2, 2}, 2);
+  EXPECT_EQ(Assess().text,
+            "does not survive the loss of a disk, only of any 1 directory; /d2 and /d3 are on one "
+            "device");
+  SetObjects({0, 0, 7}, {0, 0, 7}, 0);
+  EXPECT_EQ(Assess().text, "survives the loss of any 1 disk; /d2 and /d3 are on one device");
+}
+
+TEST_F(RedundancyRulesTest, ADiskWithAProblemIsLostWhileItsServerStillLives) {
+  Standalone({1, 2, 3, 4}, 3);
+  node().mutable_disks(0)->set_problem("read-only");
+  for (const char* id : {"id/d1", ""}) {
+    node().mutable_disks(0)->set_server_id(id);
+    EXPECT_TRUE(DiskStates(status_)[0].lost());
+    EXPECT_EQ(Assess().text,
+              "DEGRADED: survives the loss of any 1 disk; the metadata has 2 of 3 copies; /d1 has "
+              "failed");
+    EXPECT_THAT(Assess().warnings, ElementsAre(HasSubstr("/d1 has failed (read-only)")));
+  }
+}
+
+TEST_F(RedundancyRulesTest, AFailedDiskThatNeverRegisteredIsNamedOnOneLine) {
+  Standalone({1, 2}, 2);
+  node().add_disks()->set_path("/new\ndisk");
+  node().mutable_disks(2)->set_problem("read-only");
+  EXPECT_EQ(Assess().text, "DEGRADED: survives the loss of any 1 disk; /new\\ndisk has failed");
+}
+
+TEST_F(RedundancyRulesTest, AReplacedDiskIsOnlyAWarningUnlessItIsAnotherHosts) {
+  Standalone({1, 2}, 2);
+  AddServers({0}, 2);
+  status_.registry.mutable_servers(2)->set_name("/d1");
+  status_.servers->back().set_liveness(v1::LIVENESS_DEAD);
+  EXPECT_EQ(Assess().text, "survives the loss of any 1 disk");
+  EXPECT_THAT(Assess().warnings, ElementsAre(HasSubstr("ballast servers remove /d1")));
+  status_.registry.mutable_servers(2)->set_address("other:1");
+  EXPECT_TRUE(Assess().degraded);
+  status_.registry.mutable_servers(2)->set_state(v1::SERVER_STATE_REMOVED);
+  EXPECT_FALSE(Assess().degraded);
+}
+
+TEST_F(RedundancyRulesTest, AFullDiskIsDegradedWhenNewObjectsLoseACopy) {
+  Standalone({1, 2, 3}, 2);
+  SetObjects({0, 0, 7}, {0, 0, 7}, 0);
+  status_.servers->at(2).set_available_bytes(0);
+  EXPECT_EQ(Assess().text, "survives the loss of any 1 disk; /d3 is full");
+  status_.servers->at(1).set_available_bytes(0);
+  EXPECT_EQ(Assess().text,
+            "DEGRADED: survives the loss of any 1 disk; new objects get 1 of 2 copies; /d2 and /d3 "
+            "are full");
+}
+
+TEST_F(RedundancyRulesTest, TheWeakestGroupDecides) {
+  Cluster({21, 22, 23, 24, 25});
+  EXPECT_EQ(Assess().disk_losses, 2u);
+  AddGroup({31, 32, 33});
+  EXPECT_EQ(Assess().disk_losses, 1u);
+  AddGroup({41});
+  EXPECT_EQ(Assess().text, "does not survive the loss of a disk; the metadata has one copy");
+  SetObjects({0, 2}, {0, 2}, 0, 1);
+  SetObjects({0, 3}, {0, 3}, 0, 3);
+  EXPECT_EQ(Assess().objects_with_one_copy, 5u);
+}
+
+TEST_F(RedundancyRulesTest, VotersThatAreDownOrNewDoNotCount) {
+  Cluster({21, 22, 23, 24, 25});
+  status_.controllers[1].status = absl::UnavailableError("");
+  EXPECT_EQ(Assess().text,
+            "DEGRADED: survives the loss of any 1 disk; 1 of 5 shard controllers is unavailable");
+  status_.members[1].status->set_catching_up(true);
+  status_.members[2].status->clear_leader_address();
+  EXPECT_EQ(Assess().disk_losses, 0u);
+}
+
+TEST_F(RedundancyRulesTest, TwoOfThreeVotersOnOneDeviceFailTogether) {
+  Cluster({21, 22, 21});
+  EXPECT_THAT(Assess().text, HasSubstr("master host:10 and master host:12 are on one device"));
+  EXPECT_EQ(Assess().disk_losses, 0u);
+  EXPECT_EQ(Assess().directory_losses, 1u);
+}
+
+TEST_F(RedundancyRulesTest, OtherVotersCountAsMetadataCopiesOfAGrownStore) {
+  Standalone({1}, 3, {99, 21, 22});
+  AddServers({2, 3}, 3);
+  EXPECT_EQ(Assess().text, "survives the loss of any 1 disk");
+}
+
+TEST_F(RedundancyRulesTest, WhatIsNotReportedIsNotGuessed) {
+  Cluster({21, 22, 23});
+  status_.servers->at(0).clear_device_id();
+  EXPECT_THAT(Assess().text, HasSubstr("unknown: /d1 does not report its device"));
+  copies_[1]->set_shards_counted(0);
+  EXPECT_THAT(Assess().text, HasSubstr("unknown: 1 shard is migrating"));
+  copies_[1] = absl::UnimplementedError("");
+  EXPECT_EQ(Assess().text, "redundancy unknown: the leader of group 1 runs an older release");
+  copies_.clear();
+  EXPECT_EQ(Assess().text, "redundancy unknown: group 1 has no leader");
+  EXPECT_FALSE(Assess().known);
+  EXPECT_EQ(Assess().disk_losses, std::nullopt);
+  EXPECT_FALSE(AssessRedundancy({}, {}).known);
+}
+
+TEST_F(RedundancyRulesTest, ADrainIsNotDoneWhileTheDiskHoldsMetadata) {
+  Standalone({1, 2, 3}, 1);
+  node().mutable_disks(1)->set_metadata(Disk::METADATA_SYNCING);
+  v1::GetMaintenanceResponse state;
+  for (const Disk& disk : node().disks()) {
+    v1::DrainState& drain = *state.add_drains();
+    drain.set_server_id(disk.server_id());
+    drain.set_done(true);
+  }
+  HoldDrainsForMetadata(node(), state);
+  EXPECT_THAT(state.drains(0).blocked(), HasSubstr("the only copy of the metadata"));
+  EXPECT_FALSE(state.drains(0).done());
+  EXPECT_FALSE(state.drains(1).done());
+  EXPECT_TRUE(state.drains(2).done());
+}
+
+}  // namespace
+}  // namespace ballast::client

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/space_wait.h"
+
+#include "tests/unit/client/client_fixture.h"
+
+namespace ballast::client {
+namespace {
+
+// The group at `reclaiming` frees space; the others run a release without ReclaimSpace.
+class SpaceWaitTest : public ClientTest, public MasterApi {
+ protected:
+  absl::Status Run(const std::string& address, const CallContext& context,
+                   const MethodCall& call) override {
+    auto* const response = dynamic_cast<v1::ReclaimSpaceResponse*>(call.response);
+    if (response == nullptr) return master_.Run(address, context, call);
+    if (address != reclaiming_) return absl::UnimplementedError("");
+    response->set_in_progress(true);
+    if (--calls_until_free_ == 0) SetFull(false);
+    return absl::OkStatus();
+  }
+  void SetFull(bool full) {
+    for (const char* id : {"s1", "s2", "s3", "s4"}) {
+      chunks_.Set(id, [full](FakeChunks::Faults& faults) { faults.full = full; });
+    }
+  }
+  absl::Status Write(const std::string& bytes) {
+    MetadataClient metadata(*this, routing_, environment_, RetryLimits(), absl::Seconds(5));
+    return ObjectWriter(metadata, chunks_, health_, options_)
+        .Put("key", *MakeStringSource(bytes), {}, 4096)
+        .status();
+  }
+
+  std::string reclaiming_ = "m1:1";
+  int calls_until_free_ = 3;
+  const std::string bytes_ = RandomBytes(KiB(100));
+};
+
+TEST_F(SpaceWaitTest, AWriteWaitsForSpaceThatAnyGroupReclaims) {
+  AddGroup();
+  reclaiming_ = "n1:1";
+  SetFull(true);
+  ASSERT_EQ(Write(bytes_), absl::OkStatus());
+  EXPECT_TRUE(Get("key").value_or("") == bytes_);
+}
+
+TEST_F(SpaceWaitTest, RefusalsOfTheMasterAreRetriedToo) {
+  master_.Inject("BeginWrite", {MakeError(v1::REASON_NO_SPACE, "full")}, 2);
+  EXPECT_EQ(Write(bytes_), absl::OkStatus());
+  master_.Inject("PutInline", {MakeError(v1::REASON_METADATA_FULL, "full")}, 2);
+  EXPECT_EQ(Write("small"), absl::OkStatus());
+}
+
+TEST_F(SpaceWaitTest, AWriteThatNeverFitsFailsAndLeavesNoDraft) {
+  calls_until_free_ = 1000;
+  SetFull(true);
+  EXPECT_THAT(Write(bytes_), HasReason(v1::REASON_NO_SPACE));
+  EXPECT_EQ(master_.open_drafts(), 0u);
+}
+
+TEST_F(SpaceWaitTest, NothingIsRetriedWhenNoGroupReclaims) {
+  reclaiming_ = "";
+  master_.Inject("BeginWrite", {MakeError(v1::REASON_NO_SPACE, "full")});
+  EXPECT_THAT(Write(bytes_), HasReason(v1::REASON_NO_SPACE));
+}
+
+}  // namespace
+}  // namespace ballast::client

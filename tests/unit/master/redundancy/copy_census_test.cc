@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/master/maintenance/copy_census.h"
+
+#include "tests/unit/master/redundancy/object_world.h"
+
+namespace ballast::master {
+namespace {
+
+using ::testing::ElementsAre;
+
+class CopyCensusTest : public ObjectWorld {
+ protected:
+  v1::CountCopiesResponse Census(std::set<ServerIndex> failed = {}) {
+    CopyCensus census(std::move(failed));
+    EXPECT_FALSE(census.Step(machine_, leader().fleet, 1000));
+    return census.result();
+  }
+};
+
+TEST_F(CopyCensusTest, AnObjectHasTheCopiesOfItsWeakestChunk) {
+  PutObject(2, kDefault, {{1, 2}, {3}});
+  PutObject(2, kDefault, {{1, 2}, {2, 3}});
+  PutObject(1, kExplicit);
+  DeleteObject(PutObject(2, kDefault));
+  Prepare(NewKey(), 2, kDefault);
+  EXPECT_THAT(Census().objects_by_copies(), ElementsAre(0, 2, 1));
+  EXPECT_EQ(Census().objects_below_wanted(), 1u);
+  EXPECT_EQ(Census().shards_counted(), kShards);
+}
+
+TEST_F(CopyCensusTest, CopiesOnOneDeviceCountOnce) {
+  PutObject(2, kDefault, {{1, 2}});
+  PutObject(2, kDefault, {{1, 3}});
+  for (const uint32_t index : {1u, 2u, 3u}) {
+    v1::Heartbeat heartbeat = server(index).MakeHeartbeat(kShards);
+    heartbeat.set_device_id(index == 3 ? 20 : 10);
+    server(index).Say(heartbeat);
+  }
+  sim_.RunFor(absl::Milliseconds(10));
+  EXPECT_THAT(Census().objects_by_copies(), ElementsAre(0, 0, 2));
+  EXPECT_THAT(Census().objects_by_devices(), ElementsAre(0, 1, 1));
+}
+
+TEST_F(CopyCensusTest, DamagedDeadAndFailedCopiesDoNotCount) {
+  const std::string key = PutObject(3, kExplicit, {{1, 2, 3}});
+  server(1).Put(FirstChunk(key), {1000, 7, true});
+  server(2).Disconnect();
+  sim_.RunFor(absl::Seconds(20));
+  EXPECT_THAT(Census().objects_by_copies(), ElementsAre(0, 1));
+  EXPECT_THAT(Census({ServerIndex(3)}).objects_by_copies(), ElementsAre(1));
+}
+
+TEST_F(CopyCensusTest, ANewLeaderWaitsOnlyForServersThatMayReport) {
+  PutObject(2, kDefault, {{1, 3}});
+  LeadAnew();
+  for (const uint32_t index : {1u, 2u}) {
+    server(index).Connect();
+    server(index).Beat(kShards);
+  }
+  sim_.RunFor(absl::Milliseconds(10));
+  EXPECT_EQ(Census().shards_counted(), 0u);
+  EXPECT_EQ(Census({ServerIndex(3)}).shards_counted(), kShards);
+  EXPECT_THAT(Census({ServerIndex(3)}).objects_by_copies(), ElementsAre(0, 1));
+}
+
+TEST_F(CopyCensusTest, AStepIsBoundedAndResumesAfterADeletedKey) {
+  const std::string first = PutObject(1, kExplicit);
+  PutObject(1, kExplicit);
+  PutObject(1, kExplicit);
+  CopyCensus census(std::set<ServerIndex>{});
+  ASSERT_TRUE(census.Step(machine_, leader().fleet, 2));
+  EXPECT_THAT(census.result().objects_by_copies(), ElementsAre(0, 1));
+  DeleteObject(first);
+  ASSERT_FALSE(census.Step(machine_, leader().fleet, 100));
+  EXPECT_THAT(census.result().objects_by_copies(), ElementsAre(0, 3));
+}
+
+TEST_F(CopyCensusTest, EachCallerGetsItsOwnResultAndTheQueueIsBounded) {
+  PutObject(2, kDefault, {{1, 2}});
+  size_t served = 0;
+  size_t refused = 0;
+  for (size_t i = 0; i <= CensusQueue::kCallsMax; ++i) {
+    const bool failed = i % 3 == 0;
+    v1::CountCopiesRequest request;
+    request.add_failed_server_ids(failed ? server(1).id() : "unknown");
+    leader().census.Count(request, [&, failed](const auto& counts) {
+      refused += ReasonOf(counts.status()) == v1::REASON_OVERLOADED;
+      served += counts.ok() && (counts->objects_below_wanted() == 1) == failed;
+    });
+  }
+  sim_.RunFor(absl::Seconds(1));
+  EXPECT_EQ(served, CensusQueue::kCallsMax);
+  EXPECT_EQ(refused, 1u);
+}
+
+}  // namespace
+}  // namespace ballast::master

@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/master/metadata/commands.h"
+#include "tests/unit/master/redundancy/object_world.h"
+
+namespace ballast::master {
+namespace {
+
+class DefaultReplicasTest : public ObjectWorld {
+ protected:
+  uint32_t Wanted(const std::string& key) {
+    EXPECT_EQ(machine_.FindChunk(FirstChunk(key))->wanted_replicas(),
+              ObjectAt(key).wanted_replicas());
+    return ObjectAt(key).wanted_replicas();
+  }
+  mlog::Result Follow(const std::string& key, uint32_t replicas, uint64_t version) {
+    mlog::Command command;
+    command.mutable_follow_default_replicas()->add_keys(key);
+    command.mutable_follow_default_replicas()->set_default_replicas(replicas);
+    command.mutable_follow_default_replicas()->set_registry_version(version);
+    return Propose(command);
+  }
+};
+
+TEST_F(DefaultReplicasTest, OnlyObjectsKnownToFollowTheSettingAreLowered) {
+  const std::string follows = PutObject(2, kDefault);
+  const std::string requested = PutObject(2, kExplicit);
+  const std::string unrecorded = PutObject(2, kUnrecorded);
+  const Generation generation = ObjectAt(follows).generation();
+  SetDefault(3);
+  EXPECT_EQ(Wanted(follows), 3u);
+  EXPECT_EQ(Wanted(requested), 2u);
+  EXPECT_EQ(Wanted(unrecorded), 3u);
+  SetDefault(1);
+  EXPECT_EQ(Wanted(follows), 1u);
+  EXPECT_EQ(Wanted(requested), 2u);
+  EXPECT_EQ(Wanted(unrecorded), 3u);
+  EXPECT_EQ(ObjectAt(follows).generation(), generation);
+}
+
+TEST_F(DefaultReplicasTest, AWriteThatSpansAChangeFollowsIt) {
+  const std::string key = NewKey();
+  const mlog::Command commit = Prepare(key, 2, kDefault);
+  SetDefault(3);
+  ASSERT_THAT(Apply(commit), Succeeded());
+  sim_.RunFor(absl::Seconds(1));
+  EXPECT_EQ(Wanted(key), 3u);
+}
+
+TEST_F(DefaultReplicasTest, ManyObjectsTakeSeveralCommandsAndThenNoMore) {
+  std::vector<std::string> keys(2 * kFollowKeysMax + 1);
+  for (std::string& key : keys) key = PutObject(2, kDefault);
+  DeleteObject(PutObject(2, kDefault));
+  ASSERT_THAT(Apply(Prepare(keys[0], 2, kDefault)), Succeeded());
+  SetDefault(3);
+  for (const std::string& key : keys) ASSERT_EQ(Wanted(key), 3u);
+  EXPECT_FALSE(
+      DefaultReplicasPlanner().Plan(machine_, member_.directory().registry(), 1).has_value());
+}
+
+TEST_F(DefaultReplicasTest, NothingNewIsLoggedBeforeTheFeatureLevelAllowsIt) {
+  log_.SetFeatureLevel(0);
+  const std::string key = PutObject(2, kDefault);
+  SetDefault(3);
+  EXPECT_EQ(ObjectAt(key).replica_source(), kUnrecorded);
+  EXPECT_EQ(Wanted(key), 2u);
+  log_.SetFeatureLevel(kReplicaSourceLevel);
+  sim_.RunFor(absl::Seconds(1));
+  EXPECT_EQ(Wanted(key), 3u);
+}
+
+TEST_F(DefaultReplicasTest, ALeaderWithAnOutdatedSettingLowersNothing) {
+  const std::string key = PutObject(2, kDefault);
+  ASSERT_THAT(Follow(key, 3, registry_version_ + 1), Succeeded());
+  ASSERT_THAT(Follow(key, 2, registry_version_), Succeeded());
+  sim_.RunFor(absl::Seconds(1));
+  EXPECT_EQ(Wanted(key), 3u);
+}
+
+TEST_F(DefaultReplicasTest, TheCommandChecksAgainWhenItIsApplied) {
+  const std::string key = PutObject(3, kExplicit);
+  EXPECT_THAT(Follow(key, 1, 9), Succeeded());
+  EXPECT_EQ(Wanted(key), 3u);
+  EXPECT_THAT(Follow("missing", 1, 9), Succeeded());
+  EXPECT_THAT(Follow(key, 0, 9), RefusedFor(v1::REASON_INVALID_ARGUMENT));
+  EXPECT_THAT(Follow(key, 6, 9), RefusedFor(v1::REASON_INVALID_ARGUMENT));
+}
+
+TEST_F(DefaultReplicasTest, AnObjectCanReturnToTheSetting) {
+  v1::SetReplicationRequest request;
+  request.set_key(PutObject(3, kExplicit));
+  request.set_follow_default(true);
+  ASSERT_THAT(Apply(ToCommand(ShardId(0), request, settings_)), Succeeded());
+  EXPECT_EQ(Wanted(request.key()), 2u);
+  SetDefault(1);
+  EXPECT_EQ(Wanted(request.key()), 1u);
+}
+
+TEST_F(DefaultReplicasTest, RewritingAnOldObjectDoesNotPinItsCount) {
+  const std::string key = PutObject(2, kUnrecorded);
+  mlog::Command commit = Prepare(key, 2, kExplicit);
+  commit.mutable_commit()->set_if_generation_match(ObjectAt(key).generation().value());
+  ASSERT_THAT(Apply(commit), Succeeded());
+  EXPECT_EQ(ObjectAt(key).replica_source(), kUnrecorded);
+  ASSERT_THAT(Apply(Prepare(key, 2, kExplicit)), Succeeded());
+  EXPECT_EQ(ObjectAt(key).replica_source(), kExplicit);
+}
+
+TEST_F(DefaultReplicasTest, SnapshotsKeepSourcesAndTheFollowedVersion) {
+  PutObject(2, kDefault);
+  PutObject(2, kExplicit);
+  PutObject(2, kUnrecorded);
+  const DraftId draft(Prepare(NewKey(), 1, kExplicit).commit().draft_id());
+  SetDefault(3);
+  MasterMachine restored(GroupId(1), kShards);
+  for (const std::string& name : machine_.ImageNames()) {
+    ASSERT_TRUE(restored.RestoreImage(name, machine_.TakeImage(name)).ok());
+  }
+  const Shard& shard = *restored.FindShard(ShardId(0));
+  EXPECT_EQ(shard.objects().CountChangedBy(shard.DefaultOf(4, registry_version_)), 2u);
+  EXPECT_EQ(shard.objects().CountChangedBy(shard.DefaultOf(1, registry_version_)), 1u);
+  EXPECT_EQ(shard.objects().CountChangedBy(shard.DefaultOf(1, registry_version_ - 1)), 0u);
+  EXPECT_EQ(shard.drafts().Find(draft)->replica_source, kExplicit);
+}
+
+}  // namespace
+}  // namespace ballast::master
