@@ -101,15 +101,18 @@ TEST(ShardctlServerTest, WhatWasAcknowledgedSurvivesAPowerLossAtEveryStep) {
       ShardctlClient client(ClientOf(*server));
       ASSERT_THAT(client.Join(FirstJoin()), IsOk());
       fs.FailAfter(step);
+      std::thread stopper([&] {
+        failed.WaitForNotification();  // the server says that its disk is gone
+        client.Shutdown();
+      });
       for (uint32_t n = 1; !fs.failed(); ++n) {
-        ShardctlClient impatient(ClientOf(*server, absl::Milliseconds(50)));
         const v1::RegisterChunkServerRequest request = RegisterOf(n);
         tried.insert(request.server_id());
-        if (impatient.RegisterChunkServer(request).ok()) {
+        if (client.RegisterChunkServer(request).ok()) {
           acknowledged.insert(request.server_id());
         }
       }
-      failed.WaitForNotification();  // the server says that its disk is gone
+      stopper.join();
     }
     fs.Crash(&rng);
     ASSERT_OK_AND_ASSIGN(const auto server, StartServer(fs, options));

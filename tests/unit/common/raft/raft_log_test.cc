@@ -427,6 +427,47 @@ TEST_F(RaftLogTest, ManyClientsShareSyncsOfARealDisk) {
   std::filesystem::remove_all(options.folder);
 }
 
+// No proposal follows the failure, so one that only background work sees must be reported too.
+TEST_F(RaftLogTest, ADiskThatFailsAtAnyOperationIsReportedWithoutAnotherWrite) {
+  for (uint64_t n = 1;; ++n) {
+    MemFileSystem fs;
+    ASSERT_OK(RaftLog::Format(fs, LoneOptions()));
+    Member member(fs, n);
+    fs.FailAfter(n);
+    std::string operation;
+    fs.SetObserver([&](const std::string& next) { operation = fs.failed() ? operation : next; });
+    for (uint64_t id = 1; id <= 8 && !fs.failed(); ++id) {
+      if (id % 4 == 0) {
+        member.TakeSnapshot().IgnoreError();
+      } else {
+        member.Propose({id}, 1500);
+      }
+      member.sim().RunFor(absl::Seconds(2));
+    }
+    if (!fs.failed()) {
+      EXPECT_GT(n, 50u);
+      break;
+    }
+    member.sim().RunFor(absl::Seconds(2));
+    EXPECT_FALSE(member.failure.ok()) << "unnoticed: operation " << n << ", " << operation;
+  }
+}
+
+TEST_F(RaftLogTest, AnErrorOfTheReserveAloneStopsNothing) {
+  Format();
+  fs_.FailSyncs("reserve");
+  {
+    Member member(fs_, 1);
+    for (uint64_t id = 1; id <= 8; ++id) {
+      ASSERT_OK(member.Propose({id}, 1500)[0]);
+      member.sim().RunFor(absl::Seconds(2));
+    }
+    EXPECT_OK(member.failure);
+  }
+  fs_.Crash(nullptr);
+  EXPECT_EQ(Member(fs_, 2).machine.size(), 8u);
+}
+
 // The whole life of a lone voter with a power loss at its n-th disk operation, for every n:
 // formatting, starting, writing, snapshots, trimming. Whatever was acknowledged is there
 // afterwards, nothing twice (SetMachine checks), and the log works on.
