@@ -76,7 +76,20 @@ class SmokeTest(ClusterCase):
             self.assertTrue(self.cluster.stop_process(name, timeout=300), f"{name} had to be killed")
 
     def test_status_is_readable_by_machines(self):
-        json.loads(self.cluster.ballast("status", "--json").stdout)
+        self.put("status/first", b"value")  # also waits until the group serves
+        status = json.loads(self.cluster.ballast("status", "--json").stdout)
+        self.assertEqual(status["cluster_id"], self.cluster.state["cluster_id"])
+        self.assertEqual(status["shard_count"], self.SHARDS)
+        self.assertEqual(status["settings"]["heartbeat_interval_ms"], 2000)
+        for section, kind in (("controllers", "shardctl"), ("members", "master"), ("servers", "chunkserver")):
+            self.assertCountEqual([one["address"] for one in status[section]],
+                                  map(self.cluster.address, self.cluster.names(kind)))
+        master, = status["members"]
+        self.assertEqual((master["group_id"], master["is_leader"], master["shard_count"]), (1, True, self.SHARDS))
+        self.put("status/second", self.random_bytes(65536, seed=4))
+        after, = json.loads(self.cluster.ballast("status", "--json").stdout)["members"]
+        self.assertEqual(after["object_count"], master["object_count"] + 1)
+        self.assertGreater(after["applied_index"], master["applied_index"])
 
 
 if __name__ == "__main__":

@@ -4,6 +4,7 @@
 // knows the outcome of.
 #include <atomic>
 #include <cstdio>
+#include <filesystem>
 #include <fstream>
 #include <iostream>
 #include <memory>
@@ -26,6 +27,7 @@ namespace {
 
 struct Options {
   std::string file;
+  std::string stop_file;
   std::vector<std::string> cluster = {"127.0.0.1:7400"};
   uint32_t clients = 8;
   uint32_t keys = 6;
@@ -54,6 +56,10 @@ class Recorder {
     return static_cast<uint64_t>(absl::ToInt64Nanoseconds(RealClock().SteadyNow().SinceOrigin()));
   }
 
+  bool Stopped() const {
+    return !options_.stop_file.empty() && std::filesystem::exists(options_.stop_file);
+  }
+
   void Work(uint32_t number) {
     client::ClientOptions options;
     options.cluster = options_.cluster;
@@ -66,7 +72,7 @@ class Recorder {
     Rng rng(number + 1);
     uint64_t seen = 0;  // a generation that some object had lately
     const SteadyTime end = RealClock().SteadyNow() + options_.time;
-    for (int turn = 0; RealClock().SteadyNow() < end; ++turn) {
+    for (int turn = 0; RealClock().SteadyNow() < end && !Stopped(); ++turn) {
       client::BatchOperation operation;
       operation.key = absl::StrCat("history/", run_, "/", rng.Below(options_.keys));
       const uint64_t kind = rng.Below(10);
@@ -135,6 +141,7 @@ int main(int argc, char** argv) {
       .Uint("--clients", &options.clients, "clients at the same time")
       .Uint("--keys", &options.keys, "objects that they share")
       .Duration("--time", &options.time, "how long")
+      .String("--stop-file", &options.stop_file, "stop early when this file exists")
       .Duration("--patience", &options.patience, "how long one operation may be tried again");
   command_line.ParseOrExit(argc, argv);
   ballast::Recorder recorder(options);
