@@ -1,3 +1,3 @@
 ballast_library(common_cli
-  SOURCES command_line.cc config_file.cc descriptors.cc stop_signal.cc values.cc verb.cc
+  SOURCES command_line.cc config_file.cc descriptors.cc stop_signal.cc text_file.cc values.cc verb.cc
   DEPS common_base)

@@ -6,8 +6,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <fstream>
-#include <iterator>
 #include <limits>
 #include <utility>
 
@@ -50,6 +48,9 @@ std::string TakeNumber(const std::string& text, Number* value) {
 }
 
 std::string CheckAddress(absl::string_view text) {
+  if (absl::StrContains(text, "://")) {
+    return "expected HOST:PORT, not a URL";  // not quoted: a URL may contain a password
+  }
   return IsBareIpv6(text) ? absl::StrCat("'", text,
                                          "' is an IPv6 address without brackets; write "
                                          "[ADDRESS]:PORT, such as [::1]:7400")
@@ -63,6 +64,9 @@ std::string TakeSwitch(const std::string& text, bool* value) {
              ? ""
              : absl::StrCat("'", text, "' is neither true nor false");
 }
+
+// The name in a mistyped flag, without the value, which may be a secret.
+std::string NameIn(const std::string& text) { return text.substr(0, text.find_first_of("=: \t")); }
 
 // One parse: walks down the verbs while it gives flags their values. Functions return what is
 // wrong, or "".
@@ -106,13 +110,8 @@ class Parser {
     if (config_.empty()) {
       return "";
     }
-    std::ifstream file(config_, std::ios::binary);
-    const std::string text((std::istreambuf_iterator<char>(file)), {});
-    if (!file.good() && !file.eof()) {
-      return absl::StrCat("--config: ", config_, " cannot be read");
-    }
     std::vector<ConfigEntry> entries;
-    std::string wrong = cli::ParseConfig(text, &entries);
+    std::string wrong = cli::ReadConfig(config_, &entries);
     const std::set<const Flag*> by_command_line = given_;
     for (size_t i = 0; i < entries.size() && wrong.empty(); ++i) {
       wrong = Entry(entries[i], by_command_line);
@@ -125,15 +124,17 @@ class Parser {
 
   std::string Environment() {
     for (Verb* verb = verb_; verb != nullptr; verb = verb->parent) {
-      for (Flag& flag : verb->flags) {
-        const char* const value =
-            flag.environment.empty() ? nullptr : ::getenv(flag.environment.c_str());
-        if (value == nullptr || *value == '\0' || given_.contains(&flag)) {
-          continue;
-        }
-        const std::string wrong = Take(flag, value);
-        if (!wrong.empty()) {
-          return absl::StrCat(flag.environment, ": ", wrong);
+      for (std::deque<Flag>* flags : {&verb->positionals, &verb->flags}) {
+        for (Flag& flag : *flags) {
+          const char* const value =
+              flag.environment.empty() ? nullptr : ::getenv(flag.environment.c_str());
+          if (value == nullptr || *value == '\0' || given_.contains(&flag)) {
+            continue;
+          }
+          const std::string wrong = Take(flag, value);
+          if (!wrong.empty()) {
+            return absl::StrCat(flag.environment, ": ", wrong);
+          }
         }
       }
     }
@@ -200,9 +201,10 @@ class Parser {
     const std::string& argument = arguments[*i];
     const size_t equals = argument.find('=');
     const std::string name = argument.substr(0, equals);
-    Flag* const flag = FindFlag([&](const Flag& f) { return f.name == name; });
+    Flag* const flag = FindFlag([&](const Flag& f) { return f.name == name || f.alias == name; });
     if (flag == nullptr) {
-      return absl::StrCat("there is no flag ", name);
+      return NameIn(name) == name ? absl::StrCat("there is no flag ", name)
+                                  : absl::StrCat("write ", NameIn(name), "=VALUE");
     }
     if (equals != std::string::npos) {
       return TakeNamed(*flag, argument.substr(equals + 1));
@@ -216,7 +218,7 @@ class Parser {
     for (size_t at = 1; at < argument.size(); ++at) {
       Flag* const flag = FindFlag([&](const Flag& f) { return f.letter == argument[at]; });
       if (flag == nullptr) {
-        return absl::StrCat("there is no flag ", argument,
+        return absl::StrCat("there is no flag ", NameIn(argument),
                             "; write -- before what begins with a dash and is none");
       }
       if (!flag->is_switch()) {
@@ -231,7 +233,9 @@ class Parser {
   }
 
   std::string TakeNext(Flag& flag, const std::vector<std::string>& arguments, size_t* i) {
-    if (*i + 1 == arguments.size()) {
+    // In `--zone $UNSET --secret S`, the secret would be taken for something else and printed.
+    if (*i + 1 == arguments.size() ||
+        FindFlag([&](const Flag& f) { return f.secret && f.name == NameIn(arguments[*i + 1]); })) {
       return absl::StrCat(flag.name, " needs a value");
     }
     return TakeNamed(flag, arguments[++*i]);
@@ -243,6 +247,9 @@ class Parser {
         const std::string wrong = Take(positional, argument);
         return wrong.empty() ? "" : absl::StrCat(positional.name, ": ", wrong);
       }
+    }
+    if (FindFlag([](const Flag& f) { return f.secret; }) != nullptr) {
+      return "there is one argument too many";
     }
     return absl::StrCat("'", argument, "' is one argument too many");
   }
@@ -258,26 +265,24 @@ class Parser {
         return absl::StrCat("there is no command '", entry.section, "'");
       }
     }
-    for (Flag& flag : section->flags) {
-      if (flag.name != "--" + entry.name || flag.name == kHelp || flag.name == kConfig) {
-        continue;
-      }
-      // The flags of another verb are for another time.
-      const bool is_meant = FindFlag([&](const Flag& f) { return &f == &flag; }) != nullptr;
-      if (!is_meant || by_command_line.contains(&flag)) {
-        return "";
-      }
-      if (entry.values.empty()) {
-        return flag.is_switch() ? Take(flag, "true") : absl::StrCat(entry.name, " needs a value");
-      }
-      for (const std::string& value : entry.values) {
-        if (const std::string wrong = Take(flag, value); !wrong.empty()) {
-          return absl::StrCat(entry.name, ": ", wrong);
-        }
-      }
+    Flag* const flag = section->FindSetting(entry.name);
+    if (flag == nullptr) {
+      return cli::UnknownSetting(entry);
+    }
+    // The flags of another verb are for another time.
+    const bool is_meant = section == verb_ || FindFlag([&](const Flag& f) { return &f == flag; });
+    if (!is_meant || by_command_line.contains(flag)) {
       return "";
     }
-    return absl::StrCat("there is no flag '", entry.name, "'");
+    if (entry.values.empty()) {
+      return flag->is_switch() ? Take(*flag, "true") : absl::StrCat(entry.name, " needs a value");
+    }
+    for (const std::string& value : entry.values) {
+      if (const std::string wrong = Take(*flag, value); !wrong.empty()) {
+        return absl::StrCat(entry.name, ": ", wrong);
+      }
+    }
+    return "";
   }
 
   Verb* verb_;
@@ -337,6 +342,13 @@ FlagSet& FlagSet::String(const std::string& name, std::optional<std::string>* va
     *value = text;
     return std::string();
   };
+  return *this;
+}
+
+FlagSet& FlagSet::Secret(const std::string& name, std::string* value, const std::string& help) {
+  String(name, value, help);
+  last_->default_text.clear();
+  last_->secret = true;
   return *this;
 }
 
@@ -450,6 +462,12 @@ FlagSet& FlagSet::Positionals(const std::string& name, std::vector<std::string>*
 FlagSet& FlagSet::Environment(const std::string& variable) {
   CHECK(last_ != nullptr);
   last_->environment = variable;
+  return *this;
+}
+
+FlagSet& FlagSet::Alias(const std::string& name) {
+  CHECK(last_ != nullptr);
+  last_->alias = name;
   return *this;
 }
 

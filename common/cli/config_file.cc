@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/cli/config_file.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -9,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "common/cli/text_file.h"
 
 namespace ballast::cli {
 namespace {
@@ -75,6 +77,17 @@ bool TakeList(absl::string_view* text, std::vector<std::string>* values) {
   return true;
 }
 
+// True if a word processor or a web page has replaced the quotes or spaces around a value.
+bool HasTypography(absl::string_view value) {
+  value = absl::StripAsciiWhitespace(value.substr(0, value.find(" #")));
+  for (const absl::string_view mark : {"\u201c", "\u201d", "\u201e", "\u2018", "\u00a0"}) {
+    if (absl::StartsWith(value, mark)) {
+      return true;
+    }
+  }
+  return absl::EndsWith(value, "\u00a0");
+}
+
 // "" or what is wrong with the line.
 std::string ParseLine(absl::string_view line, std::string* section, ConfigEntry* entry) {
   if (line[0] == '[') {
@@ -87,13 +100,22 @@ std::string ParseLine(absl::string_view line, std::string* section, ConfigEntry*
         absl::StrReplaceAll(absl::StripAsciiWhitespace(line.substr(1, end - 1)), {{".", " "}});
     return "";
   }
-  const size_t equals = line.find('=');
+  const size_t equals = line.find_first_of("=#");
   entry->name = std::string(absl::StripAsciiWhitespace(line.substr(0, equals)));
-  if (equals == absl::string_view::npos) {
+  if (entry->name.empty()) {
+    return "the name before '=' is missing";
+  }
+  if (!std::all_of(entry->name.begin(), entry->name.end(), absl::ascii_isascii)) {
+    return "the name contains a non-ASCII character, such as a no-break space or a long dash";
+  }
+  if (equals == absl::string_view::npos || line[equals] == '#') {
     return "";
   }
   absl::string_view rest = line.substr(equals + 1);
   SkipBlanks(&rest);
+  if (HasTypography(absl::StripPrefix(rest, "["))) {
+    return "the value has typographic quotes or a no-break space; use \" and plain spaces";
+  }
   const bool taken = absl::StartsWith(rest, "[")
                          ? TakeList(&rest, &entry->values)
                          : TakeValue(&rest, /*in_list=*/false, &entry->values.emplace_back());
@@ -103,9 +125,13 @@ std::string ParseLine(absl::string_view line, std::string* section, ConfigEntry*
 }  // namespace
 
 std::string ParseConfig(absl::string_view text, std::vector<ConfigEntry>* entries) {
+  const absl::StatusOr<std::string> lines = NormalizeText(text);
+  if (!lines.ok()) {
+    return std::string(lines.status().message());
+  }
   std::string section;
   int number = 0;
-  for (absl::string_view line : absl::StrSplit(text, '\n')) {
+  for (absl::string_view line : absl::StrSplit(*lines, '\n')) {
     ++number;
     line = absl::StripAsciiWhitespace(line);
     if (IsEnd(line)) {
@@ -123,6 +149,20 @@ std::string ParseConfig(absl::string_view text, std::vector<ConfigEntry>* entrie
     }
   }
   return "";
+}
+
+std::string ReadConfig(const std::string& path, std::vector<ConfigEntry>* entries) {
+  const absl::StatusOr<std::string> text = ReadTextFile(path);
+  return text.ok() ? ParseConfig(*text, entries) : std::string(text.status().message());
+}
+
+std::string UnknownSetting(const ConfigEntry& entry) {
+  const bool is_name = !entry.values.empty() && entry.values[0] != "=" /* Base64 padding */ &&
+                       std::all_of(entry.name.begin(), entry.name.end(), [](char c) {
+                         return absl::ascii_isalpha(c) || c == '-' || c == '_';
+                       });
+  return is_name ? absl::StrCat("there is no flag '", entry.name, "'")
+                 : "expected NAME = VALUE, where NAME is a flag without its leading dashes";
 }
 
 }  // namespace ballast::cli

@@ -15,6 +15,8 @@
 //   voters = [ "1=a:1", "2=b:2" ]   several values, for a flag that takes them; on one line
 //   json                            a switch
 //   [group join]                    what follows is for this verb
+//
+// The text is UTF-8, with or without a byte order mark. Lines end with LF, CRLF or CR.
 
 namespace ballast::cli {
 
@@ -27,5 +29,11 @@ struct ConfigEntry {
 
 // Returns what is wrong, with the line's number, or "".
 std::string ParseConfig(absl::string_view text, std::vector<ConfigEntry>* entries);
+
+// The same for the file at `path`.
+std::string ReadConfig(const std::string& path, std::vector<ConfigEntry>* entries);
+
+// The error for an entry that names no flag. It quotes nothing that could be a secret.
+std::string UnknownSetting(const ConfigEntry& entry);
 
 }  // namespace ballast::cli

@@ -47,6 +47,21 @@ Verb* Verb::Find(const std::string& wanted) const {
   return nullptr;
 }
 
+Flag* Verb::FindSetting(const std::string& setting) {
+  for (Flag& flag : flags) {
+    // --help, --version and --config store no value.
+    if (flag.take && (flag.name == "--" + setting || flag.alias == "--" + setting)) {
+      return &flag;
+    }
+  }
+  for (Flag& positional : positionals) {
+    if (positional.alias == setting) {
+      return &positional;
+    }
+  }
+  return nullptr;
+}
+
 std::string Verb::Path() const {
   return parent == nullptr ? name : absl::StrCat(parent->Path(), " ", name);
 }

@@ -20,6 +20,8 @@ struct Flag {
   std::string type;  // of its value; empty: a switch, which needs none
   std::string default_text;
   std::string environment;  // empty: none
+  std::string alias;        // empty: none
+  bool secret = false;
   bool required = false;
   bool repeated = false;
   // Takes a value, byte for byte as it was given; `first`: the first of a repeated flag's, which
@@ -40,6 +42,8 @@ struct Verb {
   std::vector<std::unique_ptr<Verb>> verbs;
 
   Verb* Find(const std::string& wanted) const;
+  // The flag or positional argument that a config file calls `setting`; null if there is none.
+  Flag* FindSetting(const std::string& setting);
   // "ballast pool add".
   std::string Path() const;
 };
