@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
@@ -35,8 +36,10 @@ std::string Draw(size_t length, size_t letters) {
 }
 
 bool IsId(absl::string_view text) {
-  return text.size() >= 3 && text.size() <= 128 &&
-         std::all_of(text.begin(), text.end(), [](char c) { return absl::ascii_isalnum(c); });
+  return text.size() >= 3 && text.size() <= 128 && absl::ascii_isalnum(text[0]) &&
+         std::all_of(text.begin(), text.end(), [](char c) {
+           return absl::ascii_isalnum(c) || absl::StrContains("-_.@+", c);
+         });
 }
 
 bool IsSecret(absl::string_view text) {
@@ -78,6 +81,17 @@ absl::StatusOr<AccessKey> Decode(const std::string& id, const std::string& text)
 
 }  // namespace
 
+absl::Status ValidateAccessKey(const AccessKey& key) {
+  if (!key.id.empty() && !IsId(key.id)) {
+    return InvalidArgument(
+        "the id of an access key has 3 to 128 letters and digits; -_.@+ may follow the first");
+  }
+  if (!key.secret.empty() && !IsSecret(key.secret)) {
+    return InvalidArgument("a secret has 8 to 128 printable ASCII characters without spaces");
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<AccessKey> AccessKeys::Create(AccessKey wanted) {
   if (wanted.id.empty()) {
     wanted.id = Draw(kDrawnIdLength, kCapitals);
@@ -85,12 +99,7 @@ absl::StatusOr<AccessKey> AccessKeys::Create(AccessKey wanted) {
   if (wanted.secret.empty()) {
     wanted.secret = Draw(kDrawnSecretLength, kLetters.size());
   }
-  if (!IsId(wanted.id)) {
-    return InvalidArgument("the id of an access key has 3 to 128 letters and digits");
-  }
-  if (!IsSecret(wanted.secret)) {
-    return InvalidArgument("a secret has 8 to 128 printable characters without spaces");
-  }
+  RETURN_IF_ERROR(ValidateAccessKey(wanted));
   wanted.created_unix_ms = static_cast<uint64_t>(absl::ToUnixMillis(clock_.WallNow()));
   const std::string value = Encode(wanted);
   if (value.size() > kValueBytesMax) {
@@ -107,6 +116,27 @@ absl::StatusOr<AccessKey> AccessKeys::Create(AccessKey wanted) {
   }
   RETURN_IF_ERROR(status);
   return wanted;
+}
+
+absl::Status AccessKeys::SetSecret(const std::string& id, const std::string& secret) {
+  if (secret.empty()) {
+    return InvalidArgument("the secret is empty");
+  }
+  // The generation is read first, so that any later change fails the Put.
+  const absl::StatusOr<v1::ObjectInfo> stored = client_.Stat(Prefix() + id);
+  ASSIGN_OR_RETURN(AccessKey key, Read(id));
+  RETURN_IF_ERROR(stored.status());
+  key.secret = secret;
+  RETURN_IF_ERROR(ValidateAccessKey(key));
+  const std::string value = Encode(key);
+  if (value.size() > kValueBytesMax) {
+    return InvalidArgument("too many buckets for one access key");
+  }
+  PutOptions put;
+  put.if_generation_match = stored->generation();
+  absl::Status status = client_.Put(Prefix() + id, *MakeStringSource(value), put).status();
+  found_.Forget(id);
+  return status;
 }
 
 absl::StatusOr<std::vector<AccessKey>> AccessKeys::List() {

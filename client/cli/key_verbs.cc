@@ -18,7 +18,11 @@ namespace ballast::client {
 namespace {
 
 absl::Status RunKeyCreate(Command& command, const AccessKey& wanted) {
-  ASSIGN_OR_RETURN(const AccessKey key, AccessKeys(*command.client).Create(wanted));
+  ASSIGN_OR_RETURN(AccessKey key, AccessKeys(*command.client).Create(wanted));
+  if (!wanted.secret.empty()) {
+    key.secret.clear();  // a supplied secret is never printed
+    return PrintEither(command, AccessKeyJson(key), absl::StrCat("access key  ", key.id, "\n"));
+  }
   RETURN_IF_ERROR(
       PrintEither(command, AccessKeyJson(key),
                   absl::StrCat("access key  ", key.id, "\nsecret      ", key.secret, "\n")));
@@ -45,7 +49,7 @@ void AddKeyVerbs(Verbs& verbs) {
   verbs.Add("key", "Make, see and remove access keys for S3");
   const auto wanted = std::make_shared<AccessKey>();
   verbs
-      .Add("key create", "Make an access key, and show its secret this once",
+      .Add("key create", "Create an access key; a generated secret is shown once",
            [wanted](Command& command) { return RunKeyCreate(command, *wanted); })
       .Bool("--read-only", &wanted->read_only, "It may change nothing")
       .Environment("")
@@ -53,10 +57,10 @@ void AddKeyVerbs(Verbs& verbs) {
           "--bucket", &wanted->buckets,
           "A bucket that it may use, and no other; may be repeated. Without it: all, and new ones")
       .Environment("")
-      .String("--id", &wanted->id, "3 to 128 letters and digits; drawn if not given")
+      .String("--id", &wanted->id, "3 to 128 letters, digits and -_.@+ (default: generated)")
       .Environment("")
-      .String("--secret", &wanted->secret,
-              "8 to 128 printable characters without spaces; drawn if not given")
+      .Secret("--secret", &wanted->secret,
+              "8 to 128 printable characters without spaces; never printed (default: generated)")
       .Footer("Example: ballast key create --read-only --bucket films");
   verbs.Add("key list", "Show the access keys, without their secrets", RunKeyList)
       .Footer("Example: ballast key list");

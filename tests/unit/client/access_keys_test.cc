@@ -80,6 +80,22 @@ TEST_F(AccessKeysTest, AnIdIsGivenOnce) {
   EXPECT_EQ(found.secret, "the-first");
 }
 
+TEST_F(AccessKeysTest, ANewSecretKeepsThePermissions) {
+  AccessKey wanted = Key("app-1_a@example.org", "the-first");
+  wanted.read_only = true;
+  wanted.buckets = {"films"};
+  ASSERT_OK(keys_.Create(wanted));
+  ASSERT_OK(keys_.Find(wanted.id));
+  ASSERT_OK(keys_.SetSecret(wanted.id, "the-second"));
+  EXPECT_THAT(keys_.SetSecret(wanted.id, "short"), HasReason(v1::REASON_INVALID_ARGUMENT));
+  EXPECT_THAT(keys_.SetSecret(wanted.id, ""), HasReason(v1::REASON_INVALID_ARGUMENT));
+  EXPECT_THAT(keys_.SetSecret("nobody", "the-second"), StatusIs(absl::StatusCode::kNotFound));
+  ASSERT_OK_AND_ASSIGN(const AccessKey found, keys_.Find(wanted.id));
+  EXPECT_EQ(found.secret, "the-second");
+  EXPECT_TRUE(found.read_only);
+  EXPECT_EQ(found.buckets, wanted.buckets);
+}
+
 TEST_F(AccessKeysTest, WhatDoesNotFitIsRefused) {
   for (const char* id : {"ab", "a/b/c", "../keys", "with space"}) {
     EXPECT_THAT(keys_.Create(Key(id)), HasReason(v1::REASON_INVALID_ARGUMENT)) << id;
