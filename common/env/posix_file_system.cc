@@ -157,7 +157,7 @@ class PosixFs final : public FileSystem {
         flags |= O_RDWR | O_CREAT | O_EXCL;
         break;
     }
-    const int fd = open(path.c_str(), flags, 0644);
+    const int fd = open(path.c_str(), flags, 0600);
     if (fd < 0) {
       return ErrnoStatus(errno, "open", path);
     }
@@ -182,7 +182,7 @@ class PosixFs final : public FileSystem {
   }
 
   absl::Status CreateDir(const std::string& path) override {
-    if (mkdir(path.c_str(), 0755) == 0) {
+    if (mkdir(path.c_str(), 0700) == 0) {
       return absl::OkStatus();
     }
     const int error = errno;
@@ -243,7 +243,7 @@ class PosixFs final : public FileSystem {
   }
 
   absl::StatusOr<std::unique_ptr<FileLock>> Lock(const std::string& path) override {
-    const int fd = open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
+    const int fd = open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (fd < 0) {
       return ErrnoStatus(errno, "open", path);
     }

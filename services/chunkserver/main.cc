@@ -7,6 +7,7 @@
 #include "common/cli/descriptors.h"
 #include "common/cli/stop_signal.h"
 #include "common/env/file_system.h"
+#include "common/env/private_files.h"
 #include "common/rpc/bulk_channel.h"
 #include "services/chunkserver/options.h"
 #include "services/chunkserver/server.h"
@@ -43,6 +44,7 @@ int RunServer(const Options& options) {
   if (!server.ok()) {
     return Fail(server.status());
   }
+  MakeTreePrivate(options.folder);
   LogInfo("chunkserver.serving", {{"address", (*server)->address()},
                                   {"server", (*server)->identity().server_id()},
                                   {"cluster", (*server)->identity().cluster_id()},

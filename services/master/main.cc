@@ -7,6 +7,7 @@
 #include "common/cli/descriptors.h"
 #include "common/cli/stop_signal.h"
 #include "common/env/file_system.h"
+#include "common/env/private_files.h"
 #include "services/master/options.h"
 #include "services/master/server.h"
 
@@ -43,6 +44,7 @@ int RunServer(const Options& options) {
   if (!server.ok()) {
     return Fail(server.status());
   }
+  MakeTreePrivate(options.folder);
   LogInfo("master.serving", {{"address", (*server)->address()},
                              {"cluster", (*server)->identity().cluster_id},
                              {"group", (*server)->identity().group.value()},

@@ -7,6 +7,7 @@
 #include "common/cli/descriptors.h"
 #include "common/cli/stop_signal.h"
 #include "common/env/file_system.h"
+#include "common/env/private_files.h"
 #include "services/shardctl/options.h"
 #include "services/shardctl/server.h"
 
@@ -47,6 +48,7 @@ int RunServer(const Options& options) {
   if (!server.ok()) {
     return Fail(server.status());
   }
+  MakeTreePrivate(options.folder);
   LogInfo("shardctl.serving", {{"address", (*server)->address()},
                                {"cluster", (*server)->identity().cluster_id},
                                {"folder", options.folder}});
