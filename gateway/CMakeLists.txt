@@ -47,7 +47,7 @@ if(BALLAST_GRPC)
   # The operations of S3 on a cluster.
   ballast_library(s3_endpoint
     SOURCES s3/bucket_calls.cc s3/buckets.cc s3/call.cc s3/endpoint.cc s3/errors.cc s3/lifecycle.cc s3/object_calls.cc
-            s3/object_facts.cc s3/rights.cc s3/streams.cc s3/upload_calls.cc
+            s3/health.cc s3/object_facts.cc s3/rights.cc s3/streams.cc s3/upload_calls.cc
     DEPS s3_documents client)
   ballast_library(gateway_backends
     SOURCES embedded/chunk_adopter.cc embedded/embedded_backend.cc embedded/embedded_cluster.cc

@@ -16,6 +16,7 @@
 #include "gateway/s3/call.h"
 #include "gateway/s3/cors.h"
 #include "gateway/s3/errors.h"
+#include "gateway/s3/health.h"
 #include "gateway/s3/lifecycle.h"
 #include "gateway/s3/rights.h"
 #include "gateway/s3/xml.h"
@@ -151,6 +152,7 @@ struct Endpoint::State {
                         auto key = keys.Find(id);
                         return key.ok() ? std::optional(std::move(key->secret)) : std::nullopt;
                       }),
+        health(client),
         lifecycle(client, buckets) {}
 
   void Handle(const Request& request, Response& response) {
@@ -166,6 +168,9 @@ struct Endpoint::State {
     ASSIGN_OR_RETURN(ObjectName name,
                      ParseObjectName(target.path, request.Get("host"), options.domains));
     ASSIGN_OR_RETURN(Query query, ParseQuery(target.query));
+    if (const auto route = FindHealthRoute(request, name, query); route.has_value()) {
+      return health.Respond(*route, query, response);
+    }
     const absl::string_view origin = request.Get("origin");
     if (!name.bucket.empty() && !origin.empty()) {
       const bool asks = request.method == "OPTIONS";
@@ -275,6 +280,7 @@ struct Endpoint::State {
   Rights rights;
   Buckets buckets;
   Authenticator authenticator;
+  HealthChecks health;
   Lifecycle lifecycle;
   std::unique_ptr<Server> server;  // last: its threads use all of the others
 };

@@ -1,16 +1,53 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/endpoint_flags.h"
 
+#include <netdb.h>
+
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
 #include "common/types/error.h"
 
 namespace ballast::s3 {
+namespace {
+
+// The numeric address to listen on. IPv4 is preferred, because containers often resolve localhost
+// to ::1 although they have no IPv6.
+absl::StatusOr<std::string> ResolveListenHost(const std::string& host) {
+  if (host.empty()) {
+    return "0.0.0.0";
+  }
+  addrinfo* found = nullptr;
+  const addrinfo any_family = {};
+  char numeric[NI_MAXHOST];
+  int error = getaddrinfo(host.c_str(), nullptr, &any_family, &found);
+  if (error == 0) {
+    const addrinfo* chosen = found;
+    while (chosen->ai_family != AF_INET && chosen->ai_next != nullptr) {
+      chosen = chosen->ai_next;
+    }
+    error = getnameinfo(chosen->ai_addr, chosen->ai_addrlen, numeric, sizeof(numeric), nullptr, 0,
+                        NI_NUMERICHOST);
+    freeaddrinfo(found);
+  }
+  if (error != 0) {
+    return absl::Status(
+        error == EAI_AGAIN ? absl::StatusCode::kUnavailable : absl::StatusCode::kInvalidArgument,
+        absl::StrCat("--listen: cannot resolve '", host, "': ", gai_strerror(error)));
+  }
+  return numeric;
+}
+
+}  // namespace
 
 void EndpointFlags::AddTo(FlagSet& flags) {
-  flags.Address("--listen", &listen, "HOST:PORT for S3; port 0 picks one")
+  flags
+      .Address(
+          "--listen", &listen,
+          "HOST:PORT for S3, or :PORT for all IPv4 interfaces; port 0 picks one. Also --address")
+      .Alias("--address")
       .String("--tls-certificate", &tls_certificate,
               "PEM file of the server's certificate and those above it: S3 by HTTPS")
       .String("--tls-key", &tls_key, "PEM file of its key; both are read again when they change")
@@ -28,11 +65,12 @@ absl::StatusOr<EndpointOptions> EndpointFlags::ToOptions() const {
   if (absl::StartsWith(options.http.address, "[")) {  // of an IPv6 address
     options.http.address = options.http.address.substr(1, options.http.address.size() - 2);
   }
-  if (colon == std::string::npos || options.http.address.empty() ||
+  if (colon == std::string::npos ||
       !absl::SimpleAtoi(listen.substr(colon + 1), &options.http.port) || options.http.port < 0 ||
       options.http.port > 65535) {
     return InvalidArgument(absl::StrCat("--listen: '", listen, "' is no HOST:PORT"));
   }
+  ASSIGN_OR_RETURN(options.http.address, ResolveListenHost(options.http.address));
   if (tls_certificate.empty() != tls_key.empty()) {
     return InvalidArgument("--tls-certificate and --tls-key go together");
   }
@@ -49,7 +87,7 @@ absl::StatusOr<EndpointOptions> EndpointFlags::ToOptions() const {
 
 std::string EndpointFlags::Url(int port) const {
   std::string host = domains.empty() ? listen.substr(0, listen.rfind(':')) : domains.front();
-  if (host == "0.0.0.0" || host == "[::]") {
+  if (host.empty() || host == "0.0.0.0" || host == "[::]") {
     host = "127.0.0.1";
   }
   return absl::StrCat(tls_key.empty() ? "http://" : "https://", host, ":", port);
