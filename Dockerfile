@@ -34,14 +34,15 @@ FROM ${BASE}
 LABEL org.opencontainers.image.title="Ballast" \
       org.opencontainers.image.description="A distributed object store that keeps itself level" \
       org.opencontainers.image.licenses="Apache-2.0"
+# curl is for health checks: curl -f http://localhost:9000/minio/health/ready
 COPY docker/runtime_packages.txt /tmp/
 RUN apt-get update -q \
     && grep -v '^#' /tmp/runtime_packages.txt | DEBIAN_FRONTEND=noninteractive xargs \
-       apt-get install -y -q --no-install-recommends \
+       apt-get install -y -q --no-install-recommends curl \
     && rm -rf /var/lib/apt/lists/* /tmp/runtime_packages.txt \
     && useradd --uid 10001 --user-group --no-create-home --home-dir /data \
        --shell /usr/sbin/nologin ballast \
-    && install -d -o ballast -g ballast -m 750 /data
+    && install -d -o ballast -g ballast -m 700 /data
 COPY docker/entrypoint.sh /usr/local/bin/ballast-entrypoint
 COPY --from=build /programs/ /usr/local/bin/
 USER ballast
@@ -50,4 +51,4 @@ VOLUME /data
 # shardctl, master, chunkserver, S3. Health of the first three: ballast health 127.0.0.1:PORT.
 EXPOSE 7400 7500 7600 9000
 ENTRYPOINT ["ballast-entrypoint"]
-CMD ["ballast", "--help"]
+CMD ["ballastd"]

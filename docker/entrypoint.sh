@@ -2,10 +2,12 @@
 # SPDX-License-Identifier: Apache-2.0
 # The image's entry point.
 #
+#   ballastd [ARGUMENTS]              a whole store, in /data unless disks are named; the default
+#   [minio] server ARGUMENTS          the same with MinIO's command line
 #   shardctl | master | chunkserver   formats the server's folder below /data if that is not done yet,
 #                                     then runs the server; all flags come from the environment, under
 #                                     the names that `--help` shows (docs/configuration.md)
-#   anything else                     is run as it is: ballastd /data, s3gateway, ballast ..., sh
+#   anything else                     is run as it is: s3gateway, ballast ..., sh
 #
 # Safe to stop and repeat at any point: a folder counts as formatted only when it is whole.
 #   BALLAST_JOIN=yes    a master joins its group to the cluster, once; of several the one that is
@@ -115,10 +117,14 @@ run_chunkserver() {
   exec chunkserver run --folder "$folder"
 }
 
+export BALLASTD_DISKS="${BALLASTD_DISKS:-$DATA}"
+[ "${1:-}" != minio ] || shift
 case "${1:-}" in
+  "" | server | -*) set -- ballastd "$@" ;;
   shardctl | master | chunkserver)
     # With arguments of its own it is an ordinary command: `shardctl --help`.
     if [ $# = 1 ]; then
+      umask 077
       "run_$1"
     fi
     ;;

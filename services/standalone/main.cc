@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <iostream>
 #include <memory>
-#include <optional>
 #include <string>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "client/access_keys.h"
 #include "common/base/log.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
@@ -15,7 +13,9 @@
 #include "common/env/file_system.h"
 #include "common/rpc/bulk_channel.h"
 #include "gateway/s3/endpoint.h"
+#include "services/standalone/disk_entries.h"
 #include "services/standalone/options.h"
+#include "services/standalone/provisioning.h"
 #include "services/standalone/store.h"
 
 // Read by jemalloc: threads keep the buffers of objects of a block or two.
@@ -26,35 +26,47 @@ namespace {
 
 constexpr absl::Duration kStopGrace = absl::Seconds(2);
 
-// The one that is made if there is none.
-absl::StatusOr<std::optional<client::AccessKey>> MakeFirstKey(client::Client& client,
-                                                              const client::AccessKey& wanted) {
-  client::AccessKeys keys(client);
-  ASSIGN_OR_RETURN(const auto there, keys.List());
-  if (!there.empty()) {
-    return std::nullopt;
-  }
-  return keys.Create(wanted);
-}
-
 std::string Counted(size_t count, absl::string_view what, absl::string_view whats) {
   return absl::StrCat(count, " ", count == 1 ? what : whats);
 }
 
-std::string Greeting(const Store& store, const std::string& url,
-                     const std::optional<client::AccessKey>& key) {
+// A shell command that configures the AWS tools and SDKs.
+std::string ClientSetup(const std::string& url, const std::string& region,
+                        const ProvisionedKey& key) {
+  const bool complete = !key.generated_secret.empty();
+  return absl::StrCat("For an S3 client, paste this",
+                      complete         ? ""
+                      : key.id.empty() ? " and set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
+                                       : " and set AWS_SECRET_ACCESS_KEY",
+                      ":\n  export AWS_ENDPOINT_URL=", url, " AWS_DEFAULT_REGION=", region,
+                      key.id.empty() ? "" : " AWS_ACCESS_KEY_ID=", key.id,
+                      complete ? " AWS_SECRET_ACCESS_KEY=" : "", key.generated_secret, "\n\n");
+}
+
+// Scripts wait for the last line, the only one that contains "ballast status".
+std::string Greeting(const Store& store, const Options& options, int port,
+                     const ProvisionedKey& key) {
+  const std::string url = options.s3.Url(port);
   std::string text = absl::StrCat("S3 endpoint  ", url, "\n");
-  if (key.has_value()) {
-    absl::StrAppend(&text, "access key   ", key->id, "\nsecret key   ", key->secret,
-                    "  (shown this once)\n");
+  if (!key.id.empty()) {
+    absl::StrAppend(&text, "access key   ", key.id, "\n");
+  }
+  if (!key.generated_secret.empty()) {
+    absl::StrAppend(&text, "secret key   ", key.generated_secret, "  (shown this once)\n");
+  }
+  if (!key.note.empty()) {
+    absl::StrAppend(&text, "note         ", key.note, "\n");
+  }
+  for (const std::string& note : options.notes) {
+    absl::StrAppend(&text, "note         ", PrintableText(note), "\n");
   }
   absl::StrAppend(&text, "data         ", Counted(store.replicas(), "copy", "copies"),
                   " of each object, on ", Counted(store.disks(), "disk", "disks"),
                   store.replicas() == 1 ? ": what a disk holds is lost with it" : "", "\n\n");
   const std::string cluster = absl::StrJoin(store.controllers(), ",");
   absl::StrAppend(
-      &text, key.has_value() ? "Give these to any S3 client. " : "",
-      "'ballast key create' makes more access keys, 'ballast status' says how it is",
+      &text, ClientSetup(url, options.s3.region, key),
+      "'ballast key create' adds an access key, 'ballast status' shows the store's health",
       cluster == "127.0.0.1:7400" ? "" : absl::StrCat(", with BALLAST_CLUSTER=", cluster), ".\n");
   return text;
 }
@@ -66,10 +78,23 @@ absl::StatusOr<int> Run(const Options& options) {
                      LogError("ballastd.failed", {{"error", status.message()}});
                      RequestStop(1);
                    }));
+  for (const std::string& disk : options.store.disks) {
+    MakeDiskPrivate(disk);
+  }
+  // Buckets and a supplied key exist before the first health check passes. A secret is generated
+  // only when nothing can fail before it is printed.
+  RETURN_IF_ERROR(ProvisionBuckets(store->client(), options.buckets));
+  const bool secret_supplied = !options.first_key.secret.empty();
+  ProvisionedKey key;
+  if (secret_supplied) {
+    ASSIGN_OR_RETURN(key, ProvisionKey(store->client(), options.first_key));
+  }
   ASSIGN_OR_RETURN(const std::unique_ptr<s3::Endpoint> endpoint,
                    s3::Endpoint::Start(s3, store->client()));
-  ASSIGN_OR_RETURN(const auto key, MakeFirstKey(store->client(), options.first_key));
-  std::cout << Greeting(*store, options.s3.Url(endpoint->port()), key) << std::flush;
+  if (!secret_supplied) {
+    ASSIGN_OR_RETURN(key, ProvisionKey(store->client(), options.first_key));
+  }
+  std::cout << Greeting(*store, options, endpoint->port(), key) << std::flush;
   const int exit_code = WaitForStop();
   endpoint->Stop(kStopGrace);
   return exit_code;

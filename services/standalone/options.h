@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <string>
+#include <vector>
+
 #include "client/access_keys.h"
 #include "gateway/s3/endpoint_flags.h"
 #include "services/standalone/store.h"
@@ -11,8 +14,10 @@ namespace ballast::standalone {
 struct Options {
   StoreOptions store;
   s3::EndpointFlags s3;
-  client::AccessKey first_key;  // of a new store; what is empty is drawn
+  client::AccessKey first_key;  // created or updated at start; what is empty is generated
   bool verbose = false;
+  std::vector<std::string> buckets;  // created if missing
+  std::vector<std::string> notes;    // for the operator, about options that have no effect
 };
 
 // Prints and exits where the command line asks for it or is wrong (exit code 2).

@@ -147,7 +147,8 @@ class StandaloneTest(unittest.TestCase):
     def test_the_first_key_is_shown_once_and_others_are_made_and_removed(self):
         _, said = self.start(self.disks[0], flags=("--access-key", "first", "--secret-key", "known-to-all"))
         self.assertIn("1 copy of each object, on 1 disk: what a disk holds is lost with it", said)
-        self.assertRegex(said, r"access key +first\nsecret key +known-to-all ")
+        self.assertRegex(said, r"access key +first\n")
+        self.assertNotIn("known-to-all", said)
         made = json.loads(self.ballast("key", "create", "--read-only", "--bucket", "a", "--bucket",
                                        "b", "--json"))
         self.assertEqual((made["read_only"], made["buckets"]), (True, ["a", "b"]))

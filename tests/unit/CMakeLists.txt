@@ -5,6 +5,7 @@ add_subdirectory(chunkserver)
 add_subdirectory(client)
 add_subdirectory(support)
 add_subdirectory(gateway)
+add_subdirectory(standalone)
 
 # Under sanitizers, optimising these takes longer than all their tests do without it.
 if(BALLAST_SANITIZE AND NOT BALLAST_FUZZ)

@@ -1,0 +1,58 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The routes below /minio/health/ follow the state of the cluster."""
+
+import os
+import unittest
+
+from cluster_case import poll_until
+from s3_case import S3Case
+from store_case import BALLASTD, StoreCase, http_status
+
+ROUTES = ("live", "ready", "cluster", "cluster/read")
+
+
+class ClusterHealthTest(S3Case):
+    SERVERS = 3
+
+    def await_statuses(self, *wanted):
+        poll_until(lambda: tuple(http_status(self.s3["endpoint_url"], f"/minio/health/{route}")
+                                 for route in ROUTES) == wanted, 20, f"{ROUTES} respond with {wanted}")
+
+    def test_each_route_fails_when_its_promise_does(self):
+        self.put("object", os.urandom(100_000))
+        self.await_statuses(200, 200, 200, 200)
+        self.cluster.stop_process("chunkserver1")
+        self.cluster.stop_process("chunkserver2")
+        self.await_statuses(200, 200, 503, 200)
+        self.cluster.stop_process("chunkserver3")
+        self.await_statuses(200, 200, 503, 503)
+        self.cluster.start_process("chunkserver1")
+        self.cluster.start_process("chunkserver2")
+        self.await_statuses(200, 200, 200, 200)
+        self.cluster.pause_process("master1")
+        self.await_statuses(200, 503, 503, 503)
+        self.cluster.kill_process("shardctl")  # objects do not need it
+        self.cluster.resume_process("master1")
+        self.await_statuses(200, 200, 200, 200)
+
+
+class HealthRoutingTest(StoreCase):
+
+    def test_a_bucket_named_minio_keeps_working(self):
+        self.start(BALLASTD, "d", "--buckets", "minio", "--domain", "localhost")
+        s3 = self.s3()
+        for route in ROUTES:
+            name = {"Bucket": "minio", "Key": f"health/{route}"}
+            presigned = s3.generate_presigned_url("get_object", name).removeprefix(self.url)
+            self.assertEqual(http_status(self.url, presigned), 404)
+            s3.put_object(**name, Body=b"mine")
+            self.assertEqual(s3.get_object(**name)["Body"].read(), b"mine")
+            self.assertEqual(http_status(self.url, f"/minio/health/{route}", "HEAD"), 200)
+            self.assertEqual(http_status(self.url, f"/minio/health/{route}", "DELETE"), 403)
+            self.assertEqual(http_status(self.url, f"/health/{route}", Host="minio.localhost"), 403)
+        self.assertEqual(http_status(self.url, "/minio/health/other"), 403)
+        self.assertEqual(http_status(self.url, "/minio/health/cluster?maintenance=true"), 412)
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)

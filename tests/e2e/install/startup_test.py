@@ -1,0 +1,130 @@
+# SPDX-License-Identifier: Apache-2.0
+"""ballastd's command line, environment and config file, its key, and the permissions of its files."""
+
+import stat
+import unittest
+
+from botocore.exceptions import ClientError
+
+from cluster_case import TOP
+from store_case import BALLASTD, FILES, StoreCase, http_status
+
+ENTRY_POINT = TOP / "docker/entrypoint.sh"
+
+
+class StartupTest(StoreCase):
+
+    def disks(self):
+        return sorted(path.parent.name for path in self.scratch.glob("*/chunkserver"))
+
+    def test_a_minio_container_definition_needs_no_setup_script(self):
+        greeting = self.start(ENTRY_POINT, "server", "disk{09...10}", "--address", "localhost:0",
+                              "--console-address", ":9001", MINIO_ROOT_USER="minio-admin",
+                              MINIO_ROOT_PASSWORD="p@ss/w0rd+$", MINIO_DEFAULT_BUCKETS="one, two")
+        self.assertEqual(self.disks(), ["disk09", "disk10"])
+        self.assertIn("http://localhost:", self.url)
+        self.assertIn("no web console", greeting)
+        self.assertEqual(http_status(self.url, "/minio/health/cluster"), 200)
+        s3 = self.s3("minio-admin", "p@ss/w0rd+$")
+        self.assertEqual([bucket["Name"] for bucket in s3.list_buckets()["Buckets"]], ["one", "two"])
+        self.store_files(s3)
+        self.stop()
+
+        (self.scratch / "password").write_bytes(b"from-a-file\r\n")
+        self.start(ENTRY_POINT, "minio", "server", MINIO_VOLUMES="disk09 disk10", MINIO_ROOT_USER="minio-admin",
+                   MINIO_ROOT_PASSWORD_FILE="password", BALLASTD_BUCKETS="files",
+                   BALLASTD_LISTEN="", MINIO_ADDRESS="localhost:0")
+        self.assertIn("http://localhost:", self.url)
+        self.assert_files(self.s3("minio-admin", "from-a-file"))
+
+    def test_the_container_serves_its_volume_by_default(self):
+        (self.scratch / "volume/.minio.sys").mkdir(parents=True)
+        self.assertIn("holds MinIO data", self.start(ENTRY_POINT, "ballastd", BALLAST_DATA="volume"))
+        self.assertEqual(self.disks(), ["volume"])
+        self.store_files(self.s3())
+
+    def test_existing_disks_keep_their_literal_names(self):
+        self.start(BALLASTD, "./server", "other")
+        secret = self.exported["SECRET_ACCESS_KEY"]
+        self.store_files(self.s3())
+        self.stop()
+        (self.scratch / "other").rename(self.scratch / "disk{1...4}")
+        self.start(BALLASTD, "server", "disk{1...4}")
+        self.assertEqual(self.disks(), ["disk{1...4}", "server"])
+        self.assertIn("/server", self.call("ballast", "servers"))
+        self.assert_files(self.s3(secret=secret))
+
+    def test_a_config_file_with_cr_line_ends_is_applied(self):
+        (self.scratch / "conf").write_bytes(b"\xef\xbb\xbf# settings\rdisks = [d{1...2}]\rregion = moon\r")
+        self.start(BALLASTD, "--config", "conf", BALLASTD_DISKS="ignored")
+        self.assertEqual((self.disks(), self.exported["DEFAULT_REGION"]), (["d1", "d2"], "moon"))
+
+    def test_mistakes_are_named_before_anything_is_formatted(self):
+        for cause, arguments in {"DISK is missing": ["server"],
+                                 "not a URL": ["server", "d", "http://localhost/d{1...4}"],
+                                 "invalid range": ["d{4...1}"],
+                                 "expected HOST:PORT": ["d", "--listen", "http://localhost:0"],
+                                 "8 to 128": ["d", "--secret-key", "hunter2"],
+                                 "--access-key needs a value": ["d", "--access-key", "--secret-key", "hunter2"],
+                                 }.items():
+            error = self.call(BALLASTD, *arguments, status=2)
+            self.assertIn(cause, error)
+            self.assertNotIn("hunter2", error)
+        self.assertIn("MINIO_ROOT_PASSWORD_FILE: the file cannot be read",
+                      self.call(BALLASTD, "d", status=2, MINIO_ROOT_PASSWORD_FILE="missing"))
+        self.assertEqual(list(self.scratch.iterdir()), [])
+
+    def test_a_failed_first_start_does_not_lose_the_generated_secret(self):
+        self.assertIn("--buckets: 'a/b'", self.call(BALLASTD, "d", "--buckets", "good,a/b", status=2))
+        self.start(BALLASTD, "d")
+        self.assertEqual(self.s3().list_buckets()["Buckets"], [])
+
+    def test_a_changed_secret_is_applied_and_never_printed(self):
+        printed = self.start(BALLASTD, "d", "--access-key", "admin", "--secret-key", "swordfish0")
+        self.store_files(self.s3("admin", "swordfish0"))
+        for number, flags in enumerate((["--access-key", "admin"], []), 1):
+            self.stop()
+            printed += self.start(BALLASTD, "d", "--verbose", *flags, "--secret-key", f"swordfish{number}")
+            self.assert_files(self.s3("admin", f"swordfish{number}"))
+            with self.assertRaisesRegex(ClientError, "SignatureDoesNotMatch"):
+                self.s3("admin", f"swordfish{number - 1}").list_buckets()
+        for note, flags in (("earlier keys remain valid", ["--access-key", "second", "--secret-key", "swordfish3"]),
+                            ("NOT applied", ["--secret-key", "swordfish4"])):
+            self.stop()
+            printed += self.start(BALLASTD, "d", *flags)
+            self.assertIn(note, printed)
+            self.assert_files(self.s3("admin", "swordfish2"))
+            self.assert_files(self.s3("second", "swordfish3"))
+        printed += self.call("ballast", "key", "create", "--id", "third", "--secret", "swordfish5")
+        self.assert_files(self.s3("third", "swordfish5"))
+        printed += self.call("ballast", "key", "create", "--json", BALLAST_SECRET="swordfish6")
+        printed += self.call("ballast", "key", "create", "--secret", "unquoted", "swordfish", status=2)
+        printed += self.call(BALLASTD, "--help", BALLASTD_SECRET_KEY="swordfish", MINIO_ROOT_PASSWORD="swordfish")
+        self.assertNotIn("swordfish", printed + self.log.read_text())
+
+    def mode(self, name):
+        return stat.S_IMODE((self.scratch / name).stat().st_mode)
+
+    def assert_private(self, *names):
+        self.assertEqual(self.call("find", *names, "-type", "f", "!", "-perm", "600", "-o",
+                                   "-type", "d", "!", "-perm", "700"), "")
+
+    def test_server_files_are_private_and_other_files_are_left_alone(self):
+        self.start(BALLASTD, "d1", "d2")
+        self.store_files(self.s3())
+        self.stop()
+        self.assert_private("d1", "d2")
+
+        (self.scratch / "d2/notes").write_text("someone else's")
+        (self.scratch / "d2/chunkserver/quarantine/link").symlink_to("../../notes")
+        self.call("chmod", "-R", "go=rX", "d1", "d2")
+        self.start(BALLASTD, "d1", "d2")
+        self.call("ballast", "get", "files/large", "download")
+        self.stop()
+        self.assert_private("d1", "d2/chunkserver")
+        self.assertEqual([self.mode(name) for name in ("d2", "d2/notes", "download")], [0o755, 0o644, 0o644])
+        self.assertTrue((self.scratch / "download").read_bytes() == FILES["large"])
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
