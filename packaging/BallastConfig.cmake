@@ -1,0 +1,17 @@
+# SPDX-License-Identifier: Apache-2.0
+# find_package(Ballast) defines the target Ballast::client.
+include(CMakeFindDependencyMacro)
+find_dependency(Threads)
+find_dependency(absl)
+find_dependency(Protobuf)
+find_dependency(gRPC CONFIG)
+find_dependency(spdlog)
+find_dependency(PkgConfig)
+pkg_check_modules(ISAL QUIET IMPORTED_TARGET libisal)
+pkg_check_modules(XXHASH QUIET IMPORTED_TARGET libxxhash)
+if(NOT ISAL_FOUND OR NOT XXHASH_FOUND)
+  set(Ballast_FOUND FALSE)
+  set(Ballast_NOT_FOUND_MESSAGE "Ballast needs libisal-dev and libxxhash-dev")
+  return()
+endif()
+include("${CMAKE_CURRENT_LIST_DIR}/BallastTargets.cmake")

@@ -1,0 +1,56 @@
+# SPDX-License-Identifier: Apache-2.0
+# What `cmake --install` installs. The target `installable` builds all of it.
+include(CMakePackageConfigHelpers)
+include(GNUInstallDirs)
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+
+# --- component "runtime": programs and manuals ---
+
+set(programs ballast ballastd chunkserver gateway master s3gateway shardctl)
+list(TRANSFORM programs REPLACE ".+" "${CMAKE_CURRENT_BINARY_DIR}/\\0.1" OUTPUT_VARIABLE man_pages)
+add_custom_command(OUTPUT ${man_pages}
+  COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/man_pages.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${man_pages}
+  DEPENDS man_pages.py ${programs} COMMENT "Generating man pages" VERBATIM)
+
+set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME runtime)
+install(TARGETS ${programs})
+install(FILES ${man_pages} DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
+foreach(program IN LISTS programs)
+  install(FILES completion.sh DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions RENAME ${program})
+endforeach()
+install(FILES ../LICENSE ../README.md TYPE DOC)
+install(DIRECTORY ../docs TYPE DOC)
+
+# --- component "development": find_package(Ballast) and Ballast::client ---
+
+# One archive holds the client and the internal libraries below it, so that neither their names nor this
+# project's compiler flags reach a consumer.
+add_library(ballast_client STATIC)
+set_target_properties(ballast_client PROPERTIES EXPORT_NAME client LINKER_LANGUAGE CXX)
+ballast_all_libraries(libraries client)
+foreach(library IN LISTS libraries)
+  get_target_property(type ${library} TYPE)
+  if(library MATCHES "::")
+    target_link_libraries(ballast_client INTERFACE ${library})
+  elseif(type STREQUAL "STATIC_LIBRARY")
+    target_sources(ballast_client PRIVATE $<TARGET_OBJECTS:${library}>)
+    get_target_property(private ${library} INTERFACE_LINK_LIBRARIES)
+    list(FILTER private INCLUDE REGEX "LINK_ONLY:.*::")
+    target_link_libraries(ballast_client INTERFACE ${private})
+  endif()
+endforeach()
+target_compile_features(ballast_client INTERFACE cxx_std_20)
+
+set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME development)
+set(headers ${CMAKE_INSTALL_INCLUDEDIR}/ballast)
+set(package ${CMAKE_INSTALL_LIBDIR}/cmake/Ballast)
+install(TARGETS ballast_client EXPORT BallastTargets INCLUDES DESTINATION ${headers})
+install(DIRECTORY ../client ../protos ${CMAKE_BINARY_DIR}/gen/protos DESTINATION ${headers}
+  FILES_MATCHING PATTERN "*.h" PATTERN "*.proto" PATTERN cli EXCLUDE)
+install(DIRECTORY ../common/base ../common/env ../common/routing ../common/rpc ../common/types
+  DESTINATION ${headers}/common FILES_MATCHING PATTERN "*.h")
+install(EXPORT BallastTargets NAMESPACE Ballast:: DESTINATION ${package})
+write_basic_package_version_file(BallastConfigVersion.cmake COMPATIBILITY SameMajorVersion)
+install(FILES BallastConfig.cmake ${CMAKE_CURRENT_BINARY_DIR}/BallastConfigVersion.cmake DESTINATION ${package})
+
+add_custom_target(installable ALL DEPENDS ${man_pages} ballast_client)
