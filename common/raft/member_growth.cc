@@ -34,6 +34,7 @@ absl::Status SnapshotAll(FileSystem& fs, RaftLogOptions options, StateMachine& m
     }
   };
   options.waits_for_room = false;
+  options.raises_feature_level = false;
   options.on_failure = end;
   ASSIGN_OR_RETURN(
       std::unique_ptr<RaftLog> log,

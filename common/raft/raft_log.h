@@ -77,6 +77,7 @@ struct RaftLogOptions {
   // The highest feature level that the machine can apply; 0: it does not report any. A higher level
   // or an unknown command in the log is a failure (on_failure).
   FeatureLevel feature_level_supported = 0;
+  bool raises_feature_level = true;  // false: for offline tools, which must not extend the log
   // Makes older releases refuse this member's directory (format_marker.h). May be null.
   std::function<absl::Status(FileSystem&)> mark_format;
 };

@@ -8,7 +8,8 @@
 namespace ballast {
 
 void RaftLog::PollLevels(uint64_t term) {
-  if (!Leads() || term != core_term_ || level_ >= options_.feature_level_supported) {
+  if (!options_.raises_feature_level || !Leads() || term != core_term_ ||
+      level_ >= options_.feature_level_supported) {
     return;
   }
   const LevelQuery query = level_poll_.Begin(term);

@@ -33,6 +33,7 @@ MemberIdentity Alone() {
   identity.group = GroupId(1);
   identity.node = NodeId(1);
   identity.voters = {{NodeId(1), "h:1"}};
+  identity.format = kMemberFormatLegacy;
   return identity;
 }
 
@@ -51,6 +52,7 @@ absl::Status Grow(FileSystem& fs) {
 void ExpectGrown(FileSystem& fs) {
   ASSERT_OK_AND_ASSIGN(const auto folder, MemberFolder::Open(fs, kFolder, "master"));
   EXPECT_EQ(folder->identity().voters.size(), 3u);
+  EXPECT_EQ(folder->identity().format, kMemberFormatLegacy);
 }
 
 // One line that says what is the matter, and what to do.
