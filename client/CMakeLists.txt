@@ -15,6 +15,7 @@ ballast_library(client_cli
           cli/group_verbs.cc cli/json_output.cc cli/key_verbs.cc cli/object_verbs.cc
           cli/pool_verbs.cc cli/progress_bar.cc cli/rebalance_verbs.cc cli/server_names.cc cli/server_verbs.cc
           cli/server_lookup.cc cli/text_output.cc
+          cli/upgrade_text.cc
   DEPS client_logic common_cli)
 
 if(BALLAST_GRPC)

@@ -10,6 +10,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "client/cli/server_names.h"
+#include "client/cli/upgrade_text.h"
 #include "client/retry_loop.h"
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
@@ -227,6 +228,7 @@ std::string StatusText(const ClusterStatus& status) {
   std::string text = absl::StrCat("cluster   ", status.cluster_id, ", ", status.shard_count,
                                   " shards, configuration ", status.config_version, "\n");
   absl::StrAppend(&text, ControllersText(status));
+  absl::StrAppend(&text, UpgradeText(status.controllers, status.members));
   if (status.config_version == 0) {
     absl::StrAppend(&text, status.controller.ok()
                                ? "groups    none yet: ballast group join 1 HOST:PORT\n"
