@@ -118,6 +118,7 @@ run_tests() {
   esac
   . cmake/dev/run.sh
   . cmake/dev/style.sh
+  . cmake/dev/upgrade.sh
   mkdir -p build
   export BALLAST_SKIPPED="$BALLAST_TOP/build/skipped.txt"
   : >"$BALLAST_SKIPPED"
@@ -133,6 +134,7 @@ run_tests() {
   stage "tests, asan-ubsan (unit)" tests asan-ubsan
   stage "fuzz" run_fuzz 15
   full_stage "containers" watched compose_test 3600 /usr/bin/python3 -B tests/e2e/compose_test.py
+  full_stage "rolling upgrade" run_rolling_upgrade
   full_stage "long simulations" watched simulations 7200 ./dev sim 1000..3000
   full_stage "simulations, asan-ubsan" run_sanitized_simulations
   full_stage "benches" build release benches

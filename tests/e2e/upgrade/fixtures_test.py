@@ -1,0 +1,75 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The current programs open the stores that earlier releases wrote, and return what those returned."""
+
+import contextlib
+import os
+import tempfile
+import unittest
+
+from botocore.exceptions import ClientError
+
+from cluster_case import poll_until
+from fixture_store import BUCKET, FIXTURES, READER_KEY, FixtureStore, fixture_addresses
+from make_fixture import content_of
+from releases import all_upgraded, directory_format
+
+
+def without_additions(actual, expected):
+    """Drops the fields that a later release added to a response. Lists keep their length."""
+    if isinstance(actual, dict) and isinstance(expected, dict):
+        return {key: without_additions(value, expected[key]) for key, value in actual.items() if key in expected}
+    if isinstance(actual, list) and isinstance(expected, list) and len(actual) == len(expected):
+        return [without_additions(*pair) for pair in zip(actual, expected)]
+    return actual
+
+
+class FixturesTest(unittest.TestCase):
+    maxDiff = None
+
+    def check(self, name):
+        self.enterContext(fixture_addresses())
+        store = FixtureStore(self.enterContext(tempfile.TemporaryDirectory(dir=os.environ.get("BALLAST_SCRATCH"))))
+        self.addCleanup(store.stop)
+        expected = store.unpack(name)
+        expected["pool"]["version"] = int(expected["pool"]["version"])  # fae2140 printed it as a string
+        store.serve()
+        self.assertEqual(without_additions(store.describe(), expected), expected)
+        poll_until(lambda: all_upgraded(store), 20, "the feature level is not raised")
+
+        added = content_of("added", 100_000)
+        store.write("added", added)
+        store.stop()
+        self.assertEqual({directory_format(path) for path in store.member_directories()}, {3})
+        store.serve()
+        self.assertEqual(without_additions(store.describe(), expected), expected)
+        self.assertEqual(store.read("added"), added)
+        poll_until(lambda: store.ballast("fsck", "--deep", check=False).returncode == 0, 10, "fsck finds problems")
+        if store.has_s3():
+            self.check_open_upload_and_keys(store, *expected["s3"]["uploads"])
+
+    def check_open_upload_and_keys(self, store, upload):
+        admin = self.enterContext(contextlib.closing(store.s3()))
+        reader = self.enterContext(contextlib.closing(store.s3(READER_KEY)))
+        parts = [{"PartNumber": part["PartNumber"], "ETag": part["ETag"]} for part in upload["Parts"]]
+        admin.complete_multipart_upload(Bucket=BUCKET, Key="open", UploadId=upload["UploadId"],
+                                        MultipartUpload={"Parts": parts})
+        self.assertEqual(reader.get_object(Bucket=BUCKET, Key="open")["Body"].read(), content_of("open", 30_000))
+        with self.assertRaisesRegex(ClientError, "AccessDenied"):
+            reader.delete_object(Bucket=BUCKET, Key="open")
+
+    def test_fae2140_programs(self):
+        self.check("fae2140-programs")
+
+    def test_a0fa220_groups(self):
+        self.check("a0fa220-groups")
+
+    def test_a0fa220_ballastd(self):
+        self.check("a0fa220-ballastd")
+
+    def test_every_fixture_has_a_test(self):
+        for path in FIXTURES.glob("*.json"):
+            self.assertIn("test_" + path.stem.replace("-", "_"), dir(self))
+
+
+if __name__ == "__main__":
+    unittest.main()

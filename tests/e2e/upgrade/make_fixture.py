@@ -1,0 +1,139 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Writes a small store with the programs of one release and saves it in fixtures/ (see the README there)."""
+
+import argparse
+import shutil
+import tempfile
+
+from cluster_case import poll_until
+from fixture_store import (ADMIN_KEY, BUCKET, FIRST_PORT, FIXTURES, HOST, PREFIX, READER_KEY, FixtureStore, digest,
+                           fixture_addresses)
+
+SETTINGS = {"default-replicas": 2, "min-replicas": 2, "heartbeat-interval": "2s"}
+
+
+def content_of(name, size):
+    """Compresses well, yet differs between objects and from one KiB to the next."""
+    return b"".join(f"{name}@{offset}".encode().ljust(1024, b".") for offset in range(0, size, 1024))[:size]
+
+
+class Writer:
+    """Fills a store and keeps the digests that its description must have."""
+
+    def __init__(self, store):
+        self.store = store
+        self.digests = {}
+
+    def body(self, key, size):
+        data = content_of(key, size)
+        self.digests[key] = digest(data)
+        return data
+
+    def put(self, name, size, *flags):
+        self.store.write(PREFIX + name, self.body(PREFIX + name, size), *flags)
+
+    def before_snapshot(self):
+        self.put("empty", 0)
+        self.put("inline", 4096, "--meta", "language=日本語")
+        self.put("chunks", 200_000, "--chunk-size", "64KiB", "--meta", "a=1", "--meta", "b=2")
+        self.put("on every server", 4097, "--replicas", self.store.alive_servers())
+        self.put("replaced", 9000)
+        self.store.write(PREFIX + "deleted", bytes(9000))
+        self.store.ballast("pool", "create", "caches")
+        self.store.ballast("pool", "add", "caches", "first", "--weight", "1.5")
+
+    def after_snapshot(self):
+        self.put("replaced", 70_000)
+        self.put("später/größe", 17)
+        self.store.ballast("rm", PREFIX + "deleted")
+        self.store.ballast("pool", "add", "caches", "second")
+        self.store.ballast("settings", "--repair-mbps", 77)
+
+    def force_master_snapshot(self):
+        """Logs more than the 64 MiB after which a master takes a snapshot."""
+        self.store.ballast("settings", "--inline-bytes", "64KiB")
+        shutil.rmtree(self.store.path("cache"), ignore_errors=True)  # the client caches the settings
+        for _ in range(1040):
+            self.store.write("filler", bytes(64 << 10))
+        poll_until(lambda: any(self.store.folder.glob("**/master*/log/snapshot/manifest-*[0-9a-f]")), 30, "no snapshot")
+        self.store.ballast("rm", "filler")
+        self.store.ballast("settings", "--inline-bytes", "4KiB")
+
+    def s3_records(self):
+        self.store.ballast("key", "create", "--id", ADMIN_KEY[0], "--secret", ADMIN_KEY[1])
+        s3 = self.store.s3()
+        s3.create_bucket(Bucket="empty")
+        s3.create_bucket(Bucket=BUCKET, ACL="public-read")
+        self.store.ballast("key", "create", "--id", READER_KEY[0], "--secret", READER_KEY[1], "--read-only",
+                           "--bucket", BUCKET)
+        s3.put_bucket_tagging(Bucket=BUCKET, Tagging={"TagSet": [{"Key": "team", "Value": "media"}]})
+        s3.put_bucket_cors(Bucket=BUCKET, CORSConfiguration={
+            "CORSRules": [{"AllowedMethods": ["GET"], "AllowedOrigins": ["*"], "MaxAgeSeconds": 60}]})
+        # It matches no object: a fixture must not expire.
+        s3.put_bucket_lifecycle_configuration(Bucket=BUCKET, LifecycleConfiguration={
+            "Rules": [{"ID": "scratch", "Status": "Enabled", "Filter": {"Prefix": "tmp/"}, "Expiration": {"Days": 3}}]})
+        s3.put_object(Bucket=BUCKET, Key="small", Body=self.body("small", 100), ContentType="text/plain",
+                      CacheControl="max-age=5", Metadata={"camera": "x100"}, Tagging="year=2020")
+        s3.put_object(Bucket=BUCKET, Key="a b/large", Body=self.body("a b/large", 150_000))
+        for key, data in (("multipart", self.body("multipart", 30_000)), ("open", content_of("open", 30_000))):
+            upload = {"Bucket": BUCKET, "Key": key}
+            upload["UploadId"] = s3.create_multipart_upload(**upload)["UploadId"]
+            parts = [{"PartNumber": number, "ETag": s3.upload_part(**upload, PartNumber=number, Body=part)["ETag"]}
+                     for number, part in enumerate((data[:20_000], data[20_000:]), 1)]
+            if key != "open":
+                s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": parts})
+
+
+def write_programs(store, writer):
+    store.start(servers=3, shards=4, settings=SETTINGS)
+    writer.before_snapshot()
+    writer.force_master_snapshot()
+
+
+def write_groups(store, writer):
+    store.start(servers=3, shards=4, settings=SETTINGS)
+    store.add_endpoint("s3gateway", "--cluster", store.shardctl)
+    writer.before_snapshot()
+    writer.s3_records()
+    store.grow(3)  # takes a snapshot of the master and of shardctl
+    store.ballast("group", "join", 2, *store.add_group(2))
+    store.serve()
+
+
+def write_ballastd(store, writer):
+    store.state["shardctl"] = f"{HOST}:{FIRST_PORT}"
+    store.add_endpoint("ballastd", store.path("disk1"), store.path("disk2"), "--cluster-address", store.shardctl)
+    writer.before_snapshot()
+    writer.force_master_snapshot()
+    writer.s3_records()
+
+
+def main():
+    kinds = {"programs": write_programs, "groups": write_groups, "ballastd": write_ballastd}
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("release", help="first part of the fixture's name")
+    parser.add_argument("kind", choices=kinds)
+    parser.add_argument("binaries", help="directory of that release's programs")
+    arguments = parser.parse_args()
+    name = f"{arguments.release}-{arguments.kind}"
+    if (FIXTURES / f"{name}.tar.xz").exists():
+        parser.error(f"the fixture {name} exists; delete it first to replace it")
+    # Always below /tmp, because ballastd records the paths of its disks.
+    with fixture_addresses(), tempfile.TemporaryDirectory(prefix="ballast-fixture-", dir="/tmp") as folder:
+        store = FixtureStore(folder, arguments.binaries)
+        writer = Writer(store)
+        try:
+            kinds[arguments.kind](store, writer)
+            writer.after_snapshot()
+            content = store.describe()
+        finally:
+            store.stop()
+        read = {item["key"]: item["sha256"] for item in content["objects"]}
+        read.update((item["Key"], item["Body"]) for item in content.get("s3", {}).get("objects", []))
+        if read != writer.digests:
+            raise SystemExit(f"the store returned {read}, but {writer.digests} was written")
+        store.pack(name, content)
+
+
+if __name__ == "__main__":
+    main()
