@@ -119,6 +119,8 @@ RaftLogOptions RaftCluster::OptionsOf(size_t member) {
   options.install_timeout = absl::Milliseconds(300);
   options.fetch_retry = absl::Milliseconds(50);
   options.apply_slice_entries_max = 20;
+  options.feature_level_supported = profile_.feature_levels[member];
+  options.mark_format = [](FileSystem& fs) { return WriteFileAtomically(fs, kFormatMark, "3"); };
   options.on_failure = [this, member](const absl::Status& status) {
     members_[member].failure = status;
     if (!members_[member].disk_fails) {

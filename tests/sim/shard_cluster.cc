@@ -426,6 +426,10 @@ bool ShardCluster::CrashAt(Command::OpCase step, size_t group, absl::Duration do
   return came;
 }
 
+void ShardCluster::SetFeatureLevel(size_t group, FeatureLevel level) {
+  groups_[group]->log->SetFeatureLevel(level);
+}
+
 void ShardCluster::Converge() {
   calm_ = true;
   for (size_t g = 0; g < groups_.size(); ++g) {

@@ -50,6 +50,8 @@ class ShardCluster {
   // group are killed; returns after `down`. False: the step did not come.
   bool CrashAt(master::mlog::Command::OpCase step, size_t group, absl::Duration down);
   void Converge();
+  // Takes effect on all members of the group at once.
+  void SetFeatureLevel(size_t group, FeatureLevel level);
 
   const std::string& violation() const { return violation_; }
   uint64_t writes() const { return writes_; }

@@ -42,6 +42,23 @@ TEST(ShardSimTest, EveryMutationIsExecutedOnceWhereverItsShardIs) {
   EXPECT_GT(moves, 10 * (last - first + 1)) << "the runs were meant to do something";
 }
 
+TEST(ShardSimTest, ShardsWaitForTheFeatureLevelOfTheirReceiver) {
+  SetLogLevel(SimLogs() ? LogLevel::kInfo : LogLevel::kError);
+  for (uint64_t seed = 1; seed <= 5; ++seed) {
+    SCOPED_TRACE(seed);
+    ShardCluster cluster(seed, {.groups = 2});
+    cluster.SetFeatureLevel(1, 0);
+    EXPECT_FALSE(cluster.CrashAt(master::mlog::Command::kReceiveShard, 1, absl::Seconds(1)));
+    cluster.RunFaults(absl::Seconds(10));
+    EXPECT_EQ(cluster.moves(), 0u);
+    cluster.SetFeatureLevel(1, kFeatureLevelSupported);
+    cluster.RunFaults(absl::Seconds(20));
+    cluster.Converge();
+    ASSERT_EQ(cluster.violation(), "");
+    EXPECT_GT(cluster.moves(), 0u);
+  }
+}
+
 TEST(ShardSimTest, EitherGroupMayBeGoneAfterAnyStepForAMomentOrAMinute) {
   using master::mlog::Command;
   SetLogLevel(SimLogs() ? LogLevel::kInfo : LogLevel::kError);

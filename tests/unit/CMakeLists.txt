@@ -6,6 +6,7 @@ add_subdirectory(client)
 add_subdirectory(support)
 add_subdirectory(gateway)
 add_subdirectory(standalone)
+add_subdirectory(upgrade)
 
 # Under sanitizers, optimising these takes longer than all their tests do without it.
 if(BALLAST_SANITIZE AND NOT BALLAST_FUZZ)

@@ -47,6 +47,8 @@ std::vector<RaftMessage> Samples() {
   samples.push_back(
       RaftMessage::Of(FetchPage{.request = 9, .gone = false, .file_bytes = 99, .data = "page"}));
   samples.push_back(RaftMessage::Of(EntryQuestion{}));
+  samples.push_back(RaftMessage::Of(LevelQuery{.term = 3, .round = 4}));
+  samples.push_back(RaftMessage::Of(LevelReport{.query = {.term = 3, .round = 4}, .supported = 5}));
   EntryAnswer answer{.asked = 5, .voter = VoterRecord(6), .term = 7, .leads = true, .end = {3, 9}};
   answer.voter.entered = true;
   answer.voter.founding.incarnations = {{NodeId(1), 11}, {NodeId(2), 12}};
