@@ -25,6 +25,20 @@ absl::Status NotServing() {
   return NotReadyError("the master is starting or stopping", absl::Milliseconds(100));
 }
 
+// Prepares a command for a log at `level`. Below kReplicaSourceLevel it carries no source; from
+// there on it always does, and a count that names none was requested.
+void FitReplicaSource(FeatureLevel level, mlog::Command& command) {
+  if (level < kReplicaSourceLevel) return ClearReplicaSource(command);
+  const auto fit = [](auto& op) {
+    if (op.replica_source() == mlog::REPLICA_SOURCE_UNSPECIFIED) {
+      op.set_replica_source(mlog::REPLICA_SOURCE_EXPLICIT);
+    }
+  };
+  if (command.has_begin_write()) fit(*command.mutable_begin_write());
+  if (command.has_begin_upload()) fit(*command.mutable_begin_upload());
+  if (command.has_set_replication()) fit(*command.mutable_set_replication());
+}
+
 }  // namespace
 
 void Proposer::Attach(ReplicatedLog* log) {
@@ -80,7 +94,7 @@ void Proposer::Propose(mlog::Command command, Done done) {
     return;
   }
   // While a raise is pending the log has the client retry, so that the source is recorded.
-  if (log_->state().feature_level_proposed < kReplicaSourceLevel) ClearReplicaSource(command);
+  FitReplicaSource(log_->state().feature_level_proposed, command);
   waiting_.push_back({std::move(command), std::move(done)});
   if (std::exchange(flush_posted_, true)) return;
   // Behind the turns that are queued already: their commands share the entry.

@@ -35,7 +35,10 @@ class ObjectWorld : public HeartbeatWorld {
     begin.mutable_begin_write()->set_required_replicas(1);
     begin.mutable_begin_write()->set_chunk_count(static_cast<uint32_t>(chunks.size()));
     begin.mutable_begin_write()->set_expiry_ms(TestMachine::kExpiryMs);
+    const FeatureLevel level = log_.state().feature_level;
+    log_.SetFeatureLevel(source == kUnrecorded ? 0 : level);
     const mlog::Result begun = Apply(begin);
+    log_.SetFeatureLevel(level);
     mlog::Command seal;
     seal.mutable_seal_chunks()->set_draft_id(begun.draft_id());
     Crc32c crc;
