@@ -30,7 +30,7 @@ TEST(GrowthTest, OnlyNewValuesWritesAndChunksGrow) {
   }
   EXPECT_THAT(growing, ::testing::ElementsAre("put_inline", "begin_write", "allocate_chunks",
                                               "begin_upload", "receive_shard"));
-  EXPECT_EQ(operations->field_count(), 29) << "a new operation: may it grow the state?";
+  EXPECT_EQ(operations->field_count(), 31) << "a new operation: may it grow the state?";
 }
 
 }  // namespace
