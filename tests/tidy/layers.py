@@ -52,6 +52,7 @@ RULES = [
     (r"common/cli/", [BASE, CLI]),
     (r"common/raft/(replicated_log|state_machine|session_table|transport)\.h", [BASE, TYPES]),
     (r"common/raft/", [BASE, TYPES, ENV, RAFT, MESSAGES, RPC, STUBS]),
+    (r"common/mirror/", [BASE, TYPES, ENV, RAFT, r"common/mirror/"]),
     (r"common/rpc/", [BASE, TYPES, ROUTING, ENV, RPC, MESSAGES, STUBS]),
     (r"common/metrics/", [BASE, TYPES, ENV, r"common/metrics/"]),
     *[(rf"services/master/{room}/",

@@ -25,6 +25,7 @@ endif()
 ballast_test(member_folder_test LABEL unit SOURCES raft/member_folder_test.cc
   DEPS common_raft_folder test_support)
 add_subdirectory(raft)
+add_subdirectory(mirror)
 ballast_test(hash_ring_test LABEL unit
   SOURCES routing/hash_ring_test.cc routing/shared_ring_test.cc
   DEPS common_routing test_support)

@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "common/mirror/copy_check.h"
+
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
+#include "common/mirror/layout.h"
+#include "common/mirror/segment_merge.h"
+#include "common/raft/member_folder.h"
+#include "common/raft/snapshot_store.h"
+#include "common/raft/wal.h"
+
+namespace ballast::mirror {
+
+absl::StatusOr<Finding> InspectDisk(FileSystem& fs, const std::string& disk) {
+  Finding finding;
+  finding.path = disk;
+  absl::StatusOr<StoredRecord> stored = ReadRecord(fs, disk);
+  if (absl::IsUnimplemented(stored.status())) return stored.status();
+  if (stored.ok()) finding.record = std::move(stored->record);
+  for (const char* service : kServices) {
+    const auto names = fs.List(JoinPath(disk, service)).value_or(std::vector<std::string>());
+    finding.has_metadata |= absl::c_linear_search(names, "log");
+    finding.detached |= absl::c_linear_search(names, kDetachedMarker);
+  }
+  finding.end = ReadLogEnd(fs, JoinPath(disk, "master"));
+  return finding;
+}
+
+absl::Status CheckMember(FileSystem& fs, const std::string& directory) {
+  const std::string path = JoinPath(directory, "identity");
+  ASSIGN_OR_RETURN(const std::string text, ReadFile(fs, path, KiB(4)));
+  ASSIGN_OR_RETURN(const MemberIdentity identity, DecodeMemberIdentity(path, text));
+  WalReplay replay;
+  RETURN_IF_ERROR(Wal::Read(fs, JoinPath(directory, "log/wal"),
+                            {.cluster_id = identity.cluster_id, .group = identity.group.value()},
+                            &replay));
+  const uint64_t needed = replay.log().base_index();
+  if (needed == 0) return absl::OkStatus();
+  const std::string snapshots = JoinPath(directory, "log/snapshot");
+  SnapshotStore store(fs, snapshots, {});
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(snapshots));
+  for (const std::string& name : names) {
+    if (!absl::StartsWith(name, "manifest-") || absl::EndsWith(name, ".tmp")) continue;
+    const auto manifest =
+        DecodeManifest(ReadFile(fs, JoinPath(snapshots, name), kManifestBytesMax).value_or(""));
+    if (manifest.ok() && manifest->id.index >= needed &&
+        absl::c_all_of(manifest->files, [&](const SnapshotFile& image) {
+          return store.CheckImage(manifest->id, image).ok();
+        })) {
+      return absl::OkStatus();
+    }
+  }
+  return absl::DataLossError(absl::StrCat(snapshots, " has no intact snapshot"));
+}
+
+}  // namespace ballast::mirror

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "common/env/file_system.h"
+#include "common/mirror/lineage.h"
+
+// Reads one copy of the metadata without changing it.
+
+namespace ballast::mirror {
+
+// UNIMPLEMENTED if a newer release wrote the record. Anything unreadable counts as absent.
+absl::StatusOr<Finding> InspectDisk(FileSystem& fs, const std::string& disk);
+
+// OK if the member in `directory` has an identity, a whole log, and the snapshot that the log needs.
+absl::Status CheckMember(FileSystem& fs, const std::string& directory);
+
+}  // namespace ballast::mirror

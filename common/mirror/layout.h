@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "absl/strings/match.h"
+#include "absl/strings/string_view.h"
+
+// Names on a disk that the mirror knows (docs/formats/mirror.md).
+
+namespace ballast::mirror {
+
+inline constexpr char kRecordName[] = "mirror";
+// The mirrored directories.
+inline constexpr const char* kServices[] = {"master", "shardctl"};
+
+// Only the length of such a file matters.
+inline bool IsReserve(absl::string_view path) { return absl::EndsWith(path, "/reserve"); }
+
+}  // namespace ballast::mirror

@@ -1,0 +1,246 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "common/mirror/mirror.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/cleanup/cleanup.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/byte_units.h"
+#include "common/base/log.h"
+#include "common/base/status_macros.h"
+#include "common/mirror/copy_check.h"
+#include "common/mirror/copy_repair.h"
+#include "common/mirror/layout.h"
+#include "common/raft/member_folder.h"
+
+namespace ballast::mirror {
+namespace {
+
+constexpr uint32_t kBackoffDoublingsMax = 9;
+// Writers pause for the last pass of a copy once a pass is this short, or after this many.
+constexpr uint64_t kShortPassBytes = MiB(4);
+constexpr int kPassesMax = 8;
+
+}  // namespace
+
+Mirror::Mirror(FileSystem& fs, const MirrorOptions& options, std::vector<DiskState> states,
+               Record record, std::vector<Care> care)
+    : fs_(fs),
+      care_(std::move(care)),
+      disks_(fs, std::move(states), std::move(record), options.seed, options.timeout),
+      files_(disks_, options.disks.size() == 1 ? options.disks.front() : "DISK") {}
+
+absl::Status Mirror::LockCopy(FileSystem& fs, const std::string& disk, Locks& locks) {
+  for (const char* service : kServices) {
+    const std::string directory = JoinPath(disk, service);
+    if (locks.contains(directory) || !fs.Exists(directory).value_or(false)) continue;
+    auto lock = fs.Lock(JoinPath(directory, "lock"));
+    if (absl::IsFailedPrecondition(lock.status())) {
+      return absl::FailedPreconditionError(
+          absl::StrCat("another process is running on the folder ", directory));
+    }
+    RETURN_IF_ERROR(lock.status());
+    locks[directory] = *std::move(lock);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Mirror::ClaimCopy(FileSystem& fs, const std::string& disk, Locks& locks) {
+  for (const char* service : kServices) {
+    const std::string directory = JoinPath(disk, service);
+    const std::string marker = JoinPath(directory, kMirroredMarker);
+    RETURN_IF_ERROR(EnsureDirectory(fs, directory));
+    ASSIGN_OR_RETURN(const bool detached, fs.Exists(JoinPath(directory, kDetachedMarker)));
+    RETURN_IF_ERROR(detached ? fs.Rename(JoinPath(directory, kDetachedMarker), marker)
+                             : fs.Open(marker, OpenMode::kCreate).status());
+    RETURN_IF_ERROR(fs.SyncDir(directory));
+  }
+  return LockCopy(fs, disk, locks);
+}
+
+void Mirror::Maintain(const Goal& goal) {
+  AdmitDisks();
+  Probe();
+  bool verified = false;
+  // The bound ends a round in which free space keeps changing the plan.
+  for (size_t steps = 0; steps < 2 * disks_.size() && !stop_ && disks_.Commit().ok(); ++steps) {
+    const std::optional<Step> step = NextStep(goal);
+    if (!step.has_value()) break;
+    // Damage must neither be copied nor be left as the only version.
+    if (!std::exchange(verified, true)) {
+      RepairMembers();
+      continue;
+    }
+    if (!step->add) disks_.Drop(step->disk, absl::OkStatus());
+    const absl::Status done = step->add ? AddCopy(step->disk) : Admit(step->disk);
+    if (done.ok() && step->add) LogInfo("mirror.copy_added", {{"disk", disks_.path(step->disk)}});
+    if (!done.ok() && !stop_) disks_.Drop(step->disk, done);
+    Probe();
+  }
+}
+
+void Mirror::Probe() {
+  const std::vector<DiskState> states = disks_.states();
+  std::vector<size_t> probed;
+  for (size_t i = 0; i < states.size(); ++i) {
+    if (states[i].role != Role::kOut) probed.push_back(i);
+  }
+  const auto spaces = std::make_shared<std::vector<SpaceInfo>>(states.size());
+  const auto results = disks_.Run(probed, [this, states, spaces](size_t i) -> absl::Status {
+    const DiskState& disk = states[i];
+    ASSIGN_OR_RETURN(const StoredRecord stored, disks_.ReadOwnRecord(i, disk.epoch));
+    if (stored.damaged_slot >= 0) disks_.RequestEpoch();
+    for (const char* service : kServices) {
+      if (disk.role != Role::kMember) break;
+      ASSIGN_OR_RETURN(const bool there,
+                       fs_.Exists(JoinPath(JoinPath(disk.path, service), "identity")));
+      if (!there) return DiskGone();
+    }
+    ASSIGN_OR_RETURN((*spaces)[i], fs_.Space(disk.path));
+    return absl::OkStatus();
+  });
+  // If all members fail together, the fault is a shared one, and none of them is the better copy.
+  bool any_member_works = false;
+  for (size_t i = 0; i < probed.size(); ++i) {
+    any_member_works |= results[i].ok() && states[probed[i]].role == Role::kMember;
+  }
+  for (size_t i = 0; i < probed.size(); ++i) {
+    if (IsShortage(results[i])) continue;
+    if (results[i].ok()) care_[probed[i]].space = (*spaces)[probed[i]];
+    if (!results[i].ok() && any_member_works) {
+      disks_.Drop(probed[i], results[i]);
+    } else {
+      disks_.SetProblem(probed[i], results[i]);
+    }
+  }
+}
+
+void Mirror::AdmitDisks() {
+  const std::vector<DiskState> states = disks_.states();
+  for (size_t i = 0; i < states.size() && !stop_; ++i) {
+    if (states[i].role != Role::kOut || disks_.busy(i)) continue;
+    Care& care = care_[i];
+    if (!states[i].problem.ok()) {
+      files_.CloseFiles(i);  // so that the disk can be unmounted
+      care.locks.clear();
+      if (care.retry_in == 0) care.retry_in = 2U << std::min(care.failures, kBackoffDoublingsMax);
+      if (--care.retry_in > 0) continue;
+    }
+    if (const absl::Status admitted = Admit(i); !admitted.ok()) {
+      disks_.Drop(i, admitted);
+    } else if (!states[i].problem.ok()) {
+      ++care.failures;  // a disk that keeps failing and returning is retried less and less often
+    }
+  }
+}
+
+absl::Status Mirror::Admit(size_t disk) {
+  if (disks_.states()[disk].role != Role::kOut) return absl::OkStatus();  // the last member
+  {
+    absl::MutexLock drained(&files_.gate());  // no operation still counts the disk as a member
+  }
+  files_.CloseFiles(disk);
+  const std::string& path = disks_.path(disk);
+  Care& care = care_[disk];
+  const absl::Cleanup unlock = [&care] { care.locks.clear(); };
+  RETURN_IF_ERROR(LockCopy(fs_, path, care.locks));
+  ASSIGN_OR_RETURN(const Finding found, InspectDisk(fs_, path));
+  if (found.record.has_value() && !Covers(disks_.record(), found)) {
+    return absl::FailedPreconditionError(
+        "its metadata has diverged from the store's and was left unchanged; empty the disk to use "
+        "it again");
+  }
+  if (!found.record.has_value() && !care.unrecorded) {
+    return found.has_metadata ? absl::DataLossError(
+                                    "it holds metadata of unknown age, because its file 'mirror' "
+                                    "is missing or damaged; empty the disk to use it again")
+                              : DiskGone();
+  }
+  RETURN_IF_ERROR(disks_.MakeWitness(disk, found.record.has_value() ? found.record->epoch : 0));
+  care.unrecorded = false;
+  if (found.has_metadata) LogWarning("mirror.copy_discarded", {{"disk", path}});
+  return RemoveCopy(fs_, path);
+}
+
+std::optional<Step> Mirror::NextStep(const Goal& goal) {
+  const std::vector<DiskState> states = disks_.states();
+  std::vector<Candidate> candidates;
+  for (size_t i = 0; i < states.size(); ++i) {
+    if (states[i].role == Role::kMember && !states[i].problem.ok()) return std::nullopt;
+    const auto intent = goal.intents.find(states[i].path);
+    candidates.push_back({.member = states[i].role == Role::kMember,
+                          .usable = states[i].role != Role::kOut,
+                          .intent = intent == goal.intents.end() ? Intent::kUse : intent->second,
+                          .space = care_[i].space});
+  }
+  // Measuring visits every file, and matters only if there is something to do.
+  if (!PlanStep(candidates, goal.replicas, 0).has_value()) return std::nullopt;
+  return PlanStep(candidates, goal.replicas, MeasureCopy(fs_, disks_.path(disks_.members()[0])));
+}
+
+absl::Status Mirror::AddCopy(size_t disk) {
+  const size_t source = disks_.members().front();
+  CopyPass pass{.from = disks_.path(source), .to = disks_.path(disk), .changes = {}};
+  disks_.SetRole(disk, Role::kSyncing);
+  const absl::Cleanup untrack = [this] { files_.TakeChanges(/*keep_tracking=*/false); };
+  RETURN_IF_ERROR(RemoveCopy(fs_, pass.to));
+  RETURN_IF_ERROR(ClaimCopy(fs_, pass.to, care_[disk].locks));
+  for (int passes = 0; passes < kPassesMax; ++passes) {
+    pass.changes = files_.TakeChanges(/*keep_tracking=*/true);
+    ASSIGN_OR_RETURN(const uint64_t bytes, RunCopyPass(fs_, pass, stop_));
+    if (bytes <= kShortPassBytes) break;
+  }
+  absl::MutexLock pause(&files_.gate());
+  pass.changes = files_.TakeChanges(/*keep_tracking=*/false);
+  pass.last = true;
+  RETURN_IF_ERROR(
+      disks_.Run({disk}, [this, pass](size_t) { return RunCopyPass(fs_, pass, stop_).status(); })
+          .front());
+  // A source that was dropped, or is being emptied, has not delivered everything.
+  const std::vector<size_t> members = disks_.members();
+  const std::vector<absl::Status> complete = disks_.Run(members, [this, pass](size_t member) {
+    return CheckHasFilesOf(fs_, pass.to, disks_.path(member));
+  });
+  if (!absl::c_linear_search(members, source) ||
+      !absl::c_all_of(complete, [](const absl::Status& status) { return status.ok(); })) {
+    return absl::UnavailableError(absl::StrCat(pass.from, " failed while it was being copied"));
+  }
+  files_.CloseFiles(disk);
+  disks_.SetRole(disk, Role::kMember);
+  return disks_.Commit();
+}
+
+void Mirror::RepairMembers() {
+  for (const char* service : kServices) {
+    const std::vector<size_t> members = disks_.members();
+    if (members.size() < 2) return;
+    std::vector<std::string> directories;
+    directories.reserve(members.size());
+    for (const size_t disk : members) directories.push_back(JoinPath(disks_.path(disk), service));
+    const RepairResult result =
+        RepairCopies(fs_, directories,
+                     {.gate = &files_.gate(),
+                      .still_current = [&] { return disks_.members() == members; },
+                      .stop = &stop_});
+    for (size_t i = 0; i < members.size(); ++i) {
+      if (!result.copies[i].ok()) disks_.Drop(members[i], result.copies[i]);
+    }
+    if (!result.unrepairable.ok()) {
+      LogError("mirror.unrepairable", {{"error", result.unrepairable.message()}});
+    }
+  }
+}
+
+void Mirror::Scrub() {
+  RepairMembers();
+  for (Care& care : care_) care.failures /= 2;
+}
+
+void Mirror::Seal() {
+  disks_.RequestEpoch();
+  disks_.Commit().IgnoreError();  // the same as a crash
+}
+
+}  // namespace ballast::mirror

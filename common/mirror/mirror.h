@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <atomic>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "common/mirror/disk_set.h"
+#include "common/mirror/mirrored_file_system.h"
+#include "common/mirror/placement.h"
+
+namespace ballast::mirror {
+
+struct MirrorOptions {
+  std::vector<std::string> disks;  // existing directories, absolute
+  uint64_t seed = 0;               // differs per start
+  // A disk that lags the others by this long is dropped. None: no threads, for deterministic tests.
+  std::optional<absl::Duration> timeout = absl::Seconds(30);
+};
+
+struct Goal {
+  uint32_t replicas = 1;
+  std::map<std::string, Intent> intents;  // by path; kUse if absent
+};
+
+// Keeps the directories of a master and a shard controller identical on several disks
+// (docs/decisions/0017-mirrored-metadata.md).
+//
+// Guarantees: any one member holds everything that was synced through file_system(). A copy is
+// overwritten only if the current ones provably contain all its acknowledged writes.
+// Concurrency: Maintain, Scrub and Seal block, and are called by one thread at a time while the file
+// system is in use; the other methods are thread-safe and never wait for a disk.
+class Mirror {
+ public:
+  // Finds the current copies, repairs them from each other and begins an epoch. Other disks are left
+  // alone until Maintain.
+  //   FAILED_PRECONDITION   as RankCopies, or another process uses a copy
+  //   DATA_LOSS             the current copies are damaged beyond repair
+  static absl::StatusOr<std::unique_ptr<Mirror>> Open(FileSystem& fs, const MirrorOptions& options);
+
+  FileSystem& file_system() { return files_; }
+  // Paths of file_system() begin with this.
+  const std::string& root() const { return files_.root(); }
+  std::vector<DiskState> states() const { return disks_.states(); }
+
+  // Probes the disks, takes back those that work again, and adds and removes copies until the goal
+  // is met as far as it can be. To be called periodically: retries back off by the number of calls.
+  void Maintain(const Goal& goal);
+  // Reads all copies from their devices and repairs them from each other.
+  void Scrub();
+  // Begins an epoch after the last write, so that images taken of a running disk are stale.
+  void Seal();
+  // Makes Maintain and Scrub return soon.
+  void Interrupt() { stop_ = true; }
+
+ private:
+  using Locks = std::map<std::string, std::unique_ptr<FileLock>>;  // by directory
+  struct Care {
+    Locks locks;
+    bool unrecorded = false;  // may be admitted although it has no record
+    uint32_t failures = 0;
+    uint32_t retry_in = 0;  // calls of Maintain
+    SpaceInfo space;
+  };
+  class Opener;
+
+  Mirror(FileSystem& fs, const MirrorOptions& options, std::vector<DiskState> states, Record record,
+         std::vector<Care> care);
+
+  // Locks the directories that exist and are not locked yet.
+  static absl::Status LockCopy(FileSystem& fs, const std::string& disk, Locks& locks);
+  // Creates, locks and marks the directories of a copy.
+  static absl::Status ClaimCopy(FileSystem& fs, const std::string& disk, Locks& locks);
+
+  void Probe();
+  void AdmitDisks();
+  absl::Status Admit(size_t disk);
+  std::optional<Step> NextStep(const Goal& goal);
+  absl::Status AddCopy(size_t disk);
+  void RepairMembers();
+
+  FileSystem& fs_;
+  std::atomic<bool> stop_{false};
+  std::vector<Care> care_;
+  DiskSet disks_;
+  MirroredFileSystem files_;
+};
+
+}  // namespace ballast::mirror

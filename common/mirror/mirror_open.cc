@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: Apache-2.0
+// Recovery: from what is on the disks to a set of identical members.
+#include <algorithm>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
+#include "common/mirror/copy_check.h"
+#include "common/mirror/copy_repair.h"
+#include "common/mirror/layout.h"
+#include "common/mirror/mirror.h"
+#include "common/mirror/segment_merge.h"
+
+namespace ballast::mirror {
+
+class Mirror::Opener {
+ public:
+  Opener(FileSystem& fs, const MirrorOptions& options)
+      : fs_(fs), options_(options), states_(options.disks.size()), care_(options.disks.size()) {}
+
+  absl::StatusOr<std::unique_ptr<Mirror>> Run() {
+    RETURN_IF_ERROR(FindCurrentCopies());
+    SetAsideOutdatedImages();
+    RETURN_IF_ERROR(Repair());
+    const size_t best = current_.front();
+    Record record = MergeRecords();
+    std::erase_if(current_, [&](size_t disk) { return !states_[disk].problem.ok(); });
+    // The new epoch makes absent copies stale, so it must not begin on a damaged one.
+    const auto holders =
+        absl::c_count_if(record.places, [](const Place& one) { return one.holds_copy; });
+    if (static_cast<size_t>(holders) > current_.size() || current_.empty()) {
+      for (const char* service : kServices) {
+        RETURN_IF_ERROR(WithRemedy(CheckMember(fs_, JoinPath(path(best), service))));
+      }
+    }
+    if (current_.empty()) RETURN_IF_ERROR(Rescue(best, record));
+    for (const size_t disk : current_) {
+      states_[disk].role = Role::kMember;
+      care_[disk].unrecorded = false;
+    }
+    std::unique_ptr<Mirror> mirror(
+        new Mirror(fs_, options_, states_, std::move(record), std::move(care_)));
+    RETURN_IF_ERROR(mirror->disks_.Commit());
+    for (const size_t disk : mirror->disks_.members()) {
+      const absl::Status claimed = ClaimCopy(fs_, path(disk), mirror->care_[disk].locks);
+      if (claimed.ok()) continue;
+      if (mirror->disks_.members().size() == 1) return claimed;
+      mirror->disks_.Drop(disk, claimed);
+    }
+    return mirror;
+  }
+
+ private:
+  const std::string& path(size_t disk) const { return options_.disks[disk]; }
+
+  static absl::Status WithRemedy(const absl::Status& status) {
+    if (status.ok() || absl::IsFailedPrecondition(status)) return status;
+    return absl::DataLossError(
+        absl::StrCat(status.message(),
+                     "; add a disk with another copy of the metadata, or use 'ballast restore'"));
+  }
+
+  absl::Status FindCurrentCopies() {
+    for (size_t i = 0; i < states_.size(); ++i) {
+      states_[i].path = path(i);
+      states_[i].problem = LockCopy(fs_, path(i), care_[i].locks);
+      if (absl::IsFailedPrecondition(states_[i].problem)) return states_[i].problem;
+      ASSIGN_OR_RETURN(Finding finding, InspectDisk(fs_, path(i)));
+      if (finding.record.has_value()) states_[i].epoch = finding.record->epoch;
+      findings_.push_back(std::move(finding));
+    }
+    ASSIGN_OR_RETURN(const std::vector<Standing> standings, RankCopies(findings_));
+    for (size_t i = 0; i < standings.size(); ++i) {
+      const Finding& found = findings_[i];
+      if (standings[i] == Standing::kCurrent) current_.push_back(i);
+      care_[i].unrecorded = !found.record.has_value() && standings[i] != Standing::kUnknown;
+      if (found.record.has_value() && !found.record->holds_copy && !found.has_metadata) {
+        states_[i].role = Role::kWitness;
+        care_[i].locks.clear();
+      }
+    }
+    absl::c_stable_sort(current_, [&](size_t a, size_t b) {
+      return findings_[a].end.next_lsn > findings_[b].end.next_lsn;
+    });
+    return absl::OkStatus();
+  }
+
+  // An image taken of a running disk has the current epoch. If its log ends before another copy's
+  // begins, the two cannot be merged, and it is replaced like a stale copy.
+  void SetAsideOutdatedImages() {
+    for (const char* service : kServices) {
+      std::string newest_begin;
+      std::map<size_t, std::string> ends;
+      for (const size_t disk : current_) {
+        const std::vector<std::string> segments = ListSegments(fs_, JoinPath(path(disk), service));
+        if (segments.empty()) continue;
+        newest_begin = std::max(newest_begin, segments.front());
+        ends[disk] = segments.back();
+      }
+      std::erase_if(current_,
+                    [&](size_t disk) { return ends.contains(disk) && ends[disk] < newest_begin; });
+    }
+  }
+
+  // Moves copies that cannot be written to the end.
+  absl::Status Repair() {
+    for (const char* service : kServices) {
+      if (current_.size() < 2) break;
+      std::vector<std::string> directories;
+      directories.reserve(current_.size());
+      for (const size_t disk : current_) directories.push_back(JoinPath(path(disk), service));
+      const RepairResult result = RepairCopies(fs_, directories);
+      RETURN_IF_ERROR(WithRemedy(result.unrepairable));
+      for (size_t i = 0; i < current_.size(); ++i) {
+        states_[current_[i]].problem.Update(result.copies[i]);
+      }
+    }
+    absl::c_stable_partition(current_, [&](size_t disk) { return states_[disk].problem.ok(); });
+    return absl::OkStatus();
+  }
+
+  Record MergeRecords() {
+    Record record = findings_[current_.front()].record.value_or(Record());
+    for (const size_t disk : current_) {
+      if (!findings_[disk].record.has_value()) continue;
+      for (const Epoch& epoch : findings_[disk].record->history) {
+        if (record.Find(epoch.id) == nullptr) ExtendHistory(record, epoch);
+      }
+    }
+    for (Epoch& epoch : record.history) {
+      if (epoch.id != record.epoch) continue;
+      epoch.end_lsn = ReadLogEnd(fs_, JoinPath(path(current_.front()), "master")).next_lsn;
+    }
+    return record;
+  }
+
+  // No current copy is writable: continues on a copy of `source` on another disk.
+  absl::Status Rescue(size_t source, Record witness) {
+    witness.holds_copy = false;
+    const std::atomic<bool> stop{false};
+    const auto copy_to = [&](size_t disk) -> absl::Status {
+      if (witness.epoch != 0) RETURN_IF_ERROR(WriteRecord(fs_, path(disk), witness));
+      care_[disk].locks.clear();
+      RETURN_IF_ERROR(RemoveCopy(fs_, path(disk)));
+      const CopyPass pass{.from = path(source), .to = path(disk), .changes = {}, .last = true};
+      return RunCopyPass(fs_, pass, stop).status();
+    };
+    for (size_t disk = 0; disk < states_.size(); ++disk) {
+      if (!states_[disk].problem.ok() || (states_[disk].epoch == 0 && !care_[disk].unrecorded)) {
+        continue;
+      }
+      states_[disk].role = Role::kOut;
+      states_[disk].problem = copy_to(disk);
+      if (states_[disk].problem.ok()) {
+        current_ = {disk};
+        return absl::OkStatus();
+      }
+    }
+    return states_[source].problem;
+  }
+
+  FileSystem& fs_;
+  const MirrorOptions& options_;
+  std::vector<DiskState> states_;
+  std::vector<Care> care_;
+  std::vector<Finding> findings_;
+  std::vector<size_t> current_;  // best first
+};
+
+absl::StatusOr<std::unique_ptr<Mirror>> Mirror::Open(FileSystem& fs, const MirrorOptions& options) {
+  return Opener(fs, options).Run();
+}
+
+}  // namespace ballast::mirror

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/synchronization/mutex.h"
+#include "common/env/file_system.h"
+#include "common/mirror/disk_set.h"
+#include "common/mirror/tree_copy.h"
+
+namespace ballast::mirror {
+
+// A FileSystem that applies every change to all members of a DiskSet: ROOT/x is DISK/x on each.
+//
+// Guarantees: after a Sync or SyncDir the data is durable on every member, and was still reachable
+// by its path there, so writes to a deleted or unmounted directory are not acknowledged. Reads fall
+// back to the next member. Space is that of the fullest member. Locks are no-ops, because Mirror
+// holds the real ones. Thread-safe; outlives its files.
+class MirroredFileSystem final : public FileSystem {
+ public:
+  MirroredFileSystem(DiskSet& disks, std::string root) : disks_(disks), root_(std::move(root)) {}
+
+  absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override;
+  absl::Status Rename(const std::string& from, const std::string& to) override;
+  absl::Status RenameExclusive(const std::string& from, const std::string& to) override;
+  absl::Status Remove(const std::string& path) override;
+  absl::Status CreateDir(const std::string& path) override;
+  absl::StatusOr<std::vector<std::string>> List(const std::string& path) override;
+  absl::StatusOr<bool> Exists(const std::string& path) override;
+  absl::StatusOr<uint64_t> FileSize(const std::string& path) override;
+  absl::Status SyncDir(const std::string& path) override;
+  absl::StatusOr<std::unique_ptr<FileLock>> Lock(const std::string& path) override;
+  absl::StatusOr<SpaceInfo> Space(const std::string& path) override;
+
+  const std::string& root() const { return root_; }
+
+  // Every change holds this shared; holding it exclusively pauses writers.
+  absl::Mutex& gate() ABSL_LOCK_RETURNED(gate_) { return gate_; }
+  // Returns the changes since the previous call, and records further ones if `keep_tracking`.
+  Changes TakeChanges(bool keep_tracking);
+  // Closes the open files of a disk that is not a member.
+  void CloseFiles(size_t disk);
+
+ private:
+  class MirroredFile;
+  struct Handles;
+  template <typename Value>
+  using PathJob = std::function<Value(FileSystem&, const std::string&)>;
+
+  std::string Relative(const std::string& path) const;
+  absl::Status RunOnPath(const std::string& path, PathJob<absl::Status> job, Agreement agreement);
+  // The values of the members that have the path; not empty.
+  template <typename Value>
+  absl::StatusOr<std::vector<Value>> Ask(const std::string& path,
+                                         PathJob<absl::StatusOr<Value>> job);
+  absl::Status Move(const std::string& from, const std::string& to, bool exclusive);
+  void NoteChange(const std::string& name, ByteRange range);
+
+  DiskSet& disks_;
+  const std::string root_;
+  absl::Mutex gate_;
+  absl::Mutex mu_;
+  std::optional<Changes> changes_ ABSL_GUARDED_BY(mu_);
+  std::set<std::shared_ptr<Handles>> open_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace ballast::mirror

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "common/mirror/placement.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "absl/algorithm/container.h"
+#include "common/base/byte_units.h"
+
+namespace ballast::mirror {
+namespace {
+
+// Above the point where a log refuses to grow, and below what chunk servers leave free.
+uint64_t LowWater(const Candidate& disk) {
+  return std::min(MiB(16), disk.space.capacity_bytes / 64);
+}
+
+bool IsFull(const Candidate& disk) { return disk.space.free_bytes < LowWater(disk); }
+
+bool HasSpace(const Candidate& disk, uint64_t copy_bytes) {
+  return disk.space.free_bytes >= (disk.member ? 0 : copy_bytes) + 2 * LowWater(disk);
+}
+
+std::vector<size_t> ChooseDisks(const std::vector<Candidate>& disks, uint32_t replicas,
+                                uint64_t copy_bytes) {
+  std::vector<size_t> left;
+  for (size_t i = 0; i < disks.size(); ++i) {
+    const Candidate& disk = disks[i];
+    if (disk.member || (disk.usable && disk.intent == Intent::kUse && HasSpace(disk, copy_bytes))) {
+      left.push_back(i);
+    }
+  }
+  std::vector<size_t> chosen;
+  const auto rank = [&](size_t i) {
+    const bool shares_device = absl::c_any_of(
+        chosen, [&](size_t other) { return disks[other].space.device == disks[i].space.device; });
+    return std::tuple(disks[i].intent, IsFull(disks[i]), shares_device, !disks[i].member, i);
+  };
+  while (!left.empty()) {
+    const auto best =
+        absl::c_min_element(left, [&](size_t a, size_t b) { return rank(a) < rank(b); });
+    const Intent intent = disks[*best].intent;
+    const uint32_t limit = intent == Intent::kUse     ? std::max(replicas, 2U)
+                           : intent == Intent::kAvoid ? std::max(replicas, 1U)
+                                                      : 1;
+    if (chosen.size() >= limit) break;
+    chosen.push_back(*best);
+    left.erase(best);
+  }
+  const auto tight = [&](size_t i) { return !HasSpace(disks[i], copy_bytes); };
+  if (chosen.size() >= std::max(replicas, 2U) && absl::c_count_if(chosen, tight) == 1) {
+    std::erase_if(chosen, [&](size_t i) { return IsFull(disks[i]); });
+  }
+  return chosen;
+}
+
+}  // namespace
+
+std::optional<Step> PlanStep(const std::vector<Candidate>& disks, uint32_t replicas,
+                             uint64_t copy_bytes) {
+  const std::vector<size_t> chosen = ChooseDisks(disks, replicas, copy_bytes);
+  for (const size_t i : chosen) {
+    if (!disks[i].member) return Step{.add = true, .disk = i};
+  }
+  for (size_t i = 0; i < disks.size(); ++i) {
+    if (disks[i].member && !absl::c_linear_search(chosen, i)) return Step{.add = false, .disk = i};
+  }
+  return std::nullopt;
+}
+
+}  // namespace ballast::mirror

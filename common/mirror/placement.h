@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "common/env/file_system.h"
+
+// Decides which disks hold the metadata. Pure.
+
+namespace ballast::mirror {
+
+// What the store wants of a disk, best first.
+enum class Intent {
+  kUse,
+  kAvoid,   // draining or suspect: keeps its copy only while no other disk can take it
+  kVacate,  // removed: keeps its copy only if that is the last one
+};
+
+struct Candidate {
+  bool member = false;  // holds a current copy
+  bool usable = false;  // can be written
+  Intent intent = Intent::kUse;
+  SpaceInfo space;
+};
+
+struct Step {
+  bool add = false;  // otherwise remove
+  size_t disk = 0;
+  friend bool operator==(const Step&, const Step&) = default;
+};
+
+// The next step towards `replicas` copies of `copy_bytes` each, and at least two where there are
+// two good disks. Prefers distinct devices, then existing copies, then the given order. Adds before
+// it removes and never removes the last copy. A full disk blocks all new writes, so one such copy is
+// given up without a replacement if the others have space.
+std::optional<Step> PlanStep(const std::vector<Candidate>& disks, uint32_t replicas,
+                             uint64_t copy_bytes);
+
+}  // namespace ballast::mirror

@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "common/mirror/record.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/check.h"
+#include "common/base/crc32c.h"
+#include "common/base/log.h"
+#include "common/base/status_macros.h"
+#include "common/env/disk_reserve.h"
+#include "common/mirror/layout.h"
+#include "common/raft/wire_bytes.h"
+
+namespace ballast::mirror {
+namespace {
+
+constexpr absl::string_view kRecordMagic = "BLSTMIRR";
+constexpr uint32_t kRecordVersion = 1;
+constexpr size_t kBodyBytesMax = kSlotBytes - kRecordMagic.size() - 8;
+
+absl::StatusOr<Record> ReadSlot(File& file, size_t slot) {
+  std::string bytes(kSlotBytes, '\0');
+  RETURN_IF_ERROR(file.ReadAt(slot * kSlotBytes, bytes.size(), bytes.data()).status());
+  return DecodeRecord(bytes);
+}
+
+}  // namespace
+
+const Epoch* Record::Find(uint64_t id) const {
+  const auto found =
+      std::find_if(history.begin(), history.end(), [id](const Epoch& one) { return one.id == id; });
+  return found == history.end() ? nullptr : &*found;
+}
+
+std::string EncodeRecord(const Record& record) {
+  CHECK_LE(record.history.size(), kHistoryMax);
+  std::string body;
+  PutU32(&body, kRecordVersion);
+  PutU8(&body, record.holds_copy ? 1 : 0);
+  PutU64(&body, record.epoch);
+  PutU16(&body, static_cast<uint16_t>(record.history.size()));
+  for (const Epoch& epoch : record.history) {
+    PutU64(&body, epoch.id);
+    PutU64(&body, epoch.end_lsn);
+  }
+  for (const Place& place : record.places) {
+    std::string entry;
+    PutBytes(&entry, place.path);
+    PutBytes(&entry, place.mount);
+    PutU8(&entry, place.holds_copy ? 1 : 0);
+    if (body.size() + entry.size() <= kBodyBytesMax) body += entry;
+  }
+  std::string out(kRecordMagic);
+  PutBytes(&out, body);
+  PutU32(&out, ComputeCrc32c(out).value);
+  return out;
+}
+
+absl::StatusOr<Record> DecodeRecord(absl::string_view slot) {
+  const absl::Status damaged = absl::DataLossError("damaged");
+  ByteReader frame(slot);
+  const absl::string_view magic = frame.Raw(kRecordMagic.size());
+  ByteReader in(frame.Bytes(kBodyBytesMax));
+  const Crc32c crc = ComputeCrc32c(slot.substr(0, slot.size() - frame.left()));
+  if (magic != kRecordMagic || frame.U32() != crc.value || !frame.ok()) return damaged;
+  if (in.U32() != kRecordVersion) {
+    return absl::UnimplementedError("written by a newer release of Ballast");
+  }
+  Record record;
+  record.holds_copy = in.U8() != 0;
+  record.epoch = in.U64();
+  record.history.resize(in.U16());
+  for (Epoch& epoch : record.history) {
+    epoch.id = in.U64();
+    epoch.end_lsn = in.U64();
+  }
+  while (in.left() > 0) {
+    Place& place = record.places.emplace_back();
+    place.path = std::string(in.Bytes(kBodyBytesMax));
+    place.mount = std::string(in.Bytes(kBodyBytesMax));
+    place.holds_copy = in.U8() != 0;
+  }
+  if (!in.ok() || record.history.size() > kHistoryMax || record.Find(record.epoch) == nullptr) {
+    return damaged;
+  }
+  return record;
+}
+
+absl::StatusOr<StoredRecord> ReadRecord(FileSystem& fs, const std::string& disk) {
+  const std::string path = JoinPath(disk, kRecordName);
+  ASSIGN_OR_RETURN(const auto file, fs.Open(path, OpenMode::kRead));
+  absl::StatusOr<Record> first = ReadSlot(*file, 0);
+  absl::StatusOr<Record> second = ReadSlot(*file, 1);
+  if (first.ok()) return StoredRecord{*std::move(first), second.ok() ? -1 : 1};
+  if (second.ok() && !absl::IsUnimplemented(first.status())) {
+    return StoredRecord{*std::move(second), 0};
+  }
+  return absl::Status(first.status().code(), absl::StrCat(path, ": ", first.status().message()));
+}
+
+absl::Status WriteRecord(FileSystem& fs, const std::string& disk, const Record& record) {
+  const std::string path = JoinPath(disk, kRecordName);
+  std::string slot = EncodeRecord(record);
+  slot.resize(kSlotBytes);
+  const absl::StatusOr<StoredRecord> before = ReadRecord(fs, disk);
+  if (!before.ok()) {
+    return DiskReserve(fs, JoinPath(disk, "master/log/reserve")).Spend(4 * kSlotBytes, [&] {
+      return WriteFileAtomically(fs, path, slot + slot);
+    });
+  }
+  ASSIGN_OR_RETURN(const auto file, fs.Open(path, OpenMode::kReadWrite));
+  // The slot that readers use now is overwritten last.
+  const size_t in_use = before->damaged_slot == 0 ? 1 : 0;
+  for (const size_t index : {1 - in_use, in_use}) {
+    RETURN_IF_ERROR(file->WriteAt(index * kSlotBytes, slot));
+    RETURN_IF_ERROR(file->Sync());
+  }
+  if (before->damaged_slot >= 0) LogWarning("mirror.repaired", {{"file", path}});
+  return fs.SyncDir(disk);  // a killed process may have created the file
+}
+
+std::string MountPointOf(FileSystem& fs, std::string path) {
+  const absl::StatusOr<SpaceInfo> own = fs.Space(path);
+  while (own.ok() && path != ParentPath(path)) {
+    const absl::StatusOr<SpaceInfo> parent = fs.Space(ParentPath(path));
+    if (!parent.ok() || parent->device != own->device) break;
+    path = ParentPath(path);
+  }
+  return path;
+}
+
+}  // namespace ballast::mirror

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "common/env/file_system.h"
+
+// The file DISK/mirror, which orders the copies of the metadata (docs/formats/mirror.md).
+
+namespace ballast::mirror {
+
+inline constexpr size_t kHistoryMax = 1024;
+inline constexpr size_t kSlotBytes = size_t{32} << 10;
+
+// A period in which one fixed set of disks received every write.
+struct Epoch {
+  uint64_t id = 0;  // random, not 0
+  // Where the master's log ended when a start continued from this epoch; 0: no start did.
+  uint64_t end_lsn = 0;
+  friend bool operator==(const Epoch&, const Epoch&) = default;
+};
+
+// Where a disk of the store was last seen.
+struct Place {
+  std::string path;
+  std::string mount;  // mount point of its file system
+  bool holds_copy = false;
+  friend bool operator==(const Place&, const Place&) = default;
+};
+
+struct Record {
+  bool holds_copy = false;  // false: the disk only witnesses the epoch
+  uint64_t epoch = 0;       // the last one that this disk saw begin; in `history`
+  // Oldest first. A copy contains every write that was acknowledged in these epochs.
+  std::vector<Epoch> history;
+  std::vector<Place> places;
+
+  const Epoch* Find(uint64_t id) const;
+  friend bool operator==(const Record&, const Record&) = default;
+};
+
+// At most kSlotBytes; places that do not fit are left out.
+std::string EncodeRecord(const Record& record);
+// Ignores bytes after the record. DATA_LOSS: damaged. UNIMPLEMENTED: a newer format.
+absl::StatusOr<Record> DecodeRecord(absl::string_view slot);
+
+struct StoredRecord {
+  Record record;
+  int damaged_slot = -1;  // of the file's two; -1: none
+};
+// NOT_FOUND if there is no file; otherwise as DecodeRecord, if neither slot is valid.
+absl::StatusOr<StoredRecord> ReadRecord(FileSystem& fs, const std::string& disk);
+
+// Atomic, and durable on return. Replacing a valid record needs no free space.
+absl::Status WriteRecord(FileSystem& fs, const std::string& disk, const Record& record);
+
+// The topmost directory above `path` (absolute, existing) that is on the same device.
+std::string MountPointOf(FileSystem& fs, std::string path);
+
+}  // namespace ballast::mirror
