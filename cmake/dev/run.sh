@@ -50,10 +50,19 @@ run_sim() {
   fi
 }
 
+# chaos [cluster|ballastd] ARGUMENTS: without a name both, unless an option is the cluster's alone.
 run_chaos() {
+  local which=both argument
+  case "${1:-}" in cluster | ballastd) which="$1" && shift ;; esac
+  for argument in "$@"; do
+    [[ "$which" != both || "$argument" =~ ^([^-]|--seed|--help|-h) ]] || which=cluster
+  done
   setup
-  build release shardctl master chunkserver ballast
-  exec python3 -B tests/chaos/chaos.py "$@"
+  [ "$which" = cluster ] || install_packages cmake/dev/test_packages.txt
+  build release shardctl master chunkserver ballast ballastd
+  [ "$which" = ballastd ] || python3 -B tests/chaos/chaos.py "$@" || exit
+  [ "$which" = cluster ] ||
+    PYTHONPATH=tests/e2e:cmake/dev exec /usr/bin/python3 -B tests/e2e/disks/store_chaos.py "$@"
 }
 
 # fuzz [SECONDS]: for each target; what it finds new stays in build/fuzz/corpus; a crash is kept as build/fuzz/crash-*.

@@ -43,6 +43,21 @@ std::string ClientSetup(const std::string& url, const std::string& region,
                       complete ? " AWS_SECRET_ACCESS_KEY=" : "", key.generated_secret, "\n\n");
 }
 
+// The configured number of copies is stated only when the store has them.
+std::string DataLines(const Store& store) {
+  const client::Redundancy redundancy = store.AwaitRedundancy();
+  std::string text = absl::StrCat("redundancy   ", redundancy.text, "\n");
+  if (redundancy.known && !redundancy.degraded && store.replicas() <= store.disks()) {
+    absl::StrAppend(&text, "default      ", Counted(store.replicas(), "copy", "copies"),
+                    " of each object, on ", Counted(store.disks(), "disk", "disks"),
+                    store.replicas() == 1 ? ": what a disk holds is lost with it" : "", "\n");
+  }
+  for (const std::string& warning : redundancy.warnings) {
+    absl::StrAppend(&text, "warning      ", warning, "\n");
+  }
+  return text;
+}
+
 // Scripts wait for the last line, the only one that contains "ballast status".
 std::string Greeting(const Store& store, const Options& options, int port,
                      const ProvisionedKey& key) {
@@ -60,9 +75,7 @@ std::string Greeting(const Store& store, const Options& options, int port,
   for (const std::string& note : options.notes) {
     absl::StrAppend(&text, "note         ", PrintableText(note), "\n");
   }
-  absl::StrAppend(&text, "data         ", Counted(store.replicas(), "copy", "copies"),
-                  " of each object, on ", Counted(store.disks(), "disk", "disks"),
-                  store.replicas() == 1 ? ": what a disk holds is lost with it" : "", "\n\n");
+  absl::StrAppend(&text, DataLines(store), "\n");
   const std::string cluster = absl::StrJoin(store.controllers(), ",");
   absl::StrAppend(
       &text, ClientSetup(url, options.s3.region, key),

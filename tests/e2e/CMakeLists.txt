@@ -37,6 +37,10 @@ ballast_e2e_test(tour)
 ballast_add_test(chaos_e2e LABEL integration TIMEOUT 600
   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_SOURCE_DIR}/tests/chaos/chaos.py 0.4
   --seed 7 --clients 2 --gap 2 --leave-surplus)
+ballast_add_test(chaos_ballastd_e2e LABEL integration
+  COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/disks/store_chaos.py 0.4 --seed 7 --disks 2)
+set_property(TEST chaos_ballastd_e2e APPEND PROPERTY ENVIRONMENT
+  PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/cmake/dev)
 
 # The example client in Python against servers of the test's own or a cluster, and docker-compose.yml
 # without an engine: in the interpreter that Debian's packages are for.

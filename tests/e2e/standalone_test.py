@@ -174,7 +174,7 @@ class StandaloneTest(unittest.TestCase):
         process, _ = self.start(self.disks[0], flags=["--degraded"])
         self.assertEqual(self.ballast("get", "key", "-"), data)
         self.stop(process)
-        self.assertIn("metadata are on another disk", self.refused(self.scratch / "away"))
+        self.assertIn(f"{self.disks[0]} was a disk of this store", self.refused(self.scratch / "away"))
 
     def test_a_port_that_is_taken_and_a_disk_of_another_store_are_named(self):
         with socket.create_server(("127.0.0.1", self.ports)):

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "common/env/file_system.h"
+#include "protos/shardctl_service.pb.h"
+
+// What ballastd finds in the directories that it is given, before it changes any of them.
+
+namespace ballast::standalone {
+
+struct SurveyedDisk {
+  enum class Content {
+    kAbsent,       // no such directory
+    kEmpty,        // nothing of a store, and nothing is known of an earlier disk at this path
+    kReplacement,  // empty, where the store had a disk, and mounted as that one was
+    kUnmounted,    // absent or empty, and the file system that the store had here is not mounted
+    kUsed,         // holds a part of a store, or cannot be read
+  };
+
+  std::string path;  // absolute
+  Content content = Content::kAbsent;
+  std::string server_id;  // empty if the chunk server is not formatted, or is damaged
+  uint64_t boot_epoch = 0;
+  absl::Status problem;  // the disk is not used at all
+};
+
+struct Survey {
+  std::vector<SurveyedDisk> disks;
+  // Set if there is no store yet: the disk on which to create the metadata.
+  std::string first_disk;
+  // The newest registry that a master saved on these disks, and the store's host at that time.
+  v1::Registry registry;
+  std::string host;
+};
+
+// Creates the directories of new disks, unless the start is refused:
+//   INVALID_ARGUMENT      a directory is given twice
+//   FAILED_PRECONDITION   a disk belongs to another store, is in use or is being restored; or a disk
+//                         is missing and `degraded` is not set
+absl::StatusOr<Survey> SurveyDisks(FileSystem& fs, const std::vector<std::string>& directories,
+                                   bool degraded);
+
+// The paths of the active disks in `registry` that are neither among the surveyed ones nor replaced.
+std::vector<std::string> MissingDisks(const Survey& survey, const v1::Registry& registry);
+
+// The disk's entry, by server id or else the newest one with its path; null if there is none.
+const v1::RegisteredServer* FindServer(const v1::Registry& registry, const SurveyedDisk& disk);
+
+}  // namespace ballast::standalone

@@ -1,0 +1,77 @@
+# SPDX-License-Identifier: Apache-2.0
+"""ballastd on file systems of their own, which are unmounted, read-only or full."""
+
+import contextlib
+import os
+import unittest
+
+from disk_case import DiskCase
+from hosts import enter_namespaces, run
+
+NO_NAMESPACES = enter_namespaces()
+
+
+@unittest.skipIf(NO_NAMESPACES, f"needs a mount namespace: {NO_NAMESPACES}")
+class MountsTest(DiskCase):
+
+    def setUp(self):
+        super().setUp()
+        run("ip", "link", "set", "lo", "up")
+        self.disks = self.paths(2)
+        for disk in self.disks:
+            disk.mkdir()
+            self.mount(disk)
+            self.addCleanup(run, "umount", "--lazy", disk)
+        self.first, self.second = self.create(self.disks)
+
+    @staticmethod
+    def mount(disk):
+        run("mount", "-t", "tmpfs", "-o", "size=200m", "none", disk)
+
+    def test_an_empty_mount_point_is_not_taken_for_a_new_disk(self):
+        self.assertEqual(self.redundancy()["summary"], "survives the loss of any 1 disk")
+        run("umount", "--lazy", self.first)
+        self.put("late")
+        self.await_failed(self.first)
+        self.stop()
+        self.assertIn(f"{self.first} was a disk of this store", self.refusal(*self.disks))
+        self.assertIn(f"{self.first} has failed", self.run_on("--degraded", *self.disks))
+        self.stop()
+        self.assertEqual(os.listdir(self.first), [])
+        self.mount(self.first)
+        self.run_on(*self.disks)
+        self.await_healthy()
+        self.assert_suffice(self.first)
+        self.assertEqual(self.get("late"), b"value")
+
+    def test_a_read_only_disk_is_failed_and_named(self):
+        self.stop()
+        run("mount", "-o", "remount,ro", self.first)
+        self.assertIn(f"{self.first} has failed", self.run_on(*self.disks))
+        self.assertIn("Read-only file system", self.ask("status"))
+        self.assert_files(self.client)
+        self.put("late", os.urandom(100_000))
+
+    def test_the_only_current_copy_is_rescued_from_a_read_only_disk(self):
+        self.assert_suffice(self.first)
+        self.put("late")
+        self.stop()
+        run("mount", "-o", "remount,ro", self.first)
+        self.run_on(*self.disks)
+        self.assert_suffice(self.second)
+        self.assertEqual(self.get("late"), b"value")
+
+    def test_the_metadata_leaves_a_full_disk_and_returns(self):
+        with contextlib.suppress(OSError), open(self.first / "filler", "wb", buffering=0) as filler:
+            while True:
+                filler.write(bytes(1 << 20))
+        self.await_status(lambda status: "the metadata has 1 of 2 copies" in status["summary"])
+        self.put("late")
+        (self.first / "filler").unlink()
+        self.await_healthy()
+        self.assert_suffice(self.first)
+        self.assertEqual(self.get("late"), b"value")
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
