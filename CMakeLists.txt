@@ -27,6 +27,7 @@ add_subdirectory(protos)
 add_subdirectory(common)
 add_subdirectory(services)
 add_subdirectory(client)
+add_subdirectory(services/backup)
 add_subdirectory(gateway)
 add_subdirectory(services/standalone)  # stands on all of these
 if(BALLAST_GRPC)

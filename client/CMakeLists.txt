@@ -13,7 +13,7 @@ ballast_library(client_logic
 ballast_library(client_cli
   SOURCES cli/check_verbs.cc cli/cli_options.cc cli/cluster_verbs.cc cli/command.cc cli/folder_transfer.cc cli/group_text.cc
           cli/group_verbs.cc cli/json_output.cc cli/key_verbs.cc cli/object_verbs.cc
-          cli/pool_verbs.cc cli/progress_bar.cc cli/rebalance_verbs.cc cli/server_names.cc cli/server_verbs.cc
+          cli/pool_verbs.cc cli/progress_bar.cc cli/purge_all.cc cli/rebalance_verbs.cc cli/server_names.cc cli/server_verbs.cc
           cli/server_lookup.cc cli/text_output.cc
           cli/upgrade_text.cc
   DEPS client_logic common_cli)
@@ -30,5 +30,5 @@ if(BALLAST_GRPC)
     SOURCES connect.cc grpc_master_api.cc health_check.cc pool_router.cc
     DEPS client_logic client_chunk_io common_rpc)
 
-  ballast_binary(ballast SOURCES cli/commands.cc cli/main.cc DEPS client client_cli)
+  ballast_binary(ballast SOURCES cli/commands.cc cli/main.cc DEPS backup_cli client client_cli)
 endif()

@@ -25,6 +25,9 @@ class GrpcMasterApi final : public MasterApi {
     const Cancellation::Hook hook(context.cancel, [&] { grpc_context.TryCancel(); });
     const absl::Status status = CallMethod(*channels_.Get(address), grpc_context, call);
     if (!status.ok() && ReasonOf(status) == v1::REASON_UNSPECIFIED) {
+      if (call.method.service()->name() == "Backup") {  // served by both kinds
+        return Annotate(status, absl::StrCat("server at ", address, ": "));
+      }
       const bool master = call.method.service()->name() == "Master";
       return Annotate(status, absl::StrCat(master ? "master at " : "shardctl at ", address, ": "));
     }

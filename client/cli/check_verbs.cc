@@ -11,6 +11,7 @@
 #include "absl/strings/str_format.h"
 #include "client/cli/command.h"
 #include "client/cli/group_text.h"
+#include "client/cli/purge_all.h"
 #include "client/cli/server_lookup.h"
 #include "client/cli/server_names.h"
 #include "client/cli/text_output.h"
@@ -51,6 +52,9 @@ std::string FindingText(const v1::FsckResponse::Finding& finding, const ServerNa
 absl::Status RunFsck(Command& command) {
   ASSIGN_OR_RETURN(const v1::Registry registry, command.client->Registry(&command.cancel));
   const ServerNames names = NamesOf(registry);
+  if (command.options.purge == "all") {
+    return PurgeAllQuarantined(command, registry);
+  }
   if (!command.options.purge.empty()) {
     uint64_t handle = 0;
     if (command.options.purge.size() != kHandleDigits ||
@@ -235,7 +239,8 @@ void AddCheckVerbs(Verbs& verbs) {
   verbs.Add("fsck", "Look through all chunks for what is wrong with them", RunFsck)
       .Bool("--deep", &options.deep, "Have every copy read from its disk now")
       .String("--purge", &options.purge,
-              "Delete this quarantined chunk, 16 hexadecimal digits, from --server")
+              "Delete this quarantined chunk, 16 hexadecimal digits, from --server; 'all' deletes "
+              "every quarantined chunk")
       .Texts("--server", &options.servers, "The server to purge it from")
       .Footer("Example: ballast fsck --purge 0003000000000012 --server 10.0.0.5:7600");
   const auto shard = std::make_shared<FlagText>();

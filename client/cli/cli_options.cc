@@ -68,6 +68,10 @@ absl::Status CheckGlobalFlags(const CliOptions& options) {
 }  // namespace
 
 CliParse ParseCli(const std::vector<std::string>& arguments) {
+  return ParseCliWith(arguments, [](Verbs&) {});
+}
+
+CliParse ParseCliWith(const std::vector<std::string>& arguments, void (*add_verbs)(Verbs&)) {
   CliParse parse;
   CliOptions& options = parse.options;
   CommandLine line("ballast", "Stores and reads objects of a Ballast cluster, and looks after it.",
@@ -88,6 +92,7 @@ CliParse ParseCli(const std::vector<std::string>& arguments) {
         AddDrainVerbs, AddCheckVerbs, AddSettingsVerb, AddPoolVerbs, AddKeyVerbs}) {
     add(verbs);
   }
+  add_verbs(verbs);
   const CommandLine::Outcome outcome = line.Parse(arguments);
   if (!outcome.proceed) {
     parse.exit_code = outcome.exit_code;

@@ -83,6 +83,8 @@ struct CliOptions {
   // settings: absent fields are not changed; none present: only show
   v1::UpdateSettingsRequest settings;
   bool changes_settings = false;
+
+  bool offline = false;  // the subcommand does not connect to a cluster
 };
 
 struct Command;
@@ -99,5 +101,9 @@ struct CliParse {
 
 // `arguments` without the program's name. Misuse: exit code 2 and one line that says what is wrong.
 CliParse ParseCli(const std::vector<std::string>& arguments);
+
+class Verbs;
+// With further subcommands, which a layer above the client implements.
+CliParse ParseCliWith(const std::vector<std::string>& arguments, void (*add_verbs)(Verbs&));
 
 }  // namespace ballast::client

@@ -54,9 +54,9 @@ std::string Subject(const CliOptions& options) {
                              : absl::StrCat(options.verb, " ", PrintableKey(options.key));
 }
 
-// Without a cluster only `health` can do something.
+// Without a cluster only `health` and offline subcommands can do something.
 absl::Status Run(const CliParse& parse, Command& command) {
-  if (!parse.options.address.empty()) {
+  if (parse.options.offline || !parse.options.address.empty()) {
     return parse.run(command);
   }
   ASSIGN_OR_RETURN(command.client,
@@ -71,7 +71,7 @@ int RunCommand(const CliParse& parse, Cancellation& cancel) {
   const CliOptions& options = parse.options;
   Command command{options, cancel, nullptr, CheckHealth, LacksRoom};
   absl::Status status = Run(parse, command);
-  if (options.address.empty() && command.client == nullptr &&
+  if (!options.offline && options.address.empty() && command.client == nullptr &&
       status.code() == absl::StatusCode::kUnavailable) {
     status = absl::UnavailableError(
         absl::StrCat(status.message(),

@@ -10,6 +10,7 @@
 #include "client/cli/cli_options.h"
 #include "client/cli/commands.h"
 #include "common/cli/descriptors.h"
+#include "services/backup/verbs.h"
 
 namespace {
 
@@ -34,8 +35,8 @@ void CancelOnSignals(ballast::client::Cancellation& cancel) {
 int main(int argc, char** argv) {
   ballast::HoldStandardDescriptors();
   ::signal(SIGPIPE, SIG_IGN);  // a closed pipe is a failed write
-  const ballast::client::CliParse parse =
-      ballast::client::ParseCli(std::vector<std::string>(argv + 1, argv + argc));
+  const ballast::client::CliParse parse = ballast::client::ParseCliWith(
+      std::vector<std::string>(argv + 1, argv + argc), ballast::backup::AddBackupVerbs);
   if (!parse.proceed) {
     ballast::WriteAll(parse.exit_code == 0 ? STDOUT_FILENO : STDERR_FILENO, parse.text);
     return parse.exit_code;

@@ -22,7 +22,11 @@ ballast_library(common_raft_driver
 add_library(common_raft INTERFACE)
 target_link_libraries(common_raft INTERFACE common_raft_driver common_raft_shim)
 
+# Exporting the state of a log, and making a log from such an export.
+ballast_library(common_raft_backup SOURCES log_import.cc state_export.cc DEPS common_raft common_raft_folder)
+
 if(BALLAST_GRPC)
+  ballast_library(common_raft_backup_service SOURCES backup_service.cc DEPS common_raft_backup common_rpc ballast_grpc)
   ballast_library(common_raft_grpc SOURCES grpc_raft_transport.cc member_growth.cc member_log.cc
     DEPS common_raft_driver common_raft_folder common_routing common_rpc ballast_grpc)
 endif()

@@ -12,6 +12,6 @@ if(BALLAST_GRPC)
     DEPS master_leader common_rpc)
   ballast_library(master_server
     SOURCES options.cc server.cc
-    DEPS master_service common_raft common_raft_grpc common_routing common_cli)
+    DEPS master_service common_raft common_raft_backup_service common_raft_grpc common_routing common_cli)
   ballast_binary(master SOURCES main.cc DEPS master_server PkgConfig::JEMALLOC)
 endif()

@@ -15,6 +15,7 @@
 #include "common/env/device_id.h"
 #include "common/env/executor.h"
 #include "common/env/run_and_wait.h"
+#include "common/raft/backup_service.h"
 #include "common/raft/grpc_raft_transport.h"
 #include "common/raft/member_growth.h"
 #include "common/raft/member_log.h"
@@ -88,6 +89,7 @@ struct Server::State {
   MasterService master_service_;
   HeartbeatService heartbeat_service_;
   MigrationService migration_service_;
+  BackupService backup_;
   std::unique_ptr<GrpcRaftTransport> transport_;
   std::unique_ptr<GrpcServer> port_;
   std::unique_ptr<RaftLog> log_;  // used on the executor
@@ -115,6 +117,7 @@ Server::State::State(FileSystem& fs, const Options& options, std::unique_ptr<Mem
                        DeviceIdOfDirectory(fs, options.folder), options.node_storage}),
       heartbeat_service_(member_, identity().cluster_id),
       migration_service_(member_, {"the master", identity().cluster_id, addresses_}),
+      backup_(*executor_, identity(), machine_),
       transport_(std::make_unique<GrpcRaftTransport>(TransportOptionsOf(identity()), *executor_)) {}
 
 absl::StatusOr<std::unique_ptr<Server>> Server::Start(
@@ -129,9 +132,10 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
   auto server = std::make_unique<State>(fs, options, std::move(folder));
   ASSIGN_OR_RETURN(
       server->port_,
-      GrpcServer::Start(options.listen.empty() ? server->identity().address() : options.listen,
-                        {&server->master_service_, &server->heartbeat_service_,
-                         &server->migration_service_, server->transport_->service()}));
+      GrpcServer::Start(
+          options.listen.empty() ? server->identity().address() : options.listen,
+          {&server->master_service_, &server->heartbeat_service_, &server->migration_service_,
+           &server->backup_, server->transport_->service()}));
   // Format cannot know a port that is picked now; whoever starts a master so tells it to others.
   RETURN_IF_ERROR(CheckOwnAddress(
       *server->port_,
@@ -194,6 +198,7 @@ absl::Status Server::State::OpenLog(const Options& own,
                                        *snapshots_, fs_, *transport_, machine_));
   RunAndWait(*executor_, [this] {
     member_.Attach(log_.get());
+    backup_.Attach(log_.get());
     log_->SetRoleObserver([this](const ReplicatedLog::State& state) {
       const auto leader = addresses_.find(state.leader.value_or(NodeId()));
       member_.OnRole(state, leader == addresses_.end() ? std::string() : leader->second);
@@ -227,6 +232,7 @@ Server::State::~State() {
   }
   RunAndWait(*executor_, [this] {
     member_.Attach(nullptr);
+    backup_.Attach(nullptr);
     log_.reset();
   });
   peers_.reset();

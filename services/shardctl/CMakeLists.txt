@@ -15,6 +15,6 @@ if(BALLAST_GRPC)
     DEPS shardctl_control common_rpc)
   ballast_library(shardctl_server
     SOURCES options.cc server.cc
-    DEPS shardctl_service common_raft common_raft_grpc common_routing common_cli)
+    DEPS shardctl_service common_raft common_raft_backup_service common_raft_grpc common_routing common_cli)
   ballast_binary(shardctl SOURCES main.cc DEPS shardctl_server)
 endif()

@@ -12,6 +12,7 @@
 #include "common/env/device_id.h"
 #include "common/env/executor.h"
 #include "common/env/run_and_wait.h"
+#include "common/raft/backup_service.h"
 #include "common/raft/grpc_raft_transport.h"
 #include "common/raft/member_growth.h"
 #include "common/raft/member_log.h"
@@ -76,6 +77,7 @@ struct Server::State {
   LogCalls calls_;
   ShardctlService service_;
   PoolService pools_;
+  BackupService backup_;
   std::unique_ptr<GrpcRaftTransport> transport_;
   std::unique_ptr<GrpcServer> port_;
   std::unique_ptr<RaftLog> log_;  // used on the executor
@@ -94,6 +96,7 @@ Server::State::State(FileSystem& fs, std::unique_ptr<MemberFolder> folder)
                           DeviceIdOfDirectory(fs, folder_->log_folder())}),
       service_(calls_, machine_, watches_),
       pools_(calls_, machine_, pool_watches_),
+      backup_(*executor_, identity(), machine_),
       transport_(std::make_unique<GrpcRaftTransport>(TransportOptionsOf(identity()), *executor_)) {
   calls_.SetPolls([this](const absl::Status& status) {
     watches_.FailAll(status);
@@ -107,8 +110,9 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
   auto server = std::make_unique<State>(fs, std::move(folder));
   ASSIGN_OR_RETURN(
       server->port_,
-      GrpcServer::Start(options.listen.empty() ? server->identity().address() : options.listen,
-                        {&server->service_, &server->pools_, server->transport_->service()}));
+      GrpcServer::Start(
+          options.listen.empty() ? server->identity().address() : options.listen,
+          {&server->service_, &server->pools_, &server->backup_, server->transport_->service()}));
   RETURN_IF_ERROR(server->OpenLog(fs, options, std::move(on_failure)));
   return absl::WrapUnique(new Server(std::move(server)));
 }
@@ -127,7 +131,10 @@ absl::Status Server::State::OpenLog(FileSystem& fs, const Options& own,
   options.on_room = [this](bool has_room) { port_->SetHasRoom(has_room); };
   ASSIGN_OR_RETURN(log_, RaftLog::Open(std::move(options), RealClock(), *executor_, *disk_,
                                        *snapshots_, fs, *transport_, watched_));
-  RunAndWait(*executor_, [this] { calls_.Attach(*log_); });
+  RunAndWait(*executor_, [this] {
+    calls_.Attach(*log_);
+    backup_.Attach(log_.get());
+  });
   return absl::OkStatus();
 }
 
@@ -137,6 +144,7 @@ Server::State::~State() {
   }
   RunAndWait(*executor_, [this] {
     calls_.Detach();
+    backup_.Attach(nullptr);
     log_.reset();
   });
   if (port_ != nullptr) {

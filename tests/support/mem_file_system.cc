@@ -8,34 +8,9 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
+#include "tests/support/mem_file_changes.h"
 
 namespace ballast::testing {
-namespace {
-
-constexpr uint64_t kSectorBytes = 512;
-
-struct PendingWrite {
-  uint64_t offset = 0;
-  std::string data;
-  bool truncates = false;  // then the file is cut or extended to `offset`
-};
-
-void ApplyWrite(std::string& content, const PendingWrite& write) {
-  if (write.truncates) {
-    content.resize(write.offset, '\0');
-    return;
-  }
-  if (content.size() < write.offset + write.data.size()) {
-    content.resize(write.offset + write.data.size(), '\0');
-  }
-  content.replace(write.offset, write.data.size(), write.data);
-}
-
-bool IsWithin(const std::string& path, const std::string& folder) {
-  return path == folder || absl::StartsWith(path, folder + "/");
-}
-
-}  // namespace
 
 struct MemFileSystem::Node {
   bool folder = false;
@@ -228,6 +203,7 @@ void MemFileSystem::MakeDurable(const Change& change) {
     return;
   }
   if (!change.renamed_from.empty()) {
+    if (change.node->folder) RenameBelow(change.renamed_from, change.path, durable_names_);
     // A file has one name: an earlier one, whose own change may have been lost, goes as well.
     for (auto it = durable_names_.begin(); it != durable_names_.end();) {
       it = it->second == change.node ? durable_names_.erase(it) : std::next(it);
@@ -307,7 +283,6 @@ absl::Status MemFileSystem::RenameImpl(const std::string& from, const std::strin
   if (node == nullptr || Find(ParentPath(to)) == nullptr) {
     return absl::NotFoundError(absl::StrCat("rename ", from, " to ", to, ": no such file"));
   }
-  CHECK(!node->folder) << "folders are not renamed here";
   const auto replaced = Find(to);
   if (exclusive && replaced != nullptr) {
     return absl::AlreadyExistsError(absl::StrCat("rename to ", to, ": exists"));
@@ -317,6 +292,15 @@ absl::Status MemFileSystem::RenameImpl(const std::string& from, const std::strin
   }
   if (replaced != nullptr && replaced->folder) {
     return absl::InternalError(absl::StrCat("rename to ", to, ": is a folder"));
+  }
+  if (node->folder) {
+    // Of the outcomes that a crash allows, only this one is modelled: entries below it are durable.
+    std::erase_if(pending_, [&](const Change& change) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+      const bool below = IsWithin(change.folder, from);
+      if (below) MakeDurable(change);
+      return below;
+    });
+    RenameBelow(from, to, names_);
   }
   names_[to] = node;
   names_.erase(from);

@@ -69,6 +69,8 @@ RULES = [
        [r"common/(?!cli/)", MESSAGES, STUBS, rf"services/{s}/(core|control|store)/"])
       for s in SERVICES],
     *[(rf"services/{s}/", [r"common/", MESSAGES, STUBS, rf"services/{s}/"]) for s in SERVICES],
+    (r"services/backup/", [r"common/", r"client/", r"services/", MESSAGES]),
+    (r"client/cli/main\.cc", [r"common/", r"client/", r"services/backup/verbs\.h"]),
     (r"services/standalone/",
      [r"common/", r"client/", r"services/", MESSAGES, r"gateway/s3/\w+\.h"]),
     (GATEWAY_PURE,

@@ -104,10 +104,10 @@ std::string MaintenanceReport::Quarantined() {
   });
   return replicas == 0 || !was_old
              ? ""
-             : absl::StrCat("an old copy of a master's folder was brought back; no chunk is lost: ",
-                            replicas,
-                            " replicas that it cannot account for are kept "
-                            "('ballast fsck' names them)");
+             : absl::StrCat(
+                   "older metadata was restored: ", replicas,
+                   " replicas that it cannot account for are kept so that no chunk is lost "
+                   "('ballast fsck' names them, '--purge all' deletes them)");
 }
 
 // --- drains --------------------------------------------------------------------------------------

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/status/statusor.h"
+#include "common/raft/state_machine.h"
+#include "protos/backup_service.pb.h"
+
+namespace ballast {
+
+// All images of a state machine as of one moment, read in pieces while the machine keeps changing.
+// Holds the old values of what changed and has not been read yet. Use it on the machine's executor.
+class StateExport {
+ public:
+  static constexpr size_t kPieceBytes = size_t{256} << 10;
+
+  explicit StateExport(const StateMachine& machine);
+
+  // Implements ReadExport of protos/backup_service.proto.
+  absl::StatusOr<v1::ReadExportResponse> Read(uint64_t sequence);
+
+ private:
+  v1::ReadExportResponse NextPiece();
+
+  std::deque<std::pair<std::string, std::unique_ptr<ImagePieces>>> images_;
+  std::string buffer_;  // of the first image; a machine may return more than was requested
+  size_t offset_ = 0;   // in buffer_
+  uint64_t sequence_ = 0;
+  v1::ReadExportResponse latest_;
+};
+
+}  // namespace ballast

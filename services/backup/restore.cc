@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/backup/restore.h"
+
+#include <algorithm>
+#include <map>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
+#include "common/raft/level_rules.h"
+#include "common/raft/log_import.h"
+#include "common/types/reserved_keys.h"
+#include "services/backup/disk_survey.h"
+#include "services/backup/install.h"
+#include "services/backup/shard_rebase.h"
+#include "services/backup/verify.h"
+#include "services/master/metadata/master_machine.h"
+
+namespace ballast::backup {
+namespace {
+
+// Between the machine that took the backup and this one.
+constexpr absl::Duration kClockSkewMax = absl::Minutes(5);
+// Introduced the image fields that RebaseShard sets.
+constexpr FeatureLevel kRebasedLevel = 1;
+
+// `chunks` is null if the disks say nothing about the chunks.
+void ReportShard(const master::Shard& shard, const ChunkInventory* chunks, RestoreReport& report) {
+  const auto present = [&](const master::Run& run) {
+    return chunks == nullptr ||
+           chunks->Count(shard.id(), run.first - 1, run.end() - 1) == run.count;
+  };
+  shard.objects().Scan("", "", [&](const master::ObjectRecord& object) {
+    if (!IsReservedKey(object.key())) ++report.objects;
+    if (!absl::c_all_of(object.chunks(), present)) report.missing_objects.emplace(object.key());
+    return true;
+  });
+  if (chunks != nullptr) report.newer_chunks += chunks->Count(shard.id(), shard.allocated_mark());
+}
+
+std::vector<std::string> AbsentServers(const v1::Registry& registry,
+                                       const std::vector<Disk>& disks) {
+  std::vector<std::string> absent;
+  for (const v1::RegisteredServer& server : registry.servers()) {
+    if (server.state() != v1::SERVER_STATE_REMOVED && absl::c_none_of(disks, [&](const Disk& disk) {
+          return disk.server_id == server.server_id();
+        })) {
+      absent.push_back(server.name().empty() ? server.address() : server.name());
+    }
+  }
+  return absent;
+}
+
+absl::Status CheckRestorable(const BackupContents& contents, const std::vector<Disk>& disks,
+                             const RestoreOptions& options) {
+  const absl::Time created =
+      absl::FromUnixMillis(static_cast<int64_t>(contents.header.created_unix_ms()));
+  if (options.now + kClockSkewMax < created) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("the system clock is behind the backup, which was taken at ",
+                     absl::FormatTime(created, absl::UTCTimeZone()), "; set the clock first"));
+  }
+  if (!options.separate && contents.groups[1].group_id() != 1) {
+    return absl::FailedPreconditionError(
+        "the backup has no master group 1, which ballastd needs; restore it with --separate");
+  }
+  for (const Disk& disk : disks) {
+    if (disk.has_metadata && !disk.interrupted && !options.force) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          disk.path,
+          " already holds metadata, which may be newer than the backup; --force moves it aside"));
+    }
+  }
+  return absl::OkStatus();
+}
+
+// Prefers a disk that is known to be the store's: an empty directory may be a bare mount point.
+absl::StatusOr<std::string> ChooseHome(const std::vector<Disk>& disks,
+                                       const RestoreOptions& options) {
+  for (const Disk& disk : disks) {
+    if (!disk.server_id.empty()) return disk.path;
+  }
+  if (options.separate || options.force) return disks.front().path;
+  return absl::FailedPreconditionError(
+      "none of the directories is a disk of this store; check that the disks are mounted, or use "
+      "--force to restore without them (--separate for a cluster of the separate programs)");
+}
+
+MemberIdentity IdentityOf(const format::Header& header, const format::Group& group) {
+  MemberIdentity identity;
+  identity.service = group.group_id() == 0 ? "shardctl" : "master";
+  identity.cluster_id = header.cluster_id();
+  identity.shard_count = header.shard_count();
+  identity.group = GroupId(group.group_id());
+  identity.node = NodeId(group.node_id());
+  identity.voters = {{identity.node, group.address()}};
+  return identity;
+}
+
+using Rebase = absl::FunctionRef<absl::StatusOr<std::string>(ShardId, absl::string_view image)>;
+
+absl::Status CopyImages(BackupReader& reader, GroupId group, const std::vector<GroupId>& owners,
+                        Rebase rebase, ImageSink sink) {
+  std::map<std::string, ShardId> owned;
+  for (uint32_t shard = 0; shard < owners.size(); ++shard) {
+    if (owners[shard] == group) owned[master::ShardImageName(ShardId(shard))] = ShardId(shard);
+  }
+  return reader.ReadImages([&](const std::string& name, absl::string_view image) -> absl::Status {
+    const auto shard = owned.find(name);
+    if (shard == owned.end()) return sink(name, image);
+    ASSIGN_OR_RETURN(const std::string rebased, rebase(shard->second, image));
+    RETURN_IF_ERROR(
+        master::Shard::Import(shard->second, reader.header().shard_count(), rebased).status());
+    return sink(name, rebased);
+  });
+}
+
+absl::Status BuildGroups(FileSystem& fs, const std::string& staging, BackupReader& reader,
+                         const std::vector<GroupId>& owners, Rebase rebase) {
+  while (true) {
+    ASSIGN_OR_RETURN(const std::optional<format::Group> group, reader.NextGroup());
+    if (!group.has_value()) return absl::OkStatus();
+    const MemberIdentity identity = IdentityOf(reader.header(), *group);
+    RETURN_IF_ERROR(FormatMemberFromImages(
+        fs, JoinPath(staging, GroupDirectoryName(group->group_id())), identity,
+        SnapshotId{group->applied_index(), group->term()}, [&](ImageSink sink) -> absl::Status {
+          RETURN_IF_ERROR(sink(kLevelImageName,
+                               EncodeLevelRecord(std::max(group->feature_level(), kRebasedLevel))));
+          return CopyImages(reader, identity.group, owners, rebase, sink);
+        }));
+  }
+}
+
+}  // namespace
+
+absl::Status ValidateRestoreOptions(const RestoreOptions& options) {
+  if (options.disks.empty() && !options.dry_run) {
+    return absl::InvalidArgumentError(
+        "name the disks of the store, or use --dry-run to verify the file");
+  }
+  if (options.separate && (options.disks.size() > 1 || options.drop_missing)) {
+    return absl::InvalidArgumentError("--separate takes one directory and excludes --drop-missing");
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const RestoreOptions& options) {
+  RETURN_IF_ERROR(ValidateRestoreOptions(options));
+  ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(backup));
+  ASSIGN_OR_RETURN(const DiskSurvey survey,
+                   SurveyDisks(fs, options.disks, reader.header(), !options.dry_run));
+  const bool compare = !options.separate && !options.disks.empty();
+  RestoreReport report;
+  const auto visit = [&](const master::Shard& shard) {
+    ReportShard(shard, compare ? &survey.chunks : nullptr, report);
+  };
+  ASSIGN_OR_RETURN(const BackupContents contents, VerifyBackup(backup, visit));
+  report.header = contents.header;
+  report.groups = contents.groups;
+  if (compare) report.absent_servers = AbsentServers(contents.registry, survey.disks);
+  if (options.dry_run) return report;
+
+  RETURN_IF_ERROR(CheckRestorable(contents, survey.disks, options));
+  ASSIGN_OR_RETURN(report.home, ChooseHome(survey.disks, options));
+  const auto drop = [&](const std::string& key) {
+    return options.drop_missing && report.missing_objects.contains(key);
+  };
+  const auto rebase = [&](ShardId shard, absl::string_view image) {
+    return RebaseShard(
+        image, {options.now, survey.chunks.HighestSequence(shard), survey.highest_fence}, drop);
+  };
+  const auto build = [&](const std::string& staging) {
+    return BuildGroups(fs, staging, reader, contents.owners, rebase);
+  };
+  ASSIGN_OR_RETURN(report.moved_aside, InstallMetadata(fs, survey.disks, report.home, build));
+  return report;
+}
+
+}  // namespace ballast::backup

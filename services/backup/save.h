@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "client/master_api.h"
+#include "common/env/file_system.h"
+#include "services/backup/backup_file.h"
+
+namespace ballast::backup {
+
+struct SaveOptions {
+  std::string path;
+  std::vector<std::string> controllers;  // host:port, at least one
+  absl::Duration timeout;                // for retries; a transfer in progress is not cut short
+  client::Cancellation* cancel = nullptr;
+  std::function<void(absl::string_view)> on_waiting;
+};
+
+struct SavedBackup {
+  format::Header header;
+  uint64_t size_bytes = 0;
+};
+
+// Writes a backup of a running cluster that holds everything acknowledged before the call, with one
+// piece in memory at a time. Waits for shard migrations, and starts over if a server fails. On an
+// error an earlier file at the path is unchanged.
+absl::StatusOr<SavedBackup> SaveBackup(FileSystem& fs, client::MasterApi& api,
+                                       const SaveOptions& options);
+
+}  // namespace ballast::backup

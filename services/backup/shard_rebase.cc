@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/backup/shard_rebase.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
+#include "services/master/metadata/image_records.h"
+#include "services/master/metadata/shard.h"
+
+namespace ballast::backup {
+namespace {
+
+namespace mlog = v1::master_log;
+
+// Successive restores know nothing of each other, so they take their counters from the clock, at a
+// rate that no shard sustains. Changing either constant could make them reuse chunk handles.
+constexpr absl::Time kCounterEpoch = absl::FromUnixSeconds(1'735'689'600);  // 2025-01-01
+constexpr uint64_t kCountsPerMs = 64;
+
+constexpr uint64_t kSkip = master::Shard::kSkippedHandles;
+constexpr uint64_t kCounterMax = ChunkHandle::kSequenceMax - 256 * kSkip;
+// Keeps the header within one record. Runs beyond it stay quarantined.
+constexpr int kExemptRunsMax = 16384;
+
+uint64_t AdvanceCounter(uint64_t known, absl::Time now) {
+  const auto ms = static_cast<uint64_t>(
+      std::clamp<int64_t>(absl::ToInt64Milliseconds(now - kCounterEpoch), 0, kCounterMax));
+  return ms * kCountsPerMs > known ? ms * kCountsPerMs : known + kSkip;
+}
+
+// Exempts from quarantine what was collectable before, except for `unfinished` (first -> end).
+void SetExemptions(mlog::ShardHeader& header, const std::map<uint64_t, uint64_t>& unfinished) {
+  master::Runs collectable;
+  for (const mlog::Run& run : header.quarantine_exempt()) {
+    collectable.push_back({run.first_sequence(), run.count()});
+  }
+  collectable.push_back(
+      {header.quarantined_below() + 1, header.allocated_mark() - header.quarantined_below()});
+  header.clear_quarantine_exempt();
+  const auto exempt = [&header](uint64_t first, uint64_t end) {
+    if (first >= end || header.quarantine_exempt_size() == kExemptRunsMax) return;
+    mlog::Run& run = *header.add_quarantine_exempt();
+    run.set_first_sequence(first);
+    run.set_count(end - first);
+  };
+  auto gap = unfinished.begin();
+  uint64_t next = 0;
+  for (const master::Run& run : collectable) {
+    next = std::max(next, run.first);
+    for (; gap != unfinished.end() && gap->first < run.end(); ++gap) {
+      exempt(next, gap->first);
+      next = std::max(next, gap->second);
+    }
+    exempt(next, run.end());
+  }
+}
+
+absl::Status AdvanceCounters(mlog::ShardHeader& header, const ShardHistory& history) {
+  const absl::Time now = history.now;
+  header.set_allocated_mark(
+      AdvanceCounter(std::max(header.allocated_mark(), history.highest_sequence), now));
+  header.set_quarantined_below(header.allocated_mark());
+  header.set_last_draft(AdvanceCounter(header.last_draft(), now));
+  header.set_last_session(AdvanceCounter(header.last_session(), now));
+  header.set_last_generation(AdvanceCounter(header.last_generation(), now));
+  header.set_fence_base(AdvanceCounter(std::max(header.fence_base(), history.highest_fence), now));
+  if (std::max({header.allocated_mark(), header.last_draft(), header.last_session()}) >
+      kCounterMax) {
+    return absl::OutOfRangeError(absl::StrCat(
+        "shard ", header.shard(), " would have no chunk handles left; check the system clock"));
+  }
+  return absl::OkStatus();
+}
+
+mlog::Doomed AsDeleted(const mlog::Object& object) {
+  mlog::Doomed doomed;
+  doomed.set_key(object.key());
+  doomed.set_generation(object.generation());
+  doomed.set_size_bytes(object.size_bytes());
+  *doomed.mutable_chunks() = object.chunks();
+  return doomed;
+}
+
+}  // namespace
+
+absl::StatusOr<std::string> RebaseShard(absl::string_view image, const ShardHistory& history,
+                                        const std::function<bool(const std::string& key)>& drop) {
+  master::ImageReader reader(image);
+  mlog::ImageRecord head;
+  RETURN_IF_ERROR(reader.Next(head).status());
+  mlog::ShardHeader& header = *head.mutable_shard_header();
+
+  master::ImageWriter body;
+  std::map<uint64_t, uint64_t> unfinished;
+  std::map<uint64_t, mlog::Doomed> deleted;  // by generation, their order when all are due together
+  mlog::ImageRecord record;
+  while (true) {
+    ASSIGN_OR_RETURN(const bool more, reader.Next(record));
+    if (!more) break;
+    if (record.has_draft() && !record.draft().finished() &&
+        record.draft().upload_id() != record.draft().draft_id()) {
+      for (const mlog::Run& run : record.draft().allocated()) {
+        unfinished[run.first_sequence()] = run.first_sequence() + run.count();
+      }
+      record.mutable_draft()->set_expiry_ms(0);
+    }
+    if (record.has_doomed()) {
+      deleted[record.doomed().generation()] = record.doomed();
+    } else if (record.object().chunks_size() > 0 && drop(record.object().key())) {
+      deleted[record.object().generation()] = AsDeleted(record.object());
+    } else if (!record.has_trim() && !record.has_session()) {
+      body.Append(record);
+    }
+  }
+  for (auto& [generation, doomed] : deleted) {
+    doomed.set_due_ms(header.group_time_ms());
+    *record.mutable_doomed() = std::move(doomed);
+    body.Append(record);
+  }
+
+  SetExemptions(header, unfinished);
+  RETURN_IF_ERROR(AdvanceCounters(header, history));
+  master::ImageWriter writer;
+  writer.Append(head);
+  writer.Append(body);
+  return writer.Finish();
+}
+
+}  // namespace ballast::backup

@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/backup/verbs.h"
+
+#include <grp.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <csignal>
+#include <filesystem>
+#include <memory>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "client/cli/command.h"
+#include "client/grpc_master_api.h"
+#include "common/base/status_macros.h"
+#include "common/env/clock.h"
+#include "services/backup/report_output.h"
+#include "services/standalone/disk_arguments.h"
+
+namespace ballast::backup {
+namespace {
+
+// The metadata holds secret keys.
+constexpr mode_t kPrivateUmask = 0077;
+
+absl::Status CheckBackupPath(const std::string& path, const std::filesystem::file_status& status) {
+  if (path.empty() || path == "-" || (exists(status) && !is_regular_file(status))) {
+    return client::Misuse(absl::StrCat("FILE must be a regular file, and '", path, "' is not"));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status RunBackup(client::Command& command) {
+  ::umask(kPrivateUmask);
+  SaveOptions options;
+  options.path = command.options.file;
+  options.controllers = command.options.cluster;
+  options.timeout = command.options.timeout;
+  options.cancel = &command.cancel;
+  if (!command.options.quiet) {
+    options.on_waiting = [](absl::string_view text) {
+      client::Note(absl::StrCat("waiting: ", text));
+    };
+  }
+  ASSIGN_OR_RETURN(const v1::GetClusterResponse cluster, command.client->controller().GetCluster());
+  const auto api = client::MakeGrpcMasterApi(cluster.cluster_id());
+  ASSIGN_OR_RETURN(const SavedBackup saved, SaveBackup(PosixFileSystem(), *api, options));
+  return PrintEither(command, SavedJson(saved, options.path), SavedText(saved, options.path));
+}
+
+absl::StatusOr<std::vector<std::string>> ResolveDisks(const std::vector<std::string>& arguments) {
+  const auto exists = [](const std::string& path) { return ::access(path.c_str(), F_OK) == 0; };
+  ASSIGN_OR_RETURN(const auto expanded, standalone::ExpandDisks(arguments, exists));
+  std::vector<std::string> disks;
+  for (const std::string& argument : expanded) {
+    std::error_code error;
+    const std::string disk = std::filesystem::canonical(argument, error).string();
+    if (error || !std::filesystem::is_directory(disk, error)) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("'", argument, "': ", error ? error.message() : "not a directory"));
+    }
+    if (absl::c_linear_search(disks, disk)) {
+      return absl::InvalidArgumentError(absl::StrCat(disk, " is given twice"));
+    }
+    disks.push_back(disk);
+  }
+  return disks;
+}
+
+// Files that root creates would be unreadable for a store that runs as a service user.
+absl::Status BecomeStoreOwner(const std::vector<std::string>& disks) {
+  for (const std::string& disk : disks) {
+    struct stat owner = {};
+    if (::geteuid() != 0 || ::stat(JoinPath(disk, "chunkserver").c_str(), &owner) != 0 ||
+        owner.st_uid == 0) {
+      continue;
+    }
+    if (::setgroups(0, nullptr) != 0 || ::setgid(owner.st_gid) != 0 ||
+        ::setuid(owner.st_uid) != 0) {
+      return absl::PermissionDeniedError(
+          absl::StrCat("run the restore as user ", owner.st_uid, ", who owns ", disk));
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status RunRestore(client::Command& command, RestoreOptions options) {
+  ::umask(kPrivateUmask);
+  // A restore is safe to kill at any step, so an interrupt need not wait for it.
+  const client::Cancellation::Hook interrupt(&command.cancel, [] { ::_exit(128 + SIGINT); });
+  FileSystem& fs = PosixFileSystem();
+  ASSIGN_OR_RETURN(const auto file, fs.Open(command.options.file, OpenMode::kRead));
+  ASSIGN_OR_RETURN(options.disks, ResolveDisks(options.disks));
+  RETURN_IF_ERROR(BecomeStoreOwner(options.disks));
+  options.now = RealClock().WallNow();
+  ASSIGN_OR_RETURN(const RestoreReport report, Restore(fs, *file, options));
+  return PrintEither(command, RestoreJson(report), RestoreText(report, options));
+}
+
+}  // namespace
+
+void AddBackupVerbs(client::Verbs& verbs) {
+  client::CliOptions& cli = verbs.options;
+  const auto check_backup = [&cli](const std::set<std::string>&) {
+    std::error_code ignored;
+    return CheckBackupPath(cli.file, std::filesystem::symlink_status(cli.file, ignored));
+  };
+  verbs.Add("backup", "Save the metadata of the running store to a file", RunBackup, check_backup)
+      .Positional("FILE", &cli.file,
+                  "The backup; it holds secret keys, but not the data of large objects")
+      .Footer("Example: ballast backup /var/backups/ballast.backup");
+
+  const auto options = std::make_shared<RestoreOptions>();
+  const auto restore = [options](client::Command& command) {
+    return RunRestore(command, *options);
+  };
+  const auto check_restore = [&cli, options](const std::set<std::string>&) -> absl::Status {
+    cli.offline = true;
+    std::error_code ignored;
+    RETURN_IF_ERROR(CheckBackupPath(cli.file, std::filesystem::status(cli.file, ignored)));
+    return ValidateRestoreOptions(*options);
+  };
+  verbs
+      .Add("restore", "Recreate the metadata of a stopped store from a backup", restore,
+           check_restore)
+      .Positional("FILE", &cli.file, "The backup")
+      .Positionals("DISK", &options->disks, "All disks of the store; disk{1...4} names four",
+                   /*required=*/false)
+      .Bool("--dry-run", &options->dry_run,
+            "Verify the file and compare it with the disks, if given; change nothing")
+      .Environment("")
+      .Bool("--force", &options->force,
+            "Move existing metadata aside; accept disks that are all empty")
+      .Environment("")
+      .Bool("--drop-missing", &options->drop_missing,
+            "Leave out objects whose data is not on these disks")
+      .Environment("")
+      .Bool("--separate", &options->separate,
+            "For a cluster of the separate programs: write a directory for each group into DISK")
+      .Environment("")
+      .Footer("Example: ballast restore /var/backups/ballast.backup /srv/disk1 /srv/disk2");
+}
+
+}  // namespace ballast::backup
