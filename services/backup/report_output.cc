@@ -80,7 +80,7 @@ std::string RestoreText(const RestoreReport& report, const RestoreOptions& optio
     }
   }
   for (const std::string& directory : report.moved_aside) {
-    absl::StrAppend(&text, "previous metadata moved to ", PrintableKey(directory), "\n");
+    absl::StrAppend(&text, "replaced files moved to ", PrintableKey(directory), "\n");
   }
   for (const std::string& server : report.absent_servers) {
     absl::StrAppend(&text, "the disk that was ", PrintableKey(server),
