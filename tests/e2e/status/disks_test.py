@@ -1,0 +1,68 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What `ballast status`, `drain` and `servers` say as the disks of ballastd come and go."""
+
+import shutil
+import unittest
+
+from cluster_case import poll_until
+from status_case import SECONDS, StatusCase
+
+
+class DisksTest(StatusCase):
+
+    def test_the_first_line_follows_a_disk_failure(self):
+        disks = [self.mount(name) / "data" for name in ("d1", "d2", "d3")]
+        self.store_files(self.serve(*disks))
+        self.await_redundancy(disk_losses=2, metadata_disks=list(map(str, disks)))
+        self.assertEqual(self.ballast("status", "--check").splitlines()[0], "survives the loss of any 2 disks")
+        disks[0].rename(disks[0].with_name("gone"))
+        self.await_redundancy(degraded=True, disk_losses=1, objects_below_wanted=2,
+                              metadata_disks=list(map(str, disks[1:])))
+        self.assertRegex(self.ballast("status", "--check", status=1), f"warning +{disks[0]} has failed .* replace it")
+        self.ballast("status", "--check", "--json", status=1)
+
+    def test_directories_on_one_device_are_not_called_disks(self):
+        self.store_files(self.serve("d1", "d2"))
+        self.await_redundancy(disk_losses=0, directory_losses=1, degraded=False)
+        self.assertIn(f"{self.scratch}/d1 and {self.scratch}/d2 are on one device",
+                      self.ballast("status", "--check").splitlines()[0])
+
+    def test_a_path_names_the_right_server_after_a_replacement(self):
+        path = str(self.scratch / "d2")
+        self.store_files(self.serve("d1", "d2"))
+        old = self.query("explain", path)["server"]["server_id"]
+        self.stop()
+        shutil.rmtree(path)
+        (self.scratch / "d2").mkdir()
+        s3 = self.serve("--degraded", "d1", "d2")
+        self.assertIn(f"{path} ({old[:8]})", self.ballast("servers"))
+        new = self.query("explain", path)["server"]["server_id"]
+        self.assertNotEqual(new, old)
+        self.assertEqual(self.query("drain", path + "/")["server_id"], new)
+        self.assertEqual(self.query("undrain", "d2")["server_id"], new)
+        self.assertIn(old, self.ballast("servers", "remove", path))
+        self.await_redundancy(degraded=False, directory_losses=1, warnings=[])
+        self.assertIn("drain", self.ballast("servers", "remove", path, status=1))
+        self.assert_files(s3)
+
+    def test_the_last_copy_of_the_metadata_keeps_its_disk(self):
+        self.serve("d1")
+        self.ballast("drain", "d1")
+        poll_until(lambda: "holds the only copy of the metadata" in self.ballast("status"), SECONDS, "the reason")
+        self.assertFalse(self.query("status")["maintenance"][0]["drains"][0]["done"])
+        for flags in ([], ["--force"]):
+            self.assertIn("last copy of the metadata", self.ballast("servers", "remove", "d1", *flags, status=1))
+
+    def test_a_drained_disk_can_be_taken_away(self):
+        self.store_files(self.serve("--replicas", "1", "d1", "d2"))
+        self.ballast("drain", "d1")
+        poll_until(lambda: "can be taken away" in self.ballast("status"), SECONDS, "the drain")
+        self.ballast("servers", "remove", "d1")
+        self.stop()
+        shutil.rmtree(self.scratch / "d1")
+        self.assert_files(self.serve("d2"))
+        self.await_redundancy(degraded=False, metadata_disks=[str(self.scratch / "d2")])
+
+
+if __name__ == "__main__":
+    unittest.main()

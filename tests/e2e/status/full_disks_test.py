@@ -1,0 +1,57 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Full disks are reported, and deleted objects give way to new ones."""
+
+import os
+import unittest
+
+from botocore.exceptions import ClientError
+
+from status_case import MIB, StatusCase
+
+DATA = os.urandom(4 * MIB)
+
+
+class FullDisksTest(StatusCase):
+
+    def fill_empty_and_refill(self, *disks):
+        s3 = self.serve(*disks)
+        s3.create_bucket(Bucket="files")
+        keys = []
+        with self.assertRaises(ClientError) as refused:
+            for key in map(str, range(100)):
+                s3.put_object(Bucket="files", Key=key, Body=DATA)
+                keys.append(key)
+        self.assertEqual(refused.exception.response["ResponseMetadata"]["HTTPStatusCode"], 507)
+        self.assertGreater(len(keys), 5)
+        s3.delete_objects(Bucket="files", Delete={"Objects": [{"Key": key} for key in keys[1:]]})
+        large = DATA * (len(keys) * 2 // 3)
+        self.assertEqual(s3.put_object(Bucket="files", Key="new", Body=large)["ResponseMetadata"]["RetryAttempts"], 0)
+        self.assertTrue(s3.get_object(Bucket="files", Key="new")["Body"].read() == large)
+        self.assertTrue(s3.get_object(Bucket="files", Key=keys[0])["Body"].read() == DATA)
+        self.await_redundancy(objects_below_wanted=0)
+
+    def test_an_emptied_store_takes_the_next_write(self):
+        self.fill_empty_and_refill(self.mount("d1"), self.mount("d2"))
+
+    def test_an_emptied_store_on_one_device_takes_the_next_write(self):
+        device = self.mount("device", 192)
+        self.fill_empty_and_refill(device / "d1", device / "d2")
+
+    def test_one_full_disk_of_two_is_reduced_redundancy(self):
+        first, second = self.mount("d1"), self.mount("d2")
+        s3 = self.serve(first, second)
+        s3.create_bucket(Bucket="files")
+        s3.put_object(Bucket="files", Key="before", Body=DATA)
+        space = os.statvfs(second)
+        (second / "foreign").write_bytes(bytes(space.f_bavail * space.f_frsize - 30 * MIB))
+        self.await_redundancy(
+            summary=f"DEGRADED: survives the loss of any 1 disk; new objects get 1 of 2 copies; {second} is full")
+        s3.put_object(Bucket="files", Key="after", Body=DATA)
+        self.assertRegex(self.ballast("status", "--check", status=1),
+                         r"\ADEGRADED: does not survive the loss of a disk; 1 object has one copy;")
+        (second / "foreign").unlink()
+        self.await_redundancy(summary="survives the loss of any 1 disk")
+
+
+if __name__ == "__main__":
+    unittest.main()
