@@ -97,8 +97,12 @@ absl::Status DraftWriter::Begin() {
     request.set_chunk_count(static_cast<uint32_t>(
         std::min<uint64_t>(ChunksLeftAtMost(), static_cast<uint64_t>(options_.puts_in_flight))));
   }
-  request.set_chunk_bytes(static_cast<uint32_t>(
-      std::min(chunk_bytes_, std::max<uint64_t>(source_.size_bytes().value_or(chunk_bytes_), 1))));
+  // The mean length, so that a short last chunk does not ask for the space of a whole one.
+  const std::optional<uint64_t> size = source_.size_bytes();
+  const uint64_t mean_bytes = size.has_value()
+                                  ? CeilDiv(*size, std::max<uint64_t>(request.chunk_count(), 1))
+                                  : chunk_bytes_;
+  request.set_chunk_bytes(static_cast<uint32_t>(std::clamp<uint64_t>(mean_bytes, 1, chunk_bytes_)));
   for (std::string& id : health_.AllFailedLately(RealClock().SteadyNow())) {
     request.add_avoid_server_ids(std::move(id));
   }

@@ -98,19 +98,15 @@ Json Object(const v1::ObjectInfo& object) {
   for (const v1::UserMetadata& entry : object.metadata()) {
     metadata[entry.name()] = entry.value();
   }
-  Json json = {{"key", object.key()},
-               {"generation", object.generation()},
-               {"size_bytes", object.size_bytes()},
-               {"crc32c", Hex(object.crc32c())},
-               {"inline", object.is_inline()},
-               {"chunk_count", object.chunk_count()},
-               {"wanted_replicas", object.wanted_replicas()},
-               {"modified_unix_ms", object.modified_unix_ms()},
-               {"metadata", metadata}};
-  if (object.follows_default_replicas() || object.explicit_replicas()) {
-    json["replica_source"] = object.explicit_replicas() ? "explicit" : "default";
-  }
-  return json;
+  return {{"key", object.key()},
+          {"generation", object.generation()},
+          {"size_bytes", object.size_bytes()},
+          {"crc32c", Hex(object.crc32c())},
+          {"inline", object.is_inline()},
+          {"chunk_count", object.chunk_count()},
+          {"wanted_replicas", object.wanted_replicas()},
+          {"modified_unix_ms", object.modified_unix_ms()},
+          {"metadata", metadata}};
 }
 
 Json Server(const ServerView& view) {

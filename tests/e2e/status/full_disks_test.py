@@ -37,6 +37,14 @@ class FullDisksTest(StatusCase):
         device = self.mount("device", 192)
         self.fill_empty_and_refill(device / "d1", device / "d2")
 
+    def test_a_short_last_chunk_needs_only_its_own_space(self):
+        self.serve(self.mount("d1"))
+        (self.scratch / "data").write_bytes(DATA * 17)
+        self.assertEqual(self.query("put", "data", "first")["chunk_count"], 2)
+        self.assertIn("delete objects", self.ballast("put", "data", "second", status=1))
+        self.ballast("rm", "first")
+        self.ballast("put", "data", "second")
+
     def test_one_full_disk_of_two_is_reduced_redundancy(self):
         first, second = self.mount("d1"), self.mount("d2")
         s3 = self.serve(first, second)

@@ -62,7 +62,7 @@ class ReplicasTest(StatusCase):
         self.assertIn("or default", self.ballast("replicas", "a/", "0", status=2))
 
         self.assertIn("261 objects set to the store's setting", self.ballast("replicas", "--prefix", "a", "default"))
-        self.assertEqual(self.query("stat", "a/7")["replica_source"], "default")
+        self.assertTrue(self.query("explain", "a/7")["object"]["follows_default_replicas"])
         self.await_redundancy(degraded=False)
 
 
