@@ -19,10 +19,14 @@ constexpr absl::Duration kProbeInterval = absl::Seconds(1);
 constexpr uint64_t kWritableFreeBytesMin = MiB(4);  // one chunk of a streamed upload
 
 bool AcceptsWrites(const v1::ServerStatus& server) {
+  // Older servers do not report how much of their free space they would use.
+  const bool has_space =
+      server.has_available_bytes()
+          ? server.available_bytes() >= kWritableFreeBytesMin
+          : server.used_bytes() + kWritableFreeBytesMin <= server.capacity_bytes();
   return server.liveness() == v1::LIVENESS_ALIVE &&
          server.admin_state() == v1::SERVER_STATE_ACTIVE && !server.no_placement() &&
-         server.health() == "ok" &&
-         server.used_bytes() + kWritableFreeBytesMin <= server.capacity_bytes();
+         server.health() == "ok" && has_space;
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 """The routes below /minio/health/ follow the state of the cluster."""
 
 import os
+import subprocess
 import unittest
 
 from cluster_case import poll_until
@@ -36,7 +37,22 @@ class ClusterHealthTest(S3Case):
         self.await_statuses(200, 200, 200, 200)
 
 
-class HealthRoutingTest(StoreCase):
+class StandaloneHealthTest(StoreCase):
+
+    def test_a_full_store_is_ready_but_not_writable(self):
+        unshare = ["unshare", "--mount", *(["--map-root-user"] if os.geteuid() else [])]
+        if subprocess.run([*unshare, "true"], capture_output=True, check=False).returncode != 0:
+            self.skipTest("needs a mount namespace")
+        self.start(*unshare, "sh", "-ec", "mkdir d; mount -t tmpfs -o size=256m none d; cd d; exec ballastd disk")
+        self.assertEqual(http_status(self.url, "/minio/health/cluster"), 200)
+        mount = f"/proc/{self.process.pid}/cwd"
+        space = os.statvfs(mount)
+        # What remains is less than the chunk server keeps free for metadata.
+        self.call("fallocate", "-l", str(space.f_bavail * space.f_frsize - (16 << 20)), f"{mount}/filler")
+        poll_until(lambda: http_status(self.url, "/minio/health/cluster") == 503, 10, "not writable")
+        self.assertEqual(http_status(self.url, "/minio/health/ready"), 200)
+        os.remove(f"{mount}/filler")
+        poll_until(lambda: http_status(self.url, "/minio/health/cluster") == 200, 10, "writable again")
 
     def test_a_bucket_named_minio_keeps_working(self):
         self.start(BALLASTD, "d", "--buckets", "minio", "--domain", "localhost")
