@@ -66,6 +66,9 @@ class FixturesTest(unittest.TestCase):
     def test_a0fa220_ballastd(self):
         self.check("a0fa220-ballastd")
 
+    def test_format3_ballastd(self):
+        self.check("format3-ballastd")
+
     def test_every_fixture_has_a_test(self):
         for path in FIXTURES.glob("*.json"):
             self.assertIn("test_" + path.stem.replace("-", "_"), dir(self))
