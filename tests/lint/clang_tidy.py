@@ -36,7 +36,7 @@ class ClangTidy:
         self.top = top
         self.build = build
         self.files = files
-        self.cache = build / "lint" / "clang-tidy"
+        self.cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "ballast-clang-tidy"
         self.cache.mkdir(parents=True, exist_ok=True)
         self._make([PLUGIN, "ballast_protos_generated", "gen/bench/etcd.pb.h"])  # also refreshes the flags
         known = compile_flags(top, build)
@@ -73,8 +73,10 @@ class ClangTidy:
         command = ["clang-tidy-14", f"--load={self.build / PLUGIN}", f"--config-file={self.top / '.clang-tidy'}",
                    "--quiet", "--warnings-as-errors=*", f"--header-filter=^({reported})$", str(file),
                    "--", *self.flags[file], "-w", *ANALYZER_BUDGET]
-        key = hashlib.sha256(self.version + json.dumps(command).encode())
-        for path in [self.top / ".clang-tidy", self.build / PLUGIN, *inputs]:
+        # Without the clone's path, so that all clones share results, as they do with ccache.
+        portable = "\0".join(command).replace(re.escape(str(self.top)), "").replace(str(self.top), "")
+        key = hashlib.sha256(self.version + portable.encode())
+        for path in [self.top / ".clang-tidy", self.top / "tests/lint/skip_system_headers.cc", *inputs]:
             key.update(path.read_bytes())
         clean = self.cache / key.hexdigest()
         if clean.exists():
