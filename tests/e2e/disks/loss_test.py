@@ -61,7 +61,8 @@ class LossTest(DiskCase):
 
     def test_a_drained_disk_can_be_taken_away(self):
         first, *others = self.create(self.paths(3), "--replicas", "2")
-        self.assertIn("can be taken away", self.call("ballast", "drain", first))
+        self.call("ballast", "drain", first)
+        self.await_status(lambda _: "can be taken away" in self.ask("status"))
         self.assertEqual(self.redundancy()["metadata_disks"], list(map(str, others)))
         self.stop()
         shutil.rmtree(first)
