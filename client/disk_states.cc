@@ -77,12 +77,15 @@ std::vector<DiskState> DiskStates(const ClusterStatus& status) {
     if (const auto it = reported.find(server.server_id()); it != reported.end()) {
       ApplyLeaderView(*it->second, server.state() == v1::SERVER_STATE_DRAINING, disk);
     }
-    if (node_disk == nullptr) continue;
-    if (!same_id && (!node_disk->server_id().empty() || !covered.insert(node_disk).second)) {
+    if (node_disk != nullptr && !same_id &&
+        (!node_disk->server_id().empty() || !covered.insert(node_disk).second)) {
       disk.kind = DiskState::Kind::kReplaced;
-    } else if (!node_disk->problem().empty()) {
+    } else if (node_disk != nullptr && !node_disk->problem().empty()) {
       disk.kind = DiskState::Kind::kFailed;
       disk.problem = node_disk->problem();
+    }
+    if (disk.kind == DiskState::Kind::kFailed && server.state() == v1::SERVER_STATE_DRAINING) {
+      disk.kind = DiskState::Kind::kRetired;
     }
   }
   std::reverse(disks.begin(), disks.end());

@@ -21,6 +21,7 @@ struct DiskState {
     kUnhealthy,  // late heartbeats or write errors; its copies may still be readable
     kFailed,
     kReplaced,  // still registered, but another disk has taken its path
+    kRetired,   // was draining and is gone; what it still held shows as missing copies
   };
 
   std::string name;
@@ -29,7 +30,9 @@ struct DiskState {
   Kind kind = Kind::kStarting;
   std::string problem;  // kUnhealthy and kFailed
 
-  bool lost() const { return kind == Kind::kFailed || kind == Kind::kReplaced; }
+  bool lost() const {
+    return kind == Kind::kFailed || kind == Kind::kReplaced || kind == Kind::kRetired;
+  }
 };
 
 // Every chunk server that stores data and is not removed, then failed disks without one.

@@ -256,6 +256,8 @@ class Assessment {
              disk.server_id.empty() ? "" : ", or give it up: " + remove);
       } else if (disk.kind == Kind::kReplaced) {
         Warn(disk.name, " was replaced; to forget the old disk: ", remove);
+      } else if (disk.kind == Kind::kRetired) {
+        Warn(disk.name, " was draining and is gone; to forget it: ", remove);
       } else if (disk.kind == Kind::kUnhealthy) {
         Warn(disk.name, " is unhealthy (", disk.problem, "); check the disk and its server's log");
       } else if (disk.kind == Kind::kFull) {

@@ -22,18 +22,23 @@ absl::StatusOr<Finding> InspectDisk(FileSystem& fs, const std::string& disk) {
   if (absl::IsUnimplemented(stored.status())) return stored.status();
   if (stored.ok()) finding.record = std::move(stored->record);
   for (const char* service : kServices) {
-    const auto names = fs.List(JoinPath(disk, service)).value_or(std::vector<std::string>());
-    finding.has_metadata |= absl::c_linear_search(names, "log");
-    finding.detached |= absl::c_linear_search(names, kDetachedMarker);
+    const auto names = fs.List(JoinPath(disk, service));
+    if (absl::IsNotFound(names.status())) continue;
+    finding.has_metadata |= !names.ok() || absl::c_linear_search(*names, "log");
+    finding.detached |= names.ok() && absl::c_linear_search(*names, kDetachedMarker);
   }
-  finding.end = ReadLogEnd(fs, JoinPath(disk, "master"));
+  const std::string master = JoinPath(disk, "master");
+  finding.end = ReadLogEnd(fs, master);
+  if (!stored.ok() && !fs.Exists(JoinPath(master, kMirroredMarker)).value_or(true)) {
+    // Restored from a backup, unless it predates mirroring.
+    const absl::StatusOr<MemberIdentity> identity = ReadMemberIdentity(fs, master);
+    finding.detached |= identity.ok() && identity->format != kMemberFormatLegacy;
+  }
   return finding;
 }
 
 absl::Status CheckMember(FileSystem& fs, const std::string& directory) {
-  const std::string path = JoinPath(directory, "identity");
-  ASSIGN_OR_RETURN(const std::string text, ReadFile(fs, path, KiB(4)));
-  ASSIGN_OR_RETURN(const MemberIdentity identity, DecodeMemberIdentity(path, text));
+  ASSIGN_OR_RETURN(const MemberIdentity identity, ReadMemberIdentity(fs, directory));
   WalReplay replay;
   RETURN_IF_ERROR(Wal::Read(fs, JoinPath(directory, "log/wal"),
                             {.cluster_id = identity.cluster_id, .group = identity.group.value()},

@@ -11,7 +11,7 @@
 
 namespace ballast::mirror {
 
-// UNIMPLEMENTED if a newer release wrote the record. Anything unreadable counts as absent.
+// UNIMPLEMENTED if a newer release wrote the record. An unreadable directory counts as metadata.
 absl::StatusOr<Finding> InspectDisk(FileSystem& fs, const std::string& disk);
 
 // OK if the member in `directory` has an identity, a whole log, and the snapshot that the log needs.

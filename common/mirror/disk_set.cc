@@ -16,6 +16,7 @@ namespace {
 constexpr int kThreadsPerDisk = 4;
 // Waiting is counted in slices, so that a pause of the process does not count against a disk.
 constexpr int kTimeoutSlices = 30;
+constexpr absl::Duration kDescriptorPause = absl::Milliseconds(20);
 
 struct Batch {
   DiskSet::Job job;
@@ -26,7 +27,28 @@ struct Batch {
   bool succeeded = false;
 };
 
+// A lack of file descriptors passes, and is no reason to drop a disk or to stop a log.
+DiskSet::Job AwaitingDescriptors(DiskSet::Job job, absl::Duration limit) {
+  return [job = std::move(job), limit](size_t disk) {
+    absl::Status status = job(disk);
+    for (absl::Duration left = limit; absl::IsUnavailable(status) && left > absl::ZeroDuration();
+         left -= kDescriptorPause) {
+      absl::Mutex mu;
+      absl::MutexLock lock(&mu);
+      SteadyCondition().WaitFor(mu, kDescriptorPause, [] { return false; });
+      status = job(disk);
+    }
+    return status;
+  };
+}
+
 }  // namespace
+
+std::vector<uint64_t> EpochsOf(const std::vector<DiskState>& disks) {
+  std::vector<uint64_t> epochs(disks.size());
+  absl::c_transform(disks, epochs.begin(), [](const DiskState& disk) { return disk.epoch; });
+  return epochs;
+}
 
 DiskSet::DiskSet(FileSystem& fs, std::vector<DiskState> disks, Record record, uint64_t seed,
                  std::optional<absl::Duration> timeout)
@@ -111,7 +133,9 @@ std::vector<absl::Status> DiskSet::Dispatch(const std::vector<size_t>& disks, co
 
 absl::Status DiskSet::RunAndJudge(const std::vector<size_t>& disks, const Job& job,
                                   Agreement agreement) {
-  const std::vector<absl::Status> all = Dispatch(disks, job, /*awaits_success=*/true);
+  const bool retries = agreement == Agreement::kStrict && timeout_.has_value();
+  const std::vector<absl::Status> all = Dispatch(
+      disks, retries ? AwaitingDescriptors(job, *timeout_ / 2) : job, /*awaits_success=*/true);
   absl::MutexLock lock(&mu_);
   std::vector<size_t> remaining;  // a concurrent operation may have dropped some
   std::vector<absl::Status> results;
@@ -203,7 +227,7 @@ absl::Status DiskSet::BeginEpoch() {
   for (const size_t disk : With(Role::kSyncing)) witnesses.push_back(disk);
   // A retry with the same members keeps its id, or a lasting fault would flush the history.
   if (std::exchange(prepared_changes_, changes) != changes) {
-    ExtendHistory(record_, {.id = rng_.Next() | 1});
+    ExtendHistory(record_, {.id = rng_.Next() | 1}, EpochsOf(disks_));
   }
   Record next = record_;
   std::vector<Place> places = Places();

@@ -32,6 +32,9 @@ struct DiskState {
   uint64_t epoch = 0;  // of its record; 0: it has none yet
 };
 
+// A history keeps these, or a disk that stays failed for long could no longer be ordered.
+std::vector<uint64_t> EpochsOf(const std::vector<DiskState>& disks);
+
 // The disks of a mirror: their roles, the epochs that record them, and the threads that do their I/O.
 //
 // Guarantee: when RunOnMembers returns OK, the operation has succeeded on every member of an epoch

@@ -97,19 +97,23 @@ absl::StatusOr<std::vector<Standing>> RankCopies(const std::vector<Finding>& fin
     const Finding& disk = findings[i];
     if (disk.record.has_value() || !disk.has_metadata) continue;
     const bool longer = disk.end.next_lsn > longest->end.next_lsn;
-    if (disk.end.last_batch > longest->end.next_lsn) return Diverged(*longest, disk);
-    if (longer || disk.detached || disk.end.next_lsn == 0 || disk.end.salt != longest->end.salt) {
+    if (disk.detached || disk.end.last_batch > longest->end.next_lsn) {
+      return Diverged(*longest, disk);
+    }
+    if (longer || disk.end.next_lsn == 0 || disk.end.salt != longest->end.salt) {
       standings[i] = Standing::kUnknown;
     }
   }
   return standings;
 }
 
-void ExtendHistory(Record& record, Epoch epoch) {
+void ExtendHistory(Record& record, Epoch epoch, const std::vector<uint64_t>& pinned) {
   record.history.push_back(epoch);
-  if (record.history.size() > kHistoryMax) {
-    record.history.erase(record.history.begin() + (record.history[0].id == record.epoch ? 1 : 0));
-  }
+  if (record.history.size() <= kHistoryMax) return;
+  record.history.erase(
+      std::find_if(record.history.begin(), record.history.end() - 2, [&](const Epoch& old) {
+        return old.id != record.epoch && !absl::c_linear_search(pinned, old.id);
+      }));
 }
 
 }  // namespace ballast::mirror

@@ -25,7 +25,7 @@ struct Finding {
   std::string path;
   std::optional<Record> record;
   bool has_metadata = false;  // a directory of the master or the controller is not empty
-  bool detached = false;      // a separate program has opened this copy
+  bool detached = false;      // a separate program has opened or restored this copy
   LogEnd end;                 // of the master's log
 };
 
@@ -43,7 +43,7 @@ bool Covers(const Record& record, const Finding& other);
 // the operator, if there is no copy, only stale ones, or copies that have diverged.
 absl::StatusOr<std::vector<Standing>> RankCopies(const std::vector<Finding>& findings);
 
-// Appends an epoch and drops the oldest ones beyond kHistoryMax, but never `record.epoch`.
-void ExtendHistory(Record& record, Epoch epoch);
+// Appends an epoch. Beyond kHistoryMax, drops the oldest that is neither `record.epoch` nor pinned.
+void ExtendHistory(Record& record, Epoch epoch, const std::vector<uint64_t>& pinned);
 
 }  // namespace ballast::mirror

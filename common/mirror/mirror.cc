@@ -13,6 +13,7 @@
 #include "common/mirror/copy_check.h"
 #include "common/mirror/copy_repair.h"
 #include "common/mirror/layout.h"
+#include "common/mirror/timed_file_system.h"
 #include "common/raft/member_folder.h"
 
 namespace ballast::mirror {
@@ -22,14 +23,16 @@ constexpr uint32_t kBackoffDoublingsMax = 9;
 // Writers pause for the last pass of a copy once a pass is this short, or after this many.
 constexpr uint64_t kShortPassBytes = MiB(4);
 constexpr int kPassesMax = 8;
+// For what is too expensive to do in every round.
+constexpr uint64_t kRoundsPerRefresh = 60;
 
 }  // namespace
 
 Mirror::Mirror(FileSystem& fs, const MirrorOptions& options, std::vector<DiskState> states,
                Record record, std::vector<Care> care)
-    : fs_(fs),
-      care_(std::move(care)),
+    : care_(std::move(care)),
       disks_(fs, std::move(states), std::move(record), options.seed, options.timeout),
+      timed_(MakeTimedFileSystem(disks_)),
       files_(disks_, options.disks.size() == 1 ? options.disks.front() : "DISK") {}
 
 absl::Status Mirror::LockCopy(FileSystem& fs, const std::string& disk, Locks& locks) {
@@ -61,18 +64,20 @@ absl::Status Mirror::ClaimCopy(FileSystem& fs, const std::string& disk, Locks& l
 }
 
 void Mirror::Maintain(const Goal& goal) {
+  const bool refresh = rounds_++ % kRoundsPerRefresh == 0;
+  const bool damaged = verified_ == false;
+  if (!damaged || refresh) verified_.reset();
+  if (damaged) Verify();  // a snapshot replaces the damaged files
+  if (refresh) copy_bytes_ = MeasureCopy(*timed_, disks_.path(disks_.members().front()));
   AdmitDisks();
   Probe();
-  bool verified = false;
   // The bound ends a round in which free space keeps changing the plan.
   for (size_t steps = 0; steps < 2 * disks_.size() && !stop_ && disks_.Commit().ok(); ++steps) {
     const std::optional<Step> step = NextStep(goal);
     if (!step.has_value()) break;
     // Damage must neither be copied nor be left as the only version.
-    if (!std::exchange(verified, true)) {
-      RepairMembers();
-      continue;
-    }
+    if (!Verify()) break;
+    if (NextStep(goal) != step) continue;
     if (!step->add) disks_.Drop(step->disk, absl::OkStatus());
     const absl::Status done = step->add ? AddCopy(step->disk) : Admit(step->disk);
     if (done.ok() && step->add) LogInfo("mirror.copy_added", {{"disk", disks_.path(step->disk)}});
@@ -95,10 +100,10 @@ void Mirror::Probe() {
     for (const char* service : kServices) {
       if (disk.role != Role::kMember) break;
       ASSIGN_OR_RETURN(const bool there,
-                       fs_.Exists(JoinPath(JoinPath(disk.path, service), "identity")));
+                       disks_.fs().Exists(JoinPath(JoinPath(disk.path, service), "identity")));
       if (!there) return DiskGone();
     }
-    ASSIGN_OR_RETURN((*spaces)[i], fs_.Space(disk.path));
+    ASSIGN_OR_RETURN((*spaces)[i], disks_.fs().Space(disk.path));
     return absl::OkStatus();
   });
   // If all members fail together, the fault is a shared one, and none of them is the better copy.
@@ -130,6 +135,7 @@ void Mirror::AdmitDisks() {
     }
     if (const absl::Status admitted = Admit(i); !admitted.ok()) {
       disks_.Drop(i, admitted);
+      care.unrecorded &= IsShortage(admitted);  // what was seen at the start may be wrong
     } else if (!states[i].problem.ok()) {
       ++care.failures;  // a disk that keeps failing and returning is retried less and less often
     }
@@ -145,8 +151,8 @@ absl::Status Mirror::Admit(size_t disk) {
   const std::string& path = disks_.path(disk);
   Care& care = care_[disk];
   const absl::Cleanup unlock = [&care] { care.locks.clear(); };
-  RETURN_IF_ERROR(LockCopy(fs_, path, care.locks));
-  ASSIGN_OR_RETURN(const Finding found, InspectDisk(fs_, path));
+  RETURN_IF_ERROR(LockCopy(*timed_, path, care.locks));
+  ASSIGN_OR_RETURN(const Finding found, InspectDisk(*timed_, path));
   if (found.record.has_value() && !Covers(disks_.record(), found)) {
     return absl::FailedPreconditionError(
         "its metadata has diverged from the store's and was left unchanged; empty the disk to use "
@@ -155,13 +161,16 @@ absl::Status Mirror::Admit(size_t disk) {
   if (!found.record.has_value() && !care.unrecorded) {
     return found.has_metadata ? absl::DataLossError(
                                     "it holds metadata of unknown age, because its file 'mirror' "
-                                    "is missing or damaged; empty the disk to use it again")
+                                    "is missing or damaged; move 'master' and 'shardctl' out of it")
                               : DiskGone();
+  }
+  if (found.has_metadata && !Verify()) {
+    return absl::UnavailableError("its stale metadata is kept until the current copy is verified");
   }
   RETURN_IF_ERROR(disks_.MakeWitness(disk, found.record.has_value() ? found.record->epoch : 0));
   care.unrecorded = false;
   if (found.has_metadata) LogWarning("mirror.copy_discarded", {{"disk", path}});
-  return RemoveCopy(fs_, path);
+  return RemoveCopy(*timed_, path);
 }
 
 std::optional<Step> Mirror::NextStep(const Goal& goal) {
@@ -175,9 +184,7 @@ std::optional<Step> Mirror::NextStep(const Goal& goal) {
                           .intent = intent == goal.intents.end() ? Intent::kUse : intent->second,
                           .space = care_[i].space});
   }
-  // Measuring visits every file, and matters only if there is something to do.
-  if (!PlanStep(candidates, goal.replicas, 0).has_value()) return std::nullopt;
-  return PlanStep(candidates, goal.replicas, MeasureCopy(fs_, disks_.path(disks_.members()[0])));
+  return PlanStep(candidates, goal.replicas, copy_bytes_);
 }
 
 absl::Status Mirror::AddCopy(size_t disk) {
@@ -185,26 +192,23 @@ absl::Status Mirror::AddCopy(size_t disk) {
   CopyPass pass{.from = disks_.path(source), .to = disks_.path(disk), .changes = {}};
   disks_.SetRole(disk, Role::kSyncing);
   const absl::Cleanup untrack = [this] { files_.TakeChanges(/*keep_tracking=*/false); };
-  RETURN_IF_ERROR(RemoveCopy(fs_, pass.to));
-  RETURN_IF_ERROR(ClaimCopy(fs_, pass.to, care_[disk].locks));
+  RETURN_IF_ERROR(RemoveCopy(*timed_, pass.to));
+  RETURN_IF_ERROR(ClaimCopy(*timed_, pass.to, care_[disk].locks));
   for (int passes = 0; passes < kPassesMax; ++passes) {
     pass.changes = files_.TakeChanges(/*keep_tracking=*/true);
-    ASSIGN_OR_RETURN(const uint64_t bytes, RunCopyPass(fs_, pass, stop_));
+    ASSIGN_OR_RETURN(const uint64_t bytes, RunCopyPass(*timed_, pass, stop_));
     if (bytes <= kShortPassBytes) break;
   }
   absl::MutexLock pause(&files_.gate());
   pass.changes = files_.TakeChanges(/*keep_tracking=*/false);
   pass.last = true;
-  RETURN_IF_ERROR(
-      disks_.Run({disk}, [this, pass](size_t) { return RunCopyPass(fs_, pass, stop_).status(); })
-          .front());
+  RETURN_IF_ERROR(RunCopyPass(*timed_, pass, stop_).status());
   // A source that was dropped, or is being emptied, has not delivered everything.
   const std::vector<size_t> members = disks_.members();
-  const std::vector<absl::Status> complete = disks_.Run(members, [this, pass](size_t member) {
-    return CheckHasFilesOf(fs_, pass.to, disks_.path(member));
-  });
-  if (!absl::c_linear_search(members, source) ||
-      !absl::c_all_of(complete, [](const absl::Status& status) { return status.ok(); })) {
+  const auto is_copied = [&](size_t member) {
+    return CheckHasFilesOf(*timed_, pass.to, disks_.path(member)).ok();
+  };
+  if (!absl::c_linear_search(members, source) || !absl::c_all_of(members, is_copied)) {
     return absl::UnavailableError(absl::StrCat(pass.from, " failed while it was being copied"));
   }
   files_.CloseFiles(disk);
@@ -220,21 +224,62 @@ void Mirror::RepairMembers() {
     directories.reserve(members.size());
     for (const size_t disk : members) directories.push_back(JoinPath(disks_.path(disk), service));
     const RepairResult result =
-        RepairCopies(fs_, directories,
+        RepairCopies(*timed_, directories,
                      {.gate = &files_.gate(),
                       .still_current = [&] { return disks_.members() == members; },
                       .stop = &stop_});
     for (size_t i = 0; i < members.size(); ++i) {
       if (!result.copies[i].ok()) disks_.Drop(members[i], result.copies[i]);
     }
-    if (!result.unrepairable.ok()) {
-      LogError("mirror.unrepairable", {{"error", result.unrepairable.message()}});
-    }
   }
 }
 
-void Mirror::Scrub() {
+absl::Status Mirror::CheckCopy(size_t disk) {
+  for (const char* service : kServices) {
+    const std::string directory = JoinPath(disks_.path(disk), service);
+    if (CheckMember(*timed_, directory).ok()) continue;
+    absl::MutexLock pause(&files_.gate());  // files may have changed during the first attempt
+    RETURN_IF_ERROR(CheckMember(*timed_, directory));
+  }
+  return absl::OkStatus();
+}
+
+bool Mirror::Verify() {
+  if (verified_.has_value()) return *verified_;
   RepairMembers();
+  std::map<size_t, absl::Status> failed;
+  absl::Status checked;
+  for (const size_t disk : disks_.members()) {
+    checked = stop_ ? absl::UnavailableError("stopping") : CheckCopy(disk);
+    if (IsShortage(checked)) return false;
+    if (checked.ok()) break;
+    failed[disk] = checked;
+  }
+  if (checked.ok()) {
+    for (const auto& [disk, problem] : failed) disks_.Drop(disk, problem);
+  } else {
+    checked = absl::DataLossError(absl::StrCat(
+        "no copy of the metadata is intact; run 'ballast backup' before the store stops: ",
+        checked.message()));
+  }
+  verified_ = checked.ok();
+  absl::MutexLock lock(&mu_);
+  damage_ = checked;
+  return *verified_;
+}
+
+std::vector<DiskState> Mirror::states() const {
+  std::vector<DiskState> states = disks_.states();
+  absl::MutexLock lock(&mu_);
+  for (DiskState& disk : states) {
+    if (disk.role == Role::kMember) disk.problem.Update(damage_);
+  }
+  return states;
+}
+
+void Mirror::Scrub() {
+  verified_.reset();
+  Verify();
   for (Care& care : care_) care.failures /= 2;
 }
 

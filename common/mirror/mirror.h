@@ -45,7 +45,7 @@ class Mirror {
   FileSystem& file_system() { return files_; }
   // Paths of file_system() begin with this.
   const std::string& root() const { return files_.root(); }
-  std::vector<DiskState> states() const { return disks_.states(); }
+  std::vector<DiskState> states() const;
 
   // Probes the disks, takes back those that work again, and adds and removes copies until the goal
   // is met as far as it can be. To be called periodically: retries back off by the number of calls.
@@ -82,11 +82,19 @@ class Mirror {
   std::optional<Step> NextStep(const Goal& goal);
   absl::Status AddCopy(size_t disk);
   void RepairMembers();
+  absl::Status CheckCopy(size_t disk);
+  // Repairs the members, and tells whether a start would succeed on the first. Once per round.
+  bool Verify();
 
-  FileSystem& fs_;
   std::atomic<bool> stop_{false};
   std::vector<Care> care_;
+  uint64_t rounds_ = 0;
+  uint64_t copy_bytes_ = 0;
+  std::optional<bool> verified_;
+  mutable absl::Mutex mu_;
+  absl::Status damage_ ABSL_GUARDED_BY(mu_);  // that all members have
   DiskSet disks_;
+  const std::unique_ptr<FileSystem> timed_;
   MirroredFileSystem files_;
 };
 

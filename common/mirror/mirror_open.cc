@@ -125,7 +125,7 @@ class Mirror::Opener {
     for (const size_t disk : current_) {
       if (!findings_[disk].record.has_value()) continue;
       for (const Epoch& epoch : findings_[disk].record->history) {
-        if (record.Find(epoch.id) == nullptr) ExtendHistory(record, epoch);
+        if (record.Find(epoch.id) == nullptr) ExtendHistory(record, epoch, EpochsOf(states_));
       }
     }
     for (Epoch& epoch : record.history) {

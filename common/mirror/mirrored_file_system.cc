@@ -13,12 +13,14 @@
 #include "common/base/byte_units.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
+#include "common/mirror/placement.h"
 #include "common/raft/member_folder.h"
 
 namespace ballast::mirror {
 namespace {
 
 constexpr size_t kDeferredBytesMax = MiB(4);
+constexpr uint64_t kSmallRequestBytes = KiB(64);
 
 // An open file keeps accepting writes after its directory was deleted, moved or unmounted.
 absl::Status CheckReachable(FileSystem& fs, const File& file, const std::string& path) {
@@ -79,17 +81,18 @@ class MirroredFileSystem::MirroredFile final : public File {
   }
 
   // A write into allocated space travels with the next call, normally Sync, so that a write to a log
-  // wakes each disk's thread once.
+  // wakes each disk's thread once. Not when space is low: a copy-on-write file system may then
+  // refuse it, which the caller can retry only if it is told now.
   absl::Status WriteAt(uint64_t offset, absl::string_view data) override {
     const uint64_t end = offset + data.size();
     if (end <= allocated_bytes_ && deferred_bytes_ + data.size() <= kDeferredBytesMax &&
-        owner_.disks_.members().size() > 1) {
+        owner_.ample_members_ > 1) {
       deferred_.emplace_back(offset, data);
       deferred_bytes_ += data.size();
       return absl::OkStatus();
     }
     RETURN_IF_ERROR(Flush());
-    return Change(ByteRange{offset, end}, Agreement::kRetryable,
+    return Change(ByteRange{offset, end}, owner_.AgreementFor(data.size()),
                   [offset, bytes = std::string(data)](File& file, size_t) {
                     return file.WriteAt(offset, bytes);
                   });
@@ -111,20 +114,26 @@ class MirroredFileSystem::MirroredFile final : public File {
 
   absl::Status Allocate(uint64_t bytes) override {
     RETURN_IF_ERROR(Flush());
-    RETURN_IF_ERROR(Change(ByteRange{0, 0}, Agreement::kRetryable, [bytes](File& file, size_t) {
-      return bytes == 0 ? absl::OkStatus() : file.Allocate(bytes);
-    }));
+    RETURN_IF_ERROR(
+        Change(ByteRange{0, 0}, owner_.AgreementFor(bytes), [bytes](File& file, size_t) {
+          return bytes == 0 ? absl::OkStatus() : file.Allocate(bytes);
+        }));
     allocated_bytes_ = std::max(allocated_bytes_, bytes);
     return absl::OkStatus();
   }
 
   absl::StatusOr<size_t> ReadAt(uint64_t offset, size_t bytes, char* out) override {
     RETURN_IF_ERROR(Flush());
-    absl::ReaderMutexLock gate(&owner_.gate_);
+    std::map<size_t, absl::StatusOr<std::shared_ptr<File>>> files;
+    {
+      absl::ReaderMutexLock gate(&owner_.gate_);  // not during the read, which has no timeout
+      for (const size_t disk : owner_.disks_.members()) {
+        files[disk] = handles_->On(disk, handles_->mode);
+      }
+    }
     absl::StatusOr<size_t> read;
     std::vector<std::pair<size_t, absl::Status>> failed;
-    for (const size_t disk : owner_.disks_.members()) {
-      const auto file = handles_->On(disk, handles_->mode);
+    for (const auto& [disk, file] : files) {
       read = file.ok() ? (*file)->ReadAt(offset, bytes, out) : file.status();
       if (read.ok()) {
         for (const auto& [other, problem] : failed) owner_.disks_.Drop(other, problem);
@@ -191,6 +200,11 @@ std::string MirroredFileSystem::Relative(const std::string& path) const {
   return std::string(absl::StripPrefix(absl::StripPrefix(path, root_), "/"));
 }
 
+Agreement MirroredFileSystem::AgreementFor(uint64_t bytes) const {
+  return bytes <= kSmallRequestBytes && ample_members_ > 0 ? Agreement::kStrict
+                                                           : Agreement::kRetryable;
+}
+
 void MirroredFileSystem::NoteChange(const std::string& name, ByteRange range) {
   absl::MutexLock lock(&mu_);
   if (!changes_.has_value()) return;
@@ -245,9 +259,8 @@ absl::StatusOr<std::unique_ptr<File>> MirroredFileSystem::Open(const std::string
                                                                OpenMode mode) {
   const auto handles = std::make_shared<Handles>(disks_, Relative(path), mode);
   absl::ReaderMutexLock gate(&gate_);
-  RETURN_IF_ERROR(
-      disks_.RunOnMembers([handles, mode](size_t disk) { return handles->On(disk, mode).status(); },
-                          Agreement::kRetryable));
+  RETURN_IF_ERROR(disks_.RunOnMembers(
+      [handles, mode](size_t disk) { return handles->On(disk, mode).status(); }, AgreementFor(0)));
   return std::make_unique<MirroredFile>(*this, handles);
 }
 
@@ -322,6 +335,7 @@ absl::StatusOr<std::unique_ptr<FileLock>> MirroredFileSystem::Lock(const std::st
 
 absl::StatusOr<SpaceInfo> MirroredFileSystem::Space(const std::string& path) {
   ASSIGN_OR_RETURN(const auto spaces, Ask<SpaceInfo>(path, &FileSystem::Space));
+  ample_members_ = absl::c_count_if(spaces, HasAmpleSpace);
   SpaceInfo least = spaces.front();
   for (const SpaceInfo& space : spaces) {
     least.capacity_bytes = std::min(least.capacity_bytes, space.capacity_bytes);

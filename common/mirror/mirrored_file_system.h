@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <optional>
 #include <set>
@@ -58,10 +59,15 @@ class MirroredFileSystem final : public FileSystem {
   absl::StatusOr<std::vector<Value>> Ask(const std::string& path,
                                          PathJob<absl::StatusOr<Value>> job);
   absl::Status Move(const std::string& from, const std::string& to, bool exclusive);
+  // A disk that refuses even a small request is dropped if another has ample space. This also covers
+  // quotas and inodes, which free space does not show.
+  Agreement AgreementFor(uint64_t bytes) const;
   void NoteChange(const std::string& name, ByteRange range);
 
   DiskSet& disks_;
   const std::string root_;
+  // Members with ample space, as of the last call of Space; the logs call it periodically.
+  std::atomic<size_t> ample_members_{0};
   absl::Mutex gate_;
   absl::Mutex mu_;
   std::optional<Changes> changes_ ABSL_GUARDED_BY(mu_);

@@ -11,30 +11,29 @@ namespace ballast::mirror {
 namespace {
 
 // Above the point where a log refuses to grow, and below what chunk servers leave free.
-uint64_t LowWater(const Candidate& disk) {
-  return std::min(MiB(16), disk.space.capacity_bytes / 64);
+uint64_t LowWater(const SpaceInfo& space, uint64_t copy_bytes) {
+  return std::max(std::min(MiB(16), space.capacity_bytes / 64), copy_bytes / 16);
 }
 
-bool IsFull(const Candidate& disk) { return disk.space.free_bytes < LowWater(disk); }
-
-bool HasSpace(const Candidate& disk, uint64_t copy_bytes) {
-  return disk.space.free_bytes >= (disk.member ? 0 : copy_bytes) + 2 * LowWater(disk);
+bool CanTakeCopy(const Candidate& disk, uint64_t copy_bytes) {
+  return disk.usable && disk.intent == Intent::kUse &&
+         disk.space.free_bytes >= copy_bytes + 2 * LowWater(disk.space, copy_bytes);
 }
 
 std::vector<size_t> ChooseDisks(const std::vector<Candidate>& disks, uint32_t replicas,
                                 uint64_t copy_bytes) {
   std::vector<size_t> left;
   for (size_t i = 0; i < disks.size(); ++i) {
-    const Candidate& disk = disks[i];
-    if (disk.member || (disk.usable && disk.intent == Intent::kUse && HasSpace(disk, copy_bytes))) {
-      left.push_back(i);
-    }
+    if (disks[i].member || CanTakeCopy(disks[i], copy_bytes)) left.push_back(i);
   }
+  const auto full = [&](size_t i) {
+    return disks[i].space.free_bytes < LowWater(disks[i].space, copy_bytes);
+  };
   std::vector<size_t> chosen;
   const auto rank = [&](size_t i) {
     const bool shares_device = absl::c_any_of(
         chosen, [&](size_t other) { return disks[other].space.device == disks[i].space.device; });
-    return std::tuple(disks[i].intent, IsFull(disks[i]), shares_device, !disks[i].member, i);
+    return std::tuple(disks[i].intent, full(i), shares_device, !disks[i].member, i);
   };
   while (!left.empty()) {
     const auto best =
@@ -47,14 +46,16 @@ std::vector<size_t> ChooseDisks(const std::vector<Candidate>& disks, uint32_t re
     chosen.push_back(*best);
     left.erase(best);
   }
-  const auto tight = [&](size_t i) { return !HasSpace(disks[i], copy_bytes); };
+  const auto tight = [&](size_t i) { return full(i) || !HasAmpleSpace(disks[i].space); };
   if (chosen.size() >= std::max(replicas, 2U) && absl::c_count_if(chosen, tight) == 1) {
-    std::erase_if(chosen, [&](size_t i) { return IsFull(disks[i]); });
+    std::erase_if(chosen, full);
   }
   return chosen;
 }
 
 }  // namespace
+
+bool HasAmpleSpace(const SpaceInfo& space) { return space.free_bytes >= 8 * LowWater(space, 0); }
 
 std::optional<Step> PlanStep(const std::vector<Candidate>& disks, uint32_t replicas,
                              uint64_t copy_bytes) {

@@ -31,6 +31,9 @@ struct Step {
   friend bool operator==(const Step&, const Step&) = default;
 };
 
+// Enough to be worth continuing on this disk without a full one.
+bool HasAmpleSpace(const SpaceInfo& space);
+
 // The next step towards `replicas` copies of `copy_bytes` each, and at least two where there are
 // two good disks. Prefers distinct devices, then existing copies, then the given order. Adds before
 // it removes and never removes the last copy. A full disk blocks all new writes, so one such copy is

@@ -26,6 +26,23 @@ absl::StatusOr<Record> ReadSlot(File& file, size_t slot) {
   return DecodeRecord(bytes);
 }
 
+absl::Status WriteSlots(FileSystem& fs, const std::string& disk, const Record& record) {
+  const std::string path = JoinPath(disk, kRecordName);
+  std::string slot = EncodeRecord(record);
+  slot.resize(kSlotBytes);
+  const absl::StatusOr<StoredRecord> before = ReadRecord(fs, disk);
+  if (!before.ok()) return WriteFileAtomically(fs, path, slot + slot);
+  ASSIGN_OR_RETURN(const auto file, fs.Open(path, OpenMode::kReadWrite));
+  // The slot that readers use now is overwritten last.
+  const size_t in_use = before->damaged_slot == 0 ? 1 : 0;
+  for (const size_t index : {1 - in_use, in_use}) {
+    RETURN_IF_ERROR(file->WriteAt(index * kSlotBytes, slot));
+    RETURN_IF_ERROR(file->Sync());
+  }
+  if (before->damaged_slot >= 0) LogWarning("mirror.repaired", {{"file", path}});
+  return fs.SyncDir(disk);  // a killed process may have created the file
+}
+
 }  // namespace
 
 const Epoch* Record::Find(uint64_t id) const {
@@ -101,24 +118,10 @@ absl::StatusOr<StoredRecord> ReadRecord(FileSystem& fs, const std::string& disk)
 }
 
 absl::Status WriteRecord(FileSystem& fs, const std::string& disk, const Record& record) {
-  const std::string path = JoinPath(disk, kRecordName);
-  std::string slot = EncodeRecord(record);
-  slot.resize(kSlotBytes);
-  const absl::StatusOr<StoredRecord> before = ReadRecord(fs, disk);
-  if (!before.ok()) {
-    return DiskReserve(fs, JoinPath(disk, "master/log/reserve")).Spend(4 * kSlotBytes, [&] {
-      return WriteFileAtomically(fs, path, slot + slot);
-    });
-  }
-  ASSIGN_OR_RETURN(const auto file, fs.Open(path, OpenMode::kReadWrite));
-  // The slot that readers use now is overwritten last.
-  const size_t in_use = before->damaged_slot == 0 ? 1 : 0;
-  for (const size_t index : {1 - in_use, in_use}) {
-    RETURN_IF_ERROR(file->WriteAt(index * kSlotBytes, slot));
-    RETURN_IF_ERROR(file->Sync());
-  }
-  if (before->damaged_slot >= 0) LogWarning("mirror.repaired", {{"file", path}});
-  return fs.SyncDir(disk);  // a killed process may have created the file
+  const absl::Status written = WriteSlots(fs, disk, record);
+  const bool freed = absl::IsResourceExhausted(written) &&
+                     DiskReserve(fs, JoinPath(disk, "master/log/reserve")).GiveBack(8 * kSlotBytes);
+  return freed ? WriteSlots(fs, disk, record) : written;
 }
 
 std::string MountPointOf(FileSystem& fs, std::string path) {

@@ -55,7 +55,7 @@ struct StoredRecord {
 // NOT_FOUND if there is no file; otherwise as DecodeRecord, if neither slot is valid.
 absl::StatusOr<StoredRecord> ReadRecord(FileSystem& fs, const std::string& disk);
 
-// Atomic, and durable on return. Replacing a valid record needs no free space.
+// Atomic, and durable on return. On a full disk it takes space from the master's reserve.
 absl::Status WriteRecord(FileSystem& fs, const std::string& disk, const Record& record);
 
 // The topmost directory above `path` (absolute, existing) that is on the same device.

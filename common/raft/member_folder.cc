@@ -115,11 +115,6 @@ absl::StatusOr<MemberIdentity> Decode(const std::string& path, const std::string
   return identity;
 }
 
-absl::StatusOr<MemberIdentity> ReadIdentity(FileSystem& fs, const std::string& folder) {
-  ASSIGN_OR_RETURN(const std::string text, ReadFile(fs, IdentityPath(folder), kIdentityBytesMax));
-  return Decode(IdentityPath(folder), text);
-}
-
 absl::Status CheckFormattable(FileSystem& fs, const std::string& folder) {
   ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(folder));
   for (const std::string& name : names) {
@@ -228,7 +223,7 @@ absl::Status FormatMemberFolder(FileSystem& fs, const std::string& folder,
 
 absl::Status ChangeVoters(FileSystem& fs, const std::string& folder, MemberIdentity identity,
                           std::vector<MasterEndpoint> voters) {
-  ASSIGN_OR_RETURN(const MemberIdentity stored, ReadIdentity(fs, folder));
+  ASSIGN_OR_RETURN(const MemberIdentity stored, ReadMemberIdentity(fs, folder));
   identity.format = stored.format;
   identity.voters = std::move(voters);
   RETURN_IF_ERROR(Validate(identity));
@@ -240,8 +235,13 @@ absl::StatusOr<MemberIdentity> DecodeMemberIdentity(const std::string& path,
   return Decode(path, text);
 }
 
+absl::StatusOr<MemberIdentity> ReadMemberIdentity(FileSystem& fs, const std::string& folder) {
+  ASSIGN_OR_RETURN(const std::string text, ReadFile(fs, IdentityPath(folder), kIdentityBytesMax));
+  return Decode(IdentityPath(folder), text);
+}
+
 absl::Status MarkCurrentFormat(FileSystem& fs, const std::string& folder) {
-  ASSIGN_OR_RETURN(MemberIdentity identity, ReadIdentity(fs, folder));
+  ASSIGN_OR_RETURN(MemberIdentity identity, ReadMemberIdentity(fs, folder));
   if (identity.format == kMemberFormatCurrent) {
     return fs.SyncDir(folder);  // an earlier call may have been interrupted after its rename
   }
@@ -262,7 +262,7 @@ absl::StatusOr<std::unique_ptr<MemberFolder>> MemberFolder::Open(FileSystem& fs,
                                             " format --folder ", folder, "' first"));
   }
   ASSIGN_OR_RETURN(std::unique_ptr<FileLock> lock, LockFolder(fs, folder));
-  ASSIGN_OR_RETURN(MemberIdentity identity, ReadIdentity(fs, folder));
+  ASSIGN_OR_RETURN(MemberIdentity identity, ReadMemberIdentity(fs, folder));
   if (identity.service != service) {
     return absl::FailedPreconditionError(
         absl::StrCat(folder, " is the folder of a ", identity.service, ", not of a ", service));

@@ -3,7 +3,6 @@
 
 #include <utility>
 
-#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
@@ -38,6 +37,7 @@ absl::Status DiskKeeper::StartServers(const Cluster& cluster, ShardctlClient& co
   ASSIGN_OR_RETURN(const v1::WatchResponse known, controller.Watch(v1::WatchRequest()));
   absl::ReleasableMutexLock lock(&mu_);
   survey_.registry = known.registry();
+  RETURN_IF_ERROR(CheckRequiredDisks(survey_));
   const std::vector<SurveyedDisk> disks = survey_.disks;
   lock.Release();
   absl::Status first_failure;
@@ -193,12 +193,13 @@ NodeStorage DiskKeeper::Describe() const {
     if (!removed) disk.problem = std::string(problem.message());
     if (!removed || disk.metadata != NodeDisk::Metadata::kNone) storage.disks.push_back(disk);
   }
-  for (const std::string& path : MissingDisks(survey_, survey_.registry)) {
-    if (absl::c_any_of(survey_.disks, [&](const auto& disk) { return disk.path == path; }))
-      continue;
-    NodeDisk& disk = storage.disks.emplace_back();
-    disk.path = path;
-    disk.problem = "it is missing";
+  for (const v1::ServerState state : {v1::SERVER_STATE_ACTIVE, v1::SERVER_STATE_DRAINING}) {
+    for (const std::string& path : MissingDisks(survey_, state)) {
+      if (survey_.Has(path)) continue;
+      NodeDisk& disk = storage.disks.emplace_back();
+      disk.path = path;
+      disk.problem = "it is missing";
+    }
   }
   return storage;
 }

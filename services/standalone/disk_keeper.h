@@ -33,7 +33,8 @@ class DiskKeeper {
   DiskKeeper(FileSystem& fs, Survey survey, mirror::Mirror& mirror);
   ~DiskKeeper();
 
-  // Formats new disks and starts the chunk servers. Fails if a port is taken or no disk works.
+  // Formats new disks and starts the chunk servers. Fails if a required disk is missing, a port is
+  // taken or no disk works.
   absl::Status StartServers(const Cluster& cluster, ShardctlClient& controller);
   // Brings the metadata to its disks, then keeps doing so in the background until StopMaintenance.
   void StartMaintenance(ShardctlClient& controller);

@@ -35,6 +35,10 @@ struct Survey {
   // The newest registry that a master saved on these disks, and the store's host at that time.
   v1::Registry registry;
   std::string host;
+  // Missing according to that registry, which may not know yet that they were removed.
+  std::vector<std::string> required;
+
+  bool Has(const std::string& path) const;
 };
 
 // Creates the directories of new disks, unless the start is refused:
@@ -44,8 +48,11 @@ struct Survey {
 absl::StatusOr<Survey> SurveyDisks(FileSystem& fs, const std::vector<std::string>& directories,
                                    bool degraded);
 
-// The paths of the active disks in `registry` that are neither among the surveyed ones nor replaced.
-std::vector<std::string> MissingDisks(const Survey& survey, const v1::Registry& registry);
+// For a survey with the controller's registry: FAILED_PRECONDITION if a required disk is missing.
+absl::Status CheckRequiredDisks(const Survey& survey);
+
+// The paths of the disks in this state that are neither among the surveyed ones nor replaced.
+std::vector<std::string> MissingDisks(const Survey& survey, v1::ServerState state);
 
 // The disk's entry, by server id or else the newest one with its path; null if there is none.
 const v1::RegisteredServer* FindServer(const v1::Registry& registry, const SurveyedDisk& disk);

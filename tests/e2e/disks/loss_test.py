@@ -24,6 +24,7 @@ class LossTest(DiskCase):
     def test_four_disks_survive_two_losses_after_the_first_was_replaced(self):
         disks = self.create(self.paths(4))
         self.stop()
+        self.assertIn(f"{disks[3]} was a disk of this store", self.refusal(*disks[:3]))
         empty(disks[0])
         self.run_on(*disks)
         self.assert_files(self.client)
@@ -121,6 +122,27 @@ class LossTest(DiskCase):
             self.assert_files(self.client)
             self.put(name, os.urandom(100_000))
             flip_bit(path, 9)
+
+    def test_an_unreadable_disk_needs_consent_only_while_it_may_be_the_newer_one(self):
+        disks = self.create(self.paths(2))
+        self.stop()
+        shutil.rmtree(disks[0])
+        disks[0].touch()
+        self.assertIn(f"{disks[0]} cannot be read", self.refusal(*disks))
+        for flags in (["--degraded"], []):
+            self.assertIn(f"{disks[0]} has failed", self.run_on(*flags, *disks))
+            self.assert_files(self.client)
+            self.stop()
+
+    def test_a_lost_disk_behind_a_link_is_recognised(self):
+        target = self.scratch / "mount/data"
+        target.mkdir(parents=True)
+        (self.scratch / "link").symlink_to("mount/data")
+        self.create(["link", "other"])
+        self.stop()
+        shutil.rmtree(target.parent)
+        self.assertIn(f"; {target} has failed", self.run_on("--degraded", "link", "other"))
+        self.assert_files(self.client)
 
     def test_relative_paths_are_tracked_and_a_refused_start_has_no_effect(self):
         self.create(["r1", "r2"])

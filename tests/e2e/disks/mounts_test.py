@@ -61,6 +61,14 @@ class MountsTest(DiskCase):
         self.assert_suffice(self.second)
         self.assertEqual(self.get("late"), b"value")
 
+    def test_a_disk_without_free_inodes_does_not_prevent_the_start(self):
+        self.stop()
+        space = os.statvfs(self.first)
+        run("mount", "-o", f"remount,nr_inodes={space.f_files - space.f_ffree}", self.first)
+        self.assertIn("DEGRADED", self.run_on(*self.disks))
+        self.assert_files(self.client)
+        self.put("late")
+
     def test_the_metadata_leaves_a_full_disk_and_returns(self):
         with contextlib.suppress(OSError), open(self.first / "filler", "wb", buffering=0) as filler:
             while True:

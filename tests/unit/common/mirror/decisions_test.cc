@@ -35,7 +35,8 @@ TEST(MirrorRecordTest, DetectsEveryChangedByteAndEveryCut) {
 
 TEST(MirrorRecordTest, AlwaysFitsItsSlotAndKeepsItsEpoch) {
   Record record = ExampleRecord();
-  for (uint64_t id = 1000; id < 3000; ++id) ExtendHistory(record, {.id = id});
+  for (uint64_t id = 1000; id < 3000; ++id) ExtendHistory(record, {.id = id}, {0xa1});
+  EXPECT_NE(record.Find(0xa1), nullptr);
   record.places.resize(500, {std::string(200, 'p'), "/", false});
   EXPECT_LE(EncodeRecord(record).size(), kSlotBytes);
   EXPECT_EQ(DecodeRecord(EncodeRecord(record)).value().history.size(), kHistoryMax);

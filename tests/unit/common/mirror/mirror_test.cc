@@ -5,6 +5,7 @@
 
 #include "absl/synchronization/notification.h"
 #include "common/mirror/segment_merge.h"
+#include "common/mirror/timed_file_system.h"
 #include "common/raft/wire_bytes.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -64,6 +65,13 @@ class MirrorTest : public ::testing::Test, public MirroredStore {
 
   std::string ImageFile() {
     return "/master/log/snapshot/" + fs.List("/a/master/log/snapshot")->front();
+  }
+
+  DiskSet BothDisks(absl::Duration timeout) {
+    const Record record = ReadRecord(fs, "/a")->record;
+    return DiskSet(
+        fs, {{"/a", Role::kMember, {}, record.epoch}, {"/b", Role::kMember, {}, record.epoch}},
+        record, 99, timeout);
   }
 
   const Paths both_ = {"/a", "/b"};
@@ -228,12 +236,62 @@ TEST_F(MirrorTest, CopiesMoveWhileAnotherThreadWrites) {
   EXPECT_OK(Start({"/b"}));
 }
 
+TEST_F(MirrorTest, ARestoredCopyDoesNotLoseToADiskThatWasLeftOut) {
+  for (const char* name : {"/a/mirror", "/a/master/mirrored"}) ASSERT_OK(fs.Remove(name));
+  ExpectRefused(both_, "has diverged");
+}
+
+TEST_F(MirrorTest, AnUnreadableCopyIsNotTakenForAnEmptyDisk) {
+  ASSERT_OK(fs.Remove("/a/mirror"));
+  const Image before = Save("/a");
+  fs.FailReads("/a/");
+  ASSERT_OK(Start(both_));
+  fs.FailReads("");
+  for (int i = 0; i < 5; ++i) Maintain(2);
+  EXPECT_TRUE(Save("/a") == before);
+}
+
+TEST_F(MirrorTest, ADamagedLastCopyIsReportedAndReplacesNothingUntilASnapshotHealsIt) {
+  ASSERT_OK(fs.FlipBit("/a" + ImageFile(), 0, 0));
+  fs.FailSyncs("/b/");
+  ASSERT_TRUE(Write());
+  fs.FailSyncs("");
+  const Image stale = Save("/b");
+  for (int i = 0; i < 5; ++i) Maintain(2);
+  EXPECT_TRUE(Save("/b") == stale);
+  EXPECT_THAT(mirror->states()[0].problem.ToString(), HasSubstr("ballast backup"));
+  ASSERT_TRUE(Snapshot());
+  for (int i = 0; i < 65; ++i) Maintain(2);
+  EXPECT_OK(mirror->states()[0].problem);
+  EXPECT_OK(Start({"/b"}));
+}
+
+TEST_F(MirrorTest, WaitsForFileDescriptorsInsteadOfDroppingADisk) {
+  DiskSet disks = BothDisks(absl::Minutes(10));
+  int refusals = 2;
+  const auto job = [&](size_t disk) {
+    return disk == 0 && refusals-- > 0 ? absl::UnavailableError("") : absl::OkStatus();
+  };
+  EXPECT_OK(disks.RunOnMembers(job, Agreement::kStrict));
+  EXPECT_THAT(disks.members(), ElementsAre(0, 1));
+}
+
+TEST_F(MirrorTest, MaintenanceAbandonsACallThatHangs) {
+  absl::Notification released;
+  {
+    DiskSet disks = BothDisks(absl::Milliseconds(30));
+    fs.SetObserver([&](const std::string&) { released.WaitForNotification(); });
+    EXPECT_TRUE(absl::IsDeadlineExceeded(MakeTimedFileSystem(disks)->SyncDir("/a/master")));
+    EXPECT_THAT(disks.members(), ElementsAre(1));
+    released.Notify();
+  }
+  fs.SetObserver(nullptr);
+}
+
 TEST_F(MirrorTest, DropsADiskThatHangs) {
   absl::Notification released;
   const Record record = ReadRecord(fs, "/a")->record;
-  DiskSet disks(fs,
-                {{"/a", Role::kMember, {}, record.epoch}, {"/b", Role::kMember, {}, record.epoch}},
-                record, 99, absl::Milliseconds(30));
+  DiskSet disks = BothDisks(absl::Milliseconds(30));
   EXPECT_OK(disks.RunOnMembers(
       [&](size_t disk) {
         if (disk == 0) released.WaitForNotification();
