@@ -140,9 +140,8 @@ Options ParseOptionsOrExit(int argc, char** argv) {
             "Copies of each object, 1 to 5; 0: as before, at first one on each disk, 3 at most")
       .Bool("--degraded", &options.store.degraded,
             "Start without disks that were there before; what they held is copied from the others")
-      .String(
-          "--access-key", &options.first_key.id,
-          "Access key, created if missing (default: MINIO_ROOT_USER, or generated for a new store)")
+      .String("--access-key", &options.first_key.id,
+              "Access key, created if the store has none (default: MINIO_ROOT_USER, or generated)")
       .Secret(
           "--secret-key", &options.first_key.secret,
           "Its secret, applied at every start (default: MINIO_ROOT_PASSWORD, or generated once)")

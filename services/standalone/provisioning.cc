@@ -19,8 +19,8 @@ const client::AccessKey* SelectKey(const std::vector<client::AccessKey>& stored,
       return &key;
     }
   }
-  const bool only_key =
-      wanted.id.empty() && stored.size() == 1 && !stored[0].read_only && stored[0].buckets.empty();
+  const bool only_key = wanted.id.empty() && wanted.secret.empty() && stored.size() == 1 &&
+                        !stored[0].read_only && stored[0].buckets.empty();
   return only_key ? stored.data() : nullptr;
 }
 
@@ -37,13 +37,15 @@ absl::StatusOr<ProvisionedKey> ProvisionKey(client::Client& client,
       RETURN_IF_ERROR(keys.SetSecret(key->id, wanted.secret));
       result.note = "the secret was changed; the previous one no longer works";
     }
-  } else if (stored.empty() || !wanted.id.empty()) {
+  } else if (stored.empty()) {
     ASSIGN_OR_RETURN(const client::AccessKey created, keys.Create(wanted));
     result.id = created.id;
     result.generated_secret = wanted.secret.empty() ? created.secret : "";
-    if (!stored.empty()) {
-      result.note = "this key was added; earlier keys remain valid until 'ballast key remove ID'";
-    }
+  } else if (!wanted.id.empty()) {
+    result.note =
+        absl::StrCat("--access-key was NOT applied: the store has other keys, and '", wanted.id,
+                     "' was removed or never created; to add it, run 'ballast key create --id ",
+                     wanted.id, " --secret SECRET'");
   } else if (!wanted.secret.empty()) {
     result.note = "--secret-key was NOT applied: add --access-key to say which key it is for";
   }

@@ -21,8 +21,8 @@ struct ProvisionedKey {
   std::string note;              // what the operator should know; may be empty
 };
 
-// Creates the key if its id is new or the store has none, and otherwise applies a changed secret.
-// A secret without an id applies to the store's only key, provided that key is unrestricted.
+// Creates the key if the store has none, and applies a changed secret to an existing id. An unknown
+// id, which may have been revoked, or an unknown secret without an id changes nothing and gets a note.
 absl::StatusOr<ProvisionedKey> ProvisionKey(client::Client& client,
                                             const client::AccessKey& wanted);
 

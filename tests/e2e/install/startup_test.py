@@ -82,25 +82,35 @@ class StartupTest(StoreCase):
     def test_a_changed_secret_is_applied_and_never_printed(self):
         printed = self.start(BALLASTD, "d", "--access-key", "admin", "--secret-key", "swordfish0")
         self.store_files(self.s3("admin", "swordfish0"))
-        for number, flags in enumerate((["--access-key", "admin"], []), 1):
-            self.stop()
-            printed += self.start(BALLASTD, "d", "--verbose", *flags, "--secret-key", f"swordfish{number}")
-            self.assert_files(self.s3("admin", f"swordfish{number}"))
-            with self.assertRaisesRegex(ClientError, "SignatureDoesNotMatch"):
-                self.s3("admin", f"swordfish{number - 1}").list_buckets()
-        for note, flags in (("earlier keys remain valid", ["--access-key", "second", "--secret-key", "swordfish3"]),
-                            ("NOT applied", ["--secret-key", "swordfish4"])):
-            self.stop()
-            printed += self.start(BALLASTD, "d", *flags)
-            self.assertIn(note, printed)
-            self.assert_files(self.s3("admin", "swordfish2"))
-            self.assert_files(self.s3("second", "swordfish3"))
-        printed += self.call("ballast", "key", "create", "--id", "third", "--secret", "swordfish5")
-        self.assert_files(self.s3("third", "swordfish5"))
+        self.stop()
+        printed += self.start(BALLASTD, "d", "--verbose", "--access-key", "admin", "--secret-key", "swordfish1")
+        self.assert_files(self.s3("admin", "swordfish1"))
+        with self.assertRaisesRegex(ClientError, "SignatureDoesNotMatch"):
+            self.s3("admin", "swordfish0").list_buckets()
+        printed += self.call("ballast", "key", "create", "--id", "second", "--secret", "swordfish5")
+        self.assert_files(self.s3("second", "swordfish5"))
         printed += self.call("ballast", "key", "create", "--json", BALLAST_SECRET="swordfish6")
         printed += self.call("ballast", "key", "create", "--secret", "unquoted", "swordfish", status=2)
         printed += self.call(BALLASTD, "--help", BALLASTD_SECRET_KEY="swordfish", MINIO_ROOT_PASSWORD="swordfish")
         self.assertNotIn("swordfish", printed + self.log.read_text())
+
+    def test_the_credentials_of_a_removed_key_change_nothing(self):
+        self.start(BALLASTD, "d", "--access-key", "admin", "--secret-key", "swordfish")
+        self.call("ballast", "key", "create", "--id", "other", "--secret", "other-secret")
+        self.call("ballast", "key", "remove", "admin")
+        for note, flags in (("'admin' was removed", ["--access-key", "admin"]), ("add --access-key", [])):
+            self.stop()
+            greeting = self.start(BALLASTD, "d", *flags, "--secret-key", "swordfish")
+            self.assertIn(note, greeting)
+            self.assertNotIn("swordfish", greeting)
+            self.assertEqual(self.s3("other", "other-secret").list_buckets()["Buckets"], [])
+            with self.assertRaisesRegex(ClientError, "InvalidAccessKeyId"):
+                self.s3("admin", "swordfish").list_buckets()
+
+        self.call("ballast", "key", "remove", "other")
+        self.stop()
+        self.start(BALLASTD, "d", "--access-key", "fresh", "--secret-key", "fresh-secret")
+        self.assertEqual(self.s3("fresh", "fresh-secret").list_buckets()["Buckets"], [])
 
     def mode(self, name):
         return stat.S_IMODE((self.scratch / name).stat().st_mode)
