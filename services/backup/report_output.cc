@@ -31,7 +31,18 @@ std::string Dump(const Json& json) {
   return json.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 
-std::string MissingText(const std::set<std::string>& keys, bool dropped) {
+absl::string_view MissingAdvice(const RestoreReport& report, const RestoreOptions& options) {
+  if (options.drop_missing && !options.dry_run) {
+    return "these objects were left out; their remaining chunks stay in quarantine until 'ballast "
+           "fsck --purge all'";
+  }
+  if (!report.absent_servers.empty()) {
+    return "these objects may be intact on an absent disk: mount it and restore with all disks";
+  }
+  return "these objects are listed but unreadable: delete them, or restore with --drop-missing";
+}
+
+std::string MissingText(const std::set<std::string>& keys, absl::string_view advice) {
   if (keys.empty()) return "";
   std::string text = absl::StrCat(
       "the data of ", Counted(keys.size(), "object"),
@@ -45,9 +56,7 @@ std::string MissingText(const std::set<std::string>& keys, bool dropped) {
     }
     absl::StrAppend(&text, "  ", PrintableKey(key), "\n");
   }
-  return text + (dropped ? "these objects were left out\n"
-                         : "these objects are listed but unreadable: delete them, or restore with "
-                           "--drop-missing\n");
+  return absl::StrCat(text, advice, "\n");
 }
 
 }  // namespace
@@ -92,7 +101,7 @@ std::string RestoreText(const RestoreReport& report, const RestoreOptions& optio
         &text, Counted(report.newer_chunks, "chunk"),
         " written after the backup will stay in quarantine until 'ballast fsck --purge all'\n");
   }
-  return text + MissingText(report.missing_objects, options.drop_missing && !options.dry_run);
+  return text + MissingText(report.missing_objects, MissingAdvice(report, options));
 }
 
 std::string RestoreJson(const RestoreReport& report) {

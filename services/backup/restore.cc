@@ -14,6 +14,7 @@
 #include "services/backup/install.h"
 #include "services/backup/shard_rebase.h"
 #include "services/backup/verify.h"
+#include "services/master/leader/registry_file.h"
 #include "services/master/metadata/master_machine.h"
 
 namespace ballast::backup {
@@ -38,13 +39,26 @@ void ReportShard(const master::Shard& shard, const ChunkInventory* chunks, Resto
   if (chunks != nullptr) report.newer_chunks += chunks->Count(shard.id(), shard.allocated_mark());
 }
 
+bool IsAbsent(const v1::RegisteredServer& server, const std::vector<Disk>& disks) {
+  return server.state() != v1::SERVER_STATE_REMOVED &&
+         absl::c_none_of(disks,
+                         [&](const Disk& disk) { return disk.server_id == server.server_id(); });
+}
+
+v1::Registry WithoutAbsentServers(const v1::Registry& registry, const std::vector<Disk>& disks) {
+  v1::Registry present = registry;
+  present.clear_servers();
+  for (const v1::RegisteredServer& server : registry.servers()) {
+    if (!IsAbsent(server, disks)) *present.add_servers() = server;
+  }
+  return present;
+}
+
 std::vector<std::string> AbsentServers(const v1::Registry& registry,
                                        const std::vector<Disk>& disks) {
   std::vector<std::string> absent;
   for (const v1::RegisteredServer& server : registry.servers()) {
-    if (server.state() != v1::SERVER_STATE_REMOVED && absl::c_none_of(disks, [&](const Disk& disk) {
-          return disk.server_id == server.server_id();
-        })) {
+    if (IsAbsent(server, disks)) {
       absent.push_back(server.name().empty() ? server.address() : server.name());
     }
   }
@@ -169,8 +183,12 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
     return RebaseShard(
         image, {options.now, survey.chunks.HighestSequence(shard), survey.highest_fence}, drop);
   };
-  const auto build = [&](const std::string& staging) {
-    return BuildGroups(fs, staging, reader, contents.owners, rebase);
+  const auto build = [&](const std::string& staging) -> absl::Status {
+    RETURN_IF_ERROR(BuildGroups(fs, staging, reader, contents.owners, rebase));
+    if (options.separate) return absl::OkStatus();
+    // ballastd checks its disks against this file. The master replaces it once shardctl responds.
+    return master::WriteRegistryFile(fs, JoinPath(staging, "master/registry"),
+                                     WithoutAbsentServers(contents.registry, survey.disks));
   };
   ASSIGN_OR_RETURN(report.moved_aside, InstallMetadata(fs, survey.disks, report.home, build));
   return report;

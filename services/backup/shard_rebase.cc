@@ -31,8 +31,8 @@ uint64_t AdvanceCounter(uint64_t known, absl::Time now) {
   return ms * kCountsPerMs > known ? ms * kCountsPerMs : known + kSkip;
 }
 
-// Exempts from quarantine what was collectable before, except for `unfinished` (first -> end).
-void SetExemptions(mlog::ShardHeader& header, const std::map<uint64_t, uint64_t>& unfinished) {
+// Exempts from quarantine what was collectable before, except for `kept` (first -> end).
+void SetExemptions(mlog::ShardHeader& header, const std::map<uint64_t, uint64_t>& kept) {
   master::Runs collectable;
   for (const mlog::Run& run : header.quarantine_exempt()) {
     collectable.push_back({run.first_sequence(), run.count()});
@@ -46,11 +46,11 @@ void SetExemptions(mlog::ShardHeader& header, const std::map<uint64_t, uint64_t>
     run.set_first_sequence(first);
     run.set_count(end - first);
   };
-  auto gap = unfinished.begin();
+  auto gap = kept.begin();
   uint64_t next = 0;
   for (const master::Run& run : collectable) {
     next = std::max(next, run.first);
-    for (; gap != unfinished.end() && gap->first < run.end(); ++gap) {
+    for (; gap != kept.end() && gap->first < run.end(); ++gap) {
       exempt(next, gap->first);
       next = std::max(next, gap->second);
     }
@@ -94,7 +94,11 @@ absl::StatusOr<std::string> RebaseShard(absl::string_view image, const ShardHist
   mlog::ShardHeader& header = *head.mutable_shard_header();
 
   master::ImageWriter body;
-  std::map<uint64_t, uint64_t> unfinished;
+  std::map<uint64_t, uint64_t> kept;
+  const auto keep = [&kept](const auto& runs) {
+    for (const mlog::Run& run : runs)
+      kept[run.first_sequence()] = run.first_sequence() + run.count();
+  };
   std::map<uint64_t, mlog::Doomed> deleted;  // by generation, their order when all are due together
   mlog::ImageRecord record;
   while (true) {
@@ -102,14 +106,13 @@ absl::StatusOr<std::string> RebaseShard(absl::string_view image, const ShardHist
     if (!more) break;
     if (record.has_draft() && !record.draft().finished() &&
         record.draft().upload_id() != record.draft().draft_id()) {
-      for (const mlog::Run& run : record.draft().allocated()) {
-        unfinished[run.first_sequence()] = run.first_sequence() + run.count();
-      }
+      keep(record.draft().allocated());
       record.mutable_draft()->set_expiry_ms(0);
     }
     if (record.has_doomed()) {
       deleted[record.doomed().generation()] = record.doomed();
     } else if (record.object().chunks_size() > 0 && drop(record.object().key())) {
+      keep(record.object().chunks());  // they may be intact on an absent disk
       deleted[record.object().generation()] = AsDeleted(record.object());
     } else if (!record.has_trim() && !record.has_session()) {
       body.Append(record);
@@ -121,7 +124,7 @@ absl::StatusOr<std::string> RebaseShard(absl::string_view image, const ShardHist
     body.Append(record);
   }
 
-  SetExemptions(header, unfinished);
+  SetExemptions(header, kept);
   RETURN_IF_ERROR(AdvanceCounters(header, history));
   master::ImageWriter writer;
   writer.Append(head);

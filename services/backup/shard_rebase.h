@@ -25,7 +25,7 @@ struct ShardHistory {
 //    fences outrank all earlier ones.
 //  * The skipped handles and those of unfinished writes are quarantined.
 //  * Sessions and trims end. Unfinished writes and deleted objects expire at once.
-//  * Chunked objects for which `drop` returns true are deleted.
+//  * Chunked objects for which `drop` returns true are deleted, and their handles quarantined.
 //
 // Requires: Shard::Import accepts the image. OUT_OF_RANGE if no identifiers would be left.
 absl::StatusOr<std::string> RebaseShard(absl::string_view image, const ShardHistory& history,

@@ -70,10 +70,13 @@ absl::StatusOr<std::vector<std::string>> ResolveDisks(const std::vector<std::str
 
 // Files that root creates would be unreadable for a store that runs as a service user.
 absl::Status BecomeStoreOwner(const std::vector<std::string>& disks) {
+  const bool has_chunks = absl::c_any_of(disks, [](const std::string& disk) {
+    return ::access(JoinPath(disk, "chunkserver").c_str(), F_OK) == 0;
+  });
   for (const std::string& disk : disks) {
+    const std::string owned = has_chunks ? JoinPath(disk, "chunkserver") : disk;
     struct stat owner = {};
-    if (::geteuid() != 0 || ::stat(JoinPath(disk, "chunkserver").c_str(), &owner) != 0 ||
-        owner.st_uid == 0) {
+    if (::geteuid() != 0 || ::stat(owned.c_str(), &owner) != 0 || owner.st_uid == 0) {
       continue;
     }
     if (::setgroups(0, nullptr) != 0 || ::setgid(owner.st_gid) != 0 ||

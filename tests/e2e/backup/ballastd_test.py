@@ -240,6 +240,40 @@ class BallastdTest(StoreCase):
         self.wait_for_collection()
         self.compare()
 
+    def test_objects_dropped_while_their_disks_were_absent_can_be_restored(self):
+        self.create()
+        chunk = self.put_chunk("intact")
+        self.ballast("backup", self.file)
+        self.lose_metadata()
+        for disk in self.disks:
+            (disk / "mirror").unlink(missing_ok=True)
+        other, = (disk for disk in self.disks if chunk not in self.chunks(disk))
+        report = self.ballast("restore", "--dry-run", self.file, other).stdout
+        self.assertIn("may be intact on an absent disk", report)
+        self.assertNotIn("--drop-missing", report)
+        self.ballast("restore", "--drop-missing", self.file, other)
+        self.start()
+        self.assertEqual(self.keys(), set())
+        poll_until(lambda: "quarantined" in self.ballast("fsck", code=None).stdout, 15, "the chunk is quarantined")
+        self.wait_for_collection()
+        self.kill()
+        self.assertEqual(self.restore("--force")["missing_objects"], [])
+        self.start()
+        self.assertTrue(self.get("intact") == self.objects["intact"])
+
+    def test_the_first_start_notices_an_unmounted_disk(self):
+        self.create()
+        self.ballast("backup", self.file)
+        self.lose_metadata()
+        self.restore()
+        away = self.disks[2].rename(self.scratch / "away")
+        self.disks[2].mkdir()
+        refused = subprocess.run(self.command(), text=True, capture_output=True, timeout=60, check=False)
+        self.assertIn(f"{self.disks[2]} was a disk of this store and is missing", refused.stderr)
+        self.disks[2].rmdir()
+        away.rename(self.disks[2])
+        self.start()
+
     def wait_for_collection(self):
         self.delete("garbage", self.put_chunk("garbage"))
 
@@ -265,6 +299,12 @@ class BallastdTest(StoreCase):
         home = Path(self.restore()["restored_to"])
         self.assertEqual({(path.stat().st_uid, path.stat().st_mode & 0o77) for path in home.glob("master/**/*")},
                          {(NOBODY, 0)})
+
+    @unittest.skipUnless(os.geteuid() == 0, "needs root")
+    def test_root_restores_as_the_owner_of_an_empty_disk(self):
+        os.chown(self.scratch, NOBODY, NOBODY)
+        self.ballast("restore", "--force", FIXTURE, self.scratch)
+        self.assertEqual({path.stat().st_uid for path in self.scratch.glob("master/**/*")}, {NOBODY})
 
     def test_bad_arguments_get_a_clear_error(self):
         for arguments, code, message in (

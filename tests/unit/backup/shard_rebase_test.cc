@@ -90,6 +90,8 @@ TEST_F(ShardRebaseTest, EndsTrimsSessionsAndGracePeriods) {
   EXPECT_EQ(machine.Count().objects, 1u);
   EXPECT_EQ(machine.Count().chunks, 1u);
   EXPECT_OK(machine.FindObject("kept"));
+  EXPECT_TRUE(shard().IsProvableGarbage(2)) << "deleted";
+  EXPECT_FALSE(shard().IsProvableGarbage(3)) << "dropped";
 }
 
 }  // namespace
