@@ -28,6 +28,8 @@ absl::Status NotServing() {
 // Prepares a command for a log at `level`. Below kReplicaSourceLevel it carries no source; from
 // there on it always does, and a count that names none was requested.
 void FitReplicaSource(FeatureLevel level, mlog::Command& command) {
+  // Here the source is the whole request, so it stays and a log below that level refuses it.
+  if (command.set_replication().replica_source() == mlog::REPLICA_SOURCE_DEFAULT) return;
   if (level < kReplicaSourceLevel) return ClearReplicaSource(command);
   const auto fit = [](auto& op) {
     if (op.replica_source() == mlog::REPLICA_SOURCE_UNSPECIFIED) {

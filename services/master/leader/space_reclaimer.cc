@@ -9,6 +9,11 @@
 #include "services/master/leader/shorten_grace.h"
 
 namespace ballast::master {
+namespace {
+
+constexpr absl::Duration kShortageBackoff = absl::Hours(1);
+
+}  // namespace
 
 void SpaceReclaimer::Reclaim() {
   if (logging_) return;
@@ -24,15 +29,23 @@ void SpaceReclaimer::Reclaim() {
 
 void SpaceReclaimer::OnPlacement(absl::Span<const PlacementCandidate> candidates,
                                  const ChunksToPlace& write) {
-  const auto with_space = absl::c_count_if(candidates, [&](const PlacementCandidate& candidate) {
-    const auto& available = leader_.fleet.FindReport(candidate.server)->available_bytes;
-    return std::min(candidate.free_bytes, available.value_or(candidate.free_bytes)) >=
-           write.chunk_bytes;
-  });
-  if (static_cast<size_t>(with_space) <
-      std::min<size_t>(write.wanted_replicas, candidates.size())) {
-    Reclaim();
-  }
+  const auto fits = [&](const Shortage& need) {
+    const auto with_space = absl::c_count_if(candidates, [&](const PlacementCandidate& candidate) {
+      const auto& available = leader_.fleet.FindReport(candidate.server)->available_bytes;
+      return std::min(candidate.free_bytes, available.value_or(candidate.free_bytes)) >=
+             need.chunk_bytes;
+    });
+    return static_cast<size_t>(with_space) >= need.servers;
+  };
+  const SteadyTime now = leader_.Now();
+  if (shortage_.has_value() && !fits(*shortage_) && now - shortage_->since < kShortageBackoff)
+    return;
+  shortage_.reset();
+  const Shortage need{std::min<size_t>(write.wanted_replicas, candidates.size()), write.chunk_bytes,
+                      now};
+  if (fits(need)) return;
+  Reclaim();
+  if (logging_) shortage_ = need;
 }
 
 void SpaceReclaimer::OnProgress() {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <optional>
 
 #include "absl/types/span.h"
@@ -22,7 +24,8 @@ class SpaceReclaimer {
 
   // Starts if there are deleted objects.
   void Reclaim();
-  // Starts if lack of space would cost this write a replica.
+  // Starts if lack of space would cost this write a replica. Further placements then start nothing
+  // until such a write would fit, or for an hour: a disk may be full of data that is not deleted.
   void OnPlacement(absl::Span<const PlacementCandidate> candidates, const ChunksToPlace& write);
   // A garbage replica is being deleted.
   void OnProgress();
@@ -31,9 +34,17 @@ class SpaceReclaimer {
   bool InProgress() const;
 
  private:
+  // A placement that started a reclaim and would still not fit.
+  struct Shortage {
+    size_t servers = 0;
+    uint64_t chunk_bytes = 0;
+    SteadyTime since;
+  };
+
   Leader& leader_;
   bool logging_ = false;  // ShortenGrace is running
   std::optional<SteadyTime> last_progress_;
+  std::optional<Shortage> shortage_;
   Lifetime life_;
 };
 

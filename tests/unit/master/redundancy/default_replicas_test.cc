@@ -95,6 +95,19 @@ TEST_F(DefaultReplicasTest, AnObjectCanReturnToTheSetting) {
   EXPECT_EQ(Wanted(request.key()), 1u);
 }
 
+TEST_F(DefaultReplicasTest, ReturningToTheSettingIsRefusedWhileItCannotBeRecorded) {
+  log_.SetFeatureLevel(0);
+  v1::SetReplicationRequest request;
+  request.set_key(PutObject(3, kUnrecorded));
+  request.set_follow_default(true);
+  absl::Status status;
+  leader().proposer().Propose(ToCommand(ShardId(0), request, settings_),
+                              [&](const auto& result) { status = result.status(); });
+  sim_.RunFor(absl::Seconds(1));
+  EXPECT_EQ(ReasonOf(status), v1::REASON_NOT_SUPPORTED_YET);
+  EXPECT_EQ(Wanted(request.key()), 3u);
+}
+
 TEST_F(DefaultReplicasTest, RewritingAnOldObjectDoesNotPinItsCount) {
   const std::string key = PutObject(2, kUnrecorded);
   mlog::Command commit = Prepare(key, 2, kExplicit);

@@ -7,9 +7,25 @@ namespace {
 class SpaceReclaimerTest : public ObjectWorld {
  protected:
   // Places a chunk with `wanted` replicas while server 1 is full.
-  void PlaceWithOneFull(uint32_t wanted) {
+  void PlaceWithOneFull(uint32_t wanted) { Place(wanted, 999); }
+
+  ChunkHandle PutAndDelete() {
+    const std::string key = PutObject(1, kExplicit);
+    const ChunkHandle chunk = FirstChunk(key);
+    DeleteObject(key);
+    return chunk;
+  }
+
+  // Whether a placement of three replicas ends the grace period while server 1 is full.
+  bool ShortPlacementReclaims() {
+    const ChunkHandle deleted = PutAndDelete();
+    PlaceWithOneFull(3);
+    return !server(1).Holds(deleted);
+  }
+
+  void Place(uint32_t wanted, uint64_t available_on_first) {
     v1::Heartbeat heartbeat = server(1).MakeHeartbeat(kShards);
-    heartbeat.set_available_bytes(999);
+    heartbeat.set_available_bytes(available_on_first);
     server(1).Say(heartbeat);
     sim_.RunFor(absl::Milliseconds(10));
     PlacementRequest request;
@@ -24,9 +40,7 @@ class SpaceReclaimerTest : public ObjectWorld {
 
 TEST_F(SpaceReclaimerTest, TheGracePeriodEndsOnlyWhenAWriteWouldLoseAReplica) {
   const ChunkHandle kept = FirstChunk(PutObject(1, kExplicit));
-  const std::string key = PutObject(1, kExplicit);
-  const ChunkHandle deleted = FirstChunk(key);
-  DeleteObject(key);
+  const ChunkHandle deleted = PutAndDelete();
   PlaceWithOneFull(2);
   EXPECT_TRUE(server(1).Holds(deleted));
   PlaceWithOneFull(3);
@@ -35,6 +49,38 @@ TEST_F(SpaceReclaimerTest, TheGracePeriodEndsOnlyWhenAWriteWouldLoseAReplica) {
   EXPECT_TRUE(leader().space.InProgress());
   sim_.RunFor(absl::Seconds(30));
   EXPECT_FALSE(leader().space.InProgress());
+}
+
+TEST_F(SpaceReclaimerTest, BacksOffOnlyAfterAReclaimThatDidNotHelp) {
+  PlaceWithOneFull(3);  // nothing to reclaim
+  EXPECT_TRUE(ShortPlacementReclaims());
+  PlaceWithOneFull(1);
+  EXPECT_FALSE(ShortPlacementReclaims());
+  Place(3, 1'000'000);
+  EXPECT_TRUE(ShortPlacementReclaims());
+  for (int minute = 0; minute < 60; ++minute) {
+    PutObject(1, kExplicit);  // keeps the session alive
+    sim_.RunFor(absl::Minutes(1));
+  }
+  EXPECT_TRUE(ShortPlacementReclaims());
+}
+
+TEST_F(SpaceReclaimerTest, ARefusedWriteReclaimsDuringTheBackoff) {
+  ASSERT_TRUE(ShortPlacementReclaims());
+  const ChunkHandle deleted = PutAndDelete();
+  PlacementRequest request;
+  request.chunk_count = request.wanted_replicas = request.required_replicas = 1;
+  request.chunk_bytes = 1000;
+  for (const uint32_t index : {1u, 2u, 3u}) {
+    v1::Heartbeat heartbeat = server(index).MakeHeartbeat(kShards);
+    heartbeat.set_available_bytes(0);
+    heartbeat.set_used_bytes(heartbeat.capacity_bytes());
+    server(index).Say(heartbeat);
+  }
+  sim_.RunFor(absl::Milliseconds(10));
+  EXPECT_EQ(ReasonOf(leader().PlaceChunks(request).status()), v1::REASON_NO_SPACE);
+  sim_.RunFor(absl::Seconds(5));
+  EXPECT_FALSE(server(1).Holds(deleted));
 }
 
 TEST_F(SpaceReclaimerTest, WritersDoNotWaitWhenNothingWasDeleted) {
