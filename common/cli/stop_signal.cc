@@ -13,6 +13,7 @@ namespace ballast {
 namespace {
 
 std::atomic<int> requested{0};
+std::atomic<bool> stopping{false};
 
 sigset_t StopSignals() {
   sigset_t signals;
@@ -34,6 +35,7 @@ int WaitForStop() {
   const sigset_t signals = StopSignals();
   int signal_number = 0;
   CHECK_EQ(sigwait(&signals, &signal_number), 0);
+  stopping = true;
   // Only this thread: a second signal to the process then finds a thread that takes it.
   CHECK_EQ(pthread_sigmask(SIG_UNBLOCK, &signals, nullptr), 0);
   return requested.load();
@@ -42,7 +44,9 @@ int WaitForStop() {
 void RequestStop(int exit_code) {
   int none = 0;
   requested.compare_exchange_strong(none, exit_code);
-  kill(getpid(), SIGTERM);
+  if (!stopping.exchange(true)) {  // a second signal would end the process without its exit code
+    kill(getpid(), SIGTERM);
+  }
 }
 
 }  // namespace ballast
