@@ -7,23 +7,17 @@ import json
 import os
 import re
 import signal
-import socket
 import subprocess
 import tempfile
 import unittest
 from pathlib import Path
 
 from cluster_case import BINARIES, ClusterCase, poll_until
+from local_cluster import free_ports
 
 GATEWAY = BINARIES / "gateway"
 # A chunk of this length is copied quickly on any machine.
 SMALL = ("--chunk-bytes", "64KiB")
-
-
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
 
 
 def environment():
@@ -216,7 +210,7 @@ class GroupsTest(GatewayCase):
     SHARD = 32915  # XXH64 of the key, modulo 65536
 
     def setUp(self):
-        self.port = free_port()
+        self.port = free_ports(1)[0]
 
     def node(self, name):
         gateway = self.start("--groups-port", str(self.port))
@@ -238,7 +232,7 @@ class GroupsTest(GatewayCase):
 
     def own(self, gateway, version, *shards, kind="config_update"):
         reply = gateway.ask(kind, version=version, shards=shards)
-        self.assertEqual(reply["type"], f"{kind}_ok")
+        self.assertEqual(reply["type"], f"{kind}_ok", reply)
         self.assertTrue(reply.get("applied", True), reply)
 
     def test_a_shard_moves_with_what_it_holds_and_back(self):
