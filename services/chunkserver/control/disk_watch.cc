@@ -47,7 +47,8 @@ class DiskWatch::Looker {
     if (!seen.look.folder.ok()) {
       return seen;
     }
-    if (!store_.healthy()) {
+    // A disk may hang for writes only; then this look hangs too.
+    if (store_.HasSlowWrite() || !store_.healthy()) {
       const absl::Status written = store_.TryWriting();
       seen.look.writable = written.ok();
     }

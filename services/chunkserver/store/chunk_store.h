@@ -197,6 +197,12 @@ class ChunkStore {
   bool healthy() const { return healthy_.load(std::memory_order_relaxed); }
   // Writes and syncs a small file, and removes it.
   absl::Status TryWriting();
+  // How many of the latest calls of TryWriting failed in a row.
+  uint32_t failed_probes() const { return failed_probes_.load(); }
+  // Another user of the disk has seen it fail: not healthy() until TryWriting succeeds.
+  void Suspect() { healthy_.store(false); }
+  // Whether a write that was in flight at the previous call still is.
+  bool HasSlowWrite();
   // Reads the beginning of the chunk's file from the disk itself. NOT_FOUND: there is none.
   absl::Status TryReading(ChunkHandle handle);
   // OK: the folder of chunks is there, on the device on which the last scan found it.
@@ -295,6 +301,7 @@ class ChunkStore {
   std::atomic<bool> serving_{false};
   std::atomic<bool> stopped_{false};  // by StopServing, and not scanned since
   std::atomic<bool> healthy_{true};
+  std::atomic<uint32_t> failed_probes_{0};
   std::atomic<uint64_t> next_staging_{1};
   std::atomic<uint64_t> deletes_{0};  // how many files of chunks were removed
   std::atomic<uint32_t> verification_clock_s_{0};
@@ -308,6 +315,7 @@ class ChunkStore {
   uint64_t chunks_device_ ABSL_GUARDED_BY(mu_) = 0;
   Refusals refusals_ ABSL_GUARDED_BY(mu_);
   ChunkIndex index_ ABSL_GUARDED_BY(mu_);
+  std::vector<ChunkHandle> writing_before_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_set<ChunkHandle> writing_ ABSL_GUARDED_BY(mu_);   // not in index_
   absl::flat_hash_set<ChunkHandle> deleting_ ABSL_GUARDED_BY(mu_);  // still in index_
   uint64_t reserved_bytes_ ABSL_GUARDED_BY(mu_) = 0;

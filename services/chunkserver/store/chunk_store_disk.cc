@@ -252,9 +252,19 @@ absl::Status ChunkStore::TryWriting() {
   // A full disk is no broken disk, nor is one that nobody can ask.
   if (status.ok() || absl::IsResourceExhausted(status) || absl::IsUnavailable(status)) {
     healthy_.store(true);
+    failed_probes_.store(0);
     return absl::OkStatus();
   }
+  ++failed_probes_;
   return status;
+}
+
+bool ChunkStore::HasSlowWrite() {
+  absl::MutexLock lock(&mu_);
+  bool slow = false;
+  for (const ChunkHandle handle : writing_before_) slow |= writing_.contains(handle);
+  writing_before_.assign(writing_.begin(), writing_.end());
+  return slow;
 }
 
 absl::Status ChunkStore::CheckChunksFolder() {

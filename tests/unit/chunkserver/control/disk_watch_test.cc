@@ -141,6 +141,18 @@ TEST_F(DiskWatchTest, ADiskThatDoesNotAnswerHasFailedUntilItDoes) {
   EXPECT_EQ(Health(), v1::SERVER_HEALTH_OK);
 }
 
+TEST_F(DiskWatchTest, WritingIsProbedOnlyWhileAWriteIsSlow) {
+  int probes = 0;
+  fs_.SetObserver([&](const std::string& what) { probes += what.ends_with("staging/probe"); });
+  world_.RunFor(absl::Seconds(10));
+  EXPECT_EQ(probes, 0);
+  ASSERT_OK_AND_ASSIGN(const auto writer, store_->StartWrite(Handle(1000), 0));
+  world_.RunFor(absl::Seconds(10));
+  EXPECT_GT(probes, 0);
+  EXPECT_EQ(Health(), v1::SERVER_HEALTH_OK) << "a slow client is no fault of the disk";
+  fs_.SetObserver(nullptr);
+}
+
 class FirstScanTest : public HeartbeaterFixture {};
 
 TEST_F(FirstScanTest, IsAFailedDiskWhenItDoesNotGetOn) {
