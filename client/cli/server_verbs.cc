@@ -15,6 +15,7 @@
 #include "client/cli/server_names.h"
 #include "client/cli/text_output.h"
 #include "client/cli/verbs.h"
+#include "client/disk_states.h"
 #include "client/redundancy.h"
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
@@ -255,7 +256,11 @@ absl::Status RunServersRemove(Command& command) {
         std::any_of(status.servers->begin(), status.servers->end(), [&](const auto& other) {
           return other.server_id() == server.server_id() && other.liveness() != v1::LIVENESS_DEAD;
         });
-    const std::string against = WhyNotRemove(name, check, lives);
+    const std::vector<DiskState> disks = DiskStates(status);
+    const bool failed = std::any_of(disks.begin(), disks.end(), [&](const DiskState& disk) {
+      return disk.server_id == server.server_id() && disk.lost();
+    });
+    const std::string against = WhyNotRemove(name, check, lives && !failed);
     if (!against.empty() && !command.options.force) {
       return absl::FailedPreconditionError(against);
     }

@@ -287,7 +287,7 @@ absl::Status DiskSet::MakeWitness(size_t disk, uint64_t epoch_found) {
 }
 
 absl::Status DiskGone() {
-  return absl::DataLossError("its files are gone: it was unmounted, moved or emptied");
+  return absl::DataLossError("its files cannot be reached: it is unmounted, emptied or broken");
 }
 
 }  // namespace ballast::mirror

@@ -68,9 +68,11 @@ void Mirror::Maintain(const Goal& goal) {
   const bool damaged = verified_ == false;
   if (!damaged || refresh) verified_.reset();
   if (damaged) Verify();  // a snapshot replaces the damaged files
-  if (refresh) copy_bytes_ = MeasureCopy(*timed_, disks_.path(disks_.members().front()));
   AdmitDisks();
   Probe();
+  if (refresh || NextStep(goal).has_value()) {
+    copy_bytes_ = MeasureCopy(*timed_, disks_.path(disks_.members().front()));
+  }
   // The bound ends a round in which free space keeps changing the plan.
   for (size_t steps = 0; steps < 2 * disks_.size() && !stop_ && disks_.Commit().ok(); ++steps) {
     const std::optional<Step> step = NextStep(goal);

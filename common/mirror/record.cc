@@ -20,8 +20,8 @@ constexpr absl::string_view kRecordMagic = "BLSTMIRR";
 constexpr uint32_t kRecordVersion = 1;
 constexpr size_t kBodyBytesMax = kSlotBytes - kRecordMagic.size() - 8;
 
-absl::StatusOr<Record> ReadSlot(File& file, size_t slot) {
-  std::string bytes(kSlotBytes, '\0');
+absl::StatusOr<Record> ReadSlot(File& file, size_t slot, std::string& bytes) {
+  bytes.resize(kSlotBytes);
   RETURN_IF_ERROR(file.ReadAt(slot * kSlotBytes, bytes.size(), bytes.data()).status());
   return DecodeRecord(bytes);
 }
@@ -108,8 +108,13 @@ absl::StatusOr<Record> DecodeRecord(absl::string_view slot) {
 absl::StatusOr<StoredRecord> ReadRecord(FileSystem& fs, const std::string& disk) {
   const std::string path = JoinPath(disk, kRecordName);
   ASSIGN_OR_RETURN(const auto file, fs.Open(path, OpenMode::kRead));
-  absl::StatusOr<Record> first = ReadSlot(*file, 0);
-  absl::StatusOr<Record> second = ReadSlot(*file, 1);
+  std::string bytes[2];
+  absl::StatusOr<Record> first = ReadSlot(*file, 0, bytes[0]);
+  absl::StatusOr<Record> second = ReadSlot(*file, 1, bytes[1]);
+  // Equal records in unequal slots: the padding is damaged.
+  if (first.ok() && first == second && bytes[0] != bytes[1]) {
+    return StoredRecord{*std::move(first), 1};
+  }
   if (first.ok()) return StoredRecord{*std::move(first), second.ok() ? -1 : 1};
   if (second.ok() && !absl::IsUnimplemented(first.status())) {
     return StoredRecord{*std::move(second), 0};

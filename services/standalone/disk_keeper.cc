@@ -13,6 +13,10 @@ namespace {
 
 constexpr absl::Duration kTickInterval = absl::Seconds(1);
 constexpr uint64_t kTicksPerScrub = 3600;
+constexpr uint32_t kFailedProbesMax = 6;  // three heartbeat intervals
+constexpr uint64_t kTicksPerWriteCheck = 10;
+// By then the copies of a stopped server no longer count, even at the longest heartbeat interval.
+constexpr uint64_t kTicksUntilDead = 240;
 
 v1::ServerState StateOf(const v1::Registry& registry, const SurveyedDisk& disk) {
   const v1::RegisteredServer* const server = FindServer(registry, disk);
@@ -93,9 +97,9 @@ void DiskKeeper::OnFailure(size_t index, const absl::Status& status) {
   survey_.disks[index].problem = status;
 }
 
-void DiskKeeper::StartMaintenance(ShardctlClient& controller) {
+void DiskKeeper::StartMaintenance(client::Client& client) {
   maintenance_ = MakeThreadExecutor("disks");
-  Tick(controller);
+  Tick(client);
 }
 
 void DiskKeeper::StopMaintenance() {
@@ -134,15 +138,44 @@ void DiskKeeper::RefreshRegistry(ShardctlClient& controller) {
   if (response->has_registry()) survey_.registry = response->registry();
 }
 
-void DiskKeeper::Tick(ShardctlClient& controller) {
-  RefreshRegistry(controller);
-  LogChanges();
+void DiskKeeper::Tick(client::Client& client) {
+  RefreshRegistry(client.controller());
+  ReportChanges();
   mirror_.Maintain(MirrorGoal());
-  LogChanges();
+  ReportChanges();
+  FailUnwritableDisk(client);
   StopServersIf(/*only_failed=*/true);
   if (++ticks_ % kTicksPerScrub == 0) mirror_.Scrub();
   absl::MutexLock lock(&mu_);
-  if (!stopping_) maintenance_->RunAfter(kTickInterval, [this, &controller] { Tick(controller); });
+  if (!stopping_) maintenance_->RunAfter(kTickInterval, [this, &client] { Tick(client); });
+}
+
+// The master counts the copies on a disk that can be read but not written, and so repairs nothing.
+// Its server is stopped if the other disks can replace it and it holds no last copy.
+void DiskKeeper::FailUnwritableDisk(client::Client& client) {
+  if (ticks_ < next_write_check_) return;
+  next_write_check_ = ticks_ + kTicksPerWriteCheck;
+  std::optional<size_t> unwritable;
+  std::string server_id;
+  {
+    absl::ReaderMutexLock lock(&mu_);
+    uint32_t writable = 0;
+    for (size_t i = 0; i < running_.size(); ++i) {
+      if (running_[i].server == nullptr) continue;
+      const chunkserver::ChunkStore& store = running_[i].server->store();
+      if (store.serving() && store.healthy()) ++writable;
+      if (store.serving() && store.failed_probes() >= kFailedProbesMax) unwritable = i;
+    }
+    if (!unwritable.has_value() || writable < survey_.registry.settings().default_replicas())
+      return;
+    server_id = survey_.disks[*unwritable].server_id;
+  }
+  const client::RetryLimits limits = {.total = kTickInterval};
+  const auto cost = client.maintenance().CheckRemoval(server_id, {nullptr, limits});
+  if (cost.ok() && cost->chunks_lost() == 0 && cost->shards_unsettled() == 0) {
+    OnFailure(*unwritable, absl::DataLossError("it does not accept writes"));
+    next_write_check_ = ticks_ + kTicksUntilDead;
+  }
 }
 
 mirror::Goal DiskKeeper::MirrorGoal() const {
@@ -160,11 +193,17 @@ mirror::Goal DiskKeeper::MirrorGoal() const {
   return goal;
 }
 
-void DiskKeeper::LogChanges() {
+void DiskKeeper::ReportChanges() {
   for (const NodeDisk& disk : Describe().disks) {
     if (std::exchange(logged_problems_[disk.path], disk.problem) == disk.problem) continue;
     if (!disk.problem.empty()) {
       LogError("ballastd.disk_failed", {{"disk", disk.path}, {"error", disk.problem}});
+      absl::ReaderMutexLock lock(&mu_);
+      for (const Running& one : running_) {
+        if (one.server != nullptr && one.server->identity().server_id() == disk.server_id) {
+          one.server->store().Suspect();  // new chunks go elsewhere
+        }
+      }
     } else if (!disk.server_id.empty()) {
       LogWarning("ballastd.disk_recovered", {{"disk", disk.path}});
     }

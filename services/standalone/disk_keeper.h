@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
+#include "client/client.h"
 #include "common/env/executor.h"
 #include "common/mirror/mirror.h"
 #include "common/rpc/shardctl_client.h"
@@ -37,7 +38,7 @@ class DiskKeeper {
   // taken or no disk works.
   absl::Status StartServers(const Cluster& cluster, ShardctlClient& controller);
   // Brings the metadata to its disks, then keeps doing so in the background until StopMaintenance.
-  void StartMaintenance(ShardctlClient& controller);
+  void StartMaintenance(client::Client& client);
   void StopMaintenance();
   void StopServers();
 
@@ -54,10 +55,11 @@ class DiskKeeper {
                            const v1::Registry& registry);
   void OnFailure(size_t index, const absl::Status& status);
   void RefreshRegistry(ShardctlClient& controller);
-  void Tick(ShardctlClient& controller);
+  void Tick(client::Client& client);
   void StopServersIf(bool only_failed);
   mirror::Goal MirrorGoal() const;
-  void LogChanges();
+  void ReportChanges();
+  void FailUnwritableDisk(client::Client& client);
 
   FileSystem& fs_;
   mirror::Mirror& mirror_;
@@ -69,6 +71,7 @@ class DiskKeeper {
   std::map<std::string, std::string> logged_problems_;
   uint64_t config_version_ = 0;
   uint64_t ticks_ = 0;
+  uint64_t next_write_check_ = 0;
   std::unique_ptr<Executor> maintenance_;
 };
 

@@ -167,11 +167,7 @@ class Surveyor {
   // An empty mount point looks like a new disk; using it would fill the file system below.
   void CompareMount(SurveyedDisk& disk) {
     const auto before = mounts_.find(disk.path);
-    const v1::RegisteredServer* const server = FindServer(survey_.registry, disk);
-    if (disk.content == Content::kUsed || before == mounts_.end() ||
-        (server != nullptr && server->state() == v1::SERVER_STATE_REMOVED)) {
-      return;
-    }
+    if (disk.content == Content::kUsed || before == mounts_.end()) return;
     const bool absent = disk.content == Content::kAbsent;
     const std::string mount = mirror::MountPointOf(fs_, absent ? ParentPath(disk.path) : disk.path);
     if (mount.size() < before->second.size()) {

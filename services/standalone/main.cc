@@ -72,7 +72,9 @@ std::string Greeting(const Store& store, const Options& options, int port,
   if (!key.note.empty()) {
     absl::StrAppend(&text, "note         ", key.note, "\n");
   }
-  for (const std::string& note : options.notes) {
+  std::vector<std::string> notes = options.notes;
+  notes.insert(notes.end(), store.notes().begin(), store.notes().end());
+  for (const std::string& note : notes) {
     absl::StrAppend(&text, "note         ", PrintableText(note), "\n");
   }
   absl::StrAppend(&text, DataLines(store), "\n");

@@ -69,6 +69,21 @@ absl::StatusOr<std::unique_ptr<mirror::Mirror>> OpenMirror(FileSystem& fs, const
   return mirror;
 }
 
+std::vector<std::string> NotesOn(const Survey& survey, uint32_t replicas) {
+  if (!survey.first_disk.empty()) return {"created a new, empty store"};
+  std::vector<std::string> notes;
+  for (const SurveyedDisk& disk : survey.disks) {
+    if (!disk.problem.ok()) {
+      notes.push_back(absl::StrCat(disk.path, " is not used: ", disk.problem.message()));
+    } else if (disk.content != SurveyedDisk::Content::kUsed) {
+      notes.push_back(
+          absl::StrCat(disk.path, " was empty and is treated as a new disk",
+                       replicas == 1 ? "; --replicas 2 gives objects a second copy" : ""));
+    }
+  }
+  return notes;
+}
+
 uint32_t ReplicasAtFirst(size_t disks) {
   return static_cast<uint32_t>(std::min<size_t>(disks, kReplicasAtFirstMax));
 }
@@ -116,8 +131,9 @@ absl::StatusOr<std::unique_ptr<Store>> Store::Start(FileSystem& fs, const StoreO
       {store->shardctl_->identity().cluster_id, store->address_, store->controllers_}, controller));
   RETURN_IF_ERROR(store->ApplySettings(options.replicas, replicas_at_first));
   RETURN_IF_ERROR(store->JoinMasters());
-  store->keeper_->StartMaintenance(controller);
+  store->keeper_->StartMaintenance(*store->client_);
   store->AwaitDisks();
+  store->notes_ = NotesOn(survey, store->replicas_);
   return store;
 }
 
@@ -151,7 +167,12 @@ absl::Status Store::StartMetadata(const std::string& address, const OnFailure& o
       const std::string master_address,
       MoveLoneMember(fs, master.folder, "master", address.empty() ? "" : PortBehind(address, 1)));
   shardctl.listen = ListenAddress(address_);
-  ASSIGN_OR_RETURN(shardctl_, shardctl::Server::Start(fs, shardctl, on_failure));
+  auto started = shardctl::Server::Start(fs, shardctl, on_failure);
+  if (absl::IsUnavailable(started.status())) {
+    return absl::UnavailableError(
+        absl::StrCat(started.status().message(), "; choose another with --cluster-address"));
+  }
+  ASSIGN_OR_RETURN(shardctl_, std::move(started));
   for (const auto& [node, controller] : shardctl_->identity().Addresses()) {
     controllers_.push_back(controller);
   }

@@ -56,6 +56,8 @@ class Store {
   const std::vector<std::string>& controllers() const { return controllers_; }
   size_t disks() const { return WorkingServers().size(); }
   uint32_t replicas() const { return replicas_; }  // of objects that name no number
+  // What this start did with the disks, for the operator.
+  const std::vector<std::string>& notes() const { return notes_; }
   // What the store survives now. Waits a few seconds at most for the disks to report.
   client::Redundancy AwaitRedundancy() const;
 
@@ -73,6 +75,7 @@ class Store {
 
   std::string address_;  // of the shard controller here
   std::vector<std::string> controllers_;
+  std::vector<std::string> notes_;
   uint32_t replicas_ = 0;
   std::unique_ptr<mirror::Mirror> mirror_;
   std::unique_ptr<DiskKeeper> keeper_;

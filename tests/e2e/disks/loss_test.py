@@ -144,6 +144,17 @@ class LossTest(DiskCase):
         self.assertIn(f"; {target} has failed", self.run_on("--degraded", "link", "other"))
         self.assert_files(self.client)
 
+    def test_the_copies_on_a_disk_that_refuses_writes_are_rebuilt(self):
+        first, _, third = self.create(self.paths(3), "--replicas", "2")
+        staging = first / "chunkserver/staging"
+        staging.rmdir()
+        staging.touch()
+        for number in range(40):
+            self.put(str(number), os.urandom(10_000))
+        self.await_failed(first)
+        self.await_status(lambda status: status["directory_losses"] == 1)
+        self.assert_suffice(third)
+
     def test_relative_paths_are_tracked_and_a_refused_start_has_no_effect(self):
         self.create(["r1", "r2"])
         self.stop()

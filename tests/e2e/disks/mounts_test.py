@@ -36,6 +36,10 @@ class MountsTest(DiskCase):
         self.stop()
         self.assertIn(f"{self.first} was a disk of this store", self.refusal(*self.disks))
         self.assertIn(f"{self.first} has failed", self.run_on("--degraded", *self.disks))
+        self.call("ballast", "servers", "remove", self.first)
+        self.await_status(lambda status: "has failed" not in status["summary"])
+        self.stop()
+        self.assertIn(f"{self.first} is not used", self.run_on("--degraded", *self.disks))
         self.stop()
         self.assertEqual(os.listdir(self.first), [])
         self.mount(self.first)
@@ -77,6 +81,7 @@ class MountsTest(DiskCase):
         self.put("late")
         (self.first / "filler").unlink()
         self.await_healthy()
+        self.assertEqual(self.log.read_text().count("mirror.copy_discarded"), 1)
         self.assert_suffice(self.first)
         self.assertEqual(self.get("late"), b"value")
 
