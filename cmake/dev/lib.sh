@@ -19,7 +19,7 @@ packages() { grep -hv '^#' "${@:-cmake/dev/packages.txt}"; }
 
 # Names of the programs that users run, as the CMake lists declare them; benchmarks are not among them.
 programs() {
-  sed -n 's/^ *ballast_binary(\([a-z0-9]*\)[ )].*/\1/p' {client,gateway,services/*}/CMakeLists.txt
+  sed -n 's/^ *ballast_binary(\([a-z0-9]*\)[ )].*/\1/p' {client,gateway/*,node,services/*}/CMakeLists.txt
 }
 
 # Runs apt-get as root, with sudo if need be.

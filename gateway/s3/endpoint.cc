@@ -13,13 +13,13 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/error.h"
-#include "gateway/s3/call.h"
-#include "gateway/s3/cors.h"
-#include "gateway/s3/errors.h"
+#include "gateway/s3/api/call.h"
+#include "gateway/s3/api/rights.h"
 #include "gateway/s3/health.h"
 #include "gateway/s3/lifecycle.h"
-#include "gateway/s3/rights.h"
-#include "gateway/s3/xml.h"
+#include "gateway/s3/model/cors.h"
+#include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/xml.h"
 
 namespace ballast::s3 {
 namespace {

@@ -2,23 +2,13 @@
 #pragma once
 
 #include <memory>
-#include <string>
-#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "client/client.h"
-#include "gateway/s3/http/server.h"
+#include "gateway/s3/api/options.h"
 
 namespace ballast::s3 {
-
-struct EndpointOptions {
-  ServerOptions http;
-  std::vector<std::string> domains;  // of buckets as host names: bucket.DOMAIN; lower case
-  bool allow_v2 = false;             // signatures of old tools
-  std::string region = "us-east-1";  // what GetBucketLocation tells
-  uint32_t replicas = 0;             // of what is stored; 0: the cluster's default
-};
 
 // Makes the options of a client those that an endpoint wants: a request outlives a change of leader and a lost
 // chunk server, but is not held for longer than its sender waits; and many go on side by side, each with little

@@ -12,7 +12,7 @@
 #include "common/base/steady_time.h"
 #include "gateway/s3/http/request.h"
 #include "gateway/s3/http/response.h"
-#include "gateway/s3/http/target.h"
+#include "gateway/s3/model/target.h"
 
 namespace ballast::s3 {
 

@@ -8,7 +8,7 @@
 #include "common/env/clock.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
-#include "gateway/s3/errors.h"
+#include "gateway/s3/model/errors.h"
 
 namespace ballast::s3 {
 namespace {

@@ -7,8 +7,8 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "client/client.h"
-#include "gateway/s3/buckets.h"
-#include "gateway/s3/lifecycle_rules.h"
+#include "gateway/s3/model/buckets.h"
+#include "gateway/s3/model/lifecycle_rules.h"
 
 namespace ballast::s3 {
 

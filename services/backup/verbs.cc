@@ -14,9 +14,9 @@
 #include "client/cli/command.h"
 #include "client/grpc_master_api.h"
 #include "common/base/status_macros.h"
+#include "common/cli/disk_arguments.h"
 #include "common/env/clock.h"
 #include "services/backup/report_output.h"
-#include "services/standalone/disk_arguments.h"
 
 namespace ballast::backup {
 namespace {
@@ -51,7 +51,7 @@ absl::Status RunBackup(client::Command& command) {
 
 absl::StatusOr<std::vector<std::string>> ResolveDisks(const std::vector<std::string>& arguments) {
   const auto exists = [](const std::string& path) { return ::access(path.c_str(), F_OK) == 0; };
-  ASSIGN_OR_RETURN(const auto expanded, standalone::ExpandDisks(arguments, exists));
+  ASSIGN_OR_RETURN(const auto expanded, ExpandDisks(arguments, exists));
   std::vector<std::string> disks;
   for (const std::string& argument : expanded) {
     std::error_code error;

@@ -9,11 +9,11 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
-#include "gateway/s3/http/authenticator.h"
-#include "gateway/s3/http/form_upload.h"
-#include "gateway/s3/http/payload.h"
+#include "gateway/s3/auth/authenticator.h"
+#include "gateway/s3/body/form_upload.h"
+#include "gateway/s3/body/payload.h"
 #include "gateway/s3/http/s3_error.h"
-#include "gateway/s3/http/target.h"
+#include "gateway/s3/model/target.h"
 #include "tests/unit/gateway/s3/wire_request.h"
 
 namespace ballast::s3 {

@@ -4,9 +4,9 @@
 #include <cstdint>
 
 #include "common/base/check.h"
-#include "gateway/s3/cors.h"
-#include "gateway/s3/lifecycle_rules.h"
-#include "gateway/s3/xml.h"
+#include "gateway/s3/model/cors.h"
+#include "gateway/s3/model/lifecycle_rules.h"
+#include "gateway/s3/model/xml.h"
 
 namespace ballast::s3 {
 namespace {

@@ -18,8 +18,10 @@ ANY = r""
 
 # Rooms of services/master, lowest first; `leader/`, which drives them, comes after them.
 MASTER_ROOMS = ("metadata", "fleet", "maintenance")
+# Directories of gateway/s3, lowest first.
+S3_LAYERS = ("http", "model", "auth", "body", "api")
 # The gateway's messages but for what waits and reads; what its clusters only remember or translate.
-GATEWAY_PURE = (r"gateway/(json/(?!dispatcher|message_queue|standard_streams)|"
+GATEWAY_PURE = (r"gateway/json/(protocol/(?!dispatcher|message_queue|standard_streams)|"
                 r"embedded/(adopted_chunks|config_history|reported_usage|shard_owners)|"
                 r"remote/(cluster_views|replica_lists|server_id))")
 # What only decides.
@@ -37,11 +39,11 @@ ONLY_IN = [
     (r"^raft(/|\.h$)", r"common/raft/craft_shim|tests/.*craft"),
     (r"^spdlog/", r"common/base/log\.cc"),
     (r"^isa-l", r"common/base/crc32c?\.cc"),
-    (r"^(boost|openssl)/", r"gateway/s3/http/|tests/"),
+    (r"^(boost|openssl)/", r"gateway/s3/(http|auth|body)/|tests/"),
     (r"^pugixml", r"gateway/s3/"),
-    (r"^xxhash\.h$", r"common/routing/"),
+    (r"^xxhash\.h$", r"common/routing/|gateway/s3/body/checksum\.cc"),
     (r"^(grpc|grpcpp)/|\.grpc\.pb\.h$",
-     rf"(?!{PURE})(common/rpc/|common/raft/|services/|client/|gateway/|bench/|tests/|cmake/)"),
+     rf"(?!{PURE})(common/rpc/|common/raft/|services/|client/|gateway/|node/|bench/|tests/|cmake/)"),
 ]
 
 RULES = [
@@ -71,25 +73,29 @@ RULES = [
     *[(rf"services/{s}/", [r"common/", MESSAGES, STUBS, rf"services/{s}/"]) for s in SERVICES],
     (r"services/backup/", [r"common/", r"client/", r"services/", MESSAGES]),
     (r"client/cli/main\.cc", [r"common/", r"client/", r"services/backup/verbs\.h"]),
-    (r"services/standalone/",
-     [r"common/", r"client/", r"services/", MESSAGES, r"gateway/s3/\w+\.h"]),
+    (r"node/",
+     [r"common/", r"client/", r"services/", MESSAGES, r"node/", r"gateway/s3/\w+\.h", r"gateway/s3/model/"]),
     (GATEWAY_PURE,
-     [BASE, TYPES, ROUTING, MESSAGES, GATEWAY_PURE, r"gateway/(cluster_backend|cut_text)\.h"]),
+     [BASE, TYPES, ROUTING, MESSAGES, GATEWAY_PURE, r"gateway/json/(cluster_backend|cut_text)\.h"]),
     (r"gateway/s3/http/", [BASE, ENV, r"gateway/s3/http/"]),
-    (r"gateway/json/", [BASE, TYPES, ENV, r"gateway/json/", r"gateway/\w+\.h"]),
-    (r"gateway/remote/",
-     [r"common/", r"client/", MESSAGES, STUBS, r"gateway/remote/", r"gateway/\w+\.h"]),
-    (r"gateway/embedded/",
-     [r"common/", r"client/", r"services/", MESSAGES, STUBS, r"gateway/(embedded|remote)/",
-      r"gateway/\w+\.h"]),
-    (r"gateway/", [r"common/", r"client/", r"services/", MESSAGES, STUBS, r"gateway/"]),
+    *[(rf"gateway/s3/{layer}/",
+       [r"common/", r"client/", MESSAGES, *[rf"gateway/s3/{below}/" for below in S3_LAYERS[:index + 1]]])
+      for index, layer in enumerate(S3_LAYERS)],
+    (r"gateway/s3/", [r"common/", r"client/", MESSAGES, r"gateway/s3/"]),
+    (r"gateway/json/protocol/", [BASE, TYPES, ENV, r"gateway/json/protocol/", r"gateway/json/\w+\.h"]),
+    (r"gateway/json/remote/",
+     [r"common/", r"client/", MESSAGES, STUBS, r"gateway/json/remote/", r"gateway/json/\w+\.h"]),
+    (r"gateway/json/embedded/",
+     [r"common/", r"client/", r"services/", MESSAGES, STUBS, r"gateway/json/(embedded|remote)/",
+      r"gateway/json/\w+\.h"]),
+    (r"gateway/json/", [r"common/", r"client/", r"services/", MESSAGES, STUBS, r"gateway/json/"]),
     (r"client/", [r"common/", MESSAGES, STUBS, r"client/"]),
     (r"cmake/precompiled/", [MESSAGES, STUBS]),
     (r"examples/", [ANY]),
     (r"bench/", [ANY]),
     (r"tests/", [ANY]),
 ]
-OWN = re.compile(r"^(common|services|client|gateway|protos|bench|tests|examples)/")
+OWN = re.compile(r"^(common|services|client|gateway|node|protos|bench|tests|examples)/")
 
 
 def violations(path, include_list):

@@ -7,7 +7,7 @@ import re
 from source_tree import CODE, code_only
 
 LINES_MAX = 600
-LINES_MAX_OF_SERVERS = 500  # services/, gateway/
+LINES_MAX_OF_SERVERS = 500  # services/, gateway/, node/
 LONG_FILES = {}  # path: reason
 
 SPDX = "SPDX-License-Identifier: Apache-2.0"
@@ -53,7 +53,7 @@ def spdx(path, text):
 
 def length(path, text):
     lines = text.count("\n")
-    limit = LINES_MAX_OF_SERVERS if path.startswith(("services/", "gateway/")) else LINES_MAX
+    limit = LINES_MAX_OF_SERVERS if path.startswith(("services/", "gateway/", "node/")) else LINES_MAX
     if lines <= limit or path in LONG_FILES:
         return []
     return [f"{path}: {lines} lines; the limit is {limit}"]

@@ -6,7 +6,6 @@ add_subdirectory(backup)
 add_subdirectory(client)
 add_subdirectory(support)
 add_subdirectory(gateway)
-add_subdirectory(standalone)
 add_subdirectory(upgrade)
 
 # Under sanitizers, optimising these takes longer than all their tests do without it.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The replica group behind set_config and config_update: a real master, asked what it has applied.
-#include "gateway/embedded/config_group.h"
+#include "gateway/json/embedded/config_group.h"
 
 #include <memory>
 #include <utility>
@@ -11,8 +11,8 @@
 #include "common/base/status_macros.h"
 #include "common/routing/shard_router.h"
 #include "common/types/limits.h"
-#include "gateway/embedded/scratch_folder.h"
-#include "gateway/embedded/unsynced_file_system.h"
+#include "gateway/json/embedded/scratch_folder.h"
+#include "gateway/json/embedded/unsynced_file_system.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/support/status_matchers.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/embedded/shard_owners.h"
+#include "gateway/json/embedded/shard_owners.h"
 
 #include <vector>
 

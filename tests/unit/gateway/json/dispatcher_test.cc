@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/json/dispatcher.h"
+#include "gateway/json/protocol/dispatcher.h"
 
 #include <string>
 #include <vector>

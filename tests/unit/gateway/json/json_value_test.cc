@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/json/json_value.h"
+#include "gateway/json/protocol/json_value.h"
 
 #include <string>
 #include <utility>

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/remote/replica_lists.h"
+#include "gateway/json/remote/replica_lists.h"
 
 #include <vector>
 
 #include "common/base/uuid.h"
-#include "gateway/remote/server_id.h"
+#include "gateway/json/remote/server_id.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 

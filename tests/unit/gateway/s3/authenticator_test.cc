@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The expected signatures are those of AWS's documentation, or were made with Python's hmac.
-#include "gateway/s3/http/authenticator.h"
+#include "gateway/s3/auth/authenticator.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/s3/http/form_upload.h"
+#include "gateway/s3/body/form_upload.h"
 
 #include <gtest/gtest.h>
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/s3/object_facts.h"
+#include "gateway/s3/model/object_facts.h"
 
 #include <numeric>
 
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
-#include "gateway/s3/cors.h"
-#include "gateway/s3/errors.h"
 #include "gateway/s3/lifecycle.h"
+#include "gateway/s3/model/cors.h"
+#include "gateway/s3/model/errors.h"
 #include "gtest/gtest.h"
 
 namespace ballast::s3 {

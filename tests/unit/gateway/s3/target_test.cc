@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "gateway/s3/http/target.h"
+#include "gateway/s3/model/target.h"
 
 #include <gtest/gtest.h>
 

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "gateway/s3/http/server.h"
+
+namespace ballast::s3 {
+
+struct EndpointOptions {
+  ServerOptions http;
+  std::vector<std::string> domains;  // of buckets as host names: bucket.DOMAIN; lower case
+  bool allow_v2 = false;             // signatures of old tools
+  std::string region = "us-east-1";  // what GetBucketLocation tells
+  uint32_t replicas = 0;             // of what is stored; 0: the cluster's default
+};
+
+}  // namespace ballast::s3

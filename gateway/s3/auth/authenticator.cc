@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/auth/authenticator.h"
+
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
+#include "gateway/s3/auth/digest.h"
+#include "gateway/s3/auth/signature_v2.h"
+#include "gateway/s3/auth/signature_v4.h"
+#include "gateway/s3/http/s3_error.h"
+#include "gateway/s3/model/target.h"
+
+namespace ballast::s3 {
+namespace {
+
+constexpr size_t kKeysMax = 1024;
+
+absl::string_view ValueOf(absl::Span<const FormField> fields, absl::string_view name) {
+  for (const FormField& field : fields) {
+    if (field.name == name) {
+      return field.value;
+    }
+  }
+  return "";
+}
+
+}  // namespace
+
+Authenticator::Authenticator(AuthenticatorOptions options, SecretOfKey secret_of_key)
+    : options_(std::move(options)), secret_of_key_(std::move(secret_of_key)) {}
+
+absl::StatusOr<Caller> Authenticator::Authenticate(const Request& request, absl::Time now) {
+  const absl::string_view authorization = request.Get("authorization");
+  if (absl::StartsWith(authorization, "AWS ")) {
+    ASSIGN_OR_RETURN(const SignatureV2 claimed, ParseHeaderV2(request));
+    return AuthenticateV2(request, claimed, now);
+  }
+  if (!authorization.empty()) {
+    ASSIGN_OR_RETURN(const SignatureV4 claimed, ParseHeaderV4(request));
+    RETURN_IF_ERROR(CheckSkew(claimed.signed_at, now));
+    ASSIGN_OR_RETURN(std::string key, SigningKey(claimed.credential));
+    RETURN_IF_ERROR(VerifyV4(request, claimed, key));
+    return Caller{
+        claimed.credential.access_key_id, claimed.credential.region,
+        ChunkSigning{std::move(key), claimed.time, claimed.credential.Scope(), claimed.signature}};
+  }
+  if (absl::StrContains(request.target, "X-Amz-Algorithm=")) {
+    ASSIGN_OR_RETURN(const Query query, ParseQuery(SplitTarget(request.target).query));
+    ASSIGN_OR_RETURN(const SignatureV4 claimed, ParseQueryV4(request, query));
+    if (claimed.signed_at > now + options_.skew_max) {
+      return MakeError(kAccessDenied, "the presigned URL is not valid yet");
+    }
+    if (now > claimed.signed_at + claimed.valid_for) {
+      return MakeError(kAccessDenied, "the presigned URL has expired");
+    }
+    ASSIGN_OR_RETURN(const std::string key, SigningKey(claimed.credential));
+    RETURN_IF_ERROR(VerifyV4(request, claimed, key));
+    return Caller{claimed.credential.access_key_id, claimed.credential.region, std::nullopt};
+  }
+  if (absl::StrContains(request.target, "AWSAccessKeyId=")) {
+    ASSIGN_OR_RETURN(const Query query, ParseQuery(SplitTarget(request.target).query));
+    ASSIGN_OR_RETURN(const SignatureV2 claimed, ParseQueryV2(query));
+    return AuthenticateV2(request, claimed, now);
+  }
+  return Caller{};
+}
+
+absl::StatusOr<Caller> Authenticator::AuthenticateV2(const Request& request,
+                                                     const SignatureV2& claimed, absl::Time now) {
+  if (!options_.allow_v2) {
+    return MakeError(kAccessDenied, "signatures of version 2 are not accepted here; use version 4");
+  }
+  if (!claimed.presigned) {
+    RETURN_IF_ERROR(CheckSkew(claimed.time, now));
+  } else if (now > claimed.time) {
+    return MakeError(kAccessDenied, "the presigned URL has expired");
+  }
+  ASSIGN_OR_RETURN(const std::string secret, Secret(claimed.access_key_id));
+  ASSIGN_OR_RETURN(const Query query, ParseQuery(SplitTarget(request.target).query));
+  RETURN_IF_ERROR(VerifyV2(request, query, options_.domains, claimed, secret));
+  return Caller{claimed.access_key_id, "", std::nullopt};
+}
+
+absl::StatusOr<FormCaller> Authenticator::AuthenticateForm(absl::Span<const FormField> fields,
+                                                           absl::string_view bucket,
+                                                           absl::Time now) {
+  const absl::string_view encoded = ValueOf(fields, "policy");
+  if (encoded.empty()) {
+    return FormCaller{};
+  }
+  FormCaller caller;
+  if (const auto signature = ValueOf(fields, "x-amz-signature"); !signature.empty()) {
+    ASSIGN_OR_RETURN(const CredentialV4 credential,
+                     ParseCredentialV4(ValueOf(fields, "x-amz-credential")));
+    ASSIGN_OR_RETURN(const std::string key, SigningKey(credential));
+    if (!EqualSecrets(absl::BytesToHexString(HmacSha256(key, encoded)), signature)) {
+      return MakeError(kSignatureDoesNotMatch, "the policy was not signed with this key's secret");
+    }
+    caller.caller = {credential.access_key_id, credential.region, std::nullopt};
+  } else {
+    if (!options_.allow_v2) {
+      return MakeError(kAccessDenied, "the policy has no signature of version 4");
+    }
+    const std::string access_key_id(ValueOf(fields, "awsaccesskeyid"));
+    ASSIGN_OR_RETURN(const std::string secret, Secret(access_key_id));
+    if (!EqualSecrets(absl::Base64Escape(HmacSha1(secret, encoded)),
+                      ValueOf(fields, "signature"))) {
+      return MakeError(kSignatureDoesNotMatch, "the policy was not signed with this key's secret");
+    }
+    caller.caller = {access_key_id, "", std::nullopt};
+  }
+  std::string json;
+  if (!absl::Base64Unescape(encoded, &json)) {
+    return MakeError(kInvalidPolicy, "the policy is not in base64");
+  }
+  ASSIGN_OR_RETURN(const PostPolicy policy, PostPolicy::Parse(json));
+  RETURN_IF_ERROR(policy.Check(fields, bucket, now));
+  caller.file_bytes_min = policy.file_bytes_min();
+  caller.file_bytes_max = policy.file_bytes_max();
+  return caller;
+}
+
+absl::Status Authenticator::CheckSkew(absl::Time signed_at, absl::Time now) const {
+  if (signed_at > now + options_.skew_max || signed_at < now - options_.skew_max) {
+    return MakeError(kRequestTimeTooSkewed, absl::StrCat("the clocks differ too much; here it is ",
+                                                         absl::FormatTime(now)));
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::string> Authenticator::Secret(const std::string& access_key_id) const {
+  std::optional<std::string> secret = secret_of_key_(access_key_id);
+  if (!secret.has_value()) {
+    return MakeError(kInvalidAccessKeyId, "there is no such access key");
+  }
+  return *std::move(secret);
+}
+
+absl::StatusOr<std::string> Authenticator::SigningKey(const CredentialV4& credential) {
+  ASSIGN_OR_RETURN(const std::string secret, Secret(credential.access_key_id));
+  const std::string scope = absl::StrCat(credential.access_key_id, "/", credential.Scope());
+  {
+    absl::ReaderMutexLock lock(&mu_);
+    const auto found = keys_.find(scope);
+    if (found != keys_.end() && found->second.secret == secret) {
+      return found->second.key;
+    }
+  }
+  const std::string key = DeriveKeyV4(secret, credential);
+  absl::MutexLock lock(&mu_);
+  if (keys_.size() >= kKeysMax) {
+    keys_.clear();
+  }
+  keys_[scope] = {secret, key};
+  return key;
+}
+
+}  // namespace ballast::s3

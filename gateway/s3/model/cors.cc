@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/model/cors.h"
+
+#include <algorithm>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "gateway/s3/model/xml.h"
+
+namespace ballast::s3 {
+namespace {
+
+// A pattern has at most one star.
+bool Fits(absl::string_view pattern, absl::string_view text) {
+  const size_t star = pattern.find('*');
+  if (star == absl::string_view::npos) return absl::EqualsIgnoreCase(pattern, text);
+  return text.size() + 1 >= pattern.size() &&
+         absl::StartsWithIgnoreCase(text, pattern.substr(0, star)) &&
+         absl::EndsWithIgnoreCase(text, pattern.substr(star + 1));
+}
+
+std::vector<std::string> TextsOf(pugi::xml_node rule, const char* name) {
+  std::vector<std::string> texts;
+  for (const pugi::xml_node one : rule.children(name)) texts.emplace_back(one.text().get());
+  return texts;
+}
+
+bool AnyFits(const std::vector<std::string>& patterns, absl::string_view text) {
+  return std::any_of(patterns.begin(), patterns.end(),
+                     [&](const std::string& pattern) { return Fits(pattern, text); });
+}
+
+}  // namespace
+
+std::vector<std::pair<std::string, std::string>> CorsHeaders(absl::string_view rules,
+                                                             absl::string_view origin,
+                                                             absl::string_view method,
+                                                             absl::string_view wanted_headers) {
+  pugi::xml_document document;
+  const auto root = ParseRoot(document, rules, "CORSConfiguration");
+  if (!root.ok() || origin.empty()) return {};
+  const std::vector<absl::string_view> headers =
+      absl::StrSplit(wanted_headers, absl::ByAnyChar(", "), absl::SkipEmpty());
+  for (const pugi::xml_node rule : root->children("CORSRule")) {
+    const std::vector<std::string> methods = TextsOf(rule, "AllowedMethod");
+    const std::vector<std::string> allowed = TextsOf(rule, "AllowedHeader");
+    const std::vector<std::string> origins = TextsOf(rule, "AllowedOrigin");
+    if (!AnyFits(origins, origin) || !AnyFits(methods, method) ||
+        !std::all_of(headers.begin(), headers.end(),
+                     [&](absl::string_view header) { return AnyFits(allowed, header); })) {
+      continue;
+    }
+    const bool all = std::find(origins.begin(), origins.end(), "*") != origins.end();
+    std::vector<std::pair<std::string, std::string>> answer = {
+        {"Access-Control-Allow-Origin", all ? "*" : std::string(origin)},
+        {"Access-Control-Allow-Methods", absl::StrJoin(methods, ", ")},
+        {"Vary", "Origin"}};
+    if (!headers.empty()) {
+      answer.emplace_back("Access-Control-Allow-Headers", absl::StrJoin(headers, ", "));
+    }
+    if (const auto exposed = TextsOf(rule, "ExposeHeader"); !exposed.empty()) {
+      answer.emplace_back("Access-Control-Expose-Headers", absl::StrJoin(exposed, ", "));
+    }
+    if (const std::string age = TextOf(rule, "MaxAgeSeconds"); !age.empty()) {
+      answer.emplace_back("Access-Control-Max-Age", age);
+    }
+    return answer;
+  }
+  return {};
+}
+
+}  // namespace ballast::s3

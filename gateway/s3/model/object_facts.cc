@@ -1,0 +1,263 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/model/object_facts.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "common/base/byte_units.h"
+#include "common/types/limits.h"
+#include "gateway/s3/model/errors.h"
+
+namespace ballast::s3 {
+namespace {
+
+constexpr absl::string_view kStoredHeaders[] = {
+    "cache-control",    "content-disposition",
+    "content-encoding", "content-language",
+    "content-type",     "expires",
+    kTaggingName,       "x-amz-website-redirect-location",
+};
+constexpr absl::string_view kMetaPrefix = "x-amz-meta-";
+
+// Checksums, ETag and sizes of parts take the rest of what an object can hold.
+constexpr size_t kGivenMetadataBytesMax = kUserMetadataBytesMax - KiB(2);
+constexpr size_t kPartSizesBytesMax = KiB(1);
+
+std::string Derived(uint64_t identity, uint32_t crc32c, uint64_t size, absl::string_view parts) {
+  return absl::StrCat(absl::Hex(identity, absl::kZeroPad16), absl::Hex(crc32c, absl::kZeroPad8),
+                      absl::Hex(static_cast<uint32_t>(size), absl::kZeroPad8), "-",
+                      parts.empty() ? "1" : parts);
+}
+
+std::optional<absl::Time> ParseHttpDate(absl::string_view text) {
+  absl::Time time;
+  std::string error;
+  return absl::ParseTime("%a, %d %b %Y %H:%M:%S GMT", text, &time, &error) ? std::optional(time)
+                                                                           : std::nullopt;
+}
+
+}  // namespace
+
+bool IsStoredHeader(absl::string_view name) {
+  return absl::StartsWith(name, kMetaPrefix) ||
+         std::find(std::begin(kStoredHeaders), std::end(kStoredHeaders), name) !=
+             std::end(kStoredHeaders);
+}
+
+absl::StatusOr<client::MetadataPairs> MetadataOf(const Request& request) {
+  client::MetadataPairs metadata;
+  size_t bytes = 0;
+  for (const HeaderField& field : request.headers) {
+    if (!IsStoredHeader(field.name)) continue;
+    std::string value(field.value);
+    if (field.name == "content-encoding") {  // its own framing is no property of the object
+      std::vector<absl::string_view> codings = absl::StrSplit(field.value, ',');
+      codings.erase(std::remove_if(codings.begin(), codings.end(),
+                                   [](absl::string_view c) {
+                                     return absl::StripAsciiWhitespace(c) == "aws-chunked";
+                                   }),
+                    codings.end());
+      value = absl::StrJoin(codings, ",");
+    }
+    if (!value.empty()) {
+      bytes += field.name.size() + value.size();
+      metadata.emplace_back(std::string(field.name), std::move(value));
+    }
+  }
+  if (bytes > kGivenMetadataBytesMax) {
+    return MakeError(kMetadataTooLarge, absl::StrCat("metadata have at most ",
+                                                     kGivenMetadataBytesMax, " bytes in all"));
+  }
+  return metadata;
+}
+
+std::string EtagOf(const v1::ObjectInfo& object) {
+  const absl::string_view known = MetadataOf(object, kEtagName);
+  return !known.empty() ? std::string(known)
+                        : Derived(object.generation(), object.crc32c(), object.size_bytes(),
+                                  MetadataOf(object, kPartsName));
+}
+
+std::string EtagOf(const v1::PartInfo& part) {
+  const absl::string_view known = MetadataOf(part, kEtagName);
+  return !known.empty() ? std::string(known)
+                        : Derived(part.part_id(), part.crc32c(), part.size_bytes(), "");
+}
+
+std::string Quoted(absl::string_view etag) { return absl::StrCat("\"", etag, "\""); }
+
+std::string HttpDate(uint64_t unix_ms) {
+  return absl::FormatTime("%a, %d %b %Y %H:%M:%S GMT",
+                          absl::FromUnixMillis(static_cast<int64_t>(unix_ms)), absl::UTCTimeZone());
+}
+
+std::string XmlDate(uint64_t unix_ms) {
+  // Not by FormatTime, which took a tenth of a list's time.
+  const absl::CivilSecond time = absl::CivilSecond(1970) + static_cast<int64_t>(unix_ms / 1000);
+  const auto two = [](int number) { return absl::Dec(number, absl::kZeroPad2); };
+  return absl::StrCat(time.year(), "-", two(time.month()), "-", two(time.day()), "T",
+                      two(time.hour()), ":", two(time.minute()), ":", two(time.second()), ".",
+                      absl::Dec(unix_ms % 1000, absl::kZeroPad3), "Z");
+}
+
+void DescribeObject(const v1::ObjectInfo& object, bool checksums,
+                    absl::Span<const absl::string_view> replaced, Response& response) {
+  const auto is_replaced = [&](absl::string_view name) {
+    return std::find(replaced.begin(), replaced.end(), name) != replaced.end();
+  };
+  response.AddHeader("ETag", Quoted(EtagOf(object)));
+  response.AddHeader("Last-Modified", HttpDate(object.modified_unix_ms()));
+  response.AddHeader("Accept-Ranges", "bytes");
+  bool has_type = is_replaced("content-type");
+  for (const v1::UserMetadata& entry : object.metadata()) {
+    if (entry.name() == kTaggingName) {
+      const auto count = 1 + std::count(entry.value().begin(), entry.value().end(), '&');
+      response.AddHeader("x-amz-tagging-count", absl::StrCat(count));
+    } else if (absl::StartsWith(entry.name(), "x-amz-checksum-")) {
+      if (checksums) response.AddHeader(entry.name(), entry.value());
+    } else if (entry.name() != kEtagName && entry.name() != kPartsName &&
+               entry.name() != kPartSizesName && entry.name() != kUploadName) {
+      has_type |= entry.name() == "content-type";
+      if (is_replaced(entry.name())) continue;
+      response.AddHeader(entry.name(), entry.value());
+    }
+  }
+  if (!has_type) {
+    response.AddHeader("Content-Type", "binary/octet-stream");
+  }
+}
+
+absl::Status CheckVersion(absl::string_view id) {
+  return id.empty() || id == "null"
+             ? absl::OkStatus()
+             : MakeError(kNoSuchVersion, "there are no versions of objects here");
+}
+
+bool NamesEtag(absl::string_view list, absl::string_view etag) {
+  for (absl::string_view one : absl::StrSplit(list, ',')) {
+    one = absl::StripAsciiWhitespace(one);
+    absl::ConsumePrefix(&one, "W/");
+    if (one == "*" || one == etag || one == Quoted(etag)) {
+      return true;
+    }
+  }
+  return false;
+}
+
+absl::Status CheckConditions(const Request& request, const v1::ObjectInfo& object, bool is_read,
+                             absl::string_view prefix) {
+  const auto header = [&](absl::string_view name) {
+    return request.Get(absl::StrCat(prefix, name));
+  };
+  const std::string etag = EtagOf(object);
+  // Dates have whole seconds.
+  const absl::Time modified =
+      absl::FromUnixSeconds(static_cast<int64_t>(object.modified_unix_ms() / 1000));
+  const absl::Status not_so = MakeError(kPreconditionFailed, "a condition does not hold");
+  const absl::Status unchanged =
+      is_read ? MakeError(kNotModified, "the object is the one that the client has") : not_so;
+  if (const absl::string_view match = header("if-match"); !match.empty()) {
+    if (!NamesEtag(match, etag)) return not_so;
+  } else if (const auto since = ParseHttpDate(header("if-unmodified-since"));
+             since.has_value() && modified > *since) {
+    return not_so;
+  }
+  if (const absl::string_view none = header("if-none-match"); !none.empty()) {
+    if (NamesEtag(none, etag)) return unchanged;
+  } else if (const auto since = ParseHttpDate(header("if-modified-since"));
+             since.has_value() && modified <= *since) {
+    return unchanged;
+  }
+  return absl::OkStatus();
+}
+
+bool MatchesIfRange(absl::string_view header, const v1::ObjectInfo& object) {
+  return header.empty() || header == Quoted(EtagOf(object)) ||
+         header == HttpDate(object.modified_unix_ms());
+}
+
+absl::StatusOr<std::optional<client::ByteRange>> ParseRange(absl::string_view header,
+                                                            uint64_t size) {
+  if (!absl::ConsumePrefix(&header, "bytes=") || absl::StrContains(header, ',')) {
+    return std::nullopt;
+  }
+  const std::vector<absl::string_view> ends = absl::StrSplit(header, '-');
+  uint64_t first = 0;
+  uint64_t last = 0;
+  const bool has_first = ends.size() == 2 && absl::SimpleAtoi(ends[0], &first);
+  const bool has_last = ends.size() == 2 && absl::SimpleAtoi(ends[1], &last);
+  if (ends.size() != 2 || (!has_first && (!ends[0].empty() || !has_last)) ||
+      (!has_last && !ends[1].empty()) || (has_first && has_last && last < first)) {
+    return std::nullopt;
+  }
+  if (!has_first) {  // the last so many bytes
+    if (last == 0 || size == 0) {
+      return MakeError(kInvalidRange, "the range has no byte");
+    }
+    const uint64_t length = std::min(last, size);
+    return client::ByteRange{.offset_bytes = size - length, .length_bytes = length};
+  }
+  if (first >= size) {
+    return MakeError(kInvalidRange, absl::StrCat("the object has ", size, " bytes"));
+  }
+  return client::ByteRange{
+      .offset_bytes = first,
+      .length_bytes = (has_last ? std::min(last, size - 1) : size - 1) - first + 1};
+}
+
+std::string PartSizes(absl::Span<const uint64_t> sizes) {
+  std::string text;
+  for (size_t first = 0, next = 0; first < sizes.size(); first = next) {
+    while (next < sizes.size() && sizes[next] == sizes[first]) ++next;
+    absl::StrAppend(&text, first == 0 ? "" : ",", sizes[first]);
+    if (next - first > 1) absl::StrAppend(&text, "*", next - first);
+  }
+  return text.size() <= kPartSizesBytesMax ? text : "";
+}
+
+absl::StatusOr<std::optional<client::ByteRange>> PartRange(const v1::ObjectInfo& object,
+                                                           absl::string_view number) {
+  uint64_t wanted = 0;
+  if (!absl::SimpleAtoi(number, &wanted) || wanted == 0) {
+    return MakeError(kInvalidArgument, "partNumber must be a number from 1");
+  }
+  const absl::Status not_there = MakeError(kInvalidPartNumber, "the object has fewer parts");
+  if (MetadataOf(object, kPartsName).empty()) {
+    return wanted == 1 ? absl::StatusOr<std::optional<client::ByteRange>>(std::nullopt) : not_there;
+  }
+  const absl::string_view sizes = MetadataOf(object, kPartSizesName);
+  if (sizes.empty()) {
+    return MakeError(kNotImplemented, "the sizes of this object's parts are not known");
+  }
+  uint64_t before = 0;
+  // Any client of the cluster can write metadata, so they may not fit the object.
+  const absl::Status unfit =
+      MakeError(kNotImplemented, "the sizes of this object's parts are wrong");
+  for (const absl::string_view run : absl::StrSplit(sizes, ',')) {
+    const std::pair<absl::string_view, absl::string_view> pair = absl::StrSplit(run, '*');
+    uint64_t size = 0;
+    uint64_t count = 1;
+    if (!absl::SimpleAtoi(pair.first, &size) ||
+        (!pair.second.empty() && !absl::SimpleAtoi(pair.second, &count)) ||
+        (size > 0 && count > (object.size_bytes() - before) / size)) {
+      return unfit;
+    }
+    if (wanted <= count) {
+      before += (wanted - 1) * size;
+      if (object.size_bytes() == 0) return std::nullopt;
+      if (size == 0) return MakeError(kInvalidRange, "the part has no byte");
+      return client::ByteRange{.offset_bytes = before, .length_bytes = size};
+    }
+    wanted -= count;
+    before += count * size;
+  }
+  return not_there;
+}
+
+}  // namespace ballast::s3

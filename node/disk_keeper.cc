@@ -1,0 +1,256 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/disk_keeper.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/log.h"
+#include "common/base/status_macros.h"
+#include "node/addresses.h"
+
+namespace ballast::standalone {
+namespace {
+
+constexpr absl::Duration kTickInterval = absl::Seconds(1);
+constexpr uint64_t kTicksPerScrub = 3600;
+constexpr uint32_t kFailedProbesMax = 6;  // three heartbeat intervals
+constexpr uint64_t kTicksPerWriteCheck = 10;
+// By then the copies of a stopped server no longer count, even at the longest heartbeat interval.
+constexpr uint64_t kTicksUntilDead = 240;
+
+v1::ServerState StateOf(const v1::Registry& registry, const SurveyedDisk& disk) {
+  const v1::RegisteredServer* const server = FindServer(registry, disk);
+  return server == nullptr ? v1::SERVER_STATE_ACTIVE : server->state();
+}
+
+}  // namespace
+
+DiskKeeper::DiskKeeper(FileSystem& fs, Survey survey, mirror::Mirror& mirror)
+    : fs_(fs), mirror_(mirror), survey_(std::move(survey)), running_(survey_.disks.size()) {
+  for (size_t i = 0; i < running_.size(); ++i) {
+    running_[i].device = fs.Space(survey_.disks[i].path).value_or(SpaceInfo()).device;
+  }
+}
+
+DiskKeeper::~DiskKeeper() {
+  StopMaintenance();
+  StopServers();
+}
+
+absl::Status DiskKeeper::StartServers(const Cluster& cluster, ShardctlClient& controller) {
+  ASSIGN_OR_RETURN(const v1::WatchResponse known, controller.Watch(v1::WatchRequest()));
+  absl::ReleasableMutexLock lock(&mu_);
+  survey_.registry = known.registry();
+  RETURN_IF_ERROR(CheckRequiredDisks(survey_));
+  const std::vector<SurveyedDisk> disks = survey_.disks;
+  lock.Release();
+  absl::Status first_failure;
+  bool any_works = false;
+  for (size_t i = 0; i < disks.size(); ++i) {
+    absl::Status started = disks[i].problem;
+    if (started.ok()) started = StartServer(i, disks[i], cluster, known.registry());
+    any_works |= started.ok();
+    if (started.ok()) continue;
+    absl::Status named(started.code(), absl::StrCat(disks[i].path, ": ", started.message()));
+    if (absl::IsUnavailable(started) || absl::IsInvalidArgument(started)) return named;
+    first_failure.Update(named);
+    OnFailure(i, started);
+  }
+  return any_works ? absl::OkStatus() : first_failure;
+}
+
+absl::Status DiskKeeper::StartServer(size_t index, const SurveyedDisk& disk, const Cluster& cluster,
+                                     const v1::Registry& registry) {
+  chunkserver::Options options;
+  options.folder = JoinPath(disk.path, "chunkserver");
+  options.cluster_id = cluster.id;
+  options.shardctl = cluster.controllers;
+  options.advertise = PortBehind(cluster.address, 2 + index);
+  options.listen = ListenAddress(options.advertise);
+  options.name = disk.path;
+  ASSIGN_OR_RETURN(const bool formatted, fs_.Exists(JoinPath(options.folder, "identity")));
+  const v1::RegisteredServer* const known = FindServer(registry, disk);
+  if (!formatted) {
+    RETURN_IF_ERROR(chunkserver::Format(fs_, options).status());
+  } else if (known != nullptr && known->state() == v1::SERVER_STATE_REMOVED) {
+    LogWarning("ballastd.disk_removed",
+               {{"disk", disk.path}, {"remedy", "leave it out, or empty it to use it again"}});
+    return absl::OkStatus();
+  } else if (known != nullptr && known->name() == disk.path &&
+             known->boot_epoch() > disk.boot_epoch) {
+    // An older image of this disk. Its chunks are still valid, and the master repairs what it lacks.
+    ASSIGN_OR_RETURN(const auto identity, chunkserver::ServerIdentity::Open(fs_, options.folder));
+    RETURN_IF_ERROR(identity->RaiseBootEpoch(known->boot_epoch()));
+  }
+  ASSIGN_OR_RETURN(auto server, chunkserver::Server::Start(
+                                    fs_, options, [this, index](const absl::Status& status) {
+                                      OnFailure(index, status);
+                                    }));
+  absl::MutexLock lock(&mu_);
+  survey_.disks[index].server_id = server->identity().server_id();
+  running_[index].server = std::move(server);
+  return absl::OkStatus();
+}
+
+void DiskKeeper::OnFailure(size_t index, const absl::Status& status) {
+  absl::MutexLock lock(&mu_);
+  survey_.disks[index].problem = status;
+}
+
+void DiskKeeper::StartMaintenance(client::Client& client) {
+  maintenance_ = MakeThreadExecutor("disks");
+  Tick(client);
+}
+
+void DiskKeeper::StopMaintenance() {
+  {
+    absl::MutexLock lock(&mu_);
+    stopping_ = true;
+  }
+  mirror_.Interrupt();
+  maintenance_.reset();
+}
+
+void DiskKeeper::StopServers() { StopServersIf(/*only_failed=*/false); }
+
+void DiskKeeper::StopServersIf(bool only_failed) {
+  std::vector<std::unique_ptr<chunkserver::Server>> stopped;  // after the lock is released
+  absl::MutexLock lock(&mu_);
+  for (size_t i = 0; i < running_.size(); ++i) {
+    if (!only_failed || !survey_.disks[i].problem.ok()) {
+      stopped.push_back(std::move(running_[i].server));
+    }
+  }
+}
+
+// While no controller responds, the last known registry holds.
+void DiskKeeper::RefreshRegistry(ShardctlClient& controller) {
+  v1::WatchRequest request;
+  request.set_after_config_version(config_version_);
+  {
+    absl::MutexLock lock(&mu_);
+    request.set_registry_version(survey_.registry.version());
+  }
+  const absl::StatusOr<v1::WatchResponse> response = controller.Watch(request, 2 * kTickInterval);
+  if (!response.ok()) return;
+  config_version_ = response->config_version();
+  absl::MutexLock lock(&mu_);
+  if (response->has_registry()) survey_.registry = response->registry();
+}
+
+void DiskKeeper::Tick(client::Client& client) {
+  RefreshRegistry(client.controller());
+  ReportChanges();
+  mirror_.Maintain(MirrorGoal());
+  ReportChanges();
+  FailUnwritableDisk(client);
+  StopServersIf(/*only_failed=*/true);
+  if (++ticks_ % kTicksPerScrub == 0) mirror_.Scrub();
+  absl::MutexLock lock(&mu_);
+  if (!stopping_) maintenance_->RunAfter(kTickInterval, [this, &client] { Tick(client); });
+}
+
+// The master counts the copies on a disk that can be read but not written, and so repairs nothing.
+// Its server is stopped if the other disks can replace it and it holds no last copy.
+void DiskKeeper::FailUnwritableDisk(client::Client& client) {
+  if (ticks_ < next_write_check_) return;
+  next_write_check_ = ticks_ + kTicksPerWriteCheck;
+  std::optional<size_t> unwritable;
+  std::string server_id;
+  {
+    absl::ReaderMutexLock lock(&mu_);
+    uint32_t writable = 0;
+    for (size_t i = 0; i < running_.size(); ++i) {
+      if (running_[i].server == nullptr) continue;
+      const chunkserver::ChunkStore& store = running_[i].server->store();
+      if (store.serving() && store.healthy()) ++writable;
+      if (store.serving() && store.failed_probes() >= kFailedProbesMax) unwritable = i;
+    }
+    if (!unwritable.has_value() || writable < survey_.registry.settings().default_replicas())
+      return;
+    server_id = survey_.disks[*unwritable].server_id;
+  }
+  const client::RetryLimits limits = {.total = kTickInterval};
+  const auto cost = client.maintenance().CheckRemoval(server_id, {nullptr, limits});
+  if (cost.ok() && cost->chunks_lost() == 0 && cost->shards_unsettled() == 0) {
+    OnFailure(*unwritable, absl::DataLossError("it does not accept writes"));
+    next_write_check_ = ticks_ + kTicksUntilDead;
+  }
+}
+
+mirror::Goal DiskKeeper::MirrorGoal() const {
+  absl::MutexLock lock(&mu_);
+  mirror::Goal goal;
+  goal.replicas = survey_.registry.settings().default_replicas();
+  for (const SurveyedDisk& disk : survey_.disks) {
+    const v1::ServerState state = StateOf(survey_.registry, disk);
+    if (state == v1::SERVER_STATE_REMOVED) {
+      goal.intents[disk.path] = mirror::Intent::kVacate;
+    } else if (state == v1::SERVER_STATE_DRAINING || !disk.problem.ok()) {
+      goal.intents[disk.path] = mirror::Intent::kAvoid;
+    }
+  }
+  return goal;
+}
+
+void DiskKeeper::ReportChanges() {
+  for (const NodeDisk& disk : Describe().disks) {
+    if (std::exchange(logged_problems_[disk.path], disk.problem) == disk.problem) continue;
+    if (!disk.problem.empty()) {
+      LogError("ballastd.disk_failed", {{"disk", disk.path}, {"error", disk.problem}});
+      absl::ReaderMutexLock lock(&mu_);
+      for (const Running& one : running_) {
+        if (one.server != nullptr && one.server->identity().server_id() == disk.server_id) {
+          one.server->store().Suspect();  // new chunks go elsewhere
+        }
+      }
+    } else if (!disk.server_id.empty()) {
+      LogWarning("ballastd.disk_recovered", {{"disk", disk.path}});
+    }
+  }
+}
+
+NodeStorage DiskKeeper::Describe() const {
+  const std::vector<mirror::DiskState> copies = mirror_.states();
+  absl::ReaderMutexLock lock(&mu_);
+  NodeStorage storage;
+  storage.metadata_copies_wanted = survey_.registry.settings().default_replicas();
+  for (size_t i = 0; i < running_.size(); ++i) {
+    const SurveyedDisk& surveyed = survey_.disks[i];
+    NodeDisk disk;
+    disk.path = surveyed.path;
+    disk.device = running_[i].device;
+    if (running_[i].server != nullptr) disk.server_id = surveyed.server_id;
+    absl::Status problem = surveyed.problem;
+    for (const mirror::DiskState& copy : copies) {
+      if (copy.path != disk.path) continue;
+      if (!mirror::IsShortage(copy.problem)) problem.Update(copy.problem);
+      if (copy.role == mirror::Role::kMember) disk.metadata = NodeDisk::Metadata::kCurrent;
+      if (copy.role == mirror::Role::kSyncing) disk.metadata = NodeDisk::Metadata::kSyncing;
+    }
+    const bool removed = StateOf(survey_.registry, surveyed) == v1::SERVER_STATE_REMOVED;
+    if (!removed) disk.problem = std::string(problem.message());
+    if (!removed || disk.metadata != NodeDisk::Metadata::kNone) storage.disks.push_back(disk);
+  }
+  for (const v1::ServerState state : {v1::SERVER_STATE_ACTIVE, v1::SERVER_STATE_DRAINING}) {
+    for (const std::string& path : MissingDisks(survey_, state)) {
+      if (survey_.Has(path)) continue;
+      NodeDisk& disk = storage.disks.emplace_back();
+      disk.path = path;
+      disk.problem = "it is missing";
+    }
+  }
+  return storage;
+}
+
+std::optional<LocalChunk> DiskKeeper::FindOpen(const std::string& server_id,
+                                               ChunkHandle handle) const {
+  absl::ReaderMutexLock lock(&mu_);
+  for (const Running& disk : running_) {
+    if (disk.server == nullptr) continue;
+    if (auto chunk = disk.server->FindOpen(server_id, handle)) return chunk;
+  }
+  return std::nullopt;
+}
+
+}  // namespace ballast::standalone

@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/synchronization/mutex.h"
+#include "client/client.h"
+#include "common/env/executor.h"
+#include "common/mirror/mirror.h"
+#include "common/rpc/shardctl_client.h"
+#include "common/types/node_storage.h"
+#include "node/disk_survey.h"
+#include "services/chunkserver/server.h"
+
+namespace ballast::standalone {
+
+// Runs a chunk server on each disk, keeps the metadata where the registry wants it, and knows which
+// disks have failed. The failure of a disk never ends the process.
+//
+// Thread-safe, except for Start and the Stop methods. The mirror outlives it.
+class DiskKeeper {
+ public:
+  struct Cluster {
+    std::string id;
+    std::string
+        address;  // of the local controller; chunk servers take the ports after the master's
+    std::vector<std::string> controllers;
+  };
+
+  DiskKeeper(FileSystem& fs, Survey survey, mirror::Mirror& mirror);
+  ~DiskKeeper();
+
+  // Formats new disks and starts the chunk servers. Fails if a required disk is missing, a port is
+  // taken or no disk works.
+  absl::Status StartServers(const Cluster& cluster, ShardctlClient& controller);
+  // Brings the metadata to its disks, then keeps doing so in the background until StopMaintenance.
+  void StartMaintenance(client::Client& client);
+  void StopMaintenance();
+  void StopServers();
+
+  NodeStorage Describe() const;
+  std::optional<LocalChunk> FindOpen(const std::string& server_id, ChunkHandle handle) const;
+
+ private:
+  struct Running {
+    std::unique_ptr<chunkserver::Server> server;
+    uint64_t device = 0;
+  };
+
+  absl::Status StartServer(size_t index, const SurveyedDisk& disk, const Cluster& cluster,
+                           const v1::Registry& registry);
+  void OnFailure(size_t index, const absl::Status& status);
+  void RefreshRegistry(ShardctlClient& controller);
+  void Tick(client::Client& client);
+  void StopServersIf(bool only_failed);
+  mirror::Goal MirrorGoal() const;
+  void ReportChanges();
+  void FailUnwritableDisk(client::Client& client);
+
+  FileSystem& fs_;
+  mirror::Mirror& mirror_;
+  mutable absl::Mutex mu_;
+  Survey survey_ ABSL_GUARDED_BY(mu_);                 // kept up to date
+  std::vector<Running> running_ ABSL_GUARDED_BY(mu_);  // parallel to survey_.disks
+  bool stopping_ ABSL_GUARDED_BY(mu_) = false;
+  // Used by Tick only.
+  std::map<std::string, std::string> logged_problems_;
+  uint64_t config_version_ = 0;
+  uint64_t ticks_ = 0;
+  uint64_t next_write_check_ = 0;
+  std::unique_ptr<Executor> maintenance_;
+};
+
+}  // namespace ballast::standalone

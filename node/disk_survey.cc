@@ -1,0 +1,246 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/disk_survey.h"
+
+#include <filesystem>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
+#include "common/mirror/copy_check.h"
+#include "common/mirror/layout.h"
+#include "common/mirror/record.h"
+#include "common/mirror/tree_copy.h"
+#include "common/raft/member_folder.h"
+#include "common/types/error.h"
+#include "node/addresses.h"
+#include "services/chunkserver/store/server_identity.h"
+#include "services/master/leader/registry_file.h"
+
+namespace ballast::standalone {
+namespace {
+
+using Content = SurveyedDisk::Content;
+
+absl::StatusOr<std::string> AbsolutePath(const std::string& directory) {
+  std::error_code error;
+  const std::filesystem::path absolute = std::filesystem::absolute(directory, error);
+  if (error || directory.empty()) {
+    return InvalidArgument(absl::StrCat("'", directory, "' is not a directory"));
+  }
+  // One component at a time: a link to a failed or unmounted disk must give the same path as before.
+  std::filesystem::path resolved;
+  for (const std::filesystem::path& name : absolute) {
+    resolved /= name;
+    const std::filesystem::path target = std::filesystem::read_symlink(resolved, error);
+    if (!error) resolved = resolved.parent_path() / target;
+    const std::filesystem::path canonical = std::filesystem::weakly_canonical(resolved, error);
+    resolved = error ? resolved.lexically_normal() : canonical;
+  }
+  std::string path = resolved.string();
+  if (path.size() > 1 && path.back() == '/') path.pop_back();
+  return path;
+}
+
+absl::Status DiskMissing(const std::string& path) {
+  return absl::FailedPreconditionError(
+      absl::StrCat(path,
+                   " was a disk of this store and is missing: mount it and name it, or give "
+                   "--degraded to start without it"));
+}
+
+class Surveyor {
+ public:
+  explicit Surveyor(FileSystem& fs) : fs_(fs) {}
+
+  absl::Status Add(const std::string& directory) {
+    ASSIGN_OR_RETURN(const std::string path, AbsolutePath(directory));
+    if (survey_.Has(path)) {
+      return InvalidArgument(absl::StrCat(path, " is given twice"));
+    }
+    SurveyedDisk& disk = survey_.disks.emplace_back();
+    disk.path = path;
+    const auto names = fs_.List(path);
+    if (absl::IsNotFound(names.status())) return absl::OkStatus();
+    disk.content = Content::kUsed;
+    disk.problem = names.status();
+    if (!names.ok()) return absl::OkStatus();
+    const auto has = [&](const char* name) { return absl::c_linear_search(*names, name); };
+    if (has("restoring")) {
+      return absl::FailedPreconditionError(
+          absl::StrCat("a restore to ", path, " was interrupted: run 'ballast restore' again"));
+    }
+    if (has("chunkserver") || has(mirror::kRecordName) ||
+        fs_.Exists(JoinPath(path, "shardctl/identity")).value_or(true)) {
+      store_exists_ = true;
+      return ReadDisk(disk);
+    }
+    disk.content = Content::kEmpty;
+    if (has("master")) begun_on_ = path;
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<Survey> Finish(bool degraded) {
+    for (SurveyedDisk& disk : survey_.disks) CompareMount(disk);
+    for (const std::string& path : MissingDisks(survey_, v1::SERVER_STATE_ACTIVE)) {
+      if (degraded) break;
+      // Opening the logs would make a missing copy stale, so that refusal cannot wait for them.
+      if (recorded_.empty() || holders_.contains(path) || survey_.Has(path))
+        return DiskMissing(path);
+      survey_.required.push_back(path);
+    }
+    if (!degraded) RETURN_IF_ERROR(CheckLoneSurvivor());
+    for (SurveyedDisk& disk : survey_.disks) {
+      if (disk.content == Content::kAbsent) disk.problem = mirror::EnsureDirectory(fs_, disk.path);
+      // An unusable directory that the store never had is more likely a mistake than a failure.
+      if (!(degraded && store_exists_) && !mounts_.contains(disk.path) &&
+          FindServer(survey_.registry, disk) == nullptr) {
+        RETURN_IF_ERROR(disk.problem);
+      }
+    }
+    if (!store_exists_) survey_.first_disk = begun_on_.empty() ? survey_.disks[0].path : begun_on_;
+    return std::move(survey_);
+  }
+
+ private:
+  absl::Status ReadDisk(SurveyedDisk& disk) {
+    const std::string chunks = JoinPath(disk.path, "chunkserver");
+    if (absl::IsFailedPrecondition(fs_.Lock(JoinPath(chunks, "lock")).status())) {
+      return absl::FailedPreconditionError(
+          absl::StrCat("another process is running on the folder ", chunks));
+    }
+    const chunkserver::ServerIdentity::Stored server =
+        chunkserver::ServerIdentity::Peek(fs_, chunks);
+    disk.server_id = server.server_id;
+    disk.boot_epoch = server.boot_epoch;
+    RETURN_IF_ERROR(CheckCluster(disk, server.cluster_id));
+
+    auto registry = master::ReadRegistryFile(fs_, JoinPath(disk.path, "master/registry"));
+    const bool newest = registry.ok() && registry->version() > survey_.registry.version();
+    if (newest) survey_.registry = *std::move(registry);
+    const auto member = ReadMemberIdentity(fs_, JoinPath(disk.path, "shardctl"));
+    if (absl::IsFailedPrecondition(member.status())) return member.status();
+    if (member.ok()) {
+      RETURN_IF_ERROR(CheckCluster(disk, member->cluster_id));
+      if (newest || survey_.host.empty()) survey_.host = HostOf(member->address());
+    }
+    if (const auto stored = mirror::ReadRecord(fs_, disk.path); stored.ok()) {
+      recorded_.insert(disk.path);
+      for (const mirror::Place& place : stored->record.places) {
+        if (place.holds_copy) holders_.insert(place.path);
+        if (newest || !mounts_.contains(place.path)) mounts_[place.path] = place.mount;
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status CheckCluster(const SurveyedDisk& disk, const std::string& cluster_id) {
+    if (cluster_id_.empty()) {
+      cluster_id_ = cluster_id;
+      cluster_disk_ = disk.path;
+    }
+    if (cluster_id.empty() || cluster_id == cluster_id_) return absl::OkStatus();
+    return absl::FailedPreconditionError(
+        absl::StrCat(disk.path, " belongs to another store than ", cluster_disk_));
+  }
+
+  // A single readable disk cannot know whether an unreadable one has continued without it.
+  absl::Status CheckLoneSurvivor() {
+    for (const SurveyedDisk& disk : survey_.disks) {
+      if (recorded_.size() != 1 || recorded_.contains(disk.path) || !holders_.contains(disk.path)) {
+        continue;
+      }
+      const auto found = mirror::InspectDisk(fs_, disk.path);
+      if (found.ok() && found->has_metadata && found->end.next_lsn == 0) {
+        return absl::FailedPreconditionError(
+            absl::StrCat("the metadata on ", disk.path,
+                         " cannot be read and may be newer than that on ", *recorded_.begin(),
+                         ": repair or replace the disk, or give --degraded to start without it"));
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  // An empty mount point looks like a new disk; using it would fill the file system below.
+  void CompareMount(SurveyedDisk& disk) {
+    const auto before = mounts_.find(disk.path);
+    if (disk.content == Content::kUsed || before == mounts_.end()) return;
+    const bool absent = disk.content == Content::kAbsent;
+    const std::string mount = mirror::MountPointOf(fs_, absent ? ParentPath(disk.path) : disk.path);
+    if (mount.size() < before->second.size()) {
+      disk.content = Content::kUnmounted;
+      disk.problem = absl::NotFoundError(absl::StrCat("nothing is mounted on ", before->second));
+    } else if (!absent) {
+      disk.content = Content::kReplacement;
+    }
+  }
+
+  FileSystem& fs_;
+  Survey survey_;
+  bool store_exists_ = false;
+  std::string begun_on_;  // by a first start that was interrupted
+  std::string cluster_id_;
+  std::string cluster_disk_;
+  std::set<std::string> recorded_;             // disks with a readable mirror record
+  std::set<std::string> holders_;              // of metadata, according to those
+  std::map<std::string, std::string> mounts_;  // by the disk's path, as recorded
+};
+
+}  // namespace
+
+bool Survey::Has(const std::string& path) const {
+  return absl::c_any_of(disks, [&](const SurveyedDisk& disk) { return disk.path == path; });
+}
+
+absl::Status CheckRequiredDisks(const Survey& survey) {
+  for (const std::string& path : MissingDisks(survey, v1::SERVER_STATE_ACTIVE)) {
+    if (absl::c_linear_search(survey.required, path)) return DiskMissing(path);
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<Survey> SurveyDisks(FileSystem& fs, const std::vector<std::string>& directories,
+                                   bool degraded) {
+  if (directories.empty()) return InvalidArgument("name at least one directory");
+  Surveyor surveyor(fs);
+  for (const std::string& directory : directories) RETURN_IF_ERROR(surveyor.Add(directory));
+  return surveyor.Finish(degraded);
+}
+
+std::vector<std::string> MissingDisks(const Survey& survey, v1::ServerState state) {
+  std::map<std::string, const v1::RegisteredServer*> newest;  // earlier ones were replaced
+  for (const v1::RegisteredServer& server : survey.registry.servers()) {
+    // Of the chunk servers on this machine, only ballastd's are named by a path.
+    if (absl::StartsWith(server.name(), "/") && HostOf(server.address()) == survey.host) {
+      newest[server.name()] = &server;
+    }
+  }
+  std::vector<std::string> missing;
+  for (const auto& [path, server] : newest) {
+    const auto stands_for_it = [server = server](const SurveyedDisk& disk) {
+      return disk.server_id == server->server_id() ||
+             (disk.path == server->name() &&
+              (disk.content == Content::kUsed || disk.content == Content::kReplacement));
+    };
+    if (server->state() == state && absl::c_none_of(survey.disks, stands_for_it)) {
+      missing.push_back(path);
+    }
+  }
+  return missing;
+}
+
+const v1::RegisteredServer* FindServer(const v1::Registry& registry, const SurveyedDisk& disk) {
+  const v1::RegisteredServer* found = nullptr;
+  for (const v1::RegisteredServer& server : registry.servers()) {
+    if (disk.server_id.empty() ? server.name() == disk.path
+                               : server.server_id() == disk.server_id) {
+      found = &server;
+    }
+  }
+  return found;
+}
+
+}  // namespace ballast::standalone

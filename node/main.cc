@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <iostream>
+#include <memory>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "common/base/log.h"
+#include "common/base/printable.h"
+#include "common/base/status_macros.h"
+#include "common/cli/descriptors.h"
+#include "common/cli/stop_signal.h"
+#include "common/env/file_system.h"
+#include "common/rpc/bulk_channel.h"
+#include "gateway/s3/endpoint.h"
+#include "node/disk_entries.h"
+#include "node/options.h"
+#include "node/provisioning.h"
+#include "node/store.h"
+
+// Read by jemalloc: threads keep the buffers of objects of a block or two.
+const char* malloc_conf = "tcache_max:131072";
+
+namespace ballast::standalone {
+namespace {
+
+constexpr absl::Duration kStopGrace = absl::Seconds(2);
+
+std::string Counted(size_t count, absl::string_view what, absl::string_view whats) {
+  return absl::StrCat(count, " ", count == 1 ? what : whats);
+}
+
+// A shell command that configures the AWS tools and SDKs.
+std::string ClientSetup(const std::string& url, const std::string& region,
+                        const ProvisionedKey& key) {
+  const bool complete = !key.generated_secret.empty();
+  return absl::StrCat("For an S3 client, paste this",
+                      complete         ? ""
+                      : key.id.empty() ? " and set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
+                                       : " and set AWS_SECRET_ACCESS_KEY",
+                      ":\n  export AWS_ENDPOINT_URL=", url, " AWS_DEFAULT_REGION=", region,
+                      key.id.empty() ? "" : " AWS_ACCESS_KEY_ID=", key.id,
+                      complete ? " AWS_SECRET_ACCESS_KEY=" : "", key.generated_secret, "\n\n");
+}
+
+// The configured number of copies is stated only when the store has them.
+std::string DataLines(const Store& store) {
+  const client::Redundancy redundancy = store.AwaitRedundancy();
+  std::string text = absl::StrCat("redundancy   ", redundancy.text, "\n");
+  if (redundancy.known && !redundancy.degraded && store.replicas() <= store.disks()) {
+    absl::StrAppend(&text, "default      ", Counted(store.replicas(), "copy", "copies"),
+                    " of each object, on ", Counted(store.disks(), "disk", "disks"),
+                    store.replicas() == 1 ? ": what a disk holds is lost with it" : "", "\n");
+  }
+  for (const std::string& warning : redundancy.warnings) {
+    absl::StrAppend(&text, "warning      ", warning, "\n");
+  }
+  return text;
+}
+
+// Scripts wait for the last line, the only one that contains "ballast status".
+std::string Greeting(const Store& store, const Options& options, int port,
+                     const ProvisionedKey& key) {
+  const std::string url = options.s3.Url(port);
+  std::string text = absl::StrCat("S3 endpoint  ", url, "\n");
+  if (!key.id.empty()) {
+    absl::StrAppend(&text, "access key   ", key.id, "\n");
+  }
+  if (!key.generated_secret.empty()) {
+    absl::StrAppend(&text, "secret key   ", key.generated_secret, "  (shown this once)\n");
+  }
+  if (!key.note.empty()) {
+    absl::StrAppend(&text, "note         ", key.note, "\n");
+  }
+  std::vector<std::string> notes = options.notes;
+  notes.insert(notes.end(), store.notes().begin(), store.notes().end());
+  for (const std::string& note : notes) {
+    absl::StrAppend(&text, "note         ", PrintableText(note), "\n");
+  }
+  absl::StrAppend(&text, DataLines(store), "\n");
+  const std::string cluster = absl::StrJoin(store.controllers(), ",");
+  absl::StrAppend(
+      &text, ClientSetup(url, options.s3.region, key),
+      "'ballast key create' adds an access key, 'ballast status' shows the store's health",
+      cluster == "127.0.0.1:7400" ? "" : absl::StrCat(", with BALLAST_CLUSTER=", cluster), ".\n");
+  return text;
+}
+
+absl::StatusOr<int> Run(const Options& options) {
+  ASSIGN_OR_RETURN(const s3::EndpointOptions s3, options.s3.ToOptions());
+  ASSIGN_OR_RETURN(const std::unique_ptr<Store> store,
+                   Store::Start(PosixFileSystem(), options.store, [](const absl::Status& status) {
+                     LogError("ballastd.failed", {{"error", status.message()}});
+                     RequestStop(1);
+                   }));
+  for (const std::string& disk : options.store.disks) {
+    MakeDiskPrivate(disk);
+  }
+  // Buckets and a supplied key exist before the first health check passes. A secret is generated
+  // only when nothing can fail before it is printed.
+  RETURN_IF_ERROR(ProvisionBuckets(store->client(), options.buckets));
+  const bool secret_supplied = !options.first_key.secret.empty();
+  ProvisionedKey key;
+  if (secret_supplied) {
+    ASSIGN_OR_RETURN(key, ProvisionKey(store->client(), options.first_key));
+  }
+  ASSIGN_OR_RETURN(const std::unique_ptr<s3::Endpoint> endpoint,
+                   s3::Endpoint::Start(s3, store->client()));
+  if (!secret_supplied) {
+    ASSIGN_OR_RETURN(key, ProvisionKey(store->client(), options.first_key));
+  }
+  std::cout << Greeting(*store, options, endpoint->port(), key) << std::flush;
+  const int exit_code = WaitForStop();
+  endpoint->Stop(kStopGrace);
+  return exit_code;
+}
+
+}  // namespace
+}  // namespace ballast::standalone
+
+int main(int argc, char** argv) {
+  const ballast::standalone::Options options = ballast::standalone::ParseOptionsOrExit(argc, argv);
+  ballast::SetLogLevel(options.verbose ? ballast::LogLevel::kInfo : ballast::LogLevel::kWarning);
+  ballast::BlockStopSignals();
+  ballast::AllowManyDescriptors();
+  ballast::TuneBulkMemory();
+  const absl::StatusOr<int> ended = ballast::standalone::Run(options);
+  if (ended.ok()) {
+    return *ended;
+  }
+  std::cerr << "ballastd: " << ballast::PrintableText(ended.status().message()) << "\n";
+  return absl::IsInvalidArgument(ended.status()) ? 2 : 1;
+}

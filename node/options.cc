@@ -1,0 +1,167 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/options.h"
+
+#include <unistd.h>
+
+#include <cstdlib>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "common/base/printable.h"
+#include "common/base/status_macros.h"
+#include "common/cli/command_line.h"
+#include "common/cli/descriptors.h"
+#include "common/cli/disk_arguments.h"
+#include "common/cli/text_file.h"
+#include "common/types/error.h"
+#include "node/disk_entries.h"
+
+namespace ballast::standalone {
+namespace {
+
+// No argument or variable can contain a NUL. An empty --listen must remain an error.
+constexpr absl::string_view kListenNotGiven("\0", 1);
+
+std::string Variable(const std::string& name) {
+  const char* const value = std::getenv(name.c_str());
+  return value == nullptr ? "" : value;
+}
+
+// Fills an empty `value` from the variable NAME, or from the file that NAME_FILE names.
+absl::Status FillFromVariable(const std::string& name, std::string& value) {
+  if (value.empty()) {
+    value = Variable(name);
+  }
+  const std::string path = Variable(name + "_FILE");
+  if (!value.empty() || path.empty()) {
+    return absl::OkStatus();
+  }
+  const absl::StatusOr<std::string> text = cli::ReadTextFile(path);
+  if (!text.ok()) {
+    return InvalidArgument(absl::StrCat(name, "_FILE: ", text.status().message()));
+  }
+  value = std::string(absl::StripAsciiWhitespace(*text));
+  return value.empty() ? InvalidArgument(name + "_FILE: the file is empty") : absl::OkStatus();
+}
+
+absl::Status ResolveKey(bool minio_form, client::AccessKey& key) {
+  RETURN_IF_ERROR(FillFromVariable("BALLASTD_ACCESS_KEY", key.id));
+  RETURN_IF_ERROR(FillFromVariable("BALLASTD_SECRET_KEY", key.secret));
+  client::AccessKey minio;
+  if (key.id.empty() || key.secret.empty()) {
+    RETURN_IF_ERROR(FillFromVariable("MINIO_ROOT_USER", minio.id));
+    RETURN_IF_ERROR(FillFromVariable("MINIO_ROOT_PASSWORD", minio.secret));
+    // Client programs use the older names too, so they count only after "server".
+    if (minio_form && minio.id.empty() && minio.secret.empty()) {
+      RETURN_IF_ERROR(FillFromVariable("MINIO_ACCESS_KEY", minio.id));
+      RETURN_IF_ERROR(FillFromVariable("MINIO_SECRET_KEY", minio.secret));
+    }
+  }
+  if (key.id.empty()) {
+    key.id = minio.id;
+  }
+  // One user's password must not replace the secret of another.
+  if (key.secret.empty() && (minio.id.empty() || minio.id == key.id)) {
+    key.secret = minio.secret;
+  }
+  return client::ValidateAccessKey(key);
+}
+
+absl::Status ResolveDisks(bool minio_form, std::vector<std::string>& disks) {
+  if (minio_form) {
+    disks.erase(disks.begin());
+  }
+  if (disks.empty()) {
+    disks = absl::StrSplit(Variable("MINIO_VOLUMES"), ' ', absl::SkipEmpty());
+  }
+  if (disks.empty()) {
+    return InvalidArgument(
+        "DISK is missing after 'server'; write ./server for a directory of that name");
+  }
+  ASSIGN_OR_RETURN(disks, ExpandDisks(disks, IsExistingDisk));
+  return absl::OkStatus();
+}
+
+std::vector<std::string> SplitBuckets(std::vector<std::string> lists) {
+  if (lists.empty()) {
+    lists.push_back(Variable("MINIO_DEFAULT_BUCKETS"));
+  }
+  std::vector<std::string> names;
+  for (const std::string& list : lists) {
+    for (const absl::string_view name :
+         absl::StrSplit(list, absl::ByAnyChar(",; \t\r\n"), absl::SkipEmpty())) {
+      names.emplace_back(name);
+    }
+  }
+  return names;
+}
+
+// Adds what MinIO's command line and environment mean to the parsed flags.
+absl::Status Resolve(Options& options) {
+  const bool minio_form = options.store.disks.front() == "server" && !IsExistingDisk("server");
+  RETURN_IF_ERROR(ResolveKey(minio_form, options.first_key));
+  RETURN_IF_ERROR(ResolveDisks(minio_form, options.store.disks));
+  options.buckets = SplitBuckets(options.buckets);
+  if (options.s3.listen == kListenNotGiven) {
+    const std::string address = minio_form ? Variable("MINIO_ADDRESS") : "";
+    options.s3.listen = address.empty() ? s3::EndpointFlags().listen : address;
+  }
+  for (const std::string& disk : options.store.disks) {
+    if (HasMinioData(disk)) {
+      options.notes.push_back(
+          disk + " holds MinIO data, which is not served; copy it over S3 (docs/s3.md)");
+    }
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+Options ParseOptionsOrExit(int argc, char** argv) {
+  Options options;
+  std::string console_address;
+  CommandLine command_line(
+      "ballastd", "A whole store with an S3 endpoint in one process, on one machine.", "BALLASTD");
+  FlagSet& flags = command_line.global();
+  flags
+      .Positionals("DISK", &options.store.disks,
+                   "A directory on each disk, formatted if new; disk{1...4} names four. In the "
+                   "config file: disks = [A, B]")
+      .Alias("disks")
+      .Environment("BALLASTD_DISKS");
+  options.s3.AddTo(flags);
+  options.s3.listen = std::string(kListenNotGiven);  // --help has its default by now
+  flags
+      .Address("--cluster-address", &options.store.address,
+               "HOST:PORT under which 'ballast' and other machines reach this one, the first of 2 "
+               "ports and one more a disk; by default as before, at first 127.0.0.1:7400")
+      .Uint("--replicas", &options.store.replicas,
+            "Copies of each object, 1 to 5; 0: as before, at first one on each disk, 3 at most")
+      .Bool("--degraded", &options.store.degraded,
+            "Start without disks that were there before; what they held is copied from the others")
+      .String("--access-key", &options.first_key.id,
+              "Access key, created if the store has none (default: MINIO_ROOT_USER, or generated)")
+      .Secret(
+          "--secret-key", &options.first_key.secret,
+          "Its secret, applied at every start (default: MINIO_ROOT_PASSWORD, or generated once)")
+      .Texts("--buckets", &options.buckets,
+             "Buckets to create if missing, separated by commas (default: MINIO_DEFAULT_BUCKETS)")
+      .String("--console-address", &console_address, "Accepted for MinIO's command line; no effect")
+      .Environment("")
+      .Bool("--verbose", &options.verbose, "Log what happens, not only what goes wrong")
+      .Footer(
+          "Example: ballastd /srv/disk1 /srv/disk2\n"
+          "MinIO's form works too: ballastd server --address :9000 /srv/disk{1...4}");
+  command_line.ParseOrExit(argc, argv);
+  if (const absl::Status status = Resolve(options); !status.ok()) {
+    WriteAll(STDERR_FILENO, absl::StrCat("ballastd: ", PrintableText(status.message()), "\n"));
+    std::exit(2);
+  }
+  if (!console_address.empty()) {
+    options.notes.emplace_back("--console-address has no effect: there is no web console");
+  }
+  return options;
+}
+
+}  // namespace ballast::standalone

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "client/access_keys.h"
+#include "gateway/s3/endpoint_flags.h"
+#include "node/store.h"
+
+namespace ballast::standalone {
+
+// What ballastd was told. Values are validated where they are used.
+struct Options {
+  StoreOptions store;
+  s3::EndpointFlags s3;
+  client::AccessKey first_key;  // created or updated at start; what is empty is generated
+  bool verbose = false;
+  std::vector<std::string> buckets;  // created if missing
+  std::vector<std::string> notes;    // for the operator, about options that have no effect
+};
+
+// Prints and exits where the command line asks for it or is wrong (exit code 2).
+Options ParseOptionsOrExit(int argc, char** argv);
+
+}  // namespace ballast::standalone

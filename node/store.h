@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "client/client.h"
+#include "client/redundancy.h"
+#include "common/env/file_system.h"
+#include "node/disk_keeper.h"
+#include "services/chunkserver/server.h"
+#include "services/master/server.h"
+#include "services/shardctl/server.h"
+
+namespace ballast::standalone {
+
+struct StoreOptions {
+  std::vector<std::string> disks;  // folders, at least one; made if their parents exist
+  // host:port of the shard controller; the master and the chunk servers take the ports behind it, and
+  // others reach all of them there. Empty: as it was; at first 127.0.0.1:7400.
+  std::string address;
+  uint32_t replicas = 0;  // 0: as it was; at first one on each disk, three at most
+  bool degraded = false;  // start without disks that were there before
+};
+
+// A whole cluster in one process: a shard controller, a master, a chunk server for each disk, and a client
+// of theirs. The folders are those of the separate programs, which can go on with them:
+//
+//   DISK/chunkserver on every disk; DISK/shardctl and DISK/master on several (common/mirror)
+//
+// A chunk server's name is its disk's path. Start order: shard controller, master, client, chunk servers;
+// stop order: the reverse.
+class Store {
+ public:
+  // Formats what is new, and returns when everything is in use. `on_failure` is called, on any thread, when
+  // every copy of the metadata has failed: the process should end.
+  //   INVALID_ARGUMENT      a folder that is given twice, an address that others cannot reach
+  //   FAILED_PRECONDITION   a disk that was there before is missing, a folder is another store's, or another
+  //                         process has it
+  //   UNAVAILABLE           a port is taken
+  //   whatever the servers say
+  static absl::StatusOr<std::unique_ptr<Store>> Start(
+      FileSystem& fs, const StoreOptions& options,
+      const std::function<void(const absl::Status&)>& on_failure);
+
+  ~Store();
+
+  client::Client& client() { return *client_; }
+  // host:port of every shard controller.
+  const std::vector<std::string>& controllers() const { return controllers_; }
+  size_t disks() const { return WorkingServers().size(); }
+  uint32_t replicas() const { return replicas_; }  // of objects that name no number
+  // What this start did with the disks, for the operator.
+  const std::vector<std::string>& notes() const { return notes_; }
+  // What the store survives now. Waits a few seconds at most for the disks to report.
+  client::Redundancy AwaitRedundancy() const;
+
+ private:
+  using OnFailure = std::function<void(const absl::Status&)>;
+
+  Store() = default;
+  // Shard controller, master and client.
+  absl::Status StartMetadata(const std::string& address, const OnFailure& on_failure);
+  absl::Status ApplySettings(uint32_t replicas, uint32_t replicas_at_first);
+  std::set<std::string> WorkingServers() const;
+  // Has the masters' group own the shards, at its present address.
+  absl::Status JoinMasters();
+  void AwaitDisks();
+
+  std::string address_;  // of the shard controller here
+  std::vector<std::string> controllers_;
+  std::vector<std::string> notes_;
+  uint32_t replicas_ = 0;
+  std::unique_ptr<mirror::Mirror> mirror_;
+  std::unique_ptr<DiskKeeper> keeper_;
+  std::unique_ptr<shardctl::Server> shardctl_;
+  std::unique_ptr<master::Server> master_;
+  std::unique_ptr<client::Client> client_;
+};
+
+}  // namespace ballast::standalone
