@@ -290,7 +290,7 @@ absl::StatusOr<std::vector<Placement>> Leader::PlaceChunks(const PlacementReques
       ballast::master::PlaceChunks(candidates, fleet.Census(), wish, rng_);
   if (!chains.ok()) {
     if (ReasonOf(chains.status()) != v1::REASON_NO_SPACE) return chains.status();
-    space.Reclaim();
+    space.OnRefusal(candidates, wish);
     return MakeError(v1::REASON_NO_SPACE, absl::StrCat(chains.status().message(), RoomToCome()));
   }
   std::vector<Placement> placements;

@@ -48,6 +48,21 @@ void SpaceReclaimer::OnPlacement(absl::Span<const PlacementCandidate> candidates
   if (logging_) shortage_ = need;
 }
 
+void SpaceReclaimer::OnRefusal(absl::Span<const PlacementCandidate> candidates,
+                               const ChunksToPlace& write) {
+  Reclaim();
+  uint64_t replicas = 0;  // that would fit without promises
+  for (const PlacementCandidate& candidate : candidates) {
+    const ServerReport& report = *leader_.fleet.FindReport(candidate.server);
+    const uint64_t free =
+        report.capacity_bytes - std::min(report.used_bytes, report.capacity_bytes);
+    replicas += std::min<uint64_t>(free / write.chunk_bytes, write.chunk_count);
+  }
+  if (replicas >= uint64_t{write.required_replicas} * write.chunk_count) {
+    blocked_by_promises_ = leader_.Now();
+  }
+}
+
 void SpaceReclaimer::OnProgress() {
   if (InProgress()) last_progress_ = leader_.Now();
 }
@@ -55,7 +70,10 @@ void SpaceReclaimer::OnProgress() {
 bool SpaceReclaimer::InProgress() const {
   // A chunk server takes up to one interval to measure its file system and another to report it.
   const absl::Duration report_delay = leader_.fleet.liveness.limits().interval * 2;
-  return logging_ || (last_progress_.has_value() && leader_.Now() - *last_progress_ < report_delay);
+  const auto recent = [&](const std::optional<SteadyTime>& time) {
+    return time.has_value() && leader_.Now() - *time < report_delay;
+  };
+  return logging_ || recent(last_progress_) || recent(blocked_by_promises_);
 }
 
 }  // namespace ballast::master

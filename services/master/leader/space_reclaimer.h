@@ -27,10 +27,14 @@ class SpaceReclaimer {
   // Starts if lack of space would cost this write a replica. Further placements then start nothing
   // until such a write would fit, or for an hour: a disk may be full of data that is not deleted.
   void OnPlacement(absl::Span<const PlacementCandidate> candidates, const ChunksToPlace& write);
+  // A write was refused. If only space promised to earlier placements was in its way, it is worth
+  // retrying: a promise ends with the next report, or expires if its chunk is never written.
+  void OnRefusal(absl::Span<const PlacementCandidate> candidates, const ChunksToPlace& write);
   // A garbage replica is being deleted.
   void OnProgress();
 
-  // True from the start until heartbeats have had time to report the last deletion.
+  // True from the start until heartbeats have had time to report the last deletion, and
+  // shortly after a refusal that is worth retrying.
   bool InProgress() const;
 
  private:
@@ -44,6 +48,7 @@ class SpaceReclaimer {
   Leader& leader_;
   bool logging_ = false;  // ShortenGrace is running
   std::optional<SteadyTime> last_progress_;
+  std::optional<SteadyTime> blocked_by_promises_;
   std::optional<Shortage> shortage_;
   Lifetime life_;
 };

@@ -83,6 +83,28 @@ TEST_F(SpaceReclaimerTest, ARefusedWriteReclaimsDuringTheBackoff) {
   EXPECT_FALSE(server(1).Holds(deleted));
 }
 
+TEST_F(SpaceReclaimerTest, WritersOutwaitPlacementsThatWereNeverWritten) {
+  const auto leave_free = [&](uint64_t bytes) {
+    for (const uint32_t index : {1u, 2u, 3u}) {
+      v1::Heartbeat heartbeat = server(index).MakeHeartbeat(kShards);
+      heartbeat.set_used_bytes(heartbeat.capacity_bytes() - bytes);
+      server(index).Say(heartbeat);
+    }
+    sim_.RunFor(absl::Milliseconds(10));
+  };
+  PlacementRequest request;
+  request.chunk_count = 1;
+  request.wanted_replicas = request.required_replicas = 3;
+  request.chunk_bytes = 1000;
+  leave_free(999);
+  EXPECT_EQ(ReasonOf(leader().PlaceChunks(request).status()), v1::REASON_NO_SPACE);
+  EXPECT_FALSE(leader().space.InProgress());
+  leave_free(1500);
+  ASSERT_TRUE(leader().PlaceChunks(request).ok());
+  EXPECT_EQ(ReasonOf(leader().PlaceChunks(request).status()), v1::REASON_NO_SPACE);
+  EXPECT_TRUE(leader().space.InProgress());
+}
+
 TEST_F(SpaceReclaimerTest, WritersDoNotWaitWhenNothingWasDeleted) {
   PutObject(1, kExplicit);
   leader().space.Reclaim();
