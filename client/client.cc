@@ -114,9 +114,25 @@ absl::StatusOr<uint64_t> Client::Delete(const std::string& key, const DeleteOpti
   v1::DeleteObjectRequest request;
   request.set_key(key);
   AddPrecondition(options, request);
-  ASSIGN_OR_RETURN(const auto response, state_->metadata.Mutate<v1::DeleteObjectResponse>(
-                                            std::move(request), CallControl{options.cancel, {}}));
+  ASSIGN_OR_RETURN(const auto response, MutateGuarded<v1::DeleteObjectResponse>(
+                                            state_->metadata, options.guard, std::move(request),
+                                            CallControl{options.cancel, {}}));
   return response.generation();
+}
+
+absl::Status Client::UpdateMetadata(const std::string& key, const MetadataUpdate& update) {
+  v1::UpdateMetadataRequest request;
+  request.set_key(key);
+  AddPrecondition(update, request);
+  request.mutable_remove_prefixes()->Assign(update.remove_prefixes.begin(),
+                                            update.remove_prefixes.end());
+  AddMetadata(update.metadata, request);
+  request.set_touch(update.touch);
+  const auto response = state_->metadata.Mutate<v1::UpdateMetadataResponse>(
+      std::move(request), CallControl{update.cancel, {}});
+  return absl::IsUnimplemented(response.status())
+             ? MakeError(v1::REASON_NOT_SUPPORTED_YET, "the master runs an older release")
+             : response.status();
 }
 
 absl::Status Client::SetReplication(const std::string& key, uint32_t wanted_replicas,

@@ -30,6 +30,17 @@ namespace ballast::client {
 struct DeleteOptions {
   std::optional<uint64_t> if_generation_match;
   Cancellation* cancel = nullptr;
+  std::optional<uint64_t> if_modified_unix_ms = std::nullopt;  // as in PutOptions
+  WriteGuard guard = nullptr;
+};
+
+struct MetadataUpdate {
+  std::vector<std::string> remove_prefixes = {};  // of the names to remove first
+  MetadataPairs metadata = {};                    // then added, or replaced by name
+  bool touch = false;                             // also advances the modification time
+  std::optional<uint64_t> if_generation_match = std::nullopt;
+  std::optional<uint64_t> if_modified_unix_ms = std::nullopt;  // as in PutOptions
+  Cancellation* cancel = nullptr;
 };
 
 struct ListOptions {
@@ -54,6 +65,7 @@ struct BatchOperation {
   std::string value;                            // kPut: at most the cluster's inline_bytes
   std::optional<uint64_t> if_generation_match;  // kPut, kDelete
   bool no_grace = false;  // kDelete: its room is free at once; readers under way may fail
+  std::optional<uint64_t> if_modified_unix_ms = std::nullopt;  // as in PutOptions
 };
 struct BatchResult {
   uint64_t generation = 0;
@@ -133,6 +145,10 @@ class Client {
   // Removes an object; returns the generation removed. NOT_FOUND / OBJECT_NOT_FOUND,
   // FAILED_PRECONDITION / GENERATION_MISMATCH.
   absl::StatusOr<uint64_t> Delete(const std::string& key, const DeleteOptions& options);
+
+  // Changes an object's user metadata in one step; its bytes and generation stay. Errors as Delete;
+  // FAILED_PRECONDITION / NOT_SUPPORTED_YET until the object's group is at feature level 1.
+  absl::Status UpdateMetadata(const std::string& key, const MetadataUpdate& update);
 
   // Sets how many replicas an object and its chunks should have, 1..5; its generation stays. They
   // are made and trimmed in the background. NOT_FOUND / OBJECT_NOT_FOUND, FAILED_PRECONDITION /

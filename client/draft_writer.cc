@@ -383,6 +383,10 @@ absl::Status DraftWriter::SealAndCommit(v1::SealChunksRequest seal,
   std::vector<v1::BatchRequest::Operation> both(2);
   *both[0].mutable_seal_chunks() = std::move(seal);
   *both[1].mutable_commit_object() = MakeCommit(sum);
+  if (put_.guard) {
+    ASSIGN_OR_RETURN(const uint64_t epoch, put_.guard(0));
+    SetWriteEpoch(epoch, *both[1].mutable_commit_object());
+  }
   const auto outcomes = metadata_.Batch(std::move(both), Control());
   const absl::Status commit = outcomes[1].status();
   if (commit.ok()) {
@@ -393,6 +397,9 @@ absl::Status DraftWriter::SealAndCommit(v1::SealChunksRequest seal,
     RETURN_IF_ERROR(outcomes[0].status());
     if (ReasonOf(commit) == v1::REASON_INVALID_ARGUMENT) {
       return absl::OkStatus();  // it came before the seal, which had to be tried again
+    }
+    if (ReasonOf(commit) == v1::REASON_STALE_WRITE_EPOCH) {
+      return absl::OkStatus();  // Commit asks the guard again
     }
   }
   committed_ = commit;
@@ -494,8 +501,8 @@ absl::StatusOr<PutResult> DraftWriter::Commit() {
     ASSIGN_OR_RETURN(result.generation, *committed_);
     return result;
   }
-  ASSIGN_OR_RETURN(const auto response,
-                   metadata_.Mutate<v1::CommitObjectResponse>(MakeCommit(result), Control()));
+  ASSIGN_OR_RETURN(const auto response, MutateGuarded<v1::CommitObjectResponse>(
+                                            metadata_, put_.guard, MakeCommit(result), Control()));
   result.generation = response.generation();
   return result;
 }

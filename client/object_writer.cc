@@ -102,8 +102,11 @@ absl::StatusOr<PutResult> ObjectWriter::PutInline(const std::string& key, const 
   request.set_crc32c(result.crc32c.value);
   AddPrecondition(put, request);
   AddMetadata(put, request);
-  ASSIGN_OR_RETURN(const auto response, MutateWaitingForSpace<v1::PutInlineResponse>(
-                                            metadata_, request, CallControl{put.cancel, {}}));
+  const auto attempt = [&](std::optional<uint64_t> epoch) {
+    SetWriteEpoch(epoch, request);
+    return MutateWaitingForSpace<v1::PutInlineResponse>(metadata_, request, {put.cancel, {}});
+  };
+  ASSIGN_OR_RETURN(const auto response, WithWriteGuard(put.guard, attempt));
   if (put.progress != nullptr) {
     put.progress->bytes_done = value.size();
   }

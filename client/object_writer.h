@@ -14,6 +14,7 @@
 #include "client/metadata_client.h"
 #include "client/options.h"
 #include "client/source.h"
+#include "client/write_guard.h"
 #include "common/base/crc32c.h"
 
 namespace ballast::client {
@@ -43,6 +44,11 @@ void AddPrecondition(const Options& options, Request& request) {
   if (options.if_generation_match.has_value()) {
     request.mutable_precondition()->set_if_generation_match(*options.if_generation_match);
   }
+  if constexpr (requires { options.if_modified_unix_ms; }) {
+    if (options.if_modified_unix_ms.has_value()) {
+      request.mutable_precondition()->set_if_modified_unix_ms(*options.if_modified_unix_ms);
+    }
+  }
 }
 
 struct PutOptions {
@@ -55,6 +61,9 @@ struct PutOptions {
   std::function<MetadataPairs()> metadata_at_end;
   Cancellation* cancel = nullptr;
   Progress* progress = nullptr;
+  // With if_generation_match > 0: the object must also have this modification time.
+  std::optional<uint64_t> if_modified_unix_ms = std::nullopt;
+  WriteGuard guard = nullptr;
 };
 
 struct PutResult {

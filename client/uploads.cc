@@ -26,8 +26,11 @@ absl::StatusOr<uint64_t> Uploads::Begin(const std::string& key, const UploadOpti
   request.set_wanted_replicas(upload.replicas);
   request.set_keep_ms(static_cast<uint64_t>(absl::ToInt64Milliseconds(upload.keep)));
   AddMetadata(upload.metadata, request);
-  ASSIGN_OR_RETURN(const auto response, MutateWaitingForSpace<v1::BeginUploadResponse>(
-                                            metadata_, request, CallControl{upload.cancel, {}}));
+  const auto attempt = [&](std::optional<uint64_t> epoch) {
+    SetWriteEpoch(epoch, request);
+    return MutateWaitingForSpace<v1::BeginUploadResponse>(metadata_, request, {upload.cancel, {}});
+  };
+  ASSIGN_OR_RETURN(const auto response, WithWriteGuard(upload.guard, attempt));
   return response.upload_id();
 }
 
@@ -58,8 +61,8 @@ absl::StatusOr<v1::CommitObjectResponse> Uploads::Complete(const std::string& ke
   request.mutable_part_ids()->Assign(part_ids.begin(), part_ids.end());
   AddPrecondition(put, request);
   AddMetadata(put.metadata, request);
-  return metadata_.Mutate<v1::CommitObjectResponse>(std::move(request),
-                                                    CallControl{put.cancel, {}});
+  return MutateGuarded<v1::CommitObjectResponse>(metadata_, put.guard, std::move(request),
+                                                 CallControl{put.cancel, {}});
 }
 
 absl::Status Uploads::Abort(uint64_t upload_id, Cancellation* cancel) {

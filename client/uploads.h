@@ -24,6 +24,7 @@ struct UploadOptions {
   // It ends when no part was begun or finished for so long: up to 30 days; 0: 7 days.
   absl::Duration keep;
   Cancellation* cancel = nullptr;
+  WriteGuard guard = nullptr;
 };
 
 struct UploadPage {

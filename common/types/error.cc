@@ -31,6 +31,7 @@ absl::StatusCode CodeOf(v1::Reason reason) {
     case v1::REASON_REPLICA_EXISTS:
     case v1::REASON_NOT_HOLDER:
     case v1::REASON_OBJECT_INLINE:
+    case v1::REASON_STALE_WRITE_EPOCH:
     case v1::REASON_LAST_GROUP:
     case v1::REASON_SHARD_ARRIVED:
       return absl::StatusCode::kFailedPrecondition;

@@ -33,6 +33,8 @@ std::shared_ptr<DirectCall> StartDirectCall(MasterService& service, const Method
   if (name == "AllocateChunks") return Start(service, call, &MasterService::AllocateChunks);
   if (name == "SealChunks") return Start(service, call, &MasterService::SealChunks);
   if (name == "CommitObject") return Start(service, call, &MasterService::CommitObject);
+  if (name == "UpdateMetadata") return Start(service, call, &MasterService::UpdateMetadata);
+  if (name == "ListParts") return Start(service, call, &MasterService::ListParts);
   return nullptr;
 }
 

@@ -93,6 +93,10 @@ class MasterService final : public v1::Master::CallbackService {
                        v1::ListUploadsResponse* response) override;
   Reactor* SetReplication(Context* context, const v1::SetReplicationRequest* request,
                           v1::SetReplicationResponse* response) override;
+  Reactor* UpdateMetadata(Context* context, const v1::UpdateMetadataRequest* request,
+                          v1::UpdateMetadataResponse* response) override;
+  Reactor* RaiseWriteEpoch(Context* context, const v1::RaiseWriteEpochRequest* request,
+                           v1::RaiseWriteEpochResponse* response) override;
   Reactor* MoveReplicas(Context* context, const v1::MoveReplicasRequest* request,
                         v1::MoveReplicasResponse* response) override;
   Reactor* CheckBalance(Context* context, const v1::CheckBalanceRequest* request,

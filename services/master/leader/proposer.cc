@@ -41,6 +41,16 @@ void FitReplicaSource(FeatureLevel level, mlog::Command& command) {
   if (command.has_set_replication()) fit(*command.mutable_set_replication());
 }
 
+// Below this level no write epoch is raised and no date changes within a generation, so conditions
+// on them always hold and need not be logged.
+constexpr FeatureLevel kCommandConditionsLevel = 1;
+
+void FitCommandConditions(FeatureLevel level, mlog::Command& command) {
+  if (level >= kCommandConditionsLevel) return;
+  command.clear_write_epoch();
+  command.clear_if_modified_unix_ms();
+}
+
 }  // namespace
 
 void Proposer::Attach(ReplicatedLog* log) {
@@ -97,6 +107,7 @@ void Proposer::Propose(mlog::Command command, Done done) {
   }
   // While a raise is pending the log has the client retry, so that the source is recorded.
   FitReplicaSource(log_->state().feature_level_proposed, command);
+  FitCommandConditions(log_->state().feature_level_proposed, command);
   waiting_.push_back({std::move(command), std::move(done)});
   if (std::exchange(flush_posted_, true)) return;
   // Behind the turns that are queued already: their commands share the entry.

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "common/base/crc32c.h"
+#include "common/base/status_macros.h"
 #include "common/routing/shard_router.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
@@ -45,10 +46,15 @@ void CopyMetadata(const google::protobuf::RepeatedPtrField<v1::UserMetadata>& fr
 }
 
 template <typename Request, typename Op>
-void CopyPrecondition(const Request& request, Op& op) {
-  if (request.precondition().has_if_generation_match()) {
-    op.set_if_generation_match(request.precondition().if_generation_match());
+void CopyPrecondition(const Request& request, mlog::Command& command, Op& op) {
+  const v1::Precondition& precondition = request.precondition();
+  if (precondition.has_if_generation_match()) {
+    op.set_if_generation_match(precondition.if_generation_match());
   }
+  if (precondition.if_generation_match() > 0 && precondition.has_if_modified_unix_ms()) {
+    command.set_if_modified_unix_ms(precondition.if_modified_unix_ms());
+  }
+  if (precondition.has_write_epoch()) command.set_write_epoch(precondition.write_epoch());
 }
 
 ReplicaSource SourceOfRequested(uint32_t wanted_replicas) {
@@ -76,6 +82,36 @@ absl::StatusOr<MetadataList> CheckedMetadata(
   return list;
 }
 
+absl::StatusOr<MetadataList> MergedMetadata(
+    MetadataList own, const google::protobuf::RepeatedPtrField<mlog::Metadata>& later) {
+  ASSIGN_OR_RETURN(const MetadataList entries, CheckedMetadata(later));
+  for (const auto& entry : entries) {
+    const auto same = std::find_if(own.begin(), own.end(),
+                                   [&entry](const auto& o) { return o.first == entry.first; });
+    if (same != own.end()) {
+      same->second = entry.second;
+    } else {
+      own.push_back(entry);
+    }
+  }
+  google::protobuf::RepeatedPtrField<mlog::Metadata> merged;
+  ToProtos(own, merged);
+  return CheckedMetadata(merged);
+}
+
+mlog::Command ToCommand(ShardId shard, const v1::UpdateMetadataRequest& request,
+                        const CommandContext& context) {
+  mlog::Command command =
+      Begin(shard, request.request(), mlog::Command::kUpdateMetadata, WithoutIdentity(request));
+  mlog::Command::UpdateMetadata& op = *command.mutable_update_metadata();
+  op.set_key(request.key());
+  CopyPrecondition(request, command, op);
+  *op.mutable_remove_prefixes() = request.remove_prefixes();
+  CopyMetadata(request.metadata(), *op.mutable_metadata());
+  if (request.touch()) op.set_modified_unix_ms(context.wall_unix_ms);
+  return command;
+}
+
 mlog::Command ToCommand(ShardId shard, const v1::PutInlineRequest& request,
                         const CommandContext& context) {
   mlog::Command command =
@@ -84,7 +120,7 @@ mlog::Command ToCommand(ShardId shard, const v1::PutInlineRequest& request,
   op.set_key(request.key());
   op.set_value(request.value());
   op.set_crc32c(request.crc32c());
-  CopyPrecondition(request, op);
+  CopyPrecondition(request, command, op);
   CopyMetadata(request.metadata(), *op.mutable_metadata());
   op.set_modified_unix_ms(context.wall_unix_ms);
   op.set_grace_ms(context.grace_ms);
@@ -97,7 +133,7 @@ mlog::Command ToCommand(ShardId shard, const v1::DeleteObjectRequest& request,
       Begin(shard, request.request(), mlog::Command::kDeleteObject, WithoutIdentity(request));
   mlog::Command::Delete& op = *command.mutable_delete_object();
   op.set_key(request.key());
-  CopyPrecondition(request, op);
+  CopyPrecondition(request, command, op);
   op.set_grace_ms(request.no_grace() ? 0 : context.grace_ms);
   return command;
 }
@@ -158,7 +194,7 @@ mlog::Command ToCommand(ShardId shard, const v1::CommitObjectRequest& request,
   op.set_crc32c(request.crc32c());
   op.set_chunk_count(request.chunk_count());
   *op.mutable_part_ids() = request.part_ids();
-  CopyPrecondition(request, op);
+  CopyPrecondition(request, command, op);
   CopyMetadata(request.metadata(), *op.mutable_metadata());
   op.set_modified_unix_ms(context.wall_unix_ms);
   op.set_grace_ms(context.grace_ms);
@@ -202,6 +238,7 @@ mlog::Command ToCommand(ShardId shard, const v1::BeginUploadRequest& request, ui
   op.set_expiry_ms(request.keep_ms() == 0 ? kUploadKeepMsDefault : request.keep_ms());
   CopyMetadata(request.metadata(), *op.mutable_metadata());
   op.set_begun_unix_ms(context.wall_unix_ms);
+  if (request.has_write_epoch()) command.set_write_epoch(request.write_epoch());
   return command;
 }
 

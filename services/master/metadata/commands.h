@@ -25,6 +25,9 @@ namespace ballast::master {
 // INVALID_ARGUMENT.
 absl::StatusOr<MetadataList> CheckedMetadata(
     const google::protobuf::RepeatedPtrField<mlog::Metadata>& metadata);
+// `own`, with each of `later` in the place of the entry of its name or at the end. Checked as above.
+absl::StatusOr<MetadataList> MergedMetadata(
+    MetadataList own, const google::protobuf::RepeatedPtrField<mlog::Metadata>& later);
 
 // Appends them. `Entry`: the log's Metadata, or UserMetadata.
 template <typename Entry>
@@ -55,6 +58,8 @@ mlog::Command ToCommand(ShardId shard, const v1::SealChunksRequest& request);
 mlog::Command ToCommand(ShardId shard, const v1::CommitObjectRequest& request,
                         const CommandContext& context);
 mlog::Command ToCommand(ShardId shard, const v1::AbortWriteRequest& request);
+mlog::Command ToCommand(ShardId shard, const v1::UpdateMetadataRequest& request,
+                        const CommandContext& context);
 mlog::Command ToCommand(ShardId shard, const v1::SetReplicationRequest& request);
 // Also for requests with follow_default.
 mlog::Command ToCommand(ShardId shard, const v1::SetReplicationRequest& request,

@@ -15,7 +15,11 @@ std::vector<GatedField> GatedFields() {
       {"Command.BeginWrite.replica_source", 1},
       {"Command.SetReplication.replica_source", 1},
       {"Command.follow_default_replicas", 1},
+      {"Command.if_modified_unix_ms", 1},
+      {"Command.raise_write_epoch", 1},
       {"Command.set_lost_servers", 1},
+      {"Command.update_metadata", 1},
+      {"Command.write_epoch", 1},
   };
   // clang-format on
 }

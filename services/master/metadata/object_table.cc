@@ -85,6 +85,20 @@ MetadataList ObjectRecord::metadata() const {
   return list;
 }
 
+ObjectFacts ObjectRecord::ToFacts() const {
+  return {.key = std::string(key()),
+          .generation = generation(),
+          .size_bytes = size_bytes(),
+          .crc32c = crc32c(),
+          .modified_unix_ms = modified_unix_ms(),
+          .is_inline = is_inline(),
+          .inline_data = std::string(inline_data()),
+          .wanted_replicas = wanted_replicas(),
+          .chunks = Runs(chunks().begin(), chunks().end()),
+          .metadata = metadata(),
+          .replica_source = replica_source()};
+}
+
 const ObjectRecord* ObjectTable::Find(absl::string_view key) const {
   const auto it = state_->objects.find(key);
   return it == End() ? nullptr : &*it;

@@ -65,6 +65,7 @@ class ObjectRecord {
   absl::Span<const Run> chunks() const;
   uint64_t chunk_count() const { return CountOf(chunks()); }
   MetadataList metadata() const;
+  ObjectFacts ToFacts() const;
 
   size_t memory_bytes() const { return sizeof(*this) + BlockBytes(); }
 

@@ -19,6 +19,9 @@ namespace {
 
 constexpr size_t kAvoidServersMax = 1024;
 constexpr size_t kServerIdBytesMax = 64;
+constexpr int kRemovePrefixesMax = 64;
+constexpr size_t kRemovePrefixBytesMax = 256;
+constexpr uint64_t kWriteEpochEnd = uint64_t{1} << 62;
 
 absl::Status CheckIdentity(const v1::RequestId& id, ShardId shard) {
   if (id.session_id() == 0) return InvalidArgument("request.session_id is missing");
@@ -289,6 +292,25 @@ absl::Status Check(const v1::ListPartsRequest& request) {
 absl::Status Check(const v1::ListUploadsRequest& request) {
   RETURN_IF_ERROR(ValidatePrefix(request.prefix()));
   return CheckLimit(request.limit());
+}
+
+absl::Status Check(const v1::UpdateMetadataRequest& request, uint32_t shard_count) {
+  RETURN_IF_ERROR(ValidateKey(request.key()));
+  RETURN_IF_ERROR(CheckIdentity(request.request(), ShardOfKey(request.key(), shard_count)));
+  if (request.remove_prefixes_size() > kRemovePrefixesMax) {
+    return InvalidArgument("remove_prefixes has more than 64 entries");
+  }
+  for (const std::string& prefix : request.remove_prefixes()) {
+    if (prefix.size() > kRemovePrefixBytesMax) {
+      return InvalidArgument("remove_prefixes: an entry is over 256 bytes");
+    }
+  }
+  return CheckMetadata(request.metadata());
+}
+
+absl::Status Check(const v1::RaiseWriteEpochRequest& request) {
+  return request.epoch() < kWriteEpochEnd ? absl::OkStatus()
+                                          : InvalidArgument("epoch must be below 2^62");
 }
 
 absl::Status Check(const v1::SetReplicationRequest& request, uint32_t shard_count) {

@@ -30,6 +30,7 @@ absl::Status ToStatus(const mlog::Result& result) {
   v1::ErrorDetail detail;
   detail.set_reason(static_cast<v1::Reason>(result.reason()));
   if (detail.reason() == v1::REASON_WRONG_GROUP) detail.set_config_version(result.config_version());
+  if (detail.reason() == v1::REASON_STALE_WRITE_EPOCH) detail.set_write_epoch(result.write_epoch());
   return MakeError(detail, result.text());
 }
 

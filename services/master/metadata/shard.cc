@@ -32,6 +32,7 @@ bool NeedsRequest(mlog::Command::OpCase op) {
     case mlog::Command::kSetReplication:
     case mlog::Command::kBeginUpload:
     case mlog::Command::kFinishPart:
+    case mlog::Command::kUpdateMetadata:
       return true;
     default:
       return false;
@@ -66,6 +67,7 @@ mlog::Result Shard::ApplyAnyway(const mlog::Command& command, uint64_t now_ms) {
 }
 
 mlog::Result Shard::Execute(const mlog::Command& command, uint64_t now_ms) {
+  if (auto refusal = CheckCommandConditions(command)) return *std::move(refusal);
   switch (command.op_case()) {
     case mlog::Command::kOpenSession:
       return OpenSession(now_ms);
@@ -123,6 +125,10 @@ mlog::Result Shard::Execute(const mlog::Command& command, uint64_t now_ms) {
       return EndTrim(command.finish_trim().handle(), command.finish_trim().server_index(), true);
     case mlog::Command::kSetReplication:
       return SetReplication(command.set_replication());
+    case mlog::Command::kUpdateMetadata:
+      return UpdateMetadata(command.update_metadata());
+    case mlog::Command::kRaiseWriteEpoch:
+      return RaiseWriteEpoch(command.raise_write_epoch());
     case mlog::Command::kFollowDefaultReplicas:
       return FollowDefaultReplicas(command.follow_default_replicas());
     case mlog::Command::kSkipHandles:

@@ -110,6 +110,7 @@ class Shard {
   // Sequences 1..mark have been given out.
   uint64_t allocated_mark() const { return allocated_mark_; }
   uint64_t last_generation() const { return last_generation_; }
+  uint64_t write_epoch() const { return write_epoch_; }
   // Up to here nothing is garbage: the metadata were an old copy when the mark was here.
   uint64_t quarantined_below() const { return quarantined_below_; }
   // True up to quarantined_below(), except for the handles that a restored backup accounts for.
@@ -165,6 +166,11 @@ class Shard {
   mlog::Result AllocateChunks(const mlog::Command::AllocateChunks& op, uint64_t now_ms);
   mlog::Result SealChunks(const mlog::Command::SealChunks& op, uint64_t now_ms);
   mlog::Result Commit(const mlog::Command::Commit& op, uint64_t now_ms);
+  // shard_updates.cc
+  // The refusal if a condition that any command may carry does not hold.
+  std::optional<mlog::Result> CheckCommandConditions(const mlog::Command& command);
+  mlog::Result UpdateMetadata(const mlog::Command::UpdateMetadata& op);
+  mlog::Result RaiseWriteEpoch(const mlog::Command::RaiseWriteEpoch& op);
   // shard_uploads.cc
   mlog::Result BeginUpload(const mlog::Command::BeginUpload& op, uint64_t now_ms);
   mlog::Result FinishPart(const mlog::Command::FinishPart& op, uint64_t now_ms);
@@ -238,6 +244,7 @@ class Shard {
   uint64_t allocated_mark_ = 0;
   uint64_t last_draft_ = 0;
   uint64_t followed_registry_version_ = 0;
+  uint64_t write_epoch_ = 0;
   uint64_t last_session_ = 0;
   uint64_t last_generation_ = 0;
   uint64_t quarantined_below_ = 0;

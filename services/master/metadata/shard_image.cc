@@ -35,6 +35,7 @@ std::unique_ptr<ShardPieces> Shard::BeginImage(const ImageStamp& stamp) const {
   header.set_allocated_mark(allocated_mark_);
   header.set_last_draft(last_draft_);
   header.set_followed_registry_version(followed_registry_version_);
+  header.set_write_epoch(write_epoch_);
   header.set_last_session(last_session_);
   header.set_last_generation(last_generation_);
   header.set_quarantined_below(quarantined_below_);
@@ -131,6 +132,7 @@ absl::StatusOr<Shard::ImageStamp> Shard::Importer::ImportHeader(const mlog::Imag
   shard_.allocated_mark_ = header.allocated_mark();
   shard_.last_draft_ = header.last_draft();
   shard_.followed_registry_version_ = header.followed_registry_version();
+  shard_.write_epoch_ = header.write_epoch();
   shard_.last_session_ = header.last_session();
   shard_.last_generation_ = header.last_generation();
   shard_.quarantined_below_ = header.quarantined_below();

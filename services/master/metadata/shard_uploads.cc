@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <algorithm>
 #include <set>
 #include <utility>
 #include <vector>
@@ -12,23 +11,6 @@
 // finished; the upload is one without chunks.
 
 namespace ballast::master {
-namespace {
-
-// An upload's own, with the later ones of the same name in their place, and new ones behind.
-MetadataList Merged(MetadataList own, const MetadataList& later) {
-  for (const auto& entry : later) {
-    const auto same = std::find_if(own.begin(), own.end(),
-                                   [&entry](const auto& o) { return o.first == entry.first; });
-    if (same != own.end()) {
-      same->second = entry.second;
-    } else {
-      own.push_back(entry);
-    }
-  }
-  return own;
-}
-
-}  // namespace
 
 mlog::Result Shard::BeginUpload(const mlog::Command::BeginUpload& op, uint64_t now_ms) {
   if (absl::Status status = CheckKey(op.key()); !status.ok()) return Refusal(status);
@@ -84,13 +66,9 @@ mlog::Result Shard::CommitUpload(const Draft& upload, const mlog::Command::Commi
   if (op.key() != upload.key) {
     return Refusal(v1::REASON_INVALID_ARGUMENT, "key is not the upload's");
   }
-  absl::StatusOr<MetadataList> metadata = CheckedMetadata(op.metadata());
+  absl::StatusOr<MetadataList> metadata = MergedMetadata(upload.metadata, op.metadata());
   if (!metadata.ok()) return Refusal(metadata.status());
   ObjectFacts facts;
-  google::protobuf::RepeatedPtrField<mlog::Metadata> merged;
-  ToProtos(Merged(upload.metadata, *metadata), merged);
-  metadata = CheckedMetadata(merged);
-  if (!metadata.ok()) return Refusal(metadata.status());
   std::set<uint64_t> named;
   for (const uint64_t number : op.part_ids()) {
     const Draft* const part = drafts_.Find(DraftId(number));

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
+#include "services/master/metadata/commands.h"
+#include "services/master/metadata/shard.h"
+
+// Changes that leave an object's bytes alone, and the conditions that order writes against them.
+
+namespace ballast::master {
+namespace {
+
+// The object that a command replaces, changes or deletes; empty for other commands.
+absl::string_view TargetKey(const mlog::Command& command) {
+  if (command.has_put_inline()) return command.put_inline().key();
+  if (command.has_commit()) return command.commit().key();
+  if (command.has_delete_object()) return command.delete_object().key();
+  return command.update_metadata().key();
+}
+
+}  // namespace
+
+std::optional<mlog::Result> Shard::CheckCommandConditions(const mlog::Command& command) {
+  if (command.has_write_epoch() && command.write_epoch() < write_epoch_) {
+    mlog::Result refusal = Refusal(v1::REASON_STALE_WRITE_EPOCH, "the write epoch was raised");
+    refusal.set_write_epoch(write_epoch_);
+    return refusal;
+  }
+  if (!command.has_if_modified_unix_ms()) return std::nullopt;
+  // A missing object is reported by the operation itself.
+  const ObjectRecord* const object = objects_.Find(TargetKey(command));
+  if (object == nullptr || object->modified_unix_ms() == command.if_modified_unix_ms()) {
+    return std::nullopt;
+  }
+  // As after a failed if_generation_match, a draft ends and an upload stays open.
+  if (const Draft* const draft = drafts_.Find(DraftId(command.commit().draft_id()));
+      draft != nullptr && !draft->is_upload() && !draft->is_part() && draft->key == object->key()) {
+    EndDraft(draft->id, /*keep_chunks=*/false);
+  }
+  return Refusal(v1::REASON_GENERATION_MISMATCH, "if_modified_unix_ms does not hold");
+}
+
+mlog::Result Shard::UpdateMetadata(const mlog::Command::UpdateMetadata& op) {
+  if (absl::Status status = CheckKey(op.key()); !status.ok()) return Refusal(status);
+  const ObjectRecord* const object = objects_.Find(op.key());
+  if (object == nullptr) return Refusal(v1::REASON_OBJECT_NOT_FOUND, "no such object");
+  if (!Matches(op)) {
+    return Refusal(v1::REASON_GENERATION_MISMATCH, "if_generation_match does not hold");
+  }
+  ObjectFacts facts = object->ToFacts();
+  std::erase_if(facts.metadata, [&op](const auto& entry) {
+    return absl::c_any_of(op.remove_prefixes(), [&entry](const std::string& prefix) {
+      return absl::StartsWith(entry.first, prefix);
+    });
+  });
+  absl::StatusOr<MetadataList> metadata = MergedMetadata(std::move(facts.metadata), op.metadata());
+  if (!metadata.ok()) return Refusal(metadata.status());
+  facts.metadata = *std::move(metadata);
+  if (op.has_modified_unix_ms()) {
+    facts.modified_unix_ms = std::max(op.modified_unix_ms(), facts.modified_unix_ms + 1);
+  }
+  objects_.Put(ObjectRecord(facts));
+  mlog::Result result;
+  result.set_generation(facts.generation.value());
+  return result;
+}
+
+mlog::Result Shard::RaiseWriteEpoch(const mlog::Command::RaiseWriteEpoch& op) {
+  mlog::Result result;
+  result.set_write_epoch(write_epoch_);
+  write_epoch_ = std::max(write_epoch_, op.epoch());
+  return result;
+}
+
+}  // namespace ballast::master
