@@ -122,11 +122,12 @@ Options ParseOptionsOrExit(int argc, char** argv) {
   Options options;
   std::string console_address;
   CommandLine command_line(
-      "ballastd", "A whole store with an S3 endpoint in one process, on one machine.", "BALLASTD");
+      "ballastd", "Run a complete single-machine store with an S3 endpoint in one process.",
+      "BALLASTD");
   FlagSet& flags = command_line.global();
   flags
       .Positionals("DISK", &options.store.disks,
-                   "A directory on each disk, formatted if new; disk{1...4} names four. In the "
+                   "One directory per disk, formatted if new; disk{1...4} expands to four. In the "
                    "config file: disks = [A, B]")
       .Alias("disks")
       .Environment("BALLASTD_DISKS");
@@ -134,25 +135,28 @@ Options ParseOptionsOrExit(int argc, char** argv) {
   options.s3.listen = std::string(kListenNotGiven);  // --help has its default by now
   flags
       .Address("--cluster-address", &options.store.address,
-               "HOST:PORT under which 'ballast' and other machines reach this one, the first of 2 "
-               "ports and one more a disk; by default as before, at first 127.0.0.1:7400")
-      .Uint("--replicas", &options.store.replicas,
-            "Copies of each object, 1 to 5; 0: as before, at first one on each disk, 3 at most")
+               "HOST:PORT at which 'ballast' and other machines reach this one; uses 2 consecutive "
+               "ports plus one per disk (default: the previous value, initially 127.0.0.1:7400)")
+      .Uint(
+          "--replicas", &options.store.replicas,
+          "Copies of each object, 1 to 5; 0: the previous value, initially one per disk, at most 3")
       .Bool("--degraded", &options.store.degraded,
-            "Start without disks that were there before; what they held is copied from the others")
+            "Start even if disks are missing; their data is rebuilt from the remaining disks")
       .String("--access-key", &options.first_key.id,
               "Access key, created if the store has none (default: MINIO_ROOT_USER, or generated)")
       .Secret(
           "--secret-key", &options.first_key.secret,
-          "Its secret, applied at every start (default: MINIO_ROOT_PASSWORD, or generated once)")
+          "Secret key, applied at every start (default: MINIO_ROOT_PASSWORD, or generated once)")
       .Texts("--buckets", &options.buckets,
              "Buckets to create if missing, separated by commas (default: MINIO_DEFAULT_BUCKETS)")
-      .String("--console-address", &console_address, "Accepted for MinIO's command line; no effect")
+      .String("--console-address", &console_address,
+              "Accepted for compatibility with MinIO; has no effect")
       .Environment("")
-      .Bool("--verbose", &options.verbose, "Log what happens, not only what goes wrong")
+      .Bool("--verbose", &options.verbose,
+            "Log informational messages as well as warnings and errors")
       .Footer(
           "Example: ballastd /srv/disk1 /srv/disk2\n"
-          "MinIO's form works too: ballastd server --address :9000 /srv/disk{1...4}");
+          "MinIO syntax is also accepted: ballastd server --address :9000 /srv/disk{1...4}");
   command_line.ParseOrExit(argc, argv);
   if (const absl::Status status = Resolve(options); !status.ok()) {
     WriteAll(STDERR_FILENO, absl::StrCat("ballastd: ", PrintableText(status.message()), "\n"));

@@ -236,17 +236,16 @@ absl::Status RunExplain(Command& command) {
 
 void AddCheckVerbs(Verbs& verbs) {
   CliOptions& options = verbs.options;
-  verbs.Add("fsck", "Look through all chunks for what is wrong with them", RunFsck)
-      .Bool("--deep", &options.deep, "Have every copy read from its disk now")
+  verbs.Add("fsck", "Check all chunks for problems", RunFsck)
+      .Bool("--deep", &options.deep, "Read and verify every copy on disk now")
       .String("--purge", &options.purge,
-              "Delete this quarantined chunk, 16 hexadecimal digits, from --server; 'all' deletes "
+              "Delete this quarantined chunk (16 hexadecimal digits) from --server; 'all' deletes "
               "every quarantined chunk")
-      .Texts("--server", &options.servers, "The server to purge it from")
+      .Texts("--server", &options.servers, "Server to purge the chunk from")
       .Footer("Example: ballast fsck --purge 0003000000000012 --server 10.0.0.5:7600");
   const auto shard = std::make_shared<FlagText>();
   verbs
-      .Add("explain", "Say why an object, a chunk, a chunk server or a shard is as it is",
-           RunExplain,
+      .Add("explain", "Explain the state of an object, chunk, chunk server or shard", RunExplain,
            [&options, shard](const std::set<std::string>&) -> absl::Status {
              if (shard->has_value() != options.key.empty()) {
                return Misuse("explain takes either WHAT or --shard");
@@ -257,9 +256,9 @@ void AddCheckVerbs(Verbs& verbs) {
              }
              return absl::OkStatus();
            })
-      .Positional("WHAT", &options.key, "A key, 16 hexadecimal digits of a chunk, or a server",
-                  false)
-      .String("--shard", shard.get(), "Instead of WHAT: the number of a shard")
+      .Positional("WHAT", &options.key,
+                  "Object key, chunk handle (16 hexadecimal digits) or server", false)
+      .String("--shard", shard.get(), "Shard number to explain instead of WHAT")
       .Footer("Example: ballast explain films/film.mkv");
 }
 

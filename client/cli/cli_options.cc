@@ -49,14 +49,14 @@ constexpr char kExamples[] = R"(Examples:
   ballast put film.mkv films/film.mkv          store a file
   tar c src | ballast put - backup/src.tar     store standard input
   ballast get films/film.mkv copy.mkv          read it back
-  ballast get films/film.mkv - --range 0-99    its first 100 bytes, to standard output
-  ballast ls films/ --long                     what is there
-  ballast stat films/film.mkv --json           one object's facts, for scripts
+  ballast get films/film.mkv - --range 0-99    print its first 100 bytes
+  ballast ls films/ --long                     list objects
+  ballast stat films/film.mkv --json           show its attributes as JSON
   ballast cp films/film.mkv films/again.mkv    copy it within the cluster
   ballast replicas films/film.mkv 2            keep two copies of it
   ballast rm films/film.mkv                    remove it
-  ballast status                               how the cluster is
-Exit status: 0 done, 1 failed, 2 misused, 130 interrupted.)";
+  ballast status                               show cluster health
+Exit status: 0 success, 1 failure, 2 invalid usage, 130 interrupted.)";
 
 absl::Status CheckGlobalFlags(const CliOptions& options) {
   for (const std::string& address : options.cluster) {
@@ -74,17 +74,16 @@ CliParse ParseCli(const std::vector<std::string>& arguments) {
 CliParse ParseCliWith(const std::vector<std::string>& arguments, void (*add_verbs)(Verbs&)) {
   CliParse parse;
   CliOptions& options = parse.options;
-  CommandLine line("ballast", "Stores and reads objects of a Ballast cluster, and looks after it.",
+  CommandLine line("ballast", "Store and read objects, and administer a Ballast cluster.",
                    "BALLAST");
   line.global()
       .Addresses("--cluster", &options.cluster,
-                 "HOST:PORT of the shard controller, all of them with commas between")
-      .Bool("--json", &options.json, "Print JSON for programs")
-      .Bool("-q,--quiet", &options.quiet, "No progress bars and no notes on standard error")
+                 "Shard controller addresses (HOST:PORT), separated by commas")
+      .Bool("--json", &options.json, "Print machine-readable JSON")
+      .Bool("-q,--quiet", &options.quiet, "Suppress progress bars and notices on standard error")
       .Duration("--timeout", &options.timeout,
-                "How long to go on trying, connecting included, 10m at most; if not given, 5s to "
-                "find the "
-                "cluster, then 10m")
+                "Time limit for retries, including connecting, at most 10m (default: 5s to find "
+                "the cluster, then 10m)")
       .Footer(kExamples);
   Verbs verbs(line, options);
   for (const auto add :

@@ -54,31 +54,31 @@ struct Setting {
 };
 constexpr Setting kSettings[] = {
     {"--default-replicas", Kind::kNumber, &v1::UpdateSettingsRequest::set_default_replicas,
-     "Copies of objects that name no number, 1 to 5"},
+     "Default number of copies per object, 1 to 5"},
     {"--min-replicas", Kind::kNumber, &v1::UpdateSettingsRequest::set_min_replicas,
-     "Copies that must be on disk before a write is answered, 1 to default-replicas"},
+     "Copies that must be on disk before a write is acknowledged, 1 to default-replicas"},
     {"--inline-bytes", Kind::kBytes, &v1::UpdateSettingsRequest::set_inline_bytes,
-     "Values up to this size live with the metadata, 0 to 64KiB"},
+     "Objects up to this size are stored with the metadata, 0 to 64KiB"},
     {"--heartbeat-interval", Kind::kDuration, &v1::UpdateSettingsRequest::set_heartbeat_interval_ms,
-     "Of chunk servers, 100ms to 60s; dead after 3 missed"},
+     "Chunk server heartbeat interval, 100ms to 60s; a server is dead after 3 missed heartbeats"},
     {"--draft-expiry", Kind::kDuration, &v1::UpdateSettingsRequest::set_draft_expiry_ms,
-     "An unfinished write without news is given up after this, 1s to 24h"},
+     "Idle time after which an unfinished write is aborted, 1s to 24h"},
     {"--grace", Kind::kDuration, &v1::UpdateSettingsRequest::set_grace_ms,
-     "Chunks of replaced and removed objects stay readable for this, 0s to 24h"},
+     "Time for which chunks of replaced and removed objects stay readable, 0s to 24h"},
     {"--session-idle", Kind::kDuration, &v1::UpdateSettingsRequest::set_session_idle_ms,
-     "A client without news is forgotten after this, 1s to 24h"},
+     "Idle time after which a client session expires, 1s to 24h"},
     {"--repair-mbps", Kind::kNumber, &v1::UpdateSettingsRequest::set_repair_server_mbps,
-     "MB/s of repair to one server, and from one server; 0 = no limit"},
+     "Repair rate limit in MB/s to and from each server; 0: no limit"},
     {"--repair-mbps-total", Kind::kNumber, &v1::UpdateSettingsRequest::set_repair_total_mbps,
-     "MB/s of repair in the whole cluster; 0 = no limit"},
+     "Repair rate limit in MB/s for the whole cluster; 0: no limit"},
     {"--rebalance-mbps", Kind::kNumber, &v1::UpdateSettingsRequest::set_rebalance_server_mbps,
-     "As --repair-mbps, for rebalancing and draining"},
+     "Like --repair-mbps, for rebalancing and draining"},
     {"--rebalance-mbps-total", Kind::kNumber, &v1::UpdateSettingsRequest::set_rebalance_total_mbps,
-     "As --repair-mbps-total, for rebalancing and draining"},
+     "Like --repair-mbps-total, for rebalancing and draining"},
     {"--rebalance-auto", Kind::kSwitch, &v1::UpdateSettingsRequest::set_rebalance_auto,
-     "on: rebalance in the background; off: only by 'ballast rebalance run'"},
+     "on: rebalance in the background; off: only with 'ballast rebalance run'"},
     {"--scrub-days", Kind::kNumber, &v1::UpdateSettingsRequest::set_scrub_days,
-     "Every chunk is read and checked within so many days, 1 to 365"},
+     "Interval in days within which every chunk is read and verified, 1 to 365"},
 };
 
 absl::StatusOr<uint64_t> ParseSetting(const Setting& setting, const std::string& text) {
@@ -134,13 +134,15 @@ absl::Status CheckSettings(const std::string& action, const std::vector<FlagText
 void AddHealthVerb(Verbs& verbs) {
   CliOptions& options = verbs.options;
   verbs
-      .Add("health", "Ask one server of any kind whether it serves, once, for at most 5s",
+      .Add("health", "Check the health of one server of any kind (one attempt, 5s timeout)",
            RunHealth,
            [&options](const std::set<std::string>&) {
              return CheckAddress("HOST:PORT", options.address);
            })
-      .Positional("HOST:PORT", &options.address, "Where it listens")
-      .Footer("Exit status 0: it serves; 1: it does not. For health checks of containers.");
+      .Positional("HOST:PORT", &options.address, "Server address")
+      .Footer(
+          "Exit status: 0 if the server is serving, 1 if not. Intended for container health "
+          "checks.");
 }
 
 void AddSettingsVerb(Verbs& verbs) {
@@ -149,13 +151,12 @@ void AddSettingsVerb(Verbs& verbs) {
   const auto texts = std::make_shared<std::vector<FlagText>>(std::size(kSettings));
   FlagSet& flags =
       verbs
-          .Add("settings", "Show the cluster's settings, or change those that are given",
-               RunSettings,
+          .Add("settings", "Show or change the cluster settings", RunSettings,
                [&options, action, texts](const std::set<std::string>&) {
                  return CheckSettings(*action, *texts, &options);
                })
-          .Positional("ACTION", action.get(), "show or set; may be left out", false)
-          .Footer("Example, for a cluster of one chunk server: ballast settings --min-replicas 1");
+          .Positional("ACTION", action.get(), "show or set (optional)", false)
+          .Footer("Example for a cluster with one chunk server: ballast settings --min-replicas 1");
   for (size_t i = 0; i < texts->size(); ++i) {
     flags.String(kSettings[i].flag, &(*texts)[i], kSettings[i].help);
   }

@@ -256,27 +256,26 @@ absl::Status CheckMasters(const std::vector<std::string>& texts, CliOptions* opt
   return absl::OkStatus();
 }
 
-constexpr char kNoWaitHelp[] = "Return when it is decided, not when the shards have arrived";
+constexpr char kNoWaitHelp[] =
+    "Return once the change is committed, without waiting for shard migration";
 constexpr char kWaits[] =
-    "\nWaits until the shards have arrived; --timeout limits that, if it is given. Interrupted, it "
-    "leaves them on their way.";
+    "\nWaits until the shards have migrated, or until --timeout if given. Migration continues if "
+    "the command is interrupted.";
 
 }  // namespace
 
 void AddGroupVerbs(Verbs& verbs) {
   CliOptions& options = verbs.options;
   const auto group = std::make_shared<std::string>();
-  verbs.Add("group", "See, add and remove groups of masters");
-  verbs
-      .Add("group list", "Show the groups, their masters and how many shards they have",
-           RunGroupList)
+  verbs.Add("group", "List, add and remove master groups");
+  verbs.Add("group list", "List the groups with their masters and shard counts", RunGroupList)
       .Footer("Example: ballast group list");
   const auto masters = std::make_shared<std::vector<std::string>>();
   const auto weight = std::make_shared<std::string>();
   const auto new_weight = std::make_shared<FlagText>();
   verbs
       .Add("group join",
-           "Add a group of masters, which gets its part of the shards, or change its addresses",
+           "Add a master group and assign it a share of the shards, or change its addresses",
            RunGroupJoin,
            [&options, group, masters, new_weight](const std::set<std::string>&) -> absl::Status {
              RETURN_IF_ERROR(CheckGroup(*group, &options));
@@ -285,31 +284,33 @@ void AddGroupVerbs(Verbs& verbs) {
              }
              return CheckMasters(*masters, &options);
            })
-      .Positional("GROUP", group.get(), "The group's number, from 1")
+      .Positional("GROUP", group.get(), "Group number, starting at 1")
       .Positionals("HOST:PORT", masters.get(),
-                   "Its 1, 3 or 5 masters in the order of their node ids, or each as "
-                   "NODE=HOST:PORT")
+                   "Addresses of the 1, 3 or 5 masters in node id order, or each as NODE=HOST:PORT")
       .String("--weight", new_weight.get(),
-              "1 to 1000: its part of the shards; 1 for a new group if not given")
+              "Relative share of the shards, 1 to 1000 (default: 1 for a new group)")
       .Bool("--no-wait", &options.no_wait, kNoWaitHelp)
-      .Bool("--force", &options.force, "Also if its masters do not answer from here")
+      .Bool("--force", &options.force,
+            "Add the group even if its masters are unreachable from here")
       .Footer(absl::StrCat("Example: ballast group join 1 127.0.0.1:7500", kWaits));
   verbs
-      .Add("group leave", "Remove a group; its shards go to the others", RunGroupLeave,
+      .Add("group leave", "Remove a group and migrate its shards to the other groups",
+           RunGroupLeave,
            [&options, group](const std::set<std::string>&) { return CheckGroup(*group, &options); })
-      .Positional("GROUP", group.get(), "The group's number")
+      .Positional("GROUP", group.get(), "Group number")
       .Bool("--no-wait", &options.no_wait, kNoWaitHelp)
       .Footer(absl::StrCat("Example: ballast group leave 2", kWaits,
-                           " Its masters must run until then."));
+                           " The group's masters must keep running until migration ends."));
 
   verbs
-      .Add("group weight", "Give a group a larger or smaller part of the shards", RunGroupWeight,
+      .Add("group weight", "Change a group's share of the shards", RunGroupWeight,
            [&options, group, weight](const std::set<std::string>&) -> absl::Status {
              RETURN_IF_ERROR(CheckGroup(*group, &options));
              return CheckWeight(*weight, &options);
            })
-      .Positional("GROUP", group.get(), "The group's number")
-      .Positional("WEIGHT", weight.get(), "1 to 1000; a group of 2 gets twice what one of 1 gets")
+      .Positional("GROUP", group.get(), "Group number")
+      .Positional("WEIGHT", weight.get(),
+                  "1 to 1000; a group of weight 2 gets twice as many shards as one of weight 1")
       .Bool("--no-wait", &options.no_wait, kNoWaitHelp)
       .Footer(absl::StrCat("Example: ballast group weight 2 3", kWaits));
 
@@ -319,34 +320,32 @@ void AddGroupVerbs(Verbs& verbs) {
            [&options, shards](const std::set<std::string>&) {
              return CheckShards(*shards, &options);
            })
-      .Positionals("SHARD", shards.get(), "Numbers from 0; all, if none is given", false)
+      .Positionals("SHARD", shards.get(), "Shard numbers, starting at 0 (default: all)", false)
       .Footer("Example: ballast shards 0 17");
   const auto shard = std::make_shared<std::string>();
-  verbs.Add("shard", "Move a shard by hand, or take a move back");
+  verbs.Add("shard", "Move a shard manually, or cancel a move");
   verbs
-      .Add("shard move", "Give one shard to one group", RunShardMove,
+      .Add("shard move", "Move a shard to a group", RunShardMove,
            [&options, shard, group](const std::set<std::string>&) -> absl::Status {
              RETURN_IF_ERROR(CheckShards({*shard}, &options));
              return CheckGroup(*group, &options);
            })
-      .Positional("SHARD", shard.get(), "Its number, from 0")
-      .Positional("GROUP", group.get(), "The number of the group that gets it")
+      .Positional("SHARD", shard.get(), "Shard number, starting at 0")
+      .Positional("GROUP", group.get(), "Destination group number")
       .Bool("--no-wait", &options.no_wait, kNoWaitHelp)
       .Footer(absl::StrCat("Example: ballast shard move 17 2", kWaits,
-                           " The next group that joins or leaves levels all shards again."));
+                           " All shards are rebalanced the next time a group joins or leaves."));
   verbs
-      .Add("shard cancel", "Give a shard that is on its way back to the group that it comes from",
+      .Add("shard cancel", "Cancel a migration and return the shard to its source group",
            RunShardCancel,
            [&options, shard](const std::set<std::string>&) {
              return CheckShards({*shard}, &options);
            })
-      .Positional("SHARD", shard.get(), "Its number, from 0")
+      .Positional("SHARD", shard.get(), "Shard number, starting at 0")
       .Bool("--no-wait", &options.no_wait, kNoWaitHelp)
       .Footer(absl::StrCat("Example: ballast shard cancel 17", kWaits,
-                           " Nothing is lost, also if the other group is down."));
-  verbs
-      .Add("migrations", "Show which shards are on their way between groups, and how far",
-           RunMigrations)
+                           " No data is lost, even if the destination group is down."));
+  verbs.Add("migrations", "Show the progress of shard migrations between groups", RunMigrations)
       .Footer("Example: ballast migrations");
 }
 

@@ -46,29 +46,29 @@ absl::Status RunKeyList(Command& command) {
 }  // namespace
 
 void AddKeyVerbs(Verbs& verbs) {
-  verbs.Add("key", "Make, see and remove access keys for S3");
+  verbs.Add("key", "Create, list and remove S3 access keys");
   const auto wanted = std::make_shared<AccessKey>();
   verbs
       .Add("key create", "Create an access key; a generated secret is shown once",
            [wanted](Command& command) { return RunKeyCreate(command, *wanted); })
-      .Bool("--read-only", &wanted->read_only, "It may change nothing")
+      .Bool("--read-only", &wanted->read_only, "Allow only read access")
       .Environment("")
-      .Texts(
-          "--bucket", &wanted->buckets,
-          "A bucket that it may use, and no other; may be repeated. Without it: all, and new ones")
+      .Texts("--bucket", &wanted->buckets,
+             "Restrict the key to this bucket; may be repeated (default: all buckets, including "
+             "new ones)")
       .Environment("")
       .String("--id", &wanted->id, "3 to 128 letters, digits and -_.@+ (default: generated)")
       .Environment("")
       .Secret("--secret", &wanted->secret,
               "8 to 128 printable characters without spaces; never printed (default: generated)")
       .Footer("Example: ballast key create --read-only --bucket films");
-  verbs.Add("key list", "Show the access keys, without their secrets", RunKeyList)
+  verbs.Add("key list", "List the access keys, without their secrets", RunKeyList)
       .Footer("Example: ballast key list");
   const auto id = std::make_shared<std::string>();
   verbs
-      .Add("key remove", "Remove an access key; it is refused within a second",
+      .Add("key remove", "Remove an access key; takes effect within a second",
            [id](Command& command) { return AccessKeys(*command.client).Remove(*id); })
-      .Positional("ID", id.get(), "Its id, as key list shows it")
+      .Positional("ID", id.get(), "Access key id, as shown by 'key list'")
       .Footer("Example: ballast key remove GZ3KQ5XN7M2DPA4RWT6B");
 }
 

@@ -232,7 +232,7 @@ struct Texts {
 };
 
 constexpr char kGenerationHelp[] =
-    "Only if the object's generation is this; 0: only if it does not exist";
+    "Require the object to have this generation; 0: require that it does not exist";
 
 absl::Status CheckShared(const Texts& raw, CliOptions* options) {
   if (raw.if_generation_match.has_value()) {
@@ -370,86 +370,90 @@ void AddObjectVerbs(Verbs& verbs) {
     };
   };
   verbs.Add("put", "Store a file, or standard input, as an object", RunPut, after_shared(CheckPut))
-      .Positional("FILE", &options.file, "The file to store; - for standard input")
-      .Positional("KEY", &options.key, "The object's name, 1 to 1152 bytes of UTF-8")
-      .Uint("--replicas", &options.replicas, "Copies wanted, 1 to 5; 0: the cluster's default")
+      .Positional("FILE", &options.file, "File to store; - for standard input")
+      .Positional("KEY", &options.key, "Object key, 1 to 1152 bytes of UTF-8")
+      .Uint("--replicas", &options.replicas, "Number of copies, 1 to 5; 0: the cluster default")
       .String("--if-generation-match", &raw.if_generation_match, kGenerationHelp)
-      .Texts("--meta", &raw.metadata, "NAME=VALUE kept with the object; may be repeated")
+      .Texts("--meta", &raw.metadata,
+             "NAME=VALUE metadata to store with the object; may be repeated")
       .Bytes("--chunk-size", &options.chunk_bytes,
-             "Length of a chunk: a multiple of 64KiB up to 64MiB; 0: 64MiB, 16MiB from a pipe")
+             "Chunk size, a multiple of 64KiB up to 64MiB; 0: 64MiB, or 16MiB for a pipe")
       .Uint("--parallel", &options.parallel,
-            "Chunks on their way at once, 1 to 16; with -r also files")
+            "Number of chunks (with -r, also files) to upload concurrently, 1 to 16")
       .Bool("-r,--recursive", &options.recursive,
-            "FILE is a folder: store all files below it, each as KEY/ and its path there")
+            "Store all files under the directory FILE, each as KEY/ followed by its relative path")
       .Footer(
           "Examples: ballast put film.mkv films/film.mkv --replicas 2 --meta lang=en\n          "
           "ballast put -r photos backup/photos");
   verbs
-      .Add("get", "Read an object, or a part of it, into a file or to standard output", RunGet,
+      .Add("get", "Read an object, or part of it, to a file or standard output", RunGet,
            after_shared(CheckGet))
-      .Positional("KEY", &options.key, "The object's name")
+      .Positional("KEY", &options.key, "Object key")
       .Positional("FILE", &options.file,
-                  "Where to write: - for standard output; by default the last part of KEY", false)
-      .String("--range", &raw.range, "FIRST-LAST: these bytes, both included; FIRST-: to the end")
-      .String("--offset", &raw.offset, "First byte to read, with a unit if you like")
-      .String("--length", &raw.length, "Bytes to read at most, with a unit if you like")
+                  "Output file; - for standard output (default: the last component of KEY)", false)
+      .String("--range", &raw.range,
+              "Byte range: FIRST-LAST (inclusive), or FIRST- to read to the end")
+      .String("--offset", &raw.offset, "Offset of the first byte to read; accepts a unit")
+      .String("--length", &raw.length, "Maximum number of bytes to read; accepts a unit")
       .Uint("--parallel", &options.parallel,
-            "Pieces on their way at once, 1 to 16; with -r also files")
+            "Number of ranges (with -r, also files) to download concurrently, 1 to 16")
       .Bool("-r,--recursive", &options.recursive,
-            "FILE is a folder: write all objects whose names begin with KEY/ there")
-      .Bool(
-          "--spread", &options.spread,
-          "Read from any replica, not from the one that all readers prefer: for a few objects that "
-          "very many read at once")
+            "Write all objects with the prefix KEY/ to the directory FILE")
+      .Bool("--spread", &options.spread,
+            "Read from any replica instead of the preferred one; useful for a few objects with "
+            "many concurrent readers")
       .Footer(
           "Examples: ballast get films/film.mkv - --offset 1GiB --length 64KiB | xxd\n          "
           "ballast get -r backup/photos photos");
   verbs
-      .Add("cp", "Copy an object within the cluster, with what --meta gave it", RunCp,
+      .Add("cp", "Copy an object within the cluster, including its --meta metadata", RunCp,
            after_shared(CheckCp))
-      .Positional("SRC", &options.key, "The object's name")
-      .Positional("DST", &options.target_key, "The name of the copy; an object there is replaced")
-      .Uint("--replicas", &options.replicas,
-            "Copies wanted of each chunk, 1 to 5; 0: the cluster's default")
+      .Positional("SRC", &options.key, "Source key")
+      .Positional("DST", &options.target_key, "Destination key; an existing object is replaced")
+      .Uint("--replicas", &options.replicas, "Number of copies, 1 to 5; 0: the cluster default")
       .String("--if-generation-match", &raw.if_generation_match,
-              "Only if DST's generation is this; 0: only if it does not exist")
-      .Uint("--parallel", &options.parallel, "Pieces and chunks on their way at once, 1 to 16")
+              "Require DST to have this generation; 0: require that it does not exist")
+      .Uint("--parallel", &options.parallel,
+            "Number of ranges and chunks to transfer concurrently, 1 to 16")
       .Footer(
-          "The bytes pass through this command. Example: ballast cp films/film.mkv old/film.mkv");
+          "The data passes through this client. Example: ballast cp films/film.mkv old/film.mkv");
   verbs
-      .Add("replicas", "Set the number of copies of an object, or of all under a prefix",
+      .Add("replicas", "Set the number of copies of an object, or of all objects under a prefix",
            RunReplicas, after_shared(CheckReplicaCount))
-      .Positional("KEY", &options.key, "The object's name, or a prefix that ends with /")
-      .Positional("N", &raw.replicas, "Copies wanted, 1 to 5; default: follow the store's setting")
+      .Positional("KEY", &options.key, "Object key, or a prefix that ends with /")
+      .Positional("N", &raw.replicas,
+                  "Number of copies, 1 to 5, or 'default' to follow the store's setting")
       .Bool("--prefix", &options.key_is_prefix,
-            "Change all objects whose names begin with KEY, whatever it ends with")
+            "Treat KEY as a prefix even if it does not end with /")
       .Environment("")
       .Footer(
           "Copies are added or removed in the background. Objects stored later are not affected.\n"
           "Examples: ballast replicas films/film.mkv 2\n          ballast replicas films/ default");
-  verbs.Add("ls", "List objects in the order of their names", RunLs, after_shared(CheckLs))
-      .Positional("PREFIX", &options.prefix, "Only names that begin with this", false)
-      .Uint("--limit", &options.limit, "Stop after this many; 0: all")
-      .String("--start-after", &options.start_after, "Begin after this name")
+  verbs.Add("ls", "List objects in key order", RunLs, after_shared(CheckLs))
+      .Positional("PREFIX", &options.prefix, "List only keys with this prefix", false)
+      .Uint("--limit", &options.limit, "Maximum number of entries; 0: no limit")
+      .String("--start-after", &options.start_after, "Start listing after this key")
       .String("--delimiter", &options.delimiter,
-              "List names that have this behind PREFIX once, up to there: / shows folders")
-      .Bool("-l,--long", &options.long_form, "Size, generation and time of each")
-      .Bool("-0,--null", &options.null, "Names byte for byte, each with a NUL byte behind it")
+              "Group keys by their part up to the first delimiter after PREFIX; / lists one "
+              "directory level")
+      .Bool("-l,--long", &options.long_form, "Show size, generation and time")
+      .Bool("-0,--null", &options.null, "Print keys unescaped, each terminated by a NUL byte")
       .Footer(
-          "The system's own objects, below .ballast/, are listed only if PREFIX begins so.\n"
-          "A line is one object: a name that has a line feed or the like in it is shown as "
-          "$'a\\nb', "
-          "which shells\nread as that name; on a terminal, quotes are also put around blanks. With "
-          "--json: one object a line.\nExamples: ballast ls films/ --long\n          ballast ls -0 "
-          "tmp/ | xargs -0 ballast rm --");
-  verbs.Add("stat", "Show an object's facts", RunStat)
-      .Positional("KEY", &options.key, "The object's name")
+          "System objects under .ballast/ are listed only if PREFIX starts with .ballast/.\n"
+          "Each line is one object. Keys with control characters are shell-quoted, as in $'a\\nb'; "
+          "on a terminal,\n"
+          "keys with spaces are quoted too. With --json, each line is one JSON object.\n"
+          "Examples: ballast ls films/ --long\n"
+          "          ballast ls -0 tmp/ | xargs -0 ballast rm --");
+  verbs.Add("stat", "Show an object's attributes", RunStat)
+      .Positional("KEY", &options.key, "Object key")
       .Footer("Example: ballast stat films/film.mkv --json");
   verbs.Add("rm", "Remove objects", RunRm, after_shared(CheckRm))
-      .Positionals("KEY", &options.keys, "The objects' names")
+      .Positionals("KEY", &options.keys, "Object keys")
       .String("--if-generation-match", &raw.if_generation_match, kGenerationHelp)
-      .Bool("--now", &options.now,
-            "Free their room at once; who is reading them may fail (else: after the grace period)")
+      .Bool(
+          "--now", &options.now,
+          "Reclaim space immediately instead of after the grace period; reads in progress may fail")
       .Environment("")
       .Footer("Example: ballast rm films/film.mkv notes/today");
 }

@@ -197,18 +197,18 @@ absl::Status CheckWeight(const FlagText& text, CliOptions* options) {
 void AddPoolVerbs(Verbs& verbs) {
   CliOptions& options = verbs.options;
   const auto weight = std::make_shared<FlagText>();
-  verbs.Add("pool", "Route keys over named sets of servers by consistent hashing");
-  verbs.Add("pool create", "Make an empty pool", RunPoolCreate)
-      .Positional("POOL", &options.pool, "Its name: 1 to 64 characters of [A-Za-z0-9._-]")
+  verbs.Add("pool", "Route keys to named sets of servers by consistent hashing");
+  verbs.Add("pool create", "Create an empty pool", RunPoolCreate)
+      .Positional("POOL", &options.pool, "Pool name, 1 to 64 characters of [A-Za-z0-9._-]")
       .Uint("--points", &options.points_per_weight,
-            "Points on the ring of a server of weight 1, 1 to 65536; 0: 1024. Never changes")
+            "Ring points for a server of weight 1, 1 to 65536; 0: 1024. Cannot be changed later")
       .Footer("Example: ballast pool create caches");
-  verbs.Add("pool delete", "Remove a pool", RunPoolDelete)
-      .Positional("POOL", &options.pool, "Its name")
+  verbs.Add("pool delete", "Delete a pool", RunPoolDelete)
+      .Positional("POOL", &options.pool, "Pool name")
       .Footer("Example: ballast pool delete caches");
-  verbs.Add("pool list", "Show all pools", RunPoolList).Footer("Example: ballast pool list");
-  verbs.Add("pool show", "Draw a pool's ring and its servers' shares", RunPoolShow)
-      .Positional("POOL", &options.pool, "Its name")
+  verbs.Add("pool list", "List all pools", RunPoolList).Footer("Example: ballast pool list");
+  verbs.Add("pool show", "Show a pool's ring and each server's share", RunPoolShow)
+      .Positional("POOL", &options.pool, "Pool name")
       .Footer("Example: ballast pool show caches");
   verbs
       .Add(
@@ -217,31 +217,31 @@ void AddPoolVerbs(Verbs& verbs) {
           [&options, weight](const std::set<std::string>&) {
             return CheckWeight(*weight, &options);
           })
-      .Positional("POOL", &options.pool, "The pool's name")
-      .Positionals("SERVER", &options.servers, "Any names, such as host:port")
-      .String("--weight", weight.get(), "0 to 1000, of each; 1 for new ones if not given")
+      .Positional("POOL", &options.pool, "Pool name")
+      .Positionals("SERVER", &options.servers, "Server names in any form, such as host:port")
+      .String("--weight", weight.get(),
+              "Weight of each server, 0 to 1000 (default: 1 for new servers)")
       .Footer("Example: ballast pool add caches 10.0.0.1:11211 10.0.0.2:11211 --weight 1.5");
   verbs.Add("pool remove", "Remove servers", RunPoolRemove)
-      .Positional("POOL", &options.pool, "The pool's name")
-      .Positionals("SERVER", &options.servers, "Their names")
+      .Positional("POOL", &options.pool, "Pool name")
+      .Positionals("SERVER", &options.servers, "Server names")
       .Footer("Example: ballast pool remove caches 10.0.0.1:11211");
   verbs
-      .Add("pool drain", "Route nothing to servers any more, and keep their weights for later",
+      .Add("pool drain", "Stop routing to servers, but keep their weights",
            [](Command& command) { return SetDraining(command, true); })
-      .Positional("POOL", &options.pool, "The pool's name")
-      .Positionals("SERVER", &options.servers, "Their names")
+      .Positional("POOL", &options.pool, "Pool name")
+      .Positionals("SERVER", &options.servers, "Server names")
       .Footer("Example: ballast pool drain caches 10.0.0.1:11211");
   verbs
-      .Add("pool undrain", "Route to servers as before",
+      .Add("pool undrain", "Resume routing to drained servers",
            [](Command& command) { return SetDraining(command, false); })
-      .Positional("POOL", &options.pool, "The pool's name")
-      .Positionals("SERVER", &options.servers, "Their names")
+      .Positional("POOL", &options.pool, "Pool name")
+      .Positionals("SERVER", &options.servers, "Server names")
       .Footer("Example: ballast pool undrain caches 10.0.0.1:11211");
-  verbs.Add("pool route", "Show which server each key goes to", RunPoolRoute)
-      .Positional("POOL", &options.pool, "The pool's name")
-      .Positionals("KEY", &options.keys, "The keys, any bytes")
-      .Uint("--count", &options.count,
-            "Show so many servers: the owner, then where to go when it is away")
+  verbs.Add("pool route", "Show which server each key is routed to", RunPoolRoute)
+      .Positional("POOL", &options.pool, "Pool name")
+      .Positionals("KEY", &options.keys, "Keys to route (arbitrary bytes)")
+      .Uint("--count", &options.count, "Number of servers to show: the owner, then its fallbacks")
       .Footer("Example: ballast pool route caches user:17 --count 2");
 }
 

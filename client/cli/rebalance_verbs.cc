@@ -207,34 +207,34 @@ absl::Status RunCopies(Command& command) {
 
 void AddRebalanceVerbs(Verbs& verbs) {
   CliOptions& options = verbs.options;
-  verbs.Add("rebalance", "See how evenly servers are filled, plan and move");
+  verbs.Add("rebalance", "Check and rebalance disk usage across servers");
   verbs
-      .Add("rebalance check",
-           "Show which servers are over- and underloaded, and what is being done",
+      .Add("rebalance check", "Show overloaded and underloaded servers and the rebalancing status",
            RunRebalanceCheck)
       .Footer("Example: ballast rebalance check");
   verbs
-      .Add("rebalance plan", "Make a plan and show it; nothing is moved", RunRebalancePlan,
+      .Add("rebalance plan", "Show a rebalancing plan without moving data", RunRebalancePlan,
            [&options](const std::set<std::string>&) {
              return options.moves_shown > 1000 ? Misuse("--moves: 0 to 1000") : absl::OkStatus();
            })
-      .Uint("--moves", &options.moves_shown, "Show so many of its moves, 0 to 1000")
+      .Uint("--moves", &options.moves_shown, "Number of moves to show, 0 to 1000")
       .Footer("Example: ballast rebalance plan --moves 20");
-  verbs.Add("rebalance run", "Level the servers now, and show how far it is", RunRebalanceRun)
-      .Bool("--no-wait", &options.no_wait, "Begin it and return")
+  verbs.Add("rebalance run", "Rebalance the servers now and show progress", RunRebalanceRun)
+      .Bool("--no-wait", &options.no_wait, "Start rebalancing and return immediately")
       .Footer("Example: ballast rebalance run --no-wait");
-  verbs.Add("rebalance stop", "Begin no more moves", RunRebalanceStop)
+  verbs.Add("rebalance stop", "Stop scheduling new moves", RunRebalanceStop)
       .Footer("Example: ballast rebalance stop");
   verbs
       .Add("copies", "Show which chunks are being copied or moved, and why", RunCopies,
            [&options](const std::set<std::string>&) {
              return options.ended_shown > 1000 ? Misuse("--ended: 0 to 1000") : absl::OkStatus();
            })
-      .Uint("--ended", &options.ended_shown, "Show so many of each group that ended, 0 to 1000")
+      .Uint("--ended", &options.ended_shown,
+            "Number of finished copies to show per group, 0 to 1000")
       .Footer("Example: ballast copies --ended 20");
-  verbs.Add("repair", "Say a word in repair, which runs by itself");
+  verbs.Add("repair", "Control automatic repair");
   verbs
-      .Add("repair all", "Repair everything, although many servers fell silent together",
+      .Add("repair all", "Resume full repair after many servers became unresponsive at once",
            RunRepairAll)
       .Footer("Example: ballast repair all");
 }

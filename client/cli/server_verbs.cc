@@ -327,7 +327,7 @@ absl::Status CheckServers(const std::string& action, CliOptions* options) {
 
 void AddServerVerbs(Verbs& verbs) {
   CliOptions& options = verbs.options;
-  verbs.Add("status", "Show what the store survives, and its groups, servers and chunks", RunStatus)
+  verbs.Add("status", "Show the store's redundancy, groups, servers and chunks", RunStatus)
       .Bool("--check", &options.check, "Exit with status 1 if redundancy is degraded or unknown")
       .Environment("")
       .Footer(
@@ -336,7 +336,7 @@ void AddServerVerbs(Verbs& verbs) {
   const auto action = std::make_shared<std::string>();
   verbs
       .Add(
-          "servers", "Show the chunk servers, or take some out for good",
+          "servers", "List the chunk servers, or remove servers permanently",
           [](Command& command) {
             return command.options.verb == "servers" ? RunServers(command)
                                                      : RunServersRemove(command);
@@ -344,30 +344,35 @@ void AddServerVerbs(Verbs& verbs) {
           [&options, action](const std::set<std::string>&) {
             return CheckServers(*action, &options);
           })
-      .Positional("ACTION", action.get(), "remove; may be left out", false)
-      .Positionals("SERVER", &options.servers, "To remove: ids, names or addresses", false)
-      .Bool("--removed", &options.with_removed, "Show those that were removed, too")
-      .Bool("--force", &options.force, "Remove them although data are lost; says which")
+      .Positional("ACTION", action.get(), "remove (optional)", false)
+      .Positionals("SERVER", &options.servers, "Ids, names or addresses of the servers to remove",
+                   false)
+      .Bool("--removed", &options.with_removed, "Include removed servers")
+      .Bool("--force", &options.force,
+            "Remove the servers even if data is lost, and list the affected objects")
       .Environment("")
       .Footer(
           "If a replaced disk and its successor have the same name, the replaced one is removed.\n"
-          "A server is not removed while it holds a last copy. One that was removed comes back by "
-          "'ballast undrain ID', with what it holds, or empty by formatting its folder anew.");
-  verbs.Add("free", "Free the room of deleted and replaced objects now, not after the grace period",
-            RunFree);
+          "A server is not removed while it holds the last copy of a chunk. To bring a removed "
+          "server back with its data, run 'ballast undrain ID'; to bring it back empty, format its "
+          "directory again.");
+  verbs.Add(
+      "free",
+      "Reclaim the space of deleted and replaced objects without waiting for the grace period",
+      RunFree);
 }
 
 void AddDrainVerbs(Verbs& verbs) {
   CliOptions& options = verbs.options;
   verbs
-      .Add("drain", "Empty chunk servers: their chunks go elsewhere, nothing new comes",
+      .Add("drain", "Move all chunks off chunk servers and stop placing new ones on them",
            [](Command& command) { return SetState(command, v1::SERVER_STATE_DRAINING); })
-      .Positionals("SERVER", &options.servers, "Ids, names or addresses")
+      .Positionals("SERVER", &options.servers, "Server ids, names or addresses")
       .Footer("Example: ballast drain 10.0.0.5:7600");
   verbs
-      .Add("undrain", "Use chunk servers as before",
+      .Add("undrain", "Return drained or removed chunk servers to service",
            [](Command& command) { return SetState(command, v1::SERVER_STATE_ACTIVE); })
-      .Positionals("SERVER", &options.servers, "Ids, names or addresses")
+      .Positionals("SERVER", &options.servers, "Server ids, names or addresses")
       .Footer("Example: ballast undrain 10.0.0.5:7600");
 }
 

@@ -300,7 +300,7 @@ std::string VersionText() { return "ballast 0.1.0"; }
 
 FlagSet::FlagSet(Verb* verb, std::string environment_prefix)
     : verb_(verb), prefix_(std::move(environment_prefix)) {
-  Add("-h,--help", "", "Print this text and exit.").environment.clear();
+  Add("-h,--help", "", "Print this help and exit.").environment.clear();
 }
 
 Flag& FlagSet::Add(const std::string& name, const std::string& type, const std::string& help) {

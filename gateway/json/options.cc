@@ -61,35 +61,34 @@ Options ParseOptionsOrExit(int argc, char** argv) {
   Options options;
   CommandLine command_line(
       "gateway",
-      "JSON messages on standard input, replies on standard output, in front of a cluster: an "
-      "embedded one, or the one that --cluster names. Ends when its input ends.",
+      "Read JSON requests from standard input and write responses to standard output, using an "
+      "embedded cluster or the one given by --cluster. Exits at end of input.",
       "BALLAST_GATEWAY");
   FlagSet& flags = command_line.global();
   // Not from BALLAST_CLUSTER: that is set wherever `ballast` is used, and here it would change what
   // the same input does.
   flags.Addresses("--cluster", &options.remote.cluster,
-                  "HOST:PORT of the running cluster's shard controllers, with commas between; "
-                  "without it a cluster of its own runs inside");
-  flags.String(
-      "--folder", &options.embedded.folder,
-      "Folder below which the embedded cluster makes a scratch folder, removed at the end; "
-      "by default $TMPDIR, else /tmp");
+                  "Shard controller addresses (HOST:PORT) of a running cluster, separated by "
+                  "commas (default: run an embedded cluster)");
+  flags.String("--folder", &options.embedded.folder,
+               "Parent of the embedded cluster's temporary directory, which is removed on exit "
+               "(default: $TMPDIR or /tmp)");
   flags.Bytes("--chunk-bytes", &options.embedded.chunk_bytes,
-              "Length of a chunk that messages name first (embedded), at most 64MiB");
-  flags.Duration("--heartbeat-interval", &options.embedded.heartbeat_interval,
-                 "How often servers send heartbeats (embedded); after three missed ones a server "
-                 "is dead");
+              "Size of chunks created when a message first names them (embedded), at most 64MiB");
+  flags.Duration(
+      "--heartbeat-interval", &options.embedded.heartbeat_interval,
+      "Server heartbeat interval (embedded); a server is dead after 3 missed heartbeats");
   flags.String(
       "--pool", &options.embedded.pool,
-      "Routing pool of add_server, remove_server and get_server; 'ballast pool show' draws "
-      "it");
+      "Routing pool for add_server, remove_server and get_server; see 'ballast pool show'");
   flags.Uint("--groups-port", &options.embedded.groups_port,
-             "Port on 127.0.0.1 that several gateways name, so that the shards of set_config and "
-             "config_update move between them (embedded); 0: shards stay in this one");
+             "Port on 127.0.0.1 shared by several gateways, so that set_config and config_update "
+             "migrate shards between them (embedded); 0: shards stay in this gateway");
   flags.Bool("--auto-rebalance", &options.embedded.auto_rebalance,
-             "Level the servers in the background, as a running cluster does (embedded); without "
-             "it only messages move chunks");
-  flags.Bool("--verbose", &options.verbose, "Log what happens, not only what goes wrong");
+             "Rebalance in the background, as a running cluster does (embedded); otherwise chunks "
+             "move only on request");
+  flags.Bool("--verbose", &options.verbose,
+             "Log informational messages as well as warnings and errors");
   command_line.ParseOrExit(argc, argv);
   options.remote.pool = options.embedded.pool;
   return options;

@@ -111,7 +111,7 @@ void AddBackupVerbs(client::Verbs& verbs) {
   };
   verbs.Add("backup", "Save the metadata of the running store to a file", RunBackup, check_backup)
       .Positional("FILE", &cli.file,
-                  "The backup; it holds secret keys, but not the data of large objects")
+                  "Backup file; contains secret keys, but not the data of large objects")
       .Footer("Example: ballast backup /var/backups/ballast.backup");
 
   const auto options = std::make_shared<RestoreOptions>();
@@ -127,8 +127,8 @@ void AddBackupVerbs(client::Verbs& verbs) {
   verbs
       .Add("restore", "Recreate the metadata of a stopped store from a backup", restore,
            check_restore)
-      .Positional("FILE", &cli.file, "The backup")
-      .Positionals("DISK", &options->disks, "All disks of the store; disk{1...4} names four",
+      .Positional("FILE", &cli.file, "Backup file")
+      .Positionals("DISK", &options->disks, "All disks of the store; disk{1...4} expands to four",
                    /*required=*/false)
       .Bool("--dry-run", &options->dry_run,
             "Verify the file and compare it with the disks, if given; change nothing")
@@ -137,7 +137,7 @@ void AddBackupVerbs(client::Verbs& verbs) {
             "Move existing metadata aside; accept disks that are all empty")
       .Environment("")
       .Bool("--drop-missing", &options->drop_missing,
-            "Leave out objects whose data is not on these disks")
+            "Omit objects whose data is not on these disks")
       .Environment("")
       .Bool("--separate", &options->separate,
             "For a cluster of the separate programs: write a directory for each group into DISK")

@@ -7,29 +7,29 @@ namespace ballast::chunkserver {
 
 Options ParseOptionsOrExit(int argc, char** argv) {
   Options options;
-  CommandLine command_line("chunkserver", "Stores chunks of objects and serves them.",
-                           "BALLAST_CHUNKSERVER");
+  CommandLine command_line("chunkserver", "Store and serve object chunks.", "BALLAST_CHUNKSERVER");
   FlagSet& format =
-      command_line.Verb("format", "Make the folder of a chunk server and print the server's id");
-  format.String("--folder", &options.folder, "Folder to make; its parent exists").Required();
+      command_line.Verb("format", "Initialize a chunk server directory and print the server id");
+  format.String("--folder", &options.folder, "Directory to create; its parent must exist")
+      .Required();
   format.String("--cluster-id", &options.cluster_id,
-                "UUID of the cluster; asked from shardctl if not given");
+                "Cluster UUID (default: requested from shardctl)");
   format.Addresses("--shardctl", &options.shardctl,
-                   "HOST:PORT of the shard controllers, with commas between");
+                   "Shard controller addresses (HOST:PORT), separated by commas");
   FlagSet& run = command_line.Verb("run", "Serve until SIGTERM");
-  run.String("--folder", &options.folder, "Folder that format made").Required();
-  run.Address("--listen", &options.listen, "HOST:PORT to listen on; port 0 picks one");
+  run.String("--folder", &options.folder, "Directory initialized by 'format'").Required();
+  run.Address("--listen", &options.listen, "HOST:PORT to listen on; port 0 selects a free port");
   run.Address("--advertise", &options.advertise,
-              "HOST:PORT under which others reach this server; by default the address listened on");
+              "HOST:PORT at which others reach this server (default: the listen address)");
   run.Addresses("--shardctl", &options.shardctl,
-                "HOST:PORT of the shard controllers, with commas between");
+                "Shard controller addresses (HOST:PORT), separated by commas");
   run.String("--name", &options.name,
-             "What people call it, 256 bytes at most; by default its address");
+             "Display name, at most 256 bytes (default: the server's address)");
   run.String("--zone", &options.zone,
-             "Failure domain: replicas of a chunk are spread over different ones");
+             "Failure domain; replicas of a chunk are spread across zones");
   run.Bytes("--capacity-bytes", &options.capacity_bytes,
-            "What chunks may take in all; 0: the whole file system");
-  run.Uint("--disk-threads", &options.disk_threads, "Threads for disk work, 1 to 256");
+            "Maximum total size of chunks; 0: the whole file system");
+  run.Uint("--disk-threads", &options.disk_threads, "Number of disk I/O threads, 1 to 256");
   options.verb = command_line.ParseOrExit(argc, argv) == "format" ? Options::Verb::kFormat
                                                                   : Options::Verb::kRun;
   return options;

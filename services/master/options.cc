@@ -7,40 +7,39 @@ namespace ballast::master {
 
 Options ParseOptionsOrExit(int argc, char** argv) {
   Options options;
-  CommandLine command_line(
-      "master",
-      "A member of a group of masters: the metadata of the group's shards, and "
-      "what it knows of chunk servers.",
-      "BALLAST_MASTER");
-  FlagSet& format = command_line.Verb("format", "Make the folder of a master");
-  format.String("--folder", &options.folder, "Folder to make; its parent exists").Required();
+  CommandLine command_line("master",
+                           "Run a member of a master group, which stores the metadata of its "
+                           "shards and tracks chunk servers.",
+                           "BALLAST_MASTER");
+  FlagSet& format = command_line.Verb("format", "Initialize a master directory");
+  format.String("--folder", &options.folder, "Directory to create; its parent must exist")
+      .Required();
   format
-      .String("--cluster-id", &options.cluster_id,
-              "UUID of the cluster, as 'shardctl format' printed it")
+      .String("--cluster-id", &options.cluster_id, "Cluster UUID, as printed by 'shardctl format'")
       .Required();
   format.Uint("--shards", &options.shards,
-              "Number of shards of the cluster, 1 to 65536, as shardctl was formatted");
-  format.Uint("--group", &options.group, "Number of the group, 1 and up");
-  format.Uint("--node-id", &options.node_id, "Which of the voters this one is");
+              "Number of shards, 1 to 65536; must match 'shardctl format'");
+  format.Uint("--group", &options.group, "Group number, starting at 1");
+  format.Uint("--node-id", &options.node_id, "Id of this node in --voters");
   format.Addresses("--voters", &options.voters,
-                   "All 1, 3 or 5 masters of the group as NODE=HOST:PORT, with commas between");
+                   "All 1, 3 or 5 masters of the group as NODE=HOST:PORT, separated by commas");
   FlagSet& grow = command_line.Verb(
-      "grow", "Make the only one of its group, which is stopped, one of 3 or 5, with its data");
-  grow.String("--folder", &options.folder, "Folder that format made").Required();
+      "grow", "Expand a stopped single-node group to 3 or 5 nodes, keeping its data");
+  grow.String("--folder", &options.folder, "Directory initialized by 'format'").Required();
   grow.Addresses(
           "--voters", &options.voters,
-          "All 3 or 5 masters of the group as NODE=HOST:PORT, this one under its present number")
+          "All 3 or 5 masters of the group as NODE=HOST:PORT; this node keeps its current id")
       .Required()
-      .Footer("Then format the others with the same voters, and start all.");
+      .Footer("Then format the other nodes with the same --voters and start all nodes.");
   FlagSet& run = command_line.Verb("run", "Serve until SIGTERM");
-  run.String("--folder", &options.folder, "Folder that format made").Required();
+  run.String("--folder", &options.folder, "Directory initialized by 'format'").Required();
   run.Address("--listen", &options.listen,
-              "HOST:PORT to listen on; by default the address that format gave this node");
+              "HOST:PORT to listen on (default: this node's address given to 'format')");
   run.Duration("--election-timeout", &options.election_timeout,
-               "How long the others may hear nothing of the leader before they elect another; the "
-               "same for all, and longer than a write to the slowest disk takes");
+               "Time without contact with the leader before a new election; use the same value on "
+               "all nodes, longer than a write to the slowest disk");
   run.Addresses("--shardctl", &options.shardctl,
-                "HOST:PORT of every shard controller, with commas between");
+                "Shard controller addresses (HOST:PORT), separated by commas");
   const std::string verb = command_line.ParseOrExit(argc, argv);
   options.verb = verb == "format" ? Options::Verb::kFormat
                  : verb == "grow" ? Options::Verb::kGrow
