@@ -48,7 +48,7 @@ bool IsSecret(absl::string_view text) {
 }
 
 absl::Status NoSuchKey(absl::string_view id) {
-  return absl::NotFoundError(absl::StrCat("there is no access key '", id, "'"));
+  return absl::NotFoundError(absl::StrCat("no such access key: '", id, "'"));
 }
 
 std::string Encode(const AccessKey& key) {
@@ -74,7 +74,7 @@ absl::StatusOr<AccessKey> Decode(const std::string& id, const std::string& text)
                      created.is_number_unsigned();
   if (!sound) {
     return absl::DataLossError(
-        absl::StrCat("the access key '", id, "' is stored in a form that is not ours"));
+        absl::StrCat("access key '", id, "' is stored in an unrecognized format"));
   }
   return AccessKey{id, secret, read_only, buckets, created};
 }
@@ -84,10 +84,11 @@ absl::StatusOr<AccessKey> Decode(const std::string& id, const std::string& text)
 absl::Status ValidateAccessKey(const AccessKey& key) {
   if (!key.id.empty() && !IsId(key.id)) {
     return InvalidArgument(
-        "the id of an access key has 3 to 128 letters and digits; -_.@+ may follow the first");
+        "an access key id must be 3 to 128 letters and digits; -_.@+ are allowed after the first "
+        "character");
   }
   if (!key.secret.empty() && !IsSecret(key.secret)) {
-    return InvalidArgument("a secret has 8 to 128 printable ASCII characters without spaces");
+    return InvalidArgument("a secret must be 8 to 128 printable ASCII characters without spaces");
   }
   return absl::OkStatus();
 }
@@ -111,8 +112,7 @@ absl::StatusOr<AccessKey> AccessKeys::Create(AccessKey wanted) {
   const absl::Status status = client_.Put(Prefix() + wanted.id, *source, put).status();
   found_.Forget(wanted.id);
   if (ReasonOf(status) == v1::REASON_GENERATION_MISMATCH) {
-    return absl::AlreadyExistsError(
-        absl::StrCat("there is an access key '", wanted.id, "' already"));
+    return absl::AlreadyExistsError(absl::StrCat("access key '", wanted.id, "' already exists"));
   }
   RETURN_IF_ERROR(status);
   return wanted;

@@ -29,7 +29,7 @@ const char* TemporaryFolder() {
 absl::Status BufferFileError(int error) {
   return absl::UnavailableError(absl::StrCat("a temporary file in ", TemporaryFolder(), ": ",
                                              std::strerror(error),
-                                             "; set TMPDIR to another folder"));
+                                             "; set TMPDIR to another directory"));
 }
 
 }  // namespace

@@ -145,7 +145,7 @@ class WriteMessages {
     ASSIGN_OR_RETURN(const size_t got, source(buffer->data(), wanted));
     CHECK_LE(got, wanted);
     if (length_ == 0 && got == 0) {
-      return InvalidArgument("a chunk has at least one byte");
+      return InvalidArgument("a chunk must have at least one byte");
     }
     WriteChunkMessage message;
     message.payload.offset_bytes = length_;
@@ -266,7 +266,7 @@ absl::StatusOr<ChunkWriteResult> ChunkIo::WriteChunk(const ChunkWriteRequest& re
   RETURN_IF_ERROR(begun.call->Finish());
   v1::WriteChunkResponse response;
   if (!ParseMessage(answer, &response)) {
-    return absl::InternalError("the chunk server's answer is malformed");
+    return absl::InternalError("malformed response from the chunk server");
   }
   begun.lease.KeepForReuse();
   ChunkWriteResult result;
@@ -311,7 +311,7 @@ absl::StatusOr<ChunkWriteResult> ChunkIo::CopyChunk(const ChunkWriteRequest& req
     calls[i].lease.KeepForReuse();
     v1::CopyChunkResponse response;
     if (!ParseMessage(answer, &response) || (i > 0 && response.crc32c() != result.crc32c.value)) {
-      return MakeError(v1::REASON_COPY_FAILED, "the servers have made different copies");
+      return MakeError(v1::REASON_COPY_FAILED, "the chunk servers stored different copies");
     }
     result.crc32c = Crc32c{response.crc32c()};
     result.server_ids.push_back(request.chain[i].server_id());

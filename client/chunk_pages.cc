@@ -36,7 +36,7 @@ absl::Status ChunkPages::CheckPage(const Page& page) const {
         chunk.position() >= object_.chunk_count() || end < chunk.offset_bytes() ||
         end > object_.size_bytes() || is_last != (end == object_.size_bytes())) {
       return absl::InternalError(
-          absl::StrCat("the master's chunk list does not add up at chunk ", chunk.position()));
+          absl::StrCat("the master's chunk list is inconsistent at chunk ", chunk.position()));
     }
   }
   return absl::OkStatus();
@@ -87,7 +87,7 @@ absl::StatusOr<v1::ChunkInfo> ChunkPages::Holding(uint64_t offset) {
   ASSIGN_OR_RETURN(Page page, Fetch(std::move(request)));
   const v1::ChunkInfo* const chunk = Find(page, offset);
   if (chunk == nullptr) {
-    return absl::InternalError(absl::StrCat("the master gave no chunk for byte ", offset));
+    return absl::InternalError(absl::StrCat("the master returned no chunk for byte ", offset));
   }
   v1::ChunkInfo found = *chunk;
   absl::MutexLock lock(&mu_);
@@ -101,7 +101,7 @@ absl::StatusOr<v1::ChunkInfo> ChunkPages::Refetch(const v1::ChunkInfo& old) {
   request.set_count(1);
   ASSIGN_OR_RETURN(Page chunks, Fetch(std::move(request)));
   if (chunks.front().handle() != old.handle()) {
-    return absl::InternalError("a generation's chunk changed its handle");
+    return absl::InternalError("a chunk handle changed within one generation");
   }
   return std::move(chunks.front());
 }
@@ -119,7 +119,7 @@ absl::StatusOr<ChunkPages::Page> ChunkPages::Fetch(v1::GetChunksRequest request)
   }
   Page page(response->chunks().begin(), response->chunks().end());
   if (page.empty()) {
-    return absl::InternalError("the master's chunk list ends too early");
+    return absl::InternalError("the master's chunk list is truncated");
   }
   RETURN_IF_ERROR(CheckPage(page));
   return page;

@@ -80,7 +80,7 @@ bool IsChunkLength(uint64_t bytes) {
 
 absl::Status ValidateOptions(const ClientOptions& options) {
   if (options.cluster.empty()) {
-    return InvalidArgument("no address of a shard controller given");
+    return InvalidArgument("no shard controller address given");
   }
   for (const std::string& address : options.cluster) {
     RETURN_IF_ERROR(ValidateAddress(address));
@@ -90,7 +90,7 @@ absl::Status ValidateOptions(const ClientOptions& options) {
   }
   if (options.ordered_piece_bytes == 0 || options.ordered_piece_bytes % kBlockBytes != 0 ||
       options.puts_in_flight < 1 || options.gets_in_flight < 1) {
-    return InvalidArgument("piece size and numbers in flight must be positive");
+    return InvalidArgument("the piece size and concurrency limits must be positive");
   }
   return absl::OkStatus();
 }
@@ -101,7 +101,7 @@ absl::StatusOr<KnownCluster> FindCluster(ShardctlClient& controller, const Clien
   auto cluster = controller.GetCluster(kControllerWait);
   if (!cluster.ok() && IsRetryable(cluster.status()) && !absl::IsCancelled(cluster.status())) {
     const std::string who =
-        absl::StrCat("no shard controller answers at ", absl::StrJoin(options.cluster, ", "));
+        absl::StrCat("no shard controller responds at ", absl::StrJoin(options.cluster, ", "));
     const auto say = [&](absl::string_view text) {
       if (options.on_waiting) {
         options.on_waiting(absl::StrCat(who, text));
@@ -110,7 +110,7 @@ absl::StatusOr<KnownCluster> FindCluster(ShardctlClient& controller, const Clien
     const auto known = ClusterMemory(options.memory_folder).Recall(options.cluster);
     if (known.has_value() &&
         (options.cluster_id.empty() || options.cluster_id == known->facts.cluster_id())) {
-      say("; going on with the masters that it named last");
+      say("; continuing with the last known masters");
       return *known;
     }
     if (options.connect_timeout > kControllerWait) {

@@ -41,7 +41,7 @@ absl::StatusOr<std::unique_ptr<DraftWriter::Job>> DraftWriter::NextJob(
   if (next_position_ == kChunksPerObjectMax) {
     return InvalidArgument(absl::StrCat(
         "more than ", FormatBytes(chunk_bytes_ * kChunksPerObjectMax),
-        " from a source of unknown size; store it as a file, or choose larger chunks"));
+        " from a source of unknown size; store it from a file, or use a larger chunk size"));
   }
   job->position = next_position_++;
   return job;
@@ -89,7 +89,7 @@ absl::Status DraftWriter::ReadStream(std::optional<ChunkBuffer>& buffer, Job& jo
   if (offset > source_.size_bytes().value_or(offset)) {
     RETURN_IF_ERROR(source_.CheckUnchanged());  // it may know why
     return absl::FailedPreconditionError(
-        "the source has more bytes than it had at first; nothing was stored");
+        "the source grew while it was being stored; nothing was stored");
   }
   job.buffer = &*buffer;
   job.crc32c = buffer->crc32c();

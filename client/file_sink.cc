@@ -217,7 +217,7 @@ absl::StatusOr<std::unique_ptr<Sink>> CreateFileSink(const std::string& path) {
     return CreateBeside(place, nullptr);
   }
   if (S_ISDIR(facts.st_mode)) {
-    return absl::InvalidArgumentError(absl::StrCat(path, " is a folder; name a file in it"));
+    return absl::InvalidArgumentError(absl::StrCat(path, " is a directory; specify a file in it"));
   }
   const bool is_file = S_ISREG(facts.st_mode) && !descriptor.has_value();
   if (is_file && !IsMount(place, facts)) {

@@ -77,8 +77,9 @@ class GatheringMasterApi final : public MasterApi {
     AddOperations(call.request, own->request);
     if (!Await(lane, own, context)) {
       const bool cancelled = context.cancel != nullptr && context.cancel->cancelled();
-      return cancelled ? absl::CancelledError("cancelled")
-                       : absl::DeadlineExceededError("earlier calls to this master hang");
+      return cancelled
+                 ? absl::CancelledError("cancelled")
+                 : absl::DeadlineExceededError("earlier calls to this master have not completed");
     }
     if (own->state == Waiting::State::kSends) {
       SendAll(lane, own, address, context);
@@ -190,7 +191,7 @@ class GatheringMasterApi final : public MasterApi {
     absl::Status status =
         inner_->Call(address, CallContext{context.timeout, nullptr}, request, &response);
     if (status.ok() && response.outcomes_size() != request.operations_size()) {
-      status = absl::InternalError("the master answered another number of operations");
+      status = absl::InternalError("the master returned the wrong number of operation results");
     }
     // The turn ends when the last caller has woken: those who ask again at once then fill the next batch.
     const std::shared_ptr<Lane> turn(&lane, [](Lane* ended) { EndTurn(*ended); });

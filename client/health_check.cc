@@ -11,7 +11,7 @@ namespace ballast::client {
 absl::Status CheckHealth(const std::string& address, absl::Duration timeout) {
   ASSIGN_OR_RETURN(const bool serves, AskHealth(address, "", timeout));
   return serves ? absl::OkStatus()
-                : absl::UnavailableError(absl::StrCat(address, " does not serve now"));
+                : absl::UnavailableError(absl::StrCat(address, " is not serving"));
 }
 
 bool LacksRoom(const std::string& address, absl::Duration timeout) {

@@ -57,7 +57,7 @@ absl::StatusOr<LocalSocket::Received> AnswerOf(LocalSocket& server, v1::LocalRes
   }
   RETURN_IF_ERROR(answer.status());
   if (!response.ParseFromString(answer->message)) {
-    return absl::InternalError("its answer is malformed");
+    return absl::InternalError("malformed response");
   }
   RETURN_IF_ERROR(StatusOf(response));
   return answer;
@@ -280,7 +280,7 @@ absl::StatusOr<ChunkWriteResult> LocalIo::WriteTo(std::vector<Socket>& servers,
         std::min<uint64_t>(SharedBuffer::kPartBytes, length_max - result.length_bytes);
     ASSIGN_OR_RETURN(const size_t got, source(data, wanted));
     if (result.length_bytes == 0 && got == 0) {
-      return InvalidArgument("a chunk has at least one byte");
+      return InvalidArgument("a chunk must have at least one byte");
     }
     v1::LocalRequest message;
     message.set_cluster_id(cluster_id_);

@@ -90,7 +90,8 @@ std::vector<ControllerStatus> AskControllers(MasterApi& api, const std::vector<s
   std::vector<ControllerStatus> controllers;
   for (const auto& [node, address] : all) {
     const auto found = find(node, address);
-    controllers.push_back({address, absl::UnavailableError("another controller answers there")});
+    controllers.push_back(
+        {address, absl::UnavailableError("a different controller responds at this address")});
     if (found != asked.end()) {
       controllers.back().status = found->status;
     }

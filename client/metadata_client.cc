@@ -34,8 +34,7 @@ absl::Status SayIfNobodyLeads(GroupId group, const absl::Status& status) {
   return OutcomeOf(status) != TryOutcome::kFinal && (ReasonOf(status) == v1::REASON_UNSPECIFIED ||
                                                      ReasonOf(status) == v1::REASON_NOT_LEADER)
              ? Annotate(status, absl::StrCat("group ", group.value(),
-                                             " has no leader; the last "
-                                             "master asked: "))
+                                             " has no leader; last master tried: "))
              : status;
 }
 
@@ -175,7 +174,7 @@ absl::Status MetadataClient::Mutate(ShardId shard, v1::RequestId* id, const Meth
       return OutcomeUnknown(status.message());
     }
     if (control.cancel != nullptr && control.cancel->cancelled()) {
-      return absl::CancelledError("cancelled before it happened");
+      return absl::CancelledError("cancelled before it took effect");
     }
     return status;
   }

@@ -98,7 +98,7 @@ class MetadataClient {
   template <typename Response, typename Request>
   absl::StatusOr<Response> AskAnyGroup(const Request& request, const CallControl& control) {
     ASSIGN_OR_RETURN(const std::vector<GroupId> groups, routing_.Groups());
-    absl::StatusOr<Response> answer = absl::UnavailableError("there is no group");
+    absl::StatusOr<Response> answer = absl::UnavailableError("no master group exists");
     for (const GroupId group : groups) {
       CallControl one = control;
       if (group != groups.back() && !control.limits.has_value()) {

@@ -121,7 +121,7 @@ absl::Status MetadataClient::CallMoves(MoveState& state, const std::vector<size_
   v1::MoveReplicasResponse response;
   absl::Status status = api_.Call(route.address, context, request, &response);
   if (status.ok() && response.outcomes_size() != static_cast<int>(indexes.size())) {
-    status = absl::InternalError("the master answered another number of moves");
+    status = absl::InternalError("the master returned the wrong number of move results");
   }
   if (status.ok()) {
     absl::Status waiting;

@@ -58,7 +58,7 @@ absl::Status ObjectLister::Fetch(GroupId group, uint32_t shard_count, size_t lim
     page.objects.push_back(std::move(object));
   }
   if (page.more && page.objects.empty()) {
-    return wrong("an empty page, but not the last");
+    return wrong("an empty page before the last one");
   }
   std::erase_if(pages_, [&](const Page& old) {
     return old.group == group && page.shards.ContainsAll(old.shards);
@@ -93,7 +93,7 @@ absl::Status ObjectLister::Complete(size_t limit) {
       return absl::OkStatus();
     }
     const absl::Status moving =
-        NotReadyError("a shard is being handed over to another group", absl::ZeroDuration());
+        NotReadyError("a shard is migrating to another group", absl::ZeroDuration());
     if (!loop.Again(moving)) {
       return control_.cancel != nullptr && control_.cancel->cancelled()
                  ? absl::CancelledError("cancelled")

@@ -14,7 +14,7 @@ namespace ballast::client {
 // Some try may have been executed, and that cannot be learned any more.
 inline absl::Status OutcomeUnknown(absl::string_view why) {
   return MakeError(v1::REASON_OUTCOME_UNKNOWN,
-                   absl::StrCat("it is not known whether the operation happened: ", why));
+                   absl::StrCat("the outcome of the operation is unknown: ", why));
 }
 
 // A SealChunks that is refused because servers are gone has its answer from the log: no other try of it

@@ -36,8 +36,8 @@ absl::Status RangeReceiver::TakePieces(uint64_t offset_bytes,
   }
   if (offset_bytes != next_ || at_end_ || bytes == 0 || next_ >= end_) {
     return absl::InternalError(absl::StrCat("the chunk server sent ", bytes, " bytes at offset ",
-                                            offset_bytes, ", where ", next_,
-                                            " was to come or nothing"));
+                                            offset_bytes, "; expected offset ", next_,
+                                            " or end of stream"));
   }
   if (blocks.size() != BlockCount(bytes)) {
     return absl::InternalError("the chunk server sent bytes without their checksums");

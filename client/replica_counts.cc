@@ -27,8 +27,9 @@ v1::SetReplicationRequest ReplicationRequest(const std::string& key, uint32_t re
 absl::Status ExplainOldMaster(const absl::Status& status, uint32_t replicas) {
   return replicas == 0 && absl::IsInvalidArgument(status) &&
                  absl::StrContains(status.message(), "wanted_replicas")
-             ? MakeError(v1::REASON_NOT_SUPPORTED_YET,
-                         "the master runs an older release: upgrade it, or give a number of copies")
+             ? MakeError(
+                   v1::REASON_NOT_SUPPORTED_YET,
+                   "the master runs an older release: upgrade it, or specify a number of copies")
              : status;
 }
 

@@ -96,7 +96,7 @@ absl::StatusOr<Route> RoutingCache::Find(const Target& target) {
   if (IsUnowned(target, &seen)) {
     RETURN_IF_ERROR(Refresh(seen));
     if (IsUnowned(target, &seen)) {
-      return NotReadyError(absl::StrCat("nobody owns shard ", std::get<ShardId>(target).value(),
+      return NotReadyError(absl::StrCat("no group owns shard ", std::get<ShardId>(target).value(),
                                         " in configuration ", seen.value()),
                            kUnownedRetry);
     }

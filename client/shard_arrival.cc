@@ -64,13 +64,13 @@ absl::StatusOr<v1::QueryResponse> AwaitArrival(MetadataClient& metadata, const A
     if (left <= absl::ZeroDuration()) {
       return absl::DeadlineExceededError(
           absl::StrCat(moving.size(), " of ", shards,
-                       " shards have not arrived yet; they go on without us, and 'ballast "
-                       "migrations' shows how far they are"));
+                       " shards have not migrated yet; migration continues in the background, see "
+                       "'ballast migrations'"));
     }
     env.pacer.Wait(std::min(left, kLookEvery), cancel);
     if (cancel != nullptr && cancel->cancelled()) {
       return absl::CancelledError(
-          "the shards go on without us; 'ballast migrations' shows how far they are");
+          "shard migration continues in the background; see 'ballast migrations'");
     }
   }
 }

@@ -21,7 +21,7 @@ namespace {
 constexpr int kPollMilliseconds = 100;
 
 constexpr char kAsItIs[] =
-    "A pipe stores what it has while it is read: cat FILE | ballast put - KEY";
+    "To store a file that is changing, use a pipe: cat FILE | ballast put - KEY";
 
 absl::Status ReadError(const std::string& name, int error) {
   return absl::ErrnoToStatus(error, absl::StrCat("reading ", name));
@@ -91,7 +91,7 @@ class RegularFileSource final : public Source {
     if (now.st_mtim.tv_sec != facts_.st_mtim.tv_sec ||
         now.st_mtim.tv_nsec != facts_.st_mtim.tv_nsec) {
       return absl::FailedPreconditionError(absl::StrCat(
-          name_, " was written to while it was being stored; nothing was stored. ", kAsItIs));
+          name_, " was modified while it was being stored; nothing was stored. ", kAsItIs));
     }
     return absl::OkStatus();
   }
@@ -190,7 +190,7 @@ absl::StatusOr<std::unique_ptr<Source>> Classify(std::unique_ptr<OwnedFd> fd,
     return ReadError(name, errno);
   }
   if (S_ISDIR(facts.st_mode)) {
-    return absl::InvalidArgumentError(absl::StrCat(name, " is a folder, not a file"));
+    return absl::InvalidArgumentError(absl::StrCat(name, " is a directory, not a file"));
   }
   // A descriptor that was handed over in the middle of a file continues there: only a file read
   // from its front can be read in any order. Files of length 0 may be generated as they are read

@@ -103,8 +103,8 @@ absl::Status RunFsck(Command& command) {
     // Of these nothing is known, and that must not look like nothing being wrong.
     return absl::UnavailableError(
         absl::StrCat(unsettled,
-                     " shards could not be examined: servers have not reported them yet; "
-                     "'ballast servers' shows who is silent; try again"));
+                     " shards could not be examined: servers have not reported them yet; check "
+                     "'ballast servers' for unresponsive servers and try again"));
   }
   command.failed |= findings > 0;
   if (command.options.json) {
@@ -170,7 +170,7 @@ absl::Status ExplainShard(Command& command, uint32_t number) {
                    command.client->controller().Query(v1::QueryRequest()));
   const auto& owners = cluster.configuration().shard_owner();
   if (number >= static_cast<uint32_t>(owners.size())) {
-    return absl::InvalidArgumentError(absl::StrCat("there are ", owners.size(), " shards"));
+    return absl::InvalidArgumentError(absl::StrCat("the cluster has ", owners.size(), " shards"));
   }
   const absl::Duration patience = std::min(command.options.timeout, kShardWait);
   const CallControl control{&command.cancel, RetryLimits{.total = patience}, patience};

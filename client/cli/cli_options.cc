@@ -14,10 +14,9 @@ absl::Status Misuse(absl::string_view text) { return absl::InvalidArgumentError(
 
 absl::Status CheckAddress(absl::string_view what, const std::string& address) {
   if (IsBareIpv6(address)) {
-    return Misuse(
-        absl::StrCat(what, ": '", address,
-                     "' is an IPv6 address without brackets; write [ADDRESS]:PORT, such as "
-                     "[::1]:7400"));
+    return Misuse(absl::StrCat(
+        what, ": '", address,
+        "' is an IPv6 address without brackets; use [ADDRESS]:PORT, such as [::1]:7400"));
   }
   const absl::Status status = ValidateAddress(address);
   return status.ok() ? status : Misuse(absl::StrCat(what, ": ", status.message()));
@@ -26,7 +25,7 @@ absl::Status CheckAddress(absl::string_view what, const std::string& address) {
 absl::StatusOr<uint64_t> ParseCount(absl::string_view flag, const std::string& text) {
   uint64_t value = 0;
   if (!ParseNumber(text, &value)) {
-    return Misuse(absl::StrCat(flag, ": '", text, "' is no whole number"));
+    return Misuse(absl::StrCat(flag, ": '", text, "' is not a whole number"));
   }
   return value;
 }
@@ -34,8 +33,9 @@ absl::StatusOr<uint64_t> ParseCount(absl::string_view flag, const std::string& t
 absl::StatusOr<uint64_t> ParseSize(absl::string_view flag, const std::string& text) {
   uint64_t value = 0;
   if (!ParseBytes(text, &value)) {
-    return Misuse(absl::StrCat(flag, ": '", text,
-                               "' is no whole number of bytes; write 64MiB, 10GB or 4096"));
+    return Misuse(absl::StrCat(
+        flag, ": '", text,
+        "' is not a valid size; use a whole number of bytes such as 64MiB, 10GB or 4096"));
   }
   return value;
 }

@@ -89,7 +89,7 @@ absl::StatusOr<uint64_t> ParseSetting(const Setting& setting, const std::string&
       return ParseSize(setting.flag, text);
     case Kind::kSwitch:
       if (text != "on" && text != "off") {
-        return Misuse(absl::StrCat(setting.flag, " is on or off"));
+        return Misuse(absl::StrCat(setting.flag, " must be on or off"));
       }
       return text == "on" ? 1 : 2;
     case Kind::kDuration:
@@ -97,8 +97,9 @@ absl::StatusOr<uint64_t> ParseSetting(const Setting& setting, const std::string&
   }
   absl::Duration value;
   if (!ParseTimeSpan(text, absl::Milliseconds(1), &value)) {
-    return Misuse(absl::StrCat(setting.flag, ": '", text,
-                               "' is no duration in whole milliseconds; write 5s, 200ms or 1h30m"));
+    return Misuse(absl::StrCat(
+        setting.flag, ": '", text,
+        "' is not a valid duration; use whole milliseconds such as 5s, 200ms or 1h30m"));
   }
   return static_cast<uint64_t>(absl::ToInt64Milliseconds(value));
 }
@@ -121,10 +122,10 @@ absl::Status CheckSettings(const std::string& action, const std::vector<FlagText
     return Misuse(absl::StrCat("settings: '", action, "' is neither show nor set"));
   }
   if (action == "show" && options->changes_settings) {
-    return Misuse("settings show changes nothing; leave 'show' out to change settings");
+    return Misuse("settings show does not change settings; omit 'show' to change them");
   }
   if (action == "set" && !options->changes_settings) {
-    return Misuse("settings set: name a setting; 'ballast settings --help' lists them");
+    return Misuse("settings set: specify a setting; 'ballast settings --help' lists them");
   }
   return absl::OkStatus();
 }

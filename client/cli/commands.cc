@@ -75,8 +75,8 @@ int RunCommand(const CliParse& parse, Cancellation& cancel) {
       status.code() == absl::StatusCode::kUnavailable) {
     status = absl::UnavailableError(
         absl::StrCat(status.message(),
-                     "; is the cluster running? ./dev up starts one here, --cluster or "
-                     "BALLAST_CLUSTER names another"));
+                     "; is the cluster running? Start a local one with ./dev up, or select another "
+                     "with --cluster or BALLAST_CLUSTER"));
   }
   if (IsReaderGone(status)) {
     status = absl::OkStatus();  // it has had what it wanted: `ballast ls | head -1`

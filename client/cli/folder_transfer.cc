@@ -124,7 +124,7 @@ GetOptions GetOptionsOf(Command& command) {
 absl::StatusOr<std::string> PathBelow(const std::string& folder, absl::string_view name) {
   for (const absl::string_view part : absl::StrSplit(name, '/')) {
     if (part.empty() || part == "." || part == "..") {
-      return InvalidArgument(absl::StrCat("'", name, "' is no name of a file below ", folder));
+      return InvalidArgument(absl::StrCat("'", name, "' is not a valid file name under ", folder));
     }
   }
   return (fs::path(folder) / std::string(name)).string();
@@ -143,11 +143,11 @@ absl::Status PutFolder(Command& command) {
       const std::string name = it->path().lexically_relative(options.file).generic_string();
       files.push_back({path, prefix + name, it->file_size(ignored)});
     } else if (it->is_symlink(ignored) || !it->is_directory(ignored)) {
-      Failed(command, path, InvalidArgument("neither a file nor a folder; it was left out"));
+      Failed(command, path, InvalidArgument("not a regular file or directory; skipped"));
     }
   }
   if (error) {
-    return absl::ErrnoToStatus(error.value(), absl::StrCat("reading the folder ", options.file));
+    return absl::ErrnoToStatus(error.value(), absl::StrCat("reading directory ", options.file));
   }
   std::sort(files.begin(), files.end(),
             [](const FileAndKey& a, const FileAndKey& b) { return a.key < b.key; });
@@ -199,7 +199,7 @@ absl::Status GetFolder(Command& command) {
         fs::create_directories(fs::path(file.file).parent_path(), error);
         if (error) {
           return absl::ErrnoToStatus(error.value(),
-                                     absl::StrCat("making a folder for ", file.file));
+                                     absl::StrCat("creating the directory for ", file.file));
         }
         GetOptions get = GetOptionsOf(command);
         get.progress = progress;

@@ -45,11 +45,11 @@ absl::Status CheckAnswers(Command& command, const v1::GroupInfo& group) {
     for (const MemberStatus& master : command.client->AskGroup(group, &command.cancel)) {
       if (!master.status.ok()) {
         silent = absl::UnavailableError(
-            absl::StrCat("the master at ", master.address, " does not answer (",
-                         master.status.status().message(), "): start it first, or say --force"));
+            absl::StrCat("the master at ", master.address, " does not respond (",
+                         master.status.status().message(), "): start it first, or use --force"));
       } else if (master.status->group_id() != group.group_id()) {
         return absl::FailedPreconditionError(absl::StrCat(
-            "the master at ", master.address, " is of group ", master.status->group_id()));
+            "the master at ", master.address, " belongs to group ", master.status->group_id()));
       }
     }
     if (silent.ok() || command.cancel.cancelled() || RealPacer().Now() - begin >= kGroupWait) {
@@ -180,7 +180,7 @@ absl::Status RunShards(Command& command) {
   const auto count = static_cast<uint32_t>(cluster.configuration().shard_owner_size());
   if (count == 0) {
     return absl::FailedPreconditionError(
-        "no group has the shards yet: ballast group join 1 HOST:PORT");
+        "no group owns the shards yet: ballast group join 1 HOST:PORT");
   }
   const std::vector<uint32_t>& wanted = command.options.shards;
   for (const uint32_t shard : wanted) {
@@ -197,7 +197,7 @@ absl::Status RunMigrations(Command& command) {
                        std::min(command.options.timeout, kGroupWait), &command.cancel));
   for (const auto& [group, why] : told.silent) {
     Note(absl::StrCat("group ", group.value(),
-                      " does not answer, so that shards may be missing: ", why.message()));
+                      " does not respond, so shards may be missing: ", why.message()));
     command.failed = true;
     for (v1::MigrationInfo& shard : *told.shards.mutable_migrations()) {
       if (shard.to_group() == group.value() && shard.waiting_for().empty()) {
@@ -250,7 +250,7 @@ absl::Status CheckMasters(const std::vector<std::string>& texts, CliOptions* opt
     RETURN_IF_ERROR(CheckAddress("HOST:PORT", address));
     if (node == 0 || node > UINT32_MAX ||
         !options->masters.emplace(static_cast<uint32_t>(node), address).second) {
-      return Misuse("NODE=HOST:PORT: every master has a node id of its own, from 1");
+      return Misuse("NODE=HOST:PORT: each master needs a unique node id, starting at 1");
     }
   }
   return absl::OkStatus();

@@ -250,7 +250,8 @@ absl::Status ParseRange(const std::string& text, CliOptions* options) {
   const bool open = ends.second.empty();
   if (text.find('-') == std::string::npos || !ParseNumber(ends.first, &options->offset_bytes) ||
       (!open && !ParseNumber(ends.second, &last))) {
-    return Misuse(absl::StrCat("--range: '", text, "' is no range; write FIRST-LAST or FIRST-"));
+    return Misuse(
+        absl::StrCat("--range: '", text, "' is not a valid range; use FIRST-LAST or FIRST-"));
   }
   if (!open) {
     if (last < options->offset_bytes) {
@@ -263,7 +264,7 @@ absl::Status ParseRange(const std::string& text, CliOptions* options) {
 }
 
 absl::Status CheckRecursive(const CliOptions& options) {
-  return options.recursive && options.file == "-" ? Misuse("-r: name a folder, not -")
+  return options.recursive && options.file == "-" ? Misuse("-r requires a directory, not -")
                                                   : absl::OkStatus();
 }
 
@@ -271,11 +272,11 @@ absl::Status CheckGet(const Texts& raw, const std::set<std::string>& given, CliO
   RETURN_IF_ERROR(CheckRecursive(*options));
   if (options->recursive &&
       (raw.range.has_value() || raw.offset.has_value() || raw.length.has_value())) {
-    return Misuse("-r reads whole objects: without --range, --offset and --length");
+    return Misuse("-r cannot be combined with --range, --offset or --length");
   }
   if (raw.range.has_value()) {
     if (raw.offset.has_value() || raw.length.has_value()) {
-      return Misuse("give --range, or --offset and --length, not both");
+      return Misuse("use either --range or --offset and --length, not both");
     }
     RETURN_IF_ERROR(ParseRange(*raw.range, options));
   }
@@ -286,16 +287,17 @@ absl::Status CheckGet(const Texts& raw, const std::set<std::string>& given, CliO
     ASSIGN_OR_RETURN(options->length_bytes, ParseSize("--length", *raw.length));
   }
   if (given.contains("FILE") && options->file.empty()) {
-    return Misuse("FILE: its name is empty");
+    return Misuse("FILE: the name is empty");
   }
   if (options->file.empty()) {
     options->file = options->key.substr(options->key.rfind('/') + 1);
     if (options->file.empty() || options->file == "." || options->file == "..") {
-      return Misuse(absl::StrCat("'", options->key, "' gives no file name; name the file, or -"));
+      return Misuse(
+          absl::StrCat("'", options->key, "' does not end in a file name; specify a file, or -"));
     }
   }
   if (options->file == "-" && options->json) {
-    return Misuse("--json and the object's bytes cannot both go to standard output");
+    return Misuse("--json cannot be used when the object is written to standard output");
   }
   return absl::OkStatus();
 }
@@ -346,13 +348,13 @@ absl::Status CheckReplicaCount(const Texts& raw, const std::set<std::string>&,
 
 absl::Status CheckLs(const Texts&, const std::set<std::string>&, CliOptions* options) {
   return options->null && (options->json || options->long_form)
-             ? Misuse("--null prints names and nothing else: without --json and --long")
+             ? Misuse("--null cannot be combined with --json or --long")
              : absl::OkStatus();
 }
 
 absl::Status CheckRm(const Texts&, const std::set<std::string>&, CliOptions* options) {
   return options->keys.size() > 1 && options->if_generation_match.has_value()
-             ? Misuse("--if-generation-match goes with one key")
+             ? Misuse("--if-generation-match requires exactly one key")
              : absl::OkStatus();
 }
 

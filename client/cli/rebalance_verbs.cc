@@ -113,7 +113,8 @@ absl::Status Follow(Command& command) {
       WriteAll(STDERR_FILENO, absl::StrCat("\r\033[K", PrintableText(absl::StrJoin(lines, "; "))));
     }
     if (command.cancel.WaitFor(kLookEvery)) {
-      return absl::CancelledError("it goes on without us; 'ballast rebalance stop' ends it");
+      return absl::CancelledError(
+          "rebalancing continues in the background; 'ballast rebalance stop' stops it");
     }
   }
 }

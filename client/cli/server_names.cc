@@ -52,9 +52,9 @@ absl::StatusOr<v1::RegisteredServer> FindServer(const v1::Registry& registry,
     absl::StrAppend(out, server.server_id(), " at ", server.address());
   });
   return absl::NotFoundError(found.empty()
-                                 ? absl::StrCat("no chunk server is called '", what,
+                                 ? absl::StrCat("no chunk server matches '", what,
                                                 "'; 'ballast servers' lists ids and addresses")
-                                 : absl::StrCat(found.size(), " chunk servers are called '", what,
+                                 : absl::StrCat(found.size(), " chunk servers match '", what,
                                                 "': use the id (", ids, ")"));
 }
 

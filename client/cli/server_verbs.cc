@@ -143,8 +143,8 @@ absl::Status RunStatus(Command& command) {
 absl::Status RunServers(Command& command) {
   ASSIGN_OR_RETURN(const ClusterStatus status, command.client->Status(&command.cancel));
   if (!status.servers.ok() && !command.options.quiet) {
-    Note(
-        absl::StrCat("no master could be asked how they are: ", status.servers.status().message()));
+    Note(absl::StrCat("could not get the server status from any master: ",
+                      status.servers.status().message()));
   }
   const bool with_removed = command.options.with_removed;
   return PrintEither(command, ServersJson(status, with_removed), ServersText(status, with_removed));
@@ -167,16 +167,16 @@ std::string WhyNotRemove(const std::string& name, const v1::CheckRemovalResponse
   if (check.chunks_lost() > 0) {
     return absl::StrCat(name, " holds the last copy of ", check.chunks_lost(), " chunks of ",
                         check.objects_lost(), " objects (", LostKeysText(check),
-                        "): start it, or give them up with --force");
+                        "): start it, or use --force to accept their loss");
   }
   if (check.shards_unsettled() > 0) {
-    return absl::StrCat("what ", name, " holds is not known yet: servers have not reported ",
+    return absl::StrCat("the contents of ", name, " are not known yet: servers have not reported ",
                         check.shards_unsettled(), " shards; try again soon");
   }
   if (lives && check.chunks_short() > 0) {
-    return absl::StrCat(name, " lives, and ", check.chunks_short(),
-                        " chunks would have fewer copies than wanted: 'ballast drain ", name,
-                        "' first");
+    return absl::StrCat(name, " is alive, and ", check.chunks_short(),
+                        " chunks would have fewer copies than configured: run 'ballast drain ",
+                        name, "' first");
   }
   return "";
 }
@@ -314,13 +314,14 @@ absl::Status SetState(Command& command, v1::ServerState state) {
 
 absl::Status CheckServers(const std::string& action, CliOptions* options) {
   if (action.empty()) {
-    return options->force ? Misuse("--force goes with 'servers remove'") : absl::OkStatus();
+    return options->force ? Misuse("--force requires 'servers remove'") : absl::OkStatus();
   }
   if (action != "remove") {
-    return Misuse(absl::StrCat("servers: '", action, "' is not remove"));
+    return Misuse(absl::StrCat("servers: '", action, "' is not a valid action; expected 'remove'"));
   }
   options->verb = "servers remove";
-  return options->servers.empty() ? Misuse("servers remove: name the servers") : absl::OkStatus();
+  return options->servers.empty() ? Misuse("servers remove: specify at least one server")
+                                  : absl::OkStatus();
 }
 
 }  // namespace

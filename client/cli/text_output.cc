@@ -113,7 +113,7 @@ std::string ControllersText(const ClusterStatus& status) {
 std::string Advice(const absl::Status& status) {
   switch (ReasonOf(status)) {
     case v1::REASON_OUTCOME_UNKNOWN:
-      return "look with 'ballast stat' before trying again";
+      return "check with 'ballast stat' before trying again";
     case v1::REASON_GENERATION_GONE:
       return "it was replaced while being read; try again";
     case v1::REASON_DRAFT_ENDED:
@@ -307,7 +307,7 @@ absl::Status CheckServing(const ClusterStatus& status) {
       return absl::UnavailableError(
           absl::StrCat("group ", group.front().group,
                        " has no leader: its objects can be neither read nor written",
-                       silent.empty() ? "" : "; no answer from ", absl::StrJoin(silent, ", ")));
+                       silent.empty() ? "" : "; no response from ", absl::StrJoin(silent, ", ")));
     }
   }
   if (status.controller.ok()) {
@@ -315,7 +315,7 @@ absl::Status CheckServing(const ClusterStatus& status) {
   }
   return Annotate(status.controller, SomeAnswer(status.controllers)
                                          ? "the shard controllers have no leader: "
-                                         : "no shard controller answers: ");
+                                         : "no shard controller responds: ");
 }
 
 std::string ServersText(const ClusterStatus& status, bool with_removed) {

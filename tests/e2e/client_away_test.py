@@ -43,7 +43,7 @@ class AwayTest(ClusterCase):
             self.assertEqual(status.returncode, 1)
             self.assertIn("shardctl  NO ANSWER", status.stdout)
             self.assertIn("2 alive", status.stdout)
-            self.assertIn("no shard controller answers", status.stderr)
+            self.assertIn("no shard controller responds", status.stderr)
             refused = self.run_ballast("settings", "--grace", "9m", "--timeout", "1s")
             self.assertEqual(refused.returncode, 1)
             self.cluster.resume_process("shardctl")
@@ -56,7 +56,7 @@ class AwayTest(ClusterCase):
         waiting = self.begin("ls", "new/", "--timeout", "60s",
                              XDG_CACHE_HOME=str(self.scratch / "empty"))
         # It says that it waits, and would have given up after 5 s if it had not been told otherwise.
-        self.assertIn("no shard controller answers", waiting.stderr.readline())
+        self.assertIn("no shard controller responds", waiting.stderr.readline())
         unpatient = self.begin("ls", XDG_CACHE_HOME=str(self.scratch / "empty"))
         self.assertEqual(unpatient.wait(60), 1)
         unpatient.communicate()
@@ -73,7 +73,7 @@ class AwayTest(ClusterCase):
         file.write_bytes(text[:-1] + bytes([text[-1] ^ 1]))
         self.cluster.kill_process("shardctl")
         damaged = self.begin("ls", "--timeout", "1s", XDG_CACHE_HOME=str(cache))
-        self.assertIn("no shard controller answers", damaged.communicate()[1])
+        self.assertIn("no shard controller responds", damaged.communicate()[1])
         self.assertEqual(damaged.returncode, 1)
 
     def test_the_time_that_was_given_is_used(self):

@@ -270,7 +270,7 @@ class ClientTest(ClusterCase):
         self.assertIn("no such object", self.refused(1, "get", "nothing", "-"))
         self.assertIn("no such object", self.refused(1, "rm", "nothing"))
         self.assertIn("missing-file", self.refused(1, "put", "missing-file", "k"))
-        self.assertIn("folder", self.refused(1, "put", self.scratch, "k"))
+        self.assertIn("is a directory", self.refused(1, "put", self.scratch, "k"))
         self.assertIn("1152", self.refused(1, "put", os.devnull, "k" * 1153))
         self.refused(1, "put", os.devnull, "")
         self.refused(1, "put", os.devnull, b"\xff".decode(errors="surrogateescape"))

@@ -49,7 +49,7 @@ class TwoServersTest(ServersCase):
         poll_until(lambda: "cannot end now" in self.ballast("status"), SECONDS, "the reason")
         self.assertIn("add chunk servers", self.ballast("status"))
         self.assertNotIn("taken away", self.ballast("status"))
-        self.assertIn("lives", self.refusal("servers", "remove", first))
+        self.assertIn("is alive", self.refusal("servers", "remove", first))
         self.cluster.kill_process("chunkserver1")
         self.wait_dead(first)
         self.assertNotIn("taken away", self.ballast("status"))

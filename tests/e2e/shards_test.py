@@ -157,9 +157,9 @@ class CancelTest(ClusterCase):
         down = "master2.1"
         self.cluster.kill_process(down)
         refused = self.cluster.ballast("group", "join", 2, *addresses, check=False)
-        self.assertIn("does not answer", refused.stderr)
+        self.assertIn("does not respond", refused.stderr)
         refused = self.cluster.ballast("group", "join", 2, self.cluster.address("master1"), check=False)
-        self.assertIn("is of group 1", refused.stderr)
+        self.assertIn("belongs to group 1", refused.stderr)
         self.cluster.ballast("group", "join", 2, *addresses, "--weight", 3, "--no-wait", "--force")
         moving = self.moving()
         self.assertEqual(len(moving), 6)

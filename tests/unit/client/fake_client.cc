@@ -12,7 +12,7 @@ namespace ballast {
 struct ShardctlClient::State {};
 ShardctlClient::ShardctlClient(ShardctlClientOptions /*options*/)
     : run_([](const MethodCall&, absl::Duration, absl::Duration) {
-        return absl::UnavailableError("no shard controller answers");
+        return absl::UnavailableError("no shard controller responds");
       }) {}
 ShardctlClient::~ShardctlClient() = default;
 

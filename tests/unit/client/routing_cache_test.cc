@@ -51,7 +51,7 @@ TEST_F(RoutingCacheTest, AShardThatNobodyOwnsIsAskedForAnewAndThenToBeRetried) {
   ASSERT_OK(routing_.Refresh(ConfigVersion(1)));
   const auto nobody = routing_.Find(ShardId(3));
   EXPECT_THAT(nobody, HasReason(v1::REASON_NOT_READY));
-  EXPECT_EQ(nobody.status().message(), "nobody owns shard 3 in configuration 2");
+  EXPECT_EQ(nobody.status().message(), "no group owns shard 3 in configuration 2");
   EXPECT_EQ(AddressOf(ShardId(4)), "m1:1");
   next.set_version(3);
   next.set_shard_owner(3, 1);

@@ -154,7 +154,7 @@ TEST(TextOutputTest, ControllersWithoutALeaderAreAnError) {
   status.controllers[0].status = status.controllers[2].status = absl::UnavailableError("silent");
   EXPECT_THAT(StatusText(status), HasSubstr("shardctl  NO ANSWER"));
   EXPECT_THAT(std::string(CheckServing(status).message()),
-              HasSubstr("no shard controller answers"));
+              HasSubstr("no shard controller responds"));
 }
 
 TEST(TextOutputTest, ServersShowsEveryRegisteredServer) {
