@@ -34,7 +34,7 @@ await() {
   tries=0
   until state=$(ask "$1") && echo "$state" | grep -q "$2"; do
     tries=$((tries + 1))
-    [ "$tries" -lt 60 ] || die "no shard controller answers at $1"
+    [ "$tries" -lt 60 ] || die "no shard controller responds at $1"
     sleep 1
   done
   echo "$state"

@@ -74,7 +74,7 @@ absl::Status DiskKeeper::StartServer(size_t index, const SurveyedDisk& disk, con
     RETURN_IF_ERROR(chunkserver::Format(fs_, options).status());
   } else if (known != nullptr && known->state() == v1::SERVER_STATE_REMOVED) {
     LogWarning("ballastd.disk_removed",
-               {{"disk", disk.path}, {"remedy", "leave it out, or empty it to use it again"}});
+               {{"disk", disk.path}, {"remedy", "omit the disk, or empty it to use it again"}});
     return absl::OkStatus();
   } else if (known != nullptr && known->name() == disk.path &&
              known->boot_epoch() > disk.boot_epoch) {

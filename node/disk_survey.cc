@@ -48,7 +48,7 @@ absl::StatusOr<std::string> AbsolutePath(const std::string& directory) {
 absl::Status DiskMissing(const std::string& path) {
   return absl::FailedPreconditionError(
       absl::StrCat(path,
-                   " was a disk of this store and is missing: mount it and name it, or give "
+                   " was a disk of this store and is missing: mount and specify it, or use "
                    "--degraded to start without it"));
 }
 
@@ -110,7 +110,7 @@ class Surveyor {
     const std::string chunks = JoinPath(disk.path, "chunkserver");
     if (absl::IsFailedPrecondition(fs_.Lock(JoinPath(chunks, "lock")).status())) {
       return absl::FailedPreconditionError(
-          absl::StrCat("another process is running on the folder ", chunks));
+          absl::StrCat("another process is using the directory ", chunks));
     }
     const chunkserver::ServerIdentity::Stored server =
         chunkserver::ServerIdentity::Peek(fs_, chunks);
@@ -144,7 +144,7 @@ class Surveyor {
     }
     if (cluster_id.empty() || cluster_id == cluster_id_) return absl::OkStatus();
     return absl::FailedPreconditionError(
-        absl::StrCat(disk.path, " belongs to another store than ", cluster_disk_));
+        absl::StrCat(disk.path, " belongs to a different store than ", cluster_disk_));
   }
 
   // A single readable disk cannot know whether an unreadable one has continued without it.
@@ -158,7 +158,7 @@ class Surveyor {
         return absl::FailedPreconditionError(
             absl::StrCat("the metadata on ", disk.path,
                          " cannot be read and may be newer than that on ", *recorded_.begin(),
-                         ": repair or replace the disk, or give --degraded to start without it"));
+                         ": repair or replace the disk, or use --degraded to start without it"));
       }
     }
     return absl::OkStatus();
@@ -204,7 +204,7 @@ absl::Status CheckRequiredDisks(const Survey& survey) {
 
 absl::StatusOr<Survey> SurveyDisks(FileSystem& fs, const std::vector<std::string>& directories,
                                    bool degraded) {
-  if (directories.empty()) return InvalidArgument("name at least one directory");
+  if (directories.empty()) return InvalidArgument("specify at least one directory");
   Surveyor surveyor(fs);
   for (const std::string& directory : directories) RETURN_IF_ERROR(surveyor.Add(directory));
   return surveyor.Finish(degraded);

@@ -77,7 +77,7 @@ absl::Status ResolveDisks(bool minio_form, std::vector<std::string>& disks) {
   }
   if (disks.empty()) {
     return InvalidArgument(
-        "DISK is missing after 'server'; write ./server for a directory of that name");
+        "DISK is missing after 'server'; use ./server for a directory of that name");
   }
   ASSIGN_OR_RETURN(disks, ExpandDisks(disks, IsExistingDisk));
   return absl::OkStatus();

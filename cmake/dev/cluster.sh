@@ -35,7 +35,7 @@ cluster_folder_argument() {
   while [ $# -gt 0 ]; do
     case "$1" in
       --folder)
-        [ $# -gt 1 ] || die "--folder needs a folder"
+        [ $# -gt 1 ] || die "--folder needs a directory"
         CLUSTER_FOLDER="$2"
         shift
         ;;

@@ -41,7 +41,7 @@ unpack() {
   say "unpacking $*, for the comparison"
   rm -rf "$folder.new" && mkdir -p "$folder.new"
   (cd "$folder.new" && apt-get -q download "$@" && for one in *.deb; do dpkg -x "$one" . || exit 1; done) >&2 ||
-    die "$* cannot be had"
+    die "$* could not be downloaded"
   mv "$folder.new" "$folder" # last: says that all is there
 }
 
@@ -137,7 +137,7 @@ raft_core_files() {
 
 # The consensus core built from Debian's source package with its assertions on, for tests, in
 # build/deps/raft-assert/{include,lib}. The packaged library is built without them, so that a
-# violated precondition goes on silently. Fails (and says so) where the source cannot be had;
+# violated precondition goes on silently. Fails (and says so) where the source could not be downloaded;
 # tests then run on the packaged library.
 build_raft_with_asserts() {
   local root="$BALLAST_TOP/build/deps/raft-assert"
@@ -155,7 +155,7 @@ build_raft_with_asserts() {
     backports_apt source --download-only "raft=$version" >download.log 2>&1 || true
     [ -n "$wanted" ] && [ -f "$tarball" ] && echo "$wanted  $tarball" | sha256sum -c --quiet
   ) || {
-    say "the library's source cannot be had; tests use the packaged build, without assertions"
+    say "the library's source could not be downloaded; tests use the packaged build, without assertions"
     return 1
   }
   tar -xzf "$work/$tarball" -C "$work"

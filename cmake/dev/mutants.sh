@@ -13,7 +13,7 @@ run_mutants() {
     seeds="${2:-}"
     shift 2 || true
   fi
-  [[ "$seeds" =~ ^[1-9][0-9]*$ ]] || die "--seeds wants a number"
+  [[ "$seeds" =~ ^[1-9][0-9]*$ ]] || die "--seeds needs a number"
   setup
   local tree=build/mutants/tree names=("$@") name patch failed=() verdict
   if [ ${#names[@]} = 0 ]; then

@@ -95,7 +95,7 @@ install_s3_clients() {
     if (cd "$folder.new" && npm install --no-audit --no-fund); then
       mv "$folder.new" "$folder" # last: says that all is there
     else
-      say "npm cannot have its packages: the S3 clients for Node are passed over"
+      say "npm could not install its packages: skipping the S3 clients for Node"
     fi
   fi
 }

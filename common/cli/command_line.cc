@@ -38,7 +38,7 @@ template <typename Number>
 std::string TakeNumber(const std::string& text, Number* value) {
   uint64_t number = 0;
   if (!ParseNumber(text, &number)) {
-    return absl::StrCat("'", text, "' is no whole number");
+    return absl::StrCat("'", text, "' is not a whole number");
   }
   if (number > std::numeric_limits<Number>::max()) {
     return absl::StrCat("'", text, "' is too large");
@@ -51,10 +51,11 @@ std::string CheckAddress(absl::string_view text) {
   if (absl::StrContains(text, "://")) {
     return "expected HOST:PORT, not a URL";  // not quoted: a URL may contain a password
   }
-  return IsBareIpv6(text) ? absl::StrCat("'", text,
-                                         "' is an IPv6 address without brackets; write "
-                                         "[ADDRESS]:PORT, such as [::1]:7400")
-                          : "";
+  return IsBareIpv6(text)
+             ? absl::StrCat(
+                   "'", text,
+                   "' is an IPv6 address without brackets; use [ADDRESS]:PORT, such as [::1]:7400")
+             : "";
 }
 
 std::string TakeSwitch(const std::string& text, bool* value) {
@@ -93,7 +94,7 @@ class Parser {
       } else if (!verb_->verbs.empty()) {
         Verb* const below = verb_->Find(argument);
         if (below == nullptr) {
-          return absl::StrCat("there is no command '", argument, "'");
+          return absl::StrCat("unknown subcommand '", argument, "'");
         }
         verb_ = below;
       } else {
@@ -144,7 +145,7 @@ class Parser {
   std::string CheckComplete() const {
     if (!verb_->verbs.empty()) {
       return absl::StrCat(
-          "name a command: ",
+          "missing subcommand: ",
           absl::StrJoin(verb_->verbs, ", ", [](std::string* out, const auto& below) {
             absl::StrAppend(out, below->name);
           }));
@@ -203,8 +204,8 @@ class Parser {
     const std::string name = argument.substr(0, equals);
     Flag* const flag = FindFlag([&](const Flag& f) { return f.name == name || f.alias == name; });
     if (flag == nullptr) {
-      return NameIn(name) == name ? absl::StrCat("there is no flag ", name)
-                                  : absl::StrCat("write ", NameIn(name), "=VALUE");
+      return NameIn(name) == name ? absl::StrCat("unknown flag ", name)
+                                  : absl::StrCat("use ", NameIn(name), "=VALUE");
     }
     if (equals != std::string::npos) {
       return TakeNamed(*flag, argument.substr(equals + 1));
@@ -218,8 +219,8 @@ class Parser {
     for (size_t at = 1; at < argument.size(); ++at) {
       Flag* const flag = FindFlag([&](const Flag& f) { return f.letter == argument[at]; });
       if (flag == nullptr) {
-        return absl::StrCat("there is no flag ", NameIn(argument),
-                            "; write -- before what begins with a dash and is none");
+        return absl::StrCat("unknown flag ", NameIn(argument),
+                            "; put -- before arguments that start with a dash");
       }
       if (!flag->is_switch()) {
         return at + 1 < argument.size() ? TakeNamed(*flag, argument.substr(at + 1))
@@ -249,9 +250,9 @@ class Parser {
       }
     }
     if (FindFlag([](const Flag& f) { return f.secret; }) != nullptr) {
-      return "there is one argument too many";
+      return "too many arguments";
     }
-    return absl::StrCat("'", argument, "' is one argument too many");
+    return absl::StrCat("'", argument, "' is an unexpected argument");
   }
 
   std::string Entry(const ConfigEntry& entry, const std::set<const Flag*>& by_command_line) {
@@ -262,7 +263,7 @@ class Parser {
     for (const absl::string_view word : absl::StrSplit(entry.section, ' ', absl::SkipEmpty())) {
       section = section->Find(std::string(word));
       if (section == nullptr) {
-        return absl::StrCat("there is no command '", entry.section, "'");
+        return absl::StrCat("unknown subcommand '", entry.section, "'");
       }
     }
     Flag* const flag = section->FindSetting(entry.name);
@@ -419,10 +420,10 @@ FlagSet& FlagSet::Bytes(const std::string& name, uint64_t* value, const std::str
   Flag& flag = Add(name, "BYTES", help);
   flag.default_text = *value == 0 ? "0" : absl::StrReplaceAll(FormatBytes(*value), {{" ", ""}});
   flag.take = [value](const std::string& text, bool) {
-    return ParseBytes(text, value)
-               ? std::string()
-               : absl::StrCat("'", text,
-                              "' is no whole number of bytes; write 64MiB, 10GB or 4096");
+    return ParseBytes(text, value) ? std::string()
+                                   : absl::StrCat("'", text,
+                                                  "' is not a valid size; use a whole number of "
+                                                  "bytes such as 64MiB, 10GB or 4096");
   };
   return *this;
 }
@@ -434,7 +435,8 @@ FlagSet& FlagSet::Duration(const std::string& name, absl::Duration* value,
   flag.take = [value](const std::string& text, bool) {
     return ParseTimeSpan(text, absl::Nanoseconds(1), value)
                ? std::string()
-               : absl::StrCat("'", text, "' is no duration; write 5s, 200ms or 1h30m");
+               : absl::StrCat("'", text,
+                              "' is not a valid duration; use a value such as 5s, 200ms or 1h30m");
   };
   return *this;
 }

@@ -94,7 +94,7 @@ std::string ParseLine(absl::string_view line, std::string* section, ConfigEntry*
     const size_t end = line.find(']');
     if (end == absl::string_view::npos ||
         !IsEnd(absl::StripLeadingAsciiWhitespace(line.substr(end + 1)))) {
-      return "a section is [VERB]";
+      return "expected a section header of the form [SUBCOMMAND]";
     }
     *section =
         absl::StrReplaceAll(absl::StripAsciiWhitespace(line.substr(1, end - 1)), {{".", " "}});
@@ -119,7 +119,9 @@ std::string ParseLine(absl::string_view line, std::string* section, ConfigEntry*
   const bool taken = absl::StartsWith(rest, "[")
                          ? TakeList(&rest, &entry->values)
                          : TakeValue(&rest, /*in_list=*/false, &entry->values.emplace_back());
-  return taken && IsEnd(rest) ? "" : "a value is text, \"text\" or [ \"one\", \"two\" ]";
+  return taken && IsEnd(rest)
+             ? ""
+             : "expected a value of the form text, \"text\" or [ \"one\", \"two\" ]";
 }
 
 }  // namespace
@@ -161,7 +163,7 @@ std::string UnknownSetting(const ConfigEntry& entry) {
                        std::all_of(entry.name.begin(), entry.name.end(), [](char c) {
                          return absl::ascii_isalpha(c) || c == '-' || c == '_';
                        });
-  return is_name ? absl::StrCat("there is no flag '", entry.name, "'")
+  return is_name ? absl::StrCat("unknown flag '", entry.name, "'")
                  : "expected NAME = VALUE, where NAME is a flag without its leading dashes";
 }
 

@@ -56,7 +56,7 @@ absl::Status AppendExpanded(const std::string& path, size_t from, std::vector<st
     const std::vector<std::string> values = RangeValues(range);
     if (values.empty() || close == std::string::npos) {
       return absl::InvalidArgumentError(
-          absl::StrCat("'", path, "' has an invalid range; write {1...4}, {01...16} or {a...d}"));
+          absl::StrCat("'", path, "' has an invalid range; use {1...4}, {01...16} or {a...d}"));
     }
     for (const std::string& value : values) {
       RETURN_IF_ERROR(AppendExpanded(
@@ -82,7 +82,7 @@ absl::StatusOr<std::vector<std::string>> ExpandDisks(
       disks.push_back(argument);
     } else if (absl::StrContains(argument, "://")) {
       return absl::InvalidArgumentError(
-          "a disk is a local directory, not a URL; to add machines, see --cluster-address and "
+          "a disk must be a local directory, not a URL; to add machines, see --cluster-address and "
           "docs/operations.md");
     } else {
       RETURN_IF_ERROR(AppendExpanded(argument, 0, disks));

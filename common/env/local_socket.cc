@@ -71,10 +71,10 @@ absl::StatusOr<std::unique_ptr<LocalSocket>> LocalSocket::Connect(absl::string_v
   setsockopt(fd.get(), SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit));
   const socklen_t bytes = AddressOf(name, address);
   if (connect(fd.get(), reinterpret_cast<const sockaddr*>(&address), bytes) != 0) {
-    return absl::UnavailableError(absl::StrCat("nobody listens at ", name));
+    return absl::UnavailableError(absl::StrCat("no process is listening at ", name));
   }
   if (!IsOurs(fd.get())) {
-    return absl::UnavailableError(absl::StrCat("another user listens at ", name));
+    return absl::UnavailableError(absl::StrCat("another user is listening at ", name));
   }
   return std::unique_ptr<LocalSocket>(new LocalSocket(std::move(fd)));
 }
@@ -155,7 +155,7 @@ absl::StatusOr<LocalSocket::Received> LocalSocket::Receive() {
     received.file = OwnedDescriptor(fd);
   }
   if (bytes == 0 || (header.msg_flags & MSG_TRUNC) != 0) {
-    return absl::CancelledError("the other side of a local socket has ended");
+    return absl::CancelledError("the local socket was closed by the peer");
   }
   received.message.assign(buffer, static_cast<size_t>(bytes));
   return received;

@@ -190,7 +190,7 @@ class PosixFs final : public FileSystem {
     if (error == EEXIST && stat(path.c_str(), &info) == 0 && S_ISDIR(info.st_mode)) {
       return absl::OkStatus();
     }
-    return ErrnoStatus(error, "create folder", path);
+    return ErrnoStatus(error, "create directory", path);
   }
 
   absl::StatusOr<std::vector<std::string>> List(const std::string& path) override {
@@ -236,10 +236,10 @@ class PosixFs final : public FileSystem {
   absl::Status SyncDir(const std::string& path) override {
     const int fd = open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0) {
-      return ErrnoStatus(errno, "open folder", path);
+      return ErrnoStatus(errno, "open directory", path);
     }
     const absl::Cleanup close_fd = [fd] { close(fd); };
-    return fsync(fd) == 0 ? absl::OkStatus() : ErrnoStatus(errno, "fsync folder", path);
+    return fsync(fd) == 0 ? absl::OkStatus() : ErrnoStatus(errno, "fsync directory", path);
   }
 
   absl::StatusOr<std::unique_ptr<FileLock>> Lock(const std::string& path) override {
@@ -252,7 +252,7 @@ class PosixFs final : public FileSystem {
       close(fd);
       if (error == EWOULDBLOCK) {
         return absl::FailedPreconditionError(
-            absl::StrCat(path, " is locked: another process is using this folder"));
+            absl::StrCat(path, " is locked: another process is using this directory"));
       }
       return ErrnoStatus(error, "lock", path);
     }

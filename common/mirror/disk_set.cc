@@ -264,7 +264,7 @@ absl::StatusOr<StoredRecord> DiskSet::ReadOwnRecord(size_t disk, uint64_t epoch)
   absl::StatusOr<StoredRecord> stored = ReadRecord(fs_, path(disk));
   if (absl::IsNotFound(stored.status())) return DiskGone();
   if (stored.ok() && stored->record.Find(epoch) == nullptr) {
-    return absl::FailedPreconditionError("another disk has taken its place");
+    return absl::FailedPreconditionError("it was replaced by another disk");
   }
   return stored;
 }
@@ -287,7 +287,7 @@ absl::Status DiskSet::MakeWitness(size_t disk, uint64_t epoch_found) {
 }
 
 absl::Status DiskGone() {
-  return absl::DataLossError("its files cannot be reached: it is unmounted, emptied or broken");
+  return absl::DataLossError("its files are inaccessible: it is unmounted, emptied or broken");
 }
 
 }  // namespace ballast::mirror

@@ -19,11 +19,11 @@ bool Includes(const Finding& disk, const Finding& other) {
 }
 
 absl::Status Diverged(const Finding& one, const Finding& other) {
-  return absl::FailedPreconditionError(absl::StrCat(
-      "the metadata on ", one.path, " and on ", other.path,
-      " has diverged: each copy may have writes that the other lacks. Neither was changed. Start "
-      "with --degraded and only one of them to read its objects; empty the disk that you give up "
-      "before you add it again"));
+  return absl::FailedPreconditionError(
+      absl::StrCat("the metadata on ", one.path, " and on ", other.path,
+                   " has diverged: each copy may have writes that the other lacks. Neither was "
+                   "changed. Start with --degraded and only one of them to read its objects; empty "
+                   "the discarded disk before you add it again"));
 }
 
 // Explains why no copy is current.
@@ -50,7 +50,7 @@ absl::Status Refusal(const std::vector<Finding>& findings) {
                                     : absl::StrCat("the metadata on ", stale->path,
                                                    " is out of date according to ", newest->path),
                    holders.empty() ? "" : "; it was last stored on ", absl::StrJoin(holders, ", "),
-                   ". Mount and name a disk that has it, or use 'ballast restore'"));
+                   ". Mount and specify a disk that has it, or use 'ballast restore'"));
 }
 
 // Without any record the store is new, restored, or from a release that kept one copy.

@@ -42,7 +42,7 @@ absl::Status Mirror::LockCopy(FileSystem& fs, const std::string& disk, Locks& lo
     auto lock = fs.Lock(JoinPath(directory, "lock"));
     if (absl::IsFailedPrecondition(lock.status())) {
       return absl::FailedPreconditionError(
-          absl::StrCat("another process is running on the folder ", directory));
+          absl::StrCat("another process is using the directory ", directory));
     }
     RETURN_IF_ERROR(lock.status());
     locks[directory] = *std::move(lock);

@@ -261,7 +261,8 @@ class GrpcRaftTransport::Service final : public v1::RaftTransport::CallbackServi
         ReadNext();
       } else {
         // If that one is no more, its sender is heard again by a stream that is newer still.
-        Finish(grpc::Status(grpc::StatusCode::ABORTED, "overtaken by another stream of this node"));
+        Finish(
+            grpc::Status(grpc::StatusCode::ABORTED, "superseded by another stream from this node"));
       }
     }
 
@@ -290,14 +291,14 @@ class GrpcRaftTransport::Service final : public v1::RaftTransport::CallbackServi
   absl::Status Check(const v1::RaftEnvelope& message) const {
     if (message.cluster_id() != options_.cluster_id ||
         message.group_id() != options_.group.value()) {
-      return MakeError(v1::REASON_WRONG_CLUSTER, "a message of another cluster or group");
+      return MakeError(v1::REASON_WRONG_CLUSTER, "message from another cluster or group");
     }
     if (message.to() != options_.self.value() ||
         options_.peers.count(NodeId(message.from())) == 0) {
-      return InvalidArgument("a message from a stranger or to another member");
+      return InvalidArgument("message from an unknown sender or for another member");
     }
     if (ComputeCrc32c(message.payload()).value != message.payload_crc32c()) {
-      return InvalidArgument("a message that does not fit its checksum");
+      return InvalidArgument("message checksum mismatch");
     }
     return absl::OkStatus();
   }

@@ -28,16 +28,16 @@ std::string IdentityPath(const std::string& folder) { return JoinPath(folder, "i
 absl::Status Validate(const MemberIdentity& identity) {
   if (identity.service.empty() ||
       identity.service.find_first_not_of("abcdefghijklmnopqrstuvwxyz") != std::string::npos) {
-    return InvalidArgument("a service has a name of lower-case letters");
+    return InvalidArgument("a service name must consist of lower-case letters");
   }
   if (identity.format != kMemberFormatLegacy && identity.format != kMemberFormatCurrent) {
     return InvalidArgument(absl::StrCat("unknown directory format ", identity.format));
   }
   if (!IsUuid(identity.cluster_id)) {
-    return InvalidArgument("a cluster id is a UUID in lower case");
+    return InvalidArgument("a cluster id must be a lower-case UUID");
   }
   if (identity.shard_count < 1 || identity.shard_count > kShardsMax) {
-    return InvalidArgument(absl::StrCat("a cluster has 1 to ", kShardsMax, " shards"));
+    return InvalidArgument(absl::StrCat("a cluster must have 1 to ", kShardsMax, " shards"));
   }
   if (identity.AddressOf(identity.node).empty()) {
     return InvalidArgument(
@@ -119,11 +119,12 @@ absl::Status CheckFormattable(FileSystem& fs, const std::string& folder) {
   ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(folder));
   for (const std::string& name : names) {
     if (name == "identity") {
-      return absl::AlreadyExistsError(absl::StrCat(folder, " is formatted already"));
+      return absl::AlreadyExistsError(absl::StrCat(folder, " is already formatted"));
     }
     // What an interrupted format can have left.
     if (name != "lock" && name != "log" && !absl::StartsWith(name, "identity.")) {
-      return absl::FailedPreconditionError(absl::StrCat(folder, " is not empty: it holds ", name));
+      return absl::FailedPreconditionError(
+          absl::StrCat(folder, " is not empty: it contains ", name));
     }
   }
   return absl::OkStatus();
@@ -145,7 +146,7 @@ absl::StatusOr<std::unique_ptr<FileLock>> LockFolder(FileSystem& fs, const std::
   auto lock = fs.Lock(JoinPath(folder, "lock"));
   if (lock.status().code() == absl::StatusCode::kFailedPrecondition) {
     return absl::FailedPreconditionError(
-        absl::StrCat("another process is running on the folder ", folder));
+        absl::StrCat("another process is using the directory ", folder));
   }
   return lock;
 }
@@ -265,7 +266,7 @@ absl::StatusOr<std::unique_ptr<MemberFolder>> MemberFolder::Open(FileSystem& fs,
   ASSIGN_OR_RETURN(MemberIdentity identity, ReadMemberIdentity(fs, folder));
   if (identity.service != service) {
     return absl::FailedPreconditionError(
-        absl::StrCat(folder, " is the folder of a ", identity.service, ", not of a ", service));
+        absl::StrCat(folder, " is the directory of a ", identity.service, ", not of a ", service));
   }
   ASSIGN_OR_RETURN(const bool mirrored, fs.Exists(JoinPath(folder, kMirroredMarker)));
   if (mirrored) {

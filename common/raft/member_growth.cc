@@ -67,8 +67,8 @@ absl::Status WithRemedy(const absl::Status& status, const std::string& folder) {
   }
   return absl::Status(
       status.code(),
-      absl::StrCat("the group in ", folder, " has not grown: ", status.message(),
-                   "; see that its disk has room and can be written, then run this again"));
+      absl::StrCat("the group in ", folder, " was not expanded: ", status.message(),
+                   "; check that its disk is writable and has free space, then try again"));
 }
 
 absl::Status Grow(FileSystem& fs, const std::string& folder, const MemberFolder& member,
@@ -97,7 +97,7 @@ absl::Status GrowMember(
                    MemberFolder::Open(fs, folder, service));
   const MemberIdentity& identity = member->identity();
   if (grown.size() == 1) {
-    return InvalidArgument("a group grows to 3 or 5 voters: name them all");
+    return InvalidArgument("a group can be expanded to 3 or 5 voters: specify all of them");
   }
   if (identity.voters.size() > 1 && identity.voters != grown) {
     return absl::FailedPreconditionError(

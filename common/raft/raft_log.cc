@@ -15,7 +15,7 @@ absl::Status OutcomeUnknown() {
   return MakeError(v1::REASON_OUTCOME_UNKNOWN, "leadership was lost before the result was known");
 }
 absl::Status Overloaded() {
-  return MakeError(v1::REASON_OVERLOADED, "too many proposals and reads wait");
+  return MakeError(v1::REASON_OVERLOADED, "too many proposals and reads are pending");
 }
 
 // What an entry costs beside its payload, for thresholds.

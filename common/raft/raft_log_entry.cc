@@ -40,9 +40,9 @@ void RaftLog::AskToEnter() {
         {{"group", options_.group.value()},
          {"node", options_.self.value()},
          {"what", missing.empty()
-                      ? std::string("its folder is new, and a majority of the group is not there, "
-                                    "or has no leader")
-                      : absl::StrCat("its folder is new; it takes part when it has heard voter ",
+                      ? std::string("its directory is new, and a majority of the group is "
+                                    "unreachable or has no leader")
+                      : absl::StrCat("its directory is new; it joins after hearing from voter ",
                                      absl::StrJoin(missing, ", ", [](std::string* out, NodeId id) {
                                        absl::StrAppend(out, id.value());
                                      }))}});
@@ -155,8 +155,8 @@ bool RaftLog::SpeaksFor(Peer& peer, NodeId id, const RaftMessage& message) {
       LogWarning("raft.two_folders",
                  {{"group", options_.group.value()},
                   {"node", options_.self.value()},
-                  {"what", absl::StrCat("another folder speaks for voter ", id.value(),
-                                        " while the one known is alive; it is not listened to")}});
+                  {"what", absl::StrCat("another directory claims to be voter ", id.value(),
+                                        " while the known one is alive; ignoring it")}});
     }
     return false;
   }
@@ -214,7 +214,7 @@ void RaftLog::OnLostNotice(NodeId from, const ReadContext& asks, const LostNotic
   const absl::Status lost = absl::DataLossError(absl::StrCat(
       "the disk of node ", options_.self.value(), " ends at entry ", log_.last_index(),
       ", but it had acknowledged ", notice.acknowledged,
-      ": an old copy, or a disk that forgets; start again to enter the group as a new member"));
+      ": it is an old copy, or the disk lost writes; restart to join the group as a new member"));
   OnDisk<absl::Status>(
       [record = VoterRecord(IncarnationOf(options_))](RaftDisk& disk) {
         return disk.WriteVoter(record);

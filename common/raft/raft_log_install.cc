@@ -44,7 +44,7 @@ void RaftLog::OnInstall(NodeId from, CoreMessage message) {
     if (fetch_->silent_tries < kSilentTriesBeforeOthers) {
       return;
     }
-    EndFetch("the source is silent, and another snapshot is offered");
+    EndFetch("the source does not respond, and another snapshot is available");
   }
   fetch_.emplace();
   fetch_->source = from;
@@ -83,7 +83,7 @@ void RaftLog::FetchTimer(uint64_t request) {
     return;
   }
   if (++fetch_->silent_tries > kSilentTriesMax) {
-    EndFetch("the source is silent");
+    EndFetch("the source does not respond");
     return;
   }
   SendRequest();
@@ -98,12 +98,12 @@ void RaftLog::OnFetchPage(NodeId from, const FetchPage& page) {
   const uint64_t bytes =
       is_manifest ? page.file_bytes : fetch_->manifest->files[fetch_->file].bytes;
   if (page.gone) {
-    EndFetch("the snapshot is gone");
+    EndFetch("the snapshot no longer exists");
     return;
   }
   if (page.file_bytes != bytes || (is_manifest && bytes > kManifestBytesMax) ||
       fetch_->offset + page.data.size() > bytes || (page.data.empty() && fetch_->offset < bytes)) {
-    EndFetch("the source's pages contradict each other");
+    EndFetch("the source's pages are inconsistent");
     return;
   }
   if (is_manifest) {
@@ -227,7 +227,7 @@ void RaftLog::StartInstall(SnapshotId id) {
   installing_ = true;
   installing_id_ = id;
   reports_.StartInstall();
-  EndOwnSnapshot(absl::AbortedError("a leader's snapshot came in between"));
+  EndOwnSnapshot(absl::AbortedError("superseded by a snapshot from the leader"));
   log_.Reset(id.index, id.term);
   CommitInstall();
 }

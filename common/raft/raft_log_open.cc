@@ -79,26 +79,27 @@ absl::StatusOr<Fit> FitLogTo(const SnapshotStore::Found& found, const LogCache& 
 
 absl::Status RaftLog::Validate(const RaftLogOptions& options) {
   if (options.cluster_id.empty() || options.cluster_id.size() > kClusterIdBytesMax) {
-    return InvalidArgument(absl::StrCat("a cluster id has 1..", kClusterIdBytesMax, " bytes"));
+    return InvalidArgument(
+        absl::StrCat("a cluster id must have 1..", kClusterIdBytesMax, " bytes"));
   }
   const size_t voters = options.voters.size();
   if (voters != 1 && voters != 3 && voters != 5) {
-    return InvalidArgument(absl::StrCat("a group has 1, 3 or 5 voters, not ", voters));
+    return InvalidArgument(absl::StrCat("a group must have 1, 3 or 5 voters, not ", voters));
   }
   if (options.heartbeat_interval < absl::Milliseconds(1) ||
       options.election_timeout < 2 * options.heartbeat_interval ||
       options.election_timeout > absl::Minutes(10)) {
     return InvalidArgument(
-        "the election timeout is at least two heartbeat intervals, which are at least 1 ms");
+        "the election timeout must be at least two heartbeat intervals, each at least 1 ms");
   }
   if (options.inflight_entries_max == 0 || options.fetch_page_bytes == 0 ||
       options.fetch_page_bytes > kSnapshotPageBytesMax) {
-    return InvalidArgument("sizes of transfers are neither 0 nor beyond their limits");
+    return InvalidArgument("transfer sizes must be positive and within their limits");
   }
   const ballast_craft_config config = CoreConfig(options);
   ballast_craft* core = ballast_craft_create(&config);
   if (core == nullptr) {
-    return InvalidArgument("node ids of voters are distinct and not 0, and one is our own");
+    return InvalidArgument("voter node ids must be distinct, nonzero and include this node");
   }
   ballast_craft_destroy(core);
   return absl::OkStatus();
@@ -172,7 +173,7 @@ absl::Status RaftLog::Grow(FileSystem& fs, const RaftLogOptions& lone,
   ASSIGN_OR_RETURN(before->wal, Wal::Open(fs, WalFolder(lone), WalOptions(lone, nullptr), &replay));
   if (!found.newest.has_value() || replay.log().last_index() > found.newest->id.index) {
     return absl::FailedPreconditionError(
-        absl::StrCat("the log in ", lone.folder, " goes on behind its newest snapshot"));
+        absl::StrCat("the log in ", lone.folder, " has entries after its newest snapshot"));
   }
   const SnapshotId id = found.newest->id;
   RETURN_IF_ERROR(after->WriteVoter(VoterRecord(IncarnationOf(grown))));

@@ -93,7 +93,7 @@ void RaftLog::SawRoom(const DiskRoom& room) {
       v1::ErrorDetail detail;
       detail.set_reason(v1::REASON_OVERLOADED);
       detail.set_retry_after_ms(kProposeAgainAfterMs);
-      room_.growth = MakeError(detail, "the metadata is being compacted to make room on its disk");
+      room_.growth = MakeError(detail, "the metadata is being compacted to free disk space");
     }
     TellRoom(growth_.verdict() != GrowthRule::Verdict::kRefused);
   }
@@ -109,7 +109,7 @@ void RaftLog::TellRoom(bool has_room) {
       {{"group", options_.group.value()},
        {"node", options_.self.value()},
        {"free_bytes", room_.free_bytes},
-       {"what", has_room ? "everything is taken again" : room_.growth.message()}});
+       {"what", has_room ? "all writes are accepted again" : room_.growth.message()}});
   if (options_.on_room) {
     PostToOwner([this, has_room] { options_.on_room(has_room); });
   }
@@ -124,7 +124,7 @@ absl::Status RaftLog::MetadataFull(uint64_t lacking_bytes) const {
                    absl::StrCat("the metadata disk is full: free ", FormatBytes(lacking_bytes),
                                 " on the disk of ", options_.folder, " (", process,
                                 options_.group.value() == 0 ? ")" : "), or delete objects",
-                                "; reading and deleting go on"));
+                                "; reads and deletes still work"));
 }
 
 void RaftLog::WaitForRoom(const absl::Status& status, absl::AnyInvocable<void()> again) {

@@ -18,7 +18,7 @@ void RaftLog::Took(int result, const ballast_craft_update& update, std::vector<L
     // The core's term may be ahead of the disk: only a restart from disk helps, if anything.
     Fail(result == BALLAST_CRAFT_CONFLICT
              ? absl::DataLossError("a leader's entries contradict committed ones of this log")
-             : absl::InternalError("the consensus core refused an event"));
+             : absl::InternalError("the consensus core rejected an event"));
     return;
   }
   if ((update.flags & BALLAST_CRAFT_UPDATE_HARD) != 0) {
@@ -361,8 +361,8 @@ void RaftLog::OnTimer() {
              {"node", options_.self.value()},
              {"term", core_term_},
              {"why", leader == peers_.end() || followed_.term != core_term_
-                         ? std::string("nobody leads this term")
-                         : absl::StrCat("nothing heard of leader ", followed_.leader.value(),
+                         ? std::string("this term has no leader")
+                         : absl::StrCat("no message from leader ", followed_.leader.value(),
                                         " for ", now - leader->second.heard_ms, " ms")}});
   }
   ballast_craft_update update;

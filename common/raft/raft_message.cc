@@ -114,7 +114,7 @@ absl::StatusOr<CoreMessage> DecodeCore(ByteReader& in) {
   }
   if (m.core.entry_count > in.left() / kEntryBytesMin ||
       (m.core.entry_count > 0 && m.core.type != BALLAST_CRAFT_APPEND)) {
-    return absl::DataLossError("consensus message with impossible entries");
+    return absl::DataLossError("consensus message with invalid entries");
   }
   m.entries.reserve(m.core.entry_count);
   for (uint32_t i = 0; i < m.core.entry_count; ++i) {
@@ -142,7 +142,7 @@ absl::StatusOr<EntryAnswer> DecodeEntryAnswer(ByteReader& in) {
   m.end.term = in.U64();
   m.end.index = in.U64();
   if (leads > 1) {
-    return absl::DataLossError("answer to a newcomer with an unknown flag");
+    return absl::DataLossError("response to a new member with an unknown flag");
   }
   m.leads = leads == 1;
   return m;
@@ -233,7 +233,7 @@ absl::StatusOr<RaftMessage> DecodeRaftMessage(absl::string_view data) {
       return absl::DataLossError("consensus message of an unknown kind");
   }
   if (!in.AtEnd()) {
-    return absl::DataLossError("consensus message of a wrong length");
+    return absl::DataLossError("consensus message with an invalid length");
   }
   return message;
 }

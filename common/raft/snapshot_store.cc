@@ -71,18 +71,18 @@ std::string EncodeManifest(const SnapshotManifest& manifest) {
 
 absl::StatusOr<SnapshotManifest> DecodeManifest(absl::string_view data) {
   if (data.size() < kMagic.size() + 4 || data.substr(0, kMagic.size()) != kMagic) {
-    return absl::DataLossError("not a snapshot's manifest");
+    return absl::DataLossError("not a snapshot manifest");
   }
   const absl::string_view covered = data.substr(0, data.size() - 4);
   ByteReader checksum(data.substr(covered.size()));
   if (ComputeCrc32c(covered).value != checksum.U32()) {
-    return absl::DataLossError("manifest does not fit its checksum");
+    return absl::DataLossError("manifest checksum mismatch");
   }
   ByteReader in(covered.substr(kMagic.size()));
   const uint32_t version = in.U32();
   if (version != kVersion) {
-    return absl::DataLossError(
-        absl::StrCat("manifest of version ", version, "; this program knows version ", kVersion));
+    return absl::DataLossError(absl::StrCat("manifest of version ", version,
+                                            "; this program supports version ", kVersion));
   }
   SnapshotManifest manifest;
   manifest.group = in.U32();
@@ -92,7 +92,7 @@ absl::StatusOr<SnapshotManifest> DecodeManifest(absl::string_view data) {
   manifest.configuration = std::string(in.Bytes(kConfigurationBytesMax));
   const uint32_t count = in.U32();
   if (!in.ok() || count > kImagesMax || manifest.id.index == 0 || manifest.id.term == 0) {
-    return absl::DataLossError("manifest of an impossible snapshot");
+    return absl::DataLossError("manifest with an invalid snapshot");
   }
   for (uint32_t i = 0; i < count && in.ok(); ++i) {
     SnapshotFile file;
@@ -100,12 +100,12 @@ absl::StatusOr<SnapshotManifest> DecodeManifest(absl::string_view data) {
     file.bytes = in.U64();
     file.crc.value = in.U32();
     if (!IsImageName(file.name) || (i > 0 && file.name <= manifest.files.back().name)) {
-      return absl::DataLossError("manifest with an impossible image");
+      return absl::DataLossError("manifest with an invalid image");
     }
     manifest.files.push_back(std::move(file));
   }
   if (!in.AtEnd()) {
-    return absl::DataLossError("manifest of a wrong length");
+    return absl::DataLossError("manifest with an invalid length");
   }
   return manifest;
 }
@@ -147,7 +147,7 @@ absl::Status SnapshotStore::CheckImage(SnapshotId id, const SnapshotFile& file) 
   }
   return bytes == file.bytes && crc == file.crc
              ? absl::OkStatus()
-             : absl::DataLossError(absl::StrCat(path, " is not what its manifest says"));
+             : absl::DataLossError(absl::StrCat(path, " does not match its manifest"));
 }
 
 absl::Status SnapshotStore::CheckOwner(const SnapshotManifest& manifest) const {
@@ -185,7 +185,7 @@ absl::StatusOr<SnapshotStore::Found> SnapshotStore::FindNewest() {
 absl::Status SnapshotStore::WritePage(SnapshotId id, const std::string& name, uint64_t offset,
                                       absl::string_view page) {
   if (!IsImageName(name)) {
-    return absl::InvalidArgumentError(absl::StrCat("'", name, "' is no name of an image"));
+    return absl::InvalidArgumentError(absl::StrCat("'", name, "' is not a valid image name"));
   }
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
                    fs_.Open(ImagePath(id, name), OpenMode::kCreate));
@@ -220,7 +220,7 @@ absl::StatusOr<std::string> SnapshotStore::ReadImage(SnapshotId id, const Snapsh
       return image;
     }
   }
-  return absl::DataLossError(absl::StrCat(path, " is not what its manifest says"));
+  return absl::DataLossError(absl::StrCat(path, " does not match its manifest"));
 }
 
 absl::StatusOr<SnapshotStore::Page> SnapshotStore::ReadPage(SnapshotId id, absl::string_view name,

@@ -229,7 +229,7 @@ absl::Status Wal::ReadSegment(const Segment& segment, bool last, WalReplay* repl
       }
       if (HasLaterBatch(header_, next_lsn_, rest)) {
         return damaged(absl::StrCat("record ", next_lsn_, " at byte ", at,
-                                    " is damaged, and records behind it are whole"));
+                                    " is damaged, but later records are intact"));
       }
       break;  // the end, perhaps torn
     }

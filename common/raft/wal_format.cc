@@ -73,7 +73,7 @@ absl::StatusOr<WalRecord> DecodeEntries(ByteReader& in) {
   const uint32_t count = in.U32();
   // Every entry takes 13 bytes at least: a count beyond that is a lie, and not worth memory.
   if (!in.ok() || record.first == 0 || count == 0 || count > in.left() / 13) {
-    return absl::DataLossError("entry record of an impossible length");
+    return absl::DataLossError("entry record with an invalid length");
   }
   record.entries.reserve(count);
   for (uint32_t i = 0; i < count; ++i) {
@@ -125,11 +125,11 @@ absl::StatusOr<WalHeader> DecodeWalHeader(absl::string_view data) {
   const uint32_t checksum = in.U32();
   CHECK(in.AtEnd());
   if (ComputeCrc32c(data.substr(0, kWalHeaderBytes - 4)).value != checksum) {
-    return absl::DataLossError("segment header does not fit its checksum");
+    return absl::DataLossError("segment header checksum mismatch");
   }
   if (version != kWalVersion) {
     return absl::DataLossError(absl::StrCat("write-ahead log of version ", version,
-                                            "; this program knows version ", kWalVersion));
+                                            "; this program supports version ", kWalVersion));
   }
   header.cluster_id = std::string(id.substr(0, id.find('\0')));
   if (header.cluster_id.empty() || header.segment == 0 || header.first_lsn == 0) {
@@ -223,7 +223,8 @@ absl::StatusOr<WalRecord> DecodeWalRecord(const WalFrame& frame) {
       return absl::DataLossError(absl::StrCat("record of unknown kind ", frame.kind));
   }
   if (!in.AtEnd()) {
-    return absl::DataLossError(absl::StrCat("record of kind ", frame.kind, " of a wrong length"));
+    return absl::DataLossError(
+        absl::StrCat("record of kind ", frame.kind, " with an invalid length"));
   }
   return record;
 }

@@ -17,7 +17,7 @@ absl::Status WalReplay::Apply(const WalRecord& record) {
 
 absl::Status WalReplay::Add(const WalHard& record) {
   if (record.term < term_) {
-    return absl::DataLossError(absl::StrCat("term falls from ", term_, " to ", record.term));
+    return absl::DataLossError(absl::StrCat("term decreases from ", term_, " to ", record.term));
   }
   term_ = record.term;
   vote_ = record.vote;
@@ -27,8 +27,9 @@ absl::Status WalReplay::Add(const WalHard& record) {
 absl::Status WalReplay::Add(const WalEntries& record) {
   const uint64_t last = log_.last_index();
   if (record.first <= trim_index_ || record.first > last + 1) {
-    return absl::DataLossError(absl::StrCat("entries from ", record.first, " do not join a log of ",
-                                            trim_index_ + 1, "..", last));
+    return absl::DataLossError(absl::StrCat("entries from ", record.first,
+                                            " are not contiguous with a log of ", trim_index_ + 1,
+                                            "..", last));
   }
   if (record.first <= missing_last_) {  // overwrites what is gone anyway
     missing_last_ = record.first - 1;
@@ -39,7 +40,7 @@ absl::Status WalReplay::Add(const WalEntries& record) {
   uint64_t term = log_.TermAt(log_.last_index());
   for (const LogEntry& entry : record.entries) {
     if (entry.term < term) {
-      return absl::DataLossError(absl::StrCat("terms of entries fall at ", log_.last_index() + 1));
+      return absl::DataLossError(absl::StrCat("entry terms decrease at ", log_.last_index() + 1));
     }
     term = entry.term;
     log_.Append(entry);
@@ -64,7 +65,7 @@ absl::Status WalReplay::Add(const WalTrim& record) {
   if (record.term == 0 || record.index > log_.last_index() ||
       (log_.Has(record.index) && log_.TermAt(record.index) != record.term)) {
     return absl::DataLossError(absl::StrCat(
-        "trim to ", record.index, " does not fit the log, which ends at ", log_.last_index()));
+        "trim to ", record.index, " does not match the log, which ends at ", log_.last_index()));
   }
   trim_index_ = record.index;
   trim_term_ = record.term;
@@ -81,7 +82,7 @@ absl::Status WalReplay::Add(const WalTrim& record) {
 
 absl::Status WalReplay::Add(const WalBase& record) {
   if (record.last < record.trim_index || (record.trim_index > 0) != (record.trim_term > 0)) {
-    return absl::DataLossError("base record of an impossible log");
+    return absl::DataLossError("invalid base record");
   }
   if (term_ == 0) {  // the first one read
     term_ = record.term;
@@ -101,7 +102,7 @@ absl::Status WalReplay::Add(const WalBase& record) {
 
 absl::Status WalReplay::Finish() const {
   if (term_ == 0) {
-    return absl::DataLossError("the log names no term");
+    return absl::DataLossError("the log has no term");
   }
   if (missing_last_ > trim_index_) {
     return absl::DataLossError(absl::StrCat("entries ", trim_index_ + 1, "..", missing_last_,

@@ -34,7 +34,7 @@ absl::Status DirectCall::Wait(absl::Duration timeout, google::protobuf::Message*
   ended_.WaitFor(timeout);
   absl::MutexLock lock(&mu_);
   if (!outcome_.has_value()) {
-    outcome_ = absl::DeadlineExceededError("no answer in time");
+    outcome_ = absl::DeadlineExceededError("timed out waiting for a response");
   }
   if (outcome_->ok()) {
     response_out->GetReflection()->Swap(response_out, &response());

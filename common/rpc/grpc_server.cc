@@ -22,7 +22,7 @@ absl::Status CheckClusterId(const grpc::ServerContextBase& context, absl::string
   const auto it = metadata.find(kClusterIdMetadata);
   if (it == metadata.end()) {
     return MakeError(v1::REASON_WRONG_CLUSTER,
-                     absl::StrCat("the call names no cluster; metadata ", kClusterIdMetadata,
+                     absl::StrCat("the call has no cluster id; metadata ", kClusterIdMetadata,
                                   " must hold the cluster id"));
   }
   const absl::string_view named(it->second.data(), it->second.size());
@@ -67,7 +67,7 @@ absl::StatusOr<std::unique_ptr<GrpcServer>> GrpcServer::Start(
   if (server->server_ == nullptr || server->port_ == 0) {
     return MakeError(v1::REASON_NOT_READY,
                      absl::StrCat("cannot listen on ", address,
-                                  ": the port is taken or the address is not this machine's"));
+                                  ": the port is in use or the address is not local"));
   }
   server->address_ =
       absl::StrCat(absl::string_view(address).substr(0, address.rfind(':')), ":", server->port_);

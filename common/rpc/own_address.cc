@@ -118,19 +118,19 @@ absl::Status CheckOwnAddress(const GrpcServer& server, const OwnAddress& own) {
   };
   const std::vector<IpAddress> ips = Resolve(own.address, kResolvePatience);
   if (ips.empty()) {
-    return refuse("nobody knows that name");
+    return refuse("the host name cannot be resolved");
   }
   const auto all = [&ips](bool (IpAddress::*is)() const) {
     return std::all_of(ips.begin(), ips.end(), [is](const IpAddress& ip) { return (ip.*is)(); });
   };
   if (all(&IpAddress::IsEveryInterface)) {
-    return refuse("that means all interfaces, and is no place to call");
+    return refuse("it is a wildcard address");
   }
   const bool loopback = all(&IpAddress::IsLoopback);
   if (const std::string controller = loopback ? ControllerElsewhere(own.controllers) : "";
       !controller.empty()) {
-    return refuse(absl::StrCat("that is this machine alone, and the shard controller at ",
-                               controller, " is on another one"));
+    return refuse(absl::StrCat("it is a loopback address, and the shard controller at ", controller,
+                               " is on another machine"));
   }
   const absl::Status answer =
       AskHealth(own.address, server.token(), kCallTimeout).status();  // nobody else knows the token
@@ -138,17 +138,19 @@ absl::Status CheckOwnAddress(const GrpcServer& server, const OwnAddress& own) {
     return answer;
   }
   if (!absl::IsUnavailable(answer) && !absl::IsDeadlineExceeded(answer)) {
-    return refuse("another server answers there");
+    return refuse("a different server responds at that address");
   }
   const int port = std::atoi(own.address.c_str() + own.address.rfind(':') + 1);
   if (absl::IsUnavailable(answer) &&
       (loopback || (port == server.port() && all(&IpAddress::IsOurs)))) {
-    return refuse(absl::StrCat("nobody answers there, since it listens on ", server.address()));
+    return refuse(absl::StrCat("nothing responds at that address; this server listens on ",
+                               server.address()));
   }
   LogWarning(
       "rpc.own_address_silent",
       {{"address", own.address},
-       {"meaning", "this server cannot reach itself there; if others cannot either, " + own.remedy},
+       {"meaning",
+        "this server cannot reach itself at that address; if others cannot either, " + own.remedy},
        {"error", std::string(answer.message())}});
   return absl::OkStatus();
 }

@@ -157,10 +157,10 @@ absl::Status ReadBlocks(Cursor& in, uint32_t wire_type, std::vector<Crc32c>* blo
   for (; bytes > 0; bytes -= 4) {
     uint32_t crc = 0;
     if (!in.Fixed32(&crc)) {
-      return Malformed("block_crc32c is cut short");
+      return Malformed("block_crc32c is truncated");
     }
     if (blocks->size() == kBlocksMax) {
-      return Malformed("more block checksums than a message may have");
+      return Malformed("too many block checksums");
     }
     blocks->push_back(Crc32c{crc});
   }
@@ -197,7 +197,7 @@ absl::Status ReadNested(Cursor& in, std::optional<std::string>* out) {
   }
   if (!in.Varint(&bytes) || bytes > kHeaderBytesMax || (*out)->size() + bytes > kHeaderBytesMax ||
       !in.Append(bytes, &**out)) {
-    return Malformed("a nested message is cut short or too long");
+    return Malformed("a nested message is truncated or too long");
   }
   return absl::OkStatus();
 }
@@ -212,7 +212,7 @@ absl::StatusOr<Fields> ReadFields(const grpc::ByteBuffer& buffer, const FieldNum
   while (!in.AtEnd()) {
     uint64_t tag = 0;
     if (!in.Varint(&tag) || tag > UINT32_MAX || tag >> 3 == 0) {
-      return Malformed("a field's number");
+      return Malformed("invalid field number");
     }
     const uint32_t number = static_cast<uint32_t>(tag >> 3);
     const uint32_t wire_type = tag & 7;
@@ -229,14 +229,14 @@ absl::StatusOr<Fields> ReadFields(const grpc::ByteBuffer& buffer, const FieldNum
       }
       fields.payload.data.clear();  // of a field that occurs again the last one counts
       if (!in.Slices(bytes, &fields.payload.data)) {
-        return Malformed("data is cut short");
+        return Malformed("data is truncated");
       }
     } else if (number == numbers.header && wire_type == kBytes) {
       RETURN_IF_ERROR(ReadNested(in, &fields.header));
     } else if (number == numbers.finish && wire_type == kBytes) {
       RETURN_IF_ERROR(ReadNested(in, &fields.finish));
     } else if (!SkipField(in, wire_type)) {
-      return Malformed("an unknown field is cut short");
+      return Malformed("an unknown field is truncated");
     }
   }
   return fields;

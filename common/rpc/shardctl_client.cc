@@ -69,7 +69,7 @@ struct ShardctlClient::State {
     const v1::GetClusterRequest request;
     RETURN_IF_ERROR(Try(address, "", timeout, MakeCall<v1::GetClusterRequest>(request, response)));
     if (!IsUuid(response->cluster_id())) {
-      return absl::DataLossError(absl::StrCat(address, " names no valid cluster id"));
+      return absl::DataLossError(absl::StrCat(address, " returned an invalid cluster id"));
     }
     absl::MutexLock lock(&mu);
     if (cluster_id.empty()) {

@@ -24,7 +24,7 @@ namespace {
 constexpr int kDeltasMax = 64;  // in one answer; each becomes a whole configuration here
 
 absl::Status Refuse(absl::string_view what) {
-  return absl::DataLossError(absl::StrCat("shardctl's answer is wrong: ", what));
+  return absl::DataLossError(absl::StrCat("invalid response from shardctl: ", what));
 }
 
 absl::Status ValidateRegistry(const v1::Registry& registry) {
@@ -179,7 +179,7 @@ class ShardctlWatcher::Loop : public std::enable_shared_from_this<ShardctlWatche
   absl::Status TakeCluster(const v1::GetClusterResponse& facts) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
     if (!IsUuid(facts.cluster_id()) || facts.shard_count() < 1 ||
         facts.shard_count() > kShardsMax) {
-      return Refuse("the cluster's facts");
+      return Refuse("the cluster attributes");
     }
     if (!cluster_id_.empty() && cluster_id_ != facts.cluster_id()) {
       return MakeError(v1::REASON_WRONG_CLUSTER,
@@ -213,7 +213,7 @@ class ShardctlWatcher::Loop : public std::enable_shared_from_this<ShardctlWatche
       configs.push_back(std::move(config));
     }
     if (answer.deltas_size() > (last_.has_value() ? kDeltasMax : 0)) {
-      return Refuse("deltas that were not asked for");
+      return Refuse("unrequested deltas");
     }
     for (const v1::ConfigurationDelta& delta : answer.deltas()) {
       ASSIGN_OR_RETURN(ShardConfig config,

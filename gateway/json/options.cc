@@ -26,21 +26,24 @@ bool IsAddress(const std::string& address) {
 absl::Status Validate(const Options& options) {
   for (const std::string& address : options.remote.cluster) {
     if (!IsAddress(address)) {
-      return absl::InvalidArgumentError(absl::StrCat("--cluster: '", address, "' is no HOST:PORT"));
+      return absl::InvalidArgumentError(
+          absl::StrCat("--cluster: '", address, "' is not a valid HOST:PORT"));
     }
   }
   const EmbeddedBackendOptions& embedded = options.embedded;
   if (options.IsRemote() && !embedded.folder.empty()) {
-    return absl::InvalidArgumentError("--folder is for the embedded cluster, not for --cluster");
+    return absl::InvalidArgumentError(
+        "--folder applies only to the embedded cluster, not to --cluster");
   }
   if (options.IsRemote() && embedded.auto_rebalance) {
     return absl::InvalidArgumentError(
-        "--auto-rebalance is for the embedded cluster; a running one has the setting "
-        "rebalance-auto");
+        "--auto-rebalance applies only to the embedded cluster; for a running cluster, use the "
+        "rebalance-auto setting");
   }
   if (options.IsRemote() && embedded.groups_port != 0) {
     return absl::InvalidArgumentError(
-        "--groups-port is for the embedded cluster; a running one numbers its configurations");
+        "--groups-port applies only to the embedded cluster; a running cluster numbers its own "
+        "configurations");
   }
   if (embedded.groups_port > kPortMax) {
     return absl::InvalidArgumentError(absl::StrCat("--groups-port must be at most ", kPortMax));

@@ -107,7 +107,7 @@ absl::StatusOr<std::vector<std::string>> InstallMetadata(
   return absl::Status(
       kept.status().code(),
       absl::StrCat(kept.status().message(),
-                   "; the restore is incomplete: fix or leave out that disk and run it again"));
+                   "; the restore is incomplete: fix or omit that disk and run it again"));
 }
 
 }  // namespace ballast::backup

@@ -150,7 +150,7 @@ absl::Status BuildGroups(FileSystem& fs, const std::string& staging, BackupReade
 absl::Status ValidateRestoreOptions(const RestoreOptions& options) {
   if (options.disks.empty() && !options.dry_run) {
     return absl::InvalidArgumentError(
-        "name the disks of the store, or use --dry-run to verify the file");
+        "specify the disks of the store, or use --dry-run to verify the file");
   }
   if (options.separate && (options.disks.size() > 1 || options.drop_missing)) {
     return absl::InvalidArgumentError("--separate takes one directory and excludes --drop-missing");

@@ -108,7 +108,7 @@ void ChainForwarder::OnDone(const grpc::Status& status) {
   if (!status.ok()) {
     answer = FromGrpc(status);
   } else if (!ParseMessage(response_, &*answer)) {
-    answer = absl::InternalError("the next server's answer is malformed");
+    answer = absl::InternalError("malformed response from the next server");
   } else {
     lease_.KeepForReuse();
   }

@@ -42,8 +42,7 @@ absl::StatusOr<CopyOrder> OrderOf(const v1::CopyChunkRequest& request) {
       request.sources_size() > static_cast<int>(kReplicasMax) ||
       request.offset_bytes() % kBlockBytes != 0 || request.length_bytes() == 0 ||
       uint64_t{request.offset_bytes()} + request.length_bytes() > kChunkBytesMax) {
-    return InvalidArgument(
-        "a copy needs a handle, 1 to 5 sources, and a range that begins with a block");
+    return InvalidArgument("a copy needs a handle, 1 to 5 sources, and a block-aligned range");
   }
   CopyOrder order;
   for (const v1::ReplicaLocation& source : request.sources()) {
@@ -82,7 +81,7 @@ absl::Status ChunkDataService::Enter(const grpc::CallbackServerContext& call, bo
     return context_.draining()
                ? NotReadyError("the chunk server is stopping", absl::Seconds(1))
                : MakeError(v1::REASON_OVERLOADED,
-                           absl::StrCat("more than ", context_.Most(caller), " calls at a time"));
+                           absl::StrCat("more than ", context_.Most(caller), " concurrent calls"));
   }
   return absl::OkStatus();
 }
@@ -100,7 +99,7 @@ grpc::ServerWriteReactor<grpc::ByteBuffer>* ChunkDataService::ReadChunk(
     grpc::CallbackServerContext* call, const grpc::ByteBuffer* request) {
   v1::ReadChunkRequest parsed;
   if (!ParseMessage(*request, &parsed)) {
-    return new RefusedRead(InvalidArgument("the request is no ReadChunkRequest"));
+    return new RefusedRead(InvalidArgument("the request is not a ReadChunkRequest"));
   }
   if (const absl::Status entered = Enter(*call, /*is_stream=*/true, DataContext::CallerOf(parsed));
       !entered.ok()) {
@@ -119,10 +118,10 @@ grpc::ServerUnaryReactor* ChunkDataService::CopyChunk(grpc::CallbackServerContex
     ASSIGN_OR_RETURN(const ServedStore* const served,
                      context_.directory.Find(request->server_id()));
     if (served->copier == nullptr) {
-      return absl::UnimplementedError("this server makes no copies");
+      return absl::UnimplementedError("this server does not support copying");
     }
     if (served->copier->running() >= kRunningCopiesMax) {
-      return MakeError(v1::REASON_COPY_FAILED, "too many copies at a time; send the bytes");
+      return MakeError(v1::REASON_COPY_FAILED, "too many concurrent copies; send the data instead");
     }
     RETURN_IF_ERROR(Enter(*call, /*is_stream=*/true, DataContext::Caller::kClient));
     served->copier->Copy(std::move(order), [this, reactor, response](const CopyResult& result) {

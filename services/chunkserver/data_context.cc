@@ -38,8 +38,8 @@ bool DataContext::TryEnter(Caller caller) {
   }
   stalled->GiveUp(MakeError(
       v1::REASON_OVERLOADED,
-      absl::StrCat("the client was waited for for more than ",
-                   absl::FormatDuration(options.stall_max), ", and others needed its place")));
+      absl::StrCat("the client stalled for more than ", absl::FormatDuration(options.stall_max),
+                   ", and its slot was needed for other calls")));
   return true;
 }
 

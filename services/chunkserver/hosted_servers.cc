@@ -129,11 +129,11 @@ absl::Status HostedServers::AddServer(const HostedServer& server) {
     return InvalidArgument("the server id must be a UUID in lower case");
   }
   if (server.capacity_is_nominal && server.capacity_bytes == 0) {
-    return InvalidArgument("a nominal capacity must be named");
+    return InvalidArgument("a nominal capacity is required");
   }
   const auto exists = [&] {
     return absl::AlreadyExistsError(
-        absl::StrCat("chunk server ", server.server_id, " is here already"));
+        absl::StrCat("chunk server ", server.server_id, " is already hosted here"));
   };
   if (Find(server.server_id) != nullptr) {
     return exists();
@@ -183,7 +183,7 @@ absl::Status HostedServers::Execute(absl::string_view server_id, std::vector<v1:
   Hosted* const hosted = Find(server_id);
   if (hosted == nullptr) {
     return MakeError(v1::REASON_UNKNOWN_SERVER,
-                     absl::StrCat("no chunk server ", server_id.substr(0, 64), " is here"));
+                     absl::StrCat("no chunk server ", server_id.substr(0, 64), " is hosted here"));
   }
   gate_->Post([hosted, commands = std::move(commands), on_result = std::move(on_result)] {
     hosted->Take(commands, on_result);

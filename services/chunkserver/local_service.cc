@@ -27,7 +27,7 @@ absl::Status ReadPart(int file, const v1::LocalWrite& part, char* out) {
     const ssize_t got = pread(file, out + at, part.length_bytes() - at,
                               static_cast<off_t>(part.file_offset_bytes() + at));
     if (got <= 0) {
-      return InvalidArgument("the part is not in the file that came with the first one");
+      return InvalidArgument("the part is not in the file passed with the first part");
     }
     at += static_cast<uint64_t>(got);
   }

@@ -140,7 +140,7 @@ void ReadStream::OnWriteDone(bool ok) {
     writing_ = false;
     sending_.Clear();
     if (!ok && status_.ok()) {
-      status_ = absl::CancelledError("the reader went away");
+      status_ = absl::CancelledError("the reader disconnected");
     }
   }
   Advance();
@@ -150,7 +150,7 @@ void ReadStream::OnCancel() {
   {
     absl::MutexLock lock(&mu_);
     if (status_.ok()) {
-      status_ = absl::CancelledError("the reader went away, or its deadline passed");
+      status_ = absl::CancelledError("the reader disconnected, or its deadline passed");
     }
   }
   Advance();

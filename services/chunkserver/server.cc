@@ -169,7 +169,7 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
   RETURN_IF_ERROR(CheckOwnAddress(
       *server->port_,
       {.address = options.advertise.empty() ? server->port_->address() : options.advertise,
-       .remedy = "give --advertise HOST:PORT",
+       .remedy = "use --advertise HOST:PORT",
        .controllers = options.shardctl}));
   server->StartControl(fs, options, std::move(fences));
   server->local_service_ =

@@ -44,10 +44,10 @@ absl::StatusOr<const ServedStore*> StoreDirectory::FindOrOnly(absl::string_view 
     return &served_.begin()->second;
   }
   if (served_.empty()) {
-    return MakeError(v1::REASON_UNKNOWN_SERVER, "no chunk server is here yet");
+    return MakeError(v1::REASON_UNKNOWN_SERVER, "no chunk server is hosted here yet");
   }
   return InvalidArgument(
-      absl::StrCat("there are ", served_.size(), " chunk servers here: name one by server_id"));
+      absl::StrCat("there are ", served_.size(), " chunk servers here: specify one by server_id"));
 }
 
 }  // namespace ballast::chunkserver

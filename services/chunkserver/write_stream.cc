@@ -124,7 +124,7 @@ void WriteStream::OnReadDone(bool ok) {
 
 void WriteStream::OnCancel() {
   absl::MutexLock lock(&mu_);
-  FailLocked(absl::CancelledError("the writer went away, or its deadline passed"));
+  FailLocked(absl::CancelledError("the writer disconnected, or its deadline passed"));
 }
 
 void WriteStream::OnDone() { const std::shared_ptr<WriteStream> self = std::move(self_); }
@@ -221,7 +221,7 @@ void WriteStream::Work() {
 absl::Status WriteStream::ProcessHeader(const v1::WriteChunkHeader& header) {
   if (header.server_id().empty()) {
     return InvalidArgument(
-        "the first message's header.server_id is empty; it names the chunk server that is meant");
+        "the first message's header.server_id is empty; it must identify the target chunk server");
   }
   ASSIGN_OR_RETURN(served_, context_.directory.Find(header.server_id()));
   RETURN_IF_ERROR(CheckChain(header));
@@ -251,7 +251,7 @@ absl::Status WriteStream::ProcessHeader(const v1::WriteChunkHeader& header) {
 absl::Status WriteStream::Process(grpc::ByteBuffer& buffer) {
   ASSIGN_OR_RETURN(WriteChunkMessage message, DecodeWriteChunk(buffer));
   if (message.header.has_value() == has_header_) {
-    return InvalidArgument("the header belongs into the first message, and only there");
+    return InvalidArgument("the header must be in the first message, and only there");
   }
   if (message.header.has_value()) {
     has_header_ = true;

@@ -88,7 +88,7 @@ struct GrpcShardPeers::State : std::enable_shared_from_this<GrpcShardPeers::Stat
     if (known == groups.end()) {
       executor.Post([group, done = std::move(done)]() mutable {
         done(NotReadyError(
-            absl::StrCat("nobody has said yet where the masters of group ", group.value(), " are"),
+            absl::StrCat("the master addresses of group ", group.value(), " are not known yet"),
             absl::Milliseconds(100)));
       });
       return;

@@ -50,7 +50,7 @@ absl::Status Format(FileSystem& fs, const Options& options) {
   identity.group = GroupId(options.group);
   identity.node = NodeId(options.node_id);
   if (options.group == 0) {
-    return InvalidArgument("groups count from 1");
+    return InvalidArgument("group numbers start at 1");
   }
   ASSIGN_OR_RETURN(identity.voters, ParseVoters(options.voters));
   return FormatMemberFolder(fs, options.folder, identity, [&](const std::string& log_folder) {
@@ -123,7 +123,7 @@ Server::State::State(FileSystem& fs, const Options& options, std::unique_ptr<Mem
 absl::StatusOr<std::unique_ptr<Server>> Server::Start(
     FileSystem& fs, const Options& options, std::function<void(const absl::Status&)> on_failure) {
   if (options.shardctl.empty()) {
-    return InvalidArgument("--shardctl names no shard controller");
+    return InvalidArgument("--shardctl needs at least one HOST:PORT");
   }
   for (const std::string& address : options.shardctl) {
     RETURN_IF_ERROR(ValidateAddress(address));
@@ -141,7 +141,7 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
       *server->port_,
       {.address = absl::EndsWith(options.listen, ":0") ? server->port_->address()
                                                        : server->identity().address(),
-       .remedy = "it is what 'master format' was given: --voters 1=HOST:PORT",
+       .remedy = "the address was set by 'master format' with --voters 1=HOST:PORT",
        .controllers = options.shardctl}));
   server->RecallRegistry();
   RETURN_IF_ERROR(server->OpenLog(options, std::move(on_failure)));

@@ -139,7 +139,7 @@ class LogCalls {
       rpcs_.BehindBarrier(std::move(answer), [id, context, &polls, request = std::move(request),
                                               response](UnaryAnswer behind) mutable {
         if (context->IsCancelled()) {  // OnCancel may have come before there was a call to remove
-          behind.Finish(absl::CancelledError("the caller has gone"));
+          behind.Finish(absl::CancelledError("the caller disconnected"));
           return;
         }
         polls.Add(id, request, [answer = std::move(behind), response](auto news) mutable {

@@ -85,7 +85,7 @@ grpc::ServerUnaryReactor* PoolService::Route(grpc::CallbackServerContext* contex
                                              const v1::RouteRequest* request,
                                              v1::RouteResponse* response) {
   if (request->key().size() > kRouteKeyBytesMax) {
-    return FinishNow(context, InvalidArgument(absl::StrCat("a key to route has at most ",
+    return FinishNow(context, InvalidArgument(absl::StrCat("a routing key must have at most ",
                                                            kRouteKeyBytesMax, " bytes")));
   }
   return calls_.Read(context,

@@ -42,7 +42,7 @@ absl::StatusOr<std::string> Format(FileSystem& fs, const Options& options) {
   ASSIGN_OR_RETURN(identity.voters, ParseVoters(options.voters));
   if (options.cluster_id.empty() && identity.voters.front().node != identity.node) {
     return InvalidArgument(
-        "--cluster-id is needed: the one that 'shardctl format' printed for the first voter");
+        "--cluster-id is required: use the id that 'shardctl format' printed for the first voter");
   }
   RETURN_IF_ERROR(
       FormatMemberFolder(fs, options.folder, identity, [&](const std::string& log_folder) {

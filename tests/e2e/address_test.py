@@ -63,13 +63,13 @@ class AddressTest(ClusterCase):
         other = self.cluster.address("chunkserver1")
         here = self.cluster.shardctl
         for listen, advertise, shardctl, why in (
-                ("0.0.0.0:0", "", here, "all interfaces"),
-                ("[::]:0", "", here, "all interfaces"),
-                ("127.0.0.1:0", "0.0.0.0:7600", here, "all interfaces"),
+                ("0.0.0.0:0", "", here, "wildcard address"),
+                ("[::]:0", "", here, "wildcard address"),
+                ("127.0.0.1:0", "0.0.0.0:7600", here, "wildcard address"),
                 ("127.0.0.1:0", "", ELSEWHERE, ELSEWHERE),
-                ("127.0.0.1:0", "no-such-host.invalid:7600", here, "nobody knows that name"),
-                ("127.0.0.1:0", other, here, "another server"),
-                ("127.0.0.1:0", "127.0.0.1:1", here, "nobody answers")):
+                ("127.0.0.1:0", "no-such-host.invalid:7600", here, "cannot be resolved"),
+                ("127.0.0.1:0", other, here, "a different server"),
+                ("127.0.0.1:0", "127.0.0.1:1", here, "nothing responds")):
             with self.subTest(listen=listen, advertise=advertise, shardctl=shardctl):
                 line = self.refused("chunkserver", "run", "--folder", self.new_folder(), "--listen",
                                     listen, "--shardctl", shardctl,
@@ -85,8 +85,8 @@ class AddressTest(ClusterCase):
     def test_masters_that_nobody_could_reach(self):
         port = self.free_port()
         for voter, shardctl, why in (
-                (f"0.0.0.0:{port}", self.cluster.shardctl, "all interfaces"),
-                (f"no-such-host.invalid:{port}", self.cluster.shardctl, "nobody knows that name"),
+                (f"0.0.0.0:{port}", self.cluster.shardctl, "wildcard address"),
+                (f"no-such-host.invalid:{port}", self.cluster.shardctl, "cannot be resolved"),
                 (f"127.0.0.1:{port}", ELSEWHERE, ELSEWHERE)):
             with self.subTest(voter=voter, shardctl=shardctl):
                 folder = self.scratch / "master"

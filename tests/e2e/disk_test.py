@@ -65,7 +65,7 @@ class DiskTest(ClusterCase):
         away = folder.with_name("away")
         folder.rename(away)
         try:
-            self.wait_health("chunkserver2", "the folder")
+            self.wait_health("chunkserver2", "the directory")
             self.wait_copies(objects)
         finally:
             away.rename(folder)

@@ -285,7 +285,7 @@ class ProcessTest(GatewayCase):
         self.assert_ends_well(gateway)
         said = [line for line in gateway.said() if "gateway.bad_input" in line]
         self.assertEqual(len(said), 2, said)
-        self.assertRegex(said[0], r"line=2 .*no JSON")
+        self.assertRegex(said[0], r"line=2 .*invalid JSON")
         self.assertRegex(said[1], r"line=3 .*must be an object")
 
     def test_a_stop_signal_ends_it_in_order(self):

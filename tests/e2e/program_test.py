@@ -95,7 +95,7 @@ class ShardctlProgramTest(unittest.TestCase):
         grow = ("grow", "--folder", self.folder, "--voters", "1=h:1,2=h:2,3=h:3")
         refused = self.shardctl(*grow, preexec_fn=refuse_writes)
         self.assert_one_line_error(refused, 1)
-        self.assertIn("run this again", refused.stderr)
+        self.assertIn("then try again", refused.stderr)
         done = self.shardctl(*grow)
         self.assertEqual((done.returncode, done.stderr), (0, ""))
 

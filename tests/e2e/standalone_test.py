@@ -165,7 +165,8 @@ class StandaloneTest(unittest.TestCase):
         data = os.urandom(100_000)
         process, _ = self.start(*self.disks)
         self.ballast("put", "-", "key", data=data)
-        self.assertIn("another process is running on the folder", self.refused("--cluster-address", self.address(), *self.disks))
+        self.assertIn("another process is using the directory",
+                      self.refused("--cluster-address", self.address(), *self.disks))
         self.stop(process)
         self.disks[1].rename(self.scratch / "away")
         for disks in (self.disks[:1], self.disks):  # not named, and a folder without its mount
@@ -178,13 +179,13 @@ class StandaloneTest(unittest.TestCase):
 
     def test_a_port_that_is_taken_and_a_disk_of_another_store_are_named(self):
         with socket.create_server(("127.0.0.1", self.ports)):
-            self.assertIn(f"{self.address()}: the port is taken",
+            self.assertIn(f"{self.address()}: the port is in use",
                           self.refused("--cluster-address", self.address(), self.disks[0]))
         process, _ = self.start(self.disks[0])
         self.stop(process)
         process, _ = self.start(self.disks[1])
         self.stop(process)
-        self.assertIn(f"{self.disks[1]} belongs to another store",
+        self.assertIn(f"{self.disks[1]} belongs to a different store",
                       self.refused("--cluster-address", self.address(), *self.disks))
 
 

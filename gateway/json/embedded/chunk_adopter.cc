@@ -87,7 +87,7 @@ Operation Commit(const Adoption& adoption, const ReplicaFacts& facts) {
 absl::Status TakeBegun(const Outcome& outcome, Adoption& adoption) {
   const v1::BeginWriteResponse& begun = outcome.begin_write();
   if (begun.chunks_size() != 1) {
-    return absl::InternalError("the master gave no handle for a chunk");
+    return absl::InternalError("the master returned no handle for a chunk");
   }
   adoption.draft = begun.draft_id();
   adoption.handle = begun.chunks(0).handle();
@@ -147,7 +147,7 @@ absl::StatusOr<ChunkHandle> ChunkAdopter::FindAdopted(const std::string& name) {
                    metadata_.GetObject(KeyOf(name), client::CallControl()));
   if (found.chunks_size() != 1 || found.chunks(0).length_bytes() != facts_.length_bytes ||
       found.chunks(0).crc32c() != facts_.crc32c) {
-    return absl::FailedPreconditionError("an object of this name is something else");
+    return absl::FailedPreconditionError("a different object with this name exists");
   }
   return ChunkHandle(found.chunks(0).handle());
 }

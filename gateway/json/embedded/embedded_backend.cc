@@ -104,7 +104,7 @@ absl::Status EmbeddedBackend::Adopt(const std::vector<std::string>& names, Relay
       status.Update(handles[i].status());
     } else if (shared_.chunks.Knows(*handles[i])) {
       status.Update(InvalidArgument(absl::StrCat("chunk ", names[i].substr(0, kNameBytesShown),
-                                                 "... cannot be told from another one")));
+                                                 "... is indistinguishable from another chunk")));
     } else {
       shared_.chunks.Adopt(names[i], *handles[i]);
     }

@@ -77,7 +77,7 @@ absl::StatusOr<std::unique_ptr<ScratchFolder>> ScratchFolder::Make(const std::st
     std::string path = JoinPath(where, absl::StrCat(kPrefix, "XXXXXX"));
     if (mkdtemp(path.data()) == nullptr) {
       return InvalidArgument(
-          absl::StrCat("cannot make a folder in ", where, ": ", std::strerror(errno)));
+          absl::StrCat("cannot create a directory in ", where, ": ", std::strerror(errno)));
     }
     const int lock = Lock(path, O_CREAT | O_EXCL);
     if (lock >= 0) {

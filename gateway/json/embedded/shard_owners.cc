@@ -49,7 +49,7 @@ absl::StatusOr<ConfigVersion> ShardOwners::Set(const v1::SetGroupShardsRequest& 
     }
     if (moves) {
       return MakeError(v1::REASON_SHARDS_MOVING,
-                       absl::StrCat("shard ", i, " is on its way from group ", shard.from.value(),
+                       absl::StrCat("shard ", i, " is migrating from group ", shard.from.value(),
                                     " to group ", shard.owner.value()));
     }
     changes = true;

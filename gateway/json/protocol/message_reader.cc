@@ -13,7 +13,7 @@ constexpr absl::string_view kByteOrderMark = "\xef\xbb\xbf";
 constexpr absl::string_view kBlanks = " \t\r\n";
 constexpr absl::string_view kTooLong = "the value is longer than 16 MiB";
 constexpr absl::string_view kTooDeep = "the value is nested deeper than 64 levels";
-constexpr absl::string_view kNoJson = "this is no JSON";
+constexpr absl::string_view kNoJson = "invalid JSON";
 constexpr absl::string_view kUnfinished = "the value is not finished";
 // A buffer that grew beyond this is given back after use.
 constexpr size_t kKeptCapacity = KiB(256);

@@ -314,7 +314,7 @@ ParsedMessage ParseMessage(std::string text) {
   std::optional<Request> request = ParseBody(message.type, fields);
   if (!request.has_value() && Find(*body, "in_reply_to") != nullptr) {
     // Two programs that answer each other's errors would never stop.
-    return Unanswerable{"a reply that was not asked for"};
+    return Unanswerable{"unsolicited reply"};
   }
   if (!request.has_value()) {
     message.request =

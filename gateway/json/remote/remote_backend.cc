@@ -65,7 +65,7 @@ class ServerLookup {
     }
     if (it->second.size() > 1) {
       return absl::FailedPreconditionError(
-          absl::StrCat("several servers are called ", name_or_id, ": name one by its id"));
+          absl::StrCat("several servers are named ", name_or_id, ": specify one by its id"));
     }
     return it->second.front();
   }
@@ -125,8 +125,8 @@ absl::Status NotReached(const absl::Status& status) {
 }
 
 absl::Status NotOffered(absl::string_view what) {
-  return absl::UnimplementedError(
-      absl::StrCat(what, " is not for a cluster whose controller numbers configurations itself"));
+  return absl::UnimplementedError(absl::StrCat(
+      what, " is not supported on a cluster whose controller numbers its own configurations"));
 }
 
 }  // namespace
@@ -281,7 +281,7 @@ absl::StatusOr<UpdateOutcome> RemoteBackend::UpdateConfig(const std::string&,
 absl::StatusOr<std::unique_ptr<ClusterBackend>> MakeRemoteBackend(
     const RemoteBackendOptions& options) {
   if (options.cluster.empty()) {
-    return InvalidArgument("no address of a shard controller given");
+    return InvalidArgument("no shard controller address given");
   }
   for (const std::string& address : options.cluster) {
     RETURN_IF_ERROR(ValidateAddress(address));

@@ -21,7 +21,7 @@ constexpr uint64_t kReadBytesMax = MiB(16);
 
 absl::Status ValueStore::CheckKey(const std::string& key) const {
   return !options_.reserved_prefix.empty() && absl::StartsWith(key, options_.reserved_prefix)
-             ? InvalidArgument("keys that begin with U+10FFFF are not for values")
+             ? InvalidArgument("keys that begin with U+10FFFF are reserved")
              : absl::OkStatus();
 }
 
@@ -36,7 +36,7 @@ absl::StatusOr<ValueStore::VersionedValue> ValueStore::Get(const std::string& ke
   }
   RETURN_IF_ERROR(result.status());
   if (!IsValidUtf8(found.value)) {
-    return InvalidArgument("the object is no text (UTF-8)");
+    return InvalidArgument("the object is not UTF-8 text");
   }
   found.generation = result->object.generation();
   return found;
@@ -47,7 +47,7 @@ absl::Status ValueStore::Put(const std::string& key, const std::string& value,
   RETURN_IF_ERROR(CheckKey(key));
   if (options_.value_bytes_max.has_value() && value.size() > *options_.value_bytes_max) {
     return InvalidArgument(absl::StrCat("the value has ", value.size(), " bytes; at most ",
-                                        *options_.value_bytes_max, " are kept here"));
+                                        *options_.value_bytes_max, " are allowed"));
   }
   client::PutOptions put;
   put.if_generation_match = generation;
@@ -69,7 +69,7 @@ absl::Status ValueStore::CompareAndSet(const std::string& key, const std::string
   while (true) {
     ASSIGN_OR_RETURN(const VersionedValue found, Get(key));
     if (found.value != from) {
-      return absl::FailedPreconditionError("the value is another one");
+      return absl::FailedPreconditionError("the current value does not match");
     }
     const absl::Status status = Put(key, to, found.generation);
     if (ReasonOf(status) != v1::REASON_GENERATION_MISMATCH) {

@@ -95,7 +95,7 @@ void CommandRunner::Run(QueuedCommand queued) {
     } else if (clock.SteadyNow() - queued.ordered_after <= age_max) {  // as late as can be asked
       status = Delete(store, queued.command);
     } else {
-      status = absl::AbortedError("this delete was given too long ago");
+      status = absl::AbortedError("this delete command has expired");
     }
     gate->Post([this, queued, status] { OnDone(queued, status, 0); });
   });

@@ -187,7 +187,7 @@ void CopyTask::OnMessage(uint64_t attempt, SourceMessage message) {
   if (message.offset_bytes != order_.source_offset_bytes + received_bytes_ || bytes == 0 ||
       bytes > order_.length_bytes - received_bytes_) {
     FailSourceLocked(absl::InternalError(
-        absl::StrCat(bytes, " bytes came at offset ", message.offset_bytes, ", after ",
+        absl::StrCat(bytes, " bytes received at offset ", message.offset_bytes, ", after ",
                      received_bytes_, " of ", order_.length_bytes)));
     return;
   }
@@ -238,7 +238,7 @@ void CopyTask::OnStallTimer(uint64_t attempt) {
       reading_ ? copier_.clock_.SteadyNow() - reading_since_ : absl::ZeroDuration();
   if (waited >= patience) {
     FailSourceLocked(absl::DeadlineExceededError(
-        absl::StrCat("nothing came for ", absl::FormatDuration(patience), ", after ",
+        absl::StrCat("no data received for ", absl::FormatDuration(patience), ", after ",
                      received_bytes_, " of ", order_.length_bytes, " bytes")));
     return;
   }
@@ -256,11 +256,11 @@ absl::StatusOr<bool> CopyTask::Reserve() {
         held->state != ReplicaState::kCorrupt) {
       return false;
     }
-    return MakeError(
-        v1::REASON_CHUNK_EXISTS,
-        absl::StrCat(
-            "chunk ", order_.handle.ToString(), " is here, ",
-            held->state == ReplicaState::kCorrupt ? "damaged" : "with another length or checksum"));
+    return MakeError(v1::REASON_CHUNK_EXISTS,
+                     absl::StrCat("chunk ", order_.handle.ToString(), " already exists here, ",
+                                  held->state == ReplicaState::kCorrupt
+                                      ? "damaged"
+                                      : "with a different length or checksum"));
   }
   if (ReasonOf(held.status()) != v1::REASON_CHUNK_NOT_FOUND) {
     return held.status();

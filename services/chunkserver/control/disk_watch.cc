@@ -158,10 +158,11 @@ void DiskWatch::Stop() {
 
 std::string DiskWatch::why() const {
   if (hung_) {
-    return "the disk does not answer";
+    return "the disk does not respond";
   }
-  return suspended_ && health_.state() != DiskState::kFailed ? "the disk is back, and is being read"
-                                                             : health_.why();
+  return suspended_ && health_.state() != DiskState::kFailed
+             ? "the disk is available again and is being scanned"
+             : health_.why();
 }
 
 void DiskWatch::Tick() {

@@ -117,7 +117,7 @@ void GroupSession::Tick() {
   const absl::Duration interval = world_.interval();
   const absl::Duration silence_max = std::max(interval * kSilentIntervalsMax, kSilenceMin);
   if (world_.clock.SteadyNow() - last_answer_ > silence_max) {
-    Reconnect(absl::DeadlineExceededError("the master answers nothing"));
+    Reconnect(absl::DeadlineExceededError("the master does not respond"));
     return;
   }
   Report(/*is_heartbeat=*/true);

@@ -124,10 +124,10 @@ void Heartbeater::OnAccepted() {
   }
   registering_ = true;
   const uint64_t taken = *std::exchange(copy_epoch_, std::nullopt);
-  LogWarning(
-      "heartbeater.copy_started",
-      {{"what", "somebody runs a copy of this server's folder; taking its registration back"},
-       {"boot_epoch", taken}});
+  LogWarning("heartbeater.copy_started", {{"what",
+                                           "another process is running on a copy of this server's "
+                                           "directory; reclaiming the registration"},
+                                          {"boot_epoch", taken}});
   post_blocking_([this, gate = gate_, &identity = identity_, taken] {
     const absl::Status raised = identity.RaiseBootEpoch(taken);
     gate->Post([this, raised] {
@@ -205,7 +205,7 @@ v1::ServerHealth Heartbeater::Health(std::string* why) const {
     return v1::SERVER_HEALTH_LOADING;
   }
   if (disk == DiskState::kDegraded || !store_.healthy()) {
-    *why = disk == DiskState::kDegraded ? disk_.why() : "the disk has refused a write";
+    *why = disk == DiskState::kDegraded ? disk_.why() : "a disk write failed";
     return v1::SERVER_HEALTH_DEGRADED;
   }
   return v1::SERVER_HEALTH_OK;

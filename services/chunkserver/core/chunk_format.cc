@@ -83,17 +83,18 @@ absl::StatusOr<ChunkHeader> DecodeChunkPrefix(absl::string_view prefix, uint64_t
     return Damaged(absl::StrCat("only ", prefix.size(), " bytes, shorter than its header"));
   }
   if (prefix.substr(0, kMagic.size()) != kMagic) {
-    return Damaged("it does not begin with the magic bytes");
+    return Damaged("invalid magic bytes");
   }
   // The checksum sits at the same place in every version, so that an unknown version is believed
   // only if it really was written.
   if (Get<uint32_t>(prefix, kHeaderCrcAt) != ComputeCrc32c(prefix.substr(0, kHeaderCrcAt)).value) {
-    return Damaged("the header's checksum does not fit");
+    return Damaged("header checksum mismatch");
   }
   const uint32_t version = Get<uint32_t>(prefix, kVersionAt);
   if (version != kChunkFormatVersion) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        "chunk file: format version ", version, ", this build knows only ", kChunkFormatVersion));
+    return absl::FailedPreconditionError(absl::StrCat("chunk file: format version ", version,
+                                                      ", this build supports only ",
+                                                      kChunkFormatVersion));
   }
   // From here on a wrong field means that a wrong writer made it; it is refused all the same.
   ChunkHeader header;
@@ -107,7 +108,7 @@ absl::StatusOr<ChunkHeader> DecodeChunkPrefix(absl::string_view prefix, uint64_t
       !AllZero(prefix.substr(kReservedAt, kHeaderCrcAt - kReservedAt)) ||
       header.handle.value() == 0 || length < 1 || length > kChunkBytesMax ||
       Get<uint32_t>(prefix, kBlockCountAt) != BlockCount(length)) {
-    return Damaged("a header field is out of its range");
+    return Damaged("a header field is out of range");
   }
   header.length_bytes = static_cast<uint32_t>(length);
   if (file_bytes != kChunkPrefixBytes + length) {
@@ -116,7 +117,7 @@ absl::StatusOr<ChunkHeader> DecodeChunkPrefix(absl::string_view prefix, uint64_t
   }
   const absl::string_view table = prefix.substr(kChunkHeaderBytes, kChunkTableBytes);
   if (Get<uint32_t>(prefix, kTableCrcAt) != ComputeCrc32c(table).value) {
-    return Damaged("the checksum of its block table does not fit");
+    return Damaged("block table checksum mismatch");
   }
   const uint64_t count = BlockCount(length);
   header.blocks.reserve(count);
@@ -125,7 +126,7 @@ absl::StatusOr<ChunkHeader> DecodeChunkPrefix(absl::string_view prefix, uint64_t
   }
   header.crc32c = Crc32c{Get<uint32_t>(prefix, kChunkCrcAt)};
   if (!AllZero(table.substr(4 * count)) || header.crc32c != CombineBlocks(header.blocks, length)) {
-    return Damaged("its block table and its whole checksum contradict each other");
+    return Damaged("the block table does not match the chunk checksum");
   }
   return header;
 }

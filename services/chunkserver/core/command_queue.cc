@@ -33,9 +33,7 @@ absl::Status StaleFence(const v1::Command& command, FencePair highest) {
                    highest.term.value(), ") for shard ", ShardOf(command).value()));
 }
 
-absl::Status Overtaken() {
-  return absl::AbortedError("a later command wants this replica to be here");
-}
+absl::Status Overtaken() { return absl::AbortedError("a later command requires this replica"); }
 
 absl::Status ValidateReplicate(const v1::Command::Replicate& order) {
   if (order.sources_size() < 1 || order.sources_size() > kCopySourcesMax) {
@@ -50,7 +48,7 @@ absl::Status ValidateReplicate(const v1::Command::Replicate& order) {
     }
   }
   if (order.length_bytes() < 1 || order.length_bytes() > kChunkBytesMax) {
-    return InvalidArgument(absl::StrCat("a chunk has 1 to ", kChunkBytesMax, " bytes"));
+    return InvalidArgument(absl::StrCat("a chunk must have 1 to ", kChunkBytesMax, " bytes"));
   }
   return absl::OkStatus();
 }
@@ -76,7 +74,7 @@ absl::Status Validate(const v1::Command& command) {
     case v1::Command::ORDER_NOT_SET:
       break;
   }
-  return InvalidArgument("a command of a kind this server does not know");
+  return InvalidArgument("unknown command kind");
 }
 
 bool Same(const v1::Command& a, const v1::Command& b) {

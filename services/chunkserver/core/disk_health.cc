@@ -38,8 +38,7 @@ void DiskHealth::OnLook(const DiskLook& look, SteadyTime now) {
                         look.tried, " tried just now");
   } else if (!look.writable || write_errors_.size() >= kFilesMax) {
     state_ = DiskState::kDegraded;
-    why_ =
-        look.writable ? "the disk has refused writes again and again" : "the disk takes no writes";
+    why_ = look.writable ? "disk writes have failed repeatedly" : "the disk does not accept writes";
   } else if (unreadable_.size() >= kFilesMax) {
     state_ = DiskState::kDegraded;
     why_ = "the disk could not read several files";

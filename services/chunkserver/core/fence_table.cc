@@ -64,16 +64,16 @@ absl::StatusOr<FenceTable> FenceTable::Decode(absl::string_view bytes) {
     return absl::DataLossError(absl::StrCat("fence file: ", what));
   };
   if (bytes.size() < kMagic.size() + 8 || bytes.substr(0, kMagic.size()) != kMagic) {
-    return damaged("it does not begin like one");
+    return damaged("invalid magic bytes");
   }
   absl::string_view tail = bytes.substr(bytes.size() - 4);
   if (Take(tail, 4) != ComputeCrc32c(bytes.substr(0, bytes.size() - 4)).value) {
-    return damaged("its checksum does not fit");
+    return damaged("checksum mismatch");
   }
   absl::string_view in = bytes.substr(kMagic.size(), bytes.size() - kMagic.size() - 4);
   const uint64_t count = Take(in, 4);
   if (count > kShardsMax || in.size() != count * kEntryBytes) {
-    return damaged("its length does not fit its count");
+    return damaged("the length does not match the entry count");
   }
   FenceTable table;
   for (uint64_t i = 0; i < count; ++i) {
@@ -82,7 +82,7 @@ absl::StatusOr<FenceTable> FenceTable::Decode(absl::string_view bytes) {
     const RaftTerm term(Take(in, 8));
     if (shard.value() >= kShardsMax ||
         !table.highest_.emplace(shard, FencePair{config, term}).second) {
-      return damaged("a shard is out of range or named twice");
+      return damaged("a shard is out of range or listed twice");
     }
   }
   return table;

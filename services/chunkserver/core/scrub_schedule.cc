@@ -65,11 +65,11 @@ absl::StatusOr<ScrubNote> ScrubNote::Decode(absl::string_view bytes) {
     return absl::DataLossError(absl::StrCat("scrub note: ", what));
   };
   if (bytes.size() < kFixedBytes + 4 || !absl::StartsWith(bytes, kMagic)) {
-    return damaged("it does not look like one");
+    return damaged("invalid magic bytes");
   }
   absl::string_view tail = bytes.substr(bytes.size() - 4);
   if (Take(tail, 4) != ComputeCrc32c(bytes.substr(0, bytes.size() - 4)).value) {
-    return damaged("its checksum does not fit");
+    return damaged("checksum mismatch");
   }
   ScrubNote note;
   absl::string_view in = bytes.substr(kMagic.size(), bytes.size() - kMagic.size() - 4);
@@ -77,12 +77,12 @@ absl::StatusOr<ScrubNote> ScrubNote::Decode(absl::string_view bytes) {
   for (uint32_t& oldest : note.oldest_s) {
     oldest = static_cast<uint32_t>(Take(in, 4));
     if (oldest > note.clock_s) {
-      return damaged("a time is beyond the clock");
+      return damaged("a timestamp is out of range");
     }
   }
   // Older builds wrote a number of damaged chunks here, and their handles.
   if (const uint64_t count = Take(in, 4); in.size() != count * kHandleBytes) {
-    return damaged("its length does not fit its count");
+    return damaged("the length does not match the entry count");
   }
   return note;
 }

@@ -74,8 +74,8 @@ absl::Status ChunkStore::Reserve(uint64_t more_bytes, Backing backing) {
   if (taken + more_bytes > CapacityBytes(space) || disk_bytes + left_free > space.free_bytes) {
     return MakeError(
         v1::REASON_NO_SPACE,
-        absl::StrCat("no room for ", more_bytes, " bytes: ", taken, " of ", CapacityBytes(space),
-                     " taken, ", space.free_bytes, " free on the file system"));
+        absl::StrCat("no space for ", more_bytes, " bytes: ", taken, " of ", CapacityBytes(space),
+                     " used, ", space.free_bytes, " free on the file system"));
   }
   reserved_bytes_ += more_bytes;
   return absl::OkStatus();
@@ -119,13 +119,14 @@ absl::StatusOr<std::unique_ptr<ChunkWriter>> ChunkStore::StartWrite(ChunkHandle 
   }
   if (handle.value() == 0 || length_hint_bytes > kChunkBytesMax) {
     return InvalidArgument(absl::StrCat("handle ", handle.ToString(), " with length ",
-                                        length_hint_bytes, " is no chunk"));
+                                        length_hint_bytes, " is not a valid chunk"));
   }
   {
     absl::MutexLock lock(&mu_);
     if (index_.Find(handle).has_value() || !writing_.insert(handle).second) {
       return MakeError(v1::REASON_CHUNK_EXISTS,
-                       absl::StrCat("chunk ", handle.ToString(), " is, or is being, stored here"));
+                       absl::StrCat("chunk ", handle.ToString(),
+                                    " already exists or is being written on this server"));
     }
   }
   const std::string path = JoinPath(
@@ -151,7 +152,7 @@ absl::StatusOr<std::unique_ptr<ChunkWriter>> ChunkStore::StartWrite(ChunkHandle 
 
 absl::Status ChunkStore::CreateZeroChunk(ChunkHandle handle, uint64_t length_bytes) {
   if (length_bytes == 0 || length_bytes > kChunkBytesMax) {
-    return InvalidArgument(absl::StrCat("no chunk has ", length_bytes, " bytes"));
+    return InvalidArgument(absl::StrCat("invalid chunk length: ", length_bytes, " bytes"));
   }
   ASSIGN_OR_RETURN(const std::unique_ptr<ChunkWriter> writer, StartWrite(handle, 0));
   const uint64_t bytes = ChunkFileBytesOnDisk(length_bytes);

@@ -82,8 +82,8 @@ void ChunkStore::CloseFiles() {
 }
 
 absl::Status ChunkStore::NotServing() const {
-  return stopped_.load() ? NotReadyError("the chunk server's disk gives nothing", absl::Seconds(5))
-                         : NotReadyError("the chunk server is still reading its folder",
+  return stopped_.load() ? NotReadyError("the chunk server's disk is unavailable", absl::Seconds(5))
+                         : NotReadyError("the chunk server is still scanning its directory",
                                          absl::Milliseconds(500));
 }
 
@@ -273,7 +273,7 @@ absl::Status ChunkStore::CheckChunksFolder() {
   return space.device == chunks_device_
              ? absl::OkStatus()
              : absl::FailedPreconditionError(absl::StrCat(
-                   layout_.ChunksFolder(), " is on another file system than at the start"));
+                   layout_.ChunksFolder(), " is on a different file system than at startup"));
 }
 
 ChunkStore::Refusals ChunkStore::TakeRefusals() {

@@ -108,7 +108,7 @@ absl::Status ChunkWriter::MakeRoom(uint64_t data_bytes) {
 absl::Status ChunkWriter::Append(const VerifiedBlocks& blocks) {
   CHECK(!prepared_);
   if (length_ % kBlockBytes != 0) {
-    return InvalidArgument("data after a short block, which can only be a chunk's last");
+    return InvalidArgument("data after a short block; only the last block of a chunk may be short");
   }
   if (blocks.bytes() > kChunkBytesMax - length_) {
     return InvalidArgument(absl::StrCat("a chunk has at most ", kChunkBytesMax, " bytes"));
@@ -165,7 +165,7 @@ absl::Status ChunkWriter::AppendZeros(uint64_t bytes) {
 absl::Status ChunkWriter::Prepare(uint64_t length_bytes, Crc32c crc32c) {
   CHECK(!prepared_);
   if (length_ == 0 || length_bytes != length_) {
-    return InvalidArgument(absl::StrCat("finish names ", length_bytes, " bytes, ", length_,
+    return InvalidArgument(absl::StrCat("finish declares ", length_bytes, " bytes, ", length_,
                                         " were received; a chunk has at least 1"));
   }
   ChunkHeader header{.cluster_id = store_.options_.cluster_id,
@@ -202,8 +202,8 @@ absl::Status ChunkWriter::Commit() {
   const absl::Status renamed = store_.fs_.RenameExclusive(path_, final_path);
   if (absl::IsAlreadyExists(renamed)) {
     // Not in the index, so it is a file that recovery could not adopt; it stays.
-    return MakeError(v1::REASON_CHUNK_EXISTS,
-                     absl::StrCat("a file of chunk ", handle_.ToString(), " is on this disk"));
+    return MakeError(v1::REASON_CHUNK_EXISTS, absl::StrCat("a file of chunk ", handle_.ToString(),
+                                                           " already exists on this disk"));
   }
   if (absl::IsNotFound(renamed)) {
     // Somebody has removed the folder that was made for it; the next write makes it again.

@@ -24,7 +24,7 @@ absl::Status FolderAudit::ListFiles(const std::atomic<bool>& stop,
   ASSIGN_OR_RETURN(const std::vector<std::string> folders, fs.List(layout.ChunksFolder()));
   for (const std::string& digits : folders) {
     if (stop.load()) {
-      return absl::CancelledError("the server stops");
+      return absl::CancelledError("the server is stopping");
     }
     uint64_t number = 0;
     const std::string folder = JoinPath(layout.ChunksFolder(), digits);

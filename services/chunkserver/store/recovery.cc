@@ -107,7 +107,7 @@ class Scan {
     if (!absl::SimpleHexAtoi(digits, &number) ||
         layout_.ChunkFolder(ChunkHandle(number)) != folder) {
       ++report_.strays;
-      Problem(folder, "no folder of chunks has such a name");
+      Problem(folder, "invalid chunk directory name");
       return absl::OkStatus();
     }
     ++report_.folders;
@@ -156,7 +156,7 @@ class Scan {
     if (name.size() != 16 || !absl::SimpleHexAtoi(name, &value) ||
         ChunkHandle(value).ToString() != name || value == 0) {
       ++report_.strays;
-      Problem(path, "no chunk has such a name");
+      Problem(path, "invalid chunk file name");
       return;
     }
     const ChunkHandle handle(value);
@@ -287,7 +287,7 @@ absl::StatusOr<RecoveryReport> RecoverChunks(ChunkStore& store, const std::atomi
   ASSIGN_OR_RETURN(RecoveryReport report, shared->Await());
   if (report.folders > 0 && report.folders_unlisted == report.folders) {
     return absl::DataLossError(
-        absl::StrCat("no folder in ", store.layout().ChunksFolder(), " can be listed"));
+        absl::StrCat("no directory in ", store.layout().ChunksFolder(), " can be listed"));
   }
   report.staging_removed = staging.report().staging_removed;
   store.Serve();

@@ -41,11 +41,12 @@ absl::Status CheckFormattable(FileSystem& fs, const std::string& folder) {
   ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(folder));
   for (const std::string& name : names) {
     if (name == "identity") {
-      return absl::AlreadyExistsError(absl::StrCat(folder, " is formatted already"));
+      return absl::AlreadyExistsError(absl::StrCat(folder, " is already formatted"));
     }
     if (std::find(kOwn.begin(), kOwn.end(), name) == kOwn.end() &&
         !absl::StartsWith(name, "identity.")) {
-      return absl::FailedPreconditionError(absl::StrCat(folder, " is not empty: it holds ", name));
+      return absl::FailedPreconditionError(
+          absl::StrCat(folder, " is not empty: it contains ", name));
     }
   }
   return absl::OkStatus();
@@ -78,8 +79,8 @@ absl::StatusOr<std::unique_ptr<ServerIdentity>> ServerIdentity::Open(FileSystem&
                                                                      const std::string& folder) {
   ASSIGN_OR_RETURN(const bool formatted, fs.Exists(IdentityPath(folder)));
   if (!formatted) {
-    return absl::NotFoundError(absl::StrCat(
-        folder, " is not formatted; make it a chunk server's with: chunkserver format"));
+    return absl::NotFoundError(
+        absl::StrCat(folder, " is not formatted; initialize it with: chunkserver format"));
   }
   std::unique_ptr<ServerIdentity> identity(new ServerIdentity(fs, folder));
   ASSIGN_OR_RETURN(identity->lock_, fs.Lock(LockPath(folder)));
@@ -106,16 +107,16 @@ absl::Status ServerIdentity::CheckFolderLocked() const {
   const absl::Status read = there.Read();
   if (absl::IsNotFound(read)) {
     return absl::NotFoundError(
-        absl::StrCat("the folder ", folder_, " is gone: was it unmounted, or moved away?"));
+        absl::StrCat("the directory ", folder_, " is missing: was it unmounted or moved?"));
   }
   RETURN_IF_ERROR(read);
   if (there.server_id_ != server_id_ || there.cluster_id_ != cluster_id_) {
     return absl::FailedPreconditionError(absl::StrCat(
-        "the folder ", folder_, " is that of chunk server ", there.server_id_, " now"));
+        "the directory ", folder_, " belongs to chunk server ", there.server_id_, " now"));
   }
   if (there.boot_epoch() != boot_epoch()) {
-    return absl::AbortedError(absl::StrCat("the folder ", folder_,
-                                           " was used by another process meanwhile: boot ",
+    return absl::AbortedError(absl::StrCat("the directory ", folder_,
+                                           " has since been used by another process: boot ",
                                            there.boot_epoch(), ", this is boot ", boot_epoch()));
   }
   return absl::OkStatus();

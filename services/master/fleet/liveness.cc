@@ -60,7 +60,7 @@ absl::Status Liveness::CheckHolder(Server& server, Holder sender, SteadyTime now
   if (sender.boot_epoch < known_epoch) {
     return MakeError(v1::REASON_STALE_BOOT,
                      absl::StrCat("boot epoch ", sender.boot_epoch,
-                                  " of this server is over: ", known_epoch, " has been seen"));
+                                  " of this server is stale: ", known_epoch, " has been seen"));
   }
   if (!server.holder.has_value() || sender.incarnation == server.holder->incarnation) {
     return absl::OkStatus();
@@ -70,7 +70,7 @@ absl::Status Liveness::CheckHolder(Server& server, Holder sender, SteadyTime now
                ? absl::OkStatus()
                : MakeError(v1::REASON_DUPLICATE_SERVER,
                            "another live process holds this server id with the same boot epoch: "
-                           "this folder is a copy");
+                           "this directory is a copy");
   }
   if (server.state != LivenessState::kAlive) {
     return absl::OkStatus();
@@ -82,7 +82,7 @@ absl::Status Liveness::CheckHolder(Server& server, Holder sender, SteadyTime now
   if (server.heartbeat_at >= server.rival_since + limits_.interval) {
     return MakeError(v1::REASON_DUPLICATE_SERVER, "another live process holds this server id");
   }
-  return NotReadyError("another process held this server id a moment ago; waiting for its silence",
+  return NotReadyError("another process recently held this server id; waiting for it to time out",
                        limits_.interval / 10);
 }
 
@@ -133,7 +133,7 @@ absl::Status Liveness::OnNoBeat(ServerIndex index, Holder sender, uint64_t strea
   CHECK(it != servers_.end()) << " server " << index;
   if (it->second.holder != sender) {
     return MakeError(v1::REASON_NOT_HOLDER,
-                     "this process has sent no heartbeat that counts; begin with one");
+                     "this process has not sent a valid heartbeat; send one first");
   }
   it->second.stream = stream;
   return absl::OkStatus();

@@ -115,11 +115,11 @@ absl::StatusOr<ReplicaMap::Ingested> ReplicaMap::Ingest(ServerIndex server,
                                                         SteadyTime now) {
   const ShardId shard(report.shard());
   if (report.shard() >= catalog_.shard_count()) {
-    return InvalidArgument(absl::StrCat("there is no shard ", report.shard()));
+    return InvalidArgument(absl::StrCat("no such shard: ", report.shard()));
   }
   if (report.offer() && (report.full_begin() || report.full_end() || report.replicas_size() > 0 ||
                          report.removed_handles_size() > 0)) {
-    return InvalidArgument(absl::StrCat("an offer of shard ", report.shard(), " lists something"));
+    return InvalidArgument(absl::StrCat("an offer of shard ", report.shard(), " is not empty"));
   }
   // No more than these can be taken in by this call.
   const int64_t checked =

@@ -139,7 +139,7 @@ void CopyDriver::Move(ChunkHandle handle, absl::string_view from_server_id,
       // Whoever asks finds the group that sees to this chunk.
       Answer(
           std::move(done),
-          CopyOutcome{shard.ok() ? NotReadyError("the chunk's shard is on its way to another group",
+          CopyOutcome{shard.ok() ? NotReadyError("the chunk's shard is migrating to another group",
                                                  absl::Milliseconds(100))
                                  : shard.status(),
                       0});
@@ -273,7 +273,7 @@ void CopyDriver::ProposeLocation(const CopyEffects::Log& log) {
                if (status.ok()) {
                  status = ToStatus(*results.back());
                  if (ReasonOf(status) == v1::REASON_INVALID_ARGUMENT) {
-                   status = MakeError(v1::REASON_CHUNK_NOT_FOUND, "the chunk is gone");
+                   status = MakeError(v1::REASON_CHUNK_NOT_FOUND, "the chunk no longer exists");
                  }
                }
                scheduler.OnLogged(copy, status);

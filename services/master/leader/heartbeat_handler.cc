@@ -28,13 +28,13 @@ constexpr uint64_t kBytesClaimMax = uint64_t{1} << 60;
 // What somebody who relays the server's words says of them.
 absl::Status CheckRelay(const v1::Heartbeat& heartbeat, bool is_unary) {
   if (heartbeat.age_ms() > kAgeMsMax) {
-    return InvalidArgument(absl::StrCat("age_ms is over ", kAgeMsMax));
+    return InvalidArgument(absl::StrCat("age_ms exceeds ", kAgeMsMax));
   }
   if (heartbeat.no_lists() && !is_unary) {
-    return InvalidArgument("no_lists is for unary heartbeats: a stream tells every change");
+    return InvalidArgument("no_lists is for unary heartbeats: a stream reports every change");
   }
   if (heartbeat.no_lists() && heartbeat.shards_size() > 0) {
-    return InvalidArgument("no_lists, and yet `shards` is not empty");
+    return InvalidArgument("no_lists is set, but `shards` is not empty");
   }
   return absl::OkStatus();
 }
@@ -45,7 +45,7 @@ absl::Status CheckFields(const v1::Heartbeat& heartbeat, bool is_unary) {
     return absl::OkStatus();  // what it says of the server is not looked at
   }
   if (heartbeat.health() < v1::SERVER_HEALTH_OK || heartbeat.health() > v1::SERVER_HEALTH_FAILED) {
-    return InvalidArgument("a heartbeat needs a known health");
+    return InvalidArgument("a heartbeat needs a valid health value");
   }
   if (heartbeat.health_text().size() > kHealthTextMax) {
     return InvalidArgument("health_text is longer than 256 bytes");
@@ -179,7 +179,7 @@ absl::StatusOr<ServerIndex> HeartbeatHandler::Admit(const v1::Heartbeat& heartbe
                      absl::StrCat("this is a master of cluster ", cluster_id_));
   }
   if (heartbeat.server_id().empty() && !goes_on) {
-    return InvalidArgument("the first heartbeat says whose it is: server_id is missing");
+    return InvalidArgument("server_id is missing from the first heartbeat");
   }
   Liveness::Holder holder{heartbeat.boot_epoch(), heartbeat.incarnation()};
   std::string address = heartbeat.address();
@@ -203,11 +203,11 @@ absl::StatusOr<ServerIndex> HeartbeatHandler::Admit(const v1::Heartbeat& heartbe
   if (server == nullptr || server->state() == v1::SERVER_STATE_REMOVED) {
     return MakeError(v1::REASON_UNKNOWN_SERVER,
                      server == nullptr ? "this chunk server is not registered at shardctl"
-                                       : "this chunk server was removed; it must register anew");
+                                       : "this chunk server was removed; it must register again");
   }
   const ServerIndex index(server->server_index());
   if (goes_on && bound->second.server != index) {
-    return InvalidArgument("one stream speaks for one chunk server");
+    return InvalidArgument("a stream must carry heartbeats of only one chunk server");
   }
   if (heartbeat.no_beat()) {
     RETURN_IF_ERROR(leader_.fleet.liveness.OnNoBeat(index, holder, stream));
@@ -387,7 +387,7 @@ void HeartbeatHandler::DropServer(ServerIndex server) {
   sessions_.erase(session);
   leader_.OnSessionEnded(server);
   CloseStream(stream, MakeError(v1::REASON_UNKNOWN_SERVER,
-                                "this chunk server was removed; it must register anew"));
+                                "this chunk server was removed; it must register again"));
 }
 
 void HeartbeatHandler::CloseAll(const absl::Status& status) {

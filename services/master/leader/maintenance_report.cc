@@ -230,7 +230,7 @@ void MaintenanceReport::PlanRebalance(
         (*shared)(Describe(plan, moves_shown));
       });
   if (!taken) {
-    (*shared)(MakeError(v1::REASON_OVERLOADED, "too many plans are being made; try again soon"));
+    (*shared)(MakeError(v1::REASON_OVERLOADED, "too many plans are in progress; try again soon"));
   }
 }
 

@@ -45,7 +45,7 @@ void Take(Gathering& gathering, int index, absl::StatusOr<CopyOutcome> outcome) 
   }
   if (!gathering.failure.ok() && gathering.some_begun) {
     gathering.failure = MakeError(v1::REASON_OUTCOME_UNKNOWN,
-                                  "the leader changed when some of the moves had been made");
+                                  "the leader changed after some of the moves were made");
   }
   gathering.done(gathering.failure);
 }
@@ -59,7 +59,7 @@ absl::Status Check(const v1::MoveReplicasRequest& request) {
   for (int i = 0; i < request.moves_size(); ++i) {
     const v1::MoveReplicasRequest::Move& move = request.moves(i);
     if (move.from_server_id().empty() || move.to_server_id().empty()) {
-      return InvalidArgument(absl::StrCat("moves[", i, "] names no source or no target"));
+      return InvalidArgument(absl::StrCat("moves[", i, "] has no source or no target"));
     }
   }
   return absl::OkStatus();

@@ -22,7 +22,7 @@ void ProposeAll(Proposer& proposer, std::vector<mlog::Command> commands,
     return;
   }
   auto gathering = std::make_shared<Gathering>();
-  gathering->results.resize(commands.size(), absl::UnknownError("no answer yet"));
+  gathering->results.resize(commands.size(), absl::UnknownError("no response yet"));
   gathering->missing = commands.size();
   gathering->done = std::move(done);
   for (size_t i = 0; i < commands.size(); ++i) {

@@ -77,8 +77,8 @@ absl::Status CheckSealed(const Shard& shard, const PlacementView& view,
   }
   if (short_of > 0) {
     return MakeError(v1::REASON_CHUNK_UNAVAILABLE,
-                     absl::StrCat("of ", short_of, " chunks of the object fewer than ", required,
-                                  " replicas are on living chunk servers now"));
+                     absl::StrCat("for ", short_of, " chunks of the object, fewer than ", required,
+                                  " replicas are on live chunk servers"));
   }
   return unheard ? Unheard() : absl::OkStatus();
 }

@@ -191,7 +191,7 @@ void ShardReceiver::TookPiece(ShardId shard, Task& task, const v1::FetchShardRes
     }
   });
   if (!last && piece.data().empty()) {
-    Retry(task, absl::DataLossError("the sender's image ends before its end"));
+    Retry(task, absl::DataLossError("the sender's image is truncated"));
   } else if (!last) {
     // Both groups work for clients alone as long as they did for this piece.
     leader_.executor().RunAfter(leader_.Now() - task.asked_at,

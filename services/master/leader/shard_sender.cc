@@ -53,7 +53,7 @@ absl::Status ShardSender::Check(ShardId id, ConfigVersion version) const {
   if (shard == nullptr || shard->move().version != version ||
       (shard->state() != mlog::SHARD_STATE_LEAVING && shard->state() != mlog::SHARD_STATE_FROZEN)) {
     return WrongGroupError(machine.config_version().value(),
-                           absl::StrCat("shard ", id.value(), " is not on its way from here"));
+                           absl::StrCat("shard ", id.value(), " is not migrating from this group"));
   }
   return absl::OkStatus();
 }
@@ -68,7 +68,8 @@ bool ShardSender::HasNothing(ShardId id, ConfigVersion version) const {
 absl::StatusOr<ShardSender::Fetch*> ShardSender::Find(ShardId shard, uint64_t fetch) {
   const auto it = fetches_.find(shard);
   if (it == fetches_.end() || it->second.id != fetch) {
-    return MakeError(v1::REASON_FETCH_ENDED, "this image is gone: begin anew");
+    return MakeError(v1::REASON_FETCH_ENDED,
+                     "this image is no longer available: restart the transfer");
   }
   it->second.used = leader_.Now();
   return &it->second;
@@ -185,7 +186,7 @@ absl::StatusOr<v1::FetchCommandsResponse> ShardSender::TakeCommands(
   ASSIGN_OR_RETURN(Fetch* const fetch, Find(id, request.fetch()));
   if (fetch->image != nullptr || !fetch->ahead.empty() ||
       request.first() > fetch->commands.size()) {
-    return MakeError(v1::REASON_FETCH_ENDED, "there is something before these commands");
+    return MakeError(v1::REASON_FETCH_ENDED, "earlier data must be fetched before these commands");
   }
   if (fetch->digested == 0) {
     fetch->digest = fetch->image_crc.value;

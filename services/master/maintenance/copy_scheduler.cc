@@ -122,7 +122,7 @@ absl::Status CopyScheduler::CheckSlots(const Copy& copy, const ChunkStatus& chun
     begun += budget.loads.under_way();
   }
   if (begun >= limits_.under_way_max) {
-    return Overloaded("as many copies are under way as may be");
+    return Overloaded("the limit of concurrent copies is reached");
   }
   if (!limits_.slots.MayReceive(loads.Of(copy.task.target), chunk.length_bytes)) {
     return Overloaded("the target is busy with copies");
@@ -134,7 +134,7 @@ absl::Status CopyScheduler::CheckSlots(const Copy& copy, const ChunkStatus& chun
 
 absl::StatusOr<CopyId> CopyScheduler::Offer(const CopyTask& task, SteadyTime now) {
   if (copies_.size() - under_way_.size() >= limits_.waiting_max) {
-    return Overloaded("too many copies wait");
+    return Overloaded("too many copies are queued");
   }
   const CopyId id = ++last_id_;
   Copy& copy = copies_[id];
@@ -165,7 +165,7 @@ absl::StatusOr<CopyId> CopyScheduler::OfferNow(const CopyTask& task, const CopyV
   }
   const std::optional<uint32_t> share = BudgetFor(trial).lanes.TryBegin(chunk->length_bytes, now);
   if (!share.has_value()) {
-    return Overloaded("the rate for the whole cluster is used up");
+    return Overloaded("the cluster-wide rate limit is reached");
   }
   const absl::StatusOr<CopyId> id = Offer(task, now);
   if (id.ok()) {
@@ -276,7 +276,7 @@ void CopyScheduler::ExamineOrdered(CopyId id, Copy& copy, const CopyView& view, 
     Finish(id, NoSource(), now, effects);
   } else if (!view.IsUnderWay(copy.task.target, CommandKind::kReplicate, copy.task.handle)) {
     if (copy.ordered.size() >= static_cast<size_t>(limits_.orders_max)) {
-      Finish(id, Failed("the target does not answer"), now, effects);
+      Finish(id, Failed("the target does not respond"), now, effects);
     } else {
       CountFor(copy, sources.front(), chunk->length_bytes);
       effects.replicates.push_back({id, copy.task, chunk->length_bytes, chunk->crc32c, sources,
@@ -354,7 +354,7 @@ void CopyScheduler::ExamineReporting(CopyId id, Copy& copy, const CopyView& view
   }
   if (MustWait(verdict)) {
     if (now - copy.since >= limits_.report_timeout) {
-      Finish(id, Failed(absl::StrCat("given up waiting for ", verdict.message())), now, effects);
+      Finish(id, Failed(absl::StrCat("timed out waiting for ", verdict.message())), now, effects);
     }
     return;
   }
@@ -392,11 +392,11 @@ absl::Status CopyScheduler::JudgeStart(const Copy& copy, const CopyView& view,
   const ShardId shard = task.handle.shard();
   if (target.liveness == LivenessState::kUnknown || !view.IsSettled(shard) ||
       !view.IsListComplete(task.target, shard)) {
-    return Wait("this leader has not heard all chunk servers yet");
+    return Wait("this leader has not heard from all chunk servers yet");
   }
   const ReplicaStatus* const own = chunk->Find(task.trim_from);
   if (task.trim_from != ServerIndex(0) && (own == nullptr || !own->counts)) {
-    return MakeError(v1::REASON_REPLICA_NOT_FOUND, "the source has no replica that counts");
+    return MakeError(v1::REASON_REPLICA_NOT_FOUND, "the source has no usable replica");
   }
   const ReplicaStatus* const there = chunk->Find(task.target);
   if (view.HeldBytes(task.target, task.handle).has_value() ||
@@ -407,14 +407,13 @@ absl::Status CopyScheduler::JudgeStart(const Copy& copy, const CopyView& view,
                      "the target holds, receives or is deleting the chunk");
   }
   if (!target.takes_replicas) {
-    return MakeError(v1::REASON_NO_SPACE, "the target takes no new replicas");
+    return MakeError(v1::REASON_NO_SPACE, "the target does not accept new replicas");
   }
   const auto taken = granted.find(task.target);
   if (target.free_bytes < chunk->length_bytes + (taken == granted.end() ? 0 : taken->second)) {
-    return MakeError(v1::REASON_NO_SPACE, "the target has no room for the chunk");
+    return MakeError(v1::REASON_NO_SPACE, "the target has no space for the chunk");
   }
-  return chunk->full ? Failed("the chunk has as many replicas as can be told apart")
-                     : absl::OkStatus();
+  return chunk->full ? Failed("the chunk has the maximum number of replicas") : absl::OkStatus();
 }
 
 void CopyScheduler::TryBegin(CopyId id, Copy& copy, const CopyView& view, SteadyTime now,

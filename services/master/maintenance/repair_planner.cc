@@ -136,12 +136,12 @@ absl::StatusOr<PlannedCopy> PlanCopy(const ClusterView& view, const CopyLoads& l
   }
   if (targets.found.empty()) {
     if (targets.any_roomy) {
-      return MakeError(v1::REASON_OVERLOADED, "every server that may take it is busy with copies");
+      return MakeError(v1::REASON_OVERLOADED, "every eligible server is busy with copies");
     }
     return targets.any_may
-               ? MakeError(v1::REASON_NO_SPACE, "no server that may take it has room")
+               ? MakeError(v1::REASON_NO_SPACE, "no eligible server has enough space")
                : MakeError(v1::REASON_TOO_FEW_SERVERS,
-                           "no server that accepts replicas is without it: add chunk servers");
+                           "every server that accepts replicas already has one: add chunk servers");
   }
   const SourceList sources = RankSources(chunk, ServerIndex(0), loads, slots);
   if (sources.empty() || !slots.MaySend(loads.Of(sources.front()))) {

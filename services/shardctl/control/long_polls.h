@@ -50,7 +50,7 @@ class LongPolls {
       v1::ErrorDetail detail;
       detail.set_reason(v1::REASON_OVERLOADED);
       detail.set_retry_after_ms(1000);
-      done(MakeError(detail, "too many calls wait for news"));
+      done(MakeError(detail, "too many long polls are pending"));
       return;
     }
     const absl::Duration wait = std::min(absl::Milliseconds(request.wait_ms()), limits_.wait_max);
@@ -68,7 +68,7 @@ class LongPolls {
   // The caller has gone: answers CANCELLED if the call still waits.
   void Remove(uint64_t id) {
     if (calls_.contains(id)) {
-      Finish(id, absl::CancelledError("the caller has gone"));
+      Finish(id, absl::CancelledError("the caller disconnected"));
     }
   }
 

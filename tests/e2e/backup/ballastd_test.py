@@ -310,7 +310,7 @@ class BallastdTest(StoreCase):
         for arguments, code, message in (
                 (("backup", self.scratch), 2, "regular file"),
                 (("backup", "-"), 2, "regular file"),
-                (("restore", FIXTURE), 2, "name the disks"),
+                (("restore", FIXTURE), 2, "specify the disks"),
                 (("restore", FIXTURE, self.disks[0]), 1, "No such file"),
                 (("restore", FIXTURE, self.scratch, f"{self.scratch}/."), 1, "given twice"),
                 (("restore", __file__, self.scratch), 1, "not a Ballast backup")):

@@ -150,7 +150,7 @@ TEST_F(StalledStreamsTest, AReadThatIsNotTakenGivesWayToANewClient) {
       EXPECT_EQ(reader.bytes(), bytes);
     } else {
       EXPECT_THAT(status, StatusIs(absl::StatusCode::kResourceExhausted));
-      EXPECT_THAT(status.message(), HasSubstr("others needed its place"));
+      EXPECT_THAT(status.message(), HasSubstr("its slot was needed for other calls"));
       ++ended;
     }
   }

@@ -25,7 +25,7 @@ TEST(GatewayOptionsTest, AddressesAreHostAndPort) {
   EXPECT_TRUE(options.IsRemote());
   for (const std::string bad : {"", "host", ":7400", "host:", "host:0", "host:65536", "host:x"}) {
     options.remote.cluster = {bad};
-    EXPECT_THAT(ProblemOf(options), HasSubstr("no HOST:PORT")) << bad;
+    EXPECT_THAT(ProblemOf(options), HasSubstr("not a valid HOST:PORT")) << bad;
   }
 }
 

@@ -164,7 +164,7 @@ TEST_F(ChunkCopierTest, TellsWhichSourceFailedWhy) {
   EXPECT_THAT(result.status, HasReason(v1::REASON_COPY_FAILED));
   EXPECT_EQ(result.status.code(), absl::StatusCode::kUnavailable);
   EXPECT_EQ(result.bytes, 0u);
-  for (const char* part : {"127.0.0.1:1: died", "127.0.0.1:2: ", "127.0.0.1:3: nothing came"}) {
+  for (const char* part : {"127.0.0.1:1: died", "127.0.0.1:2: ", "127.0.0.1:3: no data received"}) {
     EXPECT_NE(result.status.message().find(part), std::string::npos) << result.status;
   }
   EXPECT_THAT(store_->Stat(kHandle), HasReason(v1::REASON_CHUNK_NOT_FOUND));

@@ -71,7 +71,7 @@ TEST_F(DiskHealthTest, RefusedWritesDegradeItWhileTheyLastAndWhenTheyComeBack) {
   EXPECT_EQ(After(refused), DiskState::kDegraded);
   EXPECT_EQ(After(DiskLook()), DiskState::kGood);
   EXPECT_EQ(After(mended), DiskState::kGood);
-  EXPECT_EQ(After(mended), DiskState::kDegraded) << "again and again";
+  EXPECT_EQ(After(mended), DiskState::kDegraded) << "failed repeatedly";
   EXPECT_EQ(After(DiskLook(), absl::Minutes(1)), DiskState::kDegraded);
   EXPECT_EQ(After(DiskLook(), DiskHealth::kMemory), DiskState::kGood);
 }

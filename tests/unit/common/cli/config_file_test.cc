@@ -57,7 +57,7 @@ TEST(ConfigFileTest, LineEndsAndAByteOrderMarkMakeNoDifference) {
       EXPECT_TRUE(server.verbose);
       EXPECT_THAT(server.disks, ElementsAre("a", "b c"));
       EXPECT_THAT(ConfiguredServer().Load(text + "colour = 1"),
-                  HasSubstr("line 5: there is no flag 'colour'"));
+                  HasSubstr("line 5: unknown flag 'colour'"));
     }
   }
 }
@@ -72,7 +72,7 @@ TEST(ConfigFileTest, TheCommandLineWinsUnderEitherName) {
 TEST(ConfigFileTest, ErrorsNameTheCause) {
   EXPECT_THAT(ConfiguredServer().Load(std::string("#\0\n\0", 4)), HasSubstr("UTF-16"));
   EXPECT_THAT(ConfiguredServer().Load("= h:1"), HasSubstr("name before '=' is missing"));
-  EXPECT_THAT(ConfiguredServer().Load("version = 1"), HasSubstr("no flag 'version'"));
+  EXPECT_THAT(ConfiguredServer().Load("version = 1"), HasSubstr("unknown flag 'version'"));
   EXPECT_THAT(ConfiguredServer().Load("disks = [\u201ca\u201d]"), HasSubstr("typographic"));
   EXPECT_THAT(ConfiguredServer().Load("disks\u00a0= a"), HasSubstr("no-break space"));
   EXPECT_THAT(ConfiguredServer().line.Parse({"--config", "/"}).text, HasSubstr("Is a directory"));

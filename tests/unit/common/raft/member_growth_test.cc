@@ -57,7 +57,7 @@ void ExpectGrown(FileSystem& fs) {
 
 // One line that says what is the matter, and what to do.
 auto SaysWhatToDo(const std::string& matter) {
-  return AllOf(HasSubstr(matter), HasSubstr("run this again"), Not(HasSubstr("\n")));
+  return AllOf(HasSubstr(matter), HasSubstr("then try again"), Not(HasSubstr("\n")));
 }
 
 class MemberGrowthTest : public ::testing::Test {

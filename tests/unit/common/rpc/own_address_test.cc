@@ -38,8 +38,8 @@ TEST_F(OwnAddressTest, WhereTheServerAnswersIsFine) {
 }
 
 TEST_F(OwnAddressTest, AllInterfacesAreNoAddress) {
-  EXPECT_THAT(Check(absl::StrCat("0.0.0.0:", server_->port())), IsRefused("all interfaces"));
-  EXPECT_THAT(Check(absl::StrCat("[::]:", server_->port())), IsRefused("all interfaces"));
+  EXPECT_THAT(Check(absl::StrCat("0.0.0.0:", server_->port())), IsRefused("wildcard address"));
+  EXPECT_THAT(Check(absl::StrCat("[::]:", server_->port())), IsRefused("wildcard address"));
 }
 
 TEST_F(OwnAddressTest, ThisMachineAloneWillDoOnlyIfTheControllerIsHere) {
@@ -49,16 +49,16 @@ TEST_F(OwnAddressTest, ThisMachineAloneWillDoOnlyIfTheControllerIsHere) {
 }
 
 TEST_F(OwnAddressTest, ANameThatLeadsNowhereIsRefused) {
-  EXPECT_THAT(Check("no-such-host.invalid:7600"), IsRefused("nobody knows that name"));
+  EXPECT_THAT(Check("no-such-host.invalid:7600"), IsRefused("cannot be resolved"));
 }
 
 TEST_F(OwnAddressTest, AnotherServersAddressIsRefused) {
   ASSERT_OK_AND_ASSIGN(const auto other, GrpcServer::Start("127.0.0.1:0", {}));
-  EXPECT_THAT(Check(other->address()), IsRefused("another server answers"));
+  EXPECT_THAT(Check(other->address()), IsRefused("a different server responds"));
 }
 
 TEST_F(OwnAddressTest, AnInterfaceOnWhichItDoesNotListenIsRefused) {
-  EXPECT_THAT(Check(absl::StrCat("127.0.0.2:", server_->port())), IsRefused("nobody answers"));
+  EXPECT_THAT(Check(absl::StrCat("127.0.0.2:", server_->port())), IsRefused("nothing responds"));
 }
 
 TEST_F(OwnAddressTest, SilenceOfAnotherMachineMayBePortMapping) {

@@ -182,7 +182,7 @@ TEST(ConversationTest, WhoCanBeToldIsToldAndTheRestIsSaid) {
            R"(},"dest":"n1","src":"c1"})",
        Error(3, 0, 12, "the value is nested deeper than 64 levels"), ""},
       {R"({"src":"c1","dest":"n1","body":{"type":"read","msg_id":3,"key":})",
-       Error(3, 0, 12, "this is no JSON"), ""},
+       Error(3, 0, 12, "invalid JSON"), ""},
       {R"({"src":"c1","dest":"n1","body":{"type":"read","msg_id":3,)",
        Error(3, 0, 12, "the value is not finished"), ""},
       {"[]", "", "line 1: a message must be an object"},
@@ -201,7 +201,7 @@ TEST(ConversationTest, WhoCanBeToldIsToldAndTheRestIsSaid) {
        "line 1: 'msg_id' must be an integer"},
       // a reply to us would be answered with an error, and that one again
       {R"({"src":"c1","dest":"n1","body":{"type":"error","msg_id":3,"in_reply_to":1}})", "",
-       "line 1: a reply that was not asked for"},
+       "line 1: unsolicited reply"},
   };
   for (const Row& row : rows) {
     Conversation talk;

@@ -49,7 +49,7 @@ std::vector<std::string> Read(absl::string_view input, size_t piece,
   return found.events;
 }
 
-constexpr char kNoJson[] = "this is no JSON ?/?";
+constexpr char kNoJson[] = "invalid JSON ?/?";
 constexpr char kUnfinished[] = "the value is not finished ?/?";
 
 TEST(MessageReaderTest, FindsTheWayBackAfterEveryKindOfGarbage) {
@@ -80,7 +80,7 @@ TEST(MessageReaderTest, FindsTheWayBackAfterEveryKindOfGarbage) {
       {"garbage\n" + m1, {bad(1, kNoJson), m1}},
       {m1 + " garbage " + m2 + "\n" + m3, {m1, bad(1, kNoJson), m3}},
       {"}\n" + m1, {bad(1, kNoJson), m1}},
-      {"{\"src\":\"c\",\"body\":{\"msg_id\":7,]\n" + m1, {bad(1, "this is no JSON c/7"), m1}},
+      {"{\"src\":\"c\",\"body\":{\"msg_id\":7,]\n" + m1, {bad(1, "invalid JSON c/7"), m1}},
       {"\xef\xbb\n" + m1, {bad(1, kNoJson), m1}},
       {m1 + "\n\xef\xbb\xbf" + m2 + "\n" + m3, {m1, bad(2, kNoJson), m3}},
       {"\"no end\n" + m1, {bad(1, kNoJson), m1}},
