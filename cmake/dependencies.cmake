@@ -8,14 +8,14 @@ find_package(PkgConfig REQUIRED)
 find_package(absl REQUIRED)           # status, strings, time, containers, mutex
 find_package(Protobuf REQUIRED)       # wire and durable messages
 find_package(spdlog REQUIRED)         # log lines (common/base/log.cc only)
-find_package(Boost REQUIRED)          # HTTP heads and sockets (gateway/s3/http only), headers alone
+find_package(Boost REQUIRED)          # HTTP heads, sockets and byte order (gateway/s3 only), headers alone
 find_package(pugixml REQUIRED)        # the documents of S3
 find_package(OpenSSL REQUIRED)        # TLS, hashes and signatures there
 find_package(GTest REQUIRED)
 find_package(benchmark REQUIRED)
 pkg_check_modules(ISAL REQUIRED IMPORTED_TARGET libisal)      # CRC32C (common/base/crc32c.cc only)
 pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)  # the master's memory (its program only)
-pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)  # stable hashes (common/routing)
+pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)  # stable hashes (common/routing), checksums of S3
 
 if(BALLAST_GRPC)
   find_package(gRPC CONFIG REQUIRED)  # transport of every conversation

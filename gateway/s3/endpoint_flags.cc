@@ -3,6 +3,8 @@
 
 #include <netdb.h>
 
+#include <algorithm>
+
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
@@ -49,13 +51,19 @@ void EndpointFlags::AddTo(FlagSet& flags) {
           "HOST:PORT for S3, or :PORT for all IPv4 interfaces; port 0 picks one. Also --address")
       .Alias("--address")
       .String("--tls-certificate", &tls_certificate,
-              "PEM file of the server's certificate and those above it: S3 by HTTPS")
-      .String("--tls-key", &tls_key, "PEM file of its key; both are read again when they change")
+              "PEM file with the certificate chain; enables HTTPS")
+      .String("--tls-key", &tls_key,
+              "PEM file with the private key; both files are reloaded when they change")
       .Texts("--domain", &domains,
-             "Name of this endpoint below which buckets are host names: BUCKET.DOMAIN; may be "
-             "repeated")
-      .String("--region", &region, "Region that clients are told")
-      .Bool("--allow-v2", &allow_v2, "Take signatures of version 2, too, which old tools make");
+             "Domain for virtual-host addressing, as in BUCKET.DOMAIN; may be repeated")
+      .String("--region", &region, "Region reported to clients")
+      .Bool("--allow-v2", &allow_v2, "Also accept signature version 2, which older tools use")
+      .Duration("--send-timeout", &send_timeout,
+                "Close a download if the client reads nothing for this long")
+      .Duration("--receive-timeout", &receive_timeout,
+                "Close an upload if the client sends nothing for this long")
+      .Duration("--lifecycle-interval", &lifecycle_interval,
+                "Time between two runs of the lifecycle rules");
 }
 
 absl::StatusOr<EndpointOptions> EndpointFlags::ToOptions() const {
@@ -68,11 +76,11 @@ absl::StatusOr<EndpointOptions> EndpointFlags::ToOptions() const {
   if (colon == std::string::npos ||
       !absl::SimpleAtoi(listen.substr(colon + 1), &options.http.port) || options.http.port < 0 ||
       options.http.port > 65535) {
-    return InvalidArgument(absl::StrCat("--listen: '", listen, "' is no HOST:PORT"));
+    return InvalidArgument(absl::StrCat("--listen: '", listen, "' is not HOST:PORT"));
   }
   ASSIGN_OR_RETURN(options.http.address, ResolveListenHost(options.http.address));
   if (tls_certificate.empty() != tls_key.empty()) {
-    return InvalidArgument("--tls-certificate and --tls-key go together");
+    return InvalidArgument("--tls-certificate and --tls-key must be given together");
   }
   if (!tls_key.empty()) {
     options.http.tls = TlsFiles{tls_certificate, tls_key};
@@ -80,6 +88,13 @@ absl::StatusOr<EndpointOptions> EndpointFlags::ToOptions() const {
   for (const std::string& domain : domains) {
     options.domains.push_back(absl::AsciiStrToLower(domain));
   }
+  if (std::min({send_timeout, receive_timeout, lifecycle_interval}) <= absl::ZeroDuration()) {
+    return InvalidArgument(
+        "--send-timeout, --receive-timeout and --lifecycle-interval must be positive");
+  }
+  options.http.send_timeout = send_timeout;
+  options.http.progress_timeout = receive_timeout;
+  options.lifecycle_interval = lifecycle_interval;
   options.region = region;
   options.allow_v2 = allow_v2;
   return options;

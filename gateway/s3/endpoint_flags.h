@@ -18,6 +18,9 @@ struct EndpointFlags {
   std::vector<std::string> domains;
   std::string region = EndpointOptions().region;
   bool allow_v2 = false;
+  absl::Duration send_timeout = absl::Minutes(10);
+  absl::Duration receive_timeout = absl::Minutes(1);
+  absl::Duration lifecycle_interval = EndpointOptions().lifecycle_interval;
 
   void AddTo(FlagSet& flags);
   // INVALID_ARGUMENT with one line that names the flag.

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/lifecycle.h"
 
+#include <string>
+
 #include "absl/strings/str_cat.h"
-#include "client/uploads.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
@@ -13,9 +14,19 @@
 namespace ballast::s3 {
 namespace {
 
-constexpr absl::Duration kPeriod = absl::Hours(1);
+// Ends the sweep of a bucket that was deleted or has other rules now. Returns its write epoch.
+absl::StatusOr<uint64_t> CheckSameRules(const Bucket& swept, const absl::StatusOr<Bucket>& now) {
+  RETURN_IF_ERROR(now.status());
+  if (now->created_unix_ms != swept.created_unix_ms || now->lifecycle != swept.lifecycle) {
+    return MakeError(kOperationAborted, "the rules have changed");
+  }
+  return now->write_epoch;
+}
 
-absl::Time TimeOf(uint64_t unix_ms) { return absl::FromUnixMillis(static_cast<int64_t>(unix_ms)); }
+bool IsSuperseded(const absl::Status& status) {
+  const std::string code = ErrorOf(status).name;
+  return code == kOperationAborted.name || code == kNoSuchBucket.name;
+}
 
 }  // namespace
 
@@ -25,43 +36,69 @@ void Lifecycle::Run() {
         !status.ok() && !stop_.cancelled()) {
       LogWarning("s3.lifecycle", {{"error", status.ToString()}});
     }
-  } while (!stop_.WaitFor(kPeriod));
+  } while (!stop_.WaitFor(interval_));
 }
 
 absl::Status Lifecycle::Sweep(absl::Time now) {
   ASSIGN_OR_RETURN(const auto buckets, buckets_.List());
+  absl::Status first;
   for (const Bucket& bucket : buckets) {
-    for (const LifecycleRule& rule : ParseLifecycle(bucket.lifecycle)) {
-      RETURN_IF_ERROR(SweepBucket(bucket, rule, now));
+    if (bucket.lifecycle.empty() || stop_.cancelled()) continue;
+    if (const absl::Status status = SweepBucket(bucket.name, now);
+        !status.ok() && !IsSuperseded(status)) {
+      first.Update(client::Annotate(status, absl::StrCat("bucket ", bucket.name, ": ")));
     }
   }
-  return absl::OkStatus();
+  return first;
 }
 
-absl::Status Lifecycle::SweepBucket(const Bucket& bucket, const LifecycleRule& rule,
-                                    absl::Time now) {
-  const std::string prefix = absl::StrCat(bucket.name, "/", rule.prefix);
-  if (rule.object_age < absl::InfiniteDuration() || now >= rule.object_date) {
-    client::ListOptions list;
-    list.prefix = prefix;
-    list.cancel = &stop_;
-    auto lister = client_.Lister(list);
-    while (true) {
-      ASSIGN_OR_RETURN(const auto page, lister.Next(kListPageMax));
-      for (const v1::ObjectInfo& object : page) {
-        if (now < rule.object_date && now - TimeOf(object.modified_unix_ms()) < rule.object_age) {
-          continue;
-        }
-        client::DeleteOptions removal;
-        removal.if_generation_match = object.generation();  // not one that has come since
-        removal.cancel = &stop_;
-        const absl::Status status = client_.Delete(object.key(), removal).status();
-        if (!IsDefinite(status)) RETURN_IF_ERROR(status);
-      }
-      if (page.size() < kListPageMax) break;
-    }
+absl::Status Lifecycle::SweepBucket(const std::string& name, absl::Time now) {
+  ASSIGN_OR_RETURN(const Bucket bucket, buckets_.FindCurrent(name));
+  absl::Status first;
+  for (const LifecycleRule& rule : *bucket.rules) {
+    if (name.size() + 1 + rule.prefix.size() > kKeyBytesMax) continue;  // no key is so long
+    first.Update(ExpireObjects(bucket, rule, now));
+    first.Update(ExpireUploads(bucket, rule, now));
+    if (IsSuperseded(first) || stop_.cancelled()) break;
   }
+  return first;
+}
+
+absl::Status Lifecycle::ExpireObjects(const Bucket& bucket, const LifecycleRule& rule,
+                                      absl::Time now) {
+  if (rule.object_age == absl::InfiniteDuration() && now < rule.object_date)
+    return absl::OkStatus();
+  client::ListOptions list;
+  list.prefix = absl::StrCat(bucket.name, "/", rule.prefix);
+  list.cancel = &stop_;
+  client::DeleteOptions removal;
+  removal.cancel = &stop_;
+  removal.guard = [&](uint64_t epoch_min) {
+    return CheckSameRules(bucket, buckets_.Find(bucket.name, epoch_min));
+  };
+  auto lister = client_.Lister(list);
+  while (true) {
+    ASSIGN_OR_RETURN(const auto page, lister.Next(kListPageMax));
+    for (const v1::ObjectInfo& object : page) {
+      if (now <
+          rule.ObjectExpiry(object.key().substr(bucket.name.size() + 1), object.modified_unix_ms()))
+        continue;
+      // Not if it was replaced or touched since it was listed.
+      removal.if_generation_match = object.generation();
+      removal.if_modified_unix_ms = object.modified_unix_ms();
+      const absl::Status status = client_.Delete(object.key(), removal).status();
+      const v1::Reason reason = ReasonOf(status);
+      if (reason != v1::REASON_OBJECT_NOT_FOUND && reason != v1::REASON_GENERATION_MISMATCH)
+        RETURN_IF_ERROR(status);
+    }
+    if (page.size() < kListPageMax) return absl::OkStatus();
+  }
+}
+
+absl::Status Lifecycle::ExpireUploads(const Bucket& bucket, const LifecycleRule& rule,
+                                      absl::Time now) {
   if (rule.upload_age == absl::InfiniteDuration()) return absl::OkStatus();
+  const std::string prefix = absl::StrCat(bucket.name, "/", rule.prefix);
   std::string after;
   uint64_t after_id = 0;
   while (true) {
@@ -70,9 +107,10 @@ absl::Status Lifecycle::SweepBucket(const Bucket& bucket, const LifecycleRule& r
     for (const v1::UploadInfo& upload : page.uploads) {
       after = upload.key();
       after_id = upload.upload_id();
-      if (now - TimeOf(upload.begun_unix_ms()) >= rule.upload_age) {
-        RETURN_IF_ERROR(client_.uploads().Abort(upload.upload_id(), &stop_));
-      }
+      if (now < rule.UploadExpiry(after.substr(bucket.name.size() + 1), upload.begun_unix_ms()))
+        continue;
+      RETURN_IF_ERROR(CheckSameRules(bucket, buckets_.FindCurrent(bucket.name)).status());
+      RETURN_IF_ERROR(client_.uploads().Abort(upload.upload_id(), &stop_));
     }
     if (!page.more || page.uploads.empty()) return absl::OkStatus();
   }

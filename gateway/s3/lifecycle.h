@@ -12,26 +12,30 @@
 
 namespace ballast::s3 {
 
-// Carries the rules of all buckets out, at the start and once an hour, on a thread of its own. Several of
-// these before one cluster do the same work side by side, which does no harm.
+// Applies the rules of all buckets, at the start and then after each interval, on a thread of its own. Several of
+// these in one cluster do the same work, which does no harm. Only a bucket's current rules delete anything,
+// and a bucket that fails does not affect the others.
 class Lifecycle {
  public:
-  Lifecycle(client::Client& client, Buckets& buckets)
-      : client_(client), buckets_(buckets), thread_([this] { Run(); }) {}
+  Lifecycle(client::Client& client, Buckets& buckets, absl::Duration interval = absl::Hours(1))
+      : client_(client), buckets_(buckets), interval_(interval), thread_([this] { Run(); }) {}
   ~Lifecycle() {
     stop_.Cancel();
     thread_.join();
   }
 
-  // One round, as of `now`.
+  // One round, as of `now`. Returns the first failure.
   absl::Status Sweep(absl::Time now);
 
  private:
   void Run();
-  absl::Status SweepBucket(const Bucket& bucket, const LifecycleRule& rule, absl::Time now);
+  absl::Status SweepBucket(const std::string& name, absl::Time now);
+  absl::Status ExpireObjects(const Bucket& bucket, const LifecycleRule& rule, absl::Time now);
+  absl::Status ExpireUploads(const Bucket& bucket, const LifecycleRule& rule, absl::Time now);
 
   client::Client& client_;
   Buckets& buckets_;
+  const absl::Duration interval_;
   client::Cancellation stop_;
   std::thread thread_;  // last: it uses all of the others
 };

@@ -46,11 +46,11 @@ int main(int argc, char** argv) {
   std::vector<std::string> cluster = {"127.0.0.1:7400"};
   ballast::CommandLine command_line(
       "s3gateway",
-      "S3 in front of a running cluster. It keeps nothing: run as many as you like. 'ballast key "
-      "create' makes access keys.",
+      "S3 endpoint for a running cluster. It is stateless, so you can run several. Create access "
+      "keys with 'ballast key create'.",
       "BALLAST_S3GATEWAY");
   command_line.global().Addresses("--cluster", &cluster,
-                                  "HOST:PORT of every shard controller, with commas between");
+                                  "Comma-separated HOST:PORT of every shard controller");
   flags.AddTo(command_line.global());
   command_line.ParseOrExit(argc, argv);
   ballast::BlockStopSignals();

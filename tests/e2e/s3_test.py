@@ -56,7 +56,7 @@ class RequestsTest(S3Case):
             with self.subTest(method=method, path=path):
                 with self.assertRaises(urllib.error.HTTPError) as raised:
                     self.send(method, path, None, {"x-amz-acl": "public-read"})
-                self.assertEqual(raised.exception.code, 405)
+                self.assertEqual(raised.exception.code, 400 if method == "OPTIONS" else 405)
         self.assertEqual([self.send("GET", path, None) for path in paths], before)
 
     def test_objects_come_back_with_all_that_was_said_of_them(self):
@@ -347,7 +347,7 @@ class RequestsTest(S3Case):
             return self.send("POST", "spared?delete", body).decode()
         self.assertIn("NoSuchVersion", delete("<VersionId>1</VersionId>"))
         self.assertIn("PreconditionFailed", delete("<ETag>other</ETag>"))
-        self.assertIn("NotImplemented", delete("<Size>1</Size>"))
+        self.assertIn("PreconditionFailed", delete("<Size>2</Size>"))
         self.client.head_object(Bucket="spared", Key="k")
         self.assertIn("<Deleted>", delete(f"<ETag>{etag}</ETag>"))
         self.assert_refused("NoSuchKey", self.client.get_object, Bucket="spared", Key="k")
@@ -356,12 +356,14 @@ class RequestsTest(S3Case):
         self.client.create_bucket(Bucket="odd")
 
         def put_cors(text):
-            self.send("PUT", "odd?cors", b"<CORSConfiguration><ID>%s</ID></CORSConfiguration>" % text)
+            self.send("PUT", "odd?cors", b"<CORSConfiguration><CORSRule><ID>%s</ID><AllowedOrigin>*</AllowedOrigin>"
+                      b"<AllowedMethod>GET</AllowedMethod></CORSRule></CORSConfiguration>" % text)
 
-        put_cors(b"\xff\xfe")
-        with self.assertRaises(urllib.error.HTTPError) as refused:  # it could not be read again
-            put_cors(b"x" * (3 << 19))
-        self.assertEqual(refused.exception.code, 400)
+        put_cors("ü".encode())
+        for text in (b"\xff\xfe", b"x" * (3 << 19)):  # neither could be read again
+            with self.assertRaises(urllib.error.HTTPError) as refused:
+                put_cors(text)
+            self.assertEqual(refused.exception.code, 400)
         self.client.put_object(Bucket="odd", Key="k", Body=b"")
         # A record that is none, as any program may write it that reaches the masters.
         self.put(".ballast/s3/buckets/damaged", b'{"created_unix_ms": "yesterday"}')

@@ -1,36 +1,82 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/api/call.h"
 
-#include "absl/strings/match.h"
+#include <string>
+
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
+#include "common/env/clock.h"
+#include "common/types/key.h"
+#include "gateway/s3/body/payload.h"
+#include "gateway/s3/http/uri_coding.h"
+#include "gateway/s3/model/acl.h"
 #include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/xml.h"
 
 namespace ballast::s3 {
 
-absl::StatusOr<std::string> ReadXml(Call& call, pugi::xml_document& document, const char* root) {
+absl::StatusOr<std::string> ReadXml(Call& call, pugi::xml_document& document, const char* root,
+                                    bool optional) {
   ASSIGN_OR_RETURN(const auto payload, Payload::Open(call.request, call.caller));
-  ASSIGN_OR_RETURN(std::string text, ReadAll(*payload, kXmlBytesMax));
+  ASSIGN_OR_RETURN(const std::string text, ReadAll(*payload, kXmlBytesMax));
+  if (optional && absl::StripAsciiWhitespace(text).empty()) return "";
+  return ParseXml(text, document, root);
+}
+
+absl::StatusOr<std::string> ParseXml(absl::string_view text, pugi::xml_document& document,
+                                     const char* root) {
   RETURN_IF_ERROR(ParseRoot(document, text, root).status());
-  return text;
+  std::string normal = ToText(document);
+  if (!IsValidUtf8(normal)) return MakeError(kMalformedXml, "the document is not valid UTF-8");
+  return normal;
 }
 
-absl::Status CheckProtection(const Request& request) {
-  for (const HeaderField& header : request.headers) {
-    for (const char* name : {"x-amz-bucket-object-lock-enabled", "x-amz-object-lock-",
-                             "x-amz-server-side-encryption"}) {
-      if (absl::StartsWith(header.name, name) && !absl::EqualsIgnoreCase(header.value, "false")) {
-        return MakeError(kNotImplemented, absl::StrCat("'", header.name, "' is not there"));
-      }
-    }
-  }
-  return absl::OkStatus();
-}
-
-absl::Status SendXml(Call& call, const std::string& text) {
+absl::Status SendXml(Call& call, const std::string& text, int status) {
   call.response.AddHeader("Content-Type", "application/xml");
-  return call.response.Send(200, text);
+  return call.response.Send(status, text);
 }
+
+absl::Status SendSetting(Call& call, BucketSetting setting, const ErrorCode& missing) {
+  const std::string& text = call.bucket.*setting;
+  return text.empty() ? MakeError(missing, "the bucket has no such configuration")
+                      : SendXml(call, text);
+}
+
+absl::Status StoreSetting(Call& call, BucketSetting setting, const std::string& text) {
+  return call.buckets.Change(call.name.bucket, [&](Bucket& bucket) { bucket.*setting = text; });
+}
+
+void AddChecksums(pugi::xml_node node, const client::MetadataPairs& checksums,
+                  absl::string_view type) {
+  for (const auto& [name, value] : checksums) AddText(node, ChecksumElement(name).c_str(), value);
+  if (!type.empty()) AddText(node, "ChecksumType", type);
+}
+
+absl::Status CheckExpectedOwner(const Arguments& arguments, const Parameter& parameter) {
+  const absl::string_view owner = arguments.Text(parameter);
+  return owner.empty() || owner == kOwnerId
+             ? absl::OkStatus()
+             : MakeError(kAccessDenied, absl::StrCat("the bucket's owner is '", kOwnerId, "'"));
+}
+
+void AddExpiration(Call& call, absl::string_view key, uint64_t modified_unix_ms) {
+  const Expiry expiry = ObjectExpiry(*call.bucket.rules, key, modified_unix_ms);
+  if (expiry.time == absl::InfiniteFuture()) return;
+  call.response.AddHeader(
+      "x-amz-expiration",
+      absl::StrCat("expiry-date=\"", HttpDate(absl::ToUnixMillis(expiry.time)), "\", rule-id=\"",
+                   UriEncode(expiry.rule_id, Slash::kEncoded), "\""));
+}
+
+std::string UrlOf(const Call& call, absl::string_view key) {
+  const absl::string_view host = call.origin.substr(call.origin.find("://") + 3);
+  const bool in_host = !BucketOfHost(host, call.options.domains).empty();
+  return absl::StrCat(call.origin, "/", in_host ? "" : call.name.bucket + "/",
+                      UriEncode(key, Slash::kKept));
+}
+
+uint64_t NowUnixMs() { return static_cast<uint64_t>(absl::ToUnixMillis(RealClock().WallNow())); }
 
 }  // namespace ballast::s3

@@ -15,6 +15,7 @@ struct EndpointOptions {
   bool allow_v2 = false;             // signatures of old tools
   std::string region = "us-east-1";  // what GetBucketLocation tells
   uint32_t replicas = 0;             // of what is stored; 0: the cluster's default
+  absl::Duration lifecycle_interval = absl::Hours(1);
 };
 
 }  // namespace ballast::s3

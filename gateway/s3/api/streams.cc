@@ -25,7 +25,7 @@ class BodySource final : public client::Source {
       read_ += got;
       if (read_ > length_.value_or(limits_.bytes_max) || read_ > limits_.bytes_max) {
         return MakeError(length_.has_value() ? kInvalidRequest : kEntityTooLarge,
-                         "the body is longer than it may be, or was said to be");
+                         "the body is longer than allowed or declared");
       }
     }
     return filled;
@@ -36,10 +36,11 @@ class BodySource final : public client::Source {
     while (!ended_) {
       ASSIGN_OR_RETURN(const size_t got, body_.Read(absl::MakeSpan(&more, 1)));
       ended_ = got == 0;
-      if (!ended_) return MakeError(kInvalidRequest, "the body is longer than it was said to be");
+      if (!ended_) return MakeError(kInvalidRequest, "the body is longer than declared");
     }
-    return read_ < limits_.bytes_min ? MakeError(kEntityTooSmall, "the body is too short")
-                                     : absl::OkStatus();
+    return read_ < limits_.bytes_min
+               ? MakeError(kEntityTooSmall, "the body is shorter than allowed")
+               : absl::OkStatus();
   }
 
  private:

@@ -30,7 +30,16 @@ absl::string_view ValueOf(absl::Span<const FormField> fields, absl::string_view 
 }  // namespace
 
 Authenticator::Authenticator(AuthenticatorOptions options, SecretOfKey secret_of_key)
-    : options_(std::move(options)), secret_of_key_(std::move(secret_of_key)) {}
+    : Authenticator(std::move(options),
+                    KeyStore{[find = std::move(secret_of_key)](
+                                 absl::string_view id) -> absl::StatusOr<std::string> {
+                      std::optional<std::string> secret = find(id);
+                      if (!secret.has_value()) return absl::NotFoundError("no such access key");
+                      return *std::move(secret);
+                    }}) {}
+
+Authenticator::Authenticator(AuthenticatorOptions options, KeyStore store)
+    : options_(std::move(options)), store_(std::move(store)) {}
 
 absl::StatusOr<Caller> Authenticator::Authenticate(const Request& request, absl::Time now) {
   const absl::string_view authorization = request.Get("authorization");
@@ -53,7 +62,7 @@ absl::StatusOr<Caller> Authenticator::Authenticate(const Request& request, absl:
     if (claimed.signed_at > now + options_.skew_max) {
       return MakeError(kAccessDenied, "the presigned URL is not valid yet");
     }
-    if (now > claimed.signed_at + claimed.valid_for) {
+    if (claimed.valid_for <= absl::ZeroDuration() || now > claimed.signed_at + claimed.valid_for) {
       return MakeError(kAccessDenied, "the presigned URL has expired");
     }
     ASSIGN_OR_RETURN(const std::string key, SigningKey(claimed.credential));
@@ -71,7 +80,8 @@ absl::StatusOr<Caller> Authenticator::Authenticate(const Request& request, absl:
 absl::StatusOr<Caller> Authenticator::AuthenticateV2(const Request& request,
                                                      const SignatureV2& claimed, absl::Time now) {
   if (!options_.allow_v2) {
-    return MakeError(kAccessDenied, "signatures of version 2 are not accepted here; use version 4");
+    return MakeError(kAccessDenied,
+                     "signature version 2 is disabled; use version 4, or start with --allow-v2");
   }
   if (!claimed.presigned) {
     RETURN_IF_ERROR(CheckSkew(claimed.time, now));
@@ -101,6 +111,9 @@ absl::StatusOr<FormCaller> Authenticator::AuthenticateForm(absl::Span<const Form
     }
     caller.caller = {credential.access_key_id, credential.region, std::nullopt};
   } else {
+    if (ValueOf(fields, "signature").empty()) {
+      return MakeError(kInvalidArgument, "the form has a policy but no signature");
+    }
     if (!options_.allow_v2) {
       return MakeError(kAccessDenied, "the policy has no signature of version 4");
     }
@@ -125,18 +138,19 @@ absl::StatusOr<FormCaller> Authenticator::AuthenticateForm(absl::Span<const Form
 
 absl::Status Authenticator::CheckSkew(absl::Time signed_at, absl::Time now) const {
   if (signed_at > now + options_.skew_max || signed_at < now - options_.skew_max) {
-    return MakeError(kRequestTimeTooSkewed, absl::StrCat("the clocks differ too much; here it is ",
-                                                         absl::FormatTime(now)));
+    return MakeError(
+        kRequestTimeTooSkewed,
+        absl::StrCat("the request time is too far from the server time, ", absl::FormatTime(now)));
   }
   return absl::OkStatus();
 }
 
 absl::StatusOr<std::string> Authenticator::Secret(const std::string& access_key_id) const {
-  std::optional<std::string> secret = secret_of_key_(access_key_id);
-  if (!secret.has_value()) {
-    return MakeError(kInvalidAccessKeyId, "there is no such access key");
+  absl::StatusOr<std::string> secret = store_.find_secret(access_key_id);
+  if (absl::IsNotFound(secret.status())) {
+    return MakeError(kInvalidAccessKeyId, "the access key does not exist");
   }
-  return *std::move(secret);
+  return secret;
 }
 
 absl::StatusOr<std::string> Authenticator::SigningKey(const CredentialV4& credential) {

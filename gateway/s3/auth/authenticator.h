@@ -66,7 +66,13 @@ class Authenticator {
   // The secret of an access key; absent if there is no such key. Thread-safe.
   using SecretOfKey = std::function<std::optional<std::string>(absl::string_view access_key_id)>;
 
+  // The same for a store that can fail: NOT_FOUND if there is no such key. Other errors are passed on.
+  struct KeyStore {
+    std::function<absl::StatusOr<std::string>(absl::string_view access_key_id)> find_secret;
+  };
+
   Authenticator(AuthenticatorOptions options, SecretOfKey secret_of_key);
+  Authenticator(AuthenticatorOptions options, KeyStore store);
 
   // Reads the head alone. What the signature says of the body is checked by Payload.
   absl::StatusOr<Caller> Authenticate(const Request& request, absl::Time now);
@@ -88,7 +94,7 @@ class Authenticator {
   absl::StatusOr<std::string> SigningKey(const CredentialV4& credential);
 
   const AuthenticatorOptions options_;
-  const SecretOfKey secret_of_key_;
+  const KeyStore store_;
   absl::Mutex mu_;
   absl::flat_hash_map<std::string, DerivedKey> keys_ ABSL_GUARDED_BY(mu_);  // by key id and scope
 };

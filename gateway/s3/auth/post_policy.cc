@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/auth/post_policy.h"
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -9,6 +10,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "gateway/s3/http/s3_error.h"
 
 namespace ballast::s3 {
@@ -16,10 +18,21 @@ namespace {
 
 using Json = nlohmann::json;
 
-// Fields that need no condition: the signature's own, and those that nobody reads.
+// Fields that need no condition: the signature's own, those that nobody reads, and checksums, which
+// can only make an upload fail.
 bool NeedsNoCondition(absl::string_view field) {
   return field == "policy" || field == "x-amz-signature" || field == "signature" ||
-         field == "awsaccesskeyid" || field == "file" || absl::StartsWith(field, "x-ignore-");
+         field == "awsaccesskeyid" || field == "file" || absl::StartsWith(field, "x-ignore-") ||
+         absl::StartsWith(field, "x-amz-checksum-");
+}
+
+// Browsers use the last of several content types, so each one must have the prefix.
+bool HasPrefix(absl::string_view field, absl::string_view value, absl::string_view prefix) {
+  if (field != "content-type") return absl::StartsWith(value, prefix);
+  const std::vector<absl::string_view> types = absl::StrSplit(value, ',');
+  return absl::c_all_of(types, [&](absl::string_view type) {
+    return absl::StartsWith(absl::StripLeadingAsciiWhitespace(type), prefix);
+  });
 }
 
 // Numbers may be quoted.
@@ -34,7 +47,7 @@ bool ReadLength(const Json& json, uint64_t* length) {
 }  // namespace
 
 absl::StatusOr<PostPolicy> PostPolicy::Parse(absl::string_view text) {
-  const absl::Status unfit = MakeError(kInvalidPolicy, "the policy is no document of a policy");
+  const absl::Status unfit = MakeError(kInvalidPolicy, "the policy document is malformed");
   const Json json = Json::parse(text.begin(), text.end(), nullptr, false);
   const auto member = [](const Json& object, const char* name) {
     return object.is_object() && object.contains(name) ? object[name] : Json();
@@ -48,7 +61,7 @@ absl::StatusOr<PostPolicy> PostPolicy::Parse(absl::string_view text) {
     return unfit;
   }
   for (const Json& condition : conditions) {
-    if (condition.is_object()) {  // {"acl": "private"}
+    if (condition.is_object() && !condition.empty()) {  // {"acl": "private"}
       for (const auto& [name, value] : condition.items()) {
         if (!value.is_string()) {
           return unfit;
@@ -62,10 +75,13 @@ absl::StatusOr<PostPolicy> PostPolicy::Parse(absl::string_view text) {
     }
     const std::string kind = absl::AsciiStrToLower(condition[0].get<std::string>());
     if (kind == "content-length-range") {
-      if (!ReadLength(condition[1], &policy.file_bytes_min_) ||
-          !ReadLength(condition[2], &policy.file_bytes_max_)) {
+      uint64_t bytes_min = 0;
+      uint64_t bytes_max = 0;
+      if (!ReadLength(condition[1], &bytes_min) || !ReadLength(condition[2], &bytes_max)) {
         return unfit;
       }
+      policy.file_bytes_min_ = std::max(policy.file_bytes_min_, bytes_min);
+      policy.file_bytes_max_ = std::min(policy.file_bytes_max_, bytes_max);
       continue;
     }
     // ["starts-with", "$key", "user/"]
@@ -93,16 +109,23 @@ absl::Status PostPolicy::Check(absl::Span<const FormField> fields, absl::string_
   };
   for (const Condition& condition : conditions_) {
     const absl::string_view value = value_of(condition.field);
-    if (condition.prefix ? !absl::StartsWith(value, condition.value) : value != condition.value) {
+    if (condition.prefix ? !HasPrefix(condition.field, value, condition.value)
+                         : value != condition.value) {
       return MakeError(kAccessDenied,
                        absl::StrCat("the policy does not allow this value of ", condition.field));
     }
   }
+  const auto named = [&](absl::string_view field) {
+    return absl::c_any_of(conditions_, [&](const Condition& one) { return one.field == field; });
+  };
+  if (!named("bucket")) return MakeError(kAccessDenied, "the policy has no condition for bucket");
   for (const FormField& field : fields) {
-    const bool named = absl::c_any_of(
-        conditions_, [&](const Condition& condition) { return condition.field == field.name; });
-    if (!named && !NeedsNoCondition(field.name)) {
-      return MakeError(kAccessDenied, absl::StrCat("the policy says nothing of ", field.name));
+    if (!named(field.name) && !NeedsNoCondition(field.name)) {
+      return MakeError(kAccessDenied, absl::StrCat("the policy has no condition for ", field.name));
+    }
+    // Conditions are checked against the first field of a name.
+    if (field.name != "bucket" && field.value != value_of(field.name)) {
+      return MakeError(kInvalidArgument, absl::StrCat("the form has two values of ", field.name));
     }
   }
   return absl::OkStatus();

@@ -59,13 +59,13 @@ constexpr absl::string_view kSignedParameters[] = {
 };
 
 std::string Resource(const Request& request, const Query& query,
-                     absl::Span<const std::string> domains) {
+                     absl::Span<const std::string> domains, absl::string_view path) {
   std::string text;
   const absl::string_view bucket = BucketOfHost(request.Get("host"), domains);
   if (!bucket.empty()) {
     absl::StrAppend(&text, "/", absl::AsciiStrToLower(bucket));
   }
-  absl::StrAppend(&text, SplitTarget(request.target).path);
+  absl::StrAppend(&text, path);
   char separator = '?';
   for (const absl::string_view name : kSignedParameters) {
     if (query.Has(name)) {
@@ -78,11 +78,27 @@ std::string Resource(const Request& request, const Query& query,
   return text;
 }
 
-std::string AmzHeaders(const Request& request) {
-  std::map<absl::string_view, std::vector<absl::string_view>> headers;
+// Headers that travel in the query take effect, so they are signed as headers.
+absl::string_view HeaderOrQuery(const Request& request, const Query& query,
+                                absl::string_view name) {
+  const auto parameter = absl::c_find_if(query.parameters(), [&](const QueryParameter& one) {
+    return absl::EqualsIgnoreCase(one.name, name);
+  });
+  return request.Find(name).value_or(parameter == query.parameters().end() ? absl::string_view()
+                                                                           : parameter->value);
+}
+
+std::string AmzHeaders(const Request& request, const Query& query) {
+  std::map<std::string, std::vector<absl::string_view>> headers;
   for (const HeaderField& field : request.headers) {
     if (absl::StartsWith(field.name, "x-amz-")) {
-      headers[field.name].push_back(field.value);
+      headers[std::string(field.name)].push_back(field.value);
+    }
+  }
+  for (const QueryParameter& parameter : query.parameters()) {
+    const std::string name = absl::AsciiStrToLower(parameter.name);
+    if (absl::StartsWith(name, "x-amz-") && request.Find(name) != parameter.value) {
+      headers[name].push_back(parameter.value);
     }
   }
   std::string text;
@@ -98,7 +114,7 @@ absl::StatusOr<SignatureV2> ParseHeaderV2(const Request& request) {
   absl::string_view text = request.Get("authorization");
   const size_t colon = text.rfind(':');
   if (!absl::ConsumePrefix(&text, "AWS ") || colon == text.npos) {
-    return MakeError(kAuthorizationMalformed, "an authorization of V2 is: AWS KEY:SIGNATURE");
+    return MakeError(kInvalidArgument, "a version 2 authorization has the form AWS KEY:SIGNATURE");
   }
   const std::pair<std::string, std::string> sides = absl::StrSplit(text, absl::ByChar(':'));
   SignatureV2 signature{sides.first, sides.second, "", absl::InfinitePast(), false};
@@ -106,9 +122,11 @@ absl::StatusOr<SignatureV2> ParseHeaderV2(const Request& request) {
   const auto amz_date = request.Find("x-amz-date");
   const absl::string_view date = amz_date.value_or(request.Get("date"));
   signature.date_line = amz_date.has_value() ? "" : std::string(date);
-  if (!absl::ParseTime("%a, %d %b %Y %H:%M:%S GMT", date, &signature.time, nullptr) &&
-      !absl::ParseTime("%a, %d %b %Y %H:%M:%S %z", date, &signature.time, nullptr)) {
-    return MakeError(kAccessDenied, "neither Date nor x-amz-date has a date as of RFC 1123");
+  const bool parsed =
+      absl::ParseTime("%a, %d %b %Y %H:%M:%S GMT", date, &signature.time, nullptr) ||
+      absl::ParseTime("%a, %d %b %Y %H:%M:%S %z", date, &signature.time, nullptr);
+  if (!parsed || signature.time < absl::UnixEpoch()) {
+    return MakeError(kAccessDenied, "Date or x-amz-date must hold a valid RFC 1123 date");
   }
   return signature;
 }
@@ -128,15 +146,22 @@ absl::StatusOr<SignatureV2> ParseQueryV2(const Query& query) {
 absl::Status VerifyV2(const Request& request, const Query& query,
                       absl::Span<const std::string> domains, const SignatureV2& claimed,
                       absl::string_view secret) {
-  const std::string text =
-      absl::StrCat(absl::StrCat(request.method, "\n", request.Get("content-md5"), "\n"),
-                   absl::StrCat(request.Get("content-type"), "\n", claimed.date_line, "\n"),
-                   AmzHeaders(request), Resource(request, query, domains));
-  if (!EqualSecrets(absl::Base64Escape(HmacSha1(secret, text)), claimed.signature)) {
-    return MakeError(kSignatureDoesNotMatch,
-                     "the signature was not made over this request with this key's secret");
+  const std::string head =
+      absl::StrCat(request.method, "\n", HeaderOrQuery(request, query, "content-md5"), "\n",
+                   HeaderOrQuery(request, query, "content-type"), "\n", claimed.date_line, "\n",
+                   AmzHeaders(request, query));
+  const auto matches = [&](absl::string_view path) {
+    const std::string text = head + Resource(request, query, domains, path);
+    return EqualSecrets(absl::Base64Escape(HmacSha1(secret, text)), claimed.signature);
+  };
+  // botocore sends /BUCKET and signs /BUCKET/, which is the same resource.
+  const absl::string_view path = SplitTarget(request.target).path;
+  const bool names_bucket =
+      BucketOfHost(request.Get("host"), domains).empty() && path.size() > 1 && path.rfind('/') == 0;
+  if (matches(path) || (names_bucket && matches(absl::StrCat(path, "/")))) {
+    return absl::OkStatus();
   }
-  return absl::OkStatus();
+  return MakeError(kSignatureDoesNotMatch, "the signature does not match; check the secret key");
 }
 
 }  // namespace ballast::s3

@@ -27,7 +27,7 @@ constexpr int64_t kValidSecondsMax = 7 * 24 * 3600;
 
 absl::Status ReadTime(absl::string_view time, const ErrorCode& code, SignatureV4& signature) {
   if (!absl::ParseTime("%E4Y%m%dT%H%M%SZ", time, &signature.signed_at, nullptr)) {
-    return MakeError(code, "no time of the signature in the form 20261222T101500Z");
+    return MakeError(code, "x-amz-date must have the form 20261222T101500Z");
   }
   if (!absl::StartsWith(time, signature.credential.date)) {
     return MakeError(code, "the credential's date is not that of the signature");
@@ -69,6 +69,9 @@ void AppendHeaders(const Request& request, const std::vector<std::string>& names
         separator = ",";
       }
     }
+    // Proxies such as nginx consume these two after the client has signed them.
+    if (separator.empty() && name == "expect") text += "100-continue";
+    if (separator.empty() && name == "transfer-encoding") text += "chunked";
     text += '\n';
   }
   absl::StrAppend(&text, "\n", absl::StrJoin(names, ";"), "\n");
@@ -134,7 +137,7 @@ absl::StatusOr<CredentialV4> ParseCredentialV4(absl::string_view text) {
 absl::StatusOr<SignatureV4> ParseHeaderV4(const Request& request) {
   absl::string_view text = request.Get("authorization");
   if (!absl::ConsumePrefix(&text, kAlgorithm)) {
-    return MakeError(kAuthorizationMalformed, "an unknown kind of authorization");
+    return MakeError(kAuthorizationMalformed, "unknown authorization scheme");
   }
   absl::string_view credential;
   absl::string_view signed_headers;
@@ -154,7 +157,7 @@ absl::StatusOr<SignatureV4> ParseHeaderV4(const Request& request) {
   RETURN_IF_ERROR(ReadTime(request.Get("x-amz-date"), kAccessDenied, signature));
   signature.payload_hash = std::string(request.Get("x-amz-content-sha256"));
   if (signature.payload_hash.empty()) {
-    return MakeError(kInvalidRequest, "there is no header x-amz-content-sha256");
+    return MakeError(kInvalidRequest, "the header x-amz-content-sha256 is missing");
   }
   return signature;
 }
@@ -170,8 +173,7 @@ absl::StatusOr<SignatureV4> ParseQueryV4(const Request& request, const Query& qu
       ReadSignedHeaders(query.Get("X-Amz-SignedHeaders"), kAuthorizationQueryError, signature));
   RETURN_IF_ERROR(ReadTime(query.Get("X-Amz-Date"), kAuthorizationQueryError, signature));
   int64_t seconds = 0;
-  if (!absl::SimpleAtoi(query.Get("X-Amz-Expires"), &seconds) || seconds < 1 ||
-      seconds > kValidSecondsMax) {
+  if (!absl::SimpleAtoi(query.Get("X-Amz-Expires"), &seconds) || seconds > kValidSecondsMax) {
     return MakeError(kAuthorizationQueryError, "X-Amz-Expires must be 1 to 604800 seconds");
   }
   signature.valid_for = absl::Seconds(seconds);
@@ -214,8 +216,7 @@ absl::Status VerifyV4(const Request& request, const SignatureV4& claimed, absl::
   if (fits(UriEncode(path, Slash::kKept), query)) {
     return absl::OkStatus();
   }
-  return MakeError(kSignatureDoesNotMatch,
-                   "the signature was not made over this request with this key's secret");
+  return MakeError(kSignatureDoesNotMatch, "the signature does not match; check the secret key");
 }
 
 }  // namespace ballast::s3

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -9,7 +10,19 @@
 
 namespace ballast::s3 {
 
-enum class ChecksumKind { kMd5, kCrc32, kCrc32c, kCrc64Nvme, kSha1, kSha256 };
+enum class ChecksumKind {
+  kMd5,  // of Content-MD5 and the ETag
+  kCrc32,
+  kCrc32c,
+  kCrc64Nvme,
+  kSha1,
+  kSha256,
+  kSha512,
+  kMd5Checksum,  // of x-amz-checksum-md5
+  kXxHash64,
+  kXxHash3,
+  kXxHash128,
+};
 
 struct Checksum {
   ChecksumKind kind;
@@ -19,6 +32,15 @@ struct Checksum {
 // "x-amz-checksum-crc32" and so on; absent for other headers. Content-MD5 is not among them.
 std::optional<ChecksumKind> ChecksumKindOfHeader(absl::string_view lower_case_name);
 std::string HeaderOfChecksumKind(ChecksumKind kind);  // CHECKs that it is not kMd5
+
+// "CRC32" and so on, as x-amz-checksum-algorithm has it. Any case is accepted.
+std::optional<ChecksumKind> ChecksumKindOfAlgorithm(absl::string_view algorithm);
+std::string AlgorithmOfChecksumKind(ChecksumKind kind);
+
+bool IsCrc(ChecksumKind kind);
+// The CRC of two byte strings in a row, from the CRC of each. Requires: IsCrc(kind).
+std::string CombineCrcs(ChecksumKind kind, absl::string_view first, absl::string_view second,
+                        uint64_t second_bytes);
 
 // Length of a checksum's value.
 size_t ChecksumBytes(ChecksumKind kind);
@@ -31,5 +53,7 @@ class Hasher {
   virtual std::string Finish() = 0;  // once, as Checksum::value
 };
 std::unique_ptr<Hasher> MakeHasher(ChecksumKind kind);
+
+std::string ComputeChecksum(ChecksumKind kind, absl::string_view bytes);
 
 }  // namespace ballast::s3

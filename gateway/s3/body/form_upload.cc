@@ -45,12 +45,20 @@ FormUpload::FormUpload(BodyReader& body, absl::string_view boundary)
     : body_(body), delimiter_(absl::StrCat("\r\n--", boundary)), buffer_("\r\n") {}
 
 absl::StatusOr<std::unique_ptr<FormUpload>> FormUpload::Open(const Request& request) {
+  ASSIGN_OR_RETURN(auto form, Open(request, *request.body));
+  form->drains_ = false;
+  return form;
+}
+
+absl::StatusOr<std::unique_ptr<FormUpload>> FormUpload::Open(const Request& request,
+                                                             BodyReader& body) {
   const absl::string_view type = request.Get("content-type");
   const std::string boundary = Parameter(type, "boundary");
   if (!absl::StartsWithIgnoreCase(type, "multipart/form-data") || boundary.empty()) {
-    return MakeError(kMalformedForm, "a form comes as multipart/form-data with a boundary");
+    return MakeError(kMalformedForm, "a form must be multipart/form-data with a boundary");
   }
-  auto form = absl::WrapUnique(new FormUpload(*request.body, boundary));
+  auto form = absl::WrapUnique(new FormUpload(body, boundary));
+  form->drains_ = true;
   RETURN_IF_ERROR(form->ReadFields());
   return form;
 }
@@ -74,10 +82,16 @@ absl::Status FormUpload::ReadFields() {
     ASSIGN_OR_RETURN(std::string value, ReadUntil(delimiter_));
     fields_.push_back({std::move(name), std::move(value)});
   }
+  constexpr absl::string_view kVariable = "${filename}";
   for (FormField& field : fields_) {
-    if (field.name == "key") {
-      absl::StrReplaceAll({{"${filename}", file_name_}}, &field.value);
+    for (size_t at = field.value.find(kVariable.data()); at != field.value.npos;
+         at = field.value.find(kVariable.data(), at + kVariable.size())) {
+      fields_bytes_ += file_name_.size();
     }
+    if (fields_bytes_ > 2 * kFieldsBytesMax) {
+      return MakeError(kEntityTooLarge, "the fields are too long after ${filename} is replaced");
+    }
+    absl::StrReplaceAll({{kVariable, file_name_}}, &field.value);
   }
   return absl::OkStatus();
 }
@@ -149,6 +163,10 @@ absl::StatusOr<size_t> FormUpload::Read(absl::Span<char> into) {
       return taken;
     }
     if (end == 0) {
+      for (bool more = drains_; more;) {
+        buffer_.clear();
+        ASSIGN_OR_RETURN(more, Fill());
+      }
       ended_ = true;
       break;
     }

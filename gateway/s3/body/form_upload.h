@@ -26,8 +26,11 @@ class FormUpload : public BodyReader {
   // Reads up to the first byte of the file. kMalformedForm for anything else than such a form,
   // kEntityTooLarge if the fields have more than 64 KiB together. `request` must outlive the form.
   static absl::StatusOr<std::unique_ptr<FormUpload>> Open(const Request& request);
+  // The same, reading from `body` instead of the request's. It is read to its end before the file
+  // ends, so that it can verify its checksums.
+  static absl::StatusOr<std::unique_ptr<FormUpload>> Open(const Request& request, BodyReader& body);
 
-  // In the order sent, without the file. `${filename}` in `key` has been replaced.
+  // In the order sent, without the file. `${filename}` has been replaced.
   const std::vector<FormField>& fields() const { return fields_; }
   // The first field called `name` (lower case); empty if there is none.
   absl::string_view Get(absl::string_view name) const;
@@ -50,6 +53,7 @@ class FormUpload : public BodyReader {
   size_t fields_bytes_ = 0;
   std::string file_name_;
   std::vector<FormField> fields_;
+  bool drains_ = false;
   bool ended_ = false;
 };
 

@@ -9,7 +9,10 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "common/base/check.h"
 #include "common/base/status_macros.h"
+#include "gateway/s3/body/background_hasher.h"
+#include "gateway/s3/model/target.h"
 
 namespace ballast::s3 {
 namespace {
@@ -19,38 +22,69 @@ constexpr absl::string_view kUnsignedChunks = "STREAMING-UNSIGNED-PAYLOAD-TRAILE
 
 // Completing a multipart upload, the checksums in the headers are those of the object.
 bool HeadersSpeakOfObject(const Request& request) {
-  return request.method == "POST" && absl::StrContains(request.target, "uploadId=");
+  if (request.method != "POST") return false;
+  const absl::StatusOr<Query> query = ParseQuery(SplitTarget(request.target).query);
+  return query.ok() && query->Has("uploadId");
+}
+
+// The other headers with this prefix are settings.
+bool IsChecksumHeader(absl::string_view name) {
+  return absl::ConsumePrefix(&name, "x-amz-checksum-") && name != "algorithm" && name != "type" &&
+         name != "mode";
 }
 
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Payload>> Payload::Open(const Request& request,
                                                        const Caller& caller) {
-  auto payload = absl::WrapUnique(new Payload(request));
+  auto payload = absl::WrapUnique(new Payload(*request.body, request.body));
   RETURN_IF_ERROR(payload->ReadHeaders(request, caller));
   return payload;
+}
+
+absl::StatusOr<std::unique_ptr<Payload>> Payload::Open(BodyReader& bytes, const Request& claims) {
+  auto payload = absl::WrapUnique(new Payload(bytes, nullptr));
+  Request headers;
+  headers.headers = claims.headers;
+  RETURN_IF_ERROR(payload->ReadHeaders(headers, Caller{}));
+  return payload;
+}
+
+absl::StatusOr<ChecksumKind> Payload::Declare(absl::string_view header) {
+  const std::optional<ChecksumKind> kind = ChecksumKindOfHeader(header);
+  if (!kind.has_value()) {
+    return MakeError(kInvalidRequest, absl::StrCat("unknown checksum algorithm: ", header));
+  }
+  if (!absl::c_linear_search(declared_, *kind)) declared_.push_back(*kind);
+  Need(*kind);
+  return *kind;
 }
 
 absl::Status Payload::ReadHeaders(const Request& request, const Caller& caller) {
   length_ = request.content_length;
   const absl::string_view hash = request.Get("x-amz-content-sha256");
-  if (absl::StartsWith(hash, "STREAMING-")) {
+  if (absl::StartsWith(hash, "STREAMING-") && body_ != nullptr) {
     RETURN_IF_ERROR(OpenChunks(hash, request, caller));
   } else if (!hash.empty() && hash != "UNSIGNED-PAYLOAD") {
     if (hash.size() != 64 || !absl::c_all_of(hash, absl::ascii_isxdigit)) {
-      return MakeError(kInvalidRequest, "x-amz-content-sha256 has no known value");
+      return MakeError(kInvalidRequest, "x-amz-content-sha256 has an invalid value");
     }
     Need(ChecksumKind::kSha256);
     claims_.push_back({ChecksumKind::kSha256, absl::HexStringToBytes(hash), kPayloadHashMismatch});
+  }
+  if (!chunks_.has_value() && !request.Get("x-amz-trailer").empty()) {
+    return MakeError(kInvalidRequest, "x-amz-trailer requires a STREAMING x-amz-content-sha256");
   }
   if (const auto md5 = request.Find("content-md5")) {
     RETURN_IF_ERROR(AddClaim(ChecksumKind::kMd5, *md5, kInvalidDigest));
   }
   if (!HeadersSpeakOfObject(request)) {
     for (const HeaderField& field : request.headers) {
-      if (const auto kind = ChecksumKindOfHeader(field.name)) {
-        RETURN_IF_ERROR(AddClaim(*kind, field.value, kInvalidRequest));
-      }
+      if (!IsChecksumHeader(field.name)) continue;
+      ASSIGN_OR_RETURN(const ChecksumKind kind, Declare(field.name));
+      // Whole base64 of another length is another algorithm's; anything else is a damaged value.
+      RETURN_IF_ERROR(
+          AddClaim(kind, field.value, field.value.size() % 4 == 0 ? kInvalidRequest : kBadDigest));
     }
   }
   return absl::OkStatus();
@@ -69,19 +103,17 @@ absl::Status Payload::OpenChunks(absl::string_view kind, const Request& request,
   if (const auto text = request.Find("x-amz-decoded-content-length")) {
     uint64_t length = 0;
     if (!absl::SimpleAtoi(*text, &length)) {
-      return MakeError(kInvalidRequest, "x-amz-decoded-content-length is no number");
+      return MakeError(kInvalidRequest, "x-amz-decoded-content-length is not a number");
     }
     length_ = length;
   }
-  for (const absl::string_view name : absl::StrSplit(request.Get("x-amz-trailer"), ',')) {
-    if (const auto checksum =
-            ChecksumKindOfHeader(absl::AsciiStrToLower(absl::StripAsciiWhitespace(name)))) {
-      Need(*checksum);
-      claims_.push_back({*checksum, "", kBadDigest});
-    }
+  for (const absl::string_view name :
+       absl::StrSplit(request.Get("x-amz-trailer"), absl::ByAnyChar(", "), absl::SkipEmpty())) {
+    ASSIGN_OR_RETURN(const ChecksumKind checksum, Declare(absl::AsciiStrToLower(name)));
+    claims_.push_back({checksum, "", kBadDigest});
   }
   chunks_.emplace(is_signed ? &*caller.chunks : nullptr);
-  unframed_.emplace(body_, &*chunks_);
+  unframed_.emplace(*body_, &*chunks_);
   reader_ = &*unframed_;
   return absl::OkStatus();
 }
@@ -90,7 +122,8 @@ absl::Status Payload::AddClaim(ChecksumKind kind, absl::string_view base64,
                                const ErrorCode& error) {
   Claim claim{kind, "", kBadDigest};
   if (!absl::Base64Unescape(base64, &claim.value) || claim.value.size() != ChecksumBytes(kind)) {
-    return MakeError(error, absl::StrCat("no checksum of its kind: ", base64));
+    return MakeError(
+        error, absl::StrCat("invalid ", AlgorithmOfChecksumKind(kind), " checksum: ", base64));
   }
   Need(kind);
   claims_.push_back(std::move(claim));
@@ -98,9 +131,31 @@ absl::Status Payload::AddClaim(ChecksumKind kind, absl::string_view base64,
 }
 
 void Payload::Need(ChecksumKind kind) {
-  if (absl::c_none_of(hashers_, [&](const auto& hasher) { return hasher.first == kind; })) {
-    hashers_.emplace_back(kind, MakeHasher(kind));
+  if (absl::c_none_of(checksums_, [&](const Checksum& one) { return one.kind == kind; })) {
+    checksums_.push_back({kind, ""});
+    // Every stored byte passes through MD5, the slowest step of a write.
+    hashers_.push_back(kind == ChecksumKind::kMd5 ? InBackground(MakeHasher(kind))
+                                                  : MakeHasher(kind));
   }
+}
+
+const std::string& Payload::checksum(ChecksumKind kind) const {
+  const size_t index =
+      absl::c_find_if(checksums_, [&](const Checksum& one) { return one.kind == kind; }) -
+      checksums_.begin();
+  CHECK_LT(index, checksums_.size());
+  if (hashers_[index] != nullptr) {
+    checksums_[index].value = hashers_[index]->Finish();
+    hashers_[index] = nullptr;
+  }
+  return checksums_[index].value;
+}
+
+const std::vector<Checksum>& Payload::checksums() const {
+  if (ended_) {
+    for (const Checksum& one : checksums_) checksum(one.kind);
+  }
+  return checksums_;
 }
 
 absl::StatusOr<size_t> Payload::Read(absl::Span<char> into) {
@@ -114,7 +169,7 @@ absl::StatusOr<size_t> Payload::Read(absl::Span<char> into) {
     return 0;
   }
   read_ += got;
-  for (const auto& [kind, hasher] : hashers_) {
+  for (const auto& hasher : hashers_) {
     hasher->Add(absl::string_view(into.data(), got));
   }
   return got;
@@ -123,17 +178,13 @@ absl::StatusOr<size_t> Payload::Read(absl::Span<char> into) {
 absl::Status Payload::CheckEnd() {
   if (length_.has_value() && read_ != *length_) {
     return MakeError(kIncompleteBody,
-                     absl::StrCat("announced: ", *length_, " bytes; came: ", read_));
+                     absl::StrCat("expected ", *length_, " bytes, received ", read_));
   }
   RETURN_IF_ERROR(ReadTrailers());
-  for (const auto& [kind, hasher] : hashers_) {
-    checksums_.push_back({kind, hasher->Finish()});
-  }
   for (const Claim& claim : claims_) {
-    for (const Checksum& checksum : checksums_) {
-      if (checksum.kind == claim.kind && checksum.value != claim.value) {
-        return MakeError(claim.error, "the body does not have the checksum that was sent with it");
-      }
+    if (checksum(claim.kind) != claim.value) {
+      return MakeError(claim.error, absl::StrCat("the body does not match its ",
+                                                 AlgorithmOfChecksumKind(claim.kind), " checksum"));
     }
   }
   return absl::OkStatus();
@@ -145,23 +196,23 @@ absl::Status Payload::ReadTrailers() {
   }
   for (const auto& [name, value] : chunks_->trailers()) {
     const auto kind = ChecksumKindOfHeader(name);
-    if (!kind.has_value()) {
+    if (!IsChecksumHeader(name)) {
       continue;
     }
     // One that x-amz-trailer did not name could not be computed.
-    const auto claim = absl::c_find_if(
-        claims_, [&](const Claim& c) { return c.kind == *kind && c.value.empty(); });
+    const auto claim =
+        absl::c_find_if(claims_, [&](const Claim& c) { return c.kind == kind && c.value.empty(); });
     if (claim == claims_.end() || !absl::Base64Unescape(value, &claim->value) ||
-        claim->value.size() != ChecksumBytes(*kind)) {
-      return MakeError(kInvalidRequest, absl::StrCat("an unexpected or unfit trailer ", name));
+        claim->value.size() != ChecksumBytes(claim->kind)) {
+      return MakeError(kInvalidRequest, absl::StrCat("unexpected or invalid trailer ", name));
     }
   }
   if (absl::c_any_of(claims_, [](const Claim& claim) { return claim.value.empty(); })) {
-    return MakeError(kInvalidRequest, "a trailer that x-amz-trailer names did not come");
+    return MakeError(kInvalidRequest, "a trailer that x-amz-trailer names is missing");
   }
-  ASSIGN_OR_RETURN(const absl::string_view rest, body_.Peek());
+  ASSIGN_OR_RETURN(const absl::string_view rest, body_->Peek());
   return rest.empty() ? absl::OkStatus()
-                      : MakeError(kInvalidRequest, "there are bytes behind the last chunk");
+                      : MakeError(kInvalidRequest, "unexpected bytes after the last chunk");
 }
 
 }  // namespace ballast::s3

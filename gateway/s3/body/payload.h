@@ -5,7 +5,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -42,6 +41,9 @@ class Payload : public BodyReader {
   static absl::StatusOr<std::unique_ptr<Payload>> Open(const Request& request,
                                                        const Caller& caller);
 
+  // The same for bytes without framing, such as the file of a form. Only the headers of `claims` count.
+  static absl::StatusOr<std::unique_ptr<Payload>> Open(BodyReader& bytes, const Request& claims);
+
   // Also computes this checksum, whether or not the client sent it. Before the first Read.
   void Need(ChecksumKind kind);
 
@@ -51,7 +53,12 @@ class Payload : public BodyReader {
   std::optional<uint64_t> length() const { return length_; }
 
   // After the end: what the client sent and what was asked for, each kind once.
-  const std::vector<Checksum>& checksums() const { return checksums_; }
+  const std::vector<Checksum>& checksums() const;
+  // One of them. It may wait for the hashing thread, so ask as late as possible.
+  const std::string& checksum(ChecksumKind kind) const;
+
+  // The kinds that the client sent as x-amz-checksum-*, in headers or trailers.
+  const std::vector<ChecksumKind>& declared() const { return declared_; }
 
  private:
   struct Claim {
@@ -60,23 +67,26 @@ class Payload : public BodyReader {
     ErrorCode error;    // if it is not so
   };
 
-  explicit Payload(const Request& request) : body_(*request.body), reader_(request.body) {}
+  Payload(BodyReader& reader, BufferedReader* body) : body_(body), reader_(&reader) {}
   absl::Status ReadHeaders(const Request& request, const Caller& caller);
   absl::Status OpenChunks(absl::string_view kind, const Request& request, const Caller& caller);
   absl::Status AddClaim(ChecksumKind kind, absl::string_view base64, const ErrorCode& error);
+  absl::StatusOr<ChecksumKind> Declare(absl::string_view header);
   absl::Status CheckEnd();
   absl::Status ReadTrailers();
 
-  BufferedReader& body_;
+  BufferedReader* const body_;  // null: there can be no framing
   std::optional<AwsChunks> chunks_;
   std::optional<ChunkedReader> unframed_;
   BodyReader* reader_;  // unframed_, or body_ itself
   std::optional<uint64_t> length_;
   uint64_t read_ = 0;
   bool ended_ = false;
-  std::vector<std::pair<ChecksumKind, std::unique_ptr<Hasher>>> hashers_;
+  // checksums_[i] has its value once hashers_[i] is null.
+  mutable std::vector<std::unique_ptr<Hasher>> hashers_;
+  mutable std::vector<Checksum> checksums_;
   std::vector<Claim> claims_;
-  std::vector<Checksum> checksums_;
+  std::vector<ChecksumKind> declared_;
 };
 
 }  // namespace ballast::s3

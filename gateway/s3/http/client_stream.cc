@@ -18,10 +18,12 @@ constexpr size_t kBufferBytes = KiB(4);
 }  // namespace
 
 ClientStream::ClientStream(std::unique_ptr<Transport> transport, ConnectionTable::Entry& entry,
-                           absl::Duration progress_timeout)
+                           absl::Duration progress_timeout,
+                           std::optional<absl::Duration> send_timeout)
     : transport_(std::move(transport)),
       entry_(entry),
       progress_timeout_(progress_timeout),
+      send_timeout_(send_timeout.value_or(progress_timeout)),
       buffer_(kBufferBytes, '\0') {}
 
 absl::StatusOr<size_t> ClientStream::Read(absl::Span<char> into) {
@@ -30,9 +32,11 @@ absl::StatusOr<size_t> ClientStream::Read(absl::Span<char> into) {
     begin_ += bytes;
     return bytes;
   }
-  entry_.Wait(RealClock().SteadyNow() + progress_timeout_);
+  const SteadyTime deadline = RealClock().SteadyNow() + progress_timeout_;
+  entry_.Wait(deadline);
   const size_t bytes = transport_->Read(into);
   entry_.Work();
+  timed_out_ |= bytes == 0 && RealClock().SteadyNow() >= deadline;
   return bytes;
 }
 
@@ -54,10 +58,12 @@ absl::Status ClientStream::Write(absl::Span<const absl::string_view> pieces) {
     }
   }
   for (auto next = buffers.begin(); next != buffers.end();) {
-    entry_.Wait(RealClock().SteadyNow() + progress_timeout_);
+    const SteadyTime deadline = RealClock().SteadyNow() + send_timeout_;
+    entry_.Wait(deadline);
     size_t bytes = transport_->Write(absl::MakeConstSpan(&*next, buffers.end() - next));
     entry_.Work();
     if (bytes == 0) {
+      timed_out_ |= RealClock().SteadyNow() >= deadline;
       return absl::UnavailableError("the client is gone");
     }
     for (; next != buffers.end() && bytes >= next->size(); ++next) {

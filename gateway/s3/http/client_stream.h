@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/functional/any_invocable.h"
@@ -23,13 +24,17 @@ class ClientStream : public BufferedReader {
  public:
   // `entry` must outlive this.
   ClientStream(std::unique_ptr<Transport> transport, ConnectionTable::Entry& entry,
-               absl::Duration progress_timeout);
+               absl::Duration progress_timeout,
+               std::optional<absl::Duration> send_timeout = std::nullopt);
 
-  // --- blocking, each wait at most `progress_timeout` ---
+  // --- blocking, each wait at most `progress_timeout`, or `send_timeout` in Write ---
   absl::StatusOr<size_t> Read(absl::Span<char> into) override;
   absl::StatusOr<absl::string_view> Peek() override;
   void Skip(size_t bytes) override;
   absl::Status Write(absl::Span<const absl::string_view> pieces);
+
+  // Whether one of these calls failed because the client made no progress.
+  bool timed_out() const { return timed_out_; }
 
   // --- not blocking; the caller limits the wait ---
   absl::string_view buffered() const {
@@ -44,6 +49,8 @@ class ClientStream : public BufferedReader {
   const std::unique_ptr<Transport> transport_;
   ConnectionTable::Entry& entry_;
   const absl::Duration progress_timeout_;
+  const absl::Duration send_timeout_;
+  bool timed_out_ = false;
   std::string buffer_;  // begin_ to end_ has been read and not yet taken
   size_t begin_ = 0;
   size_t end_ = 0;

@@ -7,6 +7,7 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
+#include "common/base/log.h"
 #include "common/env/clock.h"
 
 namespace ballast::s3 {
@@ -42,7 +43,8 @@ absl::string_view DateNow() {
 Connection::Connection(ConnectionContext& context, std::unique_ptr<Transport> transport)
     : context_(context),
       entry_(transport->socket().native_handle()),
-      stream_(std::move(transport), entry_, context.options.progress_timeout),
+      stream_(std::move(transport), entry_, context.options.progress_timeout,
+              context.options.send_timeout),
       peer_(PeerOf(stream_.transport().socket())),
       head_(std::in_place, context.options.head_bytes_max) {
   context_.table.Add(entry_);
@@ -121,6 +123,12 @@ bool Connection::Serve() {
     response.Send(500).IgnoreError();  // whether it arrived is asked below
   }
   body_ = nullptr;
+  if (stream_.timed_out()) {
+    // Without the query, which may hold a signature.
+    const absl::string_view path = request.target.substr(0, request.target.find('?'));
+    LogWarning("s3.client_timeout",
+               {{"peer", peer_}, {"method", request.method}, {"path", path.substr(0, 200)}});
+  }
   if (!response.complete()) {
     // The end must not look like that of a body without a length.
     Error ignored;

@@ -37,7 +37,7 @@ absl::StatusOr<size_t> MessageBody::Read(absl::Span<char> into) {
   }
   ASSIGN_OR_RETURN(const size_t got, connection_.Read(into.subspan(0, left_)));
   if (got == 0) {
-    return MakeError(kIncompleteBody, "the client went before the end of the body");
+    return MakeError(kIncompleteBody, "the connection ended before the end of the body");
   }
   left_ -= got;
   return got;
@@ -53,7 +53,7 @@ absl::StatusOr<absl::string_view> MessageBody::Peek() {
   }
   ASSIGN_OR_RETURN(const absl::string_view next, connection_.Peek());
   if (next.empty()) {
-    return MakeError(kIncompleteBody, "the client went before the end of the body");
+    return MakeError(kIncompleteBody, "the connection ended before the end of the body");
   }
   return next.substr(0, left_);
 }

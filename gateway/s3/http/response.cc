@@ -3,8 +3,10 @@
 
 #include <boost/beast/http/status.hpp>
 
+#include "absl/algorithm/container.h"
 #include "absl/container/inlined_vector.h"
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
@@ -18,10 +20,23 @@ absl::string_view Reason(int status) {
   return {reason.data(), reason.size()};
 }
 
+bool IsOwnHeader(absl::string_view name) {
+  return absl::EqualsIgnoreCase(name, "content-length") || absl::EqualsIgnoreCase(name, "date") ||
+         absl::EqualsIgnoreCase(name, "transfer-encoding") ||
+         absl::EqualsIgnoreCase(name, "connection");
+}
+
 }  // namespace
+
+bool IsHeaderName(absl::string_view name) {
+  return !name.empty() && absl::c_all_of(name, [](unsigned char c) {
+    return absl::ascii_isalnum(c) || absl::StrContains("-!#$%&'*+.^_`|~", static_cast<char>(c));
+  });
+}
 
 void Response::AddHeader(absl::string_view name, absl::string_view value) {
   CHECK(!begun_) << name;
+  if (!IsHeaderName(name) || IsOwnHeader(name)) return;
   absl::StrAppend(&fields_, name, ": ");
   for (const char c : value) {
     fields_ += absl::ascii_iscntrl(static_cast<unsigned char>(c)) ? ' ' : c;
@@ -84,9 +99,10 @@ absl::Status Response::Write(absl::Span<const absl::string_view> pieces) {
   all.push_back(size_line);
   all.insert(all.end(), pieces.begin(), pieces.end());
   all.push_back(chunked_ ? "\r\n" : "");
-  RETURN_IF_ERROR(sink_.Write(all));
+  absl::Status written = sink_.Write(all);
+  failed_ = !written.ok();
   head_.clear();
-  return absl::OkStatus();
+  return written;
 }
 
 absl::Status Response::End() {

@@ -11,6 +11,9 @@
 
 namespace ballast::s3 {
 
+// Whether `name` can be the name of a header: a token of RFC 9110.
+bool IsHeaderName(absl::string_view name);
+
 // Where a response goes: a connection, or a string in tests.
 class ResponseSink {
  public:
@@ -41,8 +44,9 @@ class Response {
   Response(const Response&) = delete;
   Response& operator=(const Response&) = delete;
 
-  // Content-Length, Transfer-Encoding, Connection and Date are the response's own. Control
-  // characters in `value` become spaces, so that stored metadata cannot make a header of its own.
+  // Stored metadata cannot forge a header or change the framing: control characters in `value`
+  // become spaces, and nothing is added for an invalid name or for one of the response's own
+  // (Content-Length, Transfer-Encoding, Connection, Date).
   void AddHeader(absl::string_view name, absl::string_view value);
 
   // A whole answer: one write to the connection.
@@ -58,6 +62,7 @@ class Response {
   absl::Status End();
 
   bool begun() const { return begun_; }
+  bool failed() const { return failed_; }      // the client is gone
   bool complete() const { return complete_; }  // End has succeeded
   bool closes() const { return closes_; }  // the client was told that no other request can follow
 
@@ -70,6 +75,7 @@ class Response {
   std::string fields_;  // lines of the head
   std::string head_;    // made and not yet written
   bool begun_ = false;
+  bool failed_ = false;
   bool complete_ = false;
   bool closes_ = false;
   bool bodiless_ = false;

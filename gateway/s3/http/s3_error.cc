@@ -5,11 +5,13 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 
 namespace ballast::s3 {
 namespace {
 
 constexpr absl::string_view kPayloadUrl = "ballast/s3_error";  // "403 AccessDenied"
+constexpr absl::string_view kElementUrl = "ballast/s3_element/";
 
 absl::StatusCode CodeOf(int http_status) {
   switch (http_status) {
@@ -43,6 +45,19 @@ S3Error ErrorOf(const absl::Status& status) {
     }
   }
   return error;
+}
+
+absl::Status WithElement(absl::Status error, absl::string_view name, absl::string_view text) {
+  error.SetPayload(absl::StrCat(kElementUrl, name), absl::Cord(text));
+  return error;
+}
+
+std::vector<std::pair<std::string, std::string>> ElementsOf(const absl::Status& error) {
+  std::vector<std::pair<std::string, std::string>> elements;
+  error.ForEachPayload([&](absl::string_view url, const absl::Cord& text) {
+    if (absl::ConsumePrefix(&url, kElementUrl)) elements.emplace_back(url, text);
+  });
+  return elements;
 }
 
 }  // namespace ballast::s3

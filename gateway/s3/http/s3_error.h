@@ -2,6 +2,8 @@
 #pragma once
 
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
@@ -44,5 +46,10 @@ absl::Status MakeError(const ErrorCode& code, absl::string_view text);
 
 // What MakeError put in; {"InternalError", 500} for any other status.
 S3Error ErrorOf(const absl::Status& status);
+
+// `error` with one more element for its XML document, such as the Condition that failed.
+absl::Status WithElement(absl::Status error, absl::string_view name, absl::string_view text);
+// The names and texts that WithElement added.
+std::vector<std::pair<std::string, std::string>> ElementsOf(const absl::Status& error);
 
 }  // namespace ballast::s3

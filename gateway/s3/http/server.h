@@ -34,6 +34,8 @@ struct ServerOptions {
   absl::Duration idle_timeout = absl::Minutes(2);       // between two requests
   absl::Duration head_timeout = absl::Seconds(20);      // from the first byte of a head to its last
   absl::Duration progress_timeout = absl::Seconds(20);  // within a body, in both directions
+  // Instead of progress_timeout while a response is sent.
+  std::optional<absl::Duration> send_timeout = std::nullopt;
 };
 
 // HTTP/1.1 for handlers that block. A connection costs a thread only while its request is handled.

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/sink.h"
 #include "client/source.h"
+#include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/error.h"
@@ -20,7 +21,7 @@ namespace {
 using nlohmann::json;
 
 constexpr uint64_t kRecordBytesMax = 1 << 20;
-constexpr int kTriesMax = 20;
+constexpr int kTriesMax = 100;
 
 std::string Folder() { return absl::StrCat(kReservedPrefix, "s3/buckets/"); }
 std::string KeyOf(const std::string& name) { return Folder() + name; }
@@ -33,9 +34,24 @@ absl::Status CheckName(absl::string_view name) {
   if (name.size() < 1 || name.size() > 63 || !std::all_of(name.begin(), name.end(), allowed) ||
       !absl::ascii_isalnum(name.front()) || !absl::ascii_isalnum(name.back())) {
     return MakeError(kInvalidBucketName,
-                     "a bucket's name has 1 to 63 letters, digits, dots and hyphens");
+                     "a bucket name has 1 to 63 letters, digits, dots, hyphens and underscores, "
+                     "and starts and ends with a letter or digit");
   }
   return absl::OkStatus();
+}
+
+absl::Status NoSuchBucket(const std::string& name) {
+  return WithElement(
+      MakeError(kNoSuchBucket, absl::StrCat("the bucket '", name, "' does not exist")),
+      "BucketName", name);
+}
+
+bool IsNoSuchBucket(const absl::Status& status) {
+  return ErrorOf(status).name == kNoSuchBucket.name;
+}
+
+absl::Status Contended() {
+  return MakeError(kOperationAborted, "concurrent requests keep changing the bucket; try again");
 }
 
 json ToJson(const Bucket& bucket) {
@@ -43,7 +59,9 @@ json ToJson(const Bucket& bucket) {
               {"public_read", bucket.public_read},
               {"cors", bucket.cors},
               {"lifecycle", bucket.lifecycle},
-              {"tagging", bucket.tagging}};
+              {"tagging", bucket.tagging},
+              {"closing", bucket.state == Bucket::State::kClosing},
+              {"deleted", bucket.state == Bucket::State::kDeleted}};
 }
 
 // Clients' texts need not be UTF-8.
@@ -68,45 +86,68 @@ absl::StatusOr<Bucket> Decode(const std::string& name, const std::string& text) 
                 .public_read = fields["public_read"],
                 .cors = fields["cors"],
                 .lifecycle = fields["lifecycle"],
-                .tagging = fields["tagging"]};
+                .tagging = fields["tagging"],
+                .state = fields["deleted"]   ? Bucket::State::kDeleted
+                         : fields["closing"] ? Bucket::State::kClosing
+                                             : Bucket::State::kOpen};
 }
 
 }  // namespace
 
-absl::StatusOr<std::pair<Bucket, uint64_t>> Buckets::Load(const std::string& name) {
+absl::StatusOr<Bucket> Buckets::Load(const std::string& name) {
   RETURN_IF_ERROR(CheckName(name));
+  const uint64_t epoch = epoch_;
   std::string text;
   const auto sink = client::MakeStringSink(&text, kRecordBytesMax);
   const auto got = client_.Get(KeyOf(name), *sink, {});
-  if (ReasonOf(got.status()) == v1::REASON_OBJECT_NOT_FOUND) {
-    return MakeError(kNoSuchBucket, absl::StrCat("there is no bucket '", name, "'"));
-  }
+  if (ReasonOf(got.status()) == v1::REASON_OBJECT_NOT_FOUND) return NoSuchBucket(name);
   RETURN_IF_ERROR(got.status());
   ASSIGN_OR_RETURN(Bucket bucket, Decode(name, text));
-  return std::make_pair(std::move(bucket), got->object.generation());
+  bucket.generation = got->object.generation();
+  bucket.write_epoch = epoch;
+  bucket.rules = std::make_shared<std::vector<LifecycleRule>>(ParseLifecycle(bucket.lifecycle));
+  return bucket;
 }
 
-absl::Status Buckets::Store(const Bucket& bucket, uint64_t generation) {
+absl::StatusOr<bool> Buckets::Store(Bucket& bucket) {
   const std::string text = Encode(bucket);
   if (text.size() > kRecordBytesMax) {
     return MakeError(kEntityTooLarge, "the settings of a bucket are over 1 MiB");
   }
   client::PutOptions put;
-  put.if_generation_match = generation;
+  put.if_generation_match = bucket.generation;
   const auto source = client::MakeStringSource(text);
-  const absl::Status status = client_.Put(KeyOf(bucket.name), *source, put).status();
+  const auto stored = client_.Put(KeyOf(bucket.name), *source, put);
   known_.Forget(bucket.name);
-  return status;
+  if (ReasonOf(stored.status()) == v1::REASON_GENERATION_MISMATCH) return false;
+  RETURN_IF_ERROR(stored.status());
+  bucket.generation = stored->generation;
+  return true;
 }
 
-absl::StatusOr<Bucket> Buckets::Find(const std::string& name) {
-  const SteadyTime now = RealClock().SteadyNow();
-  if (auto known = known_.Find(name, now); known.has_value()) {
-    return *std::move(known);
+void Buckets::LearnEpoch(uint64_t epoch) {
+  uint64_t known = epoch_;
+  while (known < epoch && !epoch_.compare_exchange_weak(known, epoch)) {
   }
-  ASSIGN_OR_RETURN(auto loaded, Load(name));
-  known_.Keep(name, now, loaded.first);
-  return std::move(loaded.first);
+}
+
+absl::StatusOr<Bucket> Buckets::Find(const std::string& name, uint64_t epoch_min) {
+  auto known = known_.Find(name, RealClock().SteadyNow());
+  if (known.has_value() && known->write_epoch >= epoch_min) return *std::move(known);
+  LearnEpoch(epoch_min);
+  return FindCurrent(name);
+}
+
+absl::StatusOr<Bucket> Buckets::FindCurrent(const std::string& name) {
+  const SteadyTime now = RealClock().SteadyNow();
+  absl::StatusOr<Bucket> bucket = Load(name);
+  if (bucket.ok() && bucket->state == Bucket::State::kDeleted) bucket = NoSuchBucket(name);
+  if (bucket.ok()) {
+    known_.Keep(name, now, *bucket);
+  } else if (IsNoSuchBucket(bucket.status())) {
+    known_.Forget(name);
+  }
+  return bucket;
 }
 
 absl::StatusOr<std::vector<Bucket>> Buckets::List() {
@@ -119,11 +160,12 @@ absl::StatusOr<std::vector<Bucket>> Buckets::List() {
     for (const v1::ObjectInfo& object : page) {
       const std::string name = object.key().substr(list.prefix.size());
       auto bucket = Find(name);
+      if (bucket.ok() && bucket->generation != object.generation()) bucket = FindCurrent(name);
       if (bucket.ok()) {
         buckets.push_back(*std::move(bucket));
       } else if (absl::IsDataLoss(bucket.status())) {
         buckets.emplace_back().name = name;  // one damaged record hides no other bucket
-      } else if (ErrorOf(bucket.status()).name != kNoSuchBucket.name) {
+      } else if (!IsNoSuchBucket(bucket.status()) && CheckName(name).ok()) {
         return bucket.status();
       }
     }
@@ -133,39 +175,112 @@ absl::StatusOr<std::vector<Bucket>> Buckets::List() {
   }
 }
 
-absl::Status Buckets::Create(const Bucket& fresh) {
-  RETURN_IF_ERROR(CheckName(fresh.name));
-  const absl::Status status = Store(fresh, 0);
-  return ReasonOf(status) == v1::REASON_GENERATION_MISMATCH ? absl::OkStatus() : status;
+absl::Status Buckets::Create(const Bucket& fresh) { return FindOrCreate(fresh).status(); }
+
+absl::StatusOr<Bucket> Buckets::FindOrCreate(const Bucket& fresh) {
+  for (int i = 0; i < kTriesMax; ++i) {
+    absl::StatusOr<Bucket> found = Load(fresh.name);
+    if (found.ok() && found->state == Bucket::State::kDeleted) {
+      RETURN_IF_ERROR(Purge(*found));
+    } else if (!IsNoSuchBucket(found.status())) {
+      return found;
+    }
+    Bucket created = fresh;
+    created.generation = 0;
+    ASSIGN_OR_RETURN(const bool stored, Store(created));
+    if (stored) return created;
+  }
+  return Contended();
 }
 
-absl::Status Buckets::Delete(const std::string& name) {
-  ASSIGN_OR_RETURN(const auto loaded, Load(name));
+absl::Status Buckets::CheckEmpty(const std::string& name) {
   client::ListOptions list;
   list.prefix = name + "/";
   list.limit = 1;
   ASSIGN_OR_RETURN(const auto page, client_.List(list));
-  if (!page.objects.empty()) {
-    return MakeError(kBucketNotEmpty, "the bucket is not empty");
+  return page.objects.empty() ? absl::OkStatus()
+                              : MakeError(kBucketNotEmpty, "the bucket is not empty");
+}
+
+absl::Status Buckets::Delete(const std::string& name) {
+  for (int i = 0; i < kTriesMax; ++i) {
+    ASSIGN_OR_RETURN(Bucket bucket, FindCurrent(name));
+    RETURN_IF_ERROR(CheckEmpty(name));
+    if (bucket.state == Bucket::State::kOpen) {
+      bucket.state = Bucket::State::kClosing;
+      ASSIGN_OR_RETURN(const bool closing, Store(bucket));
+      if (!closing) continue;
+    }
+    // From here on a write must first reopen the bucket, which changes the record's generation.
+    RETURN_IF_ERROR(InvalidateReads());
+    RETURN_IF_ERROR(CheckEmpty(name));
+    bucket.state = Bucket::State::kDeleted;
+    ASSIGN_OR_RETURN(const bool deleted, Store(bucket));
+    if (!deleted) continue;
+    // The bucket is gone even if this fails; creating it again finishes the work.
+    if (const absl::Status purged = Purge(bucket); !purged.ok()) {
+      LogWarning("s3.bucket_cleanup_failed", {{"bucket", name}, {"error", purged.ToString()}});
+    }
+    return absl::OkStatus();
   }
-  client::DeleteOptions options;
-  options.if_generation_match = loaded.second;
-  const absl::Status status = client_.Delete(KeyOf(name), options).status();
-  known_.Forget(name);
-  return status;
+  return Contended();
+}
+
+absl::Status Buckets::Purge(const Bucket& deleted) {
+  const std::string key = KeyOf(deleted.name);
+  while (true) {
+    ASSIGN_OR_RETURN(const client::UploadPage page,
+                     client_.uploads().List(deleted.name + "/", "", 0, kListPageMax));
+    if (page.uploads.empty()) break;
+    // They belong to a new bucket if somebody else has finished this purge meanwhile.
+    const auto record = client_.Stat(key);
+    if (ReasonOf(record.status()) == v1::REASON_OBJECT_NOT_FOUND) return absl::OkStatus();
+    RETURN_IF_ERROR(record.status());
+    if (record->generation() != deleted.generation) return absl::OkStatus();
+    for (const v1::UploadInfo& upload : page.uploads) {
+      RETURN_IF_ERROR(client_.uploads().Abort(upload.upload_id()));
+    }
+  }
+  const absl::Status status =
+      client_.Delete(key, {.if_generation_match = deleted.generation}).status();
+  const v1::Reason reason = ReasonOf(status);
+  return reason == v1::REASON_OBJECT_NOT_FOUND || reason == v1::REASON_GENERATION_MISMATCH
+             ? absl::OkStatus()
+             : status;
 }
 
 absl::Status Buckets::Change(const std::string& name, const std::function<void(Bucket&)>& change) {
-  absl::Status status;
   for (int i = 0; i < kTriesMax; ++i) {
-    ASSIGN_OR_RETURN(auto loaded, Load(name));
-    change(loaded.first);
-    status = Store(loaded.first, loaded.second);
-    if (ReasonOf(status) != v1::REASON_GENERATION_MISMATCH) {
-      break;
-    }
+    ASSIGN_OR_RETURN(Bucket bucket, FindCurrent(name));
+    change(bucket);
+    bucket.state = Bucket::State::kOpen;
+    ASSIGN_OR_RETURN(const bool stored, Store(bucket));
+    if (stored) return absl::OkStatus();
   }
-  return status;
+  return Contended();
+}
+
+absl::StatusOr<uint64_t> Buckets::Admit(const Bucket& seen, uint64_t begun_unix_ms,
+                                        uint64_t epoch_min) {
+  for (int i = 0; i < kTriesMax; ++i) {
+    ASSIGN_OR_RETURN(Bucket bucket, Find(seen.name, epoch_min));
+    // A new bucket that is older than the request only shows that `seen` came from the cache.
+    if (bucket.created_unix_ms != seen.created_unix_ms && bucket.created_unix_ms > begun_unix_ms) {
+      return NoSuchBucket(seen.name);
+    }
+    if (bucket.state == Bucket::State::kOpen) return bucket.write_epoch;
+    bucket.state = Bucket::State::kOpen;
+    RETURN_IF_ERROR(Store(bucket).status());
+  }
+  return Contended();
+}
+
+absl::Status Buckets::InvalidateReads() {
+  const absl::StatusOr<uint64_t> epoch = client::RaiseWriteEpoch(client_.metadata(), epoch_, {});
+  if (epoch.ok()) LearnEpoch(*epoch);
+  // Masters below feature level 1 have no epochs. Buckets must still work during an upgrade.
+  return ReasonOf(epoch.status()) == v1::REASON_NOT_SUPPORTED_YET ? absl::OkStatus()
+                                                                  : epoch.status();
 }
 
 }  // namespace ballast::s3

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -12,6 +13,7 @@
 #include "absl/strings/string_view.h"
 #include "client/client.h"
 #include "client/recent_values.h"
+#include "gateway/s3/model/lifecycle_rules.h"
 
 namespace ballast::s3 {
 
@@ -23,31 +25,57 @@ struct Bucket {
   std::string cors;
   std::string lifecycle;
   std::string tagging;
+
+  // Set when the record is read.
+  enum class State { kOpen, kClosing, kDeleted };
+  State state = State::kOpen;
+  uint64_t generation = 0;   // of the record
+  uint64_t write_epoch = 0;  // known before the record was read
+  std::shared_ptr<const std::vector<LifecycleRule>> rules = nullptr;  // of `lifecycle`
 };
 
 // Buckets: one small object each, below kReservedPrefix, as JSON. The objects of bucket B are called B/KEY, which
 // is what `ballast ls B/` shows.
 //
-// Guarantees: a change holds everywhere within a second: Find remembers a bucket for that long, though not that
-// there is none. Concurrency: thread-safe. Failure: NoSuchBucket, InvalidBucketName, and the client's.
+// Guarantees: Find may return a state that is a second old; all else reads the current one. Delete and the writes that
+// are guarded by Admit exclude each other on all endpoints (docs/decisions/0020-write-epochs.md).
+// Concurrency: thread-safe. Failure: NoSuchBucket, InvalidBucketName, OperationAborted, and the client's.
 class Buckets {
  public:
   explicit Buckets(client::Client& client) : client_(client) {}
 
-  absl::StatusOr<Bucket> Find(const std::string& name);
+  // With a write_epoch of at least `epoch_min`.
+  absl::StatusOr<Bucket> Find(const std::string& name, uint64_t epoch_min = 0);
+  absl::StatusOr<Bucket> FindCurrent(const std::string& name);
   // By name.
   absl::StatusOr<std::vector<Bucket>> List();
-  // OK also if it is there; `fresh` is then what there was.
+  // OK also if it exists; it is then unchanged.
   absl::Status Create(const Bucket& fresh);
-  // BucketNotEmpty.
+  // The same, and returns the bucket that exists now.
+  absl::StatusOr<Bucket> FindOrCreate(const Bucket& fresh);
+  // Also aborts its uploads. BucketNotEmpty.
   absl::Status Delete(const std::string& name);
-  // Reads, changes and stores it, again if somebody else was quicker.
+  // Reads, changes and stores it; again if it was changed meanwhile.
   absl::Status Change(const std::string& name, const std::function<void(Bucket&)>& change);
 
- private:
-  absl::StatusOr<std::pair<Bucket, uint64_t>> Load(const std::string& name);  // and its generation
-  absl::Status Store(const Bucket& bucket, uint64_t generation);
+  // The client::WriteGuard of a request that began at `begun_unix_ms` and found the bucket as `seen`.
+  // Cancels a deletion that is in progress. NoSuchBucket also if the bucket was deleted and created again
+  // during the request.
+  absl::StatusOr<uint64_t> Admit(const Bucket& seen, uint64_t begun_unix_ms, uint64_t epoch_min);
+  // After this, no guarded write succeeds on the strength of a record that was read before.
+  absl::Status InvalidateReads();
 
+ private:
+  // In any state.
+  absl::StatusOr<Bucket> Load(const std::string& name);
+  // Replaces bucket.generation, and updates it. False if the record has another one.
+  absl::StatusOr<bool> Store(Bucket& bucket);
+  absl::Status CheckEmpty(const std::string& name);
+  // Aborts the uploads of a deleted bucket, then removes its record.
+  absl::Status Purge(const Bucket& deleted);
+  void LearnEpoch(uint64_t epoch);
+
+  std::atomic<uint64_t> epoch_{0};  // the highest write epoch seen
   client::Client& client_;
   client::RecentValues<Bucket> known_;
 };

@@ -5,8 +5,12 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "common/base/status_macros.h"
+#include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/xml.h"
 
 namespace ballast::s3 {
@@ -23,7 +27,9 @@ bool Fits(absl::string_view pattern, absl::string_view text) {
 
 std::vector<std::string> TextsOf(pugi::xml_node rule, const char* name) {
   std::vector<std::string> texts;
-  for (const pugi::xml_node one : rule.children(name)) texts.emplace_back(one.text().get());
+  for (const pugi::xml_node one : rule.children(name)) {
+    texts.emplace_back(absl::StripAsciiWhitespace(one.text().get()));
+  }
   return texts;
 }
 
@@ -32,7 +38,46 @@ bool AnyFits(const std::vector<std::string>& patterns, absl::string_view text) {
                      [&](const std::string& pattern) { return Fits(pattern, text); });
 }
 
+absl::Status CheckCorsRule(pugi::xml_node rule) {
+  RETURN_IF_ERROR(CheckChildren(rule, {"ID", "*AllowedOrigin", "*AllowedMethod", "*AllowedHeader",
+                                       "*ExposeHeader", "MaxAgeSeconds"}));
+  if (!rule.child("AllowedOrigin") || !rule.child("AllowedMethod")) {
+    return MakeError(kMalformedXml, "a CORSRule needs an AllowedOrigin and an AllowedMethod");
+  }
+  for (const std::string& method : TextsOf(rule, "AllowedMethod")) {
+    if (method != "GET" && method != "HEAD" && method != "PUT" && method != "POST" &&
+        method != "DELETE") {
+      return MakeError(kInvalidRequest, absl::StrCat("unsupported AllowedMethod '", method, "'"));
+    }
+  }
+  for (const char* name : {"AllowedOrigin", "AllowedHeader"}) {
+    for (const std::string& pattern : TextsOf(rule, name)) {
+      if (std::count(pattern.begin(), pattern.end(), '*') > 1) {
+        return MakeError(kInvalidRequest, absl::StrCat(name, " may have at most one wildcard"));
+      }
+    }
+  }
+  if (int32_t seconds = 0;
+      rule.child("MaxAgeSeconds") && !absl::SimpleAtoi(TextOf(rule, "MaxAgeSeconds"), &seconds)) {
+    return MakeError(kMalformedXml, "MaxAgeSeconds is not a number");
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
+
+absl::Status CheckCors(pugi::xml_node rules) {
+  constexpr int kRulesMax = 100;
+  RETURN_IF_ERROR(CheckChildren(rules, {"*CORSRule/"}));
+  int count = 0;
+  for (const pugi::xml_node rule : rules.children("CORSRule")) {
+    RETURN_IF_ERROR(CheckCorsRule(rule));
+    ++count;
+  }
+  return count >= 1 && count <= kRulesMax
+             ? absl::OkStatus()
+             : MakeError(kMalformedXml, "a CORSConfiguration has 1 to 100 rules");
+}
 
 std::vector<std::pair<std::string, std::string>> CorsHeaders(absl::string_view rules,
                                                              absl::string_view origin,
@@ -56,7 +101,8 @@ std::vector<std::pair<std::string, std::string>> CorsHeaders(absl::string_view r
     std::vector<std::pair<std::string, std::string>> answer = {
         {"Access-Control-Allow-Origin", all ? "*" : std::string(origin)},
         {"Access-Control-Allow-Methods", absl::StrJoin(methods, ", ")},
-        {"Vary", "Origin"}};
+        {"Vary", "Origin, Access-Control-Request-Headers, Access-Control-Request-Method"}};
+    if (!all) answer.emplace_back("Access-Control-Allow-Credentials", "true");
     if (!headers.empty()) {
       answer.emplace_back("Access-Control-Allow-Headers", absl::StrJoin(headers, ", "));
     }

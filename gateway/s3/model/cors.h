@@ -1,13 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <pugixml.hpp>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 
 namespace ballast::s3 {
+
+// OK if the root of a CORSConfiguration holds valid rules. MalformedXML, InvalidRequest.
+absl::Status CheckCors(pugi::xml_node rules);
 
 // The headers that let a page of `origin` make this request, by a bucket's rules (the XML of
 // CORSConfiguration); none if no rule allows it. `wanted_headers`: Access-Control-Request-Headers. Pure.

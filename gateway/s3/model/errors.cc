@@ -1,9 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/model/errors.h"
 
+#include "absl/strings/str_cat.h"
 #include "common/types/error.h"
 
 namespace ballast::s3 {
+
+absl::Status ConditionFailed(absl::string_view condition) {
+  return WithElement(
+      MakeError(kPreconditionFailed, absl::StrCat("precondition failed: ", condition)), "Condition",
+      condition);
+}
 
 absl::Status ToS3(const absl::Status& status) {
   if (ErrorOf(status).name != "InternalError") {
@@ -11,11 +18,11 @@ absl::Status ToS3(const absl::Status& status) {
   }
   switch (ReasonOf(status)) {
     case v1::REASON_OBJECT_NOT_FOUND:
-      return MakeError(kNoSuchKey, "there is no such object");
+      return MakeError(kNoSuchKey, "the object does not exist");
     case v1::REASON_GENERATION_MISMATCH:
-      return MakeError(kPreconditionFailed, "the object is another one by now, or is not there");
+      return MakeError(kPreconditionFailed, "precondition failed");
     case v1::REASON_DRAFT_ENDED:
-      return MakeError(kNoSuchUpload, "there is no such upload, or it has ended");
+      return MakeError(kNoSuchUpload, "the upload does not exist, or was completed or aborted");
     case v1::REASON_NO_SPACE:
     case v1::REASON_METADATA_FULL:
       return MakeError(kStorageFull, status.message());
@@ -26,11 +33,11 @@ absl::Status ToS3(const absl::Status& status) {
     default:
       break;
   }
-  if (absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
-      absl::IsResourceExhausted(status) || absl::IsAborted(status)) {
-    return MakeError(kServiceUnavailable, status.message());
+  // Only damaged data and bugs are permanent.
+  if (absl::IsDataLoss(status) || absl::IsInternal(status) || absl::IsInvalidArgument(status)) {
+    return status;
   }
-  return status;
+  return MakeError(kServiceUnavailable, status.message());
 }
 
 }  // namespace ballast::s3

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <pugixml.hpp>
 #include <string>
 #include <vector>
@@ -8,6 +9,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "absl/types/span.h"
 
 namespace ballast::s3 {
 
@@ -17,9 +19,26 @@ struct LifecycleRule {
   absl::Duration object_age = absl::InfiniteDuration();  // since the last change
   absl::Time object_date = absl::InfiniteFuture();       // from then on, whatever their age
   absl::Duration upload_age = absl::InfiniteDuration();  // of uploads that were not completed
+  std::string id = "";
+
+  // When an object or an upload with this key expires; never if the rule does not apply. An age is
+  // rounded up to the next midnight UTC.
+  absl::Time ObjectExpiry(absl::string_view key, uint64_t modified_unix_ms) const;
+  absl::Time UploadExpiry(absl::string_view key, uint64_t begun_unix_ms) const;
 };
 
-// OK if each rule that is in force does something here, and nothing but that. NotImplemented, InvalidArgument
+struct Expiry {
+  absl::Time time = absl::InfiniteFuture();
+  absl::string_view rule_id;
+};
+// The earliest expiry by any of the rules.
+Expiry ObjectExpiry(absl::Span<const LifecycleRule> rules, absl::string_view key,
+                    uint64_t modified_unix_ms);
+Expiry UploadExpiry(absl::Span<const LifecycleRule> rules, absl::string_view key,
+                    uint64_t begun_unix_ms);
+
+// OK if the rules are valid and each enabled one can be carried out as written.
+// MalformedXML, InvalidArgument, InvalidRequest, NotImplemented.
 absl::Status CheckLifecycle(pugi::xml_node rules);
 
 // The rules that are in force. Pure.

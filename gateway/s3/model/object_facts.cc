@@ -2,6 +2,7 @@
 #include "gateway/s3/model/object_facts.h"
 
 #include <algorithm>
+#include <numeric>
 #include <vector>
 
 #include "absl/strings/ascii.h"
@@ -10,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "common/base/byte_units.h"
 #include "common/types/limits.h"
 #include "gateway/s3/model/errors.h"
@@ -18,10 +20,8 @@ namespace ballast::s3 {
 namespace {
 
 constexpr absl::string_view kStoredHeaders[] = {
-    "cache-control",    "content-disposition",
-    "content-encoding", "content-language",
-    "content-type",     "expires",
-    kTaggingName,       "x-amz-website-redirect-location",
+    "cache-control", "content-disposition", "content-encoding", "content-language", "content-type",
+    "expires",       kTaggingName,          kRedirectName,
 };
 constexpr absl::string_view kMetaPrefix = "x-amz-meta-";
 
@@ -35,14 +35,45 @@ std::string Derived(uint64_t identity, uint32_t crc32c, uint64_t size, absl::str
                       parts.empty() ? "1" : parts);
 }
 
-std::optional<absl::Time> ParseHttpDate(absl::string_view text) {
-  absl::Time time;
-  std::string error;
-  return absl::ParseTime("%a, %d %b %Y %H:%M:%S GMT", text, &time, &error) ? std::optional(time)
-                                                                           : std::nullopt;
+}  // namespace
+
+bool IsInternalName(absl::string_view name) {
+  return name == kEtagName || name == kPartsName || name == kPartSizesName ||
+         name == kPartChecksumsName || name == kUploadName || name == kAclName ||
+         absl::StartsWith(name, kChecksumPrefix);
 }
 
-}  // namespace
+std::optional<absl::Time> ParseHttpDate(absl::string_view text) {
+  if (text.empty()) return std::nullopt;
+  for (const char* format :
+       {"%a, %d %b %Y %H:%M:%S GMT", "%a, %d %b %Y %H:%M:%S %z", "%A, %d-%b-%y %H:%M:%S GMT",
+        "%a %b %d %H:%M:%S %Y", absl::RFC3339_full}) {
+    if (absl::Time time; absl::ParseTime(format, text, &time, nullptr)) return time;
+  }
+  return std::nullopt;
+}
+
+bool IsSameSecond(absl::Time time, uint64_t unix_ms) {
+  return absl::ToUnixSeconds(time) == static_cast<int64_t>(unix_ms / 1000);
+}
+
+bool IsChecksumName(absl::string_view name) {
+  return absl::StartsWith(name, kChecksumPrefix) && name != kChecksumAlgorithmName &&
+         name != kChecksumTypeName;
+}
+
+absl::string_view ChecksumTypeOf(const v1::ObjectInfo& object) {
+  for (const v1::UserMetadata& entry : object.metadata()) {
+    // A composite checksum ends with "-PARTS", and base64 has no hyphen.
+    if (IsChecksumName(entry.name()))
+      return absl::StrContains(entry.value(), '-') ? kComposite : kFullObject;
+  }
+  return "";
+}
+
+std::string ChecksumElement(absl::string_view name) {
+  return "Checksum" + absl::AsciiStrToUpper(absl::StripPrefix(name, kChecksumPrefix));
+}
 
 bool IsStoredHeader(absl::string_view name) {
   return absl::StartsWith(name, kMetaPrefix) ||
@@ -63,15 +94,15 @@ absl::StatusOr<client::MetadataPairs> MetadataOf(const Request& request) {
                                      return absl::StripAsciiWhitespace(c) == "aws-chunked";
                                    }),
                     codings.end());
-      value = absl::StrJoin(codings, ",");
+      value = std::string(absl::StripAsciiWhitespace(absl::StrJoin(codings, ",")));
     }
-    if (!value.empty()) {
+    if (!value.empty() || absl::StartsWith(field.name, kMetaPrefix)) {
       bytes += field.name.size() + value.size();
       metadata.emplace_back(std::string(field.name), std::move(value));
     }
   }
   if (bytes > kGivenMetadataBytesMax) {
-    return MakeError(kMetadataTooLarge, absl::StrCat("metadata have at most ",
+    return MakeError(kMetadataTooLarge, absl::StrCat("metadata and tags may have at most ",
                                                      kGivenMetadataBytesMax, " bytes in all"));
   }
   return metadata;
@@ -90,6 +121,10 @@ std::string EtagOf(const v1::PartInfo& part) {
                         : Derived(part.part_id(), part.crc32c(), part.size_bytes(), "");
 }
 
+bool IsMd5Etag(absl::string_view etag) {
+  return etag.size() == 32 && std::all_of(etag.begin(), etag.end(), absl::ascii_isxdigit);
+}
+
 std::string Quoted(absl::string_view etag) { return absl::StrCat("\"", etag, "\""); }
 
 std::string HttpDate(uint64_t unix_ms) {
@@ -106,6 +141,8 @@ std::string XmlDate(uint64_t unix_ms) {
                       absl::Dec(unix_ms % 1000, absl::kZeroPad3), "Z");
 }
 
+std::string ListedDate(uint64_t unix_ms) { return XmlDate(unix_ms - unix_ms % 1000); }
+
 void DescribeObject(const v1::ObjectInfo& object, bool checksums,
                     absl::Span<const absl::string_view> replaced, Response& response) {
   const auto is_replaced = [&](absl::string_view name) {
@@ -119,14 +156,19 @@ void DescribeObject(const v1::ObjectInfo& object, bool checksums,
     if (entry.name() == kTaggingName) {
       const auto count = 1 + std::count(entry.value().begin(), entry.value().end(), '&');
       response.AddHeader("x-amz-tagging-count", absl::StrCat(count));
-    } else if (absl::StartsWith(entry.name(), "x-amz-checksum-")) {
+    } else if (IsChecksumName(entry.name())) {
       if (checksums) response.AddHeader(entry.name(), entry.value());
-    } else if (entry.name() != kEtagName && entry.name() != kPartsName &&
-               entry.name() != kPartSizesName && entry.name() != kUploadName) {
-      has_type |= entry.name() == "content-type";
-      if (is_replaced(entry.name())) continue;
-      response.AddHeader(entry.name(), entry.value());
+    } else if (!IsInternalName(entry.name())) {
+      // Other clients of the cluster store any names, which must not become headers such as Set-Cookie.
+      const std::string name = absl::AsciiStrToLower(entry.name());
+      has_type |= name == "content-type";
+      if (is_replaced(name)) continue;
+      response.AddHeader(IsStoredHeader(name) ? name : absl::StrCat(kMetaPrefix, name),
+                         entry.value());
     }
+  }
+  if (const absl::string_view type = ChecksumTypeOf(object); checksums && !type.empty()) {
+    response.AddHeader(kChecksumTypeName, type);
   }
   if (!has_type) {
     response.AddHeader("Content-Type", "binary/octet-stream");
@@ -136,7 +178,7 @@ void DescribeObject(const v1::ObjectInfo& object, bool checksums,
 absl::Status CheckVersion(absl::string_view id) {
   return id.empty() || id == "null"
              ? absl::OkStatus()
-             : MakeError(kNoSuchVersion, "there are no versions of objects here");
+             : MakeError(kNoSuchVersion, "object versions are not supported");
 }
 
 bool NamesEtag(absl::string_view list, absl::string_view etag) {
@@ -159,20 +201,23 @@ absl::Status CheckConditions(const Request& request, const v1::ObjectInfo& objec
   // Dates have whole seconds.
   const absl::Time modified =
       absl::FromUnixSeconds(static_cast<int64_t>(object.modified_unix_ms() / 1000));
-  const absl::Status not_so = MakeError(kPreconditionFailed, "a condition does not hold");
-  const absl::Status unchanged =
-      is_read ? MakeError(kNotModified, "the object is the one that the client has") : not_so;
+  const auto failed = [&](absl::string_view name) {
+    return ConditionFailed(absl::StrCat(prefix, name));
+  };
+  const auto unchanged = [&](absl::string_view name) {
+    return is_read ? MakeError(kNotModified, "not modified") : failed(name);
+  };
   if (const absl::string_view match = header("if-match"); !match.empty()) {
-    if (!NamesEtag(match, etag)) return not_so;
+    if (!NamesEtag(match, etag)) return failed("If-Match");
   } else if (const auto since = ParseHttpDate(header("if-unmodified-since"));
              since.has_value() && modified > *since) {
-    return not_so;
+    return failed("If-Unmodified-Since");
   }
   if (const absl::string_view none = header("if-none-match"); !none.empty()) {
-    if (NamesEtag(none, etag)) return unchanged;
+    if (NamesEtag(none, etag)) return unchanged("If-None-Match");
   } else if (const auto since = ParseHttpDate(header("if-modified-since"));
              since.has_value() && modified <= *since) {
-    return unchanged;
+    return unchanged("If-Modified-Since");
   }
   return absl::OkStatus();
 }
@@ -198,7 +243,7 @@ absl::StatusOr<std::optional<client::ByteRange>> ParseRange(absl::string_view he
   }
   if (!has_first) {  // the last so many bytes
     if (last == 0 || size == 0) {
-      return MakeError(kInvalidRange, "the range has no byte");
+      return MakeError(kInvalidRange, "the range is empty");
     }
     const uint64_t length = std::min(last, size);
     return client::ByteRange{.offset_bytes = size - length, .length_bytes = length};
@@ -221,43 +266,54 @@ std::string PartSizes(absl::Span<const uint64_t> sizes) {
   return text.size() <= kPartSizesBytesMax ? text : "";
 }
 
-absl::StatusOr<std::optional<client::ByteRange>> PartRange(const v1::ObjectInfo& object,
-                                                           absl::string_view number) {
-  uint64_t wanted = 0;
-  if (!absl::SimpleAtoi(number, &wanted) || wanted == 0) {
-    return MakeError(kInvalidArgument, "partNumber must be a number from 1");
-  }
-  const absl::Status not_there = MakeError(kInvalidPartNumber, "the object has fewer parts");
-  if (MetadataOf(object, kPartsName).empty()) {
-    return wanted == 1 ? absl::StatusOr<std::optional<client::ByteRange>>(std::nullopt) : not_there;
-  }
-  const absl::string_view sizes = MetadataOf(object, kPartSizesName);
-  if (sizes.empty()) {
-    return MakeError(kNotImplemented, "the sizes of this object's parts are not known");
-  }
-  uint64_t before = 0;
+std::vector<uint64_t> PartSizesOf(const v1::ObjectInfo& object) {
+  std::vector<uint64_t> sizes;
+  uint64_t left = object.size_bytes();
   // Any client of the cluster can write metadata, so they may not fit the object.
-  const absl::Status unfit =
-      MakeError(kNotImplemented, "the sizes of this object's parts are wrong");
-  for (const absl::string_view run : absl::StrSplit(sizes, ',')) {
+  for (const absl::string_view run : absl::StrSplit(MetadataOf(object, kPartSizesName), ',')) {
     const std::pair<absl::string_view, absl::string_view> pair = absl::StrSplit(run, '*');
     uint64_t size = 0;
     uint64_t count = 1;
     if (!absl::SimpleAtoi(pair.first, &size) ||
         (!pair.second.empty() && !absl::SimpleAtoi(pair.second, &count)) ||
-        (size > 0 && count > (object.size_bytes() - before) / size)) {
-      return unfit;
+        count > kUploadPartsMax - sizes.size() || (size > 0 && count > left / size)) {
+      return {};
     }
-    if (wanted <= count) {
-      before += (wanted - 1) * size;
-      if (object.size_bytes() == 0) return std::nullopt;
-      if (size == 0) return MakeError(kInvalidRange, "the part has no byte");
-      return client::ByteRange{.offset_bytes = before, .length_bytes = size};
-    }
-    wanted -= count;
-    before += count * size;
+    sizes.insert(sizes.end(), count, size);
+    left -= count * size;
   }
-  return not_there;
+  return sizes;
+}
+
+client::MetadataPairs PartChecksumsOf(const v1::ObjectInfo& object, uint64_t place) {
+  client::MetadataPairs checksums = ChecksumsOf(object);
+  if (MetadataOf(object, kPartsName).empty()) return checksums;
+  const std::vector<absl::string_view> values =
+      absl::StrSplit(MetadataOf(object, kPartChecksumsName), ',', absl::SkipEmpty());
+  if (checksums.empty() || place == 0 || place > values.size()) return {};
+  return {{checksums.front().first, std::string(values[place - 1])}};
+}
+
+absl::StatusOr<std::optional<client::ByteRange>> PartRange(const v1::ObjectInfo& object,
+                                                           absl::string_view number) {
+  uint64_t wanted = 0;
+  if (!absl::SimpleAtoi(number, &wanted) || wanted == 0) {
+    return MakeError(kInvalidArgument, "partNumber must be a positive integer");
+  }
+  const absl::Status missing = MakeError(kInvalidPartNumber, "the object has fewer parts");
+  if (MetadataOf(object, kPartsName).empty()) {
+    return wanted == 1 ? absl::StatusOr<std::optional<client::ByteRange>>(std::nullopt) : missing;
+  }
+  const std::vector<uint64_t> sizes = PartSizesOf(object);
+  if (sizes.empty()) {
+    return MakeError(kNotImplemented, "the sizes of this object's parts are not known");
+  }
+  if (wanted > sizes.size()) return missing;
+  if (object.size_bytes() == 0) return std::nullopt;
+  if (sizes[wanted - 1] == 0) return MakeError(kInvalidRange, "the part is empty");
+  return client::ByteRange{
+      .offset_bytes = std::accumulate(sizes.begin(), sizes.begin() + (wanted - 1), uint64_t{0}),
+      .length_bytes = sizes[wanted - 1]};
 }
 
 }  // namespace ballast::s3

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -21,15 +22,24 @@
 //
 // Names of metadata are those of the headers that brought them ("content-type", "x-amz-meta-mtime",
 // "x-amz-tagging"), and "etag" for an MD5 of the bytes, "parts" for how many an upload had, "part-sizes" for their
-// lengths, and "upload" for its id.
+// lengths, "part-checksums" for their checksums, and "upload" for its id. "x-amz-acl" marks an object that stays private in
+// a public bucket.
 
 namespace ballast::s3 {
 
 inline constexpr char kEtagName[] = "etag";
 inline constexpr char kPartsName[] = "parts";
 inline constexpr char kPartSizesName[] = "part-sizes";
+inline constexpr char kPartChecksumsName[] = "part-checksums";
 inline constexpr char kUploadName[] = "upload";
 inline constexpr char kTaggingName[] = "x-amz-tagging";
+inline constexpr char kAclName[] = "x-amz-acl";
+inline constexpr char kRedirectName[] = "x-amz-website-redirect-location";
+inline constexpr char kChecksumPrefix[] = "x-amz-checksum-";
+inline constexpr char kChecksumAlgorithmName[] = "x-amz-checksum-algorithm";  // of an upload
+inline constexpr char kChecksumTypeName[] = "x-amz-checksum-type";
+inline constexpr char kFullObject[] = "FULL_OBJECT";
+inline constexpr char kComposite[] = "COMPOSITE";
 
 // The value with this name; empty if there is none.
 template <typename Facts>
@@ -39,6 +49,25 @@ absl::string_view MetadataOf(const Facts& facts, absl::string_view name) {
   }
   return "";
 }
+
+// Whether the endpoint keeps this entry for itself: it is not sent as it is, and not copied.
+bool IsInternalName(absl::string_view name);
+// Whether this is the name of a checksum's value, such as "x-amz-checksum-crc32".
+bool IsChecksumName(absl::string_view name);
+
+// The checksums of an object or a part, as headers.
+template <typename Facts>
+client::MetadataPairs ChecksumsOf(const Facts& facts) {
+  client::MetadataPairs checksums;
+  for (const v1::UserMetadata& entry : facts.metadata()) {
+    if (IsChecksumName(entry.name())) checksums.emplace_back(entry.name(), entry.value());
+  }
+  return checksums;
+}
+// kComposite or kFullObject; empty if the object has no checksum.
+absl::string_view ChecksumTypeOf(const v1::ObjectInfo& object);
+// "ChecksumCRC32" for "x-amz-checksum-crc32".
+std::string ChecksumElement(absl::string_view name);
 
 // Whether what a request or a form says under this name (lower case) is kept with the object.
 bool IsStoredHeader(absl::string_view name);
@@ -50,10 +79,16 @@ absl::StatusOr<client::MetadataPairs> MetadataOf(const Request& request);
 // the form of an upload's, which no client takes for an MD5.
 std::string EtagOf(const v1::ObjectInfo& object);
 std::string EtagOf(const v1::PartInfo& part);
+bool IsMd5Etag(absl::string_view etag);
 std::string Quoted(absl::string_view etag);
 
 std::string HttpDate(uint64_t unix_ms);  // "Thu, 17 Dec 2026 15:45:30 GMT"
 std::string XmlDate(uint64_t unix_ms);   // "2026-12-17T15:45:30.000Z"
+// XmlDate in whole seconds, so that it equals the HttpDate of the same time.
+std::string ListedDate(uint64_t unix_ms);
+// The three forms of RFC 9110, a numeric zone, or RFC 3339.
+std::optional<absl::Time> ParseHttpDate(absl::string_view text);
+bool IsSameSecond(absl::Time time, uint64_t unix_ms);
 
 // Headers of GET and HEAD but for the lengths and those that `replaced` names (lower case). With `checksums`,
 // those that are stored.
@@ -82,6 +117,11 @@ absl::StatusOr<std::optional<client::ByteRange>> ParseRange(absl::string_view he
 // The value of part-sizes: "8388608*6,1234" are six parts of 8 MiB and a last one. Empty if it would be longer than
 // 1 KiB, as thousands of parts of different lengths are.
 std::string PartSizes(absl::Span<const uint64_t> sizes);
+
+// The length of each part. None if the object was not uploaded in parts, or they are not known.
+std::vector<uint64_t> PartSizesOf(const v1::ObjectInfo& object);
+// The checksums of a part, by its place in the object from 1; none if they are not known.
+client::MetadataPairs PartChecksumsOf(const v1::ObjectInfo& object, uint64_t place);
 
 // The bytes of a part, by its place in the object ("1" is the first); none: all, which are none or were never in parts.
 //   InvalidArgument; InvalidPartNumber; InvalidRange for a part without bytes; NotImplemented if no sizes are known

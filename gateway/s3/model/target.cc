@@ -91,14 +91,14 @@ absl::StatusOr<ObjectName> ParseObjectName(absl::string_view raw_path, absl::str
 absl::StatusOr<ObjectName> ParseCopySource(absl::string_view value) {
   const size_t question = value.find("?versionId=");
   if (question != value.npos && value.substr(question) != "?versionId=null") {
-    return MakeError(kInvalidArgument, "there are no versions of objects here");
+    return MakeError(kInvalidArgument, "object versions are not supported");
   }
   ASSIGN_OR_RETURN(const std::string decoded, UriDecode(value.substr(0, question), Plus::kIsPlus));
   absl::string_view path = decoded;
   absl::ConsumePrefix(&path, "/");
   const size_t slash = path.find('/');
   if (slash == 0 || slash == path.npos || slash + 1 == path.size()) {
-    return MakeError(kInvalidArgument, "a copy source is BUCKET/KEY");
+    return MakeError(kInvalidArgument, "the copy source must have the form BUCKET/KEY");
   }
   return ObjectName{std::string(path.substr(0, slash)), std::string(path.substr(slash + 1))};
 }

@@ -1,14 +1,74 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/model/xml.h"
 
+#include <algorithm>
+#include <charconv>
 #include <sstream>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "absl/strings/strip.h"
 #include "gateway/s3/model/errors.h"
 
 namespace ballast::s3 {
+namespace {
+
+constexpr int kXmlDepthMax = 16;
+
+bool IsWhitespace(pugi::xml_node node) {
+  return node.type() == pugi::node_pcdata && absl::StripAsciiWhitespace(node.value()).empty();
+}
+
+// Whether a reference names NUL, no character or an undefined entity. CDATA sections have no references.
+bool HasInvalidReference(absl::string_view text) {
+  for (size_t at = 0; (at = text.find_first_of("&<", at)) != text.npos; ++at) {
+    absl::string_view rest = text.substr(at);
+    if (absl::StartsWith(rest, "<![CDATA[") || absl::StartsWith(rest, "<!--")) {
+      at = text.find(rest[2] == '[' ? "]]>" : "-->", at + 4);
+      if (at == text.npos) return false;
+    } else if (absl::ConsumePrefix(&rest, "&#")) {
+      const int base = absl::ConsumePrefix(&rest, "x") ? 16 : 10;
+      uint32_t code = 0;
+      const auto [end, error] = std::from_chars(rest.begin(), rest.end(), code, base);
+      if (error != std::errc() || end == rest.end() || *end != ';' || code == 0 ||
+          code > 0x10FFFF) {
+        return true;
+      }
+    } else if (absl::ConsumePrefix(&rest, "&")) {
+      const auto* const end = std::find_if_not(rest.begin(), rest.end(), absl::ascii_isalnum);
+      const absl::string_view name = rest.substr(0, end - rest.begin());
+      const bool known =
+          name == "amp" || name == "lt" || name == "gt" || name == "quot" || name == "apos";
+      if (end != rest.end() && *end == ';' && !known) return true;
+    }
+  }
+  return false;
+}
+
+// Leaves each element with child elements or one text node. Returns what is wrong, or nothing.
+absl::string_view JoinTexts(pugi::xml_node element, int depth) {
+  if (depth > kXmlDepthMax) return "nested too deeply";
+  std::string text;
+  for (pugi::xml_node child = element.first_child(); child;) {
+    const pugi::xml_node next = child.next_sibling();
+    if (child.type() != pugi::node_element) {
+      text += child.value();
+      element.remove_child(child);
+    } else if (const absl::string_view problem = JoinTexts(child, depth + 1); !problem.empty()) {
+      return problem;
+    }
+    child = next;
+  }
+  if (element.first_child()) {
+    return absl::StripAsciiWhitespace(text).empty() ? "" : "text mixed with elements";
+  }
+  if (!text.empty()) element.text().set(text.c_str());
+  return "";
+}
+
+}  // namespace
 
 pugi::xml_node AddRoot(pugi::xml_document& document, const char* name) {
   pugi::xml_node declaration = document.append_child(pugi::node_declaration);
@@ -36,14 +96,44 @@ std::string ToText(const pugi::xml_document& document) {
 
 absl::StatusOr<pugi::xml_node> ParseRoot(pugi::xml_document& document, absl::string_view text,
                                          absl::string_view name) {
+  const auto malformed = [&](absl::string_view why) {
+    return MakeError(kMalformedXml, absl::StrCat("invalid ", name, " document: ", why));
+  };
+  // pugixml would end the document or a text at a NUL, and drop text outside the root.
+  if (absl::StrContains(text, '\0') || HasInvalidReference(text))
+    return malformed("invalid character or entity");
   const pugi::xml_parse_result parsed = document.load_buffer(
-      text.data(), text.size(), pugi::parse_default | pugi::parse_ws_pcdata_single);
+      text.data(), text.size(),
+      pugi::parse_default | pugi::parse_ws_pcdata | pugi::parse_doctype | pugi::parse_fragment);
+  if (!parsed) return malformed(parsed.description());
   const pugi::xml_node root = document.document_element();
-  if (!parsed || name != root.name()) {
-    return MakeError(kMalformedXml, absl::StrCat("the body is no ", name, parsed ? "" : ": ",
-                                                 parsed ? "" : parsed.description()));
+  if (name != root.name()) return malformed("wrong root element");
+  for (const pugi::xml_node node : document) {
+    if (node != root && !IsWhitespace(node)) return malformed("content outside the root element");
   }
+  if (const absl::string_view problem = JoinTexts(root, 1); !problem.empty())
+    return malformed(problem);
   return root;
+}
+
+absl::Status CheckChildren(pugi::xml_node node, std::initializer_list<absl::string_view> names) {
+  for (const pugi::xml_node child : node) {
+    if (IsWhitespace(child)) continue;
+    bool allowed = false;
+    for (absl::string_view name : names) {
+      const bool repeats = absl::ConsumePrefix(&name, "*");
+      const bool nested = absl::ConsumeSuffix(&name, "/");
+      allowed |= name == child.name() && (repeats || !child.next_sibling(child.name())) &&
+                 (nested || child.first_child().type() != pugi::node_element);
+    }
+    if (!allowed) {
+      return MakeError(kMalformedXml,
+                       absl::StrCat("unexpected or repeated ",
+                                    child.type() == pugi::node_element ? child.name() : "text",
+                                    " in ", node.name()));
+    }
+  }
+  return absl::OkStatus();
 }
 
 std::string TextOf(pugi::xml_node node, const char* name) {

@@ -37,3 +37,4 @@ ballast_test(master_leader_test LABEL unit
     leader/proposer_test.cc leader/registry_file_test.cc
     leader/relayed_heartbeat_test.cc
   DEPS master_leader test_support)
+ballast_test(master_updates_test LABEL unit SOURCES metadata/shard_updates_test.cc DEPS master_leader test_support)

@@ -1,0 +1,271 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/api/arguments.h"
+
+#include <optional>
+#include <string>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "common/base/status_macros.h"
+#include "common/types/key.h"
+#include "gateway/s3/http/response.h"
+#include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/object_facts.h"
+
+namespace ballast::s3 {
+namespace {
+
+// Refused by every operation, unless the value is "false": protection must not appear to be given.
+constexpr absl::string_view kUnsupportedPrefixes[] = {
+    "x-amz-server-side-encryption",
+    "x-amz-copy-source-server-side-encryption",
+    "x-amz-object-lock-",
+    "x-amz-bucket-object-lock-",
+};
+
+// Ignored by operations that do not understand them. Any other x-amz-* header makes a write fail.
+// clang-format off
+constexpr absl::string_view kHarmlessHeaders[] = {
+    // The signature and the client.
+    "x-amz-algorithm", "x-amz-api-version", "x-amz-credential", "x-amz-date", "x-amz-expires",
+    "x-amz-security-token", "x-amz-signature", "x-amz-signedheaders", "x-amz-te",
+    "x-amz-user-agent",
+    // They pay for, confirm or bypass something that does not exist here.
+    "x-amz-bypass-governance-retention", "x-amz-mfa", "x-amz-object-annotation-directive",
+    "x-amz-request-payer", "x-amz-transition-default-minimum-object-size",
+    // They describe a new object. Clients repeat them on every request of an upload.
+    "x-amz-acl", "x-amz-checksum-algorithm", "x-amz-checksum-type", "x-amz-grant-", "x-amz-meta-",
+    "x-amz-metadata-directive", "x-amz-sdk-checksum-algorithm", "x-amz-storage-class",
+    "x-amz-tagging", "x-amz-tagging-directive", "x-amz-website-redirect-location",
+    // They belong to responses. Some clients send back the headers of an object that they copy.
+    "x-amz-checksum-mode", "x-amz-expiration", "x-amz-id-2", "x-amz-mp-parts-count",
+    "x-amz-request-id", "x-amz-tagging-count",
+};
+// clang-format on
+
+// Standard headers that restrict a write. All other standard headers may be ignored.
+constexpr absl::string_view kRestrictingHeaders[] = {"content-range",       "if-match",
+                                                     "if-modified-since",   "if-none-match",
+                                                     "if-unmodified-since", "range"};
+
+// Ignored in the query of a write. Reads ignore every unknown parameter, such as "?v=12".
+constexpr absl::string_view kHarmlessQuery[] = {"AWSAccessKeyId", "Expires", "Signature", "x-id"};
+
+// A listing that ignored another listing's cursor would repeat its first page forever.
+constexpr const Parameter* kCursors[] = {&param::kMarker, &param::kStartAfter,
+                                         &param::kContinuationToken, &param::kKeyMarker};
+
+bool Names(absl::string_view pattern, absl::string_view name) {
+  return pattern.back() == '-' ? absl::StartsWith(name, pattern) : pattern == name;
+}
+
+// The exact match, or else the family.
+const Parameter* Match(const Parameters& understood, Parameter::Place place,
+                       absl::string_view name) {
+  const Parameter* found = nullptr;
+  for (const Parameter* parameter : understood) {
+    if (parameter->place != place || !Names(parameter->name, name)) continue;
+    if (parameter->name == name) return parameter;
+    found = parameter;
+  }
+  return found;
+}
+
+absl::Status NotUnderstood(const ErrorCode& code, absl::string_view name) {
+  return MakeError(code, absl::StrCat("'", name, "' is not supported for this operation"));
+}
+
+absl::Status InvalidValue(absl::string_view name, absl::string_view problem,
+                          const ErrorCode& code = kInvalidArgument) {
+  return WithElement(MakeError(code, absl::StrCat(name, " ", problem)), "ArgumentName", name);
+}
+
+absl::Status CheckText(const Parameter& parameter, absl::string_view name, absl::string_view text) {
+  if (!IsValidUtf8(text) || absl::StrContains(text, '\0')) {
+    return InvalidValue(name, "must be valid UTF-8 without NUL");
+  }
+  const auto is_control = [](unsigned char c) { return absl::ascii_iscntrl(c) && c != '\t'; };
+  if (parameter.place == Parameter::kHeader &&
+      (!IsHeaderName(name) || absl::c_any_of(text, is_control))) {
+    return InvalidValue(name, "is not valid as an HTTP header");
+  }
+  return absl::OkStatus();
+}
+
+// The value to use; absent if the parameter counts as not given.
+absl::StatusOr<std::optional<absl::string_view>> CheckValue(const Parameter& parameter,
+                                                            absl::string_view name,
+                                                            absl::string_view text, bool writes) {
+  if (text.empty() &&
+      (parameter.type == Parameter::kChoice ||
+       (parameter.place == Parameter::kQuery && parameter.type == Parameter::kNumber))) {
+    return std::nullopt;
+  }
+  switch (parameter.type) {
+    case Parameter::kBytes:
+      return text;
+    case Parameter::kNumber:
+      if (uint64_t number = 0; absl::SimpleAtoi(text, &number)) return text;
+      return InvalidValue(name, "must be a non-negative integer");
+    case Parameter::kDate:
+      if (ParseHttpDate(text).has_value()) return text;
+      if (writes) return InvalidValue(name, "must be an HTTP date");
+      return std::nullopt;
+    case Parameter::kChoice:
+      for (const absl::string_view choice : absl::StrSplit(parameter.choices, ' ')) {
+        if (absl::EqualsIgnoreCase(choice, text)) return choice;
+      }
+      return InvalidValue(name, absl::StrCat("must be one of: ", parameter.choices),
+                          parameter.error);
+    case Parameter::kEtags:
+      if (writes && text.empty()) return InvalidValue(name, "must not be empty");
+      break;
+    case Parameter::kText:
+    case Parameter::kList:
+      break;
+  }
+  RETURN_IF_ERROR(CheckText(parameter, name, text));
+  return text;
+}
+
+// The AWS SDK for JavaScript presigns uploads with the CRC32 of an empty body, whatever is sent later.
+bool IsPlaceholderChecksum(const Query& query, const QueryParameter& parameter) {
+  return parameter.name == "x-amz-checksum-crc32" && parameter.value == "AAAAAA==" &&
+         query.Has(param::kSdkChecksumAlgorithm.name);
+}
+
+}  // namespace
+
+absl::StatusOr<Arguments> Arguments::Parse(const Parameters& understood, const Request& request,
+                                           const Query& query, absl::string_view subresource,
+                                           bool lists) {
+  const bool writes = request.method != "GET" && request.method != "HEAD";
+  Arguments arguments;
+  for (const HeaderField& header : request.headers) {
+    RETURN_IF_ERROR(arguments.AddHeader(understood, header.name, header.value, writes));
+  }
+  for (const QueryParameter& given : query.parameters()) {
+    if (const Parameter* const parameter = Match(understood, Parameter::kQuery, given.name)) {
+      RETURN_IF_ERROR(arguments.Add(*parameter, given.name, given.value, writes));
+      continue;
+    }
+    const std::string header = absl::AsciiStrToLower(given.name);
+    if (absl::StartsWith(header, "x-amz-") || header == param::kContentType.name ||
+        header == param::kContentMd5.name) {
+      if (IsPlaceholderChecksum(query, given) || request.Find(header) == given.value) continue;
+      if (request.Find(header).has_value()) {
+        return InvalidValue(header, "differs between the headers and the query");
+      }
+      RETURN_IF_ERROR(arguments.AddHeader(understood, header, given.value, writes));
+    } else if (writes && given.name != subresource &&
+               !absl::c_linear_search(kHarmlessQuery, given.name)) {
+      // An unknown name may be a sub-resource that S3 has gained.
+      const bool known =
+          given.name == param::kPartNumber.name || given.name == param::kVersionId.name;
+      return NotUnderstood(known ? kInvalidRequest : kNotImplemented, given.name);
+    } else if (lists && !given.value.empty() &&
+               absl::c_any_of(
+                   kCursors, [&](const Parameter* cursor) { return cursor->name == given.name; })) {
+      return NotUnderstood(kInvalidArgument, given.name);
+    }
+  }
+  arguments.CollectHeaders();
+  return arguments;
+}
+
+absl::StatusOr<Arguments> Arguments::ParseForm(const Parameters& understood,
+                                               absl::Span<const FormField> fields) {
+  Arguments arguments;
+  for (const FormField& field : fields) {
+    const Parameter* const parameter = Match(understood, Parameter::kField, field.name);
+    const absl::string_view header = field.name == "acl" ? param::kAcl.name : field.name;
+    RETURN_IF_ERROR(parameter != nullptr
+                        ? arguments.Add(*parameter, field.name, field.value, /*writes=*/true)
+                        : arguments.AddHeader(understood, header, field.value, /*writes=*/true));
+  }
+  arguments.CollectHeaders();
+  return arguments;
+}
+
+absl::Status Arguments::AddHeader(const Parameters& understood, absl::string_view name,
+                                  absl::string_view text, bool writes) {
+  const Parameter* const parameter = Match(understood, Parameter::kHeader, name);
+  if (parameter != nullptr && parameter->name == name) return Add(*parameter, name, text, writes);
+  if (!absl::StartsWith(name, "x-amz-")) {
+    return writes && absl::c_linear_search(kRestrictingHeaders, name)
+               ? NotUnderstood(kNotImplemented, name)
+               : absl::OkStatus();
+  }
+  if (absl::c_linear_search(kHarmlessHeaders, name)) return absl::OkStatus();
+  if (parameter != nullptr) return Add(*parameter, name, text, writes);
+  if (absl::c_any_of(kUnsupportedPrefixes,
+                     [&](absl::string_view prefix) { return absl::StartsWith(name, prefix); })) {
+    return absl::EqualsIgnoreCase(text, "false") ? absl::OkStatus()
+                                                 : NotUnderstood(kNotImplemented, name);
+  }
+  const bool harmless = absl::c_any_of(
+      kHarmlessHeaders, [&](absl::string_view pattern) { return Names(pattern, name); });
+  return !writes || harmless ? absl::OkStatus() : NotUnderstood(kNotImplemented, name);
+}
+
+absl::Status Arguments::Add(const Parameter& parameter, absl::string_view name,
+                            absl::string_view text, bool writes) {
+  ASSIGN_OR_RETURN(const std::optional<absl::string_view> value,
+                   CheckValue(parameter, name, text, writes));
+  if (!value.has_value()) return absl::OkStatus();
+  const auto earlier = absl::c_find_if(values_, [&](const Value& one) { return one.name == name; });
+  if (earlier == values_.end()) {
+    values_.push_back({&parameter, std::string(name), std::string(*value)});
+  } else if (parameter.type == Parameter::kList || parameter.type == Parameter::kEtags) {
+    absl::StrAppend(&earlier->text, ",", *value);
+  } else if (earlier->text != *value) {
+    return InvalidValue(name, "is given twice with different values");
+  }
+  return absl::OkStatus();
+}
+
+void Arguments::CollectHeaders() {
+  for (const Value& value : values_) {
+    if (value.parameter->place == Parameter::kHeader) headers_.push_back({value.name, value.text});
+  }
+}
+
+const Arguments::Value* Arguments::Find(absl::string_view name) const {
+  const auto found = absl::c_find_if(values_, [&](const Value& one) { return one.name == name; });
+  return found == values_.end() ? nullptr : &*found;
+}
+
+absl::string_view Arguments::Text(const Parameter& parameter) const {
+  const Value* const value = Find(parameter.name);
+  return value == nullptr ? absl::string_view() : value->text;
+}
+
+absl::string_view Arguments::Member(const Parameter& family, absl::string_view suffix) const {
+  for (const Value& value : values_) {
+    if (value.parameter == &family &&
+        absl::string_view(value.name).substr(family.name.size()) == suffix) {
+      return value.text;
+    }
+  }
+  return "";
+}
+
+std::optional<uint64_t> Arguments::Number(const Parameter& parameter) const {
+  uint64_t number = 0;
+  return absl::SimpleAtoi(Text(parameter), &number) ? std::optional(number) : std::nullopt;
+}
+
+std::optional<absl::Time> Arguments::Date(const Parameter& parameter) const {
+  return ParseHttpDate(Text(parameter));
+}
+
+Request Arguments::AsHeadersOf(Request request) const {
+  request.headers = headers_;
+  return request;
+}
+
+}  // namespace ballast::s3

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <optional>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
+#include "gateway/s3/api/handlers.h"
+#include "gateway/s3/model/acl.h"
+#include "gateway/s3/model/cors.h"
+#include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/tags.h"
+#include "gateway/s3/model/xml.h"
+
+namespace ballast::s3 {
+namespace {
+
+// The tags of a CreateBucketConfiguration, as the bucket stores them. There is one region, so every
+// LocationConstraint is accepted.
+absl::StatusOr<std::string> ReadBucketConfiguration(Call& call) {
+  pugi::xml_document document;
+  RETURN_IF_ERROR(ReadXml(call, document, "CreateBucketConfiguration", /*optional=*/true).status());
+  const pugi::xml_node root = document.document_element();
+  if (root.child("Location") || root.child("Bucket")) {
+    return MakeError(kNotImplemented, "directory buckets are not supported");
+  }
+  RETURN_IF_ERROR(CheckChildren(root, {"LocationConstraint", "Tags/"}));
+  ASSIGN_OR_RETURN(const Tags tags, ParseTagSet(root.child("Tags"), kBucketTagsMax));
+  return tags.empty() ? "" : TaggingDocument(tags);
+}
+
+// A sweep that has read the old rules must delete nothing after the response.
+absl::Status StoreLifecycle(Call& call, const std::string& text, int status) {
+  RETURN_IF_ERROR(StoreSetting(call, &Bucket::lifecycle, text));
+  RETURN_IF_ERROR(call.buckets.InvalidateReads());
+  return call.response.Send(status);
+}
+
+}  // namespace
+
+absl::Status CreateBucket(Call& call) {
+  ASSIGN_OR_RETURN(const std::optional<Acl> acl, ParseAclHeaders(call.request));
+  Bucket fresh;
+  fresh.name = call.name.bucket;
+  fresh.public_read = acl == Acl::kPublicRead;
+  if (fresh.public_read && call.arguments.Text(param::kOwnership) == "BucketOwnerEnforced") {
+    return MakeError({"InvalidBucketAclWithObjectOwnership", 400},
+                     "BucketOwnerEnforced disables ACLs");
+  }
+  ASSIGN_OR_RETURN(fresh.tagging, ReadBucketConfiguration(call));
+  fresh.created_unix_ms = NowUnixMs();
+  ASSIGN_OR_RETURN(const Bucket bucket, call.buckets.FindOrCreate(fresh));
+  if ((acl.has_value() && bucket.public_read != fresh.public_read) ||
+      (!fresh.tagging.empty() && bucket.tagging != fresh.tagging)) {
+    return MakeError(kBucketAlreadyOwned, "the bucket exists with another ACL or other tags");
+  }
+  call.response.AddHeader("Location", absl::StrCat("/", fresh.name));
+  return call.response.Send(200);
+}
+
+absl::Status DeleteBucket(Call& call) {
+  RETURN_IF_ERROR(call.buckets.Delete(call.name.bucket));
+  return call.response.Send(204);
+}
+
+absl::Status HeadBucket(Call& call) {
+  call.response.AddHeader("x-amz-bucket-region", call.options.region);
+  return call.response.Send(200);
+}
+
+absl::Status GetBucketLocation(Call& call) {
+  pugi::xml_document document;
+  AddRoot(document, "LocationConstraint")
+      .text()
+      .set(call.options.region == "us-east-1" ? "" : call.options.region.c_str());
+  return SendXml(call, ToText(document));
+}
+
+absl::Status GetBucketCors(Call& call) { return SendSetting(call, &Bucket::cors, kNoSuchCors); }
+
+absl::Status PutBucketCors(Call& call) {
+  pugi::xml_document document;
+  ASSIGN_OR_RETURN(const std::string text, ReadXml(call, document, "CORSConfiguration"));
+  RETURN_IF_ERROR(CheckCors(document.document_element()));
+  RETURN_IF_ERROR(StoreSetting(call, &Bucket::cors, text));
+  return call.response.Send(200);
+}
+
+absl::Status DeleteBucketCors(Call& call) {
+  RETURN_IF_ERROR(StoreSetting(call, &Bucket::cors, ""));
+  return call.response.Send(204);
+}
+
+absl::Status GetBucketLifecycle(Call& call) {
+  return SendSetting(call, &Bucket::lifecycle, kNoSuchLifecycle);
+}
+
+absl::Status PutBucketLifecycle(Call& call) {
+  pugi::xml_document document;
+  ASSIGN_OR_RETURN(const std::string text, ReadXml(call, document, "LifecycleConfiguration"));
+  RETURN_IF_ERROR(CheckLifecycle(document.document_element()));
+  return StoreLifecycle(call, text, 200);
+}
+
+absl::Status DeleteBucketLifecycle(Call& call) { return StoreLifecycle(call, "", 204); }
+
+}  // namespace ballast::s3

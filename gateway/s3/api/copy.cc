@@ -1,0 +1,233 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+#include <optional>
+#include <string>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/byte_units.h"
+#include "common/base/status_macros.h"
+#include "gateway/s3/api/handlers.h"
+#include "gateway/s3/api/object_writes.h"
+#include "gateway/s3/api/uploads.h"
+#include "gateway/s3/body/background_hasher.h"
+#include "gateway/s3/model/acl.h"
+#include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/model/xml.h"
+
+// Chunk servers copy the bytes. The endpoint reads them only to compute a checksum, or the MD5 of a short copy.
+
+namespace ballast::s3 {
+namespace {
+
+constexpr uint64_t kHashedCopyBytesMax = MiB(1);
+
+// Of the entries that x-amz-metadata-directive replaces.
+constexpr const char* kDescriptionPrefixes[] = {"cache-control", "content-", "expires",
+                                                "x-amz-meta-", kRedirectName};
+
+bool IsDescription(absl::string_view name) {
+  return absl::c_any_of(kDescriptionPrefixes,
+                        [&](absl::string_view prefix) { return absl::StartsWith(name, prefix); });
+}
+
+absl::StatusOr<std::string> AuthorizeSource(Call& call) {
+  ASSIGN_OR_RETURN(const ObjectName source,
+                   ParseCopySource(call.arguments.Text(param::kCopySource)));
+  RETURN_IF_ERROR(call.rights.CheckAction(call.caller, "s3:GetObject", source.bucket));
+  RETURN_IF_ERROR(call.buckets.Find(source.bucket).status());
+  RETURN_IF_ERROR(CheckExpectedOwner(call.arguments, param::kExpectedSourceOwner));
+  return absl::StrCat(source.bucket, "/", source.key);
+}
+
+absl::StatusOr<v1::ObjectInfo> FindSource(Call& call, const std::string& key) {
+  ASSIGN_OR_RETURN(v1::ObjectInfo object, call.client.Stat(key));
+  RETURN_IF_ERROR(CheckConditions(call.request, object, /*is_read=*/false, "x-amz-copy-source-"));
+  return object;
+}
+
+// Reads a range, and returns its ETag and its checksum of this kind.
+absl::StatusOr<client::MetadataPairs> HashRange(Call& call, const v1::ObjectInfo& object,
+                                                const client::ByteRange& range,
+                                                std::optional<ChecksumKind> kind) {
+  ASSIGN_OR_RETURN(const auto source, call.client.OpenSource(object, range));
+  const auto md5 = InBackground(MakeHasher(ChecksumKind::kMd5));
+  const auto checksum = kind.has_value() ? MakeHasher(*kind) : nullptr;
+  const uint64_t size = *source->size_bytes();
+  const client::Cancellation never;
+  std::string buffer(std::min(size, MiB(1)), '\0');
+  for (uint64_t offset = 0; offset < size;) {
+    ASSIGN_OR_RETURN(const size_t got, source->ReadAt(offset, buffer.data(), buffer.size(), never));
+    if (got == 0) return absl::DataLossError("the source ended early");
+    md5->Add({buffer.data(), got});
+    if (checksum != nullptr) checksum->Add({buffer.data(), got});
+    offset += got;
+  }
+  client::MetadataPairs digests = {{kEtagName, absl::BytesToHexString(md5->Finish())}};
+  if (checksum != nullptr) {
+    digests.emplace_back(HeaderOfChecksumKind(*kind), absl::Base64Escape(checksum->Finish()));
+  }
+  return digests;
+}
+
+// The ETag, first, and the checksums of a copy. Without `kind` it keeps the source's, if they apply.
+absl::StatusOr<client::MetadataPairs> DigestsOfCopy(Call& call, const v1::ObjectInfo& object,
+                                                    const client::ByteRange& range,
+                                                    std::optional<ChecksumKind> kind) {
+  const uint64_t length = range.length_bytes.value_or(object.size_bytes());
+  const bool whole = length == object.size_bytes();
+  client::MetadataPairs known;
+  if (whole && ChecksumTypeOf(object) == kFullObject) known = ChecksumsOf(object);
+  if (kind.has_value()) {
+    std::erase_if(known,
+                  [&](const auto& entry) { return entry.first != HeaderOfChecksumKind(*kind); });
+    if (known.empty()) return HashRange(call, object, range, kind);
+  }
+  std::string etag = EtagOf(object);
+  if (!(whole && IsMd5Etag(etag)) && length <= kHashedCopyBytesMax) {
+    ASSIGN_OR_RETURN(const auto digests, HashRange(call, object, range, std::nullopt));
+    etag = digests.front().second;
+  } else if (!whole) {
+    // The same for the same bytes, and in a form that no client takes for an MD5.
+    const std::string identity = absl::StrCat(etag, " ", range.offset_bytes, " ", length);
+    etag = absl::BytesToHexString(ComputeChecksum(ChecksumKind::kMd5, identity)) + "-1";
+  }
+  known.emplace(known.begin(), kEtagName, etag);
+  return known;
+}
+
+// `object` has the copy's ETag and checksums.
+absl::Status SendCopyResult(Call& call, const char* element, const v1::ObjectInfo& object,
+                            bool with_type) {
+  pugi::xml_document document;
+  const pugi::xml_node root = AddRoot(document, element);
+  AddText(root, "ETag", Quoted(EtagOf(object)));
+  AddText(root, "LastModified", ListedDate(NowUnixMs()));
+  AddChecksums(root, ChecksumsOf(object), with_type ? ChecksumTypeOf(object) : "");
+  return SendXml(call, ToText(document));
+}
+
+// What a request changes in the metadata of its source.
+absl::StatusOr<client::MetadataUpdate> RequestedChanges(Call& call) {
+  const bool new_metadata = call.arguments.Text(param::kMetadataDirective) == "REPLACE";
+  const bool new_tags = call.arguments.Text(param::kTaggingDirective) == "REPLACE";
+  client::MetadataUpdate update;
+  if (new_metadata)
+    update.remove_prefixes.assign(std::begin(kDescriptionPrefixes), std::end(kDescriptionPrefixes));
+  if (new_tags) update.remove_prefixes.emplace_back(kTaggingName);
+  ASSIGN_OR_RETURN(const std::optional<Acl> acl, ParseAclHeaders(call.request));
+  if (acl == Acl::kPublicRead) update.remove_prefixes.emplace_back(kAclName);
+  ASSIGN_OR_RETURN(update.metadata, NewObjectMetadata(call));
+  std::erase_if(update.metadata, [&](const auto& entry) {
+    if (entry.first == kTaggingName) return !new_tags;
+    return !new_metadata && IsDescription(entry.first) && entry.first != kRedirectName;
+  });
+  return update;
+}
+
+// Returns the object with its new ETag and checksums.
+absl::StatusOr<v1::ObjectInfo> CopyOntoItself(Call& call, client::MetadataUpdate update,
+                                              std::optional<ChecksumKind> kind) {
+  ASSIGN_OR_RETURN(v1::ObjectInfo object, FindSource(call, call.key()));
+  RETURN_IF_ERROR(CheckConditions(call.request, object, /*is_read=*/false));
+  update.touch = true;
+  update.if_generation_match = object.generation();
+  if (call.arguments.Has(param::kIfUnmodifiedSince) ||
+      call.arguments.Has(param::kCopyIfUnmodified)) {
+    update.if_modified_unix_ms = object.modified_unix_ms();
+  }
+  if (kind.has_value()) {
+    ASSIGN_OR_RETURN(client::MetadataPairs digests, DigestsOfCopy(call, object, {}, kind));
+    update.remove_prefixes.insert(update.remove_prefixes.end(),
+                                  {kChecksumPrefix, kPartChecksumsName});
+    update.metadata.push_back(digests.back());
+    digests.front().second = EtagOf(object);  // it is fixed within a generation
+    object.clear_metadata();
+    client::AddMetadata(digests, object);
+  }
+  RETURN_IF_ERROR(UpdateObject(call, update));
+  return object;
+}
+
+// Returns an object with the copy's ETag and checksums.
+absl::StatusOr<v1::ObjectInfo> CopyToOtherKey(Call& call, const std::string& source_key,
+                                              const client::MetadataUpdate& changes,
+                                              std::optional<ChecksumKind> kind) {
+  ASSIGN_OR_RETURN(const v1::ObjectInfo object, FindSource(call, source_key));
+  ASSIGN_OR_RETURN(const Pin pin, CheckWriteConditions(call));
+  client::PutOptions put;
+  pin.ApplyTo(put);
+  put.replicas = call.options.replicas;
+  put.guard = GuardOf(call);
+  ASSIGN_OR_RETURN(put.metadata, DigestsOfCopy(call, object, {}, kind));
+  v1::ObjectInfo copy;
+  client::AddMetadata(put.metadata, copy);
+  v1::ObjectInfo inherited;
+  for (const v1::UserMetadata& entry : object.metadata()) {
+    if (!IsInternalName(entry.name())) *inherited.add_metadata() = entry;
+  }
+  absl::c_move(UpdatedMetadata(inherited, changes), std::back_inserter(put.metadata));
+  ASSIGN_OR_RETURN(const auto source, call.client.OpenSource(object));
+  RETURN_IF_ERROR(call.client.Put(call.key(), *source, put).status());
+  return copy;
+}
+
+absl::StatusOr<client::ByteRange> CopyRange(absl::string_view header, uint64_t size) {
+  if (header.empty()) return client::ByteRange{};
+  ASSIGN_OR_RETURN(const auto range, ParseRange(header, size));
+  // A reader's range is cut at the end of the object; here that would silently lose bytes.
+  if (!range.has_value() ||
+      header != absl::StrCat("bytes=", range->offset_bytes, "-",
+                             range->offset_bytes + *range->length_bytes - 1)) {
+    return MakeError(kInvalidArgument, "the range must be bytes=FIRST-LAST, within the source");
+  }
+  return *range;
+}
+
+}  // namespace
+
+absl::Status CopyObject(Call& call) {
+  RETURN_IF_ERROR(CheckKey(call.name));
+  ASSIGN_OR_RETURN(const std::string source_key, AuthorizeSource(call));
+  ASSIGN_OR_RETURN(const std::optional<ChecksumKind> kind, RequestedChecksum(call));
+  ASSIGN_OR_RETURN(const client::MetadataUpdate changes, RequestedChanges(call));
+  const bool onto_itself = source_key == call.key();
+  // rclone asks for the storage class that the object has.
+  if (onto_itself && changes.remove_prefixes.empty() && changes.metadata.empty() &&
+      !kind.has_value() && !call.arguments.Has(param::kAcl) &&
+      !call.arguments.Has(param::kStorageClass)) {
+    return MakeError(kInvalidRequest, "a copy of an object onto itself must change its metadata");
+  }
+  return AgainIfReplaced(call, [&]() -> absl::Status {
+    ASSIGN_OR_RETURN(const v1::ObjectInfo copy,
+                     onto_itself ? CopyOntoItself(call, changes, kind)
+                                 : CopyToOtherKey(call, source_key, changes, kind));
+    AddExpiration(call, call.name.key, NowUnixMs());
+    return SendCopyResult(call, "CopyObjectResult", copy, /*with_type=*/true);
+  });
+}
+
+absl::Status UploadPartCopy(Call& call) {
+  ASSIGN_OR_RETURN(const std::string source_key, AuthorizeSource(call));
+  ASSIGN_OR_RETURN(const PartTarget target, FindPartTarget(call));
+  return AgainIfReplaced(call, [&]() -> absl::Status {
+    ASSIGN_OR_RETURN(const v1::ObjectInfo object, FindSource(call, source_key));
+    ASSIGN_OR_RETURN(const client::ByteRange range,
+                     CopyRange(call.arguments.Text(param::kCopyRange), object.size_bytes()));
+    client::PutOptions put;
+    ASSIGN_OR_RETURN(put.metadata, DigestsOfCopy(call, object, range, target.checksum));
+    if (!target.checksum.has_value()) put.metadata.resize(1);
+    ASSIGN_OR_RETURN(const auto source, call.client.OpenSource(object, range));
+    RETURN_IF_ERROR(call.client.uploads()
+                        .PutPart(call.key(), target.upload_id, target.number, *source, put)
+                        .status());
+    v1::ObjectInfo part;
+    client::AddMetadata(put.metadata, part);
+    return SendCopyResult(call, "CopyPartResult", part, /*with_type=*/false);
+  });
+}
+
+}  // namespace ballast::s3

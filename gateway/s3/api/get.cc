@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "common/base/status_macros.h"
+#include "gateway/s3/api/handlers.h"
+#include "gateway/s3/api/object_writes.h"
+#include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/model/xml.h"
+
+namespace ballast::s3 {
+namespace {
+
+constexpr uint64_t kAttributePartsMax = 1000;
+constexpr absl::string_view kOverridable[] = {"cache-control",    "content-disposition",
+                                              "content-encoding", "content-language",
+                                              "content-type",     "expires"};
+
+// Checks what depends on the object: its ACL and the request's conditions.
+absl::Status AdmitRead(Call& call, const v1::ObjectInfo& object) {
+  if (call.caller.anonymous() && !MetadataOf(object, kAclName).empty()) {
+    return MakeError(kAccessDenied, "access denied: the object is private");
+  }
+  absl::Status status = CheckConditions(call.request, object, /*is_read=*/true);
+  if (status.ok()) return status;
+  call.response.AddHeader("ETag", Quoted(EtagOf(object)));
+  call.response.AddHeader("Last-Modified", HttpDate(object.modified_unix_ms()));
+  if (ErrorOf(status).name != kNotModified.name) return status;
+  // A cache refreshes its entry from these.
+  for (const absl::string_view name : {"cache-control", "expires"}) {
+    absl::string_view value = call.arguments.Member(param::kResponseHeaders, name);
+    if (value.empty()) value = MetadataOf(object, name);
+    if (!value.empty()) call.response.AddHeader(name, value);
+  }
+  return status;
+}
+
+// The response to GetObject or HeadObject.
+class ObjectResponse {
+ public:
+  explicit ObjectResponse(Call& call)
+      : call_(call), part_(call.arguments.Number(param::kPartNumber)) {}
+
+  absl::Status CheckRequest() const {
+    if (part_.has_value() && !call_.arguments.Text(param::kRange).empty()) {
+      return MakeError(kInvalidRequest, "give Range or partNumber, not both");
+    }
+    // Otherwise anybody could have a public object served as a web page.
+    for (const absl::string_view name : kOverridable) {
+      if (call_.caller.anonymous() &&
+          !call_.arguments.Member(param::kResponseHeaders, name).empty()) {
+        return MakeError(kInvalidRequest, "response-* parameters require a signed request");
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  // The bytes to send of the object that was found.
+  absl::StatusOr<client::ByteRange> Select(const v1::ObjectInfo& object) {
+    object_ = object;
+    range_.reset();
+    RETURN_IF_ERROR(AdmitRead(call_, object));
+    if (part_.has_value()) {
+      ASSIGN_OR_RETURN(range_, PartRange(object, call_.arguments.Text(param::kPartNumber)));
+    } else if (MatchesIfRange(call_.arguments.Text(param::kIfRange), object)) {
+      const auto parsed = ParseRange(call_.arguments.Text(param::kRange), object.size_bytes());
+      if (!parsed.ok()) {
+        call_.response.AddHeader("Content-Range", absl::StrCat("bytes */", object.size_bytes()));
+        return parsed.status();
+      }
+      range_ = *parsed;
+    }
+    return range_.value_or(client::ByteRange{});
+  }
+
+  // Called when the first bytes have been read, so that a failure before can still be reported.
+  absl::Status Begin() {
+    Response& response = call_.response;
+    if (response.begun()) return absl::OkStatus();
+    std::vector<absl::string_view> overridden;
+    for (const absl::string_view name : kOverridable) {
+      const absl::string_view value = call_.arguments.Member(param::kResponseHeaders, name);
+      if (value.empty()) continue;
+      response.AddHeader(name, value);
+      overridden.push_back(name);
+    }
+    // Clients verify what they receive, so a range must not carry the object's checksum.
+    const bool checksums =
+        absl::EqualsIgnoreCase(call_.arguments.Text(param::kChecksumMode), "ENABLED");
+    DescribeObject(object_, checksums && !range_.has_value(), overridden, response);
+    AddExpiration(call_, call_.name.key, object_.modified_unix_ms());
+    if (part_.has_value()) DescribePart(checksums && range_.has_value());
+    if (!range_.has_value()) return response.Begin(200, object_.size_bytes());
+    const uint64_t length = *range_->length_bytes;
+    response.AddHeader("Content-Range",
+                       absl::StrCat("bytes ", range_->offset_bytes, "-",
+                                    range_->offset_bytes + length - 1, "/", object_.size_bytes()));
+    return response.Begin(206, length);
+  }
+
+ private:
+  void DescribePart(bool checksums) {
+    if (const absl::string_view parts = MetadataOf(object_, kPartsName); !parts.empty()) {
+      call_.response.AddHeader("x-amz-mp-parts-count", parts);
+    }
+    if (!checksums) return;
+    for (const auto& [name, value] : PartChecksumsOf(object_, *part_)) {
+      call_.response.AddHeader(name, value);
+      call_.response.AddHeader(kChecksumTypeName, ChecksumTypeOf(object_));
+    }
+  }
+
+  Call& call_;
+  const std::optional<uint64_t> part_;
+  v1::ObjectInfo object_;
+  std::optional<client::ByteRange> range_;
+};
+
+void AddObjectParts(const Call& call, const v1::ObjectInfo& object, pugi::xml_node root) {
+  const absl::string_view count = MetadataOf(object, kPartsName);
+  if (count.empty()) return;
+  const std::vector<uint64_t> sizes = PartSizesOf(object);
+  const uint64_t marker = call.arguments.Number(param::kAttributesPartMarker).value_or(0);
+  const uint64_t limit =
+      std::min(call.arguments.Number(param::kAttributesMaxParts).value_or(kAttributePartsMax),
+               kAttributePartsMax);
+  const uint64_t begin = std::min<uint64_t>(marker, sizes.size());
+  const uint64_t end = std::min<uint64_t>(begin + limit, sizes.size());
+  pugi::xml_node parts = root.append_child("ObjectParts");
+  AddText(parts, "PartsCount", count);
+  AddNumber(parts, "PartNumberMarker", marker);
+  AddNumber(parts, "NextPartNumberMarker", end);
+  AddNumber(parts, "MaxParts", limit);
+  AddText(parts, "IsTruncated", end < sizes.size() ? "true" : "false");
+  for (uint64_t place = begin + 1; place <= end; ++place) {
+    const pugi::xml_node part = parts.append_child("Part");
+    AddNumber(part, "PartNumber", place);
+    AddNumber(part, "Size", sizes[place - 1]);
+    AddChecksums(part, PartChecksumsOf(object, place));
+  }
+}
+
+}  // namespace
+
+absl::Status GetObject(Call& call) {
+  ObjectResponse response(call);
+  RETURN_IF_ERROR(response.CheckRequest());
+  client::GetOptions get;
+  get.choose_range = [&](const v1::ObjectInfo& object) { return response.Select(object); };
+  const auto sink = client::MakeCallbackSink([&](absl::string_view bytes) {
+    RETURN_IF_ERROR(response.Begin());
+    return call.response.Write(bytes);
+  });
+  RETURN_IF_ERROR(
+      AgainIfReplaced(call, [&] { return call.client.Get(call.key(), *sink, get).status(); }));
+  RETURN_IF_ERROR(response.Begin());  // of an empty object
+  return call.response.End();
+}
+
+absl::Status HeadObject(Call& call) {
+  ObjectResponse response(call);
+  RETURN_IF_ERROR(response.CheckRequest());
+  ASSIGN_OR_RETURN(const v1::ObjectInfo object, call.client.Stat(call.key()));
+  RETURN_IF_ERROR(response.Select(object).status());
+  RETURN_IF_ERROR(response.Begin());
+  return call.response.End();
+}
+
+absl::Status GetObjectAttributes(Call& call) {
+  const std::set<absl::string_view> wanted = absl::StrSplit(
+      call.arguments.Text(param::kAttributes), absl::ByAnyChar(", "), absl::SkipEmpty());
+  const std::set<absl::string_view> known = {"ETag", "Checksum", "ObjectParts", "StorageClass",
+                                             "ObjectSize"};
+  if (wanted.empty() || !absl::c_includes(known, wanted)) {
+    return MakeError(kInvalidArgument, absl::StrCat("x-amz-object-attributes must name some of: ",
+                                                    absl::StrJoin(known, ", ")));
+  }
+  ASSIGN_OR_RETURN(const v1::ObjectInfo object, call.client.Stat(call.key()));
+  RETURN_IF_ERROR(AdmitRead(call, object));
+  pugi::xml_document document;
+  pugi::xml_node root = AddRoot(document, "GetObjectAttributesResponse");
+  if (wanted.contains("ETag")) AddText(root, "ETag", EtagOf(object));
+  if (const absl::string_view type = ChecksumTypeOf(object);
+      wanted.contains("Checksum") && !type.empty()) {
+    AddChecksums(root.append_child("Checksum"), ChecksumsOf(object), type);
+  }
+  if (wanted.contains("ObjectParts")) AddObjectParts(call, object, root);
+  if (wanted.contains("StorageClass")) AddText(root, "StorageClass", "STANDARD");
+  if (wanted.contains("ObjectSize")) AddNumber(root, "ObjectSize", object.size_bytes());
+  call.response.AddHeader("Last-Modified", HttpDate(object.modified_unix_ms()));
+  return SendXml(call, ToText(document));
+}
+
+}  // namespace ballast::s3

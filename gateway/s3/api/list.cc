@@ -1,0 +1,269 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
+#include "common/types/key.h"
+#include "common/types/limits.h"
+#include "gateway/s3/api/handlers.h"
+#include "gateway/s3/api/uploads.h"
+#include "gateway/s3/http/uri_coding.h"
+#include "gateway/s3/model/acl.h"
+#include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/model/xml.h"
+
+namespace ballast::s3 {
+namespace {
+
+constexpr uint64_t kListedBucketsMax = 10'000;
+
+// What the listings of a bucket have in common: their range, and how names are written.
+class Listing {
+ public:
+  Listing(const Call& call, const Parameter& max)
+      : call_(call),
+        bucket_(call.name.bucket + "/"),
+        limit_(std::min<uint64_t>(call.arguments.Number(max).value_or(kListPageMax), kListPageMax)),
+        encodes_(call.arguments.Has(param::kEncodingType)) {}
+
+  uint64_t limit() const { return limit_; }
+  std::string prefix() const { return absl::StrCat(bucket_, call_.arguments.Text(param::kPrefix)); }
+  absl::string_view delimiter() const { return call_.arguments.Text(param::kDelimiter); }
+  bool IsEmpty() const { return limit_ == 0 || prefix().size() > kKeyBytesMax; }
+
+  // The cluster's key for a marker, cut to the longest key that there can be.
+  std::string KeyOfMarker(absl::string_view marker) const {
+    if (marker.empty()) return "";
+    std::string key = absl::StrCat(bucket_, marker).substr(0, kKeyBytesMax);
+    while (!IsValidUtf8(key)) key.pop_back();
+    return key;
+  }
+  absl::string_view NameOf(absl::string_view key) const { return key.substr(bucket_.size()); }
+
+  void AddName(pugi::xml_node node, const char* element, absl::string_view name) const {
+    AddText(node, element, encodes_ ? UriEncode(name, Slash::kKept) : name);
+  }
+  void AddSummary(pugi::xml_node root, const char* max_element, bool truncated) const {
+    AddName(root, "Prefix", call_.arguments.Text(param::kPrefix));
+    if (!delimiter().empty()) AddName(root, "Delimiter", delimiter());
+    AddNumber(root, max_element, limit_);
+    if (encodes_) AddText(root, "EncodingType", "url");
+    AddText(root, "IsTruncated", truncated ? "true" : "false");
+  }
+  void AddCommonPrefix(pugi::xml_node root, absl::string_view key) const {
+    AddName(root.append_child("CommonPrefixes"), "Prefix", NameOf(key));
+  }
+
+ private:
+  const Call& call_;
+  const std::string bucket_;
+  const uint64_t limit_;
+  const bool encodes_;
+};
+
+// One page of objects and its response.
+class ObjectListing : public Listing {
+ public:
+  explicit ObjectListing(Call& call) : Listing(call, param::kMaxKeys), call_(call) {}
+
+  // Reads the page and returns the root of its document.
+  absl::StatusOr<pugi::xml_node> Read(absl::string_view marker, const char* root_name) {
+    if (!IsEmpty()) {
+      ASSIGN_OR_RETURN(page_, call_.client.List({.prefix = prefix(),
+                                                 .start_after = KeyOfMarker(marker),
+                                                 .delimiter = std::string(delimiter()),
+                                                 .limit = limit()}));
+    }
+    const pugi::xml_node root = AddRoot(document_, root_name);
+    AddText(root, "Name", call_.name.bucket);
+    AddSummary(root, "MaxKeys", page_.more);
+    return root;
+  }
+
+  size_t size() const { return page_.objects.size(); }
+  bool more() const { return page_.more; }
+  absl::string_view last() const { return NameOf(page_.objects.back().key()); }
+
+  absl::Status Send(bool owners, bool versions) {
+    pugi::xml_node root = document_.document_element();
+    for (const v1::ObjectInfo& object : page_.objects) {
+      if (object.is_folder()) continue;
+      const pugi::xml_node one = root.append_child(versions ? "Version" : "Contents");
+      AddName(one, "Key", NameOf(object.key()));
+      if (versions) {
+        AddText(one, "VersionId", "null");
+        AddText(one, "IsLatest", "true");
+      }
+      AddText(one, "LastModified", ListedDate(object.modified_unix_ms()));
+      AddText(one, "ETag", Quoted(EtagOf(object)));
+      AddNumber(one, "Size", object.size_bytes());
+      if (owners) AddOwner(one);
+      AddText(one, "StorageClass", "STANDARD");
+    }
+    for (const v1::ObjectInfo& object : page_.objects) {
+      if (object.is_folder()) AddCommonPrefix(root, object.key());
+    }
+    return SendXml(call_, ToText(document_));
+  }
+
+ private:
+  Call& call_;
+  client::ListResult page_;
+  pugi::xml_document document_;
+};
+
+absl::StatusOr<std::string> DecodeToken(absl::string_view token) {
+  std::string name;
+  if (!absl::WebSafeBase64Unescape(token, &name) || !IsValidUtf8(name)) {
+    return MakeError(kInvalidArgument, "the continuation token is invalid");
+  }
+  return name;
+}
+
+// Up to one entry more than the listing's limit. A common prefix is an entry with upload_id 0.
+absl::StatusOr<std::vector<v1::UploadInfo>> ReadUploadEntries(Call& call, const Listing& listing) {
+  std::vector<v1::UploadInfo> entries;
+  const std::string prefix = listing.prefix();
+  const std::string marker = listing.KeyOfMarker(call.arguments.Text(param::kKeyMarker));
+  std::string after = marker;
+  // Without an upload's id, the marker stands for all uploads of its key.
+  uint64_t after_id =
+      marker.empty()
+          ? 0
+          : ParseUploadId(call.arguments.Text(param::kUploadMarker)).value_or(UINT64_MAX);
+  for (bool more = !listing.IsEmpty(); more;) {
+    ASSIGN_OR_RETURN(client::UploadPage page,
+                     call.client.uploads().List(prefix, after, after_id, kListPageMax));
+    more = page.more && !page.uploads.empty();
+    for (v1::UploadInfo& upload : page.uploads) {
+      after = upload.key();
+      after_id = upload.upload_id();
+      const size_t found = absl::string_view(after).find(listing.delimiter(), prefix.size());
+      if (!listing.delimiter().empty() && found != after.npos) {
+        upload.set_key(after.substr(0, found + listing.delimiter().size()));
+        upload.set_upload_id(0);
+        if (upload.key() <= (entries.empty() ? marker : entries.back().key())) continue;
+      }
+      entries.push_back(std::move(upload));
+      if (entries.size() > listing.limit()) return entries;
+    }
+  }
+  return entries;
+}
+
+}  // namespace
+
+absl::Status ListBuckets(Call& call) {
+  const uint64_t limit = call.arguments.Number(param::kMaxBuckets).value_or(UINT64_MAX);
+  if (call.arguments.Has(param::kMaxBuckets) && (limit < 1 || limit > kListedBucketsMax)) {
+    return MakeError(kInvalidArgument, "max-buckets must be 1 to 10000");
+  }
+  ASSIGN_OR_RETURN(const std::string after,
+                   DecodeToken(call.arguments.Text(param::kContinuationToken)));
+  const absl::string_view prefix = call.arguments.Text(param::kPrefix);
+  const absl::string_view region = call.arguments.Text(param::kBucketRegion);
+  ASSIGN_OR_RETURN(const std::vector<Bucket> buckets, call.buckets.List());
+  pugi::xml_document document;
+  pugi::xml_node root = AddRoot(document, "ListAllMyBucketsResult");
+  AddOwner(root);
+  if (!prefix.empty()) AddText(root, "Prefix", prefix);
+  pugi::xml_node list = root.append_child("Buckets");
+  uint64_t count = 0;
+  for (const Bucket& bucket : buckets) {
+    if (bucket.name <= after || !absl::StartsWith(bucket.name, prefix) ||
+        (!region.empty() && region != call.options.region)) {
+      continue;
+    }
+    const absl::Status allowed = call.rights.CheckAction(call.caller, "s3:ListBucket", bucket.name);
+    if (ErrorOf(allowed).name == kAccessDenied.name) continue;
+    RETURN_IF_ERROR(allowed);
+    if (++count > limit) {
+      AddText(root, "ContinuationToken",
+              absl::WebSafeBase64Escape(list.last_child().child_value("Name")));
+      break;
+    }
+    const pugi::xml_node one = list.append_child("Bucket");
+    AddText(one, "Name", bucket.name);
+    AddText(one, "CreationDate", ListedDate(bucket.created_unix_ms));
+    AddText(one, "BucketRegion", call.options.region);
+  }
+  return SendXml(call, ToText(document));
+}
+
+absl::Status ListObjects(Call& call) {
+  const absl::string_view marker = call.arguments.Text(param::kMarker);
+  ObjectListing listing(call);
+  ASSIGN_OR_RETURN(const pugi::xml_node root, listing.Read(marker, "ListBucketResult"));
+  listing.AddName(root, "Marker", marker);
+  if (listing.more()) listing.AddName(root, "NextMarker", listing.last());
+  return listing.Send(/*owners=*/true, /*versions=*/false);
+}
+
+absl::Status ListObjectsV2(Call& call) {
+  const absl::string_view token = call.arguments.Text(param::kContinuationToken);
+  const absl::string_view start_after = call.arguments.Text(param::kStartAfter);
+  ASSIGN_OR_RETURN(const std::string last, DecodeToken(token));
+  ObjectListing listing(call);
+  ASSIGN_OR_RETURN(const pugi::xml_node root,
+                   listing.Read(token.empty() ? start_after : last, "ListBucketResult"));
+  AddNumber(root, "KeyCount", listing.size());
+  if (call.arguments.Has(param::kContinuationToken)) AddText(root, "ContinuationToken", token);
+  if (!start_after.empty()) listing.AddName(root, "StartAfter", start_after);
+  if (listing.more())
+    AddText(root, "NextContinuationToken", absl::WebSafeBase64Escape(listing.last()));
+  return listing.Send(call.arguments.Text(param::kFetchOwner) == "true", /*versions=*/false);
+}
+
+absl::Status ListVersions(Call& call) {
+  const absl::string_view marker = call.arguments.Text(param::kKeyMarker);
+  if (marker.empty() && call.arguments.Has(param::kVersionMarker)) {
+    return MakeError(kInvalidArgument, "version-id-marker requires key-marker");
+  }
+  ObjectListing listing(call);
+  ASSIGN_OR_RETURN(const pugi::xml_node root, listing.Read(marker, "ListVersionsResult"));
+  listing.AddName(root, "KeyMarker", marker);
+  AddText(root, "VersionIdMarker", call.arguments.Text(param::kVersionMarker));
+  if (listing.more()) {
+    listing.AddName(root, "NextKeyMarker", listing.last());
+    AddText(root, "NextVersionIdMarker", "null");
+  }
+  return listing.Send(/*owners=*/true, /*versions=*/true);
+}
+
+absl::Status ListUploads(Call& call) {
+  const Listing listing(call, param::kMaxUploads);
+  ASSIGN_OR_RETURN(std::vector<v1::UploadInfo> entries, ReadUploadEntries(call, listing));
+  const bool more = entries.size() > listing.limit();
+  if (more) entries.pop_back();
+  pugi::xml_document document;
+  pugi::xml_node root = AddRoot(document, "ListMultipartUploadsResult");
+  AddText(root, "Bucket", call.name.bucket);
+  listing.AddName(root, "KeyMarker", call.arguments.Text(param::kKeyMarker));
+  AddText(root, "UploadIdMarker", call.arguments.Text(param::kUploadMarker));
+  listing.AddSummary(root, "MaxUploads", more);
+  if (more) {
+    const uint64_t id = entries.back().upload_id();
+    listing.AddName(root, "NextKeyMarker", listing.NameOf(entries.back().key()));
+    AddText(root, "NextUploadIdMarker", id == 0 ? "" : UploadIdText(id));
+  }
+  for (const v1::UploadInfo& upload : entries) {
+    if (upload.upload_id() == 0) continue;
+    const pugi::xml_node one = root.append_child("Upload");
+    listing.AddName(one, "Key", listing.NameOf(upload.key()));
+    AddText(one, "UploadId", UploadIdText(upload.upload_id()));
+    AddText(one, "Initiated", ListedDate(upload.begun_unix_ms()));
+    DescribeUpload(upload, one);
+  }
+  for (const v1::UploadInfo& upload : entries) {
+    if (upload.upload_id() == 0) listing.AddCommonPrefix(root, upload.key());
+  }
+  return SendXml(call, ToText(document));
+}
+
+}  // namespace ballast::s3

@@ -1,0 +1,261 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
+#include "common/base/status_macros.h"
+#include "common/types/error.h"
+#include "common/types/limits.h"
+#include "gateway/s3/api/handlers.h"
+#include "gateway/s3/api/object_writes.h"
+#include "gateway/s3/api/uploads.h"
+#include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/model/xml.h"
+
+namespace ballast::s3 {
+namespace {
+
+// What an object's metadata can spare for the checksums of its parts.
+constexpr size_t kPartChecksumsBytesMax = 640;
+
+struct StoredUpload {
+  v1::UploadInfo info;
+  std::map<uint64_t, v1::PartInfo> parts;  // by number
+};
+using ChosenParts = std::vector<const v1::PartInfo*>;
+
+absl::StatusOr<StoredUpload> LoadUpload(Call& call, uint64_t id) {
+  StoredUpload upload;
+  for (uint32_t after = 0;;) {
+    ASSIGN_OR_RETURN(const auto page,
+                     call.client.uploads().ListParts(call.key(), id, after, kListPageMax));
+    upload.info = page.upload();
+    for (const v1::PartInfo& part : page.parts()) {
+      after = part.part_number();
+      upload.parts[after] = part;
+    }
+    if (!page.more() || page.parts().empty()) return upload;
+  }
+}
+
+absl::Status InvalidPart(uint64_t number, absl::string_view problem) {
+  return MakeError(kInvalidPart, absl::StrCat("part ", number, " ", problem));
+}
+
+// The part's checksum of this kind, as bytes; empty if none was computed.
+std::string ChecksumOfPart(const v1::PartInfo& part, ChecksumKind kind) {
+  std::string bytes;
+  const bool valid = absl::Base64Unescape(MetadataOf(part, HeaderOfChecksumKind(kind)), &bytes) &&
+                     bytes.size() == ChecksumBytes(kind);
+  return valid ? bytes : "";
+}
+
+// Checks each element of a Part against the part as it was received.
+absl::Status CheckPart(pugi::xml_node named, const v1::PartInfo& part) {
+  for (const pugi::xml_node element : named) {
+    absl::string_view name = element.name();
+    const std::string value = TextOf(named, element.name());
+    if (element.type() != pugi::node_element || element.next_sibling(element.name())) {
+      return MakeError(kMalformedXml, "a Part has text or a repeated element");
+    }
+    // Some clients send back the whole entry of ListParts.
+    if (value.empty() || name == "PartNumber" || name == "LastModified" || name == "Size") continue;
+    if (name == "ETag") {
+      if (absl::StripSuffix(absl::StripPrefix(value, "\""), "\"") == EtagOf(part)) continue;
+      return InvalidPart(part.part_number(), "has another ETag");
+    }
+    const auto kind =
+        absl::ConsumePrefix(&name, "Checksum") ? ChecksumKindOfAlgorithm(name) : std::nullopt;
+    if (!kind.has_value())
+      return MakeError(kMalformedXml, absl::StrCat("unexpected ", element.name(), " in Part"));
+    if (std::string claimed;
+        !absl::Base64Unescape(value, &claimed) || claimed != ChecksumOfPart(part, *kind)) {
+      return InvalidPart(part.part_number(),
+                         absl::StrCat("was not uploaded with this ", element.name()));
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<ChosenParts> ChooseParts(pugi::xml_node root, const StoredUpload& upload) {
+  RETURN_IF_ERROR(CheckChildren(root, {"*Part/"}));
+  ChosenParts chosen;
+  for (const pugi::xml_node named : root.children("Part")) {
+    uint64_t number = 0;
+    if (!absl::SimpleAtoi(TextOf(named, "PartNumber"), &number)) {
+      return MakeError(kMalformedXml, "a Part has no valid PartNumber");
+    }
+    if (!chosen.empty() && number <= chosen.back()->part_number()) {
+      return MakeError(kInvalidPartOrder, "parts must be listed once, in ascending order");
+    }
+    const auto part = upload.parts.find(number);
+    if (part == upload.parts.end()) return InvalidPart(number, "was not uploaded");
+    RETURN_IF_ERROR(CheckPart(named, part->second));
+    chosen.push_back(&part->second);
+  }
+  if (chosen.empty()) return MakeError(kMalformedXml, "the request lists no part");
+  return chosen;
+}
+
+std::string MultipartEtag(const ChosenParts& parts) {
+  std::string digests;
+  for (const v1::PartInfo* part : parts) {
+    const std::string etag = EtagOf(*part);
+    digests += IsMd5Etag(etag) ? absl::HexStringToBytes(etag) : etag;
+  }
+  return absl::StrCat(absl::BytesToHexString(ComputeChecksum(ChecksumKind::kMd5, digests)), "-",
+                      parts.size());
+}
+
+// As it is stored and sent. Empty if a part has no checksum of this kind, or the type does not fit it.
+std::string ObjectChecksum(const ChosenParts& parts, ChecksumKind kind, absl::string_view type) {
+  const bool full = type == kFullObject;
+  if (full && !IsCrc(kind)) return "";
+  std::string all = full ? ComputeChecksum(kind, "") : "";
+  for (const v1::PartInfo* part : parts) {
+    const std::string checksum = ChecksumOfPart(*part, kind);
+    if (checksum.empty()) return "";
+    if (full) {
+      all = CombineCrcs(kind, all, checksum, part->size_bytes());
+    } else {
+      all += checksum;
+    }
+  }
+  return full ? absl::Base64Escape(all)
+              : absl::StrCat(absl::Base64Escape(ComputeChecksum(kind, all)), "-", parts.size());
+}
+
+// A client may leave out the "-PARTS" of a composite checksum.
+bool IsClaimed(absl::string_view checksum, absl::string_view claim) {
+  return !checksum.empty() &&
+         (claim == checksum || claim == checksum.substr(0, checksum.find('-')));
+}
+
+absl::Status WrongChecksum(absl::string_view header) {
+  return MakeError(
+      kBadDigest,
+      absl::StrCat(header, " does not match the checksums that the parts were uploaded with"));
+}
+
+// The checksum that the upload was created with, and those that the request claims, verified.
+absl::StatusOr<client::MetadataPairs> ObjectChecksums(const Call& call,
+                                                      const v1::UploadInfo& upload,
+                                                      const ChosenParts& parts) {
+  const absl::string_view created_type = MetadataOf(upload, kChecksumTypeName);
+  absl::string_view type = call.arguments.Text(param::kChecksumType);
+  if (type.empty()) type = created_type;
+  if (!created_type.empty() && type != created_type) {
+    return MakeError(kBadDigest,
+                     absl::StrCat("the upload was created with the checksum type ", created_type));
+  }
+  client::MetadataPairs checksums;
+  if (const auto kind = UploadChecksum(upload)) {
+    SetEntry(checksums, HeaderOfChecksumKind(*kind), ObjectChecksum(parts, *kind, type));
+  }
+  for (const HeaderField& claim : call.request.headers) {
+    if (!IsChecksumName(claim.name)) continue;
+    const auto kind = ChecksumKindOfHeader(claim.name);
+    if (!kind.has_value())
+      return MakeError(kInvalidRequest, absl::StrCat("unknown checksum algorithm: ", claim.name));
+    std::string checksum = ObjectChecksum(parts, *kind, type.empty() ? kFullObject : type);
+    if (type.empty() && !IsClaimed(checksum, claim.value))
+      checksum = ObjectChecksum(parts, *kind, kComposite);
+    if (!IsClaimed(checksum, claim.value)) return WrongChecksum(claim.name);
+    SetEntry(checksums, claim.name, checksum);
+  }
+  return checksums;
+}
+
+// What the object gains beside the upload's own metadata.
+absl::StatusOr<client::MetadataPairs> MetadataOfParts(const Call& call,
+                                                      const v1::UploadInfo& upload,
+                                                      const ChosenParts& parts) {
+  ASSIGN_OR_RETURN(client::MetadataPairs metadata, ObjectChecksums(call, upload, parts));
+  if (!metadata.empty()) {
+    const std::string all =
+        absl::StrJoin(parts, ",", [&](std::string* out, const v1::PartInfo* part) {
+          absl::StrAppend(out, MetadataOf(*part, metadata.front().first));
+        });
+    if (all.size() <= kPartChecksumsBytesMax) SetEntry(metadata, kPartChecksumsName, all);
+  }
+  std::vector<uint64_t> sizes;
+  for (const v1::PartInfo* part : parts) sizes.push_back(part->size_bytes());
+  const uint64_t size = absl::c_accumulate(sizes, uint64_t{0});
+  if (call.arguments.Number(param::kObjectSize).value_or(size) != size) {
+    return MakeError(kInvalidRequest, absl::StrCat("x-amz-mp-object-size does not match the ", size,
+                                                   " bytes of the parts"));
+  }
+  SetEntry(metadata, kPartSizesName, PartSizes(sizes));
+  SetEntry(metadata, kPartsName, absl::StrCat(parts.size()));
+  SetEntry(metadata, kUploadName, UploadIdText(upload.upload_id()));
+  SetEntry(metadata, kEtagName, MultipartEtag(parts));
+  return metadata;
+}
+
+absl::Status SendCompleted(Call& call, const v1::ObjectInfo& object) {
+  pugi::xml_document document;
+  const pugi::xml_node root = AddRoot(document, "CompleteMultipartUploadResult");
+  AddText(root, "Location", UrlOf(call, call.name.key));
+  AddText(root, "Bucket", call.name.bucket);
+  AddText(root, "Key", call.name.key);
+  AddText(root, "ETag", Quoted(EtagOf(object)));
+  AddChecksums(root, ChecksumsOf(object), ChecksumTypeOf(object));
+  AddExpiration(call, call.name.key, object.modified_unix_ms());
+  return SendXml(call, ToText(document));
+}
+
+absl::Status TryComplete(Call& call, uint64_t id, pugi::xml_node root) {
+  ASSIGN_OR_RETURN(const StoredUpload upload, LoadUpload(call, id));
+  ASSIGN_OR_RETURN(const ChosenParts parts, ChooseParts(root, upload));
+  client::PutOptions put;
+  ASSIGN_OR_RETURN(put.metadata, MetadataOfParts(call, upload.info, parts));
+  ASSIGN_OR_RETURN(const Pin pin, CheckWriteConditions(call));
+  pin.ApplyTo(put);
+  put.guard = GuardOf(call);
+  std::vector<uint64_t> ids;
+  for (const v1::PartInfo* part : parts) ids.push_back(part->part_id());
+  const absl::Status status = call.client.uploads().Complete(call.key(), id, ids, put).status();
+  if (ReasonOf(status) == v1::REASON_INVALID_ARGUMENT &&
+      absl::StartsWith(status.message(), "part_ids")) {
+    // A part was uploaded again since it was listed, perhaps with the same bytes.
+    return ballast::MakeError(v1::REASON_GENERATION_MISMATCH, status.message());
+  }
+  RETURN_IF_ERROR(status);
+  v1::ObjectInfo object;
+  object.set_modified_unix_ms(NowUnixMs());
+  client::AddMetadata(put.metadata, object);
+  return SendCompleted(call, object);
+}
+
+}  // namespace
+
+absl::Status CompleteUpload(Call& call) {
+  ASSIGN_OR_RETURN(const uint64_t id, ParseUploadId(call.arguments.Text(param::kUploadId)));
+  pugi::xml_document document;
+  RETURN_IF_ERROR(ReadXml(call, document, "CompleteMultipartUpload").status());
+  absl::Status status =
+      AgainIfReplaced(call, [&] { return TryComplete(call, id, document.document_element()); });
+  if (ReasonOf(status) != v1::REASON_DRAFT_ENDED) return status;
+  // The response to an earlier attempt may have been lost.
+  const auto object = call.client.Stat(call.key());
+  if (ReasonOf(object.status()) == v1::REASON_OBJECT_NOT_FOUND) return status;
+  RETURN_IF_ERROR(object.status());
+  if (MetadataOf(*object, kUploadName) != UploadIdText(id)) return status;
+  for (const HeaderField& claim : call.request.headers) {
+    if (IsChecksumName(claim.name) && !IsClaimed(MetadataOf(*object, claim.name), claim.value)) {
+      return WrongChecksum(claim.name);
+    }
+  }
+  return SendCompleted(call, *object);
+}
+
+}  // namespace ballast::s3

@@ -1,0 +1,200 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/api/object_writes.h"
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
+#include "common/types/error.h"
+#include "gateway/s3/api/streams.h"
+#include "gateway/s3/body/payload.h"
+#include "gateway/s3/model/acl.h"
+#include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/model/tags.h"
+
+namespace ballast::s3 {
+namespace {
+
+constexpr size_t kS3KeyBytesMax = 1024;
+constexpr int kReplacedMax = 20;
+
+absl::Status Conflict() {
+  return MakeError(kConditionConflict, "the object was changed by a concurrent request; try again");
+}
+
+// For masters below feature level 1, which cannot update metadata: stores the object again.
+absl::Status RewriteObject(Call& call, const client::MetadataUpdate& update) {
+  ASSIGN_OR_RETURN(const v1::ObjectInfo object, call.client.Stat(call.key()));
+  client::PutOptions put;
+  put.metadata = UpdatedMetadata(object, update);
+  SetEntry(put.metadata, kEtagName, EtagOf(object));
+  put.replicas = object.follows_default_replicas() ? 0 : object.wanted_replicas();
+  put.if_generation_match = update.if_generation_match.value_or(object.generation());
+  ASSIGN_OR_RETURN(const auto source, call.client.OpenSource(object));
+  return call.client.Put(object.key(), *source, put).status();
+}
+
+}  // namespace
+
+absl::Status CheckKey(const ObjectName& name) {
+  return name.key.size() > kS3KeyBytesMax
+             ? MakeError(kKeyTooLong, absl::StrCat("a key has at most ", kS3KeyBytesMax, " bytes"))
+             : absl::OkStatus();
+}
+
+void SetEntry(client::MetadataPairs& metadata, absl::string_view name, absl::string_view value) {
+  std::erase_if(metadata, [&](const auto& entry) { return entry.first == name; });
+  if (!value.empty()) metadata.emplace_back(name, value);
+}
+
+absl::StatusOr<client::MetadataPairs> NewObjectMetadata(Call& call) {
+  ASSIGN_OR_RETURN(Tags tags, ParseTagHeader(call.arguments.Text(param::kTagging)));
+  if (const absl::string_view field = call.arguments.Text(param::kFormTagging); !field.empty()) {
+    if (!tags.empty())
+      return MakeError(kInvalidArgument, "give tagging or x-amz-tagging, not both");
+    pugi::xml_document document;
+    RETURN_IF_ERROR(ParseXml(field, document, "Tagging").status());
+    ASSIGN_OR_RETURN(tags, ParseTagging(document.document_element(), kObjectTagsMax));
+  }
+  const std::string encoded = EncodeTags(tags);
+  std::vector<HeaderField> headers = {{kTaggingName, encoded}};
+  absl::c_copy_if(call.request.headers, std::back_inserter(headers),
+                  [](const HeaderField& header) { return header.name != kTaggingName; });
+  Request request;
+  request.headers = headers;
+  ASSIGN_OR_RETURN(client::MetadataPairs metadata, MetadataOf(request));
+  ASSIGN_OR_RETURN(const std::optional<Acl> acl, ParseAclHeaders(call.request));
+  if (acl.has_value()) {
+    ASSIGN_OR_RETURN(const absl::string_view stored, StoredAcl(call, *acl));
+    SetEntry(metadata, kAclName, stored);
+  }
+  return metadata;
+}
+
+absl::StatusOr<absl::string_view> StoredAcl(Call& call, Acl acl) {
+  // Not the cached bucket: another endpoint may just have made it public.
+  ASSIGN_OR_RETURN(const Bucket bucket, call.buckets.FindCurrent(call.name.bucket));
+  if (bucket.public_read) return acl == Acl::kPrivate ? "private" : "";
+  if (acl == Acl::kPrivate) return "";
+  return MakeError(kNotImplemented,
+                   "an object can be public only in a public bucket; set the bucket's ACL");
+}
+
+absl::StatusOr<std::optional<ChecksumKind>> RequestedChecksum(const Call& call) {
+  absl::string_view algorithm = call.arguments.Text(param::kChecksumAlgorithm);
+  if (algorithm.empty()) algorithm = call.arguments.Text(param::kSdkChecksumAlgorithm);
+  const std::optional<ChecksumKind> kind = ChecksumKindOfAlgorithm(algorithm);
+  if (kind.has_value() || algorithm.empty()) return kind;
+  return MakeError(kInvalidRequest, absl::StrCat("unknown checksum algorithm '", algorithm, "'"));
+}
+
+absl::StatusOr<Content> Content::Open(Call& call, std::optional<ChecksumKind> also) {
+  Content content;
+  ASSIGN_OR_RETURN(content.payload_, call.file != nullptr
+                                         ? Payload::Open(*call.file, call.request)
+                                         : Payload::Open(call.request, call.caller));
+  Payload& payload = *content.payload_;
+  payload.Need(ChecksumKind::kMd5);
+  content.stored_ = payload.declared();
+  ASSIGN_OR_RETURN(const std::optional<ChecksumKind> requested, RequestedChecksum(call));
+  for (const std::optional<ChecksumKind>& kind : {requested, also}) {
+    if (!kind.has_value() || absl::c_linear_search(content.stored_, *kind)) continue;
+    payload.Need(*kind);
+    content.stored_.push_back(*kind);
+  }
+  content.source_ = MakeBodySource(payload, payload.length(), call.file_limits);
+  return content;
+}
+
+client::MetadataPairs Content::Metadata() const {
+  client::MetadataPairs metadata = {
+      {kEtagName, absl::BytesToHexString(payload_->checksum(ChecksumKind::kMd5))}};
+  for (const ChecksumKind kind : stored_) {
+    metadata.emplace_back(HeaderOfChecksumKind(kind), absl::Base64Escape(payload_->checksum(kind)));
+  }
+  return metadata;
+}
+
+std::string Content::Describe(Response& response) const {
+  const client::MetadataPairs metadata = Metadata();
+  std::string etag = Quoted(metadata.front().second);
+  response.AddHeader("ETag", etag);
+  for (size_t i = 1; i < metadata.size(); ++i)
+    response.AddHeader(metadata[i].first, metadata[i].second);
+  return etag;
+}
+
+client::WriteGuard GuardOf(Call& call) {
+  return [&call](uint64_t epoch_min) {
+    return call.buckets.Admit(call.bucket, call.begun_unix_ms, epoch_min);
+  };
+}
+
+bool HasWriteConditions(const Call& call) {
+  const Arguments& given = call.arguments;
+  return given.Has(param::kIfMatch) || given.Has(param::kIfNoneMatch) ||
+         given.Has(param::kIfModifiedSince) || given.Has(param::kIfUnmodifiedSince);
+}
+
+absl::StatusOr<Pin> CheckWriteConditions(Call& call) {
+  if (!HasWriteConditions(call)) return Pin{};
+  const auto object = call.client.Stat(call.key());
+  if (ReasonOf(object.status()) == v1::REASON_OBJECT_NOT_FOUND &&
+      !call.arguments.Has(param::kIfMatch)) {
+    return Pin{0, std::nullopt};
+  }
+  RETURN_IF_ERROR(object.status());
+  RETURN_IF_ERROR(CheckConditions(call.request, *object, /*is_read=*/false));
+  // The ETag is fixed within a generation; the date is not.
+  const bool by_date = call.arguments.Has(param::kIfUnmodifiedSince);
+  return Pin{object->generation(),
+             by_date ? std::optional(object->modified_unix_ms()) : std::nullopt};
+}
+
+absl::Status ExplainConflict(Call& call, const absl::Status& status) {
+  if (ReasonOf(status) != v1::REASON_GENERATION_MISMATCH) return status;
+  RETURN_IF_ERROR(CheckWriteConditions(call).status());
+  return Conflict();
+}
+
+absl::Status AgainIfReplaced(Call& call, const std::function<absl::Status()>& attempt) {
+  for (int tries = 1;; ++tries) {
+    absl::Status status = attempt();
+    const v1::Reason reason = ReasonOf(status);
+    const bool replaced =
+        reason == v1::REASON_GENERATION_GONE || reason == v1::REASON_GENERATION_MISMATCH;
+    if (!replaced || call.response.begun()) return status;
+    if (tries == kReplacedMax) return reason == v1::REASON_GENERATION_GONE ? status : Conflict();
+  }
+}
+
+client::MetadataPairs UpdatedMetadata(const v1::ObjectInfo& object,
+                                      const client::MetadataUpdate& update) {
+  client::MetadataPairs metadata = update.metadata;
+  for (const v1::UserMetadata& entry : object.metadata()) {
+    const auto removes = [&](const std::string& prefix) {
+      return absl::StartsWith(entry.name(), prefix);
+    };
+    const auto replaces = [&](const auto& other) { return other.first == entry.name(); };
+    if (absl::c_none_of(update.remove_prefixes, removes) &&
+        absl::c_none_of(update.metadata, replaces)) {
+      metadata.emplace_back(entry.name(), entry.value());
+    }
+  }
+  return metadata;
+}
+
+absl::Status UpdateObject(Call& call, const client::MetadataUpdate& update) {
+  absl::Status status = call.client.UpdateMetadata(call.key(), update);
+  if (ReasonOf(status) == v1::REASON_NOT_SUPPORTED_YET) status = RewriteObject(call, update);
+  return status;
+}
+
+}  // namespace ballast::s3

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "gateway/s3/api/call.h"
+#include "gateway/s3/body/payload.h"
+#include "gateway/s3/model/acl.h"
+
+// What the operations that write an object have in common.
+
+namespace ballast::s3 {
+
+// For the key of a new object. KeyTooLongError.
+absl::Status CheckKey(const ObjectName& name);
+
+// Replaces or adds the entry with this name; an empty value removes it.
+void SetEntry(client::MetadataPairs& metadata, absl::string_view name, absl::string_view value);
+
+// The headers, user metadata, tags and ACL that the request gives to an object.
+absl::StatusOr<client::MetadataPairs> NewObjectMetadata(Call& call);
+
+// The value of kAclName for an object with this ACL in the request's bucket. NotImplemented for a public
+// object in a private bucket.
+absl::StatusOr<absl::string_view> StoredAcl(Call& call, Acl acl);
+
+// The algorithm that the request names, if any. InvalidRequest.
+absl::StatusOr<std::optional<ChecksumKind>> RequestedChecksum(const Call& call);
+
+// The bytes of a new object or part, which computes their MD5 and the checksums to store.
+class Content {
+ public:
+  // `also`: a checksum to store even if the client sends none of this kind.
+  static absl::StatusOr<Content> Open(Call& call, std::optional<ChecksumKind> also = std::nullopt);
+
+  client::Source& source() { return *source_; }
+  bool has_checksum() const { return !stored_.empty(); }
+  // The ETag first, then the checksums. Requires: the source has been read to its end.
+  client::MetadataPairs Metadata() const;
+  // Adds them to the response, and returns the quoted ETag.
+  std::string Describe(Response& response) const;
+
+ private:
+  std::unique_ptr<Payload> payload_;
+  std::unique_ptr<client::Source> source_;
+  std::vector<ChecksumKind> stored_;
+};
+
+// Keeps a write from succeeding in a bucket that was deleted. It refers to `call`.
+client::WriteGuard GuardOf(Call& call);
+
+// The state of an object for which a request's conditions were found to hold.
+struct Pin {
+  std::optional<uint64_t> generation;  // absent: no condition; 0: the object does not exist
+  std::optional<uint64_t> modified_unix_ms;
+
+  template <typename Options>
+  void ApplyTo(Options& options) const {
+    options.if_generation_match = generation;
+    options.if_modified_unix_ms = modified_unix_ms;
+  }
+};
+// Whether the request has If-Match or one of its kin.
+bool HasWriteConditions(const Call& call);
+// Evaluates them on the object as it is now. PreconditionFailed; NoSuchKey for If-Match.
+absl::StatusOr<Pin> CheckWriteConditions(Call& call);
+// The status of a write that cannot be repeated. If its Pin no longer held: the condition that fails now, or
+// else ConditionalRequestConflict.
+absl::Status ExplainConflict(Call& call, const absl::Status& status);
+
+// Runs `attempt` again while it fails because an object changed after it was looked up, and nothing was
+// sent.
+absl::Status AgainIfReplaced(Call& call, const std::function<absl::Status()>& attempt);
+
+// The object's metadata as `update` would leave it.
+client::MetadataPairs UpdatedMetadata(const v1::ObjectInfo& object,
+                                      const client::MetadataUpdate& update);
+// Changes the metadata of the request's object in one step.
+absl::Status UpdateObject(Call& call, const client::MetadataUpdate& update);
+
+}  // namespace ballast::s3

@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+#include <string>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
+#include "gateway/s3/api/handlers.h"
+#include "gateway/s3/api/object_writes.h"
+#include "gateway/s3/http/uri_coding.h"
+#include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/model/xml.h"
+
+namespace ballast::s3 {
+namespace {
+
+// Stores the request's content. Adds the response's headers, and returns the quoted ETag.
+absl::StatusOr<std::string> StoreObject(Call& call, const ObjectName& name) {
+  RETURN_IF_ERROR(CheckKey(name));
+  client::PutOptions put;
+  ASSIGN_OR_RETURN(put.metadata, NewObjectMetadata(call));
+  ASSIGN_OR_RETURN(Content content, Content::Open(call));
+  ASSIGN_OR_RETURN(const Pin pin, CheckWriteConditions(call));
+  pin.ApplyTo(put);
+  put.replicas = call.options.replicas;
+  put.guard = GuardOf(call);
+  put.metadata_at_end = [&content] { return content.Metadata(); };
+  const auto stored =
+      call.client.Put(absl::StrCat(name.bucket, "/", name.key), content.source(), put);
+  RETURN_IF_ERROR(ExplainConflict(call, stored.status()));
+  AddExpiration(call, name.key, NowUnixMs());
+  if (content.has_checksum()) call.response.AddHeader(kChecksumTypeName, kFullObject);
+  return content.Describe(call.response);
+}
+
+absl::Status SendFormResponse(Call& call, const ObjectName& name, const std::string& etag) {
+  absl::string_view redirect = call.arguments.Text(param::kFormRedirect);
+  if (redirect.empty()) redirect = call.arguments.Text(param::kFormOldRedirect);
+  if (!redirect.empty()) {
+    const size_t fragment = std::min(redirect.find('#'), redirect.size());
+    const absl::string_view url = redirect.substr(0, fragment);
+    call.response.AddHeader(
+        "Location", absl::StrCat(url, absl::StrContains(url, '?') ? "&" : "?",
+                                 "bucket=", UriEncode(name.bucket, Slash::kEncoded),
+                                 "&key=", UriEncode(name.key, Slash::kEncoded), "&etag=",
+                                 UriEncode(etag, Slash::kEncoded), redirect.substr(fragment)));
+    return call.response.Send(303);
+  }
+  const std::string url = UrlOf(call, name.key);
+  call.response.AddHeader("Location", url);
+  const absl::string_view status = call.arguments.Text(param::kFormStatus);
+  if (status != "201") return call.response.Send(status == "200" ? 200 : 204);
+  pugi::xml_document document;
+  const pugi::xml_node root = AddRoot(document, "PostResponse");
+  AddText(root, "Location", url);
+  AddText(root, "Bucket", name.bucket);
+  AddText(root, "Key", name.key);
+  AddText(root, "ETag", etag);
+  return SendXml(call, ToText(document), 201);
+}
+
+}  // namespace
+
+absl::Status PutObject(Call& call) {
+  RETURN_IF_ERROR(StoreObject(call, call.name).status());
+  return call.response.Send(200);
+}
+
+absl::Status PostObject(Call& call) {
+  const ObjectName name{call.name.bucket, std::string(call.arguments.Text(param::kFormKey))};
+  if (name.key.empty()) return MakeError(kInvalidArgument, "the form has no field 'key'");
+  if (call.arguments.Has(param::kFormBucket) &&
+      call.arguments.Text(param::kFormBucket) != name.bucket) {
+    return MakeError(kInvalidArgument, "the field 'bucket' names another bucket than the URL");
+  }
+  ASSIGN_OR_RETURN(const std::string etag, StoreObject(call, name));
+  return SendFormResponse(call, name, etag);
+}
+
+}  // namespace ballast::s3

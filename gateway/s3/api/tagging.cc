@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "common/base/status_macros.h"
+#include "gateway/s3/api/handlers.h"
+#include "gateway/s3/api/object_writes.h"
+#include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/model/tags.h"
+
+namespace ballast::s3 {
+namespace {
+
+absl::StatusOr<Tags> ReadTags(Call& call, size_t count_max) {
+  pugi::xml_document document;
+  RETURN_IF_ERROR(ReadXml(call, document, "Tagging").status());
+  return ParseTagging(document.document_element(), count_max);
+}
+
+absl::Status ReplaceObjectTags(Call& call, const Tags& tags, int status) {
+  client::MetadataUpdate update{.remove_prefixes = {kTaggingName}};
+  SetEntry(update.metadata, kTaggingName, EncodeTags(tags));
+  RETURN_IF_ERROR(AgainIfReplaced(call, [&] { return UpdateObject(call, update); }));
+  return call.response.Send(status);
+}
+
+}  // namespace
+
+absl::Status GetObjectTagging(Call& call) {
+  ASSIGN_OR_RETURN(const v1::ObjectInfo object, call.client.Stat(call.key()));
+  return SendXml(call, TaggingDocument(DecodeTags(MetadataOf(object, kTaggingName))));
+}
+
+absl::Status PutObjectTagging(Call& call) {
+  ASSIGN_OR_RETURN(const Tags tags, ReadTags(call, kObjectTagsMax));
+  return ReplaceObjectTags(call, tags, 200);
+}
+
+absl::Status DeleteObjectTagging(Call& call) { return ReplaceObjectTags(call, {}, 204); }
+
+absl::Status GetBucketTagging(Call& call) {
+  return SendSetting(call, &Bucket::tagging, kNoSuchTags);
+}
+
+absl::Status PutBucketTagging(Call& call) {
+  ASSIGN_OR_RETURN(const Tags tags, ReadTags(call, kBucketTagsMax));
+  RETURN_IF_ERROR(StoreSetting(call, &Bucket::tagging, TaggingDocument(tags)));
+  return call.response.Send(200);
+}
+
+absl::Status DeleteBucketTagging(Call& call) {
+  RETURN_IF_ERROR(StoreSetting(call, &Bucket::tagging, ""));
+  return call.response.Send(204);
+}
+
+}  // namespace ballast::s3

@@ -1,0 +1,255 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/operations.h"
+
+#include <functional>
+#include <vector>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "gateway/s3/api/handlers.h"
+#include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/xml.h"
+
+namespace ballast::s3 {
+namespace {
+
+Parameters operator+(Parameters first, const Parameters& second) {
+  first.insert(first.end(), second.begin(), second.end());
+  return first;
+}
+
+// For a setting that cannot be changed here: tools read these before they continue.
+std::function<absl::Status(Call&)> Unset(const char* root, const char* element = nullptr,
+                                         const char* text = nullptr) {
+  pugi::xml_document document;
+  const pugi::xml_node node = AddRoot(document, root);
+  if (element != nullptr) AddText(node, element, text);
+  return [xml = ToText(document)](Call& call) { return SendXml(call, xml); };
+}
+
+std::function<absl::Status(Call&)> Missing(const char* code) {
+  return [code](Call&) { return MakeError({code, 404}, "the bucket has no such configuration"); };
+}
+
+std::vector<Operation> BuiltOperations() {
+  using namespace param;
+  using enum Resource;
+  using enum Operation::Body;
+  using enum Operation::Variant;
+  const Parameters acl = {&kAcl,          &kGrantRead,     &kGrantWrite,
+                          &kGrantReadAcp, &kGrantWriteAcp, &kGrantFullControl};
+  const Parameters new_object = acl + Parameters{&kCacheControl,     &kContentDisposition,
+                                                 &kContentEncoding,  &kContentLanguage,
+                                                 &kContentType,      &kExpires,
+                                                 &kUserMetadata,     &kTagging,
+                                                 &kRedirectLocation, &kStorageClass,
+                                                 &kChecksumAlgorithm};
+  const Parameters conditions = {&kIfMatch, &kIfNoneMatch, &kIfModifiedSince, &kIfUnmodifiedSince};
+  const Parameters read =
+      conditions + Parameters{&kRange, &kIfRange, &kPartNumber, &kChecksumMode, &kResponseHeaders};
+  const Parameters attributes =
+      conditions + Parameters{&kAttributes, &kAttributesMaxParts, &kAttributesPartMarker};
+  const Parameters source = {&kCopySource,     &kCopyIfMatch,      &kCopyIfNoneMatch,
+                             &kCopyIfModified, &kCopyIfUnmodified, &kExpectedSourceOwner};
+  const Parameters form = {&kFormBucket, &kFormKey,      &kFormTagging,
+                           &kFormStatus, &kFormRedirect, &kFormOldRedirect};
+  const Parameters part = {&kUploadId, &kPartNumber};
+  const Parameters list = {&kPrefix, &kDelimiter, &kEncodingType};
+  // clang-format off
+  return {
+      {"GetObject", "GET", kObject, "", "s3:GetObject", GetObject, read},
+      {"HeadObject", "HEAD", kObject, "", "s3:GetObject", HeadObject, read},
+      {"PutObject", "PUT", kObject, "", "s3:PutObject", PutObject, new_object + conditions, kContent},
+      {"CopyObject", "PUT", kObject, "", "s3:PutObject", CopyObject,
+       new_object + conditions + source + Parameters{&kMetadataDirective, &kTaggingDirective}, kNone, kCopy},
+      {"PostObject", "POST", kBucket, "", "s3:PutObject", PostObject, new_object + form, kForm},
+      {"DeleteObject", "DELETE", kObject, "", "s3:DeleteObject", DeleteObject,
+       conditions + Parameters{&kIfMatchSize, &kIfMatchModified}},
+      {"DeleteObjects", "POST", kBucket, "delete", "s3:DeleteObject", DeleteObjects, {}, kDocument},
+      {"GetObjectAttributes", "GET", kObject, "attributes", "s3:GetObject", GetObjectAttributes, attributes},
+      {"GetObjectAcl", "GET", kObject, "acl", "s3:GetObjectAcl", GetObjectAcl},
+      {"PutObjectAcl", "PUT", kObject, "acl", "s3:PutObjectAcl", PutObjectAcl, acl, kDocument},
+      {"GetObjectTagging", "GET", kObject, "tagging", "s3:GetObjectTagging", GetObjectTagging},
+      {"PutObjectTagging", "PUT", kObject, "tagging", "s3:PutObjectTagging", PutObjectTagging, {}, kDocument},
+      {"DeleteObjectTagging", "DELETE", kObject, "tagging", "s3:DeleteObjectTagging", DeleteObjectTagging},
+
+      {"CreateMultipartUpload", "POST", kObject, "uploads", "s3:PutObject", CreateUpload,
+       new_object + Parameters{&kChecksumType}},
+      {"UploadPart", "PUT", kObject, "uploadId", "s3:PutObject", PutPart, part, kContent},
+      {"UploadPartCopy", "PUT", kObject, "uploadId", "s3:PutObject", UploadPartCopy,
+       part + source + Parameters{&kCopyRange}, kNone, kCopy},
+      {"CompleteMultipartUpload", "POST", kObject, "uploadId", "s3:PutObject", CompleteUpload,
+       conditions + Parameters{&kUploadId, &kChecksumType, &kObjectSize}, kDocument},
+      {"AbortMultipartUpload", "DELETE", kObject, "uploadId", "s3:AbortMultipartUpload", AbortUpload,
+       {&kUploadId, &kIfMatchInitiated}},
+      {"ListParts", "GET", kObject, "uploadId", "s3:ListMultipartUploadParts", ListParts,
+       {&kUploadId, &kMaxParts, &kPartMarker}},
+
+      {"ListBuckets", "GET", kService, "", "s3:ListAllMyBuckets", ListBuckets,
+       {&kPrefix, &kMaxBuckets, &kContinuationToken, &kBucketRegion}},
+      {"ListObjects", "GET", kBucket, "", "s3:ListBucket", ListObjects,
+       list + Parameters{&kListType, &kMaxKeys, &kMarker}},
+      {"ListObjectsV2", "GET", kBucket, "", "s3:ListBucket", ListObjectsV2,
+       list + Parameters{&kListType, &kMaxKeys, &kContinuationToken, &kStartAfter, &kFetchOwner}, kNone, kListV2},
+      {"ListObjectVersions", "GET", kBucket, "versions", "s3:ListBucketVersions", ListVersions,
+       list + Parameters{&kMaxKeys, &kKeyMarker, &kVersionMarker}},
+      {"ListMultipartUploads", "GET", kBucket, "uploads", "s3:ListBucketMultipartUploads", ListUploads,
+       list + Parameters{&kMaxUploads, &kKeyMarker, &kUploadMarker}},
+
+      {"CreateBucket", "PUT", kBucket, "", "s3:CreateBucket", CreateBucket,
+       acl + Parameters{&kOwnership, &kBucketNamespace}, kDocument},
+      {"DeleteBucket", "DELETE", kBucket, "", "s3:DeleteBucket", DeleteBucket},
+      {"HeadBucket", "HEAD", kBucket, "", "s3:ListBucket", HeadBucket},
+      {"GetBucketLocation", "GET", kBucket, "location", "s3:GetBucketLocation", GetBucketLocation},
+      {"GetBucketAcl", "GET", kBucket, "acl", "s3:GetBucketAcl", GetBucketAcl},
+      {"PutBucketAcl", "PUT", kBucket, "acl", "s3:PutBucketAcl", PutBucketAcl, acl, kDocument},
+      {"GetBucketCors", "GET", kBucket, "cors", "s3:GetBucketCORS", GetBucketCors},
+      {"PutBucketCors", "PUT", kBucket, "cors", "s3:PutBucketCORS", PutBucketCors, {}, kDocument},
+      {"DeleteBucketCors", "DELETE", kBucket, "cors", "s3:PutBucketCORS", DeleteBucketCors},
+      {"GetBucketLifecycleConfiguration", "GET", kBucket, "lifecycle", "s3:GetLifecycleConfiguration",
+       GetBucketLifecycle},
+      {"PutBucketLifecycleConfiguration", "PUT", kBucket, "lifecycle", "s3:PutLifecycleConfiguration",
+       PutBucketLifecycle, {}, kDocument},
+      {"DeleteBucketLifecycle", "DELETE", kBucket, "lifecycle", "s3:PutLifecycleConfiguration",
+       DeleteBucketLifecycle},
+      {"GetBucketTagging", "GET", kBucket, "tagging", "s3:GetBucketTagging", GetBucketTagging},
+      {"PutBucketTagging", "PUT", kBucket, "tagging", "s3:PutBucketTagging", PutBucketTagging, {}, kDocument},
+      {"DeleteBucketTagging", "DELETE", kBucket, "tagging", "s3:PutBucketTagging", DeleteBucketTagging},
+
+      {"GetBucketAccelerateConfiguration", "GET", kBucket, "accelerate", "s3:GetAccelerateConfiguration",
+       Unset("AccelerateConfiguration")},
+      {"GetBucketEncryption", "GET", kBucket, "encryption", "s3:GetEncryptionConfiguration",
+       Missing("ServerSideEncryptionConfigurationNotFoundError")},
+      {"GetBucketLogging", "GET", kBucket, "logging", "s3:GetBucketLogging", Unset("BucketLoggingStatus")},
+      {"GetBucketNotificationConfiguration", "GET", kBucket, "notification", "s3:GetBucketNotification",
+       Unset("NotificationConfiguration")},
+      {"GetObjectLockConfiguration", "GET", kBucket, "object-lock", "s3:GetBucketObjectLockConfiguration",
+       Missing("ObjectLockConfigurationNotFoundError")},
+      {"GetBucketOwnershipControls", "GET", kBucket, "ownershipControls", "s3:GetBucketOwnershipControls",
+       Missing("OwnershipControlsNotFoundError")},
+      {"GetBucketPolicy", "GET", kBucket, "policy", "s3:GetBucketPolicy", Missing(kNoSuchPolicy.name)},
+      {"GetBucketPolicyStatus", "GET", kBucket, "policyStatus", "s3:GetBucketPolicyStatus",
+       Missing(kNoSuchPolicy.name)},
+      {"GetPublicAccessBlock", "GET", kBucket, "publicAccessBlock", "s3:GetBucketPublicAccessBlock",
+       Missing("NoSuchPublicAccessBlockConfiguration")},
+      {"GetBucketReplication", "GET", kBucket, "replication", "s3:GetReplicationConfiguration",
+       Missing("ReplicationConfigurationNotFoundError")},
+      {"GetBucketRequestPayment", "GET", kBucket, "requestPayment", "s3:GetBucketRequestPayment",
+       Unset("RequestPaymentConfiguration", "Payer", "BucketOwner")},
+      {"GetBucketVersioning", "GET", kBucket, "versioning", "s3:GetBucketVersioning",
+       Unset("VersioningConfiguration")},
+      {"GetBucketWebsite", "GET", kBucket, "website", "s3:GetBucketWebsite",
+       Missing("NoSuchWebsiteConfiguration")},
+  };
+  // clang-format on
+}
+
+// The rest of S3. Their sub-resources must never fall through to the bucket or the object.
+struct Unbuilt {
+  Resource resource;
+  absl::string_view methods;
+  absl::string_view subresources;
+};
+constexpr Unbuilt kUnbuilt[] = {
+    {Resource::kBucket, "PUT",
+     "accelerate logging notification object-lock requestPayment versioning"},
+    {Resource::kBucket, "PUT",
+     "metadataAnnotationTable metadataInventoryTable metadataJournalTable"},
+    {Resource::kBucket, "PUT DELETE",
+     "encryption ownershipControls policy publicAccessBlock replication website"},
+    {Resource::kBucket, "GET PUT DELETE", "analytics intelligent-tiering inventory metrics"},
+    {Resource::kBucket, "GET POST DELETE", "metadataConfiguration metadataTable"},
+    {Resource::kBucket, "GET PUT", "abac"},
+    {Resource::kBucket, "GET", "session"},
+    {Resource::kObject, "GET PUT DELETE", "annotation"},
+    {Resource::kObject, "GET PUT", "legal-hold retention"},
+    {Resource::kObject, "GET", "torrent"},
+    {Resource::kObject, "PUT", "encryption renameObject"},
+    {Resource::kObject, "POST", "restore select"},
+};
+
+std::vector<Operation> AllOperations() {
+  std::vector<Operation> operations = BuiltOperations();
+  for (Operation& operation : operations) {
+    Parameters& parameters = operation.parameters;
+    parameters.push_back(&param::kExpectedOwner);
+    if (operation.resource == Resource::kObject) parameters.push_back(&param::kVersionId);
+    if (operation.method != "GET" && operation.method != "HEAD")
+      parameters = parameters + BodyParameters();
+    // S3 ignores it without a body, and some SDKs send the whole file's when they start an upload.
+    if (operation.body == Operation::Body::kNone) std::erase(parameters, &param::kContentMd5);
+  }
+  for (const Unbuilt& group : kUnbuilt) {
+    for (const absl::string_view method : absl::StrSplit(group.methods, ' ')) {
+      for (const absl::string_view subresource : absl::StrSplit(group.subresources, ' ')) {
+        operations.push_back({subresource, method, group.resource, subresource,
+                              method == "GET" ? "s3:Get*" : "s3:*"});
+      }
+    }
+  }
+  return operations;
+}
+
+bool IsSubresource(absl::string_view name) {
+  return !name.empty() && absl::c_any_of(Operations(), [&](const Operation& operation) {
+    return operation.subresource == name;
+  });
+}
+
+bool AsksForVariant(const Request& request, const Query& query, Operation::Variant variant) {
+  if (variant == Operation::Variant::kListV2) return query.Get(param::kListType.name) == "2";
+  return request.Find(param::kCopySource.name).has_value() ||
+         absl::c_any_of(query.parameters(), [](const QueryParameter& parameter) {
+           return absl::EqualsIgnoreCase(parameter.name, param::kCopySource.name);
+         });
+}
+
+}  // namespace
+
+absl::Span<const Operation> Operations() {
+  static const auto* const kOperations = new std::vector<Operation>(AllOperations());
+  return *kOperations;
+}
+
+const Parameters& BodyParameters() {
+  static const auto* const kParameters =
+      new Parameters{&param::kContentMd5, &param::kContentSha256, &param::kDecodedLength,
+                     &param::kTrailer,    &param::kChecksums,     &param::kSdkChecksumAlgorithm};
+  return *kParameters;
+}
+
+absl::StatusOr<const Operation*> Route(const Request& request, const ObjectName& name,
+                                       const Query& query) {
+  absl::string_view subresource;
+  for (const QueryParameter& parameter : query.parameters()) {
+    if (parameter.name == subresource || !IsSubresource(parameter.name)) continue;
+    if (!subresource.empty()) {
+      return MakeError(kMethodNotAllowed, absl::StrCat("no operation has both ?", subresource,
+                                                       " and ?", parameter.name));
+    }
+    subresource = parameter.name;
+  }
+  const Resource resource = !name.key.empty()      ? Resource::kObject
+                            : !name.bucket.empty() ? Resource::kBucket
+                                                   : Resource::kService;
+  const Operation* plain = nullptr;
+  for (const Operation& operation : Operations()) {
+    if (operation.resource != resource || operation.subresource != subresource ||
+        operation.method != request.method) {
+      continue;
+    }
+    if (operation.variant == Operation::Variant::kPlain) {
+      plain = &operation;
+    } else if (AsksForVariant(request, query, operation.variant)) {
+      return &operation;
+    }
+  }
+  if (plain != nullptr) return plain;
+  return MakeError(kMethodNotAllowed,
+                   absl::StrCat(request.method, " is not allowed on this resource",
+                                subresource.empty() ? "" : " with ?", subresource));
+}
+
+}  // namespace ballast::s3

@@ -1,0 +1,237 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/router.h"
+
+#include <string>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/byte_units.h"
+#include "common/base/log.h"
+#include "common/base/printable.h"
+#include "common/base/status_macros.h"
+#include "common/env/clock.h"
+#include "common/types/key.h"
+#include "common/types/limits.h"
+#include "gateway/s3/api/object_writes.h"
+#include "gateway/s3/body/form_upload.h"
+#include "gateway/s3/body/payload.h"
+#include "gateway/s3/model/cors.h"
+#include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/model/xml.h"
+
+namespace ballast::s3 {
+namespace {
+
+constexpr size_t kDiscardedBytesMax = KiB(64);
+
+void SendError(const Request& request, const absl::Status& status, const std::string& request_id,
+               Response& response) {
+  const absl::Status shown = ToS3(status);
+  const S3Error error = ErrorOf(shown);
+  // Without the query, which may hold a signature.
+  const absl::string_view path = SplitTarget(request.target).path;
+  // A client that goes away is not a failure of the store.
+  if (error.http_status >= 500 && !response.failed()) {
+    LogWarning("s3.failed", {{"method", request.method},
+                             {"target", path.substr(0, 200)},
+                             {"request_id", request_id},
+                             {"error", status.ToString()}});
+  }
+  if (response.begun()) return;
+  if (error.http_status == kNotModified.http_status)
+    return response.Send(error.http_status).IgnoreError();
+  if (error.http_status == kServiceUnavailable.http_status) response.AddHeader("Retry-After", "1");
+  pugi::xml_document document;
+  const pugi::xml_node root = document.append_child("Error");
+  AddText(root, "Code", error.name);
+  AddText(root, "Message", PrintableText(shown.message()));
+  for (const auto& [name, text] : ElementsOf(shown))
+    AddText(root, name.c_str(), PrintableText(text));
+  AddText(root, "Resource", PrintableText(path));
+  AddText(root, "RequestId", request_id);
+  response.AddHeader("Content-Type", "application/xml");
+  response.Send(error.http_status, ToText(document)).IgnoreError();
+}
+
+absl::Status CheckObjectName(const ObjectName& name) {
+  if (name.key.empty()) return absl::OkStatus();
+  if (name.bucket.empty()) return MakeError(kInvalidBucketName, "the path has no bucket name");
+  if (!IsValidUtf8(name.key) || absl::StrContains(name.key, '\0')) {
+    return MakeError(kInvalidArgument, "a key must be valid UTF-8 without NUL");
+  }
+  // Other clients of the cluster can store somewhat longer keys than S3 does.
+  return name.bucket.size() + 1 + name.key.size() > kKeyBytesMax ? CheckKey(name)
+                                                                 : absl::OkStatus();
+}
+
+// Verifies the body of an operation that takes none.
+absl::Status DiscardBody(const Operation& operation, const Request& request, const Caller& caller) {
+  const bool claims = absl::c_any_of(
+      request.headers, [](const HeaderField& header) { return IsChecksumName(header.name); });
+  if (request.content_length == 0 && !claims) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const auto payload, Payload::Open(request, caller));
+  ASSIGN_OR_RETURN(const std::string body, ReadAll(*payload, kDiscardedBytesMax));
+  if (!body.empty() && operation.variant == Operation::Variant::kCopy) {
+    return MakeError(kInvalidRequest, "a copy must not have a body");
+  }
+  return absl::OkStatus();
+}
+
+std::string OriginOf(const Request& request) {
+  const bool tls = request.over_tls || request.Get("x-forwarded-proto") == "https";
+  return absl::StrCat(tls ? "https://" : "http://", PrintableText(request.Get("host")));
+}
+
+}  // namespace
+
+struct Router::Exchange {
+  const Request& request;
+  Response& response;
+  const absl::Time begun;
+  ObjectName name = {};
+  Query query = {};
+};
+
+Router::Router(const EndpointOptions& options, client::Client& client, Buckets& buckets)
+    : options_(options),
+      client_(client),
+      buckets_(buckets),
+      keys_(client),
+      rights_(keys_),
+      authenticator_(
+          {.allow_v2 = options.allow_v2, .domains = options.domains},
+          Authenticator::KeyStore{[this](absl::string_view id) -> absl::StatusOr<std::string> {
+            ASSIGN_OR_RETURN(client::AccessKey key, keys_.Find(id));
+            return std::move(key.secret);
+          }}),
+      health_(client),
+      next_request_id_(absl::ToUnixNanos(RealClock().WallNow())) {}
+
+void Router::Handle(const Request& request, Response& response) {
+  const std::string id =
+      absl::AsciiStrToUpper(absl::StrCat(absl::Hex(next_request_id_++, absl::kZeroPad16)));
+  response.AddHeader("Server", "Ballast");
+  response.AddHeader("x-amz-request-id", id);
+  Exchange exchange{request, response, RealClock().WallNow()};
+  if (const absl::Status status = Dispatch(exchange); !status.ok())
+    SendError(request, status, id, response);
+}
+
+absl::Status Router::Dispatch(Exchange& exchange) {
+  const Request& request = exchange.request;
+  const RawTarget target = SplitTarget(request.target);
+  ASSIGN_OR_RETURN(exchange.name,
+                   ParseObjectName(target.path, request.Get("host"), options_.domains));
+  ASSIGN_OR_RETURN(exchange.query, ParseQuery(target.query));
+  if (const auto check = FindHealthRoute(request, exchange.name, exchange.query)) {
+    return health_.Respond(*check, exchange.query, exchange.response);
+  }
+  const absl::Status cors = AddCorsHeaders(exchange);
+  if (request.method == "OPTIONS") return cors.ok() ? exchange.response.Send(200) : cors;
+  const absl::StatusOr<const Operation*> operation = Route(request, exchange.name, exchange.query);
+  if (operation.ok() && (*operation)->body == Operation::Body::kForm)
+    return ServeForm(exchange, **operation);
+  ASSIGN_OR_RETURN(const Caller caller, authenticator_.Authenticate(request, exchange.begun));
+  RETURN_IF_ERROR(operation.status());
+  RETURN_IF_ERROR(CheckObjectName(exchange.name));
+  return Serve(exchange, **operation, caller);
+}
+
+// The status matters only to a preflight request: browsers enforce CORS on all others.
+absl::Status Router::AddCorsHeaders(Exchange& exchange) {
+  const Request& request = exchange.request;
+  const bool preflight = request.method == "OPTIONS";
+  const absl::string_view origin = request.Get("origin");
+  const absl::string_view method =
+      request.Find("access-control-request-method").value_or(preflight ? "" : request.method);
+  if (origin.empty() || method.empty() || exchange.name.bucket.empty()) {
+    return preflight
+               ? MakeError({"BadRequest", 400},
+                           "OPTIONS requires a bucket, Origin and Access-Control-Request-Method")
+               : absl::OkStatus();
+  }
+  ASSIGN_OR_RETURN(const Bucket bucket, buckets_.Find(exchange.name.bucket));
+  const auto headers =
+      CorsHeaders(bucket.cors, origin, method, request.Get("access-control-request-headers"));
+  for (const auto& [name, value] : headers) exchange.response.AddHeader(name, value);
+  return headers.empty() ? MakeError(kAccessDenied, "no CORS rule allows this request")
+                         : absl::OkStatus();
+}
+
+// Returns the bucket that the operation works in.
+absl::StatusOr<Bucket> Router::Authorize(const Operation& operation, const Caller& caller,
+                                         const std::string& name) {
+  const bool in_bucket =
+      operation.resource != Resource::kService && operation.action != "s3:CreateBucket";
+  if (!caller.anonymous() || !in_bucket)
+    RETURN_IF_ERROR(rights_.CheckAction(caller, operation.action, name));
+  if (!in_bucket) return Bucket{};
+  // Operations on objects are frequent, and the guard of a write makes up for the cache.
+  const bool cached = operation.resource == Resource::kObject;
+  ASSIGN_OR_RETURN(Bucket bucket, cached ? buckets_.Find(name) : buckets_.FindCurrent(name));
+  if (caller.anonymous())
+    RETURN_IF_ERROR(Rights::CheckAnonymous(!Rights::IsPublicAction(operation.action), bucket));
+  return bucket;
+}
+
+absl::Status Router::Serve(Exchange& exchange, const Operation& operation, const Caller& caller) {
+  ASSIGN_OR_RETURN(const Bucket bucket, Authorize(operation, caller, exchange.name.bucket));
+  if (!operation.handler) {
+    return MakeError(kNotImplemented, absl::StrCat(operation.method, " ?", operation.subresource,
+                                                   " is not implemented"));
+  }
+  const bool lists = operation.method == "GET" && operation.resource != Resource::kObject;
+  ASSIGN_OR_RETURN(const Arguments arguments,
+                   Arguments::Parse(operation.parameters, exchange.request, exchange.query,
+                                    operation.subresource, lists));
+  return Invoke(exchange, operation, FormCaller{caller}, bucket, arguments, nullptr);
+}
+
+absl::Status Router::ServeForm(Exchange& exchange, const Operation& operation) {
+  // The headers describe the form as a whole, and its fields describe the object.
+  ASSIGN_OR_RETURN(const Arguments envelope, Arguments::Parse(BodyParameters(), exchange.request,
+                                                              exchange.query, "", /*lists=*/false));
+  const Caller nobody;
+  ASSIGN_OR_RETURN(const auto body, Payload::Open(envelope.AsHeadersOf(exchange.request), nobody));
+  ASSIGN_OR_RETURN(const auto form, FormUpload::Open(exchange.request, *body));
+  ASSIGN_OR_RETURN(
+      const FormCaller caller,
+      authenticator_.AuthenticateForm(form->fields(), exchange.name.bucket, exchange.begun));
+  ASSIGN_OR_RETURN(const Bucket bucket, Authorize(operation, caller.caller, exchange.name.bucket));
+  ASSIGN_OR_RETURN(const Arguments arguments,
+                   Arguments::ParseForm(operation.parameters, form->fields()));
+  return Invoke(exchange, operation, caller, bucket, arguments, form.get());
+}
+
+absl::Status Router::Invoke(Exchange& exchange, const Operation& operation,
+                            const FormCaller& caller, const Bucket& bucket,
+                            const Arguments& arguments, BodyReader* file) {
+  RETURN_IF_ERROR(CheckExpectedOwner(arguments, param::kExpectedOwner));
+  const Request request = arguments.AsHeadersOf(exchange.request);
+  if (operation.body == Operation::Body::kNone && operation.method != "GET" &&
+      operation.method != "HEAD") {
+    RETURN_IF_ERROR(DiscardBody(operation, request, caller.caller));
+  }
+  const std::string origin = OriginOf(exchange.request);
+  Call call{.request = request,
+            .arguments = arguments,
+            .response = exchange.response,
+            .name = exchange.name,
+            .caller = caller.caller,
+            .bucket = bucket,
+            .begun_unix_ms = static_cast<uint64_t>(absl::ToUnixMillis(exchange.begun)),
+            .origin = origin,
+            .client = client_,
+            .buckets = buckets_,
+            .rights = rights_,
+            .options = options_,
+            .file = file,
+            .file_limits = {caller.file_bytes_min, caller.file_bytes_max}};
+  return operation.handler(call);
+}
+
+}  // namespace ballast::s3

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+
+#include "client/access_keys.h"
+#include "client/client.h"
+#include "gateway/s3/api/options.h"
+#include "gateway/s3/api/rights.h"
+#include "gateway/s3/auth/authenticator.h"
+#include "gateway/s3/health.h"
+#include "gateway/s3/model/buckets.h"
+#include "gateway/s3/operations.h"
+
+namespace ballast::s3 {
+
+// Takes each request through the same steps: find its operation, authenticate, authorize, parse the
+// parameters, call the handler, and report any failure as an S3 error.
+//
+// Thread-safe. Everything that it is given outlives it.
+class Router {
+ public:
+  Router(const EndpointOptions& options, client::Client& client, Buckets& buckets);
+
+  void Handle(const Request& request, Response& response);
+
+ private:
+  struct Exchange;
+
+  absl::Status Dispatch(Exchange& exchange);
+  absl::Status AddCorsHeaders(Exchange& exchange);
+  absl::StatusOr<Bucket> Authorize(const Operation& operation, const Caller& caller,
+                                   const std::string& bucket);
+  absl::Status Serve(Exchange& exchange, const Operation& operation, const Caller& caller);
+  absl::Status ServeForm(Exchange& exchange, const Operation& operation);
+  absl::Status Invoke(Exchange& exchange, const Operation& operation, const FormCaller& caller,
+                      const Bucket& bucket, const Arguments& arguments, BodyReader* file);
+
+  const EndpointOptions& options_;
+  client::Client& client_;
+  Buckets& buckets_;
+  client::AccessKeys keys_;
+  Rights rights_;
+  Authenticator authenticator_;
+  HealthChecks health_;
+  std::atomic<uint64_t> next_request_id_;
+};
+
+}  // namespace ballast::s3
