@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the README's tour: every ```sh tour block, in order, in one shell.
+"""Runs docs/tour.md: every ```sh tour block, in order, in one shell.
 
 Only what would touch the machine's own cluster is put aside: ./dev up and down and the address,
 because the test brings a cluster of its own.
@@ -16,13 +16,13 @@ SECONDS_MAX = 900
 
 
 def tour():
-    readme = (TOP / "README.md").read_text()
-    return re.findall(r"^```sh tour\n(.*?)^```$", readme, re.M | re.S)
+    page = (TOP / "docs/tour.md").read_text()
+    return re.findall(r"^```sh tour\n(.*?)^```$", page, re.M | re.S)
 
 
 class TourTest(ClusterCase):
 
-    def test_every_command_of_the_readme_works(self):
+    def test_every_command_of_the_tour_works(self):
         blocks = tour()
         self.assertGreaterEqual(len(blocks), 5)
         lines = []
