@@ -18,7 +18,7 @@ from cluster_case import BINARIES, CALL_SECONDS, TOP
 from local_cluster import free_ports
 
 BALLASTD = BINARIES / "ballastd"
-FILES = {"small": b"stored in the metadata", "README.md": (TOP / "README.md").read_bytes(),
+FILES = {"small": b"stored in the metadata", "LICENSE": (TOP / "LICENSE").read_bytes(),
          "large": os.urandom(5_000_000)}
 
 
