@@ -81,6 +81,10 @@ absl::StatusOr<client::MetadataPairs> DigestsOfCopy(Call& call, const v1::Object
   const bool whole = length == object.size_bytes();
   client::MetadataPairs known;
   if (whole && ChecksumTypeOf(object) == kFullObject) known = ChecksumsOf(object);
+  if (!kind.has_value() && whole && length <= kHashedCopyBytesMax &&
+      ChecksumTypeOf(object) == kComposite) {
+    kind = ChecksumKindOfHeader(ChecksumsOf(object).front().first);
+  }
   if (kind.has_value()) {
     std::erase_if(known,
                   [&](const auto& entry) { return entry.first != HeaderOfChecksumKind(*kind); });

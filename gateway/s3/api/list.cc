@@ -4,9 +4,11 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "common/base/status_macros.h"
 #include "common/types/key.h"
 #include "common/types/limits.h"
@@ -67,6 +69,16 @@ class Listing {
   const bool encodes_;
 };
 
+void AddChecksumKinds(pugi::xml_node node, const v1::ObjectInfo& object) {
+  const absl::string_view type = ChecksumTypeOf(object);
+  if (type.empty()) return;
+  for (const auto& [name, value] : ChecksumsOf(object)) {
+    AddText(node, "ChecksumAlgorithm",
+            absl::AsciiStrToUpper(absl::StripPrefix(name, kChecksumPrefix)));
+  }
+  AddText(node, "ChecksumType", type);
+}
+
 // One page of objects and its response.
 class ObjectListing : public Listing {
  public:
@@ -102,6 +114,7 @@ class ObjectListing : public Listing {
       }
       AddText(one, "LastModified", ListedDate(object.modified_unix_ms()));
       AddText(one, "ETag", Quoted(EtagOf(object)));
+      AddChecksumKinds(one, object);
       AddNumber(one, "Size", object.size_bytes());
       if (owners) AddOwner(one);
       AddText(one, "StorageClass", "STANDARD");
@@ -190,7 +203,7 @@ absl::Status ListBuckets(Call& call) {
     }
     const pugi::xml_node one = list.append_child("Bucket");
     AddText(one, "Name", bucket.name);
-    AddText(one, "CreationDate", ListedDate(bucket.created_unix_ms));
+    AddText(one, "CreationDate", XmlDate(bucket.created_unix_ms));
     AddText(one, "BucketRegion", call.options.region);
   }
   return SendXml(call, ToText(document));

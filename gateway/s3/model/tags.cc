@@ -6,6 +6,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
@@ -33,6 +34,7 @@ absl::Status AddTag(const std::string& key, const std::string& value, size_t cou
   if (key.empty() || !IsTagText(key, kTagKeyCharactersMax)) {
     return MakeError(kInvalidTag, "a tag's key must have 1 to 128 printable characters");
   }
+  if (absl::StartsWith(key, "aws:")) return MakeError(kInvalidTag, "the prefix aws: is reserved");
   if (!IsTagText(value, kTagValueCharactersMax)) {
     return MakeError(kInvalidTag, "a tag's value must have at most 256 printable characters");
   }

@@ -3,6 +3,7 @@
 
 import contextlib
 import os
+import re
 import tempfile
 import unittest
 
@@ -10,7 +11,7 @@ from botocore.exceptions import ClientError
 
 from cluster_case import poll_until
 from fixture_store import BUCKET, FIXTURES, READER_KEY, FixtureStore, fixture_addresses
-from make_fixture import content_of
+from make_fixture import UPDATED_KEYS, content_of
 from releases import all_upgraded, directory_format
 
 
@@ -23,6 +24,12 @@ def without_additions(actual, expected):
     return actual
 
 
+def in_whole_seconds(s3):
+    """Earlier releases listed modification times with milliseconds."""
+    for entry in s3["objects"] + [part for upload in s3["uploads"] for part in upload["Parts"]]:
+        entry["LastModified"] = re.sub(r"\.\d+", "", entry["LastModified"])
+
+
 class FixturesTest(unittest.TestCase):
     maxDiff = None
 
@@ -32,6 +39,8 @@ class FixturesTest(unittest.TestCase):
         self.addCleanup(store.stop)
         expected = store.unpack(name)
         expected["pool"]["version"] = int(expected["pool"]["version"])  # fae2140 printed it as a string
+        if "s3" in expected:
+            in_whole_seconds(expected["s3"])
         store.serve()
         self.assertEqual(without_additions(store.describe(), expected), expected)
         poll_until(lambda: all_upgraded(store), 20, "the feature level is not raised")
@@ -46,6 +55,7 @@ class FixturesTest(unittest.TestCase):
         poll_until(lambda: store.ballast("fsck", "--deep", check=False).returncode == 0, 10, "fsck finds problems")
         if store.has_s3():
             self.check_open_upload_and_keys(store, *expected["s3"]["uploads"])
+        return store
 
     def check_open_upload_and_keys(self, store, upload):
         admin = self.enterContext(contextlib.closing(store.s3()))
@@ -68,6 +78,12 @@ class FixturesTest(unittest.TestCase):
 
     def test_format3_ballastd(self):
         self.check("format3-ballastd")
+
+    def test_format3_updates(self):
+        s3 = self.enterContext(contextlib.closing(self.check("format3-updates").s3()))
+        for key in UPDATED_KEYS:
+            grants = s3.get_object_acl(Bucket=BUCKET, Key=key)["Grants"]
+            self.assertEqual([grant["Permission"] for grant in grants], ["FULL_CONTROL"])
 
     def test_every_fixture_has_a_test(self):
         for path in FIXTURES.glob("*.json"):

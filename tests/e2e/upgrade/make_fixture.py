@@ -10,6 +10,7 @@ from fixture_store import (ADMIN_KEY, BUCKET, FIRST_PORT, FIXTURES, HOST, PREFIX
                            fixture_addresses)
 
 SETTINGS = {"default-replicas": 2, "min-replicas": 2, "heartbeat-interval": "2s"}
+UPDATED_KEYS = ("updated before the snapshot", "updated after it")
 
 
 def content_of(name, size):
@@ -83,6 +84,17 @@ class Writer:
             if key != "open":
                 s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": parts})
 
+    def s3_updates(self, key):
+        """Logs UpdateMetadata, RaiseWriteEpoch and the conditions that go with them."""
+        s3 = self.store.s3()
+        s3.create_bucket(Bucket="deleted")
+        s3.delete_bucket(Bucket="deleted")
+        name = {"Bucket": BUCKET, "Key": key}
+        s3.put_object(**name, Body=self.body(key, 9000), ACL="private", ChecksumAlgorithm="SHA256")
+        s3.put_object_tagging(**name, Tagging={"TagSet": [{"Key": "state", "Value": "updated"}]})
+        s3.copy_object(**name, CopySource=name, MetadataDirective="REPLACE", Metadata={"mtime": "12.5"},
+                       CopySourceIfUnmodifiedSince="2100-01-01")
+
 
 def write_programs(store, writer):
     store.start(servers=3, shards=4, settings=SETTINGS)
@@ -100,16 +112,28 @@ def write_groups(store, writer):
     store.serve()
 
 
-def write_ballastd(store, writer):
+def start_ballastd(store, writer):
     store.state["shardctl"] = f"{HOST}:{FIRST_PORT}"
     store.add_endpoint("ballastd", store.path("disk1"), store.path("disk2"), "--cluster-address", store.shardctl)
     writer.before_snapshot()
+
+
+def write_ballastd(store, writer):
+    start_ballastd(store, writer)
     writer.force_master_snapshot()
     writer.s3_records()
 
 
+def write_updates(store, writer):
+    start_ballastd(store, writer)
+    writer.s3_records()
+    writer.s3_updates(UPDATED_KEYS[0])
+    writer.force_master_snapshot()
+    writer.s3_updates(UPDATED_KEYS[1])
+
+
 def main():
-    kinds = {"programs": write_programs, "groups": write_groups, "ballastd": write_ballastd}
+    kinds = {"programs": write_programs, "groups": write_groups, "ballastd": write_ballastd, "updates": write_updates}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("release", help="first part of the fixture's name")
     parser.add_argument("kind", choices=kinds)

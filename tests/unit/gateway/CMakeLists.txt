@@ -16,9 +16,17 @@ ballast_test(gateway_test LABEL unit
   ALONE gateway_test.cc json/message_queue_test.cc
   DEPS gateway_front gateway_options test_support)
 if(BALLAST_GRPC)
-  ballast_test(s3_endpoint_test LABEL unit SOURCES s3/object_facts_test.cc DEPS s3_endpoint)
+  ballast_test(s3_endpoint_test LABEL unit SOURCES s3/object_facts_test.cc s3/operations_test.cc DEPS s3_endpoint)
 endif()
 ballast_test(s3_http_test LABEL unit
-  SOURCES s3/authenticator_test.cc s3/framing_test.cc s3/target_test.cc
+  SOURCES s3/authenticator_test.cc s3/checksum_test.cc s3/framing_test.cc s3/target_test.cc
   ALONE s3/form_upload_test.cc s3/payload_test.cc s3/server_test.cc s3/tls_test.cc
   DEPS s3_http)
+if(BALLAST_GRPC)
+  # Every released include path that has moved still compiles.
+  list(TRANSFORM moved_headers REPLACE "^([^ ]+) .*" "#include \"\\1\"\n" OUTPUT_VARIABLE includes)
+  string(JOIN "" includes ${includes})
+  file(GENERATE OUTPUT moved_headers.cc CONTENT "${includes}")
+  add_library(moved_headers_check OBJECT ${CMAKE_CURRENT_BINARY_DIR}/moved_headers.cc)
+  target_link_libraries(moved_headers_check PRIVATE ballast_flags gateway_backends s3_endpoint_flags)
+endif()

@@ -116,7 +116,7 @@ class ModelShard {
   std::map<uint64_t, ModelDraft> drafts;
   std::vector<ModelDoomed> doomed;
   std::map<uint64_t, ModelSession> sessions;
-  uint64_t mark = 0, generations = 0, draft_ids = 0, session_ids = 0;
+  uint64_t mark = 0, generations = 0, draft_ids = 0, session_ids = 0, write_epoch = 0;
 
  private:
   uint64_t Id(uint64_t sequence) const { return shard << 48 | sequence; }
@@ -149,7 +149,19 @@ class ModelShard {
   }
 
   Outcome Execute(const mlog::Command& c) {
+    if (c.has_write_epoch() && c.write_epoch() < write_epoch)
+      return No(v1::REASON_STALE_WRITE_EPOCH);
     switch (c.op_case()) {
+      case mlog::Command::kRaiseWriteEpoch:
+        write_epoch = std::max(write_epoch, c.raise_write_epoch().epoch());
+        return {};
+      case mlog::Command::kUpdateMetadata: {
+        const auto& op = c.update_metadata();
+        if (!KeyFits(op.key())) return No(v1::REASON_INVALID_ARGUMENT);
+        if (!objects.contains(op.key())) return No(v1::REASON_OBJECT_NOT_FOUND);
+        if (Mismatch(op)) return No(v1::REASON_GENERATION_MISMATCH);
+        return {0, objects[op.key()].generation};
+      }
       case mlog::Command::kOpenSession:
         sessions[Id(++session_ids)].last_used = now_;
         return {0, 0, Id(session_ids)};
@@ -291,6 +303,7 @@ class ModelShard {
 };
 
 void ExpectSameState(const ModelShard& model, const Shard& shard) {
+  ASSERT_EQ(shard.write_epoch(), model.write_epoch);
   ASSERT_EQ(shard.objects().size(), model.objects.size());
   auto expected = model.objects.begin();
   shard.objects().Scan("", "", [&](const ObjectRecord& object) {

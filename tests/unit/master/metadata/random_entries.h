@@ -159,7 +159,18 @@ class RandomEntries {
       AddUploadStep(key, shard, command);
       return command;
     }
-    if (kind < 40) {
+    if (rng_.OneIn(20)) command.set_write_epoch(rng_.Below(8));
+    if (rng_.OneIn(200)) {
+      command.clear_request();
+      command.mutable_raise_write_epoch()->set_epoch(rng_.Below(8));
+    } else if (rng_.OneIn(25)) {
+      auto& op = *command.mutable_update_metadata();
+      op.set_key(key);
+      if (rng_.OneIn(3)) op.set_if_generation_match(GenerationOf(key));
+      if (rng_.OneIn(2)) op.add_remove_prefixes("n");
+      if (rng_.OneIn(2)) op.add_metadata()->set_name("m");
+      if (rng_.OneIn(2)) op.set_modified_unix_ms(rng_.Below(100));
+    } else if (kind < 40) {
       auto& op = *command.mutable_put_inline();
       op.set_key(key);
       op.set_value(std::string(rng_.Below(20), 'v'));

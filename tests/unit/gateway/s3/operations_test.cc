@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/operations.h"
+
+#include <set>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "gateway/s3/model/lifecycle_rules.h"
+#include "gateway/s3/model/object_facts.h"
+#include "gtest/gtest.h"
+
+namespace ballast::s3 {
+namespace {
+
+// The operation's name and the headers that its handler sees, or the error's code.
+std::string Understand(absl::string_view method, absl::string_view target,
+                       const std::vector<HeaderField>& headers = {}) {
+  Request request;
+  request.method = method;
+  request.headers = headers;
+  const Query query = *ParseQuery(SplitTarget(target).query);
+  const auto operation = Route(request, *ParseObjectName(SplitTarget(target).path, "", {}), query);
+  if (!operation.ok()) return ErrorOf(operation.status()).name;
+  const auto arguments = Arguments::Parse((*operation)->parameters, request, query,
+                                          (*operation)->subresource, /*lists=*/false);
+  if (!arguments.ok()) return ErrorOf(arguments.status()).name;
+  std::string result((*operation)->name);
+  for (const HeaderField& header : arguments->AsHeadersOf(request).headers) {
+    absl::StrAppend(&result, " ", header.name, "=", header.value);
+  }
+  return result;
+}
+
+TEST(OperationsTest, NoRequestMatchesTwoRows) {
+  std::set<std::string> routes;
+  for (const Operation& row : Operations()) {
+    const std::string route =
+        absl::StrCat(row.method, " ", row.resource, " ?", row.subresource, " ", row.variant);
+    EXPECT_TRUE(routes.insert(route).second) << route;
+  }
+}
+
+TEST(OperationsTest, ExactlyTheSafeMethodsNeedOnlyReadRights) {
+  for (const Operation& row : Operations()) {
+    const bool reads =
+        absl::StartsWith(row.action, "s3:Get") || absl::StartsWith(row.action, "s3:List");
+    EXPECT_EQ(reads, row.method == "GET" || row.method == "HEAD") << row.name;
+  }
+}
+
+TEST(OperationsTest, ASubresourceNeverFallsThroughToTheObject) {
+  EXPECT_EQ(Understand("DELETE", "/b/k?x-id=DeleteObject"), "DeleteObject");
+  EXPECT_EQ(Understand("DELETE", "/b/k?uploads"), "MethodNotAllowed");
+  EXPECT_EQ(Understand("DELETE", "/b/k?tagging&uploadId=1"), "MethodNotAllowed");
+  EXPECT_EQ(Understand("DELETE", "/b/k?future"), "NotImplemented");
+  EXPECT_EQ(Understand("PUT", "/b/k?partNumber=2"), "InvalidRequest");
+  EXPECT_EQ(Understand("GET", "/b/k?v=12"), "GetObject");
+}
+
+TEST(OperationsTest, AHandlerSeesItsOwnParametersFromAnyPlace) {
+  EXPECT_EQ(Understand("PUT", "/b/k?X-Amz-Meta-A=1", {{"x-amz-mfa", "1"}, {"accept", "*"}}),
+            "PutObject x-amz-meta-a=1");
+  EXPECT_EQ(Understand("PUT", "/b/k?x-amz-copy-source=b/j&x-amz-metadata-directive=replace"),
+            "CopyObject x-amz-copy-source=b/j x-amz-metadata-directive=REPLACE");
+  EXPECT_EQ(Understand("PUT", "/b/k?x-amz-meta-a=1", {{"x-amz-meta-a", "2"}}), "InvalidArgument");
+  EXPECT_EQ(Understand("PUT", "/b/k?tagging", {{"if-match", "x"}}), "NotImplemented");
+  EXPECT_EQ(Understand("PUT", "/b/k", {{"x-amz-future", "1"}}), "NotImplemented");
+}
+
+TEST(LifecycleExpiryTest, AnAgeRoundsUpToMidnightAndTheEarliestRuleWins) {
+  const std::vector<LifecycleRule> rules = {
+      {.prefix = "", .object_age = absl::Hours(72), .id = "all"},
+      {.prefix = "tmp/",
+       .object_age = absl::Hours(24),
+       .upload_age = absl::Hours(48),
+       .id = "tmp"}};
+  const auto text = [](const Expiry& expiry) {
+    return absl::StrCat(XmlDate(absl::ToUnixMillis(expiry.time)), " ", expiry.rule_id);
+  };
+  EXPECT_EQ(text(ObjectExpiry(rules, "a", 1)), "1970-01-05T00:00:00.000Z all");
+  EXPECT_EQ(text(ObjectExpiry(rules, "tmp/a", 86'399'999)), "1970-01-03T00:00:00.000Z tmp");
+  EXPECT_EQ(text(UploadExpiry(rules, "tmp/a", 1)), "1970-01-04T00:00:00.000Z tmp");
+  EXPECT_EQ(UploadExpiry(rules, "a", 1).time, absl::InfiniteFuture());
+}
+
+}  // namespace
+}  // namespace ballast::s3
