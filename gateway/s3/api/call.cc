@@ -17,8 +17,17 @@
 
 namespace ballast::s3 {
 
+absl::StatusOr<std::optional<ChecksumKind>> RequestedChecksum(const Call& call) {
+  absl::string_view algorithm = call.arguments.Text(param::kChecksumAlgorithm);
+  if (algorithm.empty()) algorithm = call.arguments.Text(param::kSdkChecksumAlgorithm);
+  const std::optional<ChecksumKind> kind = ChecksumKindOfAlgorithm(algorithm);
+  if (kind.has_value() || algorithm.empty()) return kind;
+  return MakeError(kInvalidRequest, absl::StrCat("unknown checksum algorithm '", algorithm, "'"));
+}
+
 absl::StatusOr<std::string> ReadXml(Call& call, pugi::xml_document& document, const char* root,
                                     bool optional) {
+  RETURN_IF_ERROR(RequestedChecksum(call).status());
   ASSIGN_OR_RETURN(const auto payload, Payload::Open(call.request, call.caller));
   ASSIGN_OR_RETURN(const std::string text, ReadAll(*payload, kXmlBytesMax));
   if (optional && absl::StripAsciiWhitespace(text).empty()) return "";

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <pugixml.hpp>
 #include <string>
 
@@ -11,6 +12,7 @@
 #include "gateway/s3/api/rights.h"
 #include "gateway/s3/api/streams.h"
 #include "gateway/s3/auth/authenticator.h"
+#include "gateway/s3/body/checksum.h"
 #include "gateway/s3/http/request.h"
 #include "gateway/s3/http/response.h"
 #include "gateway/s3/model/buckets.h"
@@ -38,6 +40,9 @@ struct Call {
 
   std::string key() const { return name.bucket + "/" + name.key; }  // the object's in the cluster
 };
+
+// The algorithm that the request names, if any. InvalidRequest.
+absl::StatusOr<std::optional<ChecksumKind>> RequestedChecksum(const Call& call);
 
 // Reads and verifies a body that is an XML document with this root. Returns its text in normal form.
 // With `optional`, an empty body leaves `document` empty. MalformedXML.

@@ -171,7 +171,9 @@ absl::StatusOr<v1::ObjectInfo> CopyToOtherKey(Call& call, const std::string& sou
   client::AddMetadata(put.metadata, copy);
   v1::ObjectInfo inherited;
   for (const v1::UserMetadata& entry : object.metadata()) {
-    if (!IsInternalName(entry.name())) *inherited.add_metadata() = entry;
+    // Renaming a private object must not publish it.
+    if (!IsInternalName(entry.name()) || entry.name() == kAclName)
+      *inherited.add_metadata() = entry;
   }
   absl::c_move(UpdatedMetadata(inherited, changes), std::back_inserter(put.metadata));
   ASSIGN_OR_RETURN(const auto source, call.client.OpenSource(object));

@@ -87,14 +87,6 @@ absl::StatusOr<absl::string_view> StoredAcl(Call& call, Acl acl) {
                    "an object can be public only in a public bucket; set the bucket's ACL");
 }
 
-absl::StatusOr<std::optional<ChecksumKind>> RequestedChecksum(const Call& call) {
-  absl::string_view algorithm = call.arguments.Text(param::kChecksumAlgorithm);
-  if (algorithm.empty()) algorithm = call.arguments.Text(param::kSdkChecksumAlgorithm);
-  const std::optional<ChecksumKind> kind = ChecksumKindOfAlgorithm(algorithm);
-  if (kind.has_value() || algorithm.empty()) return kind;
-  return MakeError(kInvalidRequest, absl::StrCat("unknown checksum algorithm '", algorithm, "'"));
-}
-
 absl::StatusOr<Content> Content::Open(Call& call, std::optional<ChecksumKind> also) {
   Content content;
   ASSIGN_OR_RETURN(content.payload_, call.file != nullptr

@@ -29,9 +29,6 @@ absl::StatusOr<client::MetadataPairs> NewObjectMetadata(Call& call);
 // object in a private bucket.
 absl::StatusOr<absl::string_view> StoredAcl(Call& call, Acl acl);
 
-// The algorithm that the request names, if any. InvalidRequest.
-absl::StatusOr<std::optional<ChecksumKind>> RequestedChecksum(const Call& call);
-
 // The bytes of a new object or part, which computes their MD5 and the checksums to store.
 class Content {
  public:

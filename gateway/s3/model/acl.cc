@@ -30,6 +30,9 @@ constexpr GrantHeader kGrantHeaders[] = {
     {"x-amz-grant-full-control", "FULL_CONTROL"},
 };
 
+constexpr std::pair<const char*, const char*> kGranteeTypes[] = {
+    {"ID", "CanonicalUser"}, {"URI", "Group"}, {"EmailAddress", "AmazonCustomerByEmail"}};
+
 absl::Status UnsupportedGrant() {
   return MakeError(
       kNotImplemented,
@@ -95,9 +98,14 @@ absl::StatusOr<Acl> ParseAclDocument(pugi::xml_node root) {
     RETURN_IF_ERROR(CheckChildren(grantee, {"ID", "URI", "EmailAddress", "DisplayName"}));
     const std::string permission = TextOf(grant, "Permission");
     bool named = false;
-    for (const char* type : {"ID", "URI", "EmailAddress"}) {
-      if (const std::string name = TextOf(grantee, type); !name.empty()) {
-        RETURN_IF_ERROR(AddGrant(type, name, permission, acl));
+    const absl::string_view given_type = grantee.attribute("xsi:type").value();
+    for (const auto& [element, type] : kGranteeTypes) {
+      if (const std::string name = TextOf(grantee, element); !name.empty()) {
+        if (!given_type.empty() && given_type != type) {
+          return MakeError(kMalformedXml,
+                           absl::StrCat("a Grantee with ", element, " has the type ", type));
+        }
+        RETURN_IF_ERROR(AddGrant(element, name, permission, acl));
         named = true;
       }
     }

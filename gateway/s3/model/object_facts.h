@@ -50,7 +50,7 @@ absl::string_view MetadataOf(const Facts& facts, absl::string_view name) {
   return "";
 }
 
-// Whether the endpoint keeps this entry for itself: it is not sent as it is, and not copied.
+// Whether the endpoint keeps this entry for itself, and does not send it as a header.
 bool IsInternalName(absl::string_view name);
 // Whether this is the name of a checksum's value, such as "x-amz-checksum-crc32".
 bool IsChecksumName(absl::string_view name);
