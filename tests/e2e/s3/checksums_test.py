@@ -1,0 +1,466 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Every checksum that a client sends is verified, stored and returned, and ETags are MD5s."""
+
+import functools
+import hashlib
+import hmac
+import os
+import random
+import re
+import shutil
+import subprocess
+import unittest
+import zlib
+
+import crc32c
+import xxhash
+
+from cluster_case import CALL_SECONDS
+from request_case import RequestCase, cors, deletion, lifecycle, md5_etag, parse, tagging, texts, to_base64
+
+
+def crc64_table():
+    table = list(range(256))
+    for _ in range(8):
+        table = [value >> 1 ^ (0x9A6C9329AC4BC9B5 if value & 1 else 0) for value in table]
+    return table
+
+
+def crc64nvme(data, table=crc64_table()):
+    value = ones = (1 << 64) - 1
+    for byte in data:
+        value = table[(value ^ byte) & 0xFF] ^ value >> 8
+    return (value ^ ones).to_bytes(8, "big")
+
+
+DIGESTS = {
+    "CRC32": lambda data: zlib.crc32(data).to_bytes(4, "big"),
+    "CRC32C": lambda data: crc32c.crc32c(data).to_bytes(4, "big"),
+    "CRC64NVME": crc64nvme,
+    **{name: lambda data, name=name: hashlib.new(name, data).digest() for name in ("SHA1", "SHA256", "SHA512", "MD5")},
+    "XXHASH64": xxhash.xxh64_digest, "XXHASH3": xxhash.xxh3_64_digest, "XXHASH128": xxhash.xxh3_128_digest,
+}
+FULL_OBJECT = ["CRC32", "CRC32C", "CRC64NVME"]
+COMPOSITE = [name for name in DIGESTS if name != "CRC64NVME"]
+MULTIPART = [(name, "FULL_OBJECT") for name in FULL_OBJECT] + [(name, "COMPOSITE") for name in COMPOSITE]
+ENABLED = {"x-amz-checksum-mode": "ENABLED"}
+
+DATA = random.Random(1).randbytes(70_001)  # Too large to be stored in the metadata.
+PARTS = [DATA[:66_000], DATA[66_000:69_000], DATA[69_000:]]
+LARGE = random.Random(2).randbytes((9 << 20) + 1)  # Several chunks.
+
+
+def header(algorithm):
+    return f"x-amz-checksum-{algorithm.lower()}"
+
+
+@functools.cache
+def checksum(algorithm, data):
+    return to_base64(DIGESTS[algorithm](data))
+
+
+def claim(algorithm, data):
+    return {header(algorithm): checksum(algorithm, data)}
+
+
+def element(algorithm, data):
+    return f"<Checksum{algorithm}>{checksum(algorithm, data)}</Checksum{algorithm}>"
+
+
+def object_checksum(algorithm, kind, parts):
+    if kind == "FULL_OBJECT":
+        return checksum(algorithm, b"".join(parts))
+    return checksum(algorithm, b"".join(map(DIGESTS[algorithm], parts))) + f"-{len(parts)}"
+
+
+def multipart_etag(parts):
+    return md5_etag(b"".join(map(DIGESTS["MD5"], parts)))[:-1] + f'-{len(parts)}"'
+
+
+def sha256_hex(data):
+    return hashlib.sha256(data).hexdigest()
+
+
+class ChecksumsTest(RequestCase):
+
+    def put_chunks(self, key, query, data, trailers, signed=False, announced=None):
+        """A PUT in the aws-chunked encoding."""
+        target, headers = self.raw.sign("PUT", self.path(key), query, {
+            "Content-Encoding": "aws-chunked", "x-amz-decoded-content-length": len(data),
+            "x-amz-trailer": announced or ",".join(trailers),
+            "x-amz-content-sha256": f"STREAMING-{'AWS4-HMAC-SHA256' if signed else 'UNSIGNED'}-PAYLOAD-TRAILER"})
+        headers = dict(headers)
+        scope, previous = re.search(r"Credential=[^/]+/([^,]+),.*Signature=(\w+)", headers["Authorization"]).groups()
+        secret = f"AWS4{self.s3['secret_key']}".encode()
+        for word in scope.split("/"):
+            secret = hmac.digest(secret, word.encode(), "sha256")
+
+        def sign(kind, *hashes):
+            nonlocal previous
+            text = "\n".join((f"AWS4-HMAC-SHA256-{kind}", headers["X-Amz-Date"], scope, previous, *hashes))
+            previous = hmac.digest(secret, text.encode(), "sha256").hex()
+            return previous
+
+        body = b""
+        for chunk in [data[at:at + 65_536] for at in range(0, len(data), 65_536)] + [b""]:
+            extension = f";chunk-signature={sign('PAYLOAD', sha256_hex(b''), sha256_hex(chunk))}" if signed else ""
+            body += f"{len(chunk):x}{extension}\r\n".encode() + (chunk + b"\r\n" if chunk else b"")
+        lines = "".join(f"{name}:{value}\n" for name, value in trailers.items())
+        if signed:
+            lines += f"x-amz-trailer-signature:{sign('TRAILER', sha256_hex(lines.encode()))}\n"
+        return self.anonymous.send("PUT", self.path(key), target.partition("?")[2], headers,
+                                   body + (lines + "\n").replace("\n", "\r\n").encode())
+
+    def senders(self):
+        """By name, a function (key, query, data, claims) -> Response for each place where a PUT has checksums."""
+        return {"header": lambda key, query, data, claims: self.send("PUT", key, query, claims, data),
+                "query": lambda key, query, data, claims: self.send("PUT", key, {**query, **claims}, None, data, True),
+                "trailer": self.put_chunks,
+                "signed trailer": lambda *arguments: self.put_chunks(*arguments, signed=True)}
+
+    def object_senders(self):
+        return {**self.senders(), "form": lambda key, _, data, claims: self.form(key, data, claims)}
+
+    def attributes(self, key, names):
+        return parse(self.ok("GET", key, "attributes", {"x-amz-object-attributes": names}))
+
+    def assert_checksum(self, key, algorithm, value, kind="FULL_OBJECT"):
+        for method in ("HEAD", "GET"):
+            headers = self.ok(method, key, None, ENABLED).headers
+            self.assertEqual((headers.get_all(header(algorithm)), headers["x-amz-checksum-type"]), ([value], kind))
+        found = self.attributes(key, "Checksum")
+        # Amazon omits the number of parts here.
+        self.assertIn(found.findtext(f"Checksum/Checksum{algorithm}"), (value, value.partition("-")[0]))
+        self.assertEqual(found.findtext("Checksum/ChecksumType"), kind)
+
+    def upload_parts(self, key, algorithm, kind):
+        """Returns the upload, the ETags of PARTS and their checksum elements."""
+        upload = self.begin(key, {"x-amz-checksum-algorithm": algorithm, "x-amz-checksum-type": kind})
+        etags = [self.part(key, upload, number, data, claim(algorithm, data)) for number, data in enumerate(PARTS, 1)]
+        return upload, etags, [element(algorithm, data) for data in PARTS]
+
+    # --- objects -------------------------------------------------------------------------------
+
+    def test_the_reference_crc64_has_the_standard_check_value(self):
+        self.assertEqual(crc64nvme(b"123456789").hex(), "ae8b14860a799888")
+
+    def test_a_wrong_checksum_stores_nothing(self):
+        for way, send in self.object_senders().items():
+            for algorithm in DIGESTS:
+                with self.subTest(way=way, algorithm=algorithm):
+                    self.store("k")
+                    for data in (b"", b"new", DATA):
+                        self.assert_error(send("k", {}, data, claim(algorithm, b"other")), 400, "BadDigest")
+                    self.assert_holds("k", b"old")
+
+    def test_a_right_checksum_is_stored_and_returned(self):
+        for algorithm in DIGESTS:
+            for data in (b"", DATA):
+                value = checksum(algorithm, data)
+                for way, send in self.object_senders().items():
+                    with self.subTest(way=way, algorithm=algorithm, size=len(data)):
+                        response = self.assert_ok(send(way, {}, data, {header(algorithm): value}))
+                        self.assertEqual(response.headers[header(algorithm)], value)
+                        self.assertEqual(response.headers["ETag"], md5_etag(data))
+                        self.assert_checksum(way, algorithm, value)
+
+    def test_checksums_cover_every_chunk_of_a_large_object(self):
+        for algorithm in sorted(DIGESTS.keys() - {"CRC64NVME"}):  # The reference CRC64 is too slow.
+            with self.subTest(algorithm=algorithm):
+                claims = {**claim(algorithm, LARGE), "x-amz-content-sha256": "UNSIGNED-PAYLOAD"}
+                self.assert_error(self.send("PUT", algorithm, None, claims, LARGE[:-1] + b"?"), 400, "BadDigest")
+                self.assert_missing(algorithm)
+                self.store(algorithm, LARGE, claims)
+
+    def test_a_malformed_or_unknown_checksum_is_refused(self):
+        for way, send in self.object_senders().items():
+            for claims in ({header("SHA512"): "not base64"}, {header("XXHASH128"): checksum("XXHASH64", b"new")},
+                           {header("SHA256"): ""}, {header("BLAKE3"): checksum("SHA256", b"new")}):
+                with self.subTest(way=way, claims=claims):
+                    self.assert_rejected(send("k", {}, b"new", claims))
+        self.assert_rejected(self.send("POST", "k", "uploads", {"x-amz-checksum-algorithm": "BLAKE3"}))
+        self.assert_missing("k")
+
+    def test_a_right_claim_does_not_hide_a_wrong_one(self):
+        right, wrong = claim("CRC32", b"new"), claim("SHA512", b"other")
+        for query, headers in ((None, {**right, **wrong}), (wrong, right), (right, wrong),
+                               (None, [*right.items(), *claim("CRC32", b"other").items()]),
+                               (None, {"Content-MD5": checksum("MD5", b"new"), **claim("MD5", b"other")}),
+                               (None, {"Content-MD5": checksum("MD5", b"other"), **claim("MD5", b"new")}),
+                               (None, {"x-amz-content-sha256": sha256_hex(b"other"), **claim("SHA256", b"new")})):
+            with self.subTest(query=query, headers=headers):
+                self.assert_error(self.send("PUT", "k", query, headers, b"new"), 400)
+        self.assert_missing("k")
+
+    def test_an_announced_checksum_must_arrive(self):
+        for name, response in {
+                "algorithm": self.send("PUT", "k", None, {"x-amz-sdk-checksum-algorithm": "SHA256"}, b"new"),
+                "plain body": self.send("PUT", "k", None, {"x-amz-trailer": header("SHA256")}, b"new"),
+                "trailer": self.put_chunks("k", {}, b"new", {}, announced=header("SHA512")),
+                "other trailer": self.put_chunks("k", {}, b"new", claim("MD5", b"other"), announced=header("SHA512")),
+        }.items():
+            with self.subTest(name):
+                self.assert_error(response, 400)
+        self.assert_missing("k")
+
+    def test_a_wrong_content_md5_in_a_form_stores_nothing(self):
+        self.assert_error(self.form("k", DATA, {"Content-MD5": checksum("MD5", b"other")}), 400, "BadDigest")
+        self.assert_missing("k")
+        self.assert_ok(self.form("k", DATA, {"Content-MD5": checksum("MD5", DATA), **claim("SHA256", DATA),
+                                             "x-amz-checksum-algorithm": "SHA256"}))
+
+    def test_a_presigned_url_may_carry_the_checksum_of_an_empty_body(self):
+        """The AWS SDK for JavaScript adds it to every URL that it signs before the body is known."""
+        placeholder = {**claim("CRC32", b""), "x-amz-sdk-checksum-algorithm": "CRC32"}
+        self.ok("PUT", "k", placeholder, None, DATA, presigned=True)
+        self.assertIn(self.ok("HEAD", "k", None, ENABLED).headers[header("CRC32")], (None, checksum("CRC32", DATA)))
+        upload = self.begin("k")
+        part = self.ok("PUT", "k", {**upload, "partNumber": 1, **placeholder}, None, b"new", presigned=True)
+        self.assert_ok(self.complete("k", upload, [part.headers["ETag"]]))
+        self.assert_error(self.send("PUT", "k", None, placeholder, DATA), 400, "BadDigest")
+
+    def test_a_checksum_is_returned_only_on_request_and_for_the_bytes_that_it_covers(self):
+        self.store("k", DATA, claim("SHA256", DATA))
+        self.assertIsNone(self.ok("GET", "k").headers[header("SHA256")])
+        self.assertIsNone(self.ok("GET", "k", None, {**ENABLED, "Range": "bytes=0-9"}).headers[header("SHA256")])
+        self.assertEqual(self.ok("GET", "k", ENABLED, presigned=True).headers[header("SHA256")],
+                         checksum("SHA256", DATA))
+
+    def test_a_list_names_the_algorithm(self):
+        self.store("k", DATA, claim("SHA256", DATA))
+        listed = parse(self.ok("GET", None, {"list-type": 2})).find("Contents")
+        self.assertEqual((texts(listed, "ChecksumAlgorithm"), listed.findtext("ChecksumType")),
+                         (["SHA256"], "FULL_OBJECT"))
+
+    def test_a_document_with_a_wrong_checksum_is_not_applied(self):
+        self.store("k")
+        documents = [
+            ("PUT", "k", "tagging", tagging(("a", "1"))), ("PUT", None, "tagging", tagging(("a", "1"))),
+            ("PUT", None, "cors", cors("<AllowedOrigin>*</AllowedOrigin><AllowedMethod>GET</AllowedMethod>")),
+            ("PUT", None, "lifecycle", lifecycle("<Status>Enabled</Status><Prefix>x</Prefix>"
+                                                 "<Expiration><Days>1</Days></Expiration>")),
+            ("PUT", None, "acl", self.ok("GET", None, "acl").body.decode()),
+            ("POST", None, "delete", deletion("<Key>k</Key>"))]
+        names = {"Content-MD5": "MD5", **{header(algorithm): algorithm for algorithm in DIGESTS}}
+        for method, key, query, body in documents:
+            for name, algorithm in names.items():
+                with self.subTest(query=query, key=key, name=name):
+                    self.assert_error(self.send(method, key, query, {name: checksum(algorithm, b"other")}, body), 400)
+        self.assertEqual(self.tags("k"), {})
+        for query in ("tagging", "cors", "lifecycle"):
+            self.assert_error(self.send("GET", None, query), 404)
+        for method, key, query, body in documents:
+            self.ok(method, key, query, claim("XXHASH3", body.encode()), body)
+
+    # --- multipart uploads ---------------------------------------------------------------------
+
+    def test_the_checksum_of_a_part_is_verified_and_listed(self):
+        for algorithm in DIGESTS:
+            right, wrong = claim(algorithm, DATA), claim(algorithm, b"other")
+            for way, send in self.senders().items():
+                with self.subTest(way=way, algorithm=algorithm):
+                    upload = self.begin("k", {"x-amz-checksum-algorithm": algorithm})
+                    query = {**upload, "partNumber": 1}
+                    response = self.assert_ok(send("k", query, DATA, right))
+                    self.assertEqual(response.headers[header(algorithm)], right[header(algorithm)])
+                    self.assert_error(send("k", query, b"new", wrong), 400, "BadDigest")
+                    listed = parse(self.ok("GET", "k", upload))
+                    self.assertEqual(texts(listed, f"Part/Checksum{algorithm}"), list(right.values()))
+                    self.assertEqual(listed.findtext("ChecksumAlgorithm"), algorithm)
+
+    def test_a_completed_upload_has_the_checksum_of_its_type(self):
+        for algorithm, kind in MULTIPART:
+            value = object_checksum(algorithm, kind, PARTS)
+            for claims in ({}, {header(algorithm): value, "x-amz-checksum-type": kind}):
+                with self.subTest(algorithm=algorithm, kind=kind, claims=claims):
+                    upload, etags, elements = self.upload_parts("k", algorithm, kind)
+                    result = parse(self.assert_ok(self.complete("k", upload, etags, claims, elements)))
+                    self.assertEqual((result.findtext(f"Checksum{algorithm}"), result.findtext("ChecksumType")),
+                                     (value, kind))
+                    self.assert_checksum("k", algorithm, value, kind)
+                    repeated = parse(self.assert_ok(self.complete("k", upload, etags, claims, elements)))
+                    self.assertEqual(repeated.findtext(f"Checksum{algorithm}"), value)
+
+    def test_a_wrong_claim_does_not_complete_an_upload(self):
+        for algorithm, kind in MULTIPART:
+            with self.subTest(algorithm=algorithm, kind=kind):
+                key = algorithm + kind
+                upload, etags, elements = self.upload_parts(key, algorithm, kind)
+                wrong = {header(algorithm): object_checksum(algorithm, kind, PARTS[::-1])}
+                self.assert_error(self.complete(key, upload, etags, wrong, elements), 400, "BadDigest")
+                self.assert_error(self.complete(key, {**upload, **wrong}, etags, {}, elements), 400, "BadDigest")
+                self.assert_error(self.complete(key, upload, etags, {}, elements[::-1]), 400, "InvalidPart")
+                other_kind = {"x-amz-checksum-type": "COMPOSITE" if kind == "FULL_OBJECT" else "FULL_OBJECT"}
+                self.assert_error(self.complete(key, upload, etags, other_kind, elements), 400)
+                other = claim("SHA1" if algorithm != "SHA1" else "SHA256", b"other")
+                self.assert_error(self.complete(key, upload, etags, other, elements), 400)
+                self.assert_missing(key)
+                self.assert_ok(self.complete(key, upload, etags, {}, elements))
+
+    def test_a_wrong_claim_does_not_complete_an_upload_without_an_algorithm(self):
+        for algorithm in DIGESTS:
+            with self.subTest(algorithm=algorithm):
+                upload = self.begin(algorithm)
+                etags = [self.part(algorithm, upload, 1, b"new")]
+                self.assert_error(self.complete(algorithm, upload, etags, claim(algorithm, b"other")), 400)
+                self.assert_error(self.complete(algorithm, upload, etags, {}, [element(algorithm, b"other")]), 400)
+                self.assert_missing(algorithm)
+
+    def test_parts_may_have_checksums_in_an_upload_without_an_algorithm(self):
+        """Current SDKs send a CRC32 with every part by default."""
+        for elements in (None, [element("CRC32", data) for data in PARTS]):
+            upload = self.begin("k")
+            etags = [self.part("k", upload, number, data, claim("CRC32", data)) for number, data in enumerate(PARTS, 1)]
+            self.assert_ok(self.complete("k", upload, etags, {}, elements))
+            self.assert_holds("k", DATA)
+
+    def test_an_upload_reports_its_algorithm_and_default_type(self):
+        for algorithm in DIGESTS:
+            with self.subTest(algorithm=algorithm):
+                wanted = (algorithm, "COMPOSITE" if algorithm in COMPOSITE else "FULL_OBJECT")
+                headers = self.ok("POST", algorithm + "/", "uploads", {"x-amz-checksum-algorithm": algorithm}).headers
+                self.assertEqual((headers["x-amz-checksum-algorithm"], headers["x-amz-checksum-type"]), wanted)
+                listed = parse(self.ok("GET", None, {"uploads": None, "prefix": algorithm + "/"})).find("Upload")
+                self.assertEqual((listed.findtext("ChecksumAlgorithm"), listed.findtext("ChecksumType")), wanted)
+
+    def test_an_impossible_checksum_type_is_refused(self):
+        for algorithm, kind in (("SHA256", "FULL_OBJECT"), ("XXHASH64", "FULL_OBJECT"), ("CRC64NVME", "COMPOSITE"),
+                                ("CRC32", "PARTIAL"), (None, "COMPOSITE")):
+            with self.subTest(algorithm=algorithm, kind=kind):
+                headers = {"x-amz-checksum-algorithm": algorithm} if algorithm else {}
+                self.assert_error(self.send("POST", "k", "uploads", {**headers, "x-amz-checksum-type": kind}), 400)
+
+    def test_the_checksums_of_parts_outlive_the_upload(self):
+        upload, etags, elements = self.upload_parts("k", "SHA256", "COMPOSITE")
+        self.assert_ok(self.complete("k", upload, etags, {}, elements))
+        values = [checksum("SHA256", data) for data in PARTS]
+        self.assertEqual(texts(self.attributes("k", "ObjectParts"), "ObjectParts/Part/ChecksumSHA256"), values)
+        self.assertEqual([self.ok("GET", "k", {"partNumber": number}, ENABLED).headers[header("SHA256")]
+                          for number in (1, 2, 3)], values)
+
+    # --- copies --------------------------------------------------------------------------------
+
+    def test_a_copy_computes_the_requested_checksum_and_passes_it_on(self):
+        self.store("source", DATA, claim("CRC32", DATA))
+        for algorithm in DIGESTS:
+            value = checksum(algorithm, DATA)
+            for source, key, headers in (("source", "first", {"x-amz-checksum-algorithm": algorithm}),
+                                         ("first", "second", {}),
+                                         ("second", "second", {"x-amz-metadata-directive": "REPLACE"})):
+                with self.subTest(algorithm=algorithm, source=source):
+                    result = parse(self.assert_ok(self.copy(source, key, headers)))
+                    self.assertEqual(result.findtext(f"Checksum{algorithm}"), value)
+                    self.assert_checksum(key, algorithm, value)
+
+    def test_a_copy_onto_itself_can_add_a_checksum(self):
+        self.store("k", DATA)
+        self.assert_ok(self.copy("k", "k", {"x-amz-checksum-algorithm": "SHA256",
+                                            "x-amz-metadata-directive": "REPLACE"}))
+        self.assert_checksum("k", "SHA256", checksum("SHA256", DATA))
+
+    def test_a_copy_of_a_multipart_object_has_no_composite_values(self):
+        upload, etags, elements = self.upload_parts("source", "SHA256", "COMPOSITE")
+        self.assert_ok(self.complete("source", upload, etags, {}, elements))
+        self.assertEqual(parse(self.assert_ok(self.copy("source", "k"))).findtext("ETag"), md5_etag(DATA))
+        self.assert_checksum("k", "SHA256", checksum("SHA256", DATA))
+
+    def test_a_copy_does_not_accept_a_wrong_checksum(self):
+        self.store("source", DATA)
+        part = {**self.begin("k"), "partNumber": 1}
+        for algorithm in DIGESTS:
+            for query in (None, part):
+                with self.subTest(algorithm=algorithm, query=query):
+                    self.assert_rejected(self.copy("source", "k", claim(algorithm, b"other"), query))
+        self.assert_rejected(self.copy("source", "k", {"x-amz-checksum-algorithm": "BLAKE3"}))
+        self.assert_missing("k")
+
+    def test_copied_parts_have_the_checksum_of_their_upload(self):
+        self.store("source", DATA)
+        parts = [DATA, DATA[5:100]]
+        for algorithm, kind in MULTIPART:
+            with self.subTest(algorithm=algorithm, kind=kind):
+                upload = self.begin("k", {"x-amz-checksum-algorithm": algorithm, "x-amz-checksum-type": kind})
+                results = [parse(self.assert_ok(self.copy("source", "k", headers, {**upload, "partNumber": number})))
+                           for number, headers in ((1, {}), (2, {"x-amz-copy-source-range": "bytes=5-99"}))]
+                self.assertEqual([one.findtext(f"Checksum{algorithm}") for one in results],
+                                 [checksum(algorithm, data) for data in parts])
+                self.assert_ok(self.complete("k", upload, [one.findtext("ETag") for one in results], {},
+                                             [element(algorithm, data) for data in parts]))
+                self.assert_checksum("k", algorithm, object_checksum(algorithm, kind, parts), kind)
+
+    # --- ETags ---------------------------------------------------------------------------------
+
+    def assert_etag(self, key, etag):
+        self.assertEqual(self.ok("HEAD", key).headers["ETag"], etag)
+        self.assertEqual(parse(self.ok("GET", None, {"prefix": key})).findtext("Contents/ETag"), etag)
+
+    def test_the_etag_of_an_object_is_its_md5(self):
+        unsigned = {"x-amz-content-sha256": "UNSIGNED-PAYLOAD"}
+        for size in (0, 1, 65_536, 65_537, 4 << 20, len(LARGE)):
+            data = LARGE[:size]
+            chunked = (b"%x\r\n%s\r\n" % (size, data) if data else b"") + b"0\r\n\r\n"
+            for way, response in {
+                    "put": self.send("PUT", "put", None, unsigned, data), "form": self.form("form", data),
+                    "chunked": self.send("PUT", "chunked", None, {**unsigned, "Transfer-Encoding": "chunked"}, chunked),
+                    "trailer": self.put_chunks("trailer", {}, data, claim("CRC32", data))}.items():
+                with self.subTest(size=size, way=way):
+                    self.assertEqual(self.assert_ok(response).headers["ETag"], md5_etag(data))
+                    self.assert_etag(way, md5_etag(data))
+
+    def test_the_etag_of_a_copy_is_its_md5_even_if_the_source_has_none(self):
+        self.put(f"{self.bucket}/native", LARGE)
+        self.store("source", LARGE)
+        for source in ("native", "source"):
+            with self.subTest(source=source):
+                self.assertEqual(parse(self.assert_ok(self.copy(source, "k"))).findtext("ETag"), md5_etag(LARGE))
+                self.assert_etag("k", md5_etag(LARGE))
+
+    def test_the_etag_of_an_upload_is_the_md5_of_the_md5s_of_its_parts(self):
+        self.store("source", LARGE)
+        parts = [LARGE[:5 << 20], LARGE, LARGE[7:5_000_000], b"end"]
+        upload = self.begin("k")
+        etags = [self.part("k", upload, 1, parts[0])]
+        for number, headers in ((2, {}), (3, {"x-amz-copy-source-range": "bytes=7-4999999"})):
+            copied = self.assert_ok(self.copy("source", "k", headers, {**upload, "partNumber": number}))
+            etags.append(parse(copied).findtext("ETag"))
+        etags.append(self.part("k", upload, 4, parts[3]))
+        self.assertEqual(etags, list(map(md5_etag, parts)))
+        self.assertEqual(texts(parse(self.ok("GET", "k", upload)), "Part/ETag"), etags)
+        self.part("k", upload, 5, b"not named in the completion")
+        result = parse(self.assert_ok(self.complete("k", upload, etags)))
+        self.assertEqual(result.findtext("ETag"), multipart_etag(parts))
+        self.assert_etag("k", multipart_etag(parts))
+        self.assert_holds("k", b"".join(parts))
+
+    def test_a_part_that_was_sent_twice_completes_with_its_first_etag(self):
+        upload = self.begin("k")
+        first = self.part("k", upload, 1, DATA)
+        self.part("k", upload, 1, DATA)
+        self.assert_ok(self.complete("k", upload, [first]))
+        self.assert_etag("k", multipart_etag([DATA]))
+
+    def test_a_part_that_was_replaced_does_not_complete_with_its_first_etag(self):
+        upload = self.begin("k")
+        first = self.part("k", upload, 1, DATA)
+        self.part("k", upload, 1, DATA[::-1])
+        self.assert_error(self.complete("k", upload, [first]), 400, "InvalidPart")
+
+    @unittest.skipUnless(shutil.which("rclone"), "rclone is not installed")
+    def test_rclone_sync_by_checksum_notices_a_change_of_the_same_size(self):
+        source = self.bucket
+        self.new_bucket()
+        remote = {"TYPE": "s3", "PROVIDER": "Other", "ENDPOINT": self.s3["endpoint_url"],
+                  "ACCESS_KEY_ID": self.s3["access_key"], "SECRET_ACCESS_KEY": self.s3["secret_key"]}
+        environment = {"PATH": os.environ["PATH"], "HOME": str(self.scratch), "AWS_EC2_METADATA_DISABLED": "true",
+                       **{f"RCLONE_CONFIG_{name}_{option}": value
+                          for name in ("OLD", "NEW") for option, value in remote.items()}}
+        for data in (DATA, DATA[::-1]):
+            self.assert_ok(self.raw.send("PUT", f"/{source}/k", body=data))
+            done = subprocess.run(["rclone", "sync", "--checksum", f"old:{source}", f"new:{self.bucket}"],
+                                  env=environment, text=True, capture_output=True, timeout=CALL_SECONDS, check=False)
+            self.assertEqual(done.returncode, 0, done.stderr)
+            self.assert_holds("k", data)
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
