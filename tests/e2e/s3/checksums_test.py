@@ -407,20 +407,46 @@ class ChecksumsTest(RequestCase):
                     self.assertEqual(self.assert_ok(response).headers["ETag"], md5_etag(data))
                     self.assert_etag(way, md5_etag(data))
 
-    def test_the_etag_of_a_copy_is_its_md5_even_if_the_source_has_none(self):
+    def test_the_etag_of_a_copy_is_its_md5_if_it_is_known_or_the_bytes_are_read(self):
         self.put(f"{self.bucket}/native", LARGE)
+        self.put(f"{self.bucket}/short", LARGE[:1 << 20])
         self.store("source", LARGE)
-        for source in ("native", "source"):
+        for source, headers, data in (("source", {}, LARGE), ("short", {}, LARGE[:1 << 20]),
+                                      ("native", {"x-amz-checksum-algorithm": "CRC32"}, LARGE)):
             with self.subTest(source=source):
-                self.assertEqual(parse(self.assert_ok(self.copy(source, "k"))).findtext("ETag"), md5_etag(LARGE))
-                self.assert_etag("k", md5_etag(LARGE))
+                result = parse(self.assert_ok(self.copy(source, "k", headers)))
+                self.assertEqual(result.findtext("ETag"), md5_etag(data))
+                self.assert_etag("k", md5_etag(data))
+
+    def test_any_other_copy_has_a_repeatable_etag_that_is_not_mistaken_for_an_md5(self):
+        """Chunk servers copy the bytes, so the endpoint does not see them."""
+        upload = self.begin("k")
+
+        def copy_part(first):
+            headers = {"x-amz-copy-source-range": f"bytes={first}-{first + (2 << 20) - 1}"}
+            response = self.copy("source", "k", headers, {**upload, "partNumber": 1})
+            return parse(self.assert_ok(response)).findtext("ETag")
+
+        self.store("source", LARGE[::-1])
+        of_other_source = copy_part(7)
+        self.store("source", LARGE)
+        of_other_range, first = copy_part(8), copy_part(7)
+        self.assertEqual(copy_part(7), first)
+        self.assertEqual(len({first, of_other_range, of_other_source}), 3)
+        self.assert_ok(self.complete("k", upload, [first]))
+        self.assert_holds("k", LARGE[7:7 + (2 << 20)])
+        self.put(f"{self.bucket}/native", LARGE)
+        copies = [parse(self.assert_ok(self.copy("native", "k"))).findtext("ETag") for _ in range(2)]
+        self.assert_etag("k", copies[0])
+        for etag in (first, *copies):
+            self.assertRegex(etag, r'^"[0-9a-f]{32}-\d+"$')
 
     def test_the_etag_of_an_upload_is_the_md5_of_the_md5s_of_its_parts(self):
         self.store("source", LARGE)
-        parts = [LARGE[:5 << 20], LARGE, LARGE[7:5_000_000], b"end"]
+        parts = [LARGE[:5 << 20], LARGE, LARGE[7:1_000_000], b"end"]
         upload = self.begin("k")
         etags = [self.part("k", upload, 1, parts[0])]
-        for number, headers in ((2, {}), (3, {"x-amz-copy-source-range": "bytes=7-4999999"})):
+        for number, headers in ((2, {}), (3, {"x-amz-copy-source-range": "bytes=7-999999"})):
             copied = self.assert_ok(self.copy("source", "k", headers, {**upload, "partNumber": number}))
             etags.append(parse(copied).findtext("ETag"))
         etags.append(self.part("k", upload, 4, parts[3]))

@@ -15,7 +15,7 @@ from botocore.auth import SigV4Auth
 
 from cluster_case import CALL_SECONDS, poll_until
 from raw_client import RawClient
-from request_case import PUBLIC, RequestCase, cors, deletion, lifecycle, parse, tagging, texts
+from request_case import RequestCase, cors, deletion, lifecycle, parse, tagging, texts
 
 # Latin-1, an overlong encoding, a surrogate, a code point above U+10FFFF, a truncated sequence, and NUL.
 INVALID_TEXTS = [b"caf\xe9s", b"a\xc0\xafb", b"a\xed\xb0\x80b", b"a\xf4\x90\x80\x80b", b"a\xe2\x82", b"a\0b"]
@@ -137,11 +137,10 @@ class ErrorsTest(RequestCase):
     # --- temporary faults ----------------------------------------------------------------------
 
     def test_without_a_master_every_request_may_be_retried(self):
-        self.new_bucket(PUBLIC)
         self.store("k")
         upload = self.begin("k")
         unused = self.client_with_new_key()
-        cold = RawClient(self.start_endpoint().raw.endpoint_url)  # Anonymous, at an endpoint with empty caches.
+        cold = RawClient(self.start_endpoint().raw.endpoint_url)  # This endpoint has cached no access key.
         requests = {
             "get": lambda: self.send("GET", "k"), "put": lambda: self.send("PUT", "k", body=b"old"),
             "list": lambda: self.send("GET", None), "buckets": lambda: self.raw.send("GET", "/"),
@@ -150,8 +149,8 @@ class ErrorsTest(RequestCase):
             "uncached key": lambda: unused.send("GET", self.path("k")),
             "uncached key, presigned": lambda: unused.send("GET", self.path("k"), presigned=True),
             "uncached key, form": lambda: self.form("form", url=cold.endpoint_url),
-            "uncached bucket, anonymous": lambda: cold.send("GET", self.path("k")),
-            "uncached bucket, preflight": lambda: cold.send("OPTIONS", self.path("k"), None, {
+            "uncached bucket, anonymous": lambda: cold.send("GET", "/uncached/k"),
+            "uncached bucket, preflight": lambda: cold.send("OPTIONS", "/uncached/k", None, {
                 "Origin": "https://a.example", "Access-Control-Request-Method": "GET"})}
         self.cluster.stop_process("master1")
         try:
