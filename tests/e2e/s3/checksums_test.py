@@ -192,9 +192,16 @@ class ChecksumsTest(RequestCase):
                 self.assert_error(self.send("PUT", "k", query, headers, b"new"), 400)
         self.assert_missing("k")
 
-    def test_an_announced_checksum_must_arrive(self):
+    def test_an_algorithm_without_a_value_is_computed(self):
+        """Amazon refuses this request."""
+        for algorithm in DIGESTS:
+            with self.subTest(algorithm=algorithm):
+                response = self.ok("PUT", "k", None, {"x-amz-sdk-checksum-algorithm": algorithm}, DATA)
+                self.assertEqual(response.headers[header(algorithm)], checksum(algorithm, DATA))
+                self.assert_checksum("k", algorithm, checksum(algorithm, DATA))
+
+    def test_an_announced_trailer_must_arrive(self):
         for name, response in {
-                "algorithm": self.send("PUT", "k", None, {"x-amz-sdk-checksum-algorithm": "SHA256"}, b"new"),
                 "plain body": self.send("PUT", "k", None, {"x-amz-trailer": header("SHA256")}, b"new"),
                 "trailer": self.put_chunks("k", {}, b"new", {}, announced=header("SHA512")),
                 "other trailer": self.put_chunks("k", {}, b"new", claim("MD5", b"other"), announced=header("SHA512")),
