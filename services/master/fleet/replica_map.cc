@@ -218,6 +218,13 @@ void ReplicaMap::OnChunkAdded(ChunkHandle handle, ChunkRecord& record) {
   FillSlots(handle, record, [](ServerIndex) { return true; });
 }
 
+void ReplicaMap::OnChunkSealed(ChunkHandle handle, ChunkRecord& record) {
+  OnChunkAdded(handle, record);
+  record.ForEachReplica([&](ServerIndex server, uint8_t flags) {
+    if (flags == ChunkRecord::kLogged) record.SetLiveFlags(server, ChunkRecord::kAwaited);
+  });
+}
+
 void ReplicaMap::OnChunkRemoved(ChunkHandle handle, const ChunkRecord& record) {
   record.ForEachReplica([&](ServerIndex server, uint8_t) { KeepBeside(server, handle, record); });
 }

@@ -125,6 +125,9 @@ class ReplicaMap {
   // --- in step with the log (ChunkObserver)
   // -------------------------------------------------------
   void OnChunkAdded(ChunkHandle handle, ChunkRecord& record);
+  // OnChunkAdded for a chunk that was just written. Its unreported replicas are awaited until their
+  // servers report them, their removal, or a full list.
+  void OnChunkSealed(ChunkHandle handle, ChunkRecord& record);
   void OnChunkRemoved(ChunkHandle handle, const ChunkRecord& record);
   // The shard's records have come, were replaced or are no longer ours: its lists must be sent anew, and
   // are asked for at once.

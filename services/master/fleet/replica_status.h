@@ -20,7 +20,8 @@ struct ReplicaStatus {
   bool logged = false;    // the log names it as a location
   bool trimmed = false;   // the log has a trim of it
   bool counts = false;    // reported sound in this term, by a server that is not dead
-  bool expected = false;  // would count, but its server has not reported it yet: just written
+  bool expected = false;  // would count, but its server has not reported it
+  bool missing = false;   // expected, although its server would have reported it (IsMissing)
   bool damaged = false;   // reported damaged, or with other facts than the log's
   bool verified = false;  // counts, and its server has checked all of it lately
   bool alive = false;     // its server is alive, not only suspect
@@ -48,6 +49,12 @@ struct ReplicaHolder {
   bool trimmed = false;
 };
 
+// Whether a logged replica is absent from its server's full list, or was reported as removed.
+// `list_known`: ReplicaHolder::known.
+inline bool IsMissing(uint8_t flags, bool list_known) {
+  return list_known && flags == ChunkRecord::kLogged;
+}
+
 // The one rule for which replicas count, for repair, rebalancing, trims, status and explanations.
 // `flags`: of the replica's record (ChunkRecord::Flag).
 inline ReplicaStatus JudgeReplica(ServerIndex server, uint8_t flags, const ReplicaHolder& holder) {
@@ -62,6 +69,7 @@ inline ReplicaStatus JudgeReplica(ServerIndex server, uint8_t flags, const Repli
   status.damaged = holder.known && (flags & ChunkRecord::kCorrupt) != 0;
   status.counts = holder.known && (flags & ChunkRecord::kLive) != 0;
   status.expected = status.logged && !status.counts && !status.damaged;
+  status.missing = IsMissing(flags, holder.known);
   status.verified = status.counts && (flags & ChunkRecord::kVerified) != 0;
   status.draining = status.present() && holder.draining;
   status.away = status.present() && holder.away;
@@ -108,6 +116,15 @@ struct ChunkStatus {
     return count;
   }
 };
+
+// The chunk as an operator is to see it: missing replicas are not present. Planners go on expecting
+// them until LocationPlanner has dropped their locations, because a full list can cross a write.
+inline ChunkStatus DiscountMissing(ChunkStatus chunk) {
+  for (ReplicaStatus& replica : chunk.replicas) {
+    if (replica.missing) replica.expected = replica.draining = replica.away = false;
+  }
+  return chunk;
+}
 
 // Judges each replica of `record` by what `holder(ServerIndex)` says (ReplicaHolder).
 template <typename HolderOf>

@@ -171,6 +171,9 @@ std::string MaintenanceReport::StandingOf(const ReplicaStatus& replica) const {
   if (replica.damaged) {
     return "damaged: never served; goes when enough others are verified";
   }
+  if (replica.missing) {
+    return "missing from its server's report: does not count";
+  }
   if (replica.away) {
     return "counts, though its server's process seems to have ended";
   }
@@ -178,7 +181,8 @@ std::string MaintenanceReport::StandingOf(const ReplicaStatus& replica) const {
     return replica.verified ? "counts, verified" : "counts, not verified since its server's start";
   }
   if (replica.expected) {
-    return "just written: its server has not reported it yet";
+    return replica.current ? "just written: its server has not reported it yet"
+                           : "not confirmed: its server's report is not complete yet";
   }
   switch (leader_.fleet.liveness.state(replica.server)) {
     case LivenessState::kDead: {
@@ -275,7 +279,7 @@ absl::StatusOr<v1::ChunkExplanation> MaintenanceReport::ExplainChunk(ChunkHandle
   }
   const std::optional<ChunkStatus> judged = leader_.fleet.FindSettledChunk(handle);
   explanation.set_need(
-      judged.has_value() ? NeedOf(*judged)
+      judged.has_value() ? NeedOf(DiscountMissing(*judged))
                          : "not judged yet: not all servers have reported since this leader began");
   leader_.copies.scheduler.history().ForEach(handle, [&](const CopyHistory::Entry& entry) {
     explanation.add_history(HistoryLine(entry));

@@ -70,6 +70,8 @@ void Fsck::ExamineChunk(const ChunkStatus& chunk, v1::FsckResponse& response) {
     if (replica.damaged) {
       AddFinding(chunk.handle, replica.server, Finding::KIND_CORRUPT,
                  "its bytes do not fit their checksums", response);
+    } else if (replica.missing) {
+      AddFinding(chunk.handle, replica.server, Finding::KIND_MISSING, "its file is gone", response);
     }
   }
 }
@@ -117,9 +119,9 @@ v1::FsckResponse Fsck::Examine(ChunkHandle after, ChunkHandle until) {
         const ShardReports& reports = *leader_.fleet.ReportsOf(shard);
         table.ForEach(*first, last + 1, [&](uint64_t sequence, const ChunkRecord& record) {
           ++examined;
-          ExamineChunk(
-              StatusOfChunk(leader_.fleet.Servers(), reports, ChunkHandle(shard, sequence), record),
-              response);
+          ExamineChunk(DiscountMissing(StatusOfChunk(leader_.fleet.Servers(), reports,
+                                                     ChunkHandle(shard, sequence), record)),
+                       response);
         });
       }
       ExamineStrays(ChunkHandle(shard, begin), ChunkHandle(shard, last), response);

@@ -254,7 +254,7 @@ void Leader::CountReads(ChunkHandle handle, uint64_t reads) {
 }
 
 void Leader::OnChunkAdded(ChunkHandle handle, ChunkRecord& record) {
-  fleet.replicas.OnChunkAdded(handle, record);
+  fleet.replicas.OnChunkSealed(handle, record);
 }
 
 void Leader::OnLocationsChanged(ChunkHandle handle, ChunkRecord& record) {

@@ -52,8 +52,8 @@ void CopyCensus::Count(const Shard& shard, const ShardReports& reports, const Ob
   int copies_min = ChunkRecord::kSlots;
   int devices_min = ChunkRecord::kSlots;
   ForEachInRuns(object.chunks(), 0, object.chunk_count(), [&](uint64_t, uint64_t sequence) {
-    const ChunkStatus chunk =
-        StatusOfChunk(view, reports, ChunkHandle(shard_, sequence), *shard.chunks().Find(sequence));
+    const ChunkStatus chunk = DiscountMissing(StatusOfChunk(
+        view, reports, ChunkHandle(shard_, sequence), *shard.chunks().Find(sequence)));
     int copies = 0;
     absl::InlinedVector<uint64_t, ChunkRecord::kSlots> devices;
     for (const ReplicaStatus& replica : chunk.replicas) {

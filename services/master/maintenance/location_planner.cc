@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "services/master/fleet/read_order.h"
+#include "services/master/fleet/replica_status.h"
 
 namespace ballast::master {
 namespace {
@@ -132,9 +133,9 @@ void LocationPlanner::Count(const ReplicaMap& replicas, const Inputs& inputs, Ch
     if (trims != nullptr && trims->Contains(handle.sequence(), server)) {
       return;
     }
-    const ReadRank rank =
-        RankReplica(inputs.liveness(server), replicas.IsKnown(server, handle.shard()), flags);
-    readable += rank == ReadRank::kNone ? 0 : 1;
+    const bool known = replicas.IsKnown(server, handle.shard());
+    const ReadRank rank = RankReplica(inputs.liveness(server), known, flags);
+    readable += rank == ReadRank::kNone || IsMissing(flags, known) ? 0 : 1;
   });
   counting_.without_live_replica += readable == 0 ? 1 : 0;
   counting_.below_wanted += readable < record.wanted_replicas() ? 1 : 0;

@@ -7,7 +7,7 @@ namespace ballast::master {
 
 void RemovalCheck::Look(const ChunkStatus& chunk, const ObjectRecord& object) {
   const ReplicaStatus* const own = chunk.Find(server_);
-  if (own == nullptr || own->damaged || own->trimmed) {
+  if (own == nullptr || own->damaged || own->trimmed || own->missing) {
     return;
   }
   const int others = chunk.present() - (own->present() ? 1 : 0);
@@ -56,7 +56,8 @@ bool RemovalCheck::Step(const MasterMachine& machine, const ClusterView& view,
       const uint64_t count = std::min<uint64_t>(visits_max, chunks - position_);
       ForEachInRuns(object.chunks(), position_, count, [&](uint64_t, uint64_t sequence) {
         const ChunkRecord* const record = shard->chunks().Find(sequence);
-        Look(StatusOfChunk(view, *known, ChunkHandle(shard_, sequence), *record), object);
+        Look(DiscountMissing(StatusOfChunk(view, *known, ChunkHandle(shard_, sequence), *record)),
+             object);
       });
       position_ += count;
       visits_max -= std::max<uint64_t>(count, 1);

@@ -97,7 +97,7 @@ bool ChunkRecord::AddLogged(ServerIndex server) {
 bool ChunkRecord::DropLogged(ServerIndex server) {
   const int slot = SlotOf(static_cast<uint16_t>(server.value()));
   if (slot < 0 || !(flags_[slot] & kLogged)) return false;
-  flags_[slot] &= kLiveViewMask;
+  flags_[slot] &= kLiveViewMask & ~kAwaited;
   if (flags_[slot] == 0) servers_[slot] = 0;
   return true;
 }

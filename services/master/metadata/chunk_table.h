@@ -35,7 +35,8 @@ using ServerList = absl::InlinedVector<ServerIndex, kReplicasMax>;
 // A replica's flags are of two kinds. kLogged is durable: the replicated log says that the server
 // holds the chunk; at most 5 are logged. All others are *live view*: what this leader has heard,
 // kept only in memory, never part of an image, lost at any restart, and the business of whoever
-// tracks heartbeats. This class gives the flags no meaning but: a slot is in use while any is set.
+// tracks heartbeats. This class gives the flags no meaning but: a slot is in use while any is set,
+// and kAwaited ends with kLogged.
 //
 // Durable parts change only through ChunkTable; the public mutators touch the live view alone.
 class ChunkRecord {
@@ -47,6 +48,7 @@ class ChunkRecord {
     kLive = 1 << 1,      // reported sound by its server, which may be dead by now
     kVerified = 1 << 2,  // its whole-chunk CRC was checked lately
     kCorrupt = 1 << 3,   // reported bad; does not count as a copy
+    kAwaited = 1 << 4,   // sealed after its server's last full list, and not reported since
   };
   static constexpr uint8_t kLiveViewMask = 0xFF & ~kLogged;
 

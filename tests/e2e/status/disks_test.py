@@ -5,7 +5,7 @@ import shutil
 import unittest
 
 from cluster_case import poll_until
-from status_case import SECONDS, StatusCase
+from status_case import BALLASTD, SECONDS, StatusCase
 
 
 class DisksTest(StatusCase):
@@ -20,6 +20,17 @@ class DisksTest(StatusCase):
                               metadata_disks=list(map(str, disks[1:])))
         self.assertRegex(self.ballast("status", "--check", status=1), f"warning +{disks[0]} has failed .* replace it")
         self.ballast("status", "--check", "--json", status=1)
+
+    def test_chunk_files_that_are_gone_do_not_count_at_the_next_start(self):
+        self.store_files(self.serve("d1", "d2"))
+        # Repair waits for two heartbeats before it replaces a copy on the same disk.
+        self.ballast("settings", "--heartbeat-interval", "60s")
+        for disk, summary in (("d1", "2 objects have one copy"), ("d2", "2 objects have no readable copy")):
+            self.stop()
+            self.call("find", f"{disk}/chunkserver/chunks", "-type", "f", "-delete")
+            self.assertRegex(self.start(BALLASTD, "d1", "d2"), f"redundancy +DEGRADED.*{summary}")
+            self.assertIn(summary, self.ballast("status", "--check", status=1))
+            self.assertIn(f"{disk}: missing", self.ballast("explain", "files/large"))
 
     def test_directories_on_one_device_are_not_called_disks(self):
         self.store_files(self.serve("d1", "d2"))

@@ -15,6 +15,10 @@ class CopyCensusTest : public ObjectWorld {
     EXPECT_FALSE(census.Step(machine_, leader().fleet, 1000));
     return census.result();
   }
+  void Report(const Servers& servers) {
+    for (const uint32_t index : servers) server(index).Beat(kShards);
+    sim_.RunFor(absl::Milliseconds(10));
+  }
 };
 
 TEST_F(CopyCensusTest, AnObjectHasTheCopiesOfItsWeakestChunk) {
@@ -48,6 +52,73 @@ TEST_F(CopyCensusTest, DamagedDeadAndFailedCopiesDoNotCount) {
   sim_.RunFor(absl::Seconds(20));
   EXPECT_THAT(Census().objects_by_copies(), ElementsAre(0, 1));
   EXPECT_THAT(Census({ServerIndex(3)}).objects_by_copies(), ElementsAre(1));
+}
+
+TEST_F(CopyCensusTest, ACopyCountsFromItsWriteUntilItIsReportedGone) {
+  const ChunkHandle chunk = FirstChunk(PutObject(2, kDefault, {{1, 2}}));
+  ASSERT_EQ(leader().fleet.FindChunk(chunk)->counting(), 0);
+  EXPECT_THAT(Census().objects_by_copies(), ElementsAre(0, 0, 1));
+  Report({1, 2});
+  server(1).Lose(chunk);
+  Report({1});
+  EXPECT_THAT(Census().objects_by_copies(), ElementsAre(0, 1));
+  EXPECT_EQ(Census().objects_below_wanted(), 1u);
+  EXPECT_EQ(leader().fleet.FindChunk(chunk)->present(), 2) << "planners wait for the location";
+  server(1).Put(chunk);
+  Report({1});
+  EXPECT_THAT(Census().objects_by_copies(), ElementsAre(0, 0, 1));
+}
+
+TEST_F(CopyCensusTest, AReportOfOtherChangesLeavesANewCopyCounted) {
+  const ChunkHandle old = FirstChunk(PutObject(1, kExplicit));
+  const v1::Heartbeat before_the_write = server(1).MakeHeartbeat(kShards);
+  PutObject(1, kExplicit);
+  server(1).Say(before_the_write);
+  sim_.RunFor(absl::Milliseconds(10));
+  ASSERT_EQ(leader().fleet.FindChunk(old)->counting(), 1);
+  EXPECT_THAT(Census().objects_by_copies(), ElementsAre(0, 2));
+}
+
+TEST_F(CopyCensusTest, ACopyThatAFullListLacksDoesNotCount) {
+  const ChunkHandle chunk = FirstChunk(PutObject(2, kDefault, {{1, 2}}));
+  server(1).Lose(chunk);
+  server(1).BeginFullList();
+  Report({1});
+  EXPECT_THAT(Census().objects_by_copies(), ElementsAre(0, 1));
+  server(2).Lose(chunk);
+  LeadAnew();
+  for (const uint32_t index : {1u, 2u, 3u}) server(index).Connect();
+  Report({1, 2, 3});
+  EXPECT_THAT(Census().objects_by_copies(), ElementsAre(1));
+}
+
+TEST_F(CopyCensusTest, FsckExplainAndRemovalAgreeThatACopyIsMissing) {
+  using Finding = v1::FsckResponse::Finding;
+  const ChunkHandle chunk = FirstChunk(PutObject(2, kDefault, {{1, 2}}));
+  Report({1, 2});
+  server(1).Lose(chunk);
+  Report({1});
+  const v1::FsckResponse page = leader().fsck.Page(ChunkHandle());
+  std::vector<Finding::Kind> kinds;
+  for (const Finding& finding : page.findings()) kinds.push_back(finding.kind());
+  EXPECT_THAT(kinds, ElementsAre(Finding::KIND_SHORT, Finding::KIND_MISSING));
+  EXPECT_THAT(leader().report.ExplainChunk(chunk)->replicas(0).standing(),
+              ::testing::StartsWith("missing"));
+  std::vector<uint64_t> objects_lost;
+  for (const uint32_t index : {1u, 2u}) {
+    leader().fsck.CheckRemoval(server(index).id(), [&](const auto& check) {
+      objects_lost.push_back(check->objects_lost());
+    });
+  }
+  EXPECT_THAT(objects_lost, ElementsAre(0, 1));
+}
+
+TEST_F(CopyCensusTest, ACopyThatWasNeverReportedFreesItsServerForRepair) {
+  const ChunkHandle chunk = FirstChunk(PutObject(2, kDefault, {{1, 2}}));
+  server(1).Lose(chunk);
+  server(1).MakeHeartbeat(kShards);  // neither the write nor the loss is reported
+  sim_.RunFor(absl::Seconds(40));
+  EXPECT_EQ(leader().fleet.FindChunk(chunk)->Find(ServerIndex(1)), nullptr);
 }
 
 TEST_F(CopyCensusTest, ANewLeaderWaitsOnlyForServersThatMayReport) {
