@@ -12,6 +12,7 @@
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
 #include "common/env/disk_reserve.h"
+#include "common/mirror/copy_check.h"
 #include "common/mirror/layout.h"
 #include "common/raft/member_folder.h"
 #include "common/types/error.h"
@@ -125,7 +126,8 @@ absl::StatusOr<std::unique_ptr<Store>> Store::Start(FileSystem& fs, const StoreO
         {.replicas = options.replicas == 0 ? replicas_at_first : options.replicas, .intents = {}});
   }
   store->keeper_ = std::make_unique<DiskKeeper>(fs, survey, *store->mirror_);
-  RETURN_IF_ERROR(store->StartMetadata(options.address, on_failure));
+  const absl::Status started = store->StartMetadata(options.address, on_failure);
+  RETURN_IF_ERROR(absl::IsDataLoss(started) ? mirror::WithRemedy(started) : started);
   ShardctlClient& controller = store->client_->controller();
   RETURN_IF_ERROR(store->keeper_->StartServers(
       {store->shardctl_->identity().cluster_id, store->address_, store->controllers_}, controller));

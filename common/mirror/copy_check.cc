@@ -62,4 +62,16 @@ absl::Status CheckMember(FileSystem& fs, const std::string& directory) {
   return absl::DataLossError(absl::StrCat(snapshots, " has no intact snapshot"));
 }
 
+bool LacksFiles(FileSystem& fs, const std::string& directory) {
+  return !fs.Exists(JoinPath(directory, "identity")).value_or(true) ||
+         ListSegments(fs, directory).empty();
+}
+
+absl::Status WithRemedy(const absl::Status& status) {
+  if (status.ok() || absl::IsFailedPrecondition(status)) return status;
+  return absl::DataLossError(
+      absl::StrCat("no disk has an intact copy of the metadata (", status.message(),
+                   "); add a disk with another copy, or use 'ballast restore --force'"));
+}
+
 }  // namespace ballast::mirror

@@ -17,4 +17,11 @@ absl::StatusOr<Finding> InspectDisk(FileSystem& fs, const std::string& disk);
 // OK if the member in `directory` has an identity, a whole log, and the snapshot that the log needs.
 absl::Status CheckMember(FileSystem& fs, const std::string& directory);
 
+// True if the member's identity or its whole log is absent. Much cheaper than CheckMember.
+bool LacksFiles(FileSystem& fs, const std::string& directory);
+
+// Turns the error of the best copy into one that tells the operator what to do. OK and
+// FAILED_PRECONDITION, which is not damage, are returned as they are.
+absl::Status WithRemedy(const absl::Status& status);
+
 }  // namespace ballast::mirror

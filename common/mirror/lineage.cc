@@ -50,7 +50,8 @@ absl::Status Refusal(const std::vector<Finding>& findings) {
                                     : absl::StrCat("the metadata on ", stale->path,
                                                    " is out of date according to ", newest->path),
                    holders.empty() ? "" : "; it was last stored on ", absl::StrJoin(holders, ", "),
-                   ". Mount and specify a disk that has it, or use 'ballast restore'"));
+                   ". Mount and specify a disk that has it, or use 'ballast restore",
+                   stale == nullptr ? "'" : " --force'"));
 }
 
 // Without any record the store is new, restored, or from a release that kept one copy.

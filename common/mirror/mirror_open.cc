@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
-#include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/mirror/copy_check.h"
 #include "common/mirror/copy_repair.h"
@@ -29,9 +28,11 @@ class Mirror::Opener {
     // The new epoch makes absent copies stale, so it must not begin on a damaged one.
     const auto holders =
         absl::c_count_if(record.places, [](const Place& one) { return one.holds_copy; });
-    if (static_cast<size_t>(holders) > current_.size() || current_.empty()) {
-      for (const char* service : kServices) {
-        RETURN_IF_ERROR(WithRemedy(CheckMember(fs_, JoinPath(path(best), service))));
+    const bool some_absent = static_cast<size_t>(holders) > current_.size() || current_.empty();
+    for (const char* service : kServices) {
+      const std::string directory = JoinPath(path(best), service);
+      if (some_absent || LacksFiles(fs_, directory)) {
+        RETURN_IF_ERROR(WithRemedy(CheckMember(fs_, directory)));
       }
     }
     if (current_.empty()) RETURN_IF_ERROR(Rescue(best, record));
@@ -53,13 +54,6 @@ class Mirror::Opener {
 
  private:
   const std::string& path(size_t disk) const { return options_.disks[disk]; }
-
-  static absl::Status WithRemedy(const absl::Status& status) {
-    if (status.ok() || absl::IsFailedPrecondition(status)) return status;
-    return absl::DataLossError(
-        absl::StrCat(status.message(),
-                     "; add a disk with another copy of the metadata, or use 'ballast restore'"));
-  }
 
   absl::Status FindCurrentCopies() {
     for (size_t i = 0; i < states_.size(); ++i) {

@@ -21,6 +21,20 @@ class LossTest(DiskCase):
             self.assert_files(self.client)
             self.await_healthy()
 
+    def test_a_service_that_no_disk_has_is_restored_as_the_error_says(self):
+        disks = self.create(self.paths(2))
+        self.call("ballast", "backup", "backup")
+        for service in ("master", "shardctl"):
+            self.stop()
+            for disk in disks:
+                shutil.rmtree(disk / service)
+            self.assertRegex(self.refusal(*disks),
+                             "no disk has an intact copy of the metadata .*'ballast restore --force'")
+            self.call("ballast", "restore", "--force", "backup", *disks)
+            self.run_on(*disks)
+            self.assert_files(self.client)
+            self.await_healthy()
+
     def test_four_disks_survive_two_losses_after_the_first_was_replaced(self):
         disks = self.create(self.paths(4))
         self.stop()

@@ -77,6 +77,21 @@ class MirrorTest : public ::testing::Test, public MirroredStore {
   const Paths both_ = {"/a", "/b"};
 };
 
+TEST_F(MirrorTest, FilesThatEveryCopyLacksAreReportedWithTheRemedy) {
+  Kill();
+  const Image whole = Save("/");
+  for (const char* service : kServices) {
+    for (const char* part : {"/", "/identity", "/log/", "/log/wal/"}) {
+      SCOPED_TRACE(absl::StrCat(service, part));
+      Restore("/", whole);
+      for (const std::string& disk : both_) Restore(absl::StrCat(disk, "/", service, part), {});
+      EXPECT_THAT(Start(both_).ToString(),
+                  ::testing::AllOf(HasSubstr("no disk has an intact copy of the metadata"),
+                                   HasSubstr("'ballast restore --force'")));
+    }
+  }
+}
+
 TEST_F(MirrorTest, RepairsAnyFileThatIsDamagedCutOrMissing) {
   const Image intact = Save("/");
   for (const auto& [name, content] : intact) {
