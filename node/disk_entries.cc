@@ -14,6 +14,18 @@ bool HasEntry(const std::string& directory, const char* name) {
   return lstat(JoinPath(directory, name).c_str(), &info) == 0;
 }
 
+// Other programs depend on these even while they are empty.
+bool IsSharedBySystem(const struct stat& directory) {
+  for (const char* path : {"/tmp", "/var/tmp", "/dev/shm", "/run/lock"}) {
+    struct stat shared = {};
+    if (stat(path, &shared) == 0 && shared.st_dev == directory.st_dev &&
+        shared.st_ino == directory.st_ino) {
+      return true;
+    }
+  }
+  return false;
+}
+
 }  // namespace
 
 bool IsExistingDisk(const std::string& directory) {
@@ -37,8 +49,7 @@ void MakeDiskPrivate(const std::string& directory) {
     }
   }
   struct stat info = {};
-  // A sticky directory, such as /tmp, is shared even while it is empty.
-  if (dedicated && stat(directory.c_str(), &info) == 0 && (info.st_mode & S_ISVTX) == 0) {
+  if (dedicated && stat(directory.c_str(), &info) == 0 && !IsSharedBySystem(info)) {
     // Fails on another user's mount point; its contents are private all the same.
     (void)chmod(directory.c_str(), info.st_mode & S_IRWXU);
   }

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """ballastd's command line, environment and config file, its key, and the permissions of its files."""
 
+import os
 import stat
+import subprocess
 import unittest
 
 from botocore.exceptions import ClientError
@@ -118,6 +120,20 @@ class StartupTest(StoreCase):
     def assert_private(self, *names):
         self.assertEqual(self.call("find", *names, "-type", "f", "!", "-perm", "600", "-o",
                                    "-type", "d", "!", "-perm", "700"), "")
+
+    def test_a_sticky_directory_becomes_private_unless_it_holds_other_files(self):
+        self.call("mkdir", "-m", "1777", "empty", "shared")
+        (self.scratch / "shared/notes").touch()
+        self.start(BALLASTD, "empty", "shared")
+        self.assertEqual([self.mode("empty"), self.mode("shared")], [0o700, 0o1777])
+
+    def test_an_empty_shared_directory_of_the_system_keeps_its_mode(self):
+        unshare = ["unshare", "--mount", *(["--map-root-user"] if os.geteuid() else [])]
+        if subprocess.run([*unshare, "true"], capture_output=True, check=False).returncode != 0:
+            self.skipTest("needs a mount namespace")
+        self.call("mkdir", "-m", "1777", "lock")
+        self.start(*unshare, "sh", "-ec", "mount --bind lock /run/lock; exec ballastd /run/lock")
+        self.assertEqual([self.mode("lock"), self.mode("lock/chunkserver")], [0o1777, 0o700])
 
     def test_server_files_are_private_and_other_files_are_left_alone(self):
         self.start(BALLASTD, "d1", "d2")
