@@ -2,6 +2,7 @@
 #include "services/chunkserver/store/chunk_store.h"
 
 #include <algorithm>
+#include <cstdlib>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
@@ -108,6 +109,7 @@ void ChunkStore::Publish(ChunkHandle handle, const ReplicaFacts& facts, uint64_t
   reserved_bytes_ -= reserved_bytes;
   writing_.erase(handle);
   CHECK(index_.Insert(handle, facts)) << handle;
+  net_written_bytes_ += static_cast<int64_t>(ChunkFileBytesOnDisk(facts.length_bytes));
   index_.SetTime(handle, verification_clock_s_.load(std::memory_order_relaxed));
   Notify(handle, std::nullopt);
 }
@@ -339,6 +341,7 @@ absl::Status ChunkStore::Delete(ChunkHandle handle, uint32_t length_bytes) {
     deleting_.erase(handle);
     const std::optional<ReplicaFacts> before = index_.Find(handle);
     if (gone && index_.Erase(handle)) {
+      net_written_bytes_ -= static_cast<int64_t>(ChunkFileBytesOnDisk(before->length_bytes));
       Notify(handle, before);
     }
   }
@@ -348,17 +351,15 @@ absl::Status ChunkStore::Delete(ChunkHandle handle, uint32_t length_bytes) {
   return status;
 }
 
-StoreUsage ChunkStore::Usage() {
-  const absl::StatusOr<SpaceInfo> space = fs_.Space(options_.folder);
-  absl::MutexLock lock(&mu_);
+StoreUsage ChunkStore::UsageLocked(const std::optional<SpaceInfo>& space) const {
   StoreUsage usage;
-  usage.capacity_bytes = space.ok() ? CapacityBytes(*space) : options_.capacity_bytes;
+  usage.capacity_bytes = space.has_value() ? CapacityBytes(*space) : options_.capacity_bytes;
   usage.used_bytes = usage.chunk_bytes = index_.bytes_on_disk();
-  if (space.ok() && options_.capacity_bytes == 0) {
+  if (space.has_value() && options_.capacity_bytes == 0) {
     // The file system is ours to fill, and whatever else is on it is not free.
     usage.used_bytes = std::max(usage.used_bytes, space->capacity_bytes - space->free_bytes);
   }
-  if (space.ok()) {
+  if (space.has_value()) {
     const uint64_t ours = usage.chunk_bytes + space->free_bytes;
     usage.chunk_bytes_max =
         std::min(usage.capacity_bytes, ours - std::min(ours, BytesLeftFree(*space)));
@@ -366,16 +367,27 @@ StoreUsage ChunkStore::Usage() {
   usage.incoming_bytes = reserved_bytes_;
   usage.chunk_count = index_.size();
   usage.corrupt_count = index_.corrupt_count();
+  usage.space = space;
+  usage.net_written_bytes = net_written_bytes_;
   return usage;
 }
 
-StoreUsage ChunkStore::UsageSince(StoreUsage seen) {
+StoreUsage ChunkStore::Usage() {
+  const absl::StatusOr<SpaceInfo> space = fs_.Space(options_.folder);
   absl::MutexLock lock(&mu_);
-  const uint64_t others = seen.used_bytes - seen.chunk_bytes;
-  seen.chunk_bytes = index_.bytes_on_disk();
-  seen.used_bytes = others + seen.chunk_bytes;
-  seen.incoming_bytes = reserved_bytes_;
-  return seen;
+  return UsageLocked(space.ok() ? std::optional(*space) : std::nullopt);
+}
+
+StoreUsage ChunkStore::UsageSince(const StoreUsage& seen) {
+  absl::MutexLock lock(&mu_);
+  std::optional<SpaceInfo> space = seen.space;
+  if (space.has_value()) {
+    const int64_t written = net_written_bytes_ - seen.net_written_bytes;
+    const auto bytes = static_cast<uint64_t>(std::abs(written));
+    space->free_bytes = written > 0 ? space->free_bytes - std::min(space->free_bytes, bytes)
+                                    : std::min(space->capacity_bytes, space->free_bytes + bytes);
+  }
+  return UsageLocked(space);
 }
 
 std::vector<std::pair<ChunkHandle, ReplicaFacts>> ChunkStore::List(ChunkHandle after,

@@ -96,6 +96,9 @@ struct StoreUsage {
   uint64_t chunk_count = 0;
   uint64_t corrupt_count = 0;
   uint64_t chunk_bytes_max = 0;  // chunk_bytes at which writes are refused
+  // What UsageSince continues from.
+  std::optional<SpaceInfo> space;  // absent: the file system gave no answer
+  int64_t net_written_bytes = 0;
 };
 
 // The chunks of one server on its disk.
@@ -186,9 +189,9 @@ class ChunkStore {
 
   // --- facts ---
   StoreUsage Usage();
-  // The same without a look at the disk: what Usage() said before, with what chunks take now. Does not
-  // block.
-  StoreUsage UsageSince(StoreUsage seen);
+  // The same without a look at the disk: what Usage() said before, with the chunks written and
+  // deleted since. Chunks that a scan has found since take no additional space. Does not block.
+  StoreUsage UsageSince(const StoreUsage& seen);
   // The chunks with handles above `after`, ascending, at most `chunks_max`. Does not block.
   std::vector<std::pair<ChunkHandle, ReplicaFacts>> List(ChunkHandle after, size_t chunks_max);
 
@@ -256,6 +259,8 @@ class ChunkStore {
   // What the writer needs: see ChunkWriter.
   enum class Backing { kDisk, kNone };  // whether the disk must have the bytes free, too
   absl::Status Reserve(uint64_t more_bytes, Backing backing);
+  StoreUsage UsageLocked(const std::optional<SpaceInfo>& space) const
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   absl::Status EnsureFolder(ChunkHandle handle) ABSL_LOCKS_EXCLUDED(mu_);
   void ReleaseWrite(ChunkHandle handle, uint64_t reserved_bytes);
   void Publish(ChunkHandle handle, const ReplicaFacts& facts, uint64_t reserved_bytes);
@@ -319,6 +324,7 @@ class ChunkStore {
   absl::flat_hash_set<ChunkHandle> writing_ ABSL_GUARDED_BY(mu_);   // not in index_
   absl::flat_hash_set<ChunkHandle> deleting_ ABSL_GUARDED_BY(mu_);  // still in index_
   uint64_t reserved_bytes_ ABSL_GUARDED_BY(mu_) = 0;
+  int64_t net_written_bytes_ ABSL_GUARDED_BY(mu_) = 0;  // of chunks committed, less those deleted
   std::bitset<256> durable_folders_ ABSL_GUARDED_BY(mu_);  // by the handle's last two digits
   ReporterId next_reporter_ ABSL_GUARDED_BY(mu_) = 1;
   std::map<ReporterId, ReportBuilder> reporters_ ABSL_GUARDED_BY(mu_);

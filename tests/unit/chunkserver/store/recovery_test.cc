@@ -116,6 +116,30 @@ TEST(RecoveryTest, AcknowledgedDeletesSurviveACrash) {
   EXPECT_EQ(store->Usage().chunk_count, life.acknowledged.size());
 }
 
+TEST(RecoveryTest, OnlyWritesAndDeletesChangeTheSpaceSinceAMeasurement) {
+  MemFileSystem fs;
+  ASSERT_OK(FormatFolder(fs, kFolder, kCluster, kServer));
+  ASSERT_OK(WriteChunk(*OpenStore(fs).value(), ChunkHandle(1), RandomBytes(100000, 1)));
+  ChunkStoreOptions options = StoreOptions();
+  options.free_bytes_min = MiB(1);
+  ChunkStore store(fs, options);
+  const auto available = [](const StoreUsage& usage) {
+    return usage.chunk_bytes_max - usage.chunk_bytes;
+  };
+  const StoreUsage before_scan = store.Usage();
+  const auto expect_taken = [&](uint64_t bytes) {
+    const StoreUsage usage = store.UsageSince(before_scan);
+    EXPECT_EQ(available(usage), available(before_scan) - bytes);
+    EXPECT_EQ(usage.used_bytes, std::max(usage.chunk_bytes, before_scan.used_bytes + bytes));
+  };
+  ASSERT_OK(RecoverChunks(store, nullptr).status());
+  expect_taken(0);
+  ASSERT_OK(WriteChunk(store, ChunkHandle(2), RandomBytes(50000, 2)));
+  expect_taken(ChunkFileBytesOnDisk(50000));
+  ASSERT_OK(store.Delete(ChunkHandle(2), 0));
+  expect_taken(0);
+}
+
 TEST(RecoveryTest, WhatAStartReportsSurvivesAPowerLoss) {
   for (uint64_t n = 1;; ++n) {
     SCOPED_TRACE(::testing::Message() << "the process ends at operation " << n);
