@@ -12,13 +12,6 @@ namespace {
 
 using NodeDiskStatus = v1::NodeStorageStatus::Disk;
 
-// No space for a whole chunk. Small disks are full below a tenth of their capacity instead.
-bool IsDiskFull(const v1::ServerStatus& server) {
-  return server.has_available_bytes() &&
-         server.available_bytes() <
-             std::min<uint64_t>(kChunkBytesMax, server.capacity_bytes() / 10);
-}
-
 void ApplyLeaderView(const v1::ServerStatus& server, bool draining, DiskState& disk) {
   using Kind = DiskState::Kind;
   disk.device_id = server.device_id();
@@ -52,6 +45,15 @@ const NodeDiskStatus* FindNodeDisk(const ClusterStatus& status,
 }
 
 }  // namespace
+
+bool IsDiskFull(const v1::ServerStatus& server) {
+  const uint64_t capacity = server.capacity_bytes();
+  // Older servers do not report how much of their free space they would use.
+  const uint64_t available = server.has_available_bytes()
+                                 ? server.available_bytes()
+                                 : capacity - std::min(capacity, server.used_bytes());
+  return available < std::min<uint64_t>(kChunkBytesMax, capacity / 10);
+}
 
 bool OnSameHost(absl::string_view a, absl::string_view b) {
   return a.substr(0, a.rfind(':')) == b.substr(0, b.rfind(':'));

@@ -38,6 +38,9 @@ struct DiskState {
 // Every chunk server that stores data and is not removed, then failed disks without one.
 std::vector<DiskState> DiskStates(const ClusterStatus& status);
 
+// No space for a whole chunk. Small disks are full below a tenth of their capacity instead.
+bool IsDiskFull(const v1::ServerStatus& server);
+
 // Compares two host:port addresses without their ports.
 bool OnSameHost(absl::string_view a, absl::string_view b);
 

@@ -5,8 +5,8 @@
 #include <limits>
 
 #include "absl/strings/str_cat.h"
+#include "client/disk_states.h"
 #include "client/health_check.h"
-#include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 
@@ -16,17 +16,11 @@ namespace {
 constexpr absl::Duration kProbeTimeout = absl::Seconds(2);
 constexpr absl::Duration kControllerProbeTimeout = absl::Milliseconds(300);
 constexpr absl::Duration kProbeInterval = absl::Seconds(1);
-constexpr uint64_t kWritableFreeBytesMin = MiB(4);  // one chunk of a streamed upload
 
 bool AcceptsWrites(const v1::ServerStatus& server) {
-  // Older servers do not report how much of their free space they would use.
-  const bool has_space =
-      server.has_available_bytes()
-          ? server.available_bytes() >= kWritableFreeBytesMin
-          : server.used_bytes() + kWritableFreeBytesMin <= server.capacity_bytes();
   return server.liveness() == v1::LIVENESS_ALIVE &&
          server.admin_state() == v1::SERVER_STATE_ACTIVE && !server.no_placement() &&
-         server.health() == "ok" && has_space;
+         server.health() == "ok" && !client::IsDiskFull(server);
 }
 
 }  // namespace

@@ -6,7 +6,9 @@ import unittest
 
 from botocore.exceptions import ClientError
 
-from status_case import MIB, StatusCase
+from cluster_case import poll_until
+from install.store_case import http_status
+from status_case import BALLASTD, MIB, SECONDS, StatusCase
 
 DATA = os.urandom(4 * MIB)
 
@@ -44,6 +46,29 @@ class FullDisksTest(StatusCase):
         self.assertIn("delete objects", self.ballast("put", "data", "second", status=1))
         self.ballast("rm", "first")
         self.ballast("put", "data", "second")
+
+    def test_a_half_full_disk_is_not_full_after_a_restart(self):
+        disk = self.mount("d1", 256)
+        s3 = self.serve(disk)
+        s3.create_bucket(Bucket="files")
+        space = os.statvfs(disk)
+        for key in range((space.f_bavail * space.f_frsize - 80 * MIB) // len(DATA)):
+            s3.put_object(Bucket="files", Key=str(key), Body=DATA)
+        for _ in range(12):  # the first measurement of the disk races with the scan
+            self.stop()
+            self.assertNotIn("is full", self.start(BALLASTD, disk))
+
+    def test_the_health_check_and_status_agree_on_a_full_disk(self):
+        disk = self.mount("d1", 400)
+        self.store_files(self.serve(disk))
+        space = os.statvfs(disk)
+        # 32 MiB are left free for metadata, so the disk accepts 24 MiB: less than a tenth.
+        self.call("fallocate", "-l", str(space.f_bavail * space.f_frsize - 56 * MIB), disk / "foreign")
+        self.assertIn(f"{disk} is full", self.await_redundancy(degraded=True)["summary"])
+        poll_until(lambda: http_status(self.url, "/minio/health/cluster") == 503, SECONDS, "not writable")
+        (disk / "foreign").unlink()
+        self.await_redundancy(degraded=False)
+        poll_until(lambda: http_status(self.url, "/minio/health/cluster") == 200, SECONDS, "writable")
 
     def test_one_full_disk_of_two_is_reduced_redundancy(self):
         first, second = self.mount("d1"), self.mount("d2")

@@ -165,6 +165,21 @@ TEST_F(RedundancyRulesTest, AFullDiskIsDegradedWhenNewObjectsLoseACopy) {
             "are full");
 }
 
+TEST(IsDiskFullTest, ADiskIsFullBelowOneChunkOrATenthOfItsCapacity) {
+  constexpr uint64_t kMiB = 1 << 20;
+  v1::ServerStatus server;
+  server.set_capacity_bytes(400 * kMiB);
+  server.set_used_bytes(360 * kMiB);
+  EXPECT_FALSE(IsDiskFull(server));
+  server.set_used_bytes(361 * kMiB);
+  EXPECT_TRUE(IsDiskFull(server)) << "an older server, without available_bytes";
+  server.set_capacity_bytes(4000 * kMiB);
+  server.set_available_bytes(64 * kMiB);
+  EXPECT_FALSE(IsDiskFull(server));
+  server.set_available_bytes(63 * kMiB);
+  EXPECT_TRUE(IsDiskFull(server));
+}
+
 TEST_F(RedundancyRulesTest, TheWeakestGroupDecides) {
   Cluster({21, 22, 23, 24, 25});
   EXPECT_EQ(Assess().disk_losses, 2u);
