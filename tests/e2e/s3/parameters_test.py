@@ -340,6 +340,13 @@ class ParametersTest(RequestCase):
                 self.assert_error(response, 403, "AccessDenied")
                 self.assertEqual((response.headers["ETag"], response.headers["Content-Range"]), (None, None))
 
+    def test_a_copy_of_a_private_object_is_public_only_on_request(self):
+        self.new_bucket(PUBLIC)
+        self.store("k", headers=PRIVATE)
+        for key, headers in (("renamed", {}), ("published", PUBLIC)):
+            self.assert_ok(self.copy("k", key, headers))
+            self.assert_public(key, bool(headers))
+
     def test_an_acl_for_authenticated_users_does_not_publish(self):
         self.new_bucket(PUBLIC)
         response = self.send("PUT", "k", None, {"x-amz-acl": "authenticated-read"}, b"new")
