@@ -1,0 +1,77 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Every input member of every operation in botocore's S3 model is honoured, refused, or harmless.
+
+member_table.py states which, and each statement is checked against a running endpoint. When a new botocore adds a
+member to an implemented operation, this test fails until the table has a row for it.
+"""
+
+import unittest
+
+import member_table
+from botocore_model import ModelClient, installed_model, members, newer_model, sample
+from bucket_fixture import BucketFixture, SmallS3Case, differences
+from member_probes import Trial
+
+
+def implemented_members(model):
+    """Maps (operation, member) to the values of the member's enumeration, if it has one."""
+    shapes = {name: model.operation_model(name).input_shape for name in model.operation_names}
+    return {(name, member): getattr(shape, "enum", None) for name, input_shape in shapes.items()
+            if name in member_table.IMPLEMENTED and input_shape for member, shape in members(input_shape)}
+
+
+class ModelTest(SmallS3Case):
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.fixture = BucketFixture(cls.raw, "model")
+
+    def require_newer_model(self):
+        return newer_model() or self.skipTest("the python3 on PATH has no botocore that is newer than Debian's")
+
+    def check_members(self, model, pairs):
+        client = ModelClient(self.raw, model)
+        self.assertEqual([pair for pair in pairs if not member_table.probes_of(*pair)], [],
+                         "member_table.py does not say whether these members are honoured, refused or harmless")
+        for operation, member in pairs:
+            for number, probe in enumerate(member_table.probes_of(operation, member), 1):
+                trial = Trial(self, client, self.fixture, operation, member, member_table.valid_request,
+                              member_table.NEVER_SET.get(operation))
+                with self.subTest(operation=operation, member=member, probe=number):
+                    probe(trial)
+                trial.reset()
+
+    def check_other_operations(self, model, operations):
+        client = ModelClient(self.raw, model)
+        for operation in sorted(set(operations) - member_table.IMPLEMENTED):
+            shape = model.operation_model(operation).input_shape
+            parameters = {**sample(shape), **member_table.valid_request(self.fixture, operation, shape)}
+            if "RenameSource" in parameters:
+                parameters["RenameSource"] = f"{self.fixture.name}/source"
+            response = self.raw.send(**client.serialize(operation, parameters))
+            state = self.fixture.snapshot()
+            with self.subTest(operation=operation):
+                self.assertEqual(differences(self.fixture.initial, state), {})
+                if operation not in member_table.OTHER_HOST:
+                    self.assertEqual((response.status, response.code), (501, "NotImplemented"))
+            self.fixture.restore(state)
+
+    def test_members_of_the_installed_model_do_what_the_table_says(self):
+        self.check_members(installed_model(), implemented_members(installed_model()))
+
+    def test_members_that_the_newer_model_adds_or_extends_do_what_the_table_says(self):
+        model, known = self.require_newer_model(), implemented_members(installed_model())
+        self.check_members(model, [pair for pair, values in implemented_members(model).items()
+                                   if pair not in known or known[pair] != values])
+
+    def test_other_operations_of_the_installed_model_are_not_implemented(self):
+        self.check_other_operations(installed_model(), installed_model().operation_names)
+
+    def test_other_operations_of_the_newer_model_are_not_implemented(self):
+        model = self.require_newer_model()
+        self.check_other_operations(model, set(model.operation_names) - set(installed_model().operation_names))
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
