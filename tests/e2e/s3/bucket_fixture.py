@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """A bucket with every kind of state, which can be compared with an earlier state and restored."""
 
+import http.client
 import re
 from xml.etree import ElementTree
 
 from botocore_model import ModelClient
-from cluster_case import poll_until
-from raw_client import RawClient
+from cluster_case import CALL_SECONDS, poll_until
+from raw_client import RawClient, Response
 from s3_case import S3Case
 
 OBJECTS = {"dir/a": b"a", "dir/ü": b"u", "k": b"0123456789", "source": b"bytes of the source"}
@@ -54,8 +55,14 @@ class BucketFixture:
         self.name, self.empty, self.missing = name, f"{name}-empty", f"{name}-missing"
         self._raw, self._client, self._public = raw_client, ModelClient(raw_client), False
         self._anonymous = RawClient(raw_client.endpoint_url)
+        # Snapshots are most of the requests, so they share a connection and are signed only once.
+        self._connection = http.client.HTTPConnection(raw_client.endpoint_url.split("//")[1], timeout=CALL_SECONDS)
+        self._signed_targets = {}
         self._rebuild([f"bucket {name}", f"bucket {self.empty}", "acl", *_SETTINGS,
                        *(f"object {key}" for key in KEYS), "upload"], {})
+
+    def close(self):
+        self._connection.close()
 
     def snapshot(self):
         """The state, by entry.
@@ -77,7 +84,7 @@ class BucketFixture:
         for one in _children(self._read(f"/{self.name}", "uploads").body, "Upload"):
             state[f"upload {one['Key']} {one['UploadId']}"] = one
             if one["Key"] == "k":
-                listed = self._read(f"/{self.name}/k", {"uploadId": one["UploadId"]})
+                listed = self._read(f"/{self.name}/k", f"uploadId={one['UploadId']}")
                 state[f"parts k {one['UploadId']}"] = _children(listed.body, "Part")
         return {entry: value for entry, value in state.items() if value}
 
@@ -100,8 +107,12 @@ class BucketFixture:
                    f"an anonymous GET of {path} does not return {status}")
 
     def _read(self, path, query=None):
-        response = self._raw.send("GET", path, query)
-        if response.status == 404 and query in list(_SETTINGS):
+        if (path, query) not in self._signed_targets:
+            self._signed_targets[path, query] = self._raw.sign("GET", path, query, presigned=True)[0]
+        self._connection.request("GET", self._signed_targets[path, query])
+        received = self._connection.getresponse()
+        response = Response(received.status, received.headers, received.read())
+        if response.status == 404 and query in _SETTINGS:
             return response._replace(body=b"")
         if response.status != 200:
             raise AssertionError(f"GET {path} {query}: {response.status} {response.body}")

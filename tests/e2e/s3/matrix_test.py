@@ -24,7 +24,8 @@ RESOURCES = {"service": METHODS, "bucket": METHODS, "object": METHODS,
 PART = "uploadId=UPLOAD&partNumber=3"
 OTHER_QUERIES = ["", "unknown", "uploadId=UPLOAD", "partNumber=3", "versionId=null", PART, "acl&tagging",
                  "cors&lifecycle", "delete&tagging", "tagging&unknown", "tagging&versionId=null",
-                 "tagging&uploadId=UPLOAD", "uploads&uploadId=UPLOAD", "uploads&partNumber=3", "uploadId=", "Tagging"]
+                 "tagging&uploadId=UPLOAD", "uploads&uploadId=UPLOAD", "uploads&partNumber=3",
+                 "uploads&versionId=null", "uploadId=", "Tagging"]
 
 REMOVED = None
 OBJECT_REMOVED = dict.fromkeys(["object k", "content k", "tags k", "acl k"], REMOVED)
@@ -90,6 +91,7 @@ class MatrixTest(SmallS3Case):
     def setUpClass(cls):
         super().setUpClass()
         cls.fixture = BucketFixture(cls.raw, "matrix")
+        cls.addClassCleanup(cls.fixture.close)
         cls.full_key = cls.s3["access_key"], cls.s3["secret_key"]
         cls.bodies = {}  # For each sub-resource of the model, a body that is valid there.
         for model in filter(None, (installed_model(), newer_model())):

@@ -215,7 +215,7 @@ def only_if_absent(t):
 
 
 def body(t):
-    for data in (b"small", bytes(range(256)) * 300):
+    for data in (b"small", b"above 64 KiB" * 6000):
         result = t.accepts(data)
         t.case.assertEqual(result.output["ETag"], md5_etag(data))
         if t.operation == "PutObject":
@@ -416,18 +416,25 @@ def _without_policy(t):
 
 
 def refused_acl(value, outcomes=(501,), siblings=None, **others):
-    return lambda t: t.rejects(value, outcomes, siblings, **_without_policy(t), **others)
+    """Objects are tried in a public bucket, since a private one refuses every grant to AllUsers anyway."""
+    def probe(t):
+        if "Bucket" not in t.operation:
+            t.call("PutBucketAcl", ACL="public-read")
+            t.fixture.await_anonymous_status(f"/{t.fixture.name}/source", 200)
+        t.rejects(value, outcomes, siblings, **_without_policy(t), **others)
+    return probe
 
 
 def grants(value, public, siblings=None, **others):
     """The request decides whether anonymous callers may read its bucket or object, which had the opposite access."""
     def probe(t):
         bucket = t.fixture.missing if t.operation == "CreateBucket" else t.fixture.name
-        on_object = t.operation not in ("CreateBucket", "PutBucketAcl")
+        on_object = "Bucket" not in t.operation
         if on_object and public:
             t.rejects(value, [501], siblings, **_without_policy(t), **others)
         if on_object or (t.operation == "PutBucketAcl" and not public):
             t.call("PutBucketAcl", ACL="public-read")
+            t.call("PutObject", Body=b"public")
             t.fixture.await_anonymous_status(f"/{bucket}/k", 200)
         if on_object and public:
             t.call("PutObjectAcl", ACL="private")

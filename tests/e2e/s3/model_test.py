@@ -26,6 +26,7 @@ class ModelTest(SmallS3Case):
     def setUpClass(cls):
         super().setUpClass()
         cls.fixture = BucketFixture(cls.raw, "model")
+        cls.addClassCleanup(cls.fixture.close)
 
     def require_newer_model(self):
         return newer_model() or self.skipTest("the python3 on PATH has no botocore that is newer than Debian's")
