@@ -25,7 +25,7 @@ PART = "uploadId=UPLOAD&partNumber=3"
 OTHER_QUERIES = ["", "unknown", "uploadId=UPLOAD", "partNumber=3", "versionId=null", PART, "acl&tagging",
                  "cors&lifecycle", "delete&tagging", "tagging&unknown", "tagging&versionId=null",
                  "tagging&uploadId=UPLOAD", "uploads&uploadId=UPLOAD", "uploads&partNumber=3",
-                 "uploads&versionId=null", "uploadId=", "Tagging"]
+                 "uploads&versionId=null", "versionId=1", "uploadId=", "Tagging"]
 
 REMOVED = None
 OBJECT_REMOVED = dict.fromkeys(["object k", "content k", "tags k", "acl k"], REMOVED)
@@ -49,12 +49,9 @@ CHANGES = {
     ("PUT", "missing object", ""): {"object new": NEW_ETAG},
     (COPY, "object", ""): {"object k": SOURCE_ETAG, "content k": "bytes of the source", "tags k": "'s'"},
     ("DELETE", "object", ""): OBJECT_REMOVED,
-    ("DELETE", "object", "versionId=null"): OBJECT_REMOVED,
     ("PUT", "object", "acl"): {"acl k": "FULL_CONTROL"},
     ("PUT", "object", "tagging"): {"tags k": "new"},
-    ("PUT", "object", "tagging&versionId=null"): {"tags k": "new"},
     ("DELETE", "object", "tagging"): {"tags k": REMOVED},
-    ("DELETE", "object", "tagging&versionId=null"): {"tags k": REMOVED},
     ("POST", "object", "uploads"): {"upload k other": "UploadId"},
     ("PUT", "object", PART): {"parts k": NEW_ETAG},
     (COPY, "object", PART): {"parts k": SOURCE_ETAG},
@@ -62,6 +59,10 @@ CHANGES = {
                                             **UPLOAD_REMOVED},
     ("DELETE", "object", "uploadId=UPLOAD"): UPLOAD_REMOVED,
 }
+# "null" names the only version of an object, so it does not change what a request does.
+CHANGES |= {(method, resource, f"{query}&versionId=null".lstrip("&")): expected
+            for (method, resource, query), expected in CHANGES.items()
+            if "object" in resource and query in ("", "tagging", "uploads")}
 
 
 class Caller(NamedTuple):
