@@ -170,8 +170,10 @@ absl::StatusOr<Bucket> Router::Authorize(const Operation& operation, const Calle
   if (!caller.anonymous() || !in_bucket)
     RETURN_IF_ERROR(rights_.CheckAction(caller, operation.action, name));
   if (!in_bucket) return Bucket{};
-  // Operations on objects are frequent, and the guard of a write makes up for the cache.
-  const bool cached = operation.resource == Resource::kObject;
+  // Operations on objects are frequent, and the guard of a write makes up for the cache. Parts have
+  // no guard, and the uploads of a deleted bucket exist until they have been aborted.
+  const bool cached =
+      operation.resource == Resource::kObject && operation.subresource != param::kUploadId.name;
   ASSIGN_OR_RETURN(Bucket bucket, cached ? buckets_.Find(name) : buckets_.FindCurrent(name));
   if (caller.anonymous())
     RETURN_IF_ERROR(Rights::CheckAnonymous(!Rights::IsPublicAction(operation.action), bucket));

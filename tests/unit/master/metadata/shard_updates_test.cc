@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "services/master/metadata/commands.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/master/leader/control_fixture.h"
 
