@@ -6,7 +6,6 @@ ballast_protos(MESSAGES ballast_protos SERVICES ballast_grpc
     shardctl_service.proto
     maintenance.proto
     uploads.proto
-    object_updates.proto
     master_service.proto
     chunkserver_control_service.proto
     chunkserver_data_service.proto
