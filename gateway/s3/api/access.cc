@@ -32,18 +32,18 @@ absl::Status SendAcl(Call& call, bool is_public) {
 absl::Status GetObjectAcl(Call& call) {
   ASSIGN_OR_RETURN(const Bucket bucket, call.buckets.FindCurrent(call.name.bucket));
   ASSIGN_OR_RETURN(const v1::ObjectInfo object, call.client.Stat(call.key()));
-  return SendAcl(call, bucket.public_read && MetadataOf(object, kAclName).empty());
+  return SendAcl(call, bucket.public_read && !IsPrivate(object));
 }
 
 absl::Status PutObjectAcl(Call& call) {
   ASSIGN_OR_RETURN(const Acl acl, ReadAcl(call));
   ASSIGN_OR_RETURN(const absl::string_view stored, StoredAcl(call, acl));
-  if (acl == Acl::kPrivate && stored.empty()) {
+  if (stored.empty()) {
     // The bucket is private. An object that is marked as private stays marked.
     RETURN_IF_ERROR(call.client.Stat(call.key()).status());
     return call.response.Send(200);
   }
-  client::MetadataUpdate update{.remove_prefixes = {kAclName}};
+  client::MetadataUpdate update;
   SetEntry(update.metadata, kAclName, stored);
   RETURN_IF_ERROR(AgainIfReplaced(call, [&] { return UpdateObject(call, update); }));
   return call.response.Send(200);

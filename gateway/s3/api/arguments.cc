@@ -6,12 +6,14 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "common/base/status_macros.h"
 #include "common/types/key.h"
+#include "gateway/s3/body/checksum.h"
 #include "gateway/s3/http/response.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
@@ -42,8 +44,8 @@ constexpr absl::string_view kHarmlessHeaders[] = {
     "x-amz-metadata-directive", "x-amz-sdk-checksum-algorithm", "x-amz-storage-class",
     "x-amz-tagging", "x-amz-tagging-directive", "x-amz-website-redirect-location",
     // They belong to responses. Some clients send back the headers of an object that they copy.
-    "x-amz-checksum-mode", "x-amz-expiration", "x-amz-id-2", "x-amz-mp-parts-count",
-    "x-amz-request-id", "x-amz-tagging-count",
+    "x-amz-bucket-region", "x-amz-checksum-mode", "x-amz-expiration", "x-amz-id-2",
+    "x-amz-mp-parts-count", "x-amz-request-id", "x-amz-tagging-count", "x-amz-version-id",
 };
 // clang-format on
 
@@ -132,10 +134,17 @@ absl::StatusOr<std::optional<absl::string_view>> CheckValue(const Parameter& par
   return text;
 }
 
-// The AWS SDK for JavaScript presigns uploads with the CRC32 of an empty body, whatever is sent later.
+// The AWS SDK for JavaScript presigns uploads with the checksum of an empty body, whatever is sent later.
 bool IsPlaceholderChecksum(const Query& query, const QueryParameter& parameter) {
-  return parameter.name == "x-amz-checksum-crc32" && parameter.value == "AAAAAA==" &&
-         query.Has(param::kSdkChecksumAlgorithm.name);
+  const std::optional<ChecksumKind> kind = ChecksumKindOfHeader(parameter.name);
+  return kind.has_value() && query.Has(param::kSdkChecksumAlgorithm.name) &&
+         parameter.value == absl::Base64Escape(ComputeChecksum(*kind, ""));
+}
+
+// Headers that presigned URLs carry in their query.
+bool MayBeInQuery(absl::string_view header, bool writes) {
+  return absl::StartsWith(header, "x-amz-") ||
+         (writes && (absl::StartsWith(header, "content-") || header == param::kCacheControl.name));
 }
 
 }  // namespace
@@ -154,8 +163,7 @@ absl::StatusOr<Arguments> Arguments::Parse(const Parameters& understood, const R
       continue;
     }
     const std::string header = absl::AsciiStrToLower(given.name);
-    if (absl::StartsWith(header, "x-amz-") || header == param::kContentType.name ||
-        header == param::kContentMd5.name) {
+    if (MayBeInQuery(header, writes)) {
       if (IsPlaceholderChecksum(query, given) || request.Find(header) == given.value) continue;
       if (request.Find(header).has_value()) {
         return InvalidValue(header, "differs between the headers and the query");

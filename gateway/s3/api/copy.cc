@@ -13,7 +13,6 @@
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/uploads.h"
 #include "gateway/s3/body/background_hasher.h"
-#include "gateway/s3/model/acl.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/xml.h"
@@ -122,8 +121,6 @@ absl::StatusOr<client::MetadataUpdate> RequestedChanges(Call& call) {
   if (new_metadata)
     update.remove_prefixes.assign(std::begin(kDescriptionPrefixes), std::end(kDescriptionPrefixes));
   if (new_tags) update.remove_prefixes.emplace_back(kTaggingName);
-  ASSIGN_OR_RETURN(const std::optional<Acl> acl, ParseAclHeaders(call.request));
-  if (acl == Acl::kPublicRead) update.remove_prefixes.emplace_back(kAclName);
   ASSIGN_OR_RETURN(update.metadata, NewObjectMetadata(call));
   std::erase_if(update.metadata, [&](const auto& entry) {
     if (entry.first == kTaggingName) return !new_tags;
@@ -226,6 +223,7 @@ absl::Status UploadPartCopy(Call& call) {
     client::PutOptions put;
     ASSIGN_OR_RETURN(put.metadata, DigestsOfCopy(call, object, range, target.checksum));
     if (!target.checksum.has_value()) put.metadata.resize(1);
+    if (IsPrivate(object)) SetEntry(put.metadata, kAclName, kPrivate);
     ASSIGN_OR_RETURN(const auto source, call.client.OpenSource(object, range));
     RETURN_IF_ERROR(call.client.uploads()
                         .PutPart(call.key(), target.upload_id, target.number, *source, put)

@@ -26,7 +26,7 @@ constexpr absl::string_view kOverridable[] = {"cache-control",    "content-dispo
 
 // Checks what depends on the object: its ACL and the request's conditions.
 absl::Status AdmitRead(Call& call, const v1::ObjectInfo& object) {
-  if (call.caller.anonymous() && !MetadataOf(object, kAclName).empty()) {
+  if (call.caller.anonymous() && IsPrivate(object)) {
     return MakeError(kAccessDenied, "access denied: the object is private");
   }
   absl::Status status = CheckConditions(call.request, object, /*is_read=*/true);

@@ -59,61 +59,76 @@ std::string ChecksumOfPart(const v1::PartInfo& part, ChecksumKind kind) {
   return valid ? bytes : "";
 }
 
-// Checks each element of a Part against the part as it was received.
-absl::Status CheckPart(pugi::xml_node named, const v1::PartInfo& part) {
-  for (const pugi::xml_node element : named) {
-    absl::string_view name = element.name();
-    const std::string value = TextOf(named, element.name());
-    if (element.type() != pugi::node_element || element.next_sibling(element.name())) {
-      return MakeError(kMalformedXml, "a Part has text or a repeated element");
-    }
-    // Some clients send back the whole entry of ListParts.
-    if (value.empty() || name == "PartNumber" || name == "LastModified" || name == "Size") continue;
-    if (name == "ETag") {
-      if (absl::StripSuffix(absl::StripPrefix(value, "\""), "\"") == EtagOf(part)) continue;
-      return InvalidPart(part.part_number(), "has another ETag");
-    }
-    const auto kind =
-        absl::ConsumePrefix(&name, "Checksum") ? ChecksumKindOfAlgorithm(name) : std::nullopt;
-    if (!kind.has_value())
-      return MakeError(kMalformedXml, absl::StrCat("unexpected ", element.name(), " in Part"));
-    if (std::string claimed;
-        !absl::Base64Unescape(value, &claimed) || claimed != ChecksumOfPart(part, *kind)) {
-      return InvalidPart(part.part_number(),
-                         absl::StrCat("was not uploaded with this ", element.name()));
-    }
+// A Part of the request.
+struct NamedPart {
+  uint64_t number = 0;
+  std::string etag;  // without quotes; may be empty
+  std::map<ChecksumKind, std::string> checksums;
+};
+
+absl::StatusOr<NamedPart> ParsePart(pugi::xml_node node) {
+  // Some clients send back the whole entry of ListParts.
+  RETURN_IF_ERROR(CheckChildren(
+      node, {"PartNumber", "ETag", "LastModified", "Size", "ChecksumCRC32", "ChecksumCRC32C",
+             "ChecksumCRC64NVME", "ChecksumSHA1", "ChecksumSHA256", "ChecksumSHA512", "ChecksumMD5",
+             "ChecksumXXHASH64", "ChecksumXXHASH3", "ChecksumXXHASH128"}));
+  NamedPart part;
+  if (!absl::SimpleAtoi(TextOf(node, "PartNumber"), &part.number)) {
+    return MakeError(kMalformedXml, "a Part has no valid PartNumber");
   }
-  return absl::OkStatus();
+  part.etag = std::string(absl::StripSuffix(absl::StripPrefix(TextOf(node, "ETag"), "\""), "\""));
+  for (const pugi::xml_node element : node) {
+    const auto kind = ChecksumKindOfAlgorithm(absl::StripPrefix(element.name(), "Checksum"));
+    const std::string value = TextOf(node, element.name());
+    if (kind.has_value() && !value.empty()) part.checksums[*kind] = value;
+  }
+  return part;
 }
 
-absl::StatusOr<ChosenParts> ChooseParts(pugi::xml_node root, const StoredUpload& upload) {
-  RETURN_IF_ERROR(CheckChildren(root, {"*Part/"}));
-  ChosenParts chosen;
-  for (const pugi::xml_node named : root.children("Part")) {
-    uint64_t number = 0;
-    if (!absl::SimpleAtoi(TextOf(named, "PartNumber"), &number)) {
-      return MakeError(kMalformedXml, "a Part has no valid PartNumber");
-    }
-    if (!chosen.empty() && number <= chosen.back()->part_number()) {
+absl::StatusOr<std::vector<NamedPart>> ReadParts(Call& call) {
+  pugi::xml_document document;
+  RETURN_IF_ERROR(ReadXml(call, document, "CompleteMultipartUpload").status());
+  RETURN_IF_ERROR(CheckChildren(document.document_element(), {"*Part/"}));
+  std::vector<NamedPart> parts;
+  for (const pugi::xml_node node : document.document_element().children("Part")) {
+    ASSIGN_OR_RETURN(NamedPart part, ParsePart(node));
+    if (!parts.empty() && part.number <= parts.back().number) {
       return MakeError(kInvalidPartOrder, "parts must be listed once, in ascending order");
     }
-    const auto part = upload.parts.find(number);
-    if (part == upload.parts.end()) return InvalidPart(number, "was not uploaded");
-    RETURN_IF_ERROR(CheckPart(named, part->second));
-    chosen.push_back(&part->second);
+    parts.push_back(std::move(part));
   }
-  if (chosen.empty()) return MakeError(kMalformedXml, "the request lists no part");
+  if (parts.empty()) return MakeError(kMalformedXml, "the request lists no part");
+  return parts;
+}
+
+// Checks each named part against the part as it was received.
+absl::StatusOr<ChosenParts> ChooseParts(const std::vector<NamedPart>& named_parts,
+                                        const StoredUpload& upload) {
+  ChosenParts chosen;
+  for (const NamedPart& named : named_parts) {
+    const auto found = upload.parts.find(named.number);
+    if (found == upload.parts.end()) return InvalidPart(named.number, "was not uploaded");
+    const v1::PartInfo& part = found->second;
+    if (!named.etag.empty() && named.etag != EtagOf(part))
+      return InvalidPart(named.number, "has another ETag");
+    for (const auto& [kind, value] : named.checksums) {
+      if (std::string bytes;
+          !absl::Base64Unescape(value, &bytes) || bytes != ChecksumOfPart(part, kind)) {
+        return InvalidPart(named.number, absl::StrCat("was not uploaded with this ",
+                                                      AlgorithmOfChecksumKind(kind)));
+      }
+    }
+    chosen.push_back(&part);
+  }
   return chosen;
 }
 
-std::string MultipartEtag(const ChosenParts& parts) {
+std::string MultipartEtag(const std::vector<std::string>& etags) {
   std::string digests;
-  for (const v1::PartInfo* part : parts) {
-    const std::string etag = EtagOf(*part);
+  for (const std::string& etag : etags)
     digests += IsMd5Etag(etag) ? absl::HexStringToBytes(etag) : etag;
-  }
   return absl::StrCat(absl::BytesToHexString(ComputeChecksum(ChecksumKind::kMd5, digests)), "-",
-                      parts.size());
+                      etags.size());
 }
 
 // As it is stored and sent. Empty if a part has no checksum of this kind, or the type does not fit it.
@@ -140,12 +155,6 @@ bool IsClaimed(absl::string_view checksum, absl::string_view claim) {
          (claim == checksum || claim == checksum.substr(0, checksum.find('-')));
 }
 
-absl::Status WrongChecksum(absl::string_view header) {
-  return MakeError(
-      kBadDigest,
-      absl::StrCat(header, " does not match the checksums that the parts were uploaded with"));
-}
-
 // The checksum that the upload was created with, and those that the request claims, verified.
 absl::StatusOr<client::MetadataPairs> ObjectChecksums(const Call& call,
                                                       const v1::UploadInfo& upload,
@@ -169,7 +178,12 @@ absl::StatusOr<client::MetadataPairs> ObjectChecksums(const Call& call,
     std::string checksum = ObjectChecksum(parts, *kind, type.empty() ? kFullObject : type);
     if (type.empty() && !IsClaimed(checksum, claim.value))
       checksum = ObjectChecksum(parts, *kind, kComposite);
-    if (!IsClaimed(checksum, claim.value)) return WrongChecksum(claim.name);
+    if (!IsClaimed(checksum, claim.value)) {
+      return MakeError(
+          kBadDigest,
+          absl::StrCat(claim.name,
+                       " does not match the checksums that the parts were uploaded with"));
+    }
     SetEntry(checksums, claim.name, checksum);
   }
   return checksums;
@@ -188,16 +202,25 @@ absl::StatusOr<client::MetadataPairs> MetadataOfParts(const Call& call,
     if (all.size() <= kPartChecksumsBytesMax) SetEntry(metadata, kPartChecksumsName, all);
   }
   std::vector<uint64_t> sizes;
-  for (const v1::PartInfo* part : parts) sizes.push_back(part->size_bytes());
+  std::vector<std::string> etags;
+  for (const v1::PartInfo* part : parts) {
+    sizes.push_back(part->size_bytes());
+    etags.push_back(EtagOf(*part));
+  }
   const uint64_t size = absl::c_accumulate(sizes, uint64_t{0});
   if (call.arguments.Number(param::kObjectSize).value_or(size) != size) {
     return MakeError(kInvalidRequest, absl::StrCat("x-amz-mp-object-size does not match the ", size,
                                                    " bytes of the parts"));
   }
+  // Tools rename a large object by copying its parts, which must not publish it.
+  if (MetadataOf(upload, kAclName).empty() &&
+      absl::c_any_of(parts, [](const v1::PartInfo* part) { return IsPrivate(*part); })) {
+    SetEntry(metadata, kAclName, kPrivate);
+  }
   SetEntry(metadata, kPartSizesName, PartSizes(sizes));
   SetEntry(metadata, kPartsName, absl::StrCat(parts.size()));
   SetEntry(metadata, kUploadName, UploadIdText(upload.upload_id()));
-  SetEntry(metadata, kEtagName, MultipartEtag(parts));
+  SetEntry(metadata, kEtagName, MultipartEtag(etags));
   return metadata;
 }
 
@@ -213,9 +236,9 @@ absl::Status SendCompleted(Call& call, const v1::ObjectInfo& object) {
   return SendXml(call, ToText(document));
 }
 
-absl::Status TryComplete(Call& call, uint64_t id, pugi::xml_node root) {
+absl::Status TryComplete(Call& call, uint64_t id, const std::vector<NamedPart>& named) {
   ASSIGN_OR_RETURN(const StoredUpload upload, LoadUpload(call, id));
-  ASSIGN_OR_RETURN(const ChosenParts parts, ChooseParts(root, upload));
+  ASSIGN_OR_RETURN(const ChosenParts parts, ChooseParts(named, upload));
   client::PutOptions put;
   ASSIGN_OR_RETURN(put.metadata, MetadataOfParts(call, upload.info, parts));
   ASSIGN_OR_RETURN(const Pin pin, CheckWriteConditions(call));
@@ -236,26 +259,38 @@ absl::Status TryComplete(Call& call, uint64_t id, pugi::xml_node root) {
   return SendCompleted(call, object);
 }
 
+// Whether `object` is what this request would have made of the upload.
+bool IsResultOf(const Call& call, uint64_t id, const std::vector<NamedPart>& named,
+                const v1::ObjectInfo& object) {
+  std::vector<std::string> etags;
+  etags.reserve(named.size());
+  for (const NamedPart& part : named) etags.push_back(part.etag);
+  // Parts may be named without ETags, and earlier releases did not derive the object's from them.
+  const absl::string_view etag = MetadataOf(object, kEtagName);
+  const bool comparable = !etag.empty() && !absl::c_linear_search(etags, "");
+  return MetadataOf(object, kUploadName) == UploadIdText(id) &&
+         MetadataOf(object, kPartsName) == absl::StrCat(named.size()) &&
+         (!comparable || etag == MultipartEtag(etags)) &&
+         call.arguments.Number(param::kObjectSize).value_or(object.size_bytes()) ==
+             object.size_bytes() &&
+         absl::c_all_of(call.request.headers, [&](const HeaderField& claim) {
+           return !IsChecksumName(claim.name) ||
+                  IsClaimed(MetadataOf(object, claim.name), claim.value);
+         });
+}
+
 }  // namespace
 
 absl::Status CompleteUpload(Call& call) {
   ASSIGN_OR_RETURN(const uint64_t id, ParseUploadId(call.arguments.Text(param::kUploadId)));
-  pugi::xml_document document;
-  RETURN_IF_ERROR(ReadXml(call, document, "CompleteMultipartUpload").status());
-  absl::Status status =
-      AgainIfReplaced(call, [&] { return TryComplete(call, id, document.document_element()); });
+  ASSIGN_OR_RETURN(const std::vector<NamedPart> named, ReadParts(call));
+  absl::Status status = AgainIfReplaced(call, [&] { return TryComplete(call, id, named); });
   if (ReasonOf(status) != v1::REASON_DRAFT_ENDED) return status;
   // The response to an earlier attempt may have been lost.
   const auto object = call.client.Stat(call.key());
   if (ReasonOf(object.status()) == v1::REASON_OBJECT_NOT_FOUND) return status;
   RETURN_IF_ERROR(object.status());
-  if (MetadataOf(*object, kUploadName) != UploadIdText(id)) return status;
-  for (const HeaderField& claim : call.request.headers) {
-    if (IsChecksumName(claim.name) && !IsClaimed(MetadataOf(*object, claim.name), claim.value)) {
-      return WrongChecksum(claim.name);
-    }
-  }
-  return SendCompleted(call, *object);
+  return IsResultOf(call, id, named, *object) ? SendCompleted(call, *object) : status;
 }
 
 }  // namespace ballast::s3

@@ -81,7 +81,7 @@ absl::StatusOr<client::MetadataPairs> NewObjectMetadata(Call& call) {
 absl::StatusOr<absl::string_view> StoredAcl(Call& call, Acl acl) {
   // Not the cached bucket: another endpoint may just have made it public.
   ASSIGN_OR_RETURN(const Bucket bucket, call.buckets.FindCurrent(call.name.bucket));
-  if (bucket.public_read) return acl == Acl::kPrivate ? "private" : "";
+  if (bucket.public_read) return acl == Acl::kPrivate ? kPrivate : kPublicRead;
   if (acl == Acl::kPrivate) return "";
   return MakeError(kNotImplemented,
                    "an object can be public only in a public bucket; set the bucket's ACL");

@@ -10,7 +10,7 @@ namespace ballast::s3 {
 
 struct Parameter {
   enum Place {
-    kHeader,  // also a form field, and a query parameter if it starts with "x-amz-"
+    kHeader,  // also a form field, and a query parameter for presigned URLs
     kQuery,
     kField,  // of a form
   };

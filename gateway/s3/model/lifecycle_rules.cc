@@ -28,8 +28,8 @@ absl::Duration DaysOf(pugi::xml_node node, const char* name) {
 // In the infinite future if it is missing or invalid.
 absl::Time DateOf(pugi::xml_node expiration) {
   absl::Time date;
-  const bool valid =
-      absl::ParseTime(absl::RFC3339_full, TextOf(expiration, "Date"), &date, nullptr);
+  const std::string text = TextOf(expiration, "Date");
+  const bool valid = absl::ParseTime(absl::RFC3339_full, text, &date, nullptr);
   return valid && date >= absl::UnixEpoch() ? date : absl::InfiniteFuture();
 }
 
@@ -66,7 +66,9 @@ absl::Status CheckDays(pugi::xml_node action, const char* name) {
 }
 
 absl::Status CheckExpiration(pugi::xml_node expiration) {
-  RETURN_IF_ERROR(CheckChildren(expiration, {"Days", "Date", "ExpiredObjectDeleteMarker"}));
+  // ExpiredObjectAllVersions is MinIO's. Every object has one version here.
+  RETURN_IF_ERROR(CheckChildren(
+      expiration, {"Days", "Date", "ExpiredObjectDeleteMarker", "ExpiredObjectAllVersions"}));
   const std::string marker = TextOf(expiration, "ExpiredObjectDeleteMarker");
   const int times = !expiration.child("Days").empty() + !expiration.child("Date").empty();
   // Some tools send ExpiredObjectDeleteMarker=false with every rule.
@@ -75,7 +77,7 @@ absl::Status CheckExpiration(pugi::xml_node expiration) {
                      "Expiration needs exactly one of Days, Date and ExpiredObjectDeleteMarker");
   }
   if (expiration.child("Date") && DateOf(expiration) == absl::InfiniteFuture()) {
-    return MakeError(kInvalidArgument, "Date must have the form 2030-01-01T00:00:00Z");
+    return MakeError(kMalformedXml, "Date must have the form 2030-01-01T00:00:00Z");
   }
   return expiration.child("Days") ? CheckDays(expiration, "Days") : absl::OkStatus();
 }

@@ -22,8 +22,7 @@
 //
 // Names of metadata are those of the headers that brought them ("content-type", "x-amz-meta-mtime",
 // "x-amz-tagging"), and "etag" for an MD5 of the bytes, "parts" for how many an upload had, "part-sizes" for their
-// lengths, "part-checksums" for their checksums, and "upload" for its id. "x-amz-acl" marks an object that stays private in
-// a public bucket.
+// lengths, "part-checksums" for their checksums, and "upload" for its id. "x-amz-acl" is the ACL that it was given in a public bucket.
 
 namespace ballast::s3 {
 
@@ -34,6 +33,8 @@ inline constexpr char kPartChecksumsName[] = "part-checksums";
 inline constexpr char kUploadName[] = "upload";
 inline constexpr char kTaggingName[] = "x-amz-tagging";
 inline constexpr char kAclName[] = "x-amz-acl";
+inline constexpr char kPrivate[] = "private";
+inline constexpr char kPublicRead[] = "public-read";
 inline constexpr char kRedirectName[] = "x-amz-website-redirect-location";
 inline constexpr char kChecksumPrefix[] = "x-amz-checksum-";
 inline constexpr char kChecksumAlgorithmName[] = "x-amz-checksum-algorithm";  // of an upload
@@ -48,6 +49,12 @@ absl::string_view MetadataOf(const Facts& facts, absl::string_view name) {
     if (entry.name() == name) return entry.value();
   }
   return "";
+}
+
+// Whether an object, or the part that was copied from it, is private even in a public bucket.
+template <typename Facts>
+bool IsPrivate(const Facts& facts) {
+  return MetadataOf(facts, kAclName) == kPrivate;
 }
 
 // Whether the endpoint keeps this entry for itself, and does not send it as a header.

@@ -21,22 +21,17 @@ bool IsWhitespace(pugi::xml_node node) {
   return node.type() == pugi::node_pcdata && absl::StripAsciiWhitespace(node.value()).empty();
 }
 
-// Whether a reference names NUL, no character or an undefined entity. CDATA sections have no references.
+// Whether text that is not yet decoded refers to NUL, to no character or to an undefined entity.
 bool HasInvalidReference(absl::string_view text) {
-  for (size_t at = 0; (at = text.find_first_of("&<", at)) != text.npos; ++at) {
-    absl::string_view rest = text.substr(at);
-    if (absl::StartsWith(rest, "<![CDATA[") || absl::StartsWith(rest, "<!--")) {
-      at = text.find(rest[2] == '[' ? "]]>" : "-->", at + 4);
-      if (at == text.npos) return false;
-    } else if (absl::ConsumePrefix(&rest, "&#")) {
+  for (size_t at = 0; (at = text.find('&', at)) != text.npos;) {
+    absl::string_view rest = text.substr(++at);
+    if (absl::ConsumePrefix(&rest, "#")) {
       const int base = absl::ConsumePrefix(&rest, "x") ? 16 : 10;
       uint32_t code = 0;
       const auto [end, error] = std::from_chars(rest.begin(), rest.end(), code, base);
-      if (error != std::errc() || end == rest.end() || *end != ';' || code == 0 ||
-          code > 0x10FFFF) {
+      if (error != std::errc() || end == rest.end() || *end != ';' || code == 0 || code > 0x10FFFF)
         return true;
-      }
-    } else if (absl::ConsumePrefix(&rest, "&")) {
+    } else {
       const auto* const end = std::find_if_not(rest.begin(), rest.end(), absl::ascii_isalnum);
       const absl::string_view name = rest.substr(0, end - rest.begin());
       const bool known =
@@ -45,6 +40,16 @@ bool HasInvalidReference(absl::string_view text) {
     }
   }
   return false;
+}
+
+// pugixml would end the document or a text at a NUL.
+bool HasInvalidCharacter(absl::string_view text) {
+  if (absl::StrContains(text, '\0')) return true;
+  if (!absl::StrContains(text, '&')) return false;
+  pugi::xml_document undecoded;
+  undecoded.load_buffer(text.data(), text.size(), pugi::parse_minimal);
+  return !undecoded.find_node([](pugi::xml_node node) { return HasInvalidReference(node.value()); })
+              .empty();
 }
 
 // Leaves each element with child elements or one text node. Returns what is wrong, or nothing.
@@ -99,9 +104,8 @@ absl::StatusOr<pugi::xml_node> ParseRoot(pugi::xml_document& document, absl::str
   const auto malformed = [&](absl::string_view why) {
     return MakeError(kMalformedXml, absl::StrCat("invalid ", name, " document: ", why));
   };
-  // pugixml would end the document or a text at a NUL, and drop text outside the root.
-  if (absl::StrContains(text, '\0') || HasInvalidReference(text))
-    return malformed("invalid character or entity");
+  if (HasInvalidCharacter(text)) return malformed("invalid character or entity");
+  // As a fragment, because pugixml would otherwise drop text outside the root.
   const pugi::xml_parse_result parsed = document.load_buffer(
       text.data(), text.size(),
       pugi::parse_default | pugi::parse_ws_pcdata | pugi::parse_doctype | pugi::parse_fragment);

@@ -218,6 +218,8 @@ class ChecksumsTest(RequestCase):
 
     def test_a_presigned_url_may_carry_the_checksum_of_an_empty_body(self):
         """The AWS SDK for JavaScript adds it to every URL that it signs before the body is known."""
+        other = {**claim("SHA256", b""), "x-amz-sdk-checksum-algorithm": "SHA256"}
+        self.ok("PUT", "k", other, None, DATA, presigned=True)
         placeholder = {**claim("CRC32", b""), "x-amz-sdk-checksum-algorithm": "CRC32"}
         self.ok("PUT", "k", placeholder, None, DATA, presigned=True)
         self.assertIn(self.ok("HEAD", "k", None, ENABLED).headers[header("CRC32")], (None, checksum("CRC32", DATA)))

@@ -24,6 +24,13 @@ def midnight_after(time, days):
 
 class DocumentsTest(RequestCase):
 
+    def test_markup_that_resembles_a_comment_hides_no_nul(self):
+        self.store("a")
+        for start in ("<?x <!-- ?><Delete>", '<Delete note="<![CDATA[">'):
+            body = start + "<Object><Key>a&#0;b</Key></Object></Delete>"
+            self.assert_error(self.send("POST", None, "delete", body=body), 400, "MalformedXML")
+        self.assertEqual(self.keys(), ["a"])
+
     # --- text ----------------------------------------------------------------------------------
 
     def test_a_batch_delete_reads_the_whole_key(self):

@@ -346,6 +346,25 @@ class ParametersTest(RequestCase):
         for key, headers in (("renamed", {}), ("published", PUBLIC)):
             self.assert_ok(self.copy("k", key, headers))
             self.assert_public(key, bool(headers))
+            upload = self.begin("parts", headers)
+            part = self.assert_ok(self.copy("k", "parts", query={**upload, "partNumber": 1}))
+            self.assert_ok(self.complete("parts", upload, [parse(part).findtext("ETag")]))
+            self.assert_public("parts", bool(headers))
+
+    def test_only_the_same_completion_may_be_repeated(self):
+        upload = self.begin("k")
+        first, second = (self.part("k", upload, number, bytes([number])) for number in (1, 2))
+        self.assert_error(self.complete("k", upload, [first], extras=["<Other/>"]), 400, "MalformedXML")
+        for _ in range(2):
+            self.assert_ok(self.complete("k", upload, [first]))
+        for etags, headers in (([first, second], {}), ([second], {}), ([first], {"x-amz-mp-object-size": "2"})):
+            self.assert_error(self.complete("k", upload, etags, headers), 404, "NoSuchUpload")
+
+    def test_a_presigned_url_may_carry_stored_headers(self):
+        given = {"Cache-Control": "max-age=60", "Content-Disposition": "inline"}
+        self.ok("PUT", "k", given, None, b"new", presigned=True)
+        stored = self.ok("HEAD", "k").headers
+        self.assertEqual({name: stored[name] for name in given}, given)
 
     def test_an_acl_for_authenticated_users_does_not_publish(self):
         self.new_bucket(PUBLIC)
