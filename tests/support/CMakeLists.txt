@@ -10,7 +10,7 @@ ballast_library(linearizability
     linearizability/configurations.cc linearizability/generated_history.cc
     linearizability/history_file.cc linearizability/key_search.cc
     linearizability/linearizability.cc linearizability/operation.cc
-    linearizability/register_steps.cc
+    linearizability/record_steps.cc linearizability/register_steps.cc
   DEPS common_base)
 if(NOT BALLAST_SANITIZE)
   ballast_binary(check_history

@@ -4,16 +4,20 @@
 #include <utility>
 
 #include "absl/hash/hash.h"
+#include "tests/support/linearizability/record_steps.h"
+#include "tests/support/linearizability/register_steps.h"
 
 namespace ballast::testing {
 namespace {
 
 // Only equal hashes are compared, so the order of a set does not depend on them.
-uint64_t HashOf(const Configuration& c) {
-  return absl::HashOf(c.state.value, c.state.exact, c.state.excluded, c.state.generation, c.done);
+template <typename State>
+uint64_t HashOf(const Configuration<State>& c) {
+  return absl::HashOf(c.state, c.done);
 }
 
-bool MakesSuperfluous(const Configuration& a, const Configuration& b) {
+template <typename State>
+bool MakesSuperfluous(const Configuration<State>& a, const Configuration<State>& b) {
   if (a.cover < b.cover || a.state != b.state || a.done != b.done) return false;
   if ((a.last.can_go || a.last.can_wait) && a.last != b.last) return false;
   for (size_t i = 0; i < a.spent.size(); ++i) {
@@ -24,7 +28,8 @@ bool MakesSuperfluous(const Configuration& a, const Configuration& b) {
 
 }  // namespace
 
-size_t ConfigurationSet::Insert(Configuration configuration, size_t replaceable) {
+template <typename State>
+size_t ConfigurationSet<State>::Insert(Configuration<State> configuration, size_t replaceable) {
   uint32_t& newest = newest_[HashOf(configuration)];
   size_t compared = 0;
   for (uint32_t i = newest; i != 0; i = next_[i - 1]) {
@@ -41,16 +46,21 @@ size_t ConfigurationSet::Insert(Configuration configuration, size_t replaceable)
   return compared;
 }
 
-void ConfigurationSet::Clear() {
+template <typename State>
+void ConfigurationSet<State>::Clear() {
   items_.clear();
   next_.clear();
   newest_.clear();
 }
 
-std::vector<Configuration> ConfigurationSet::Take() {
-  std::vector<Configuration> items = std::move(items_);
+template <typename State>
+std::vector<Configuration<State>> ConfigurationSet<State>::Take() {
+  std::vector<Configuration<State>> items = std::move(items_);
   Clear();
   return items;
 }
+
+template class ConfigurationSet<RecordModel::State>;
+template class ConfigurationSet<RegisterModel::State>;
 
 }  // namespace ballast::testing

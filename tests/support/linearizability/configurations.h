@@ -7,14 +7,14 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/inlined_vector.h"
-#include "tests/support/linearizability/register_steps.h"
 
 namespace ballast::testing {
 
 // One way in which the operations so far may have taken effect, as far as the future can tell: the
 // state they left, and which of those that are still open have happened.
+template <typename State>
 struct Configuration {
-  RegisterState state;
+  State state;
   // By slot: steps that were invoked, have not returned and have happened.
   absl::InlinedVector<uint64_t, 2> done;
   // By class of optional steps: how many of it have happened, first invoked first.
@@ -29,7 +29,7 @@ struct Configuration {
   struct LastStep {
     bool can_go = false;
     bool can_wait = false;
-    RegisterState before = {};
+    State before = {};
     friend bool operator==(const LastStep&, const LastStep&) = default;
   };
   LastStep last;
@@ -42,19 +42,20 @@ struct Configuration {
 // Configurations without those that another one makes superfluous: one with the same state and the
 // same steps done that has spent no more optional steps and has no earlier cover can do whatever
 // the other can. Keeps the order in which they came.
+template <typename State>
 class ConfigurationSet {
  public:
   // Adds it, or puts it in the place of one that it makes superfluous, `replaceable` or later.
   // Returns with how many it was compared.
-  size_t Insert(Configuration configuration, size_t replaceable = 0);
+  size_t Insert(Configuration<State> configuration, size_t replaceable = 0);
   void Clear();
 
   size_t size() const { return items_.size(); }
-  const Configuration& operator[](size_t i) const { return items_[i]; }
-  std::vector<Configuration> Take();
+  const Configuration<State>& operator[](size_t i) const { return items_[i]; }
+  std::vector<Configuration<State>> Take();
 
  private:
-  std::vector<Configuration> items_;
+  std::vector<Configuration<State>> items_;
   std::vector<uint32_t> next_;                      // of the same hash; 0: none, else index + 1
   absl::flat_hash_map<uint64_t, uint32_t> newest_;  // by hash; index + 1
 };

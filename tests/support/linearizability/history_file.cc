@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tests/support/linearizability/history_file.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <nlohmann/json.hpp>
@@ -38,6 +39,27 @@ class Members {
     return member.dump();
   }
 
+  RecordOperation::Fields Fields(const char* name) {
+    const Json member = Take(name);
+    if (member.is_null()) return {};
+    const auto is_text = [](const Json& value) { return value.is_string(); };
+    if (!member.is_object() || !std::all_of(member.begin(), member.end(), is_text)) {
+      Fail(name, " is no object of texts");
+      return {};
+    }
+    return member.get<RecordOperation::Fields>();
+  }
+
+  std::vector<Json> Objects(const char* name) {
+    const Json member = Take(name);
+    const auto is_object = [](const Json& value) { return value.is_object(); };
+    if (!member.is_array() || !std::all_of(member.begin(), member.end(), is_object)) {
+      Fail(name, " is no array of objects");
+      return {};
+    }
+    return member.get<std::vector<Json>>();
+  }
+
   template <typename T>
   T OneOf(const char* name, const std::map<std::string, T>& names) {
     const auto found = names.find(Needed(name, Text(name)));
@@ -73,10 +95,7 @@ class Members {
   std::string problem_;
 };
 
-absl::StatusOr<Operation> ReadOperation(const std::string& line) {
-  Json json = Json::parse(line, nullptr, /*allow_exceptions=*/false);
-  if (!json.is_object()) return absl::InvalidArgumentError("no JSON object");
-  Members members(std::move(json));
+absl::StatusOr<Operation> ReadOperation(Members members) {
   Operation operation;
   operation.client = members.Needed("client", members.Text("client"));
   operation.key = members.Needed("key", members.Text("key"));
@@ -101,12 +120,36 @@ absl::StatusOr<Operation> ReadOperation(const std::string& line) {
   return operation;
 }
 
-}  // namespace
+absl::StatusOr<RecordOperation> ReadRecordOperation(Members members) {
+  RecordOperation operation;
+  operation.key = members.Needed("key", members.Text("key"));
+  operation.text = members.Needed("text", members.Text("text"));
+  operation.invoked = members.Needed("invoked", members.Number("invoked"));
+  operation.returned = members.Number("returned");
+  for (Json& object : members.Objects("cases")) {
+    Members of_case(std::move(object));
+    operation.cases.push_back({.equal = of_case.Fields("if"),
+                               .unequal = of_case.Fields("unless"),
+                               .copy = of_case.Fields("copy"),
+                               .set = of_case.Fields("set")});
+    RETURN_IF_ERROR(of_case.status());
+  }
+  RETURN_IF_ERROR(members.status());
+  if (operation.returned && *operation.returned < operation.invoked) {
+    return absl::InvalidArgumentError("it returned before it was invoked");
+  }
+  return operation;
+}
 
-absl::StatusOr<std::vector<Operation>> ReadHistory(std::istream& lines) {
-  std::vector<Operation> history;
+template <typename AnyOperation>
+absl::StatusOr<std::vector<AnyOperation>> ReadLines(std::istream& lines,
+                                                    absl::StatusOr<AnyOperation> (*read)(Members)) {
+  std::vector<AnyOperation> history;
   for (std::string line; std::getline(lines, line);) {
-    absl::StatusOr<Operation> operation = ReadOperation(line);
+    Json json = Json::parse(line, nullptr, /*allow_exceptions=*/false);
+    absl::StatusOr<AnyOperation> operation = json.is_object()
+                                                 ? read(Members(std::move(json)))
+                                                 : absl::InvalidArgumentError("no JSON object");
     if (!operation.ok()) {
       return absl::InvalidArgumentError(
           absl::StrCat("line ", history.size() + 1, ": ", operation.status().message()));
@@ -117,13 +160,15 @@ absl::StatusOr<std::vector<Operation>> ReadHistory(std::istream& lines) {
   return history;
 }
 
-HistoryReport ReportOnHistory(std::istream& lines, const SearchLimits& limits) {
-  const absl::StatusOr<std::vector<Operation>> history = ReadHistory(lines);
+template <typename History>
+HistoryReport ReportOn(const absl::StatusOr<History>& history,
+                       Judgement (*judge)(const History&, const SearchLimits&),
+                       const SearchLimits& limits) {
   if (!history.ok()) {
     return {HistoryReport::kMalformed, absl::StrCat(history.status().message(), "\n")};
   }
   if (history->empty()) return {HistoryReport::kMalformed, "there is no operation\n"};
-  const Judgement judgement = JudgeHistory(*history, limits);
+  const Judgement judgement = judge(*history, limits);
   switch (judgement.verdict) {
     case Verdict::kLinearizable:
       return {HistoryReport::kLinearizable,
@@ -136,6 +181,20 @@ HistoryReport ReportOnHistory(std::istream& lines, const SearchLimits& limits) {
       break;
   }
   return {HistoryReport::kUndecided, absl::StrCat("undecided\n", judgement.explanation)};
+}
+
+}  // namespace
+
+absl::StatusOr<std::vector<Operation>> ReadHistory(std::istream& lines) {
+  return ReadLines(lines, ReadOperation);
+}
+
+HistoryReport ReportOnHistory(std::istream& lines, const SearchLimits& limits) {
+  return ReportOn(ReadHistory(lines), JudgeHistory, limits);
+}
+
+HistoryReport ReportOnRecordHistory(std::istream& lines, const SearchLimits& limits) {
+  return ReportOn(ReadLines(lines, ReadRecordOperation), JudgeRecordHistory, limits);
 }
 
 }  // namespace ballast::testing

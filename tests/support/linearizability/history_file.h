@@ -34,4 +34,12 @@ struct HistoryReport {
 // A history without any operation counts as malformed: it shows nothing.
 HistoryReport ReportOnHistory(std::istream& lines, const SearchLimits& limits = {});
 
+// The same for a history of records, whose lines have the members of RecordOperation:
+//
+//   {"key": "a", "text": "move x to y", "invoked": 12, "returned": 15,
+//    "cases": [{"if": {"y": ""}, "unless": {"x": ""}, "copy": {"y": "x"}, "set": {"x": ""}}]}
+//
+// `returned` and each member of a case may be left out.
+HistoryReport ReportOnRecordHistory(std::istream& lines, const SearchLimits& limits = {});
+
 }  // namespace ballast::testing

@@ -3,24 +3,18 @@
 
 #include <algorithm>
 #include <functional>
-#include <limits>
 #include <queue>
 #include <utility>
 
 #include "common/base/check.h"
+#include "tests/support/linearizability/record_steps.h"
+#include "tests/support/linearizability/register_steps.h"
 
 namespace ballast::testing {
-namespace {
 
-// After a blind write that something covers: no generation that anybody knows fits it.
-RegisterState CoveredState(const Step& write) {
-  return {.value = write.value_written, .generation = std::numeric_limits<uint64_t>::max()};
-}
-
-}  // namespace
-
-KeySearch::KeySearch(const std::vector<const Operation*>& history, const SearchLimits& limits)
-    : limits_(limits), model_(history) {
+template <typename Model>
+KeySearch<Model>::KeySearch(Model model, const SearchLimits& limits)
+    : limits_(limits), model_(std::move(model)) {
   const auto& steps = model_.steps();
   for (uint32_t i = 0; i < steps.size(); ++i) {
     events_.push_back({steps[i].invoked, false, i});
@@ -31,7 +25,8 @@ KeySearch::KeySearch(const std::vector<const Operation*>& history, const SearchL
 }
 
 // Each step that must happen has the lowest number that is free while it is open.
-void KeySearch::AssignSlots() {
+template <typename Model>
+void KeySearch<Model>::AssignSlots() {
   slots_.resize(model_.steps().size());
   std::priority_queue<uint32_t, std::vector<uint32_t>, std::greater<>> free;
   uint32_t count = 0;
@@ -51,7 +46,8 @@ void KeySearch::AssignSlots() {
   configurations_.push_back(std::move(first));
 }
 
-Verdict KeySearch::Run() {
+template <typename Model>
+Verdict KeySearch<Model>::Run() {
   for (const Event& event : events_) {
     ++now_;
     if (!event.returns) {
@@ -65,7 +61,8 @@ Verdict KeySearch::Run() {
   return Verdict::kLinearizable;
 }
 
-void KeySearch::Invoke(uint32_t index) {
+template <typename Model>
+void KeySearch<Model>::Invoke(uint32_t index) {
   const Step& step = model_.steps()[index].step;
   if (step.optional) {
     const auto same = std::find_if(optional_.begin(), optional_.end(),
@@ -88,7 +85,8 @@ void KeySearch::Invoke(uint32_t index) {
 }
 
 // False if the limits do not let it come to an end.
-bool KeySearch::Return(uint32_t index) {
+template <typename Model>
+bool KeySearch<Model>::Return(uint32_t index) {
   const uint32_t slot = slots_[index];
   const auto due = std::find_if(open_.begin(), open_.end(),
                                 [&](const OpenStep& open) { return open.slot == slot; });
@@ -116,14 +114,16 @@ bool KeySearch::Return(uint32_t index) {
   return true;
 }
 
-bool KeySearch::IsWithinLimits() const {
+template <typename Model>
+bool KeySearch<Model>::IsWithinLimits() const {
   const size_t bytes = sizeof(Configuration) + optional_.size() * sizeof(uint32_t) + 64;
   return steps_tried_ <= limits_.steps_max &&
          (configurations_.size() + trying_.size() + next_.size()) * bytes <= limits_.bytes_max;
 }
 
 // Optional steps that have happened in every configuration.
-void KeySearch::DropSpentClasses() {
+template <typename Model>
+void KeySearch<Model>::DropSpentClasses() {
   for (size_t i = optional_.size(); i-- > 0;) {
     const auto is_spent = [&](const Configuration& c) {
       return c.spent[i] == optional_[i].invoked.size();
@@ -136,8 +136,9 @@ void KeySearch::DropSpentClasses() {
   }
 }
 
+template <typename Model>
 template <typename Function>
-void KeySearch::ForEachChoice(const Configuration& configuration, Function function) const {
+void KeySearch<Model>::ForEachChoice(const Configuration& configuration, Function function) const {
   for (const OpenStep& open : open_) {
     if (!configuration.IsDone(open.slot)) function(Choice{*open.step, open.invoked, open.slot});
   }
@@ -149,7 +150,8 @@ void KeySearch::ForEachChoice(const Configuration& configuration, Function funct
   }
 }
 
-void KeySearch::Take(const Choice& choice, Configuration& configuration) {
+template <typename Model>
+void KeySearch<Model>::Take(const Choice& choice, Configuration& configuration) {
   if (choice.step.optional) {
     ++configuration.spent[choice.place];
   } else {
@@ -158,13 +160,15 @@ void KeySearch::Take(const Choice& choice, Configuration& configuration) {
   }
 }
 
-bool KeySearch::IsLegalUnseen(const Step& read, const RegisterState& state) {
-  RegisterState after = state;
+template <typename Model>
+bool KeySearch<Model>::IsLegalUnseen(const Step& read, const State& state) {
+  State after = state;
   return model_.Apply(read, after) && after == state;
 }
 
-bool KeySearch::TakeReads(Configuration& configuration, const RegisterState& state,
-                          uint32_t before) {
+template <typename Model>
+bool KeySearch<Model>::TakeReads(Configuration& configuration, const State& state,
+                                 uint32_t before) {
   bool any = false;
   for (const OpenStep& open : open_) {
     if (open.step->observes() && open.invoked < before && !configuration.IsDone(open.slot) &&
@@ -177,13 +181,14 @@ bool KeySearch::TakeReads(Configuration& configuration, const RegisterState& sta
 }
 
 // Tries every step that can come next after `from`, the `tried`-th sequence of this event.
-void KeySearch::Extend(const Configuration& from, uint32_t due, size_t tried) {
+template <typename Model>
+void KeySearch<Model>::Extend(const Configuration& from, uint32_t due, size_t tried) {
   ForEachChoice(from, [&](const Choice& choice) {
     const Step& step = choice.step;
     ++steps_tried_;
-    RegisterState state = from.state;
+    State state = from.state;
     if (step.claims_before > from.claims_done || !model_.Apply(step, state) ||
-        IsUseless(from.last, step)) {
+        IsUseless(from.last, step, state)) {
       return;
     }
     Configuration to = from;
@@ -192,7 +197,7 @@ void KeySearch::Extend(const Configuration& from, uint32_t due, size_t tried) {
     Take(choice, to);
     if (step.CoversBlindWrites()) to.cover = now_;
     for (size_t i = 0; i < optional_.size(); ++i) {
-      if (RegisterModel::IsPast(optional_[i].step, state)) {
+      if (Model::IsPast(optional_[i].step, state)) {
         to.spent[i] = static_cast<uint32_t>(optional_[i].invoked.size());
       }
     }
@@ -208,23 +213,26 @@ void KeySearch::Extend(const Configuration& from, uint32_t due, size_t tried) {
   });
 }
 
-// Rules 3 and 4: whether a sequence is not worth trying with `next` after `last`.
-bool KeySearch::IsUseless(const Configuration::LastStep& last, const Step& next) {
+// Rules 3 and 4: whether a sequence is not worth trying with `next` after `last`, which
+// leads to the state `after`.
+template <typename Model>
+bool KeySearch<Model>::IsUseless(const typename Configuration::LastStep& last, const Step& next,
+                                 const State& after) {
   if (next.observes() || !(last.can_go || (last.can_wait && next.CoversBlindWrites()))) {
     return false;
   }
-  RegisterState before = last.before;
-  return model_.Apply(next, before);
+  return model_.DoesAsWell(next, last.before, after);
 }
 
 // Rule 4: what waited for the step that is due now, or for a read of it, has its place in front of
 // the cover. The state stays as it is.
-void KeySearch::PutBeforeCover(const Configuration& from, const OpenStep& due) {
+template <typename Model>
+void KeySearch<Model>::PutBeforeCover(const Configuration& from, const OpenStep& due) {
   if (due.invoked >= from.cover) return;
   ForEachChoice(from, [&](const Choice& choice) {
     const Step& write = choice.step;
     if (!write.WritesBlindly() || choice.invoked >= from.cover) return;
-    const RegisterState covered = CoveredState(write);
+    const State covered = Model::CoveredState(write);
     if (&write != due.step && !(due.step->observes() && IsLegalUnseen(*due.step, covered))) return;
     Configuration to = from;
     Take(choice, to);
@@ -232,5 +240,8 @@ void KeySearch::PutBeforeCover(const Configuration& from, const OpenStep& due) {
     steps_tried_ += next_.Insert(std::move(to));
   });
 }
+
+template class KeySearch<RecordModel>;
+template class KeySearch<RegisterModel>;
 
 }  // namespace ballast::testing

@@ -10,6 +10,7 @@
 #include "absl/strings/string_view.h"
 #include "common/base/check.h"
 #include "common/base/printable.h"
+#include "tests/support/linearizability/register_steps.h"
 
 namespace ballast::testing {
 namespace {
@@ -100,7 +101,7 @@ class Explanation {
     }
     SearchLimits limits = limits_;
     limits.steps_max -= steps_tried_;
-    KeySearch search(history, limits);
+    KeySearch search(RegisterModel{history}, limits);
     const Verdict verdict = search.Run();
     steps_tried_ += search.steps_tried() + history.size();
     return verdict == Verdict::kNotLinearizable;
@@ -132,21 +133,44 @@ std::string Explain(absl::string_view key, const KeyHistory& history, const Sear
   return text;
 }
 
-}  // namespace
-
-Judgement JudgeHistory(const std::vector<Operation>& history, const SearchLimits& limits) {
-  std::map<absl::string_view, KeyHistory> keys;
-  for (const Operation& operation : history) {
-    CHECK_OK(ValidateOperation(operation));
-    keys[operation.key].push_back(&operation);
+std::string ExplainRecord(absl::string_view key, std::vector<const RecordOperation*> history,
+                          const RecordOperation& unexplained) {
+  std::erase_if(history,
+                [&](const RecordOperation* o) { return o->invoked > *unexplained.returned; });
+  std::stable_sort(
+      history.begin(), history.end(),
+      [](const RecordOperation* a, const RecordOperation* b) { return a->invoked < b->invoked; });
+  // A call that consists of several operations gets one line.
+  const auto same_call = [](const RecordOperation* a, const RecordOperation* b) {
+    return a->invoked == b->invoked && a->text == b->text;
+  };
+  history.erase(std::unique(history.begin(), history.end(), same_call), history.end());
+  std::string text =
+      absl::StrCat("key ", PrintableKey(key), ": no order explains the operation marked with *:\n");
+  for (auto at = history.begin(); at != history.end(); ++at) {
+    const RecordOperation& operation = **at;
+    const bool marked = same_call(&operation, &unexplained);
+    if (!marked && operation.returned && history.end() - at > kLinesMax) continue;
+    absl::StrAppend(&text, marked ? "* [" : "  [", operation.invoked, ", ",
+                    operation.returned ? absl::StrCat(*operation.returned) : "?", "]  ",
+                    PrintableText(operation.text), "\n");
   }
+  return text;
+}
+
+// `judge_key` takes a key and its operations, and explains only kNotLinearizable.
+template <typename AnyOperation, typename Function>
+Judgement JudgeEachKey(const std::vector<AnyOperation>& history, Function judge_key) {
+  std::map<absl::string_view, std::vector<const AnyOperation*>> keys;
+  for (const AnyOperation& operation : history) keys[operation.key].push_back(&operation);
   Judgement judgement;
   judgement.keys = keys.size();
   for (const auto& [key, of_key] : keys) {
-    const Verdict verdict = KeySearch(of_key, limits).Run();
+    std::string explanation;
+    const Verdict verdict = judge_key(key, of_key, explanation);
     if (verdict == Verdict::kNotLinearizable) {
       judgement.verdict = verdict;
-      judgement.explanation = Explain(key, of_key, limits);
+      judgement.explanation = std::move(explanation);
       return judgement;
     }
     if (verdict == Verdict::kUndecided) {
@@ -156,6 +180,32 @@ Judgement JudgeHistory(const std::vector<Operation>& history, const SearchLimits
     }
   }
   return judgement;
+}
+
+}  // namespace
+
+Judgement JudgeHistory(const std::vector<Operation>& history, const SearchLimits& limits) {
+  for (const Operation& operation : history) CHECK_OK(ValidateOperation(operation));
+  return JudgeEachKey(
+      history, [&](absl::string_view key, const KeyHistory& of_key, std::string& explanation) {
+        const Verdict verdict = KeySearch(RegisterModel(of_key), limits).Run();
+        if (verdict == Verdict::kNotLinearizable) explanation = Explain(key, of_key, limits);
+        return verdict;
+      });
+}
+
+Judgement JudgeRecordHistory(const std::vector<RecordOperation>& history,
+                             const SearchLimits& limits) {
+  return JudgeEachKey(
+      history, [&](absl::string_view key, const std::vector<const RecordOperation*>& of_key,
+                   std::string& explanation) {
+        KeySearch search(RecordModel{of_key}, limits);
+        const Verdict verdict = search.Run();
+        if (verdict == Verdict::kNotLinearizable) {
+          explanation = ExplainRecord(key, of_key, *of_key[search.unexplained_step()]);
+        }
+        return verdict;
+      });
 }
 
 }  // namespace ballast::testing

@@ -7,6 +7,7 @@
 
 #include "tests/support/linearizability/key_search.h"
 #include "tests/support/linearizability/operation.h"
+#include "tests/support/linearizability/record_steps.h"
 
 namespace ballast::testing {
 
@@ -33,5 +34,10 @@ struct Judgement {
 // `history`: in any order; each must pass ValidateOperation (CHECK). `limits` are for each key.
 // The same history has the same judgement, to the letter.
 Judgement JudgeHistory(const std::vector<Operation>& history, const SearchLimits& limits = {});
+
+// The same for keys that are records of several fields, each empty at first. The explanation is
+// the first operation that no order explains, with the last ones invoked before it returned.
+Judgement JudgeRecordHistory(const std::vector<RecordOperation>& history,
+                             const SearchLimits& limits = {});
 
 }  // namespace ballast::testing

@@ -2,6 +2,7 @@
 #include "tests/support/linearizability/register_steps.h"
 
 #include <algorithm>
+#include <limits>
 #include <optional>
 #include <set>
 #include <string>
@@ -198,6 +199,10 @@ bool RegisterModel::IsPast(const Step& step, const RegisterState& state) {
   return (step.needs == Needs::kPresent && step.generation_read != 0 && !is_now &&
           step.generation_read <= state.generation) ||
          (step.generation_written != 0 && step.generation_written <= state.generation);
+}
+
+RegisterState RegisterModel::CoveredState(const Step& write) {
+  return {.value = write.value_written, .generation = std::numeric_limits<uint64_t>::max()};
 }
 
 bool RegisterModel::Apply(const Step& step, RegisterState& state) {

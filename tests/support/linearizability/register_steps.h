@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <utility>
 #include <vector>
 
 #include "tests/support/linearizability/operation.h"
@@ -22,6 +23,10 @@ struct RegisterState {
   uint64_t generation = 0;
 
   friend bool operator==(const RegisterState&, const RegisterState&) = default;
+  template <typename Hash>
+  friend Hash AbslHashValue(Hash hash, const RegisterState& s) {
+    return Hash::combine(std::move(hash), s.value, s.exact, s.excluded, s.generation);
+  }
 };
 
 // What an operation asks of the state at the moment in which it takes effect, and makes of it.
@@ -65,6 +70,9 @@ struct Step {
 // nobody reported is taken to fit between its neighbours, whatever whole numbers there are.
 class RegisterModel {
  public:
+  using State = RegisterState;
+  using Step = testing::Step;
+
   // `history`: of one key, valid, in any order. Operations without consequence have no step.
   explicit RegisterModel(const std::vector<const Operation*>& history);
 
@@ -80,6 +88,15 @@ class RegisterModel {
 
   // Takes the step if it is legal in `state`; otherwise false, and `state` is of no use any more.
   bool Apply(const Step& step, RegisterState& state);
+
+  // Whether a mutation that led to `after` does as well if it is taken in `state` instead. It
+  // replaces the whole register, so it only has to be legal.
+  bool DoesAsWell(const Step& mutation, RegisterState state, const RegisterState& /*after*/) {
+    return Apply(mutation, state);
+  }
+
+  // After a blind write that something covers: no generation that anybody knows fits it.
+  static RegisterState CoveredState(const Step& write);
 
  private:
   void OrderClaims();

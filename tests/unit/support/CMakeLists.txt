@@ -4,4 +4,5 @@ ballast_test(support_test LABEL unit
   DEPS test_support)
 ballast_test(linearizability_test LABEL unit
   SOURCES brute_force.cc history_file_test.cc linearizability_random_test.cc linearizability_test.cc
+    record_history_test.cc
   DEPS linearizability)
