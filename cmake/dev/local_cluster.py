@@ -194,26 +194,28 @@ class Cluster:
             self.stop()
             raise
 
-    def start_s3(self):
+    def start_s3(self, name="s3gateway"):
         """Starts an S3 endpoint in front of the cluster, with an access key, and returns what S3 clients
-        need: endpoint_url, access_key, secret_key."""
-        if "s3" not in self.state:
+        need: endpoint_url, access_key, secret_key. Further endpoints are named s3gateway2 and so on,
+        and share the key."""
+        if name not in self.processes:
             self._ports = self._ports or self._free_ports(default_ports=True)
             address = self._next_address("s3gateway")
-            key = json.loads(self.ballast("key", "create", "--json").stdout)
-            self.state["s3"] = {"endpoint_url": f"http://{address}", "access_key": key["id"],
-                                "secret_key": key["secret"]}
-            self._add_process("s3gateway", address, ["s3gateway", "--cluster", self.shardctl,
-                                                     "--listen", address])
-        if not self.pid("s3gateway"):
-            self.start_process("s3gateway")
-        port = int(self.address("s3gateway").rsplit(":", 1)[1])
+            if "s3" not in self.state:
+                key = json.loads(self.ballast("key", "create", "--json").stdout)
+                self.state["s3"] = {"endpoint_url": f"http://{address}", "access_key": key["id"],
+                                    "secret_key": key["secret"]}
+            self._add_process(name, address, ["s3gateway", "--cluster", self.shardctl,
+                                              "--listen", address])
+        if not self.pid(name):
+            self.start_process(name)
+        port = int(self.address(name).rsplit(":", 1)[1])
 
         def serves():
             self._check_alive()
             return not _port_is_free(port)
         poll_until(serves, 120, "the S3 endpoint does not listen")
-        return self.state["s3"]
+        return {**self.state["s3"], "endpoint_url": f"http://{self.address(name)}"}
 
     def start_all(self):
         """Starts what is not running."""
