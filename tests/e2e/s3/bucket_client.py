@@ -30,15 +30,20 @@ def etag(response):
 
 
 class BucketClient:
-    """For one thread, and the only user of `s3`. Every value, tag and piece of metadata that it writes is unique."""
+    """For one thread; takes `s3` over from any earlier BucketClient. The values, tags and metadata that it
+    writes are unique."""
 
     def __init__(self, name, s3, bucket, calls, seed):
         self.name, self.s3, self.bucket, self.calls = name, s3, bucket, calls
         self.rng = random.Random(f"{seed} {bucket} {name}")
         self.labels = 0
         self.etags = dict.fromkeys(KEYS, md5(b""))  # last seen
+        self.request = {}  # of the current call
+        s3.meta.events.unregister("before-call.s3", unique_id="conditions")
+        s3.meta.events.register("before-call.s3", self.add_conditions, unique_id="conditions")
 
     def record(self, kind, request, send, parse=lambda response: {}):
+        self.request = request
         call = Call(self.name, self.bucket, kind, request, invoked=now())
         try:
             call.reply = parse(send())
@@ -63,17 +68,14 @@ class BucketClient:
             arguments["Key"] = request["key"]
         if "upload" in request:
             arguments["UploadId"] = request["upload"]
+        return self.record(kind, request, lambda: method(Bucket=self.bucket, **arguments), parse)
 
-        def add_conditions(params, **_):  # boto3 1.26 has no conditions on writes
-            if "if_match" in request:
-                params["headers"]["If-Match"] = f'"{request["if_match"]}"'
-            if "if_none_match" in request:
-                params["headers"]["If-None-Match"] = request["if_none_match"]
-        self.s3.meta.events.register("before-call.s3", add_conditions)
-        try:
-            return self.record(kind, request, lambda: method(Bucket=self.bucket, **arguments), parse)
-        finally:
-            self.s3.meta.events.unregister("before-call.s3", add_conditions)
+    def add_conditions(self, params, **_):
+        """boto3 1.26 has no parameters for conditions on writes."""
+        if "if_match" in self.request:
+            params["headers"]["If-Match"] = f'"{self.request["if_match"]}"'
+        if "if_none_match" in self.request:
+            params["headers"]["If-None-Match"] = self.request["if_none_match"]
 
     def label(self):
         self.labels += 1
@@ -189,8 +191,8 @@ class BucketClient:
         weights, actions = zip(
             (8, lambda: self.put(key, sizes[0])),
             (4, lambda: self.put(key, sizes[0], if_none_match="*")),
-            (4, lambda: self.get(key) and self.put(key, sizes[0], if_match=self.etags[key])),
-            (10, lambda: self.get(key)),
+            (8, lambda: self.get(key) and self.put(key, sizes[0], if_match=self.etags[key])),
+            (6, lambda: self.get(key)),
             (2, lambda: self.delete(key)),
             (2, lambda: self.get(key) and self.delete(key, if_match=self.etags[key])),
             (6, lambda: self.copy(other, key)),

@@ -13,6 +13,7 @@ Every call is one atomic step, with these exceptions:
 * A copy to another key reads the source and later writes the target.
 * A listing reads each key or upload separately, because they are in different shards.
 * A call on a missing object need not report that its bucket is missing too.
+* A conditional write may fail without effect if another call changes its key meanwhile, as on S3.
 """
 
 import dataclasses
@@ -93,6 +94,8 @@ class BucketModel:
             return [([case(NO_BUCKET)], True)]
         if call.outcome == "OperationAborted" and call.kind in ABORTABLE:
             return []
+        if call.outcome == "ConditionalRequestConflict" and call.request.keys() & {"if_match", "if_none_match"}:
+            return [] if self.overlaps_a_write(call) else [([], True)]
         if call.outcome == UNKNOWN and call.kind in READS | {"create_upload", "upload_part"}:
             return []
         if call.kind == "copy" and call.outcome in (OK, UNKNOWN):
@@ -102,6 +105,11 @@ class BucketModel:
         impossible = [[]]
         steps = outcomes.get(OK if call.outcome == UNKNOWN else call.outcome, impossible)
         return [(step, call.outcome != UNKNOWN) for step in steps]
+
+    def overlaps_a_write(self, call):
+        return any(other is not call and other.kind not in READS and other.request.get("key") == call.request["key"]
+                   and other.invoked <= call.returned and (other.outcome == UNKNOWN or call.invoked <= other.returned)
+                   for other in self.calls)
 
     # --- objects -------------------------------------------------------------------------------
 

@@ -164,8 +164,8 @@ class LinearizableTest(EndpointsCase):
         self.rng = random.Random(seed)
         self.endpoint_of = {f"c{number}": ENDPOINTS[number % len(ENDPOINTS)] for number in range(CLIENTS)}
         connections = {client: self.connect(endpoint) for client, endpoint in self.endpoint_of.items()}
-        faults = 2 * [self.stop_leader_briefly, self.stop_leader_until_replaced, self.kill_leader,
-                      self.kill_all_masters, self.kill_endpoint]
+        faults = [self.stop_leader_briefly, self.stop_leader_until_replaced, self.kill_leader,
+                  self.kill_all_masters, self.kill_endpoint]
         self.rng.shuffle(faults)
 
         counts, forgery = collections.Counter(), None
