@@ -163,6 +163,21 @@ class BucketLifetimeTest(EndpointsCase):
         self.restart_masters()
         self.check_cached_bucket()
 
+    def test_upload_is_gone_as_soon_as_its_bucket_is(self):
+        """Many uploads keep DeleteBucket busy after the bucket has disappeared."""
+        cached, other = self.clients
+        for call, arguments in ((cached.upload_part, {"PartNumber": 1, "Body": b"part"}), (cached.list_parts, {})):
+            bucket = new_bucket(other, "uploads")
+            for number in range(100):
+                upload = {"Bucket": bucket, "Key": f"{number:03}"}
+                upload["UploadId"] = cached.create_multipart_upload(**upload)["UploadId"]
+            cached.head_bucket(Bucket=bucket)
+            with concurrent.futures.ThreadPoolExecutor(1) as pool, self.subTest(call.__name__):
+                deletion = pool.submit(other.delete_bucket, Bucket=bucket)
+                poll_until(lambda: error_code(other.head_bucket, Bucket=bucket) == "404", 5, "the bucket stays")
+                self.assertIn(error_code(call, **upload, **arguments), ("NoSuchBucket", "NoSuchUpload"))
+                deletion.result()
+
     def test_refused_delete_bucket_changes_nothing(self):
         writer, deleter = self.clients
         bucket = new_bucket(writer, "kept")
