@@ -2,6 +2,7 @@
 #include "gateway/s3/body/checksum.h"
 
 #include <openssl/evp.h>
+#define XXH_INLINE_ALL  // so that the programs need no further shared library
 #include <xxhash.h>
 
 #include <algorithm>
