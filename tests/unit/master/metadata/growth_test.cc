@@ -24,13 +24,17 @@ TEST(GrowthTest, OnlyNewValuesWritesAndChunksGrow) {
       EXPECT_FALSE(Grows(command)) << "a renewal keeps a write alive, and allocates nothing";
       command.mutable_allocate_chunks()->set_chunk_count(1);
     }
+    if (command.has_update_metadata()) {
+      EXPECT_FALSE(Grows(command)) << "removing entries frees space";
+      command.mutable_update_metadata()->add_metadata();
+    }
     if (Grows(command)) {
       growing.push_back(operations->field(i)->name());
     }
   }
   EXPECT_THAT(growing, ::testing::ElementsAre("put_inline", "begin_write", "allocate_chunks",
-                                              "begin_upload", "receive_shard"));
-  EXPECT_EQ(operations->field_count(), 31) << "a new operation: may it grow the state?";
+                                              "begin_upload", "update_metadata", "receive_shard"));
+  EXPECT_EQ(operations->field_count(), 33) << "a new operation: may it grow the state?";
 }
 
 }  // namespace

@@ -374,7 +374,7 @@ TEST(ModelTest, RandomCommandsHaveTheModelsOutcomesAndLeaveItsState) {
     }
   }
   EXPECT_GT(accepted, 5000);
-  EXPECT_EQ(reasons.size(), 9u) << "OK and eight kinds of refusal were reached";
+  EXPECT_EQ(reasons.size(), 10u) << "OK and nine kinds of refusal were reached";
 }
 
 }  // namespace

@@ -56,20 +56,21 @@ struct History {
 };
 
 TEST(ReplayTest, TwoMachinesWithTheSameLogHaveTheSameBytes) {
-  const History history(1);
-  MasterMachine again(GroupId(1), kShards);
-  for (uint64_t i = 0; i < kEntries; ++i) {
-    EXPECT_EQ(again.Apply(History::IndexOf(i), history.commands[i]), history.results[i]);
+  int meaningful = 0;
+  for (uint64_t seed = 1; seed <= 10; ++seed) {
+    SCOPED_TRACE(::testing::Message() << "seed " << seed);
+    const History history(seed);
+    MasterMachine again(GroupId(1), kShards);
+    for (uint64_t i = 0; i < kEntries; ++i) {
+      EXPECT_EQ(again.Apply(History::IndexOf(i), history.commands[i]), history.results[i]);
+    }
+    EXPECT_EQ(History::ImagesOf(again), history.images);
+    // The random history means something: objects, drafts, doomed chunks, sessions, late shards.
+    meaningful += again.Count().objects >= 3 && history.chunks > 3 && again.Count().sessions > 3 &&
+                  again.Count().shards >= 2 && history.freezes > 3 && history.thaws > 3 &&
+                  history.skips > 1;
   }
-  EXPECT_EQ(History::ImagesOf(again), history.images);
-  // The random history means something: objects, drafts, doomed chunks, sessions, late shards.
-  EXPECT_GE(again.Count().objects, 3u);
-  EXPECT_GT(history.chunks, 3u);
-  EXPECT_GT(again.Count().sessions, 3u);
-  EXPECT_GE(again.Count().shards, 2u);
-  EXPECT_GT(history.freezes, 3);
-  EXPECT_GT(history.thaws, 3);
-  EXPECT_GT(history.skips, 1);
+  EXPECT_GT(meaningful, 0);
 }
 
 TEST(ReplayTest, PiecesAreOfTheMomentWhenTheirImageWasBegun) {
