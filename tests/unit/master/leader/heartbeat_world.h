@@ -279,7 +279,9 @@ class HeartbeatWorld : public ::testing::Test {
       const auto state = states.find(server->index().value());
       entry.set_state(state == states.end() ? v1::SERVER_STATE_ACTIVE : state->second);
       entry.set_boot_epoch(1);
-      entry.set_name(absl::StrCat("name-", server->index().value()));
+      const auto name = names_.find(server->index().value());
+      entry.set_name(name != names_.end() ? name->second
+                                          : absl::StrCat("name-", server->index().value()));
       entry.set_no_placement(server->no_placement);
     }
     *registry.mutable_settings() = settings_;
@@ -404,6 +406,7 @@ class HeartbeatWorld : public ::testing::Test {
   std::vector<std::unique_ptr<FakeChunkServer>> servers_;
   std::map<uint32_t, bool> muted_;
   std::map<uint32_t, std::string> zones_;  // of its own each, unless it is here
+  std::map<uint32_t, std::string> names_;  // likewise
   uint64_t registry_version_ = 0;
   uint64_t session_ = 0;
   uint64_t request_ = 0;

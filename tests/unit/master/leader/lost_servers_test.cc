@@ -56,6 +56,15 @@ TEST_F(LostServersTest, AMassLossIsWaitedForUntilOneLeaderHasWaitedItOut) {
   EXPECT_FALSE(RepairWaits());
 }
 
+TEST_F(LostServersTest, ReplacedDisksAreNotWaitedFor) {
+  LoseThree(absl::ZeroDuration());
+  ASSERT_TRUE(RepairWaits());
+  names_ = {{6, "name-1"}, {7, "name-2"}, {8, "name-3"}};
+  SetRegistry();
+  ChangeLeader();
+  EXPECT_FALSE(RepairWaits());
+}
+
 TEST_F(LostServersTest, RepairAllOutlastsTheLeader) {
   LoseThree(absl::ZeroDuration());
   ASSERT_TRUE(RepairWaits());
