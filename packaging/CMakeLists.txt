@@ -47,7 +47,7 @@ set(package ${CMAKE_INSTALL_LIBDIR}/cmake/Ballast)
 install(TARGETS ballast_client EXPORT BallastTargets INCLUDES DESTINATION ${headers})
 install(DIRECTORY ../client ../protos ${CMAKE_BINARY_DIR}/gen/protos DESTINATION ${headers}
   FILES_MATCHING PATTERN "*.h" PATTERN "*.proto" PATTERN cli EXCLUDE)
-install(DIRECTORY ../common/base ../common/env ../common/routing ../common/rpc ../common/types
+install(DIRECTORY ../common/base ../common/env ../common/routing ../common/rpc ../common/security ../common/types
   DESTINATION ${headers}/common FILES_MATCHING PATTERN "*.h")
 install(EXPORT BallastTargets NAMESPACE Ballast:: DESTINATION ${package})
 write_basic_package_version_file(BallastConfigVersion.cmake COMPATIBILITY SameMajorVersion)

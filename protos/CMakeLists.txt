@@ -4,6 +4,8 @@ ballast_protos(MESSAGES ballast_protos SERVICES ballast_grpc
     errors.proto
     pool_service.proto
     shardctl_service.proto
+    cluster_service.proto
+    membership_service.proto
     maintenance.proto
     uploads.proto
     master_service.proto

@@ -33,6 +33,7 @@ absl::StatusCode CodeOf(v1::Reason reason) {
     case v1::REASON_OBJECT_INLINE:
     case v1::REASON_STALE_WRITE_EPOCH:
     case v1::REASON_LAST_GROUP:
+    case v1::REASON_UNSAFE_CHANGE:
     case v1::REASON_SHARD_ARRIVED:
       return absl::StatusCode::kFailedPrecondition;
     case v1::REASON_OVERLOADED:

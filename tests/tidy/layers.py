@@ -14,6 +14,7 @@ RAFT = r"common/raft/"
 RAFT_INTERFACES = r"common/raft/(state_machine|session_table)\.h"
 RPC = r"common/rpc/"
 CLI = r"common/cli/"
+SECURITY = r"common/security/"
 ANY = r""
 
 # Rooms of services/master, lowest first; `leader/`, which drives them, comes after them.
@@ -39,7 +40,7 @@ ONLY_IN = [
     (r"^raft(/|\.h$)", r"common/raft/craft_shim|tests/.*craft"),
     (r"^spdlog/", r"common/base/log\.cc"),
     (r"^isa-l", r"common/base/crc32c?\.cc"),
-    (r"^(boost|openssl)/", r"gateway/s3/(http|auth|body)/|tests/"),
+    (r"^(boost|openssl)/", r"gateway/s3/(http|auth|body)/|common/security/|tests/"),
     (r"^pugixml", r"gateway/s3/"),
     (r"^xxhash\.h$", r"common/routing/|gateway/s3/body/checksum\.cc"),
     (r"^(grpc|grpcpp)/|\.grpc\.pb\.h$",
@@ -55,7 +56,8 @@ RULES = [
     (r"common/raft/(replicated_log|state_machine|session_table|transport)\.h", [BASE, TYPES]),
     (r"common/raft/", [BASE, TYPES, ENV, RAFT, MESSAGES, RPC, STUBS]),
     (r"common/mirror/", [BASE, TYPES, ENV, RAFT, r"common/mirror/"]),
-    (r"common/rpc/", [BASE, TYPES, ROUTING, ENV, RPC, MESSAGES, STUBS]),
+    (r"common/security/", [BASE, TYPES, ENV, SECURITY, MESSAGES]),
+    (r"common/rpc/", [BASE, TYPES, ROUTING, ENV, SECURITY, RPC, MESSAGES, STUBS]),
     (r"common/metrics/", [BASE, TYPES, ENV, r"common/metrics/"]),
     *[(rf"services/master/{room}/",
        [BASE, TYPES, ROUTING, RAFT_INTERFACES, MESSAGES,

@@ -54,6 +54,7 @@ void ConfigMachine::Reset() {
   servers_bytes_ = 0;
   settings_ = DefaultSettings();
   pools_.Clear();
+  cluster_.Clear();
 }
 
 absl::StatusOr<FeatureLevel> ConfigMachine::RequiredLevel(absl::string_view command) const {
@@ -110,6 +111,9 @@ std::string ConfigMachine::Apply(RaftIndex index, absl::string_view bytes) {
       break;
     case Command::kRemovePoolServer:
       status = pools_.Apply(command.remove_pool_server());
+      break;
+    case Command::kPutCluster:
+      status = ApplyPutCluster(command.put_cluster());
       break;
     case Command::OP_NOT_SET:
       CHECK(false) << "a command at index " << index << " that this version does not know";
@@ -217,6 +221,14 @@ absl::Status ConfigMachine::ApplyUpdateSettings(const Command::UpdateSettings& u
   return absl::OkStatus();
 }
 
+absl::Status ConfigMachine::ApplyPutCluster(const log::ClusterRecord& record) {
+  if (record.version() != cluster_.version() + 1) {
+    return NotReadyError("the cluster record was changed concurrently", absl::Milliseconds(5));
+  }
+  cluster_ = record;
+  return absl::OkStatus();
+}
+
 v1::Registry ConfigMachine::RegistryProto() const {
   v1::Registry registry;
   registry.set_version(registry_version_);
@@ -245,6 +257,9 @@ std::string ConfigMachine::TakeImage(const std::string& name) const {
   image.set_next_server_index(next_server_index_);
   *image.mutable_settings() = settings_;
   pools_.Save(&image);
+  if (cluster_.version() > 0) {
+    *image.mutable_cluster() = cluster_;
+  }
   return image.SerializeAsString();
 }
 
@@ -290,6 +305,7 @@ absl::Status ConfigMachine::RestoreImage(const std::string& name, absl::string_v
   RETURN_IF_ERROR(pools.Restore(image));
   applied_ = RaftIndex(image.applied_index());
   pools_ = std::move(pools);
+  cluster_ = image.cluster();
   configs_ = std::move(configs);
   registry_version_ = image.registry_version();
   servers_ = std::move(servers);

@@ -61,6 +61,7 @@ class ConfigMachine final : public StateMachine {
   v1::Registry RegistryProto() const;
   const v1::shardctl_log::Settings& settings() const { return settings_; }
   const PoolTable& pools() const { return pools_; }
+  const v1::shardctl_log::ClusterRecord& cluster() const { return cluster_; }
   // Null if it never registered.
   const v1::shardctl_log::Server* FindServer(absl::string_view server_id) const;
 
@@ -73,6 +74,7 @@ class ConfigMachine final : public StateMachine {
   absl::Status PutServer(v1::shardctl_log::Server server);
   absl::Status ApplySetState(const Command::SetState& set);
   absl::Status ApplyUpdateSettings(const Command::UpdateSettings& update);
+  absl::Status ApplyPutCluster(const v1::shardctl_log::ClusterRecord& record);
 
   const uint32_t shard_count_;
   RaftIndex applied_;
@@ -84,6 +86,7 @@ class ConfigMachine final : public StateMachine {
   size_t servers_bytes_ = 0;  // of all servers in a message
   v1::shardctl_log::Settings settings_;
   PoolTable pools_;
+  v1::shardctl_log::ClusterRecord cluster_;
 };
 
 }  // namespace ballast::shardctl

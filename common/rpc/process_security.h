@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "absl/status/status.h"
+#include "common/security/certificates.h"
+#include "common/types/role.h"
+
+namespace grpc {
+class Channel;
+class ServerContextBase;
+}  // namespace grpc
+
+// How this process secures its RPCs (docs/security.md). The setting is process-wide: it applies to
+// every GrpcServer and every channel, existing ones included. All functions are thread-safe.
+
+namespace ballast {
+
+struct ProcessSecurity {
+  // With a node's credentials, servers accept TLS as well as plain text on the same port.
+  std::optional<security::Credentials> credentials;
+  bool dials_tls = false;  // requires credentials
+  // False: plain text is accepted only from root and this process's user on this machine. Every
+  // accepted plain-text caller may call everything, except what needs a principal or a local caller.
+  bool accepts_anyone = true;
+  std::set<std::string> revoked;  // principal ids
+
+  friend bool operator==(const ProcessSecurity&, const ProcessSecurity&) = default;
+};
+
+// Later calls use the new setting; calls in flight on a client's side finish as they began. Servers
+// close the connections and streams that are no longer acceptable.
+void SetProcessSecurity(ProcessSecurity security);
+ProcessSecurity GetProcessSecurity();
+
+// Who made a call that the role table has admitted.
+struct Caller {
+  Role role = Role::kNone;   // kAdministrator for plain text and for calls within the process
+  std::string principal_id;  // empty without a certificate
+};
+Caller CallerOf(const grpc::ServerContextBase& context);
+
+// True if a server refused the call because the caller's certificate is revoked.
+bool IsRevokedError(const absl::Status& status);
+
+// A TLS channel without a client certificate, whatever the process's setting. With an empty
+// `authority` the server is not verified, and nothing secret may be sent.
+std::shared_ptr<grpc::Channel> MakeEnrollmentChannel(const std::string& address,
+                                                     const std::string& authority);
+
+// Makes every GrpcServer of this process that listens on a loopback address listen on all
+// interfaces instead, on the same port. Existing connections stay. UNAVAILABLE: a port is taken.
+absl::Status ListenOnAllInterfaces();
+
+}  // namespace ballast

@@ -1,0 +1,213 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "common/security/certificates.h"
+
+#include <openssl/bn.h>
+#include <openssl/ec.h>
+#include <openssl/err.h>
+#include <openssl/evp.h>
+#include <openssl/pem.h>
+#include <openssl/x509.h>
+#include <openssl/x509v3.h>
+
+#include <ctime>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "common/base/check.h"
+#include "common/base/status_macros.h"
+#include "common/security/crypto.h"
+#include "common/types/error.h"
+
+namespace ballast::security {
+namespace {
+
+constexpr absl::Duration kAuthorityLifetime = absl::Hours(24) * 365 * 50;
+constexpr int kSerialBits = 127;
+
+template <typename T, auto Free>
+using Owned = std::unique_ptr<T, decltype([](T* pointer) { Free(pointer); })>;
+using Bio = Owned<BIO, BIO_free>;
+using Key = Owned<EVP_PKEY, EVP_PKEY_free>;
+using Certificate = Owned<X509, X509_free>;
+using Extensions = std::vector<std::pair<int, std::string>>;
+
+// OpenSSL would otherwise prompt for the password of an encrypted text.
+int NoPassword(char* /*buffer*/, int /*size*/, int /*writing*/, void* /*context*/) { return 0; }
+
+// Leaves no error in the thread's queue, where a later TLS call would find it.
+absl::Status Malformed(absl::string_view what) {
+  ERR_clear_error();
+  return InvalidArgument(absl::StrCat("not ", what));
+}
+
+template <typename Pointer, typename Read>
+absl::StatusOr<Pointer> FromPem(const std::string& pem, Read read, absl::string_view what) {
+  const Bio bio(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
+  Pointer value(read(bio.get(), nullptr, NoPassword, nullptr));
+  if (value == nullptr) return Malformed(absl::StrCat(what, " in PEM form"));
+  return value;
+}
+
+absl::StatusOr<Key> ParseKey(const std::string& pem) {
+  return FromPem<Key>(pem, PEM_read_bio_PrivateKey, "a private key");
+}
+
+absl::StatusOr<Certificate> ParseCertificate(const std::string& pem) {
+  return FromPem<Certificate>(pem, PEM_read_bio_X509, "a certificate");
+}
+
+absl::StatusOr<Key> ParsePublicKey(const std::string& pem) {
+  ASSIGN_OR_RETURN(Key key, FromPem<Key>(pem, PEM_read_bio_PUBKEY, "a public key"));
+  char curve[32] = {};
+  if (EVP_PKEY_get_group_name(key.get(), curve, sizeof curve, nullptr) != 1 ||
+      absl::string_view(curve) != SN_X9_62_prime256v1) {
+    return Malformed("a P-256 key");
+  }
+  return key;
+}
+
+template <typename Write>
+std::string ToPem(Write write) {
+  const Bio bio(BIO_new(BIO_s_mem()));
+  CHECK(write(bio.get()) == 1);
+  std::string text(BIO_ctrl_pending(bio.get()), '\0');
+  CHECK(BIO_read(bio.get(), text.data(), static_cast<int>(text.size())) > 0);
+  return text;
+}
+
+std::string PublicPem(const Key& key) {
+  return ToPem([&](BIO* bio) { return PEM_write_bio_PUBKEY(bio, key.get()); });
+}
+
+absl::Time TimeOf(const ASN1_TIME* time) {
+  std::tm parts = {};
+  return ASN1_TIME_to_tm(time, &parts) == 1 ? absl::FromTM(parts, absl::UTCTimeZone())
+                                            : absl::InfinitePast();
+}
+
+// `issuer` is null for a self-signed certificate.
+absl::StatusOr<std::string> Sign(const std::string& name, const Key& subject_key, absl::Time issued,
+                                 absl::Time expires, const Extensions& extensions, X509* issuer,
+                                 const Key& issuer_key) {
+  const Certificate certificate(X509_new());
+  X509* const raw = certificate.get();
+  if (issuer == nullptr) issuer = raw;
+  const Owned<BIGNUM, BN_free> serial(BN_new());
+  bool made =
+      X509_set_version(raw, X509_VERSION_3) == 1 &&
+      BN_rand(serial.get(), kSerialBits, BN_RAND_TOP_ONE, BN_RAND_BOTTOM_ANY) == 1 &&
+      BN_to_ASN1_INTEGER(serial.get(), X509_get_serialNumber(raw)) != nullptr &&
+      X509_NAME_add_entry_by_NID(X509_get_subject_name(raw), NID_commonName, MBSTRING_UTF8,
+                                 reinterpret_cast<const unsigned char*>(name.c_str()), -1, -1,
+                                 0) == 1 &&
+      X509_set_issuer_name(raw, X509_get_subject_name(issuer)) == 1 &&
+      ASN1_TIME_set(X509_getm_notBefore(raw), absl::ToTimeT(issued - kBackdating)) != nullptr &&
+      ASN1_TIME_set(X509_getm_notAfter(raw), absl::ToTimeT(expires)) != nullptr &&
+      X509_set_pubkey(raw, subject_key.get()) == 1;
+  X509V3_CTX context = {};
+  X509V3_set_ctx(&context, issuer, raw, nullptr, nullptr, 0);
+  for (const auto& [nid, value] : extensions) {
+    const Owned<X509_EXTENSION, X509_EXTENSION_free> extension(
+        made ? X509V3_EXT_conf_nid(nullptr, &context, nid, value.c_str()) : nullptr);
+    made = extension != nullptr && X509_add_ext(raw, extension.get(), -1) == 1;
+  }
+  if (!made || X509_sign(raw, issuer_key.get(), EVP_sha256()) <= 0) {
+    return Malformed("a valid certificate request");
+  }
+  return ToPem([&](BIO* bio) { return PEM_write_bio_X509(bio, raw); });
+}
+
+}  // namespace
+
+std::optional<Holder> ParseCommonName(absl::string_view name) {
+  const std::pair<absl::string_view, absl::string_view> parts =
+      absl::StrSplit(name, absl::MaxSplits(':', 1));
+  const std::optional<Role> role = ParseRole(parts.first);
+  if (!role.has_value() || parts.second.empty()) return std::nullopt;
+  return Holder{.role = *role, .id = std::string(parts.second)};
+}
+
+std::string GenerateKey() {
+  const Key key(EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256"));
+  CHECK(key != nullptr);
+  return ToPem([&](BIO* bio) {
+    return PEM_write_bio_PrivateKey(bio, key.get(), nullptr, nullptr, 0, nullptr, nullptr);
+  });
+}
+
+absl::StatusOr<std::string> PublicKeyOf(const std::string& key) {
+  ASSIGN_OR_RETURN(const Key parsed, ParseKey(key));
+  return PublicPem(parsed);
+}
+
+absl::StatusOr<std::string> NormalizePublicKey(const std::string& public_key) {
+  ASSIGN_OR_RETURN(const Key parsed, ParsePublicKey(public_key));
+  return PublicPem(parsed);
+}
+
+absl::StatusOr<std::string> MakeAuthority(const std::string& key, const std::string& cluster_id,
+                                          absl::Time now) {
+  ASSIGN_OR_RETURN(const Key parsed, ParseKey(key));
+  return Sign(absl::StrCat("Ballast ", cluster_id), parsed, now, now + kAuthorityLifetime,
+              {{NID_basic_constraints, "critical,CA:TRUE,pathlen:0"},
+               {NID_key_usage, "critical,keyCertSign"},
+               {NID_subject_key_identifier, "hash"}},
+              nullptr, parsed);
+}
+
+absl::StatusOr<std::string> IssueCertificate(const std::string& authority,
+                                             const std::string& authority_key,
+                                             const std::string& public_key,
+                                             const CertificateInfo& info) {
+  ASSIGN_OR_RETURN(const Certificate issuer, ParseCertificate(authority));
+  ASSIGN_OR_RETURN(const Key issuer_key, ParseKey(authority_key));
+  ASSIGN_OR_RETURN(const Key subject_key, ParsePublicKey(public_key));
+  const bool serves = info.holder.role == Role::kNode;
+  Extensions extensions = {{NID_basic_constraints, "critical,CA:FALSE"},
+                           {NID_key_usage, "critical,digitalSignature"},
+                           {NID_authority_key_identifier, "keyid"},
+                           {NID_ext_key_usage, serves ? "clientAuth,serverAuth" : "clientAuth"}};
+  if (serves) extensions.emplace_back(NID_subject_alt_name, absl::StrCat("DNS:", kServerName));
+  return Sign(absl::StrCat(RoleName(info.holder.role), ":", info.holder.id), subject_key,
+              info.issued, info.expires, extensions, issuer.get(), issuer_key);
+}
+
+absl::StatusOr<CertificateInfo> ReadCertificate(const std::string& certificate) {
+  ASSIGN_OR_RETURN(const Certificate parsed, ParseCertificate(certificate));
+  char name[128] = {};
+  X509_NAME_get_text_by_NID(X509_get_subject_name(parsed.get()), NID_commonName, name, sizeof name);
+  const std::optional<Holder> holder = ParseCommonName(name);
+  if (!holder.has_value()) return Malformed("a certificate of a Ballast cluster");
+  return CertificateInfo{.holder = *holder,
+                         .issued = TimeOf(X509_get0_notBefore(parsed.get())) + kBackdating,
+                         .expires = TimeOf(X509_get0_notAfter(parsed.get()))};
+}
+
+absl::StatusOr<std::string> FingerprintOf(const std::string& certificate) {
+  ASSIGN_OR_RETURN(const Certificate parsed, ParseCertificate(certificate));
+  if (certificate.find("-----BEGIN") != certificate.rfind("-----BEGIN")) {
+    return Malformed("a single certificate");
+  }
+  unsigned char digest[EVP_MAX_MD_SIZE];
+  unsigned int bytes = 0;
+  CHECK(X509_digest(parsed.get(), EVP_sha256(), digest, &bytes) == 1);
+  return std::string(reinterpret_cast<const char*>(digest), bytes);
+}
+
+absl::Status CheckCredentials(const Credentials& credentials) {
+  ASSIGN_OR_RETURN(const Certificate authority, ParseCertificate(credentials.authority));
+  ASSIGN_OR_RETURN(const Certificate certificate, ParseCertificate(credentials.certificate));
+  ASSIGN_OR_RETURN(const Key key, ParseKey(credentials.key));
+  if (X509_verify(certificate.get(), X509_get0_pubkey(authority.get())) != 1) {
+    return Malformed("a certificate of this authority");
+  }
+  if (X509_check_private_key(certificate.get(), key.get()) != 1) {
+    return Malformed("the key of this certificate");
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace ballast::security

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "common/types/role.h"
+
+// The cluster's certificate authority: P-256 keys and X.509 certificates, all as PEM texts.
+// Malformed input is INVALID_ARGUMENT. Thread-safe.
+
+namespace ballast::security {
+
+// The only DNS name in a node's certificate. Clients verify it instead of the host that they dial,
+// so certificates do not depend on addresses. Other roles cannot act as servers.
+inline constexpr char kServerName[] = "ballast-node";
+// Certificates are valid from this long before they were issued, for clocks that are behind.
+inline constexpr absl::Duration kBackdating = absl::Hours(1);
+
+// Whom a certificate names. Its common name is "ROLE:ID".
+struct Holder {
+  Role role = Role::kNone;
+  std::string id;
+};
+std::optional<Holder> ParseCommonName(absl::string_view name);
+
+struct CertificateInfo {
+  Holder holder;
+  absl::Time issued;
+  absl::Time expires;
+};
+
+// What one side of a connection needs.
+struct Credentials {
+  std::string authority;
+  std::string certificate;
+  std::string key;
+
+  friend bool operator==(const Credentials&, const Credentials&) = default;
+};
+
+std::string GenerateKey();
+absl::StatusOr<std::string> PublicKeyOf(const std::string& key);
+// The canonical form of a public key from elsewhere.
+absl::StatusOr<std::string> NormalizePublicKey(const std::string& public_key);
+
+// A self-signed certificate that is valid for 50 years.
+absl::StatusOr<std::string> MakeAuthority(const std::string& key, const std::string& cluster_id,
+                                          absl::Time now);
+absl::StatusOr<std::string> IssueCertificate(const std::string& authority,
+                                             const std::string& authority_key,
+                                             const std::string& public_key,
+                                             const CertificateInfo& info);
+
+// Does not verify the signature.
+absl::StatusOr<CertificateInfo> ReadCertificate(const std::string& certificate);
+// SHA-256 of the DER form. A text with more than one certificate is refused, because TLS would trust
+// all of them.
+absl::StatusOr<std::string> FingerprintOf(const std::string& certificate);
+// OK if the authority signed the certificate and the key belongs to it, whatever the time.
+absl::Status CheckCredentials(const Credentials& credentials);
+
+}  // namespace ballast::security
