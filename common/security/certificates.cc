@@ -24,7 +24,7 @@
 namespace ballast::security {
 namespace {
 
-constexpr absl::Duration kAuthorityLifetime = absl::Hours(24) * 365 * 50;
+constexpr absl::Duration kAuthorityLifetime = absl::Hours(24 * 365 * 50);
 constexpr int kSerialBits = 127;
 
 template <typename T, auto Free>
