@@ -65,7 +65,6 @@ struct BatchOperation {
   std::string value;                            // kPut: at most the cluster's inline_bytes
   std::optional<uint64_t> if_generation_match;  // kPut, kDelete
   bool no_grace = false;  // kDelete: its room is free at once; readers under way may fail
-  std::optional<uint64_t> if_modified_unix_ms = std::nullopt;  // as in PutOptions
 };
 struct BatchResult {
   uint64_t generation = 0;

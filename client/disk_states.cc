@@ -55,10 +55,6 @@ bool IsDiskFull(const v1::ServerStatus& server) {
   return available < std::min<uint64_t>(kChunkBytesMax, capacity / 10);
 }
 
-bool OnSameHost(absl::string_view a, absl::string_view b) {
-  return a.substr(0, a.rfind(':')) == b.substr(0, b.rfind(':'));
-}
-
 std::vector<DiskState> DiskStates(const ClusterStatus& status) {
   std::map<std::string, const v1::ServerStatus*> reported;
   if (status.servers.ok()) {

@@ -7,6 +7,7 @@
 
 #include "absl/strings/string_view.h"
 #include "client/client.h"
+#include "common/types/server_place.h"
 
 // Combines what the registry, a leader and each ballastd know about data directories. Pure.
 
@@ -41,7 +42,6 @@ std::vector<DiskState> DiskStates(const ClusterStatus& status);
 // No space for a whole chunk. Small disks are full below a tenth of their capacity instead.
 bool IsDiskFull(const v1::ServerStatus& server);
 
-// Compares two host:port addresses without their ports.
-bool OnSameHost(absl::string_view a, absl::string_view b);
+using ::ballast::OnSameHost;
 
 }  // namespace ballast::client

@@ -8,6 +8,7 @@
 #include "client/cli/server_names.h"
 #include "client/disk_states.h"
 #include "common/base/status_macros.h"
+#include "common/types/server_place.h"
 
 namespace ballast::client {
 namespace {
@@ -35,8 +36,7 @@ absl::StatusOr<NamedServers> ChooseServers(const v1::Registry& registry,
     return running_ids.contains(server.server_id());
   };
   const auto in_same_place = [&](const v1::RegisteredServer& server) {
-    return NameOf(server) == NameOf(found.front()) &&
-           OnSameHost(server.address(), found.front().address());
+    return InSamePlace(server, found.front());
   };
   if (found.empty() || !absl::c_all_of(found, in_same_place) ||
       absl::c_count_if(found, is_running) > 1) {

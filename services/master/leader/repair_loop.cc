@@ -7,6 +7,7 @@
 
 #include "common/base/log.h"
 #include "common/types/error.h"
+#include "common/types/server_place.h"
 #include "services/master/leader/leader.h"
 
 namespace ballast::master {
@@ -17,18 +18,6 @@ constexpr uint64_t kBytesPerMb = 1'000'000;
 constexpr size_t kNotedStep = 64;
 constexpr size_t kOffersMin = 16;
 constexpr FeatureLevel kLostServersLevel = 1;
-
-// Whether a later server has the same name on the same host: a new disk in the place of the old one.
-bool WasReplaced(const v1::Registry& registry, const v1::RegisteredServer* old) {
-  const auto host = [](absl::string_view address) { return address.substr(0, address.rfind(':')); };
-  return old != nullptr && !old->name().empty() &&
-         std::any_of(registry.servers().begin(), registry.servers().end(),
-                     [&](const v1::RegisteredServer& other) {
-                       return other.server_index() > old->server_index() &&
-                              other.name() == old->name() &&
-                              host(other.address()) == host(old->address());
-                     });
-}
 
 CopyPurpose PurposeOf(ChunkNeed need) {
   return need == ChunkNeed::kDrain    ? CopyPurpose::kDrain
@@ -100,8 +89,7 @@ void RepairLoop::OnTransition(const Liveness::Transition& change) {
   // earlier leader gave it up.
   const bool given_up =
       change.from == LivenessState::kUnknown && (released_ || lost_.lost().contains(change.server));
-  const auto& directory = leader_.fleet.directory();
-  if (died && (given_up || WasReplaced(directory.registry(), directory.Find(change.server)))) {
+  if (died && (given_up || WasReplaced(leader_.fleet.directory().registry(), *server))) {
     lost_.GiveUp(change.server);
   } else if (died) {
     lost_.OnDead(change.server, now);

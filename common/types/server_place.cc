@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "common/types/server_place.h"
+
+#include "absl/algorithm/container.h"
+
+namespace ballast {
+
+absl::string_view HostOfAddress(absl::string_view address) {
+  return address.substr(0, address.rfind(':'));
+}
+
+bool OnSameHost(absl::string_view a, absl::string_view b) {
+  return HostOfAddress(a) == HostOfAddress(b);
+}
+
+bool InSamePlace(const v1::RegisteredServer& a, const v1::RegisteredServer& b) {
+  return a.name() == b.name() &&
+         (a.name().empty() ? a.address() == b.address() : OnSameHost(a.address(), b.address()));
+}
+
+bool WasReplaced(const v1::Registry& registry, const v1::RegisteredServer& server) {
+  return !server.name().empty() &&
+         absl::c_any_of(registry.servers(), [&](const v1::RegisteredServer& other) {
+           return other.server_index() > server.server_index() && InSamePlace(server, other);
+         });
+}
+
+}  // namespace ballast

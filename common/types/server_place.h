@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "absl/strings/string_view.h"
+#include "protos/shardctl_service.pb.h"
+
+// Where a chunk server is: its host, and its name on that host. Names repeat across hosts.
+
+namespace ballast {
+
+// host:port without the port.
+absl::string_view HostOfAddress(absl::string_view address);
+bool OnSameHost(absl::string_view a, absl::string_view b);
+
+// True if both have the same name, or without a name the same address, on one host: one of them is
+// a new disk in the place of the other.
+bool InSamePlace(const v1::RegisteredServer& a, const v1::RegisteredServer& b);
+
+// True if `server` has a name, and a later server is in the same place.
+bool WasReplaced(const v1::Registry& registry, const v1::RegisteredServer& server);
+
+}  // namespace ballast
