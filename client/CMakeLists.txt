@@ -27,7 +27,7 @@ if(BALLAST_GRPC)
 
   # What callers link: the logic with its adapters.
   ballast_library(client
-    SOURCES connect.cc grpc_master_api.cc health_check.cc pool_router.cc
+    SOURCES cluster_follower.cc connect.cc grpc_master_api.cc health_check.cc pool_router.cc
     DEPS client_logic client_chunk_io common_rpc)
 
   ballast_binary(ballast SOURCES cli/commands.cc cli/main.cc DEPS backup_cli client client_cli)

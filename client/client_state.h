@@ -14,6 +14,8 @@
 
 namespace ballast::client {
 
+class ClusterFollower;
+
 // What a Client consists of. Whatever speaks gRPC is given to it, by Connect or by a test.
 struct Client::State {
   State(ClientOptions opts, KnownCluster known, std::shared_ptr<ShardctlClient> ctl,
@@ -51,6 +53,8 @@ struct Client::State {
   // The cluster's setting as of Connect. Where it was lowered since, the masters say so and the
   // value is stored as a chunk.
   std::atomic<uint64_t> inline_bytes{kInlineBytesDefault};
+  // Null in tests. Shared for the same reason as `controller`.
+  std::shared_ptr<ClusterFollower> follower;
 };
 
 }  // namespace ballast::client

@@ -4,14 +4,17 @@
 #include <string>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/chunk_io.h"
 #include "client/client_state.h"
+#include "client/cluster_follower.h"
 #include "client/gathering_master_api.h"
 #include "client/grpc_master_api.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "common/rpc/controller_route.h"
 #include "common/rpc/direct_call.h"
 #include "common/rpc/retry_policy.h"
 #include "common/types/error.h"
@@ -95,6 +98,23 @@ absl::Status ValidateOptions(const ClientOptions& options) {
   return absl::OkStatus();
 }
 
+// Asks the controllers that the cluster named in an earlier run.
+absl::StatusOr<v1::GetClusterResponse> AskRemembered(const v1::GetClusterResponse& remembered,
+                                                     const ClientOptions& options) {
+  std::vector<std::string> others;
+  for (const std::string& address : remembered.controllers()) {
+    if (ValidateAddress(address).ok() && !absl::c_linear_search(options.cluster, address)) {
+      others.push_back(address);
+    }
+  }
+  if (others.empty()) {
+    return absl::NotFoundError("no other controller is known");
+  }
+  AddKnownControllers(remembered.cluster_id(), others);
+  return ShardctlClient({.addresses = std::move(others), .cluster_id = remembered.cluster_id()})
+      .GetCluster(kControllerWait);
+}
+
 // The cluster's facts from its shard controller or, if that does not answer and they are
 // remembered, from there: then with a configuration.
 absl::StatusOr<KnownCluster> FindCluster(ShardctlClient& controller, const ClientOptions& options) {
@@ -110,6 +130,9 @@ absl::StatusOr<KnownCluster> FindCluster(ShardctlClient& controller, const Clien
     const auto known = ClusterMemory(options.memory_folder).Recall(options.cluster);
     if (known.has_value() &&
         (options.cluster_id.empty() || options.cluster_id == known->facts.cluster_id())) {
+      if (auto facts = AskRemembered(known->facts, options); facts.ok()) {
+        return KnownCluster{.facts = *std::move(facts), .configuration = {}};
+      }
       say("; continuing with the last known masters");
       return *known;
     }
@@ -150,6 +173,7 @@ absl::StatusOr<std::unique_ptr<Client>> Client::Connect(ClientOptions options,
   if (controller->cluster_id().empty()) {
     // It did not answer. When it does, it must be this cluster's.
     controller_options.cluster_id = known.facts.cluster_id();
+    controller_options.given_last = known.configuration.version() == 0;
     controller = std::make_unique<ShardctlClient>(std::move(controller_options));
   }
   if (options.connect_is_counted) {
@@ -177,6 +201,9 @@ absl::StatusOr<std::unique_ptr<Client>> Client::Connect(ClientOptions options,
       return registry.status();
     }  // else it fell silent: masters can be found without it, and the usual limit will do
   }
+  State& state = *client->state_;
+  state.follower =
+      std::make_shared<ClusterFollower>(state.options.cluster, cluster_id, state.routing);
   return client;
 }
 

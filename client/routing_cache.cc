@@ -66,14 +66,27 @@ absl::Status RoutingCache::Fetch() {
   absl::MutexLock lock(&mu_);
   ++fetches_;
   RETURN_IF_ERROR(fetched.status());
-  comes_from_.clear();
-  for (const v1::MovingShard& shard : source_.MovingShards()) {
-    comes_from_[ShardId(shard.shard())] = GroupId(shard.from_group());
-  }
-  if (fetched->version() <= config_.version.value()) {
+  return Install(*fetched, source_.MovingShards());
+}
+
+absl::Status RoutingCache::Adopt(const v1::QueryResponse& current) {
+  absl::MutexLock lock(&mu_);
+  if (current.configuration().version() <= config_.version.value()) {
     return absl::OkStatus();
   }
-  ASSIGN_OR_RETURN(config_, ShardConfig::FromProto(*fetched));
+  return Install(current.configuration(), {current.moving().begin(), current.moving().end()});
+}
+
+absl::Status RoutingCache::Install(const v1::Configuration& fetched,
+                                   const std::vector<v1::MovingShard>& moving) {
+  comes_from_.clear();
+  for (const v1::MovingShard& shard : moving) {
+    comes_from_[ShardId(shard.shard())] = GroupId(shard.from_group());
+  }
+  if (fetched.version() <= config_.version.value()) {
+    return absl::OkStatus();
+  }
+  ASSIGN_OR_RETURN(config_, ShardConfig::FromProto(fetched));
   serving_.clear();
   for (auto it = preferred_.begin(); it != preferred_.end();) {
     const GroupMembers* group = config_.FindGroup(it->first);

@@ -101,7 +101,12 @@ class RoutingCache {
   // together, one of them fetches.
   absl::Status Refresh(const Route& route);
 
+  // Takes over a configuration that was fetched elsewhere, if it is newer.
+  absl::Status Adopt(const v1::QueryResponse& current);
+
  private:
+  absl::Status Install(const v1::Configuration& fetched, const std::vector<v1::MovingShard>& moving)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   absl::Status Fetch() ABSL_EXCLUSIVE_LOCKS_REQUIRED(fetch_mu_);
   absl::Status EnsureLoaded();
   // True for a shard that has no owner; `version` becomes that of the configuration looked at.

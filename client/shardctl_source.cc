@@ -15,6 +15,7 @@ absl::StatusOr<v1::Configuration> ShardctlSource::CurrentConfiguration(absl::Dur
     answers_ = response.ok();
     if (response.ok()) {
       moving_.assign(response->moving().begin(), response->moving().end());
+      *known_.facts.mutable_controllers() = response->controllers();
     }
     if (response.ok() && response->configuration().version() > 0) {
       known_.configuration = response->configuration();

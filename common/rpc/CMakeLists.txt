@@ -1,10 +1,11 @@
 # Pure: when and where a failed call is tried again.
-ballast_library(common_retry SOURCES retry_policy.cc DEPS common_types)
+ballast_library(common_retry SOURCES controller_route.cc known_controllers.cc retry_policy.cc
+  DEPS common_types)
 
 if(BALLAST_GRPC)
   ballast_library(common_rpc
     SOURCES buffer_pool.cc bulk_channel.cc channel_pool.cc direct_call.cc grpc_log.cc grpc_process.cc grpc_server.cc
-            health_check.cc known_controllers.cc own_address.cc raw_block_codec.cc shardctl_client.cc shardctl_watcher.cc status_bridge.cc unary_call.cc
+            health_check.cc own_address.cc raw_block_codec.cc shardctl_client.cc shardctl_watcher.cc status_bridge.cc unary_call.cc
     DEPS common_env common_retry common_security common_types ballast_grpc gRPC::grpc++)
   target_link_libraries(common_rpc PRIVATE gRPC::grpc++_reflection)
 endif()

@@ -51,6 +51,12 @@ LeaderRoute::LeaderRoute(std::vector<std::string> addresses) : addresses_(std::m
   current_ = addresses_.front();
 }
 
+void LeaderRoute::SetAddresses(std::vector<std::string> addresses) {
+  CHECK(!addresses.empty());
+  addresses_ = std::move(addresses);
+  position_ = std::min(position_, addresses_.size() - 1);
+}
+
 void LeaderRoute::OnSuccess() {
   failures_ = 0;
   hints_ = 0;

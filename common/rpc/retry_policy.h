@@ -44,13 +44,15 @@ class LeaderRoute {
   explicit LeaderRoute(std::vector<std::string> addresses);
 
   const std::string& current() const { return current_; }
+  // Replaces the addresses to try after a failure; current() stays. Requires: not empty.
+  void SetAddresses(std::vector<std::string> addresses);
   void OnSuccess();
   // Chooses the next address. True if it should be asked at once; false after a round in which all
   // failed: pause first.
   bool OnFailure(const absl::Status& failure);
 
  private:
-  const std::vector<std::string> addresses_;
+  std::vector<std::string> addresses_;
   size_t position_ = 0;
   std::string current_;
   size_t failures_ = 0;  // since the last success or pause

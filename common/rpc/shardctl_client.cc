@@ -15,6 +15,8 @@
 #include "common/env/clock.h"
 #include "common/env/steady_condition.h"
 #include "common/rpc/channel_pool.h"
+#include "common/rpc/controller_route.h"
+#include "common/rpc/known_controllers.h"
 #include "common/rpc/retry_policy.h"
 #include "common/rpc/unary_call.h"
 #include "common/types/error.h"
@@ -25,11 +27,27 @@ namespace {
 // What is left of a call's time for its last try.
 constexpr absl::Duration kLastTry = absl::Milliseconds(200);
 
+// Remembers the controllers that a leader's response names.
+void LearnControllers(const std::string& cluster_id, const google::protobuf::Message& response) {
+  const auto remember = [&](const auto& named) {
+    RememberControllers(cluster_id, {named.controllers().begin(), named.controllers().end()});
+  };
+  if (response.GetDescriptor() == v1::QueryResponse::descriptor()) {
+    remember(static_cast<const v1::QueryResponse&>(response));
+  } else if (response.GetDescriptor() == v1::WatchResponse::descriptor()) {
+    remember(static_cast<const v1::WatchResponse&>(response));
+  }
+}
+
 }  // namespace
 
 struct ShardctlClient::State {
   explicit State(ShardctlClientOptions o)
-      : options(std::move(o)), cluster_id(options.cluster_id), route(options.addresses) {}
+      : options(std::move(o)), cluster_id(options.cluster_id), route(options.addresses) {
+    for (size_t i = 0; options.given_last && i < options.addresses.size(); ++i) {
+      route.OnFailure(absl::UnavailableError("no response"), cluster_id);
+    }
+  }
 
   const ShardctlClientOptions options;
   ChannelPool channels;
@@ -40,7 +58,7 @@ struct ShardctlClient::State {
   int calls ABSL_GUARDED_BY(mu) = 0;  // of all threads, from their begin to their end
   std::set<grpc::ClientContext*> running ABSL_GUARDED_BY(mu);
   std::string cluster_id ABSL_GUARDED_BY(mu);
-  LeaderRoute route ABSL_GUARDED_BY(mu);
+  ControllerRoute route ABSL_GUARDED_BY(mu);
 
   // One try at one address.
   absl::Status Try(const std::string& address, const std::string& cluster, absl::Duration timeout,
@@ -80,6 +98,21 @@ struct ShardctlClient::State {
                        absl::StrCat(address, " belongs to cluster ", response->cluster_id(),
                                     ", not ", cluster_id));
     }
+    AddKnownControllers(cluster_id,
+                        {response->controllers().begin(), response->controllers().end()});
+    return absl::OkStatus();
+  }
+
+  // Checks an address that was not given. Whatever is wrong with it, others are worth a try.
+  absl::Status Probe(const std::string& address, absl::Duration timeout) {
+    v1::GetClusterResponse facts;
+    if (const absl::Status status = Identify(address, timeout, &facts); !status.ok()) {
+      return absl::IsCancelled(status)
+                 ? status
+                 : absl::UnavailableError(absl::StrCat(address, ": ", status.message()));
+    }
+    absl::MutexLock lock(&mu);
+    route.OnProbed(address);
     return absl::OkStatus();
   }
 
@@ -99,7 +132,18 @@ struct ShardctlClient::State {
       }
       cluster = facts.cluster_id();
     }
-    return Try(address, cluster, timeout, call);
+    const absl::Status status = Try(address, cluster, timeout, call);
+    if (status.ok()) {
+      LearnControllers(cluster, *call.response);
+    }
+    return status;
+  }
+
+  // How many addresses share a call's time. The learned ones count as one, since those that do not
+  // respond take little of it.
+  size_t AddressCount() {
+    absl::MutexLock lock(&mu);
+    return options.addresses.size() + (KnownControllers(cluster_id).size() > 1 ? 1 : 0);
   }
 
   // True if `status` says that what `request` is to remove is not there: after a try whose answer was
@@ -135,20 +179,34 @@ struct ShardctlClient::State {
     const SteadyTime end = clock.SteadyNow() + total + held;
     // One that is silent must leave time for the others.
     const absl::Duration attempt =
-        std::min(options.attempt_timeout, total / static_cast<double>(options.addresses.size()));
+        std::min(options.attempt_timeout, total / static_cast<double>(AddressCount()));
     Backoff backoff(options.backoff_min, options.backoff_max,
                     static_cast<uint64_t>(absl::ToInt64Nanoseconds(end.SinceOrigin())));
+    const auto within = [&](absl::Duration timeout) {
+      return std::max(absl::Milliseconds(1), std::min(end - clock.SteadyNow(), timeout));
+    };
     bool in_doubt = false;  // an earlier try may have happened
+    absl::Status reported;  // a failed probe says less than any other error
     while (true) {
       std::string address;
+      bool needs_probe = false;
+      absl::Duration probe_timeout;
       {
         absl::MutexLock lock(&mu);
         address = route.current();
+        needs_probe = route.needs_probe();
+        probe_timeout = route.probe_timeout();
       }
       call.response->Clear();
-      const absl::Duration left = end - clock.SteadyNow();
-      const absl::Status status =
-          TryCall(address, std::max(absl::Milliseconds(1), std::min(left, attempt + held)), call);
+      absl::Status status = needs_probe ? Probe(address, within(probe_timeout)) : absl::OkStatus();
+      const bool sent = status.ok();
+      if (sent) {
+        status = TryCall(address, within(attempt + held), call);
+      }
+      if (!needs_probe && IsNotLeaderWithoutHint(status)) {
+        v1::GetClusterResponse facts;
+        Identify(address, within(probe_timeout), &facts).IgnoreError();
+      }
       bool at_once = false;
       {
         absl::MutexLock lock(&mu);
@@ -160,17 +218,20 @@ struct ShardctlClient::State {
           call.response->Clear();
           return absl::OkStatus();
         }
-        in_doubt |= !IsDefinite(status);
+        in_doubt |= sent && !IsDefinite(status);
         if (stopped || !IsRetryable(status)) {
           return status;
         }
         // Another thread may have moved on already; only the one that failed here does.
-        at_once = route.current() != address || route.OnFailure(status);
+        at_once = route.current() != address || route.OnFailure(status, cluster_id);
+      }
+      if (sent || reported.ok()) {
+        reported = status;
       }
       // A pause that would last beyond the end is shortened: there is one more try before it.
       const absl::Duration rest = end - clock.SteadyNow() - kLastTry;
       if (rest <= absl::ZeroDuration()) {
-        return status;
+        return reported;
       }
       if (!Pause(at_once ? absl::ZeroDuration() : std::min(backoff.Next(status), rest))) {
         return absl::CancelledError("the shardctl client was shut down");

@@ -18,7 +18,7 @@
 namespace ballast {
 
 struct ShardctlClientOptions {
-  // host:port of every shardctl process, at least one.
+  // host:port of at least one shardctl process. The others are learned (controller_route.h).
   std::vector<std::string> addresses;
   // The cluster the caller belongs to. Empty: learned from the first answer to GetCluster, then
   // fixed for the life of the client.
@@ -30,6 +30,8 @@ struct ShardctlClientOptions {
   // Pause after a round of failures: doubled from min to max, each jittered by up to half.
   absl::Duration backoff_min = absl::Milliseconds(20);
   absl::Duration backoff_max = absl::Seconds(1);
+  // `addresses` have just failed: begin with the other known controllers.
+  bool given_last = false;
 };
 
 // Blocking calls to the shard controller.

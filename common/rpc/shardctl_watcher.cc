@@ -12,6 +12,8 @@
 #include "common/base/uuid.h"
 #include "common/env/clock.h"
 #include "common/rpc/channel_pool.h"
+#include "common/rpc/controller_route.h"
+#include "common/rpc/known_controllers.h"
 #include "common/rpc/retry_policy.h"
 #include "common/rpc/status_bridge.h"
 #include "common/types/error.h"
@@ -117,9 +119,12 @@ class ShardctlWatcher::Loop : public std::enable_shared_from_this<ShardctlWatche
       call->watch_request.set_group_id(options_.group.value());
       call->watch_request.set_wait_ms(
           static_cast<uint32_t>(absl::ToInt64Milliseconds(options_.wait)));
-      identify = !identified_;
-      PrepareContext(call->context, identify ? "" : cluster_id_,
-                     options_.answer_timeout + (identify ? absl::ZeroDuration() : options_.wait));
+      const bool probe = route_.needs_probe() || !not_leader_.ok();
+      identify = !identified_ || probe;
+      PrepareContext(
+          call->context, identify ? "" : cluster_id_,
+          probe ? route_.probe_timeout()
+                : options_.answer_timeout + (identify ? absl::ZeroDuration() : options_.wait));
       call_ = call;
     }
     auto done = [self = shared_from_this(), call, identify](grpc::Status status) {
@@ -155,13 +160,17 @@ class ShardctlWatcher::Loop : public std::enable_shared_from_this<ShardctlWatche
           identify ? TakeCluster(call.cluster_response) : TakeWatch(call.watch_response, &news);
     }
     absl::Duration pause = absl::ZeroDuration();
-    if (!status.ok()) {
+    if (!not_leader_.ok()) {
+      pause = AfterFailure(std::exchange(not_leader_, absl::OkStatus()));
+    } else if (IsNotLeaderWithoutHint(status)) {
+      not_leader_ = status;
+    } else if (!status.ok()) {
       pause = AfterFailure(status);
+    } else if (identify) {
+      route_.OnProbed(route_.current());
     } else {
       route_.OnSuccess();
-      if (!identify) {
-        AfterSuccess();
-      }
+      AfterSuccess();
       // A server that has no news is to hold the call; one that does not is not asked in a loop.
       if (!news && RealClock().SteadyNow() - call.begun < options_.wait / 2) {
         pause = backoff_.Next(status);
@@ -187,8 +196,8 @@ class ShardctlWatcher::Loop : public std::enable_shared_from_this<ShardctlWatche
                                     ", not ", cluster_id_));
     }
     cluster_id_ = facts.cluster_id();
-    identified_ = true;
-    if (events_.on_cluster != nullptr) {
+    AddKnownControllers(cluster_id_, {facts.controllers().begin(), facts.controllers().end()});
+    if (!std::exchange(identified_, true) && events_.on_cluster != nullptr) {
       events_.on_cluster(facts);
     }
     return absl::OkStatus();
@@ -232,6 +241,7 @@ class ShardctlWatcher::Loop : public std::enable_shared_from_this<ShardctlWatche
                                    registry_version_, " was seen"));
       }
     }
+    RememberControllers(cluster_id_, {answer.controllers().begin(), answer.controllers().end()});
     *news = !configs.empty() || answer.has_registry();
     for (const ShardConfig& config : configs) {
       config_version_ = config.version;
@@ -261,7 +271,7 @@ class ShardctlWatcher::Loop : public std::enable_shared_from_this<ShardctlWatche
   // How long to wait before the next try.
   absl::Duration AfterFailure(const absl::Status& status) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
     const std::string address = route_.current();
-    if (route_.OnFailure(status)) {
+    if (route_.OnFailure(status, cluster_id_)) {
       return absl::ZeroDuration();
     }
     if (!outage_) {
@@ -287,8 +297,10 @@ class ShardctlWatcher::Loop : public std::enable_shared_from_this<ShardctlWatche
   std::optional<ShardConfig> last_ ABSL_GUARDED_BY(mu_);  // that was delivered
   uint64_t registry_version_ ABSL_GUARDED_BY(mu_) = 0;
   size_t shard_count_ ABSL_GUARDED_BY(mu_) = 0;
+  // Not OK: the current controller named no leader, and is asked for the others before it is left.
+  absl::Status not_leader_ ABSL_GUARDED_BY(mu_);
   bool outage_ ABSL_GUARDED_BY(mu_) = false;
-  LeaderRoute route_ ABSL_GUARDED_BY(mu_);
+  ControllerRoute route_ ABSL_GUARDED_BY(mu_);
   Backoff backoff_ ABSL_GUARDED_BY(mu_);
   ChannelPool channels_;
 };

@@ -15,7 +15,7 @@
 namespace ballast {
 
 struct ShardctlWatcherOptions {
-  // host:port of every shardctl process, at least one.
+  // host:port of at least one shardctl process. The others are learned (controller_route.h).
   std::vector<std::string> addresses;
   // Empty: learned from the first answer, then fixed.
   std::string cluster_id;

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "common/rpc/channel_pool.h"
+#include "common/rpc/controller_route.h"
 #include "common/rpc/retry_policy.h"
 #include "common/rpc/status_bridge.h"
 #include "common/types/error.h"
@@ -74,6 +75,9 @@ struct GrpcShardPeers::State : std::enable_shared_from_this<GrpcShardPeers::Stat
         return;
       }
       if (to.route.current() == address) {
+        if (&to == &self->shardctl) {
+          to.route.SetAddresses(WithKnownControllers(to.addresses, self->cluster_id));
+        }
         to.route.OnFailure(status);
       }
       call->done(status);

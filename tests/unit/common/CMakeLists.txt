@@ -17,6 +17,7 @@ if(BALLAST_GRPC)
     SOURCES rpc/direct_call_test.cc rpc/grpc_process_test.cc rpc/own_address_test.cc rpc/raw_block_codec_test.cc
             rpc/retry_policy_test.cc rpc/status_bridge_test.cc
     DEPS common_rpc test_support)
+  ballast_test(controller_discovery_test LABEL unit SOURCES rpc/controller_discovery_test.cc DEPS common_rpc)
   # A program of its own: it puts itself between gRPC and Abseil.
   ballast_test(grpc_timers_test LABEL unit SOURCES rpc/grpc_timers_test.cc DEPS common_rpc)
   target_link_libraries(grpc_timers_test PRIVATE ${CMAKE_DL_LIBS})
