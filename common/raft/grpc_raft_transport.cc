@@ -12,6 +12,7 @@
 #include "common/base/crc32c.h"
 #include "common/base/log.h"
 #include "common/rpc/channel_pool.h"
+#include "common/rpc/dialing.h"
 #include "common/rpc/grpc_server.h"
 #include "common/rpc/status_bridge.h"
 #include "common/types/error.h"
@@ -30,7 +31,7 @@ class GrpcRaftTransport::Link final : public std::enable_shared_from_this<Link> 
       : options_(options),
         to_(to),
         executor_(executor),
-        stub_(v1::RaftTransport::NewStub(MakeChannel(address, kShortSilenceMax))),
+        channel_(address, kShortSilenceMax),
         pause_(options.backoff_min) {}
 
   void Send(std::string payload) {
@@ -78,7 +79,8 @@ class GrpcRaftTransport::Link final : public std::enable_shared_from_this<Link> 
 
     void Open() {
       PrepareContext(context_, link_->options_.cluster_id, absl::InfiniteDuration());
-      link_->stub_->async()->Exchange(&context_, &response_, this);
+      stub_ = v1::RaftTransport::NewStub(link_->channel_.Get());
+      stub_->async()->Exchange(&context_, &response_, this);
       // Writes start outside reactions: gRPC must not end the call while one may still come.
       AddHold();
       StartCall();
@@ -152,7 +154,9 @@ class GrpcRaftTransport::Link final : public std::enable_shared_from_this<Link> 
     }
 
     const std::shared_ptr<Link> link_;
+    std::unique_ptr<v1::RaftTransport::Stub> stub_;
     grpc::ClientContext context_;
+    const CancelOnRedial redial_{context_};
     v1::RaftExchangeResponse response_;
     v1::RaftEnvelope message_;  // being written
     bool open_ ABSL_GUARDED_BY(link_->mu_) = false;
@@ -188,7 +192,7 @@ class GrpcRaftTransport::Link final : public std::enable_shared_from_this<Link> 
   const GrpcRaftTransportOptions options_;
   const NodeId to_;
   Executor& executor_;
-  const std::unique_ptr<v1::RaftTransport::Stub> stub_;
+  RedialingChannel channel_;
 
   absl::Mutex mu_;
   bool closed_ ABSL_GUARDED_BY(mu_) = false;

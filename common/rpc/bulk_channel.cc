@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/rpc/bulk_channel.h"
 
-#include <grpcpp/create_channel.h>
-#include <grpcpp/security/credentials.h>
 #include <malloc.h>
 
 #include <algorithm>
 
+#include "common/rpc/dialing.h"
 #include "common/rpc/grpc_process.h"
 #include "common/types/limits.h"
 
@@ -60,7 +59,7 @@ std::shared_ptr<grpc::Channel> MakeBulkChannel(const std::string& address,
   args.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, connect_ms);
   args.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, connect_ms);
   args.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, connect_ms);
-  return grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), args);
+  return Dial(address, args);
 }
 
 }  // namespace
@@ -87,6 +86,7 @@ BulkChannelPool::Lease& BulkChannelPool::Lease::operator=(Lease&& other) noexcep
   pool_ = std::exchange(other.pool_, nullptr);
   address_ = std::move(other.address_);
   channel_ = std::move(other.channel_);
+  dial_generation_ = other.dial_generation_;
   reused_ = other.reused_;
   keep_ = std::exchange(other.keep_, false);
   return *this;
@@ -94,7 +94,7 @@ BulkChannelPool::Lease& BulkChannelPool::Lease::operator=(Lease&& other) noexcep
 
 void BulkChannelPool::Lease::Release() {
   if (pool_ != nullptr && keep_) {
-    pool_->Return(std::move(address_), std::move(channel_));
+    pool_->Return(std::move(address_), std::move(channel_), dial_generation_);
   }
   pool_ = nullptr;
   channel_.reset();
@@ -106,6 +106,10 @@ BulkChannelPool::Lease BulkChannelPool::Take(const std::string& address) {
   lease.address_ = address;
   Idle dropped;  // destroyed outside the lock
   absl::MutexLock lock(&mu_);
+  lease.dial_generation_ = DialGeneration();
+  if (std::exchange(dial_generation_, lease.dial_generation_) != lease.dial_generation_) {
+    dropped.swap(idle_);
+  }
   for (auto it = idle_.begin(); it != idle_.end() && lease.channel_ == nullptr;) {
     const auto next = std::next(it);
     if (it->first == address) {
@@ -140,13 +144,18 @@ BulkChannelPool::Lease BulkChannelPool::TakeNew(const std::string& address) {
   Lease lease;
   lease.pool_ = this;
   lease.address_ = address;
+  lease.dial_generation_ = DialGeneration();
   lease.channel_ = MakeBulkChannel(address, connect_timeout_);
   return lease;
 }
 
-void BulkChannelPool::Return(std::string address, std::shared_ptr<grpc::Channel> channel) {
+void BulkChannelPool::Return(std::string address, std::shared_ptr<grpc::Channel> channel,
+                             uint64_t dial_generation) {
   Idle dropped;
   absl::MutexLock lock(&mu_);
+  if (dial_generation != dial_generation_) {
+    return;
+  }
   idle_.emplace_front(std::move(address), std::move(channel));
   if (idle_.size() > idle_max_) {
     dropped.splice(dropped.end(), idle_, std::prev(idle_.end()));

@@ -5,6 +5,7 @@
 #include <grpcpp/server_builder.h>
 #include <grpcpp/support/channel_arguments.h>
 
+#include <cstdint>
 #include <list>
 #include <memory>
 #include <string>
@@ -55,6 +56,7 @@ class BulkChannelPool {
     BulkChannelPool* pool_ = nullptr;
     std::string address_;
     std::shared_ptr<grpc::Channel> channel_;
+    uint64_t dial_generation_ = 0;
     bool reused_ = false;
     bool keep_ = false;
   };
@@ -66,12 +68,14 @@ class BulkChannelPool {
 
  private:
   using Idle = std::list<std::pair<std::string, std::shared_ptr<grpc::Channel>>>;
-  void Return(std::string address, std::shared_ptr<grpc::Channel> channel);
+  void Return(std::string address, std::shared_ptr<grpc::Channel> channel,
+              uint64_t dial_generation);
 
   const size_t idle_max_;
   const absl::Duration connect_timeout_;
   absl::Mutex mu_;
-  Idle idle_ ABSL_GUARDED_BY(mu_);  // used last first
+  uint64_t dial_generation_ ABSL_GUARDED_BY(mu_) = 0;  // of all idle channels
+  Idle idle_ ABSL_GUARDED_BY(mu_);                     // used last first
 };
 
 }  // namespace ballast

@@ -2,9 +2,9 @@
 #include "common/rpc/channel_pool.h"
 
 #include <grpcpp/create_channel.h>
-#include <grpcpp/security/credentials.h>
 
 #include "common/rpc/deadline.h"
+#include "common/rpc/dialing.h"
 #include "common/rpc/grpc_log.h"
 #include "common/rpc/grpc_process.h"
 #include "common/rpc/grpc_server.h"
@@ -12,7 +12,7 @@
 
 namespace ballast {
 
-std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, absl::Duration silence_max) {
+grpc::ChannelArguments ControlChannelArguments(absl::Duration silence_max) {
   PrepareGrpcProcess();
   CaptureGrpcLog();
   grpc::ChannelArguments args;
@@ -31,7 +31,22 @@ std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, absl::Dur
   // machine the handshake takes its time.
   args.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, 3000);
   args.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, 1000);
-  return grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), args);
+  // A restarted container keeps its name and gets a new IP address; the default is 30 s.
+  args.SetInt(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, 1000);
+  return args;
+}
+
+std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, absl::Duration silence_max) {
+  return Dial(address, ControlChannelArguments(silence_max));
+}
+
+std::shared_ptr<grpc::Channel> RedialingChannel::Get() {
+  absl::MutexLock lock(&mu_);
+  const uint64_t generation = DialGeneration();
+  if (std::exchange(dial_generation_, generation) != generation || channel_ == nullptr) {
+    channel_ = MakeChannel(address_, silence_max_);
+  }
+  return channel_;
 }
 
 void ConnectNow(grpc::Channel& channel) {
@@ -42,6 +57,10 @@ void ConnectNow(grpc::Channel& channel) {
 
 std::shared_ptr<grpc::Channel> ChannelPool::Get(const std::string& address) {
   absl::MutexLock lock(&mu_);
+  if (const uint64_t generation = DialGeneration(); generation != dial_generation_) {
+    dial_generation_ = generation;
+    channels_.clear();  // calls in flight own their channels
+  }
   std::shared_ptr<grpc::Channel>& channel = channels_[address];
   if (channel == nullptr) {
     channel = MakeChannel(address);

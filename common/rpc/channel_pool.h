@@ -3,10 +3,13 @@
 
 #include <grpcpp/channel.h>
 #include <grpcpp/client_context.h>
+#include <grpcpp/support/channel_arguments.h>
 
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/strings/string_view.h"
@@ -17,6 +20,7 @@ namespace ballast {
 
 // One channel per address, with keepalive, for calls about metadata. Bulk bytes, heartbeats and
 // Raft use connections of their own (bulk_channel.h and their modules). Thread-safe.
+// The channels are replaced when the process's security setting changes, so do not keep them.
 class ChannelPool {
  public:
   // The channel to "host:port", made at first use, for a call now; connecting happens in the background.
@@ -24,6 +28,7 @@ class ChannelPool {
 
  private:
   absl::Mutex mu_;
+  uint64_t dial_generation_ ABSL_GUARDED_BY(mu_) = 0;
   std::map<std::string, std::shared_ptr<grpc::Channel>, std::less<>> channels_ ABSL_GUARDED_BY(mu_);
 };
 
@@ -33,9 +38,30 @@ inline constexpr absl::Duration kSilenceMax = absl::Seconds(15);
 // The same where others can do its work.
 inline constexpr absl::Duration kShortSilenceMax = absl::Seconds(3);
 
-// A new channel of its own (not shared with the pool's connections).
+// A new channel of its own (not shared with the pool's connections). It keeps the security setting
+// of this moment; see RedialingChannel.
 std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address,
                                            absl::Duration silence_max = kSilenceMax);
+
+// The arguments of MakeChannel, for a channel with other credentials. Prepares the process for gRPC.
+grpc::ChannelArguments ControlChannelArguments(absl::Duration silence_max = kSilenceMax);
+
+// A channel of its own that follows the process's security setting. Thread-safe.
+class RedialingChannel {
+ public:
+  explicit RedialingChannel(std::string address, absl::Duration silence_max = kSilenceMax)
+      : address_(std::move(address)), silence_max_(silence_max) {}
+
+  // The channel for a call now.
+  std::shared_ptr<grpc::Channel> Get();
+
+ private:
+  const std::string address_;
+  const absl::Duration silence_max_;
+  absl::Mutex mu_;
+  uint64_t dial_generation_ ABSL_GUARDED_BY(mu_) = 0;
+  std::shared_ptr<grpc::Channel> channel_ ABSL_GUARDED_BY(mu_);
+};
 
 // Ends the pause, of up to a second, that a channel makes after it could not connect: for callers who
 // have reason to believe that the server is there, and pauses of their own.

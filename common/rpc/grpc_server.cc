@@ -8,9 +8,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/uuid.h"
+#include "common/rpc/call_gate.h"
 #include "common/rpc/deadline.h"
 #include "common/rpc/grpc_log.h"
 #include "common/rpc/grpc_process.h"
+#include "common/rpc/port_listener.h"
+#include "common/rpc/rpc_limits.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "common/types/shard_config.h"
@@ -46,9 +49,18 @@ absl::StatusOr<std::unique_ptr<GrpcServer>> GrpcServer::Start(
   });
   grpc::ServerBuilder builder;
   auto server = std::unique_ptr<GrpcServer>(new GrpcServer());
-  builder.AddListeningPort(address, grpc::InsecureServerCredentials(), &server->port_);
-  // Without this two processes could listen on one port and share its calls.
-  builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);
+  server->listener_ = PortListener::Bind(address);
+  if (server->listener_ == nullptr) {
+    return MakeError(v1::REASON_NOT_READY,
+                     absl::StrCat("cannot listen on ", address,
+                                  ": the port is in use or the address is not local"));
+  }
+  server->port_ = server->listener_->port();
+  PortListener::Handler serve_connection = InstallCallGate(builder, *server->listener_);
+  builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS,
+                             static_cast<int>(absl::ToInt64Milliseconds(kHandshakeTimeout)));
+  builder.AddChannelArgument(GRPC_ARG_MAX_METADATA_SIZE, kMetadataBytesMax);
+  builder.AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, kStreamsPerConnectionMax);
   // Well below what clients keep to (bulk_channel.cc), who may be late with one ping and not the next.
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS, 300);
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
@@ -64,10 +76,8 @@ absl::StatusOr<std::unique_ptr<GrpcServer>> GrpcServer::Start(
     builder.RegisterService(service);
   }
   server->server_ = builder.BuildAndStart();
-  if (server->server_ == nullptr || server->port_ == 0) {
-    return MakeError(v1::REASON_NOT_READY,
-                     absl::StrCat("cannot listen on ", address,
-                                  ": the port is in use or the address is not local"));
+  if (server->server_ == nullptr) {
+    return MakeError(v1::REASON_NOT_READY, absl::StrCat("cannot start serving on ", address));
   }
   server->address_ =
       absl::StrCat(absl::string_view(address).substr(0, address.rfind(':')), ":", server->port_);
@@ -75,8 +85,11 @@ absl::StatusOr<std::unique_ptr<GrpcServer>> GrpcServer::Start(
   if (auto* health = server->server_->GetHealthCheckService()) {
     health->SetServingStatus(server->token_, true);
   }
+  server->listener_->Start(std::move(serve_connection));
   return server;
 }
+
+GrpcServer::GrpcServer() = default;
 
 GrpcServer::~GrpcServer() { Shutdown(absl::ZeroDuration()); }
 
@@ -97,9 +110,11 @@ void GrpcServer::Shutdown(absl::Duration grace) {
     return;
   }
   SetServing(false);
+  listener_->Stop();
   server_->Shutdown(GrpcDeadline(grace));
   server_->Wait();
   server_.reset();
+  listener_.reset();
 }
 
 }  // namespace ballast

@@ -26,8 +26,11 @@ inline constexpr char kRoomHealth[] = "ballast.room";
 // names none is refused too.
 absl::Status CheckClusterId(const grpc::ServerContextBase& context, absl::string_view cluster_id);
 
+class PortListener;
+
 // One process's RPC port: the given services, gRPC health (serving from the start for the empty
-// service name until SetServing(false)) and reflection.
+// service name until SetServing(false)) and reflection. It serves plain text and TLS as
+// process_security.h says, within the limits of rpc_limits.h.
 //
 // Thread-safe. The services must outlive it.
 class GrpcServer {
@@ -64,7 +67,8 @@ class GrpcServer {
   void Shutdown(absl::Duration grace);
 
  private:
-  GrpcServer() = default;
+  GrpcServer();
+  std::unique_ptr<PortListener> listener_;
   std::unique_ptr<grpc::Server> server_;
   std::string address_;
   std::string token_;

@@ -3,8 +3,10 @@
 
 #include <google/protobuf/wrappers.pb.h>
 #include <grpcpp/client_context.h>
+#include <grpcpp/create_channel.h>
 #include <grpcpp/generic/generic_stub.h>
 #include <grpcpp/impl/codegen/proto_utils.h>
+#include <grpcpp/security/credentials.h>
 
 #include "absl/synchronization/notification.h"
 #include "common/rpc/channel_pool.h"
@@ -25,7 +27,10 @@ using HealthCheckResponse = google::protobuf::Int32Value;
 
 absl::StatusOr<bool> AskHealth(const std::string& address, absl::string_view what,
                                absl::Duration timeout) {
-  grpc::TemplatedGenericStub<HealthCheckRequest, HealthCheckResponse> stub(MakeChannel(address));
+  // Always in plain text: every server responds to that, whatever its cluster and our credentials.
+  grpc::TemplatedGenericStub<HealthCheckRequest, HealthCheckResponse> stub(
+      grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(),
+                                ControlChannelArguments()));
   grpc::ClientContext context;
   PrepareContext(context, "", timeout);
   HealthCheckRequest request;

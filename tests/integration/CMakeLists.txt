@@ -19,3 +19,6 @@ ballast_test(grpc_raft_transport_test LABEL integration
 ballast_test(hostile_rpc_test LABEL integration
   SOURCES hostile_rpc_test.cc
   DEPS chunkserver_server master_server shardctl_server test_support)
+ballast_test(rpc_security_test LABEL integration
+  SOURCES rpc/process_security_test.cc rpc/role_matrix_test.cc
+  DEPS common_rpc test_support)

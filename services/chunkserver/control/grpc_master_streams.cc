@@ -15,6 +15,7 @@
 #include "absl/time/time.h"
 #include "common/env/steady_condition.h"
 #include "common/rpc/channel_pool.h"
+#include "common/rpc/dialing.h"
 #include "common/rpc/status_bridge.h"
 #include "protos/chunkserver_control_service.grpc.pb.h"
 
@@ -182,8 +183,9 @@ class Call final : public grpc::ClientBidiReactor<v1::Heartbeat, v1::HeartbeatRe
     on_gone();
   }
 
-  const std::unique_ptr<v1::ChunkServerControl::Stub> stub_;
   grpc::ClientContext context_;
+  const CancelOnRedial redial_{context_};
+  const std::unique_ptr<v1::ChunkServerControl::Stub> stub_;
   MasterStreamEvents events_;
   absl::AnyInvocable<void()> on_gone_;
   v1::HeartbeatReply reply_;

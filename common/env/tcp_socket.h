@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <sys/socket.h>
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/strings/string_view.h"
+#include "common/env/local_socket.h"
+
+namespace ballast {
+
+// An IP address and a port. An IPv4 address that is mapped into IPv6 is stored as IPv4.
+struct TcpEndpoint {
+  int family = AF_UNSPEC;
+  uint32_t ip[4] = {};  // in network order; IPv4 uses the first word
+  uint32_t scope = 0;   // the interface of a link-local IPv6 address
+  uint16_t port = 0;
+
+  bool IsLoopback() const;
+  bool IsWildcard() const;
+  std::string Host() const;      // "10.0.0.1" or "[::1]"
+  std::string ToString() const;  // with ":PORT"
+
+  friend bool operator==(const TcpEndpoint&, const TcpEndpoint&) = default;
+};
+
+std::optional<TcpEndpoint> LocalEndpointOf(int socket);
+std::optional<TcpEndpoint> PeerEndpointOf(int socket);
+
+// Non-blocking listening sockets for every address of "HOST:PORT" that can be bound, all on one port
+// (0 picks one). A wildcard address covers IPv4 and IPv6. Empty if none can be bound. Accepted
+// sockets inherit TCP_NODELAY and a user timeout of 20 s. Blocks while the host is resolved.
+std::vector<OwnedDescriptor> ListenOnTcp(absl::string_view address);
+
+// TCP_ESTABLISHED; its header conflicts with the one that has the complete tcp_info.
+inline constexpr uint8_t kTcpEstablished = 1;
+
+// What the kernel knows of a connection. Zero values where it does not say.
+struct TcpState {
+  bool established = false;
+  uint64_t received_bytes = 0;
+};
+TcpState TcpStateOf(int socket);
+
+}  // namespace ballast

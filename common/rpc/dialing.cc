@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "common/rpc/dialing.h"
+
+#include <grpcpp/create_channel.h>
+#include <grpcpp/security/credentials.h>
+#include <grpcpp/security/tls_certificate_provider.h>
+#include <grpcpp/security/tls_certificate_verifier.h>
+#include <grpcpp/security/tls_credentials_options.h>
+
+#include "common/base/check.h"
+#include "common/rpc/channel_pool.h"
+
+namespace ballast {
+namespace {
+
+std::shared_ptr<grpc::ChannelCredentials> UnverifiedTls() {
+  namespace tls = grpc::experimental;
+  tls::TlsChannelCredentialsOptions options;
+  // Without roots gRPC would load the system's, which may be missing.
+  options.set_certificate_provider(
+      std::make_shared<tls::StaticDataCertificateProvider>(PlaceholderCredentials().authority));
+  options.watch_root_certs();
+  options.set_verify_server_certs(false);
+  options.set_certificate_verifier(std::make_shared<tls::NoOpCertificateVerifier>());
+  options.set_check_call_host(false);
+  return tls::TlsCredentials(options);
+}
+
+std::shared_ptr<grpc::ChannelCredentials> VerifiedTls(const security::Credentials& credentials) {
+  return grpc::SslCredentials({.pem_root_certs = credentials.authority,
+                               .pem_private_key = credentials.key,
+                               .pem_cert_chain = credentials.certificate});
+}
+
+}  // namespace
+
+std::shared_ptr<grpc::Channel> Dial(const std::string& address, grpc::ChannelArguments arguments) {
+  const std::shared_ptr<const ProcessSecurity> security = CurrentSecurity();
+  if (!security->dials_tls || !security->credentials.has_value()) {
+    return grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), arguments);
+  }
+  arguments.SetSslTargetNameOverride(security::kServerName);
+  return grpc::CreateCustomChannel(address, VerifiedTls(*security->credentials), arguments);
+}
+
+const security::Credentials& PlaceholderCredentials() {
+  static const auto* const credentials = [] {
+    const std::string key = security::GenerateKey();
+    const absl::StatusOr<std::string> certificate =
+        security::MakeAuthority(key, "none", absl::UnixEpoch() + security::kBackdating);
+    CHECK(certificate.ok());
+    return new security::Credentials{*certificate, *certificate, key};
+  }();
+  return *credentials;
+}
+
+std::shared_ptr<grpc::Channel> MakeEnrollmentChannel(const std::string& address,
+                                                     const std::string& authority) {
+  grpc::ChannelArguments arguments = ControlChannelArguments();
+  arguments.SetSslTargetNameOverride(security::kServerName);
+  return grpc::CreateCustomChannel(
+      address, authority.empty() ? UnverifiedTls() : VerifiedTls({authority, "", ""}), arguments);
+}
+
+}  // namespace ballast

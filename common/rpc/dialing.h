@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <grpcpp/channel.h>
+#include <grpcpp/client_context.h>
+#include <grpcpp/support/channel_arguments.h>
+
+#include <memory>
+#include <string>
+
+#include "common/rpc/security_watch.h"
+#include "common/security/certificates.h"
+
+namespace ballast {
+
+// A channel that connects as the process's setting says now, and keeps doing so.
+std::shared_ptr<grpc::Channel> Dial(const std::string& address, grpc::ChannelArguments arguments);
+
+// Credentials that nobody trusts, for where gRPC demands some that are never used.
+const security::Credentials& PlaceholderCredentials();
+
+// Cancels a long-lived stream when DialGeneration changes, so that its owner opens it again with the
+// new setting. Create it before the stream's channel is obtained; `context` must outlive it.
+class CancelOnRedial {
+ public:
+  explicit CancelOnRedial(grpc::ClientContext& context)
+      : watch_(SecurityWatch::Of::kDialing, [&context] { context.TryCancel(); }) {}
+
+ private:
+  const SecurityWatch watch_;
+};
+
+}  // namespace ballast

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <optional>
+
+#include "absl/status/status.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "absl/types/span.h"
+#include "common/rpc/process_security.h"
+#include "common/security/certificates.h"
+
+// Who may call which method (docs/operations/grpc.md). Pure.
+
+namespace ballast {
+
+enum class Audience {
+  kEverybody,       // also in plain text
+  kNewcomers,       // needs no certificate, but TLS or an admitted plain-text caller
+  kAllRoles,        // client, node and administrator
+  kOperations,      // node and administrator
+  kNodes,           // server to server
+  kAdministrators,  // operators
+  kLocalUser,       // plain text from root or the server's user on its machine; no role suffices
+};
+
+struct MethodRule {
+  absl::string_view path;  // "/package.Service/Method"
+  Audience audience;
+};
+
+absl::Span<const MethodRule> MethodRules();
+// Null for an unknown method.
+const MethodRule* FindMethodRule(absl::string_view path);
+
+enum class Transport {
+  kLocalPlainText,  // from root or this process's user on this machine
+  kOtherPlainText,
+  kTls,
+};
+
+// The other end of a connection.
+struct Peer {
+  Transport transport = Transport::kOtherPlainText;
+  std::optional<security::CertificateInfo> certificate;  // only if the authority signed it
+};
+
+// OK if the peer may call anything that is not public.
+//   UNAUTHENTICATED   plain text is refused, or the certificate is absent, expired or revoked
+absl::Status Authenticate(const Peer& peer, const ProcessSecurity& security, absl::Time now);
+
+// OK if the peer may call the method; `rule` is null for an unknown one. Errors of Authenticate, and:
+//   PERMISSION_DENIED   the method is not for this caller
+//   UNIMPLEMENTED       the method is unknown
+absl::Status Authorize(const MethodRule* rule, const Peer& peer, const ProcessSecurity& security,
+                       absl::Time now);
+
+}  // namespace ballast

@@ -1,0 +1,279 @@
+// SPDX-License-Identifier: Apache-2.0
+// Changes of the process's setting while a server and its clients run.
+#include <net/if.h>
+#include <sched.h>
+#include <sys/ioctl.h>
+#include <sys/resource.h>
+
+#include <atomic>
+#include <cstring>
+#include <thread>
+
+#include "common/env/tcp_socket.h"
+#include "common/rpc/bulk_channel.h"
+#include "common/rpc/dialing.h"
+#include "common/rpc/health_check.h"
+#include "common/rpc/retry_policy.h"
+#include "common/rpc/rpc_limits.h"
+#include "common/types/limits.h"
+#include "gmock/gmock.h"
+#include "tests/integration/rpc/other_user.h"
+#include "tests/integration/rpc/security_fixture.h"
+
+namespace ballast {
+namespace {
+
+using ::testing::HasSubstr;
+
+constexpr char kRead[] = "/ballast.v1.ChunkData/ReadChunk";
+constexpr char kEnroll[] = "/ballast.v1.Cluster/Enroll";
+
+class ProcessSecurityTest : public SecurityFixture {
+ protected:
+  ProcessSecurityTest() { Serve({kRead, kEnroll}); }
+
+  std::string CallerSeenThrough(std::shared_ptr<grpc::Channel> channel) {
+    const absl::Status status = CallOnce(std::move(channel), kRead);
+    return status.ok() ? service_->last_caller().principal_id : status.ToString();
+  }
+};
+
+TEST_F(ProcessSecurityTest, HandlersLearnWhoCalls) {
+  SetProcessSecurity(Enforced());
+  EXPECT_EQ(CallerSeenThrough(TlsChannel(address(), authority_.Issue(Role::kClient, "c"))), "c");
+  EXPECT_EQ(service_->last_caller().role, Role::kClient);
+  EXPECT_EQ(CallerSeenThrough(PlainChannel(address())), "");
+  EXPECT_EQ(service_->last_caller().role, Role::kAdministrator);
+  EXPECT_TRUE(CallOnce(MakeEnrollmentChannel(address(), ""), kEnroll).ok());
+  EXPECT_EQ(service_->last_caller().role, Role::kNone);
+  EXPECT_EQ(CallerOf(grpc::CallbackServerContext()).role, Role::kAdministrator);
+}
+
+TEST_F(ProcessSecurityTest, AMethodOfAnotherProgramIsUnimplemented) {
+  EXPECT_TRUE(absl::IsUnimplemented(CallOnce(PlainChannel(address()), "/ballast.v1.Master/Batch")));
+}
+
+TEST_F(ProcessSecurityTest, EveryKindOfChannelFollowsTheSetting) {
+  ChannelPool pool;
+  RedialingChannel own(address());
+  BulkChannelPool bulk(/*idle_max=*/4, kPatience);
+  BulkChannelPool::Lease returned_late = bulk.Take(address());
+  ASSERT_EQ(CallerSeenThrough(returned_late.channel()), "");
+  returned_late.KeepForReuse();
+  const auto expect = [&](const std::string& principal) {
+    EXPECT_EQ(CallerSeenThrough(pool.Get(address())), principal);
+    EXPECT_EQ(CallerSeenThrough(own.Get()), principal);
+    for (int i = 0; i < 2; ++i) {
+      BulkChannelPool::Lease lease = bulk.Take(address());
+      EXPECT_EQ(CallerSeenThrough(lease.channel()), principal);
+      EXPECT_EQ(lease.reused(), i == 1);
+      lease.KeepForReuse();
+    }
+  };
+  expect("");
+  ProcessSecurity security = Enforced();
+  SetProcessSecurity(security);
+  expect("server");
+  returned_late = {};
+  EXPECT_EQ(CallerSeenThrough(bulk.Take(address()).channel()), "server");
+  security.credentials = authority_.Issue(Role::kNode, "renewed");
+  SetProcessSecurity(security);
+  expect("renewed");
+}
+
+TEST_F(ProcessSecurityTest, NoCallFailsWhileTheProcessIsSecuredAndRenews) {
+  ChannelPool pool;
+  TestStream in_flight(pool.Get(address()), kRead);
+  ASSERT_TRUE(in_flight.Echoes());
+  std::atomic<bool> stop = false;
+  std::vector<std::thread> callers(3);
+  for (std::thread& caller : callers) {
+    caller = std::thread([&] {
+      while (!stop) EXPECT_EQ(CallOnce(pool.Get(address()), kRead), absl::OkStatus());
+    });
+  }
+  ProcessSecurity security;
+  for (int step = 0; step < 8; ++step) {
+    security.credentials = authority_.Issue(Role::kNode, "server");
+    security.dials_tls = step >= 1;
+    security.accepts_anyone = step < 2;
+    SetProcessSecurity(security);
+    for (int i = 0; i < 20; ++i) EXPECT_EQ(CallOnce(pool.Get(address()), kRead), absl::OkStatus());
+  }
+  stop = true;
+  for (std::thread& caller : callers) caller.join();
+  EXPECT_TRUE(in_flight.Echoes());
+  EXPECT_EQ(in_flight.Finish(), absl::OkStatus());
+}
+
+TEST_F(ProcessSecurityTest, LongLivedStreamsEndOnlyWhenDialingChanges) {
+  TestStream stream(MakeChannel(address()), kRead);
+  const CancelOnRedial redial(stream.context());
+  ProcessSecurity security = Enforced();
+  security.dials_tls = false;
+  SetProcessSecurity(security);
+  EXPECT_TRUE(stream.Echoes());
+  SetProcessSecurity(Enforced());
+  EXPECT_TRUE(absl::IsCancelled(stream.AwaitEnd()));
+}
+
+TEST_F(ProcessSecurityTest, TheServerPresentsItsNewestCertificate) {
+  SetProcessSecurity(Enforced());
+  EXPECT_TRUE(CallOnce(MakeEnrollmentChannel(address(), authority_.certificate()), kEnroll).ok());
+  const TestAuthority other{};
+  ProcessSecurity security = Enforced();
+  security.credentials = other.Issue(Role::kNode, "server");
+  SetProcessSecurity(security);
+  EXPECT_TRUE(CallOnce(MakeEnrollmentChannel(address(), other.certificate()), kEnroll).ok());
+  EXPECT_FALSE(CallOnce(MakeEnrollmentChannel(address(), authority_.certificate()), kEnroll).ok());
+}
+
+TEST_F(ProcessSecurityTest, AClientWithCredentialsTalksOnlyToNodes) {
+  SetProcessSecurity(Enforced());
+  const std::shared_ptr<grpc::Channel> to_plain_text = MakeChannel(address());
+  const std::shared_ptr<grpc::Channel> to_impostor = MakeChannel(address());
+  SetProcessSecurity({});
+  EXPECT_TRUE(absl::IsUnavailable(CallOnce(to_plain_text, kRead)));
+  ProcessSecurity security;
+  security.credentials = authority_.Issue(Role::kAdministrator, "impostor");
+  SetProcessSecurity(security);
+  EXPECT_TRUE(absl::IsUnavailable(CallOnce(to_impostor, kRead)));
+  EXPECT_EQ(service_->calls(), 0);
+  EXPECT_TRUE(AskHealth(address(), server_->token(), kPatience).value_or(false));
+}
+
+class RevocationTest : public SecurityFixture, public ::testing::WithParamInterface<const char*> {};
+
+TEST_P(RevocationTest, EndsThePrincipalsStreamsAndNoOthers) {
+  if (!GrpcServer::Start(GetParam(), {}).ok()) GTEST_SKIP() << "no such interface";
+  Serve({kRead}, GetParam());
+  ProcessSecurity security = Enforced();
+  SetProcessSecurity(security);
+  const security::Credentials removed = authority_.Issue(Role::kNode, "removed");
+  TestStream ended(TlsChannel(address(), removed), kRead);
+  TestStream kept(MakeChannel(address()), kRead);
+  ASSERT_TRUE(ended.Echoes() && kept.Echoes());
+  security.revoked = {"removed"};
+  SetProcessSecurity(security);
+  EXPECT_TRUE(absl::IsUnavailable(ended.AwaitEnd()));
+  EXPECT_TRUE(kept.Echoes());
+  const absl::Status later = CallOnce(TlsChannel(address(), removed), kRead);
+  EXPECT_TRUE(IsRevokedError(later)) << later;
+  EXPECT_FALSE(IsRetryable(later));
+  EXPECT_FALSE(IsRevokedError(CallOnce(MakeEnrollmentChannel(address(), ""), kRead)));
+}
+
+INSTANTIATE_TEST_SUITE_P(Addresses, RevocationTest, ::testing::Values("127.0.0.1:0", "[::1]:0"));
+
+TEST_F(ProcessSecurityTest, ACertificateThatExpiresLosesItsStreamsAndCalls) {
+  SetProcessSecurity(Enforced());
+  const security::Credentials brief = authority_.Issue(Role::kClient, "c", absl::Seconds(3));
+  const std::shared_ptr<grpc::Channel> connected = TlsChannel(address(), brief);
+  const absl::Status connecting = CallOnce(connected, kHealthCheck);
+  TestStream stream(TlsChannel(address(), brief), kRead);
+  if (!connecting.ok() || !stream.Echoes()) GTEST_SKIP() << "expired before it was used";
+  EXPECT_TRUE(absl::IsUnavailable(stream.AwaitEnd()));
+  const absl::Status later = CallOnce(connected, kRead);
+  EXPECT_TRUE(absl::IsUnauthenticated(later)) << later;
+  EXPECT_THAT(std::string(later.message()), HasSubstr("expired"));
+}
+
+TEST_F(ProcessSecurityTest, EnforcingEndsTheStreamsOfOtherUsers) {
+  if (geteuid() != 0) GTEST_SKIP() << "needs root";
+  TestStream ended(PlainChannelAs(kNobody, server_->port()), kRead);
+  TestStream kept(PlainChannel(address()), kRead);
+  ASSERT_TRUE(ended.Echoes() && kept.Echoes());
+  ProcessSecurity security;
+  security.accepts_anyone = false;
+  SetProcessSecurity(security);
+  EXPECT_TRUE(absl::IsUnavailable(ended.AwaitEnd()));
+  EXPECT_TRUE(kept.Echoes());
+  const absl::Status later = CallOnce(PlainChannelAs(kNobody, server_->port()), kRead);
+  EXPECT_FALSE(IsRetryable(later));
+  EXPECT_THAT(std::string(later.message()), HasSubstr("only root and its own user"));
+}
+
+TEST_F(ProcessSecurityTest, SilentConnectionsDisplaceOnlyEachOther) {
+  TestStream admitted(PlainChannel(address()), kRead);
+  ASSERT_TRUE(admitted.Echoes());
+  rlimit descriptors = {};
+  getrlimit(RLIMIT_NOFILE, &descriptors);
+  const size_t limit = std::min<size_t>(kAnonymousConnectionsMax, descriptors.rlim_cur / 16);
+  std::vector<OwnedDescriptor> silent;
+  while (silent.size() <= limit) silent.emplace_back(ConnectAs(geteuid(), server_->port()));
+  char byte = 0;
+  EXPECT_EQ(read(silent.front().get(), &byte, 1), 0);
+  EXPECT_TRUE(admitted.Echoes());
+  EXPECT_EQ(CallOnce(PlainChannel(address()), kRead), absl::OkStatus());
+}
+
+TEST_F(ProcessSecurityTest, CallsWithoutACertificateHaveTheirOwnLimit) {
+  SetProcessSecurity(Enforced());
+  const std::shared_ptr<grpc::Channel> channel = MakeEnrollmentChannel(address(), "");
+  std::vector<std::unique_ptr<TestStream>> streams;
+  for (int i = 0; i < kAnonymousCallsInFlightMax; ++i) {
+    ASSERT_TRUE(streams.emplace_back(std::make_unique<TestStream>(channel, kEnroll))->Echoes());
+  }
+  const absl::Status refused = CallOnce(channel, kEnroll);
+  EXPECT_TRUE(IsRetryable(refused));
+  EXPECT_THAT(std::string(refused.message()), HasSubstr("too many requests"));
+  EXPECT_EQ(CallOnce(MakeChannel(address()), kRead), absl::OkStatus());
+  for (const auto& stream : streams) EXPECT_EQ(stream->Finish(), absl::OkStatus());
+  EXPECT_EQ(CallOnce(channel, kEnroll), absl::OkStatus());
+}
+
+TEST_F(ProcessSecurityTest, OversizedMessagesAndMetadataAreRefused) {
+  grpc::ChannelArguments unlimited;
+  TestStream stream(
+      grpc::CreateCustomChannel(address(), grpc::InsecureChannelCredentials(), unlimited), kRead);
+  stream.Send(std::string(kMessageBytesMax + 1, 'x'));
+  EXPECT_TRUE(absl::IsResourceExhausted(stream.Finish()));
+  const int before = service_->calls();
+  EXPECT_FALSE(CallOnce(PlainChannel(address()), "/" + std::string(kMetadataBytesMax, 'x')).ok());
+  EXPECT_EQ(service_->calls(), before);
+}
+
+// Runs in a new process, whose threads are all in a network namespace that has only loopback.
+void MoveToAllInterfaces() {
+  const OwnedDescriptor control(socket(AF_INET, SOCK_DGRAM, 0));
+  ifreq loopback = {};
+  std::strcpy(loopback.ifr_name, "lo");
+  loopback.ifr_flags = IFF_UP;
+  CHECK(ioctl(control.get(), SIOCSIFFLAGS, &loopback) == 0);
+  EchoService service({kRead});
+  const auto server = GrpcServer::Start("127.0.0.1:7400", {&service}).value();
+  const auto second = GrpcServer::Start("127.0.0.1:7401", {}).value();
+  TestStream stream(PlainChannel(server->address()), kRead);
+  const auto serves = [](const char* at) { return CallOnce(PlainChannel(at), kHealthCheck).ok(); };
+  CHECK(stream.Echoes() && !serves("127.0.0.2:7400"));
+
+  std::vector<OwnedDescriptor> taken = ListenOnTcp("127.0.0.3:7401");
+  CHECK(absl::IsUnavailable(ListenOnAllInterfaces()));
+  CHECK(serves("127.0.0.1:7400") && serves("127.0.0.1:7401") && !serves("127.0.0.2:7400"));
+
+  taken.clear();
+  CHECK(ListenOnAllInterfaces().ok() && ListenOnAllInterfaces().ok());
+  CHECK(serves("127.0.0.2:7400") && serves("127.0.0.2:7401") && stream.Echoes());
+  // An IPv4 peer of a dual-stack socket is still recognized as local.
+  ProcessSecurity security;
+  security.accepts_anyone = false;
+  SetProcessSecurity(security);
+  CHECK(CallOnce(PlainChannel("127.0.0.2:7400"), kRead).ok());
+  _exit(0);
+}
+
+TEST(ListenOnAllInterfacesTest, MovesAllPortsOrNoneAndKeepsConnections) {
+  bool allowed = false;
+  std::thread([&] { allowed = unshare(CLONE_NEWNET) == 0; }).join();
+  if (!allowed) GTEST_SKIP() << "needs a network namespace";
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  EXPECT_EXIT(
+      {
+        CHECK(unshare(CLONE_NEWNET) == 0);
+        MoveToAllInterfaces();
+      },
+      ::testing::ExitedWithCode(0), "");
+}
+
+}  // namespace
+}  // namespace ballast
