@@ -9,6 +9,7 @@ namespace ballast {
 // Objects below this are the system's own: buckets, access keys. Lists for people leave them out, and no S3
 // bucket can be called so.
 inline constexpr absl::string_view kReservedPrefix = ".ballast/";
+inline constexpr absl::string_view kAccessKeysPrefix = ".ballast/access_keys/";
 
 inline bool IsReservedKey(absl::string_view key) { return absl::StartsWith(key, kReservedPrefix); }
 

@@ -14,6 +14,7 @@
 #include "services/master/leader/propose_all.h"
 #include "services/master/master_service_calls.h"
 #include "services/master/metadata/requests.h"
+#include "services/master/reserved_access.h"
 
 // What all calls share, sessions, batches, reads and status. Writes: master_service_writes.cc;
 // repair, rebalancing and moves: master_service_maintenance.cc.
@@ -137,6 +138,7 @@ grpc::ServerUnaryReactor* MasterService::Batch(Context* context, const v1::Batch
                                                v1::BatchResponse* response) {
   absl::Status checked = CheckSettingsKnown();
   if (checked.ok()) checked = Check(*request, machine_.shard_count(), settings());
+  checked.Update(CheckMayRun(*context, *request));
   std::vector<mlog::Command> commands;
   if (checked.ok()) {
     const CommandContext now = ContextNow();
@@ -158,7 +160,9 @@ grpc::ServerUnaryReactor* MasterService::Batch(Context* context, const v1::Batch
 grpc::ServerUnaryReactor* MasterService::StatObject(Context* context,
                                                     const v1::StatObjectRequest* request,
                                                     v1::StatObjectResponse* response) {
-  return ReadAsLeader(context, Check(*request), [this, request, response] {
+  absl::Status checked = Check(*request);
+  checked.Update(CheckMayRead(*context, request->key()));
+  return ReadAsLeader(context, checked, [this, request, response] {
     return ReadInfo(machine_, *request, *response);
   });
 }
@@ -166,7 +170,9 @@ grpc::ServerUnaryReactor* MasterService::StatObject(Context* context,
 grpc::ServerUnaryReactor* MasterService::GetObject(Context* context,
                                                    const v1::GetObjectRequest* request,
                                                    v1::GetObjectResponse* response) {
-  return ReadAsLeader(context, Check(*request), [this, request, response] {
+  absl::Status checked = Check(*request);
+  checked.Update(CheckMayRead(*context, request->key()));
+  return ReadAsLeader(context, checked, [this, request, response] {
     return ReadObject(machine_, view_, *request, *response);
   });
 }
@@ -174,7 +180,9 @@ grpc::ServerUnaryReactor* MasterService::GetObject(Context* context,
 grpc::ServerUnaryReactor* MasterService::GetChunks(Context* context,
                                                    const v1::GetChunksRequest* request,
                                                    v1::GetChunksResponse* response) {
-  return ReadAsLeader(context, Check(*request), [this, request, response] {
+  absl::Status checked = Check(*request);
+  checked.Update(CheckMayRead(*context, request->key()));
+  return ReadAsLeader(context, checked, [this, request, response] {
     return ReadChunks(machine_, view_, *request, *response);
   });
 }
@@ -182,8 +190,11 @@ grpc::ServerUnaryReactor* MasterService::GetChunks(Context* context,
 grpc::ServerUnaryReactor* MasterService::ListObjects(Context* context,
                                                      const v1::ListObjectsRequest* request,
                                                      v1::ListObjectsResponse* response) {
-  return ReadAsLeader(context, Check(*request), [this, request, response] {
-    ReadList(machine_, *request, *response);
+  absl::Status checked = Check(*request);
+  checked.Update(CheckMayRead(*context, request->prefix()));
+  const absl::string_view hidden = HiddenPrefix(*context, request->prefix());
+  return ReadAsLeader(context, checked, [this, request, response, hidden] {
+    ReadList(machine_, *request, *response, hidden);
     return absl::OkStatus();
   });
 }

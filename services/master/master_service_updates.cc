@@ -6,6 +6,7 @@
 #include "services/master/leader/propose_all.h"
 #include "services/master/master_service_calls.h"
 #include "services/master/metadata/requests.h"
+#include "services/master/reserved_access.h"
 
 // Metadata updates and write epochs.
 
@@ -16,6 +17,7 @@ grpc::ServerUnaryReactor* MasterService::UpdateMetadata(Context* context,
                                                         v1::UpdateMetadataResponse* response) {
   absl::Status checked = Check(*request, machine_.shard_count());
   checked.Update(CheckSettingsKnown());
+  checked.Update(CheckMayChange(*context, request->key()));
   return Mutate(
       context, checked,
       [&] { return ToCommand(machine_.ShardOf(request->key()), *request, ContextNow()); },

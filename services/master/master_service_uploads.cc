@@ -2,6 +2,7 @@
 #include "services/master/leader/object_reads.h"
 #include "services/master/master_service_calls.h"
 #include "services/master/metadata/requests.h"
+#include "services/master/reserved_access.h"
 
 // Objects that are written part by part.
 
@@ -12,6 +13,7 @@ grpc::ServerUnaryReactor* MasterService::BeginUpload(Context* context,
                                                      v1::BeginUploadResponse* response) {
   absl::Status checked = Check(*request, machine_.shard_count());
   checked.Update(CheckSettingsKnown());
+  checked.Update(CheckMayChange(*context, request->key()));
   return Mutate(
       context, checked,
       [&] {
@@ -37,7 +39,9 @@ grpc::ServerUnaryReactor* MasterService::FinishPart(Context* context,
 grpc::ServerUnaryReactor* MasterService::ListParts(Context* context,
                                                    const v1::ListPartsRequest* request,
                                                    v1::ListPartsResponse* response) {
-  return ReadAsLeader(context, Check(*request), [this, request, response] {
+  absl::Status checked = Check(*request);
+  checked.Update(CheckMayRead(*context, request->key()));
+  return ReadAsLeader(context, checked, [this, request, response] {
     return ReadParts(machine_, *request, *response);
   });
 }
@@ -45,7 +49,9 @@ grpc::ServerUnaryReactor* MasterService::ListParts(Context* context,
 grpc::ServerUnaryReactor* MasterService::ListUploads(Context* context,
                                                      const v1::ListUploadsRequest* request,
                                                      v1::ListUploadsResponse* response) {
-  return ReadAsLeader(context, Check(*request), [this, request, response] {
+  absl::Status checked = Check(*request);
+  checked.Update(CheckMayRead(*context, request->prefix()));
+  return ReadAsLeader(context, checked, [this, request, response] {
     ReadUploads(machine_, *request, *response);
     return absl::OkStatus();
   });

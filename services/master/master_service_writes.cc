@@ -5,6 +5,7 @@
 #include "services/master/leader/write_replies.h"
 #include "services/master/master_service_calls.h"
 #include "services/master/metadata/requests.h"
+#include "services/master/reserved_access.h"
 
 // Mutations: small values, deletion, and the steps of a large write.
 
@@ -14,6 +15,7 @@ grpc::ServerUnaryReactor* MasterService::PutInline(Context* context,
                                                    v1::PutInlineResponse* response) {
   absl::Status checked = CheckSettingsKnown();
   if (checked.ok()) checked = Check(*request, machine_.shard_count(), settings());
+  checked.Update(CheckMayChange(*context, request->key()));
   return Mutate(
       context, checked,
       [&] { return ToCommand(machine_.ShardOf(request->key()), *request, ContextNow()); },
@@ -28,6 +30,7 @@ grpc::ServerUnaryReactor* MasterService::DeleteObject(Context* context,
                                                       v1::DeleteObjectResponse* response) {
   absl::Status checked = Check(*request, machine_.shard_count());
   checked.Update(CheckSettingsKnown());
+  checked.Update(CheckMayChange(*context, request->key()));
   return Mutate(
       context, checked,
       [&] { return ToCommand(machine_.ShardOf(request->key()), *request, ContextNow()); },
@@ -42,6 +45,7 @@ grpc::ServerUnaryReactor* MasterService::BeginWrite(Context* context,
                                                     v1::BeginWriteResponse* response) {
   absl::Status checked = Check(*request, machine_.shard_count());
   checked.Update(CheckSettingsKnown());
+  checked.Update(CheckMayChange(*context, request->key()));
   mlog::Command command;
   if (checked.ok()) {
     const ReplicaCounts replicas = ReplicasOf(request->wanted_replicas(), settings());
@@ -104,6 +108,7 @@ grpc::ServerUnaryReactor* MasterService::CommitObject(Context* context,
                                                       v1::CommitObjectResponse* response) {
   absl::Status checked = Check(*request, machine_.shard_count());
   checked.Update(CheckSettingsKnown());
+  checked.Update(CheckMayChange(*context, request->key()));
   return Mutate(
       context, checked,
       [&] { return ToCommand(machine_.ShardOf(request->key()), *request, ContextNow()); },
@@ -126,6 +131,7 @@ grpc::ServerUnaryReactor* MasterService::SetReplication(Context* context,
                                                         v1::SetReplicationResponse*) {
   absl::Status checked = Check(*request, machine_.shard_count());
   if (request->follow_default()) checked.Update(CheckSettingsKnown());
+  checked.Update(CheckMayChange(*context, request->key()));
   return Mutate(
       context, checked,
       [&] { return ToCommand(machine_.ShardOf(request->key()), *request, settings()); },

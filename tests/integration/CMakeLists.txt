@@ -8,7 +8,7 @@ ballast_test(shardctl_server_test LABEL integration
 add_subdirectory(chunkserver)
 add_subdirectory(gateway)
 ballast_test(master_service_test LABEL integration
-  SOURCES master/large_write_test.cc master/master_service_test.cc
+  SOURCES master/large_write_test.cc master/master_service_test.cc master/reserved_access_test.cc
   DEPS master_service test_support)
 ballast_test(master_server_test LABEL integration
   SOURCES master/master_server_test.cc master/move_test.cc

@@ -85,11 +85,28 @@ absl::Status ReadChunks(const MasterMachine& machine, const PlacementView& view,
 }
 
 void ReadList(const MasterMachine& machine, const v1::ListObjectsRequest& request,
-              v1::ListObjectsResponse& response) {
-  const ListPage page = machine.List({.prefix = request.prefix(),
-                                      .after = request.start_after(),
-                                      .delimiter = request.delimiter(),
-                                      .limit = PageLimit(request.limit())});
+              v1::ListObjectsResponse& response, absl::string_view hidden) {
+  ListQuery query = {.prefix = request.prefix(),
+                     .after = request.start_after(),
+                     .delimiter = request.delimiter(),
+                     .limit = PageLimit(request.limit())};
+  ListPage page = machine.List(query);
+  const auto first_hidden = hidden.empty()
+                                ? page.entries.end()
+                                : std::find_if(page.entries.begin(), page.entries.end(),
+                                               [hidden](const ListEntry& entry) {
+                                                 return absl::StartsWith(entry.key, hidden);
+                                               });
+  if (first_hidden != page.entries.end()) {
+    // The page is filled from behind them: callers continue after its last entry.
+    page.entries.erase(first_hidden, page.entries.end());
+    const std::string behind = std::string(hidden) + '\xff';  // no key contains this byte
+    query.after = behind;
+    query.limit -= page.entries.size();
+    const ListPage rest = machine.List(query);
+    page.entries.insert(page.entries.end(), rest.entries.begin(), rest.entries.end());
+    page.more = rest.more;
+  }
   response.set_more(page.more);
   response.set_shards(ListedShards(machine));
   size_t bytes = 0;

@@ -26,7 +26,8 @@ absl::Status ReadParts(const MasterMachine& machine, const v1::ListPartsRequest&
 // The pages of these two end early where more would not fit a message.
 void ReadUploads(const MasterMachine& machine, const v1::ListUploadsRequest& request,
                  v1::ListUploadsResponse& response);
+// Entries that begin with `hidden`, if it is not empty, are left out.
 void ReadList(const MasterMachine& machine, const v1::ListObjectsRequest& request,
-              v1::ListObjectsResponse& response);
+              v1::ListObjectsResponse& response, absl::string_view hidden = {});
 
 }  // namespace ballast::master
