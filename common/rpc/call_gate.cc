@@ -90,6 +90,11 @@ std::string AddressOf(absl::string_view uri) {
 
 // --- calls in flight -----------------------------------------------------------------------------
 
+bool IsPublic(const MethodRule* rule) {
+  return rule != nullptr &&
+         (rule->audience == Audience::kEverybody || rule->audience == Audience::kNewcomers);
+}
+
 struct Budget {
   int calls_max = kAnonymousCallsInFlightMax;
   std::atomic<int> calls = 0;
@@ -101,7 +106,7 @@ class Budgets {
   Budgets() {
     shared_.calls_max = kCallsInFlightMax;
     for (const MethodRule& rule : MethodRules()) {
-      if (rule.audience == Audience::kEverybody || rule.audience == Audience::kNewcomers) {
+      if (IsPublic(&rule)) {
         separate_.try_emplace(&rule);
       }
     }
@@ -157,9 +162,9 @@ class CallObserver final : public grpc::experimental::ServerInterceptorFactoryIn
       counted->ChargeTo(budgets_->Of(rule));
     }
     const std::optional<Peer> peer = TlsPeerOf(context);
-    // Public methods pass the gate with a revoked certificate, too.
-    if (peer.has_value() && peer->certificate.has_value() && rule != nullptr &&
-        rule->audience != Audience::kEverybody && rule->audience != Audience::kNewcomers) {
+    // Public methods pass the gate without a valid certificate.
+    if (peer.has_value() &&
+        (!IsPublic(rule) || Authenticate(*peer, *CurrentSecurity(), RealClock().WallNow()).ok())) {
       listener_.OnCertifiedCall(AddressOf(context.peer()), *peer);
     }
     return nullptr;

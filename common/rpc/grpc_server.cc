@@ -3,11 +3,13 @@
 
 #include <grpcpp/ext/proto_server_reflection_plugin.h>
 #include <grpcpp/health_check_service_interface.h>
+#include <grpcpp/resource_quota.h>
 
 #include <mutex>
 
 #include "absl/strings/str_cat.h"
 #include "common/base/uuid.h"
+#include "common/env/usable_memory.h"
 #include "common/rpc/call_gate.h"
 #include "common/rpc/deadline.h"
 #include "common/rpc/grpc_log.h"
@@ -19,6 +21,16 @@
 #include "common/types/shard_config.h"
 
 namespace ballast {
+namespace {
+
+// Beyond it, gRPC closes idle connections and then cancels calls.
+const grpc::ResourceQuota& ReceiveBuffersOfProcess() {
+  static const auto* const quota =
+      &(new grpc::ResourceQuota("servers"))->Resize(ReceiveBufferBytesMax(UsableMemoryBytes()));
+  return *quota;
+}
+
+}  // namespace
 
 absl::Status CheckClusterId(const grpc::ServerContextBase& context, absl::string_view cluster_id) {
   const auto& metadata = context.client_metadata();
@@ -59,6 +71,7 @@ absl::StatusOr<std::unique_ptr<GrpcServer>> GrpcServer::Start(
   PortListener::Handler serve_connection = InstallCallGate(builder, *server->listener_);
   builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS,
                              static_cast<int>(absl::ToInt64Milliseconds(kHandshakeTimeout)));
+  builder.SetResourceQuota(ReceiveBuffersOfProcess());
   builder.AddChannelArgument(GRPC_ARG_MAX_METADATA_SIZE, kMetadataBytesMax);
   builder.AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, kStreamsPerConnectionMax);
   // Well below what clients keep to (bulk_channel.cc), who may be late with one ping and not the next.

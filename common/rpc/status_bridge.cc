@@ -4,6 +4,7 @@
 #include <string>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "common/base/printable.h"
 #include "common/types/error.h"
 #include "protos/errors.pb.h"
@@ -26,6 +27,14 @@ std::string MessageOf(const absl::Status& status) {
     }
   }
   return text;
+}
+
+// gRPC's own texts for a call that a server cancelled for lack of buffers. Its code, RESOURCE_EXHAUSTED,
+// is also that of an oversized message, which a retry does not help.
+bool IsOutOfBuffers(const grpc::Status& status) {
+  return status.error_code() == grpc::StatusCode::RESOURCE_EXHAUSTED &&
+         (absl::StrContains(status.error_message(), "Buffers full") ||
+          absl::StrContains(status.error_message(), "RST_STREAM with error code 11"));
 }
 
 }  // namespace
@@ -66,6 +75,9 @@ absl::Status FromGrpc(const grpc::Status& status) {
         return MakeError(detail, status.error_message());
       }
     }
+  }
+  if (IsOutOfBuffers(status)) {
+    return absl::UnavailableError("the server has too many bytes in flight; retry later");
   }
   return absl::Status(static_cast<absl::StatusCode>(status.error_code()), status.error_message());
 }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -13,6 +14,7 @@
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "common/env/usable_memory.h"
 #include "common/types/key.h"
 #include "common/types/limits.h"
 #include "gateway/s3/api/object_writes.h"
@@ -35,7 +37,8 @@ void SendError(const Request& request, const absl::Status& status, const std::st
   // Without the query, which may hold a signature.
   const absl::string_view path = SplitTarget(request.target).path;
   // A client that goes away is not a failure of the store.
-  if (error.http_status >= 500 && !response.failed()) {
+  // Nor is a refusal under load, which would flood the log.
+  if (error.http_status >= 500 && !response.failed() && error.name != kSlowDown.name) {
     LogWarning("s3.failed", {{"method", request.method},
                              {"target", path.substr(0, 200)},
                              {"request_id", request_id},
@@ -121,6 +124,15 @@ void Router::Handle(const Request& request, Response& response) {
     SendError(request, status, id, response);
 }
 
+// Leaves threads for refusals and health checks.
+uint64_t Router::RequestsInFlightMax() const {
+  constexpr uint64_t kBytesPerRequest = MiB(4);
+  constexpr uint64_t kRequestsMin = 64;
+  const auto threads = static_cast<uint64_t>(options_.http.threads_max);
+  return std::min(threads - threads / 32,
+                  std::max(kRequestsMin, UsableMemoryBytes() / kBytesPerRequest));
+}
+
 absl::Status Router::Dispatch(Exchange& exchange) {
   const Request& request = exchange.request;
   const RawTarget target = SplitTarget(request.target);
@@ -129,6 +141,10 @@ absl::Status Router::Dispatch(Exchange& exchange) {
   ASSIGN_OR_RETURN(exchange.query, ParseQuery(target.query));
   if (const auto check = FindHealthRoute(request, exchange.name, exchange.query)) {
     return health_.Respond(*check, exchange.query, exchange.response);
+  }
+  const absl::Cleanup done = [this] { --requests_in_flight_; };
+  if (++requests_in_flight_ > requests_max_) {
+    return MakeError(kSlowDown, "too many requests in flight; retry later");
   }
   const absl::Status cors = AddCorsHeaders(exchange);
   if (request.method == "OPTIONS") return cors.ok() ? exchange.response.Send(200) : cors;

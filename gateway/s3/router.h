@@ -28,6 +28,7 @@ class Router {
  private:
   struct Exchange;
 
+  uint64_t RequestsInFlightMax() const;
   absl::Status Dispatch(Exchange& exchange);
   absl::Status AddCorsHeaders(Exchange& exchange);
   absl::StatusOr<Bucket> Authorize(const Operation& operation, const Caller& caller,
@@ -45,6 +46,8 @@ class Router {
   Authenticator authenticator_;
   HealthChecks health_;
   std::atomic<uint64_t> next_request_id_;
+  const uint64_t requests_max_ = RequestsInFlightMax();
+  std::atomic<uint64_t> requests_in_flight_ = 0;
 };
 
 }  // namespace ballast::s3

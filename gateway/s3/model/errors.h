@@ -34,6 +34,7 @@ inline constexpr ErrorCode kNotModified{"NotModified", 304};
 inline constexpr ErrorCode kOperationAborted{"OperationAborted", 409};
 inline constexpr ErrorCode kPreconditionFailed{"PreconditionFailed", 412};
 inline constexpr ErrorCode kServiceUnavailable{"ServiceUnavailable", 503};
+inline constexpr ErrorCode kSlowDown{"SlowDown", 503};
 inline constexpr ErrorCode kStorageFull{"InsufficientStorage", 507};
 
 // PreconditionFailed, naming the header whose condition does not hold.

@@ -15,6 +15,7 @@
 #include "common/rpc/health_check.h"
 #include "common/rpc/retry_policy.h"
 #include "common/rpc/rpc_limits.h"
+#include "common/rpc/rpc_roles.h"
 #include "common/types/limits.h"
 #include "gmock/gmock.h"
 #include "tests/integration/rpc/other_user.h"
@@ -26,11 +27,12 @@ namespace {
 using ::testing::HasSubstr;
 
 constexpr char kRead[] = "/ballast.v1.ChunkData/ReadChunk";
+constexpr char kRaft[] = "/ballast.v1.RaftTransport/Exchange";
 constexpr char kEnroll[] = "/ballast.v1.Cluster/Enroll";
 
 class ProcessSecurityTest : public SecurityFixture {
  protected:
-  ProcessSecurityTest() { Serve({kRead, kEnroll}); }
+  ProcessSecurityTest() { Serve({kRead, kEnroll, kRaft}); }
 
   std::string CallerSeenThrough(std::shared_ptr<grpc::Channel> channel) {
     const absl::Status status = CallOnce(std::move(channel), kRead);
@@ -165,17 +167,19 @@ TEST_P(RevocationTest, EndsThePrincipalsStreamsAndNoOthers) {
 
 INSTANTIATE_TEST_SUITE_P(Addresses, RevocationTest, ::testing::Values("127.0.0.1:0", "[::1]:0"));
 
-TEST_F(ProcessSecurityTest, ACertificateThatExpiresLosesItsStreamsAndCalls) {
+TEST_F(ProcessSecurityTest, ACertificateThatExpiresLosesItsStreams) {
   SetProcessSecurity(Enforced());
-  const security::Credentials brief = authority_.Issue(Role::kClient, "c", absl::Seconds(3));
-  const std::shared_ptr<grpc::Channel> connected = TlsChannel(address(), brief);
-  const absl::Status connecting = CallOnce(connected, kHealthCheck);
+  const security::Credentials brief = authority_.Issue(Role::kClient, "c", absl::Seconds(2));
   TestStream stream(TlsChannel(address(), brief), kRead);
-  if (!connecting.ok() || !stream.Echoes()) GTEST_SKIP() << "expired before it was used";
+  if (!stream.Echoes()) GTEST_SKIP() << "expired before it was used";
   EXPECT_TRUE(absl::IsUnavailable(stream.AwaitEnd()));
-  const absl::Status later = CallOnce(connected, kRead);
-  EXPECT_TRUE(absl::IsUnauthenticated(later)) << later;
-  EXPECT_THAT(std::string(later.message()), HasSubstr("expired"));
+}
+
+TEST_F(ProcessSecurityTest, ExpiryIsCheckedForEachCall) {
+  const Peer peer = {Transport::kTls, security::ReadCertificate(node_.certificate).value()};
+  EXPECT_TRUE(Authorize(FindMethodRule(kRead), peer, Enforced(), absl::Now()).ok());
+  EXPECT_TRUE(absl::IsUnauthenticated(
+      Authorize(FindMethodRule(kRead), peer, Enforced(), absl::Now() + absl::Hours(2))));
 }
 
 TEST_F(ProcessSecurityTest, EnforcingEndsTheStreamsOfOtherUsers) {
@@ -220,6 +224,24 @@ TEST_F(ProcessSecurityTest, CallsWithoutACertificateHaveTheirOwnLimit) {
   EXPECT_EQ(CallOnce(MakeChannel(address()), kRead), absl::OkStatus());
   for (const auto& stream : streams) EXPECT_EQ(stream->Finish(), absl::OkStatus());
   EXPECT_EQ(CallOnce(channel, kEnroll), absl::OkStatus());
+}
+
+TEST_F(ProcessSecurityTest, TooManyCallsAreRefusedButConsensusAndHealthAreNot) {
+  std::shared_ptr<grpc::Channel> channel;
+  std::vector<std::unique_ptr<TestStream>> streams;
+  for (int i = 0; i < kCallsInFlightMax; ++i) {
+    if (i % kStreamsPerConnectionMax == 0) channel = PlainChannel(address());
+    streams.push_back(std::make_unique<TestStream>(channel, kRead));
+  }
+  while (service_->calls() < kCallsInFlightMax) ASSERT_TRUE(streams.back()->Echoes());
+  channel = PlainChannel(address());
+  const absl::Status refused = CallOnce(channel, kRead);
+  EXPECT_TRUE(IsRetryable(refused));
+  EXPECT_THAT(std::string(refused.message()), HasSubstr("too many requests"));
+  EXPECT_EQ(CallOnce(channel, kRaft), absl::OkStatus());
+  EXPECT_EQ(CallOnce(channel, kHealthCheck), absl::OkStatus());
+  for (int i = 0; i < 100; ++i) EXPECT_EQ(streams[i]->Finish(), absl::OkStatus());
+  EXPECT_EQ(CallOnce(channel, kRead), absl::OkStatus());
 }
 
 TEST_F(ProcessSecurityTest, OversizedMessagesAndMetadataAreRefused) {

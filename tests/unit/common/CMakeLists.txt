@@ -9,13 +9,14 @@ ballast_test(types_test LABEL unit
   DEPS common_types common_routing test_support)
 ballast_test(env_test LABEL unit
   SOURCES env/device_id_test.cc env/disk_reserve_test.cc env/executor_test.cc env/file_system_contract_test.cc env/local_socket_test.cc env/posix_file_system_test.cc
+          env/peer_user_test.cc env/usable_memory_test.cc
   DEPS common_env test_support)
 ballast_test(cli_test LABEL unit SOURCES cli/command_line_test.cc cli/config_file_test.cc cli/descriptors_test.cc
   DEPS common_cli)
 if(BALLAST_GRPC)
   ballast_test(rpc_test LABEL unit
     SOURCES rpc/direct_call_test.cc rpc/grpc_process_test.cc rpc/own_address_test.cc rpc/raw_block_codec_test.cc
-            rpc/retry_policy_test.cc rpc/status_bridge_test.cc
+            rpc/retry_policy_test.cc rpc/status_bridge_test.cc rpc/connection_table_test.cc
     DEPS common_rpc test_support)
   ballast_test(controller_discovery_test LABEL unit SOURCES rpc/controller_discovery_test.cc DEPS common_rpc)
   # A program of its own: it puts itself between gRPC and Abseil.

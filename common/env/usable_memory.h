@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+namespace ballast {
+
+// The memory that this process may use: the least of the machine's, the limits of its control group
+// and that group's ancestors, RLIMIT_DATA and RLIMIT_AS. /proc and /sys are read below `root`.
+uint64_t UsableMemoryBytes(const std::string& root = "");
+
+}  // namespace ballast
