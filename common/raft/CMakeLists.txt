@@ -1,5 +1,5 @@
 # For services' cores: state_machine.h, replicated_log.h, transport.h and the feature level's rules.
-ballast_library(common_raft_interface SOURCES level_rules.cc DEPS common_types common_env)
+ballast_library(common_raft_interface SOURCES level_rules.cc membership.cc DEPS common_types common_env)
 
 # Who a member of a group is, for services' format and run.
 ballast_library(common_raft_folder SOURCES member_folder.cc DEPS common_types common_env)
@@ -17,6 +17,7 @@ ballast_library(common_raft_driver
   SOURCES raft_log.cc raft_log_entry.cc raft_log_install.cc raft_log_open.cc raft_log_room.cc
           raft_log_snapshot.cc raft_log_step.cc raft_message.cc snapshot_store.cc voter_entry.cc
           wal.cc wal_replay.cc format_marker.cc raft_log_level.cc
+          membership_rules.cc raft_log_admission.cc raft_log_members.cc raft_log_recovery.cc stored_log.cc
   ALONE wal_format.cc
   DEPS common_raft_interface)
 add_library(common_raft INTERFACE)
@@ -28,5 +29,6 @@ ballast_library(common_raft_backup SOURCES log_import.cc state_export.cc DEPS co
 if(BALLAST_GRPC)
   ballast_library(common_raft_backup_service SOURCES backup_service.cc DEPS common_raft_backup common_rpc ballast_grpc)
   ballast_library(common_raft_grpc SOURCES grpc_raft_transport.cc member_growth.cc member_log.cc
+    membership_service.cc stored_members.cc
     DEPS common_raft_driver common_raft_folder common_routing common_rpc ballast_grpc)
 endif()

@@ -67,8 +67,10 @@ absl::Status BackupService::Begin(v1::BeginExportResponse& response) {
   response.set_applied_index(state.applied.value());
   response.set_term(state.term.value());
   response.set_feature_level(state.feature_level);
-  response.set_first_node_id(identity_.voters.front().node.value());
-  response.set_first_address(identity_.voters.front().address);
+  if (const auto voters = rpcs_.VoterAddresses(); !voters.empty()) {
+    response.set_first_node_id(voters.begin()->first.value());
+    response.set_first_address(voters.begin()->second);
+  }
   return absl::OkStatus();
 }
 

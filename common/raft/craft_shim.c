@@ -19,20 +19,60 @@
 /* Copied into messages; the capacity threshold is 0, so it decides nothing. */
 #define CAPACITY 0xffff
 
-/* Entry 1 is the only configuration entry there ever is. */
+/* The core is told that its members are those of entry 1, so that it never rolls them back (F6). */
 #define CONFIGURATION_INDEX 1
 
 static char kToken; /* stands for every payload that the core must not free */
 
+static void add_server(struct raft_configuration* to, uint64_t id, bool voter) {
+  char name[32];
+  ballast_craft_name(id, name);
+  if (raft_configuration_add(to, id, name, voter ? RAFT_VOTER : RAFT_STANDBY) != 0) {
+    abort(); /* out of memory: the core's own state would be partial too */
+  }
+}
+
+/* A copy of the current members. */
 static void make_configuration(const ballast_craft* craft, struct raft_configuration* out) {
   raft_configuration_init(out);
-  for (size_t i = 0; i < craft->config.voter_count; ++i) {
-    char name[32];
-    ballast_craft_name(craft->config.voters[i], name);
-    if (raft_configuration_add(out, craft->config.voters[i], name, RAFT_VOTER) != 0) {
-      abort(); /* out of memory: the core's own state would be partial too */
+  for (unsigned i = 0; i < craft->configuration.n; ++i) {
+    const struct raft_server* server = &craft->configuration.servers[i];
+    add_server(out, server->id, server->role == RAFT_VOTER);
+  }
+}
+
+static void keep_members(ballast_craft* craft, const ballast_craft_member* members, size_t count) {
+  raft_configuration_close(&craft->configuration);
+  raft_configuration_init(&craft->configuration);
+  for (size_t i = 0; i < count; ++i) {
+    add_server(&craft->configuration, members[i].id, members[i].voter);
+  }
+}
+
+static struct raft_buffer encode_members(const ballast_craft* craft) {
+  struct raft_buffer encoded;
+  if (raft_configuration_encode(&craft->configuration, &encoded) != 0) {
+    abort();
+  }
+  return encoded;
+}
+
+/* NULL if this node is not among the core's members. */
+static struct raft_server* own_server(struct raft* r) {
+  for (unsigned i = 0; i < r->configuration.n; ++i) {
+    if (r->configuration.servers[i].id == r->id) {
+      return &r->configuration.servers[i];
     }
   }
+  return NULL;
+}
+
+static unsigned voter_count(const struct raft* r) {
+  unsigned count = 0;
+  for (unsigned i = 0; i < r->configuration.n; ++i) {
+    count += r->configuration.servers[i].role == RAFT_VOTER ? 1 : 0;
+  }
+  return count;
 }
 
 ballast_craft* ballast_craft_create(const ballast_craft_config* config) {
@@ -62,7 +102,10 @@ ballast_craft* ballast_craft_create(const ballast_craft_config* config) {
     abort();
   }
   craft->config = *config;
-  make_configuration(craft, &craft->configuration);
+  raft_configuration_init(&craft->configuration);
+  for (size_t i = 0; i < config->voter_count; ++i) {
+    add_server(&craft->configuration, config->voters[i], true);
+  }
   /* raft_init does not clear the struct. */
   craft->raft = calloc(1, sizeof *craft->raft);
   char name[32];
@@ -99,6 +142,17 @@ void ballast_craft_destroy(ballast_craft* craft) {
 const void* ballast_craft_bootstrap_payload(const ballast_craft* craft, size_t* bytes) {
   *bytes = craft->payload.len;
   return craft->payload.base;
+}
+
+void ballast_craft_set_members(ballast_craft* craft, const ballast_craft_member* members,
+                               size_t count) {
+  struct raft* r = craft->raft;
+  if (r->state != RAFT_FOLLOWER) {
+    abort(); /* candidates and leaders have arrays that are indexed like the members */
+  }
+  keep_members(craft, members, count);
+  raft_configuration_close(&r->configuration);
+  make_configuration(craft, &r->configuration);
 }
 
 /* Describes the core as it is now, and `update` of its last step if there was one. */
@@ -218,7 +272,7 @@ int ballast_craft_start(ballast_craft* craft, uint64_t now_ms, uint64_t term, ui
       abort();
     }
     for (size_t i = 0; i < count; ++i) {
-      ballast_craft_fill_entry(craft, &entries[i], metas[i], NULL);
+      ballast_craft_fill_entry(&entries[i], metas[i], NULL);
     }
     void* batch = raft_malloc(1);
     if (batch == NULL) {
@@ -227,6 +281,11 @@ int ballast_craft_start(ballast_craft* craft, uint64_t now_ms, uint64_t term, ui
     for (size_t i = 0; i < count; ++i) {
       entries[i].batch = batch;
     }
+  }
+  const struct raft_buffer members = encode_members(craft);
+  if (count > 0 && snapshot_index == 0) {
+    entries[0].type = RAFT_CHANGE;
+    entries[0].buf = members;
   }
   struct raft_snapshot_metadata metadata;
   memset(&metadata, 0, sizeof metadata);
@@ -247,6 +306,8 @@ int ballast_craft_start(ballast_craft* craft, uint64_t now_ms, uint64_t term, ui
   event.start.n_entries = (unsigned)count;
   struct raft_update raw;
   const int rv = step(craft, now_ms, &event, &raw, update);
+  raft_free(members.base);
+  craft->raft->configuration_committed_index = CONFIGURATION_INDEX; /* also of an empty log */
   if (rv == BALLAST_CRAFT_OK && count > 0) {
     raft_free(entries[0].batch);
     raft_free(entries);
@@ -288,8 +349,17 @@ int ballast_craft_receive(ballast_craft* craft, uint64_t now_ms,
   memset(&event, 0, sizeof event);
   event.type = RAFT_RECEIVE;
   event.receive.message = &raw_message;
+  struct raft_server* self = own_server(craft->raft);
+  const bool votes_as_learner = /* F7 */
+      m.type == BALLAST_CRAFT_VOTE && self != NULL && self->role != RAFT_VOTER;
+  if (votes_as_learner) {
+    self->role = RAFT_VOTER;
+  }
   struct raft_update raw;
   const int rv = step(craft, now_ms, &event, &raw, update);
+  if (votes_as_learner) {
+    self->role = RAFT_STANDBY;
+  }
   if ((update->flags & BALLAST_CRAFT_UPDATE_ENTRIES) != 0 &&
       update->entries.source != BALLAST_CRAFT_SOURCE_BARRIER) {
     update->entries.source = BALLAST_CRAFT_SOURCE_RECEIVED;
@@ -315,7 +385,7 @@ int ballast_craft_submit(ballast_craft* craft, uint64_t now_ms, uint32_t count,
   struct raft_entry* entries = ballast_craft_scratch(craft, count);
   const ballast_craft_meta meta = {raft_current_term(craft->raft), BALLAST_CRAFT_COMMAND};
   for (uint32_t i = 0; i < count; ++i) {
-    ballast_craft_fill_entry(craft, &entries[i], meta, &kToken);
+    ballast_craft_fill_entry(&entries[i], meta, &kToken);
   }
   struct raft_event event;
   memset(&event, 0, sizeof event);
@@ -324,6 +394,33 @@ int ballast_craft_submit(ballast_craft* craft, uint64_t now_ms, uint32_t count,
   event.submit.n = count;
   struct raft_update raw;
   return step(craft, now_ms, &event, &raw, update);
+}
+
+int ballast_craft_submit_members(ballast_craft* craft, uint64_t now_ms,
+                                 const ballast_craft_member* members, size_t count,
+                                 ballast_craft_update* update) {
+  struct raft* r = craft->raft;
+  if (r->state != RAFT_LEADER || raft_transferee(r) != 0) {
+    describe(craft, NULL, update);
+    return BALLAST_CRAFT_NOT_LEADER;
+  }
+  keep_members(craft, members, count);
+  struct raft_entry entry;
+  memset(&entry, 0, sizeof entry);
+  entry.term = raft_current_term(r);
+  entry.type = RAFT_CHANGE;
+  entry.buf = encode_members(craft);
+  entry.batch = &kToken;
+  struct raft_event event;
+  memset(&event, 0, sizeof event);
+  event.type = RAFT_SUBMIT;
+  event.submit.entries = &entry;
+  event.submit.n = 1;
+  struct raft_update raw;
+  const int rv = step(craft, now_ms, &event, &raw, update);
+  raft_free(entry.buf.base);
+  r->configuration_uncommitted_index = 0; /* F6 */
+  return rv;
 }
 
 int ballast_craft_persisted(ballast_craft* craft, uint64_t now_ms, uint64_t index,
@@ -368,8 +465,27 @@ int ballast_craft_timeout(ballast_craft* craft, uint64_t now_ms, ballast_craft_u
   struct raft_event event;
   memset(&event, 0, sizeof event);
   event.type = RAFT_TIMEOUT;
+  struct raft* r = craft->raft;
+  const bool expired = r->state == RAFT_FOLLOWER && now_ms >= raft_timeout(r);
+  const struct raft_server* self = own_server(r);
+  const bool is_voter = self != NULL && self->role == RAFT_VOTER;
+  if (expired && !is_voter) { /* F7 */
+    raft_free(r->follower_state.current_leader.address);
+    r->follower_state.current_leader.address = NULL;
+    r->follower_state.current_leader.id = 0;
+  }
+  const bool elects_itself = /* F8 */
+      expired && is_voter && voter_count(r) == 1 && r->last_stored == raft_last_index(r);
+  if (elects_itself) {
+    r->current_term += 1;
+    r->voted_for = r->id;
+  }
   struct raft_update raw;
-  return step(craft, now_ms, &event, &raw, update);
+  const int rv = step(craft, now_ms, &event, &raw, update);
+  if (elects_itself) {
+    update->flags |= BALLAST_CRAFT_UPDATE_HARD;
+  }
+  return rv;
 }
 
 int ballast_craft_transfer(ballast_craft* craft, uint64_t now_ms, uint64_t to,

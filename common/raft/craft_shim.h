@@ -11,14 +11,18 @@
  *
  * The core sees terms and types of entries, never their payloads, and does no I/O: each call below
  * takes the time, steps the core once and describes in an update what its caller must do.
- * Membership is static: the voters of the configuration, for ever.
+ * The caller keeps the history of the membership and tells the core the current members.
  *
  * Guarantees beyond the core's own, because of defects of 0.22.1 (docs/decisions/0001):
  *   F1 vote results that arrive when we are no candidate are dropped;
  *   F2 answers to messages of an older term acknowledge nothing;
  *   F3 a leader drops refusals of what the refuser already acknowledged;
  *   F4 entries below our newest snapshot are cut off a leader's message instead of refused;
- *   F5 a refused pre-vote tells our own term if it is the higher one.
+ *   F5 a refused pre-vote tells our own term if it is the higher one;
+ *   F6 received and restored CHANGE entries do not change the members: the core records the wrong
+ *      index for one inside a batch, and can roll back only one (see ballast_craft_set_members);
+ *   F7 a non-voter votes, and forgets a silent leader: a candidate may know of its promotion;
+ *   F8 a lone voter that stepped down takes a new term when it leads again.
  *
  * Concurrency: instances are independent; one thread at a time in each. */
 
@@ -40,6 +44,11 @@ typedef struct {
   uint32_t install_timeout_ms;
   uint32_t inflight_entries_max;
 } ballast_craft_config;
+
+typedef struct {
+  uint64_t id;
+  bool voter; /* false: it only receives the log */
+} ballast_craft_member;
 
 /* Stable numbers: they are written to disk and sent. */
 enum { BALLAST_CRAFT_COMMAND = 1, BALLAST_CRAFT_BARRIER = 2, BALLAST_CRAFT_CHANGE = 3 };
@@ -137,16 +146,21 @@ void ballast_craft_destroy(ballast_craft* craft);
  * long as the handle. */
 const void* ballast_craft_bootstrap_payload(const ballast_craft* craft, size_t* bytes);
 
-/* First call of all. The entries are those on disk from start_index on. snapshot_index 0: none.
- * Requires: term >= 1; snapshot_index > 0 or start_index == 1 and metas[0] is the CHANGE entry;
+/* Replaces the members, which are the configuration's voters at first. Requires: not started yet,
+ * or a follower; count >= 1; distinct ids in ascending order. */
+void ballast_craft_set_members(ballast_craft* craft, const ballast_craft_member* members,
+                               size_t count);
+
+/* First step of all. The entries are those on disk from start_index on. snapshot_index 0: none.
+ * Requires: term >= 1; snapshot_index > 0, or start_index == 1 and metas[0], if any, is a CHANGE;
  * 1 <= start_index <= snapshot_index + 1, and == if count == 0; terms never decrease. */
 int ballast_craft_start(ballast_craft* craft, uint64_t now_ms, uint64_t term, uint64_t vote,
                         uint64_t snapshot_index, uint64_t snapshot_term, uint64_t start_index,
                         const ballast_craft_meta* metas, size_t count,
                         ballast_craft_update* update);
 
-/* A message from another voter. Impossible ones (unknown sender, contradicting fields) are
- * dropped: OK with an empty update. */
+/* A message from another node, member or not. Impossible ones (contradicting fields) are dropped:
+ * OK with an empty update. */
 int ballast_craft_receive(ballast_craft* craft, uint64_t now_ms,
                           const ballast_craft_message* message, const ballast_craft_meta* metas,
                           ballast_craft_update* update);
@@ -154,6 +168,13 @@ int ballast_craft_receive(ballast_craft* craft, uint64_t now_ms,
 /* Appends `count` >= 1 commands of the current term. */
 int ballast_craft_submit(ballast_craft* craft, uint64_t now_ms, uint32_t count,
                          ballast_craft_update* update);
+
+/* Appends one CHANGE entry of the current term; these members are in effect immediately. The caller
+ * ensures that the change is safe. Requires: as ballast_craft_set_members, but a leader; the ids
+ * differ from the current ones by one addition or one removal at most. */
+int ballast_craft_submit_members(ballast_craft* craft, uint64_t now_ms,
+                                 const ballast_craft_member* members, size_t count,
+                                 ballast_craft_update* update);
 
 /* All entries up to `index` are durable here. Requires: more than reported before, written
  * entries not overwritten since, no install under way. */

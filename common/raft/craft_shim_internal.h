@@ -13,9 +13,9 @@
 struct ballast_craft {
   struct raft* raft; /* on the heap: an update may point into it, and its size is the library's */
   ballast_craft_config config;
-  struct raft_configuration configuration;
-  struct raft_buffer payload; /* encoded configuration */
-  struct raft_entry* entries; /* scratch for receive and submit */
+  struct raft_configuration configuration; /* the current members */
+  struct raft_buffer payload;              /* the encoded voters of `config` */
+  struct raft_entry* entries;              /* scratch for receive and submit */
   size_t entries_capacity;
   ballast_craft_message* messages; /* of the last update */
   size_t messages_capacity;
@@ -27,9 +27,8 @@ void ballast_craft_name(uint64_t id, char name[32]);
 /* Room for `count` entries; valid until the next call. */
 struct raft_entry* ballast_craft_scratch(ballast_craft* craft, size_t count);
 
-/* `batch` stands for the payload, which the core never sees; only a CHANGE has one. */
-void ballast_craft_fill_entry(const ballast_craft* craft, struct raft_entry* entry,
-                              ballast_craft_meta meta, void* batch);
+/* `batch` stands for the payload, which the core never sees. A CHANGE becomes a BARRIER (F6). */
+void ballast_craft_fill_entry(struct raft_entry* entry, ballast_craft_meta meta, void* batch);
 
 void ballast_craft_copy_message(const struct raft_message* from, ballast_craft_message* to);
 void ballast_craft_fill_message(ballast_craft* craft, const ballast_craft_message* message,

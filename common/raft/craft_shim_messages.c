@@ -6,15 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-static bool is_voter(const ballast_craft* craft, uint64_t id) {
-  for (size_t i = 0; i < craft->config.voter_count; ++i) {
-    if (craft->config.voters[i] == id) {
-      return true;
-    }
-  }
-  return false;
-}
-
 void ballast_craft_copy_message(const struct raft_message* from, ballast_craft_message* to) {
   memset(to, 0, sizeof *to);
   to->type = (uint8_t)from->type;
@@ -81,22 +72,18 @@ struct raft_entry* ballast_craft_scratch(ballast_craft* craft, size_t count) {
   return craft->entries;
 }
 
-void ballast_craft_fill_entry(const ballast_craft* craft, struct raft_entry* entry,
-                              ballast_craft_meta meta, void* batch) {
+void ballast_craft_fill_entry(struct raft_entry* entry, ballast_craft_meta meta, void* batch) {
   memset(entry, 0, sizeof *entry);
   entry->term = meta.term;
-  entry->type = (enum raft_entry_type)meta.type;
+  entry->type = meta.type == BALLAST_CRAFT_CHANGE ? RAFT_BARRIER : (enum raft_entry_type)meta.type;
   entry->batch = batch;
-  if (meta.type == BALLAST_CRAFT_CHANGE) {
-    entry->buf = craft->payload;
-  }
 }
 
 /* Fields that no correct voter sends, and that the core does not check or only asserts. */
 bool ballast_craft_is_possible(const ballast_craft* craft, const ballast_craft_message* m,
                                const ballast_craft_meta* metas) {
   const struct raft* r = craft->raft;
-  if (!is_voter(craft, m->peer) || m->peer == craft->config.id || m->term == 0) {
+  if (m->peer == 0 || m->peer == craft->config.id || m->term == 0) {
     return false;
   }
   const bool leads_this_term = r->state == RAFT_LEADER && m->term == r->current_term;
@@ -111,7 +98,7 @@ bool ballast_craft_is_possible(const ballast_craft* craft, const ballast_craft_m
         const bool first_of_all = m->log_index + i == 0;
         if (metas[i].term < term || metas[i].term == 0 || metas[i].term > m->term ||
             metas[i].type < BALLAST_CRAFT_COMMAND || metas[i].type > BALLAST_CRAFT_CHANGE ||
-            (metas[i].type == BALLAST_CRAFT_CHANGE) != first_of_all) {
+            (first_of_all && metas[i].type != BALLAST_CRAFT_CHANGE)) {
           return false;
         }
         term = metas[i].term;
@@ -184,7 +171,7 @@ void ballast_craft_fill_message(ballast_craft* craft, const ballast_craft_messag
       if (m->entry_count > 0) {
         out->append_entries.entries = ballast_craft_scratch(craft, m->entry_count);
         for (uint32_t i = 0; i < m->entry_count; ++i) {
-          ballast_craft_fill_entry(craft, &out->append_entries.entries[i], metas[i], batch);
+          ballast_craft_fill_entry(&out->append_entries.entries[i], metas[i], batch);
         }
       }
       break;

@@ -16,9 +16,15 @@
 #include "common/rpc/grpc_server.h"
 #include "common/rpc/status_bridge.h"
 #include "common/types/error.h"
+#include "common/types/shard_config.h"
 #include "protos/raft_service.grpc.pb.h"
 
 namespace ballast {
+namespace {
+
+constexpr size_t kAnnouncedAddressesMax = 64;
+
+}  // namespace
 
 // --- sending ------------------------------------------------------------------------------------
 
@@ -30,9 +36,18 @@ class GrpcRaftTransport::Link final : public std::enable_shared_from_this<Link> 
        Executor& executor)
       : options_(options),
         to_(to),
+        address_(address),
         executor_(executor),
         channel_(address, kShortSilenceMax),
         pause_(options.backoff_min) {}
+
+  const std::string& address() const { return address_; }
+
+  void SetOwnAddress(const RaftRoutes& routes) {
+    absl::MutexLock lock(&mu_);
+    own_address_ = routes.own_address;
+    own_address_version_ = routes.own_address.empty() ? 0 : routes.own_address_version;
+  }
 
   void Send(std::string payload) {
     std::shared_ptr<Stream> opened;
@@ -59,13 +74,20 @@ class GrpcRaftTransport::Link final : public std::enable_shared_from_this<Link> 
     }
   }
 
-  // Ends the stream and waits until gRPC has forgotten it.
-  void Close() {
+  // Begins to end the stream. Returns whether it has ended.
+  bool Cancel() {
     absl::MutexLock lock(&mu_);
     closed_ = true;
     if (stream_ != nullptr) {
       stream_->Cancel();
     }
+    return stream_ == nullptr;
+  }
+
+  // Ends the stream and waits until gRPC has forgotten it.
+  void Close() {
+    Cancel();
+    absl::MutexLock lock(&mu_);
     mu_.Await(absl::Condition(
         +[](Link* link)
              ABSL_EXCLUSIVE_LOCKS_REQUIRED(link->mu_) { return link->stream_ == nullptr; },
@@ -104,6 +126,8 @@ class GrpcRaftTransport::Link final : public std::enable_shared_from_this<Link> 
       message_.set_group_id(link_->options_.group.value());
       message_.set_from(link_->options_.self.value());
       message_.set_to(link_->to_.value());
+      message_.set_from_address(link_->own_address_);
+      message_.set_from_address_version(link_->own_address_version_);
       message_.set_payload_crc32c(ComputeCrc32c(payload).value);
       message_.set_payload(std::move(payload));
       writing_ = true;
@@ -191,12 +215,15 @@ class GrpcRaftTransport::Link final : public std::enable_shared_from_this<Link> 
 
   const GrpcRaftTransportOptions options_;
   const NodeId to_;
+  const std::string address_;
   Executor& executor_;
   RedialingChannel channel_;
 
   absl::Mutex mu_;
   bool closed_ ABSL_GUARDED_BY(mu_) = false;
   bool pausing_ ABSL_GUARDED_BY(mu_) = false;
+  std::string own_address_ ABSL_GUARDED_BY(mu_);
+  uint64_t own_address_version_ ABSL_GUARDED_BY(mu_) = 0;
   absl::Duration pause_ ABSL_GUARDED_BY(mu_);
   std::deque<std::string> queue_ ABSL_GUARDED_BY(mu_);
   uint64_t queue_bytes_ ABSL_GUARDED_BY(mu_) = 0;
@@ -207,8 +234,11 @@ class GrpcRaftTransport::Link final : public std::enable_shared_from_this<Link> 
 
 class GrpcRaftTransport::Service final : public v1::RaftTransport::CallbackService {
  public:
-  Service(const GrpcRaftTransportOptions& options, Executor& executor)
-      : options_(options), executor_(executor), shared_(std::make_shared<Shared>()) {}
+  explicit Service(GrpcRaftTransport& transport)
+      : transport_(transport),
+        options_(transport.options_),
+        executor_(transport.executor_),
+        shared_(std::make_shared<Shared>()) {}
 
   void SetReceiver(Receiver receiver) { shared_->receiver = std::move(receiver); }
 
@@ -259,6 +289,8 @@ class GrpcRaftTransport::Service final : public v1::RaftTransport::CallbackServi
       uint64_t& newest = shared.newest[from];
       newest = std::max(newest, number_);
       if (newest == number_ && shared.receiver) {
+        service_.transport_.OnSenderAddress(from, message_.from_address(),
+                                            message_.from_address_version());
         shared.receiver(from, std::move(*message_.mutable_payload()));
       }
       if (newest == number_) {
@@ -297,8 +329,10 @@ class GrpcRaftTransport::Service final : public v1::RaftTransport::CallbackServi
         message.group_id() != options_.group.value()) {
       return MakeError(v1::REASON_WRONG_CLUSTER, "message from another cluster or group");
     }
-    if (message.to() != options_.self.value() ||
-        options_.peers.count(NodeId(message.from())) == 0) {
+    const bool can_respond = message.from_address().empty()
+                                 ? options_.peers.count(NodeId(message.from())) > 0
+                                 : ValidateAddress(message.from_address()).ok();
+    if (message.to() != options_.self.value() || !can_respond) {
       return InvalidArgument("message from an unknown sender or for another member");
     }
     if (ComputeCrc32c(message.payload()).value != message.payload_crc32c()) {
@@ -307,6 +341,7 @@ class GrpcRaftTransport::Service final : public v1::RaftTransport::CallbackServi
     return absl::OkStatus();
   }
 
+  GrpcRaftTransport& transport_;
   const GrpcRaftTransportOptions& options_;
   Executor& executor_;
   const std::shared_ptr<Shared> shared_;
@@ -316,15 +351,18 @@ class GrpcRaftTransport::Service final : public v1::RaftTransport::CallbackServi
 // --- both ---------------------------------------------------------------------------------------
 
 GrpcRaftTransport::GrpcRaftTransport(GrpcRaftTransportOptions options, Executor& executor)
-    : options_(std::move(options)), service_(std::make_unique<Service>(options_, executor)) {
-  for (const auto& [id, address] : options_.peers) {
-    CHECK(id != options_.self);
-    links_[id] = std::make_shared<Link>(options_, id, address, executor);
-  }
+    : options_(std::move(options)),
+      executor_(executor),
+      service_(std::make_unique<Service>(*this)) {
+  CHECK(!options_.peers.contains(options_.self));
+  routes_.peers = options_.peers;
 }
 
 GrpcRaftTransport::~GrpcRaftTransport() {
   for (const auto& [id, link] : links_) {
+    link->Close();
+  }
+  for (const std::shared_ptr<Link>& link : retired_) {
     link->Close();
   }
 }
@@ -332,9 +370,62 @@ GrpcRaftTransport::~GrpcRaftTransport() {
 grpc::Service* GrpcRaftTransport::service() { return service_.get(); }
 
 void GrpcRaftTransport::Send(NodeId to, std::string envelope) {
-  const auto link = links_.find(to);
-  CHECK(link != links_.end()) << "no peer " << to;
-  link->second->Send(std::move(envelope));
+  const auto& addresses = announced_.contains(to) ? announced_ : routes_.peers;
+  const auto address = addresses.find(to);
+  if (address == addresses.end()) {
+    return;
+  }
+  if (const auto old = links_.find(to);
+      old != links_.end() && old->second->address() != address->second) {
+    Retire(to);
+  }
+  std::shared_ptr<Link>& link = links_[to];
+  if (link == nullptr) {
+    link = std::make_shared<Link>(options_, to, address->second, executor_);
+    link->SetOwnAddress(routes_);
+  }
+  link->Send(std::move(envelope));
+}
+
+void GrpcRaftTransport::SetRoutes(const RaftRoutes& routes) {
+  // A sender repeats its address with every message, so what is still true is learned again.
+  for (const auto& [id, address] : routes.peers) {
+    const auto before = routes_.peers.find(id);
+    if (before == routes_.peers.end() || before->second != address) {
+      announced_.erase(id);
+    }
+  }
+  for (const auto& [id, address] : routes_.peers) {
+    if (!routes.peers.contains(id)) {
+      announced_.try_emplace(id, address);  // a removed member is still to be notified
+    }
+  }
+  routes_ = routes;
+  for (const auto& [id, link] : links_) {
+    link->SetOwnAddress(routes_);
+  }
+}
+
+void GrpcRaftTransport::OnSenderAddress(NodeId from, const std::string& address, uint64_t version) {
+  if (address.empty() || (routes_.peers.contains(from) && version <= routes_.version)) {
+    return;
+  }
+  announced_[from] = address;
+  for (auto old = announced_.begin(); announced_.size() > kAnnouncedAddressesMax;) {
+    if (old->first == from) {
+      ++old;
+    } else {
+      Retire(old->first);
+      old = announced_.erase(old);
+    }
+  }
+}
+
+void GrpcRaftTransport::Retire(NodeId peer) {
+  if (auto link = links_.extract(peer)) {
+    retired_.push_back(std::move(link.mapped()));
+  }
+  std::erase_if(retired_, [](const std::shared_ptr<Link>& link) { return link->Cancel(); });
 }
 
 void GrpcRaftTransport::SetReceiver(Receiver receiver) {

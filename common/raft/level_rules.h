@@ -55,12 +55,17 @@ class LevelPoll {
 
   // Starts the next round and forgets all reports.
   LevelQuery Begin(uint64_t term);
+  // The same for a group that now has this many members.
+  LevelQuery Begin(uint64_t term, size_t members) {
+    voters_ = members;
+    return Begin(term);
+  }
   void Add(NodeId voter, const LevelReport& report);
   // The highest level that every voter supports; 0 while a report is missing.
   FeatureLevel Agreed() const;
 
  private:
-  const size_t voters_;
+  size_t voters_;
   LevelQuery query_;
   std::map<NodeId, FeatureLevel> supported_;
 };

@@ -16,7 +16,7 @@ namespace ballast {
 enum class EntryType : uint8_t {
   kCommand = BALLAST_CRAFT_COMMAND,  // of the state machine
   kBarrier = BALLAST_CRAFT_BARRIER,  // written by a new leader; 8 zero bytes
-  kChange = BALLAST_CRAFT_CHANGE,    // entry 1: the configuration
+  kChange = BALLAST_CRAFT_CHANGE,    // the members (membership.h)
 };
 
 // Shared by the log, the write-ahead log's writer, senders and the apply loop; never changed.

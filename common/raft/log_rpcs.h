@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/env/device_id.h"
 #include "common/env/executor.h"
+#include "common/raft/membership.h"
 #include "common/raft/replicated_log.h"
 #include "common/rpc/grpc_server.h"
 #include "common/rpc/unary_answer.h"
@@ -32,7 +33,7 @@ class LogRpcs {
   struct Facts {
     std::string service;  // for texts: "shardctl"
     std::string cluster_id;
-    std::map<NodeId, std::string> addresses;  // of all members of the group
+    std::map<NodeId, std::string> addresses;  // of the voters, if the log does not keep them
     NodeId node = NodeId();                   // this one
     uint64_t device_id = 0;                   // of its directory
   };
@@ -91,8 +92,14 @@ class LogRpcs {
   // host:port of the leader as far as this node knows, or empty.
   std::string LeaderAddress() const {
     const auto leader = log_() == nullptr ? std::nullopt : log_()->state().leader;
+    if (const Membership* const current = membership()) {
+      return current->AddressOf(leader.value_or(NodeId()));
+    }
     const auto known = facts_.addresses.find(leader.value_or(NodeId()));
     return known == facts_.addresses.end() ? std::string() : known->second;
+  }
+  std::map<NodeId, std::string> VoterAddresses() const {
+    return membership() != nullptr ? membership()->VoterAddresses() : facts_.addresses;
   }
 
   // How this member stands in its group: the fields that the status of every service has. False:
@@ -129,6 +136,10 @@ class LogRpcs {
   }
 
  private:
+  const Membership* membership() const {
+    return log_() == nullptr ? nullptr : log_()->membership();
+  }
+
   Executor& executor_;
   const Facts facts_;
   const std::function<ReplicatedLog*()> log_;

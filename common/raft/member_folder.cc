@@ -30,8 +30,13 @@ absl::Status Validate(const MemberIdentity& identity) {
       identity.service.find_first_not_of("abcdefghijklmnopqrstuvwxyz") != std::string::npos) {
     return InvalidArgument("a service name must consist of lower-case letters");
   }
-  if (identity.format != kMemberFormatLegacy && identity.format != kMemberFormatCurrent) {
+  if (identity.format != kMemberFormatLegacy && identity.format != kMemberFormatCurrent &&
+      identity.format != kMemberFormatMembership) {
     return InvalidArgument(absl::StrCat("unknown directory format ", identity.format));
+  }
+  if (identity.joined &&
+      (identity.format != kMemberFormatMembership || identity.voters.size() != 1)) {
+    return InvalidArgument("with --join, --voters must list only this node");
   }
   if (!IsUuid(identity.cluster_id)) {
     return InvalidArgument("a cluster id must be a lower-case UUID");
@@ -58,6 +63,9 @@ std::string Encode(const MemberIdentity& identity) {
   for (const MasterEndpoint& voter : identity.voters) {
     absl::StrAppend(&body, "voter ", voter.node.value(), "=", voter.address, "\n");
   }
+  if (identity.joined) {
+    body += "joined\n";
+  }
   return body + ChecksumLine(body);
 }
 
@@ -76,10 +84,10 @@ absl::StatusOr<MemberIdentity> Decode(const std::string& path, const std::string
   const absl::Status damaged = absl::DataLossError(absl::StrCat(path, " is damaged"));
   MemberIdentity identity;
   identity.format = IntactFormat(text);
-  if (identity.format > kMemberFormatCurrent) {
+  if (identity.format > kMemberFormatMembership) {
     return absl::FailedPreconditionError(absl::StrCat(
         path, " has format ", identity.format, ", but this release supports formats up to ",
-        kMemberFormatCurrent, ": run a newer release"));
+        kMemberFormatMembership, ": run a newer release"));
   }
   std::vector<std::string> voters;
   uint32_t group = 0;
@@ -100,6 +108,8 @@ absl::StatusOr<MemberIdentity> Decode(const std::string& path, const std::string
       numbers = numbers && absl::SimpleAtoi(field.second, &node);
     } else if (field.first == "voter") {
       voters.emplace_back(field.second);
+    } else if (field.first == "joined") {
+      identity.joined = true;
     }
   }
   identity.group = GroupId(group);
@@ -149,6 +159,15 @@ absl::StatusOr<std::unique_ptr<FileLock>> LockFolder(FileSystem& fs, const std::
         absl::StrCat("another process is using the directory ", folder));
   }
   return lock;
+}
+
+absl::Status RaiseFormat(FileSystem& fs, const std::string& folder, uint32_t format) {
+  ASSIGN_OR_RETURN(MemberIdentity identity, ReadMemberIdentity(fs, folder));
+  if (identity.format >= format) {
+    return fs.SyncDir(folder);  // an earlier call may have been interrupted after its rename
+  }
+  identity.format = format;
+  return WriteFileAtomically(fs, IdentityPath(folder), Encode(identity));
 }
 
 }  // namespace
@@ -226,6 +245,7 @@ absl::Status ChangeVoters(FileSystem& fs, const std::string& folder, MemberIdent
                           std::vector<MasterEndpoint> voters) {
   ASSIGN_OR_RETURN(const MemberIdentity stored, ReadMemberIdentity(fs, folder));
   identity.format = stored.format;
+  identity.joined = stored.joined;
   identity.voters = std::move(voters);
   RETURN_IF_ERROR(Validate(identity));
   return WriteFileAtomically(fs, IdentityPath(folder), Encode(identity));
@@ -242,12 +262,17 @@ absl::StatusOr<MemberIdentity> ReadMemberIdentity(FileSystem& fs, const std::str
 }
 
 absl::Status MarkCurrentFormat(FileSystem& fs, const std::string& folder) {
-  ASSIGN_OR_RETURN(MemberIdentity identity, ReadMemberIdentity(fs, folder));
-  if (identity.format == kMemberFormatCurrent) {
-    return fs.SyncDir(folder);  // an earlier call may have been interrupted after its rename
-  }
-  identity.format = kMemberFormatCurrent;
-  return WriteFileAtomically(fs, IdentityPath(folder), Encode(identity));
+  return RaiseFormat(fs, folder, kMemberFormatCurrent);
+}
+
+absl::Status MarkMembershipFormat(FileSystem& fs, const std::string& folder) {
+  return RaiseFormat(fs, folder, kMemberFormatMembership);
+}
+
+absl::Status MakeSpare(MemberIdentity& identity) {
+  identity.joined = true;
+  identity.format = kMemberFormatMembership;
+  return Validate(identity);
 }
 
 MemberFolder::MemberFolder(std::string folder, std::unique_ptr<FileLock> lock,

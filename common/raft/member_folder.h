@@ -28,6 +28,8 @@ namespace ballast {
 // write and open only the legacy format. No release wrote format 2.
 inline constexpr uint32_t kMemberFormatLegacy = 1;
 inline constexpr uint32_t kMemberFormatCurrent = 3;
+// A spare, or a directory whose log or snapshot holds a membership change.
+inline constexpr uint32_t kMemberFormatMembership = 4;
 
 // Empty files in a directory of which ballastd keeps several copies. MemberFolder::Open renames the
 // first to the second, which tells ballastd that this copy was written to without the others.
@@ -38,12 +40,15 @@ struct MemberIdentity {
   std::string service;     // "shardctl" or "master": one does not open the other's folder
   std::string cluster_id;  // UUID
   uint32_t shard_count = 0;
-  GroupId group;                       // 0 for shardctl's own log
-  NodeId node;                         // one of `voters`
-  std::vector<MasterEndpoint> voters;  // 1, 3 or 5, by node id
+  GroupId group;  // 0 for shardctl's own log
+  NodeId node;    // one of `voters`
+  // 1, 3 or 5, by node id, as formatted. The log has the current members (stored_members.h).
+  std::vector<MasterEndpoint> voters;
   uint32_t format = kMemberFormatCurrent;
+  // Formatted as a spare: `voters` has only this node's address. Implies kMemberFormatMembership.
+  bool joined = false;
 
-  // The address under which the others know this member.
+  // The address that this node was formatted with.
   const std::string& address() const;
   // Empty if there is no such voter.
   std::string AddressOf(NodeId id) const;
@@ -82,6 +87,12 @@ absl::StatusOr<MemberIdentity> ReadMemberIdentity(FileSystem& fs, const std::str
 // anything that they would misread. Idempotent, atomic and durable on return. Takes no lock: the
 // caller excludes other writers of the identity. Errors: DecodeMemberIdentity's and the disk's.
 absl::Status MarkCurrentFormat(FileSystem& fs, const std::string& folder);
+
+// The same for kMemberFormatMembership.
+absl::Status MarkMembershipFormat(FileSystem& fs, const std::string& folder);
+
+// Makes `identity` that of a spare. INVALID_ARGUMENT if it has other voters than itself.
+absl::Status MakeSpare(MemberIdentity& identity);
 
 // Holds the folder's lock until destroyed.
 class MemberFolder {

@@ -99,6 +99,10 @@ absl::Status GrowMember(
   if (grown.size() == 1) {
     return InvalidArgument("a group can be expanded to 3 or 5 voters: specify all of them");
   }
+  if (identity.format == kMemberFormatMembership) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the members of the group in ", folder, " were changed online: use 'ballast member add'"));
+  }
   if (identity.voters.size() > 1 && identity.voters != grown) {
     return absl::FailedPreconditionError(
         absl::StrCat("the group in ", folder, " has ", identity.voters.size(), " other voters"));

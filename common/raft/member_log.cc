@@ -29,7 +29,7 @@ void LookAgain(Executor& executor, RaftLog& log, absl::Duration patience,
 void HandOver(Executor& executor, RaftLog& log, absl::Duration patience) {
   const auto done = std::make_shared<absl::Notification>();
   executor.Post([&executor, &log, patience, done] {
-    if (log.state().role != ReplicatedLog::Role::kLeader) {
+    if (log.state().role != ReplicatedLog::Role::kLeader || log.membership()->VoterCount() == 1) {
       done->Notify();
       return;
     }

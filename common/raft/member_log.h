@@ -22,11 +22,16 @@ inline RaftLogOptions LogOptionsOf(const MemberIdentity& identity, const std::st
   for (const MasterEndpoint& voter : identity.voters) {
     options.voters.push_back(voter.node);
   }
+  options.addresses = identity.Addresses();
+  options.joined = identity.joined;
   options.folder = log_folder;
   options.seed = MakeSeed();
   options.feature_level_supported = kFeatureLevelSupported;
   options.mark_format = [folder = ParentPath(log_folder)](FileSystem& fs) {
     return MarkCurrentFormat(fs, folder);
+  };
+  options.mark_membership_format = [folder = ParentPath(log_folder)](FileSystem& fs) {
+    return MarkMembershipFormat(fs, folder);
   };
   return options;
 }
@@ -46,8 +51,8 @@ inline GrpcRaftTransportOptions TransportOptionsOf(const MemberIdentity& identit
   return options;
 }
 
-// Before a planned stop: returns when another voter leads, or after `patience` if none can. Not on
-// the log's executor.
+// Before a planned stop: returns when another voter leads, or after `patience` if none can; immediately
+// if there is no other voter. Not on the log's executor.
 void HandOver(Executor& executor, RaftLog& log, absl::Duration patience);
 
 }  // namespace ballast

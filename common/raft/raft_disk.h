@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -24,12 +25,13 @@ namespace ballast {
 // same time as that. What meets a full disk is written with what the reserve gives back.
 struct RaftDisk {
   RaftDisk(FileSystem& file_system, std::string folder_of_log, SnapshotStore::Owner owner,
-           std::function<absl::Status()> mark_format = nullptr)
+           std::function<absl::Status()> mark_format = nullptr,
+           std::function<absl::Status()> mark_membership = nullptr)
       : fs(file_system),
         folder(std::move(folder_of_log)),
         reserve(fs, JoinPath(folder, "reserve")),
         snapshots(fs, JoinPath(folder, "snapshot"), std::move(owner)),
-        marker(std::move(mark_format)) {}
+        marker(std::move(mark_format), std::move(mark_membership)) {}
 
   absl::Status WriteLog(const std::vector<WalRecord>& records) {
     RETURN_IF_ERROR(
@@ -50,11 +52,16 @@ struct RaftDisk {
     return reserve.Spend(page.size() + kFileOverheadBytes,
                          [&] { return snapshots.WritePage(id, name, offset, page); });
   }
-  absl::Status CommitSnapshot(SnapshotId id, const std::vector<SnapshotFile>& files) {
+  // `configuration`: of a fetched snapshot.
+  absl::Status CommitSnapshot(SnapshotId id, const std::vector<SnapshotFile>& files,
+                              const std::optional<std::string>& configuration = std::nullopt) {
     RETURN_IF_ERROR(
         reserve.Spend(kFileOverheadBytes, [&] { return marker.BeforeCommitting(files); }));
-    return reserve.Spend(files.size() * 64 + kFileOverheadBytes,
-                         [&] { return snapshots.CommitSnapshot(id, files).status(); });
+    return reserve.Spend(files.size() * 64 + kFileOverheadBytes, [&] {
+      return configuration.has_value()
+                 ? snapshots.CommitSnapshot(id, files, *configuration).status()
+                 : snapshots.CommitSnapshot(id, files).status();
+    });
   }
 
   // What Wal::TakeUnneeded gave.

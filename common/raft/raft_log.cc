@@ -38,16 +38,13 @@ RaftLog::RaftLog(RaftLogOptions options, Clock& clock, Executor& owner, Executor
       snapshot_executor_(snapshots),
       transport_(transport),
       machine_(machine),
-      lone_(options_.voters.size() == 1),
+      advertise_(options_.advertise),
       growth_(log_reserve_bytes()) {
   const ballast_craft_config config = CoreConfig(options_);
   core_.reset(ballast_craft_create(&config));
   CHECK(core_ != nullptr);
   snapshot_log_bytes_ = options_.snapshot_log_bytes;
   for (const NodeId voter : options_.voters) {
-    if (voter != options_.self) {
-      peers_[voter.value()] = Peer{};
-    }
     if (voter < options_.self) {
       snapshot_log_bytes_ += options_.snapshot_log_bytes / 4;
     }
@@ -170,12 +167,14 @@ void RaftLog::StartReadRound() {
   }
   ++context_;
   reads_.StartRound(context_, committed_);
-  if (lone_) {
+  if (IsLone()) {
     reads_.Confirm();
     return;
   }
-  for (const auto& [id, peer] : peers_) {
-    Send(NodeId(id), RaftMessage::Of(ConfirmMessage{}));
+  for (const auto& [node, member] : members().members) {
+    if (member.role == Membership::Role::kVoter) {
+      Send(node, RaftMessage::Of(ConfirmMessage{}));
+    }
   }
 }
 
@@ -186,9 +185,9 @@ void RaftLog::ServeReads() {
   if (const uint64_t round = reads_.number(); round != 0) {
     size_t confirmed = 1;  // ourselves
     for (const auto& [id, peer] : peers_) {
-      confirmed += peer.confirmed >= round ? 1 : 0;
+      confirmed += peer.confirmed >= round && members().IsVoter(NodeId(id)) ? 1 : 0;
     }
-    if (confirmed > options_.voters.size() / 2) {
+    if (confirmed > members().VoterCount() / 2) {
       reads_.Confirm();
       StartReadRound();
     }
@@ -252,6 +251,9 @@ void RaftLog::ApplyOne(uint64_t index) {
     result = *std::move(applied);
   }
   applied_ = index;
+  if (entry.type == EntryType::kChange) {
+    TellMembers();
+  }
   bytes_since_snapshot_ += entry.bytes() + kEntryOverheadBytes;
   bytes_since_check_ += entry.bytes() + kEntryOverheadBytes;
   if (!waiting_.empty() && waiting_.front().index == index) {
@@ -279,10 +281,14 @@ void RaftLog::RoleMayHaveChanged(const ballast_craft_update& update) {
   if (core_state_ == BALLAST_CRAFT_LEADER) {
     // Everything committed in earlier terms is at or below the last entry now, barrier included.
     floor_ = update.last;
+    elected_ms_ = NowMs();
     for (auto& [id, peer] : peers_) {
       peer.confirmed = peer.acknowledged = 0;
       peer.replaced = false;
       peer.heard_ms = NowMs();
+      peer.responded_ms.reset();
+      peer.rounds = {};
+      peer.admitting = 0;
     }
   }
   TellRole();
@@ -345,6 +351,7 @@ void RaftLog::TellRole() {
     return;
   }
   told_ = now;
+  TellMembers();
   LogInfo("raft.role", {{"group", options_.group.value()},
                         {"node", options_.self.value()},
                         {"term", core_term_},
@@ -363,7 +370,7 @@ void RaftLog::TellRole() {
 }
 
 void RaftLog::TransferLeadership(NodeId to) {
-  if (!Leads() || hand_over_until_ms_ != 0) {
+  if (!Leads() || hand_over_until_ms_ != 0 || IsLone()) {
     return;
   }
   hand_over_to_ = to;
@@ -383,7 +390,7 @@ void RaftLog::HandOver() {
   for (const auto& [id, peer] : peers_) {
     const NodeId node(static_cast<uint32_t>(id));
     if ((hand_over_to_ == NodeId() || hand_over_to_ == node) && !peer.replaced &&
-        peer.acknowledged >= log_.last_index()) {
+        members().IsVoter(node) && peer.acknowledged >= log_.last_index()) {
       heir = node;
     }
   }

@@ -23,6 +23,8 @@
 #include "common/raft/directory_succession.h"
 #include "common/raft/level_rules.h"
 #include "common/raft/log_cache.h"
+#include "common/raft/membership.h"
+#include "common/raft/membership_rules.h"
 #include "common/raft/raft_disk.h"
 #include "common/raft/raft_message.h"
 #include "common/raft/read_rounds.h"
@@ -36,13 +38,20 @@
 
 namespace ballast {
 
+struct StoredLog;
+
 struct RaftLogOptions {
   std::string cluster_id;      // 1..36 bytes
   GroupId group;               // 0 for shardctl's own log
   NodeId self;                 // one of `voters`
-  std::vector<NodeId> voters;  // 1, 3 or 5; the same on every member, for ever
+  std::vector<NodeId> voters;  // as formatted: 1, 3 or 5, the same on each of them
   std::string folder;          // of the log alone; exists (its parents do, for Format)
   uint64_t seed = 0;           // differs per node and per start
+
+  // A spare: `voters` is only `self`, and the log is empty until a leader adds this node.
+  bool joined = false;
+  std::map<NodeId, std::string> addresses;  // of `voters`, as formatted
+  std::string advertise;                    // this node's address; empty: the membership's
 
   // A follower that hears nothing for 1..2 election timeouts stands for election. The heartbeat
   // interval must exceed a round trip plus a sync, and be well below the election timeout.
@@ -80,6 +89,7 @@ struct RaftLogOptions {
   bool raises_feature_level = true;  // false: for offline tools, which must not extend the log
   // Makes older releases refuse this member's directory (format_marker.h). May be null.
   std::function<absl::Status(FileSystem&)> mark_format;
+  std::function<absl::Status(FileSystem&)> mark_membership_format;  // likewise
 };
 
 // ReplicatedLog on the consensus core, this folder's write-ahead log, snapshots and messages.
@@ -118,6 +128,18 @@ class RaftLog final : public ReplicatedLog {
                                                        StateMachine& machine);
   ~RaftLog() override;
 
+  // The latest membership in a log that is not open. Changes nothing. Errors: as Open.
+  static absl::StatusOr<Membership> ReadMembership(FileSystem& fs, const RaftLogOptions& options);
+  // What OwnAddress will return once that log is open.
+  static absl::StatusOr<std::string> ReadOwnAddress(FileSystem& fs, const RaftLogOptions& options);
+
+  // Makes this node the only member, with every entry of its log applied to `machine`, which must be
+  // in its state before index 1. The log, which must not be open, continues at a much higher index
+  // and term. Durable on return; repeat it after a crash.
+  // FAILED_PRECONDITION: the node has never received anything. Other errors: as Open.
+  static absl::Status ForceLoneVoter(FileSystem& fs, const RaftLogOptions& options,
+                                     StateMachine& machine);
+
   void Propose(std::string command, ProposeCallback done) override;
   void ReadBarrier(ReadCallback done) override;
   State state() const override;
@@ -130,6 +152,17 @@ class RaftLog final : public ReplicatedLog {
   // happens if this node does not lead, or one is waited for already. Proposals wait until a voter has the
   // whole log, and are refused until that one leads: one election timeout each at most.
   void TransferLeadership(NodeId to = NodeId());
+
+  // Implements ChangeMembers of protos/membership_service.proto; `done` gets the version. It does
+  // not confirm the leadership for a change that is already in effect.
+  using ChangeCallback = absl::AnyInvocable<void(absl::StatusOr<uint64_t>)>;
+  void ChangeMembers(const v1::ChangeMembersRequest& request, ChangeCallback done);
+  const Membership* membership() const override;
+  v1::GetMembersResponse DescribeMembers() const;
+  // The address under which this node expects to be called.
+  std::string OwnAddress() const;
+  // One observer. Called soon after DescribeMembers or OwnAddress may have changed.
+  void SetMembersObserver(absl::AnyInvocable<void()> observer);
 
  private:
   struct Proposal {
@@ -159,6 +192,13 @@ class RaftLog final : public ReplicatedLog {
     // In this leadership: the last entry it acknowledged, and whether its folder is a new one since.
     uint64_t acknowledged = 0;
     bool replaced = false;
+
+    uint64_t entered = 0;  // the incarnation that last took part in the consensus
+    // In this leadership.
+    std::optional<uint64_t> responded_ms;
+    CatchUpRounds rounds;
+    uint64_t admitting = 0;        // the incarnation that waits for admission_index
+    uint64_t admission_index = 0;  // to be committed
   };
   // Their constructors are spelled out because clang 14 takes no default member initialisers of a
   // nested class for a std::optional in the class around it.
@@ -170,6 +210,7 @@ class RaftLog final : public ReplicatedLog {
     std::unique_ptr<ImagePieces> pieces;  // of the next one; null: not begun
     SnapshotFile file;                    // that one as far as it is written
     uint64_t bytes = 0;                   // written of all
+    std::string members;                  // the members image; empty: none, or begun
     bool written = false;                 // all of them
     bool committing = false;
     SteadyTime begun;
@@ -198,6 +239,7 @@ class RaftLog final : public ReplicatedLog {
     SnapshotId snapshot;
     uint64_t snapshot_bytes = 0;
     VoterRecord voter;
+    MembershipHistory members;
   };
 
   RaftLog(RaftLogOptions options, Clock& clock, Executor& owner, Executor& disk,
@@ -210,6 +252,9 @@ class RaftLog final : public ReplicatedLog {
   static ballast_craft_config CoreConfig(const RaftLogOptions& options);
   absl::StatusOr<Recovered> Recover(FileSystem& fs, const RaftLogOptions& options,
                                     const std::string& configuration);
+  static absl::StatusOr<StoredLog> ReadStored(FileSystem& fs, const RaftLogOptions& options);
+  // What the log's own snapshots and entry 1 must name; empty for a spare.
+  static std::string FormattedConfiguration(const RaftLogOptions& options);
   // Starts the core with what the disk says.
   void Begin();
   static uint64_t IncarnationOf(const RaftLogOptions& options) {
@@ -228,7 +273,7 @@ class RaftLog final : public ReplicatedLog {
   void RoleMayHaveChanged(const ballast_craft_update& update);
   void TellRole();
   bool Leads() const { return core_state_ == BALLAST_CRAFT_LEADER && failed_.ok(); }
-  bool LeadsReady() const { return Leads() && applied_ >= floor_; }
+  bool LeadsReady() const { return Leads() && applied_ >= floor_ && hard_write_ <= write_done_; }
   void DropClients(const absl::Status& submitted, const absl::Status& queued);
   void ServeReads();
   void StartReadRound();
@@ -251,7 +296,7 @@ class RaftLog final : public ReplicatedLog {
              absl::AnyInvocable<void(Result)> done);
 
   // --- raft_log_step.cc: the core's events and what they demand ---
-  uint64_t NowMs() { return absl::ToInt64Milliseconds(clock_.SteadyNow().SinceOrigin()); }
+  uint64_t NowMs() const { return absl::ToInt64Milliseconds(clock_.SteadyNow().SinceOrigin()); }
   void Took(int result, const ballast_craft_update& update, std::vector<LogEntry> entries);
   void TookEntries(const ballast_craft_update& update, std::vector<LogEntry> entries);
   void SendCore(const ballast_craft_message& message);
@@ -285,6 +330,47 @@ class RaftLog final : public ReplicatedLog {
   bool SpeaksFor(Peer& peer, NodeId id, const RaftMessage& message);
   void CheckAcknowledged(NodeId from, const ballast_craft_message& result);
   void OnLostNotice(NodeId from, const ReadContext& asks, const LostNotice& notice);
+
+  // --- raft_log_members.cc ---
+  const Membership& members() const { return members_.latest(); }
+  bool IsLone() const { return members().IsLoneVoter(options_.self); }
+  bool ChangeInFlight() const {
+    return members().version > std::max(committed_, kFormattedVersion);
+  }
+  bool WasRemoved() const { return removal_.version > members().version; }
+  uint64_t ElectionMs() const { return absl::ToInt64Milliseconds(options_.election_timeout); }
+  MemberProgress Progress() const;
+  // Whether the log allows a change now. It may need an entry of this term first.
+  absl::Status CheckChangeAllowed() const;
+  bool CommittedInTerm() const { return log_.TermAt(committed_) == core_term_; }
+  // `done` gets the entry's result, as for a proposal. They return its index; 0: it was refused.
+  uint64_t SubmitMembership(Membership next, ProposeCallback done);
+  uint64_t SubmitBarrier(ProposeCallback done);
+  uint64_t SubmitOwnEntry(const Membership& for_core, LogEntry entry, ProposeCallback done);
+  // Makes the core forget what this member has acknowledged.
+  void ResetProgress(NodeId node);
+  // The changes that a leader makes by itself.
+  void MaintainMembers();
+  // Follows the entries from `first` on, which have just replaced any earlier ones.
+  void TookChanges(uint64_t first, bool follows);
+  // `own_address`: in the membership before.
+  void MembersChanged(const std::string& own_address);
+  void TellCoreMembers();
+  void TellRoutes();
+  void TellMembers();
+  // How many entries of an APPEND its receiver may get now.
+  uint32_t SendableEntries(const ballast_craft_message& append) const;
+  // Null if the node cannot be a peer.
+  Peer* PeerFor(NodeId node);
+  // Whether the core may see the message. Notifies a removed sender.
+  bool Accepts(NodeId from, const CoreMessage& message);
+  void OnRemovalNotice(const RemovalNotice& notice);
+
+  // --- raft_log_admission.cc ---
+  void OnAdmissionRequest(NodeId from, uint64_t incarnation, const AdmissionRequest& request);
+  void SendAdmission(NodeId to);
+  void OnAdmission(NodeId from, const Admission& admission);
+  bool IsFounder(NodeId node, uint64_t incarnation) const;
 
   // --- raft_log_level.cc ---
   // Repeats while this member leads `term` and supports more than the group's level.
@@ -344,7 +430,6 @@ class RaftLog final : public ReplicatedLog {
   Executor& snapshot_executor_;
   RaftTransport& transport_;
   StateMachine& machine_;
-  const bool lone_;
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
   std::shared_ptr<RaftDisk> disk_;  // used by tasks on the two executors only
 
@@ -363,7 +448,16 @@ class RaftLog final : public ReplicatedLog {
   } followed_;
   uint64_t floor_ = 0;              // a leader answers reads once it has applied this
   uint64_t vote_ = 0;               // as the disk had it before the core began
-  std::map<uint64_t, Peer> peers_;  // by node id, without ourselves
+  std::map<uint64_t, Peer> peers_;  // by node id: the other members, and whoever else was heard
+
+  // Membership.
+  MembershipHistory members_;
+  Membership removal_;             // the newest committed one that is known to lack this node
+  std::string advertise_;          // options_.advertise, until this node's address is changed
+  bool address_unlogged_ = false;  // members() has this node's address, but the log does not
+  uint64_t elected_ms_ = 0;
+  absl::AnyInvocable<void()> members_observer_;
+  bool members_tell_scheduled_ = false;
 
   // A hand-over that somebody asked for and nobody can take on yet: until then at most; 0: none.
   NodeId hand_over_to_;
@@ -416,6 +510,8 @@ class RaftLog final : public ReplicatedLog {
   // Snapshots.
   SnapshotId snapshot_;  // newest that the core knows
   std::vector<SnapshotFile> install_files_;
+  std::string install_configuration_;
+  std::string install_members_;  // the members image; empty: there is none
   uint64_t snapshot_bytes_ = 0;  // of its images
   // A member's own share of options_.snapshot_log_bytes: not all are to write one at a time.
   uint64_t snapshot_log_bytes_ = 0;

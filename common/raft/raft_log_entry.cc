@@ -20,6 +20,9 @@ constexpr int kSilentTimeouts = 4;
 // --- newcomers ----------------------------------------------------------------------------------
 
 void RaftLog::BeginEntry() {
+  if (options_.joined || members().version > kFormattedVersion) {
+    return;  // only a leader can admit it
+  }
   entry_.emplace(options_.self, options_.voters, voter_, OwnEnd());
   asking_since_ = clock_.SteadyNow();
   AskToEnter();
@@ -29,8 +32,8 @@ void RaftLog::AskToEnter() {
   if (!entry_.has_value() || !failed_.ok()) {
     return;
   }
-  for (const auto& [id, peer] : peers_) {
-    Send(NodeId(id), RaftMessage::Of(EntryQuestion{}));
+  for (const NodeId voter : options_.voters) {
+    Send(voter, RaftMessage::Of(EntryQuestion{}));
   }
   if (!told_missing_ && clock_.SteadyNow() - asking_since_ > kTellMissingAfter) {
     told_missing_ = true;
@@ -57,6 +60,9 @@ void RaftLog::AskToEnter() {
 void RaftLog::OnEntryQuestion(NodeId from, uint64_t incarnation) {
   if (entering_) {
     return;  // what is true of us is being written
+  }
+  if (options_.joined || (members().version > kFormattedVersion && !IsFounder(from, incarnation))) {
+    return;  // the voters that it knows may no longer be the group
   }
   Send(from, RaftMessage::Of(EntryAnswer{.asked = incarnation,
                                          .voter = voter_,
@@ -107,7 +113,9 @@ void RaftLog::Enter(const EntryDecision& decision) {
           core_term_ = decision.term;
           vote_ = decision.vote;
         }
-        LogInfo(decision.term == 0 ? "raft.founded" : "raft.entered_again",
+        LogInfo(decision.term == 0 ? "raft.founded"
+                : options_.joined  ? "raft.admitted"
+                                   : "raft.entered_again",
                 {{"group", options_.group.value()},
                  {"node", options_.self.value()},
                  {"floor", voter_.floor.index}});
@@ -140,10 +148,9 @@ bool RaftLog::SpeaksFor(Peer& peer, NodeId id, const RaftMessage& message) {
     peer.heard_ms = NowMs();
     return true;
   }
-  const bool asks_to_enter = std::holds_alternative<EntryQuestion>(message.body);
-  const auto founder = voter_.founding.incarnations.find(id);
-  const bool is_founder =
-      founder != voter_.founding.incarnations.end() && founder->second == message.incarnation;
+  const bool asks_to_enter = std::holds_alternative<EntryQuestion>(message.body) ||
+                             std::holds_alternative<AdmissionRequest>(message.body);
+  const bool is_founder = IsFounder(id, message.incarnation);
   peer.directories.OnMessage(message.incarnation, peer.incarnation, asks_to_enter && !is_founder);
   if (peer.directories.IsRetired(message.incarnation)) {
     return false;
@@ -185,11 +192,15 @@ void RaftLog::CheckAcknowledged(NodeId from, const ballast_craft_message& result
     return;
   }
   Peer& peer = peers_[from.value()];
+  peer.responded_ms = NowMs();
   if (result.extra == 0) {
+    peer.rounds.OnAcknowledged(result.log_index, log_.last_index(), NowMs(), ElectionMs());
     peer.replaced = peer.replaced && result.log_index < peer.acknowledged;
     peer.acknowledged = std::max(peer.acknowledged, result.log_index);
   } else if (result.log_index < peer.acknowledged && !peer.replaced) {
     Send(from, RaftMessage::Of(LostNotice{.acknowledged = peer.acknowledged}));
+  } else if (result.log_index < peer.acknowledged && members().version > kFormattedVersion) {
+    ResetProgress(from);
   } else if (result.log_index < peer.acknowledged) {
     // Its folder is a new one. Another leader, or we in another term, begin to count anew.
     NodeId best;

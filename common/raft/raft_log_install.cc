@@ -8,6 +8,7 @@
 #include "common/base/check.h"
 #include "common/base/log.h"
 #include "common/raft/raft_log.h"
+#include "common/raft/stored_log.h"
 
 namespace ballast {
 namespace {
@@ -21,7 +22,7 @@ constexpr int kSilentTriesMax = 20;  // of one page, before the source is given 
 
 void RaftLog::OnInstall(NodeId from, CoreMessage message) {
   const SnapshotId id{.index = message.core.log_index, .term = message.core.log_term};
-  if (lone_ || installing_) {
+  if (installing_) {
     return;
   }
   const bool known = id.index <= snapshot_.index ||
@@ -215,6 +216,7 @@ void RaftLog::StepInstall() {
     message.core.peer = followed_.leader.value();
   }
   install_files_ = fetch_->manifest->files;
+  install_configuration_ = fetch_->manifest->configuration;
   fetch_.reset();
   ballast_craft_update update;
   const int result = ballast_craft_receive(core_.get(), NowMs(), &message.core, nullptr, &update);
@@ -234,9 +236,8 @@ void RaftLog::StartInstall(SnapshotId id) {
 
 void RaftLog::CommitInstall() {
   OnSnapshots<absl::Status>(
-      [id = installing_id_, files = install_files_](RaftDisk& disk) {
-        return disk.CommitSnapshot(id, files);
-      },
+      [id = installing_id_, files = install_files_, configuration = install_configuration_](
+          RaftDisk& disk) { return disk.CommitSnapshot(id, files, configuration); },
       [this](const absl::Status& status) {
         if (!failed_.ok()) {
           return;
@@ -260,6 +261,7 @@ void RaftLog::CommitInstall() {
 void RaftLog::LoadImage(size_t file) {
   if (file == 0) {
     machine_.Reset();
+    install_members_.clear();
   }
   if (file == install_files_.size()) {
     Installed();
@@ -284,6 +286,12 @@ void RaftLog::LoadImage(size_t file) {
 }
 
 void RaftLog::Installed() {
+  absl::StatusOr<Membership> membership =
+      MembershipOfSnapshot(options_, install_members_, install_configuration_);
+  if (!membership.ok()) {
+    Fail(membership.status());
+    return;
+  }
   installing_ = false;
   snapshot_ = installing_id_;
   snapshot_bytes_ = 0;
@@ -294,6 +302,10 @@ void RaftLog::Installed() {
   bytes_since_snapshot_ = 0;
   install_files_.clear();
   reports_.Restart(snapshot_.index);
+  const std::string address = members().AddressOf(options_.self);
+  members_.Reset(*std::move(membership));
+  TellCoreMembers();
+  MembersChanged(address);
   LogInfo("raft.installed", {{"group", options_.group.value()},
                              {"node", options_.self.value()},
                              {"index", snapshot_.index}});

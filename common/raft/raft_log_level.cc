@@ -12,9 +12,9 @@ void RaftLog::PollLevels(uint64_t term) {
       level_ >= options_.feature_level_supported) {
     return;
   }
-  const LevelQuery query = level_poll_.Begin(term);
-  for (const auto& [id, peer] : peers_) {
-    Send(NodeId(id), RaftMessage::Of(query));
+  const LevelQuery query = level_poll_.Begin(term, members().members.size());
+  for (const auto& [node, member] : members().members) {
+    Send(node, RaftMessage::Of(query));
   }
   OnLevelReport(options_.self, {.query = query, .supported = options_.feature_level_supported});
   owner_.RunAfter(2 * options_.election_timeout, [this, term, alive = alive_] {
@@ -32,7 +32,7 @@ void RaftLog::OnLevelQuery(NodeId from, const LevelQuery& query) {
 }
 
 void RaftLog::OnLevelReport(NodeId from, const LevelReport& report) {
-  if (!LeadsReady()) {
+  if (!LeadsReady() || !members().Has(from)) {
     return;
   }
   level_poll_.Add(from, report);
@@ -67,6 +67,10 @@ absl::StatusOr<std::string> RaftLog::ApplyCommand(uint64_t index, absl::string_v
 }
 
 absl::Status RaftLog::RestoreImage(const std::string& name, absl::string_view image) {
+  if (name == kMembersImageName) {
+    install_members_ = std::string(image);
+    return absl::OkStatus();
+  }
   if (name != kLevelImageName) {
     return machine_.RestoreImage(name, image);
   }

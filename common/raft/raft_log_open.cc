@@ -9,6 +9,7 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/raft/raft_log.h"
+#include "common/raft/stored_log.h"
 #include "common/types/error.h"
 
 namespace ballast {
@@ -57,8 +58,9 @@ absl::StatusOr<Fit> FitLogTo(const SnapshotStore::Found& found, const LogCache& 
                                                 : absl::StrCat(", the snapshot ends at ", snapshot),
                                             skipped));
   }
+  const bool joined = configuration.empty();
   if (snapshot == 0) {
-    if (log.last_index() == 0 || log.At(1).type != EntryType::kChange) {
+    if (log.last_index() == 0 ? !joined : log.At(1).type != EntryType::kChange) {
       return absl::DataLossError(absl::StrCat("the log has no configuration", skipped));
     }
   } else if (log.TermAt(snapshot) != found.newest->id.term) {
@@ -69,7 +71,7 @@ absl::StatusOr<Fit> FitLogTo(const SnapshotStore::Found& found, const LogCache& 
     }
     return Fit::kDropLog;
   }
-  if (log.Has(1) && *log.At(1).payload != configuration) {
+  if (!joined && log.Has(1) && *log.At(1).payload != configuration) {
     return MakeError(v1::REASON_WRONG_CLUSTER, "the log was formatted for other voters");
   }
   return Fit::kKeepLog;
@@ -85,6 +87,9 @@ absl::Status RaftLog::Validate(const RaftLogOptions& options) {
   const size_t voters = options.voters.size();
   if (voters != 1 && voters != 3 && voters != 5) {
     return InvalidArgument(absl::StrCat("a group must have 1, 3 or 5 voters, not ", voters));
+  }
+  if (options.joined && voters != 1) {
+    return InvalidArgument("a spare is formatted with only its own node id");
   }
   if (options.heartbeat_interval < absl::Milliseconds(1) ||
       options.election_timeout < 2 * options.heartbeat_interval ||
@@ -126,6 +131,12 @@ ballast_craft_config RaftLog::CoreConfig(const RaftLogOptions& options) {
   return config;
 }
 
+std::string RaftLog::FormattedConfiguration(const RaftLogOptions& options) {
+  const ballast_craft_config config = CoreConfig(options);
+  const std::unique_ptr<ballast_craft, CoreDeleter> core(ballast_craft_create(&config));
+  return options.joined ? std::string() : ConfigurationOf(core.get());
+}
+
 absl::Status RaftLog::Format(FileSystem& fs, const RaftLogOptions& options) {
   RETURN_IF_ERROR(Validate(options));
   RETURN_IF_ERROR(fs.CreateDir(options.folder));
@@ -133,15 +144,17 @@ absl::Status RaftLog::Format(FileSystem& fs, const RaftLogOptions& options) {
   RETURN_IF_ERROR(fs.CreateDir(WalFolder(options)));
   RETURN_IF_ERROR(fs.SyncDir(options.folder));
   RETURN_IF_ERROR(fs.SyncDir(ParentPath(options.folder)));
-  if (options.voters.size() > 1) {
+  if (options.voters.size() > 1 || options.joined) {
     RETURN_IF_ERROR(RaftDisk::WriteVoter(fs, options.folder, VoterRecord(IncarnationOf(options))));
   }
-  const ballast_craft_config config = CoreConfig(options);
-  const std::unique_ptr<ballast_craft, CoreDeleter> core(ballast_craft_create(&config));
+  if (options.joined) {
+    return Wal::Create(fs, WalFolder(options), WalOptions(options, nullptr),
+                       {WalHard{.term = 1, .vote = 0}});
+  }
   const LogEntry configuration{
       .term = 1,
       .type = EntryType::kChange,
-      .payload = std::make_shared<const std::string>(ConfigurationOf(core.get()))};
+      .payload = std::make_shared<const std::string>(FormattedConfiguration(options))};
   return Wal::Create(
       fs, WalFolder(options), WalOptions(options, nullptr),
       {WalHard{.term = 1, .vote = 0}, WalEntries{.first = 1, .entries = {configuration}}});
@@ -181,6 +194,29 @@ absl::Status RaftLog::Grow(FileSystem& fs, const RaftLogOptions& lone,
   return after->CommitSnapshot(id, found.newest->files);
 }
 
+absl::StatusOr<StoredLog> RaftLog::ReadStored(FileSystem& fs, const RaftLogOptions& options) {
+  RETURN_IF_ERROR(Validate(options));
+  const std::string configuration = FormattedConfiguration(options);
+  SnapshotStore snapshots(fs, JoinPath(options.folder, "snapshot"),
+                          {.cluster_id = options.cluster_id,
+                           .group = options.group.value(),
+                           .configuration = configuration});
+  WalReplay replay;
+  RETURN_IF_ERROR(Wal::Read(fs, WalFolder(options), WalOptions(options, nullptr), &replay));
+  ASSIGN_OR_RETURN(const SnapshotStore::Found found, snapshots.FindNewest());
+  ASSIGN_OR_RETURN(const Fit fit, FitLogTo(found, replay.log(), configuration));
+  StoredLog stored;
+  stored.snapshot = found.newest;
+  stored.term = replay.term();
+  stored.log = replay.TakeLog();
+  if (fit == Fit::kDropLog) {
+    stored.log.Reset(found.newest->id.index, found.newest->id.term);
+  }
+  ASSIGN_OR_RETURN(stored.members,
+                   ReadMembershipHistory(options, snapshots, found.newest, stored.log));
+  return stored;
+}
+
 absl::StatusOr<RaftLog::Recovered> RaftLog::Recover(FileSystem& fs, const RaftLogOptions& options,
                                                     const std::string& configuration) {
   ASSIGN_OR_RETURN(const bool formatted, fs.Exists(WalFolder(options)));
@@ -193,7 +229,8 @@ absl::StatusOr<RaftLog::Recovered> RaftLog::Recover(FileSystem& fs, const RaftLo
       SnapshotStore::Owner{.cluster_id = options.cluster_id,
                            .group = options.group.value(),
                            .configuration = configuration},
-      [&fs, mark = options.mark_format] { return mark ? mark(fs) : absl::OkStatus(); });
+      [&fs, mark = options.mark_format] { return mark ? mark(fs) : absl::OkStatus(); },
+      [&fs, mark = options.mark_membership_format] { return mark ? mark(fs) : absl::OkStatus(); });
   SnapshotStore& snapshots = recovered.disk->snapshots;
   ASSIGN_OR_RETURN(recovered.disk->wal,
                    Wal::Open(fs, WalFolder(options), WalOptions(options, &recovered.disk->reserve),
@@ -204,8 +241,20 @@ absl::StatusOr<RaftLog::Recovered> RaftLog::Recover(FileSystem& fs, const RaftLo
   }
   ASSIGN_OR_RETURN(const Fit fit, FitLogTo(found, recovered.replay.log(), configuration));
 
-  if (options.voters.size() > 1) {
+  ASSIGN_OR_RETURN(const bool has_record, fs.Exists(JoinPath(options.folder, "voter")));
+  if (has_record || options.voters.size() > 1 || options.joined) {
     ASSIGN_OR_RETURN(recovered.voter, recovered.disk->ReadVoter());
+  } else {  // formatted as a lone voter, which is the first directory of its node id
+    recovered.voter.incarnation = 1;
+    recovered.voter.entered = true;
+  }
+  const LogCache no_entries;
+  const LogCache& entries = fit == Fit::kDropLog ? no_entries : recovered.replay.log();
+  ASSIGN_OR_RETURN(recovered.members,
+                   ReadMembershipHistory(options, snapshots, found.newest, entries));
+  LogEnd end{.term = entries.TermAt(entries.last_index()), .index = entries.last_index()};
+  if (fit == Fit::kDropLog) {
+    end = {.term = found.newest->id.term, .index = found.newest->id.index};
   }
 
   std::vector<WalRecord> records;
@@ -228,7 +277,8 @@ absl::StatusOr<RaftLog::Recovered> RaftLog::Recover(FileSystem& fs, const RaftLo
   if (found.unusable.empty()) {
     WarnIfNotRemoved(snapshots.RemoveAllBut({recovered.snapshot}));
   }
-  if (options.voters.size() == 1) {
+  if (recovered.members.latest().IsLoneVoter(options.self) && recovered.voter.entered &&
+      end >= recovered.voter.floor) {
     // The core of a lone voter never raises its term; without this an entry lost in a crash could
     // be replaced by another one of the same index and term.
     const uint64_t term = std::max(recovered.replay.term(), recovered.snapshot.term);
@@ -252,7 +302,7 @@ absl::StatusOr<std::unique_ptr<RaftLog>> RaftLog::Open(RaftLogOptions options, C
   auto log = std::unique_ptr<RaftLog>(new RaftLog(FitToDisk(fs, std::move(options)), clock, owner,
                                                   disk, snapshots, transport, machine));
   ASSIGN_OR_RETURN(Recovered recovered,
-                   log->Recover(fs, log->options_, ConfigurationOf(log->core_.get())));
+                   log->Recover(fs, log->options_, FormattedConfiguration(log->options_)));
   log->disk_ = std::move(recovered.disk);
   log->wal_syncs_ = log->disk_->wal->syncs();
   log->snapshot_ = recovered.snapshot;
@@ -260,13 +310,19 @@ absl::StatusOr<std::unique_ptr<RaftLog>> RaftLog::Open(RaftLogOptions options, C
   log->core_term_ = recovered.replay.term();
   log->vote_ = recovered.replay.vote();
   log->voter_ = recovered.voter;
+  log->members_ = std::move(recovered.members);
+  if (const auto moved = MovedLoneAddress(log->options_, log->members())) {
+    log->members_.OverrideAddress(log->options_.self, *moved);
+    log->address_unlogged_ = log->members().version > kFormattedVersion;
+  }
   log->log_ = recovered.replay.TakeLog();
   log->applied_ = log->committed_ = recovered.snapshot.index;
   log->PostToOwner([raw = log.get()] {
     raw->transport_.SetReceiver(
         [raw](NodeId from, const std::string& bytes) { raw->OnEnvelope(from, bytes); });
     raw->RoomTimer();
-    if (raw->lone_ || raw->voter_.entered) {
+    raw->MembersChanged(raw->members().AddressOf(raw->options_.self));
+    if (raw->voter_.entered) {
       raw->Begin();
     } else {
       raw->BeginEntry();
@@ -282,6 +338,8 @@ void RaftLog::Begin() {
     metas.push_back({log_.At(i).term, static_cast<uint8_t>(log_.At(i).type)});
   }
   reports_.Restart(log_.last_index());
+  TellCoreMembers();
+  TellRoutes();
   ballast_craft_update update;
   const int result =
       ballast_craft_start(core_.get(), NowMs(), core_term_, vote_, snapshot_.index, snapshot_.term,

@@ -139,9 +139,7 @@ void RaftLog::WaitForRoom(const absl::Status& status, absl::AnyInvocable<void()>
     room_.growth = MetadataFull(log_reserve_bytes());
     TellRoom(false);
   }
-  if (!lone_) {
-    TransferLeadership();  // others may have room
-  }
+  TransferLeadership();  // others may have room
   owner_.RunAfter(kWriteAgainAfter, [this, alive = alive_, again = std::move(again)]() mutable {
     if (*alive && failed_.ok()) {
       again();

@@ -56,6 +56,10 @@ void RaftLog::StartSnapshot() {
   own_.emplace();
   own_->id = {.index = applied_, .term = log_.TermAt(applied_)};
   own_->names = machine_.ImageNames();
+  if (const Membership& at = members_.At(applied_);
+      at.version > kFormattedVersion || options_.joined) {
+    own_->members = EncodeMembership(at);
+  }
   own_->begun = clock_.SteadyNow();
   own_->log_bytes = std::exchange(bytes_since_snapshot_, 0);
   PostToOwner([this, id = own_->id] {
@@ -75,6 +79,11 @@ void RaftLog::NextPiece() {
         // Taken last, so that it covers a raise that was applied while the others were written.
         own_->file = {.name = kLevelImageName, .bytes = 0, .crc = {}};
         own_->pieces = std::make_unique<WholeImage>(EncodeLevelRecord(level_));
+        continue;
+      }
+      if (own_->files.size() >= own_->names.size() && !own_->members.empty()) {
+        own_->file = {.name = kMembersImageName, .bytes = 0, .crc = {}};
+        own_->pieces = std::make_unique<WholeImage>(std::exchange(own_->members, {}));
         continue;
       }
       if (own_->files.size() >= own_->names.size()) {
@@ -154,6 +163,7 @@ void RaftLog::OwnSnapshotCommitted(const absl::Status& status) {
   const int result =
       ballast_craft_snapshot_taken(core_.get(), NowMs(), id.index, id.term, trailing, &update);
   snapshot_ = id;
+  members_.TrimTo(id.index);
   snapshot_bytes_ = own_->bytes;
   const uint64_t trim = id.index - trailing;
   if (trim > log_.base_index()) {
@@ -198,7 +208,7 @@ void RaftLog::EndOwnSnapshot(const absl::Status& status) {
 // How many entries up to the snapshot stay in the log, for followers that lack only a few, and for
 // those that fetch an older snapshot: they go on from there.
 uint32_t RaftLog::Trailing(uint64_t snapshot) const {
-  if (lone_) {
+  if (IsLone() && members().members.size() == 1) {
     return 0;
   }
   uint64_t fetched = snapshot;

@@ -67,6 +67,7 @@ void RaftLog::TookEntries(const ballast_craft_update& update, std::vector<LogEnt
     log_.Append(entry);
   }
   reports_.Queue(write_next_, first, log_.last_index());
+  TookChanges(first, update.state == BALLAST_CRAFT_FOLLOWER);
   wal_queue_.emplace_back(WalEntries{.first = first, .entries = std::move(entries)});
 }
 
@@ -87,7 +88,8 @@ void RaftLog::SendCore(const ballast_craft_message& message) {
     part.core.entry_count = 0;
   } else if (message.type == BALLAST_CRAFT_APPEND) {
     size_t bytes = 0;
-    for (uint32_t i = 1; i <= message.entry_count; ++i) {
+    const uint32_t count = SendableEntries(message);
+    for (uint32_t i = 1; i <= count; ++i) {
       const LogEntry& entry = log_.At(message.log_index + i);
       if (!part.entries.empty() && bytes + entry.bytes() > kAppendPayloadBytesMax) {
         part.core.entry_count = static_cast<uint32_t>(part.entries.size());
@@ -142,8 +144,8 @@ void RaftLog::Release() {
 }
 
 void RaftLog::OnEnvelope(NodeId from, const std::string& bytes) {
-  const auto peer = peers_.find(from.value());
-  if (!failed_.ok() || peer == peers_.end()) {
+  Peer* const peer = PeerFor(from);
+  if (!failed_.ok() || peer == nullptr) {
     return;
   }
   absl::StatusOr<RaftMessage> message = DecodeRaftMessage(bytes);
@@ -151,7 +153,7 @@ void RaftLog::OnEnvelope(NodeId from, const std::string& bytes) {
     LogDebug("raft.bad_message", {{"from", from.value()}, {"error", message.status().ToString()}});
     return;
   }
-  if (!SpeaksFor(peer->second, from, *message)) {
+  if (!SpeaksFor(*peer, from, *message)) {
     return;
   }
   if (std::holds_alternative<EntryQuestion>(message->body)) {
@@ -163,9 +165,15 @@ void RaftLog::OnEnvelope(NodeId from, const std::string& bytes) {
     return;
   }
   if (!begun_) {
+    if (const auto* admission = std::get_if<Admission>(&message->body)) {
+      OnAdmission(from, *admission);
+    } else if (message->asks.term != 0 && !entering_) {  // from a leader
+      Send(from, RaftMessage::Of(AdmissionRequest{.joined = options_.joined}));
+    }
     return;
   }
   if (auto* core = std::get_if<CoreMessage>(&message->body)) {
+    peer->entered = message->incarnation;
     OnCore(from, std::move(*core));
   } else if (const auto* request = std::get_if<FetchRequest>(&message->body)) {
     OnFetchRequest(from, *request);
@@ -177,6 +185,10 @@ void RaftLog::OnEnvelope(NodeId from, const std::string& bytes) {
     OnLevelQuery(from, *query);
   } else if (const auto* report = std::get_if<LevelReport>(&message->body)) {
     OnLevelReport(from, *report);
+  } else if (const auto* asked = std::get_if<AdmissionRequest>(&message->body)) {
+    OnAdmissionRequest(from, message->incarnation, *asked);
+  } else if (const auto* removal = std::get_if<RemovalNotice>(&message->body)) {
+    OnRemovalNotice(*removal);
   }
   if (failed_.ok()) {
     OnContexts(from, *message);  // after the step: what counts is our term now
@@ -185,6 +197,9 @@ void RaftLog::OnEnvelope(NodeId from, const std::string& bytes) {
 
 void RaftLog::OnCore(NodeId from, CoreMessage message) {
   message.core.peer = from.value();
+  if (!Accepts(from, message)) {
+    return;
+  }
   if (message.core.type == BALLAST_CRAFT_INSTALL) {
     OnInstall(from, std::move(message));
     return;
@@ -296,6 +311,7 @@ void RaftLog::Wrote(uint64_t write, const absl::Status& status, uint64_t syncs) 
     LoadImage(0);
   }
   CommitOwnSnapshotIfDurable();
+  TellRole();  // a lone voter leads once its term is durable
 }
 
 void RaftLog::ProbeDisk() {
@@ -339,6 +355,11 @@ void RaftLog::OnTimer() {
   if (!failed_.ok()) {
     return;
   }
+  if (Leads()) {
+    PostToOwner([this] { MaintainMembers(); });
+  } else if (WasRemoved()) {
+    return;  // the next message starts the timer again
+  }
   const uint64_t now = NowMs();
   if (now < deadline_ms_) {
     StartTimer(deadline_ms_);
@@ -354,7 +375,12 @@ void RaftLog::OnTimer() {
     return;
   }
   grace_given_ = false;
-  if (core_state_ == BALLAST_CRAFT_FOLLOWER && !lone_ && !BelowFloor()) {
+  const bool is_voter = members().IsVoter(options_.self);
+  if (!is_voter) {
+    followed_ = {};
+    TellRole();
+  }
+  if (core_state_ == BALLAST_CRAFT_FOLLOWER && is_voter && !IsLone() && !BelowFloor()) {
     const auto leader = peers_.find(followed_.leader.value());
     LogInfo("raft.election",
             {{"group", options_.group.value()},

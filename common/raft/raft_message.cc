@@ -22,7 +22,10 @@ enum Kind : uint8_t {
   kEntryAnswer = 6,
   kLostNotice = 7,
   kLevelQuery = 8,
-  kLevelReport = 9
+  kLevelReport = 9,
+  kAdmissionRequest = 10,
+  kAdmission = 11,
+  kRemovalNotice = 12
 };
 
 constexpr size_t kVoterRecordBytesMax = 256;
@@ -91,6 +94,20 @@ struct BodyWriter {
     PutU64(out, m.query.term);
     PutU64(out, m.query.round);
     PutU32(out, m.supported);
+  }
+  void operator()(const AdmissionRequest& m) const {
+    PutU8(out, kAdmissionRequest);
+    PutU8(out, m.joined ? 1 : 0);
+  }
+  void operator()(const Admission& m) const {
+    PutU8(out, kAdmission);
+    PutU64(out, m.asked);
+    PutU64(out, m.floor.term);
+    PutU64(out, m.floor.index);
+  }
+  void operator()(const RemovalNotice& m) const {
+    PutU8(out, kRemovalNotice);
+    PutBytes(out, EncodeMembership(m.membership));
   }
 };
 
@@ -229,6 +246,22 @@ absl::StatusOr<RaftMessage> DecodeRaftMessage(absl::string_view data) {
       message.body =
           LevelReport{.query = {.term = in.U64(), .round = in.U64()}, .supported = in.U32()};
       break;
+    case kAdmissionRequest: {
+      const uint8_t joined = in.U8();
+      if (joined > 1) {
+        return absl::DataLossError("admission request with an unknown flag");
+      }
+      message.body = AdmissionRequest{.joined = joined == 1};
+      break;
+    }
+    case kAdmission:
+      message.body = Admission{.asked = in.U64(), .floor = {.term = in.U64(), .index = in.U64()}};
+      break;
+    case kRemovalNotice: {
+      ASSIGN_OR_RETURN(Membership membership, DecodeMembership(in.Bytes(kLogEntryBytesMax)));
+      message.body = RemovalNotice{std::move(membership)};
+      break;
+    }
     default:
       return absl::DataLossError("consensus message of an unknown kind");
   }

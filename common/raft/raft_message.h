@@ -13,6 +13,7 @@
 #include "common/raft/craft_shim.h"
 #include "common/raft/level_rules.h"
 #include "common/raft/log_cache.h"
+#include "common/raft/membership.h"
 #include "common/raft/snapshot_store.h"
 #include "common/raft/voter_entry.h"
 
@@ -67,12 +68,28 @@ struct LostNotice {
   uint64_t acknowledged = 0;
 };
 
+// From a new directory to a leader that contacts it (raft_log_admission.cc).
+struct AdmissionRequest {
+  bool joined = false;  // it was formatted as a spare, so it cannot ask the other voters
+};
+
+// The leader's response, once the new directory has forgotten nothing that the group relies on.
+struct Admission {
+  uint64_t asked = 0;  // the incarnation that is admitted
+  LogEnd floor;        // a committed entry of the leader's term
+};
+
+// To a node that stands for election but is not in this committed membership.
+struct RemovalNotice {
+  Membership membership;
+};
+
 struct RaftMessage {
   uint64_t incarnation = 0;  // of the sender's folder
   ReadContext asks;          // stamped by a leader
   ReadContext echoes;        // answered by the receiver of `asks`
   std::variant<CoreMessage, ConfirmMessage, FetchRequest, FetchPage, EntryQuestion, EntryAnswer,
-               LostNotice, LevelQuery, LevelReport>
+               LostNotice, LevelQuery, LevelReport, AdmissionRequest, Admission, RemovalNotice>
       body;
 
   // What a member wants to say; the rest is filled in when it is sent.

@@ -13,8 +13,10 @@
 
 namespace ballast {
 
-// What a service knows of consensus. One log = one group; 1, 3 or 5 voters, and nothing here
-// depends on how many.
+struct Membership;
+
+// What a service knows of consensus. One log = one group; nothing here depends on how many members
+// it has.
 //
 // Relations: 0 <= applied <= committed <= last; a term has at most one leader, which does not lead it again
 // after a restart: fences and ids are made of terms.
@@ -84,6 +86,8 @@ class ReplicatedLog {
 
   virtual State state() const = 0;
   virtual Room room() const { return {}; }
+  // The current members, valid during this turn of the executor. Null: the log does not keep them.
+  virtual const Membership* membership() const { return nullptr; }
 
   // One observer; called once soon after it is set, then at every change.
   virtual void SetRoleObserver(RoleObserver observer) = 0;

@@ -10,6 +10,7 @@
 #include "absl/strings/str_format.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
+#include "common/raft/membership.h"
 #include "common/raft/wal_format.h"
 #include "common/raft/wire_bytes.h"
 #include "common/types/limits.h"
@@ -21,7 +22,7 @@ constexpr absl::string_view kMagic = "BLSTSNP1";
 constexpr uint32_t kVersion = 1;
 constexpr absl::string_view kManifestPrefix = "manifest-";
 constexpr absl::string_view kImagePrefix = "image-";
-constexpr size_t kImagesMax = kShardsMax + 1;
+constexpr size_t kImagesMax = kShardsMax + 3;  // the group, the level and the members
 constexpr size_t kReadBytes = size_t{1} << 20;
 
 bool IsImageName(absl::string_view name) {
@@ -155,7 +156,11 @@ absl::Status SnapshotStore::CheckOwner(const SnapshotManifest& manifest) const {
     return absl::FailedPreconditionError(
         absl::StrCat("snapshot of group ", manifest.group, " of cluster ", manifest.cluster_id));
   }
-  return manifest.configuration == owner_.configuration
+  const bool has_members =
+      std::any_of(manifest.files.begin(), manifest.files.end(),
+                  [](const SnapshotFile& file) { return file.name == kMembersImageName; });
+  return has_members || owner_.configuration.empty() ||
+                 manifest.configuration == owner_.configuration
              ? absl::OkStatus()
              : absl::FailedPreconditionError("snapshot of a group with other voters");
 }
@@ -199,12 +204,18 @@ absl::Status SnapshotStore::WritePage(SnapshotId id, const std::string& name, ui
 
 absl::StatusOr<SnapshotManifest> SnapshotStore::CommitSnapshot(SnapshotId id,
                                                                std::vector<SnapshotFile> files) {
+  return CommitSnapshot(id, std::move(files), owner_.configuration);
+}
+
+absl::StatusOr<SnapshotManifest> SnapshotStore::CommitSnapshot(SnapshotId id,
+                                                               std::vector<SnapshotFile> files,
+                                                               std::string configuration) {
   std::sort(files.begin(), files.end(),
             [](const SnapshotFile& a, const SnapshotFile& b) { return a.name < b.name; });
   SnapshotManifest manifest{.id = id,
                             .cluster_id = owner_.cluster_id,
                             .group = owner_.group,
-                            .configuration = owner_.configuration,
+                            .configuration = std::move(configuration),
                             .files = std::move(files)};
   RETURN_IF_ERROR(fs_.SyncDir(folder_));
   RETURN_IF_ERROR(WriteFileAtomically(fs_, ManifestPath(id), EncodeManifest(manifest)));

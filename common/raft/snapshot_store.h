@@ -61,7 +61,7 @@ class SnapshotStore {
   struct Owner {  // whose snapshots these are; others' are not used
     std::string cluster_id;
     uint32_t group = 0;
-    std::string configuration;
+    std::string configuration;  // empty: any, for a directory that joined an existing group
   };
 
   SnapshotStore(FileSystem& fs, std::string folder, Owner owner)
@@ -84,11 +84,15 @@ class SnapshotStore {
   // Reads an image, for those that came from elsewhere: DATA_LOSS if its pages did not make what `file` says.
   absl::Status CheckImage(SnapshotId id, const SnapshotFile& file);
 
-  // FAILED_PRECONDITION if the manifest is of another cluster, group or configuration.
+  // FAILED_PRECONDITION if the manifest is of another cluster, group or configuration. The
+  // configuration of a snapshot with a members image (membership.h) has no meaning.
   absl::Status CheckOwner(const SnapshotManifest& manifest) const;
 
   // Makes the snapshot of these images (all written) exist. Durable on return.
   absl::StatusOr<SnapshotManifest> CommitSnapshot(SnapshotId id, std::vector<SnapshotFile> files);
+  // The same for a snapshot that was fetched, and keeps the configuration of its source.
+  absl::StatusOr<SnapshotManifest> CommitSnapshot(SnapshotId id, std::vector<SnapshotFile> files,
+                                                  std::string configuration);
 
   // One image, verified, in memory as a whole. DATA_LOSS if it is not what the manifest says.
   absl::StatusOr<std::string> ReadImage(SnapshotId id, const SnapshotFile& file);

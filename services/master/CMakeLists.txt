@@ -11,7 +11,7 @@ if(BALLAST_GRPC)
             master_service_updates.cc migration_service.cc reserved_access.cc
     DEPS master_leader common_rpc)
   ballast_library(master_server
-    SOURCES options.cc server.cc
+    SOURCES group_publisher.cc options.cc published_masters.cc server.cc
     DEPS master_service common_raft common_raft_backup_service common_raft_grpc common_routing common_cli)
   ballast_binary(master SOURCES main.cc DEPS master_server PkgConfig::JEMALLOC)
 endif()

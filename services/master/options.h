@@ -25,9 +25,13 @@ struct Options {
   uint32_t group = 1;
   uint32_t node_id = 1;
   std::vector<std::string> voters = {"1=127.0.0.1:7500"};
+  // Format a spare, which is no member until a leader adds it. `voters` has only this node.
+  bool join = false;
 
   // run
-  std::string listen;  // empty: the address that format gave this node
+  // The address that this process gives to others. Empty: its address in the membership.
+  std::string advertise;
+  std::string listen;  // empty: this node's address
   absl::Duration election_timeout = kElectionTimeoutDefault;
   std::vector<std::string> shardctl = {"127.0.0.1:7400"};
   NodeStorageSource node_storage;  // set by ballastd only; valid until the server is destroyed

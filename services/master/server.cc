@@ -19,12 +19,15 @@
 #include "common/raft/grpc_raft_transport.h"
 #include "common/raft/member_growth.h"
 #include "common/raft/member_log.h"
+#include "common/raft/membership_service.h"
 #include "common/raft/raft_log.h"
+#include "common/raft/stored_members.h"
 #include "common/rpc/grpc_server.h"
 #include "common/rpc/own_address.h"
 #include "common/rpc/shardctl_watcher.h"
 #include "common/types/error.h"
 #include "services/master/direct_calls.h"
+#include "services/master/group_publisher.h"
 #include "services/master/grpc_shard_peers.h"
 #include "services/master/heartbeat_service.h"
 #include "services/master/leader/member.h"
@@ -53,6 +56,9 @@ absl::Status Format(FileSystem& fs, const Options& options) {
     return InvalidArgument("group numbers start at 1");
   }
   ASSIGN_OR_RETURN(identity.voters, ParseVoters(options.voters));
+  if (options.join) {
+    RETURN_IF_ERROR(MakeSpare(identity));
+  }
   return FormatMemberFolder(fs, options.folder, identity, [&](const std::string& log_folder) {
     return RaftLog::Format(fs, LogOptionsOf(identity, log_folder));
   });
@@ -63,6 +69,13 @@ absl::Status Grow(FileSystem& fs, const Options& options) {
                     [](const MemberIdentity& identity) {
                       return std::make_unique<MasterMachine>(identity.group, identity.shard_count);
                     });
+}
+
+absl::Status Recover(FileSystem& fs, const Options& options) {
+  return RecoverMember(
+      fs, options.folder, kService, options.advertise, [](const MemberIdentity& identity) {
+        return std::make_unique<MasterMachine>(identity.group, identity.shard_count);
+      });
 }
 
 struct Server::State {
@@ -79,8 +92,7 @@ struct Server::State {
   FileSystem& fs_;
   const std::string registry_path_;
   const std::unique_ptr<MemberFolder> folder_;
-  const std::map<NodeId, std::string> addresses_;  // of the group's members
-  std::unique_ptr<Executor> executor_;             // of the log and all that stands on it
+  std::unique_ptr<Executor> executor_;  // of the log and all that stands on it
   std::unique_ptr<Executor> disk_;
   std::unique_ptr<Executor> snapshots_;
   MasterMachine machine_;
@@ -90,6 +102,8 @@ struct Server::State {
   HeartbeatService heartbeat_service_;
   MigrationService migration_service_;
   BackupService backup_;
+  MembershipService membership_;
+  GroupPublisher publisher_;
   std::unique_ptr<GrpcRaftTransport> transport_;
   std::unique_ptr<GrpcServer> port_;
   std::unique_ptr<RaftLog> log_;  // used on the executor
@@ -101,7 +115,6 @@ Server::State::State(FileSystem& fs, const Options& options, std::unique_ptr<Mem
     : fs_(fs),
       registry_path_(JoinPath(options.folder, "registry")),
       folder_(std::move(folder)),
-      addresses_(identity().Addresses()),
       executor_(MakeThreadExecutor(kService)),
       disk_(MakeThreadExecutor("master-disk")),
       snapshots_(MakeThreadExecutor("master-images")),
@@ -113,11 +126,16 @@ Server::State::State(FileSystem& fs, const Options& options, std::unique_ptr<Mem
                .repair = {},
                .peers = peers_.get()}),
       master_service_(member_, member_, RealClock(),
-                      {identity().cluster_id, identity().node, addresses_,
-                       DeviceIdOfDirectory(fs, options.folder), options.node_storage}),
+                      {identity().cluster_id,
+                       identity().node,
+                       {},
+                       DeviceIdOfDirectory(fs, options.folder),
+                       options.node_storage}),
       heartbeat_service_(member_, identity().cluster_id),
-      migration_service_(member_, {"the master", identity().cluster_id, addresses_}),
+      migration_service_(member_, {"the master", identity().cluster_id, {}}),
       backup_(*executor_, identity(), machine_),
+      membership_(*executor_, identity()),
+      publisher_(identity().cluster_id, options.shardctl),
       transport_(std::make_unique<GrpcRaftTransport>(TransportOptionsOf(identity()), *executor_)) {}
 
 absl::StatusOr<std::unique_ptr<Server>> Server::Start(
@@ -129,19 +147,21 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
     RETURN_IF_ERROR(ValidateAddress(address));
   }
   ASSIGN_OR_RETURN(auto folder, MemberFolder::Open(fs, options.folder, kService));
+  ASSIGN_OR_RETURN(const std::string address,
+                   OwnAddressOf(fs, options.folder, folder->identity(), options.advertise));
   auto server = std::make_unique<State>(fs, options, std::move(folder));
-  ASSIGN_OR_RETURN(
-      server->port_,
-      GrpcServer::Start(
-          options.listen.empty() ? server->identity().address() : options.listen,
-          {&server->master_service_, &server->heartbeat_service_, &server->migration_service_,
-           &server->backup_, server->transport_->service()}));
+  ASSIGN_OR_RETURN(server->port_,
+                   GrpcServer::Start(options.listen.empty() ? address : options.listen,
+                                     {&server->master_service_, &server->heartbeat_service_,
+                                      &server->migration_service_, &server->backup_,
+                                      &server->membership_, server->transport_->service()}));
   // Format cannot know a port that is picked now; whoever starts a master so tells it to others.
   RETURN_IF_ERROR(CheckOwnAddress(
       *server->port_,
-      {.address = absl::EndsWith(options.listen, ":0") ? server->port_->address()
-                                                       : server->identity().address(),
-       .remedy = "the address was set by 'master format' with --voters 1=HOST:PORT",
+      {.address = absl::EndsWith(options.listen, ":0") ? server->port_->address() : address,
+       .remedy = options.advertise.empty()
+                     ? "the address was set by 'master format' with --voters 1=HOST:PORT"
+                     : "correct --advertise",
        .controllers = options.shardctl}));
   server->RecallRegistry();
   RETURN_IF_ERROR(server->OpenLog(options, std::move(on_failure)));
@@ -154,11 +174,13 @@ Server::~Server() = default;
 
 const std::string& Server::address() const { return state_->port_->address(); }
 const MemberIdentity& Server::identity() const { return state_->identity(); }
+v1::GetMembersResponse Server::members() const { return state_->membership_.members(); }
 
 std::shared_ptr<DirectCall> Server::StartDirectCall(const std::string& address,
                                                     const MethodCall& call) {
-  return address == identity().address() ? master::StartDirectCall(state_->master_service_, call)
-                                         : nullptr;
+  return state_->membership_.IsOwnAddress(address)
+             ? master::StartDirectCall(state_->master_service_, call)
+             : nullptr;
 }
 
 void Server::State::RecallRegistry() {
@@ -192,6 +214,7 @@ absl::Status Server::State::OpenLog(const Options& own,
                                     std::function<void(const absl::Status&)> on_failure) {
   RaftLogOptions options = LogOptionsOf(identity(), folder_->log_folder());
   SetElectionTimeout(options, own.election_timeout);
+  options.advertise = own.advertise;
   options.on_failure = std::move(on_failure);
   options.on_room = [this](bool has_room) { port_->SetHasRoom(has_room); };
   ASSIGN_OR_RETURN(log_, RaftLog::Open(std::move(options), RealClock(), *executor_, *disk_,
@@ -200,8 +223,11 @@ absl::Status Server::State::OpenLog(const Options& own,
     member_.Attach(log_.get());
     backup_.Attach(log_.get());
     log_->SetRoleObserver([this](const ReplicatedLog::State& state) {
-      const auto leader = addresses_.find(state.leader.value_or(NodeId()));
-      member_.OnRole(state, leader == addresses_.end() ? std::string() : leader->second);
+      member_.OnRole(state, log_->membership()->AddressOf(state.leader.value_or(NodeId())));
+    });
+    membership_.Attach(log_.get(), [this](const v1::GetMembersResponse& members) {
+      member_.SetLeaderAddress(members.leader_address());
+      publisher_.OnMembers(members);
     });
   });
   return absl::OkStatus();
@@ -220,6 +246,7 @@ void Server::State::Follow(const Options& options) {
   events.on_configuration = [this](const ShardConfig& configuration) {
     peers_->SetGroups(configuration);
     member_.OnConfiguration(configuration);
+    publisher_.OnConfiguration();
   };
   events.on_registry = [this](const v1::Registry& registry) { OnRegistry(registry); };
   watcher_ = std::make_unique<ShardctlWatcher>(*executor_, std::move(watch), std::move(events));
@@ -227,12 +254,13 @@ void Server::State::Follow(const Options& options) {
 
 Server::State::~State() {
   watcher_.reset();
-  if (log_ != nullptr && identity().voters.size() > 1) {
+  if (log_ != nullptr) {
     HandOver(*executor_, *log_, kHandOverPatience);
   }
   RunAndWait(*executor_, [this] {
     member_.Attach(nullptr);
     backup_.Attach(nullptr);
+    membership_.Attach(nullptr);
     log_.reset();
   });
   peers_.reset();

@@ -9,6 +9,7 @@
 #include "absl/status/statusor.h"
 #include "common/env/file_system.h"
 #include "common/raft/member_folder.h"
+#include "protos/membership_service.pb.h"
 #include "services/master/options.h"
 
 namespace ballast {
@@ -23,6 +24,10 @@ absl::Status Format(FileSystem& fs, const Options& options);
 
 // GrowMember for the folder of the options.
 absl::Status Grow(FileSystem& fs, const Options& options);
+
+// RecoverMember (common/raft/stored_members.h) for options.folder and options.advertise. It does not
+// check whether the other voters are really lost.
+absl::Status Recover(FileSystem& fs, const Options& options);
 
 // A whole master in one object: folder, log, machine, member, services, port.
 //
@@ -50,6 +55,8 @@ class Server {
   // host:port with the real port.
   const std::string& address() const;
   const MemberIdentity& identity() const;
+  // As GetMembers would respond, from memory. The progress is up to an election timeout old.
+  v1::GetMembersResponse members() const;
 
   // For clients in this process (ClientOptions::direct_call): a call without gRPC, if it is to this master and one that
   // can be made so; else null. The calls must have ended before the server does.

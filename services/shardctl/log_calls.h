@@ -115,7 +115,7 @@ class LogCalls {
                                      v1::GetControllerStatusResponse* response) {
     return rpcs_.Start(
         context, absl::OkStatus(), rpcs_.NotServing(), [this, response](UnaryAnswer answer) {
-          for (const auto& [node, address] : rpcs_.facts().addresses) {
+          for (const auto& [node, address] : rpcs_.VoterAddresses()) {
             v1::ControllerAddress* const member = response->add_members();
             member->set_node_id(node.value());
             member->set_address(address);

@@ -16,8 +16,11 @@
 #include "common/raft/grpc_raft_transport.h"
 #include "common/raft/member_growth.h"
 #include "common/raft/member_log.h"
+#include "common/raft/membership_service.h"
 #include "common/raft/raft_log.h"
+#include "common/raft/stored_members.h"
 #include "common/rpc/grpc_server.h"
+#include "common/rpc/known_controllers.h"
 #include "common/types/error.h"
 #include "services/shardctl/control/watch_calls.h"
 #include "services/shardctl/core/config_machine.h"
@@ -40,7 +43,11 @@ absl::StatusOr<std::string> Format(FileSystem& fs, const Options& options) {
   identity.shard_count = options.shards;
   identity.node = NodeId(options.node_id);
   ASSIGN_OR_RETURN(identity.voters, ParseVoters(options.voters));
-  if (options.cluster_id.empty() && identity.voters.front().node != identity.node) {
+  if (options.join) {
+    RETURN_IF_ERROR(MakeSpare(identity));
+  }
+  if (options.cluster_id.empty() &&
+      (options.join || identity.voters.front().node != identity.node)) {
     return InvalidArgument(
         "--cluster-id is required: use the id that 'shardctl format' printed for the first voter");
   }
@@ -58,6 +65,13 @@ absl::Status Grow(FileSystem& fs, const Options& options) {
                     });
 }
 
+absl::Status Recover(FileSystem& fs, const Options& options) {
+  return RecoverMember(fs, options.folder, kService, options.advertise,
+                       [](const MemberIdentity& identity) {
+                         return std::make_unique<ConfigMachine>(identity.shard_count);
+                       });
+}
+
 struct Server::State {
   State(FileSystem& fs, std::unique_ptr<MemberFolder> folder);
   ~State();
@@ -65,6 +79,7 @@ struct Server::State {
   const MemberIdentity& identity() const { return folder_->identity(); }
   absl::Status OpenLog(FileSystem& fs, const Options& options,
                        std::function<void(const absl::Status&)> on_failure);
+  void OnMembers(const v1::GetMembersResponse& members);
 
   const std::unique_ptr<MemberFolder> folder_;
   std::unique_ptr<Executor> executor_;  // of the log and all that stands on it
@@ -78,9 +93,11 @@ struct Server::State {
   ShardctlService service_;
   PoolService pools_;
   BackupService backup_;
+  MembershipService membership_;
   std::unique_ptr<GrpcRaftTransport> transport_;
   std::unique_ptr<GrpcServer> port_;
-  std::unique_ptr<RaftLog> log_;  // used on the executor
+  std::unique_ptr<RaftLog> log_;         // used on the executor
+  std::vector<std::string> remembered_;  // likewise; the last list given to RememberControllers
 };
 
 Server::State::State(FileSystem& fs, std::unique_ptr<MemberFolder> folder)
@@ -97,6 +114,7 @@ Server::State::State(FileSystem& fs, std::unique_ptr<MemberFolder> folder)
       service_(calls_, machine_, watches_),
       pools_(calls_, machine_, pool_watches_),
       backup_(*executor_, identity(), machine_),
+      membership_(*executor_, identity()),
       transport_(std::make_unique<GrpcRaftTransport>(TransportOptionsOf(identity()), *executor_)) {
   calls_.SetPolls([this](const absl::Status& status) {
     watches_.FailAll(status);
@@ -107,12 +125,13 @@ Server::State::State(FileSystem& fs, std::unique_ptr<MemberFolder> folder)
 absl::StatusOr<std::unique_ptr<Server>> Server::Start(
     FileSystem& fs, const Options& options, std::function<void(const absl::Status&)> on_failure) {
   ASSIGN_OR_RETURN(auto folder, MemberFolder::Open(fs, options.folder, kService));
+  ASSIGN_OR_RETURN(const std::string address,
+                   OwnAddressOf(fs, options.folder, folder->identity(), options.advertise));
   auto server = std::make_unique<State>(fs, std::move(folder));
-  ASSIGN_OR_RETURN(
-      server->port_,
-      GrpcServer::Start(
-          options.listen.empty() ? server->identity().address() : options.listen,
-          {&server->service_, &server->pools_, &server->backup_, server->transport_->service()}));
+  ASSIGN_OR_RETURN(server->port_,
+                   GrpcServer::Start(options.listen.empty() ? address : options.listen,
+                                     {&server->service_, &server->pools_, &server->backup_,
+                                      &server->membership_, server->transport_->service()}));
   RETURN_IF_ERROR(server->OpenLog(fs, options, std::move(on_failure)));
   return absl::WrapUnique(new Server(std::move(server)));
 }
@@ -122,11 +141,13 @@ Server::~Server() = default;
 
 const std::string& Server::address() const { return state_->port_->address(); }
 const MemberIdentity& Server::identity() const { return state_->identity(); }
+v1::GetMembersResponse Server::members() const { return state_->membership_.members(); }
 
 absl::Status Server::State::OpenLog(FileSystem& fs, const Options& own,
                                     std::function<void(const absl::Status&)> on_failure) {
   RaftLogOptions options = LogOptionsOf(identity(), folder_->log_folder());
   SetElectionTimeout(options, own.election_timeout);
+  options.advertise = own.advertise;
   options.on_failure = std::move(on_failure);
   options.on_room = [this](bool has_room) { port_->SetHasRoom(has_room); };
   ASSIGN_OR_RETURN(log_, RaftLog::Open(std::move(options), RealClock(), *executor_, *disk_,
@@ -134,17 +155,31 @@ absl::Status Server::State::OpenLog(FileSystem& fs, const Options& own,
   RunAndWait(*executor_, [this] {
     calls_.Attach(*log_);
     backup_.Attach(log_.get());
+    membership_.Attach(log_.get(), [this](const auto& members) { OnMembers(members); });
   });
   return absl::OkStatus();
 }
 
+// Without a leader this log may be stale, so it does not replace a list from another source.
+void Server::State::OnMembers(const v1::GetMembersResponse& members) {
+  const Membership& current = *log_->membership();
+  std::vector<std::string> addresses = current.Addresses();
+  if (addresses == remembered_ || !current.Has(identity().node) ||
+      (members.leader_address().empty() && !KnownControllers(identity().cluster_id).empty())) {
+    return;
+  }
+  remembered_ = std::move(addresses);
+  RememberControllers(identity().cluster_id, remembered_);
+}
+
 Server::State::~State() {
-  if (log_ != nullptr && identity().voters.size() > 1) {
+  if (log_ != nullptr) {
     HandOver(*executor_, *log_, kHandOverPatience);
   }
   RunAndWait(*executor_, [this] {
     calls_.Detach();
     backup_.Attach(nullptr);
+    membership_.Attach(nullptr);
     log_.reset();
   });
   if (port_ != nullptr) {

@@ -9,6 +9,7 @@
 #include "absl/status/statusor.h"
 #include "common/env/file_system.h"
 #include "common/raft/member_folder.h"
+#include "protos/membership_service.pb.h"
 #include "services/shardctl/options.h"
 
 namespace ballast::shardctl {
@@ -19,6 +20,10 @@ absl::StatusOr<std::string> Format(FileSystem& fs, const Options& options);
 
 // GrowMember for the folder of the options.
 absl::Status Grow(FileSystem& fs, const Options& options);
+
+// RecoverMember (common/raft/stored_members.h) for options.folder and options.advertise. It does not
+// check whether the other voters are really lost.
+absl::Status Recover(FileSystem& fs, const Options& options);
 
 // A whole shard controller in one object: folder, log, machine, service, port.
 //
@@ -44,6 +49,8 @@ class Server {
   // host:port with the real port.
   const std::string& address() const;
   const MemberIdentity& identity() const;
+  // As GetMembers would respond, from memory. The progress is up to an election timeout old.
+  v1::GetMembersResponse members() const;
 
  private:
   struct State;  // keeps gRPC and the services out of this header, which many include

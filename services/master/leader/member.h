@@ -47,6 +47,8 @@ class Member final : public PlacementView {
   void Attach(ReplicatedLog* log);
   // To be called from the log's role observer. `leader`: host:port of whoever leads, or empty.
   void OnRole(const ReplicatedLog::State& state, const std::string& leader);
+  // The same leader has another address, or its address has become known.
+  void SetLeaderAddress(const std::string& leader) { leader_address_ = leader; }
   // Null while this node does not lead.
   Leader* leader() { return leader_.get(); }
   // NOT_LEADER with a hint.

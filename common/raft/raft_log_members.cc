@@ -1,0 +1,359 @@
+// SPDX-License-Identifier: Apache-2.0
+// Membership changes (docs/decisions/0021): making them as a leader, and following those in the log.
+#include <algorithm>
+#include <limits>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/check.h"
+#include "common/base/log.h"
+#include "common/base/status_macros.h"
+#include "common/raft/raft_log.h"
+#include "common/raft/stored_log.h"
+#include "common/types/error.h"
+
+namespace ballast {
+namespace {
+
+// A member responds if it has done so within this many election timeouts.
+constexpr uint64_t kRespondsTimeouts = 3;
+constexpr size_t kPeersMax = 64;
+constexpr absl::Duration kChangeAgainAfter = absl::Milliseconds(50);
+
+std::vector<ballast_craft_member> CoreMembersOf(const Membership& membership) {
+  std::vector<ballast_craft_member> members;
+  for (const auto& [node, member] : membership.members) {
+    members.push_back({.id = node.value(), .voter = member.role == Membership::Role::kVoter});
+  }
+  return members;
+}
+
+std::string MembersText(const Membership& membership) {
+  std::string text;
+  for (const auto& [node, member] : membership.members) {
+    absl::StrAppend(&text, text.empty() ? "" : ",", node.value(), "=", member.address,
+                    membership.IsVoter(node) ? "" : "(learner)");
+  }
+  return text;
+}
+
+LogEntry BarrierEntry() {
+  return {.type = EntryType::kBarrier, .payload = std::make_shared<const std::string>(8, '\0')};
+}
+
+void IgnoreResult(const absl::StatusOr<ReplicatedLog::Applied>&) {}
+
+}  // namespace
+
+// --- what others see ----------------------------------------------------------------------------
+
+const Membership* RaftLog::membership() const { return WasRemoved() ? &removal_ : &members(); }
+
+std::string RaftLog::OwnAddress() const {
+  return advertise_.empty() ? AddressInLog(options_, members(), voter_, log_) : advertise_;
+}
+
+MemberProgress RaftLog::Progress() const {
+  MemberProgress progress{.responding = {options_.self}, .caught_up = {options_.self}};
+  const uint64_t now = NowMs();
+  for (const auto& [id, peer] : peers_) {
+    if (peer.responded_ms.has_value() &&
+        now - *peer.responded_ms <= kRespondsTimeouts * ElectionMs()) {
+      progress.responding.insert(NodeId(id));
+    }
+    if (peer.rounds.KeepsUp(now) && !peer.replaced &&
+        peer.acknowledged >= members_.At(committed_).version) {
+      progress.caught_up.insert(NodeId(id));
+    }
+  }
+  return progress;
+}
+
+v1::GetMembersResponse RaftLog::DescribeMembers() const {
+  v1::GetMembersResponse response = DescribeMembership(*membership());
+  response.set_node_id(options_.self.value());
+  response.set_group_id(options_.group.value());
+  response.set_is_leader(LeadsReady());
+  response.set_leader_address(membership()->AddressOf(state().leader.value_or(NodeId())));
+  response.set_change_in_flight(!WasRemoved() && ChangeInFlight());
+  if (!LeadsReady()) return response;
+  const MemberProgress progress = Progress();
+  for (v1::GroupMember& member : *response.mutable_members()) {
+    const NodeId node(member.node_id());
+    member.set_responds(progress.responding.contains(node));
+    member.set_caught_up(progress.caught_up.contains(node));
+    if (const auto peer = peers_.find(node.value()); peer != peers_.end()) {
+      member.set_silent_ms(NowMs() - peer->second.heard_ms);
+    }
+  }
+  return response;
+}
+
+void RaftLog::SetMembersObserver(absl::AnyInvocable<void()> observer) {
+  members_observer_ = std::move(observer);
+}
+
+void RaftLog::TellMembers() {
+  if (members_observer_ && !std::exchange(members_tell_scheduled_, true)) {
+    PostToOwner([this] {
+      members_tell_scheduled_ = false;
+      if (members_observer_) members_observer_();
+    });
+  }
+}
+
+// --- leaders ------------------------------------------------------------------------------------
+
+absl::Status RaftLog::CheckChangeAllowed() const {
+  if (!LeadsReady()) return NotLeaderError("");
+  if (stalled_) return room_.growth;
+  RETURN_IF_ERROR(CheckRequiredLevel(kMembershipFeatureLevel, state()));
+  if (ChangeInFlight() || hand_over_until_ms_ != 0) {
+    return NotReadyError("another membership change is in flight", kChangeAgainAfter);
+  }
+  return absl::OkStatus();
+}
+
+void RaftLog::ChangeMembers(const v1::ChangeMembersRequest& request, ChangeCallback done) {
+  const auto respond = [&](absl::StatusOr<uint64_t> result) {
+    PostToOwner([result = std::move(result), done = std::move(done)]() mutable { done(result); });
+  };
+  if (const absl::Status allowed = CheckChangeAllowed(); !allowed.ok()) {
+    respond(allowed);
+    return;
+  }
+  if (!CommittedInTerm()) {
+    // Until then a change of an earlier leader, which this log lacks, could still be committed.
+    SubmitBarrier([this, request, done = std::move(done)](absl::StatusOr<Applied> barrier) mutable {
+      if (barrier.ok()) {
+        ChangeMembers(request, std::move(done));
+      } else {
+        done(NotLeaderError(""));
+      }
+    });
+    return;
+  }
+  absl::StatusOr<Membership> next = PlanMembershipChange(members(), request, Progress());
+  if (ReasonOf(next.status()) == v1::REASON_UNSAFE_CHANGE && !IsLone() &&
+      NowMs() - elected_ms_ < ElectionMs()) {
+    respond(NotReadyError("the new leader has not heard from all voters yet", kChangeAgainAfter));
+  } else if (!next.ok()) {
+    respond(next.status());
+  } else if (*next == members()) {
+    respond(members().version);
+  } else if (!next->IsVoter(options_.self)) {
+    TransferLeadership();
+    respond(NotLeaderError(""));
+  } else {
+    SubmitMembership(
+        *std::move(next), [done = std::move(done)](absl::StatusOr<Applied> applied) mutable {
+          done(applied.ok() ? absl::StatusOr<uint64_t>(applied->index.value()) : applied.status());
+        });
+  }
+}
+
+uint64_t RaftLog::SubmitMembership(Membership next, ProposeCallback done) {
+  next.version = log_.last_index() + 1;
+  next.author_address = FormattedAddress(options_);
+  for (const auto& [node, member] : next.members) {
+    if (!members().Has(node)) {  // what was known about an earlier member with this id is void
+      Peer& peer = peers_[node.value()] = Peer{};
+      peer.heard_ms = NowMs();
+    }
+  }
+  std::vector<NodeId> removed;
+  for (const auto& [node, member] : members().members) {
+    if (!next.Has(node)) removed.push_back(node);
+  }
+  return SubmitOwnEntry(
+      next,
+      {.type = EntryType::kChange,
+       .payload = std::make_shared<const std::string>(EncodeMembership(next))},
+      [this, removed, done = std::move(done)](absl::StatusOr<Applied> applied) mutable {
+        if (applied.ok() && !removed.empty()) {
+          Send(removed.front(),
+               RaftMessage::Of(RemovalNotice{members_.At(applied->index.value())}));
+        }
+        done(std::move(applied));
+      });
+}
+
+uint64_t RaftLog::SubmitBarrier(ProposeCallback done) {
+  return SubmitOwnEntry(members(), BarrierEntry(), std::move(done));
+}
+
+uint64_t RaftLog::SubmitOwnEntry(const Membership& for_core, LogEntry entry, ProposeCallback done) {
+  const std::vector<ballast_craft_member> core_members = CoreMembersOf(for_core);
+  ballast_craft_update update;
+  const int result = ballast_craft_submit_members(core_.get(), NowMs(), core_members.data(),
+                                                  core_members.size(), &update);
+  if (result == BALLAST_CRAFT_NOT_LEADER) {  // a transfer is under way
+    PostToOwner([done = std::move(done)]() mutable { done(NotLeaderError("")); });
+    return 0;
+  }
+  const uint64_t index = update.entries.first;
+  entry.term = update.term;
+  waiting_.push_back({.index = index, .term = update.term, .bytes = 0, .done = std::move(done)});
+  Took(result, update, {std::move(entry)});
+  return index;
+}
+
+// The core keeps a member's progress for as long as it is a member. It commits nothing while entries
+// are submitted, so the moment without that member has no other effect.
+void RaftLog::ResetProgress(NodeId node) {
+  Membership without = members();
+  if (without.members.erase(node) == 0 ||
+      SubmitOwnEntry(without, BarrierEntry(), IgnoreResult) == 0) {
+    return;
+  }
+  SubmitBarrier(IgnoreResult);
+  Peer& peer = peers_[node.value()];
+  peer.acknowledged = 0;
+  peer.replaced = false;
+  peer.rounds = {};
+}
+
+void RaftLog::MaintainMembers() {
+  TellMembers();  // their progress
+  if (!CheckChangeAllowed().ok()) return;
+  if (log_.base_index() == 1 && members().members.size() > 1 && members().version > 1 &&
+      CanSnapshot()) {
+    StartSnapshot();  // the core can send neither entry 1 nor a snapshot that ends with it
+  }
+  if (address_unlogged_) {
+    if (CommittedInTerm()) {
+      SubmitMembership(members(), IgnoreResult);
+    } else if (OwnEnd().term != core_term_) {
+      SubmitBarrier(IgnoreResult);
+    }
+    return;
+  }
+  for (const auto& [node, member] : members().members) {
+    if (member.role == Membership::Role::kReturning && Progress().caught_up.contains(node)) {
+      v1::ChangeMembersRequest promote;
+      promote.set_change(v1::ChangeMembersRequest::CHANGE_PROMOTE);
+      promote.set_node_id(node.value());
+      ChangeMembers(promote, [](const absl::StatusOr<uint64_t>&) {});
+      return;
+    }
+  }
+}
+
+// A voter that held its own uncommitted demotion would not stand for election, and would refuse its
+// vote to those that lack the entry and still count it.
+uint32_t RaftLog::SendableEntries(const ballast_craft_message& append) const {
+  const NodeId to(static_cast<uint32_t>(append.peer));
+  const uint64_t change = members().version;
+  if (!ChangeInFlight() || members().IsVoter(to) || !members_.At(change - 1).IsVoter(to)) {
+    return append.entry_count;
+  }
+  const uint64_t before = change - 1 - std::min(change - 1, append.log_index);
+  return static_cast<uint32_t>(std::min<uint64_t>(append.entry_count, before));
+}
+
+// --- all nodes ----------------------------------------------------------------------------------
+
+void RaftLog::TookChanges(uint64_t first, bool follows) {
+  std::optional<std::string> address;  // this node's, before the first change
+  if (members().version >= first) {
+    address = members().AddressOf(options_.self);
+    members_.TruncateFrom(first);
+  }
+  for (uint64_t index = first; index <= log_.last_index(); ++index) {
+    if (log_.At(index).type != EntryType::kChange) continue;
+    if (!address.has_value()) address = members().AddressOf(options_.self);
+    absl::StatusOr<Membership> next = MembershipOfEntry(options_, index, *log_.At(index).payload);
+    CHECK_OK(next.status());  // see Accepts
+    members_.Append(*std::move(next));
+  }
+  if (!address.has_value()) return;
+  address_unlogged_ = false;
+  if (follows) TellCoreMembers();  // a leader's core has taken them with the entry
+  MembersChanged(*address);
+}
+
+void RaftLog::MembersChanged(const std::string& own_address) {
+  const std::string address = members().AddressOf(options_.self);
+  if (!own_address.empty() && !address.empty() && address != own_address && !BelowFloor()) {
+    advertise_.clear();
+  }
+  for (const auto& [node, member] : members().members) {
+    if (node != options_.self) peers_.try_emplace(node.value());
+  }
+  if (begun_ && members().version > kFormattedVersion) {
+    LogInfo("raft.members", {{"group", options_.group.value()},
+                             {"node", options_.self.value()},
+                             {"version", members().version},
+                             {"members", MembersText(members())}});
+  }
+  TellRoutes();
+  TellMembers();
+}
+
+void RaftLog::TellCoreMembers() {
+  Membership view = members();
+  Membership::Member& self = view.members[options_.self];  // a non-member may be asked to vote (F7)
+  if (IsLone() && BelowFloor()) {
+    self.role = Membership::Role::kLearner;  // the voter was an earlier directory with this id
+  }
+  const std::vector<ballast_craft_member> core_members = CoreMembersOf(view);
+  ballast_craft_set_members(core_.get(), core_members.data(), core_members.size());
+}
+
+void RaftLog::TellRoutes() {
+  RaftRoutes routes;
+  routes.version = members().version;
+  for (const auto& [node, member] : members().members) {
+    if (node != options_.self && !member.address.empty()) routes.peers[node] = member.address;
+  }
+  if (options_.joined || routes.version > kFormattedVersion || !advertise_.empty()) {
+    routes.own_address = OwnAddress();
+    routes.own_address_version =
+        advertise_.empty() ? routes.version : std::numeric_limits<uint64_t>::max();
+  }
+  transport_.SetRoutes(routes);
+}
+
+RaftLog::Peer* RaftLog::PeerFor(NodeId node) {
+  if (node == options_.self || node == NodeId()) return nullptr;
+  if (peers_.size() >= kPeersMax && !peers_.contains(node.value())) {
+    std::erase_if(peers_, [this](const auto& peer) { return !members().Has(NodeId(peer.first)); });
+  }
+  return &peers_[node.value()];
+}
+
+bool RaftLog::Accepts(NodeId from, const CoreMessage& message) {
+  const ballast_craft_message& core = message.core;
+  if (core.type == BALLAST_CRAFT_APPEND_RESULT || core.type == BALLAST_CRAFT_VOTE_RESULT) {
+    return true;
+  }
+  const Membership& committed = members_.At(committed_);
+  if (core.type == BALLAST_CRAFT_VOTE && committed.version > kFormattedVersion &&
+      !committed.Has(from) && !members().Has(from)) {
+    Send(from, RaftMessage::Of(RemovalNotice{committed}));
+  }
+  // Nobody is elected without a lone voter, and a node that lacks the recovery has another history.
+  const uint64_t reaches = core.type == BALLAST_CRAFT_APPEND ? core.extra : core.log_index;
+  if ((IsLone() && !BelowFloor()) || reaches < members().recovered_index) {
+    return false;
+  }
+  uint64_t index = core.log_index;
+  return std::all_of(message.entries.begin(), message.entries.end(), [&](const LogEntry& entry) {
+    ++index;
+    return entry.type != EntryType::kChange || DecodeChangeEntry(index, *entry.payload).ok();
+  });
+}
+
+void RaftLog::OnRemovalNotice(const RemovalNotice& notice) {
+  if (notice.membership.Has(options_.self) || notice.membership.version <= membership()->version) {
+    return;
+  }
+  removal_ = notice.membership;
+  followed_ = {};
+  LogInfo("raft.removed", {{"group", options_.group.value()},
+                           {"node", options_.self.value()},
+                           {"version", removal_.version}});
+  TellRole();
+  TellMembers();
+}
+
+}  // namespace ballast

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "common/env/file_system.h"
+#include "common/raft/member_folder.h"
+#include "common/raft/state_machine.h"
+#include "protos/membership_service.pb.h"
+
+// The members of a group, in the directory of a shard controller or master that is not running.
+
+namespace ballast {
+
+// The latest membership in the log, committed or not; no leader and no progress. Takes no lock and
+// changes nothing. Reads the whole log and snapshot.
+//   NOT_FOUND   not formatted
+//   DATA_LOSS   damaged
+absl::StatusOr<v1::GetMembersResponse> ReadStoredMembers(FileSystem& fs, const std::string& folder);
+
+// The address of the node with this identity: `advertise` unless that is empty, else its address in
+// the stored membership, else the formatted one. Errors: INVALID_ARGUMENT, and ReadStoredMembers'.
+absl::StatusOr<std::string> OwnAddressOf(FileSystem& fs, const std::string& folder,
+                                         const MemberIdentity& identity,
+                                         const std::string& advertise);
+
+// Makes this node the only member of its group, with everything in its log. What only the other
+// members had is lost. `advertise`: its address; empty: unchanged. Durable on return; repeat it
+// after a crash.
+//   FAILED_PRECONDITION   it has never received the group's data; codes of MemberFolder::Open
+absl::Status RecoverMember(
+    FileSystem& fs, const std::string& folder, absl::string_view service,
+    const std::string& advertise,
+    const std::function<std::unique_ptr<StateMachine>(const MemberIdentity&)>& make_machine);
+
+}  // namespace ballast
