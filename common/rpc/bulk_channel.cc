@@ -26,6 +26,8 @@ constexpr int kSocketReadBytesMax = static_cast<int>(KiB(512));
 // peer is given up after some 3 s, and a slow one is waited for.
 constexpr int kPingAfterMs = 1200;
 constexpr int kPingTimeoutMs = 2000;
+// A new TLS connection costs as much CPU time as transferring several MiB, so more are kept.
+constexpr size_t kTlsIdleFactor = 4;
 constexpr int kMallocKeptBytes = static_cast<int>(MiB(16));
 
 constexpr std::pair<const char*, int> kBothSides[] = {
@@ -157,7 +159,7 @@ void BulkChannelPool::Return(std::string address, std::shared_ptr<grpc::Channel>
     return;
   }
   idle_.emplace_front(std::move(address), std::move(channel));
-  if (idle_.size() > idle_max_) {
+  if (idle_.size() > idle_max_ * (CurrentSecurity()->dials_tls ? kTlsIdleFactor : 1)) {
     dropped.splice(dropped.end(), idle_, std::prev(idle_.end()));
   }
 }

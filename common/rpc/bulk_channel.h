@@ -30,7 +30,8 @@ void TuneBulkMemory();
 // Connections to bulk servers, reused one stream at a time.
 //
 // Guarantees: a leased channel is used by nobody else; one that failed or is not connected is not
-// used again. At most `idle_max` unused ones are kept. A silent peer ends a stream after some 3 s.
+// used again. At most `idle_max` unused ones are kept, or four times as many with TLS. A silent
+// peer ends a stream after some 3 s.
 // Concurrency: thread-safe. Lifetime: leases must not outlive the pool.
 class BulkChannelPool {
  public:

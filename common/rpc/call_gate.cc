@@ -19,6 +19,7 @@
 #include "common/env/clock.h"
 #include "common/rpc/dialing.h"
 #include "common/rpc/rpc_limits.h"
+#include "common/security/tls_cipher.h"
 
 // gRPC's C interface is used where the C++ one lacks something: a metadata processor for plain text,
 // and server certificates that change.
@@ -210,6 +211,7 @@ class Gate {
         security->credentials.has_value() ? *security->credentials : PlaceholderCredentials();
     if (served == wanted) return GRPC_SSL_CERTIFICATE_CONFIG_RELOAD_UNCHANGED;
     served = wanted;
+    security::UseAes128InNextTlsContext();  // gRPC creates it on return
     const grpc_ssl_pem_key_cert_pair pair = {wanted.key.c_str(), wanted.certificate.c_str()};
     *config = grpc_ssl_server_certificate_config_create(wanted.authority.c_str(), &pair, 1);
     return GRPC_SSL_CERTIFICATE_CONFIG_RELOAD_NEW;

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/rpc/raw_block_codec.h"
 
+#include <grpc/slice.h>
+
 #include <algorithm>
+#include <cstring>
 #include <string>
 #include <utility>
 
@@ -202,6 +205,37 @@ absl::Status ReadNested(Cursor& in, std::optional<std::string>* out) {
   return absl::OkStatus();
 }
 
+// TLS delivers slices of 8 KiB, and each slice is written with a system call. Copying them into
+// one slice per block is cheaper.
+void JoinSmallSlices(BulkPayload& payload) {
+  constexpr uint64_t kAverageSliceBytesMin = KiB(12);
+  uint64_t left = payload.bytes();
+  if (left < kBlockBytes || left / payload.data.size() >= kAverageSliceBytesMin) {
+    return;
+  }
+  std::vector<grpc::Slice> joined;
+  uint8_t* out = nullptr;
+  size_t room = 0;
+  for (absl::string_view piece : payload.pieces()) {
+    while (!piece.empty()) {
+      if (room == 0) {
+        room = std::min(left, kBlockBytes);
+        left -= room;
+        // Not stored inline, so the bytes stay in place when the vector grows.
+        const grpc_slice slice = grpc_slice_malloc_large(room);
+        out = slice.data.refcounted.bytes;
+        joined.emplace_back(slice, grpc::Slice::STEAL_REF);
+      }
+      const size_t bytes = std::min(room, piece.size());
+      std::memcpy(out, piece.data(), bytes);
+      out += bytes;
+      room -= bytes;
+      piece.remove_prefix(bytes);
+    }
+  }
+  payload.data = std::move(joined);
+}
+
 absl::StatusOr<Fields> ReadFields(const grpc::ByteBuffer& buffer, const FieldNumbers& numbers) {
   std::vector<grpc::Slice> slices;
   if (!buffer.Dump(&slices).ok()) {
@@ -315,6 +349,7 @@ absl::StatusOr<WriteChunkMessage> DecodeWriteChunk(const grpc::ByteBuffer& buffe
   ASSIGN_OR_RETURN(Fields fields, ReadFields(buffer, kWriteFields));
   WriteChunkMessage message;
   message.payload = std::move(fields.payload);
+  JoinSmallSlices(message.payload);
   if (fields.header.has_value() && !message.header.emplace().ParseFromString(*fields.header)) {
     return Malformed("header");
   }

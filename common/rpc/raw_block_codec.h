@@ -40,7 +40,8 @@ struct WriteChunkMessage {
   BulkPayload payload;
 };
 
-// Decoding. Any input is safe; memory beyond the message's own is bounded by its checksums.
+// Decoding. Any input is safe; memory beyond the message's own is bounded by its checksums and, if
+// the data of a write came in small slices, one copy of it.
 //   INVALID_ARGUMENT   no such message, or more than kBulkPayloadBytesMax of data or a checksum for
 //                      each block of that, or a header that is longer than 64 KiB
 absl::StatusOr<WriteChunkMessage> DecodeWriteChunk(const grpc::ByteBuffer& buffer);

@@ -1,2 +1,2 @@
 # Keys, certificates and their files; no network.
-ballast_library(common_security SOURCES certificates.cc crypto.cc DEPS common_env common_types OpenSSL::Crypto)
+ballast_library(common_security SOURCES certificates.cc crypto.cc tls_cipher.cc DEPS common_env common_types OpenSSL::Crypto OpenSSL::SSL)

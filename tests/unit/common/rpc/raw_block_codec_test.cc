@@ -54,6 +54,20 @@ std::string Flat(const BulkPayload& payload) {
   return out;
 }
 
+TEST(RawBlockCodecTest, JoinsTheSmallSlicesOfTlsIntoBlocks) {
+  Rng rng(1);
+  v1::WriteChunkRequest request;
+  request.set_data(RandomBytes(rng, 2 * 65536 + 3));
+  const std::string wire = request.SerializeAsString();
+  std::vector<grpc::Slice> slices;
+  for (size_t at = 0; at < wire.size(); at += 8192) slices.emplace_back(wire.substr(at, 8192));
+  const absl::StatusOr<WriteChunkMessage> message =
+      DecodeWriteChunk(grpc::ByteBuffer(slices.data(), slices.size()));
+  ASSERT_TRUE(message.ok());
+  EXPECT_EQ(message->payload.data.size(), 3U);
+  EXPECT_TRUE(Flat(message->payload) == request.data());
+}
+
 v1::WriteChunkRequest RandomRequest(Rng& rng) {
   v1::WriteChunkRequest request;
   if (rng.OneIn(2)) {
