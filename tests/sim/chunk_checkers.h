@@ -125,6 +125,8 @@ class ChunkChecker {
   // --- when the faults are over ---
   // What is not as it should be yet; empty when all is well.
   std::string Unfinished() const;
+  // The same for a chunk that could be in more zones than it is.
+  std::string Unspread(const std::map<DiskId, std::string>& zones) const;
 
   struct Counts {
     uint64_t chunks_acked = 0;

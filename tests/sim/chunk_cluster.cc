@@ -428,7 +428,11 @@ void ChunkCluster::Converge() {
   const absl::Duration end = sim_.SteadyNow().SinceOrigin() + kConvergeLimit;
   while (violation().empty()) {
     RunFor(absl::Seconds(2));
-    unfinished = checker_.Unfinished();
+    std::map<DiskId, std::string> zones;
+    for (const ServerSlot& slot : servers_) {
+      zones[slot.place.disk] = slot.place.zone;
+    }
+    unfinished = checker_.Unfinished() + checker_.Unspread(zones);
     for (const auto& [shard, migration] : controllers_.table().migrations()) {
       absl::StrAppend(&unfinished, "\n  on its way: ", migration.ShortDebugString());
     }

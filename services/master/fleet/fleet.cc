@@ -5,8 +5,19 @@
 #include <iterator>
 #include <utility>
 
+#include "absl/algorithm/container.h"
+#include "absl/strings/strip.h"
+#include "common/types/server_place.h"
+
 namespace ballast::master {
 namespace {
+
+constexpr absl::Duration kZoneWaitMax = absl::Seconds(1);
+
+bool IsOnAny(const v1::RegisteredServer& server,
+             const std::vector<const v1::RegisteredServer*>& machines) {
+  return absl::c_any_of(machines, [&](const auto* other) { return OnSameMachine(server, *other); });
+}
 
 LivenessLimits LimitsOf(const v1::Settings& settings) {
   LivenessLimits limits;
@@ -45,6 +56,7 @@ std::vector<ServerIndex> Fleet::OnRegistryChanged(SteadyTime now) {
       replicas.OnServerForgotten(index);
       reports_.erase(index);
       promised_.erase(index);
+      awaited_.erase(index);
       removed.push_back(index);
     }
   }
@@ -173,7 +185,49 @@ std::optional<ChunkStatus> Fleet::FindSettledChunk(ChunkHandle handle) {
 
 // --- placement -----------------------------------------------------------------------------------
 
+std::vector<const v1::RegisteredServer*> Fleet::AvoidedMachines(
+    const std::vector<std::string>& avoid_ids) const {
+  std::vector<const v1::RegisteredServer*> machines;
+  for (absl::string_view id : avoid_ids) {
+    const v1::RegisteredServer* const server =
+        absl::ConsumePrefix(&id, kMachineOfPrefix) ? directory_.FindById(std::string(id)) : nullptr;
+    if (server != nullptr && !IsOnAny(*server, machines)) {
+      machines.push_back(server);
+    }
+  }
+  return machines;
+}
+
+bool Fleet::AwaitsAnotherZone(const std::vector<ServerIndex>& chain,
+                              const std::vector<std::string>& avoid_ids, SteadyTime now) {
+  const std::string& zone = directory_.Find(chain.front())->zone();
+  if (absl::c_any_of(chain, [&](ServerIndex s) { return directory_.Find(s)->zone() != zone; })) {
+    return false;
+  }
+  const std::vector<const v1::RegisteredServer*> machines = AvoidedMachines(avoid_ids);
+  bool awaits = false;
+  for (const v1::RegisteredServer& server : directory_.registry().servers()) {
+    const ServerIndex index = IndexOf(server);
+    if (server.zone() == zone || !MayTakeReplicas(server)) {
+      continue;
+    }
+    const LivenessState state = liveness.state(index);
+    if (state == LivenessState::kAlive || state == LivenessState::kDead) {
+      continue;
+    }
+    const uint64_t heartbeats = liveness.heartbeat_count(index);
+    auto& [since, heard] = awaited_.try_emplace(index, now, heartbeats).first->second;
+    if (std::exchange(heard, heartbeats) != heartbeats) {
+      since = now;
+    }
+    awaits |= now - since < kZoneWaitMax && !IsOnAny(server, machines) &&
+              !absl::c_linear_search(avoid_ids, server.server_id());
+  }
+  return awaits;
+}
+
 std::vector<PlacementCandidate> Fleet::Candidates(const std::vector<std::string>& avoid_ids) const {
+  const std::vector<const v1::RegisteredServer*> machines = AvoidedMachines(avoid_ids);
   std::vector<PlacementCandidate> candidates;
   for (const v1::RegisteredServer& server : directory_.registry().servers()) {
     const ServerIndex index = IndexOf(server);
@@ -185,7 +239,7 @@ std::vector<PlacementCandidate> Fleet::Candidates(const std::vector<std::string>
     candidates.push_back(
         {index, server.zone(), FreeBytes(index),
          std::find(avoid_ids.begin(), avoid_ids.end(), server.server_id()) != avoid_ids.end(),
-         report->capacity_bytes});
+         report->capacity_bytes, IsOnAny(server, machines)});
   }
   return candidates;
 }

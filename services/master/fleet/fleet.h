@@ -76,6 +76,11 @@ class Fleet {
   // --- placement ---------------------------------------------------------------------------------
   // Servers that may take new replicas; `avoid_ids` are marked.
   std::vector<PlacementCandidate> Candidates(const std::vector<std::string>& avoid_ids) const;
+  // True while a chunk would get all its replicas in the zone of `chain` only because the servers
+  // of other zones have not reported to this leader yet, or are reconnecting. At most for a second,
+  // since they may be down.
+  bool AwaitsAnotherZone(const std::vector<ServerIndex>& chain,
+                         const std::vector<std::string>& avoid_ids, SteadyTime now);
   ServerCensus Census() const;
   // Room on a server after what is being written to it and was promised to others. 0 if it has not
   // reported.
@@ -107,6 +112,9 @@ class Fleet {
   // What is used, being written and promised there; above the capacity if that was lowered.
   uint64_t TakenBytes(ServerIndex server) const;
   ClusterView MakeView() const;
+  // One server of each machine that `avoid_ids` names as a whole.
+  std::vector<const v1::RegisteredServer*> AvoidedMachines(
+      const std::vector<std::string>& avoid_ids) const;
 
   ChunkCatalog& catalog_;
   const ServerDirectory& directory_;
@@ -114,6 +122,9 @@ class Fleet {
   std::map<ServerIndex, Promised> promised_;  // with at least one promise
   std::set<ShardId> settled_;
   std::map<ShardId, ServerIndex> waits_for_;  // a server that was found to keep it unsettled
+
+  // When a write first waited for a server, and how many heartbeats the server had sent by then.
+  std::map<ServerIndex, std::pair<SteadyTime, uint64_t>> awaited_;
 
   uint64_t changes_ = 0;             // of reports, promises and the registry
   std::optional<ClusterView> view_;  // as of view_changes_

@@ -36,14 +36,22 @@ struct Server {
   }
 };
 
+// Which candidates are left out, from most to fewest.
+enum class Avoidance { kMachines, kServers, kNone };
+
+bool IsLeftOut(const PlacementCandidate& candidate, Avoidance avoidance) {
+  return (candidate.avoid && avoidance != Avoidance::kNone) ||
+         (candidate.avoid_machine && avoidance == Avoidance::kMachines);
+}
+
 class Chooser {
  public:
-  Chooser(absl::Span<const PlacementCandidate> candidates, uint64_t chunk_bytes, bool use_avoided,
-          Rng& rng)
+  Chooser(absl::Span<const PlacementCandidate> candidates, uint64_t chunk_bytes,
+          Avoidance avoidance, Rng& rng)
       : chunk_bytes_(chunk_bytes), rng_(rng) {
     std::map<std::string, size_t, std::less<>> zones;
     for (const PlacementCandidate& c : candidates) {
-      if (c.free_bytes < chunk_bytes || (c.avoid && !use_avoided)) {
+      if (c.free_bytes < chunk_bytes || IsLeftOut(c, avoidance)) {
         continue;
       }
       const uint64_t weight = std::min(c.free_bytes >> 20, kWeightMax) + 1;
@@ -164,8 +172,7 @@ absl::Status TooFewServers(size_t usable, const ServerCensus& census,
                    " can take one now (", CensusText(census), ")");
   // A suspect is alive again or dead within three heartbeats.
   if (usable + census.pending + census.suspect >= request.required_replicas) {
-    return NotReadyError(absl::StrCat(facts, "; waiting for their heartbeats"),
-                         absl::Milliseconds(500));
+    return NotReadyError(absl::StrCat(facts, "; waiting for their heartbeats"), kHeartbeatsRetry);
   }
   std::string advice = "; start more chunk servers";
   if (usable > 0) {
@@ -193,8 +200,8 @@ absl::StatusOr<Chains> PlaceChunks(absl::Span<const PlacementCandidate> candidat
   if (candidates.size() < request.required_replicas) {
     return TooFewServers(candidates.size(), census, request);
   }
-  for (const bool use_avoided : {false, true}) {
-    Chooser chooser(candidates, request.chunk_bytes, use_avoided, rng);
+  for (const Avoidance avoidance : {Avoidance::kMachines, Avoidance::kServers, Avoidance::kNone}) {
+    Chooser chooser(candidates, request.chunk_bytes, avoidance, rng);
     size_t roomy = chooser.size();
     Chains chains;
     while (roomy >= request.required_replicas && chains.size() < request.chunk_count) {
@@ -204,7 +211,7 @@ absl::StatusOr<Chains> PlaceChunks(absl::Span<const PlacementCandidate> candidat
     if (roomy >= request.required_replicas) {
       return chains;
     }
-    if (use_avoided) {
+    if (avoidance == Avoidance::kNone) {
       return NoSpace(roomy, candidates.size(), request);
     }
   }

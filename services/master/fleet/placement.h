@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "common/base/rng.h"
 #include "common/types/ids.h"
@@ -21,6 +22,7 @@ struct PlacementCandidate {
   uint64_t free_bytes = 0;  // after what is being written to it and what was promised to others
   bool avoid = false;       // the caller would rather not
   uint64_t capacity_bytes = 0;
+  bool avoid_machine = false;  // the caller found another server of its machine silent
 };
 
 // How all registered servers stand, to explain a refusal.
@@ -41,6 +43,9 @@ struct ChunksToPlace {
   uint32_t chunk_bytes = 0;
 };
 
+// When a writer asks again that waits for servers to report, as they do just after an election.
+inline constexpr absl::Duration kHeartbeatsRetry = absl::Milliseconds(100);
+
 // The servers of each new chunk, first of its chain first.
 using Chains = std::vector<std::vector<ServerIndex>>;
 
@@ -55,7 +60,8 @@ using Chains = std::vector<std::vector<ServerIndex>>;
 // preferred, so that equal servers stay within a few chunks of each other.
 //
 // Guarantees: every chain has required..wanted different servers, as many as have room; servers to
-// avoid are used only if fewer than required others have room. Equal inputs give equal chains.
+// avoid, and before them those on a machine to avoid, are used only if fewer than required others
+// have room. Equal inputs give equal chains.
 //   UNAVAILABLE / NOT_READY                 too few now, but servers that have not reported yet, or
 //   are
 //                                           still loading, would do

@@ -293,6 +293,11 @@ absl::StatusOr<std::vector<Placement>> Leader::PlaceChunks(const PlacementReques
     space.OnRefusal(candidates, wish);
     return MakeError(v1::REASON_NO_SPACE, absl::StrCat(chains.status().message(), RoomToCome()));
   }
+  if (request.wanted_replicas > 1 && !chains->empty() &&
+      fleet.AwaitsAnotherZone(chains->front(), request.avoid_server_ids, Now())) {
+    return NotReadyError("waiting for heartbeats from the chunk servers of a second zone",
+                         kHeartbeatsRetry);
+  }
   std::vector<Placement> placements;
   for (const std::vector<ServerIndex>& chain : *chains) {
     Placement& placement = placements.emplace_back();

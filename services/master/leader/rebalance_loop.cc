@@ -22,6 +22,15 @@ constexpr uint64_t kSettleHeartbeats = 2;
 constexpr int kDeleteIntervals = 12;
 constexpr size_t kDryRunsMax = 4;
 
+// The chunk may have been spread since the move was planned.
+bool LosesAZone(Fleet& fleet, const PlannedMove& move) {
+  const std::optional<ChunkStatus> chunk = fleet.FindSettledChunk(move.handle);
+  const ReplicaStatus* const from = chunk.has_value() ? chunk->Find(move.from) : nullptr;
+  const ClusterView& view = fleet.Servers();
+  return from != nullptr && from->position >= 0 && chunk->Find(move.to) == nullptr &&
+         !MayMoveTo(view, *chunk, *from, view.PositionOf(move.to));
+}
+
 }  // namespace
 
 RebalanceLoop::RebalanceLoop(Leader& leader, size_t visits_max)
@@ -172,7 +181,7 @@ void RebalanceLoop::MoveOn() {
       break;
     }
     const ServerView* const to = leader_.fleet.Servers().Find(move->to);
-    if (to == nullptr || !to->accepts ||
+    if (to == nullptr || !to->accepts || LosesAZone(leader_.fleet, *move) ||
         leader_.fleet.replicas.HasChunksAbove(move->handle.shard())) {
       episode_->OnMoveEnded(false, 0);
       continue;

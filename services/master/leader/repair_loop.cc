@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "common/base/log.h"
 #include "common/types/error.h"
 #include "common/types/server_place.h"
@@ -18,6 +19,12 @@ constexpr uint64_t kBytesPerMb = 1'000'000;
 constexpr size_t kNotedStep = 64;
 constexpr size_t kOffersMin = 16;
 constexpr FeatureLevel kLostServersLevel = 1;
+
+// Servers without a zone are not grouped: nobody has said that they fail together.
+std::string MachineName(const v1::RegisteredServer& server) {
+  return server.zone().empty() ? ""
+                               : absl::StrCat(server.zone(), " ", HostOfAddress(server.address()));
+}
 
 CopyPurpose PurposeOf(ChunkNeed need) {
   return need == ChunkNeed::kDrain    ? CopyPurpose::kDrain
@@ -96,7 +103,8 @@ void RepairLoop::OnTransition(const Liveness::Transition& change) {
     const bool was_open = breaker_.open();
     const absl::Duration silence =
         leader_.fleet.liveness.SinceHeartbeat(change.server, now).value_or(absl::ZeroDuration());
-    breaker_.OnDead(change.server, CapacityShare(change.server), now - silence, now);
+    breaker_.OnDead(change.server, CapacityShare(change.server), now - silence, now,
+                    MachineName(*server));
     if (breaker_.open() && !was_open) {
       LogWarning("master.loss_breaker_opened", {{"silent_servers", breaker_.silent_count()}});
     }

@@ -51,23 +51,29 @@ void CopyCensus::Count(const Shard& shard, const ShardReports& reports, const Ob
   const ClusterView& view = fleet.Servers();
   int copies_min = ChunkRecord::kSlots;
   int devices_min = ChunkRecord::kSlots;
+  int zones_min = ChunkRecord::kSlots;
   ForEachInRuns(object.chunks(), 0, object.chunk_count(), [&](uint64_t, uint64_t sequence) {
     const ChunkStatus chunk = DiscountMissing(StatusOfChunk(
         view, reports, ChunkHandle(shard_, sequence), *shard.chunks().Find(sequence)));
     int copies = 0;
     absl::InlinedVector<uint64_t, ChunkRecord::kSlots> devices;
+    absl::InlinedVector<uint32_t, ChunkRecord::kSlots> zones;
     for (const ReplicaStatus& replica : chunk.replicas) {
       if (!replica.at_hand() || failed_.contains(replica.server)) continue;
       ++copies;
       const ServerReport* const report = fleet.FindReport(replica.server);
       const uint64_t device = report == nullptr ? 0 : report->device_id;
       if (!absl::c_linear_search(devices, device)) devices.push_back(device);
+      const uint32_t zone = view.ZoneAt(static_cast<size_t>(replica.position));
+      if (!absl::c_linear_search(zones, zone)) zones.push_back(zone);
     }
     copies_min = std::min(copies_min, copies);
     devices_min = std::min(devices_min, static_cast<int>(devices.size()));
+    zones_min = std::min(zones_min, static_cast<int>(zones.size()));
   });
   AddToHistogram(*result_.mutable_objects_by_copies(), copies_min);
   AddToHistogram(*result_.mutable_objects_by_devices(), devices_min);
+  AddToHistogram(*result_.mutable_objects_by_zones(), zones_min);
   // A changed setting counts at once, before it has been logged for this object.
   const ServerDirectory& directory = fleet.directory();
   const DefaultReplicas setting =

@@ -2,16 +2,20 @@
 #include "services/master/maintenance/loss_breaker.h"
 
 #include <algorithm>
+#include <map>
+#include <utility>
+
+#include "absl/strings/string_view.h"
 
 namespace ballast::master {
 
 void LossBreaker::OnDead(ServerIndex server, double capacity_share, SteadyTime silent_since,
-                         SteadyTime now) {
+                         SteadyTime now, std::string machine) {
   Forget(server);
   const auto after =
       std::upper_bound(silent_.begin(), silent_.end(), silent_since,
                        [](SteadyTime time, const Silent& other) { return time < other.since; });
-  silent_.insert(after, {server, capacity_share, silent_since});
+  silent_.insert(after, {server, capacity_share, silent_since, std::move(machine)});
   if (ShouldOpen()) {
     open_until_ = now + limits_.hold;
   }
@@ -45,12 +49,15 @@ void LossBreaker::Release() {
 bool LossBreaker::ShouldOpen() const {
   auto first = silent_.begin();
   double share = 0;
+  std::map<absl::string_view, size_t> disks;  // in the window, by machine
+  size_t servers = 0;
   for (auto last = silent_.begin(); last != silent_.end(); ++last) {
     share += last->share;
+    servers += last->machine.empty() || ++disks[last->machine] == 1 ? 1 : 0;
     for (; last->since - first->since > limits_.within; ++first) {
       share -= first->share;
+      servers -= first->machine.empty() || --disks[first->machine] == 0 ? 1 : 0;
     }
-    const auto servers = static_cast<size_t>(last - first) + 1;
     // What was taken off again may leave a hair.
     if (servers >= limits_.servers_min && share >= limits_.capacity_share - 1e-9) {
       return true;

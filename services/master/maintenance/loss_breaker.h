@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <string>
 
 #include "absl/time/time.h"
 #include "common/base/steady_time.h"
@@ -12,7 +13,7 @@
 namespace ballast::master {
 
 struct LossLimits {
-  size_t servers_min = 3;        // at least so many
+  size_t servers_min = 3;        // at least so many; those of one machine count as one
   double capacity_share = 0.25;  // holding together at least this much of the cluster's capacity
   absl::Duration within = absl::Minutes(1);  // fell silent within this time
   absl::Duration hold = absl::Minutes(10);   // then only last copies are repaired for so long
@@ -38,8 +39,9 @@ class LossBreaker {
   explicit LossBreaker(LossLimits limits = {}) : limits_(limits) {}
 
   // A server is dead: it holds `capacity_share` (0..1) of all registered capacity and was last
-  // heard at `silent_since`.
-  void OnDead(ServerIndex server, double capacity_share, SteadyTime silent_since, SteadyTime now);
+  // heard at `silent_since`. `machine` is the same for all disks of a machine; empty: not known.
+  void OnDead(ServerIndex server, double capacity_share, SteadyTime silent_since, SteadyTime now,
+              std::string machine = "");
   // It lives again, or was removed.
   void OnBack(ServerIndex server, SteadyTime now);
   void Tick(SteadyTime now);
@@ -57,6 +59,7 @@ class LossBreaker {
     ServerIndex server;
     double share = 0;
     SteadyTime since;
+    std::string machine;
   };
   void Forget(ServerIndex server);
   bool ShouldOpen() const;

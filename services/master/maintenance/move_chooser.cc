@@ -91,8 +91,9 @@ void MoveChooser::SeeHeatMax() {
   }
 }
 
-bool MoveChooser::MayTake(const ChunkStatus& chunk, const ReplicaStatus& from, int position) const {
-  const uint32_t zone = view_.ZoneAt(static_cast<size_t>(position));
+bool MayMoveTo(const ClusterView& view, const ChunkStatus& chunk, const ReplicaStatus& from,
+               int position) {
+  const uint32_t zone = view.ZoneAt(static_cast<size_t>(position));
   bool zone_has_one = false;   // another replica that stays in the target's zone
   bool source_shares = false;  // another one in the source's zone
   for (const ReplicaStatus& replica : chunk.replicas) {
@@ -102,17 +103,17 @@ bool MoveChooser::MayTake(const ChunkStatus& chunk, const ReplicaStatus& from, i
     if (replica.position < 0 || !replica.counts || replica.server == from.server) {
       continue;
     }
-    const uint32_t own = view_.ZoneAt(static_cast<size_t>(replica.position));
+    const uint32_t own = view.ZoneAt(static_cast<size_t>(replica.position));
     zone_has_one |= own == zone;
-    source_shares |= own == view_.ZoneAt(static_cast<size_t>(from.position));
+    source_shares |= own == view.ZoneAt(static_cast<size_t>(from.position));
   }
-  return !zone_has_one || source_shares || zone == view_.ZoneAt(static_cast<size_t>(from.position));
+  return !zone_has_one || source_shares || zone == view.ZoneAt(static_cast<size_t>(from.position));
 }
 
 std::optional<size_t> MoveChooser::TargetFor(const ChunkStatus& chunk, const ReplicaStatus& from) {
   for (const auto& [left, index] : by_left_) {
     ++targets_tried_;
-    if (MayTake(chunk, from, targets_[index].position)) {
+    if (MayMoveTo(view_, chunk, from, targets_[index].position)) {
       return index;
     }
   }

@@ -95,7 +95,6 @@ class MoveChooser {
   };
 
   bool MayMove(const ChunkStatus& chunk, const ReplicaStatus& replica) const;
-  bool MayTake(const ChunkStatus& chunk, const ReplicaStatus& from, int position) const;
   std::optional<size_t> TargetFor(const ChunkStatus& chunk, const ReplicaStatus& from);
   // What is to be shed and gained, and none of it is yet.
   void SetGoal(const BalanceGoal& goal);
@@ -158,5 +157,10 @@ RebalancePlan PlanRebalance(const ClusterView& view, const BalanceLimits& limits
   plan.blocked = chooser.Blocked();
   return plan;
 }
+
+// False if the server at `position` of `view` has the chunk, or if moving `from` there would leave
+// the chunk in fewer zones.
+bool MayMoveTo(const ClusterView& view, const ChunkStatus& chunk, const ReplicaStatus& from,
+               int position);
 
 }  // namespace ballast::master

@@ -128,8 +128,9 @@ absl::StatusOr<PlannedCopy> PlanCopy(const ClusterView& view, const CopyLoads& l
                                      const CopySlots& slots, const ChunkStatus& chunk, Rng& rng) {
   const ChunkNeed need = Assess(view, chunk).need;
   TargetSearch targets = FindTargets(view, loads, slots, chunk);
-  const bool needs_new_zone =
-      need == ChunkNeed::kSpread || (need == ChunkNeed::kDrain && targets.any_new_zone);
+  const bool has_lost_one = chunk.at_hand() < static_cast<int>(chunk.replicas.size());
+  const bool may_wait = need == ChunkNeed::kDrain || !has_lost_one;
+  const bool needs_new_zone = need == ChunkNeed::kSpread || (may_wait && targets.any_new_zone);
   if (needs_new_zone && !targets.found_new_zone) {
     targets.found.clear();
     targets.any_roomy = targets.any_new_zone;

@@ -43,7 +43,7 @@ struct PlannedCopy {
 //
 // The target accepts replicas, has no replica of the chunk in any standing, room for it and a free
 // slot; one in a zone that has none yet is preferred, and among equals the chance is proportional
-// to free bytes. Only a chunk that lacks replicas is copied into a zone that has one while servers
+// to free bytes. Only a chunk that has lost a replica is copied into a zone that has one while servers
 // in new zones are merely busy: so nothing is moved twice.
 //   RESOURCE_EXHAUSTED / OVERLOADED         all that would do are at their limits: try again soon
 //   FAILED_PRECONDITION / TOO_FEW_SERVERS   no server may take it: every one that accepts replicas

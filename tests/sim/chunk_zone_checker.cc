@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+// The part of I7 that is about zones.
+#include <set>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "services/chunkserver/core/chunk_format.h"
+#include "tests/sim/chunk_checkers.h"
+
+namespace ballast::testing {
+
+std::string ChunkChecker::Unspread(const std::map<DiskId, std::string>& zones) const {
+  for (const auto& [handle, chunk] : chunks_) {
+    const master::ChunkRecord* const record = log_.FindChunk(handle);
+    if (record == nullptr) {
+      continue;
+    }
+    std::set<std::string> used;  // also by replicas whose damage nobody has noticed
+    for (const auto& [id, zone] : zones) {
+      if (!disks_[id]->lost && disks_[id]->fs->FileSize(PathOf(*disks_[id], handle)).ok()) {
+        used.insert(zone);
+      }
+    }
+    const uint64_t room = 2 * (chunk.bytes->size() + chunkserver::kChunkPrefixBytes);
+    for (const auto& [id, zone] : zones) {
+      if (used.size() < record->wanted_replicas() && !used.contains(zone) && !disks_[id]->lost &&
+          FreeBytes(*disks_[id]) > room) {
+        return absl::StrCat("\n  chunk ", handle.ToString(), " is in ", used.size(),
+                            " zones, although there is room in ", zone);
+      }
+    }
+  }
+  return "";
+}
+
+}  // namespace ballast::testing
