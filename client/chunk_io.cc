@@ -6,6 +6,7 @@
 #include <grpcpp/generic/generic_stub.h>
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
@@ -19,6 +20,7 @@
 #include "common/rpc/bulk_channel.h"
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/deadline.h"
+#include "common/rpc/peer_watch.h"
 #include "common/rpc/raw_block_codec.h"
 #include "common/rpc/status_bridge.h"
 #include "common/types/blocks.h"
@@ -36,14 +38,28 @@ constexpr unsigned kCopiesMax = 16;
 // Buffers that are kept between streams.
 constexpr size_t kBuffersKept = 16;
 
+absl::Status AsSilence(absl::Status status) {
+  status.SetPayload(kSilencePayload, absl::Cord());
+  return status;
+}
+
+std::vector<std::string> WatchedAddresses(const ChunkWriteRequest& request) {
+  std::vector<std::string> addresses;
+  for (size_t i = 0; request.leave_if_silent && i < request.chain.size(); ++i) {
+    addresses.push_back(request.chain[i].address());
+  }
+  return addresses;
+}
+
 // One streaming call on the calling thread, which does the connection's work while it waits.
 // Every operation is waited for at most `stall_timeout`; then the call is cancelled and all that
-// follow fail.
+// follow fail. The same happens if one of the `watched` servers, which outlive it, falls silent.
 class BlockingCall {
  public:
   BlockingCall(const std::shared_ptr<grpc::Channel>& channel, const char* method,
-               absl::string_view cluster_id, absl::Duration timeout, absl::Duration stall_timeout)
-      : stall_timeout_(stall_timeout), stub_(channel) {
+               absl::string_view cluster_id, absl::Duration timeout, absl::Duration stall_timeout,
+               absl::Span<const std::string> watched)
+      : stall_timeout_(stall_timeout), watched_(watched), stub_(channel) {
     PrepareContext(context_, cluster_id, timeout);
     stream_ = stub_.PrepareCall(&context_, method, &queue_);
   }
@@ -89,11 +105,20 @@ class BlockingCall {
       return absl::DeadlineExceededError(
           absl::StrCat("no progress for ", absl::FormatDuration(stall_timeout_)));
     }
+    if (silent_.has_value() && !status.ok()) {
+      return AsSilence(absl::DeadlineExceededError("no response"));
+    }
     return FromGrpc(status);
   }
+  // The position of the watched server that was silent.
+  std::optional<size_t> silent() const { return silent_; }
 
  private:
   bool Wait() {
+    const PeerWatch watch(watched_, [this](size_t position) {
+      silent_ = position;
+      context_.TryCancel();
+    });
     void* tag = nullptr;
     bool ok = false;
     const gpr_timespec patience = GrpcDeadline(stall_timeout_);
@@ -113,6 +138,8 @@ class BlockingCall {
   }
 
   const absl::Duration stall_timeout_;
+  const absl::Span<const std::string> watched_;
+  std::optional<size_t> silent_;  // written by another thread, but only during Wait
   grpc::ClientContext context_;
   grpc::CompletionQueue queue_;
   grpc::TemplatedGenericStub<grpc::ByteBuffer, grpc::ByteBuffer> stub_;
@@ -217,15 +244,15 @@ struct ChunkIo::Impl {
   // An idle connection may have died without anybody noticing; then the call is begun again on a
   // new one.
   Begun Begin(const std::string& address, const char* method, absl::Duration timeout,
-              const grpc::ByteBuffer& first, bool last) {
+              const grpc::ByteBuffer& first, bool last, absl::Span<const std::string> watched) {
     Begun begun;
     for (const bool fresh : {false, true}) {
       begun.call.reset();
       begun.lease = fresh ? channels.TakeNew(address) : channels.Take(address);
       begun.call = std::make_unique<BlockingCall>(begun.lease.channel(), method, options.cluster_id,
-                                                  timeout, options.stall_timeout);
+                                                  timeout, options.stall_timeout, watched);
       begun.open = begun.call->Start() && begun.call->Write(first, last);
-      if (begun.open || !begun.lease.reused()) {
+      if (begun.open || !begun.lease.reused() || begun.call->silent().has_value()) {
         break;
       }
     }
@@ -252,8 +279,9 @@ absl::StatusOr<ChunkWriteResult> ChunkIo::WriteChunk(const ChunkWriteRequest& re
   }
   WriteMessages messages(request, *impl_->buffers);
   ASSIGN_OR_RETURN(grpc::ByteBuffer message, messages.Next(source));
+  const std::vector<std::string> watched = WatchedAddresses(request);
   Impl::Begun begun = impl_->Begin(request.chain.front().address(), kWriteMethod, request.timeout,
-                                   message, messages.at_end());
+                                   message, messages.at_end(), watched);
   while (begun.open && !messages.at_end()) {
     message.Clear();
     ASSIGN_OR_RETURN(message, messages.Next(source));  // on failure the call is cancelled
@@ -263,7 +291,9 @@ absl::StatusOr<ChunkWriteResult> ChunkIo::WriteChunk(const ChunkWriteRequest& re
   if (begun.open) {
     begun.call->Read(&answer);
   }
-  RETURN_IF_ERROR(begun.call->Finish());
+  if (const absl::Status status = begun.call->Finish(); !status.ok()) {
+    return IsSilence(status) ? AsSilence(FailedAt(request, *begun.call->silent(), status)) : status;
+  }
   v1::WriteChunkResponse response;
   if (!ParseMessage(answer, &response)) {
     return absl::InternalError("malformed response from the chunk server");
@@ -281,6 +311,10 @@ absl::StatusOr<ChunkWriteResult> ChunkIo::CopyChunk(const ChunkWriteRequest& req
   RETURN_IF_ERROR(ValidateWrite(request));
   impl_->copies.WaitFor(absl::InfiniteDuration());
   const absl::Cleanup release = [this] { impl_->copies.Post(); };
+  std::vector<std::string> watched = WatchedAddresses(request);
+  if (request.leave_if_silent && !from.sources().empty()) {
+    watched.push_back(from.sources(0).address());
+  }
   std::vector<Impl::Begun> calls;
   for (size_t i = 0; i < request.chain.size(); ++i) {
     v1::CopyChunkRequest wire = from;
@@ -291,7 +325,10 @@ absl::StatusOr<ChunkWriteResult> ChunkIo::CopyChunk(const ChunkWriteRequest& req
         wire.mutable_sources()->pointer_begin(), wire.mutable_sources()->pointer_end(),
         [&](const v1::ReplicaLocation* source) { return source->server_id() == wire.server_id(); });
     calls.push_back(impl_->Begin(request.chain[i].address(), kCopyMethod, request.timeout,
-                                 SerializeMessage(wire), /*last=*/true));
+                                 SerializeMessage(wire), /*last=*/true, watched));
+    if (calls.back().call->silent().has_value()) {
+      return MakeError(v1::REASON_COPY_FAILED, "a chunk server does not respond");
+    }
   }
   ChunkWriteResult result;
   result.length_bytes = from.length_bytes();
@@ -328,8 +365,9 @@ absl::Status ChunkIo::Impl::Read(const ChunkReadRequest& request, RangeReceiver&
   wire.set_offset_bytes(request.offset_bytes + delivered);
   wire.set_length_bytes(request.length_bytes == 0 ? 0 : request.length_bytes - delivered);
   wire.set_message_bytes(static_cast<uint32_t>(options.message_bytes));
-  Begun begun = Begin(request.replica.address(), kReadMethod, request.timeout,
-                      SerializeMessage(wire), /*last=*/true);
+  Begun begun =
+      Begin(request.replica.address(), kReadMethod, request.timeout, SerializeMessage(wire),
+            /*last=*/true, {&request.replica.address(), request.leave_if_silent ? 1u : 0u});
   *on_old_connection = begun.lease.reused();
   grpc::ByteBuffer message;
   while (begun.open && begun.call->Read(&message)) {

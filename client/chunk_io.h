@@ -63,6 +63,8 @@ struct ChunkWriteRequest {
   // the source; if it has fewer, those are stored, which the result shows.
   uint64_t length_hint_bytes = 0;
   absl::Duration timeout = absl::Minutes(2);
+  // Fail as soon as a server of the chain is found silent; see IsSilence.
+  bool leave_if_silent = false;
 };
 
 struct ChunkWriteResult {
@@ -80,7 +82,15 @@ struct ChunkReadRequest {
   // Where the sink is going to put the `length_bytes`, if that is known. They may be read to there at once, and are
   // given to the sink all the same; what it was not given is unverified.
   char* destination = nullptr;
+  bool leave_if_silent = false;  // as for a write
 };
+
+// Marks the error of a request that was given up because its server did not respond to probes
+// (common/rpc/peer_watch.h). The other servers of that machine are then probably silent too.
+inline constexpr char kSilencePayload[] = "ballast.client/silence";
+inline bool IsSilence(const absl::Status& status) {
+  return status.GetPayload(kSilencePayload).has_value();
+}
 
 struct ChunkReadResult {
   // OK: the whole range was delivered. Otherwise see ReadChunk.

@@ -34,6 +34,7 @@ struct ChunkReader::Attempt {
   uint64_t delivered = 0;  // bytes of the piece, from its begin
   Crc32c crc32c;           // of these
   bool complete = false;
+  bool has_alternative = false;   // to the replica that is being tried
   absl::Status fatal;             // not the replica's fault: ends the piece
   absl::Status last;              // why the last replica failed
   bool all_wrong = true;          // in this round every failure was wrong bytes
@@ -51,7 +52,9 @@ absl::StatusOr<Crc32c> ChunkReader::Read(Piece piece, Deliver deliver) {
                              absl::StrCat("chunk ", ChunkHandle(piece.chunk.handle()).ToString(),
                                           " has no live replica now"));
     attempt.all_wrong = !piece.chunk.replicas().empty();
-    for (const v1::ReplicaLocation& replica : InOrder(piece.chunk, rng)) {
+    const std::vector<v1::ReplicaLocation> replicas = InOrder(piece.chunk, rng);
+    for (const v1::ReplicaLocation& replica : replicas) {
+      attempt.has_alternative = loop.tries() == 0 && &replica != &replicas.back();
       TryReplica(piece, replica, deliver, attempt);
       RETURN_IF_ERROR(attempt.fatal);
       if (attempt.complete) {
@@ -80,6 +83,9 @@ std::vector<v1::ReplicaLocation> ChunkReader::InOrder(const v1::ChunkInfo& chunk
   }
   const SteadyTime now = RealClock().SteadyNow();
   std::stable_partition(replicas.begin(), replicas.end(), [&](const v1::ReplicaLocation& r) {
+    return !health_.IsOnSilentHost(r, now);
+  });
+  std::stable_partition(replicas.begin(), replicas.end(), [&](const v1::ReplicaLocation& r) {
     return !health_.FailedLately(r.server_id(), now);
   });
   return replicas;
@@ -107,6 +113,7 @@ void ChunkReader::TryReplica(const Piece& piece, const v1::ReplicaLocation& repl
   request.offset_bytes = piece.begin + attempt.delivered;
   request.length_bytes = wanted;
   request.timeout = kReadTimeout;
+  request.leave_if_silent = attempt.has_alternative;
   request.destination = piece.destination == nullptr ? nullptr : piece.destination + offset;
   const ChunkReadResult result = transport_.ReadChunk(request, sink);
 
@@ -148,6 +155,11 @@ void ChunkReader::TryReplica(const Piece& piece, const v1::ReplicaLocation& repl
                                     " from ", replica.address(), ": "));
   attempt.all_wrong &= ProblemOf(status) == v1::ReportBadReplicaRequest::PROBLEM_CHECKSUM;
   Report(piece, replica.server_id(), status, attempt);
+  if (IsSilence(status)) {
+    health_.FellSilent(replica, RealClock().SteadyNow());
+  } else if (absl::IsUnavailable(status)) {
+    health_.Unreachable(replica, RealClock().SteadyNow());
+  }
 }
 
 void ChunkReader::Report(const Piece& piece, const std::string& server_id, const absl::Status& why,

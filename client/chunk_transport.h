@@ -33,14 +33,32 @@ class ServerHealth {
   explicit ServerHealth(absl::Duration memory) : memory_(memory) {}
 
   void Failed(const std::string& server_id, SteadyTime now);
+  void Unreachable(const v1::ReplicaLocation& server, SteadyTime now);
+  // As Failed, and the other servers of its machine are avoided too for a few seconds.
+  void FellSilent(const v1::ReplicaLocation& server, SteadyTime now);
   void Works(const std::string& server_id);
   bool FailedLately(const std::string& server_id, SteadyTime now) const;
   std::vector<std::string> AllFailedLately(SteadyTime now) const;
+  bool IsOnSilentHost(const v1::ReplicaLocation& server, SteadyTime now) const;
+  // For avoid_server_ids: AllFailedLately, and the machines of the servers that fell silent.
+  std::vector<std::string> ToAvoid(SteadyTime now) const;
+
+  // A chunk had to be stored on one host alone. Servers elsewhere that were unreachable some seconds
+  // ago get another chance, since they may have been restarted.
+  void OnStoredOnOneHost(const std::string& address, SteadyTime now);
 
  private:
+  struct Failure {
+    SteadyTime when;
+    std::string address = {};  // only if it was unreachable or silent
+    bool silent = false;
+  };
+  void Note(const std::string& server_id, Failure failure);
+  bool IsStillSilent(const Failure& failure, SteadyTime now) const;
+
   const absl::Duration memory_;
   mutable absl::Mutex mu_;
-  std::map<std::string, SteadyTime> failed_ ABSL_GUARDED_BY(mu_);  // bounded by kServerIndexMax
+  std::map<std::string, Failure> failed_ ABSL_GUARDED_BY(mu_);  // bounded by kServerIndexMax
 };
 
 }  // namespace ballast::client

@@ -12,12 +12,16 @@
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
+#include "common/types/server_place.h"
 
 namespace ballast::client {
 namespace {
 
 // A chunk's stream is ended by its stall timeout; this only bounds a server that trickles.
 constexpr absl::Duration kChunkTimeout = absl::Minutes(10);
+
+// Tries of one chunk that are given up as soon as a server is silent.
+constexpr int kImpatientTries = 4;
 
 // Cleaning up must not keep anyone waiting: what is not aborted expires.
 constexpr RetryLimits kAbortLimits = {
@@ -103,7 +107,7 @@ absl::Status DraftWriter::Begin() {
                                   ? CeilDiv(*size, std::max<uint64_t>(request.chunk_count(), 1))
                                   : chunk_bytes_;
   request.set_chunk_bytes(static_cast<uint32_t>(std::clamp<uint64_t>(mean_bytes, 1, chunk_bytes_)));
-  for (std::string& id : health_.AllFailedLately(RealClock().SteadyNow())) {
+  for (std::string& id : health_.ToAvoid(RealClock().SteadyNow())) {
     request.add_avoid_server_ids(std::move(id));
   }
   ASSIGN_OR_RETURN(const auto response,
@@ -221,7 +225,7 @@ absl::Status DraftWriter::StoreChunk(Job& job) {
   std::set<std::string> full;
   while (true) {
     std::vector<std::string> avoid = failed_here;
-    for (std::string& id : health_.AllFailedLately(RealClock().SteadyNow())) {
+    for (std::string& id : health_.ToAvoid(RealClock().SteadyNow())) {
       if (!Contains(avoid, id)) {
         avoid.push_back(std::move(id));
       }
@@ -245,7 +249,10 @@ absl::Status DraftWriter::StoreChunk(Job& job) {
                          "the disks of the chunk servers are full; add servers or remove objects");
       }
       absl::Status source_status;
-      const auto result = TryChunk(job, *placement, chain, &source_status);
+      // A server that is chosen again although it failed has no substitute, and is waited for.
+      const bool leave_if_silent =
+          loop.tries() < kImpatientTries && !NamesAny(*placement, failed_here);
+      const auto result = TryChunk(job, *placement, chain, leave_if_silent, &source_status);
       RETURN_IF_ERROR(source_status);
       absl::Status status = result.status();
       if (result.ok()) {
@@ -263,17 +270,13 @@ absl::Status DraftWriter::StoreChunk(Job& job) {
       } else if (IsHopeless(status)) {
         return status;
       } else {
-        const auto detail = DetailOf(status);
-        const std::string culprit = detail.has_value() && !detail->server_id().empty()
-                                        ? detail->server_id()
-                                        : chain.front().server_id();
+        const std::string culprit = Blame(chain, status);
         if (ReasonOf(status) == v1::REASON_NO_SPACE) {
           full.insert(culprit);
         }
         if (!Contains(failed_here, culprit)) {
           failed_here.push_back(culprit);
         }
-        health_.Failed(culprit, RealClock().SteadyNow());
       }
       // Whatever it was there, elsewhere it may succeed.
       failed = MakeError(v1::REASON_CHAIN_FAILED,
@@ -293,9 +296,32 @@ absl::Status DraftWriter::StoreChunk(Job& job) {
   }
 }
 
+std::string DraftWriter::Blame(const std::vector<v1::ReplicaLocation>& chain,
+                               const absl::Status& status) {
+  const auto detail = DetailOf(status);
+  std::string culprit = detail.has_value() && !detail->server_id().empty()
+                            ? detail->server_id()
+                            : chain.front().server_id();
+  const auto server = std::find_if(chain.begin(), chain.end(), [&](const v1::ReplicaLocation& s) {
+    return s.server_id() == culprit;
+  });
+  const SteadyTime now = RealClock().SteadyNow();
+  if (server != chain.end() && IsSilence(status)) {
+    health_.FellSilent(*server, now);
+    absl::MutexLock lock(&mu_);
+    placements_.clear();  // they may name other servers of its machine
+  } else if (server != chain.end() && absl::IsUnavailable(status)) {
+    health_.Unreachable(*server, now);
+  } else {
+    health_.Failed(culprit, now);
+  }
+  return culprit;
+}
+
 absl::StatusOr<ChunkWriteResult> DraftWriter::TryChunk(
     const Job& job, const v1::ChunkPlacement& placement,
-    const std::vector<v1::ReplicaLocation>& chain, absl::Status* source_status) {
+    const std::vector<v1::ReplicaLocation>& chain, bool leave_if_silent,
+    absl::Status* source_status) {
   uint64_t given = 0;
   const auto give = [&](char* out, size_t bytes) -> absl::StatusOr<size_t> {
     const size_t wanted = std::min<uint64_t>(bytes, job.length_bytes - given);
@@ -329,6 +355,7 @@ absl::StatusOr<ChunkWriteResult> DraftWriter::TryChunk(
   request.chain = chain;
   request.length_hint_bytes = job.length_bytes;
   request.timeout = kChunkTimeout;
+  request.leave_if_silent = leave_if_silent;
   auto result = job.copy.sources().empty() ? transport_.WriteChunk(request, give)
                                            : transport_.CopyChunk(request, job.copy);
   if (put_.progress != nullptr) {
@@ -357,6 +384,11 @@ absl::Status DraftWriter::Seal(const Job& job, const v1::ChunkPlacement& placeme
   for (const v1::ReplicaLocation& server : chain) {
     sealed.add_server_indexes(server.server_index());
     health_.Works(server.server_id());
+  }
+  const std::string& first = chain.front().address();
+  if (std::all_of(chain.begin(), chain.end(),
+                  [&](const v1::ReplicaLocation& s) { return OnSameHost(s.address(), first); })) {
+    health_.OnStoredOnOneHost(first, RealClock().SteadyNow());
   }
   RETURN_IF_ERROR(
       job.is_all && part_.upload_id == 0

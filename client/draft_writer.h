@@ -100,7 +100,9 @@ class DraftWriter {
   absl::Status StoreChunk(Job& job);
   absl::StatusOr<ChunkWriteResult> TryChunk(const Job& job, const v1::ChunkPlacement& placement,
                                             const std::vector<v1::ReplicaLocation>& chain,
-                                            absl::Status* source_status);
+                                            bool leave_if_silent, absl::Status* source_status);
+  // Remembers the failure of a write to `chain`; returns the id of the server that caused it.
+  std::string Blame(const std::vector<v1::ReplicaLocation>& chain, const absl::Status& status);
   // CHUNK_UNAVAILABLE: write it again.
   absl::Status Seal(const Job& job, const v1::ChunkPlacement& placement,
                     const std::vector<v1::ReplicaLocation>& chain, const ChunkWriteResult& result);

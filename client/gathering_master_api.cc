@@ -189,7 +189,8 @@ class GatheringMasterApi final : public MasterApi {
     }
     v1::BatchResponse response;
     absl::Status status =
-        inner_->Call(address, CallContext{context.timeout, nullptr}, request, &response);
+        inner_->Call(address, CallContext{context.timeout, nullptr, context.leave_if_silent},
+                     request, &response);
     if (status.ok() && response.outcomes_size() != request.operations_size()) {
       status = absl::InternalError("the master returned the wrong number of operation results");
     }

@@ -23,7 +23,10 @@ class GrpcMasterApi final : public MasterApi {
     grpc::ClientContext grpc_context;
     PrepareContext(grpc_context, cluster_id_, context.timeout);
     const Cancellation::Hook hook(context.cancel, [&] { grpc_context.TryCancel(); });
-    const absl::Status status = CallMethod(*channels_.Get(address), grpc_context, call);
+    const std::shared_ptr<grpc::Channel> channel = channels_.Get(address);
+    const absl::Status status = context.leave_if_silent
+                                    ? CallMethodUnlessSilent(*channel, grpc_context, call, address)
+                                    : CallMethod(*channel, grpc_context, call);
     if (!status.ok() && ReasonOf(status) == v1::REASON_UNSPECIFIED) {
       if (call.method.service()->name() == "Backup") {  // served by both kinds
         return Annotate(status, absl::StrCat("server at ", address, ": "));

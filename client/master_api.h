@@ -14,6 +14,7 @@ namespace ballast::client {
 struct CallContext {
   absl::Duration timeout = absl::Seconds(5);
   Cancellation* cancel = nullptr;  // ends the call with CANCELLED
+  bool leave_if_silent = false;    // there is another member to ask (common/rpc/peer_watch.h)
 };
 
 // A call of the service Master: FooRequest and FooResponse are those of its method Foo.

@@ -189,9 +189,9 @@ absl::Status MetadataClient::CallBatch(BatchState& state, const std::vector<size
     }
   }
   v1::BatchResponse response;
-  absl::Status status =
-      api_.Call(route.address, CallContext{Patience(route, state.rounds), control.cancel}, request,
-                &response);
+  absl::Status status = api_.Call(
+      route.address, CallContext{Patience(route, state.rounds), control.cancel, !route.alone},
+      request, &response);
   if (status.ok() && response.outcomes_size() != static_cast<int>(indexes.size())) {
     status = absl::InternalError("the master answered another number of operations");
   }

@@ -21,6 +21,8 @@ constexpr int kSessionsMax = 3;
 
 // A group whose members have all been silent for this many tries may live elsewhere by now.
 constexpr int kTriesBeforeRefresh = 6;
+// Not during an election, though: the shard controllers may have lost the same machine.
+constexpr absl::Duration kElectionMax = absl::Milliseconds(1500);
 
 // A leader that says nothing for so long may have lost its machine: the others know who leads now. If
 // it is only slow it gets twice the time at each further try.
@@ -28,6 +30,8 @@ constexpr absl::Duration kSilence = absl::Seconds(1);
 constexpr int kSilenceDoublingsMax = 6;
 
 constexpr absl::Duration kBestEffortTimeout = absl::Seconds(2);
+// A read waits for its report, and the leader may have been on the same unreachable machine.
+constexpr absl::Duration kReportUnreachableTimeout = absl::Milliseconds(100);
 
 // What the last member said is not the point where all were asked.
 absl::Status SayIfNobodyLeads(GroupId group, const absl::Status& status) {
@@ -106,7 +110,7 @@ absl::Status MetadataClient::CallUntilDone(RetryLoop& loop, const Target& target
     const absl::Duration timeout =
         loop.TryTimeout(control.rpc_timeout.value_or(Patience(*route, loop.tries())));
     const absl::Status status =
-        api_.Run(route->address, CallContext{timeout, control.cancel}, call);
+        api_.Run(route->address, CallContext{timeout, control.cancel, !route->alone}, call);
     if (status.ok()) {
       return status;
     }
@@ -114,7 +118,8 @@ absl::Status MetadataClient::CallUntilDone(RetryLoop& loop, const Target& target
     if (IsRefusedSeal(call.request, status) || !loop.Again(status)) {
       return loop.Explain(route->alone ? status : SayIfNobodyLeads(route->group, status));
     }
-    if (loop.tries() % kTriesBeforeRefresh == 0) {
+    if (loop.tries() % kTriesBeforeRefresh == 0 &&
+        (route->alone || loop.elapsed() > kElectionMax)) {
       routing_.Refresh(*route).IgnoreError();
     }
   }
@@ -251,8 +256,10 @@ void MetadataClient::ReportBadReplica(const v1::ReportBadReplicaRequest& report)
     return;
   }
   v1::ReportBadReplicaResponse response;
-  api_.Call(route->address, CallContext{kBestEffortTimeout, nullptr}, report, &response)
-      .IgnoreError();
+  const bool unreachable = report.problem() == v1::ReportBadReplicaRequest::PROBLEM_UNREACHABLE;
+  const CallContext context{unreachable ? kReportUnreachableTimeout : kBestEffortTimeout, nullptr,
+                            !route->alone};
+  api_.Call(route->address, context, report, &response).IgnoreError();
 }
 
 absl::StatusOr<v1::StatObjectResponse> MetadataClient::Stat(const std::string& key,

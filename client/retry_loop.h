@@ -48,6 +48,7 @@ class RetryLoop {
   // True if some try so far may have taken effect.
   bool any_unknown() const { return any_unknown_; }
   int tries() const { return tries_; }
+  absl::Duration elapsed() const { return env_.pacer.Now() - begin_; }
   // "after 7 tries in 3.2s: ..." in front of the last error, code and reason kept; the error itself
   // if there was one try only.
   absl::Status Explain(const absl::Status& last) const;

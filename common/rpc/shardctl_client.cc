@@ -72,7 +72,11 @@ struct ShardctlClient::State {
       }
       running.insert(&context);
     }
-    const absl::Status status = CallMethod(*channels.Get(address), context, call);
+    const std::shared_ptr<grpc::Channel> channel = channels.Get(address);
+    // Probing throughout a long poll would cost more than the poll.
+    const absl::Status status = timeout <= options.attempt_timeout && AddressCount() > 1
+                                    ? CallMethodUnlessSilent(*channel, context, call, address)
+                                    : CallMethod(*channel, context, call);
     absl::MutexLock lock(&mu);
     running.erase(&context);
     if (stopped && !status.ok()) {

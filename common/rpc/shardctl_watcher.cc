@@ -14,6 +14,7 @@
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/controller_route.h"
 #include "common/rpc/known_controllers.h"
+#include "common/rpc/peer_watch.h"
 #include "common/rpc/retry_policy.h"
 #include "common/rpc/status_bridge.h"
 #include "common/types/error.h"
@@ -24,6 +25,8 @@ namespace ballast {
 namespace {
 
 constexpr int kDeltasMax = 64;  // in one answer; each becomes a whole configuration here
+// Requests do not wait for a watcher, and every server has one.
+constexpr absl::Duration kWatchProbeInterval = absl::Seconds(2);
 
 absl::Status Refuse(absl::string_view what) {
   return absl::DataLossError(absl::StrCat("invalid response from shardctl: ", what));
@@ -101,6 +104,8 @@ class ShardctlWatcher::Loop : public std::enable_shared_from_this<ShardctlWatche
     v1::GetClusterResponse cluster_response;
     v1::WatchRequest watch_request;
     v1::WatchResponse watch_response;
+    std::string address;
+    std::optional<PeerWatch> silence;
   };
 
   void Step() {
@@ -125,6 +130,15 @@ class ShardctlWatcher::Loop : public std::enable_shared_from_this<ShardctlWatche
           call->context, identify ? "" : cluster_id_,
           probe ? route_.probe_timeout()
                 : options_.answer_timeout + (identify ? absl::ZeroDuration() : options_.wait));
+      call->address = route_.current();
+      if (WithKnownControllers(options_.addresses, cluster_id_).size() > 1) {
+        const auto cancel = [weak = std::weak_ptr<Call>(call)](size_t) {
+          if (const auto still = weak.lock()) {
+            still->context.TryCancel();
+          }
+        };
+        call->silence.emplace(absl::MakeConstSpan(&call->address, 1), cancel, kWatchProbeInterval);
+      }
       call_ = call;
     }
     auto done = [self = shared_from_this(), call, identify](grpc::Status status) {

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "common/rpc/peer_watch.h"
 #include "common/rpc/status_bridge.h"
 
 namespace ballast {
@@ -21,6 +22,20 @@ absl::Status CallMethod(grpc::Channel& channel, grpc::ClientContext& context,
   return FromGrpc(grpc::internal::BlockingUnaryCall<google::protobuf::MessageLite,
                                                     google::protobuf::MessageLite>(
       &channel, method, &context, call.request, call.response));
+}
+
+absl::Status CallMethodUnlessSilent(grpc::Channel& channel, grpc::ClientContext& context,
+                                    const MethodCall& call, const std::string& address) {
+  bool silent = false;
+  absl::Status status;
+  {
+    const PeerWatch watch({&address, 1}, [&](size_t) {
+      silent = true;
+      context.TryCancel();
+    });
+    status = CallMethod(channel, context, call);
+  }
+  return silent && absl::IsCancelled(status) ? absl::DeadlineExceededError("no response") : status;
 }
 
 }  // namespace ballast

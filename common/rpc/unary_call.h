@@ -4,6 +4,8 @@
 #include <grpcpp/channel.h>
 #include <grpcpp/client_context.h>
 
+#include <string>
+
 #include "absl/status/status.h"
 #include "common/types/rpc_method.h"
 
@@ -13,5 +15,10 @@ namespace ballast {
 // generated stub's: messages are neither copied nor looked into. The error is as FromGrpc says.
 absl::Status CallMethod(grpc::Channel& channel, grpc::ClientContext& context,
                         const MethodCall& call);
+
+// The same, but fails with DEADLINE_EXCEEDED as soon as the server at `address` is found silent
+// (peer_watch.h).
+absl::Status CallMethodUnlessSilent(grpc::Channel& channel, grpc::ClientContext& context,
+                                    const MethodCall& call, const std::string& address);
 
 }  // namespace ballast

@@ -13,6 +13,9 @@ namespace {
 
 constexpr absl::Duration kBackoffMin = absl::Milliseconds(50);
 constexpr absl::Duration kBackoffMax = absl::Seconds(2);
+// While the group is probably electing a leader, whom writes wait for, pauses stay short.
+constexpr absl::Duration kElectionPeriod = absl::Seconds(3);
+constexpr absl::Duration kElectionPause = absl::Milliseconds(100);
 // A master that answers nothing for this many intervals, and at least this long, is given up.
 constexpr int kSilentIntervalsMax = 3;
 constexpr absl::Duration kSilenceMin = absl::Seconds(5);
@@ -241,6 +244,10 @@ void GroupSession::OnEnd(uint64_t stream_number, const absl::Status& status) {
 
 void GroupSession::Reconnect(const absl::Status& why) {
   const std::string address = route_.current();
+  const SteadyTime now = world_.clock.SteadyNow();
+  if (answered_ > 0) {
+    leader_lost_ = now;
+  }
   if (answered_ > 0 || ReasonOf(why) == v1::REASON_WRONG_CLUSTER) {
     LogWarning("group_session.lost", {{"group", members_.group.value()},
                                       {"master", address},
@@ -258,7 +265,11 @@ void GroupSession::Reconnect(const absl::Status& why) {
     return;
   }
   // Never longer than masters may go without hearing it.
-  const absl::Duration pause = std::min(backoff_.Next(why), world_.interval());
+  absl::Duration pause = std::min(backoff_.Next(why), world_.interval());
+  if (members_.masters.size() > 1 && leader_lost_.has_value() &&
+      now - *leader_lost_ < kElectionPeriod) {
+    pause = std::min(pause, kElectionPause);
+  }
   connect_timer_ = world_.executor.RunAfter(pause, [this] {
     connect_timer_.reset();
     Connect();

@@ -102,6 +102,7 @@ class GroupSession {
   uint64_t sent_ = 0;                     // heartbeats on this stream
   uint64_t answered_ = 0;
   SteadyTime last_answer_;
+  std::optional<SteadyTime> leader_lost_;  // when the last stream that was answered ended
   // When the heartbeats went out that are not answered yet, by sequence; and when the latest that
   // was answered, or at first when the stream was opened: what comes on the stream now was said
   // after that, however long it was on its way or this process stood still.

@@ -4,6 +4,8 @@
 #include <grpcpp/client_context.h>
 #include <grpcpp/support/client_callback.h>
 
+#include <algorithm>
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -16,6 +18,7 @@
 #include "common/env/steady_condition.h"
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/dialing.h"
+#include "common/rpc/peer_watch.h"
 #include "common/rpc/status_bridge.h"
 #include "protos/chunkserver_control_service.grpc.pb.h"
 
@@ -25,11 +28,14 @@ namespace {
 
 // How long what was sent before a stream's end may take to leave.
 constexpr absl::Duration kLastWords = absl::Seconds(1);
+// Limits the probes of all chunk servers together to 500 a second.
+constexpr absl::Duration kProbeIntervalPerServer = absl::Milliseconds(2);
 
 }  // namespace
 
 struct GrpcMasterStreams::Shared {
   std::string cluster_id;
+  std::atomic<size_t> server_count = 0;
   absl::Mutex mu;
   uint64_t next_call ABSL_GUARDED_BY(mu) = 1;
   std::map<uint64_t, std::function<void()>> calls ABSL_GUARDED_BY(mu);  // how to cancel each
@@ -90,6 +96,10 @@ class Call final : public grpc::ClientBidiReactor<v1::Heartbeat, v1::HeartbeatRe
   }
 
   void Cancel() { context_.TryCancel(); }
+  void OnSilent() {
+    silent_ = true;
+    Cancel();
+  }
 
   // Nobody is interested any more. What was sent before CloseSends is not taken back: also when all
   // of it has left, the master may not have read it, and never would once the call is cancelled.
@@ -177,7 +187,8 @@ class Call final : public grpc::ClientBidiReactor<v1::Heartbeat, v1::HeartbeatRe
   }
 
   void OnDone(const grpc::Status& status) override {
-    events_.on_end(FromGrpc(status));
+    events_.on_end(silent_ ? absl::DeadlineExceededError("the master does not respond")
+                           : FromGrpc(status));
     absl::AnyInvocable<void()> on_gone = std::move(on_gone_);
     self_.reset();  // perhaps the last reference: nothing of this object is used below
     on_gone();
@@ -190,6 +201,7 @@ class Call final : public grpc::ClientBidiReactor<v1::Heartbeat, v1::HeartbeatRe
   absl::AnyInvocable<void()> on_gone_;
   v1::HeartbeatReply reply_;
   std::shared_ptr<Call> self_;  // until OnDone
+  std::atomic<bool> silent_ = false;
 
   absl::Mutex mu_;
   std::deque<v1::Heartbeat> waiting_ ABSL_GUARDED_BY(mu_);
@@ -202,13 +214,21 @@ class Call final : public grpc::ClientBidiReactor<v1::Heartbeat, v1::HeartbeatRe
 
 class GrpcMasterStream final : public MasterStream {
  public:
-  explicit GrpcMasterStream(std::shared_ptr<Call> call) : call_(std::move(call)) {}
+  GrpcMasterStream(std::shared_ptr<Call> call, std::string address, bool alone,
+                   absl::Duration probe_interval)
+      : call_(std::move(call)),
+        address_(std::move(address)),
+        watch_(
+            {&address_, alone ? 0u : 1u}, [this](size_t) { call_->OnSilent(); }, probe_interval) {}
   ~GrpcMasterStream() override { call_->Leave(); }
   void Send(v1::Heartbeat heartbeat) override { call_->Send(std::move(heartbeat)); }
   void CloseSends() override { call_->CloseSends(); }
 
  private:
   const std::shared_ptr<Call> call_;
+  const std::string address_;
+  // A new leader places no chunk before it has heard from the servers.
+  const PeerWatch watch_;
 };
 
 }  // namespace
@@ -251,7 +271,11 @@ std::unique_ptr<MasterStream> GrpcMasterStreams::Open(const std::string& address
     };
   }
   call->Start();
-  return std::make_unique<GrpcMasterStream>(std::move(call));
+  const absl::Duration probe_interval =
+      std::max(PeerWatch::kProbeInterval, kProbeIntervalPerServer * shared_->server_count.load());
+  return std::make_unique<GrpcMasterStream>(std::move(call), address, alone, probe_interval);
 }
+
+void GrpcMasterStreams::SetServerCount(size_t count) { shared_->server_count = count; }
 
 }  // namespace ballast::chunkserver

@@ -19,6 +19,7 @@ class GrpcMasterStreams final : public MasterStreams {
   ~GrpcMasterStreams() override;
   std::unique_ptr<MasterStream> Open(const std::string& address, bool alone,
                                      MasterStreamEvents events) override;
+  void SetServerCount(size_t count) override;
 
  private:
   struct Shared;

@@ -89,6 +89,7 @@ void Heartbeater::OnRegistered() {
 
 void Heartbeater::OnRegistry(const v1::Registry& registry) {
   callbacks_.on_settings(registry.settings());
+  world_.streams.SetServerCount(static_cast<size_t>(registry.servers_size()));
   copy_epoch_.reset();
   for (const v1::RegisteredServer& server : registry.servers()) {
     // With this process's address and zone it is the mark of a removal, after which only a new

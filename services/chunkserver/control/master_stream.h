@@ -37,9 +37,11 @@ class MasterStreams {
  public:
   virtual ~MasterStreams() = default;
   // Never fails: what is wrong with the address comes as on_end. `alone`: the group has no other
-  // member; else a silent machine is given up within seconds.
+  // member; else a silent machine is given up within about a second.
   virtual std::unique_ptr<MasterStream> Open(const std::string& address, bool alone,
                                              MasterStreamEvents events) = 0;
+  // How many chunk servers share the masters' attention; for streams opened from now on.
+  virtual void SetServerCount(size_t /*count*/) {}
 };
 
 }  // namespace ballast::chunkserver

@@ -16,7 +16,7 @@ ballast_test(cli_test LABEL unit SOURCES cli/command_line_test.cc cli/config_fil
 if(BALLAST_GRPC)
   ballast_test(rpc_test LABEL unit
     SOURCES rpc/direct_call_test.cc rpc/grpc_process_test.cc rpc/own_address_test.cc rpc/raw_block_codec_test.cc
-            rpc/retry_policy_test.cc rpc/status_bridge_test.cc rpc/connection_table_test.cc
+            rpc/retry_policy_test.cc rpc/status_bridge_test.cc rpc/connection_table_test.cc rpc/peer_silence_test.cc
     DEPS common_rpc test_support)
   ballast_test(controller_discovery_test LABEL unit SOURCES rpc/controller_discovery_test.cc DEPS common_rpc)
   # A program of its own: it puts itself between gRPC and Abseil.

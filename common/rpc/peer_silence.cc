@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "common/rpc/peer_silence.h"
+
+#include <algorithm>
+
+#include "common/types/server_place.h"
+
+namespace ballast {
+namespace {
+
+constexpr absl::Duration kProbeAgainAfterFailure = absl::Milliseconds(100);
+constexpr absl::Duration kSlowMemory = absl::Seconds(30);
+constexpr absl::Duration kPeerMemory = absl::Seconds(10);
+
+}  // namespace
+
+bool PeerSilence::BeginProbe(const std::string& address, absl::Duration interval,
+                             absl::Duration now) {
+  Peer& peer = peers_[address];
+  const bool failing = peer.unanswered_since.has_value();
+  if (peer.probing || now - peer.probed_at < (failing ? kProbeAgainAfterFailure : interval)) {
+    return false;
+  }
+  peer.probing = true;
+  peer.probed_at = now;
+  peer.unanswered_since = peer.unanswered_since.value_or(now);
+  return true;
+}
+
+void PeerSilence::OnProbeEnded(const std::string& address, bool responded, absl::Duration now) {
+  Peer& peer = peers_[address];
+  peer.probing = false;
+  if (!responded) {
+    return;
+  }
+  peer.responded_at = now;
+  peer.unanswered_since.reset();
+  if (const absl::Duration took = now - peer.probed_at; took > kPatience / 2) {
+    peer.slow = {SlowResponse{now, took}, peer.slow[0]};
+  }
+}
+
+bool PeerSilence::IsUnanswered(const Peer& peer, absl::Duration patience, absl::Duration now) {
+  // One slow response may be the end of an outage; two are a slow network or a loaded machine.
+  if (now - peer.slow[1].at < kSlowMemory) {
+    patience = std::max(kPatience, 2 * std::min(peer.slow[0].took, peer.slow[1].took));
+  }
+  return peer.unanswered_since.has_value() && now - *peer.unanswered_since >= patience;
+}
+
+// Some server there is silent, and none has responded since it fell silent.
+bool PeerSilence::IsHostSilent(const std::string& address, absl::Duration now) const {
+  absl::Duration responded_at = -absl::InfiniteDuration();
+  absl::Duration silent_since = -absl::InfiniteDuration();
+  for (const auto& [other, peer] : peers_) {
+    if (!OnSameHost(address, other)) {
+      continue;
+    }
+    responded_at = std::max(responded_at, peer.responded_at);
+    if (IsUnanswered(peer, kPatience, now)) {
+      silent_since = std::max(silent_since, *peer.unanswered_since);
+    }
+  }
+  return silent_since > responded_at;
+}
+
+bool PeerSilence::IsSilent(const std::string& address, absl::Duration now) const {
+  const auto peer = peers_.find(address);
+  return peer != peers_.end() && IsUnanswered(peer->second, kPatienceOnSilentHost, now) &&
+         (IsUnanswered(peer->second, kPatience, now) || IsHostSilent(address, now));
+}
+
+void PeerSilence::Expire(absl::Duration now) {
+  std::erase_if(peers_, [now](const auto& entry) {
+    return !entry.second.probing && now - entry.second.probed_at > kPeerMemory;
+  });
+}
+
+}  // namespace ballast

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <array>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "absl/time/time.h"
+
+namespace ballast {
+
+// Decides from probes which servers are silent. A server with a slow disk responds to probes; a
+// stopped process or a machine without power or network does not.
+//
+// A server is silent when its probes have had no response for `kPatience`. It gets longer if it has
+// lately responded slowly twice, and less if its whole host seems to be silent.
+//
+// Pure. `now` is time that the caller has observed, without its own pauses. Not thread-safe.
+class PeerSilence {
+ public:
+  // As long as a group takes to replace its leader.
+  static constexpr absl::Duration kPatience = absl::Milliseconds(600);
+  static constexpr absl::Duration kPatienceOnSilentHost = absl::Milliseconds(200);
+
+  // True if the caller is to send a probe now, and to call OnProbeEnded for it.
+  bool BeginProbe(const std::string& address, absl::Duration interval, absl::Duration now);
+  void OnProbeEnded(const std::string& address, bool responded, absl::Duration now);
+  bool IsSilent(const std::string& address, absl::Duration now) const;
+
+  // Forgets servers that have not been probed lately.
+  void Expire(absl::Duration now);
+  bool Knows(const std::string& address) const { return peers_.contains(address); }
+  bool empty() const { return peers_.empty(); }
+
+ private:
+  struct SlowResponse {
+    absl::Duration at = -absl::InfiniteDuration();
+    absl::Duration took;
+  };
+  struct Peer {
+    bool probing = false;
+    absl::Duration probed_at = -absl::InfiniteDuration();
+    absl::Duration responded_at = -absl::InfiniteDuration();
+    std::optional<absl::Duration> unanswered_since;
+    std::array<SlowResponse, 2> slow;  // the latest first
+  };
+  static bool IsUnanswered(const Peer& peer, absl::Duration patience, absl::Duration now);
+  bool IsHostSilent(const std::string& address, absl::Duration now) const;
+
+  std::map<std::string, Peer> peers_;
+};
+
+}  // namespace ballast

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "common/rpc/peer_silence.h"
+
+#include <gtest/gtest.h>
+
+namespace ballast {
+namespace {
+
+class PeerSilenceTest : public ::testing::Test {
+ protected:
+  bool Probe(const std::string& address, int ms) {
+    return silence_.BeginProbe(address, absl::Milliseconds(250), absl::Milliseconds(ms));
+  }
+  void End(const std::string& address, bool responded, int ms) {
+    silence_.OnProbeEnded(address, responded, absl::Milliseconds(ms));
+  }
+  bool IsSilent(const std::string& address, int ms) const {
+    return silence_.IsSilent(address, absl::Milliseconds(ms));
+  }
+
+  PeerSilence silence_;
+};
+
+TEST_F(PeerSilenceTest, AServerIsSilentFromItsFirstUnansweredProbeUntilItResponds) {
+  EXPECT_FALSE(IsSilent("a:1", 5000)) << "never probed";
+  ASSERT_TRUE(Probe("a:1", 0));
+  EXPECT_FALSE(Probe("a:1", 300)) << "one is in flight";
+  End("a:1", false, 300);
+  ASSERT_TRUE(Probe("a:1", 300));
+  EXPECT_FALSE(IsSilent("a:1", 599));
+  EXPECT_TRUE(IsSilent("a:1", 600));
+  End("a:1", true, 600);
+  EXPECT_FALSE(IsSilent("a:1", 5000));
+}
+
+TEST_F(PeerSilenceTest, TwoSlowResponsesEarnMorePatienceForAWhile) {
+  Probe("a:1", 0);
+  End("a:1", true, 1000);
+  Probe("a:1", 1000);
+  EXPECT_TRUE(IsSilent("a:1", 1600)) << "one may be the end of an outage";
+  End("a:1", true, 2000);
+  Probe("a:1", 2000);
+  EXPECT_FALSE(IsSilent("a:1", 3999));
+  EXPECT_TRUE(IsSilent("a:1", 4000));
+  End("a:1", true, 4000);
+  Probe("a:1", 60'000);
+  EXPECT_TRUE(IsSilent("a:1", 60'600));
+}
+
+TEST_F(PeerSilenceTest, ASilentHostIsGivenUpSoonerUnlessSomethingThereResponds) {
+  Probe("a:1", 0);
+  for (const char* address : {"a:2", "a:3", "b:2"}) Probe(address, 700);
+  EXPECT_TRUE(IsSilent("a:2", 900));
+  EXPECT_FALSE(IsSilent("b:2", 900));
+  End("a:3", true, 900);
+  EXPECT_FALSE(IsSilent("a:2", 900));
+}
+
+TEST_F(PeerSilenceTest, ServersThatNobodyWaitsForAreForgotten) {
+  Probe("a:1", 0);
+  silence_.Expire(absl::Minutes(1));
+  EXPECT_TRUE(silence_.Knows("a:1")) << "its probe is in flight";
+  End("a:1", false, 100);
+  silence_.Expire(absl::Minutes(1));
+  EXPECT_TRUE(silence_.empty());
+}
+
+}  // namespace
+}  // namespace ballast
