@@ -5,9 +5,9 @@ ballast_library(client_logic
   SOURCES access_keys.cc cancellation.cc chunk_buffer.cc chunk_pages.cc chunk_reader.cc chunk_transport.cc client.cc cluster_memory.cc
           draft_writer.cc draft_writer_jobs.cc file_sink.cc gathering_master_api.cc
           maintenance_client.cc member_status.cc metadata_batch.cc metadata_client.cc metadata_moves.cc object_copier.cc object_lister.cc object_reader.cc object_source.cc object_writer.cc pool_ring.cc
-          disk_states.cc redundancy.cc redundancy_rules.cc replica_counts.cc space_wait.cc write_guard.cc
+          disk_states.cc machine_losses.cc machines.cc redundancy.cc redundancy_rules.cc replica_counts.cc space_wait.cc write_guard.cc
           request_identity.cc retry_loop.cc retry_policy.cc routing_cache.cc shard_arrival.cc shardctl_source.cc sink.cc source.cc uploads.cc
-  DEPS common_cli common_env common_routing common_types)
+  DEPS common_cli common_env common_retry common_routing common_types)
 
 # The command line: what its verbs do, print and take.
 ballast_library(client_cli

@@ -7,6 +7,7 @@
 #include "client/client_state.h"
 #include "common/base/crc32c.h"
 #include "common/base/status_macros.h"
+#include "common/rpc/controller_route.h"
 #include "common/types/error.h"
 
 namespace ballast::client {
@@ -15,6 +16,20 @@ namespace {
 // How long a status waits for a leader: enough for an election. A cluster that is not well is to be
 // shown, not waited for.
 constexpr absl::Duration kStatusWait = absl::Seconds(2);
+
+// Older releases know no nodes, and the role client may not list them: a status does without.
+void AskNodesAndSecurity(ShardctlClient& controller, ClusterStatus& status) {
+  if (const auto facts = controller.GetCluster(kStatusWait); facts.ok()) {
+    status.accepts_anyone = facts->accepts_anyone();
+    if (v1::SecurityMode_IsValid(static_cast<int>(facts->security_mode()))) {
+      status.security_mode = static_cast<v1::SecurityMode>(facts->security_mode());
+    }
+  }
+  const auto listed = controller.Call<v1::ListNodesResponse>(v1::ListNodesRequest(), kStatusWait);
+  if (listed.ok()) {
+    status.nodes.assign(listed->nodes().begin(), listed->nodes().end());
+  }
+}
 
 v1::BatchRequest::Operation ToProto(const BatchOperation& operation) {
   v1::BatchRequest::Operation proto;
@@ -204,20 +219,29 @@ absl::StatusOr<ClusterStatus> Client::Status(Cancellation* cancel) {
   ClusterStatus status;
   status.cluster_id = state_->cluster.cluster_id();
   status.shard_count = state_->cluster.shard_count();
-  std::future<std::vector<ControllerStatus>> controllers = std::async(
-      std::launch::async,
-      [this, cancel] { return AskControllers(*state_->api, state_->options.cluster, cancel); });
+  std::future<std::vector<ControllerStatus>> controllers =
+      std::async(std::launch::async, [this, cancel] {
+        std::vector<ControllerStatus> asked = AskControllers(
+            *state_->api,
+            WithKnownControllers(state_->options.cluster, state_->cluster.cluster_id()), cancel);
+        AskRoles(*state_->api, asked, cancel);
+        return asked;
+      });
   auto registry = state_->source.CurrentRegistry(kStatusWait);
   status.controller = registry.status();
   const auto configuration = state_->source.CurrentConfiguration(kStatusWait);
   if (configuration.ok()) {
     status.config_version = configuration->version();
     status.members = AskMasters(*state_->api, *configuration, cancel);
+    AskRoles(*state_->api, status.members, cancel);
   } else if (!absl::IsUnavailable(configuration.status()) &&
              !absl::IsDeadlineExceeded(configuration.status())) {
     return configuration.status();
   } else if (status.controller.ok()) {
     status.controller = configuration.status();  // no word of the groups is not "no groups"
+  }
+  if (status.controller.ok()) {
+    AskNodesAndSecurity(*state_->controller, status);
   }
   status.controllers = controllers.get();
   status.servers = absl::UnavailableError("no master group answers");

@@ -22,6 +22,7 @@
 #include "client/source.h"
 #include "client/uploads.h"
 #include "common/rpc/shardctl_client.h"
+#include "protos/cluster_service.pb.h"
 #include "protos/master_service.pb.h"
 #include "protos/shardctl_service.pb.h"
 
@@ -84,6 +85,10 @@ struct ClusterStatus {
   v1::Registry registry = {};
   // As one group's leader sees them.
   absl::StatusOr<std::vector<v1::ServerStatus>> servers = absl::UnknownError("not asked");
+  // Empty if the cluster is not made of joined ballastd, or the caller's role may not list them.
+  std::vector<v1::Node> nodes = {};
+  v1::SecurityMode security_mode = v1::SECURITY_MODE_OPEN;
+  bool accepts_anyone = false;  // plain-text callers of any user and machine are served
 };
 
 // A Ballast cluster, to programs.

@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 
+#include "client/machines.h"
 #include "common/types/limits.h"
 
 namespace ballast::client {
@@ -18,11 +19,11 @@ void ApplyLeaderView(const v1::ServerStatus& server, bool draining, DiskState& d
   const bool complains = !server.health().empty() && server.health() != "ok" && !server.loading();
   if (server.liveness() == v1::LIVENESS_DEAD) {
     disk.kind = Kind::kFailed;
-    disk.problem = complains && server.health() != "stopping" ? server.health()
-                                                              : "its chunk server does not respond";
+    disk.problem =
+        complains && server.health() != "stopping" ? server.health() : std::string(kServerIsSilent);
   } else if (server.liveness() == v1::LIVENESS_SUSPECT || complains) {
     disk.kind = Kind::kUnhealthy;
-    disk.problem = complains ? server.health() : "its chunk server does not respond";
+    disk.problem = complains ? server.health() : std::string(kServerIsSilent);
   } else if (server.liveness() == v1::LIVENESS_ALIVE && !server.loading()) {
     disk.kind = draining ? Kind::kDraining : IsDiskFull(server) ? Kind::kFull : Kind::kWritable;
   }
@@ -70,7 +71,8 @@ std::vector<DiskState> DiskStates(const ClusterStatus& status) {
     if (same_id) covered.insert(node_disk);
     if (server.no_placement() || server.state() == v1::SERVER_STATE_REMOVED) continue;
     DiskState& disk = disks.emplace_back();
-    disk.name = server.name().empty() ? server.address() : server.name();
+    disk.name = QualifiedName(status.registry, server);
+    disk.zone = server.zone();
     disk.server_id = server.server_id();
     if (const auto it = reported.find(server.server_id()); it != reported.end()) {
       ApplyLeaderView(*it->second, server.state() == v1::SERVER_STATE_DRAINING, disk);
@@ -91,8 +93,8 @@ std::vector<DiskState> DiskStates(const ClusterStatus& status) {
     if (!member.status.ok()) continue;
     for (const NodeDiskStatus& disk : member.status->node_storage().disks()) {
       if (disk.problem().empty() || covered.contains(&disk)) continue;
-      disks.push_back(
-          {disk.path(), "", disk.device_id(), DiskState::Kind::kFailed, disk.problem()});
+      disks.push_back({Machines(status).NameOfDisk(member.address, disk), "", disk.device_id(),
+                       DiskState::Kind::kFailed, disk.problem()});
     }
   }
   return disks;

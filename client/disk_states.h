@@ -25,16 +25,19 @@ struct DiskState {
     kRetired,   // was draining and is gone; what it still held shows as missing copies
   };
 
-  std::string name;
+  std::string name;        // with its machine, if there are several
   std::string server_id;   // empty: it has no registered chunk server
   uint64_t device_id = 0;  // 0: unknown
   Kind kind = Kind::kStarting;
   std::string problem;  // kUnhealthy and kFailed
+  std::string zone = {};
 
   bool lost() const {
     return kind == Kind::kFailed || kind == Kind::kReplaced || kind == Kind::kRetired;
   }
 };
+
+inline constexpr absl::string_view kServerIsSilent = "its chunk server does not respond";
 
 // Every chunk server that stores data and is not removed, then failed disks without one.
 std::vector<DiskState> DiskStates(const ClusterStatus& status);

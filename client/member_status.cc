@@ -5,6 +5,9 @@
 #include <thread>
 #include <utility>
 
+#include "absl/algorithm/container.h"
+#include "protos/membership_service.pb.h"
+
 namespace ballast::client {
 namespace {
 
@@ -43,7 +46,59 @@ std::vector<ControllerStatus> AskControllersAt(MasterApi& api,
   return controllers;
 }
 
+// AskRoles for one group. `blank` is what an added member starts as.
+template <typename Request, typename Member>
+void AskRolesOfGroup(MasterApi& api, std::vector<Member>& group, const Member& blank,
+                     Cancellation* cancel) {
+  const Member* informant = LeaderOf(absl::MakeConstSpan(group));
+  for (const Member& member : group) {
+    if (informant == nullptr && member.status.ok()) informant = &member;
+  }
+  v1::GetMembersResponse listed;
+  if (informant == nullptr ||
+      !api.Run(informant->address, CallContext{kAskTimeout, cancel},
+               MakeCall<v1::GetMembersRequest>(v1::GetMembersRequest(), &listed))
+           .ok() ||
+      listed.members().empty()) {
+    return;
+  }
+  for (Member& member : group) member.role = MemberRole::kSpare;
+  std::vector<Member> missing;
+  for (const v1::GroupMember& entry : listed.members()) {
+    // One that responds is known by its id, since it may have been reached under another name.
+    const auto known = absl::c_find_if(group, [&](const Member& member) {
+      return member.status.ok() ? member.status->node_id() == entry.node_id()
+                                : member.address == entry.address();
+    });
+    if (known == group.end()) missing.emplace_back(blank).address = entry.address();
+    (known == group.end() ? missing.back() : *known).role =
+        entry.voter() ? MemberRole::kVoter : MemberRole::kLearner;
+  }
+  AskEach<Request>(api, missing, cancel);
+  group.insert(group.end(), missing.begin(), missing.end());
+}
+
 }  // namespace
+
+const char* MemberRoleName(MemberRole role) {
+  return role == MemberRole::kVoter ? "voter" : role == MemberRole::kLearner ? "learner" : "spare";
+}
+
+void AskRoles(MasterApi& api, std::vector<MemberStatus>& members, Cancellation* cancel) {
+  std::vector<MemberStatus> all;
+  for (const absl::Span<const MemberStatus> listed : ByGroup(members)) {
+    std::vector<MemberStatus> group(listed.begin(), listed.end());
+    AskRolesOfGroup<v1::GetGroupStatusRequest>(
+        api, group, {listed.front().group, "", absl::UnknownError("not asked")}, cancel);
+    all.insert(all.end(), group.begin(), group.end());
+  }
+  members = std::move(all);
+}
+
+void AskRoles(MasterApi& api, std::vector<ControllerStatus>& controllers, Cancellation* cancel) {
+  AskRolesOfGroup<v1::GetControllerStatusRequest>(api, controllers,
+                                                  {"", absl::UnknownError("not asked")}, cancel);
+}
 
 std::vector<MemberStatus> AskMasters(MasterApi& api, const v1::Configuration& configuration,
                                      Cancellation* cancel) {

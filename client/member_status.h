@@ -18,17 +18,27 @@
 
 namespace ballast::client {
 
+enum class MemberRole {
+  kVoter,
+  kLearner,  // receives the log and does not vote
+  kSpare,    // still listed somewhere, but no member of its group
+};
+
+const char* MemberRoleName(MemberRole role);
+
 // One member of a group of masters, or why it could not be asked.
 struct MemberStatus {
   uint32_t group = 0;
   std::string address;
   absl::StatusOr<v1::GetGroupStatusResponse> status;
+  MemberRole role = MemberRole::kVoter;
 };
 
 // The same of a shard controller.
 struct ControllerStatus {
   std::string address;
   absl::StatusOr<v1::GetControllerStatusResponse> status;
+  MemberRole role = MemberRole::kVoter;
 };
 
 // All masters, group by group. Everybody is asked at the same time, once, for at most 2 s.
@@ -39,6 +49,11 @@ std::vector<MemberStatus> AskMasters(MasterApi& api, const v1::Configuration& co
 // named answers. If none does, these. As AskMasters, but twice if some were not named.
 std::vector<ControllerStatus> AskControllers(MasterApi& api, const std::vector<std::string>& known,
                                              Cancellation* cancel);
+
+// Asks each group who its members are, sets their roles, and adds and asks those that are missing.
+// Where a group does not say, as with older releases, all remain voters.
+void AskRoles(MasterApi& api, std::vector<MemberStatus>& members, Cancellation* cancel);
+void AskRoles(MasterApi& api, std::vector<ControllerStatus>& controllers, Cancellation* cancel);
 
 // `members` by group, in their order.
 std::vector<absl::Span<const MemberStatus>> ByGroup(const std::vector<MemberStatus>& members);
@@ -54,6 +69,14 @@ const Member* LeaderOf(absl::Span<const Member> group) {
     }
   }
   return leader;
+}
+
+// True if `member` responds, has caught up and hears the leader, if there is one.
+template <typename Member>
+bool FollowsItsGroup(absl::Span<const Member> group, const Member& member) {
+  return member.status.ok() && !member.status->catching_up() &&
+         (member.status->is_leader() || !member.status->leader_address().empty() ||
+          LeaderOf(group) == nullptr);
 }
 
 // Committed entries that `member` does not have on its disk. Requires: both have answered.

@@ -25,6 +25,11 @@ struct Redundancy {
   uint64_t objects_below_wanted = 0;
   std::vector<std::string> metadata_disks;  // directories of ballastd with a current copy
   std::vector<std::string> warnings;        // one line each: a problem and what to do
+  // How many machines, or zones, may be lost at once. Set if known and there are several.
+  std::optional<uint32_t> machine_losses = std::nullopt;
+  uint64_t objects_on_one_machine = 0;  // counted only if there are several
+  std::string two_machines = {};        // with two machines: what the loss of each means
+  std::string security_warning = {};    // empty if there is none; never makes the store degraded
 };
 
 // Asks the cluster; may take seconds with millions of objects. A failure gives !known.

@@ -11,6 +11,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/disk_states.h"
+#include "client/machine_losses.h"
+#include "client/machines.h"
 #include "common/base/printable.h"
 #include "common/types/metadata_disks.h"
 
@@ -62,23 +64,43 @@ std::string ListSubject(const std::vector<std::string>& names, absl::string_view
                       " ", many);
 }
 
+std::string SecurityWarning(const ClusterStatus& status) {
+  if (status.security_mode == v1::SECURITY_MODE_ENROLLING ||
+      status.security_mode == v1::SECURITY_MODE_ENCRYPTING) {
+    return absl::StrCat(
+        "the conversion to a secured cluster is unfinished",
+        status.accepts_anyone ? ", and anyone who reaches its ports has full access" : "",
+        "; to finish it, run: ballast secure");
+  }
+  return status.accepts_anyone
+             ? "the cluster is not secured: anyone who reaches its ports can read "
+               "and delete everything; run: ballast secure"
+             : "";
+}
+
 // Collects the findings of one AssessRedundancy call.
 class Assessment {
  public:
-  explicit Assessment(const ClusterStatus& status) : status_(status), disks_(DiskStates(status)) {}
+  explicit Assessment(const ClusterStatus& status)
+      : status_(status), machines_(status), disks_(DiskStates(status)) {}
 
   Redundancy Run(const GroupCopies& copies) && {
+    FindSilentNodes();
     AssessObjects(copies);
     AssessNewObjects();
     AssessMetadata();
     AssessDisks();
     NoteSharedDevices();
+    const MachineLosses machine_losses = AssessMachines(copies);
+    result_.security_warning = SecurityWarning(status_);
     result_.known = unknown_.empty();
     if (result_.known) {
       result_.disk_losses = std::max<size_t>(fatal_.disks, 1) - 1;
       result_.directory_losses = std::max<size_t>(fatal_.directories, 1) - 1;
+      result_.machine_losses = machine_losses.losses;
+      result_.two_machines = PrintableText(machine_losses.two_machines);
     }
-    details_.insert(details_.begin(), Headline());
+    details_.insert(details_.begin(), Headline(machine_losses.headline));
     result_.text = PrintableText(
         absl::StrCat(result_.degraded ? "DEGRADED: " : "", absl::StrJoin(details_, "; ")));
     return std::move(result_);
@@ -107,6 +129,41 @@ class Assessment {
       by_device_[device].push_back(name);
       if (!roles_.emplace(device, std::string(role)).second) shared_devices_.insert(device);
     }
+  }
+
+  // A machine that is down is one problem, not one for each of its servers.
+  void FindSilentNodes() {
+    std::set<const v1::Node*> heard;
+    for (const DiskState& disk : disks_) {
+      const bool silent = disk.problem == kServerIsSilent;
+      if (silent || !disk.lost()) {
+        (silent ? silent_nodes_ : heard).insert(machines_.NodeOfServer(disk.server_id));
+      }
+    }
+    for (const MemberStatus& member : status_.members) {
+      if (member.status.ok()) heard.insert(machines_.NodeOfMember(member.address));
+    }
+    std::erase_if(silent_nodes_,
+                  [&](const v1::Node* node) { return node == nullptr || heard.contains(node); });
+    for (const v1::Node* const node : silent_nodes_) {
+      Degraded(absl::StrCat("machine ", node->name(), " does not respond"));
+      Warn("machine ", node->name(),
+           " does not respond; start it, or give it up: ballast node remove ", node->name());
+    }
+  }
+
+  MachineLosses AssessMachines(const GroupCopies& copies) {
+    MachineLosses losses = AssessMachineLosses(status_, machines_, disks_, copies);
+    result_.objects_on_one_machine = losses.objects_in_one_zone;
+    if (losses.objects_in_one_zone > result_.objects_with_one_copy) {
+      const uint64_t count = losses.objects_in_one_zone - result_.objects_with_one_copy;
+      result_.degraded |= losses.has_room_to_spread;
+      details_.push_back(
+          absl::StrCat(Quantity(count, "object has", "objects have"), " all copies ",
+                       machines_.noun() == "zone" ? "in one zone" : "on one machine"));
+    }
+    for (const std::string& warning : losses.warnings) Warn(warning);
+    return losses;
   }
 
   void AssessObjects(const GroupCopies& copies) {
@@ -181,9 +238,11 @@ class Assessment {
 
   void AssessMetadata() {
     for (const absl::Span<const MemberStatus> members : ByGroup(status_.members)) {
+      const auto spares = absl::c_count_if(
+          members, [](const MemberStatus& member) { return member.role == MemberRole::kSpare; });
       for (const MemberStatus& member : members) {
         if (member.status.ok() && member.status->has_node_storage()) {
-          AssessNode(*member.status, members.size() - 1);
+          AssessNode(member, members.size() - static_cast<size_t>(spares));
         }
       }
       fatal_.LimitTo(AssessVoters(members, "master",
@@ -194,20 +253,24 @@ class Assessment {
     if (single_metadata_copy_) details_.push_back("the metadata has one copy");
   }
 
-  void AssessNode(const v1::GetGroupStatusResponse& master, size_t other_voters) {
+  // Each of the group's `members`, a learner too, holds a copy of the metadata.
+  void AssessNode(const MemberStatus& member, size_t members) {
+    const v1::GetGroupStatusResponse& master = *member.status;
     LogCopies& copies = mirrors_[master.process_id()];
     for (const v1::NodeStorageStatus::Disk& disk : master.node_storage().disks()) {
+      const std::string name = machines_.NameOfDisk(member.address, disk);
       if (HoldsCurrentMetadata(disk)) {
         copies.push_back(disk.device_id());
-        AddDirectory(disk.device_id(), disk.path());
-        result_.metadata_disks.push_back(disk.path());
+        AddDirectory(disk.device_id(), name);
+        if (member.role != MemberRole::kSpare) result_.metadata_disks.push_back(name);
       } else if (disk.problem().empty() &&
                  disk.metadata() == v1::NodeStorageStatus::Disk::METADATA_SYNCING) {
-        Warn("the metadata is still being copied to ", disk.path());
+        Warn("the metadata is still being copied to ", name);
       }
     }
+    if (member.role != MemberRole::kVoter) return;
     const uint32_t wanted = master.node_storage().metadata_copies_wanted();
-    if (const size_t count = copies.size() + other_voters; count < wanted) {
+    if (const size_t count = copies.size() + members - 1; count < wanted) {
       Degraded(absl::StrCat("the metadata has ", count, " of ", wanted, " copies"));
       mirror_short_ = true;
     }
@@ -216,17 +279,20 @@ class Assessment {
   template <typename Member>
   FatalLosses AssessVoters(absl::Span<const Member> members, absl::string_view program,
                            absl::string_view group) {
-    const bool has_leader = LeaderOf(members) != nullptr;
     std::vector<LogCopies> voters;  // one that does not count has no copies left to lose
     size_t absent = 0;
+    bool has_learner = false;
     for (const Member& member : members) {
+      has_learner |= member.role == MemberRole::kLearner && member.status.ok();
+      if (member.role != MemberRole::kVoter) continue;
       const std::string name = absl::StrCat(program, " ", member.address);
       LogCopies& copies = voters.emplace_back();
       if (!member.status.ok()) {
-        Warn(name, " does not respond; start it");
+        if (!silent_nodes_.contains(machines_.NodeOfMember(member.address))) {
+          Warn(name, " does not respond; start it");
+        }
         ++absent;
-      } else if (member.status->catching_up() || (has_leader && !member.status->is_leader() &&
-                                                  member.status->leader_address().empty())) {
+      } else if (!FollowsItsGroup(members, member)) {
         Warn(name, " has not caught up with its group; if that lasts, check its network");
         ++absent;
       } else if (const auto it = mirrors_.find(member.status->process_id()); it != mirrors_.end()) {
@@ -237,16 +303,18 @@ class Assessment {
       }
     }
     if (absent > 0) {
-      Degraded(absl::StrCat(absent, " of ", members.size(), " ", group,
-                            absent == 1 ? " is" : " are", " unavailable"));
+      Degraded(absl::StrCat(absent, " of ", voters.size(), " ", group, absent == 1 ? " is" : " are",
+                            " unavailable"));
     }
-    single_metadata_copy_ |= voters.size() == 1 && voters.front().size() == 1 && !mirror_short_;
+    single_metadata_copy_ |=
+        voters.size() == 1 && voters.front().size() == 1 && !mirror_short_ && !has_learner;
     return LossesOfVoters(voters, (voters.size() + 1) / 2, {});
   }
 
   void AssessDisks() {
     std::map<Kind, std::vector<std::string>> names;
     for (const DiskState& disk : disks_) {
+      if (silent_nodes_.contains(machines_.NodeOfServer(disk.server_id))) continue;
       names[disk.kind].push_back(disk.name);
       if (!disk.lost() && disk.kind != Kind::kStarting) AddDirectory(disk.device_id, disk.name);
       const std::string remove = absl::StrCat("ballast servers remove ", ShellWord(disk.name));
@@ -289,7 +357,7 @@ class Assessment {
     details_.insert(details_.end(), notes.begin(), notes.end());
   }
 
-  std::string Headline() const {
+  std::string Headline(const std::string& of_machines) const {
     if (!result_.known) return absl::StrCat("redundancy unknown: ", unknown_);
     if (fatal_.directories == 0) return "data is unavailable";
     const uint32_t disks = *result_.disk_losses;
@@ -300,11 +368,13 @@ class Assessment {
       absl::StrAppend(&text, disks == 0 ? ", only" : ", or", " of any ",
                       Quantity(directories, "directory", "directories"));
     }
-    return text;
+    return of_machines.empty() ? text : absl::StrCat(of_machines, "; ", text);
   }
 
   const ClusterStatus& status_;
+  const Machines machines_;
   const std::vector<DiskState> disks_;
+  std::set<const v1::Node*> silent_nodes_;
   Redundancy result_;
   FatalLosses fatal_;
   std::string unknown_;  // the first reason

@@ -47,13 +47,20 @@ std::string ClientSetup(const std::string& url, const std::string& region,
 std::string DataLines(const Store& store) {
   const client::Redundancy redundancy = store.AwaitRedundancy();
   std::string text = absl::StrCat("redundancy   ", redundancy.text, "\n");
-  if (redundancy.known && !redundancy.degraded && store.replicas() <= store.disks()) {
+  if (!redundancy.two_machines.empty()) {
+    absl::StrAppend(&text, "machines     ", redundancy.two_machines, "\n");
+  }
+  if (redundancy.known && !redundancy.degraded && !redundancy.machine_losses.has_value() &&
+      store.replicas() <= store.disks()) {
     absl::StrAppend(&text, "default      ", Counted(store.replicas(), "copy", "copies"),
                     " of each object, on ", Counted(store.disks(), "disk", "disks"),
                     store.replicas() == 1 ? ": what a disk holds is lost with it" : "", "\n");
   }
   for (const std::string& warning : redundancy.warnings) {
     absl::StrAppend(&text, "warning      ", warning, "\n");
+  }
+  if (!redundancy.security_warning.empty()) {
+    absl::StrAppend(&text, "security     ", redundancy.security_warning, "\n");
   }
   return text;
 }

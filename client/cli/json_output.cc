@@ -7,7 +7,9 @@
 #include <set>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/strip.h"
 #include "client/cli/text_output.h"
 #include "common/types/error.h"
 #include "common/types/ids.h"
@@ -133,6 +135,7 @@ Json Server(const ServerView& view) {
 template <typename Member>
 void AddMember(Json& json, const Member* leader, const Member& member) {
   json["address"] = member.address;
+  json["role"] = MemberRoleName(member.role);
   if (!member.status.ok()) {
     json["error"] = Error(member.status.status());
     return;
@@ -274,7 +277,14 @@ std::string StatusJson(const ClusterStatus& status,
                         {"objects_with_one_copy", redundancy.objects_with_one_copy},
                         {"objects_below_wanted", redundancy.objects_below_wanted},
                         {"metadata_disks", redundancy.metadata_disks},
-                        {"warnings", redundancy.warnings}};
+                        {"warnings", redundancy.warnings},
+                        {"machine_losses", or_null(redundancy.machine_losses)},
+                        {"objects_on_one_machine", redundancy.objects_on_one_machine},
+                        {"two_machines", redundancy.two_machines}};
+  json["security"] = {{"mode", absl::AsciiStrToLower(absl::StripPrefix(
+                                   v1::SecurityMode_Name(status.security_mode), "SECURITY_MODE_"))},
+                      {"accepts_anyone", status.accepts_anyone},
+                      {"warning", redundancy.security_warning}};
   return Dump(json);
 }
 

@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "client/cli/server_names.h"
 #include "client/disk_states.h"
@@ -16,12 +17,31 @@ namespace {
 // The name that ballastd gives the server of directory `what`, if only that name is registered.
 std::string RegisteredSpelling(const v1::Registry& registry, const std::string& what) {
   if (what.empty() || !MatchServers(registry, what).empty()) return what;
+  if (const std::string bare(absl::StripSuffix(what, "/"));
+      !bare.empty() && !MatchServers(registry, bare).empty()) {
+    return bare;
+  }
   std::error_code error;
   const std::filesystem::path absolute = std::filesystem::absolute(what, error);
   for (const std::filesystem::path& path :
        {absolute.lexically_normal(), std::filesystem::weakly_canonical(absolute, error)}) {
     std::string name(absl::StripSuffix(path.native(), "/"));
     if (!name.empty() && !MatchServers(registry, name).empty()) return name;
+  }
+  return what;
+}
+
+// For NODE:/path where the node's name is not its zone: the same with the node's host.
+std::string WithHostOfNode(Command& command, const std::string& what) {
+  const size_t colon = what.find(":/");
+  if (colon == std::string::npos) return what;
+  const auto listed =
+      command.client->controller().Call<v1::ListNodesResponse>(v1::ListNodesRequest());
+  if (!listed.ok()) return what;
+  for (const v1::Node& node : listed->nodes()) {
+    if (node.state() != v1::NODE_STATE_REMOVED && node.name() == what.substr(0, colon)) {
+      return absl::StrCat(HostOfAddress(node.address()), what.substr(colon));
+    }
   }
   return what;
 }
@@ -52,7 +72,10 @@ absl::StatusOr<NamedServers> ChooseServers(const v1::Registry& registry,
 
 absl::StatusOr<NamedServers> LookUpServers(Command& command, const v1::Registry& registry,
                                            const std::string& what) {
-  const std::string name = RegisteredSpelling(registry, what);
+  std::string name = RegisteredSpelling(registry, what);
+  if (MatchServers(registry, name).empty()) {
+    name = RegisteredSpelling(registry, WithHostOfNode(command, what));
+  }
   std::set<std::string> running_ids;
   if (MatchServers(registry, name).size() > 1) {
     ASSIGN_OR_RETURN(const ClusterStatus status, command.client->Status(&command.cancel));

@@ -8,8 +8,20 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
+#include "client/machines.h"
+#include "common/types/server_place.h"
 
 namespace ballast::client {
+namespace {
+
+bool IsQualifiedNameOf(const v1::RegisteredServer& server, absl::string_view what) {
+  return !server.name().empty() && absl::ConsumeSuffix(&what, server.name()) &&
+         absl::ConsumeSuffix(&what, ":") && !what.empty() &&
+         (what == server.zone() || what == HostOfAddress(server.address()));
+}
+
+}  // namespace
 
 std::string NameOf(const v1::RegisteredServer& server) {
   return server.name().empty() ? server.address() : server.name();
@@ -18,7 +30,7 @@ std::string NameOf(const v1::RegisteredServer& server) {
 ServerNames NamesOf(v1::Registry registry) {
   return [registry = std::move(registry)](const std::string& id) {
     for (const v1::RegisteredServer& server : registry.servers()) {
-      if (server.server_id() == id) return NameOf(server);
+      if (server.server_id() == id) return QualifiedName(registry, server);
     }
     return id;
   };
@@ -29,6 +41,7 @@ std::vector<v1::RegisteredServer> MatchServers(const v1::Registry& registry,
   std::vector<v1::RegisteredServer> found;
   for (const v1::RegisteredServer& server : registry.servers()) {
     if (server.server_id() == what || server.name() == what || server.address() == what ||
+        IsQualifiedNameOf(server, what) ||
         (what.size() >= kServerIdPrefixMin && absl::StartsWith(server.server_id(), what))) {
       found.push_back(server);
     }
@@ -51,6 +64,15 @@ absl::StatusOr<v1::RegisteredServer> FindServer(const v1::Registry& registry,
   const std::string ids = absl::StrJoin(found, ", ", [](std::string* out, const auto& server) {
     absl::StrAppend(out, server.server_id(), " at ", server.address());
   });
+  if (!found.empty() && found.front().name() == found.back().name() &&
+      QualifiedName(registry, found.front()) != QualifiedName(registry, found.back())) {
+    const std::string names = absl::StrJoin(found, ", ", [&](std::string* out, const auto& server) {
+      out->append(QualifiedName(registry, server));
+    });
+    return absl::NotFoundError(absl::StrCat(found.size(), " chunk servers match '", what,
+                                            "': name the machine (", names, ") or use the id (",
+                                            ids, ")"));
+  }
   return absl::NotFoundError(found.empty()
                                  ? absl::StrCat("no chunk server matches '", what,
                                                 "'; 'ballast servers' lists ids and addresses")

@@ -20,7 +20,8 @@ using ServerNames = std::function<std::string(const std::string& server_id)>;
 std::string NameOf(const v1::RegisteredServer& server);
 ServerNames NamesOf(v1::Registry registry);
 
-// By id, the beginning of an id (8 characters or more), name or address. One that was removed is
+// By id, the beginning of an id (8 characters or more), name or address. A name may be preceded
+// by its zone or host and a colon. One that was removed is
 // meant only if no other is called so.
 absl::StatusOr<v1::RegisteredServer> FindServer(const v1::Registry& registry,
                                                 const std::string& what);

@@ -16,6 +16,7 @@
 #include "client/cli/text_output.h"
 #include "client/cli/verbs.h"
 #include "client/disk_states.h"
+#include "client/machines.h"
 #include "client/redundancy.h"
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
@@ -101,8 +102,14 @@ std::string MaintenanceText(const v1::GetMaintenanceResponse& state) {
 
 std::string RedundancyText(const Redundancy& redundancy) {
   std::string text = redundancy.text + "\n";
+  if (!redundancy.two_machines.empty()) {
+    absl::StrAppend(&text, "machines  ", redundancy.two_machines, "\n");
+  }
   for (const std::string& warning : redundancy.warnings) {
     absl::StrAppend(&text, "warning   ", warning, "\n");
+  }
+  if (!redundancy.security_warning.empty()) {
+    absl::StrAppend(&text, "security  ", redundancy.security_warning, "\n");
   }
   if (!redundancy.metadata_disks.empty()) {
     absl::StrAppend(&text, "metadata  on ",
@@ -132,8 +139,11 @@ absl::Status RunStatus(Command& command) {
     return CheckServing(status);
   }
   std::string text = RedundancyText(redundancy) + StatusText(status);
-  for (const MaintenanceClient::OfGroup& group : groups) {
+  for (MaintenanceClient::OfGroup& group : groups) {
     if (groups.size() > 1) absl::StrAppend(&text, "group ", group.group, "\n");
+    for (v1::DrainState& drain : *group.maintenance.mutable_drains()) {
+      if (!drain.name().empty()) drain.set_name(NamesOf(status.registry)(drain.server_id()));
+    }
     absl::StrAppend(&text, MaintenanceText(group.maintenance));
   }
   RETURN_IF_ERROR(Print(text));
@@ -197,7 +207,7 @@ absl::Status CheckMetadataStays(const ClusterStatus& status,
     for (const v1::NodeStorageStatus::Disk& disk : member.status->node_storage().disks()) {
       if (!HoldsCurrentMetadata(disk) || removed.contains(disk.server_id())) continue;
       if (removing.contains(disk.server_id())) {
-        leaving = disk.path();
+        leaving = Machines(status).NameOfDisk(member.address, disk);
       } else {
         stays = true;
       }
@@ -248,7 +258,7 @@ absl::Status RunServersRemove(Command& command) {
     if (!command.options.force) {
       RETURN_IF_ERROR(AwaitLiveness(command, server, status));
     }
-    const std::string name = NameOf(server);
+    const std::string name = QualifiedName(status.registry, server);
     ASSIGN_OR_RETURN(
         const v1::CheckRemovalResponse check,
         command.client->maintenance().CheckRemoval(server.server_id(), command.control()));
@@ -303,11 +313,12 @@ absl::Status SetState(Command& command, v1::ServerState state) {
     request.set_server_id(server.server_id());
     request.set_state(state);
     ASSIGN_OR_RETURN(const auto response, command.client->controller().SetServerState(request));
-    RETURN_IF_ERROR(PrintEither(
-        command, response.server(),
-        absl::StrCat(NameOf(server), state == v1::SERVER_STATE_DRAINING
-                                         ? ": draining; 'ballast status' shows how far it is\n"
-                                         : ": active\n")));
+    RETURN_IF_ERROR(
+        PrintEither(command, response.server(),
+                    absl::StrCat(QualifiedName(registry, server),
+                                 state == v1::SERVER_STATE_DRAINING
+                                     ? ": draining; 'ballast status' shows how far it is\n"
+                                     : ": active\n")));
   }
   return absl::OkStatus();
 }
@@ -369,7 +380,7 @@ void AddDrainVerbs(Verbs& verbs) {
       .Add("drain", "Move all chunks off chunk servers and stop placing new ones on them",
            [](Command& command) { return SetState(command, v1::SERVER_STATE_DRAINING); })
       .Positionals("SERVER", &options.servers, "Server ids, names or addresses")
-      .Footer("Example: ballast drain 10.0.0.5:7600");
+      .Footer("Examples: ballast drain 10.0.0.5:7600, ballast drain node2:/srv/disk1");
   verbs
       .Add("undrain", "Return drained or removed chunk servers to service",
            [](Command& command) { return SetState(command, v1::SERVER_STATE_ACTIVE); })

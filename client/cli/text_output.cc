@@ -11,6 +11,7 @@
 #include "absl/strings/str_join.h"
 #include "client/cli/server_names.h"
 #include "client/cli/upgrade_text.h"
+#include "client/machines.h"
 #include "client/retry_loop.h"
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
@@ -65,8 +66,9 @@ std::string TroublesText(absl::Span<const Member> group) {
   std::string text;
   for (const Member& member : group) {
     const std::string trouble = MemberTrouble(LeaderOf(group), member);
-    if (!trouble.empty()) {
-      absl::StrAppend(&text, "          ", member.address, ": ", trouble, "\n");
+    if (!trouble.empty() && member.role != MemberRole::kSpare) {
+      absl::StrAppend(&text, "          ", member.address,
+                      member.role == MemberRole::kLearner ? " (learner): " : ": ", trouble, "\n");
     }
   }
   return text;
@@ -325,13 +327,16 @@ std::string ServersText(const ClusterStatus& status, bool with_removed) {
              "CHUNKS", "HEARD", "HEALTH"});
   const std::vector<ServerView> views = JoinServers(status, with_removed);
   std::map<std::string, int> name_uses;
-  for (const ServerView& view : views) ++name_uses[view.registered->name()];
+  for (const ServerView& view : views)
+    ++name_uses[QualifiedName(status.registry, *view.registered)];
   for (const ServerView& view : views) {
     const v1::RegisteredServer& r = *view.registered;
-    std::vector<std::string> row = {absl::StrCat(r.server_index()), NameOr(r.name(), r.server_id()),
-                                    r.address(), r.zone().empty() ? "-" : r.zone(),
-                                    std::string(StateName(r.state()))};
-    if (!r.name().empty() && name_uses[r.name()] > 1) {
+    std::vector<std::string> row = {
+        absl::StrCat(r.server_index()),
+        r.name().empty() ? NameOr("", r.server_id())
+                         : NameOr(QualifiedName(status.registry, r), r.server_id()),
+        r.address(), r.zone().empty() ? "-" : r.zone(), std::string(StateName(r.state()))};
+    if (!r.name().empty() && name_uses[QualifiedName(status.registry, r)] > 1) {
       absl::StrAppend(&row[1], " (", r.server_id().substr(0, kServerIdPrefixMin), ")");
     }
     if (view.status == nullptr) {

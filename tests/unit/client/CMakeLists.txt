@@ -7,7 +7,7 @@ ballast_test(client_test LABEL unit
   DEPS client_logic test_support)
 
 ballast_test(client_redundancy_test LABEL unit
-  SOURCES redundancy/redundancy_rules_test.cc redundancy/server_lookup_test.cc
+  SOURCES redundancy/machines_test.cc redundancy/redundancy_rules_test.cc redundancy/server_lookup_test.cc
   DEPS client_cli test_support)
 
 ballast_test(client_cli_test LABEL unit

@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/machines.h"
+
+#include "absl/strings/str_cat.h"
+#include "client/cli/server_lookup.h"
+#include "client/redundancy_rules.h"
+#include "gmock/gmock.h"
+
+namespace ballast::client {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::Not;
+using ::testing::StartsWith;
+
+class MachinesStatusTest : public ::testing::Test {
+ protected:
+  // One ballastd with the disk /d per letter, named n1, n2, ...: a voter, a learner or a spare.
+  void Start(const std::string& roles, uint32_t replicas) {
+    status_.cluster_id = "ID";
+    status_.shard_count = 1;
+    status_.servers = std::vector<v1::ServerStatus>();
+    status_.registry.mutable_settings()->set_default_replicas(replicas);
+    status_.registry.mutable_settings()->set_min_replicas(replicas - 1);
+    for (uint32_t id = 1; id <= roles.size(); ++id) {
+      const char role = roles[id - 1];
+      AddNode(id, role == 'v'   ? MemberRole::kVoter
+                  : role == 'l' ? MemberRole::kLearner
+                                : MemberRole::kSpare);
+    }
+    SetObjects(replicas, replicas);
+  }
+  void AddNode(uint32_t id, MemberRole role) {
+    const std::string host = absl::StrCat("host", id);
+    v1::Node& node = status_.nodes.emplace_back();
+    node.set_name(absl::StrCat("n", id));
+    node.set_zone(node.name());
+    node.set_address(host + ":7400");
+    node.add_server_ids(absl::StrCat("id", id));
+    v1::RegisteredServer& entry = *status_.registry.add_servers();
+    entry.set_server_id(node.server_ids(0));
+    entry.set_name("/d");
+    entry.set_zone(node.zone());
+    entry.set_address(host + ":7402");
+    v1::ServerStatus& server = status_.servers->emplace_back();
+    server.set_server_id(entry.server_id());
+    server.set_liveness(v1::LIVENESS_ALIVE);
+    server.set_device_id(id);
+    server.set_capacity_bytes(1000);
+    const auto fill = [&](auto member) {
+      member.set_is_leader(id == 1);
+      member.set_leader_address(role == MemberRole::kSpare ? "" : "host1:7400");
+      member.set_process_id(id);
+      return member;
+    };
+    v1::GetGroupStatusResponse master = fill(v1::GetGroupStatusResponse());
+    master.mutable_node_storage()->set_metadata_copies_wanted(
+        status_.registry.settings().default_replicas());
+    v1::NodeStorageStatus::Disk& disk = *master.mutable_node_storage()->add_disks();
+    disk.set_path("/d");
+    disk.set_server_id(entry.server_id());
+    disk.set_device_id(id);
+    disk.set_metadata(v1::NodeStorageStatus::Disk::METADATA_CURRENT);
+    status_.members.push_back({1, host + ":7401", master, role});
+    status_.controllers.push_back({node.address(), fill(v1::GetControllerStatusResponse()), role});
+  }
+  // Seven objects.
+  void SetObjects(uint32_t copies, uint32_t zones) {
+    const auto fill = [](auto* histogram, uint32_t bucket) {
+      histogram->Resize(static_cast<int>(bucket), 0);
+      histogram->Add(7);
+    };
+    counts_.Clear();
+    fill(counts_.mutable_objects_by_copies(), copies);
+    fill(counts_.mutable_objects_by_devices(), copies);
+    fill(counts_.mutable_objects_by_zones(), zones);
+    counts_.set_shards_counted(1);
+  }
+  Redundancy Assess() const { return AssessRedundancy(status_, {{1, counts_}}); }
+
+  ClusterStatus status_;
+  v1::CountCopiesResponse counts_;
+};
+
+TEST_F(MachinesStatusTest, ThreeVotersSurviveOneMachineAndLearnersAndSparesAreNoFault) {
+  Start("vvvls", 3);
+  EXPECT_EQ(Assess().text, "survives the loss of any 1 machine; survives the loss of any 1 disk");
+  EXPECT_THAT(Assess().warnings, IsEmpty());
+  EXPECT_THAT(Assess().metadata_disks, ElementsAre("n1:/d", "n2:/d", "n3:/d", "n4:/d"));
+  status_.nodes.clear();
+  EXPECT_EQ(Assess().machine_losses, 1u) << "the role client cannot list nodes";
+}
+
+TEST_F(MachinesStatusTest, FiveVotersSurviveWhatTheCopiesSurvive) {
+  Start("vvvvv", 3);
+  EXPECT_EQ(Assess().machine_losses, 2u);
+  SetObjects(3, 2);
+  EXPECT_EQ(Assess().machine_losses, 1u);
+  SetObjects(3, 1);
+  EXPECT_THAT(Assess().text, StartsWith("DEGRADED: does not survive the loss of a machine; "));
+  EXPECT_THAT(Assess().text, HasSubstr("7 objects have all copies on one machine"));
+  counts_.clear_objects_by_zones();
+  EXPECT_EQ(Assess().text, "survives the loss of any 2 disks") << "an older leader";
+}
+
+TEST_F(MachinesStatusTest, TwoMachinesAreDescribedOneByOne) {
+  Start("vl", 2);
+  EXPECT_EQ(Assess().text,
+            "survives the loss of machine n2, but not of machine n1; does not survive the loss of "
+            "a disk");
+  EXPECT_EQ(Assess().two_machines,
+            "without machine n2, nothing stops; without machine n1, the store stops until it "
+            "returns, or until you run 'ballastd --recover ID DISK...' on machine n2, which can "
+            "lose the last writes");
+  status_.registry.mutable_settings()->set_min_replicas(2);
+  EXPECT_THAT(Assess().warnings, ElementsAre(StartsWith("writes would fail without machine n2")));
+  status_.members[1].status->set_catching_up(true);
+  EXPECT_THAT(Assess().two_machines, Not(HasSubstr("--recover")));
+}
+
+TEST_F(MachinesStatusTest, AMachineThatIsDownIsOneWarning) {
+  Start("vvv", 3);
+  (*status_.servers)[2].set_liveness(v1::LIVENESS_DEAD);
+  status_.members[2].status = absl::UnavailableError("");
+  status_.controllers[2].status = absl::UnavailableError("");
+  EXPECT_TRUE(Assess().degraded);
+  EXPECT_EQ(Assess().machine_losses, 0u);
+  EXPECT_THAT(Assess().warnings, ElementsAre(HasSubstr("ballast node remove n3")));
+}
+
+TEST_F(MachinesStatusTest, AnOpenClusterIsNotDegraded) {
+  Start("vvv", 3);
+  EXPECT_EQ(Assess().security_warning, "");
+  status_.accepts_anyone = true;
+  EXPECT_THAT(Assess().security_warning, HasSubstr("not secured"));
+  status_.security_mode = v1::SECURITY_MODE_ENCRYPTING;
+  EXPECT_THAT(Assess().security_warning, HasSubstr("unfinished"));
+  EXPECT_FALSE(Assess().degraded);
+  EXPECT_THAT(Assess().warnings, IsEmpty());
+}
+
+TEST_F(MachinesStatusTest, APathOnSeveralMachinesNeedsItsMachine) {
+  Start("vvv", 3);
+  const auto choose = [&](const std::string& what) {
+    return ChooseServers(status_.registry, {}, what);
+  };
+  EXPECT_THAT(std::string(choose("/d").status().message()), HasSubstr("n1:/d, n2:/d, n3:/d"));
+  EXPECT_EQ(choose("n2:/d").value().current.server_id(), "id2");
+  EXPECT_EQ(choose("host3:/d").value().current.server_id(), "id3");
+  status_.registry.mutable_servers(2)->set_zone("n2");
+  EXPECT_FALSE(choose("n2:/d").ok());
+  EXPECT_EQ(QualifiedName(status_.registry, status_.registry.servers(2)), "host3:/d");
+}
+
+}  // namespace
+}  // namespace ballast::client
