@@ -7,7 +7,7 @@ ballast_library(client_logic
           maintenance_client.cc member_status.cc metadata_batch.cc metadata_client.cc metadata_moves.cc object_copier.cc object_lister.cc object_reader.cc object_source.cc object_writer.cc pool_ring.cc
           disk_states.cc machine_losses.cc machines.cc redundancy.cc redundancy_rules.cc replica_counts.cc space_wait.cc write_guard.cc
           request_identity.cc retry_loop.cc retry_policy.cc routing_cache.cc shard_arrival.cc shardctl_source.cc sink.cc source.cc uploads.cc
-  DEPS common_cli common_env common_retry common_routing common_types)
+  DEPS common_cli common_env common_retry common_routing common_security common_types)
 
 # The command line: what its verbs do, print and take.
 ballast_library(client_cli
@@ -27,8 +27,12 @@ if(BALLAST_GRPC)
 
   # What callers link: the logic with its adapters.
   ballast_library(client
-    SOURCES cluster_follower.cc connect.cc grpc_master_api.cc health_check.cc pool_router.cc
+    SOURCES cluster_follower.cc connect.cc credentials.cc group_leader.cc grpc_master_api.cc health_check.cc pool_router.cc
     DEPS client_logic client_chunk_io common_rpc)
 
-  ballast_binary(ballast SOURCES cli/commands.cc cli/main.cc DEPS backup_cli client client_cli)
+  ballast_library(client_admin
+    SOURCES admin/node_verbs.cc admin/secure.cc admin/security_verbs.cc
+    DEPS client client_cli)
+
+  ballast_binary(ballast SOURCES cli/commands.cc cli/main.cc DEPS backup_cli client client_admin client_cli)
 endif()

@@ -288,6 +288,8 @@ absl::StatusOr<v1::Registry> Client::Registry(Cancellation* cancel) {
   return known;
 }
 
+const v1::GetClusterResponse& Client::cluster() const { return state_->cluster; }
+
 ShardctlClient& Client::controller() { return *state_->controller; }
 
 MetadataClient& Client::metadata() { return state_->metadata; }

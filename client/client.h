@@ -196,6 +196,8 @@ class Client {
   // master knows, and no settings.
   absl::StatusOr<v1::Registry> Registry(Cancellation* cancel = nullptr);
 
+  // What the controller said of the cluster when this client connected.
+  const v1::GetClusterResponse& cluster() const;
   // The shard controller, for groups, servers' states and settings.
   ShardctlClient& controller();
   // The calls to masters below all this, for programs that are part of the cluster (the gateway).

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
+#include <cstdlib>
 #include <memory>
 #include <string>
 #include <utility>
@@ -10,15 +11,18 @@
 #include "client/chunk_io.h"
 #include "client/client_state.h"
 #include "client/cluster_follower.h"
+#include "client/credentials.h"
 #include "client/gathering_master_api.h"
 #include "client/grpc_master_api.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/rpc/controller_route.h"
 #include "common/rpc/direct_call.h"
+#include "common/rpc/process_security.h"
 #include "common/rpc/retry_policy.h"
 #include "common/types/error.h"
 #include "common/types/shard_config.h"
+#include "protos/cluster_service.pb.h"
 
 // How a Client comes to be: it finds its cluster and the servers speak gRPC.
 
@@ -155,6 +159,12 @@ absl::StatusOr<KnownCluster> FindCluster(ShardctlClient& controller, const Clien
 absl::StatusOr<std::unique_ptr<Client>> Client::Connect(ClientOptions options,
                                                         Cancellation* cancel) {
   RETURN_IF_ERROR(ValidateOptions(options));
+  const char* const variable = std::getenv("BALLAST_CREDENTIALS");
+  const std::string credentials =
+      options.credentials_directory.value_or(variable == nullptr ? "" : variable);
+  if (!credentials.empty()) {
+    RETURN_IF_ERROR(UseCredentialsDirectory(credentials));
+  }
   const SteadyTime begin = RealClock().SteadyNow();
   ShardctlClientOptions controller_options;
   controller_options.addresses = options.cluster;
@@ -175,6 +185,11 @@ absl::StatusOr<std::unique_ptr<Client>> Client::Connect(ClientOptions options,
     controller_options.cluster_id = known.facts.cluster_id();
     controller_options.given_last = known.configuration.version() == 0;
     controller = std::make_unique<ShardctlClient>(std::move(controller_options));
+  }
+  if (known.facts.security_mode() >= v1::SECURITY_MODE_ENCRYPTING &&
+      !options.credentials_directory.has_value() && !GetProcessSecurity().dials_tls) {
+    const absl::Status local = UseLocalCredentials(options.cluster, known.facts.cluster_id());
+    if (known.facts.security_mode() >= v1::SECURITY_MODE_ENFORCED) RETURN_IF_ERROR(local);
   }
   if (options.connect_is_counted) {
     const absl::Duration took = RealClock().SteadyNow() - begin;

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -40,6 +41,12 @@ struct ClientOptions {
   std::vector<std::string> cluster;
   // The cluster that must answer; empty: whichever does, fixed from then on.
   std::string cluster_id;
+
+  // For a secured cluster: a directory that `ballast credentials` wrote. Absent: the one in the
+  // variable BALLAST_CREDENTIALS, or else the credentials that a controller on this machine gives to
+  // root and its own user. Empty: the process's setting stays. It applies to the whole process, so all
+  // its clients must be of one cluster.
+  std::optional<std::string> credentials_directory;
 
   // Deadline of one try of one metadata call. Shorter finds dead masters sooner; longer bears
   // with slow disks.

@@ -3,8 +3,13 @@
 
 #include <sys/stat.h>
 
+#include <filesystem>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
 #include "common/env/file_system.h"
 #include "common/env/private_files.h"
+#include "common/security/security_directory.h"
 
 namespace ballast::standalone {
 namespace {
@@ -33,6 +38,36 @@ bool IsExistingDisk(const std::string& directory) {
          HasEntry(directory, "mirror");
 }
 
+bool HasMetadata(const std::string& directory) {
+  return HasEntry(directory, "shardctl/identity") || HasEntry(directory, "mirror");
+}
+
+std::vector<std::string> SecurityDirectories(const std::vector<std::string>& disks) {
+  std::vector<std::string> directories;
+  directories.reserve(disks.size());
+  for (const std::string& disk : disks) {
+    directories.push_back(JoinPath(disk, security::kSecurityDirectoryName));
+  }
+  return directories;
+}
+
+absl::Status DiscardMembership(FileSystem& fs, const std::vector<std::string>& disks) {
+  for (const char* name : {"mirror", "shardctl", "master", "security/cert.pem", "security/key.pem",
+                           "security/state"}) {
+    for (const std::string& disk : disks) {
+      if (!HasEntry(disk, name)) continue;
+      std::error_code error;
+      std::filesystem::remove_all(JoinPath(disk, name), error);
+      if (error) {
+        return absl::FailedPreconditionError(
+            absl::StrCat("cannot remove ", JoinPath(disk, name), ": ", error.message()));
+      }
+      RETURN_IF_ERROR(fs.SyncDir(ParentPath(JoinPath(disk, name))));
+    }
+  }
+  return absl::OkStatus();
+}
+
 bool HasMinioData(const std::string& directory) { return HasEntry(directory, ".minio.sys"); }
 
 void MakeDiskPrivate(const std::string& directory) {
@@ -42,7 +77,8 @@ void MakeDiskPrivate(const std::string& directory) {
   }
   bool dedicated = true;
   for (const std::string& name : *names) {
-    if (name == "chunkserver" || name == "shardctl" || name == "master" || name == "mirror") {
+    if (name == "chunkserver" || name == "shardctl" || name == "master" || name == "mirror" ||
+        name == security::kSecurityDirectoryName) {
       MakeTreePrivate(JoinPath(directory, name));
     } else if (name != "lost+found") {
       dedicated = false;

@@ -2,6 +2,10 @@
 #pragma once
 
 #include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "common/env/file_system.h"
 
 // What ballastd recognizes in a directory by the names of its entries.
 
@@ -9,6 +13,15 @@ namespace ballast::standalone {
 
 // True if a store has used the directory.
 bool IsExistingDisk(const std::string& directory);
+
+// True if the directory has metadata, or the record of where the metadata is.
+bool HasMetadata(const std::string& directory);
+
+std::vector<std::string> SecurityDirectories(const std::vector<std::string>& disks);
+
+// Removes the metadata and the credentials of a node from its disks, and keeps the chunks. The
+// credentials go last, so that an interrupted call is repeated at the next start.
+absl::Status DiscardMembership(FileSystem& fs, const std::vector<std::string>& disks);
 
 // True if MinIO has used the directory.
 bool HasMinioData(const std::string& directory);

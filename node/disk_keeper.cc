@@ -38,9 +38,16 @@ DiskKeeper::~DiskKeeper() {
 }
 
 absl::Status DiskKeeper::StartServers(const Cluster& cluster, ShardctlClient& controller) {
+  for (const std::string& id : cluster.reactivates ? ServerIds() : std::set<std::string>()) {
+    v1::SetServerStateRequest request;
+    request.set_server_id(id);
+    request.set_state(v1::SERVER_STATE_ACTIVE);
+    const absl::Status status = controller.SetServerState(request).status();
+    if (!absl::IsNotFound(status)) RETURN_IF_ERROR(status);
+  }
   ASSIGN_OR_RETURN(const v1::WatchResponse known, controller.Watch(v1::WatchRequest()));
   absl::ReleasableMutexLock lock(&mu_);
-  survey_.registry = known.registry();
+  survey_.SetRegistry(known.registry());
   RETURN_IF_ERROR(CheckRequiredDisks(survey_));
   const std::vector<SurveyedDisk> disks = survey_.disks;
   lock.Release();
@@ -68,6 +75,7 @@ absl::Status DiskKeeper::StartServer(size_t index, const SurveyedDisk& disk, con
   options.advertise = PortBehind(cluster.address, 2 + index);
   options.listen = ListenAddress(options.advertise);
   options.name = disk.path;
+  options.zone = cluster.zone;
   ASSIGN_OR_RETURN(const bool formatted, fs_.Exists(JoinPath(options.folder, "identity")));
   const v1::RegisteredServer* const known = FindServer(registry, disk);
   if (!formatted) {
@@ -135,7 +143,7 @@ void DiskKeeper::RefreshRegistry(ShardctlClient& controller) {
   if (!response.ok()) return;
   config_version_ = response->config_version();
   absl::MutexLock lock(&mu_);
-  if (response->has_registry()) survey_.registry = response->registry();
+  if (response->has_registry()) survey_.SetRegistry(response->registry());
 }
 
 void DiskKeeper::Tick(client::Client& client) {
@@ -208,6 +216,21 @@ void DiskKeeper::ReportChanges() {
       LogWarning("ballastd.disk_recovered", {{"disk", disk.path}});
     }
   }
+}
+
+void DiskKeeper::Relocate(const std::string& address, const std::string& zone) {
+  absl::MutexLock lock(&mu_);
+  survey_.node_address = address;
+  for (size_t i = 0; i < running_.size(); ++i) {
+    if (running_[i].server != nullptr) {
+      running_[i].server->Relocate(PortBehind(address, kFirstDiskPortOffset + i), zone);
+    }
+  }
+}
+
+std::set<std::string> DiskKeeper::ServerIds() const {
+  absl::ReaderMutexLock lock(&mu_);
+  return survey_.ServerIds();
 }
 
 NodeStorage DiskKeeper::Describe() const {

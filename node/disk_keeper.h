@@ -29,6 +29,8 @@ class DiskKeeper {
     std::string
         address;  // of the local controller; chunk servers take the ports after the master's
     std::vector<std::string> controllers;
+    std::string zone;
+    bool reactivates = false;  // the disks belonged to a node that was removed
   };
 
   DiskKeeper(FileSystem& fs, Survey survey, mirror::Mirror& mirror);
@@ -42,6 +44,10 @@ class DiskKeeper {
   void StopMaintenance();
   void StopServers();
 
+  // Registers the running chunk servers under the node's new address or zone.
+  void Relocate(const std::string& address, const std::string& zone);
+
+  std::set<std::string> ServerIds() const;
   NodeStorage Describe() const;
   std::optional<LocalChunk> FindOpen(const std::string& server_id, ChunkHandle handle) const;
 

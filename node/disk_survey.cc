@@ -17,6 +17,7 @@
 #include "common/raft/member_folder.h"
 #include "common/types/error.h"
 #include "node/addresses.h"
+#include "node/cluster_plan.h"
 #include "services/chunkserver/store/server_identity.h"
 #include "services/master/leader/registry_file.h"
 
@@ -83,7 +84,10 @@ class Surveyor {
     return absl::OkStatus();
   }
 
-  absl::StatusOr<Survey> Finish(bool degraded) {
+  absl::StatusOr<Survey> Finish(bool degraded, const std::string& node_address) {
+    survey_.cluster_id = cluster_id_;
+    survey_.node_address = node_address;
+    survey_.SetRegistry(survey_.registry);
     for (SurveyedDisk& disk : survey_.disks) CompareMount(disk);
     for (const std::string& path : MissingDisks(survey_, v1::SERVER_STATE_ACTIVE)) {
       if (degraded) break;
@@ -195,6 +199,23 @@ bool Survey::Has(const std::string& path) const {
   return absl::c_any_of(disks, [&](const SurveyedDisk& disk) { return disk.path == path; });
 }
 
+std::set<std::string> Survey::ServerIds() const {
+  std::set<std::string> ids;
+  for (const SurveyedDisk& disk : disks) {
+    if (!disk.server_id.empty()) ids.insert(disk.server_id);
+  }
+  return ids;
+}
+
+void Survey::SetRegistry(v1::Registry whole) {
+  if (node_address.empty()) {
+    registry = std::move(whole);
+    return;
+  }
+  host = HostOf(node_address);
+  registry = OwnServers(std::move(whole), node_address, ServerIds());
+}
+
 absl::Status CheckRequiredDisks(const Survey& survey) {
   for (const std::string& path : MissingDisks(survey, v1::SERVER_STATE_ACTIVE)) {
     if (absl::c_linear_search(survey.required, path)) return DiskMissing(path);
@@ -203,11 +224,11 @@ absl::Status CheckRequiredDisks(const Survey& survey) {
 }
 
 absl::StatusOr<Survey> SurveyDisks(FileSystem& fs, const std::vector<std::string>& directories,
-                                   bool degraded) {
+                                   bool degraded, const std::string& node_address) {
   if (directories.empty()) return InvalidArgument("specify at least one directory");
   Surveyor surveyor(fs);
   for (const std::string& directory : directories) RETURN_IF_ERROR(surveyor.Add(directory));
-  return surveyor.Finish(degraded);
+  return surveyor.Finish(degraded, node_address);
 }
 
 std::vector<std::string> MissingDisks(const Survey& survey, v1::ServerState state) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -35,10 +36,15 @@ struct Survey {
   // The newest registry that a master saved on these disks, and the store's host at that time.
   v1::Registry registry;
   std::string host;
+  // Of a node of a secured cluster, whose `registry` has only its own servers; else empty.
+  std::string node_address;
+  std::string cluster_id;  // empty if no disk names one
   // Missing according to that registry, which may not know yet that they were removed.
   std::vector<std::string> required;
 
   bool Has(const std::string& path) const;
+  std::set<std::string> ServerIds() const;
+  void SetRegistry(v1::Registry whole);
 };
 
 // Creates the directories of new disks, unless the start is refused:
@@ -46,7 +52,7 @@ struct Survey {
 //   FAILED_PRECONDITION   a disk belongs to another store, is in use or is being restored; or a disk
 //                         is missing and `degraded` is not set
 absl::StatusOr<Survey> SurveyDisks(FileSystem& fs, const std::vector<std::string>& directories,
-                                   bool degraded);
+                                   bool degraded, const std::string& node_address = "");
 
 // For a survey with the controller's registry: FAILED_PRECONDITION if a required disk is missing.
 absl::Status CheckRequiredDisks(const Survey& survey);

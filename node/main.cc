@@ -4,7 +4,6 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "common/base/log.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
@@ -85,7 +84,7 @@ std::string Greeting(const Store& store, const Options& options, int port,
     absl::StrAppend(&text, "note         ", PrintableText(note), "\n");
   }
   absl::StrAppend(&text, DataLines(store), "\n");
-  const std::string cluster = absl::StrJoin(store.controllers(), ",");
+  const std::string cluster = store.ClientAddresses();
   absl::StrAppend(
       &text, ClientSetup(url, options.s3.region, key),
       "'ballast key create' adds an access key, 'ballast status' shows the store's health",
@@ -93,12 +92,31 @@ std::string Greeting(const Store& store, const Options& options, int port,
   return text;
 }
 
-absl::StatusOr<int> Run(const Options& options) {
+// The keys belong to the cluster. A machine that joins must not replace one with its own setting,
+// and of identical peers only the founder generates one.
+absl::StatusOr<ProvisionedKey> ProvisionOwnKey(Store& store, const Options& options) {
+  const client::AccessKey& wanted = options.first_key;
+  if (!store.joined()) return ProvisionKey(store.client(), wanted);
+  if (options.join.peers.empty() || wanted.id.empty() || wanted.secret.empty()) {
+    ProvisionedKey none;
+    if (!wanted.secret.empty()) {
+      none.note = "--secret-key was NOT applied: a joined node uses the cluster's access keys";
+    }
+    return none;
+  }
+  absl::StatusOr<ProvisionedKey> key = ProvisionKey(store.client(), wanted);
+  return key.ok() ? key : ProvisionKey(store.client(), wanted);  // a peer was faster
+}
+
+absl::StatusOr<int> Run(Options options) {
   ASSIGN_OR_RETURN(const s3::EndpointOptions s3, options.s3.ToOptions());
+  const absl::Status prepared = PrepareJoin(PosixFileSystem(), options.join, options.store);
+  if (absl::IsCancelled(prepared)) return 0;
+  RETURN_IF_ERROR(prepared);
   ASSIGN_OR_RETURN(const std::unique_ptr<Store> store,
                    Store::Start(PosixFileSystem(), options.store, [](const absl::Status& status) {
                      LogError("ballastd.failed", {{"error", status.message()}});
-                     RequestStop(1);
+                     RequestStop(absl::IsInvalidArgument(status) ? 2 : 1);
                    }));
   for (const std::string& disk : options.store.disks) {
     MakeDiskPrivate(disk);
@@ -109,12 +127,12 @@ absl::StatusOr<int> Run(const Options& options) {
   const bool secret_supplied = !options.first_key.secret.empty();
   ProvisionedKey key;
   if (secret_supplied) {
-    ASSIGN_OR_RETURN(key, ProvisionKey(store->client(), options.first_key));
+    ASSIGN_OR_RETURN(key, ProvisionOwnKey(*store, options));
   }
   ASSIGN_OR_RETURN(const std::unique_ptr<s3::Endpoint> endpoint,
                    s3::Endpoint::Start(s3, store->client()));
   if (!secret_supplied) {
-    ASSIGN_OR_RETURN(key, ProvisionKey(store->client(), options.first_key));
+    ASSIGN_OR_RETURN(key, ProvisionOwnKey(*store, options));
   }
   std::cout << Greeting(*store, options, endpoint->port(), key) << std::flush;
   const int exit_code = WaitForStop();

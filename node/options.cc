@@ -15,6 +15,8 @@
 #include "common/cli/disk_arguments.h"
 #include "common/cli/text_file.h"
 #include "common/types/error.h"
+#include "common/types/node_names.h"
+#include "common/types/shard_config.h"
 #include "node/disk_entries.h"
 
 namespace ballast::standalone {
@@ -97,11 +99,28 @@ std::vector<std::string> SplitBuckets(std::vector<std::string> lists) {
   return names;
 }
 
+absl::Status ResolveCluster(Options& options) {
+  JoinOptions& join = options.join;
+  if (!options.store.name.empty()) RETURN_IF_ERROR(ValidateNodeName(options.store.name));
+  RETURN_IF_ERROR(ValidateZone(options.store.zone));
+  if (join.peers.empty()) return absl::OkStatus();
+  if (!join.token.empty()) return InvalidArgument("--join and --peers exclude each other");
+  for (const std::string& peer : join.peers) RETURN_IF_ERROR(ValidateAddress(peer));
+  RETURN_IF_ERROR(FillFromVariable("BALLASTD_CLUSTER_SECRET", join.cluster_secret));
+  if (join.cluster_secret.size() < kClusterSecretBytesMin) {
+    return InvalidArgument(
+        "--peers needs a --cluster-secret of at least 16 characters, such as the output of "
+        "'openssl rand -hex 16'");
+  }
+  return absl::OkStatus();
+}
+
 // Adds what MinIO's command line and environment mean to the parsed flags.
 absl::Status Resolve(Options& options) {
   const bool minio_form = options.store.disks.front() == "server" && !IsExistingDisk("server");
   RETURN_IF_ERROR(ResolveKey(minio_form, options.first_key));
   RETURN_IF_ERROR(ResolveDisks(minio_form, options.store.disks));
+  RETURN_IF_ERROR(ResolveCluster(options));
   options.buckets = SplitBuckets(options.buckets);
   if (options.s3.listen == kListenNotGiven) {
     const std::string address = minio_form ? Variable("MINIO_ADDRESS") : "";
@@ -122,7 +141,7 @@ Options ParseOptionsOrExit(int argc, char** argv) {
   Options options;
   std::string console_address;
   CommandLine command_line(
-      "ballastd", "Run a complete single-machine store with an S3 endpoint in one process.",
+      "ballastd", "Run a store with an S3 endpoint in one process, alone or as a node of a cluster.",
       "BALLASTD");
   FlagSet& flags = command_line.global();
   flags
@@ -142,6 +161,22 @@ Options ParseOptionsOrExit(int argc, char** argv) {
           "Copies of each object, 1 to 5; 0: the previous value, initially one per disk, at most 3")
       .Bool("--degraded", &options.store.degraded,
             "Start even if disks are missing; their data is rebuilt from the remaining disks")
+      .Secret("--join", &options.join.token,
+              "Join the cluster that printed this token with 'ballast invite'; ignored once joined")
+      .Addresses("--peers", &options.join.peers,
+                 "Form a cluster with these nodes (HOST:PORT, separated by commas, the same list on "
+                 "all); needs --cluster-secret")
+      .Secret("--cluster-secret", &options.join.cluster_secret,
+              "Secret that all --peers share, at least 16 characters (also BALLASTD_CLUSTER_SECRET_FILE)")
+      .String("--node-name", &options.store.name,
+              "Name of this node when it joins or its cluster is secured (default: the host name)")
+      .String("--zone", &options.store.zone,
+              "Failure domain of this node's disks (default: the previous value, initially the "
+              "node's name)")
+      .String("--recover", &options.store.recover,
+              "Continue alone after a majority of the voters is lost for good; the value is the "
+              "cluster id, as confirmation")
+      .Environment("")
       .String("--access-key", &options.first_key.id,
               "Access key, created if the store has none (default: MINIO_ROOT_USER, or generated)")
       .Secret(
@@ -156,6 +191,7 @@ Options ParseOptionsOrExit(int argc, char** argv) {
             "Log informational messages as well as warnings and errors")
       .Footer(
           "Example: ballastd /srv/disk1 /srv/disk2\n"
+          "To add a machine, run 'ballast invite' on a node, and the line that it prints on the new one.\n"
           "MinIO syntax is also accepted: ballastd server --address :9000 /srv/disk{1...4}");
   command_line.ParseOrExit(argc, argv);
   if (const absl::Status status = Resolve(options); !status.ok()) {

@@ -6,6 +6,7 @@
 
 #include "client/access_keys.h"
 #include "gateway/s3/endpoint_flags.h"
+#include "node/join.h"
 #include "node/store.h"
 
 namespace ballast::standalone {
@@ -13,6 +14,7 @@ namespace ballast::standalone {
 // What ballastd was told. Values are validated where they are used.
 struct Options {
   StoreOptions store;
+  JoinOptions join;
   s3::EndpointFlags s3;
   client::AccessKey first_key;  // created or updated at start; what is empty is generated
   bool verbose = false;

@@ -15,7 +15,7 @@ namespace {
 const client::AccessKey* SelectKey(const std::vector<client::AccessKey>& stored,
                                    const client::AccessKey& wanted) {
   for (const client::AccessKey& key : stored) {
-    if (wanted.id.empty() ? key.secret == wanted.secret : key.id == wanted.id) {
+    if (wanted.id.empty() ? !key.secret.empty() && key.secret == wanted.secret : key.id == wanted.id) {
       return &key;
     }
   }
@@ -36,6 +36,10 @@ absl::StatusOr<ProvisionedKey> ProvisionKey(client::Client& client,
     if (!wanted.secret.empty() && wanted.secret != key->secret) {
       RETURN_IF_ERROR(keys.SetSecret(key->id, wanted.secret));
       result.note = "the secret was changed; the previous one no longer works";
+    } else if (key->secret.empty()) {
+      result.note =
+          "this key's secret cannot be decrypted: restore security/sealing.key on the disks, or set "
+          "a new one with --access-key and --secret-key";
     }
   } else if (stored.empty()) {
     ASSIGN_OR_RETURN(const client::AccessKey created, keys.Create(wanted));

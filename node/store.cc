@@ -5,21 +5,26 @@
 #include <set>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "client/cancellation.h"
-#include "common/base/byte_units.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
-#include "common/base/uuid.h"
-#include "common/env/disk_reserve.h"
 #include "common/mirror/copy_check.h"
-#include "common/mirror/layout.h"
 #include "common/raft/member_folder.h"
+#include "common/rpc/process_security.h"
+#include "common/security/crypto.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "common/types/shard_config.h"
 #include "gateway/s3/endpoint.h"
 #include "node/addresses.h"
+#include "node/disk_entries.h"
+#include "node/enrollment.h"
+#include "node/join.h"
+#include "node/metadata_format.h"
+#include "node/recovery.h"
 
 namespace ballast::standalone {
 namespace {
@@ -31,44 +36,6 @@ constexpr absl::Duration kAwaitControllers = absl::Minutes(1);
 // A chunk server that takes longer goes on behind.
 constexpr absl::Duration kAwaitDisks = absl::Seconds(10);
 constexpr absl::Duration kLookAgainAfter = absl::Milliseconds(5);
-
-// Creates the metadata of a new store on one disk.
-absl::Status FormatMetadata(FileSystem& fs, const std::string& home, const std::string& address) {
-  // The shard controller is last: its folder says that all is there.
-  master::Options master;
-  master.folder = JoinPath(home, "master");
-  master.cluster_id = MakeUuid();
-  master.voters = {"1=" + PortBehind(address, 1)};
-  ASSIGN_OR_RETURN(const bool begun, fs.Exists(JoinPath(master.folder, "identity")));
-  if (begun) {
-    ASSIGN_OR_RETURN(const auto folder, MemberFolder::Open(fs, master.folder, "master"));
-    master.cluster_id = folder->identity().cluster_id;
-  } else {
-    RETURN_IF_ERROR(master::Format(fs, master));
-  }
-  shardctl::Options shardctl;
-  shardctl.folder = JoinPath(home, "shardctl");
-  shardctl.cluster_id = master.cluster_id;
-  shardctl.voters = {"1=" + address};
-  return shardctl::Format(fs, shardctl).status();
-}
-
-absl::StatusOr<std::unique_ptr<mirror::Mirror>> OpenMirror(FileSystem& fs, const Survey& survey) {
-  mirror::MirrorOptions options;
-  options.seed = MakeSeed();
-  for (const SurveyedDisk& disk : survey.disks) {
-    if (disk.problem.ok()) options.disks.push_back(disk.path);
-  }
-  ASSIGN_OR_RETURN(std::unique_ptr<mirror::Mirror> mirror, mirror::Mirror::Open(fs, options));
-  // An older release would write to one copy and leave no trace of that.
-  for (const char* service : mirror::kServices) {
-    const std::string directory = JoinPath(mirror->root(), service);
-    DiskReserve reserve(mirror->file_system(), JoinPath(directory, "log/reserve"));
-    RETURN_IF_ERROR(reserve.Spend(
-        KiB(16), [&] { return MarkCurrentFormat(mirror->file_system(), directory); }));
-  }
-  return mirror;
-}
 
 std::vector<std::string> NotesOn(const Survey& survey, uint32_t replicas) {
   if (!survey.first_disk.empty()) return {"created a new, empty store"};
@@ -85,21 +52,20 @@ std::vector<std::string> NotesOn(const Survey& survey, uint32_t replicas) {
   return notes;
 }
 
-uint32_t ReplicasAtFirst(size_t disks) {
-  return static_cast<uint32_t>(std::min<size_t>(disks, kReplicasAtFirstMax));
+// Credentials can outlive their store, when only its other directories are deleted.
+absl::Status CheckCredentialsFit(const security::StoredSecurity& stored, const Survey& survey) {
+  const bool foreign = !stored.cluster_id.empty() && !survey.cluster_id.empty() &&
+                       stored.cluster_id != survey.cluster_id;
+  const bool orphaned =
+      !survey.first_disk.empty() && stored.has_certificate() && !stored.formats_pending;
+  if (!foreign && !orphaned) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat("the directory 'security' on these disks belongs to cluster ", stored.cluster_id,
+                   ", whose data is not here; mount the right disks, or remove that directory"));
 }
 
-// Gives the only member of a group this address; a group of three keeps its own. Returns its address.
-absl::StatusOr<std::string> MoveLoneMember(FileSystem& fs, const std::string& folder,
-                                           const char* service, const std::string& address) {
-  ASSIGN_OR_RETURN(const auto member, MemberFolder::Open(fs, folder, service));
-  const MemberIdentity& identity = member->identity();
-  const std::string before = identity.address();
-  if (address.empty() || address == before || identity.voters.size() > 1) {
-    return before;
-  }
-  RETURN_IF_ERROR(ChangeVoters(fs, folder, identity, {{identity.node, address}}));
-  return address;
+uint32_t ReplicasAtFirst(size_t disks) {
+  return static_cast<uint32_t>(std::min<size_t>(disks, kReplicasAtFirstMax));
 }
 
 }  // namespace
@@ -112,35 +78,113 @@ absl::StatusOr<std::unique_ptr<Store>> Store::Start(FileSystem& fs, const StoreO
   if (options.replicas > kReplicasMax) {
     return InvalidArgument(absl::StrCat("--replicas: at most ", kReplicasMax));
   }
-  ASSIGN_OR_RETURN(const Survey survey, SurveyDisks(fs, options.disks, options.degraded));
-  const bool is_new = !survey.first_disk.empty();
-  if (is_new) {
-    RETURN_IF_ERROR(FormatMetadata(fs, survey.first_disk,
-                                   options.address.empty() ? kFirstAddress : options.address));
-  }
+  // Its errors wait for the survey, which explains a mix of stores better.
+  const auto peeked = security::SecurityStore::Open(fs, SecurityDirectories(options.disks));
+  ASSIGN_OR_RETURN(const Survey survey, SurveyDisks(fs, options.disks, options.degraded,
+                                                    peeked.ok() ? (*peeked)->Get().address : ""));
   auto store = std::unique_ptr<Store>(new Store());
-  ASSIGN_OR_RETURN(store->mirror_, OpenMirror(fs, survey));
-  const uint32_t replicas_at_first = ReplicasAtFirst(survey.disks.size());
-  if (is_new) {  // cheaper before the logs allocate their segments
-    store->mirror_->Maintain(
-        {.replicas = options.replicas == 0 ? replicas_at_first : options.replicas, .intents = {}});
-  }
+  RETURN_IF_ERROR(store->OpenDisks(fs, options, survey));
   store->keeper_ = std::make_unique<DiskKeeper>(fs, survey, *store->mirror_);
-  const absl::Status started = store->StartMetadata(options.address, on_failure);
+  const absl::Status started = store->StartMetadata(options, on_failure);
   RETURN_IF_ERROR(absl::IsDataLoss(started) ? mirror::WithRemedy(started) : started);
-  ShardctlClient& controller = store->client_->controller();
-  RETURN_IF_ERROR(store->keeper_->StartServers(
-      {store->shardctl_->identity().cluster_id, store->address_, store->controllers_}, controller));
-  RETURN_IF_ERROR(store->ApplySettings(options.replicas, replicas_at_first));
-  RETURN_IF_ERROR(store->JoinMasters());
-  store->keeper_->StartMaintenance(*store->client_);
-  store->AwaitDisks();
-  store->notes_ = NotesOn(survey, store->replicas_);
+  const absl::Status serving = store->StartServing(options, ReplicasAtFirst(survey.disks.size()));
+  if (store->trust_->store().Get().locked_out || IsRevokedError(serving)) {
+    store->trust_->store()
+        .UpdateAnyway([](security::StoredSecurity& stored) { stored.locked_out = true; })
+        .IgnoreError();  // the cluster refuses the next start as well
+    return InvalidArgument(kLockedOutText);
+  }
+  RETURN_IF_ERROR(serving);
+  if (!store->formatted_as_spare_) {
+    const std::vector<std::string> notes = NotesOn(survey, store->replicas_);
+    store->notes_.insert(store->notes_.end(), notes.begin(), notes.end());
+  }
   return store;
+}
+
+absl::Status Store::OpenDisks(FileSystem& fs, const StoreOptions& options, const Survey& survey) {
+  std::vector<std::string> usable;
+  for (const SurveyedDisk& disk : survey.disks) {
+    if (disk.problem.ok()) usable.push_back(disk.path);
+  }
+  ASSIGN_OR_RETURN(trust_, TrustAgent::Open(fs, SecurityDirectories(usable), /*local_only=*/true));
+  const security::StoredSecurity stored = trust_->store().Get();
+  RETURN_IF_ERROR(CheckCredentialsFit(stored, survey));
+  if (!options.recover.empty() && !survey.first_disk.empty()) {
+    return absl::FailedPreconditionError("--recover: these directories hold no store");
+  }
+
+  // A join that kept the chunks of a removed node has new credentials and no metadata.
+  std::string home = survey.first_disk;
+  if (home.empty() && stored.formats_pending && absl::c_none_of(usable, HasMetadata)) {
+    home = usable.front();
+  }
+  if (!home.empty()) {
+    const std::string& address = stored.has_certificate() ? stored.address : options.address;
+    RETURN_IF_ERROR(FormatMetadata(fs, home, address.empty() ? kFirstAddress : address, stored));
+    CrashIfTested("formatted");
+  }
+  formatted_as_spare_ = stored.formats_pending;
+  if (formatted_as_spare_) notes_.push_back(absl::StrCat("joined the cluster as ", stored.name));
+  ASSIGN_OR_RETURN(mirror_, OpenMirror(fs, survey));
+  if (!home.empty()) {  // cheaper before the logs allocate their segments
+    const uint32_t at_first = ReplicasAtFirst(survey.disks.size());
+    mirror_->Maintain(
+        {.replicas = options.replicas == 0 ? at_first : options.replicas, .intents = {}});
+  }
+  if (options.recover.empty()) return absl::OkStatus();
+  notes_.emplace_back(
+      "recovered: this node is the only voter, and a write now needs only one copy; add machines "
+      "with 'ballast invite', then run 'ballast settings --min-replicas 2'");
+  return RecoverNode(mirror_->file_system(), mirror_->root(), options.recover, trust_->store());
+}
+
+absl::Status Store::StartServing(const StoreOptions& options, uint32_t replicas_at_first) {
+  const security::StoredSecurity stored = trust_->store().Get();
+  const std::string name = options.name.empty() ? DefaultNodeName() : options.name;
+  RETURN_IF_ERROR(Connect());
+  CrashIfTested("started");
+  RETURN_IF_ERROR(keeper_->StartServers({.id = shardctl_->identity().cluster_id,
+                                         .address = address_,
+                                         .controllers = controllers_,
+                                         .zone = options.zone.empty() ? stored.zone : options.zone,
+                                         .reactivates = formatted_as_spare_},
+                                        client_->controller()));
+  if (formatted_as_spare_) {
+    RETURN_IF_ERROR(trust_->store().Update(
+        [](security::StoredSecurity& next) { next.formats_pending = false; }));
+  }
+  RETURN_IF_ERROR(ApplySettings(options.replicas, replicas_at_first));
+  if (!options.recover.empty()) {
+    v1::UpdateSettingsRequest request;
+    request.set_min_replicas(1);
+    RETURN_IF_ERROR(client_->controller().UpdateSettings(request).status());
+  }
+  RETURN_IF_ERROR(JoinMasters());
+  keeper_->StartMaintenance(*client_);
+  node_keeper_ =
+      std::make_unique<NodeKeeper>(NodeKeeper::Self{.node_id = shardctl_->identity().node.value(),
+                                                    .name = name,
+                                                    .address = address_,
+                                                    .zone = options.zone,
+                                                    .adapts_replicas = options.replicas == 0,
+                                                    .standing_secret = options.standing_secret},
+                                   *trust_, *shardctl_, *client_, *keeper_);
+  AwaitDisks();
+  return absl::OkStatus();
+}
+
+std::string Store::ClientAddresses() const {
+  if (!trust_->store().Get().has_certificate()) return absl::StrJoin(controllers_, ",");
+  // Only the local controller admits this machine's users without credentials.
+  return IsLoopbackAddress(address_) ? address_ : WithHost(address_, "127.0.0.1");
 }
 
 Store::~Store() {
   if (keeper_ == nullptr) return;
+  if (client_ != nullptr) client_->controller().Shutdown();
+  node_keeper_.reset();
+  trust_->Stop();
   keeper_->StopMaintenance();
   client_.reset();
   keeper_->StopServers();
@@ -157,31 +201,90 @@ std::set<std::string> Store::WorkingServers() const {
   return ids;
 }
 
-absl::Status Store::StartMetadata(const std::string& address, const OnFailure& on_failure) {
+absl::Status Store::ChooseAddress(const std::string& wanted, shardctl::Options& shardctl,
+                                  master::Options& master) {
+  FileSystem& fs = mirror_->file_system();
+  const std::string stored = trust_->store().Get().address;
+  if (stored.empty()) {
+    ASSIGN_OR_RETURN(address_, MoveLoneMember(fs, shardctl.folder, "shardctl", wanted));
+    ASSIGN_OR_RETURN(const std::string master_address,
+                     MoveLoneMember(fs, master.folder, "master",
+                                    wanted.empty() ? "" : PortBehind(wanted, kMasterPortOffset)));
+    master.listen = ListenAddress(master_address);
+  } else {
+    // `ballast invite` has moved the node off the loopback address that its start script may name.
+    const bool outdated =
+        !wanted.empty() && IsLoopbackAddress(wanted) && !IsLoopbackAddress(stored);
+    if (outdated)
+      notes_.push_back(
+          absl::StrCat("--cluster-address is ignored: other machines reach this node at ", stored));
+    address_ = wanted.empty() || outdated ? stored : wanted;
+    shardctl.advertise = address_;
+    master.advertise = PortBehind(address_, kMasterPortOffset);
+    master.listen = ListenAddress(master.advertise);
+  }
+  shardctl.listen = ListenAddress(address_);
+  return absl::OkStatus();
+}
+
+// A store that others could reach before it was secured may have S3 gateways of older releases, which
+// cannot decrypt; it gets its key from `ballast secure`.
+void Store::EnsureSealingKey(bool is_private) {
+  const absl::Status status = trust_->store().Update([&](security::StoredSecurity& stored) {
+    if (is_private && stored.sealing_key.empty() && !stored.has_certificate()) {
+      stored.sealing_key = security::RandomBytes(security::kSealingKeyBytes);
+    }
+  });
+  if (!status.ok()) LogWarning("ballastd.sealing_key_not_stored", {{"error", status.message()}});
+}
+
+absl::Status Store::StartMetadata(const StoreOptions& options, const OnFailure& on_failure) {
   FileSystem& fs = mirror_->file_system();
   shardctl::Options shardctl;
   shardctl.folder = JoinPath(mirror_->root(), "shardctl");
+  shardctl.security = &trust_->store();
   master::Options master;
   master.folder = JoinPath(mirror_->root(), "master");
   master.node_storage = [this] { return keeper_->Describe(); };
-  ASSIGN_OR_RETURN(address_, MoveLoneMember(fs, shardctl.folder, "shardctl", address));
-  ASSIGN_OR_RETURN(
-      const std::string master_address,
-      MoveLoneMember(fs, master.folder, "master", address.empty() ? "" : PortBehind(address, 1)));
-  shardctl.listen = ListenAddress(address_);
+  RETURN_IF_ERROR(ChooseAddress(options.address, shardctl, master));
+  const bool local_only = IsLoopbackAddress(address_) || !options.standing_secret.empty();
+  trust_->SetLocalOnly(local_only);
+
   auto started = shardctl::Server::Start(fs, shardctl, on_failure);
   if (absl::IsUnavailable(started.status())) {
     return absl::UnavailableError(
         absl::StrCat(started.status().message(), "; choose another with --cluster-address"));
   }
   ASSIGN_OR_RETURN(shardctl_, std::move(started));
-  for (const auto& [node, controller] : shardctl_->identity().Addresses()) {
-    controllers_.push_back(controller);
+  const MemberIdentity& identity = shardctl_->identity();
+
+  const auto add = [this](const std::string& address) {
+    if (!absl::c_linear_search(controllers_, address)) controllers_.push_back(address);
+  };
+  add(address_);
+  const v1::GetMembersResponse group = shardctl_->members();
+  for (const v1::GroupMember& member : group.members()) {
+    if (member.node_id() != identity.node.value()) add(member.address());
   }
-  master.listen = ListenAddress(master_address);
+  if (trust_->store().Get().has_certificate()) {
+    absl::c_for_each(trust_->store().Get().controllers, add);
+    absl::c_for_each(options.controllers, add);
+  }
+  EnsureSealingKey(local_only && group.members_size() == 1);
+  trust_->Start(
+      {.id = identity.cluster_id,
+       .controllers = controllers_,
+       .name = absl::StrCat("ballastd ", options.name.empty() ? DefaultNodeName() : options.name),
+       .hosts_controller = true,
+       .on_locked_out = on_failure});
   master.shardctl = controllers_;
   ASSIGN_OR_RETURN(master_, master::Server::Start(fs, master, on_failure));
+  return absl::OkStatus();
+}
+
+absl::Status Store::Connect() {
   client::ClientOptions connect;
+  connect.credentials_directory = "";
   connect.cluster = controllers_;
   s3::PrepareClient(connect);
   connect.cluster_id = shardctl_->identity().cluster_id;
@@ -228,15 +331,8 @@ absl::Status Store::JoinMasters() {
   }
   ASSIGN_OR_RETURN(const v1::QueryResponse cluster,
                    client_->controller().Query(v1::QueryRequest()));
-  bool wanted = cluster.configuration().groups().empty();  // else an operator may have had it leave
-  for (const v1::GroupInfo& group : cluster.configuration().groups()) {
-    wanted |= group.group_id() == own.group_id() &&
-              !std::equal(group.masters().begin(), group.masters().end(), own.masters().begin(),
-                          own.masters().end(),
-                          [](const v1::MasterAddress& known, const v1::MasterAddress& now) {
-                            return known.address() == now.address();
-                          });
-  }
+  // Else an operator may have had it leave. Its leader publishes later changes of its members.
+  const bool wanted = cluster.configuration().groups().empty();
   return wanted ? client_->controller().Join(request).status() : absl::OkStatus();
 }
 

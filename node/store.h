@@ -14,6 +14,7 @@
 #include "client/redundancy.h"
 #include "common/env/file_system.h"
 #include "node/disk_keeper.h"
+#include "node/node_keeper.h"
 #include "services/chunkserver/server.h"
 #include "services/master/server.h"
 #include "services/shardctl/server.h"
@@ -27,19 +28,28 @@ struct StoreOptions {
   std::string address;
   uint32_t replicas = 0;  // 0: as it was; at first one on each disk, three at most
   bool degraded = false;  // start without disks that were there before
+
+  std::string name;     // of the node; empty: the host name
+  std::string zone;     // empty: as it was; in a secured cluster at first the node's name
+  std::string recover;  // the cluster id, to confirm RecoverNode; empty: a normal start
+  // Set by PrepareJoin.
+  std::vector<std::string> controllers;  // tried in addition to the remembered ones
+  std::string standing_secret;           // with it, the node secures its cluster and admits peers
 };
 
 // A whole cluster in one process: a shard controller, a master, a chunk server for each disk, and a client
 // of theirs. The folders are those of the separate programs, which can go on with them:
 //
-//   DISK/chunkserver on every disk; DISK/shardctl and DISK/master on several (common/mirror)
+//   DISK/chunkserver on every disk; DISK/shardctl and DISK/master on several (common/mirror);
+//   DISK/security on every disk
 //
 // A chunk server's name is its disk's path. Start order: shard controller, master, client, chunk servers;
 // stop order: the reverse.
 class Store {
  public:
   // Formats what is new, and returns when everything is in use. `on_failure` is called, on any thread, when
-  // every copy of the metadata has failed: the process should end.
+  // every copy of the metadata has failed, or with INVALID_ARGUMENT when the node is locked out: the
+  // process should end.
   //   INVALID_ARGUMENT      a folder that is given twice, an address that others cannot reach
   //   FAILED_PRECONDITION   a disk that was there before is missing, a folder is another store's, or another
   //                         process has it
@@ -54,6 +64,10 @@ class Store {
   client::Client& client() { return *client_; }
   // host:port of every shard controller.
   const std::vector<std::string>& controllers() const { return controllers_; }
+  // What `ballast --cluster` needs on this machine.
+  std::string ClientAddresses() const;
+  // True if the node was added to a cluster that existed.
+  bool joined() const { return trust_->store().Get().shard_count != 0; }
   size_t disks() const { return WorkingServers().size(); }
   uint32_t replicas() const { return replicas_; }  // of objects that name no number
   // What this start did with the disks, for the operator.
@@ -65,11 +79,19 @@ class Store {
   using OnFailure = std::function<void(const absl::Status&)>;
 
   Store() = default;
-  // Shard controller, master and client.
-  absl::Status StartMetadata(const std::string& address, const OnFailure& on_failure);
+  // Credentials and mirror, formatted or recovered as needed.
+  absl::Status OpenDisks(FileSystem& fs, const StoreOptions& options, const Survey& survey);
+  absl::Status ChooseAddress(const std::string& wanted, shardctl::Options& shardctl,
+                             master::Options& master);
+  void EnsureSealingKey(bool is_private);
+  // Shard controller and master.
+  absl::Status StartMetadata(const StoreOptions& options, const OnFailure& on_failure);
+  // Client, chunk servers and background work.
+  absl::Status StartServing(const StoreOptions& options, uint32_t replicas_at_first);
+  absl::Status Connect();
   absl::Status ApplySettings(uint32_t replicas, uint32_t replicas_at_first);
   std::set<std::string> WorkingServers() const;
-  // Has the masters' group own the shards, at its present address.
+  // Has the masters' group own the shards of a new store.
   absl::Status JoinMasters();
   void AwaitDisks();
 
@@ -77,11 +99,14 @@ class Store {
   std::vector<std::string> controllers_;
   std::vector<std::string> notes_;
   uint32_t replicas_ = 0;
+  bool formatted_as_spare_ = false;  // this start completes a join
+  std::unique_ptr<TrustAgent> trust_;
   std::unique_ptr<mirror::Mirror> mirror_;
   std::unique_ptr<DiskKeeper> keeper_;
   std::unique_ptr<shardctl::Server> shardctl_;
   std::unique_ptr<master::Server> master_;
   std::unique_ptr<client::Client> client_;
+  std::unique_ptr<NodeKeeper> node_keeper_;
 };
 
 }  // namespace ballast::standalone

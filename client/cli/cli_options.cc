@@ -79,6 +79,10 @@ CliParse ParseCliWith(const std::vector<std::string>& arguments, void (*add_verb
   line.global()
       .Addresses("--cluster", &options.cluster,
                  "Shard controller addresses (HOST:PORT), separated by commas")
+      .String(
+          "--credentials", &options.credentials,
+          "Directory written by 'ballast credentials', for a secured cluster; not needed by root "
+          "and the store's user on a node")
       .Bool("--json", &options.json, "Print machine-readable JSON")
       .Bool("-q,--quiet", &options.quiet, "Suppress progress bars and notices on standard error")
       .Duration("--timeout", &options.timeout,

@@ -20,6 +20,7 @@ struct CliOptions {
   std::string verb;  // "put", "group join", ...
 
   std::vector<std::string> cluster = {"127.0.0.1:7400"};
+  std::string credentials;  // a directory; empty: none given
   bool json = false;
   bool quiet = false;
   absl::Duration timeout = absl::Minutes(10);

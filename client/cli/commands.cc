@@ -27,6 +27,7 @@ constexpr absl::Duration kConnectTimeout = absl::Seconds(5);
 ClientOptions MakeClientOptions(const CliOptions& options) {
   ClientOptions client;
   client.cluster = options.cluster;
+  if (!options.credentials.empty()) client.credentials_directory = options.credentials;
   client.retry.total = options.timeout;
   client.connect_timeout = options.timeout_given ? options.timeout : kConnectTimeout;
   client.connect_is_counted = true;

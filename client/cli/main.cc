@@ -6,6 +6,7 @@
 #include <thread>
 #include <vector>
 
+#include "client/admin/verbs.h"
 #include "client/cancellation.h"
 #include "client/cli/cli_options.h"
 #include "client/cli/commands.h"
@@ -30,13 +31,19 @@ void CancelOnSignals(ballast::client::Cancellation& cancel) {
   }).detach();
 }
 
+void AddOuterVerbs(ballast::client::Verbs& verbs) {
+  ballast::client::AddNodeVerbs(verbs);
+  ballast::client::AddSecurityVerbs(verbs);
+  ballast::backup::AddBackupVerbs(verbs);
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
   ballast::HoldStandardDescriptors();
   ::signal(SIGPIPE, SIG_IGN);  // a closed pipe is a failed write
-  const ballast::client::CliParse parse = ballast::client::ParseCliWith(
-      std::vector<std::string>(argv + 1, argv + argc), ballast::backup::AddBackupVerbs);
+  const ballast::client::CliParse parse =
+      ballast::client::ParseCliWith(std::vector<std::string>(argv + 1, argv + argc), AddOuterVerbs);
   if (!parse.proceed) {
     ballast::WriteAll(parse.exit_code == 0 ? STDOUT_FILENO : STDERR_FILENO, parse.text);
     return parse.exit_code;

@@ -73,6 +73,8 @@ void PrepareGrpcProcess() {
     // connection attempt. Its default of 5 s is how long a client would go on failing after its
     // server came back. An operator's own value wins.
     setenv("GRPC_CLIENT_CHANNEL_BACKUP_POLL_INTERVAL_MS", "100", /*overwrite=*/0);
+    // The default resolver waits seconds for a DNS server even if /etc/hosts has the name.
+    setenv("GRPC_DNS_RESOLVER", "native", /*overwrite=*/0);
     CallNobody();
     std::thread(RunWakeUps).detach();
   });

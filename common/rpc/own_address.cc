@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/rpc/own_address.h"
 
+#include <arpa/inet.h>
+#include <ifaddrs.h>
+#include <net/if.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
@@ -9,6 +12,8 @@
 #include <algorithm>
 #include <cstdlib>
 #include <cstring>
+#include <fstream>
+#include <sstream>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
@@ -108,7 +113,66 @@ std::string ControllerElsewhere(const std::vector<std::string>& controllers) {
   return "";
 }
 
+std::string HostText(const sockaddr& address) {
+  char text[NI_MAXHOST] = {};
+  const bool ipv6 = address.sa_family == AF_INET6;
+  ::getnameinfo(&address, ipv6 ? sizeof(sockaddr_in6) : sizeof(sockaddr_in), text, sizeof text,
+                nullptr, 0, NI_NUMERICHOST);
+  return ipv6 ? absl::StrCat("[", text, "]") : text;
+}
+
+// Empty if there is none.
+std::string DefaultRouteInterface() {
+  std::ifstream routes("/proc/net/route");
+  for (std::string line; std::getline(routes, line);) {
+    std::string name;
+    std::string destination;
+    std::istringstream(line) >> name >> destination;
+    if (destination == "00000000") return name;
+  }
+  return "";
+}
+
 }  // namespace
+
+bool IsOwnHost(const std::string& address) {
+  const std::vector<IpAddress> ips = Resolve(address, absl::ZeroDuration());
+  return std::any_of(ips.begin(), ips.end(), [](const IpAddress& ip) { return ip.IsOurs(); });
+}
+
+absl::StatusOr<std::string> HostTowards(const std::string& address) {
+  for (const IpAddress& ip : Resolve(address, kResolvePatience)) {
+    const int probe = ::socket(ip.bytes.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (probe < 0) continue;
+    sockaddr_storage own{};
+    socklen_t size = sizeof own;
+    const bool routed =
+        ::connect(probe, reinterpret_cast<const sockaddr*>(&ip.bytes), ip.size) == 0 &&
+        ::getsockname(probe, reinterpret_cast<sockaddr*>(&own), &size) == 0;
+    ::close(probe);
+    if (routed) return HostText(*reinterpret_cast<const sockaddr*>(&own));
+  }
+  return absl::UnavailableError(absl::StrCat("this machine has no route to ", address));
+}
+
+absl::StatusOr<std::string> DefaultHost() {
+  const std::string preferred = DefaultRouteInterface();
+  ifaddrs* interfaces = nullptr;
+  std::string host;
+  if (::getifaddrs(&interfaces) == 0) {
+    for (const ifaddrs* one = interfaces; one != nullptr; one = one->ifa_next) {
+      if (one->ifa_addr == nullptr || one->ifa_addr->sa_family != AF_INET ||
+          (one->ifa_flags & (IFF_UP | IFF_LOOPBACK)) != IFF_UP) {
+        continue;
+      }
+      if (host.empty() || one->ifa_name == preferred) host = HostText(*one->ifa_addr);
+      if (one->ifa_name == preferred) break;
+    }
+    ::freeifaddrs(interfaces);
+  }
+  if (host.empty()) return absl::NotFoundError("this machine has no network address");
+  return host;
+}
 
 absl::Status CheckOwnAddress(const GrpcServer& server, const OwnAddress& own) {
   RETURN_IF_ERROR(ValidateAddress(own.address));

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "common/rpc/grpc_server.h"
 
 namespace ballast {
@@ -26,5 +27,16 @@ struct OwnAddress {
 // do. Blocks, usually for some milliseconds; for some seconds where nobody answers.
 //   INVALID_ARGUMENT   refused; the text ends with the remedy
 absl::Status CheckOwnAddress(const GrpcServer& server, const OwnAddress& own);
+
+// True if the host of `address` (host:port) resolves to an interface of this machine.
+bool IsOwnHost(const std::string& address);
+
+// The IP address, as the host of an address, from which this machine would connect to `address`.
+// Sends nothing. UNAVAILABLE: the name does not resolve, or there is no route.
+absl::StatusOr<std::string> HostTowards(const std::string& address);
+
+// The IPv4 address of the interface with the default route, or else of the first one that is not
+// loopback. NOT_FOUND: there is none.
+absl::StatusOr<std::string> DefaultHost();
 
 }  // namespace ballast

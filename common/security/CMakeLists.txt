@@ -1,2 +1,3 @@
 # Keys, certificates and their files; no network.
-ballast_library(common_security SOURCES certificates.cc crypto.cc tls_cipher.cc DEPS common_env common_types OpenSSL::Crypto OpenSSL::SSL)
+ballast_library(common_security SOURCES certificates.cc crypto.cc join_token.cc security_directory.cc tls_cipher.cc
+  DEPS common_env common_types OpenSSL::Crypto OpenSSL::SSL)

@@ -18,7 +18,6 @@
 #include "absl/strings/str_split.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
-#include "common/security/crypto.h"
 #include "common/types/error.h"
 
 namespace ballast::security {
@@ -184,6 +183,18 @@ absl::StatusOr<CertificateInfo> ReadCertificate(const std::string& certificate) 
   return CertificateInfo{.holder = *holder,
                          .issued = TimeOf(X509_get0_notBefore(parsed.get())) + kBackdating,
                          .expires = TimeOf(X509_get0_notAfter(parsed.get()))};
+}
+
+absl::Status CheckCurrent(const std::string& certificate, absl::Time now) {
+  ASSIGN_OR_RETURN(const CertificateInfo info, ReadCertificate(certificate));
+  if (now >= info.issued - kBackdating && now < info.expires) return absl::OkStatus();
+  const bool expired = now >= info.expires;
+  return absl::FailedPreconditionError(absl::StrCat(
+      expired ? "the certificate expired at " : "the certificate was issued at ",
+      absl::FormatTime(expired ? info.expires : info.issued, absl::UTCTimeZone()),
+      "; check this machine's clock",
+      expired ? ", or get a new one with 'ballast credentials' (for a ballastd: 'ballast invite')"
+              : ""));
 }
 
 absl::StatusOr<std::string> FingerprintOf(const std::string& certificate) {

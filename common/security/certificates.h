@@ -57,6 +57,8 @@ absl::StatusOr<std::string> IssueCertificate(const std::string& authority,
 
 // Does not verify the signature.
 absl::StatusOr<CertificateInfo> ReadCertificate(const std::string& certificate);
+// FAILED_PRECONDITION, with the remedy, if it has expired or is not valid yet.
+absl::Status CheckCurrent(const std::string& certificate, absl::Time now);
 // SHA-256 of the DER form. A text with more than one certificate is refused, because TLS would trust
 // all of them.
 absl::StatusOr<std::string> FingerprintOf(const std::string& certificate);

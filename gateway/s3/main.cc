@@ -11,6 +11,8 @@
 #include "common/cli/command_line.h"
 #include "common/cli/descriptors.h"
 #include "common/cli/stop_signal.h"
+#include "common/rpc/process_security.h"
+#include "common/rpc/trust_agent.h"
 #include "gateway/s3/endpoint.h"
 #include "gateway/s3/endpoint_flags.h"
 
@@ -21,16 +23,35 @@ namespace {
 
 constexpr absl::Duration kStopGrace = absl::Seconds(5);
 
-absl::StatusOr<int> Run(const EndpointFlags& flags, const std::vector<std::string>& cluster) {
+absl::StatusOr<int> Run(const EndpointFlags& flags, const std::vector<std::string>& cluster,
+                        const std::string& credentials) {
   ASSIGN_OR_RETURN(const EndpointOptions options, flags.ToOptions());
+  std::unique_ptr<TrustAgent> trust;
   client::ClientOptions connect;
+  if (!credentials.empty()) {
+    ASSIGN_OR_RETURN(trust, TrustAgent::OpenForServer(PosixFileSystem(), "", credentials));
+    connect.credentials_directory = "";
+  }
   connect.cluster = cluster;
   PrepareClient(connect);
   connect.on_waiting = [](absl::string_view text) {
     LogWarning("s3gateway.waiting", {{"why", text}});
   };
   ASSIGN_OR_RETURN(const std::unique_ptr<client::Client> client, client::Client::Connect(connect));
+  // Without any credentials it obtains them, in memory, when the cluster is secured.
+  if (trust == nullptr && !GetProcessSecurity().dials_tls) {
+    ASSIGN_OR_RETURN(trust, TrustAgent::OpenForServer(PosixFileSystem(), "", ""));
+  }
   ASSIGN_OR_RETURN(const std::unique_ptr<Endpoint> endpoint, Endpoint::Start(options, *client));
+  if (trust != nullptr) {
+    trust->Start({.id = client->cluster().cluster_id(),
+                  .controllers = cluster,
+                  .name = "s3gateway " + flags.Url(endpoint->port()),
+                  .on_locked_out = [](const absl::Status& status) {
+                    LogError("s3gateway.failed", {{"error", status.message()}});
+                    RequestStop(2);
+                  }});
+  }
   LogInfo("s3gateway.serving", {{"url", flags.Url(endpoint->port())}});
   const int exit_code = WaitForStop();
   endpoint->Stop(kStopGrace);
@@ -50,12 +71,16 @@ int main(int argc, char** argv) {
       "keys with 'ballast key create'.",
       "BALLAST_S3GATEWAY");
   command_line.global().Addresses("--cluster", &cluster,
-                                  "Comma-separated HOST:PORT of every shard controller");
+                                  "Comma-separated HOST:PORT of one or more shard controllers");
+  std::string credentials;
+  command_line.global().String("--credentials", &credentials,
+                               "Directory from 'ballast credentials --role node', for a secured "
+                               "cluster; the certificate in it is renewed");
   flags.AddTo(command_line.global());
   command_line.ParseOrExit(argc, argv);
   ballast::BlockStopSignals();
   ballast::AllowManyDescriptors();
-  const absl::StatusOr<int> ended = ballast::s3::Run(flags, cluster);
+  const absl::StatusOr<int> ended = ballast::s3::Run(flags, cluster, credentials);
   if (ended.ok()) {
     return *ended;
   }

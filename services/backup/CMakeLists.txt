@@ -1,7 +1,7 @@
 # `ballast backup` and `ballast restore`. A restore reads the stored formats of all three services.
 ballast_library(backup_core
   SOURCES backup_file.cc disk_survey.cc install.cc restore.cc shard_rebase.cc verify.cc
-  DEPS chunkserver_store common_raft_backup master_leader master_metadata shardctl_core)
+  DEPS chunkserver_store common_raft_backup common_security master_leader master_metadata shardctl_core)
 
 if(BALLAST_GRPC)
   ballast_library(backup_cli SOURCES report_output.cc save.cc verbs.cc

@@ -9,6 +9,8 @@
 #include "common/base/status_macros.h"
 #include "common/raft/level_rules.h"
 #include "common/raft/log_import.h"
+#include "common/security/security_directory.h"
+#include "common/types/node_addresses.h"
 #include "common/types/reserved_keys.h"
 #include "services/backup/disk_survey.h"
 #include "services/backup/install.h"
@@ -100,7 +102,9 @@ absl::StatusOr<std::string> ChooseHome(const std::vector<Disk>& disks,
       "--force to restore without them (--separate for a cluster of the separate programs)");
 }
 
-MemberIdentity IdentityOf(const format::Header& header, const format::Group& group) {
+// `node`: the ballastd that the disks belong to, which need not be the one that led at the backup.
+MemberIdentity IdentityOf(const format::Header& header, const format::Group& group,
+                          const security::StoredSecurity& node) {
   MemberIdentity identity;
   identity.service = group.group_id() == 0 ? "shardctl" : "master";
   identity.cluster_id = header.cluster_id();
@@ -108,6 +112,12 @@ MemberIdentity IdentityOf(const format::Header& header, const format::Group& gro
   identity.group = GroupId(group.group_id());
   identity.node = NodeId(group.node_id());
   identity.voters = {{identity.node, group.address()}};
+  if (node.node_id != 0 && node.cluster_id == header.cluster_id() && group.group_id() <= 1) {
+    identity.node = NodeId(node.node_id);
+    identity.voters = {
+        {identity.node,
+         WithPortOffset(node.address, group.group_id() == 0 ? 0 : kMasterPortOffset)}};
+  }
   return identity;
 }
 
@@ -130,11 +140,12 @@ absl::Status CopyImages(BackupReader& reader, GroupId group, const std::vector<G
 }
 
 absl::Status BuildGroups(FileSystem& fs, const std::string& staging, BackupReader& reader,
-                         const std::vector<GroupId>& owners, Rebase rebase) {
+                         const std::vector<GroupId>& owners, Rebase rebase,
+                         const security::StoredSecurity& node) {
   while (true) {
     ASSIGN_OR_RETURN(const std::optional<format::Group> group, reader.NextGroup());
     if (!group.has_value()) return absl::OkStatus();
-    const MemberIdentity identity = IdentityOf(reader.header(), *group);
+    const MemberIdentity identity = IdentityOf(reader.header(), *group, node);
     RETURN_IF_ERROR(FormatMemberFromImages(
         fs, JoinPath(staging, GroupDirectoryName(group->group_id())), identity,
         SnapshotId{group->applied_index(), group->term()}, [&](ImageSink sink) -> absl::Status {
@@ -183,8 +194,12 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
     return RebaseShard(
         image, {options.now, survey.chunks.HighestSequence(shard), survey.highest_fence}, drop);
   };
+  const auto credentials =
+      security::SecurityStore::Open(fs, {JoinPath(report.home, security::kSecurityDirectoryName)});
+  const security::StoredSecurity node =
+      credentials.ok() ? (*credentials)->Get() : security::StoredSecurity();
   const auto build = [&](const std::string& staging) -> absl::Status {
-    RETURN_IF_ERROR(BuildGroups(fs, staging, reader, contents.owners, rebase));
+    RETURN_IF_ERROR(BuildGroups(fs, staging, reader, contents.owners, rebase, node));
     if (options.separate) return absl::OkStatus();
     // ballastd checks its disks against this file. The master replaces it once shardctl responds.
     return master::WriteRegistryFile(fs, JoinPath(staging, "master/registry"),

@@ -9,6 +9,7 @@
 #include "common/env/file_system.h"
 #include "common/env/private_files.h"
 #include "common/rpc/bulk_channel.h"
+#include "common/rpc/trust_agent.h"
 #include "services/chunkserver/options.h"
 #include "services/chunkserver/server.h"
 
@@ -25,6 +26,10 @@ int Fail(const absl::Status& status) {
 }
 
 int RunFormat(const Options& options) {
+  const auto trust = TrustAgent::OpenForServer(PosixFileSystem(), "", options.credentials);
+  if (!trust.ok()) {
+    return Fail(trust.status());
+  }
   const auto server_id = Format(PosixFileSystem(), options);
   if (!server_id.ok()) {
     return Fail(server_id.status());
@@ -37,6 +42,11 @@ int RunServer(const Options& options) {
   BlockStopSignals();
   AllowManyDescriptors();
   TuneBulkMemory();
+  const auto trust =
+      TrustAgent::OpenForServer(PosixFileSystem(), options.folder, options.credentials);
+  if (!trust.ok()) {
+    return Fail(trust.status());
+  }
   auto server = Server::Start(PosixFileSystem(), options, [](const absl::Status& status) {
     LogError("chunkserver.failed", {{"error", std::string(status.message())}});
     RequestStop(1);
@@ -45,12 +55,20 @@ int RunServer(const Options& options) {
     return Fail(server.status());
   }
   MakeTreePrivate(options.folder);
+  (*trust)->Start({.id = (*server)->identity().cluster_id(),
+                   .controllers = options.shardctl,
+                   .name = "chunkserver " + (*server)->address(),
+                   .on_locked_out = [](const absl::Status& status) {
+                     LogError("chunkserver.failed", {{"error", status.message()}});
+                     RequestStop(2);
+                   }});
   LogInfo("chunkserver.serving", {{"address", (*server)->address()},
                                   {"server", (*server)->identity().server_id()},
                                   {"cluster", (*server)->identity().cluster_id()},
                                   {"boot_epoch", (*server)->identity().boot_epoch()},
                                   {"folder", options.folder}});
   const int exit_code = WaitForStop();
+  (*trust)->Stop();
   server->reset();
   LogInfo("chunkserver.stopped");
   return exit_code;

@@ -30,6 +30,11 @@ Options ParseOptionsOrExit(int argc, char** argv) {
   run.Bytes("--capacity-bytes", &options.capacity_bytes,
             "Maximum total size of chunks; 0: the whole file system");
   run.Uint("--disk-threads", &options.disk_threads, "Number of disk I/O threads, 1 to 256");
+  for (FlagSet* verb : {&format, &run}) {
+    verb->String("--credentials", &options.credentials,
+                 "Directory from 'ballast credentials --role node', for a server that is new to a "
+                 "secured cluster (default: FOLDER/security)");
+  }
   options.verb = command_line.ParseOrExit(argc, argv) == "format" ? Options::Verb::kFormat
                                                                   : Options::Verb::kRun;
   return options;

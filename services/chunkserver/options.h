@@ -15,6 +15,8 @@ struct Options {
   std::string folder;
   std::vector<std::string> shardctl = {"127.0.0.1:7400"};
 
+  std::string credentials;  // a directory; empty: the default
+
   // format
   std::string cluster_id;  // empty: asked from shardctl
 

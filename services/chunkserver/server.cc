@@ -94,6 +94,7 @@ struct Server::State {
   ~State();
   void StartControl(FileSystem& fs, const Options& options, FenceTable fences);
   void Register();
+  void Relocate(const std::string& address, const std::string& zone);
   void Scan();
   void Fail(const absl::Status& status);
   // Runs the task on the heartbeats' executor and waits for it.
@@ -118,12 +119,15 @@ struct Server::State {
   std::unique_ptr<ChunkDataService> service_;
   std::unique_ptr<GrpcServer> port_;
   std::unique_ptr<LocalService> local_service_;
+  DataServiceOptions data_options_;
+  std::unique_ptr<LocalService> relocated_service_;  // named after the new address; on registrar_
   std::unique_ptr<GrpcChunkSources> sources_;
   std::unique_ptr<ChunkCopier> copier_;
   std::unique_ptr<Scrubber> scrubber_;  // used on pacer_
   std::unique_ptr<GrpcMasterStreams> streams_;
   std::unique_ptr<ShardctlClient> shardctl_;
   v1::RegisterChunkServerRequest registration_;
+  bool relocating_ = false;  // the heartbeats still have the previous address and zone; on registrar_
   std::unique_ptr<Heartbeater> heartbeater_;  // used on control_
   std::unique_ptr<ShardctlWatcher> watcher_;
   std::unique_ptr<Executor> registrar_;  // calls to shardctl, which block
@@ -162,6 +166,7 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
   DataServiceOptions data;
   data.cluster_id = server->identity_->cluster_id();
   data.traffic = server->traffic_.get();
+  server->data_options_ = data;
   server->service_ = std::make_unique<ChunkDataService>(server->directory_, *server->disk_,
                                                         server->channels_, data);
   ASSIGN_OR_RETURN(server->port_,
@@ -184,6 +189,10 @@ Server::~Server() = default;
 const std::string& Server::address() const { return state_->port_->address(); }
 const ServerIdentity& Server::identity() const { return *state_->identity_; }
 ChunkStore& Server::store() { return *state_->store_; }
+
+void Server::Relocate(const std::string& address, const std::string& zone) {
+  state_->registrar_->Post([raw = state_.get(), address, zone] { raw->Relocate(address, zone); });
+}
 
 Server::State::State(std::unique_ptr<ServerIdentity> identity, const Options& options,
                      std::function<void(const absl::Status&)> on_failure)
@@ -252,7 +261,10 @@ void Server::State::Register() {
   if (registered.ok()) {
     LogInfo("chunkserver.registered",
             {{"server_index", registered->server_index()}, {"address", registration_.address()}});
-    gate_->Post([this] { heartbeater_->OnRegistered(); });
+    gate_->Post([this, now = registration_, relocated = std::exchange(relocating_, false)] {
+      if (relocated) heartbeater_->OnRelocated(now.address(), now.zone());
+      heartbeater_->OnRegistered();
+    });
     return;
   }
   if (stopping_) {
@@ -265,6 +277,25 @@ void Server::State::Register() {
   }
   LogWarning("chunkserver.not_registered", {{"error", std::string(registered.status().message())}});
   registrar_->RunAfter(kRegisterPause, [this] { Register(); });
+}
+
+// One boot epoch has one address and zone, so the change takes a new one.
+void Server::State::Relocate(const std::string& address, const std::string& zone) {
+  if (stopping_ || (address == registration_.address() && zone == registration_.zone())) {
+    return;
+  }
+  if (const absl::Status raised = identity_->RaiseBootEpoch(identity_->boot_epoch());
+      !raised.ok()) {
+    Fail(raised);
+    return;
+  }
+  if (address != registration_.address()) {
+    relocated_service_ = std::make_unique<LocalService>(directory_, data_options_, address);
+  }
+  registration_.set_address(address);
+  registration_.set_zone(zone);
+  relocating_ = true;
+  Register();
 }
 
 void Server::State::Scan() {
@@ -302,6 +333,7 @@ Server::State::~State() {
   }
   service_->WaitIdle();
   registrar_.reset();
+  relocated_service_.reset();
   copier_->WaitIdle();
   if (heartbeater_ != nullptr) {
     // Ends the streams; whatever they and the pool still say falls on closed ears.

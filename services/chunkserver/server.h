@@ -47,6 +47,9 @@ class Server {
   const std::string& address() const;
   const ServerIdentity& identity() const;
   ChunkStore& store();
+  // Registers another address or zone while it serves, in the background. The port must already be
+  // reachable at `address`.
+  void Relocate(const std::string& address, const std::string& zone);
   // For clients in this process: a FindOpenChunk.
   std::optional<LocalChunk> FindOpen(const std::string& server_id, ChunkHandle handle);
 

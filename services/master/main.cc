@@ -8,6 +8,7 @@
 #include "common/cli/stop_signal.h"
 #include "common/env/file_system.h"
 #include "common/env/private_files.h"
+#include "common/rpc/trust_agent.h"
 #include "services/master/options.h"
 #include "services/master/server.h"
 
@@ -37,6 +38,11 @@ int RunGrow(const Options& options) {
 int RunServer(const Options& options) {
   BlockStopSignals();
   AllowManyDescriptors();
+  const auto trust =
+      TrustAgent::OpenForServer(PosixFileSystem(), options.folder, options.credentials);
+  if (!trust.ok()) {
+    return Fail(trust.status());
+  }
   auto server = Server::Start(PosixFileSystem(), options, [](const absl::Status& status) {
     LogError("master.failed", {{"error", std::string(status.message())}});
     RequestStop(1);
@@ -45,11 +51,19 @@ int RunServer(const Options& options) {
     return Fail(server.status());
   }
   MakeTreePrivate(options.folder);
+  (*trust)->Start({.id = (*server)->identity().cluster_id,
+                   .controllers = options.shardctl,
+                   .name = "master " + (*server)->address(),
+                   .on_locked_out = [](const absl::Status& status) {
+                     LogError("master.failed", {{"error", status.message()}});
+                     RequestStop(2);
+                   }});
   LogInfo("master.serving", {{"address", (*server)->address()},
                              {"cluster", (*server)->identity().cluster_id},
                              {"group", (*server)->identity().group.value()},
                              {"folder", options.folder}});
   const int exit_code = WaitForStop();
+  (*trust)->Stop();
   server->reset();
   LogInfo("master.stopped");
   return exit_code;

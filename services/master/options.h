@@ -31,7 +31,8 @@ struct Options {
   // run
   // The address that this process gives to others. Empty: its address in the membership.
   std::string advertise;
-  std::string listen;  // empty: this node's address
+  std::string listen;       // empty: this node's address
+  std::string credentials;  // a directory; empty: the default
   absl::Duration election_timeout = kElectionTimeoutDefault;
   std::vector<std::string> shardctl = {"127.0.0.1:7400"};
   NodeStorageSource node_storage;  // set by ballastd only; valid until the server is destroyed

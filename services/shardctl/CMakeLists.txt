@@ -1,6 +1,6 @@
 # Libraries and binary of shardctl.
 ballast_library(shardctl_core
-  SOURCES core/assignment.cc core/command.cc core/config_machine.cc core/config_table.cc core/pool_rings.cc
+  SOURCES core/assignment.cc core/cluster_rules.cc core/command.cc core/config_machine.cc core/config_table.cc core/pool_rings.cc
           core/log_schema.cc core/pool_table.cc core/settings.cc
   DEPS common_types common_routing common_raft_interface)
 
@@ -11,7 +11,7 @@ ballast_library(shardctl_control
 
 if(BALLAST_GRPC)
   ballast_library(shardctl_service
-    SOURCES pool_service.cc shardctl_service.cc
+    SOURCES cluster_service.cc pool_service.cc shardctl_service.cc
     DEPS shardctl_control common_rpc)
   ballast_library(shardctl_server
     SOURCES options.cc server.cc

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -46,6 +47,18 @@ class LogCalls {
     fail_polls_ = std::move(fail_polls);
   }
 
+  // `controllers` returns host:port of all controllers, on any thread. Set before the first call.
+  void SetControllers(std::function<std::vector<std::string>()> controllers) {
+    controllers_ = std::move(controllers);
+  }
+
+  template <typename Response>
+  void AddControllers(Response& response) const {
+    if constexpr (requires { response.add_controllers(""); }) {
+      for (const std::string& address : controllers_()) response.add_controllers(address);
+    }
+  }
+
   // From now on calls are served from `log` (before: NOT_READY). Takes the log's role observer.
   void Attach(ReplicatedLog& log) {
     CHECK(log_ == nullptr);
@@ -80,21 +93,7 @@ class LogCalls {
                            answer.Finish(room);
                            return;
                          }
-                         log_->Propose(std::move(bytes),
-                                       [this, answer = std::move(answer), fill = std::move(fill)](
-                                           absl::StatusOr<ReplicatedLog::Applied> applied) mutable {
-                                         if (!applied.ok()) {
-                                           answer.Finish(rpcs_.WithHint(applied.status()));
-                                           return;
-                                         }
-                                         log::Result result;
-                                         CHECK(result.ParseFromString(applied->result));
-                                         const absl::Status status = StatusOf(result);
-                                         if (status.ok()) {
-                                           fill(result);
-                                         }
-                                         answer.Finish(status);
-                                       });
+                         Submit(std::move(answer), std::move(bytes), std::move(fill));
                        });
   }
 
@@ -107,6 +106,37 @@ class LogCalls {
                                              [fill = std::move(fill)](UnaryAnswer behind) mutable {
                                                behind.Finish(fill());
                                              });
+                       });
+  }
+
+  // Read, for callers that cannot know the cluster id.
+  template <typename Fill>
+  grpc::ServerUnaryReactor* ReadWithoutClusterId(grpc::CallbackServerContext* context, Fill fill) {
+    UnaryAnswer answer(context, rpcs_.NotServing());
+    grpc::ServerUnaryReactor* const reactor = answer.reactor();
+    rpcs_.executor().Post([this, answer = std::move(answer), fill = std::move(fill)]() mutable {
+      rpcs_.BehindBarrier(std::move(answer), [fill = std::move(fill)](UnaryAnswer behind) mutable {
+        behind.Finish(fill());
+      });
+    });
+    return reactor;
+  }
+
+  // `decide()` sees the current state, makes the response and returns the command that has to be
+  // applied before it is sent, if any.
+  using Decision = std::function<absl::StatusOr<std::optional<log::Command>>()>;
+  grpc::ServerUnaryReactor* Decide(grpc::CallbackServerContext* context, Decision decide) {
+    const auto behind_barrier = [this, decide = std::move(decide)](UnaryAnswer answer) {
+      const absl::StatusOr<std::optional<log::Command>> command = decide();
+      if (command.ok() && command->has_value()) {
+        Submit(std::move(answer), (*command)->SerializeAsString(), [](const log::Result&) {});
+      } else {
+        answer.Finish(command.status());
+      }
+    };
+    return rpcs_.Start(context, absl::OkStatus(), rpcs_.NotServing(),
+                       [this, behind_barrier](UnaryAnswer answer) {
+                         rpcs_.BehindBarrier(std::move(answer), behind_barrier);
                        });
   }
 
@@ -136,16 +166,18 @@ class LogCalls {
     auto* const reactor = new PollReactor<Polls>(rpcs_.executor(), polls, id);
     rpcs_.executor().Post([this, id, context, &polls, request = *request, response,
                            answer = UnaryAnswer(reactor, rpcs_.NotServing())]() mutable {
-      rpcs_.BehindBarrier(std::move(answer), [id, context, &polls, request = std::move(request),
+      rpcs_.BehindBarrier(std::move(answer), [this, id, context, &polls,
+                                              request = std::move(request),
                                               response](UnaryAnswer behind) mutable {
         if (context->IsCancelled()) {  // OnCancel may have come before there was a call to remove
           behind.Finish(absl::CancelledError("the caller disconnected"));
           return;
         }
-        polls.Add(id, request, [answer = std::move(behind), response](auto news) mutable {
+        polls.Add(id, request, [this, answer = std::move(behind), response](auto news) mutable {
           const absl::Status status = news.status();
           if (status.ok()) {
             *response = *std::move(news);
+            AddControllers(*response);
           }
           answer.Finish(status);
         });
@@ -155,6 +187,24 @@ class LogCalls {
   }
 
  private:
+  template <typename Fill>
+  void Submit(UnaryAnswer answer, std::string command, Fill fill) {
+    log_->Propose(std::move(command), [this, answer = std::move(answer), fill = std::move(fill)](
+                                          absl::StatusOr<ReplicatedLog::Applied> applied) mutable {
+      if (!applied.ok()) {
+        answer.Finish(rpcs_.WithHint(applied.status()));
+        return;
+      }
+      log::Result result;
+      CHECK(result.ParseFromString(applied->result));
+      const absl::Status status = StatusOf(result);
+      if (status.ok()) {
+        fill(result);
+      }
+      answer.Finish(status);
+    });
+  }
+
   // Tells the polls when its caller goes. Deletes itself when gRPC has done with it.
   template <typename Polls>
   class PollReactor final : public grpc::ServerUnaryReactor {
@@ -174,6 +224,9 @@ class LogCalls {
 
   LogRpcs rpcs_;
   std::function<void(const absl::Status&)> fail_polls_ = [](const absl::Status&) {};
+  std::function<std::vector<std::string>()> controllers_ = [] {
+    return std::vector<std::string>();
+  };
   std::atomic<uint64_t> next_poll_{1};
   ReplicatedLog* log_ = nullptr;  // owned by the executor
 };

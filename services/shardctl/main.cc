@@ -8,6 +8,7 @@
 #include "common/cli/stop_signal.h"
 #include "common/env/file_system.h"
 #include "common/env/private_files.h"
+#include "common/rpc/trust_agent.h"
 #include "services/shardctl/options.h"
 #include "services/shardctl/server.h"
 
@@ -38,9 +39,29 @@ int RunGrow(const Options& options) {
   return status.ok() ? 0 : Fail(status);
 }
 
-int RunServer(const Options& options) {
+// Its own address first: it knows the leader, and is the only one that a spare has.
+std::vector<std::string> ControllersOf(const Server& server) {
+  std::vector<std::string> addresses = {server.identity().address()};
+  const v1::GetMembersResponse group = server.members();
+  for (const v1::GroupMember& member : group.members()) {
+    if (member.node_id() == group.node_id()) {
+      addresses.front() = member.address();
+    } else {
+      addresses.push_back(member.address());
+    }
+  }
+  return addresses;
+}
+
+int RunServer(Options options) {
   BlockStopSignals();
   AllowManyDescriptors();
+  const auto trust =
+      TrustAgent::OpenForServer(PosixFileSystem(), options.folder, options.credentials);
+  if (!trust.ok()) {
+    return Fail(trust.status());
+  }
+  options.security = &(*trust)->store();
   auto server = Server::Start(PosixFileSystem(), options, [](const absl::Status& status) {
     LogError("shardctl.failed", {{"error", std::string(status.message())}});
     RequestStop(1);
@@ -49,10 +70,19 @@ int RunServer(const Options& options) {
     return Fail(server.status());
   }
   MakeTreePrivate(options.folder);
+  (*trust)->Start({.id = (*server)->identity().cluster_id,
+                   .controllers = ControllersOf(**server),
+                   .name = "shardctl " + (*server)->address(),
+                   .hosts_controller = true,
+                   .on_locked_out = [](const absl::Status& status) {
+                     LogError("shardctl.failed", {{"error", status.message()}});
+                     RequestStop(2);
+                   }});
   LogInfo("shardctl.serving", {{"address", (*server)->address()},
                                {"cluster", (*server)->identity().cluster_id},
                                {"folder", options.folder}});
   const int exit_code = WaitForStop();
+  (*trust)->Stop();
   server->reset();
   LogInfo("shardctl.stopped");
   return exit_code;

@@ -33,6 +33,9 @@ Options ParseOptionsOrExit(int argc, char** argv) {
   run.String("--folder", &options.folder, "Directory initialized by 'format'").Required();
   run.Address("--listen", &options.listen,
               "HOST:PORT to listen on (default: this node's address given to 'format')");
+  run.String("--credentials", &options.credentials,
+             "Directory from 'ballast credentials --role node', for a server that is new to a "
+             "secured cluster (default: FOLDER/security)");
   run.Duration("--election-timeout", &options.election_timeout,
                "Time without contact with the leader before a new election; use the same value on "
                "all nodes, longer than a write to the slowest disk");

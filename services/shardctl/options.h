@@ -9,6 +9,10 @@
 #include "common/raft/election.h"
 #include "common/types/limits.h"
 
+namespace ballast::security {
+class SecurityStore;
+}  // namespace ballast::security
+
 namespace ballast::shardctl {
 
 // What the shardctl program was told. Values are validated where they are used: by
@@ -29,7 +33,10 @@ struct Options {
   // run
   // The address that this process gives to others. Empty: its address in the membership.
   std::string advertise;
-  std::string listen;  // empty: this node's address
+  std::string listen;       // empty: this node's address
+  std::string credentials;  // a directory; empty: the default
+  // The process's credentials; outlives the server. Null: the cluster cannot be secured.
+  security::SecurityStore* security = nullptr;
   absl::Duration election_timeout = kElectionTimeoutDefault;
 };
 

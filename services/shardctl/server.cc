@@ -22,6 +22,7 @@
 #include "common/rpc/grpc_server.h"
 #include "common/rpc/known_controllers.h"
 #include "common/types/error.h"
+#include "services/shardctl/cluster_service.h"
 #include "services/shardctl/control/watch_calls.h"
 #include "services/shardctl/core/config_machine.h"
 #include "services/shardctl/pool_service.h"
@@ -73,12 +74,13 @@ absl::Status Recover(FileSystem& fs, const Options& options) {
 }
 
 struct Server::State {
-  State(FileSystem& fs, std::unique_ptr<MemberFolder> folder);
+  State(FileSystem& fs, const Options& options, std::unique_ptr<MemberFolder> folder);
   ~State();
 
   const MemberIdentity& identity() const { return folder_->identity(); }
   absl::Status OpenLog(FileSystem& fs, const Options& options,
                        std::function<void(const absl::Status&)> on_failure);
+  std::vector<std::string> Controllers() const;
   void OnMembers(const v1::GetMembersResponse& members);
 
   const std::unique_ptr<MemberFolder> folder_;
@@ -94,13 +96,14 @@ struct Server::State {
   PoolService pools_;
   BackupService backup_;
   MembershipService membership_;
+  ClusterService cluster_;
   std::unique_ptr<GrpcRaftTransport> transport_;
   std::unique_ptr<GrpcServer> port_;
   std::unique_ptr<RaftLog> log_;         // used on the executor
   std::vector<std::string> remembered_;  // likewise; the last list given to RememberControllers
 };
 
-Server::State::State(FileSystem& fs, std::unique_ptr<MemberFolder> folder)
+Server::State::State(FileSystem& fs, const Options& options, std::unique_ptr<MemberFolder> folder)
     : folder_(std::move(folder)),
       executor_(MakeThreadExecutor(kService)),
       disk_(MakeThreadExecutor("shardctl-disk")),
@@ -111,11 +114,13 @@ Server::State::State(FileSystem& fs, std::unique_ptr<MemberFolder> folder)
       watched_(machine_, watches_, pool_watches_),
       calls_(*executor_, {kService, identity().cluster_id, identity().Addresses(), identity().node,
                           DeviceIdOfDirectory(fs, folder_->log_folder())}),
-      service_(calls_, machine_, watches_),
+      service_(calls_, machine_, watches_, options.security),
       pools_(calls_, machine_, pool_watches_),
       backup_(*executor_, identity(), machine_),
       membership_(*executor_, identity()),
+      cluster_(calls_, machine_, options.security, [this] { return membership_.members(); }),
       transport_(std::make_unique<GrpcRaftTransport>(TransportOptionsOf(identity()), *executor_)) {
+  calls_.SetControllers([this] { return Controllers(); });
   calls_.SetPolls([this](const absl::Status& status) {
     watches_.FailAll(status);
     pool_watches_.FailAll(status);
@@ -127,11 +132,12 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
   ASSIGN_OR_RETURN(auto folder, MemberFolder::Open(fs, options.folder, kService));
   ASSIGN_OR_RETURN(const std::string address,
                    OwnAddressOf(fs, options.folder, folder->identity(), options.advertise));
-  auto server = std::make_unique<State>(fs, std::move(folder));
-  ASSIGN_OR_RETURN(server->port_,
-                   GrpcServer::Start(options.listen.empty() ? address : options.listen,
-                                     {&server->service_, &server->pools_, &server->backup_,
-                                      &server->membership_, server->transport_->service()}));
+  auto server = std::make_unique<State>(fs, options, std::move(folder));
+  ASSIGN_OR_RETURN(
+      server->port_,
+      GrpcServer::Start(options.listen.empty() ? address : options.listen,
+                        {&server->service_, &server->pools_, &server->backup_, &server->membership_,
+                         &server->cluster_, server->transport_->service()}));
   RETURN_IF_ERROR(server->OpenLog(fs, options, std::move(on_failure)));
   return absl::WrapUnique(new Server(std::move(server)));
 }
@@ -158,6 +164,19 @@ absl::Status Server::State::OpenLog(FileSystem& fs, const Options& own,
     membership_.Attach(log_.get(), [this](const auto& members) { OnMembers(members); });
   });
   return absl::OkStatus();
+}
+
+// Only the leader's log is sure to be current.
+std::vector<std::string> Server::State::Controllers() const {
+  const v1::GetMembersResponse group = membership_.members();
+  if (!group.is_leader()) return KnownControllers(identity().cluster_id);
+  std::vector<std::string> addresses;
+  for (const bool voters : {true, false}) {
+    for (const v1::GroupMember& member : group.members()) {
+      if (member.voter() == voters) addresses.push_back(member.address());
+    }
+  }
+  return addresses;
 }
 
 // Without a leader this log may be stale, so it does not replace a list from another source.

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
+#include "common/rpc/process_security.h"
 #include "services/shardctl/core/command.h"
 
 namespace ballast::shardctl {
@@ -95,6 +96,9 @@ grpc::ServerUnaryReactor* ShardctlService::GetCluster(grpc::CallbackServerContex
                                                       v1::GetClusterResponse* response) {
   response->set_cluster_id(calls_.cluster_id());
   response->set_shard_count(machine_.shard_count());
+  calls_.AddControllers(*response);
+  response->set_security_mode(security_ == nullptr ? 0 : security_->Get().mode);
+  response->set_accepts_anyone(GetProcessSecurity().accepts_anyone);
   return FinishNow(context, absl::OkStatus());
 }
 
@@ -112,6 +116,7 @@ grpc::ServerUnaryReactor* ShardctlService::Query(grpc::CallbackServerContext* co
       *response->mutable_configuration() = ConfigurationOf(version == 0 ? current : version);
     }
     if (version == 0) {
+      calls_.AddControllers(*response);
       for (const auto& [shard, migration] : machine_.configs().migrations()) {
         *response->add_moving() = ToWire(migration);
       }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "common/security/security_directory.h"
 #include "protos/shardctl_service.grpc.pb.h"
 #include "services/shardctl/control/watch_calls.h"
 #include "services/shardctl/core/config_machine.h"
@@ -14,8 +15,9 @@ namespace ballast::shardctl {
 // Ownership: all references must outlive the service.
 class ShardctlService final : public v1::ShardControl::CallbackService {
  public:
-  ShardctlService(LogCalls& calls, const ConfigMachine& machine, WatchCalls& watches)
-      : calls_(calls), machine_(machine), watches_(watches) {}
+  ShardctlService(LogCalls& calls, const ConfigMachine& machine, WatchCalls& watches,
+                  const security::SecurityStore* security = nullptr)
+      : calls_(calls), machine_(machine), watches_(watches), security_(security) {}
 
   grpc::ServerUnaryReactor* GetCluster(grpc::CallbackServerContext* context,
                                        const v1::GetClusterRequest* request,
@@ -63,6 +65,7 @@ class ShardctlService final : public v1::ShardControl::CallbackService {
   LogCalls& calls_;
   const ConfigMachine& machine_;
   WatchCalls& watches_;
+  const security::SecurityStore* const security_;
 };
 
 }  // namespace ballast::shardctl

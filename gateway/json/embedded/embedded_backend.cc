@@ -49,6 +49,7 @@ absl::Status EmbeddedBackend::Open() {
   client::ClientOptions client_options;
   client_options.cluster = {cluster_->shardctl_address()};
   client_options.cluster_id = cluster_->cluster_id();
+  client_options.credentials_directory = "";
   client_options.retry = {.total = kCallTimeout,
                           .first_wait = absl::Milliseconds(1),
                           .wait_max = absl::Milliseconds(200)};

@@ -87,6 +87,13 @@ void Heartbeater::OnRegistered() {
   SyncSessions();
 }
 
+void Heartbeater::OnRelocated(const std::string& address, const std::string& zone) {
+  options_.address = address;
+  options_.zone = zone;
+  sessions_.clear();
+  SyncSessions();
+}
+
 void Heartbeater::OnRegistry(const v1::Registry& registry) {
   callbacks_.on_settings(registry.settings());
   world_.streams.SetServerCount(static_cast<size_t>(registry.servers_size()));

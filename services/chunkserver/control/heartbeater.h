@@ -62,6 +62,8 @@ class Heartbeater {
   // Begins: registers, and heartbeats once a configuration is known.
   void Start();
   void OnRegistered();
+  // For the next heartbeat streams; the current ones end. Requires: the registry has both.
+  void OnRelocated(const std::string& address, const std::string& zone);
   void OnConfiguration(const ShardConfig& config);
   void OnRegistry(const v1::Registry& registry);
   // The store has changed.
@@ -80,7 +82,7 @@ class Heartbeater {
   v1::Heartbeat MakeHeartbeat();
   void Fail(const absl::Status& status);
 
-  const HeartbeaterOptions options_;
+  HeartbeaterOptions options_;
   const std::shared_ptr<PostGate> gate_;
   ChunkStore& store_;
   ServerIdentity& identity_;

@@ -47,6 +47,35 @@ class AccessKeysTest : public ::testing::Test {
   AccessKeys keys_{*fake_.client, clock_};
 };
 
+TEST_F(AccessKeysTest, SealAllEncryptsASecretThatWasStoredInPlainText) {
+  const auto stored = [&] {
+    std::string value;
+    EXPECT_OK(fake_.client->Get(".ballast/access_keys/old", *MakeStringSink(&value, 4096), {}));
+    return value;
+  };
+  ASSERT_OK(keys_.Create(Key("old", "plain-secret")));
+  EXPECT_THAT(stored(), ::testing::HasSubstr("plain-secret"));
+  FakeClient::sealing_key = std::string(32, 'k');
+  ASSERT_OK(keys_.SealAll());
+  EXPECT_THAT(stored(), ::testing::Not(::testing::HasSubstr("plain-secret")));
+  ASSERT_OK_AND_ASSIGN(const AccessKey found, keys_.Find("old"));
+  EXPECT_EQ(found.secret, "plain-secret");
+}
+
+TEST_F(AccessKeysTest, ASecretUnderAnotherSealingKeyIsUnusableUntilItIsReplaced) {
+  FakeClient::sealing_key = std::string(32, 'k');
+  ASSERT_OK(keys_.Create(Key("admin", "first-secret")));
+  FakeClient::sealing_key = std::string(32, 'x');
+  AccessKeys later(*fake_.client, clock_);
+  EXPECT_THAT(later.Find("admin"), StatusIs(absl::StatusCode::kNotFound));
+  ASSERT_OK_AND_ASSIGN(const std::vector<AccessKey> listed, later.List());
+  ASSERT_EQ(listed.size(), 1);
+  EXPECT_EQ(listed[0].secret, "");
+  ASSERT_OK(later.SetSecret("admin", "second-secret"));
+  ASSERT_OK_AND_ASSIGN(const AccessKey found, later.Find("admin"));
+  EXPECT_EQ(found.secret, "second-secret");
+}
+
 TEST_F(AccessKeysTest, AKeyComesBackAsItWasMade) {
   AccessKey wanted = Key("reader1", "s\"cret\\123");
   wanted.read_only = true;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/client_state.h"
+#include "protos/cluster_service.pb.h"
 #include "tests/unit/client/fake_chunks.h"
 
 namespace ballast {
@@ -11,7 +12,12 @@ namespace ballast {
 // The real one needs gRPC, which these tests do without.
 struct ShardctlClient::State {};
 ShardctlClient::ShardctlClient(ShardctlClientOptions /*options*/)
-    : run_([](const MethodCall&, absl::Duration, absl::Duration) {
+    : run_([](const MethodCall& call, absl::Duration, absl::Duration) {
+        auto* const response = dynamic_cast<v1::GetSealingKeyResponse*>(call.response);
+        if (response != nullptr && !client::FakeClient::sealing_key.empty()) {
+          response->set_key(client::FakeClient::sealing_key);
+          return absl::OkStatus();
+        }
         return absl::UnavailableError("no shard controller responds");
       }) {}
 ShardctlClient::~ShardctlClient() = default;
@@ -21,6 +27,7 @@ ShardctlClient::~ShardctlClient() = default;
 namespace ballast::client {
 
 FakeClient::FakeClient() {
+  sealing_key.clear();
   KnownCluster known;
   known.facts.set_shard_count(16);
   known.configuration = *FakeCluster({"m1:1"}).CurrentConfiguration();

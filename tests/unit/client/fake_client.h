@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <string>
 
 #include "client/client.h"
 #include "tests/unit/client/fake_master.h"
@@ -12,6 +13,9 @@ namespace ballast::client {
 // cluster before.
 struct FakeClient {
   FakeClient();
+
+  // If not empty, the controller responds to GetSealingKey with it.
+  static inline std::string sealing_key;
 
   FakeMaster* master;  // the client's own
   std::unique_ptr<Client> client;

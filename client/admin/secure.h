@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "client/cli/command.h"
+#include "common/types/role.h"
+#include "protos/cluster_service.pb.h"
+
+namespace ballast::client {
+
+struct SecureOptions {
+  bool prepare = false;                 // stop while plain text is still accepted
+  bool force = false;                   // go on without servers that do not respond
+  std::string out;                      // directory for the operator's credentials; may be empty
+  absl::Duration certificate_lifetime;  // zero: unchanged
+};
+
+// Takes the cluster through the security modes while it serves. It can be interrupted and repeated.
+absl::Status SecureCluster(Command& command, const SecureOptions& options);
+
+struct CredentialsOptions {
+  std::string out;
+  Role role = Role::kClient;
+  std::string name;
+  absl::Duration valid;  // zero: the cluster's certificate lifetime
+};
+
+// Writes credentials to `options.out`. If it holds a key already, that key's certificate is renewed.
+absl::StatusOr<v1::Principal> WriteCredentials(Command& command, const CredentialsOptions& options);
+
+}  // namespace ballast::client

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/credentials.h"
+
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
+#include "common/env/clock.h"
+#include "common/rpc/own_address.h"
+#include "common/rpc/process_security.h"
+#include "common/rpc/server_call.h"
+#include "common/security/security_directory.h"
+#include "protos/cluster_service.pb.h"
+
+namespace ballast::client {
+
+absl::Status UseCredentials(const security::Credentials& credentials) {
+  RETURN_IF_ERROR(security::CheckCurrent(credentials.certificate, RealClock().WallNow()));
+  ProcessSecurity security = GetProcessSecurity();
+  if (security.credentials == credentials && security.dials_tls) return absl::OkStatus();
+  security.credentials = credentials;
+  security.dials_tls = true;
+  SetProcessSecurity(std::move(security));
+  return absl::OkStatus();
+}
+
+absl::Status UseCredentialsDirectory(const std::string& directory) {
+  ASSIGN_OR_RETURN(const security::Credentials credentials,
+                   security::ReadCredentials(PosixFileSystem(), directory));
+  return UseCredentials(credentials);
+}
+
+absl::Status UseLocalCredentials(const std::vector<std::string>& controllers,
+                                 const std::string& cluster_id) {
+  constexpr absl::Duration kTimeout = absl::Seconds(3);
+  absl::Status failure = absl::PermissionDeniedError(
+      "the cluster is secured: specify --credentials DIR or BALLAST_CREDENTIALS, which 'ballast "
+      "credentials' writes on a node");
+  for (const std::string& address : controllers) {
+    if (!IsOwnHost(address)) continue;
+    const auto local = CallServer<v1::GetLocalCredentialsResponse>(
+        *MakeChannel(address), cluster_id, v1::GetLocalCredentialsRequest(), kTimeout);
+    if (local.ok()) {
+      return UseCredentials({.authority = local->authority(),
+                             .certificate = local->certificate(),
+                             .key = local->key()});
+    }
+    if (absl::IsNotFound(local.status())) failure = local.status();
+  }
+  return failure;
+}
+
+}  // namespace ballast::client

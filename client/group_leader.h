@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "common/rpc/channel_pool.h"
+#include "protos/membership_service.pb.h"
+
+namespace ballast::client {
+
+// Finds the leader of a replicated group, and remembers it for the next time. Not thread-safe.
+class GroupLeader {
+ public:
+  GroupLeader(ChannelPool& channels, std::string cluster_id)
+      : channels_(channels), cluster_id_(std::move(cluster_id)) {}
+
+  // The members as the leader reports them. Asks each of `addresses`, and those that they name, at
+  // most once. UNAVAILABLE: none of them leads.
+  absl::StatusOr<v1::GetMembersResponse> Members(const std::vector<std::string>& addresses);
+  // One attempt at the leader that Members has found.
+  absl::Status Change(const v1::ChangeMembersRequest& request);
+
+ private:
+  ChannelPool& channels_;
+  const std::string cluster_id_;
+  std::string leader_;
+};
+
+}  // namespace ballast::client

@@ -1,0 +1,272 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "common/rpc/trust_agent.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/log.h"
+#include "common/base/status_macros.h"
+#include "common/env/clock.h"
+#include "common/rpc/known_controllers.h"
+#include "common/rpc/process_security.h"
+#include "common/rpc/retry_policy.h"
+#include "common/rpc/server_call.h"
+#include "common/rpc/shardctl_client.h"
+#include "common/security/crypto.h"
+#include "common/types/error.h"
+#include "common/types/shard_config.h"
+#include "protos/cluster_service.pb.h"
+
+namespace ballast {
+namespace {
+
+using security::StoredSecurity;
+
+constexpr absl::Duration kTrustPollInterval = absl::Seconds(1);
+constexpr absl::Duration kTrustCallTimeout = absl::Seconds(3);
+constexpr absl::Duration kRenewalAgeMax = absl::Hours(24 * 30);
+// An open cluster has a sealing key only if it grew out of a single-machine store.
+constexpr uint64_t kPollsPerOpenKeySearch = 10;
+
+bool IsRefusal(const absl::Status& status) {
+  return absl::IsUnauthenticated(status) || absl::IsPermissionDenied(status);
+}
+
+absl::Status StoreCertificates(security::SecurityStore& store, const std::string& cluster_id,
+                               const v1::Certificates& certificates) {
+  const security::Credentials credentials = {.authority = certificates.authority(),
+                                             .certificate = certificates.own(),
+                                             .key = store.Get().credentials.key};
+  RETURN_IF_ERROR(security::CheckCredentials(credentials));
+  const auto change = [&](StoredSecurity& stored) {
+    stored.cluster_id = cluster_id;
+    stored.credentials = credentials;
+    stored.administrator = certificates.administrator();
+  };
+  // A process without its first certificate on disk could not restart; a renewal is worth using anyway.
+  return store.Get().has_certificate() ? store.UpdateAnyway(change) : store.Update(change);
+}
+
+}  // namespace
+
+TrustAgent::TrustAgent(std::unique_ptr<security::SecurityStore> store, bool local_only)
+    : store_(std::move(store)), local_only_(local_only) {}
+
+TrustAgent::~TrustAgent() { Stop(); }
+
+absl::StatusOr<std::unique_ptr<TrustAgent>> TrustAgent::Open(FileSystem& fs,
+                                                             std::vector<std::string> directories,
+                                                             bool local_only) {
+  ASSIGN_OR_RETURN(auto store, security::SecurityStore::Open(fs, std::move(directories)));
+  const StoredSecurity stored = store->Get();
+  if (stored.locked_out) return absl::InvalidArgumentError(kLockedOutText);
+  if (stored.has_certificate()) {
+    // Not fatal: a single machine works without it, and a wrong clock may be corrected.
+    const absl::Status current =
+        security::CheckCurrent(stored.credentials.certificate, RealClock().WallNow());
+    if (!current.ok()) LogError("trust.certificate_unusable", {{"error", current.message()}});
+  }
+  RememberControllers(stored.cluster_id, stored.controllers);
+  auto agent = std::unique_ptr<TrustAgent>(new TrustAgent(std::move(store), local_only));
+  agent->Apply();
+  return agent;
+}
+
+absl::StatusOr<std::unique_ptr<TrustAgent>> TrustAgent::OpenForServer(
+    FileSystem& fs, const std::string& folder, const std::string& credentials) {
+  if (!credentials.empty()) {
+    RETURN_IF_ERROR(security::ReadCredentials(fs, credentials).status());
+    return Open(fs, {credentials}, /*local_only=*/false);
+  }
+  if (folder.empty()) return Open(fs, {}, /*local_only=*/false);
+  // On a disk of ballastd, the services share one directory.
+  const std::string shared =
+      JoinPath(folder, absl::StrCat("../", security::kSecurityDirectoryName));
+  const bool on_disk =
+      fs.Exists(JoinPath(folder, "../mirror")).value_or(false) && fs.Exists(shared).value_or(false);
+  if (!on_disk && !fs.List(folder).ok()) {
+    return Open(fs, {}, /*local_only=*/false);  // the server reports what is wrong with it
+  }
+  return Open(fs, {on_disk ? shared : JoinPath(folder, security::kSecurityDirectoryName)},
+              /*local_only=*/false);
+}
+
+void TrustAgent::SetLocalOnly(bool local_only) {
+  local_only_ = local_only;
+  Apply();
+}
+
+void TrustAgent::Apply() {
+  const StoredSecurity stored = store_->Get();
+  ProcessSecurity security;
+  if (stored.has_certificate()) security.credentials = stored.credentials;
+  security.dials_tls = stored.has_certificate() && stored.mode >= v1::SECURITY_MODE_ENCRYPTING;
+  security.accepts_anyone = !local_only_ && stored.mode < v1::SECURITY_MODE_ENFORCED;
+  security.revoked = stored.revoked;
+  if (security != GetProcessSecurity()) SetProcessSecurity(std::move(security));
+}
+
+void TrustAgent::Start(Cluster cluster) {
+  cluster_ = std::move(cluster);
+  ShardctlClientOptions options;
+  options.addresses = cluster_.controllers;
+  options.cluster_id = cluster_.id;
+  options.total_timeout = kTrustCallTimeout;
+  controller_ = std::make_unique<ShardctlClient>(std::move(options));
+  channels_ = std::make_unique<ChannelPool>();
+  executor_ = MakeThreadExecutor("trust");
+  executor_->Post([this] {
+    Tick();
+    AskAllWhetherRevoked();
+  });
+}
+
+void TrustAgent::Stop() {
+  {
+    absl::MutexLock lock(&mu_);
+    stopping_ = true;
+  }
+  if (controller_ != nullptr) controller_->Shutdown();
+  executor_.reset();
+}
+
+void TrustAgent::Wake() {
+  absl::MutexLock lock(&mu_);
+  if (!stopping_) executor_->Post([this] { PollAndReport(); });
+}
+
+void TrustAgent::Tick() {
+  PollAndReport();
+  absl::MutexLock lock(&mu_);
+  if (!stopping_) executor_->RunAfter(kTrustPollInterval, [this] { Tick(); });
+}
+
+void TrustAgent::PollAndReport() {
+  if (store_->Get().locked_out) return;
+  const absl::Status status = Poll();
+  Apply();
+  // Others report unreachable controllers, and those of older releases have nothing to say.
+  if (IsRetryable(status) || absl::IsUnimplemented(status) || store_->Get().locked_out) return;
+  const std::string error(status.message());
+  if (std::exchange(reported_, error) != error && !status.ok()) {
+    LogWarning("trust.not_updated", {{"error", error}});
+  }
+}
+
+absl::Status TrustAgent::Poll() {
+  const auto trust = controller_->Call<v1::GetTrustResponse>(v1::GetTrustRequest());
+  if (IsRefusal(trust.status())) return OnRefused(trust.status());
+  RETURN_IF_ERROR(trust.status());
+  const std::vector<std::string> controllers(trust->controllers().begin(),
+                                             trust->controllers().end());
+  for (const std::string& address : controllers) RETURN_IF_ERROR(ValidateAddress(address));
+  RememberControllers(cluster_.id, controllers);
+
+  absl::Status status;
+  const bool secured = trust->mode() != v1::SECURITY_MODE_OPEN;
+  const auto lacks_key = [this] {
+    return cluster_.hosts_controller && store_->Get().sealing_key.empty();
+  };
+  if (lacks_key() &&
+      (secured || (controllers.size() > 1 && polls_++ % kPollsPerOpenKeySearch == 0))) {
+    status = FetchSealingKey(controllers);
+  }
+  if (secured && !store_->Get().has_certificate()) {
+    // The key comes first: a controller that accepts TLS can then issue certificates if it leads.
+    RETURN_IF_ERROR(lacks_key() ? status : Enroll());
+    if (lacks_key()) return absl::NotFoundError("no controller has the cluster's sealing key");
+  }
+  const bool as_configured = absl::c_is_permutation(controllers, cluster_.controllers);
+  if (secured || !store_->Get().controllers.empty() || !as_configured) {
+    status.Update(store_->UpdateAnyway([&](StoredSecurity& stored) {
+      stored.cluster_id = cluster_.id;
+      stored.mode = std::max<uint32_t>(stored.mode, trust->mode());
+      stored.revoked.insert(trust->revoked().begin(), trust->revoked().end());
+      if (!controllers.empty()) stored.controllers = controllers;
+    }));
+  }
+  Apply();
+  version_ = trust->version();
+  if (secured) status.Update(RenewIfDue());
+  return status;
+}
+
+absl::Status TrustAgent::OnRefused(const absl::Status& refusal) {
+  const StoredSecurity before = store_->Get();
+  if (IsRevokedError(refusal)) {
+    store_
+        ->UpdateAnyway([this](StoredSecurity& stored) {
+          stored.cluster_id = cluster_.id;
+          stored.locked_out = true;
+        })
+        .IgnoreError();  // the cluster refuses the next start as well
+    if (cluster_.on_locked_out) cluster_.on_locked_out(absl::InvalidArgumentError(kLockedOutText));
+  } else if (before.has_certificate() && before.mode < v1::SECURITY_MODE_ENCRYPTING) {
+    // The conversion was finished while this process was away.
+    return store_->UpdateAnyway(
+        [](StoredSecurity& stored) { stored.mode = v1::SECURITY_MODE_ENCRYPTING; });
+  }
+  return refusal;
+}
+
+// Voters that return after a recovery may elect a leader among themselves, which knows of no
+// revocation.
+void TrustAgent::AskAllWhetherRevoked() {
+  if (!cluster_.hosts_controller || !store_->Get().has_certificate()) return;
+  for (const std::string& address : cluster_.controllers) {
+    const absl::Status status =
+        CallServer<v1::GetTrustResponse>(*channels_->Get(address), cluster_.id,
+                                         v1::GetTrustRequest(), kTrustPollInterval / 2)
+            .status();
+    if (IsRevokedError(status) && !store_->Get().locked_out) OnRefused(status).IgnoreError();
+  }
+}
+
+absl::Status TrustAgent::Enroll() {
+  RETURN_IF_ERROR(store_->Update([](StoredSecurity& stored) {
+    if (stored.credentials.key.empty()) stored.credentials.key = security::GenerateKey();
+  }));
+  v1::IssueCertificateRequest request;
+  ASSIGN_OR_RETURN(*request.mutable_public_key(),
+                   security::PublicKeyOf(store_->Get().credentials.key));
+  request.set_role(RoleName(Role::kNode));
+  request.set_name(cluster_.name);
+  request.set_with_administrator(cluster_.hosts_controller);
+  ASSIGN_OR_RETURN(const auto issued, controller_->Call<v1::IssueCertificateResponse>(request));
+  RETURN_IF_ERROR(StoreCertificates(*store_, cluster_.id, issued.certificates()));
+  LogInfo("trust.enrolled", {{"principal", issued.principal().id()}});
+  return absl::OkStatus();
+}
+
+absl::Status TrustAgent::RenewIfDue() {
+  const StoredSecurity stored = store_->Get();
+  ASSIGN_OR_RETURN(const security::CertificateInfo info,
+                   security::ReadCertificate(stored.credentials.certificate));
+  const absl::Duration age = RealClock().WallNow() - info.issued;
+  if (info.holder.role != Role::kNode || stored.mode < v1::SECURITY_MODE_ENCRYPTING ||
+      age < std::min(kRenewalAgeMax, (info.expires - info.issued) / 3)) {
+    return absl::OkStatus();
+  }
+  ASSIGN_OR_RETURN(const auto renewed,
+                   controller_->Call<v1::RenewCertificateResponse>(v1::RenewCertificateRequest()));
+  LogInfo("trust.renewed", {{"principal", info.holder.id}});
+  return StoreCertificates(*store_, cluster_.id, renewed.certificates());
+}
+
+// Not from the leader alone, which may be this very process.
+absl::Status TrustAgent::FetchSealingKey(const std::vector<std::string>& controllers) {
+  for (const std::string& address : controllers) {
+    const auto response = CallServer<v1::GetSealingKeyResponse>(
+        *channels_->Get(address), cluster_.id, v1::GetSealingKeyRequest(), kTrustPollInterval);
+    if (response.ok() && response->key().size() == security::kSealingKeyBytes) {
+      return store_->Update([&](StoredSecurity& stored) {
+        if (stored.sealing_key.empty()) stored.sealing_key = response->key();
+      });
+    }
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace ballast

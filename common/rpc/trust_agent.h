@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "common/env/executor.h"
+#include "common/env/file_system.h"
+#include "common/security/security_directory.h"
+
+namespace ballast {
+
+class ChannelPool;
+class ShardctlClient;
+
+// Keeps a server process's security in step with its cluster: it polls the controllers, stores what
+// they say and passes it to SetProcessSecurity. It obtains a certificate while the cluster is being
+// secured, and renews it. One per process.
+//
+// The mode never falls and revocations are never forgotten, so old controller state (a restored
+// backup) cannot reopen a server. Thread-safe, except for Start and Stop.
+class TrustAgent {
+ public:
+  struct Cluster {
+    std::string id;
+    std::vector<std::string> controllers;
+    std::string name;                // of this process, for `ballast credentials list`
+    bool hosts_controller = false;  // it then keeps the sealing key and a local administrator
+    // Called once, on the agent's thread, when this process's certificate has been revoked.
+    std::function<void(const absl::Status&)> on_locked_out;
+  };
+
+  // Applies the stored state. With `local_only`, other users and machines need a certificate in
+  // every mode. INVALID_ARGUMENT: the credentials were revoked. Other errors: SecurityStore's.
+  static absl::StatusOr<std::unique_ptr<TrustAgent>> Open(FileSystem& fs,
+                                                          std::vector<std::string> directories,
+                                                          bool local_only);
+  // For a separate program with the data directory `folder`. `credentials`, if not empty, is the
+  // directory to use, and must hold a certificate.
+  static absl::StatusOr<std::unique_ptr<TrustAgent>> OpenForServer(FileSystem& fs,
+                                                                   const std::string& folder,
+                                                                   const std::string& credentials);
+  ~TrustAgent();
+
+  void SetLocalOnly(bool local_only);
+  void Start(Cluster cluster);
+  void Stop();
+
+  security::SecurityStore& store() { return *store_; }
+  // GetTrustResponse.version as last applied; 0: none yet.
+  uint64_t version() const { return version_; }
+  // Polls now instead of at the next interval. Requires: Start.
+  void Wake();
+
+ private:
+  TrustAgent(std::unique_ptr<security::SecurityStore> store, bool local_only);
+
+  void Apply();
+  void Tick();
+  void PollAndReport();
+  absl::Status Poll();
+  absl::Status OnRefused(const absl::Status& refusal);
+  void AskAllWhetherRevoked();
+  absl::Status Enroll();
+  absl::Status RenewIfDue();
+  absl::Status FetchSealingKey(const std::vector<std::string>& controllers);
+
+  const std::unique_ptr<security::SecurityStore> store_;
+  std::atomic<bool> local_only_;
+  std::atomic<uint64_t> version_ = 0;
+
+  // Used on the executor.
+  Cluster cluster_;
+  std::unique_ptr<ShardctlClient> controller_;
+  std::unique_ptr<ChannelPool> channels_;
+  uint64_t polls_ = 0;
+  std::string reported_;  // the last error that was logged
+
+  absl::Mutex mu_;
+  bool stopping_ ABSL_GUARDED_BY(mu_) = false;
+  std::unique_ptr<Executor> executor_;
+};
+
+// Programs exit with status 2 when they are locked out, so that they are not restarted.
+inline constexpr char kLockedOutText[] =
+    "this node was removed from its cluster and is locked out; to add it again, run 'ballast invite' "
+    "on another node and start this one with --join";
+
+}  // namespace ballast

@@ -1,0 +1,270 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "common/security/security_directory.h"
+
+#include <optional>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "common/base/byte_units.h"
+#include "common/base/crc32c.h"
+#include "common/base/log.h"
+#include "common/base/status_macros.h"
+#include "common/security/crypto.h"
+#include "common/types/error.h"
+
+namespace ballast::security {
+namespace {
+
+constexpr char kAuthorityFile[] = "ca.pem";
+constexpr char kCertificateFile[] = "cert.pem";
+constexpr char kKeyFile[] = "key.pem";
+constexpr char kAdministratorFile[] = "administrator.pem";
+constexpr char kSealingKeyFile[] = "sealing.key";
+constexpr char kStateFile[] = "state";
+constexpr char kSealingKeyTitle[] = "ballast sealing key, format 1\n";
+constexpr char kStateTitle[] = "ballast security state, format 1\n";
+constexpr uint64_t kSecurityFileBytesMax = MiB(1);
+constexpr uint32_t kModeEnforced = 3;
+
+struct StoredCopy {
+  StoredSecurity value;
+  uint64_t sequence = 0;
+};
+
+std::string WithChecksum(const std::string& body) {
+  return body + absl::StrFormat("crc32c %08x\n", ComputeCrc32c(body).value);
+}
+
+// The lines between the title and the checksum.
+std::optional<absl::string_view> VerifiedBody(absl::string_view text, absl::string_view title) {
+  absl::string_view body = text.substr(0, text.rfind("crc32c "));
+  if (WithChecksum(std::string(body)) != text || !absl::ConsumePrefix(&body, title)) {
+    return std::nullopt;
+  }
+  return body;
+}
+
+std::string EncodeSealingKey(const std::string& key) {
+  if (key.empty()) return "";
+  return WithChecksum(absl::StrCat(kSealingKeyTitle, absl::BytesToHexString(key), "\n"));
+}
+
+bool DecodeSealingKey(absl::string_view text, std::string& key) {
+  absl::string_view hex = VerifiedBody(text, kSealingKeyTitle).value_or("");
+  if (!absl::ConsumeSuffix(&hex, "\n") || hex.size() != 2 * kSealingKeyBytes ||
+      !absl::c_all_of(hex, absl::ascii_isxdigit)) {
+    return false;
+  }
+  key = absl::HexStringToBytes(hex);
+  return true;
+}
+
+std::string EncodeState(const StoredSecurity& value, uint64_t sequence) {
+  if (value.cluster_id.empty()) return "";
+  std::string text = absl::StrCat(kStateTitle, "sequence ", sequence, "\n");
+  const auto line = [&text](absl::string_view name, const absl::AlphaNum& field) {
+    if (field.size() > 0) absl::StrAppend(&text, name, " ", field, "\n");
+  };
+  line("cluster", value.cluster_id);
+  line("mode", value.mode);
+  line("locked_out", value.locked_out ? "yes" : "");
+  line("joining", value.formats_pending ? "yes" : "");
+  if (value.node_id != 0) line("node", value.node_id);
+  if (value.shard_count != 0) line("shards", value.shard_count);
+  line("name", value.name);
+  line("address", value.address);
+  line("zone", value.zone);
+  for (const std::string& address : value.controllers) line("controller", address);
+  for (const std::string& id : value.revoked) line("revoked", id);
+  for (const uint32_t node : value.evict) line("evict", node);
+  return WithChecksum(text);
+}
+
+bool DecodeState(absl::string_view text, StoredCopy& copy) {
+  StoredSecurity& value = copy.value;
+  bool numbers = true;
+  for (const absl::string_view line :
+       absl::StrSplit(VerifiedBody(text, kStateTitle).value_or(""), '\n')) {
+    const std::pair<std::string, std::string> parts = absl::StrSplit(line, absl::MaxSplits(' ', 1));
+    const auto& [name, field] = parts;
+    if (name == "sequence") numbers &= absl::SimpleAtoi(field, &copy.sequence);
+    if (name == "cluster") value.cluster_id = field;
+    if (name == "mode") numbers &= absl::SimpleAtoi(field, &value.mode);
+    if (name == "locked_out") value.locked_out = true;
+    if (name == "joining") value.formats_pending = true;
+    if (name == "node") numbers &= absl::SimpleAtoi(field, &value.node_id);
+    if (name == "shards") numbers &= absl::SimpleAtoi(field, &value.shard_count);
+    if (name == "name") value.name = field;
+    if (name == "address") value.address = field;
+    if (name == "zone") value.zone = field;
+    if (name == "controller") value.controllers.push_back(field);
+    if (name == "revoked") value.revoked.insert(field);
+    if (uint32_t node = 0; name == "evict" && absl::SimpleAtoi(field, &node)) value.evict.insert(node);
+  }
+  return numbers && EncodeState(value, copy.sequence) == text;
+}
+
+// Empty if there is no such file.
+absl::StatusOr<std::string> ReadOptional(FileSystem& fs, const std::string& directory,
+                                         const char* name) {
+  auto text = ReadFile(fs, JoinPath(directory, name), kSecurityFileBytesMax);
+  if (absl::IsNotFound(text.status())) return "";
+  return text;
+}
+
+absl::Status ReadSealingKey(FileSystem& fs, const std::string& directory, std::string& key) {
+  ASSIGN_OR_RETURN(const std::string text, ReadOptional(fs, directory, kSealingKeyFile));
+  if (text.empty() || DecodeSealingKey(text, key)) return absl::OkStatus();
+  return absl::DataLossError(absl::StrCat(JoinPath(directory, kSealingKeyFile), " is damaged"));
+}
+
+// All but the sealing key.
+absl::StatusOr<StoredCopy> ReadCopy(FileSystem& fs, const std::string& directory) {
+  const auto damaged = [&](const char* name) {
+    return absl::DataLossError(absl::StrCat(JoinPath(directory, name), " is damaged"));
+  };
+  StoredCopy copy;
+  Credentials& credentials = copy.value.credentials;
+  ASSIGN_OR_RETURN(const std::string state, ReadOptional(fs, directory, kStateFile));
+  if (!state.empty() && !DecodeState(state, copy)) return damaged(kStateFile);
+  ASSIGN_OR_RETURN(credentials.key, ReadOptional(fs, directory, kKeyFile));
+  ASSIGN_OR_RETURN(credentials.authority, ReadOptional(fs, directory, kAuthorityFile));
+  ASSIGN_OR_RETURN(credentials.certificate, ReadOptional(fs, directory, kCertificateFile));
+  ASSIGN_OR_RETURN(copy.value.administrator, ReadOptional(fs, directory, kAdministratorFile));
+  if (!credentials.key.empty() && !PublicKeyOf(credentials.key).ok()) return damaged(kKeyFile);
+  if (copy.value.has_certificate()) {
+    if (!CheckCredentials(credentials).ok()) return damaged(kCertificateFile);
+    if (state.empty()) copy.value.mode = kModeEnforced;
+  }
+  return copy;
+}
+
+// Each file is replaced atomically. The certificate is last: whoever finds it finds the rest.
+absl::Status WriteCopy(FileSystem& fs, const std::string& directory, const StoredSecurity& value,
+                       uint64_t sequence) {
+  const std::pair<const char*, std::string> files[] = {
+      {kSealingKeyFile, EncodeSealingKey(value.sealing_key)},
+      {kKeyFile, value.credentials.key},
+      {kAuthorityFile, value.credentials.authority},
+      {kAdministratorFile, value.administrator},
+      {kStateFile, EncodeState(value, sequence)},
+      {kCertificateFile, value.credentials.certificate}};
+  for (const auto& [name, text] : files) {
+    if (text.empty() || ReadOptional(fs, directory, name).value_or("") == text) continue;
+    RETURN_IF_ERROR(fs.CreateDir(directory));
+    RETURN_IF_ERROR(fs.SyncDir(ParentPath(directory)));
+    RETURN_IF_ERROR(WriteFileAtomically(fs, JoinPath(directory, name), text));
+  }
+  return absl::OkStatus();
+}
+
+// Remembers the first non-empty value, and fails for a different one.
+class Agreement {
+ public:
+  explicit Agreement(absl::string_view conflict) : conflict_(conflict) {}
+
+  absl::Status Add(const std::string& directory, const std::string& value) {
+    if (value_.empty()) {
+      value_ = value;
+      directory_ = directory;
+    }
+    if (value.empty() || value == value_) return absl::OkStatus();
+    return absl::FailedPreconditionError(absl::StrCat(directory, conflict_, directory_));
+  }
+  const std::string& value() const { return value_; }
+
+ private:
+  const absl::string_view conflict_;
+  std::string value_;
+  std::string directory_;
+};
+
+}  // namespace
+
+absl::StatusOr<Credentials> ReadCredentials(FileSystem& fs, const std::string& directory) {
+  Credentials credentials;
+  for (const auto& [name, text] : {std::pair{kAuthorityFile + 0, &credentials.authority},
+                                   {kCertificateFile, &credentials.certificate},
+                                   {kKeyFile, &credentials.key}}) {
+    ASSIGN_OR_RETURN(*text, ReadFile(fs, JoinPath(directory, name), kSecurityFileBytesMax));
+  }
+  if (const absl::Status status = CheckCredentials(credentials); !status.ok()) {
+    return InvalidArgument(
+        absl::StrCat("the credentials in ", directory, " are invalid: ", status.message()));
+  }
+  return credentials;
+}
+
+absl::StatusOr<std::unique_ptr<SecurityStore>> SecurityStore::Open(
+    FileSystem& fs, std::vector<std::string> directories) {
+  Agreement cluster(" belongs to a different store than ");
+  Agreement sealing_key(" has a different sealing.key than ");
+  absl::Status copy_damage;
+  absl::Status key_damage;
+  const auto rank = [](const StoredCopy& copy) {
+    return std::tuple(copy.value.has_certificate(), copy.sequence,
+                      !copy.value.credentials.key.empty());
+  };
+  StoredCopy newest;
+  for (const std::string& directory : directories) {
+    absl::StatusOr<StoredCopy> copy = ReadCopy(fs, directory);
+    copy_damage.Update(copy.status());
+    if (copy.ok()) RETURN_IF_ERROR(cluster.Add(directory, copy->value.cluster_id));
+    if (copy.ok() && rank(*copy) > rank(newest)) newest = *std::move(copy);
+    std::string key;
+    key_damage.Update(ReadSealingKey(fs, directory, key));
+    RETURN_IF_ERROR(sealing_key.Add(directory, key));
+  }
+  if (newest.value == StoredSecurity()) RETURN_IF_ERROR(copy_damage);
+  if (sealing_key.value().empty()) RETURN_IF_ERROR(key_damage);
+  newest.value.sealing_key = sealing_key.value();
+
+  auto store = std::unique_ptr<SecurityStore>(new SecurityStore(fs, std::move(directories)));
+  absl::MutexLock write_lock(&store->write_mu_);
+  absl::MutexLock lock(&store->mu_);
+  store->sequence_ = newest.sequence;
+  store->value_ = std::move(newest.value);
+  return store;
+}
+
+StoredSecurity SecurityStore::Get() const {
+  absl::MutexLock lock(&mu_);
+  return value_;
+}
+
+absl::Status SecurityStore::Update(const Change& change) { return Write(change, false); }
+
+absl::Status SecurityStore::UpdateAnyway(const Change& change) { return Write(change, true); }
+
+absl::Status SecurityStore::Write(const Change& change, bool anyway) {
+  absl::MutexLock write_lock(&write_mu_);
+  const StoredSecurity before = Get();
+  StoredSecurity after = before;
+  change(after);
+  if (after == before && copies_current_) return absl::OkStatus();
+  if (after != before) ++sequence_;
+  absl::Status failure;
+  copies_current_ = directories_.empty();
+  for (const std::string& directory : directories_) {
+    const absl::Status written = WriteCopy(fs_, directory, after, sequence_);
+    copies_current_ |= written.ok();
+    failure.Update(written);
+  }
+  if (copies_current_ && !failure.ok()) {
+    LogWarning("security.copy_not_written", {{"error", failure.message()}});
+  }
+  if (copies_current_ || anyway) {
+    absl::MutexLock lock(&mu_);
+    value_ = std::move(after);
+  }
+  return copies_current_ ? absl::OkStatus() : failure;
+}
+
+}  // namespace ballast::security

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/statusor.h"
+#include "absl/synchronization/mutex.h"
+#include "common/env/file_system.h"
+#include "common/security/certificates.h"
+
+// What a process keeps on disk to authenticate itself and to find its cluster
+// (docs/formats/security_directory.md).
+
+namespace ballast::security {
+
+inline constexpr char kSecurityDirectoryName[] = "security";
+
+// Empty fields are absent.
+struct StoredSecurity {
+  Credentials credentials;    // the key is stored before a certificate is requested for it
+  std::string administrator;  // a second certificate for the same key
+  std::string sealing_key;
+
+  std::string cluster_id;
+  uint32_t mode = 0;  // a v1::SecurityMode
+  std::set<std::string> revoked;
+  std::vector<std::string> controllers;
+  bool locked_out = false;  // the cluster has revoked these credentials
+
+  // Of a ballastd.
+  uint32_t node_id = 0;
+  uint32_t shard_count = 0;     // set only by a join
+  bool formats_pending = false;  // the join has yet to create the node's metadata and servers
+  std::string name;
+  std::string address;
+  std::string zone;
+  std::set<uint32_t> evict;  // nodes that a recovery has yet to lock out
+
+  bool has_certificate() const { return !credentials.certificate.empty(); }
+  friend bool operator==(const StoredSecurity&, const StoredSecurity&) = default;
+};
+
+// For a client: NOT_FOUND or INVALID_ARGUMENT, naming the file, unless the directory has a key with
+// its certificate.
+absl::StatusOr<Credentials> ReadCredentials(FileSystem& fs, const std::string& directory);
+
+// Identical copies in any number of directories, one per disk; with none, memory only. Nothing is
+// created before the first change. Thread-safe.
+class SecurityStore {
+ public:
+  // Takes the newest intact copy. Changes nothing.
+  //   FAILED_PRECONDITION   the copies belong to different clusters or have different sealing keys
+  //   DATA_LOSS             there are copies, and all are damaged
+  static absl::StatusOr<std::unique_ptr<SecurityStore>> Open(FileSystem& fs,
+                                                             std::vector<std::string> directories);
+
+  StoredSecurity Get() const;
+
+  using Change = std::function<void(StoredSecurity&)>;
+  // Applies the change and rewrites every copy that differs. On success it is durable in at least
+  // one directory; otherwise Get returns the previous value.
+  absl::Status Update(const Change& change);
+  // The same, but the change holds in memory even if no directory can be written.
+  absl::Status UpdateAnyway(const Change& change);
+
+ private:
+  SecurityStore(FileSystem& fs, std::vector<std::string> directories)
+      : fs_(fs), directories_(std::move(directories)) {}
+  absl::Status Write(const Change& change, bool anyway);
+
+  FileSystem& fs_;
+  const std::vector<std::string> directories_;
+  absl::Mutex write_mu_;  // held during I/O, so that readers need not wait
+  uint64_t sequence_ ABSL_GUARDED_BY(write_mu_) = 0;
+  bool copies_current_ ABSL_GUARDED_BY(write_mu_) = false;
+  mutable absl::Mutex mu_;
+  StoredSecurity value_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace ballast::security

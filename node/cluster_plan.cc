@@ -1,0 +1,261 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/cluster_plan.h"
+
+#include <algorithm>
+#include <map>
+#include <tuple>
+
+#include "absl/algorithm/container.h"
+#include "common/types/node_addresses.h"
+
+namespace ballast::standalone {
+namespace {
+
+using Request = v1::ChangeMembersRequest;
+
+constexpr size_t kVotersPlannedMax = 5;
+constexpr size_t kReplicasPlannedMax = 3;
+
+struct Seat {
+  const v1::GroupMember* member;
+  const v1::Node* node;
+
+  bool active() const { return node->state() == v1::NODE_STATE_ACTIVE; }
+  bool voter() const { return member->voter(); }
+  bool responds() const { return member->responds(); }
+  bool long_silent() const { return !responds() && member->silent_ms() >= kReplaceSilentAfterMs; }
+  bool ready() const { return active() && !voter() && responds() && member->caught_up(); }
+};
+
+// Each step returns a change or nothing; the first change wins.
+class MemberPlanner {
+ public:
+  using Step = std::optional<Request>;
+
+  MemberPlanner(const GroupView& view, std::vector<Seat> seats)
+      : view_(view), seats_(std::move(seats)) {
+    const auto is_active = [](const v1::Node& node) {
+      return node.state() == v1::NODE_STATE_ACTIVE;
+    };
+    target_ = VotersFor(static_cast<size_t>(absl::c_count_if(view.cluster.nodes(), is_active)));
+    for (const Seat& seat : seats_) {
+      all_voters_ += seat.voter() ? 1 : 0;
+      ready_ += seat.ready() ? 1 : 0;
+      members_ += seat.active() ? 1 : 0;
+      if (seat.active() && seat.voter()) {
+        ++voters_;
+        ++voters_in_zone_[seat.node->zone()];
+      }
+    }
+    for (const v1::Node& node : view.cluster.nodes()) {
+      const auto seated = [&](const Seat& seat) {
+        return seat.node == &node || seat.member->address() == AddressOf(node);
+      };
+      if (is_active(node) && view.alive.contains(node.node_id()) &&
+          absl::c_none_of(seats_, seated) &&
+          (candidate_ == nullptr || Crowding(node) < Crowding(*candidate_))) {
+        candidate_ = &node;
+      }
+    }
+  }
+
+  Step Plan() const {
+    for (const auto step :
+         {&MemberPlanner::DropGone, &MemberPlanner::FixAddress, &MemberPlanner::Promote,
+          &MemberPlanner::AddLearner, &MemberPlanner::DropLeaving, &MemberPlanner::Demote,
+          &MemberPlanner::DropSurplusLearner}) {
+      if (Step change = (this->*step)(); change.has_value() && KeepsMajority(*change))
+        return change;
+    }
+    return std::nullopt;
+  }
+
+ private:
+  std::string AddressOf(const v1::Node& node) const {
+    return WithPortOffset(node.address(), view_.port_offset);
+  }
+
+  size_t Crowding(const v1::Node& node) const {
+    const auto found = voters_in_zone_.find(node.zone());
+    return found == voters_in_zone_.end() ? 0 : found->second;
+  }
+
+  Request Make(Request::Change change, const v1::Node& node) const {
+    Request request;
+    request.set_change(change);
+    request.set_node_id(node.node_id());
+    if (change == Request::CHANGE_ADD_LEARNER || change == Request::CHANGE_SET_ADDRESS) {
+      request.set_address(AddressOf(node));
+    }
+    request.set_expected_version(view_.group.version());
+    return request;
+  }
+
+  bool KeepsMajority(const Request& change) const {
+    const bool drops =
+        change.change() == Request::CHANGE_REMOVE || change.change() == Request::CHANGE_DEMOTE;
+    int margin = 0;
+    for (const Seat& seat : seats_) {
+      if (seat.voter() && !(drops && seat.node->node_id() == change.node_id())) {
+        margin += seat.responds() ? 1 : -1;
+      }
+    }
+    return !drops || margin > 0;
+  }
+
+  // The matching seat with the highest rank; null if none matches.
+  template <typename Matches, typename Rank>
+  const Seat* Best(Matches matches, Rank rank) const {
+    const Seat* best = nullptr;
+    for (const Seat& seat : seats_) {
+      if (matches(seat) && (best == nullptr || rank(seat) > rank(*best))) best = &seat;
+    }
+    return best;
+  }
+
+  // Members that contribute nothing go first: they raise the majority, and may occupy an address.
+  Step DropGone() const {
+    for (const Seat& seat : seats_) {
+      if (!seat.active() && (!seat.voter() || !seat.responds())) {
+        return Make(Request::CHANGE_REMOVE, *seat.node);
+      }
+    }
+    for (const Seat& seat : seats_) {
+      if (!seat.long_silent()) continue;
+      if (seat.voter() && ready_ > 0) return Make(Request::CHANGE_DEMOTE, *seat.node);
+      if (!seat.voter() && candidate_ != nullptr) return Make(Request::CHANGE_REMOVE, *seat.node);
+    }
+    return std::nullopt;
+  }
+
+  Step FixAddress() const {
+    for (const Seat& seat : seats_) {
+      if (seat.active() && seat.member->address() != AddressOf(*seat.node)) {
+        return Make(Request::CHANGE_SET_ADDRESS, *seat.node);
+      }
+    }
+    return std::nullopt;
+  }
+
+  Step Promote() const {
+    const Seat* const next =
+        Best([](const Seat& seat) { return seat.ready(); },
+             [&](const Seat& seat) { return -static_cast<int64_t>(Crowding(*seat.node)); });
+    if (next == nullptr || all_voters_ >= kVotersPlannedMax) return std::nullopt;
+    const bool grows = voters_ < VotersFor(std::min(target_, voters_ + ready_));
+    const bool spreads = voters_ == target_ && Crowding(*next->node) == 0 &&
+                         voters_in_zone_.size() < voters_ &&
+                         absl::c_all_of(seats_, [](const Seat& seat) { return seat.responds(); });
+    // Lone voters of both groups belong on one machine, or either machine's loss stops the store.
+    const bool gathers = voters_ == 1 && target_ == 1 && next == &seats_.front();
+    if (!grows && !spreads && !gathers) return std::nullopt;
+    return Make(Request::CHANGE_PROMOTE, *next->node);
+  }
+
+  Step AddLearner() const {
+    if (candidate_ == nullptr || members_ > target_) return std::nullopt;
+    return Make(Request::CHANGE_ADD_LEARNER, *candidate_);
+  }
+
+  // A leaving voter stays while its successor catches up.
+  Step DropLeaving() const {
+    const bool successor_coming = absl::c_any_of(seats_, [](const Seat& seat) {
+      return seat.active() && !seat.voter() && seat.responds() && !seat.ready();
+    });
+    if (voters_ == 0 || (voters_ < target_ && successor_coming)) return std::nullopt;
+    for (const Seat& seat : seats_) {
+      if (!seat.active()) return Make(Request::CHANGE_REMOVE, *seat.node);
+    }
+    return std::nullopt;
+  }
+
+  Step Demote() const {
+    if (voters_ <= target_) return std::nullopt;
+    const Seat* const surplus =
+        Best([](const Seat& seat) { return seat.active() && seat.voter(); },
+             [&](const Seat& seat) {
+               return std::tuple(!seat.responds(), Crowding(*seat.node), seat.node->node_id());
+             });
+    return Make(Request::CHANGE_DEMOTE, *surplus->node);
+  }
+
+  // Also makes way for a machine in a zone that has no voter.
+  Step DropSurplusLearner() const {
+    const Seat* const learner =
+        Best([](const Seat& seat) { return !seat.voter(); },
+             [&](const Seat& seat) {
+               return std::tuple(!seat.responds(), Crowding(*seat.node), seat.node->node_id());
+             });
+    if (learner == nullptr) return std::nullopt;
+    const bool makes_way = candidate_ != nullptr && Crowding(*candidate_) == 0 &&
+                           Crowding(*learner->node) > 0 && voters_ == target_;
+    if (members_ <= target_ + 1 && !makes_way) return std::nullopt;
+    return Make(Request::CHANGE_REMOVE, *learner->node);
+  }
+
+  const GroupView& view_;
+  const std::vector<Seat> seats_;
+  size_t target_ = 1;
+  size_t all_voters_ = 0;
+  // On active nodes.
+  size_t members_ = 0;
+  size_t voters_ = 0;
+  size_t ready_ = 0;
+  std::map<std::string, size_t> voters_in_zone_;
+  const v1::Node* candidate_ = nullptr;  // the best live node that is not a member
+};
+
+}  // namespace
+
+size_t VotersFor(size_t machines) {
+  if (machines >= kVotersPlannedMax) return kVotersPlannedMax;
+  return machines >= 3 ? 3 : 1;
+}
+
+std::optional<v1::ChangeMembersRequest> PlanMemberChange(const GroupView& view) {
+  if (view.group.change_in_flight() || !view.group.is_leader()) return std::nullopt;
+  std::vector<Seat> seats;
+  for (const v1::GroupMember& member : view.group.members()) {
+    const auto node = absl::c_find_if(view.cluster.nodes(), [&](const v1::Node& one) {
+      return one.node_id() == member.node_id();
+    });
+    if (node == view.cluster.nodes().end()) return std::nullopt;
+    seats.push_back({&member, &*node});
+  }
+  return MemberPlanner(view, std::move(seats)).Plan();
+}
+
+std::optional<v1::UpdateSettingsRequest> PlanReplicas(const v1::Settings& settings,
+                                                      size_t machines) {
+  const auto replicas = static_cast<uint32_t>(std::min(machines, kReplicasPlannedMax));
+  if (replicas <= settings.default_replicas()) return std::nullopt;
+  v1::UpdateSettingsRequest request;
+  request.set_default_replicas(replicas);
+  request.set_min_replicas(replicas - 1);  // one machine may fail, and writing continues
+  return request;
+}
+
+bool MayRemoveServer(const v1::CheckRemovalResponse& cost, bool alive, bool forced) {
+  return forced || (cost.chunks_lost() == 0 && cost.shards_unsettled() == 0 &&
+                    (!alive || cost.chunks_short() == 0));
+}
+
+v1::Registry OwnServers(v1::Registry registry, const std::string& address,
+                        const std::set<std::string>& server_ids) {
+  std::set<std::string> registered;
+  for (const v1::RegisteredServer& server : registry.servers()) registered.insert(server.address());
+  // The next node on this host begins with a controller and a master, which end the run.
+  std::set<std::string> ports;
+  for (size_t offset = kFirstDiskPortOffset; registered.contains(WithPortOffset(address, offset));
+       ++offset) {
+    ports.insert(WithPortOffset(address, offset));
+  }
+  auto& servers = *registry.mutable_servers();
+  const auto foreign = [&](const v1::RegisteredServer& server) {
+    return !server_ids.contains(server.server_id()) && !ports.contains(server.address());
+  };
+  servers.erase(std::remove_if(servers.begin(), servers.end(), foreign), servers.end());
+  return registry;
+}
+
+}  // namespace ballast::standalone

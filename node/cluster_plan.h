@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "protos/cluster_service.pb.h"
+#include "protos/master_service.pb.h"
+#include "protos/membership_service.pb.h"
+#include "protos/shardctl_service.pb.h"
+
+// What a cluster of ballastd does when machines join, leave and fail. Pure.
+
+namespace ballast::standalone {
+
+// A voter or learner that is silent for this long gives its place to a machine that responds.
+inline constexpr uint64_t kReplaceSilentAfterMs = 5 * 60 * 1000;
+
+// 1, 3 or 5.
+size_t VotersFor(size_t machines);
+
+struct GroupView {
+  const v1::ListNodesResponse& cluster;
+  const std::set<uint32_t>& alive;      // nodes with a live chunk server
+  const v1::GetMembersResponse& group;  // as its leader reports it
+  size_t port_offset = 0;               // of the group's members from their nodes' addresses
+};
+
+// The next change toward VotersFor(active nodes) voters, in as many zones as possible, and one
+// learner. Voters are added only when enough learners have caught up to reach an odd number. A
+// group with a member that is not a ballastd is left to its operator.
+std::optional<v1::ChangeMembersRequest> PlanMemberChange(const GroupView& view);
+
+// The settings for a cluster that has more machines than ever before; empty if they can stay.
+std::optional<v1::UpdateSettingsRequest> PlanReplicas(const v1::Settings& settings, size_t machines);
+
+// Whether a chunk server of a leaving node can be removed now, at the given cost.
+bool MayRemoveServer(const v1::CheckRemovalResponse& cost, bool alive, bool forced);
+
+// The registry with only the chunk servers of the ballastd at `address`: those in `server_ids`, and
+// those on its ports. Disk paths and hosts can repeat among nodes.
+v1::Registry OwnServers(v1::Registry registry, const std::string& address,
+                        const std::set<std::string>& server_ids);
+
+}  // namespace ballast::standalone

@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/enrollment.h"
+
+#include <csignal>
+#include <cstdlib>
+#include <deque>
+#include <set>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "common/base/status_macros.h"
+#include "common/env/clock.h"
+#include "common/rpc/process_security.h"
+#include "common/rpc/server_call.h"
+#include "common/security/crypto.h"
+#include "common/security/join_token.h"
+#include "common/types/error.h"
+#include "common/types/shard_config.h"
+
+namespace ballast::standalone {
+namespace {
+
+constexpr absl::Duration kAuthorityTimeout = absl::Seconds(2);
+constexpr absl::Duration kEnrollTimeout = absl::Seconds(10);
+constexpr size_t kProofNonceBytes = 32;
+constexpr size_t kAddressesTriedMax = 64;
+
+absl::Status Verify(const v1::JoinToken& token, const std::string& address,
+                    const std::string& nonce, const v1::GetAuthorityResponse& response) {
+  const std::string fingerprint = security::FingerprintOf(response.authority()).value_or("");
+  if (!token.authority_sha256().empty()) {
+    if (fingerprint != token.authority_sha256()) {
+      return absl::PermissionDeniedError(
+          absl::StrCat("the join token is not for the cluster that responds at ", address));
+    }
+  } else if (response.proof().empty()) {
+    return absl::UnavailableError(absl::StrCat(address, " does not accept peers yet"));
+  } else if (!security::SecretsEqual(
+                 response.proof(), security::AuthorityProof(security::Sha256(token.secret()), nonce,
+                                                            response.authority()))) {
+    return absl::PermissionDeniedError(
+        absl::StrCat("the cluster at ", address, " has a different --cluster-secret"));
+  }
+  const absl::Duration skew =
+      RealClock().WallNow() - absl::FromUnixMillis(static_cast<int64_t>(response.unix_ms()));
+  if (absl::AbsDuration(skew) <= kClockSkewAllowed) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "this machine's clock is ",
+      absl::FormatDuration(absl::Trunc(absl::AbsDuration(skew), absl::Seconds(1))),
+      skew > absl::ZeroDuration() ? " ahead of" : " behind",
+      " the cluster's; synchronize the clocks, for example with NTP"));
+}
+
+}  // namespace
+
+absl::StatusOr<Enrollment> Enrollment::Begin(const v1::JoinToken& token) {
+  std::deque<std::string> queue(token.addresses().begin(), token.addresses().end());
+  std::set<std::string> asked;
+  absl::Status failure = absl::UnavailableError(
+      absl::StrCat("the cluster does not respond at ", absl::StrJoin(token.addresses(), ", ")));
+  while (!queue.empty() && asked.size() < kAddressesTriedMax) {
+    const std::string address = queue.front();
+    queue.pop_front();
+    if (!ValidateAddress(address).ok() || !asked.insert(address).second) continue;
+    v1::GetAuthorityRequest request;
+    request.set_nonce(security::RandomBytes(kProofNonceBytes));
+    const auto response = CallServer<v1::GetAuthorityResponse>(*MakeEnrollmentChannel(address, ""),
+                                                               "", request, kAuthorityTimeout);
+    if (!response.ok()) {
+      queue.push_front(DetailOf(response.status()).value_or(v1::ErrorDetail()).leader_address());
+      continue;
+    }
+    failure = Verify(token, address, request.nonce(), *response);
+    if (failure.ok()) return Enrollment(address, *response, token.secret());
+  }
+  return failure;
+}
+
+absl::StatusOr<v1::EnrollResponse> Enrollment::Call(v1::EnrollRequest request,
+                                                    const std::string& key) const {
+  request.set_secret(secret_);
+  ASSIGN_OR_RETURN(*request.mutable_public_key(), security::PublicKeyOf(key));
+  return CallServer<v1::EnrollResponse>(*MakeEnrollmentChannel(controller_, authority_.authority()),
+                                        cluster_id(), request, kEnrollTimeout);
+}
+
+absl::Status Enrollment::Check(v1::EnrollRequest request, const std::string& key) const {
+  request.set_check_only(true);
+  return Call(std::move(request), key).status();
+}
+
+absl::Status Enrollment::Finish(v1::EnrollRequest request, security::SecurityStore& store) const {
+  const std::string key = store.Get().credentials.key;
+  ASSIGN_OR_RETURN(const v1::EnrollResponse response, Call(std::move(request), key));
+  CrashIfTested("enrolled");
+  const security::Credentials credentials = {.authority = authority_.authority(),
+                                             .certificate = response.certificates().own(),
+                                             .key = key};
+  RETURN_IF_ERROR(security::CheckCredentials(credentials));
+  return store.Update([&](security::StoredSecurity& stored) {
+    stored.formats_pending |= !stored.has_certificate();
+    stored.credentials = credentials;
+    stored.administrator = response.certificates().administrator();
+    stored.sealing_key = response.sealing_key();
+    stored.cluster_id = cluster_id();
+    stored.mode = response.trust().mode();
+    stored.revoked.insert(response.trust().revoked().begin(), response.trust().revoked().end());
+    stored.controllers.assign(response.trust().controllers().begin(),
+                              response.trust().controllers().end());
+    stored.node_id = response.node().node_id();
+    stored.shard_count = response.shard_count();
+    stored.name = response.node().name();
+    stored.address = response.node().address();
+    stored.zone = response.node().zone();
+  });
+}
+
+void CrashIfTested(absl::string_view step) {
+  const char* const wanted = std::getenv("BALLAST_TEST_CRASH_AT");
+  if (wanted != nullptr && step == wanted) (void)std::raise(SIGKILL);
+}
+
+}  // namespace ballast::standalone

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "common/security/security_directory.h"
+#include "protos/cluster_service.pb.h"
+
+// The conversation by which a machine obtains its place and its certificate from a cluster.
+
+namespace ballast::standalone {
+
+// Certificates and S3 signatures stop working if clocks differ by much more.
+inline constexpr absl::Duration kClockSkewAllowed = absl::Minutes(5);
+
+class Enrollment {
+ public:
+  // Finds the leading controller among `token.addresses` and those that they name, and verifies
+  // that it is the cluster's: by `token.authority_sha256` or, if that is empty, by its proof that it
+  // knows `token.secret`. Sends nothing secret. One attempt at each address.
+  //   UNAVAILABLE           no leader responds
+  //   PERMISSION_DENIED     it is another cluster, or has another secret
+  //   FAILED_PRECONDITION   the clocks differ by more than kClockSkewAllowed
+  static absl::StatusOr<Enrollment> Begin(const v1::JoinToken& token);
+
+  const std::string& cluster_id() const { return authority_.cluster_id(); }
+  const std::string& controller() const { return controller_; }
+
+  // `request` needs a name and an address. Changes nothing.
+  absl::Status Check(v1::EnrollRequest request, const std::string& key) const;
+  // Enrolls the key in `store`, and stores the result there. Repeatable.
+  absl::Status Finish(v1::EnrollRequest request, security::SecurityStore& store) const;
+
+ private:
+  Enrollment(std::string controller, v1::GetAuthorityResponse authority, std::string secret)
+      : controller_(std::move(controller)),
+        authority_(std::move(authority)),
+        secret_(std::move(secret)) {}
+  absl::StatusOr<v1::EnrollResponse> Call(v1::EnrollRequest request, const std::string& key) const;
+
+  std::string controller_;
+  v1::GetAuthorityResponse authority_;
+  std::string secret_;
+};
+
+// Kills the process if the variable BALLAST_TEST_CRASH_AT names this step of a join.
+void CrashIfTested(absl::string_view step);
+
+}  // namespace ballast::standalone

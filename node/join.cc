@@ -1,0 +1,248 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/join.h"
+
+#include <unistd.h>
+
+#include <csignal>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "client/cancellation.h"
+#include "common/base/log.h"
+#include "common/base/status_macros.h"
+#include "common/env/clock.h"
+#include "common/rpc/grpc_server.h"
+#include "common/rpc/health_check.h"
+#include "common/rpc/own_address.h"
+#include "common/rpc/retry_policy.h"
+#include "common/rpc/server_call.h"
+#include "common/security/crypto.h"
+#include "common/security/join_token.h"
+#include "common/types/node_names.h"
+#include "node/addresses.h"
+#include "node/disk_entries.h"
+#include "node/enrollment.h"
+#include "services/chunkserver/store/server_identity.h"
+
+namespace ballast::standalone {
+namespace {
+
+constexpr char kDefaultPort[] = ":7400";
+constexpr absl::Duration kJoinRetryPause = absl::Milliseconds(200);
+constexpr absl::Duration kTokenJoinLimit = absl::Seconds(15);
+constexpr absl::Duration kPeerProbeTimeout = absl::Seconds(1);
+constexpr absl::Duration kWaitReportInterval = absl::Seconds(10);
+
+bool StopIsPending() {
+  sigset_t pending;
+  return sigpending(&pending) == 0 &&
+         (sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1);
+}
+
+// Repeats `attempt` while its failure is transient.
+absl::Status RetryFor(absl::Duration limit, absl::FunctionRef<absl::Status()> attempt) {
+  client::Pacer& pacer = client::RealPacer();
+  const SteadyTime begin = pacer.Now();
+  SteadyTime next_report = begin + absl::Seconds(2);
+  while (true) {
+    absl::Status status = attempt();
+    if (!IsRetryable(status) || pacer.Now() - begin >= limit) return status;
+    if (StopIsPending()) return absl::CancelledError("stopped");
+    if (limit == absl::InfiniteDuration() && pacer.Now() >= next_report) {
+      LogWarning("ballastd.waits", {{"why", status.message()}});
+      next_report = pacer.Now() + kWaitReportInterval;
+    }
+    pacer.Wait(kJoinRetryPause, nullptr);
+  }
+}
+
+absl::Status FindOwnPeer(const std::vector<std::string>& peers, std::string& address) {
+  std::vector<std::string> own;
+  absl::c_copy_if(address.empty() ? peers : std::vector{address}, std::back_inserter(own),
+                  IsOwnHost);
+  if (own.size() > 1) {
+    return InvalidArgument(absl::StrCat("--peers: both ", own[0], " and ", own[1],
+                                        " are this machine; choose with --cluster-address"));
+  }
+  if (own.empty()) {
+    return absl::UnavailableError(absl::StrCat(address.empty() ? "none of --peers" : address,
+                                               address.empty() ? " resolves" : " does not resolve",
+                                               " to this machine"));
+  }
+  address = own[0];
+  return absl::OkStatus();
+}
+
+// The first label of a host name, which is stable where the machine's own name is not.
+std::string NameOfPeer(const std::string& address) {
+  const std::string label = address.substr(0, address.find_first_of(".:"));
+  const bool numeric = absl::c_all_of(label, absl::ascii_isdigit);
+  return numeric || !ValidateNodeName(label).ok() ? DefaultNodeName() : label;
+}
+
+// True if a node without a cluster is waiting at `address`; see Joiner::HoldPort.
+bool IsWaiting(const std::string& address) {
+  return !AskHealth(address, "", kPeerProbeTimeout).value_or(true) &&
+         absl::IsUnimplemented(CallServer<v1::GetClusterResponse>(*MakeChannel(address), "",
+                                                                  v1::GetClusterRequest(),
+                                                                  kPeerProbeTimeout)
+                                   .status());
+}
+
+class Joiner {
+ public:
+  Joiner(FileSystem& fs, StoreOptions& options) : fs_(fs), options_(options) {}
+
+  absl::Status WithToken(const std::string& text) {
+    ASSIGN_OR_RETURN(const v1::JoinToken token, security::DecodeJoinToken(text));
+    options_.controllers.assign(token.addresses().begin(), token.addresses().end());
+    RETURN_IF_ERROR(ReadDisks());
+    if (stored_.has_certificate() &&
+        security::FingerprintOf(stored_.credentials.authority).value_or("") !=
+            token.authority_sha256()) {
+      return OtherCluster(used_.empty() ? options_.disks.front() : used_.front());
+    }
+    if (IsCurrentNode()) return absl::OkStatus();
+    if (!stored_.has_certificate()) {
+      for (const std::string& disk : used_) {
+        if (HasMetadata(disk)) return OtherCluster(disk);
+      }
+    }
+    return RetryFor(kTokenJoinLimit, [&] { return Attempt(token); });
+  }
+
+  absl::Status WithPeers(const JoinOptions& join) {
+    options_.controllers = join.peers;
+    options_.standing_secret = security::StretchSecret(join.cluster_secret);
+    RETURN_IF_ERROR(ReadDisks());
+    if (options_.address.empty()) options_.address = stored_.address;
+    RETURN_IF_ERROR(RetryFor(absl::InfiniteDuration(),
+                             [&] { return FindOwnPeer(join.peers, options_.address); }));
+    if (options_.name.empty()) options_.name = NameOfPeer(options_.address);
+    // Starting over takes an operator's token: the node may have been removed on purpose, or its
+    // metadata may be on a disk that is not mounted.
+    if (stored_.locked_out || HasLostMetadata() || IsCurrentNode()) return absl::OkStatus();
+    if (!stored_.has_certificate() && absl::c_any_of(used_, HasMetadata)) return absl::OkStatus();
+
+    v1::JoinToken token;
+    token.set_secret(options_.standing_secret);
+    for (const std::string& peer : join.peers) {
+      if (peer != options_.address) token.add_addresses(peer);
+    }
+    // While a peer is unreachable it may hold the cluster, so only unanimity founds a new one.
+    const bool may_found =
+        options_.address == join.peers.front() && used_.empty() && !stored_.has_certificate();
+    RETURN_IF_ERROR(HoldPort({}));
+    return RetryFor(absl::InfiniteDuration(), [&] {
+      if (may_found && absl::c_all_of(token.addresses(), IsWaiting)) return absl::OkStatus();
+      return Attempt(token);
+    });
+  }
+
+ private:
+  static absl::Status OtherCluster(const std::string& disk) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(disk, " belongs to another cluster; a machine joins with empty directories"));
+  }
+
+  absl::Status ReadDisks() {
+    used_.clear();
+    absl::c_copy_if(options_.disks, std::back_inserter(used_), IsExistingDisk);
+    // Beside used disks, an empty directory may be the mount point of a missing one.
+    ASSIGN_OR_RETURN(security_,
+                     security::SecurityStore::Open(
+                         fs_, SecurityDirectories(used_.empty() ? options_.disks : used_)));
+    stored_ = security_->Get();
+    return absl::OkStatus();
+  }
+
+  bool HasLostMetadata() const {
+    return stored_.has_certificate() && !stored_.formats_pending &&
+           absl::c_none_of(used_, HasMetadata);
+  }
+
+  bool IsCurrentNode() const {
+    const auto certificate = security::ReadCertificate(stored_.credentials.certificate);
+    return certificate.ok() && certificate->expires > RealClock().WallNow() &&
+           !stored_.locked_out && !HasLostMetadata();
+  }
+
+  // Proves that the address leads here, and shows peers a node without a cluster.
+  absl::Status HoldPort(const std::vector<std::string>& controllers) {
+    if (port_ != nullptr) return absl::OkStatus();
+    auto port = GrpcServer::Start(ListenAddress(options_.address), {});
+    if (!port.ok()) {
+      return absl::FailedPreconditionError(
+          absl::StrCat(port.status().message(), "; choose another with --cluster-address"));
+    }
+    port_ = *std::move(port);
+    port_->SetServing(false);
+    return CheckOwnAddress(*port_, {.address = options_.address,
+                                    .remedy = "choose another with --cluster-address",
+                                    .controllers = controllers});
+  }
+
+  absl::Status Attempt(const v1::JoinToken& token) {
+    ASSIGN_OR_RETURN(const Enrollment enrollment, Enrollment::Begin(token));
+    for (const std::string& disk : used_) {
+      const std::string cluster_id =
+          chunkserver::ServerIdentity::Peek(fs_, JoinPath(disk, "chunkserver")).cluster_id;
+      if (!cluster_id.empty() && cluster_id != enrollment.cluster_id()) return OtherCluster(disk);
+    }
+    if (options_.address.empty()) options_.address = stored_.address;
+    if (options_.address.empty()) {
+      ASSIGN_OR_RETURN(const std::string host, HostTowards(enrollment.controller()));
+      options_.address = host + kDefaultPort;
+    }
+    v1::EnrollRequest request;
+    request.set_name(options_.name.empty() ? DefaultNodeName() : options_.name);
+    request.set_address(options_.address);
+    request.set_zone(options_.zone);
+    // A node that has lost its votes, or its right to cast them, starts over under a new id.
+    const bool starts_over = stored_.locked_out || HasLostMetadata();
+    const bool has_key = !starts_over && !stored_.credentials.key.empty();
+    const std::string key = has_key ? stored_.credentials.key : security::GenerateKey();
+    RETURN_IF_ERROR(enrollment.Check(request, key));
+    RETURN_IF_ERROR(HoldPort({enrollment.controller()}));
+    CrashIfTested("checked");
+
+    RETURN_IF_ERROR(SurveyDisks(fs_, options_.disks, /*degraded=*/true, "").status());
+    if (starts_over) {
+      RETURN_IF_ERROR(DiscardMembership(fs_, used_.empty() ? options_.disks : used_));
+      RETURN_IF_ERROR(ReadDisks());
+    }
+    RETURN_IF_ERROR(
+        security_->Update([&](security::StoredSecurity& stored) { stored.credentials.key = key; }));
+    stored_ = security_->Get();
+    CrashIfTested("key");
+    RETURN_IF_ERROR(enrollment.Finish(request, *security_));
+    CrashIfTested("credentials");
+    return absl::OkStatus();
+  }
+
+  FileSystem& fs_;
+  StoreOptions& options_;
+  std::vector<std::string> used_;  // disks that hold a part of a store
+  std::unique_ptr<security::SecurityStore> security_;
+  security::StoredSecurity stored_;
+  std::unique_ptr<GrpcServer> port_;
+};
+
+}  // namespace
+
+absl::Status PrepareJoin(FileSystem& fs, const JoinOptions& join, StoreOptions& store) {
+  if (!store.address.empty()) RETURN_IF_ERROR(ValidateAddress(store.address));
+  if (!join.token.empty()) return Joiner(fs, store).WithToken(join.token);
+  return join.peers.empty() ? absl::OkStatus() : Joiner(fs, store).WithPeers(join);
+}
+
+std::string DefaultNodeName() {
+  char host[256] = {};
+  (void)gethostname(host, sizeof host - 1);
+  std::string name(host);
+  name = name.substr(0, std::min(name.find('.'), kNodeNameBytesMax));
+  std::erase_if(name, [](char c) { return !IsNameCharacter(c); });
+  return name.empty() ? "node" : name;
+}
+
+}  // namespace ballast::standalone

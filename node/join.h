@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "common/env/file_system.h"
+#include "node/store.h"
+
+namespace ballast::standalone {
+
+inline constexpr size_t kClusterSecretBytesMin = 16;
+
+struct JoinOptions {
+  std::string token;
+  std::vector<std::string> peers;  // excludes `token`, and requires `cluster_secret`
+  std::string cluster_secret;
+};
+
+// What --join and --peers do before the store starts: enrolls this machine unless it is a node
+// already, or is the one to found the cluster, and completes `store`. A refused join changes
+// nothing. An interrupted one continues when it is repeated. With peers it waits without limit.
+//   CANCELLED   a stop signal is pending
+absl::Status PrepareJoin(FileSystem& fs, const JoinOptions& join, StoreOptions& store);
+
+// This machine's host name, reduced to what a node name allows.
+std::string DefaultNodeName();
+
+}  // namespace ballast::standalone

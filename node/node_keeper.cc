@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/node_keeper.h"
+
+#include <grpcpp/create_channel.h>
+#include <grpcpp/security/credentials.h>
+
+#include <utility>
+
+#include "client/cluster_nodes.h"
+#include "common/base/log.h"
+#include "common/base/status_macros.h"
+#include "common/rpc/process_security.h"
+#include "common/rpc/retry_policy.h"
+#include "common/rpc/server_call.h"
+#include "common/types/error.h"
+#include "common/types/node_addresses.h"
+
+namespace ballast::standalone {
+namespace {
+
+constexpr absl::Duration kKeeperInterval = absl::Milliseconds(500);
+constexpr absl::Duration kKeeperBusyInterval = absl::Milliseconds(50);
+constexpr absl::Duration kKeeperCallLimit = absl::Seconds(2);
+constexpr absl::Duration kSealingInterval = absl::Seconds(30);
+
+}  // namespace
+
+NodeKeeper::NodeKeeper(Self self, TrustAgent& trust, const shardctl::Server& controller,
+                       client::Client& client, DiskKeeper& disks)
+    : self_(std::move(self)),
+      trust_(trust),
+      controller_(controller),
+      client_(client),
+      disks_(disks),
+      supervisor_(client, self_.node_id, self_.adapts_replicas),
+      keys_(client),
+      executor_(MakeThreadExecutor("node")) {
+  executor_->Post([this] { Tick(); });
+}
+
+NodeKeeper::~NodeKeeper() {
+  {
+    absl::MutexLock lock(&mu_);
+    stopping_ = true;
+  }
+  executor_.reset();
+}
+
+void NodeKeeper::Tick() {
+  const absl::StatusOr<bool> busy = Step();
+  const std::string error(busy.status().message());
+  // A version mismatch only means that two supervisors overlapped.
+  if (!IsRetryable(busy.status()) && ReasonOf(busy.status()) != v1::REASON_VERSION_MISMATCH &&
+      !IsRevokedError(busy.status()) && std::exchange(reported_, error) != error && !busy.ok()) {
+    LogWarning("ballastd.cluster_not_updated", {{"error", error}});
+  }
+  absl::MutexLock lock(&mu_);
+  if (stopping_) return;
+  executor_->RunAfter(busy.value_or(false) ? kKeeperBusyInterval : kKeeperInterval,
+                      [this] { Tick(); });
+}
+
+absl::StatusOr<bool> NodeKeeper::Step() {
+  const security::StoredSecurity stored = trust_.store().Get();
+  const bool leads = controller_.members().is_leader();
+  if (leads && !self_.standing_secret.empty() && !open_to_peers_) return OpenToPeers();
+  if (const SteadyTime now = RealClock().SteadyNow();
+      leads && !stored.sealing_key.empty() && now >= next_sealing_) {
+    next_sealing_ = now + kSealingInterval;
+    keys_.SealAll().IgnoreError();  // repeated at the next interval
+  }
+  if (!stored.has_certificate() || stored.mode < v1::SECURITY_MODE_ENCRYPTING) return false;
+
+  const uint64_t version = trust_.version();
+  if (!announced_) {
+    RETURN_IF_ERROR(Announce());
+    announced_ = true;
+  } else if (version != followed_version_) {
+    ASSIGN_OR_RETURN(const auto cluster, client_.controller().Call<v1::ListNodesResponse>(
+                                             v1::ListNodesRequest(), kKeeperCallLimit));
+    if (const v1::Node* const own = client::FindNode(cluster, self_.node_id)) {
+      RETURN_IF_ERROR(Follow(*own));
+    }
+  }
+  followed_version_ = version;
+  if (!stored.evict.empty()) RETURN_IF_ERROR(FinishRecovery());
+  return leads ? supervisor_.Step(self_.address) : false;
+}
+
+// These calls are an administrator's, which this process is in plain text on its own machine.
+absl::StatusOr<bool> NodeKeeper::OpenToPeers() {
+  const std::string cluster_id = controller_.identity().cluster_id;
+  const auto local = grpc::CreateChannel(self_.address, grpc::InsecureChannelCredentials());
+  if (const uint32_t applied = trust_.store().Get().mode; applied < v1::SECURITY_MODE_ENFORCED) {
+    v1::SetSecurityModeRequest request;
+    request.set_mode(static_cast<v1::SecurityMode>(applied + 1));
+    RETURN_IF_ERROR(
+        CallServer<v1::SetSecurityModeResponse>(*local, cluster_id, request, kKeeperCallLimit)
+            .status());
+    trust_.Wake();
+    return true;
+  }
+  if (!announced_) RETURN_IF_ERROR(Announce());  // before others take this node's name
+  announced_ = true;
+  v1::CreateInvitationRequest request;
+  request.set_secret(self_.standing_secret);
+  RETURN_IF_ERROR(
+      CallServer<v1::CreateInvitationResponse>(*local, cluster_id, request, kKeeperCallLimit)
+          .status());
+  open_to_peers_ = true;
+  return true;
+}
+
+absl::Status NodeKeeper::Announce() {
+  ASSIGN_OR_RETURN(const security::CertificateInfo certificate,
+                   security::ReadCertificate(trust_.store().Get().credentials.certificate));
+  v1::UpdateNodeRequest request;
+  request.set_node_id(self_.node_id);
+  request.set_name(self_.name);
+  request.set_address(self_.address);
+  request.set_zone(self_.zone);
+  request.set_principal_id(certificate.holder.id);
+  for (const std::string& id : disks_.ServerIds()) request.add_server_ids(id);
+  ASSIGN_OR_RETURN(const auto response,
+                   client_.controller().Call<v1::UpdateNodeResponse>(request, kKeeperCallLimit));
+  return Follow(response.node());
+}
+
+// The port is opened and the address stored before anyone else is told of it.
+absl::Status NodeKeeper::Follow(const v1::Node& node) {
+  if (IsLoopbackAddress(self_.address) && !IsLoopbackAddress(node.address())) {
+    RETURN_IF_ERROR(ListenOnAllInterfaces());
+  }
+  RETURN_IF_ERROR(trust_.store().Update([&](security::StoredSecurity& stored) {
+    stored.node_id = node.node_id();
+    stored.name = node.name();
+    stored.address = node.address();
+    stored.zone = node.zone();
+  }));
+  self_.address = node.address();
+  disks_.Relocate(node.address(), node.zone());
+  return absl::OkStatus();
+}
+
+// The former members' logs may contradict this one, so they must never be added again.
+absl::Status NodeKeeper::FinishRecovery() {
+  ShardctlClient& controller = client_.controller();
+  for (const uint32_t node_id : trust_.store().Get().evict) {
+    v1::SetNodeStateRequest request;
+    request.set_node_id(node_id);
+    request.set_state(v1::NODE_STATE_LEAVING);
+    request.set_revoke(true);
+    const absl::Status status =
+        controller.Call<v1::SetNodeStateResponse>(request, kKeeperCallLimit).status();
+    if (!absl::IsNotFound(status)) RETURN_IF_ERROR(status);
+  }
+  trust_.Wake();
+  return trust_.store().Update([](security::StoredSecurity& stored) { stored.evict.clear(); });
+}
+
+}  // namespace ballast::standalone

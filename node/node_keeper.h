@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/synchronization/mutex.h"
+#include "client/access_keys.h"
+#include "client/client.h"
+#include "common/env/executor.h"
+#include "common/rpc/trust_agent.h"
+#include "node/disk_keeper.h"
+#include "node/supervisor.h"
+#include "services/shardctl/server.h"
+
+namespace ballast::standalone {
+
+// This ballastd's part in its cluster, on a thread of its own. In a secured cluster it announces the
+// node and follows changes of its address and zone. While the local controller leads, it also runs
+// the supervisor and encrypts access keys that older clients have stored.
+//
+// Everything passed in outlives it.
+class NodeKeeper {
+ public:
+  struct Self {
+    uint32_t node_id = 0;
+    std::string name;
+    std::string address;
+    std::string zone;  // empty: as the cluster has it
+    bool adapts_replicas = true;
+    std::string standing_secret;  // of --cluster-secret, stretched; empty: none
+  };
+
+  NodeKeeper(Self self, TrustAgent& trust, const shardctl::Server& controller,
+             client::Client& client, DiskKeeper& disks);
+  ~NodeKeeper();
+
+ private:
+  void Tick();
+  // Returns whether the next step should follow soon.
+  absl::StatusOr<bool> Step();
+  absl::StatusOr<bool> OpenToPeers();
+  absl::Status Announce();
+  absl::Status Follow(const v1::Node& node);
+  absl::Status FinishRecovery();
+
+  Self self_;
+  TrustAgent& trust_;
+  const shardctl::Server& controller_;
+  client::Client& client_;
+  DiskKeeper& disks_;
+  Supervisor supervisor_;
+  client::AccessKeys keys_;
+
+  bool announced_ = false;
+  bool open_to_peers_ = false;
+  uint64_t followed_version_ = 0;
+  SteadyTime next_sealing_;
+  std::string reported_;  // the last error that was logged
+
+  absl::Mutex mu_;
+  bool stopping_ ABSL_GUARDED_BY(mu_) = false;
+  std::unique_ptr<Executor> executor_;
+};
+
+}  // namespace ballast::standalone

@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/supervisor.h"
+
+#include "client/cluster_nodes.h"
+#include "common/base/log.h"
+#include "common/base/status_macros.h"
+#include "common/types/node_addresses.h"
+#include "node/cluster_plan.h"
+
+namespace ballast::standalone {
+namespace {
+
+constexpr absl::Duration kSupervisorCallLimit = absl::Seconds(2);
+
+client::CallControl BriefControl() {
+  return {nullptr, client::RetryLimits{.total = kSupervisorCallLimit}};
+}
+
+}  // namespace
+
+Supervisor::Supervisor(client::Client& client, uint32_t own_node_id, bool adapts_replicas)
+    : client_(client),
+      own_node_id_(own_node_id),
+      adapts_replicas_(adapts_replicas),
+      controllers_(channels_, client.controller().cluster_id()),
+      masters_(channels_, client.controller().cluster_id()) {}
+
+absl::StatusOr<bool> Supervisor::Step(const std::string& own_address) {
+  ShardctlClient& controller = client_.controller();
+  ASSIGN_OR_RETURN(const auto controllers, controllers_.Members({own_address}));
+  ASSIGN_OR_RETURN(const auto cluster, controller.Call<v1::ListNodesResponse>(
+                                           v1::ListNodesRequest(), kSupervisorCallLimit));
+  ASSIGN_OR_RETURN(const auto current, controller.Query(v1::QueryRequest(), kSupervisorCallLimit));
+  std::vector<std::string> addresses = client::NodeGroupAddresses(current.configuration());
+  addresses.insert(addresses.begin(), WithPortOffset(own_address, kMasterPortOffset));
+  ASSIGN_OR_RETURN(const auto masters, masters_.Members(addresses));
+  // Fails while the configuration has only a previous address, which a change below corrects.
+  const auto servers = client_.metadata().AskAnyGroup<v1::ListServersResponse>(
+      v1::ListServersRequest(), BriefControl());
+  std::set<uint32_t> alive;
+  for (const v1::Node& node : cluster.nodes()) {
+    if (servers.ok() && node.state() == v1::NODE_STATE_ACTIVE &&
+        client::HasLiveServer(node, *servers)) {
+      alive.insert(node.node_id());
+    }
+  }
+
+  absl::Status failure = servers.status();
+  bool changed = false;
+  const auto note = [&](const absl::StatusOr<bool>& outcome) {
+    failure.Update(outcome.status());
+    changed |= outcome.value_or(false);
+  };
+  note(Change(masters_, {cluster, alive, masters, kMasterPortOffset}));
+  note(Change(controllers_, {cluster, alive, controllers, 0}));
+  if (alive.size() > cluster.machines_provisioned()) failure.Update(AdaptReplicas(alive.size()));
+  for (const v1::Node& node : cluster.nodes()) {
+    if (!servers.ok() || node.state() != v1::NODE_STATE_LEAVING) continue;
+    const bool is_member = client::FindMember(controllers, node.node_id()) != nullptr ||
+                           client::FindMember(masters, node.node_id()) != nullptr ||
+                           controllers.change_in_flight() || masters.change_in_flight();
+    note(AdvanceRemoval(node, *servers, is_member));
+  }
+  if (!changed) RETURN_IF_ERROR(failure);
+  return changed;
+}
+
+absl::StatusOr<bool> Supervisor::Change(client::GroupLeader& leader, const GroupView& view) {
+  const std::optional<v1::ChangeMembersRequest> change = PlanMemberChange(view);
+  if (!change.has_value()) return false;
+  RETURN_IF_ERROR(leader.Change(*change));
+  LogInfo("ballastd.members_changed",
+          {{"group", view.group.group_id()},
+           {"change", v1::ChangeMembersRequest::Change_Name(change->change())},
+           {"node", change->node_id()}});
+  return true;
+}
+
+absl::Status Supervisor::AdaptReplicas(size_t machines) {
+  ShardctlClient& controller = client_.controller();
+  ASSIGN_OR_RETURN(const auto known, controller.Watch(v1::WatchRequest(), kSupervisorCallLimit));
+  const auto settings = PlanReplicas(known.registry().settings(), machines);
+  if (adapts_replicas_ && settings.has_value()) {
+    RETURN_IF_ERROR(
+        controller.Call<v1::UpdateSettingsResponse>(*settings, kSupervisorCallLimit).status());
+  }
+  v1::UpdateNodeRequest done;
+  done.set_node_id(own_node_id_);
+  done.set_machines_provisioned(static_cast<uint32_t>(machines));
+  return controller.Call<v1::UpdateNodeResponse>(done, kSupervisorCallLimit).status();
+}
+
+// Servers are removed one per step: the cost of one is judged with the others still counting.
+absl::StatusOr<bool> Supervisor::AdvanceRemoval(const v1::Node& node,
+                                                const v1::ListServersResponse& servers,
+                                                bool is_member) {
+  const std::vector<v1::ServerStatus> own = client::ServersOfNode(node, servers);
+  for (const v1::ServerStatus& server : own) {
+    if (server.admin_state() == v1::SERVER_STATE_ACTIVE) {
+      RETURN_IF_ERROR(SetServerState(server.server_id(), v1::SERVER_STATE_DRAINING));
+    }
+  }
+  if (is_member) return false;  // its disks still hold metadata that counts
+  if (own.empty()) {
+    v1::SetNodeStateRequest request;
+    request.set_node_id(node.node_id());
+    request.set_state(v1::NODE_STATE_REMOVED);
+    RETURN_IF_ERROR(
+        client_.controller().Call<v1::SetNodeStateResponse>(request, kSupervisorCallLimit).status());
+    LogInfo("ballastd.node_removed", {{"node", node.name()}});
+    return true;
+  }
+  const v1::ServerStatus& server = own.front();
+  ASSIGN_OR_RETURN(const v1::CheckRemovalResponse cost,
+                   client_.maintenance().CheckRemoval(server.server_id(), BriefControl()));
+  if (!MayRemoveServer(cost, server.liveness() != v1::LIVENESS_DEAD, node.forced())) return false;
+  RETURN_IF_ERROR(SetServerState(server.server_id(), v1::SERVER_STATE_REMOVED));
+  return true;
+}
+
+absl::Status Supervisor::SetServerState(const std::string& server_id, v1::ServerState state) {
+  ShardctlClient& controller = client_.controller();
+  // The masters' view lags, and draining must not revive a server that was just removed.
+  ASSIGN_OR_RETURN(const auto known, controller.Watch(v1::WatchRequest(), kSupervisorCallLimit));
+  for (const v1::RegisteredServer& server : known.registry().servers()) {
+    if (server.server_id() == server_id && server.state() >= state) return absl::OkStatus();
+  }
+  v1::SetServerStateRequest request;
+  request.set_server_id(server_id);
+  request.set_state(state);
+  return controller.Call<v1::SetServerStateResponse>(request, kSupervisorCallLimit).status();
+}
+
+}  // namespace ballast::standalone

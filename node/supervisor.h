@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "client/client.h"
+#include "client/group_leader.h"
+#include "node/cluster_plan.h"
+
+namespace ballast::standalone {
+
+// Carries out cluster_plan.h. It runs on the node whose controller leads, and keeps no state that
+// matters: every step starts from what the cluster reports, and every change is conditional or
+// idempotent. Not thread-safe; blocks.
+class Supervisor {
+ public:
+  // `adapts_replicas`: the operator has not fixed the number of copies.
+  Supervisor(client::Client& client, uint32_t own_node_id, bool adapts_replicas);
+
+  // Returns whether it changed anything, so that the next step should follow soon.
+  absl::StatusOr<bool> Step(const std::string& own_address);
+
+ private:
+  absl::StatusOr<bool> Change(client::GroupLeader& leader, const GroupView& view);
+  absl::Status AdaptReplicas(size_t machines);
+  // `is_member`: of either group.
+  absl::StatusOr<bool> AdvanceRemoval(const v1::Node& node, const v1::ListServersResponse& servers,
+                                      bool is_member);
+  absl::Status SetServerState(const std::string& server_id, v1::ServerState state);
+
+  client::Client& client_;
+  const uint32_t own_node_id_;
+  const bool adapts_replicas_;
+  ChannelPool channels_;
+  client::GroupLeader controllers_;
+  client::GroupLeader masters_;
+};
+
+}  // namespace ballast::standalone

@@ -1,0 +1,272 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/shardctl/cluster_service.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
+#include "common/base/uuid.h"
+#include "common/env/clock.h"
+#include "common/rpc/process_security.h"
+#include "common/security/crypto.h"
+#include "common/security/join_token.h"
+
+namespace ballast::shardctl {
+namespace {
+
+constexpr char kAuthorityKeyContext[] = "authority key";
+constexpr size_t kNonceBytesMin = 16;
+constexpr size_t kNonceBytesMax = 64;
+
+uint64_t WallMs() { return static_cast<uint64_t>(absl::ToUnixMillis(RealClock().WallNow())); }
+absl::Time FromMs(uint64_t ms) { return absl::FromUnixMillis(static_cast<int64_t>(ms)); }
+
+}  // namespace
+
+grpc::ServerUnaryReactor* ClusterService::Amend(grpc::CallbackServerContext* context,
+                                                Change change) {
+  return calls_.Decide(
+      context, [this, change = std::move(change)]() -> absl::StatusOr<std::optional<log::Command>> {
+        log::Command command;
+        ClusterRecord& record = *command.mutable_put_cluster();
+        record = machine_.cluster();
+        const uint64_t now_ms = WallMs();
+        PruneExpired(record, now_ms);
+        const std::string before = record.SerializeAsString();
+        RETURN_IF_ERROR(change(record, now_ms));
+        const std::string after = record.SerializeAsString();
+        if (after == before) return std::nullopt;
+        if (after.size() > kClusterRecordBytesMax) {
+          return absl::FailedPreconditionError("the record of nodes and credentials is full");
+        }
+        record.set_version(record.version() + 1);
+        return command;
+      });
+}
+
+security::StoredSecurity ClusterService::Stored() const {
+  return security_ == nullptr ? security::StoredSecurity() : security_->Get();
+}
+
+// Writes to the disk on the log's executor, once in the life of a cluster.
+absl::Status ClusterService::CreateAuthority(ClusterRecord& record, uint64_t now_ms) {
+  if (security_ == nullptr) {
+    return absl::FailedPreconditionError("this controller has no directory for credentials");
+  }
+  RETURN_IF_ERROR(security_->Update([](security::StoredSecurity& stored) {
+    if (stored.sealing_key.empty()) {
+      stored.sealing_key = security::RandomBytes(security::kSealingKeyBytes);
+    }
+  }));
+  const std::string key = security::GenerateKey();
+  ASSIGN_OR_RETURN(*record.mutable_authority(),
+                   security::MakeAuthority(key, calls_.cluster_id(), FromMs(now_ms)));
+  record.set_sealed_authority_key(security::Seal(Stored().sealing_key, kAuthorityKeyContext, key));
+  return absl::OkStatus();
+}
+
+absl::StatusOr<v1::Certificates> ClusterService::Certify(const ClusterRecord& record,
+                                                         ClusterRecord::Principal& principal,
+                                                         uint64_t valid_ms, uint64_t now_ms) const {
+  const std::string sealing_key = Stored().sealing_key;
+  if (sealing_key.empty()) {
+    return NotReadyError("the leading controller has no sealing key", absl::Milliseconds(200));
+  }
+  const auto key =
+      security::Unseal(sealing_key, kAuthorityKeyContext, record.sealed_authority_key());
+  if (!key.ok()) {
+    return absl::FailedPreconditionError(
+        "the leading controller's security/sealing.key is not this cluster's");
+  }
+  const uint64_t expires_ms =
+      now_ms + (valid_ms == 0 ? record.certificate_lifetime_ms() : valid_ms);
+  principal.set_expires_unix_ms(std::max(principal.expires_unix_ms(), expires_ms));
+  const auto issue = [&](Role role) {
+    return security::IssueCertificate(record.authority(), *key, principal.public_key(),
+                                      {.holder = {.role = role, .id = principal.id()},
+                                       .issued = FromMs(now_ms),
+                                       .expires = FromMs(expires_ms)});
+  };
+  v1::Certificates certificates;
+  certificates.set_authority(record.authority());
+  ASSIGN_OR_RETURN(*certificates.mutable_own(),
+                   issue(ParseRole(principal.role()).value_or(Role::kNone)));
+  if (principal.with_administrator()) {
+    ASSIGN_OR_RETURN(*certificates.mutable_administrator(), issue(Role::kAdministrator));
+  }
+  return certificates;
+}
+
+v1::GetTrustResponse ClusterService::Trust(const ClusterRecord& record) const {
+  v1::GetTrustResponse trust = TrustOf(record);
+  calls_.AddControllers(trust);
+  return trust;
+}
+
+uint32_t ClusterService::FirstUnusedNodeId() const {
+  uint32_t highest = 0;
+  const v1::GetMembersResponse controllers = members_();
+  for (const v1::GroupMember& member : controllers.members()) {
+    highest = std::max(highest, member.node_id());
+  }
+  if (const ShardConfig* const config = machine_.FindConfig(machine_.current_version())) {
+    for (const GroupMembers& group : config->groups) {
+      highest = std::max(highest, group.masters.back().node.value());
+    }
+  }
+  return highest + 1;
+}
+
+grpc::ServerUnaryReactor* ClusterService::GetAuthority(grpc::CallbackServerContext* context, const v1::GetAuthorityRequest* request, v1::GetAuthorityResponse* response) {
+  return calls_.ReadWithoutClusterId(context, [this, request, response]() -> absl::Status {
+    const ClusterRecord& record = machine_.cluster();
+    if (record.authority().empty()) {
+      return absl::FailedPreconditionError("the cluster is not secured");
+    }
+    response->set_authority(record.authority());
+    response->set_cluster_id(calls_.cluster_id());
+    response->set_unix_ms(WallMs());
+    const ClusterRecord::Invitation* const standing = StandingInvitation(record);
+    const std::string& nonce = request->nonce();
+    if (standing != nullptr && nonce.size() >= kNonceBytesMin && nonce.size() <= kNonceBytesMax) {
+      response->set_proof(
+          security::AuthorityProof(standing->secret_sha256(), nonce, record.authority()));
+    }
+    return absl::OkStatus();
+  });
+}
+
+grpc::ServerUnaryReactor* ClusterService::Enroll(grpc::CallbackServerContext* context, const v1::EnrollRequest* request, v1::EnrollResponse* response) {
+  return Amend(context, [this, request, response](ClusterRecord& record, uint64_t now_ms) {
+    ClusterRecord scratch = request->check_only() ? record : ClusterRecord();
+    v1::EnrollRequest normalized = *request;
+    ASSIGN_OR_RETURN(*normalized.mutable_public_key(),
+                     security::NormalizePublicKey(request->public_key()));
+    ASSIGN_OR_RETURN(const ClusterRecord::Node* const node,
+                     EnrollNode(request->check_only() ? scratch : record, normalized,
+                                {.secret_sha256 = security::Sha256(request->secret()),
+                                 .new_principal_id = MakeUuid(),
+                                 .node_id_min = FirstUnusedNodeId(),
+                                 .now_ms = now_ms}));
+    if (request->check_only()) return absl::OkStatus();
+    ASSIGN_OR_RETURN(*response->mutable_certificates(),
+                     Certify(record, *FindPrincipal(record, node->principal_id()), 0, now_ms));
+    *response->mutable_node() = ToWire(*node);
+    *response->mutable_trust() = Trust(record);
+    response->set_sealing_key(Stored().sealing_key);
+    response->set_shard_count(machine_.shard_count());
+    return absl::OkStatus();
+  });
+}
+
+grpc::ServerUnaryReactor* ClusterService::CreateInvitation(grpc::CallbackServerContext* context, const v1::CreateInvitationRequest* request, v1::CreateInvitationResponse* response) {
+  return Amend(context, [this, request, response](ClusterRecord& record, uint64_t now_ms) {
+    if (request->secret().size() < security::kInvitationSecretBytes) {
+      return InvalidArgument("the secret of an invitation must have at least 16 bytes");
+    }
+    ASSIGN_OR_RETURN(
+        const uint64_t expires_ms,
+        AddInvitation(record, security::Sha256(request->secret()), request->valid_ms(), now_ms));
+    response->set_expires_unix_ms(expires_ms);
+    response->set_authority(record.authority());
+    calls_.AddControllers(*response);
+    return absl::OkStatus();
+  });
+}
+
+grpc::ServerUnaryReactor* ClusterService::IssueCertificate(grpc::CallbackServerContext* context, const v1::IssueCertificateRequest* request, v1::IssueCertificateResponse* response) {
+  return Amend(context, [this, request, response](ClusterRecord& record, uint64_t now_ms) {
+    v1::IssueCertificateRequest normalized = *request;
+    ASSIGN_OR_RETURN(*normalized.mutable_public_key(),
+                     security::NormalizePublicKey(request->public_key()));
+    ASSIGN_OR_RETURN(ClusterRecord::Principal* const principal,
+                     AddPrincipal(record, normalized, MakeUuid()));
+    ASSIGN_OR_RETURN(*response->mutable_certificates(),
+                     Certify(record, *principal, request->valid_ms(), now_ms));
+    *response->mutable_principal() = ToWire(*principal);
+    return absl::OkStatus();
+  });
+}
+
+grpc::ServerUnaryReactor* ClusterService::RenewCertificate(grpc::CallbackServerContext* context, const v1::RenewCertificateRequest* /*request*/, v1::RenewCertificateResponse* response) {
+  return Amend(context, [this, response, caller = CallerOf(*context)](ClusterRecord& record,
+                                                                      uint64_t now_ms) {
+    ClusterRecord::Principal* const principal = FindPrincipal(record, caller.principal_id);
+    if (principal == nullptr || principal->revoked() || principal->role() != RoleName(Role::kNode)) {
+      return absl::FailedPreconditionError("only the current certificate of a node can be renewed");
+    }
+    ASSIGN_OR_RETURN(*response->mutable_certificates(), Certify(record, *principal, 0, now_ms));
+    return absl::OkStatus();
+  });
+}
+
+grpc::ServerUnaryReactor* ClusterService::RevokePrincipal(grpc::CallbackServerContext* context, const v1::RevokePrincipalRequest* request, v1::RevokePrincipalResponse* /*response*/) {
+  return Amend(context, [request](ClusterRecord& record, uint64_t /*now_ms*/) {
+    return shardctl::RevokePrincipal(record, request->id());
+  });
+}
+
+grpc::ServerUnaryReactor* ClusterService::GetTrust(grpc::CallbackServerContext* context, const v1::GetTrustRequest* /*request*/, v1::GetTrustResponse* response) {
+  return calls_.Read(context, [this, response] {
+    *response = Trust(machine_.cluster());
+    return absl::OkStatus();
+  });
+}
+
+grpc::ServerUnaryReactor* ClusterService::SetSecurityMode(grpc::CallbackServerContext* context, const v1::SetSecurityModeRequest* request, v1::SetSecurityModeResponse* /*response*/) {
+  return Amend(context, [this, request](ClusterRecord& record, uint64_t now_ms) {
+    RETURN_IF_ERROR(AdvanceMode(record, *request));
+    const bool needs_authority = record.mode() != v1::SECURITY_MODE_OPEN;
+    return needs_authority && record.authority().empty() ? CreateAuthority(record, now_ms)
+                                                         : absl::OkStatus();
+  });
+}
+
+grpc::ServerUnaryReactor* ClusterService::GetSealingKey(grpc::CallbackServerContext* context, const v1::GetSealingKeyRequest* /*request*/, v1::GetSealingKeyResponse* response) {
+  absl::Status status = CheckClusterId(*context, calls_.cluster_id());
+  response->set_key(Stored().sealing_key);
+  if (response->key().empty()) {
+    status.Update(absl::NotFoundError("this controller has no sealing key"));
+  }
+  return FinishNow(context, status);
+}
+
+grpc::ServerUnaryReactor* ClusterService::GetLocalCredentials(grpc::CallbackServerContext* context, const v1::GetLocalCredentialsRequest* /*request*/, v1::GetLocalCredentialsResponse* response) {
+  const security::StoredSecurity stored = Stored();
+  absl::Status status = CheckClusterId(*context, calls_.cluster_id());
+  if (stored.administrator.empty() || !stored.has_certificate()) {
+    status.Update(absl::NotFoundError("this controller has no administrator certificate"));
+  }
+  response->set_authority(stored.credentials.authority);
+  response->set_certificate(stored.administrator);
+  response->set_key(stored.credentials.key);
+  return FinishNow(context, status);
+}
+
+grpc::ServerUnaryReactor* ClusterService::ListNodes(grpc::CallbackServerContext* context, const v1::ListNodesRequest* /*request*/, v1::ListNodesResponse* response) {
+  return calls_.Read(context, [this, response] {
+    const ClusterRecord& record = machine_.cluster();
+    for (const auto& node : record.nodes()) *response->add_nodes() = ToWire(node);
+    for (const auto& one : record.principals()) *response->add_principals() = ToWire(one);
+    response->set_mode(static_cast<v1::SecurityMode>(record.mode()));
+    response->set_machines_provisioned(record.machines_provisioned());
+    return absl::OkStatus();
+  });
+}
+
+grpc::ServerUnaryReactor* ClusterService::UpdateNode(grpc::CallbackServerContext* context, const v1::UpdateNodeRequest* request, v1::UpdateNodeResponse* response) {
+  return Amend(context, [request, response](ClusterRecord& record, uint64_t /*now_ms*/) {
+    ASSIGN_OR_RETURN(const ClusterRecord::Node* const node, shardctl::UpdateNode(record, *request));
+    *response->mutable_node() = ToWire(*node);
+    return absl::OkStatus();
+  });
+}
+
+grpc::ServerUnaryReactor* ClusterService::SetNodeState(grpc::CallbackServerContext* context, const v1::SetNodeStateRequest* request, v1::SetNodeStateResponse* /*response*/) {
+  return Amend(context, [request](ClusterRecord& record, uint64_t /*now_ms*/) {
+    return shardctl::SetNodeState(record, *request);
+  });
+}
+
+}  // namespace ballast::shardctl

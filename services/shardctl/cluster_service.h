@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "common/security/security_directory.h"
+#include "protos/cluster_service.grpc.pb.h"
+#include "protos/membership_service.pb.h"
+#include "services/shardctl/core/cluster_rules.h"
+#include "services/shardctl/core/config_machine.h"
+#include "services/shardctl/log_calls.h"
+
+namespace ballast::shardctl {
+
+// The Cluster RPCs. The leader applies a rule of cluster_rules.h to a copy of the record, and logs
+// the result; of two concurrent changes, the second gets NOT_READY. Keys and the clock stay out of
+// the state machine.
+//
+// Concurrency and ownership: as ShardctlService.
+class ClusterService final : public v1::Cluster::CallbackService {
+ public:
+  // Without `security`, the cluster cannot be secured through this controller.
+  ClusterService(LogCalls& calls, const ConfigMachine& machine, security::SecurityStore* security,
+                 std::function<v1::GetMembersResponse()> members)
+      : calls_(calls), machine_(machine), security_(security), members_(std::move(members)) {}
+
+  grpc::ServerUnaryReactor* GetAuthority(grpc::CallbackServerContext* context, const v1::GetAuthorityRequest* request, v1::GetAuthorityResponse* response) override;
+  grpc::ServerUnaryReactor* Enroll(grpc::CallbackServerContext* context, const v1::EnrollRequest* request, v1::EnrollResponse* response) override;
+  grpc::ServerUnaryReactor* CreateInvitation(grpc::CallbackServerContext* context, const v1::CreateInvitationRequest* request, v1::CreateInvitationResponse* response) override;
+  grpc::ServerUnaryReactor* IssueCertificate(grpc::CallbackServerContext* context, const v1::IssueCertificateRequest* request, v1::IssueCertificateResponse* response) override;
+  grpc::ServerUnaryReactor* RenewCertificate(grpc::CallbackServerContext* context, const v1::RenewCertificateRequest* request, v1::RenewCertificateResponse* response) override;
+  grpc::ServerUnaryReactor* RevokePrincipal(grpc::CallbackServerContext* context, const v1::RevokePrincipalRequest* request, v1::RevokePrincipalResponse* response) override;
+  grpc::ServerUnaryReactor* GetTrust(grpc::CallbackServerContext* context, const v1::GetTrustRequest* request, v1::GetTrustResponse* response) override;
+  grpc::ServerUnaryReactor* SetSecurityMode(grpc::CallbackServerContext* context, const v1::SetSecurityModeRequest* request, v1::SetSecurityModeResponse* response) override;
+  grpc::ServerUnaryReactor* GetSealingKey(grpc::CallbackServerContext* context, const v1::GetSealingKeyRequest* request, v1::GetSealingKeyResponse* response) override;
+  grpc::ServerUnaryReactor* GetLocalCredentials(grpc::CallbackServerContext* context, const v1::GetLocalCredentialsRequest* request, v1::GetLocalCredentialsResponse* response) override;
+  grpc::ServerUnaryReactor* ListNodes(grpc::CallbackServerContext* context, const v1::ListNodesRequest* request, v1::ListNodesResponse* response) override;
+  grpc::ServerUnaryReactor* UpdateNode(grpc::CallbackServerContext* context, const v1::UpdateNodeRequest* request, v1::UpdateNodeResponse* response) override;
+  grpc::ServerUnaryReactor* SetNodeState(grpc::CallbackServerContext* context, const v1::SetNodeStateRequest* request, v1::SetNodeStateResponse* response) override;
+
+ private:
+  using Change = std::function<absl::Status(ClusterRecord& record, uint64_t now_ms)>;
+  // Runs `change` on the executor, and logs the record if it differs afterwards.
+  grpc::ServerUnaryReactor* Amend(grpc::CallbackServerContext* context, Change change);
+
+  security::StoredSecurity Stored() const;
+  absl::Status CreateAuthority(ClusterRecord& record, uint64_t now_ms);
+  // Extends the principal's expiry. `valid_ms` 0: the cluster's certificate lifetime.
+  absl::StatusOr<v1::Certificates> Certify(const ClusterRecord& record,
+                                           ClusterRecord::Principal& principal, uint64_t valid_ms,
+                                           uint64_t now_ms) const;
+  v1::GetTrustResponse Trust(const ClusterRecord& record) const;
+  uint32_t FirstUnusedNodeId() const;
+
+  LogCalls& calls_;
+  const ConfigMachine& machine_;
+  security::SecurityStore* const security_;
+  const std::function<v1::GetMembersResponse()> members_;
+};
+
+}  // namespace ballast::shardctl

@@ -1,0 +1,366 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/shardctl/core/cluster_rules.h"
+
+#include <algorithm>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
+#include "common/base/uuid.h"
+#include "common/types/error.h"
+#include "common/types/node_names.h"
+#include "common/types/role.h"
+#include "common/types/shard_config.h"
+
+namespace ballast::shardctl {
+namespace {
+
+constexpr uint64_t kLifetimeMinMs = 10'000;
+constexpr uint64_t kLifetimeMaxMs = kMsPerDay * 3653;
+constexpr uint64_t kValidityMinMs = 1000;
+constexpr uint64_t kInvitationValidityMaxMs = kMsPerDay * 7;
+constexpr uint64_t kExpiredKeptMs = kMsPerDay * 2;
+constexpr size_t kPrincipalNameBytesMax = 256;
+
+template <typename Items, typename Predicate>
+auto FindItem(Items& items, Predicate predicate) -> decltype(&*items.begin()) {
+  const auto found = std::find_if(items.begin(), items.end(), predicate);
+  return found == items.end() ? nullptr : &*found;
+}
+
+template <typename Items, typename Predicate>
+void EraseItems(Items& items, Predicate predicate) {
+  items.erase(std::remove_if(items.begin(), items.end(), predicate), items.end());
+}
+
+ClusterRecord::Node* FindNode(ClusterRecord& record, uint32_t id) {
+  return FindItem(*record.mutable_nodes(), [&](const auto& node) { return node.node_id() == id; });
+}
+
+ClusterRecord::Node* NodeOfPrincipal(ClusterRecord& record, const std::string& id) {
+  return FindItem(*record.mutable_nodes(),
+                  [&](const auto& node) { return node.principal_id() == id; });
+}
+
+ClusterRecord::Node* ActiveNodeAt(ClusterRecord& record, const std::string& address) {
+  return FindItem(*record.mutable_nodes(), [&](const auto& node) {
+    return node.state() == v1::NODE_STATE_ACTIVE && node.address() == address;
+  });
+}
+
+ClusterRecord::Principal* PrincipalOfKey(ClusterRecord& record, const std::string& public_key) {
+  return FindItem(*record.mutable_principals(),
+                  [&](const auto& principal) { return principal.public_key() == public_key; });
+}
+
+absl::Status RequireMode(const ClusterRecord& record, v1::SecurityMode mode) {
+  if (record.mode() >= static_cast<uint32_t>(mode)) return absl::OkStatus();
+  return absl::FailedPreconditionError("the cluster is not secured; run 'ballast secure' first");
+}
+
+absl::Status LimitReached(absl::string_view what, int limit) {
+  return absl::FailedPreconditionError(
+      absl::StrCat("the cluster has reached its limit of ", limit, " ", what));
+}
+
+absl::StatusOr<ClusterRecord::Node*> AddNode(ClusterRecord& record, uint32_t id, std::string name,
+                                             const std::string& principal_id) {
+  if (record.nodes_size() >= kNodesMax) return LimitReached("nodes", kNodesMax);
+  const auto taken = [&](const auto& node) {
+    return node.state() != v1::NODE_STATE_REMOVED && node.name() == name;
+  };
+  while (absl::c_any_of(record.nodes(), taken)) absl::StrAppend(&name, "-", id);
+  RETURN_IF_ERROR(ValidateZone(name));
+  ClusterRecord::Node& node = *record.add_nodes();
+  node.set_node_id(id);
+  node.set_name(name);
+  node.set_zone(name);
+  node.set_state(v1::NODE_STATE_ACTIVE);
+  node.set_principal_id(principal_id);
+  absl::c_sort(*record.mutable_nodes(),
+               [](const auto& a, const auto& b) { return a.node_id() < b.node_id(); });
+  return FindNode(record, id);
+}
+
+absl::Status RedeemInvitation(ClusterRecord& record, const EnrollContext& context,
+                              const std::string& principal_id) {
+  ClusterRecord::Invitation* const invitation =
+      FindItem(*record.mutable_invitations(),
+               [&](const auto& one) { return one.secret_sha256() == context.secret_sha256; });
+  const auto refuse = [](absl::string_view why) {
+    return absl::PermissionDeniedError(
+        absl::StrCat("the join token ", why, "; run 'ballast invite' for a new one"));
+  };
+  if (invitation == nullptr) return refuse("is unknown to the cluster or has expired");
+  if (invitation->expires_unix_ms() == 0 || invitation->used_by() == principal_id) {
+    return absl::OkStatus();
+  }
+  if (!invitation->used_by().empty()) return refuse("has already been used");
+  if (context.now_ms >= invitation->expires_unix_ms()) return refuse("has expired");
+  invitation->set_used_by(principal_id);
+  return absl::OkStatus();
+}
+
+// Two processes cannot serve one address, so the earlier one is gone.
+absl::Status RetireNodeAt(ClusterRecord& record, const std::string& address) {
+  ClusterRecord::Node* const old = ActiveNodeAt(record, address);
+  if (old == nullptr) return absl::OkStatus();
+  v1::SetNodeStateRequest leave;
+  leave.set_node_id(old->node_id());
+  leave.set_state(v1::NODE_STATE_LEAVING);
+  leave.set_revoke(true);
+  RETURN_IF_ERROR(SetNodeState(record, leave));
+  old->set_name(absl::StrCat(old->name(), ".replaced-", old->node_id()));
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+void PruneExpired(ClusterRecord& record, uint64_t now_ms) {
+  EraseItems(*record.mutable_invitations(), [&](const auto& invitation) {
+    return invitation.expires_unix_ms() != 0 &&
+           invitation.expires_unix_ms() + kExpiredKeptMs < now_ms;
+  });
+  // A node with an expired certificate can still enroll again.
+  EraseItems(*record.mutable_principals(), [&](const auto& principal) {
+    return principal.expires_unix_ms() + kExpiredKeptMs < now_ms &&
+           (principal.revoked() || principal.role() != RoleName(Role::kNode));
+  });
+}
+
+absl::Status AdvanceMode(ClusterRecord& record, const v1::SetSecurityModeRequest& request) {
+  if (!v1::SecurityMode_IsValid(request.mode())) return InvalidArgument("unknown security mode");
+  const auto mode = static_cast<uint32_t>(request.mode());
+  if (mode > record.mode() + 1) {
+    return absl::FailedPreconditionError("the security mode advances one step at a time");
+  }
+  if (const uint64_t lifetime = request.certificate_lifetime_ms(); lifetime != 0) {
+    if (lifetime < kLifetimeMinMs || lifetime > kLifetimeMaxMs) {
+      return InvalidArgument("the certificate lifetime must be between 10 seconds and 10 years");
+    }
+    record.set_certificate_lifetime_ms(lifetime);
+  } else if (record.certificate_lifetime_ms() == 0 && mode > 0) {
+    record.set_certificate_lifetime_ms(kCertificateLifetimeDefaultMs);
+  }
+  record.set_mode(std::max(mode, record.mode()));
+  return absl::OkStatus();
+}
+
+absl::StatusOr<uint64_t> AddInvitation(ClusterRecord& record, const std::string& secret_sha256,
+                                       uint64_t valid_ms, uint64_t now_ms) {
+  RETURN_IF_ERROR(RequireMode(record, v1::SECURITY_MODE_ENFORCED));
+  if (valid_ms != 0 && (valid_ms < kValidityMinMs || valid_ms > kInvitationValidityMaxMs)) {
+    return InvalidArgument("an invitation must be valid for between 1 second and 7 days");
+  }
+  for (const ClusterRecord::Invitation& known : record.invitations()) {
+    if (known.secret_sha256() == secret_sha256) return known.expires_unix_ms();  // a retry
+  }
+  if (valid_ms == 0) {
+    EraseItems(*record.mutable_invitations(),
+               [](const auto& invitation) { return invitation.expires_unix_ms() == 0; });
+  }
+  if (record.invitations_size() >= kInvitationsMax) {
+    return LimitReached("recent invitations", kInvitationsMax);
+  }
+  ClusterRecord::Invitation& invitation = *record.add_invitations();
+  invitation.set_secret_sha256(secret_sha256);
+  invitation.set_expires_unix_ms(valid_ms == 0 ? 0 : now_ms + valid_ms);
+  return invitation.expires_unix_ms();
+}
+
+const ClusterRecord::Invitation* StandingInvitation(const ClusterRecord& record) {
+  return FindItem(record.invitations(),
+                  [](const auto& invitation) { return invitation.expires_unix_ms() == 0; });
+}
+
+absl::StatusOr<ClusterRecord::Principal*> AddPrincipal(ClusterRecord& record,
+                                                       const v1::IssueCertificateRequest& request,
+                                                       const std::string& new_id) {
+  RETURN_IF_ERROR(RequireMode(record, v1::SECURITY_MODE_ENROLLING));
+  const std::optional<Role> role = ParseRole(request.role());
+  if (!role.has_value()) return InvalidArgument("the role must be client, node or administrator");
+  if (request.with_administrator() && role != Role::kNode) {
+    return InvalidArgument("with_administrator requires the role node");
+  }
+  if (request.name().empty() || request.name().size() > kPrincipalNameBytesMax ||
+      !absl::c_all_of(request.name(), absl::ascii_isprint)) {
+    return InvalidArgument("a name must be 1 to 256 printable ASCII characters");
+  }
+  if (request.valid_ms() != 0 &&
+      (request.valid_ms() < kValidityMinMs || request.valid_ms() > kLifetimeMaxMs)) {
+    return InvalidArgument("a certificate must be valid for between 1 second and 10 years");
+  }
+  if (ClusterRecord::Principal* const known = PrincipalOfKey(record, request.public_key())) {
+    if (known->revoked() || known->role() != request.role()) {
+      return absl::FailedPreconditionError("this key was revoked or has another role");
+    }
+    return known;
+  }
+  if (record.principals_size() >= kPrincipalsMax)
+    return LimitReached("credentials", kPrincipalsMax);
+  ClusterRecord::Principal* const principal = record.add_principals();
+  principal->set_id(new_id);
+  principal->set_name(request.name());
+  principal->set_role(request.role());
+  principal->set_public_key(request.public_key());
+  principal->set_with_administrator(request.with_administrator());
+  return principal;
+}
+
+ClusterRecord::Principal* FindPrincipal(ClusterRecord& record, const std::string& id) {
+  return FindItem(*record.mutable_principals(),
+                  [&](const auto& principal) { return principal.id() == id; });
+}
+
+absl::Status RevokePrincipal(ClusterRecord& record, const std::string& id) {
+  ClusterRecord::Principal* const principal = FindPrincipal(record, id);
+  if (principal == nullptr) {
+    return absl::NotFoundError("no credentials have this id; see 'ballast credentials list'");
+  }
+  const ClusterRecord::Node* const node = NodeOfPrincipal(record, id);
+  if (node != nullptr && node->state() == v1::NODE_STATE_ACTIVE) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "these are the credentials of a node; run 'ballast node remove ", node->name(), "'"));
+  }
+  principal->set_revoked(true);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<ClusterRecord::Node*> EnrollNode(ClusterRecord& record,
+                                                const v1::EnrollRequest& request,
+                                                const EnrollContext& context) {
+  RETURN_IF_ERROR(RequireMode(record, v1::SECURITY_MODE_ENFORCED));
+  const ClusterRecord::Principal* const known = PrincipalOfKey(record, request.public_key());
+  RETURN_IF_ERROR(
+      RedeemInvitation(record, context, known == nullptr ? context.new_principal_id : known->id()));
+  RETURN_IF_ERROR(ValidateNodeName(request.name()));
+  RETURN_IF_ERROR(ValidateAddress(request.address()));
+
+  ClusterRecord::Node* node = known == nullptr ? nullptr : NodeOfPrincipal(record, known->id());
+  if (known != nullptr && (node == nullptr || known->revoked())) {
+    return absl::PermissionDeniedError(
+        "this node was removed from the cluster; empty its directories before it joins again");
+  }
+  if (node == nullptr) {
+    RETURN_IF_ERROR(RetireNodeAt(record, request.address()));
+    uint32_t id = context.node_id_min;
+    for (const auto& other : record.nodes()) id = std::max(id, other.node_id() + 1);
+    ASSIGN_OR_RETURN(node, AddNode(record, id, request.name(), context.new_principal_id));
+    v1::IssueCertificateRequest issue;
+    issue.set_public_key(request.public_key());
+    issue.set_role(RoleName(Role::kNode));
+    issue.set_name(absl::StrCat("ballastd ", node->name()));
+    issue.set_with_administrator(true);
+    RETURN_IF_ERROR(AddPrincipal(record, issue, context.new_principal_id).status());
+  }
+  v1::UpdateNodeRequest update;
+  update.set_node_id(node->node_id());
+  update.set_address(request.address());
+  update.set_zone(request.zone());
+  return UpdateNode(record, update);
+}
+
+absl::StatusOr<ClusterRecord::Node*> UpdateNode(ClusterRecord& record,
+                                                const v1::UpdateNodeRequest& request) {
+  ClusterRecord::Node* node = FindNode(record, request.node_id());
+  if (node == nullptr) {
+    if (request.node_id() == 0 || request.address().empty() ||
+        FindPrincipal(record, request.principal_id()) == nullptr) {
+      return absl::NotFoundError(absl::StrCat("there is no node ", request.node_id()));
+    }
+    RETURN_IF_ERROR(ValidateNodeName(request.name()));
+    ASSIGN_OR_RETURN(node,
+                     AddNode(record, request.node_id(), request.name(), request.principal_id()));
+  }
+  if (node->state() == v1::NODE_STATE_REMOVED) {
+    return absl::FailedPreconditionError(absl::StrCat("node ", node->name(), " was removed"));
+  }
+  if (!request.address().empty() && request.address() != node->address()) {
+    RETURN_IF_ERROR(ValidateAddress(request.address()));
+    if (const ClusterRecord::Node* const other = ActiveNodeAt(record, request.address())) {
+      return absl::FailedPreconditionError(
+          absl::StrCat(request.address(), " is the address of node ", other->name()));
+    }
+    node->set_address(request.address());
+  }
+  if (!request.zone().empty()) {
+    RETURN_IF_ERROR(ValidateZone(request.zone()));
+    node->set_zone(request.zone());
+  }
+  for (const std::string& id : request.server_ids()) {
+    if (!IsUuid(id)) return InvalidArgument("a server id must be a UUID");
+    if (absl::c_linear_search(node->server_ids(), id)) continue;
+    for (ClusterRecord::Node& other : *record.mutable_nodes()) {
+      EraseItems(*other.mutable_server_ids(), [&](const std::string& own) { return own == id; });
+    }
+    node->add_server_ids(id);
+  }
+  if (FindPrincipal(record, request.principal_id()) != nullptr) {
+    node->set_principal_id(request.principal_id());
+  }
+  record.set_machines_provisioned(
+      std::max(record.machines_provisioned(), request.machines_provisioned()));
+  return node;
+}
+
+absl::Status SetNodeState(ClusterRecord& record, const v1::SetNodeStateRequest& request) {
+  ClusterRecord::Node* const node = FindNode(record, request.node_id());
+  if (node == nullptr) {
+    return absl::NotFoundError(absl::StrCat("there is no node ", request.node_id()));
+  }
+  if (request.state() != v1::NODE_STATE_LEAVING && request.state() != v1::NODE_STATE_REMOVED) {
+    return InvalidArgument("the state must be LEAVING or REMOVED");
+  }
+  if (node->state() == v1::NODE_STATE_REMOVED) return absl::OkStatus();
+  const auto stays = [&](const auto& other) {
+    return &other != node && other.state() == v1::NODE_STATE_ACTIVE;
+  };
+  if (absl::c_none_of(record.nodes(), stays)) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(node->name(), " is the last node of the cluster"));
+  }
+  node->set_state(request.state());
+  node->set_forced(node->forced() || request.force());
+  ClusterRecord::Principal* const principal = FindPrincipal(record, node->principal_id());
+  if (principal != nullptr && (request.revoke() || request.state() == v1::NODE_STATE_REMOVED)) {
+    principal->set_revoked(true);
+  }
+  return absl::OkStatus();
+}
+
+v1::Node ToWire(const ClusterRecord::Node& node) {
+  v1::Node wire;
+  wire.set_node_id(node.node_id());
+  wire.set_name(node.name());
+  wire.set_address(node.address());
+  wire.set_zone(node.zone());
+  wire.set_state(static_cast<v1::NodeState>(node.state()));
+  *wire.mutable_server_ids() = node.server_ids();
+  wire.set_principal_id(node.principal_id());
+  wire.set_forced(node.forced());
+  return wire;
+}
+
+v1::Principal ToWire(const ClusterRecord::Principal& principal) {
+  v1::Principal wire;
+  wire.set_id(principal.id());
+  wire.set_name(principal.name());
+  wire.set_role(principal.role());
+  wire.set_expires_unix_ms(principal.expires_unix_ms());
+  wire.set_revoked(principal.revoked());
+  return wire;
+}
+
+v1::GetTrustResponse TrustOf(const ClusterRecord& record) {
+  v1::GetTrustResponse trust;
+  trust.set_version(record.version());
+  trust.set_mode(static_cast<v1::SecurityMode>(record.mode()));
+  trust.set_certificate_lifetime_ms(record.certificate_lifetime_ms());
+  for (const ClusterRecord::Principal& principal : record.principals()) {
+    if (principal.revoked()) trust.add_revoked(principal.id());
+  }
+  return trust;
+}
+
+}  // namespace ballast::shardctl

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "protos/cluster_service.pb.h"
+#include "protos/shardctl_log.pb.h"
+
+// How the methods of cluster_service.proto change the cluster record. Pure: hashes, new ids and the
+// time are arguments. After an error the record may be partly changed, and is to be discarded.
+
+namespace ballast::shardctl {
+
+using ClusterRecord = v1::shardctl_log::ClusterRecord;
+
+// The record must fit into one log entry.
+inline constexpr int kPrincipalsMax = 1500;
+inline constexpr int kNodesMax = 1000;
+inline constexpr int kInvitationsMax = 500;
+inline constexpr size_t kClusterRecordBytesMax = 1000 << 10;
+
+inline constexpr uint64_t kMsPerDay = uint64_t{24} * 3600 * 1000;
+inline constexpr uint64_t kCertificateLifetimeDefaultMs = kMsPerDay * 365 * 3;
+
+// Drops what has expired for long enough that nobody asks about it. Applied before every change.
+void PruneExpired(ClusterRecord& record, uint64_t now_ms);
+
+// Requires: the record has an authority, unless the mode is to stay OPEN.
+absl::Status AdvanceMode(ClusterRecord& record, const v1::SetSecurityModeRequest& request);
+
+// Returns when it expires; 0: never.
+absl::StatusOr<uint64_t> AddInvitation(ClusterRecord& record, const std::string& secret_sha256,
+                                       uint64_t valid_ms, uint64_t now_ms);
+// Null if there is none.
+const ClusterRecord::Invitation* StandingInvitation(const ClusterRecord& record);
+
+// Finds the principal with the request's public key, which is in canonical form, or adds one.
+absl::StatusOr<ClusterRecord::Principal*> AddPrincipal(ClusterRecord& record,
+                                                       const v1::IssueCertificateRequest& request,
+                                                       const std::string& new_id);
+ClusterRecord::Principal* FindPrincipal(ClusterRecord& record, const std::string& id);
+absl::Status RevokePrincipal(ClusterRecord& record, const std::string& id);
+
+struct EnrollContext {
+  std::string secret_sha256;
+  std::string new_principal_id;
+  uint32_t node_id_min = 1;  // above the ids of all members of the replicated groups
+  uint64_t now_ms = 0;
+};
+// The request's public key is in canonical form; its secret is not looked at.
+absl::StatusOr<ClusterRecord::Node*> EnrollNode(ClusterRecord& record,
+                                                const v1::EnrollRequest& request,
+                                                const EnrollContext& context);
+
+absl::StatusOr<ClusterRecord::Node*> UpdateNode(ClusterRecord& record,
+                                                const v1::UpdateNodeRequest& request);
+absl::Status SetNodeState(ClusterRecord& record, const v1::SetNodeStateRequest& request);
+
+v1::Node ToWire(const ClusterRecord::Node& node);
+v1::Principal ToWire(const ClusterRecord::Principal& principal);
+// Without the controllers.
+v1::GetTrustResponse TrustOf(const ClusterRecord& record);
+
+}  // namespace ballast::shardctl

@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/shardctl/core/cluster_rules.h"
+
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "services/shardctl/core/command.h"
+#include "services/shardctl/core/config_machine.h"
+#include "tests/support/status_matchers.h"
+
+namespace ballast::shardctl {
+namespace {
+
+using ::ballast::testing::StatusIs;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+
+class ClusterRulesTest : public ::testing::Test {
+ protected:
+  ClusterRulesTest() { record_.set_mode(v1::SECURITY_MODE_ENFORCED); }
+
+  // The machine `who` has the key `who`, and by default the address `who`:7400.
+  absl::StatusOr<v1::Node> Enroll(const std::string& who, const std::string& secret,
+                                  const std::string& address = "") {
+    v1::EnrollRequest request;
+    request.set_public_key(who);
+    request.set_name("host");
+    request.set_address(address.empty() ? who + ":7400" : address);
+    ClusterRecord next = record_;
+    const auto node = EnrollNode(next, request, {secret, "id-" + who, 2, now_ms_});
+    if (!node.ok()) return node.status();
+    record_ = next;
+    return ToWire(**node);
+  }
+
+  absl::Status SetState(uint32_t id, v1::NodeState state) {
+    v1::SetNodeStateRequest request;
+    request.set_node_id(id);
+    request.set_state(state);
+    return SetNodeState(record_, request);
+  }
+
+  ClusterRecord record_;
+  uint64_t now_ms_ = 1'000'000;
+};
+
+TEST_F(ClusterRulesTest, AnInvitationAdmitsOneMachineWhichMayRepeatItsJoin) {
+  ASSERT_OK(AddInvitation(record_, "s", 60'000, now_ms_));
+  EXPECT_THAT(Enroll("a", "wrong").status().message(), HasSubstr("unknown"));
+  ASSERT_OK_AND_ASSIGN(const v1::Node node, Enroll("a", "s"));
+  EXPECT_EQ(node.node_id(), 2);
+  EXPECT_THAT(Enroll("b", "s").status().message(), HasSubstr("already been used"));
+  now_ms_ += 120'000;
+  EXPECT_EQ(Enroll("a", "s")->node_id(), 2);
+  EXPECT_EQ(record_.nodes_size(), 1);
+}
+
+TEST_F(ClusterRulesTest, AnInvitationExpires) {
+  ASSERT_OK(AddInvitation(record_, "s", 60'000, now_ms_));
+  now_ms_ += 60'000;
+  EXPECT_THAT(Enroll("a", "s").status().message(), HasSubstr("token has expired"));
+  PruneExpired(record_, now_ms_ + 3 * kMsPerDay);
+  EXPECT_EQ(record_.invitations_size(), 0);
+}
+
+TEST_F(ClusterRulesTest, MachinesWithOneHostNameGetDifferentNamesAndZones) {
+  ASSERT_OK(AddInvitation(record_, "s", 0, now_ms_));
+  EXPECT_EQ(Enroll("a", "s")->zone(), "host");
+  EXPECT_EQ(Enroll("b", "s")->zone(), "host-3");
+}
+
+TEST_F(ClusterRulesTest, ANewStandingSecretReplacesTheOldOne) {
+  ASSERT_OK(AddInvitation(record_, "old", 0, now_ms_));
+  ASSERT_OK(AddInvitation(record_, "new", 0, now_ms_));
+  EXPECT_THAT(Enroll("a", "old"), StatusIs(absl::StatusCode::kPermissionDenied));
+  EXPECT_OK(Enroll("a", "new"));
+}
+
+TEST_F(ClusterRulesTest, AWipedMachineReplacesTheNodeAtItsAddressUnderANewId) {
+  ASSERT_OK(AddInvitation(record_, "s", 0, now_ms_));
+  ASSERT_OK(Enroll("a", "s"));
+  ASSERT_OK(Enroll("b", "s"));
+  ASSERT_OK_AND_ASSIGN(const v1::Node successor, Enroll("wiped", "s", "a:7400"));
+  EXPECT_EQ(successor.node_id(), 4);
+  EXPECT_EQ(successor.name(), "host");
+  EXPECT_EQ(record_.nodes(0).state(), v1::NODE_STATE_LEAVING);
+  EXPECT_THAT(TrustOf(record_).revoked(), ElementsAre("id-a"));
+}
+
+TEST_F(ClusterRulesTest, ARemovedNodeIsRevokedForGoodAndTheLastOneStays) {
+  ASSERT_OK(AddInvitation(record_, "s", 0, now_ms_));
+  ASSERT_OK(Enroll("a", "s"));
+  ASSERT_OK(Enroll("b", "s"));
+  EXPECT_THAT(RevokePrincipal(record_, "id-a"), StatusIs(absl::StatusCode::kFailedPrecondition));
+  ASSERT_OK(SetState(2, v1::NODE_STATE_LEAVING));
+  EXPECT_THAT(TrustOf(record_).revoked(), ElementsAre());
+  EXPECT_THAT(SetState(3, v1::NODE_STATE_LEAVING), StatusIs(absl::StatusCode::kFailedPrecondition));
+  ASSERT_OK(SetState(2, v1::NODE_STATE_REMOVED));
+  ASSERT_OK(SetState(2, v1::NODE_STATE_LEAVING));
+  EXPECT_EQ(record_.nodes(0).state(), v1::NODE_STATE_REMOVED);
+  EXPECT_THAT(TrustOf(record_).revoked(), ElementsAre("id-a"));
+  EXPECT_THAT(Enroll("a", "s"), StatusIs(absl::StatusCode::kPermissionDenied));
+}
+
+TEST_F(ClusterRulesTest, AKeyCannotChangeItsRoleOrEnrollAsANode) {
+  ASSERT_OK(AddInvitation(record_, "s", 0, now_ms_));
+  v1::IssueCertificateRequest request;
+  request.set_public_key("a");
+  request.set_name("app");
+  request.set_role("client");
+  ASSERT_OK(AddPrincipal(record_, request, "client-a"));
+  request.set_role("administrator");
+  EXPECT_FALSE(AddPrincipal(record_, request, "other").ok());
+  EXPECT_FALSE(Enroll("a", "s").ok());
+}
+
+TEST_F(ClusterRulesTest, TheModeAdvancesStepByStepAndNeverFalls) {
+  record_.Clear();
+  EXPECT_FALSE(AddInvitation(record_, "s", 0, now_ms_).ok());
+  const auto set = [&](v1::SecurityMode mode) {
+    v1::SetSecurityModeRequest request;
+    request.set_mode(mode);
+    return AdvanceMode(record_, request);
+  };
+  EXPECT_FALSE(set(v1::SECURITY_MODE_ENCRYPTING).ok());
+  ASSERT_OK(set(v1::SECURITY_MODE_ENROLLING));
+  ASSERT_OK(set(v1::SECURITY_MODE_OPEN));
+  EXPECT_EQ(record_.mode(), v1::SECURITY_MODE_ENROLLING);
+}
+
+TEST_F(ClusterRulesTest, OfTwoChangesOfOneVersionOnlyTheFirstAppliesAndSurvivesASnapshot) {
+  ConfigMachine machine(4);
+  log::Command command;
+  command.mutable_put_cluster()->set_version(1);
+  command.mutable_put_cluster()->set_authority("first");
+  EXPECT_EQ(*machine.RequiredLevel(command.SerializeAsString()), 2);
+  machine.Apply(RaftIndex(1), command.SerializeAsString());
+  command.mutable_put_cluster()->set_authority("second");
+  log::Result result;
+  ASSERT_TRUE(result.ParseFromString(machine.Apply(RaftIndex(2), command.SerializeAsString())));
+  EXPECT_THAT(StatusOf(result), StatusIs(absl::StatusCode::kUnavailable));
+  ConfigMachine restored(4);
+  ASSERT_OK(restored.RestoreImage("controller", machine.TakeImage("controller")));
+  EXPECT_EQ(restored.cluster().authority(), "first");
+}
+
+}  // namespace
+}  // namespace ballast::shardctl
