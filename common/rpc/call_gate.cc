@@ -159,14 +159,14 @@ class CallObserver final : public grpc::experimental::ServerInterceptorFactoryIn
       grpc::experimental::ServerRpcInfo* call) override {
     grpc::ServerContextBase& context = *call->server_context();
     const MethodRule* const rule = FindMethodRule(call->method());
-    if (auto* const counted = dynamic_cast<CountedContext*>(&context)) {
-      counted->ChargeTo(budgets_->Of(rule));
-    }
     const std::optional<Peer> peer = TlsPeerOf(context);
     // Public methods pass the gate without a valid certificate.
     if (peer.has_value() &&
         (!IsPublic(rule) || Authenticate(*peer, *CurrentSecurity(), RealClock().WallNow()).ok())) {
       listener_.OnCertifiedCall(AddressOf(context.peer()), *peer);
+    }
+    if (auto* const counted = dynamic_cast<CountedContext*>(&context)) {
+      counted->ChargeTo(budgets_->Of(rule));
     }
     return nullptr;
   }

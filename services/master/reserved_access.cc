@@ -17,7 +17,8 @@ bool IsRestricted(const grpc::ServerContextBase& context) {
 
 absl::Status Denied(absl::string_view verb, absl::string_view prefix) {
   return absl::PermissionDeniedError(absl::StrCat("role client may not ", verb, " objects below ",
-                                                  prefix, "; use credentials with role administrator"));
+                                                  prefix,
+                                                  "; use credentials with role administrator"));
 }
 
 absl::Status CheckOperation(const grpc::ServerContextBase& context,

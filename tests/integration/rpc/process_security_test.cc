@@ -53,6 +53,8 @@ TEST_F(ProcessSecurityTest, HandlersLearnWhoCalls) {
 
 TEST_F(ProcessSecurityTest, AMethodOfAnotherProgramIsUnimplemented) {
   EXPECT_TRUE(absl::IsUnimplemented(CallOnce(PlainChannel(address()), "/ballast.v1.Master/Batch")));
+  const auto empty = GrpcServer::Start("127.0.0.1:0", {}).value();
+  EXPECT_TRUE(absl::IsUnimplemented(CallOnce(PlainChannel(empty->address()), kEnroll)));
 }
 
 TEST_F(ProcessSecurityTest, EveryKindOfChannelFollowsTheSetting) {
