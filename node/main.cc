@@ -108,6 +108,29 @@ absl::StatusOr<ProvisionedKey> ProvisionOwnKey(Store& store, const Options& opti
   return key.ok() ? key : ProvisionKey(store.client(), wanted);  // a peer was faster
 }
 
+absl::StatusOr<int> Serve(Store& store, const Options& options, const s3::EndpointOptions& s3) {
+  for (const std::string& disk : options.store.disks) {
+    MakeDiskPrivate(disk);
+  }
+  // Buckets and a supplied key exist before the first health check passes. A secret is generated
+  // only when nothing can fail before it is printed.
+  RETURN_IF_ERROR(ProvisionBuckets(store.client(), options.buckets));
+  const bool secret_supplied = !options.first_key.secret.empty();
+  ProvisionedKey key;
+  if (secret_supplied) {
+    ASSIGN_OR_RETURN(key, ProvisionOwnKey(store, options));
+  }
+  ASSIGN_OR_RETURN(const std::unique_ptr<s3::Endpoint> endpoint,
+                   s3::Endpoint::Start(s3, store.client()));
+  if (!secret_supplied) {
+    ASSIGN_OR_RETURN(key, ProvisionOwnKey(store, options));
+  }
+  std::cout << Greeting(store, options, endpoint->port(), key) << std::flush;
+  const int exit_code = WaitForStop();
+  endpoint->Stop(kStopGrace);
+  return exit_code;
+}
+
 absl::StatusOr<int> Run(Options options) {
   ASSIGN_OR_RETURN(const s3::EndpointOptions s3, options.s3.ToOptions());
   const absl::Status prepared = PrepareJoin(PosixFileSystem(), options.join, options.store);
@@ -118,25 +141,8 @@ absl::StatusOr<int> Run(Options options) {
                      LogError("ballastd.failed", {{"error", status.message()}});
                      RequestStop(absl::IsInvalidArgument(status) ? 2 : 1);
                    }));
-  for (const std::string& disk : options.store.disks) {
-    MakeDiskPrivate(disk);
-  }
-  // Buckets and a supplied key exist before the first health check passes. A secret is generated
-  // only when nothing can fail before it is printed.
-  RETURN_IF_ERROR(ProvisionBuckets(store->client(), options.buckets));
-  const bool secret_supplied = !options.first_key.secret.empty();
-  ProvisionedKey key;
-  if (secret_supplied) {
-    ASSIGN_OR_RETURN(key, ProvisionOwnKey(*store, options));
-  }
-  ASSIGN_OR_RETURN(const std::unique_ptr<s3::Endpoint> endpoint,
-                   s3::Endpoint::Start(s3, store->client()));
-  if (!secret_supplied) {
-    ASSIGN_OR_RETURN(key, ProvisionOwnKey(*store, options));
-  }
-  std::cout << Greeting(*store, options, endpoint->port(), key) << std::flush;
-  const int exit_code = WaitForStop();
-  endpoint->Stop(kStopGrace);
+  const absl::StatusOr<int> exit_code = Serve(*store, options, s3);
+  if (!exit_code.ok()) return store->NoteFailure(exit_code.status());
   return exit_code;
 }
 

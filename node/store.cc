@@ -13,7 +13,6 @@
 #include "common/base/status_macros.h"
 #include "common/mirror/copy_check.h"
 #include "common/raft/member_folder.h"
-#include "common/rpc/process_security.h"
 #include "common/security/crypto.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
@@ -87,14 +86,8 @@ absl::StatusOr<std::unique_ptr<Store>> Store::Start(FileSystem& fs, const StoreO
   store->keeper_ = std::make_unique<DiskKeeper>(fs, survey, *store->mirror_);
   const absl::Status started = store->StartMetadata(options, on_failure);
   RETURN_IF_ERROR(absl::IsDataLoss(started) ? mirror::WithRemedy(started) : started);
-  const absl::Status serving = store->StartServing(options, ReplicasAtFirst(survey.disks.size()));
-  if (store->trust_->store().Get().locked_out || IsRevokedError(serving)) {
-    store->trust_->store()
-        .UpdateAnyway([](security::StoredSecurity& stored) { stored.locked_out = true; })
-        .IgnoreError();  // the cluster refuses the next start as well
-    return InvalidArgument(kLockedOutText);
-  }
-  RETURN_IF_ERROR(serving);
+  RETURN_IF_ERROR(
+      store->NoteFailure(store->StartServing(options, ReplicasAtFirst(survey.disks.size()))));
   if (!store->formatted_as_spare_) {
     const std::vector<std::string> notes = NotesOn(survey, store->replicas_);
     store->notes_.insert(store->notes_.end(), notes.begin(), notes.end());
@@ -110,6 +103,7 @@ absl::Status Store::OpenDisks(FileSystem& fs, const StoreOptions& options, const
   ASSIGN_OR_RETURN(trust_, TrustAgent::Open(fs, SecurityDirectories(usable), /*local_only=*/true));
   const security::StoredSecurity stored = trust_->store().Get();
   RETURN_IF_ERROR(CheckCredentialsFit(stored, survey));
+  RETURN_IF_ERROR(trust_->AskWhetherRevoked());
   if (!options.recover.empty() && !survey.first_disk.empty()) {
     return absl::FailedPreconditionError("--recover: these directories hold no store");
   }

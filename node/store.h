@@ -68,6 +68,8 @@ class Store {
   std::string ClientAddresses() const;
   // True if the node was added to a cluster that existed.
   bool joined() const { return trust_->store().Get().shard_count != 0; }
+  // For a failure of client(): see TrustAgent::NoteFailure.
+  absl::Status NoteFailure(const absl::Status& status) { return trust_->NoteFailure(status); }
   size_t disks() const { return WorkingServers().size(); }
   uint32_t replicas() const { return replicas_; }  // of objects that name no number
   // What this start did with the disks, for the operator.

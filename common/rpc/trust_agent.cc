@@ -63,7 +63,7 @@ absl::StatusOr<std::unique_ptr<TrustAgent>> TrustAgent::Open(FileSystem& fs,
   const StoredSecurity stored = store->Get();
   if (stored.locked_out) return absl::InvalidArgumentError(kLockedOutText);
   if (stored.has_certificate()) {
-    // Not fatal: a single machine works without it, and a wrong clock may be corrected.
+    // Not fatal: the clock may be about to be corrected.
     const absl::Status current =
         security::CheckCurrent(stored.credentials.certificate, RealClock().WallNow());
     if (!current.ok()) LogError("trust.certificate_unusable", {{"error", current.message()}});
@@ -117,10 +117,7 @@ void TrustAgent::Start(Cluster cluster) {
   controller_ = std::make_unique<ShardctlClient>(std::move(options));
   channels_ = std::make_unique<ChannelPool>();
   executor_ = MakeThreadExecutor("trust");
-  executor_->Post([this] {
-    Tick();
-    AskAllWhetherRevoked();
-  });
+  executor_->Post([this] { Tick(); });
 }
 
 void TrustAgent::Stop() {
@@ -196,13 +193,8 @@ absl::Status TrustAgent::Poll() {
 absl::Status TrustAgent::OnRefused(const absl::Status& refusal) {
   const StoredSecurity before = store_->Get();
   if (IsRevokedError(refusal)) {
-    store_
-        ->UpdateAnyway([this](StoredSecurity& stored) {
-          stored.cluster_id = cluster_.id;
-          stored.locked_out = true;
-        })
-        .IgnoreError();  // the cluster refuses the next start as well
-    if (cluster_.on_locked_out) cluster_.on_locked_out(absl::InvalidArgumentError(kLockedOutText));
+    const absl::Status locked_out = NoteFailure(refusal);
+    if (cluster_.on_locked_out) cluster_.on_locked_out(locked_out);
   } else if (before.has_certificate() && before.mode < v1::SECURITY_MODE_ENCRYPTING) {
     // The conversion was finished while this process was away.
     return store_->UpdateAnyway(
@@ -211,17 +203,25 @@ absl::Status TrustAgent::OnRefused(const absl::Status& refusal) {
   return refusal;
 }
 
-// Voters that return after a recovery may elect a leader among themselves, which knows of no
-// revocation.
-void TrustAgent::AskAllWhetherRevoked() {
-  if (!cluster_.hosts_controller || !store_->Get().has_certificate()) return;
-  for (const std::string& address : cluster_.controllers) {
+absl::Status TrustAgent::AskWhetherRevoked() {
+  const StoredSecurity stored = store_->Get();
+  if (!stored.has_certificate()) return absl::OkStatus();
+  for (const std::string& address : stored.controllers) {
+    if (address == stored.address) continue;
     const absl::Status status =
-        CallServer<v1::GetTrustResponse>(*channels_->Get(address), cluster_.id,
-                                         v1::GetTrustRequest(), kTrustPollInterval / 2)
+        CallServer<v1::GetTrustResponse>(*MakeChannel(address), stored.cluster_id,
+                                         v1::GetTrustRequest(), kTrustPollInterval)
             .status();
-    if (IsRevokedError(status) && !store_->Get().locked_out) OnRefused(status).IgnoreError();
+    if (IsRevokedError(status)) return NoteFailure(status);
   }
+  return absl::OkStatus();
+}
+
+absl::Status TrustAgent::NoteFailure(const absl::Status& status) {
+  if (!IsRevokedError(status) && !store_->Get().locked_out) return status;
+  // If it cannot be stored, the cluster refuses the next start as well.
+  store_->UpdateAnyway([](StoredSecurity& stored) { stored.locked_out = true; }).IgnoreError();
+  return absl::InvalidArgumentError(kLockedOutText);
 }
 
 absl::Status TrustAgent::Enroll() {

@@ -29,7 +29,7 @@ class TrustAgent {
   struct Cluster {
     std::string id;
     std::vector<std::string> controllers;
-    std::string name;                // of this process, for `ballast credentials list`
+    std::string name;               // of this process, for `ballast credentials list`
     bool hosts_controller = false;  // it then keeps the sealing key and a local administrator
     // Called once, on the agent's thread, when this process's certificate has been revoked.
     std::function<void(const absl::Status&)> on_locked_out;
@@ -48,6 +48,13 @@ class TrustAgent {
   ~TrustAgent();
 
   void SetLocalOnly(bool local_only);
+  // Asks each remembered controller once. Voters that return after a recovery elsewhere could elect a
+  // leader among themselves, which knows of no revocation. Errors: NoteFailure's.
+  absl::Status AskWhetherRevoked();
+  // Returns `status`, unless it or the stored state says that this process is locked out: that is
+  // stored, and returned as INVALID_ARGUMENT.
+  absl::Status NoteFailure(const absl::Status& status);
+
   void Start(Cluster cluster);
   void Stop();
 
@@ -65,7 +72,6 @@ class TrustAgent {
   void PollAndReport();
   absl::Status Poll();
   absl::Status OnRefused(const absl::Status& refusal);
-  void AskAllWhetherRevoked();
   absl::Status Enroll();
   absl::Status RenewIfDue();
   absl::Status FetchSealingKey(const std::vector<std::string>& controllers);
@@ -88,7 +94,8 @@ class TrustAgent {
 
 // Programs exit with status 2 when they are locked out, so that they are not restarted.
 inline constexpr char kLockedOutText[] =
-    "this node was removed from its cluster and is locked out; to add it again, run 'ballast invite' "
+    "this node was removed from its cluster and is locked out; to add it again, run 'ballast "
+    "invite' "
     "on another node and start this one with --join";
 
 }  // namespace ballast
