@@ -85,6 +85,14 @@ class FixturesTest(unittest.TestCase):
             grants = s3.get_object_acl(Bucket=BUCKET, Key=key)["Grants"]
             self.assertEqual([grant["Permission"] for grant in grants], ["FULL_CONTROL"])
 
+    def test_level2_secured(self):
+        store = self.check("level2-secured")
+        self.assertEqual([node["state"] for node in store.query("node", "list", "--all")["nodes"]],
+                         ["active", "removed", "removed"])
+        self.assertEqual([entry["revoked"] for entry in store.query("credentials", "list")["credentials"]],
+                         [False, True, True])
+        store.ballast("credentials", "--out", store.path("issued"))  # the authority's key still opens
+
     def test_every_fixture_has_a_test(self):
         for path in FIXTURES.glob("*.json"):
             self.assertIn("test_" + path.stem.replace("-", "_"), dir(self))

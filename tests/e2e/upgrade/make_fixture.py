@@ -3,6 +3,7 @@
 
 import argparse
 import shutil
+import subprocess
 import tempfile
 
 from cluster_case import poll_until
@@ -132,8 +133,25 @@ def write_updates(store, writer):
     writer.s3_updates(UPDATED_KEYS[1])
 
 
+def write_secured(store, writer):
+    """Membership entries, the record of nodes and credentials, encrypted secrets and the security directory."""
+    start_ballastd(store, writer)
+    writer.s3_records()
+    store.ballast("secure", "--certificate-lifetime", "87600h")
+    for name in ("before-the-snapshot", "after-the-snapshot"):
+        token = store.query("invite", "--address", HOST)["token"]
+        with tempfile.TemporaryDirectory() as disk, subprocess.Popen(
+                [store.binaries / "ballastd", disk, "--join", token, "--node-name", name, "--listen", f"{HOST}:0",
+                 "--cluster-address", f"{HOST}:{FIRST_PORT + 10}"]):
+            poll_until(lambda: store.query("node", "list")["nodes"][-1]["master"] == "learner", 60, "no learner")
+            store.ballast("node", "remove", name)
+        if name == "before-the-snapshot":
+            writer.force_master_snapshot()
+
+
 def main():
-    kinds = {"programs": write_programs, "groups": write_groups, "ballastd": write_ballastd, "updates": write_updates}
+    kinds = {"programs": write_programs, "groups": write_groups, "ballastd": write_ballastd, "updates": write_updates,
+             "secured": write_secured}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("release", help="first part of the fixture's name")
     parser.add_argument("kind", choices=kinds)
