@@ -135,15 +135,16 @@ Json Server(const ServerView& view) {
 template <typename Member>
 void AddMember(Json& json, const Member* leader, const Member& member) {
   json["address"] = member.address;
-  json["role"] = MemberRoleName(member.role);
   if (!member.status.ok()) {
     json["error"] = Error(member.status.status());
+    json["role"] = MemberRoleName(member.role);
     return;
   }
   Json status = OfMessage(*member.status);
   status.erase("group_id");
   status.erase("members");
   json.update(status);
+  json["role"] = MemberRoleName(member.role);
   if (leader != nullptr) {
     json["entries_behind"] = EntriesBehind(*leader, member);
   }
