@@ -119,8 +119,14 @@ class MachineLossTest(S3Case):
     def test_2_the_leading_machine_is_killed(self):
         machine = self.leading_machine()
         names = [name for name in self.cluster.names() if self.cluster.host(name) == machine]
-        self.serve_during("leader killed", lambda: [self.cluster.kill_process(name) for name in names])
-        self.cluster.start_all()
+        only = next(self.cluster.address(name) for name in names if name.startswith("shardctl"))
+        self.cluster.ballast("--cluster", only, "status")
+        try:
+            self.serve_during("leader killed", lambda: [self.cluster.kill_process(name) for name in names])
+            # The command remembers the other controllers.
+            self.assertRegex(self.cluster.ballast("--cluster", only, "status").stdout, "shardctl +leader")
+        finally:
+            self.cluster.start_all()
 
     def test_3_the_leading_machine_falls_silent(self):
         self.silence("leader silent", self.leading_machine())
