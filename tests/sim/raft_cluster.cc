@@ -73,15 +73,16 @@ RaftCluster::RaftCluster(uint64_t seed, const Profile& profile)
     : seed_(seed),
       profile_(profile),
       sim_(seed),
-      members_(profile.voters),
+      members_(profile.voters + profile.spares),
       lost_disks_(profile.voters,
                   [this](size_t member) {
                     return Running(member) ? std::optional(members_[member].log->state())
                                            : std::nullopt;
                   }),
-      cut_(profile.voters, std::vector<bool>(profile.voters)) {
+      cut_(members_.size(), std::vector<bool>(members_.size())) {
   for (size_t i = 0; i < members_.size(); ++i) {
     members_[i].fs = std::make_unique<MemFileSystem>();
+    members_[i].joined = i >= profile.voters;
     CHECK_OK(RaftLog::Format(*members_[i].fs, OptionsOf(i)));
     Start(i);
   }
@@ -102,8 +103,12 @@ RaftLogOptions RaftCluster::OptionsOf(size_t member) {
   options.cluster_id = "simulated";
   options.group = GroupId(3);
   options.self = NodeId(static_cast<uint32_t>(member + 1));
+  options.joined = members_[member].joined;
   for (size_t i = 0; i < members_.size(); ++i) {
-    options.voters.push_back(NodeId(static_cast<uint32_t>(i + 1)));
+    if (options.joined ? i == member : i < profile_.voters) {
+      options.voters.push_back(NodeId(static_cast<uint32_t>(i + 1)));
+      options.addresses[options.voters.back()] = absl::StrCat("node:", i + 1);
+    }
   }
   options.folder = "/log";
   options.seed = seed_ * 1000 + members_[member].incarnation;
@@ -155,6 +160,7 @@ void RaftCluster::Start(size_t member) {
   m.log = *std::move(log);
   m.log->SetRoleObserver(
       [this, member](const ReplicatedLog::State& state) { OnRole(member, state); });
+  m.log->SetMembersObserver([this, member] { CheckMembers(member); });
   Trace(absl::StrCat("start ", member));
 }
 
@@ -182,15 +188,20 @@ bool RaftCluster::ReplaceDisk(size_t member) {
   if (!lost_disks_.Lose(member, applied_.empty() ? 0 : applied_.rbegin()->first)) {
     return false;
   }
+  Reformat(member, /*joined=*/false);
+  return true;
+}
+
+void RaftCluster::Reformat(size_t member, bool joined) {
   Member& m = members_[member];
   if (Running(member)) {
     Crash(member);
   }
+  m.joined = joined;
   ++m.incarnation;
   old_disks_.push_back(std::exchange(m.fs, std::make_unique<MemFileSystem>()));
   CHECK_OK(RaftLog::Format(*m.fs, OptionsOf(member)));
   Trace(absl::StrCat("new disk ", member));
-  return true;
 }
 
 std::unique_ptr<MemFileSystem> RaftCluster::CopyDisk(size_t member) {
@@ -405,6 +416,12 @@ void RaftCluster::ClientTick() {
     }
   }
   CheckLeaders();
+  for (size_t i = 0; i < members_.size() && profile_.spares > 0; ++i) {
+    CheckMembers(i);
+    if (Running(i) && members_[i].log->state().role == Role::kLeader && rng().OneIn(12)) {
+      RandomChange(i);
+    }
+  }
   sim_.At(absl::Microseconds(200 + rng().Below(6000)), [this] { ClientTick(); });
 }
 
@@ -427,7 +444,10 @@ std::string RaftCluster::States() const {
       const ReplicatedLog::State state = members_[i].log->state();
       absl::StrAppend(&text, "; member ", i, state.role == Role::kLeader ? " leads" : "", " term ",
                       state.term.value(), " applied ", state.applied.value(), " committed ",
-                      state.committed.value(), " last ", state.last.value());
+                      state.committed.value(), " last ", state.last.value(), " voters");
+      for (const auto& [node, address] : members_[i].log->membership()->VoterAddresses()) {
+        absl::StrAppend(&text, " ", node.value() - 1);
+      }
     }
   }
   return text;
@@ -468,17 +488,18 @@ void RaftCluster::Converge() {
     Violate("does not converge: nothing is acknowledged any more" + States());
   }
   Await("members differ", [this] {
-    for (const Member& m : members_) {
-      if (m.log->state().applied.value() < applied_.rbegin()->first ||
-          m.machine->set.Fingerprint() != members_[0].machine->set.Fingerprint()) {
+    const std::optional<size_t> leader = Leader();
+    for (size_t i = 0; i < members_.size() && leader.has_value(); ++i) {
+      if (IsMember(i) && (members_[i].log->state().applied.value() < applied_.rbegin()->first ||
+                          machine(i).Fingerprint() != machine(*leader).Fingerprint())) {
         return false;
       }
     }
-    return true;
+    return leader.has_value();
   });
   for (size_t i = 0; i < members_.size() && violation_.empty(); ++i) {
     for (const uint64_t id : acknowledged_) {
-      if (!members_[i].machine->set.Has(id)) {
+      if (IsMember(i) && !members_[i].machine->set.Has(id)) {
         Violate(absl::StrCat("acknowledged command ", id, " is not on member ", i));
       }
     }

@@ -27,11 +27,15 @@ namespace ballast::testing {
 //   - a leader that says so has applied all that was acknowledged in earlier terms
 //   - a read sees everything acknowledged, and every read answered, before it began
 //   - a command refused with NOT_LEADER is applied nowhere
+//   - all nodes agree on the membership at each applied index, and a leader has at most one
+//     uncommitted change, which adds or removes at most one voter (raft_membership.cc)
 //   - after healing: every acknowledged command is on every member, all are equal (Converge)
 class RaftCluster {
  public:
   struct Profile {
     size_t voters = 3;
+    // Further nodes, formatted as spares. With any, RunFaults also changes the membership.
+    size_t spares = 0;
     absl::Duration delay_max = absl::Milliseconds(2);
     uint32_t loss_per_mille = 0;
     uint32_t duplicate_per_mille = 0;
@@ -54,7 +58,7 @@ class RaftCluster {
   RaftCluster(uint64_t seed, const Profile& profile);
   ~RaftCluster();
 
-  // --- members, 0 .. voters-1 -------------------------------------------------------------------
+  // --- members, 0 .. voters+spares-1 ------------------------------------------------------------
   void Start(size_t member);
   // The process dies; what its disk had not synced is lost or torn.
   void Crash(size_t member);
@@ -64,6 +68,8 @@ class RaftCluster {
   // and returns false where no system could survive it: too many disks that were lost before do not
   // hold again what they held.
   bool ReplaceDisk(size_t member);
+  // The same without the check. `joined`: the new directory is formatted as a spare.
+  void Reformat(size_t member, bool joined);
   // Its disk as it is now, to start it on later by ReturnTo.
   std::unique_ptr<MemFileSystem> CopyDisk(size_t member);
   // The member dies and comes back on an old copy of its disk; its log may fail when it notices.
@@ -78,6 +84,16 @@ class RaftCluster {
   MemFileSystem& disk(size_t member) { return *members_[member].fs; }
   // The member that says it leads with the highest term.
   std::optional<size_t> Leader() const;
+
+  // --- membership -------------------------------------------------------------------------------
+  using Change = v1::ChangeMembersRequest::Change;
+  // Asks that node once, and runs until it responds.
+  absl::Status ChangeAt(size_t node, Change change, size_t member);
+  // Asks whoever leads, until the response is definite or 20 seconds have passed.
+  absl::Status ChangeMembers(Change change, size_t member);
+  // Stops the node and makes it the only voter. What only others had is forgotten by the oracles.
+  absl::Status ForceLoneVoter(size_t member);
+  uint64_t memberships() const { return memberships_.size(); }
 
   // --- network ----------------------------------------------------------------------------------
   void Cut(size_t from, size_t to) { cut_[from][to] = true; }
@@ -121,6 +137,9 @@ class RaftCluster {
     std::unique_ptr<RaftLog> log;
     absl::Status failure;
     bool disk_fails = false;  // by our own doing: its log may fail
+    bool joined = false;      // formatted as a spare
+    Membership led;           // its latest when it was last seen leading `led_term`
+    RaftTerm led_term;
   };
 
   RaftLogOptions OptionsOf(size_t member);
@@ -134,6 +153,12 @@ class RaftCluster {
   void DeposeLeaderAndCrashIt(size_t leader);
   void CrashAfterItsVote(size_t voter, size_t candidate, const std::string& vote);
   void ClientTick();
+  bool IsMember(size_t node) const;  // according to the leader; true without one
+  void CheckMembers(size_t node);
+  void RequestChange(size_t node, Change change, size_t member);
+  void RandomChange(size_t node);
+  void MembershipFault();
+  void LoseDiskOfDynamicGroup(size_t member);
   std::string States() const;
   template <typename Condition>
   void Await(const char* what, Condition condition);
@@ -154,7 +179,10 @@ class RaftCluster {
   std::map<uint64_t, uint64_t> acknowledged_by_term_;  // term -> highest acknowledged index
   std::set<uint64_t> acknowledged_;                    // command ids
   std::set<uint64_t> refused_;
-  uint64_t index_seen_ = 0;  // highest acknowledged or read
+  std::map<uint64_t, Membership> memberships_;  // version -> committed membership
+  std::optional<size_t> wiped_;                 // a member whose new directory is not whole yet
+  std::shared_ptr<int> change_token_ = std::make_shared<int>();  // held by unanswered requests
+  uint64_t index_seen_ = 0;                                      // highest acknowledged or read
   uint64_t reads_served_ = 0;
   uint64_t installs_ = 0;
   uint32_t trace_ = 0;

@@ -93,7 +93,9 @@ void RaftCluster::OneFault(bool harsh) {
       DeposeLeaderAndCrashIt(victim);
       break;
     case 13:
-      if (members_.size() > 1) {
+      if (profile_.spares > 0) {
+        LoseDiskOfDynamicGroup(victim);
+      } else if (members_.size() > 1) {
         ReplaceDisk(victim);
       }
       break;
@@ -121,7 +123,11 @@ void RaftCluster::RunFaults(absl::Duration span, bool harsh) {
   const absl::Duration end = sim_.SteadyNow().SinceOrigin() + span;
   while (sim_.SteadyNow().SinceOrigin() < end && violation_.empty()) {
     sim_.RunFor(absl::Milliseconds(rng().Between(10, harsh ? 150 : 400)));
-    OneFault(harsh);
+    if (profile_.spares > 0 && rng().OneIn(2)) {
+      MembershipFault();
+    } else {
+      OneFault(harsh);
+    }
   }
   faults_ = false;
 }
