@@ -407,7 +407,11 @@ void GrpcRaftTransport::SetRoutes(const RaftRoutes& routes) {
 }
 
 void GrpcRaftTransport::OnSenderAddress(NodeId from, const std::string& address, uint64_t version) {
-  if (address.empty() || (routes_.peers.contains(from) && version <= routes_.version)) {
+  if (address.empty()) {
+    return;
+  }
+  if (routes_.peers.contains(from) && version <= routes_.version) {
+    announced_.erase(from);
     return;
   }
   announced_[from] = address;

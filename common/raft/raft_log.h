@@ -39,6 +39,7 @@
 namespace ballast {
 
 struct StoredLog;
+using ImageRewriter = std::function<absl::StatusOr<std::string>(std::string image)>;
 
 struct RaftLogOptions {
   std::string cluster_id;      // 1..36 bytes
@@ -107,8 +108,7 @@ struct RaftLogOptions {
 class RaftLog final : public ReplicatedLog {
  public:
   // Makes an empty log in options.folder, to be done once on each voter before the first Open. A
-  // voter that lost its folder must not be formatted again under its node id: it could vote twice
-  // in one term, and has forgotten what it acknowledged.
+  // directory that replaces a lost one stays silent until it is safe (voter_entry.h).
   // ALREADY_EXISTS: there is one. INVALID_ARGUMENT: impossible options.
   static absl::Status Format(FileSystem& fs, const RaftLogOptions& options);
 
@@ -137,8 +137,9 @@ class RaftLog final : public ReplicatedLog {
   // in its state before index 1. The log, which must not be open, continues at a much higher index
   // and term. Durable on return; repeat it after a crash.
   // FAILED_PRECONDITION: the node has never received anything. Other errors: as Open.
+  // `rewrite`, unless null, replaces each of the machine's images.
   static absl::Status ForceLoneVoter(FileSystem& fs, const RaftLogOptions& options,
-                                     StateMachine& machine);
+                                     StateMachine& machine, const ImageRewriter& rewrite = nullptr);
 
   void Propose(std::string command, ProposeCallback done) override;
   void ReadBarrier(ReadCallback done) override;

@@ -61,7 +61,8 @@ void RaftLog::OnEntryQuestion(NodeId from, uint64_t incarnation) {
   if (entering_) {
     return;  // what is true of us is being written
   }
-  if (options_.joined || (members().version > kFormattedVersion && !IsFounder(from, incarnation))) {
+  if (options_.joined || !members().Has(from) ||
+      (members().version > kFormattedVersion && !IsFounder(from, incarnation))) {
     return;  // the voters that it knows may no longer be the group
   }
   Send(from, RaftMessage::Of(EntryAnswer{.asked = incarnation,

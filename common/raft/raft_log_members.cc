@@ -305,11 +305,9 @@ void RaftLog::TellRoutes() {
   for (const auto& [node, member] : members().members) {
     if (node != options_.self && !member.address.empty()) routes.peers[node] = member.address;
   }
-  if (options_.joined || routes.version > kFormattedVersion || !advertise_.empty()) {
-    routes.own_address = OwnAddress();
-    routes.own_address_version =
-        advertise_.empty() ? routes.version : std::numeric_limits<uint64_t>::max();
-  }
+  routes.own_address = OwnAddress();
+  routes.own_address_version =
+      advertise_.empty() ? routes.version : std::numeric_limits<uint64_t>::max();
   transport_.SetRoutes(routes);
 }
 

@@ -15,7 +15,6 @@ namespace {
 // and indexes is reused: their fences are lower, and a snapshot replaces their state if they return.
 constexpr uint64_t kRecoveryTermGap = uint64_t{1} << 16;
 constexpr uint64_t kRecoveryIndexGap = uint64_t{1} << 32;
-constexpr size_t kRecoveryPieceBytes = MiB(1);
 
 // Applies the snapshot and all entries, committed or not. Returns the feature level.
 absl::StatusOr<FeatureLevel> ApplyStoredLog(const StoredLog& stored, SnapshotStore& snapshots,
@@ -52,18 +51,6 @@ absl::StatusOr<FeatureLevel> ApplyStoredLog(const StoredLog& stored, SnapshotSto
   return level;
 }
 
-absl::Status WriteWholeImage(RaftDisk& disk, SnapshotId id, const std::string& name,
-                             ImagePieces&& pieces, std::vector<SnapshotFile>& files) {
-  SnapshotFile file{.name = name, .bytes = 0, .crc = {}};
-  std::string piece = pieces.Next(kRecoveryPieceBytes);
-  do {  // also an empty image is a file
-    ASSIGN_OR_RETURN(file, disk.WritePiece(id, file, piece));
-    piece = pieces.Next(kRecoveryPieceBytes);
-  } while (!piece.empty());
-  files.push_back(std::move(file));
-  return absl::OkStatus();
-}
-
 }  // namespace
 
 absl::StatusOr<Membership> RaftLog::ReadMembership(FileSystem& fs, const RaftLogOptions& options) {
@@ -88,7 +75,7 @@ absl::StatusOr<std::string> RaftLog::ReadOwnAddress(FileSystem& fs, const RaftLo
 
 // The snapshot's manifest is the one step that takes effect: the next start drops the log for it.
 absl::Status RaftLog::ForceLoneVoter(FileSystem& fs, const RaftLogOptions& options,
-                                     StateMachine& machine) {
+                                     StateMachine& machine, const ImageRewriter& rewrite) {
   ASSIGN_OR_RETURN(const StoredLog stored, ReadStored(fs, options));
   const Membership& before = stored.members.latest();
   const uint64_t last = stored.log.last_index();
@@ -119,14 +106,20 @@ absl::Status RaftLog::ForceLoneVoter(FileSystem& fs, const RaftLogOptions& optio
                                  .role = Membership::Role::kVoter};
 
   std::vector<SnapshotFile> files;
+  const auto write = [&](const std::string& name, absl::string_view image) {
+    files.push_back({.name = name, .bytes = image.size(), .crc = ComputeCrc32c(image)});
+    return disk.WritePage(id, name, 0, image);
+  };
   for (const std::string& name : machine.ImageNames()) {
-    RETURN_IF_ERROR(WriteWholeImage(disk, id, name, std::move(*machine.BeginImage(name)), files));
+    std::string image = machine.TakeImage(name);
+    if (rewrite) {
+      ASSIGN_OR_RETURN(image, rewrite(std::move(image)));
+    }
+    RETURN_IF_ERROR(write(name, image));
   }
-  RETURN_IF_ERROR(WriteWholeImage(
-      disk, id, kLevelImageName,
-      WholeImage(EncodeLevelRecord(std::max(level, kMembershipFeatureLevel))), files));
   RETURN_IF_ERROR(
-      WriteWholeImage(disk, id, kMembersImageName, WholeImage(EncodeMembership(alone)), files));
+      write(kLevelImageName, EncodeLevelRecord(std::max(level, kMembershipFeatureLevel))));
+  RETURN_IF_ERROR(write(kMembersImageName, EncodeMembership(alone)));
   RETURN_IF_ERROR(disk.CommitSnapshot(id, files));
 
   absl::StatusOr<VoterRecord> voter = disk.ReadVoter();

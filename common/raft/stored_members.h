@@ -36,6 +36,13 @@ absl::StatusOr<std::string> OwnAddressOf(FileSystem& fs, const std::string& fold
 absl::Status RecoverMember(
     FileSystem& fs, const std::string& folder, absl::string_view service,
     const std::string& advertise,
-    const std::function<std::unique_ptr<StateMachine>(const MemberIdentity&)>& make_machine);
+    const std::function<std::unique_ptr<StateMachine>(const MemberIdentity&)>& make_machine,
+    const std::function<absl::StatusOr<std::string>(std::string image)>& rewrite = nullptr);
+
+// The checks before RecoverMember. Asks the other voters for their health, for up to a few seconds.
+//   INVALID_ARGUMENT      `cluster_id`, the operator's confirmation, is not the directory's
+//   FAILED_PRECONDITION   with this node, a majority of the voters responds; codes of MemberFolder::Open
+absl::Status CheckRecoveryNeeded(FileSystem& fs, const std::string& folder,
+                                 absl::string_view service, const std::string& cluster_id);
 
 }  // namespace ballast

@@ -1,34 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <cstdint>
-#include <functional>
-#include <string>
-
-#include "absl/status/statusor.h"
-#include "absl/strings/string_view.h"
-#include "absl/time/time.h"
+#include "services/master/metadata/shard_rebase.h"
 
 namespace ballast::backup {
 
-// What is known about the life of a shard after the backup.
-struct ShardHistory {
-  absl::Time now;
-  uint64_t highest_sequence = 0;  // of a chunk on the disks
-  uint64_t highest_fence = 0;     // configuration part of a fence on the disks
-};
-
-// Rewrites the image of a shard so that it can serve among chunk servers and clients that have seen
-// a later state (docs/decisions/0019-backup-and-restore.md). Pure.
-//
-//  * Handles, generations, draft and session ids continue above all that were issued since, and
-//    fences outrank all earlier ones.
-//  * The skipped handles and those of unfinished writes are quarantined.
-//  * Sessions and trims end. Unfinished writes and deleted objects expire at once.
-//  * Chunked objects for which `drop` returns true are deleted, and their handles quarantined.
-//
-// Requires: Shard::Import accepts the image. OUT_OF_RANGE if no identifiers would be left.
-absl::StatusOr<std::string> RebaseShard(absl::string_view image, const ShardHistory& history,
-                                        const std::function<bool(const std::string& key)>& drop);
+using master::RebaseShard;
+using master::ShardHistory;
 
 }  // namespace ballast::backup

@@ -8,6 +8,7 @@
 #include "common/cli/stop_signal.h"
 #include "common/env/file_system.h"
 #include "common/env/private_files.h"
+#include "common/raft/stored_members.h"
 #include "common/rpc/trust_agent.h"
 #include "services/master/options.h"
 #include "services/master/server.h"
@@ -32,6 +33,15 @@ int RunFormat(const Options& options) {
 int RunGrow(const Options& options) {
   SetLogLevel(LogLevel::kError);  // what there is to say is one line
   const absl::Status status = Grow(PosixFileSystem(), options);
+  return status.ok() ? 0 : Fail(status);
+}
+
+int RunRecover(const Options& options) {
+  absl::Status status =
+      CheckRecoveryNeeded(PosixFileSystem(), options.folder, "master", options.cluster_id);
+  if (status.ok()) {
+    status = Recover(PosixFileSystem(), options);
+  }
   return status.ok() ? 0 : Fail(status);
 }
 
@@ -80,6 +90,8 @@ int main(int argc, char** argv) {
       return ballast::master::RunFormat(options);
     case Options::Verb::kGrow:
       return ballast::master::RunGrow(options);
+    case Options::Verb::kRecover:
+      return ballast::master::RunRecover(options);
     case Options::Verb::kRun:
       break;
   }

@@ -23,6 +23,8 @@ Options ParseOptionsOrExit(int argc, char** argv) {
   format.Uint("--node-id", &options.node_id, "Id of this node in --voters");
   format.Addresses("--voters", &options.voters,
                    "All 1, 3 or 5 masters of the group as NODE=HOST:PORT, separated by commas");
+  format.Bool("--join", &options.join,
+              "Format a spare for 'ballast member add'; --voters lists only this node");
   FlagSet& grow = command_line.Verb(
       "grow", "Expand a stopped single-node group to 3 or 5 nodes, keeping its data");
   grow.String("--folder", &options.folder, "Directory initialized by 'format'").Required();
@@ -31,10 +33,16 @@ Options ParseOptionsOrExit(int argc, char** argv) {
           "All 3 or 5 masters of the group as NODE=HOST:PORT; this node keeps its current id")
       .Required()
       .Footer("Then format the other nodes with the same --voters and start all nodes.");
+  FlagSet& recover = command_line.Verb(
+      "recover", "Make a stopped survivor the only member after a majority was lost for good");
+  recover.String("--folder", &options.folder, "Directory of the surviving member").Required();
+  recover.String("--cluster-id", &options.cluster_id, "Cluster UUID, as confirmation")
+      .Footer("Writes that only the other members had are lost.");
   FlagSet& run = command_line.Verb("run", "Serve until SIGTERM");
   run.String("--folder", &options.folder, "Directory initialized by 'format'").Required();
-  run.Address("--listen", &options.listen,
-              "HOST:PORT to listen on (default: this node's address given to 'format')");
+  run.Address("--listen", &options.listen, "HOST:PORT to listen on (default: this node's address)");
+  run.Address("--advertise", &options.advertise,
+              "HOST:PORT at which others reach this node (default: its address in the group)");
   run.String("--credentials", &options.credentials,
              "Directory from 'ballast credentials --role node', for a server that is new to a "
              "secured cluster (default: FOLDER/security)");
@@ -44,9 +52,10 @@ Options ParseOptionsOrExit(int argc, char** argv) {
   run.Addresses("--shardctl", &options.shardctl,
                 "Shard controller addresses (HOST:PORT), separated by commas");
   const std::string verb = command_line.ParseOrExit(argc, argv);
-  options.verb = verb == "format" ? Options::Verb::kFormat
-                 : verb == "grow" ? Options::Verb::kGrow
-                                  : Options::Verb::kRun;
+  options.verb = verb == "format"    ? Options::Verb::kFormat
+                 : verb == "grow"    ? Options::Verb::kGrow
+                 : verb == "recover" ? Options::Verb::kRecover
+                                     : Options::Verb::kRun;
   return options;
 }
 

@@ -15,11 +15,11 @@ namespace ballast::master {
 // What the master program was told. Values are validated where they are used: by
 // FormatMemberFolder and Server::Start.
 struct Options {
-  enum class Verb { kFormat, kGrow, kRun };
+  enum class Verb { kFormat, kGrow, kRun, kRecover };
   Verb verb = Verb::kRun;
   std::string folder;
 
-  // format; of these grow has the voters
+  // format; of these grow has the voters, and recover the cluster id
   std::string cluster_id;
   uint32_t shards = kShardsDefault;
   uint32_t group = 1;

@@ -8,6 +8,7 @@
 
 #include "absl/memory/memory.h"
 #include "absl/strings/match.h"
+#include "absl/time/clock.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
@@ -34,6 +35,7 @@
 #include "services/master/leader/registry_file.h"
 #include "services/master/master_service.h"
 #include "services/master/metadata/master_machine.h"
+#include "services/master/metadata/shard_rebase.h"
 #include "services/master/migration_service.h"
 
 namespace ballast::master {
@@ -73,8 +75,12 @@ absl::Status Grow(FileSystem& fs, const Options& options) {
 
 absl::Status Recover(FileSystem& fs, const Options& options) {
   return RecoverMember(
-      fs, options.folder, kService, options.advertise, [](const MemberIdentity& identity) {
+      fs, options.folder, kService, options.advertise,
+      [](const MemberIdentity& identity) {
         return std::make_unique<MasterMachine>(identity.group, identity.shard_count);
+      },
+      [now = absl::Now()](std::string image) {
+        return RebaseRecoveredImage(std::move(image), now);
       });
 }
 

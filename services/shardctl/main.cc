@@ -8,6 +8,7 @@
 #include "common/cli/stop_signal.h"
 #include "common/env/file_system.h"
 #include "common/env/private_files.h"
+#include "common/raft/stored_members.h"
 #include "common/rpc/trust_agent.h"
 #include "services/shardctl/options.h"
 #include "services/shardctl/server.h"
@@ -36,6 +37,15 @@ int RunFormat(const Options& options) {
 int RunGrow(const Options& options) {
   SetLogLevel(LogLevel::kError);  // what there is to say is one line
   const absl::Status status = Grow(PosixFileSystem(), options);
+  return status.ok() ? 0 : Fail(status);
+}
+
+int RunRecover(const Options& options) {
+  absl::Status status =
+      CheckRecoveryNeeded(PosixFileSystem(), options.folder, "shardctl", options.cluster_id);
+  if (status.ok()) {
+    status = Recover(PosixFileSystem(), options);
+  }
   return status.ok() ? 0 : Fail(status);
 }
 
@@ -99,6 +109,8 @@ int main(int argc, char** argv) {
       return ballast::shardctl::RunFormat(options);
     case Options::Verb::kGrow:
       return ballast::shardctl::RunGrow(options);
+    case Options::Verb::kRecover:
+      return ballast::shardctl::RunRecover(options);
     case Options::Verb::kRun:
       break;
   }

@@ -18,11 +18,11 @@ namespace ballast::shardctl {
 // What the shardctl program was told. Values are validated where they are used: by
 // FormatMemberFolder and Server::Start.
 struct Options {
-  enum class Verb { kFormat, kGrow, kRun };
+  enum class Verb { kFormat, kGrow, kRun, kRecover };
   Verb verb = Verb::kRun;
   std::string folder;
 
-  // format; of these grow has the voters
+  // format; of these grow has the voters, and recover the cluster id
   std::string cluster_id;  // empty: a new one
   uint32_t shards = kShardsDefault;
   uint32_t node_id = 1;

@@ -13,6 +13,9 @@ ballast_test(master_service_test LABEL integration
 ballast_test(master_server_test LABEL integration
   SOURCES master/master_server_test.cc master/move_test.cc
   DEPS master_server shardctl_server test_support)
+ballast_test(membership_test LABEL integration
+  SOURCES raft/membership_test.cc
+  DEPS master_server shardctl_server test_support)
 ballast_test(grpc_raft_transport_test LABEL integration
   SOURCES raft/grpc_raft_transport_test.cc
   DEPS common_raft_grpc common_raft_driver raft_shim_for_tests test_support)

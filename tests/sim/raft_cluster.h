@@ -28,7 +28,7 @@ namespace ballast::testing {
 //   - a read sees everything acknowledged, and every read answered, before it began
 //   - a command refused with NOT_LEADER is applied nowhere
 //   - all nodes agree on the membership at each applied index, and a leader has at most one
-//     uncommitted change, which adds or removes at most one voter (raft_membership.cc)
+//     uncommitted change (raft_membership.cc)
 //   - after healing: every acknowledged command is on every member, all are equal (Converge)
 class RaftCluster {
  public:

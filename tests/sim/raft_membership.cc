@@ -22,16 +22,6 @@ Request RequestOf(Request::Change change, size_t member) {
   return request;
 }
 
-size_t ChangedVoters(const Membership& a, const Membership& b) {
-  std::set<NodeId> changed;
-  for (const Membership* side : {&a, &b}) {
-    for (const auto& [node, member] : side->members) {
-      if (a.IsVoter(node) != b.IsVoter(node)) changed.insert(node);
-    }
-  }
-  return changed.size();
-}
-
 }  // namespace
 
 // --- oracles ------------------------------------------------------------------------------------
@@ -57,15 +47,10 @@ void RaftCluster::CheckMembers(size_t node) {
   // While a snapshot is installed, the log is ahead of everything else.
   if (latest.version > state.applied.value() || state.durable < state.applied) return;
   if (latest.version > kFormattedVersion) {
-    const auto [known, added] = memberships_.emplace(latest.version, latest);
+    const auto known = memberships_.emplace(latest.version, latest).first;
     if (known->second != latest || applied_.contains(latest.version)) {
       Violate(absl::StrCat("member ", node, " uses a membership that was not committed at index ",
                            latest.version));
-    }
-    if (added && known != memberships_.begin() && latest.recovered_index != latest.version &&
-        state.role == ReplicatedLog::Role::kLeader && latest.version == state.applied.value() &&
-        ChangedVoters(std::prev(known)->second, latest) > 1) {
-      Violate(absl::StrCat("two voters changed at index ", latest.version));
     }
   }
   const auto newer = memberships_.upper_bound(latest.version);

@@ -21,6 +21,7 @@ ballast_library(master_metadata
     shard_image.cc
     shard_moves.cc
     shard_pieces.cc
+    shard_rebase.cc
     shard_updates.cc
     shard_uploads.cc
     shard_writes.cc

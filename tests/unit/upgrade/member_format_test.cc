@@ -33,12 +33,12 @@ TEST(MemberFormatTest, MarkingAgainAfterAnyInterruptionIsDurable) {
 }
 
 TEST(MemberFormatTest, AFutureFormatIsNotMistakenForDamage) {
-  const std::string body = "ballast member folder, format 4\nanything else\n";
+  const std::string body = "ballast member folder, format 5\nanything else\n";
   const absl::Status status =
       DecodeMemberIdentity("p", absl::StrFormat("%scrc32c %08x\n", body, ComputeCrc32c(body).value))
           .status();
   EXPECT_THAT(status, StatusIs(absl::StatusCode::kFailedPrecondition));
-  EXPECT_THAT(status.message(), ::testing::HasSubstr("p has format 4"));
+  EXPECT_THAT(status.message(), ::testing::HasSubstr("p has format 5"));
 }
 
 TEST(MemberFormatTest, DamageIsNotMistakenForAFutureFormat) {

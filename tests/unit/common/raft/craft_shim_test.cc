@@ -407,7 +407,7 @@ TEST(CraftShimTest, ImpossibleMessagesAreDropped) {
   bad.push_back({Append(3, 2, 0, 0, 0), {}});              // a previous entry without
   bad.push_back({Append(3, 2, 1, 1, 0), Commands(4, 1)});  // entry of a later term
   bad.push_back({Append(3, 2, 2, 1, 0), Commands(1, 1)});  // terms that decrease
-  bad.push_back({Append(3, 2, 1, 1, 0), {{1, BALLAST_CRAFT_CHANGE}}});
+  bad.push_back({Append(3, 0, 0, 1, 0), Commands(1, 1)});  // entry 1 must be a CHANGE
   bad.push_back({Append(3, 2, 1, 1, 0), {{1, 77}}});
   bad.push_back({Append(0, 2, 1, 0, 0), {}});
   Message unknown = Append(3, 2, 1, 0, 0);
@@ -419,8 +419,44 @@ TEST(CraftShimTest, ImpossibleMessagesAreDropped) {
     EXPECT_EQ(node.update.term, 2u);
     EXPECT_TRUE(node.messages.empty());
   }
+}
+
+TEST(CraftShimTest, FollowsALeaderThatIsNotAmongItsMembers) {
+  Node node(2, 3);
+  ASSERT_EQ(node.Start(1000, 2, {1, 1}), BALLAST_CRAFT_OK);
   ASSERT_EQ(node.Receive(1001, Append(3, 2, 1, 0, 0), 4), BALLAST_CRAFT_OK);
-  EXPECT_EQ(node.update.term, 2u) << "a stranger's message";
+  EXPECT_EQ(node.update.leader, 4u);
+}
+
+TEST(CraftShimTest, ALearnerVotesOnceItsLeaderIsSilent) {
+  Node node(2, 3);
+  const ballast_craft_member members[] = {{1, true}, {2, false}, {3, true}};
+  ballast_craft_set_members(node.get(), members, 3);
+  ASSERT_EQ(node.Start(1000, 2, {1, 1}), BALLAST_CRAFT_OK);
+  ASSERT_EQ(node.Receive(1001, Append(2, 2, 1, 0, 0), 1), BALLAST_CRAFT_OK);
+  ASSERT_EQ(node.Timeout(node.update.timeout_ms), BALLAST_CRAFT_OK);
+  EXPECT_EQ(node.update.state, BALLAST_CRAFT_FOLLOWER);
+  Message vote = {};
+  vote.type = BALLAST_CRAFT_VOTE;
+  vote.term = vote.extra = 3;
+  vote.log_index = 2;
+  vote.log_term = 1;
+  ASSERT_EQ(node.Receive(node.update.timeout_ms - 1, vote, 3), BALLAST_CRAFT_OK);
+  EXPECT_EQ(node.update.vote, 3u);
+}
+
+TEST(CraftShimTest, ALoneVoterThatSteppedDownLeadsInANewTerm) {
+  Node node(1, 1);
+  ASSERT_EQ(node.Start(1000, 1, {1}), BALLAST_CRAFT_OK);
+  Message result = {};
+  result.type = BALLAST_CRAFT_APPEND_RESULT;
+  result.term = 5;
+  ASSERT_EQ(node.Receive(1001, result, 2), BALLAST_CRAFT_OK);
+  ASSERT_EQ(node.update.state, BALLAST_CRAFT_FOLLOWER);
+  ASSERT_EQ(node.Timeout(node.update.timeout_ms), BALLAST_CRAFT_OK);
+  EXPECT_EQ(node.update.state, BALLAST_CRAFT_LEADER);
+  EXPECT_EQ(node.update.term, 6u);
+  EXPECT_TRUE(node.update.flags & BALLAST_CRAFT_UPDATE_HARD);
 }
 
 TEST(CraftShimTest, ContradictedCommittedEntriesAreReported) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/backup/shard_rebase.h"
+#include "services/master/metadata/shard_rebase.h"
 
 #include <algorithm>
 #include <map>
@@ -10,17 +10,15 @@
 #include "services/master/metadata/image_records.h"
 #include "services/master/metadata/shard.h"
 
-namespace ballast::backup {
+namespace ballast::master {
 namespace {
-
-namespace mlog = v1::master_log;
 
 // Successive restores know nothing of each other, so they take their counters from the clock, at a
 // rate that no shard sustains. Changing either constant could make them reuse chunk handles.
 constexpr absl::Time kCounterEpoch = absl::FromUnixSeconds(1'735'689'600);  // 2025-01-01
 constexpr uint64_t kCountsPerMs = 64;
 
-constexpr uint64_t kSkip = master::Shard::kSkippedHandles;
+constexpr uint64_t kSkip = Shard::kSkippedHandles;
 constexpr uint64_t kCounterMax = ChunkHandle::kSequenceMax - 256 * kSkip;
 // Keeps the header within one record. Runs beyond it stay quarantined.
 constexpr int kExemptRunsMax = 16384;
@@ -33,7 +31,7 @@ uint64_t AdvanceCounter(uint64_t known, absl::Time now) {
 
 // Exempts from quarantine what was collectable before, except for `kept` (first -> end).
 void SetExemptions(mlog::ShardHeader& header, const std::map<uint64_t, uint64_t>& kept) {
-  master::Runs collectable;
+  Runs collectable;
   for (const mlog::Run& run : header.quarantine_exempt()) {
     collectable.push_back({run.first_sequence(), run.count()});
   }
@@ -48,7 +46,7 @@ void SetExemptions(mlog::ShardHeader& header, const std::map<uint64_t, uint64_t>
   };
   auto gap = kept.begin();
   uint64_t next = 0;
-  for (const master::Run& run : collectable) {
+  for (const Run& run : collectable) {
     next = std::max(next, run.first);
     for (; gap != kept.end() && gap->first < run.end(); ++gap) {
       exempt(next, gap->first);
@@ -88,12 +86,12 @@ mlog::Doomed AsDeleted(const mlog::Object& object) {
 
 absl::StatusOr<std::string> RebaseShard(absl::string_view image, const ShardHistory& history,
                                         const std::function<bool(const std::string& key)>& drop) {
-  master::ImageReader reader(image);
+  ImageReader reader(image);
   mlog::ImageRecord head;
   RETURN_IF_ERROR(reader.Next(head).status());
   mlog::ShardHeader& header = *head.mutable_shard_header();
 
-  master::ImageWriter body;
+  ImageWriter body;
   std::map<uint64_t, uint64_t> kept;
   const auto keep = [&kept](const auto& runs) {
     for (const mlog::Run& run : runs)
@@ -126,10 +124,18 @@ absl::StatusOr<std::string> RebaseShard(absl::string_view image, const ShardHist
 
   SetExemptions(header, kept);
   RETURN_IF_ERROR(AdvanceCounters(header, history));
-  master::ImageWriter writer;
+  ImageWriter writer;
   writer.Append(head);
   writer.Append(body);
   return writer.Finish();
 }
 
-}  // namespace ballast::backup
+absl::StatusOr<std::string> RebaseRecoveredImage(std::string image, absl::Time now) {
+  mlog::ImageRecord head;
+  RETURN_IF_ERROR(ImageReader(image).Next(head).status());
+  const mlog::ShardState state = head.shard_header().state();
+  if (state != mlog::SHARD_STATE_OWNED && state != mlog::SHARD_STATE_LEAVING) return image;
+  return RebaseShard(image, {.now = now}, [](const std::string&) { return false; });
+}
+
+}  // namespace ballast::master
