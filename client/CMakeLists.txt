@@ -31,7 +31,7 @@ if(BALLAST_GRPC)
     DEPS client_logic client_chunk_io common_rpc)
 
   ballast_library(client_admin
-    SOURCES admin/node_verbs.cc admin/secure.cc admin/security_verbs.cc
+    SOURCES admin/member_verbs.cc admin/node_verbs.cc admin/secure.cc admin/security_verbs.cc
     DEPS client client_cli)
 
   ballast_binary(ballast SOURCES cli/commands.cc cli/main.cc DEPS backup_cli client client_admin client_cli)

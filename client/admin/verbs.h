@@ -11,6 +11,7 @@
 namespace ballast::client {
 
 void AddNodeVerbs(Verbs& verbs);      // invite, node
+void AddMemberVerbs(Verbs& verbs);    // member
 void AddSecurityVerbs(Verbs& verbs);  // secure, credentials
 
 // Repeats `check` until it returns OK, or an error other than UNAVAILABLE. After `limit`, or when the

@@ -33,6 +33,7 @@ void CancelOnSignals(ballast::client::Cancellation& cancel) {
 
 void AddOuterVerbs(ballast::client::Verbs& verbs) {
   ballast::client::AddNodeVerbs(verbs);
+  ballast::client::AddMemberVerbs(verbs);
   ballast::client::AddSecurityVerbs(verbs);
   ballast::backup::AddBackupVerbs(verbs);
 }

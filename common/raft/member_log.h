@@ -24,6 +24,7 @@ inline RaftLogOptions LogOptionsOf(const MemberIdentity& identity, const std::st
   }
   options.addresses = identity.Addresses();
   options.joined = identity.joined;
+  options.shard_count = identity.shard_count;
   options.folder = log_folder;
   options.seed = MakeSeed();
   options.feature_level_supported = kFeatureLevelSupported;

@@ -51,6 +51,7 @@ struct RaftLogOptions {
 
   // A spare: `voters` is only `self`, and the log is empty until a leader adds this node.
   bool joined = false;
+  uint32_t shard_count = 0;                 // a node is not admitted by a leader with another count
   std::map<NodeId, std::string> addresses;  // of `voters`, as formatted
   std::string advertise;                    // this node's address; empty: the membership's
 

@@ -7,7 +7,7 @@
 // demotes a voter that asks, and promotes it again when it has caught up.
 #include <algorithm>
 
-#include "common/base/log.h"
+#include "absl/strings/str_cat.h"
 #include "common/raft/raft_log.h"
 
 namespace ballast {
@@ -48,12 +48,19 @@ void RaftLog::SendAdmission(NodeId to) {
       committed_ >= peer->second.admission_index) {
     Send(to, RaftMessage::Of(
                  Admission{.asked = peer->second.admitting,
-                           .floor = {.term = core_term_, .index = peer->second.admission_index}}));
+                           .floor = {.term = core_term_, .index = peer->second.admission_index},
+                           .shard_count = options_.shard_count}));
   }
 }
 
 void RaftLog::OnAdmission(NodeId from, const Admission& admission) {
   if (entering_ || admission.asked != voter_.incarnation) {
+    return;
+  }
+  if (admission.shard_count != options_.shard_count) {  // its state machine would diverge
+    Fail(absl::FailedPreconditionError(
+        absl::StrCat("this directory was formatted with ", options_.shard_count,
+                     " shards: format a new one with --shards ", admission.shard_count)));
     return;
   }
   EntryDecision decision;

@@ -104,6 +104,7 @@ struct BodyWriter {
     PutU64(out, m.asked);
     PutU64(out, m.floor.term);
     PutU64(out, m.floor.index);
+    PutU32(out, m.shard_count);
   }
   void operator()(const RemovalNotice& m) const {
     PutU8(out, kRemovalNotice);
@@ -255,7 +256,9 @@ absl::StatusOr<RaftMessage> DecodeRaftMessage(absl::string_view data) {
       break;
     }
     case kAdmission:
-      message.body = Admission{.asked = in.U64(), .floor = {.term = in.U64(), .index = in.U64()}};
+      message.body = Admission{.asked = in.U64(),
+                               .floor = {.term = in.U64(), .index = in.U64()},
+                               .shard_count = in.U32()};
       break;
     case kRemovalNotice: {
       ASSIGN_OR_RETURN(Membership membership, DecodeMembership(in.Bytes(kLogEntryBytesMax)));

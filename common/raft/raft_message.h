@@ -77,6 +77,7 @@ struct AdmissionRequest {
 struct Admission {
   uint64_t asked = 0;  // the incarnation that is admitted
   LogEnd floor;        // a committed entry of the leader's term
+  uint32_t shard_count = 0;
 };
 
 // To a node that stands for election but is not in this committed membership.
