@@ -27,10 +27,11 @@ using HealthCheckResponse = google::protobuf::Int32Value;
 
 absl::StatusOr<bool> AskHealth(const std::string& address, absl::string_view what,
                                absl::Duration timeout) {
+  // First: credentials initialize gRPC, and the process must be prepared before that.
+  const grpc::ChannelArguments arguments = ControlChannelArguments();
   // Always in plain text: every server responds to that, whatever its cluster and our credentials.
   grpc::TemplatedGenericStub<HealthCheckRequest, HealthCheckResponse> stub(
-      grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(),
-                                ControlChannelArguments()));
+      grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), arguments));
   grpc::ClientContext context;
   PrepareContext(context, "", timeout);
   HealthCheckRequest request;
