@@ -8,7 +8,6 @@
 
 #include "absl/memory/memory.h"
 #include "absl/strings/match.h"
-#include "absl/time/clock.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
@@ -79,7 +78,7 @@ absl::Status Recover(FileSystem& fs, const Options& options) {
       [](const MemberIdentity& identity) {
         return std::make_unique<MasterMachine>(identity.group, identity.shard_count);
       },
-      [now = absl::Now()](std::string image) {
+      [now = RealClock().WallNow()](std::string image) {
         return RebaseRecoveredImage(std::move(image), now);
       });
 }

@@ -63,7 +63,6 @@ class MembershipServerTest : public ::testing::Test {
                               ->ChangeMembers(&context, request, &response));
         if (!absl::IsUnavailable(status)) return status;
       }
-      absl::SleepFor(absl::Milliseconds(10));
     }
     return status;
   }
