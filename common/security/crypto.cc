@@ -19,6 +19,10 @@ constexpr size_t kTagBytes = 16;
 constexpr int kStretchRounds = 200'000;
 constexpr absl::string_view kStretchSalt = "ballast cluster secret";
 
+// By default OpenSSL frees its state at exit, while a thread of gRPC may still be in a handshake.
+// The option counts only in the first call to the library.
+[[maybe_unused]] const int kInitialized = OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
+
 using Cipher = std::unique_ptr<EVP_CIPHER_CTX, decltype(&EVP_CIPHER_CTX_free)>;
 
 const unsigned char* In(absl::string_view text) {
