@@ -34,19 +34,24 @@ bool MajorityResponds(const v1::GetMembersResponse& group, uint32_t own_id) {
 
 }  // namespace
 
-absl::Status RecoverNode(FileSystem& fs, const std::string& root, const std::string& cluster_id,
+absl::Status CheckRecoveryConfirmed(const std::string& given, const Survey& survey) {
+  if (survey.cluster_id.empty()) {
+    return absl::FailedPreconditionError("--recover: these directories hold no store");
+  }
+  if (given == survey.cluster_id) return absl::OkStatus();
+  return InvalidArgument(absl::StrCat(
+      "--recover locks the other voters out for good and can lose the latest writes; to confirm, "
+      "give this cluster's id: --recover ",
+      survey.cluster_id));
+}
+
+absl::Status RecoverNode(FileSystem& fs, const std::string& root,
                          security::SecurityStore& security) {
   shardctl::Options controller;
   controller.folder = JoinPath(root, "shardctl");
   master::Options master;
   master.folder = JoinPath(root, "master");
   ASSIGN_OR_RETURN(const MemberIdentity identity, ReadMemberIdentity(fs, controller.folder));
-  if (cluster_id != identity.cluster_id) {
-    return InvalidArgument(absl::StrCat(
-        "--recover locks the other voters out for good and can lose the latest writes; to confirm, "
-        "give this cluster's id: --recover ",
-        identity.cluster_id));
-  }
   const uint32_t own_id = identity.node.value();
   std::set<uint32_t> others;
   bool needed = false;

@@ -104,9 +104,7 @@ absl::Status Store::OpenDisks(FileSystem& fs, const StoreOptions& options, const
   const security::StoredSecurity stored = trust_->store().Get();
   RETURN_IF_ERROR(CheckCredentialsFit(stored, survey));
   RETURN_IF_ERROR(trust_->AskWhetherRevoked());
-  if (!options.recover.empty() && !survey.first_disk.empty()) {
-    return absl::FailedPreconditionError("--recover: these directories hold no store");
-  }
+  if (!options.recover.empty()) RETURN_IF_ERROR(CheckRecoveryConfirmed(options.recover, survey));
 
   // A join that kept the chunks of a removed node has new credentials and no metadata.
   std::string home = survey.first_disk;
@@ -130,7 +128,7 @@ absl::Status Store::OpenDisks(FileSystem& fs, const StoreOptions& options, const
   notes_.emplace_back(
       "recovered: this node is the only voter, and a write now needs only one copy; add machines "
       "with 'ballast invite', then run 'ballast settings --min-replicas 2'");
-  return RecoverNode(mirror_->file_system(), mirror_->root(), options.recover, trust_->store());
+  return RecoverNode(mirror_->file_system(), mirror_->root(), trust_->store());
 }
 
 absl::Status Store::StartServing(const StoreOptions& options, uint32_t replicas_at_first) {
@@ -175,7 +173,10 @@ std::string Store::ClientAddresses() const {
 }
 
 Store::~Store() {
-  if (keeper_ == nullptr) return;
+  if (keeper_ == nullptr) {
+    if (mirror_ != nullptr) mirror_->Seal();
+    return;
+  }
   if (client_ != nullptr) client_->controller().Shutdown();
   node_keeper_.reset();
   trust_->Stop();
