@@ -9,6 +9,7 @@ const USAGE = `usage: ballast.js put FILE KEY           store a file, or standar
        ballast.js ls [PREFIX]            each name with a line feed behind it
        ballast.js rm KEY
 BALLAST_CLUSTER names the shard controllers, HOST:PORT with commas between.
+BALLAST_CREDENTIALS names the directory that 'ballast credentials' wrote, for a secured cluster.
 `;
 
 async function write(bytes) {
@@ -42,7 +43,8 @@ async function main([verb, ...words]) {
   let client;
   try {
     const {Client} = require('./client');
-    client = await Client.connect(process.env.BALLAST_CLUSTER || '127.0.0.1:7400');
+    client = await Client.connect(process.env.BALLAST_CLUSTER || '127.0.0.1:7400', 60,
+      process.env.BALLAST_CREDENTIALS);
     await run(client, ...words);
     return 0;
   } catch (error) {

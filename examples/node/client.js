@@ -3,6 +3,7 @@
 // A client of Ballast from its protos alone: put, get, list, remove. docs/clients.md explains every step.
 // Written to be read: one request and one chunk at a time.
 
+const fs = require('node:fs');
 const path = require('node:path');
 const grpc = require('@grpc/grpc-js');
 const loader = require('@grpc/proto-loader');
@@ -31,13 +32,23 @@ const CHANNEL = {
   'grpc.keepalive_time_ms': 10000,
 };
 
+// Every server's certificate has this name, whatever its address.
+const TLS_CHANNEL = {...CHANNEL, 'grpc.ssl_target_name_override': 'ballast-node'};
+
 const blocks = (data) => Array.from({length: Math.ceil(data.length / BLOCK)},
   (_, i) => crc32c(data.subarray(i * BLOCK, (i + 1) * BLOCK)));
 
 class Client {
-  /** `cluster`: HOST:PORT of the shard controllers, with commas between. */
-  static async connect(cluster, seconds = 60) {
+  /**
+   * `cluster`: HOST:PORT of one or more shard controllers, with commas between.
+   * `credentials`: the directory that `ballast credentials` wrote; a secured cluster requires it.
+   */
+  static async connect(cluster, seconds = 60, credentials = '') {
     const client = new Client();
+    const read = (name) => fs.readFileSync(path.join(credentials, name));
+    client.transport = credentials
+      ? [grpc.credentials.createSsl(read('ca.pem'), read('key.pem'), read('cert.pem')), TLS_CHANNEL]
+      : [grpc.credentials.createInsecure(), CHANNEL];
     client.seconds = Math.min(seconds, 600);  // answers to older requests are not kept
     client.controllers = cluster.split(',');
     client.stubs = new Map();
@@ -46,6 +57,7 @@ class Client {
     client.sessions = new Map();  // shard: {id, sequence}
     client.serving = new Map();   // shard: the group that serves it, if that is not its owner yet
     const facts = await client.control('GetCluster', {});
+    client.controllers = [...new Set([...client.controllers, ...facts.controllers])];
     client.metadata.set('ballast-cluster-id', facts.cluster_id);
     client.shards = BigInt(facts.shard_count);
     await client.refresh();
@@ -265,7 +277,7 @@ class Client {
   stub(service, address) {
     const name = `${service} ${address}`;
     if (!this.stubs.has(name)) {
-      this.stubs.set(name, new V1[service](address, grpc.credentials.createInsecure(), CHANNEL));
+      this.stubs.set(name, new V1[service](address, ...this.transport));
     }
     return this.stubs.get(name);
   }

@@ -80,6 +80,8 @@ def main():
                                      epilog="Exit status: 0 done, 1 failed, 2 misused.")
     parser.add_argument("--cluster", default=os.environ.get("BALLAST_CLUSTER", "127.0.0.1:7400"),
                         help="HOST:PORT of shardctl (BALLAST_CLUSTER)")
+    parser.add_argument("--credentials", default=os.environ.get("BALLAST_CREDENTIALS"), metavar="DIR",
+                        help="directory written by 'ballast credentials' (BALLAST_CREDENTIALS)")
     parser.add_argument("--timeout", type=float, default=60, metavar="SECONDS",
                         help="how long to go on trying, 60 s if not given")
     parser.add_argument("--chunk-bytes", type=int, default=64 << 20, help="of a put, 64 MiB if not given")
@@ -100,7 +102,8 @@ def main():
     verb.add_argument("keys", nargs="+")
     verbs.add_parser("status", help="show how the cluster is")
     arguments = parser.parse_args()
-    with Client(arguments.cluster, arguments.timeout, arguments.chunk_bytes) as client:
+    with Client(arguments.cluster, arguments.timeout, arguments.chunk_bytes,
+                arguments.credentials) as client:
         globals()[arguments.verb](client, arguments)
 
 

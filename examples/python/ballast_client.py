@@ -50,18 +50,20 @@ def _read_full(source, size):
 class Client:
     """A connection to one cluster. For one thread; close it (or use `with`) to end its sessions.
 
-    cluster     "HOST:PORT" of shardctl, all of them with commas between
+    cluster     "HOST:PORT" of one or more shard controllers, with commas between; the others are
+                learned from the first that responds
     seconds     how long one metadata operation is tried; at most 600, since servers do not keep
                 the answers to older requests
     chunk_bytes length of all chunks but the last: a multiple of 64 KiB, up to 64 MiB
+    credentials the directory that `ballast credentials` wrote; a secured cluster requires it
     """
 
-    def __init__(self, cluster, seconds=60, chunk_bytes=CHUNK_BYTES_MAX):
+    def __init__(self, cluster, seconds=60, chunk_bytes=CHUNK_BYTES_MAX, credentials=None):
         if chunk_bytes % BLOCK_BYTES != 0 or not 0 < chunk_bytes <= CHUNK_BYTES_MAX:
             raise invalid_argument("chunk_bytes: a multiple of 64 KiB, up to 64 MiB")
         self._seconds = min(seconds, 600)
         self._chunk_bytes = chunk_bytes
-        self._channels = Channels()
+        self._channels = Channels(credentials)
         try:
             self._metadata = Metadata(cluster.split(","), self._channels, self._seconds)
             self._inline_bytes = self._metadata.shardctl.registry().settings.inline_bytes

@@ -10,6 +10,7 @@ from ballast_errors import BallastError, Retry, invalid_argument
 from ballast_stubs import (
     common_pb2, errors_pb2, master_service_pb2, master_service_pb2_grpc, pool_service_pb2,
     pool_service_pb2_grpc, shardctl_service_pb2, shardctl_service_pb2_grpc)
+from ballast_tls import channel_factory
 
 CLUSTER_ID_METADATA = "ballast-cluster-id"
 TRY_SECONDS = 5.0         # deadline of one try of one call
@@ -43,13 +44,14 @@ def _is_refused_seal(name, error):
 class Channels:
     """One connection an address, and the metadata that every call carries."""
 
-    def __init__(self):
+    def __init__(self, credentials=None):
+        self._open = channel_factory(credentials, _CHANNEL_OPTIONS)
         self._channels = {}
         self.cluster_id = ""
 
     def get(self, address):
         if address not in self._channels:
-            self._channels[address] = grpc.insecure_channel(address, options=_CHANNEL_OPTIONS)
+            self._channels[address] = self._open(address)
         return self._channels[address]
 
     def metadata(self):
@@ -84,6 +86,7 @@ class ShardControl:
         self._channels = channels
         self._seconds = seconds
         cluster = self._call("GetCluster", shardctl_service_pb2.GetClusterRequest())
+        self._addresses = list(dict.fromkeys([*self._addresses, *cluster.controllers]))
         channels.cluster_id = cluster.cluster_id
         self.shard_count = cluster.shard_count
         self.configuration = None

@@ -17,6 +17,7 @@ import os
 import sys
 
 import grpc
+from ballast_tls import channel_factory
 from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
 
 REFLECTION = "grpc.reflection.v1alpha"
@@ -90,8 +91,8 @@ def _add_health_protocol(pool):
 class Reflection:
     """One server's services, learned from itself."""
 
-    def __init__(self, address, seconds):
-        self.channel = grpc.insecure_channel(address, options=[("grpc.enable_http_proxy", 0)])
+    def __init__(self, address, seconds, credentials=None):
+        self.channel = channel_factory(credentials, [("grpc.enable_http_proxy", 0)])(address)
         self.pool = descriptor_pool.DescriptorPool()
         self._seconds = seconds
         self._files = set()
@@ -164,7 +165,7 @@ def describe(reflection, symbol):
 
 
 def run(arguments):
-    reflection = Reflection(arguments.address, arguments.timeout)
+    reflection = Reflection(arguments.address, arguments.timeout, arguments.credentials)
     if not arguments.symbol:
         print("\n".join(reflection.services()))
         return
@@ -173,7 +174,7 @@ def run(arguments):
         return
     metadata = [tuple(part.strip() for part in header.split(":", 1)) for header in arguments.header]
     if arguments.cluster:
-        shardctl = Reflection(arguments.cluster, arguments.timeout)
+        shardctl = Reflection(arguments.cluster, arguments.timeout, arguments.credentials)
         shardctl.learn("ballast.v1.ShardControl")
         cluster = next(shardctl.call("ballast.v1.ShardControl", "GetCluster", ["{}"], ()))
         metadata.append((CLUSTER_ID_METADATA, cluster.cluster_id))
@@ -194,6 +195,8 @@ def main():
     parser.add_argument("--header", action="append", default=[], metavar="'NAME: VALUE'")
     parser.add_argument("--cluster", default=os.environ.get("BALLAST_CLUSTER", ""),
                         metavar="HOST:PORT", help="shardctl, asked for the cluster id (BALLAST_CLUSTER)")
+    parser.add_argument("--credentials", default=os.environ.get("BALLAST_CREDENTIALS"), metavar="DIR",
+                        help="directory written by 'ballast credentials' (BALLAST_CREDENTIALS)")
     parser.add_argument("--timeout", type=float, default=10, metavar="SECONDS")
     arguments = parser.parse_args()
     if any(":" not in header for header in arguments.header):
@@ -206,6 +209,9 @@ if __name__ == "__main__":
         main()
     except grpc.RpcError as error:
         print(f"reflect.py: {error.code().name}: {error.details()}", file=sys.stderr)
+        sys.exit(1)
+    except OSError as error:
+        print(f"reflect.py: {error}", file=sys.stderr)
         sys.exit(1)
     except (KeyError, TypeError, json_format.ParseError) as error:
         print(f"reflect.py: {' '.join(str(error.args[0]).split())}", file=sys.stderr)

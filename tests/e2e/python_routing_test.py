@@ -50,12 +50,17 @@ class FakeShardctl(shardctl_service_pb2_grpc.ShardControlServicer):
     def __init__(self):
         self.configuration = shardctl.Configuration(version=1)
         self.queries = 0
+        self.controllers = []
+        self.refusal = None  # of Query: arguments of refuse()
 
     def GetCluster(self, request, context):
-        return shardctl.GetClusterResponse(cluster_id=CLUSTER_ID, shard_count=SHARDS)
+        return shardctl.GetClusterResponse(cluster_id=CLUSTER_ID, shard_count=SHARDS,
+                                           controllers=self.controllers)
 
     def Query(self, request, context):
         self.queries += 1
+        if self.refusal:
+            refuse(context, **self.refusal)
         return shardctl.QueryResponse(configuration=self.configuration)
 
     def Watch(self, request, context):
@@ -223,6 +228,15 @@ class RoutingTest(FakeCase):
         dead = FakeMaster()
         dead.address = "127.0.0.1:1"
         self.configure([dead, unsure, leader])
+        self.assertEqual(self.client().put("k", b"x"), 7)
+
+    def test_learns_the_other_controllers_from_the_first(self):
+        first = self.shardctl
+        first.refusal = {"code": grpc.StatusCode.UNAVAILABLE}
+        self.shardctl = FakeShardctl()
+        first.controllers = [
+            self.address, self.serve(shardctl_service_pb2_grpc.add_ShardControlServicer_to_server, self.shardctl)]
+        self.configure([self.master()])
         self.assertEqual(self.client().put("k", b"x"), 7)
 
     def test_a_moved_shard_is_found_at_its_new_owner(self):
