@@ -1,0 +1,49 @@
+# SPDX-License-Identifier: Apache-2.0
+# Three identical nodes that form a secured cluster; any one of them may fail. Each serves S3, on ports 9000 to 9002
+# of this machine. See docs/cluster.md.
+#
+#   printf 'BALLAST_CLUSTER_SECRET=%s\nBALLAST_S3_SECRET=%s\n' $(openssl rand -hex 20) $(openssl rand -hex 20) >>.env
+#   docker-compose -f docker-compose.cluster.yml up --detach
+#   docker-compose -f docker-compose.cluster.yml exec node1 ballast status
+x-node: &node
+  image: ${BALLAST_IMAGE:-ballast}
+  build: .
+  restart: unless-stopped
+  stop_grace_period: 30s
+  security_opt: ["no-new-privileges:true"]
+  cap_drop: [ALL]
+  environment:
+    BALLASTD_PEERS: node1:7400,node2:7400,node3:7400
+    BALLASTD_CLUSTER_SECRET: ${BALLAST_CLUSTER_SECRET:?set it to at least 16 random characters}
+    BALLASTD_ACCESS_KEY: ${BALLAST_S3_KEY:-admin}
+    BALLASTD_SECRET_KEY: ${BALLAST_S3_SECRET:?set it to the secret of the S3 access key}
+  healthcheck:
+    test: [CMD, curl, -f, "http://localhost:9000/minio/health/ready"]
+    interval: 5s
+    timeout: 6s
+    retries: 5
+    start_period: 60s
+
+services:
+  node1:
+    <<: *node
+    hostname: node1
+    ports: ["9000:9000"]
+    volumes: ["node1:/data"]
+
+  node2:
+    <<: *node
+    hostname: node2
+    ports: ["9001:9000"]
+    volumes: ["node2:/data"]
+
+  node3:
+    <<: *node
+    hostname: node3
+    ports: ["9002:9000"]
+    volumes: ["node3:/data"]
+
+volumes:
+  node1:
+  node2:
+  node3:

@@ -1,0 +1,12 @@
+# SPDX-License-Identifier: Apache-2.0
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ include "ballast.name" . }}
+  labels:
+    {{- include "ballast.labels" . | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      {{- include "ballast.selector" . | nindent 6 }}

@@ -1,0 +1,112 @@
+# SPDX-License-Identifier: Apache-2.0
+{{- $name := include "ballast.name" . }}
+{{- $suffix := include "ballast.addressSuffix" . }}
+{{- $secret := .Values.existingSecret | default $name }}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  labels:
+    {{- include "ballast.labels" . | nindent 4 }}
+spec:
+  serviceName: {{ $name }}-nodes
+  replicas: {{ .Values.replicas }}
+  # No pod is ready until all peers run.
+  podManagementPolicy: Parallel
+  # Lets a restarted pod catch up before an update stops the next one.
+  minReadySeconds: 30
+  selector:
+    matchLabels:
+      {{- include "ballast.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- include "ballast.labels" . | nindent 8 }}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      affinity:
+        podAntiAffinity:
+          {{- if eq .Values.antiAffinity "required" }}
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - {{ include "ballast.affinityTerm" . | indent 14 | trim }}
+          {{- else }}
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                {{- include "ballast.affinityTerm" . | nindent 16 }}
+          {{- end }}
+      imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
+      nodeSelector: {{ toJson .Values.nodeSelector }}
+      tolerations: {{ toJson .Values.tolerations }}
+      containers:
+        - name: ballastd
+          image: {{ required "set image" .Values.image | quote }}
+          imagePullPolicy: {{ .Values.imagePullPolicy }}
+          # A subdirectory, because the volume's top directory belongs to root.
+          args: [ballastd, /data/disk]
+          env:
+            - name: POD_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: BALLASTD_CLUSTER_ADDRESS
+              value: "$(POD_NAME){{ $suffix }}"
+            # Always the first three pods, so that scaling restarts none.
+            - name: BALLASTD_PEERS
+              value: "{{ $name }}-0{{ $suffix }},{{ $name }}-1{{ $suffix }},{{ $name }}-2{{ $suffix }}"
+            - name: BALLASTD_CLUSTER_SECRET
+              valueFrom: {secretKeyRef: {name: {{ $secret | quote }}, key: cluster-secret}}
+            - name: BALLASTD_ACCESS_KEY
+              valueFrom: {secretKeyRef: {name: {{ $secret | quote }}, key: access-key}}
+            - name: BALLASTD_SECRET_KEY
+              valueFrom: {secretKeyRef: {name: {{ $secret | quote }}, key: secret-key}}
+            {{- with .Values.buckets }}
+            - name: BALLASTD_BUCKETS
+              value: {{ join "," . | quote }}
+            {{- end }}
+            {{- with .Values.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+          ports:
+            - {name: s3, containerPort: 9000}
+            - {name: controller, containerPort: 7400}
+            - {name: master, containerPort: 7401}
+            - {name: chunks, containerPort: 7402}
+          # S3 opens once the cluster has formed, which may wait an hour for other pods.
+          startupProbe:
+            httpGet: {path: /minio/health/live, port: s3}
+            periodSeconds: 5
+            failureThreshold: 720
+          livenessProbe:
+            httpGet: {path: /minio/health/live, port: s3}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /minio/health/ready, port: s3}
+            periodSeconds: 5
+            timeoutSeconds: 5
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          resources: {{ toJson .Values.resources }}
+          volumeMounts:
+            - {name: data, mountPath: /data}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ . | quote }}
+        {{- end }}
+        resources:
+          requests:
+            storage: {{ .Values.storage.size | quote }}

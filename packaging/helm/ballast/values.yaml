@@ -1,0 +1,42 @@
+# SPDX-License-Identifier: Apache-2.0
+
+# Required. No image is published: build one with `docker build` and push it to your registry.
+image: ""
+imagePullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# At least 3. Before lowering it, run `ballast node remove` for the pods that will go.
+replicas: 3
+
+# The name of a Secret with the keys cluster-secret, access-key and secret-key.
+existingSecret: ""
+# Without existingSecret, the chart creates the Secret from these values. The secrets have no defaults.
+clusterSecret: ""  # at least 16 characters
+accessKey: admin
+secretKey: ""      # at least 8 characters
+
+# Buckets to create if they are missing.
+buckets: []
+
+storage:
+  size: 100Gi
+  className: ""  # empty: the default class
+
+service:
+  type: ClusterIP
+  port: 9000
+
+# required: no two pods share a value of topologyKey. preferred: they may, and then fail together.
+antiAffinity: required
+topologyKey: kubernetes.io/hostname
+
+clusterDomain: cluster.local
+resources:
+  requests:
+    cpu: 250m
+    memory: 512Mi
+nodeSelector: {}
+tolerations: []
+
+# More environment variables for ballastd, as in a container's `env`.
+extraEnv: []
