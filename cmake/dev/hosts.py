@@ -77,6 +77,10 @@ class Network:
         self.hosts.append(host)
         return host
 
+    def set_link(self, host, up):
+        """Plugs or unplugs the host's cable at the switch."""
+        run("ip", "link", "set", f"port{self.hosts.index(host)}", "up" if up else "down")
+
     def cut(self, sender, receiver):
         self._cuts[sender, receiver] += 1
         self._neighbour(sender, receiver, "replace", "lladdr", NOWHERE, "nud", "permanent")

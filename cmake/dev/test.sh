@@ -100,9 +100,23 @@ install_s3_clients() {
   fi
 }
 
+# For tests/e2e/cluster/helm_test.py, which skips itself without it. Debian 12 has no package.
+install_helm() {
+  if command -v helm >/dev/null || [ -x build/deps/helm/bin/helm ]; then
+    return
+  fi
+  if ! command -v micromamba >/dev/null; then
+    say "neither helm nor micromamba is installed: skipping the Helm chart"
+  elif ! micromamba create --yes --quiet --prefix "$BALLAST_TOP/build/deps/helm" --channel conda-forge kubernetes-helm; then
+    rm -rf build/deps/helm
+    say "micromamba could not install helm: skipping the Helm chart"
+  fi
+}
+
 # All before the build: installing a package invalidates the precompiled headers.
 install_test_tools() {
   install_packages cmake/dev/lint_packages.txt
+  install_helm
   if [ -n "$BALLAST_FULL" ]; then
     install_s3_clients all
   else

@@ -1,0 +1,183 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The compose file, the Helm chart and the Debian service form clusters. Their commands and environments run on
+machines in namespaces, without a container engine, Kubernetes or systemd. The first two also cover --peers."""
+
+import os
+import re
+import unittest
+
+import yaml
+
+import machines_case
+from cluster_case import TOP
+from helm_chart import needs_helm, pod_environment, render
+from machines import health, publish
+from machines_case import NOBODY, MachinesCase, can_change_user, contents, full_only, wipe
+from s3_load import ACCESS_KEY, BUCKET, SECRET_KEY, s3_client
+
+ENTRY_POINT = TOP / "docker/entrypoint.sh"
+
+
+class ComposeTest(MachinesCase):
+    SERVICES = yaml.safe_load((TOP / "docker-compose.cluster.yml").read_text())["services"]
+    DOT_ENV = {"BALLAST_CLUSTER_SECRET": "the secret of this cluster", "BALLAST_S3_KEY": ACCESS_KEY,
+               "BALLAST_S3_SECRET": SECRET_KEY}
+    running = {}
+
+    def up(self, machine, **overrides):
+        """As in Docker, a service's name resolves only after its container has started."""
+        self.running[machine.name] = machine.host
+        publish(self.running)
+        environment = {name: re.sub(r"\$\{(\w+)[^}]*\}", lambda match: {**self.DOT_ENV, **overrides}[match[1]], value)
+                       for name, value in self.SERVICES[machine.name]["environment"].items()}
+        machine.spawn("ballastd", ENTRY_POINT, "ballastd", env={**environment, "BALLAST_DATA": str(machine.disks[0])})
+
+    def wait_healthy(self, *machines):
+        for machine in machines:
+            machine.wait_serving()
+            url = self.SERVICES[machine.name]["healthcheck"]["test"][-1]
+            route = url.removeprefix("http://localhost:9000/minio/health/")
+            self.wait_for(f"{machine} is healthy", lambda: health(machine, route) == 200)
+
+    def test_1_secrets_have_no_default_and_each_node_has_its_own_volume_and_port(self):
+        for name, service in self.SERVICES.items():
+            self.assertEqual((service["hostname"], service["volumes"]), (name, [f"{name}:/data"]))
+            for variable in ("BALLASTD_CLUSTER_SECRET", "BALLASTD_SECRET_KEY"):
+                self.assertRegex(service["environment"][variable], r"^\$\{\w+:\?[^}]*\}$")
+        self.assertEqual(len({service["ports"][0] for service in self.SERVICES.values()}), 3)
+
+    def test_2_the_cluster_forms_when_the_first_peer_starts_last(self):
+        nodes = [self.machine(name) for name in self.SERVICES]
+        for node in reversed(nodes[1:]):
+            self.up(node)
+            self.wait_for(f"{node} says that it waits", node.log)
+        self.assertEqual([health(node) for node in nodes], [0] * 3)
+        self.up(nodes[0])
+        self.wait_healthy(*nodes)
+        s3_client(nodes[2]).create_bucket(Bucket=BUCKET)
+        self.load.add(*nodes)
+        self.wait_for_voters(nodes)
+        self.load.advance()
+        self.wait_for_redundancy(nodes[1])
+
+    def test_3_the_wiped_first_peer_founds_no_new_cluster_and_rejoins_only_with_the_secret(self):
+        nodes = self.named(self.SERVICES)
+        first = nodes[0]
+        cluster_id, old_id = first.query("status")["cluster_id"], first.nodes()[first.name]["id"]
+        self.kill(first)
+        wipe(first)
+        self.up(first, BALLAST_CLUSTER_SECRET="the secret of another cluster")
+        self.assertEqual(first.wait_exit(), 1)
+        self.assertIn("secret", first.log().splitlines()[-1])
+        self.assertEqual(contents(first.disks[0]), {})
+        self.assertEqual(nodes[1].nodes()[first.name]["id"], old_id)
+
+        self.up(first)
+        self.wait_healthy(first)
+        self.load.add(first)
+        self.assertEqual(first.query("status")["cluster_id"], cluster_id)
+        self.assertNotEqual(self.wait_for_voters(nodes)[first.name]["id"], old_id)
+        self.wait_for_redundancy(first)
+
+    def test_4_all_containers_restart(self):
+        nodes = self.named(self.SERVICES)
+        self.load.finish()
+        for node in nodes:
+            node.stop()
+        for node in nodes[1:]:
+            self.up(node)
+        self.wait_healthy(*nodes[1:])
+        self.up(nodes[0])
+        self.wait_healthy(nodes[0])
+        self.load.verify(nodes[0])
+
+
+@full_only
+@needs_helm
+class HelmPodsTest(MachinesCase):
+    pods = {}
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.objects = render(replicas=4)
+
+    def schedule(self, number):
+        """Starts a pod. If it ran before, it keeps its name and its volume and gets a new IP address."""
+        name = f"ballast-{number}"
+        pod = self.machine(name)
+        if name in self.pods:
+            pod.disks = self.pods[name].disks
+        self.pods[name] = pod
+        spec = self.objects["StatefulSet", "ballast"]["spec"]
+        [container] = spec["template"]["spec"]["containers"]
+        pod.spawn("ballastd", ENTRY_POINT, *(word.replace("/data", str(pod.disks[0])) for word in container["args"]),
+                  env=pod_environment(self.objects, name))
+        # DNS learns of a pod after it has started.
+        self.load.advance(3)
+        publish({f"{name}.{spec['serviceName']}.storage.svc.cluster.local": pod.host
+                 for name, pod in self.pods.items()})
+        return pod
+
+    def wait_ready(self, *pods):
+        for pod in pods:
+            pod.wait_serving()
+            self.wait_for(f"{pod} is ready", lambda: health(pod, "live") == health(pod, "ready") == 200)
+            self.load.add(pod)
+        self.wait_for_voters(list(self.pods.values()))
+
+    def test_1_three_pods_form_a_cluster_and_a_fourth_joins(self):
+        self.wait_ready(*[self.schedule(number) for number in range(3)])
+        self.wait_ready(self.schedule(3))
+        self.load.advance()
+
+    def test_2_the_leader_returns_at_another_ip_address(self):
+        name = self.pods["ballast-0"].leader()
+        node_id = self.pods[name].nodes()[name]["id"]
+        self.load.release(self.pods[name])
+        self.pods[name].stop()
+        self.pods[name].set_link(up=False)
+        self.pods[name].home.rename(self.scratch / "deleted")
+        pod = self.schedule(name[-1])
+        self.wait_ready(pod)
+        self.assertEqual(pod.nodes()[name]["id"], node_id)
+        self.wait_for_redundancy(pod)
+        self.load.verify(pod)
+
+
+@unittest.skipUnless(can_change_user(), "needs root")
+class DebianServiceTest(MachinesCase):
+
+    def start_service(self, machine, secret, token=None):
+        """With the credentials that the package generates for each machine."""
+        text = (TOP / "packaging/debian/ballastd.conf").read_text().replace("/var/lib/ballast", str(machine.disks[0]))
+        if token:
+            text = re.sub(r"(?m)^# join = .*", f"join = {token}", text)
+        config = machine.disks[0].with_name("ballastd.conf")
+        config.write_text(text)
+        for path in (config, machine.disks[0]):
+            os.chown(path, NOBODY, NOBODY)
+        command = re.search(r"(?m)^ExecStart=/usr/bin/(.*)", (TOP / "packaging/debian/ballast.service").read_text())[1]
+        machine.spawn("ballastd", *command.replace("/etc/ballast", str(config.parent)).split(), user=NOBODY,
+                      env={**self.programs_for_all_users(), "BALLASTD_ACCESS_KEY": "admin",
+                           "BALLASTD_SECRET_KEY": secret})
+        machine.wait_serving()
+
+    def test_a_new_installation_joins_and_leaves_the_access_key_of_the_cluster_alone(self):
+        a, b = self.machine("a"), self.machine("b")
+        self.start_service(a, "secret-of-a")
+        self.start_service(b, "secret-of-b")
+        b.stop()
+        wipe(b)
+        for token in (a.invite(), None):
+            self.start_service(b, "secret-of-b", token)
+            self.wait_for_voters([b, a])
+            s3_client(b, "admin", "secret-of-a").list_buckets()
+            b.stop()
+        a.stop()
+        self.start_service(a, "new-secret-of-a")
+        s3_client(a, "admin", "new-secret-of-a").list_buckets()
+
+
+if __name__ == "__main__":
+    machines_case.main()

@@ -1,0 +1,92 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The Helm chart as helm renders it. deployment_test.py runs its pods, without Kubernetes."""
+
+import re
+import unittest
+
+from cluster_case import TOP
+from helm_chart import helm, needs_helm, pod_environment, render
+
+
+@needs_helm
+class HelmTest(unittest.TestCase):
+
+    @classmethod
+    def setUpClass(cls):
+        cls.objects = render()
+        cls.stateful_set = cls.objects["StatefulSet", "ballast"]["spec"]
+        cls.pod = cls.stateful_set["template"]["spec"]
+        [cls.container] = cls.pod["containers"]
+
+    def test_lint_finds_nothing(self):
+        done = helm("lint", "--strict")
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
+    def test_missing_or_unsafe_values_are_refused(self):
+        for name, value in (("image", ""), ("clusterSecret", ""), ("clusterSecret", "short"), ("secretKey", ""),
+                            ("secretKey", "short"), ("replicas", 2), ("antiAffinity", "none")):
+            done = helm("template", "ballast", **{name: value})
+            self.assertNotEqual(done.returncode, 0, name)
+            self.assertIn(name, done.stderr)
+
+    def test_pods_find_each_other_before_they_are_ready(self):
+        self.assertEqual(self.stateful_set["podManagementPolicy"], "Parallel")
+        headless = self.objects["Service", self.stateful_set["serviceName"]]["spec"]
+        self.assertEqual((headless["clusterIP"], headless["publishNotReadyAddresses"]), ("None", True))
+        environments = [pod_environment(self.objects, f"ballast-{number}") for number in range(3)]
+        addresses = [f"ballast-{number}.ballast-nodes.storage.svc.cluster.local:7400" for number in range(3)]
+        self.assertEqual([environment["BALLASTD_CLUSTER_ADDRESS"] for environment in environments], addresses)
+        self.assertEqual(environments[0]["BALLASTD_PEERS"], ",".join(addresses))
+
+    def test_scaling_does_not_restart_pods(self):
+        larger = render(replicas=5)["StatefulSet", "ballast"]["spec"]
+        self.assertEqual((larger["replicas"], larger["template"]), (5, self.stateful_set["template"]))
+
+    def test_every_selector_matches_the_pods(self):
+        [term] = self.pod["affinity"]["podAntiAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"]
+        self.assertEqual(term["topologyKey"], "kubernetes.io/hostname")
+        budget = self.objects["PodDisruptionBudget", "ballast"]["spec"]
+        self.assertEqual(budget["maxUnavailable"], 1)
+        selector = self.stateful_set["selector"]["matchLabels"]
+        self.assertLessEqual(selector.items(), self.stateful_set["template"]["metadata"]["labels"].items())
+        self.assertEqual([term["labelSelector"]["matchLabels"], budget["selector"]["matchLabels"],
+                          self.objects["Service", "ballast"]["spec"]["selector"],
+                          self.objects["Service", "ballast-nodes"]["spec"]["selector"]], [selector] * 4)
+
+    def test_the_service_and_the_probes_use_the_s3_port(self):
+        ports = {port["name"]: port["containerPort"] for port in self.container["ports"]}
+        [published] = self.objects["Service", "ballast"]["spec"]["ports"]
+        self.assertEqual(ports[published["targetPort"]], 9000)
+        for probe, route in (("startupProbe", "live"), ("livenessProbe", "live"), ("readinessProbe", "ready")):
+            self.assertEqual(self.container[probe]["httpGet"], {"path": f"/minio/health/{route}", "port": "s3"})
+
+    def test_pods_run_as_the_user_of_the_image_and_keep_their_data_on_the_volume(self):
+        user = int(re.search(r"--uid (\d+)", (TOP / "Dockerfile").read_text())[1])
+        context = self.pod["securityContext"]
+        self.assertEqual((context["runAsNonRoot"], context["runAsUser"], context["fsGroup"]), (True, user, user))
+        self.assertEqual(self.container["securityContext"]["capabilities"], {"drop": ["ALL"]})
+        [mount], [claim] = self.container["volumeMounts"], self.stateful_set["volumeClaimTemplates"]
+        self.assertEqual(mount["name"], claim["metadata"]["name"])
+        self.assertTrue(self.container["args"][-1].startswith(mount["mountPath"] + "/"))
+
+    def test_secrets_are_only_in_the_secret(self):
+        for secret in ("cluster-secret", "secret-key"):
+            value = self.objects["Secret", "ballast"]["stringData"][secret]
+            self.assertEqual([kind for (kind, _), item in self.objects.items() if value in str(item)], ["Secret"])
+
+    def test_optional_values_take_effect(self):
+        objects = render("s3", existingSecret="mine", clusterSecret="", secretKey="", antiAffinity="preferred",
+                         storage={"className": "fast"}, extraEnv=[{"name": "BALLASTD_REGION", "value": "moon"}])
+        self.assertNotIn("Secret", [kind for kind, _ in objects])
+        stateful_set = objects["StatefulSet", "s3-ballast"]["spec"]
+        self.assertEqual(stateful_set["volumeClaimTemplates"][0]["spec"]["storageClassName"], "fast")
+        pod = stateful_set["template"]["spec"]
+        [preference] = pod["affinity"]["podAntiAffinity"]["preferredDuringSchedulingIgnoredDuringExecution"]
+        self.assertEqual(preference["podAffinityTerm"]["labelSelector"], stateful_set["selector"])
+        variables = {variable["name"]: variable for variable in pod["containers"][0]["env"]}
+        self.assertEqual(variables["BALLASTD_REGION"]["value"], "moon")
+        self.assertEqual(variables["BALLASTD_CLUSTER_SECRET"]["valueFrom"]["secretKeyRef"]["name"], "mine")
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
