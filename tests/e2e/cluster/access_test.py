@@ -9,7 +9,7 @@ import unittest
 
 import machines_case
 from cluster_case import TOP
-from machines_case import FOUNDER, NOBODY, MachinesCase, can_change_user, contents, wipe
+from machines_case import FOUNDER, NOBODY, MachinesCase, can_change_user, contents
 from s3_load import ACCESS_KEY, BUCKET, SECRET_KEY, s3_client
 
 OWNER = 10001
@@ -91,16 +91,19 @@ class SecretsTest(MachinesCase):
         self.wait_for_redundancy(a)
         type(self).backup = self.assert_no_secret([a, b], [SECRET_KEY, self.key["secret"], key["secret"]])
 
-    def test_5_a_cluster_is_restored_on_one_machine_and_grows_again(self):
+    def test_5_a_cluster_is_restored_on_one_machine_and_the_other_joins_it_again(self):
         a, b = self.named("ab")
         self.kill(a, b)
-        wipe(b)
+        for directory in ("master", "shardctl"):
+            shutil.rmtree(b.disks[0] / directory)
+        (b.disks[0] / "mirror").unlink()
         a.output("ballast", "restore", "--force", self.backup, *a.disks)
         a.start("--degraded")
         self.load.verify(a)
-        c = self.join("c", a)
-        self.load.advance()
-        self.load.verify(c)
+        b.start("--join", a.invite())
+        self.load.add(b)
+        self.wait_for_voters([a, b])
+        self.load.verify(b)
 
 
 class CredentialsTest(MachinesCase):
