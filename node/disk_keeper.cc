@@ -76,6 +76,7 @@ absl::Status DiskKeeper::StartServer(size_t index, const SurveyedDisk& disk, con
   options.listen = ListenAddress(options.advertise);
   options.name = disk.path;
   options.zone = cluster.zone;
+  options.address_remedy = "correct --cluster-address";
   ASSIGN_OR_RETURN(const bool formatted, fs_.Exists(JoinPath(options.folder, "identity")));
   const v1::RegisteredServer* const known = FindServer(registry, disk);
   if (!formatted) {

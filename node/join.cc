@@ -6,6 +6,7 @@
 #include <csignal>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/cancellation.h"
 #include "common/base/log.h"
@@ -16,6 +17,7 @@
 #include "common/rpc/own_address.h"
 #include "common/rpc/retry_policy.h"
 #include "common/rpc/server_call.h"
+#include "common/rpc/trust_agent.h"
 #include "common/security/crypto.h"
 #include "common/security/join_token.h"
 #include "common/types/node_names.h"
@@ -89,9 +91,17 @@ bool IsWaiting(const std::string& address) {
                                    .status());
 }
 
+absl::StatusOr<std::unique_ptr<GrpcServer>> Occupy(const std::string& address, const char* flag) {
+  auto port = GrpcServer::Start(address, {});
+  if (port.ok()) return port;
+  return absl::FailedPreconditionError(
+      absl::StrCat(port.status().message(), "; choose another with ", flag));
+}
+
 class Joiner {
  public:
-  Joiner(FileSystem& fs, StoreOptions& options) : fs_(fs), options_(options) {}
+  Joiner(FileSystem& fs, const JoinOptions& join, StoreOptions& options)
+      : fs_(fs), s3_address_(join.s3_address), options_(options) {}
 
   absl::Status WithToken(const std::string& text) {
     ASSIGN_OR_RETURN(const v1::JoinToken token, security::DecodeJoinToken(text));
@@ -102,13 +112,22 @@ class Joiner {
             token.authority_sha256()) {
       return OtherCluster(used_.empty() ? options_.disks.front() : used_.front());
     }
-    if (IsCurrentNode()) return absl::OkStatus();
+    if (IsCurrentNode()) {
+      // It may have been removed while it was down.
+      ASSIGN_OR_RETURN(const auto trust, TrustAgent::Open(fs_, Directories(), /*local_only=*/true));
+      if (trust->AskWhetherRevoked().ok()) return absl::OkStatus();
+      RETURN_IF_ERROR(ReadDisks());
+    }
     if (!stored_.has_certificate()) {
       for (const std::string& disk : used_) {
         if (HasMetadata(disk)) return OtherCluster(disk);
       }
     }
-    return RetryFor(kTokenJoinLimit, [&] { return Attempt(token); });
+    absl::Status status = RetryFor(kTokenJoinLimit, [&] { return Attempt(token); });
+    // The token of its first join may still be in its configuration.
+    if (stored_.locked_out && absl::IsPermissionDenied(status))
+      return InvalidArgument(kLockedOutText);
+    return status;
   }
 
   absl::Status WithPeers(const JoinOptions& join) {
@@ -145,13 +164,15 @@ class Joiner {
         absl::StrCat(disk, " belongs to another cluster; a machine joins with empty directories"));
   }
 
+  // Beside used disks, an empty directory may be the mount point of a missing one.
+  std::vector<std::string> Directories() const {
+    return SecurityDirectories(used_.empty() ? options_.disks : used_);
+  }
+
   absl::Status ReadDisks() {
     used_.clear();
     absl::c_copy_if(options_.disks, std::back_inserter(used_), IsExistingDisk);
-    // Beside used disks, an empty directory may be the mount point of a missing one.
-    ASSIGN_OR_RETURN(security_,
-                     security::SecurityStore::Open(
-                         fs_, SecurityDirectories(used_.empty() ? options_.disks : used_)));
+    ASSIGN_OR_RETURN(security_, security::SecurityStore::Open(fs_, Directories()));
     stored_ = security_->Get();
     return absl::OkStatus();
   }
@@ -167,15 +188,16 @@ class Joiner {
            !stored_.locked_out && !HasLostMetadata();
   }
 
-  // Proves that the address leads here, and shows peers a node without a cluster.
+  // Proves that the ports are free and the address leads here, and shows peers a node without a cluster.
   absl::Status HoldPort(const std::vector<std::string>& controllers) {
     if (port_ != nullptr) return absl::OkStatus();
-    auto port = GrpcServer::Start(ListenAddress(options_.address), {});
-    if (!port.ok()) {
-      return absl::FailedPreconditionError(
-          absl::StrCat(port.status().message(), "; choose another with --cluster-address"));
+    const std::string first = ListenAddress(options_.address);
+    for (size_t i = 1; i < kFirstDiskPortOffset + options_.disks.size(); ++i) {
+      RETURN_IF_ERROR(Occupy(PortBehind(first, i), "--cluster-address").status());
     }
-    port_ = *std::move(port);
+    const std::string s3 = (absl::StartsWith(s3_address_, ":") ? "0.0.0.0" : "") + s3_address_;
+    if (ValidateAddress(s3).ok()) RETURN_IF_ERROR(Occupy(s3, "--listen").status());
+    ASSIGN_OR_RETURN(port_, Occupy(first, "--cluster-address"));
     port_->SetServing(false);
     return CheckOwnAddress(*port_, {.address = options_.address,
                                     .remedy = "choose another with --cluster-address",
@@ -221,6 +243,7 @@ class Joiner {
   }
 
   FileSystem& fs_;
+  const std::string s3_address_;
   StoreOptions& options_;
   std::vector<std::string> used_;  // disks that hold a part of a store
   std::unique_ptr<security::SecurityStore> security_;
@@ -232,8 +255,8 @@ class Joiner {
 
 absl::Status PrepareJoin(FileSystem& fs, const JoinOptions& join, StoreOptions& store) {
   if (!store.address.empty()) RETURN_IF_ERROR(ValidateAddress(store.address));
-  if (!join.token.empty()) return Joiner(fs, store).WithToken(join.token);
-  return join.peers.empty() ? absl::OkStatus() : Joiner(fs, store).WithPeers(join);
+  if (!join.token.empty()) return Joiner(fs, join, store).WithToken(join.token);
+  return join.peers.empty() ? absl::OkStatus() : Joiner(fs, join, store).WithPeers(join);
 }
 
 std::string DefaultNodeName() {

@@ -16,6 +16,7 @@ struct JoinOptions {
   std::string token;
   std::vector<std::string> peers;  // excludes `token`, and requires `cluster_secret`
   std::string cluster_secret;
+  std::string s3_address;  // HOST:PORT or :PORT; checked before the token is spent
 };
 
 // What --join and --peers do before the store starts: enrolls this machine unless it is a node

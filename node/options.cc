@@ -126,6 +126,7 @@ absl::Status Resolve(Options& options) {
     const std::string address = minio_form ? Variable("MINIO_ADDRESS") : "";
     options.s3.listen = address.empty() ? s3::EndpointFlags().listen : address;
   }
+  options.join.s3_address = options.s3.listen;
   for (const std::string& disk : options.store.disks) {
     if (HasMinioData(disk)) {
       options.notes.push_back(
@@ -141,7 +142,8 @@ Options ParseOptionsOrExit(int argc, char** argv) {
   Options options;
   std::string console_address;
   CommandLine command_line(
-      "ballastd", "Run a store with an S3 endpoint in one process, alone or as a node of a cluster.",
+      "ballastd",
+      "Run a store with an S3 endpoint in one process, alone or as a node of a cluster.",
       "BALLASTD");
   FlagSet& flags = command_line.global();
   flags
@@ -163,11 +165,13 @@ Options ParseOptionsOrExit(int argc, char** argv) {
             "Start even if disks are missing; their data is rebuilt from the remaining disks")
       .Secret("--join", &options.join.token,
               "Join the cluster that printed this token with 'ballast invite'; ignored once joined")
-      .Addresses("--peers", &options.join.peers,
-                 "Form a cluster with these nodes (HOST:PORT, separated by commas, the same list on "
-                 "all); needs --cluster-secret")
+      .Addresses(
+          "--peers", &options.join.peers,
+          "Form a cluster with these nodes (HOST:PORT, separated by commas, the same list on "
+          "all); needs --cluster-secret")
       .Secret("--cluster-secret", &options.join.cluster_secret,
-              "Secret that all --peers share, at least 16 characters (also BALLASTD_CLUSTER_SECRET_FILE)")
+              "Secret that all --peers share, at least 16 characters (also "
+              "BALLASTD_CLUSTER_SECRET_FILE)")
       .String("--node-name", &options.store.name,
               "Name of this node when it joins or its cluster is secured (default: the host name)")
       .String("--zone", &options.store.zone,
@@ -191,7 +195,8 @@ Options ParseOptionsOrExit(int argc, char** argv) {
             "Log informational messages as well as warnings and errors")
       .Footer(
           "Example: ballastd /srv/disk1 /srv/disk2\n"
-          "To add a machine, run 'ballast invite' on a node, and the line that it prints on the new one.\n"
+          "To add a machine, run 'ballast invite' on a node, and the line that it prints on the "
+          "new one.\n"
           "MinIO syntax is also accepted: ballastd server --address :9000 /srv/disk{1...4}");
   command_line.ParseOrExit(argc, argv);
   if (const absl::Status status = Resolve(options); !status.ok()) {

@@ -13,6 +13,8 @@
 #include "common/base/status_macros.h"
 #include "common/mirror/copy_check.h"
 #include "common/raft/member_folder.h"
+#include "common/raft/membership.h"
+#include "common/rpc/own_address.h"
 #include "common/security/crypto.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
@@ -214,6 +216,11 @@ absl::Status Store::ChooseAddress(const std::string& wanted, shardctl::Options& 
       notes_.push_back(
           absl::StrCat("--cluster-address is ignored: other machines reach this node at ", stored));
     address_ = wanted.empty() || outdated ? stored : wanted;
+    if (wanted.empty() && !IsOwnHost(address_)) {
+      notes_.push_back(absl::StrCat("other nodes look for this one at ", address_,
+                                    ", which is not this machine's address; if it has changed, "
+                                    "restart with --cluster-address"));
+    }
     shardctl.advertise = address_;
     master.advertise = PortBehind(address_, kMasterPortOffset);
     master.listen = ListenAddress(master.advertise);
@@ -319,15 +326,26 @@ absl::Status Store::JoinMasters() {
   v1::JoinRequest request;
   v1::GroupInfo& own = *request.mutable_group();
   own.set_group_id(master_->identity().group.value());
-  for (const MasterEndpoint& voter : master_->identity().voters) {
+  const v1::GetMembersResponse members = master_->members();
+  if (members.version() != kFormattedVersion) return absl::OkStatus();  // its leader publishes them
+  for (const v1::GroupMember& voter : members.members()) {
     v1::MasterAddress* const master = own.add_masters();
-    master->set_node_id(voter.node.value());
-    master->set_address(voter.address);
+    master->set_node_id(voter.node_id());
+    master->set_address(voter.address());
   }
   ASSIGN_OR_RETURN(const v1::QueryResponse cluster,
                    client_->controller().Query(v1::QueryRequest()));
-  // Else an operator may have had it leave. Its leader publishes later changes of its members.
-  const bool wanted = cluster.configuration().groups().empty();
+  bool wanted = cluster.configuration().groups().empty();  // else an operator may have had it leave
+  for (const v1::GroupInfo& group : cluster.configuration().groups()) {
+    wanted |= group.group_id() == own.group_id() &&
+              !std::equal(group.masters().begin(), group.masters().end(), own.masters().begin(),
+                          own.masters().end(),
+                          [](const v1::MasterAddress& known, const v1::MasterAddress& now) {
+                            return known.address() == now.address();
+                          });
+  }
+  // A node of a secured cluster may have been down while the members changed.
+  wanted &= members.members_size() == 1 || !trust_->store().Get().has_certificate();
   return wanted ? client_->controller().Join(request).status() : absl::OkStatus();
 }
 

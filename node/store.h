@@ -93,7 +93,7 @@ class Store {
   absl::Status Connect();
   absl::Status ApplySettings(uint32_t replicas, uint32_t replicas_at_first);
   std::set<std::string> WorkingServers() const;
-  // Has the masters' group own the shards of a new store.
+  // Has the masters' group own the shards, at its present address.
   absl::Status JoinMasters();
   void AwaitDisks();
 

@@ -108,6 +108,8 @@ absl::Status RunInvite(Command& command, const InviteFlags& flags) {
   const std::vector<v1::Node> nodes = ActiveNodes(cluster);
   if (!secured || (nodes.size() == 1 && IsOwnHost(nodes.front().address()))) {
     RETURN_IF_ERROR(OpenPrivateStore(command, flags, secured));
+  } else if (command.notes_wanted() && !flags.host.empty()) {
+    Note("--address is ignored: it applies only to a store on one machine");
   }
   v1::CreateInvitationRequest request;
   request.set_secret(security::RandomBytes(security::kInvitationSecretBytes));

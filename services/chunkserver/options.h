@@ -25,7 +25,8 @@ struct Options {
   std::string advertise;  // empty: the address listened on
   std::string name;       // for people; empty: the address
   std::string zone;
-  uint64_t capacity_bytes = 0;  // 0: the whole file system
+  std::string address_remedy = "use --advertise HOST:PORT";  // if others cannot reach it
+  uint64_t capacity_bytes = 0;                               // 0: the whole file system
   uint32_t disk_threads = 8;
 };
 

@@ -127,7 +127,8 @@ struct Server::State {
   std::unique_ptr<GrpcMasterStreams> streams_;
   std::unique_ptr<ShardctlClient> shardctl_;
   v1::RegisterChunkServerRequest registration_;
-  bool relocating_ = false;  // the heartbeats still have the previous address and zone; on registrar_
+  bool relocating_ =
+      false;  // the heartbeats still have the previous address and zone; on registrar_
   std::unique_ptr<Heartbeater> heartbeater_;  // used on control_
   std::unique_ptr<ShardctlWatcher> watcher_;
   std::unique_ptr<Executor> registrar_;  // calls to shardctl, which block
@@ -174,7 +175,7 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
   RETURN_IF_ERROR(CheckOwnAddress(
       *server->port_,
       {.address = options.advertise.empty() ? server->port_->address() : options.advertise,
-       .remedy = "use --advertise HOST:PORT",
+       .remedy = options.address_remedy,
        .controllers = options.shardctl}));
   server->StartControl(fs, options, std::move(fences));
   server->local_service_ =

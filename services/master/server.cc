@@ -164,7 +164,8 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
   RETURN_IF_ERROR(CheckOwnAddress(
       *server->port_,
       {.address = absl::EndsWith(options.listen, ":0") ? server->port_->address() : address,
-       .remedy = options.advertise.empty()
+       .remedy = options.node_storage ? "correct --cluster-address"
+                 : options.advertise.empty()
                      ? "the address was set by 'master format' with --voters 1=HOST:PORT"
                      : "correct --advertise",
        .controllers = options.shardctl}));

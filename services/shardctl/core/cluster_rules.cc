@@ -193,7 +193,9 @@ absl::StatusOr<ClusterRecord::Principal*> AddPrincipal(ClusterRecord& record,
   }
   if (ClusterRecord::Principal* const known = PrincipalOfKey(record, request.public_key())) {
     if (known->revoked() || known->role() != request.role()) {
-      return absl::FailedPreconditionError("this key was revoked or has another role");
+      return absl::FailedPreconditionError(absl::StrCat(
+          "the existing key ", known->revoked() ? "was revoked" : "has the role " + known->role(),
+          "; use a new directory"));
     }
     return known;
   }
