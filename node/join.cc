@@ -3,19 +3,14 @@
 
 #include <unistd.h>
 
-#include <csignal>
-
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "client/cancellation.h"
-#include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/rpc/grpc_server.h"
 #include "common/rpc/health_check.h"
 #include "common/rpc/own_address.h"
-#include "common/rpc/retry_policy.h"
 #include "common/rpc/server_call.h"
 #include "common/rpc/trust_agent.h"
 #include "common/security/crypto.h"
@@ -24,39 +19,15 @@
 #include "node/addresses.h"
 #include "node/disk_entries.h"
 #include "node/enrollment.h"
+#include "node/start_wait.h"
 #include "services/chunkserver/store/server_identity.h"
 
 namespace ballast::standalone {
 namespace {
 
 constexpr char kDefaultPort[] = ":7400";
-constexpr absl::Duration kJoinRetryPause = absl::Milliseconds(200);
 constexpr absl::Duration kTokenJoinLimit = absl::Seconds(15);
 constexpr absl::Duration kPeerProbeTimeout = absl::Seconds(1);
-constexpr absl::Duration kWaitReportInterval = absl::Seconds(10);
-
-bool StopIsPending() {
-  sigset_t pending;
-  return sigpending(&pending) == 0 &&
-         (sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1);
-}
-
-// Repeats `attempt` while its failure is transient.
-absl::Status RetryFor(absl::Duration limit, absl::FunctionRef<absl::Status()> attempt) {
-  client::Pacer& pacer = client::RealPacer();
-  const SteadyTime begin = pacer.Now();
-  SteadyTime next_report = begin + absl::Seconds(2);
-  while (true) {
-    absl::Status status = attempt();
-    if (!IsRetryable(status) || pacer.Now() - begin >= limit) return status;
-    if (StopIsPending()) return absl::CancelledError("stopped");
-    if (limit == absl::InfiniteDuration() && pacer.Now() >= next_report) {
-      LogWarning("ballastd.waits", {{"why", status.message()}});
-      next_report = pacer.Now() + kWaitReportInterval;
-    }
-    pacer.Wait(kJoinRetryPause, nullptr);
-  }
-}
 
 absl::Status FindOwnPeer(const std::vector<std::string>& peers, std::string& address) {
   std::vector<std::string> own;

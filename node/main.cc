@@ -133,9 +133,7 @@ absl::StatusOr<int> Serve(Store& store, const Options& options, const s3::Endpoi
 
 absl::StatusOr<int> Run(Options options) {
   ASSIGN_OR_RETURN(const s3::EndpointOptions s3, options.s3.ToOptions());
-  const absl::Status prepared = PrepareJoin(PosixFileSystem(), options.join, options.store);
-  if (absl::IsCancelled(prepared)) return 0;
-  RETURN_IF_ERROR(prepared);
+  RETURN_IF_ERROR(PrepareJoin(PosixFileSystem(), options.join, options.store));
   ASSIGN_OR_RETURN(const std::unique_ptr<Store> store,
                    Store::Start(PosixFileSystem(), options.store, [](const absl::Status& status) {
                      LogError("ballastd.failed", {{"error", status.message()}});
@@ -158,6 +156,9 @@ int main(int argc, char** argv) {
   const absl::StatusOr<int> ended = ballast::standalone::Run(options);
   if (ended.ok()) {
     return *ended;
+  }
+  if (absl::IsCancelled(ended.status())) {
+    return 0;  // stopped while it waited for other nodes
   }
   std::cerr << "ballastd: " << ballast::PrintableText(ended.status().message()) << "\n";
   return absl::IsInvalidArgument(ended.status()) ? 2 : 1;

@@ -15,6 +15,7 @@
 #include "common/raft/member_folder.h"
 #include "common/raft/membership.h"
 #include "common/rpc/own_address.h"
+#include "common/rpc/retry_policy.h"
 #include "common/security/crypto.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
@@ -26,6 +27,7 @@
 #include "node/join.h"
 #include "node/metadata_format.h"
 #include "node/recovery.h"
+#include "node/start_wait.h"
 
 namespace ballast::standalone {
 namespace {
@@ -34,6 +36,7 @@ constexpr char kFirstAddress[] = "127.0.0.1:7400";
 constexpr uint32_t kReplicasAtFirstMax = 3;
 // Those of a group of three may start one after another.
 constexpr absl::Duration kAwaitControllers = absl::Minutes(1);
+constexpr absl::Duration kAwaitMajorityStep = absl::Seconds(5);
 // A chunk server that takes longer goes on behind.
 constexpr absl::Duration kAwaitDisks = absl::Seconds(10);
 constexpr absl::Duration kLookAgainAfter = absl::Milliseconds(5);
@@ -138,6 +141,13 @@ absl::Status Store::StartServing(const StoreOptions& options, uint32_t replicas_
   const std::string name = options.name.empty() ? DefaultNodeName() : options.name;
   RETURN_IF_ERROR(Connect());
   CrashIfTested("started");
+  if (stored.has_certificate()) RETURN_IF_ERROR(AwaitMajority());
+  if (formatted_as_spare_) {  // or its previous entry, if that is still leaving, drains them
+    v1::UpdateNodeRequest request;
+    request.set_node_id(stored.node_id);
+    for (const std::string& id : keeper_->ServerIds()) request.add_server_ids(id);
+    RETURN_IF_ERROR(client_->controller().Call<v1::UpdateNodeResponse>(request).status());
+  }
   RETURN_IF_ERROR(keeper_->StartServers({.id = shardctl_->identity().cluster_id,
                                          .address = address_,
                                          .controllers = controllers_,
@@ -166,6 +176,17 @@ absl::Status Store::StartServing(const StoreOptions& options, uint32_t replicas_
                                    *trust_, *shardctl_, *client_, *keeper_);
   AwaitDisks();
   return absl::OkStatus();
+}
+
+absl::Status Store::AwaitMajority() {
+  return RetryFor(absl::InfiniteDuration(), [this] {
+    absl::Status status = trust_->NoteFailure(
+        client_->controller().Query(v1::QueryRequest(), kAwaitMajorityStep).status());
+    if (!IsRetryable(status)) return status;
+    return absl::UnavailableError(absl::StrCat(
+        "no majority of the voters responds among ", absl::StrJoin(controllers_, ", "),
+        "; start them, or use --recover if they are lost for good (", status.message(), ")"));
+  });
 }
 
 std::string Store::ClientAddresses() const {

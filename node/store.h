@@ -54,6 +54,7 @@ class Store {
   //   FAILED_PRECONDITION   a disk that was there before is missing, a folder is another store's, or another
   //                         process has it
   //   UNAVAILABLE           a port is taken
+  //   CANCELLED             a stop signal came while a node waited for its cluster
   //   whatever the servers say
   static absl::StatusOr<std::unique_ptr<Store>> Start(
       FileSystem& fs, const StoreOptions& options,
@@ -91,6 +92,7 @@ class Store {
   // Client, chunk servers and background work.
   absl::Status StartServing(const StoreOptions& options, uint32_t replicas_at_first);
   absl::Status Connect();
+  absl::Status AwaitMajority();
   absl::Status ApplySettings(uint32_t replicas, uint32_t replicas_at_first);
   std::set<std::string> WorkingServers() const;
   // Has the masters' group own the shards, at its present address.

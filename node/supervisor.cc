@@ -28,8 +28,6 @@ Supervisor::Supervisor(client::Client& client, uint32_t own_node_id, bool adapts
 absl::StatusOr<bool> Supervisor::Step(const std::string& own_address) {
   ShardctlClient& controller = client_.controller();
   ASSIGN_OR_RETURN(const auto controllers, controllers_.Members({own_address}));
-  ASSIGN_OR_RETURN(const auto cluster, controller.Call<v1::ListNodesResponse>(
-                                           v1::ListNodesRequest(), kSupervisorCallLimit));
   ASSIGN_OR_RETURN(const auto current, controller.Query(v1::QueryRequest(), kSupervisorCallLimit));
   std::vector<std::string> addresses = client::NodeGroupAddresses(current.configuration());
   addresses.insert(addresses.begin(), WithPortOffset(own_address, kMasterPortOffset));
@@ -37,6 +35,9 @@ absl::StatusOr<bool> Supervisor::Step(const std::string& own_address) {
   // Fails while the configuration has only a previous address, which a change below corrects.
   const auto servers = client_.metadata().AskAnyGroup<v1::ListServersResponse>(
       v1::ListServersRequest(), BriefControl());
+  // Last: a node that rejoins takes over its servers before it reactivates them.
+  ASSIGN_OR_RETURN(const auto cluster, controller.Call<v1::ListNodesResponse>(
+                                           v1::ListNodesRequest(), kSupervisorCallLimit));
   std::set<uint32_t> alive;
   for (const v1::Node& node : cluster.nodes()) {
     if (servers.ok() && node.state() == v1::NODE_STATE_ACTIVE &&
@@ -105,8 +106,9 @@ absl::StatusOr<bool> Supervisor::AdvanceRemoval(const v1::Node& node,
     v1::SetNodeStateRequest request;
     request.set_node_id(node.node_id());
     request.set_state(v1::NODE_STATE_REMOVED);
-    RETURN_IF_ERROR(
-        client_.controller().Call<v1::SetNodeStateResponse>(request, kSupervisorCallLimit).status());
+    RETURN_IF_ERROR(client_.controller()
+                        .Call<v1::SetNodeStateResponse>(request, kSupervisorCallLimit)
+                        .status());
     LogInfo("ballastd.node_removed", {{"node", node.name()}});
     return true;
   }

@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/start_wait.h"
+
+#include <csignal>
+
+#include "client/cancellation.h"
+#include "common/base/log.h"
+#include "common/rpc/retry_policy.h"
+
+namespace ballast::standalone {
+namespace {
+
+constexpr absl::Duration kStartRetryPause = absl::Milliseconds(200);
+constexpr absl::Duration kWaitReportInterval = absl::Seconds(10);
+
+bool StopIsPending() {
+  sigset_t pending;
+  return sigpending(&pending) == 0 &&
+         (sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1);
+}
+
+}  // namespace
+
+absl::Status RetryFor(absl::Duration limit, absl::FunctionRef<absl::Status()> attempt) {
+  client::Pacer& pacer = client::RealPacer();
+  const SteadyTime begin = pacer.Now();
+  SteadyTime next_report = begin + absl::Seconds(2);
+  while (true) {
+    absl::Status status = attempt();
+    if (!IsRetryable(status) || pacer.Now() - begin >= limit) return status;
+    if (StopIsPending()) return absl::CancelledError("stopped");
+    if (limit == absl::InfiniteDuration() && pacer.Now() >= next_report) {
+      LogWarning("ballastd.waits", {{"why", status.message()}});
+      next_report = pacer.Now() + kWaitReportInterval;
+    }
+    pacer.Wait(kStartRetryPause, nullptr);
+  }
+}
+
+}  // namespace ballast::standalone
