@@ -147,6 +147,10 @@ class Assessment {
                   [&](const v1::Node* node) { return node == nullptr || heard.contains(node); });
     for (const v1::Node* const node : silent_nodes_) {
       Degraded(absl::StrCat("machine ", node->name(), " does not respond"));
+      if (node->state() == v1::NODE_STATE_LEAVING) {
+        Warn("machine ", node->name(), " does not respond and is being removed");
+        continue;
+      }
       Warn("machine ", node->name(),
            " does not respond; start it, or give it up: ballast node remove ", node->name());
     }

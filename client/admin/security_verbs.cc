@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <filesystem>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
@@ -7,6 +8,7 @@
 #include "client/admin/secure.h"
 #include "client/admin/verbs.h"
 #include "client/cli/text_output.h"
+#include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 
@@ -50,7 +52,8 @@ absl::Status RunSecure(Command& command, const SecureOptions& options) {
               : "servers use TLS, and plain text is still accepted: give clients credentials with "
                 "'ballast credentials', then run 'ballast secure'\n";
   if (!options.out.empty()) {
-    absl::StrAppend(&text, "your credentials: export BALLAST_CREDENTIALS=", options.out, "\n");
+    absl::StrAppend(&text, "your credentials: export BALLAST_CREDENTIALS=",
+                    ShellWord(std::filesystem::absolute(options.out).string()), "\n");
   }
   return PrintEither(command, nlohmann::json{{"secured", secured}}.dump(), text);
 }

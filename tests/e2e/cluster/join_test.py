@@ -43,14 +43,14 @@ def with_flipped_bit(token, field):
 
 class JoinTest(MachinesCase):
 
-    def assert_join_refused(self, token, pattern, status=1, env=None):
+    def assert_join_refused(self, token, pattern, status=1, env=None, flags=()):
         a, new = self.named(["a", "new"])
 
         def state():
             return (contents(new.disks[0]), [node["id"] for node in a.query("node", "list", "--all")["nodes"]],
                     a.output("ballast", "credentials", "list"))
         before = state()
-        self.assert_one_line(new.run("ballastd", "--join", token, *new.disks, env=env), pattern, status)
+        self.assert_one_line(new.run("ballastd", "--join", token, *flags, *new.disks, env=env), pattern, status)
         self.assertEqual(state(), before)
 
     def shifted_clock(self, seconds):
@@ -80,6 +80,7 @@ class JoinTest(MachinesCase):
         token = a.invite()
         for seconds in (-600, 600):
             self.assert_join_refused(token, "clock", env=self.shifted_clock(seconds))
+        self.assert_join_refused(token, "cannot listen.*--listen", flags=["--listen", f"{a.address.split(':')[0]}:9000"])
         new.start()
         new.stop()
         self.assert_join_refused(token, "another (cluster|store)")

@@ -5,7 +5,7 @@ import uuid
 
 import machines_case
 from machines import health
-from machines_case import MachinesCase, contents, full_only
+from machines_case import MachinesCase, contents
 
 
 class RecoveryTest(MachinesCase):
@@ -73,7 +73,6 @@ class RecoveryTest(MachinesCase):
         self.wait_for_voters([b, c, a])
         self.wait_for_redundancy(b)
 
-    @full_only
     def test_5_the_leader_of_three_recovers_when_the_others_are_lost(self):
         survivor = self.machines[self.machines["b"].leader()]
         self.load.finish()
@@ -87,6 +86,14 @@ class RecoveryTest(MachinesCase):
         self.kill(survivor)
         survivor.start()
         self.load.verify(survivor)
+
+        # They do not know yet that they are locked out, and their old entries are still leaving.
+        for machine in self.named("abc"):
+            if machine is not survivor:
+                machine.start("--join", survivor.invite())
+        self.wait_for_redundancy(survivor)
+        self.assertEqual(len(survivor.query("servers")), sum(len(machine.disks) for machine in self.named("abc")))
+        self.assertNotIn("draining", survivor.output("ballast", "servers"))
 
 
 if __name__ == "__main__":

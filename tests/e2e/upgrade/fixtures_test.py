@@ -33,7 +33,7 @@ def in_whole_seconds(s3):
 class FixturesTest(unittest.TestCase):
     maxDiff = None
 
-    def check(self, name):
+    def check(self, name, member_format=3):
         self.enterContext(fixture_addresses())
         store = FixtureStore(self.enterContext(tempfile.TemporaryDirectory(dir=os.environ.get("BALLAST_SCRATCH"))))
         self.addCleanup(store.stop)
@@ -48,7 +48,7 @@ class FixturesTest(unittest.TestCase):
         added = content_of("added", 100_000)
         store.write("added", added)
         store.stop()
-        self.assertEqual({directory_format(path) for path in store.member_directories()}, {3})
+        self.assertEqual({directory_format(path) for path in store.member_directories()}, {member_format})
         store.serve()
         self.assertEqual(without_additions(store.describe(), expected), expected)
         self.assertEqual(store.read("added"), added)
@@ -86,7 +86,7 @@ class FixturesTest(unittest.TestCase):
             self.assertEqual([grant["Permission"] for grant in grants], ["FULL_CONTROL"])
 
     def test_level2_secured(self):
-        store = self.check("level2-secured")
+        store = self.check("level2-secured", member_format=4)
         self.assertEqual([node["state"] for node in store.query("node", "list", "--all")["nodes"]],
                          ["active", "removed", "removed"])
         self.assertEqual([entry["revoked"] for entry in store.query("credentials", "list")["credentials"]],
