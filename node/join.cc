@@ -62,11 +62,11 @@ bool IsWaiting(const std::string& address) {
                                    .status());
 }
 
-absl::StatusOr<std::unique_ptr<GrpcServer>> Occupy(const std::string& address, const char* flag) {
-  auto port = GrpcServer::Start(address, {});
-  if (port.ok()) return port;
+absl::Status CheckPortIsFree(const std::string& address, const char* flag) {
+  if (CanListenOn(address)) return absl::OkStatus();
   return absl::FailedPreconditionError(
-      absl::StrCat(port.status().message(), "; choose another with ", flag));
+      absl::StrCat("cannot listen on ", address,
+                   ": the port is in use or the address is not local; choose another with ", flag));
 }
 
 class Joiner {
@@ -163,12 +163,12 @@ class Joiner {
   absl::Status HoldPort(const std::vector<std::string>& controllers) {
     if (port_ != nullptr) return absl::OkStatus();
     const std::string first = ListenAddress(options_.address);
-    for (size_t i = 1; i < kFirstDiskPortOffset + options_.disks.size(); ++i) {
-      RETURN_IF_ERROR(Occupy(PortBehind(first, i), "--cluster-address").status());
+    for (size_t i = 0; i < kFirstDiskPortOffset + options_.disks.size(); ++i) {
+      RETURN_IF_ERROR(CheckPortIsFree(PortBehind(first, i), "--cluster-address"));
     }
     const std::string s3 = (absl::StartsWith(s3_address_, ":") ? "0.0.0.0" : "") + s3_address_;
-    if (ValidateAddress(s3).ok()) RETURN_IF_ERROR(Occupy(s3, "--listen").status());
-    ASSIGN_OR_RETURN(port_, Occupy(first, "--cluster-address"));
+    if (ValidateAddress(s3).ok()) RETURN_IF_ERROR(CheckPortIsFree(s3, "--listen"));
+    ASSIGN_OR_RETURN(port_, GrpcServer::Start(first, {}));
     port_->SetServing(false);
     return CheckOwnAddress(*port_, {.address = options_.address,
                                     .remedy = "choose another with --cluster-address",

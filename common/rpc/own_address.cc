@@ -140,6 +140,21 @@ bool IsOwnHost(const std::string& address) {
   return std::any_of(ips.begin(), ips.end(), [](const IpAddress& ip) { return ip.IsOurs(); });
 }
 
+bool CanListenOn(const std::string& address) {
+  const auto port = static_cast<uint16_t>(std::atoi(address.c_str() + address.rfind(':') + 1));
+  for (IpAddress& ip : Resolve(address, absl::ZeroDuration())) {
+    reinterpret_cast<sockaddr_in*>(&ip.bytes)->sin_port = htons(port);  // same place in IPv6
+    const int probe = ::socket(ip.bytes.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (probe < 0) continue;
+    const int on = 1;
+    ::setsockopt(probe, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+    const bool bound = ::bind(probe, reinterpret_cast<const sockaddr*>(&ip.bytes), ip.size) == 0;
+    ::close(probe);
+    if (bound) return true;
+  }
+  return false;
+}
+
 absl::StatusOr<std::string> HostTowards(const std::string& address) {
   for (const IpAddress& ip : Resolve(address, kResolvePatience)) {
     const int probe = ::socket(ip.bytes.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);

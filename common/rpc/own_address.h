@@ -31,6 +31,9 @@ absl::Status CheckOwnAddress(const GrpcServer& server, const OwnAddress& own);
 // True if the host of `address` (host:port) resolves to an interface of this machine.
 bool IsOwnHost(const std::string& address);
 
+// True if a server could listen on `address` now. Accepts no connection.
+bool CanListenOn(const std::string& address);
+
 // The IP address, as the host of an address, from which this machine would connect to `address`.
 // Sends nothing. UNAVAILABLE: the name does not resolve, or there is no route.
 absl::StatusOr<std::string> HostTowards(const std::string& address);
