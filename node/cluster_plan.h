@@ -35,7 +35,8 @@ struct GroupView {
 std::optional<v1::ChangeMembersRequest> PlanMemberChange(const GroupView& view);
 
 // The settings for a cluster that has more machines than ever before; empty if they can stay.
-std::optional<v1::UpdateSettingsRequest> PlanReplicas(const v1::Settings& settings, size_t machines);
+std::optional<v1::UpdateSettingsRequest> PlanReplicas(const v1::Settings& settings,
+                                                      size_t machines);
 
 // Whether a chunk server of a leaving node can be removed now, at the given cost.
 bool MayRemoveServer(const v1::CheckRemovalResponse& cost, bool alive, bool forced);

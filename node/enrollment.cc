@@ -44,11 +44,11 @@ absl::Status Verify(const v1::JoinToken& token, const std::string& address,
   const absl::Duration skew =
       RealClock().WallNow() - absl::FromUnixMillis(static_cast<int64_t>(response.unix_ms()));
   if (absl::AbsDuration(skew) <= kClockSkewAllowed) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
-      "this machine's clock is ",
-      absl::FormatDuration(absl::Trunc(absl::AbsDuration(skew), absl::Seconds(1))),
-      skew > absl::ZeroDuration() ? " ahead of" : " behind",
-      " the cluster's; synchronize the clocks, for example with NTP"));
+  return absl::FailedPreconditionError(
+      absl::StrCat("this machine's clock is ",
+                   absl::FormatDuration(absl::Trunc(absl::AbsDuration(skew), absl::Seconds(1))),
+                   skew > absl::ZeroDuration() ? " ahead of" : " behind",
+                   " the cluster's; synchronize the clocks, for example with NTP"));
 }
 
 }  // namespace

@@ -15,7 +15,8 @@ namespace {
 const client::AccessKey* SelectKey(const std::vector<client::AccessKey>& stored,
                                    const client::AccessKey& wanted) {
   for (const client::AccessKey& key : stored) {
-    if (wanted.id.empty() ? !key.secret.empty() && key.secret == wanted.secret : key.id == wanted.id) {
+    if (wanted.id.empty() ? !key.secret.empty() && key.secret == wanted.secret
+                          : key.id == wanted.id) {
       return &key;
     }
   }
@@ -38,7 +39,8 @@ absl::StatusOr<ProvisionedKey> ProvisionKey(client::Client& client,
       result.note = "the secret was changed; the previous one no longer works";
     } else if (key->secret.empty()) {
       result.note =
-          "this key's secret cannot be decrypted: restore security/sealing.key on the disks, or set "
+          "this key's secret cannot be decrypted: restore security/sealing.key on the disks, or "
+          "set "
           "a new one with --access-key and --secret-key";
     }
   } else if (stored.empty()) {

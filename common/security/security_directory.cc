@@ -106,7 +106,8 @@ bool DecodeState(absl::string_view text, StoredCopy& copy) {
     if (name == "zone") value.zone = field;
     if (name == "controller") value.controllers.push_back(field);
     if (name == "revoked") value.revoked.insert(field);
-    if (uint32_t node = 0; name == "evict" && absl::SimpleAtoi(field, &node)) value.evict.insert(node);
+    if (uint32_t node = 0; name == "evict" && absl::SimpleAtoi(field, &node))
+      value.evict.insert(node);
   }
   return numbers && EncodeState(value, copy.sequence) == text;
 }

@@ -35,7 +35,7 @@ struct StoredSecurity {
 
   // Of a ballastd.
   uint32_t node_id = 0;
-  uint32_t shard_count = 0;     // set only by a join
+  uint32_t shard_count = 0;      // set only by a join
   bool formats_pending = false;  // the join has yet to create the node's metadata and servers
   std::string name;
   std::string address;

@@ -118,7 +118,9 @@ uint32_t ClusterService::FirstUnusedNodeId() const {
   return highest + 1;
 }
 
-grpc::ServerUnaryReactor* ClusterService::GetAuthority(grpc::CallbackServerContext* context, const v1::GetAuthorityRequest* request, v1::GetAuthorityResponse* response) {
+grpc::ServerUnaryReactor* ClusterService::GetAuthority(grpc::CallbackServerContext* context,
+                                                       const v1::GetAuthorityRequest* request,
+                                                       v1::GetAuthorityResponse* response) {
   return calls_.ReadWithoutClusterId(context, [this, request, response]() -> absl::Status {
     const ClusterRecord& record = machine_.cluster();
     if (record.authority().empty()) {
@@ -137,7 +139,9 @@ grpc::ServerUnaryReactor* ClusterService::GetAuthority(grpc::CallbackServerConte
   });
 }
 
-grpc::ServerUnaryReactor* ClusterService::Enroll(grpc::CallbackServerContext* context, const v1::EnrollRequest* request, v1::EnrollResponse* response) {
+grpc::ServerUnaryReactor* ClusterService::Enroll(grpc::CallbackServerContext* context,
+                                                 const v1::EnrollRequest* request,
+                                                 v1::EnrollResponse* response) {
   return Amend(context, [this, request, response](ClusterRecord& record, uint64_t now_ms) {
     ClusterRecord scratch = request->check_only() ? record : ClusterRecord();
     v1::EnrollRequest normalized = *request;
@@ -160,7 +164,9 @@ grpc::ServerUnaryReactor* ClusterService::Enroll(grpc::CallbackServerContext* co
   });
 }
 
-grpc::ServerUnaryReactor* ClusterService::CreateInvitation(grpc::CallbackServerContext* context, const v1::CreateInvitationRequest* request, v1::CreateInvitationResponse* response) {
+grpc::ServerUnaryReactor* ClusterService::CreateInvitation(
+    grpc::CallbackServerContext* context, const v1::CreateInvitationRequest* request,
+    v1::CreateInvitationResponse* response) {
   return Amend(context, [this, request, response](ClusterRecord& record, uint64_t now_ms) {
     if (request->secret().size() < security::kInvitationSecretBytes) {
       return InvalidArgument("the secret of an invitation must have at least 16 bytes");
@@ -175,7 +181,9 @@ grpc::ServerUnaryReactor* ClusterService::CreateInvitation(grpc::CallbackServerC
   });
 }
 
-grpc::ServerUnaryReactor* ClusterService::IssueCertificate(grpc::CallbackServerContext* context, const v1::IssueCertificateRequest* request, v1::IssueCertificateResponse* response) {
+grpc::ServerUnaryReactor* ClusterService::IssueCertificate(
+    grpc::CallbackServerContext* context, const v1::IssueCertificateRequest* request,
+    v1::IssueCertificateResponse* response) {
   return Amend(context, [this, request, response](ClusterRecord& record, uint64_t now_ms) {
     v1::IssueCertificateRequest normalized = *request;
     ASSIGN_OR_RETURN(*normalized.mutable_public_key(),
@@ -189,11 +197,14 @@ grpc::ServerUnaryReactor* ClusterService::IssueCertificate(grpc::CallbackServerC
   });
 }
 
-grpc::ServerUnaryReactor* ClusterService::RenewCertificate(grpc::CallbackServerContext* context, const v1::RenewCertificateRequest* /*request*/, v1::RenewCertificateResponse* response) {
+grpc::ServerUnaryReactor* ClusterService::RenewCertificate(
+    grpc::CallbackServerContext* context, const v1::RenewCertificateRequest* /*request*/,
+    v1::RenewCertificateResponse* response) {
   return Amend(context, [this, response, caller = CallerOf(*context)](ClusterRecord& record,
                                                                       uint64_t now_ms) {
     ClusterRecord::Principal* const principal = FindPrincipal(record, caller.principal_id);
-    if (principal == nullptr || principal->revoked() || principal->role() != RoleName(Role::kNode)) {
+    if (principal == nullptr || principal->revoked() ||
+        principal->role() != RoleName(Role::kNode)) {
       return absl::FailedPreconditionError("only the current certificate of a node can be renewed");
     }
     ASSIGN_OR_RETURN(*response->mutable_certificates(), Certify(record, *principal, 0, now_ms));
@@ -201,20 +212,26 @@ grpc::ServerUnaryReactor* ClusterService::RenewCertificate(grpc::CallbackServerC
   });
 }
 
-grpc::ServerUnaryReactor* ClusterService::RevokePrincipal(grpc::CallbackServerContext* context, const v1::RevokePrincipalRequest* request, v1::RevokePrincipalResponse* /*response*/) {
+grpc::ServerUnaryReactor* ClusterService::RevokePrincipal(
+    grpc::CallbackServerContext* context, const v1::RevokePrincipalRequest* request,
+    v1::RevokePrincipalResponse* /*response*/) {
   return Amend(context, [request](ClusterRecord& record, uint64_t /*now_ms*/) {
     return shardctl::RevokePrincipal(record, request->id());
   });
 }
 
-grpc::ServerUnaryReactor* ClusterService::GetTrust(grpc::CallbackServerContext* context, const v1::GetTrustRequest* /*request*/, v1::GetTrustResponse* response) {
+grpc::ServerUnaryReactor* ClusterService::GetTrust(grpc::CallbackServerContext* context,
+                                                   const v1::GetTrustRequest* /*request*/,
+                                                   v1::GetTrustResponse* response) {
   return calls_.Read(context, [this, response] {
     *response = Trust(machine_.cluster());
     return absl::OkStatus();
   });
 }
 
-grpc::ServerUnaryReactor* ClusterService::SetSecurityMode(grpc::CallbackServerContext* context, const v1::SetSecurityModeRequest* request, v1::SetSecurityModeResponse* /*response*/) {
+grpc::ServerUnaryReactor* ClusterService::SetSecurityMode(
+    grpc::CallbackServerContext* context, const v1::SetSecurityModeRequest* request,
+    v1::SetSecurityModeResponse* /*response*/) {
   return Amend(context, [this, request](ClusterRecord& record, uint64_t now_ms) {
     RETURN_IF_ERROR(AdvanceMode(record, *request));
     const bool needs_authority = record.mode() != v1::SECURITY_MODE_OPEN;
@@ -223,7 +240,9 @@ grpc::ServerUnaryReactor* ClusterService::SetSecurityMode(grpc::CallbackServerCo
   });
 }
 
-grpc::ServerUnaryReactor* ClusterService::GetSealingKey(grpc::CallbackServerContext* context, const v1::GetSealingKeyRequest* /*request*/, v1::GetSealingKeyResponse* response) {
+grpc::ServerUnaryReactor* ClusterService::GetSealingKey(grpc::CallbackServerContext* context,
+                                                        const v1::GetSealingKeyRequest* /*request*/,
+                                                        v1::GetSealingKeyResponse* response) {
   absl::Status status = CheckClusterId(*context, calls_.cluster_id());
   response->set_key(Stored().sealing_key);
   if (response->key().empty()) {
@@ -232,7 +251,9 @@ grpc::ServerUnaryReactor* ClusterService::GetSealingKey(grpc::CallbackServerCont
   return FinishNow(context, status);
 }
 
-grpc::ServerUnaryReactor* ClusterService::GetLocalCredentials(grpc::CallbackServerContext* context, const v1::GetLocalCredentialsRequest* /*request*/, v1::GetLocalCredentialsResponse* response) {
+grpc::ServerUnaryReactor* ClusterService::GetLocalCredentials(
+    grpc::CallbackServerContext* context, const v1::GetLocalCredentialsRequest* /*request*/,
+    v1::GetLocalCredentialsResponse* response) {
   const security::StoredSecurity stored = Stored();
   absl::Status status = CheckClusterId(*context, calls_.cluster_id());
   if (stored.administrator.empty() || !stored.has_certificate()) {
@@ -244,7 +265,9 @@ grpc::ServerUnaryReactor* ClusterService::GetLocalCredentials(grpc::CallbackServ
   return FinishNow(context, status);
 }
 
-grpc::ServerUnaryReactor* ClusterService::ListNodes(grpc::CallbackServerContext* context, const v1::ListNodesRequest* /*request*/, v1::ListNodesResponse* response) {
+grpc::ServerUnaryReactor* ClusterService::ListNodes(grpc::CallbackServerContext* context,
+                                                    const v1::ListNodesRequest* /*request*/,
+                                                    v1::ListNodesResponse* response) {
   return calls_.Read(context, [this, response] {
     const ClusterRecord& record = machine_.cluster();
     for (const auto& node : record.nodes()) *response->add_nodes() = ToWire(node);
@@ -255,7 +278,9 @@ grpc::ServerUnaryReactor* ClusterService::ListNodes(grpc::CallbackServerContext*
   });
 }
 
-grpc::ServerUnaryReactor* ClusterService::UpdateNode(grpc::CallbackServerContext* context, const v1::UpdateNodeRequest* request, v1::UpdateNodeResponse* response) {
+grpc::ServerUnaryReactor* ClusterService::UpdateNode(grpc::CallbackServerContext* context,
+                                                     const v1::UpdateNodeRequest* request,
+                                                     v1::UpdateNodeResponse* response) {
   return Amend(context, [request, response](ClusterRecord& record, uint64_t /*now_ms*/) {
     ASSIGN_OR_RETURN(const ClusterRecord::Node* const node, shardctl::UpdateNode(record, *request));
     *response->mutable_node() = ToWire(*node);
@@ -263,7 +288,9 @@ grpc::ServerUnaryReactor* ClusterService::UpdateNode(grpc::CallbackServerContext
   });
 }
 
-grpc::ServerUnaryReactor* ClusterService::SetNodeState(grpc::CallbackServerContext* context, const v1::SetNodeStateRequest* request, v1::SetNodeStateResponse* /*response*/) {
+grpc::ServerUnaryReactor* ClusterService::SetNodeState(grpc::CallbackServerContext* context,
+                                                       const v1::SetNodeStateRequest* request,
+                                                       v1::SetNodeStateResponse* /*response*/) {
   return Amend(context, [request](ClusterRecord& record, uint64_t /*now_ms*/) {
     return shardctl::SetNodeState(record, *request);
   });

@@ -26,19 +26,45 @@ class ClusterService final : public v1::Cluster::CallbackService {
                  std::function<v1::GetMembersResponse()> members)
       : calls_(calls), machine_(machine), security_(security), members_(std::move(members)) {}
 
-  grpc::ServerUnaryReactor* GetAuthority(grpc::CallbackServerContext* context, const v1::GetAuthorityRequest* request, v1::GetAuthorityResponse* response) override;
-  grpc::ServerUnaryReactor* Enroll(grpc::CallbackServerContext* context, const v1::EnrollRequest* request, v1::EnrollResponse* response) override;
-  grpc::ServerUnaryReactor* CreateInvitation(grpc::CallbackServerContext* context, const v1::CreateInvitationRequest* request, v1::CreateInvitationResponse* response) override;
-  grpc::ServerUnaryReactor* IssueCertificate(grpc::CallbackServerContext* context, const v1::IssueCertificateRequest* request, v1::IssueCertificateResponse* response) override;
-  grpc::ServerUnaryReactor* RenewCertificate(grpc::CallbackServerContext* context, const v1::RenewCertificateRequest* request, v1::RenewCertificateResponse* response) override;
-  grpc::ServerUnaryReactor* RevokePrincipal(grpc::CallbackServerContext* context, const v1::RevokePrincipalRequest* request, v1::RevokePrincipalResponse* response) override;
-  grpc::ServerUnaryReactor* GetTrust(grpc::CallbackServerContext* context, const v1::GetTrustRequest* request, v1::GetTrustResponse* response) override;
-  grpc::ServerUnaryReactor* SetSecurityMode(grpc::CallbackServerContext* context, const v1::SetSecurityModeRequest* request, v1::SetSecurityModeResponse* response) override;
-  grpc::ServerUnaryReactor* GetSealingKey(grpc::CallbackServerContext* context, const v1::GetSealingKeyRequest* request, v1::GetSealingKeyResponse* response) override;
-  grpc::ServerUnaryReactor* GetLocalCredentials(grpc::CallbackServerContext* context, const v1::GetLocalCredentialsRequest* request, v1::GetLocalCredentialsResponse* response) override;
-  grpc::ServerUnaryReactor* ListNodes(grpc::CallbackServerContext* context, const v1::ListNodesRequest* request, v1::ListNodesResponse* response) override;
-  grpc::ServerUnaryReactor* UpdateNode(grpc::CallbackServerContext* context, const v1::UpdateNodeRequest* request, v1::UpdateNodeResponse* response) override;
-  grpc::ServerUnaryReactor* SetNodeState(grpc::CallbackServerContext* context, const v1::SetNodeStateRequest* request, v1::SetNodeStateResponse* response) override;
+  grpc::ServerUnaryReactor* GetAuthority(grpc::CallbackServerContext* context,
+                                         const v1::GetAuthorityRequest* request,
+                                         v1::GetAuthorityResponse* response) override;
+  grpc::ServerUnaryReactor* Enroll(grpc::CallbackServerContext* context,
+                                   const v1::EnrollRequest* request,
+                                   v1::EnrollResponse* response) override;
+  grpc::ServerUnaryReactor* CreateInvitation(grpc::CallbackServerContext* context,
+                                             const v1::CreateInvitationRequest* request,
+                                             v1::CreateInvitationResponse* response) override;
+  grpc::ServerUnaryReactor* IssueCertificate(grpc::CallbackServerContext* context,
+                                             const v1::IssueCertificateRequest* request,
+                                             v1::IssueCertificateResponse* response) override;
+  grpc::ServerUnaryReactor* RenewCertificate(grpc::CallbackServerContext* context,
+                                             const v1::RenewCertificateRequest* request,
+                                             v1::RenewCertificateResponse* response) override;
+  grpc::ServerUnaryReactor* RevokePrincipal(grpc::CallbackServerContext* context,
+                                            const v1::RevokePrincipalRequest* request,
+                                            v1::RevokePrincipalResponse* response) override;
+  grpc::ServerUnaryReactor* GetTrust(grpc::CallbackServerContext* context,
+                                     const v1::GetTrustRequest* request,
+                                     v1::GetTrustResponse* response) override;
+  grpc::ServerUnaryReactor* SetSecurityMode(grpc::CallbackServerContext* context,
+                                            const v1::SetSecurityModeRequest* request,
+                                            v1::SetSecurityModeResponse* response) override;
+  grpc::ServerUnaryReactor* GetSealingKey(grpc::CallbackServerContext* context,
+                                          const v1::GetSealingKeyRequest* request,
+                                          v1::GetSealingKeyResponse* response) override;
+  grpc::ServerUnaryReactor* GetLocalCredentials(grpc::CallbackServerContext* context,
+                                                const v1::GetLocalCredentialsRequest* request,
+                                                v1::GetLocalCredentialsResponse* response) override;
+  grpc::ServerUnaryReactor* ListNodes(grpc::CallbackServerContext* context,
+                                      const v1::ListNodesRequest* request,
+                                      v1::ListNodesResponse* response) override;
+  grpc::ServerUnaryReactor* UpdateNode(grpc::CallbackServerContext* context,
+                                       const v1::UpdateNodeRequest* request,
+                                       v1::UpdateNodeResponse* response) override;
+  grpc::ServerUnaryReactor* SetNodeState(grpc::CallbackServerContext* context,
+                                         const v1::SetNodeStateRequest* request,
+                                         v1::SetNodeStateResponse* response) override;
 
  private:
   using Change = std::function<absl::Status(ClusterRecord& record, uint64_t now_ms)>;

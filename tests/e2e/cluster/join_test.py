@@ -80,7 +80,7 @@ class JoinTest(MachinesCase):
         token = a.invite()
         for seconds in (-600, 600):
             self.assert_join_refused(token, "clock", env=self.shifted_clock(seconds))
-        self.assert_join_refused(token, "cannot listen.*--listen", flags=["--listen", f"{a.address.split(':')[0]}:9000"])
+        self.assert_join_refused(token, "cannot listen.*--listen", flags=["--listen", a.address])
         new.start()
         new.stop()
         self.assert_join_refused(token, "another (cluster|store)")
