@@ -64,6 +64,22 @@ class MembersTest(ClusterCase):
         poll_until(lambda: all(address in cluster.ballast("group", "list").stdout for address in masters), 5,
                    "the masters are not published")
 
+    def move(self, kind, node):
+        cluster, name = self.cluster, f"{kind}{node}"
+        address = cluster._next_address(kind)
+        self.member(kind, "move", f"{node}={address}")
+        cluster.stop_process(name)
+        cluster.processes[name]["address"] = address
+        cluster.processes[name]["arguments"] += ["--advertise", address]
+        cluster._save()
+        cluster.start_process(name)
+
+        def has_arrived():
+            members = json.loads(self.member(kind, "list").stdout)["members"]
+            return (node, address) in [(one["node_id"], one["address"]) for one in members if one.get("caught_up")]
+
+        poll_until(has_arrived, 10, f"{name} is not a member at its new address")
+
     def test_members_are_replaced_under_load_and_a_survivor_recovers(self):
         cluster = self.cluster
         stop, written, errors = threading.Event(), {}, []
@@ -75,6 +91,8 @@ class MembersTest(ClusterCase):
             stop.set()
             writer.join()
         self.assertEqual(errors, [])
+        for kind in GROUPS:
+            self.move(kind, 4)  # while master3 is wiped below, the majority needs master4
         cluster.state["shardctl"] = ",".join(cluster.address(f"shardctl{node}") for node in (2, 3, 4))
         cluster._save()
         cluster.stop_process("master1")
