@@ -19,13 +19,18 @@ namespace ballast::client {
 // The group whose masters run in ballastd.
 inline constexpr uint32_t kNodeGroup = 1;
 
-inline std::vector<std::string> NodeGroupAddresses(const v1::Configuration& configuration) {
+inline std::vector<std::string> GroupAddresses(const v1::Configuration& configuration,
+                                               uint32_t group_id) {
   std::vector<std::string> addresses;
   for (const v1::GroupInfo& group : configuration.groups()) {
-    if (group.group_id() != kNodeGroup) continue;
+    if (group.group_id() != group_id) continue;
     for (const v1::MasterAddress& master : group.masters()) addresses.push_back(master.address());
   }
   return addresses;
+}
+
+inline std::vector<std::string> NodeGroupAddresses(const v1::Configuration& configuration) {
+  return GroupAddresses(configuration, kNodeGroup);
 }
 
 // Null if there is none.

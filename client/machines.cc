@@ -3,8 +3,8 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "common/types/node_addresses.h"
 #include "common/types/server_place.h"
 
 namespace ballast::client {
@@ -14,13 +14,8 @@ bool StoresData(const v1::RegisteredServer& server) {
   return !server.no_placement() && server.state() != v1::SERVER_STATE_REMOVED;
 }
 
-// A node's master has the port after its controller's.
 bool IsMemberOf(const v1::Node& node, const std::string& address) {
-  const absl::string_view host = HostOfAddress(node.address());
-  int port = 0;
-  return address == node.address() ||
-         (absl::SimpleAtoi(node.address().substr(node.address().rfind(':') + 1), &port) &&
-          address == absl::StrCat(host, ":", int64_t{port} + 1));
+  return address == node.address() || address == WithPortOffset(node.address(), kMasterPortOffset);
 }
 
 }  // namespace

@@ -7,7 +7,9 @@
 
 namespace ballast::standalone {
 
-inline std::string HostOf(const std::string& address) { return HostOfAddress(address); }
+inline std::string HostOf(const std::string& address) {
+  return std::string(HostOfAddress(address));
+}
 
 // `address` with a port that is `further` ones behind.
 inline std::string PortBehind(const std::string& address, size_t further) {

@@ -6,6 +6,7 @@
 #include <tuple>
 
 #include "absl/algorithm/container.h"
+#include "client/cluster_nodes.h"
 #include "common/types/node_addresses.h"
 
 namespace ballast::standalone {
@@ -216,11 +217,9 @@ std::optional<v1::ChangeMembersRequest> PlanMemberChange(const GroupView& view) 
   if (view.group.change_in_flight() || !view.group.is_leader()) return std::nullopt;
   std::vector<Seat> seats;
   for (const v1::GroupMember& member : view.group.members()) {
-    const auto node = absl::c_find_if(view.cluster.nodes(), [&](const v1::Node& one) {
-      return one.node_id() == member.node_id();
-    });
-    if (node == view.cluster.nodes().end()) return std::nullopt;
-    seats.push_back({&member, &*node});
+    const v1::Node* const node = client::FindNode(view.cluster, member.node_id());
+    if (node == nullptr) return std::nullopt;
+    seats.push_back({&member, node});
   }
   return MemberPlanner(view, std::move(seats)).Plan();
 }

@@ -72,7 +72,7 @@ absl::Status DiskKeeper::StartServer(size_t index, const SurveyedDisk& disk, con
   options.folder = JoinPath(disk.path, "chunkserver");
   options.cluster_id = cluster.id;
   options.shardctl = cluster.controllers;
-  options.advertise = PortBehind(cluster.address, 2 + index);
+  options.advertise = PortBehind(cluster.address, kFirstDiskPortOffset + index);
   options.listen = ListenAddress(options.advertise);
   options.name = disk.path;
   options.zone = cluster.zone;

@@ -46,6 +46,15 @@ absl::Status FindOwnPeer(const std::vector<std::string>& peers, std::string& add
   return absl::OkStatus();
 }
 
+std::string DefaultNodeName() {
+  char host[256] = {};
+  (void)gethostname(host, sizeof host - 1);
+  std::string name(host);
+  name = name.substr(0, std::min(name.find('.'), kNodeNameBytesMax));
+  std::erase_if(name, [](char c) { return !IsNameCharacter(c); });
+  return name.empty() ? "node" : name;
+}
+
 // The first label of a host name, which is stable where the machine's own name is not.
 std::string NameOfPeer(const std::string& address) {
   const std::string label = address.substr(0, address.find_first_of(".:"));
@@ -81,7 +90,7 @@ class Joiner {
     if (stored_.has_certificate() &&
         security::FingerprintOf(stored_.credentials.authority).value_or("") !=
             token.authority_sha256()) {
-      return OtherCluster(used_.empty() ? options_.disks.front() : used_.front());
+      return OtherCluster(Disks().front());
     }
     if (IsCurrentNode()) {
       // It may have been removed while it was down.
@@ -136,9 +145,8 @@ class Joiner {
   }
 
   // Beside used disks, an empty directory may be the mount point of a missing one.
-  std::vector<std::string> Directories() const {
-    return SecurityDirectories(used_.empty() ? options_.disks : used_);
-  }
+  const std::vector<std::string>& Disks() const { return used_.empty() ? options_.disks : used_; }
+  std::vector<std::string> Directories() const { return SecurityDirectories(Disks()); }
 
   absl::Status ReadDisks() {
     used_.clear();
@@ -188,7 +196,7 @@ class Joiner {
       options_.address = host + kDefaultPort;
     }
     v1::EnrollRequest request;
-    request.set_name(options_.name.empty() ? DefaultNodeName() : options_.name);
+    request.set_name(NodeNameOf(options_));
     request.set_address(options_.address);
     request.set_zone(options_.zone);
     // A node that has lost its votes, or its right to cast them, starts over under a new id.
@@ -201,7 +209,7 @@ class Joiner {
 
     RETURN_IF_ERROR(SurveyDisks(fs_, options_.disks, /*degraded=*/true, "").status());
     if (starts_over) {
-      RETURN_IF_ERROR(DiscardMembership(fs_, used_.empty() ? options_.disks : used_));
+      RETURN_IF_ERROR(DiscardMembership(fs_, Disks()));
       RETURN_IF_ERROR(ReadDisks());
     }
     RETURN_IF_ERROR(
@@ -230,13 +238,8 @@ absl::Status PrepareJoin(FileSystem& fs, const JoinOptions& join, StoreOptions& 
   return join.peers.empty() ? absl::OkStatus() : Joiner(fs, join, store).WithPeers(join);
 }
 
-std::string DefaultNodeName() {
-  char host[256] = {};
-  (void)gethostname(host, sizeof host - 1);
-  std::string name(host);
-  name = name.substr(0, std::min(name.find('.'), kNodeNameBytesMax));
-  std::erase_if(name, [](char c) { return !IsNameCharacter(c); });
-  return name.empty() ? "node" : name;
+std::string NodeNameOf(const StoreOptions& options) {
+  return options.name.empty() ? DefaultNodeName() : options.name;
 }
 
 }  // namespace ballast::standalone

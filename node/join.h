@@ -25,7 +25,7 @@ struct JoinOptions {
 //   CANCELLED   a stop signal is pending
 absl::Status PrepareJoin(FileSystem& fs, const JoinOptions& join, StoreOptions& store);
 
-// This machine's host name, reduced to what a node name allows.
-std::string DefaultNodeName();
+// The given name, or else this machine's host name, reduced to what a node name allows.
+std::string NodeNameOf(const StoreOptions& options);
 
 }  // namespace ballast::standalone

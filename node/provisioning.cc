@@ -40,8 +40,7 @@ absl::StatusOr<ProvisionedKey> ProvisionKey(client::Client& client,
     } else if (key->secret.empty()) {
       result.note =
           "this key's secret cannot be decrypted: restore security/sealing.key on the disks, or "
-          "set "
-          "a new one with --access-key and --secret-key";
+          "set a new one with --access-key and --secret-key";
     }
   } else if (stored.empty()) {
     ASSIGN_OR_RETURN(const client::AccessKey created, keys.Create(wanted));

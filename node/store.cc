@@ -138,7 +138,7 @@ absl::Status Store::OpenDisks(FileSystem& fs, const StoreOptions& options, const
 
 absl::Status Store::StartServing(const StoreOptions& options, uint32_t replicas_at_first) {
   const security::StoredSecurity stored = trust_->store().Get();
-  const std::string name = options.name.empty() ? DefaultNodeName() : options.name;
+  const std::string name = NodeNameOf(options);
   RETURN_IF_ERROR(Connect());
   CrashIfTested("started");
   if (stored.has_certificate()) RETURN_IF_ERROR(AwaitMajority());
@@ -294,12 +294,11 @@ absl::Status Store::StartMetadata(const StoreOptions& options, const OnFailure& 
     absl::c_for_each(options.controllers, add);
   }
   EnsureSealingKey(local_only && group.members_size() == 1);
-  trust_->Start(
-      {.id = identity.cluster_id,
-       .controllers = controllers_,
-       .name = absl::StrCat("ballastd ", options.name.empty() ? DefaultNodeName() : options.name),
-       .hosts_controller = true,
-       .on_locked_out = on_failure});
+  trust_->Start({.id = identity.cluster_id,
+                 .controllers = controllers_,
+                 .name = absl::StrCat("ballastd ", NodeNameOf(options)),
+                 .hosts_controller = true,
+                 .on_locked_out = on_failure});
   master.shardctl = controllers_;
   ASSIGN_OR_RETURN(master_, master::Server::Start(fs, master, on_failure));
   return absl::OkStatus();

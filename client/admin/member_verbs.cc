@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/admin/verbs.h"
 #include "client/cli/text_output.h"
+#include "client/cluster_nodes.h"
 #include "client/group_leader.h"
 #include "common/base/status_macros.h"
 #include "common/rpc/server_call.h"
@@ -109,10 +110,8 @@ class MemberCalls {
     if (group_ == 0) {
       addresses = command_.options.cluster;
       addresses.insert(addresses.end(), cluster.controllers().begin(), cluster.controllers().end());
-    }
-    for (const v1::GroupInfo& group : cluster.configuration().groups()) {
-      if (group.group_id() != group_) continue;
-      for (const v1::MasterAddress& master : group.masters()) addresses.push_back(master.address());
+    } else {
+      addresses = GroupAddresses(cluster.configuration(), group_);
     }
     if (addresses.empty()) return absl::NotFoundError(absl::StrCat("there is no group ", group_));
     return leader_.Members(addresses);

@@ -109,7 +109,7 @@ class Conversion {
       RETURN_IF_ERROR(WriteCredentials(command_, {.out = options_.out,
                                                   .role = Role::kAdministrator,
                                                   .name = "ballast secure",
-                                                  .valid = absl::Hours(24 * 365)})
+                                                  .valid = kUserCredentialsLifetime})
                           .status());
       return UseCredentialsDirectory(options_.out);
     }
@@ -171,12 +171,8 @@ absl::StatusOr<v1::Principal> WriteCredentials(Command& command,
           absl::StrCat(options.out, " holds the credentials of another cluster"));
     }
   }
-  RETURN_IF_ERROR(store->Update([](security::StoredSecurity& stored) {
-    if (stored.credentials.key.empty()) stored.credentials.key = security::GenerateKey();
-  }));
   v1::IssueCertificateRequest request;
-  ASSIGN_OR_RETURN(*request.mutable_public_key(),
-                   security::PublicKeyOf(store->Get().credentials.key));
+  ASSIGN_OR_RETURN(*request.mutable_public_key(), store->EnsureKey());
   request.set_role(RoleName(options.role));
   request.set_name(options.name);
   request.set_valid_ms(static_cast<uint64_t>(absl::ToInt64Milliseconds(options.valid)));

@@ -11,6 +11,9 @@
 
 namespace ballast::client {
 
+// The default for clients and administrators, whose certificates are not renewed automatically.
+inline constexpr absl::Duration kUserCredentialsLifetime = absl::Hours(24 * 365);
+
 struct SecureOptions {
   bool prepare = false;                 // stop while plain text is still accepted
   bool force = false;                   // go on without servers that do not respond

@@ -16,7 +16,6 @@ namespace ballast::client {
 namespace {
 
 constexpr absl::Duration kAwaitPause = absl::Milliseconds(100);
-constexpr absl::Duration kUserCredentialsLifetime = absl::Hours(24 * 365);
 
 struct CredentialsFlags {
   std::string action;

@@ -5,11 +5,10 @@
 #include <utility>
 
 #include "common/base/check.h"
+#include "common/types/node_addresses.h"
 
 namespace ballast {
 namespace {
-
-std::string HostOf(const std::string& address) { return address.substr(0, address.rfind(':')); }
 
 bool IsClient(const Peer& peer) {
   return peer.certificate.has_value() && peer.certificate->holder.role == Role::kClient;
@@ -21,7 +20,7 @@ std::optional<ConnectionTable::Id> ConnectionTable::Add(Id id, const std::string
                                                         SteadyTime now) {
   CHECK(by_address_.emplace(address, id).second);
   connections_[id] = {.address = address, .silent_since = now, .admitted = std::nullopt};
-  anonymous_[HostOf(address)].insert(id);
+  anonymous_[std::string(HostOfAddress(address))].insert(id);
   if (++anonymous_count_ <= limits_.anonymous_max) return std::nullopt;
   const auto busiest =
       std::max_element(anonymous_.begin(), anonymous_.end(), [](const auto& a, const auto& b) {
@@ -32,7 +31,7 @@ std::optional<ConnectionTable::Id> ConnectionTable::Add(Id id, const std::string
 }
 
 void ConnectionTable::ForgetAnonymous(Id id, const Connection& connection) {
-  const auto host = anonymous_.find(HostOf(connection.address));
+  const auto host = anonymous_.find(std::string(HostOfAddress(connection.address)));
   host->second.erase(id);
   if (host->second.empty()) anonymous_.erase(host);
   --anonymous_count_;

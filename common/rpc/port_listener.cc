@@ -21,6 +21,7 @@
 #include "common/env/peer_user.h"
 #include "common/env/tcp_socket.h"
 #include "common/types/error.h"
+#include "common/types/node_addresses.h"
 
 namespace ballast {
 namespace {
@@ -71,7 +72,7 @@ std::unique_ptr<PortListener> PortListener::Bind(const std::string& address) {
       sockets.empty() ? std::nullopt : LocalEndpointOf(sockets.front().get());
   if (!bound.has_value()) return nullptr;
   std::unique_ptr<PortListener> listener(
-      new PortListener(address.substr(0, address.rfind(':')), bound->port));
+      new PortListener(std::string(HostOfAddress(address)), bound->port));
   if (!listener->Watch(EPOLL_CTL_ADD, listener->wake_.get(), kWakeId, EPOLLIN)) return nullptr;
   Registry& registry = TheRegistry();
   absl::MutexLock registry_lock(&registry.mu);

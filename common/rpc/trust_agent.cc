@@ -225,12 +225,8 @@ absl::Status TrustAgent::NoteFailure(const absl::Status& status) {
 }
 
 absl::Status TrustAgent::Enroll() {
-  RETURN_IF_ERROR(store_->Update([](StoredSecurity& stored) {
-    if (stored.credentials.key.empty()) stored.credentials.key = security::GenerateKey();
-  }));
   v1::IssueCertificateRequest request;
-  ASSIGN_OR_RETURN(*request.mutable_public_key(),
-                   security::PublicKeyOf(store_->Get().credentials.key));
+  ASSIGN_OR_RETURN(*request.mutable_public_key(), store_->EnsureKey());
   request.set_role(RoleName(Role::kNode));
   request.set_name(cluster_.name);
   request.set_with_administrator(cluster_.hosts_controller);

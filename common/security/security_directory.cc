@@ -244,6 +244,13 @@ absl::Status SecurityStore::Update(const Change& change) { return Write(change, 
 
 absl::Status SecurityStore::UpdateAnyway(const Change& change) { return Write(change, true); }
 
+absl::StatusOr<std::string> SecurityStore::EnsureKey() {
+  RETURN_IF_ERROR(Update([](StoredSecurity& stored) {
+    if (stored.credentials.key.empty()) stored.credentials.key = GenerateKey();
+  }));
+  return PublicKeyOf(Get().credentials.key);
+}
+
 absl::Status SecurityStore::Write(const Change& change, bool anyway) {
   absl::MutexLock write_lock(&write_mu_);
   const StoredSecurity before = Get();

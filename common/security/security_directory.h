@@ -69,6 +69,9 @@ class SecurityStore {
   // The same, but the change holds in memory even if no directory can be written.
   absl::Status UpdateAnyway(const Change& change);
 
+  // Stores a new key unless there is one, and returns its public key. Errors: as Update.
+  absl::StatusOr<std::string> EnsureKey();
+
  private:
   SecurityStore(FileSystem& fs, std::vector<std::string> directories)
       : fs_(fs), directories_(std::move(directories)) {}

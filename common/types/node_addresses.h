@@ -6,6 +6,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/string_view.h"
 
 // The ports of a ballastd are consecutive: its controller, its master, then one for each disk.
 
@@ -14,7 +15,8 @@ namespace ballast {
 inline constexpr size_t kMasterPortOffset = 1;
 inline constexpr size_t kFirstDiskPortOffset = 2;
 
-inline std::string HostOfAddress(const std::string& address) {
+// host:port without the port. The result points into `address`.
+inline absl::string_view HostOfAddress(absl::string_view address) {
   return address.substr(0, address.rfind(':'));
 }
 
@@ -29,7 +31,7 @@ inline std::string WithPortOffset(const std::string& address, size_t offset) {
 }
 
 inline bool IsLoopbackAddress(const std::string& address) {
-  const std::string host = HostOfAddress(address);
+  const absl::string_view host = HostOfAddress(address);
   return absl::StartsWith(host, "127.") || host == "localhost" || host == "[::1]";
 }
 

@@ -6,10 +6,6 @@
 
 namespace ballast {
 
-absl::string_view HostOfAddress(absl::string_view address) {
-  return address.substr(0, address.rfind(':'));
-}
-
 bool OnSameHost(absl::string_view a, absl::string_view b) {
   return HostOfAddress(a) == HostOfAddress(b);
 }

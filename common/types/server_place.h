@@ -4,14 +4,13 @@
 #include <string>
 
 #include "absl/strings/string_view.h"
+#include "common/types/node_addresses.h"
 #include "protos/shardctl_service.pb.h"
 
 // Where a chunk server is: its host, and its name on that host. Names repeat across hosts.
 
 namespace ballast {
 
-// host:port without the port.
-absl::string_view HostOfAddress(absl::string_view address);
 bool OnSameHost(absl::string_view a, absl::string_view b);
 
 // True if both have the same name, or without a name the same address, on one host: one of them is
