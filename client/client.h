@@ -42,6 +42,7 @@ struct MetadataUpdate {
   std::optional<uint64_t> if_generation_match = std::nullopt;
   std::optional<uint64_t> if_modified_unix_ms = std::nullopt;  // as in PutOptions
   Cancellation* cancel = nullptr;
+  std::optional<uint64_t> version_id = std::nullopt;  // absent: the current version
 };
 
 struct ListOptions {
@@ -147,7 +148,7 @@ class Client {
   absl::StatusOr<v1::ObjectInfo> Stat(const std::string& key, Cancellation* cancel = nullptr);
 
   // Removes an object; returns the generation removed. NOT_FOUND / OBJECT_NOT_FOUND,
-  // FAILED_PRECONDITION / GENERATION_MISMATCH.
+  // FAILED_PRECONDITION / GENERATION_MISMATCH. In a versioned bucket it adds a delete marker (versions.h).
   absl::StatusOr<uint64_t> Delete(const std::string& key, const DeleteOptions& options);
 
   // Changes an object's user metadata in one step; its bytes and generation stay. Errors as Delete;

@@ -422,7 +422,7 @@ absl::Status DraftWriter::SealAndCommit(v1::SealChunksRequest seal,
   const auto outcomes = metadata_.Batch(std::move(both), Control());
   const absl::Status commit = outcomes[1].status();
   if (commit.ok()) {
-    committed_ = outcomes[1]->commit_object().generation();
+    committed_ = outcomes[1]->commit_object();
     return absl::OkStatus();
   }
   if (ReasonOf(commit) != v1::REASON_OUTCOME_UNKNOWN) {
@@ -530,12 +530,15 @@ absl::StatusOr<PutResult> DraftWriter::Commit() {
     return result;
   }
   if (committed_.has_value()) {
-    ASSIGN_OR_RETURN(result.generation, *committed_);
+    RETURN_IF_ERROR(committed_->status());
+    result.generation = (*committed_)->generation();
+    result.version_id = (*committed_)->version_id();
     return result;
   }
   ASSIGN_OR_RETURN(const auto response, MutateGuarded<v1::CommitObjectResponse>(
                                             metadata_, put_.guard, MakeCommit(result), Control()));
   result.generation = response.generation();
+  result.version_id = response.version_id();
   return result;
 }
 

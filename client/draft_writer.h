@@ -140,7 +140,7 @@ class DraftWriter {
   uint32_t required_replicas_ = 1;
   uint32_t wanted_replicas_ = 0;
   absl::Duration renew_every_;
-  std::optional<absl::StatusOr<uint64_t>> committed_;  // the generation, or why there is none
+  std::optional<absl::StatusOr<v1::CommitObjectResponse>> committed_;
 
   absl::Mutex source_mu_;  // held while the next chunk is found; before mu_
   std::string head_ ABSL_GUARDED_BY(source_mu_);

@@ -42,6 +42,19 @@ absl::Status SayIfNobodyLeads(GroupId group, const absl::Status& status) {
              : status;
 }
 
+template <typename Response, typename Request>
+absl::StatusOr<Response> AskForVersion(MetadataClient& metadata, Request& request,
+                                       std::optional<uint64_t> version_id,
+                                       const CallControl& control) {
+  if (version_id.has_value()) request.set_version_id(*version_id);
+  absl::StatusOr<Response> response = metadata.Ask<Response>(request, control);
+  // A master without versions ignores the id.
+  if (response.ok() && version_id.has_value() && response->object().version_id() != *version_id) {
+    return MakeError(v1::REASON_OBJECT_NOT_FOUND, "no such version");
+  }
+  return response;
+}
+
 }  // namespace
 
 absl::StatusOr<ShardId> MetadataClient::ShardOfKey(absl::string_view key) {
@@ -264,18 +277,30 @@ void MetadataClient::ReportBadReplica(const v1::ReportBadReplicaRequest& report)
 
 absl::StatusOr<v1::StatObjectResponse> MetadataClient::Stat(const std::string& key,
                                                             const CallControl& control) {
+  return StatVersion(key, std::nullopt, control);
+}
+
+absl::StatusOr<v1::StatObjectResponse> MetadataClient::StatVersion(
+    const std::string& key, std::optional<uint64_t> version_id, const CallControl& control) {
   v1::StatObjectRequest request;
   request.set_key(key);
-  return Ask<v1::StatObjectResponse>(request, control);
+  return AskForVersion<v1::StatObjectResponse>(*this, request, version_id, control);
 }
 
 absl::StatusOr<v1::GetObjectResponse> MetadataClient::GetObject(const std::string& key,
                                                                 const CallControl& control,
                                                                 uint64_t offset_bytes) {
+  return GetVersion(key, std::nullopt, control, offset_bytes);
+}
+
+absl::StatusOr<v1::GetObjectResponse> MetadataClient::GetVersion(const std::string& key,
+                                                                 std::optional<uint64_t> version_id,
+                                                                 const CallControl& control,
+                                                                 uint64_t offset_bytes) {
   v1::GetObjectRequest request;
   request.set_key(key);
   request.set_offset_bytes(offset_bytes);
-  return Ask<v1::GetObjectResponse>(request, control);
+  return AskForVersion<v1::GetObjectResponse>(*this, request, version_id, control);
 }
 
 }  // namespace ballast::client

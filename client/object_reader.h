@@ -30,6 +30,7 @@ struct GetOptions {
   ReplicaChoice replica_choice = ReplicaChoice::kPreferred;
   Cancellation* cancel = nullptr;
   Progress* progress = nullptr;
+  std::optional<uint64_t> version_id = std::nullopt;  // absent: the current version
 };
 
 struct GetResult {
@@ -58,7 +59,7 @@ class ObjectReader {
 
   absl::StatusOr<GetResult> Get(const std::string& key, Sink& sink, const GetOptions& get);
 
-  // This generation of an object, to be put elsewhere; see ObjectSource. GENERATION_GONE: there is another one by now.
+  // This generation of an object, to be put elsewhere; see ObjectSource. GENERATION_GONE: it is no longer stored.
   absl::StatusOr<std::unique_ptr<Source>> OpenSource(const v1::ObjectInfo& object, ByteRange range,
                                                      Cancellation* cancel);
 

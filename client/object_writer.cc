@@ -111,6 +111,7 @@ absl::StatusOr<PutResult> ObjectWriter::PutInline(const std::string& key, const 
     put.progress->bytes_done = value.size();
   }
   result.generation = response.generation();
+  result.version_id = response.version_id();
   return result;
 }
 

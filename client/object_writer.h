@@ -38,7 +38,7 @@ void AddMetadata(const MetadataPairs& metadata, Message& message) {
   }
 }
 
-// The generation that `options` wants, if any, to any request with a precondition.
+// The generation and version that `options` wants, if any, to any request with a precondition.
 template <typename Options, typename Request>
 void AddPrecondition(const Options& options, Request& request) {
   if (options.if_generation_match.has_value()) {
@@ -47,6 +47,17 @@ void AddPrecondition(const Options& options, Request& request) {
   if constexpr (requires { options.if_modified_unix_ms; }) {
     if (options.if_modified_unix_ms.has_value()) {
       request.mutable_precondition()->set_if_modified_unix_ms(*options.if_modified_unix_ms);
+    }
+  }
+  if constexpr (requires { options.new_version; }) {
+    if (options.new_version.has_value()) *request.mutable_new_version() = *options.new_version;
+  }
+  if constexpr (requires { options.version_id; }) {
+    if (!options.version_id.has_value()) return;
+    request.set_version_id(*options.version_id);
+    // A master without versions ignores the id, and must not change the current object instead.
+    if (*options.version_id != 0 && !options.if_generation_match.has_value()) {
+      request.mutable_precondition()->set_if_generation_match(*options.version_id);
     }
   }
 }
@@ -64,6 +75,7 @@ struct PutOptions {
   // With if_generation_match > 0: the object must also have this modification time.
   std::optional<uint64_t> if_modified_unix_ms = std::nullopt;
   WriteGuard guard = nullptr;
+  std::optional<v1::NewVersion> new_version = std::nullopt;
 };
 
 struct PutResult {
@@ -73,6 +85,7 @@ struct PutResult {
   uint64_t chunk_count = 0;      // 0: stored inline
   uint32_t wanted_replicas = 0;  // 0: stored inline, as often as its group has masters
   uint32_t least_replicas = 0;   // of the chunk that has the fewest; < wanted: worth a warning
+  uint64_t version_id = 0;       // 0: the null version
 };
 
 // Stores objects: small values with one call, larger ones as chunks of a draft that becomes visible

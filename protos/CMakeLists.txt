@@ -8,6 +8,7 @@ ballast_protos(MESSAGES ballast_protos SERVICES ballast_grpc
     membership_service.proto
     maintenance.proto
     uploads.proto
+    versions.proto
     master_service.proto
     chunkserver_control_service.proto
     chunkserver_data_service.proto

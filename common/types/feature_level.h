@@ -11,9 +11,10 @@ namespace ballast {
 //   0   releases without feature levels; also a new log until its first raise
 //   1   members halt on what they do not understand; shard migration compares levels
 //   2   online membership changes; the shard controller's record of machines and credentials
+//   3   object versions, locks and bucket rules
 using FeatureLevel = uint32_t;
 
 // The highest level that this build can apply.
-inline constexpr FeatureLevel kFeatureLevelSupported = 2;
+inline constexpr FeatureLevel kFeatureLevelSupported = 3;
 
 }  // namespace ballast

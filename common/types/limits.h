@@ -86,6 +86,12 @@ inline constexpr size_t kTrimsPerShardMax = 1 << 20;
 inline constexpr size_t kEntryCommandsMax = 1024;
 // Configurations whose log index a group remembers.
 inline constexpr size_t kAcceptedConfigurationsMax = 4096;
+inline constexpr size_t kBucketNameBytesMax = 63;
+inline constexpr size_t kVersionedBucketsMax = 10'000;
+inline constexpr size_t kUsageBucketsMax = 100;  // in one request
+inline constexpr uint32_t kNewerNoncurrentMax = 100;
+inline constexpr uint64_t kDefaultRetentionMsMax = uint64_t{36525} * 24 * 3600 * 1000;
+inline constexpr uint64_t kUnixMsEnd = 253'402'300'800'000;  // the year 10000
 // Longest record of an image.
 inline constexpr size_t kImageRecordBytesMax = MiB(8);
 

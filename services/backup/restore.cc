@@ -38,6 +38,12 @@ void ReportShard(const master::Shard& shard, const ChunkInventory* chunks, Resto
     if (!absl::c_all_of(object.chunks(), present)) report.missing_objects.emplace(object.key());
     return true;
   });
+  shard.versions().records().Scan("", "", [&](const master::ObjectRecord& version) {
+    if (!absl::c_all_of(version.chunks(), present)) {
+      report.missing_objects.insert(master::VersionLabel(version.key(), version.version_id()));
+    }
+    return true;
+  });
   if (chunks != nullptr) report.newer_chunks += chunks->Count(shard.id(), shard.allocated_mark());
 }
 

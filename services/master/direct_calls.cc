@@ -27,6 +27,7 @@ std::shared_ptr<DirectCall> StartDirectCall(MasterService& service, const Method
   if (name == "StatObject") return Start(service, call, &MasterService::StatObject);
   if (name == "GetChunks") return Start(service, call, &MasterService::GetChunks);
   if (name == "ListObjects") return Start(service, call, &MasterService::ListObjects);
+  if (name == "ListVersions") return Start(service, call, &MasterService::ListVersions);
   if (name == "PutInline") return Start(service, call, &MasterService::PutInline);
   if (name == "DeleteObject") return Start(service, call, &MasterService::DeleteObject);
   if (name == "BeginWrite") return Start(service, call, &MasterService::BeginWrite);

@@ -97,6 +97,14 @@ class MasterService final : public v1::Master::CallbackService {
                           v1::UpdateMetadataResponse* response) override;
   Reactor* RaiseWriteEpoch(Context* context, const v1::RaiseWriteEpochRequest* request,
                            v1::RaiseWriteEpochResponse* response) override;
+  Reactor* ListVersions(Context* context, const v1::ListVersionsRequest* request,
+                        v1::ListVersionsResponse* response) override;
+  Reactor* SetObjectLock(Context* context, const v1::SetObjectLockRequest* request,
+                         v1::SetObjectLockResponse* response) override;
+  Reactor* SetBucketRules(Context* context, const v1::SetBucketRulesRequest* request,
+                          v1::SetBucketRulesResponse* response) override;
+  Reactor* GetUsage(Context* context, const v1::GetUsageRequest* request,
+                    v1::GetUsageResponse* response) override;
   Reactor* MoveReplicas(Context* context, const v1::MoveReplicasRequest* request,
                         v1::MoveReplicasResponse* response) override;
   Reactor* CheckBalance(Context* context, const v1::CheckBalanceRequest* request,

@@ -23,6 +23,7 @@ grpc::ServerUnaryReactor* MasterService::UpdateMetadata(Context* context,
       [&] { return ToCommand(machine_.ShardOf(request->key()), *request, ContextNow()); },
       [response](const mlog::Result& result) {
         response->set_generation(result.generation());
+        response->set_version_id(result.version_id());
         return absl::OkStatus();
       });
 }

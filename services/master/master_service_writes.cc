@@ -20,7 +20,7 @@ grpc::ServerUnaryReactor* MasterService::PutInline(Context* context,
       context, checked,
       [&] { return ToCommand(machine_.ShardOf(request->key()), *request, ContextNow()); },
       [response](const mlog::Result& result) {
-        response->set_generation(result.generation());
+        FillStored(result, *response);
         return absl::OkStatus();
       });
 }
@@ -30,12 +30,12 @@ grpc::ServerUnaryReactor* MasterService::DeleteObject(Context* context,
                                                       v1::DeleteObjectResponse* response) {
   absl::Status checked = Check(*request, machine_.shard_count());
   checked.Update(CheckSettingsKnown());
-  checked.Update(CheckMayChange(*context, request->key()));
+  checked.Update(CheckMayDelete(*context, *request));
   return Mutate(
       context, checked,
       [&] { return ToCommand(machine_.ShardOf(request->key()), *request, ContextNow()); },
       [response](const mlog::Result& result) {
-        response->set_generation(result.generation());
+        FillDeleted(result, *response);
         return absl::OkStatus();
       });
 }
@@ -134,7 +134,11 @@ grpc::ServerUnaryReactor* MasterService::SetReplication(Context* context,
   checked.Update(CheckMayChange(*context, request->key()));
   return Mutate(
       context, checked,
-      [&] { return ToCommand(machine_.ShardOf(request->key()), *request, settings()); },
+      [&] {
+        mlog::Command command = ToCommand(machine_.ShardOf(request->key()), *request, settings());
+        command.set_wall_unix_ms(ContextNow().wall_unix_ms);
+        return command;
+      },
       [](const mlog::Result&) { return absl::OkStatus(); });
 }
 

@@ -32,7 +32,7 @@ absl::Status CheckOperation(const grpc::ServerContextBase& context,
     case Operation::kPutInline:
       return CheckMayChange(context, operation.put_inline().key());
     case Operation::kDeleteObject:
-      return CheckMayChange(context, operation.delete_object().key());
+      return CheckMayDelete(context, operation.delete_object());
     case Operation::kBeginWrite:
       return CheckMayChange(context, operation.begin_write().key());
     case Operation::kCommitObject:
@@ -57,6 +57,15 @@ absl::Status CheckMayRead(const grpc::ServerContextBase& context, absl::string_v
 absl::Status CheckMayChange(const grpc::ServerContextBase& context, absl::string_view key) {
   return IsReservedKey(key) && IsRestricted(context) ? Denied("change", kReservedPrefix)
                                                      : absl::OkStatus();
+}
+
+absl::Status CheckMayDelete(const grpc::ServerContextBase& context,
+                            const v1::DeleteObjectRequest& request) {
+  if (request.bypass_governance() && IsRestricted(context)) {
+    return absl::PermissionDeniedError(
+        "role client may not bypass governance retention; use credentials with role administrator");
+  }
+  return CheckMayChange(context, request.key());
 }
 
 absl::Status CheckMayRun(const grpc::ServerContextBase& context, const v1::BatchRequest& batch) {

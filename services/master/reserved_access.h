@@ -15,6 +15,8 @@ namespace ballast::master {
 // `key` may be the prefix of a listing.
 absl::Status CheckMayRead(const grpc::ServerContextBase& context, absl::string_view key);
 absl::Status CheckMayChange(const grpc::ServerContextBase& context, absl::string_view key);
+absl::Status CheckMayDelete(const grpc::ServerContextBase& context,
+                            const v1::DeleteObjectRequest& request);
 absl::Status CheckMayRun(const grpc::ServerContextBase& context, const v1::BatchRequest& batch);
 
 // The prefix of the keys that a listing of `prefix` must leave out for this caller; empty if none.

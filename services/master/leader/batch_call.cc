@@ -204,10 +204,10 @@ class BatchCall : public std::enable_shared_from_this<BatchCall> {
     const mlog::Result& result = *proposed;
     switch (request_.operations(place).op_case()) {
       case Operation::kPutInline:
-        outcome.mutable_put_inline()->set_generation(result.generation());
+        FillStored(result, *outcome.mutable_put_inline());
         return;
       case Operation::kDeleteObject:
-        outcome.mutable_delete_object()->set_generation(result.generation());
+        FillDeleted(result, *outcome.mutable_delete_object());
         return;
       case Operation::kBeginWrite: {
         if (request_.operations(place).begin_write().no_placement()) {

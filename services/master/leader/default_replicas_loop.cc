@@ -30,7 +30,8 @@ void DefaultReplicasLoop::Tick() {
     return;
   }
   busy_ = true;
-  const int keys = command->follow_default_replicas().keys_size();
+  const int keys = command->follow_default_replicas().keys_size() +
+                   command->follow_default_replicas().versions_size();
   if (keys == 0) {
     leader_.executor().Post(life_.Guard([this] {
       busy_ = false;

@@ -12,6 +12,8 @@ namespace {
 
 // Writers and sessions renew three times in the time that they have, and retry every few seconds.
 constexpr uint64_t kRenewalMsMax = 30'000;
+// The most that the lock clock loses when the leader stops.
+constexpr uint64_t kLockClockStepMs = 60'000;
 
 }  // namespace
 
@@ -67,6 +69,13 @@ void ExpiryLoop::ShortenGraces(uint64_t now_ms) {
 void ExpiryLoop::ProposeFor(const Shard& shard, uint64_t now_ms, uint64_t& handles_left) {
   mlog::Command command;
   command.set_shard(shard.id().value());
+  // Group time survives a restart only as far as it has been logged.
+  if (outstanding_ == 0 && now_ms >= machine_.group_time_ms() + kLockClockStepMs &&
+      shard.AwaitsRetention(machine_.group_time_ms())) {
+    mlog::Command nothing = command;
+    nothing.mutable_expire_drafts();
+    Propose(std::move(nothing));
+  }
   const uint64_t awake_ms = proposer_.AwakeMs();
   const auto had_time = [awake_ms](uint64_t idle_ms) {
     return awake_ms >= std::min(idle_ms, kRenewalMsMax);

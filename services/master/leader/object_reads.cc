@@ -13,6 +13,7 @@
 #include "common/types/shard_set.h"
 #include "services/master/metadata/commands.h"
 #include "services/master/metadata/requests.h"
+#include "services/master/metadata/version_reads.h"
 
 namespace ballast::master {
 namespace {
@@ -52,18 +53,64 @@ void FillInfo(const Draft& upload, v1::UploadInfo& info) {
   ToProtos(upload.metadata, *info.mutable_metadata());
 }
 
+// `list(after, limit)` returns a ListPage.
+template <typename Request, typename Response, typename List>
+void FillPage(const MasterMachine& machine, const Request& request, Response& response,
+              absl::string_view hidden, const List& list) {
+  const size_t limit = PageLimit(request.limit());
+  ListPage page = list(request.start_after(), limit);
+  const auto first_hidden = hidden.empty()
+                                ? page.entries.end()
+                                : std::find_if(page.entries.begin(), page.entries.end(),
+                                               [hidden](const ListEntry& entry) {
+                                                 return absl::StartsWith(entry.key, hidden);
+                                               });
+  if (first_hidden != page.entries.end()) {
+    // The page is filled from behind them: callers continue after its last entry.
+    page.entries.erase(first_hidden, page.entries.end());
+    const std::string behind = std::string(hidden) + '\xff';  // no key contains this byte
+    const ListPage rest = list(behind, limit - page.entries.size());
+    page.entries.insert(page.entries.end(), rest.entries.begin(), rest.entries.end());
+    page.more = rest.more;
+  }
+  response.set_more(page.more);
+  response.set_shards(ListedShards(machine));
+  size_t bytes = 0;
+  for (const ListEntry& entry : page.entries) {
+    if (bytes > kReplyBytesTarget) {
+      response.set_more(true);
+      return;
+    }
+    v1::ObjectInfo& info = *response.add_objects();
+    if (entry.object != nullptr) {
+      master::FillInfo(*entry.object, info);
+    } else {
+      info.set_key(std::string(entry.key));
+      info.set_is_folder(true);
+    }
+    bytes += info.ByteSizeLong();
+  }
+}
+
+template <typename Request>
+absl::StatusOr<const ObjectRecord*> FindRequested(const MasterMachine& machine,
+                                                  const Request& request) {
+  return machine.FindVersion(
+      request.key(), request.has_version_id() ? std::optional(request.version_id()) : std::nullopt);
+}
+
 }  // namespace
 
 absl::Status ReadInfo(const MasterMachine& machine, const v1::StatObjectRequest& request,
                       v1::StatObjectResponse& response) {
-  ASSIGN_OR_RETURN(const ObjectRecord* object, machine.FindObject(request.key()));
+  ASSIGN_OR_RETURN(const ObjectRecord* object, FindRequested(machine, request));
   FillInfo(*object, *response.mutable_object());
   return absl::OkStatus();
 }
 
 absl::Status ReadObject(const MasterMachine& machine, const PlacementView& view,
                         const v1::GetObjectRequest& request, v1::GetObjectResponse& response) {
-  ASSIGN_OR_RETURN(const ObjectRecord* object, machine.FindObject(request.key()));
+  ASSIGN_OR_RETURN(const ObjectRecord* object, FindRequested(machine, request));
   FillInfo(*object, *response.mutable_object());
   response.set_inline_data(std::string(object->inline_data()));
   ASSIGN_OR_RETURN(const auto chunks,
@@ -86,44 +133,25 @@ absl::Status ReadChunks(const MasterMachine& machine, const PlacementView& view,
 
 void ReadList(const MasterMachine& machine, const v1::ListObjectsRequest& request,
               v1::ListObjectsResponse& response, absl::string_view hidden) {
-  ListQuery query = {.prefix = request.prefix(),
-                     .after = request.start_after(),
-                     .delimiter = request.delimiter(),
-                     .limit = PageLimit(request.limit())};
-  ListPage page = machine.List(query);
-  const auto first_hidden = hidden.empty()
-                                ? page.entries.end()
-                                : std::find_if(page.entries.begin(), page.entries.end(),
-                                               [hidden](const ListEntry& entry) {
-                                                 return absl::StartsWith(entry.key, hidden);
-                                               });
-  if (first_hidden != page.entries.end()) {
-    // The page is filled from behind them: callers continue after its last entry.
-    page.entries.erase(first_hidden, page.entries.end());
-    const std::string behind = std::string(hidden) + '\xff';  // no key contains this byte
-    query.after = behind;
-    query.limit -= page.entries.size();
-    const ListPage rest = machine.List(query);
-    page.entries.insert(page.entries.end(), rest.entries.begin(), rest.entries.end());
-    page.more = rest.more;
-  }
-  response.set_more(page.more);
+  FillPage(machine, request, response, hidden, [&](const std::string& after, size_t limit) {
+    return machine.List({request.prefix(), after, request.delimiter(), limit});
+  });
+}
+
+void ReadVersions(const MasterMachine& machine, const v1::ListVersionsRequest& request,
+                  v1::ListVersionsResponse& response, absl::string_view hidden) {
+  FillPage(machine, request, response, hidden, [&](const std::string& after, size_t limit) {
+    v1::ListVersionsRequest rest = request;
+    rest.set_start_after(after);
+    return ListVersions(machine, rest, limit);
+  });
+}
+
+void ReadUsage(const MasterMachine& machine, const v1::GetUsageRequest& request,
+               v1::GetUsageResponse& response) {
+  for (const std::string& bucket : request.buckets())
+    *response.add_usage() = UsageOf(machine, bucket);
   response.set_shards(ListedShards(machine));
-  size_t bytes = 0;
-  for (const ListEntry& entry : page.entries) {
-    if (bytes > kReplyBytesTarget) {
-      response.set_more(true);
-      return;
-    }
-    v1::ObjectInfo& info = *response.add_objects();
-    if (entry.object != nullptr) {
-      FillInfo(*entry.object, info);
-    } else {
-      info.set_key(std::string(entry.key));
-      info.set_is_folder(true);
-    }
-    bytes += info.ByteSizeLong();
-  }
 }
 
 absl::Status ReadParts(const MasterMachine& machine, const v1::ListPartsRequest& request,

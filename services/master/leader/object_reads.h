@@ -29,5 +29,10 @@ void ReadUploads(const MasterMachine& machine, const v1::ListUploadsRequest& req
 // Entries that begin with `hidden`, if it is not empty, are left out.
 void ReadList(const MasterMachine& machine, const v1::ListObjectsRequest& request,
               v1::ListObjectsResponse& response, absl::string_view hidden = {});
+void ReadVersions(const MasterMachine& machine, const v1::ListVersionsRequest& request,
+                  v1::ListVersionsResponse& response, absl::string_view hidden = {});
+
+void ReadUsage(const MasterMachine& machine, const v1::GetUsageRequest& request,
+               v1::GetUsageResponse& response);
 
 }  // namespace ballast::master

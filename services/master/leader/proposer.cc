@@ -11,6 +11,7 @@
 #include "common/types/limits.h"
 #include "services/master/metadata/growth.h"
 #include "services/master/metadata/replica_source.h"
+#include "services/master/metadata/version_commands.h"
 
 namespace ballast::master {
 namespace {
@@ -108,6 +109,7 @@ void Proposer::Propose(mlog::Command command, Done done) {
   // While a raise is pending the log has the client retry, so that the source is recorded.
   FitReplicaSource(log_->state().feature_level_proposed, command);
   FitCommandConditions(log_->state().feature_level_proposed, command);
+  FitVersionOptions(log_->state().feature_level_proposed, command);
   waiting_.push_back({std::move(command), std::move(done)});
   if (std::exchange(flush_posted_, true)) return;
   // Behind the turns that are queued already: their commands share the entry.

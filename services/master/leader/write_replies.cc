@@ -32,6 +32,18 @@ void FillCommitted(const v1::master_log::Result& result, v1::CommitObjectRespons
   response.set_generation(result.generation());
   response.set_size_bytes(result.size_bytes());
   response.set_crc32c(result.crc32c());
+  response.set_version_id(result.version_id());
+}
+
+void FillStored(const v1::master_log::Result& result, v1::PutInlineResponse& response) {
+  response.set_generation(result.generation());
+  response.set_version_id(result.version_id());
+}
+
+void FillDeleted(const v1::master_log::Result& result, v1::DeleteObjectResponse& response) {
+  response.set_generation(result.generation());
+  response.set_delete_marker(result.delete_marker());
+  response.set_version_id(result.version_id());
 }
 
 }  // namespace ballast::master

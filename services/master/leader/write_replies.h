@@ -56,5 +56,7 @@ void FillBegun(ShardId shard, const v1::master_log::Result& result, uint32_t exp
 
 // The answer to a CommitObject that was executed.
 void FillCommitted(const v1::master_log::Result& result, v1::CommitObjectResponse& response);
+void FillStored(const v1::master_log::Result& result, v1::PutInlineResponse& response);
+void FillDeleted(const v1::master_log::Result& result, v1::DeleteObjectResponse& response);
 
 }  // namespace ballast::master

@@ -7,12 +7,15 @@ std::optional<mlog::Command> DefaultReplicasPlanner::Plan(const MasterMachine& m
                                                           const v1::Registry& registry,
                                                           size_t visits_max) {
   const uint32_t shard_count = machine.shard_count();
-  for (uint32_t seen = 0; seen < shard_count; ++seen, NextShard(shard_count)) {
+  for (uint32_t seen = 0; seen <= shard_count; ++seen, NextShard(shard_count)) {
     const Shard* const shard = machine.FindShard(shard_);
     if (shard == nullptr || !shard->owned()) continue;
     const DefaultReplicas setting =
         shard->DefaultOf(registry.settings().default_replicas(), registry.version());
-    if (shard->objects().CountChangedBy(setting) == 0) continue;
+    // The versions of a shard have their turn after its objects.
+    if (!in_versions_ && shard->objects().CountChangedBy(setting) == 0) NextTable(shard_count);
+    const ObjectTable& table = in_versions_ ? shard->versions().records() : shard->objects();
+    if (table.CountChangedBy(setting) == 0) continue;
 
     mlog::Command command;
     command.set_shard(shard_.value());
@@ -20,23 +23,31 @@ std::optional<mlog::Command> DefaultReplicasPlanner::Plan(const MasterMachine& m
     op.set_default_replicas(setting.count);
     op.set_registry_version(registry.version());
     size_t visits = 0;
-    for (auto it = shard->objects().Start("", after_); it != shard->objects().End(); ++it) {
+    for (auto it = table.Start("", after_); it != table.End(); ++it) {
       if (setting.For(it->replica_source(), it->wanted_replicas()) != it->wanted_replicas()) {
-        op.add_keys(std::string(it->key()));
+        *(in_versions_ ? op.add_versions() : op.add_keys()) = std::string(it->position());
         visits += it->chunk_count();
       }
-      if (++visits >= visits_max || static_cast<size_t>(op.keys_size()) == kFollowKeysMax) {
-        after_ = std::string(it->key());
+      if (++visits >= visits_max ||
+          static_cast<size_t>(op.keys_size() + op.versions_size()) == kFollowKeysMax) {
+        after_ = std::string(it->position());
         return command;
       }
     }
-    NextShard(shard_count);
+    NextTable(shard_count);
     return command;
   }
   return std::nullopt;
 }
 
+void DefaultReplicasPlanner::NextTable(uint32_t shard_count) {
+  if (in_versions_) return NextShard(shard_count);
+  in_versions_ = true;
+  after_.clear();
+}
+
 void DefaultReplicasPlanner::NextShard(uint32_t shard_count) {
+  in_versions_ = false;
   shard_ = ShardId((shard_.value() + 1) % shard_count);
   after_.clear();
 }

@@ -20,9 +20,11 @@ class DefaultReplicasPlanner {
                                     size_t visits_max);
 
  private:
+  void NextTable(uint32_t shard_count);
   void NextShard(uint32_t shard_count);
 
   ShardId shard_;
+  bool in_versions_ = false;
   std::string after_;
 };
 

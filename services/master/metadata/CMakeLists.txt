@@ -1,6 +1,7 @@
 # Pure: the replicated state of a master group and what commands do to it.
 ballast_library(master_metadata
   SOURCES
+    bucket_rules.cc
     chunk_table.cc
     commands.cc
     doomed_list.cc
@@ -24,5 +25,10 @@ ballast_library(master_metadata
     shard_rebase.cc
     shard_updates.cc
     shard_uploads.cc
+    shard_versions.cc
     shard_writes.cc
+    version_commands.cc
+    version_lock.cc
+    version_reads.cc
+    version_table.cc
   DEPS common_types common_routing common_raft_interface ballast_protos)

@@ -10,6 +10,7 @@
 #include "common/routing/shard_router.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
+#include "services/master/metadata/version_commands.h"
 
 namespace ballast::master {
 namespace {
@@ -109,6 +110,19 @@ mlog::Command ToCommand(ShardId shard, const v1::UpdateMetadataRequest& request,
   *op.mutable_remove_prefixes() = request.remove_prefixes();
   CopyMetadata(request.metadata(), *op.mutable_metadata());
   if (request.touch()) op.set_modified_unix_ms(context.wall_unix_ms);
+  if (request.has_version_id()) command.mutable_version()->set_version_id(request.version_id());
+  return command;
+}
+
+mlog::Command ToCommand(ShardId shard, const v1::SetObjectLockRequest& request,
+                        const CommandContext& context) {
+  mlog::Command command =
+      Begin(shard, request.request(), mlog::Command::kSetObjectLock, WithoutIdentity(request));
+  command.mutable_set_object_lock()->set_key(request.key());
+  command.set_wall_unix_ms(context.wall_unix_ms);
+  command.mutable_version()->set_bypass_governance(request.bypass_governance());
+  if (request.has_version_id()) command.mutable_version()->set_version_id(request.version_id());
+  CopyLock(request.lock(), command);
   return command;
 }
 
@@ -124,6 +138,7 @@ mlog::Command ToCommand(ShardId shard, const v1::PutInlineRequest& request,
   CopyMetadata(request.metadata(), *op.mutable_metadata());
   op.set_modified_unix_ms(context.wall_unix_ms);
   op.set_grace_ms(context.grace_ms);
+  CopyNewVersion(request.new_version(), command);
   return command;
 }
 
@@ -135,6 +150,8 @@ mlog::Command ToCommand(ShardId shard, const v1::DeleteObjectRequest& request,
   op.set_key(request.key());
   CopyPrecondition(request, command, op);
   op.set_grace_ms(request.no_grace() ? 0 : context.grace_ms);
+  command.set_wall_unix_ms(context.wall_unix_ms);
+  CopyVersionOptions(request, command);
   return command;
 }
 
@@ -198,6 +215,7 @@ mlog::Command ToCommand(ShardId shard, const v1::CommitObjectRequest& request,
   CopyMetadata(request.metadata(), *op.mutable_metadata());
   op.set_modified_unix_ms(context.wall_unix_ms);
   op.set_grace_ms(context.grace_ms);
+  CopyNewVersion(request.new_version(), command);
   return command;
 }
 
@@ -280,8 +298,12 @@ mlog::Command ToCommand(const v1::BatchRequest::Operation& operation, uint32_t s
                        operation.seal_chunks());
     case Operation::kCommitObject:
       return ToCommand(of_key(operation.commit_object()), operation.commit_object(), context);
-    case Operation::kSetReplication:
-      return ToCommand(of_key(operation.set_replication()), operation.set_replication(), settings);
+    case Operation::kSetReplication: {
+      mlog::Command command =
+          ToCommand(of_key(operation.set_replication()), operation.set_replication(), settings);
+      command.set_wall_unix_ms(context.wall_unix_ms);
+      return command;
+    }
     case Operation::kGetObject:
     case Operation::kStatObject:
     case Operation::OP_NOT_SET:

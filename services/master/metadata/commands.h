@@ -60,6 +60,8 @@ mlog::Command ToCommand(ShardId shard, const v1::CommitObjectRequest& request,
 mlog::Command ToCommand(ShardId shard, const v1::AbortWriteRequest& request);
 mlog::Command ToCommand(ShardId shard, const v1::UpdateMetadataRequest& request,
                         const CommandContext& context);
+mlog::Command ToCommand(ShardId shard, const v1::SetObjectLockRequest& request,
+                        const CommandContext& context);
 mlog::Command ToCommand(ShardId shard, const v1::SetReplicationRequest& request);
 // Also for requests with follow_default.
 mlog::Command ToCommand(ShardId shard, const v1::SetReplicationRequest& request,

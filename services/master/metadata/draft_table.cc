@@ -113,7 +113,10 @@ void DraftTable::Erase(DraftId id) {
   by_due_.erase({draft.due_ms(), id});
   if (draft.is_upload()) uploads_.erase({draft.key, id});
   if (draft.is_part()) parts_.erase({draft.upload, draft.part_number, id});
-  if (draft.finished()) Find(draft.upload)->part_chunks_ -= draft.sealed_count();
+  if (draft.finished()) {
+    Find(draft.upload)->part_chunks_ -= draft.sealed_count();
+    Find(draft.upload)->part_bytes_ -= draft.prefix_bytes();
+  }
   drafts_.erase(it);
 }
 
@@ -127,6 +130,7 @@ void DraftTable::Finish(Draft& part) {
   part.allocated_ = {};
   part.allocated_count_ = 0;
   Find(part.upload)->part_chunks_ += part.prefix_count();
+  Find(part.upload)->part_bytes_ += part.prefix_bytes();
 }
 
 const Draft* DraftTable::FinishedPart(DraftId upload, uint32_t number) const {

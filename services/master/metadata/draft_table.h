@@ -51,6 +51,7 @@ class Draft {
   bool finished() const { return finished_; }
   // Chunks of an upload's finished parts.
   uint64_t part_chunks() const { return part_chunks_; }
+  uint64_t part_bytes() const { return part_bytes_; }
 
   // renewed_ms + expiry_ms, not beyond the largest number; finished parts: that.
   uint64_t due_ms() const;
@@ -92,6 +93,7 @@ class Draft {
   std::map<uint32_t, uint64_t> pending_;  // position -> sequence, beyond the prefix
   bool finished_ = false;
   uint64_t part_chunks_ = 0;
+  uint64_t part_bytes_ = 0;
 };
 
 // The drafts of one shard. Concurrency: none. Pointers stay valid until that draft is erased.

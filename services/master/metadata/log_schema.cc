@@ -13,12 +13,18 @@ std::vector<GatedField> GatedFields() {
   return {
       {"Command.BeginUpload.replica_source", 1},
       {"Command.BeginWrite.replica_source", 1},
+      {"Command.Delete.mark_missing", 3},
+      {"Command.FollowDefaultReplicas.versions", 3},
       {"Command.SetReplication.replica_source", 1},
       {"Command.follow_default_replicas", 1},
       {"Command.if_modified_unix_ms", 1},
       {"Command.raise_write_epoch", 1},
+      {"Command.set_bucket_rules", 3},
       {"Command.set_lost_servers", 1},
+      {"Command.set_object_lock", 3},
       {"Command.update_metadata", 1},
+      {"Command.version", 3},
+      {"Command.wall_unix_ms", 3},
       {"Command.write_epoch", 1},
   };
   // clang-format on

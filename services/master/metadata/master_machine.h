@@ -104,6 +104,9 @@ class MasterMachine : public StateMachine {
   // --- objects ---
   // WRONG_GROUP, or NOT_FOUND / OBJECT_NOT_FOUND. The record lives until the next Apply.
   absl::StatusOr<const ObjectRecord*> FindObject(absl::string_view key) const;
+  // The same for a version; the current one if `version_id` is absent. The error names a delete marker.
+  absl::StatusOr<const ObjectRecord*> FindVersion(absl::string_view key,
+                                                  std::optional<uint64_t> version_id) const;
 
   struct ChunkView {
     ChunkHandle handle;

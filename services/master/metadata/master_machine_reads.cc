@@ -74,10 +74,24 @@ bool MasterMachine::IsProvableGarbage(ChunkHandle handle) const {
 }
 
 absl::StatusOr<const ObjectRecord*> MasterMachine::FindObject(absl::string_view key) const {
+  return FindVersion(key, std::nullopt);
+}
+
+absl::StatusOr<const ObjectRecord*> MasterMachine::FindVersion(
+    absl::string_view key, std::optional<uint64_t> version_id) const {
   ASSIGN_OR_RETURN(const Shard* shard, Serving(ShardOf(key)));
-  const ObjectRecord* object = shard->objects().Find(key);
-  if (object == nullptr) return MakeError(v1::REASON_OBJECT_NOT_FOUND, "no such object");
-  return object;
+  const ObjectRecord* object = shard->FindEntry(key, version_id);
+  if (object == nullptr) {
+    return MakeError(v1::REASON_OBJECT_NOT_FOUND,
+                     version_id.has_value() ? "no such version" : "no such object");
+  }
+  if (!object->is_delete_marker()) return object;
+  v1::ErrorDetail detail;
+  detail.set_reason(v1::REASON_OBJECT_NOT_FOUND);
+  detail.set_delete_marker_id(object->version_id());
+  return MakeError(detail, version_id.has_value()
+                               ? "the version is a delete marker"
+                               : "no such object; its newest version is a delete marker");
 }
 
 // Chunks may have any lengths, so those before the first are passed to learn where it begins: at most
@@ -109,6 +123,9 @@ absl::StatusOr<std::vector<MasterMachine::ChunkView>> MasterMachine::FindChunks(
   const ObjectRecord* object = shard->objects().Find(key);
   if (object != nullptr && object->generation() == generation) {
     return ViewChunks(*shard, object->chunks(), first, count);
+  }
+  if (const ObjectRecord* version = shard->versions().Find(key, generation)) {
+    return ViewChunks(*shard, version->chunks(), first, count);
   }
   const DoomedEntry* doomed = shard->doomed().Find(key, generation);
   if (doomed != nullptr && !doomed->removing) {

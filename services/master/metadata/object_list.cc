@@ -62,7 +62,7 @@ class LeastEntries {
       if (const auto known = folders_.find(folder); known != folders_.end()) {
         steps = std::exchange(before, &*known) == &*known ? steps + 1 : 0;
       } else if (absl::StartsWith(key, query_.prefix) &&
-                 Add(folder.empty() ? ListEntry{key, &*at} : ListEntry{folder})) {
+                 Add(folder.empty() ? ListEntry{at->position(), &*at} : ListEntry{folder})) {
         steps = 0;
       } else {
         break;
@@ -115,12 +115,13 @@ ListPage ListObjects(const std::vector<const ObjectTable*>& tables, const ListQu
   const absl::string_view folder =
       absl::StartsWith(query.after, query.prefix) ? FolderOf(query.after, query) : "";
   const std::string behind = folder.empty() ? std::string() : Behind(folder);
+  // The position is behind `after`, so it also excludes the object of that key.
+  const absl::string_view after = query.after_position.empty() ? query.after : query.after_position;
   LeastEntries least(query);
   std::vector<ObjectTable::Set::const_iterator> positions;
   // First a table's fair share, so that none is read far beyond the page.
   for (const ObjectTable* table : tables) {
-    positions.push_back(folder.empty() ? table->Start(query.prefix, query.after)
-                                       : table->From(behind));
+    positions.push_back(folder.empty() ? table->Start(query.prefix, after) : table->From(behind));
     least.Take(*table, positions.back(), query.limit / tables.size() + 2);
   }
   for (size_t i = 0; i < tables.size(); ++i) least.Take(*tables[i], positions[i], SIZE_MAX);

@@ -15,11 +15,13 @@ struct ListQuery {
   absl::string_view after = {};
   absl::string_view delimiter = {};
   size_t limit = 0;
+  // For version tables: where to continue in them, if not at `after`. It starts with `after`.
+  absl::string_view after_position = {};
 };
 
 // An object, or the folder of all objects whose keys begin with `key`.
 struct ListEntry {
-  absl::string_view key;
+  absl::string_view key;                 // of a version: its position
   const ObjectRecord* object = nullptr;  // null: a folder
 };
 

@@ -7,11 +7,30 @@
 #include <new>
 
 #include "common/base/check.h"
+#include "common/types/buckets.h"
+#include "common/types/limits.h"
 
 namespace ballast::master {
+namespace {
+
+constexpr size_t kPositionSuffixBytes = 1 + sizeof(uint64_t);
+
+}  // namespace
+
+std::string VersionPosition(absl::string_view key, Generation generation) {
+  std::string position(key);
+  position.push_back('\0');  // no key contains it, so longer keys sort behind
+  for (int shift = 56; shift >= 0; shift -= 8) {
+    position.push_back(static_cast<char>(~generation.value() >> shift));
+  }
+  return position;
+}
 
 ObjectRecord::ObjectRecord(const ObjectFacts& facts) {
-  CHECK_LE(facts.key.size(), std::numeric_limits<uint16_t>::max());
+  const std::string in_history =
+      facts.in_history ? VersionPosition(facts.key, facts.generation) : std::string();
+  const std::string& position = facts.in_history ? in_history : facts.key;
+  CHECK_LE(position.size(), std::numeric_limits<uint16_t>::max());
   if (facts.is_inline) CHECK_EQ(facts.inline_data.size(), facts.size_bytes);
   Header header{};
   header.generation = facts.generation.value();
@@ -19,16 +38,21 @@ ObjectRecord::ObjectRecord(const ObjectFacts& facts) {
   header.modified_unix_ms = facts.modified_unix_ms;
   header.crc32c = facts.crc32c.value;
   header.run_count = facts.is_inline ? 0 : static_cast<uint32_t>(facts.chunks.size());
-  header.key_bytes = static_cast<uint16_t>(facts.key.size());
+  header.key_bytes = static_cast<uint16_t>(position.size());
   header.wanted_replicas = static_cast<uint8_t>(facts.wanted_replicas);
   header.replica_source = static_cast<uint8_t>(facts.replica_source);
   header.is_inline = facts.is_inline;
+  header.has_version_id = facts.has_version_id;
+  header.in_history = facts.in_history;
+  header.is_delete_marker = facts.is_delete_marker;
+  header.has_trailer = facts.noncurrent_unix_ms != 0 || facts.lock != VersionLock{};
   for (const auto& [name, value] : facts.metadata) {
     header.metadata_bytes +=
         static_cast<uint32_t>(2 * sizeof(uint32_t) + name.size() + value.size());
   }
   const size_t bytes = sizeof(Header) + header.run_count * sizeof(Run) + header.key_bytes +
-                       (facts.is_inline ? facts.size_bytes : 0) + header.metadata_bytes;
+                       (facts.is_inline ? facts.size_bytes : 0) + header.metadata_bytes +
+                       (header.has_trailer ? sizeof(Trailer) : 0);
   block_ = new char[bytes];
   new (block_) Header(header);
   char* out = block_ + sizeof(Header);
@@ -40,7 +64,7 @@ ObjectRecord::ObjectRecord(const ObjectFacts& facts) {
     if (!text.empty()) std::memcpy(out, text.data(), text.size());
     out += text.size();
   };
-  append(facts.key);
+  append(position);
   if (facts.is_inline) append(facts.inline_data);
   for (const auto& [name, value] : facts.metadata) {
     for (const std::string* text : {&name, &value}) {
@@ -49,6 +73,18 @@ ObjectRecord::ObjectRecord(const ObjectFacts& facts) {
       append(*text);
     }
   }
+  if (header.has_trailer) {
+    const Trailer trailer{facts.noncurrent_unix_ms, facts.lock};
+    std::memcpy(out, &trailer, sizeof(trailer));
+  }
+}
+
+ObjectRecord::Trailer ObjectRecord::trailer() const {
+  Trailer trailer;
+  if (header().has_trailer) {
+    std::memcpy(&trailer, block_ + BlockBytes() - sizeof(trailer), sizeof(trailer));
+  }
+  return trailer;
 }
 
 ObjectRecord ObjectRecord::Copy() const {
@@ -57,7 +93,9 @@ ObjectRecord ObjectRecord::Copy() const {
   return ObjectRecord(block);
 }
 
-absl::string_view ObjectRecord::key() const { return {block_ + KeyOffset(), header().key_bytes}; }
+absl::string_view ObjectRecord::key() const {
+  return {block_ + KeyOffset(), header().key_bytes - (in_history() ? kPositionSuffixBytes : 0)};
+}
 
 absl::string_view ObjectRecord::inline_data() const {
   return {block_ + KeyOffset() + header().key_bytes, InlineBytes()};
@@ -96,7 +134,12 @@ ObjectFacts ObjectRecord::ToFacts() const {
           .wanted_replicas = wanted_replicas(),
           .chunks = Runs(chunks().begin(), chunks().end()),
           .metadata = metadata(),
-          .replica_source = replica_source()};
+          .replica_source = replica_source(),
+          .has_version_id = header().has_version_id,
+          .in_history = in_history(),
+          .is_delete_marker = is_delete_marker(),
+          .noncurrent_unix_ms = noncurrent_unix_ms(),
+          .lock = lock()};
 }
 
 const ObjectRecord* ObjectTable::Find(absl::string_view key) const {
@@ -105,10 +148,10 @@ const ObjectRecord* ObjectTable::Find(absl::string_view key) const {
 }
 
 std::optional<ObjectRecord> ObjectTable::Put(ObjectRecord record) {
-  Keep(record.key());
+  Keep(record.position());
   Tally(record, 1);
-  const auto it = state_->objects.lower_bound(record.key());
-  if (it == End() || it->key() != record.key()) {
+  const auto it = state_->objects.lower_bound(record.position());
+  if (it == End() || it->position() != record.position()) {
     state_->objects.insert(it, std::move(record));
     return std::nullopt;
   }
@@ -118,7 +161,7 @@ std::optional<ObjectRecord> ObjectTable::Put(ObjectRecord record) {
 }
 
 void ObjectTable::Append(ObjectRecord record) {
-  Keep(record.key());
+  Keep(record.position());
   Tally(record, 1);
   state_->objects.insert(state_->objects.end(), std::move(record));
 }
@@ -152,11 +195,24 @@ bool ObjectTable::SetWanted(absl::string_view key, uint32_t wanted_replicas, Rep
 }
 
 void ObjectTable::Tally(const ObjectRecord& record, int change) {
+  const absl::string_view bucket = BucketOfKey(record.key());
+  if (!bucket.empty() && bucket.size() <= kBucketNameBytesMax) {
+    const auto usage = state_->usage.try_emplace(bucket).first;
+    usage->second.records += change;
+    usage->second.markers += record.is_delete_marker() ? change : 0;
+    usage->second.bytes += record.size_bytes() * change;
+    if (usage->second.records == 0) state_->usage.erase(usage);
+  }
   if (record.is_inline()) return;
   const auto it =
       state_->chunked.try_emplace({record.replica_source(), record.wanted_replicas()}).first;
   it->second += change;
   if (it->second == 0) state_->chunked.erase(it);
+}
+
+TableUsage ObjectTable::UsageOf(absl::string_view bucket) const {
+  const auto it = state_->usage.find(bucket);
+  return it == state_->usage.end() ? TableUsage{} : it->second;
 }
 
 uint64_t ObjectTable::CountChangedBy(const DefaultReplicas& setting) const {

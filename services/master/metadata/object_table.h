@@ -10,12 +10,14 @@
 #include <vector>
 
 #include "absl/container/btree_set.h"
+#include "absl/container/flat_hash_map.h"
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
 #include "common/base/crc32c.h"
 #include "common/types/ids.h"
 #include "services/master/metadata/replica_source.h"
 #include "services/master/metadata/runs.h"
+#include "services/master/metadata/version_lock.h"
 
 namespace ballast::master {
 
@@ -36,6 +38,21 @@ struct ObjectFacts {
   Runs chunks;                   // chunked: in object order; none if size_bytes is 0
   MetadataList metadata;
   ReplicaSource replica_source = {};  // chunked
+  bool has_version_id = false;        // otherwise it is the null version
+  bool in_history = false;            // it belongs in the version table
+  bool is_delete_marker = false;      // in_history, inline and empty
+  uint64_t noncurrent_unix_ms = 0;    // in_history: when its successor was created
+  VersionLock lock = {};
+};
+
+// Where an entry is in a version table: behind its key, and behind the key's newer entries.
+std::string VersionPosition(absl::string_view key, Generation generation);
+
+// What a table holds of one bucket.
+struct TableUsage {
+  uint64_t records = 0;  // with the markers
+  uint64_t markers = 0;
+  uint64_t bytes = 0;
 };
 
 // One generation of an object: immutable but for the replicas wanted, packed into a single block of
@@ -52,6 +69,8 @@ class ObjectRecord {
 
   // Views live as long as the record.
   absl::string_view key() const;
+  // What tables are ordered by: the key, or the VersionPosition of a record that is in_history.
+  absl::string_view position() const { return {block_ + KeyOffset(), header().key_bytes}; }
   Generation generation() const { return Generation(header().generation); }
   uint64_t size_bytes() const { return header().size_bytes; }
   Crc32c crc32c() const { return Crc32c{header().crc32c}; }
@@ -66,6 +85,11 @@ class ObjectRecord {
   uint64_t chunk_count() const { return CountOf(chunks()); }
   MetadataList metadata() const;
   ObjectFacts ToFacts() const;
+  uint64_t version_id() const { return header().has_version_id ? header().generation : 0; }
+  bool in_history() const { return header().in_history; }
+  bool is_delete_marker() const { return header().is_delete_marker; }
+  uint64_t noncurrent_unix_ms() const { return trailer().noncurrent_unix_ms; }
+  VersionLock lock() const { return trailer().lock; }
 
   size_t memory_bytes() const { return sizeof(*this) + BlockBytes(); }
 
@@ -79,8 +103,8 @@ class ObjectRecord {
   friend class ObjectTable;
   explicit ObjectRecord(char* block) : block_(block) {}
   ObjectRecord Copy() const;
-  // The block: Header, runs, key, inline data, then (u32 length, bytes) twice for each metadata
-  // entry.
+  // The block: Header, runs, position, inline data, then (u32 length, bytes) twice for each metadata
+  // entry, and a Trailer unless that is all zero.
   struct Header {
     uint64_t generation;
     uint64_t size_bytes;
@@ -91,19 +115,30 @@ class ObjectRecord {
     uint16_t key_bytes;
     uint8_t wanted_replicas : 4;
     uint8_t replica_source : 4;
-    bool is_inline;
+    bool is_inline : 1;
+    bool has_version_id : 1;
+    bool in_history : 1;
+    bool is_delete_marker : 1;
+    bool has_trailer : 1;
   };
+  struct Trailer {
+    uint64_t noncurrent_unix_ms = 0;
+    VersionLock lock;
+  };
+  Trailer trailer() const;
   const Header& header() const { return *reinterpret_cast<const Header*>(block_); }
   size_t InlineBytes() const { return is_inline() ? size_bytes() : 0; }
   size_t KeyOffset() const { return sizeof(Header) + header().run_count * sizeof(Run); }
   size_t BlockBytes() const {
-    return KeyOffset() + header().key_bytes + InlineBytes() + header().metadata_bytes;
+    return KeyOffset() + header().key_bytes + InlineBytes() + header().metadata_bytes +
+           (header().has_trailer ? sizeof(Trailer) : 0);
   }
 
   char* block_;
 };
 
-// The objects of one shard, ordered by key bytes.
+// The objects of one shard, ordered by key bytes. Also holds the records of a VersionTable, whose
+// positions take the place of keys.
 //
 // Concurrency: none. Pointers to records stay valid until the next change of the table.
 class ObjectTable {
@@ -126,7 +161,8 @@ class ObjectTable {
   bool SetWanted(absl::string_view key, uint32_t wanted_replicas);
   bool SetWanted(absl::string_view key, uint32_t wanted_replicas, ReplicaSource source);
 
-  // Both take constant time.
+  // All three take constant time.
+  TableUsage UsageOf(absl::string_view bucket) const;
   bool all_inline() const { return state_->chunked.empty(); }
   // The number of objects whose wanted replicas `setting` would change.
   uint64_t CountChangedBy(const DefaultReplicas& setting) const;
@@ -136,17 +172,17 @@ class ObjectTable {
   template <typename Fn>
   void Scan(absl::string_view prefix, absl::string_view after, Fn&& fn) const {
     for (auto it = Start(prefix, after); it != End(); ++it) {
-      if (it->key().substr(0, prefix.size()) != prefix || !fn(*it)) return;
+      if (it->position().substr(0, prefix.size()) != prefix || !fn(*it)) return;
     }
   }
 
   struct KeyOrder {
     using is_transparent = void;
     bool operator()(const ObjectRecord& a, const ObjectRecord& b) const {
-      return a.key() < b.key();
+      return a.position() < b.position();
     }
-    bool operator()(const ObjectRecord& a, absl::string_view b) const { return a.key() < b; }
-    bool operator()(absl::string_view a, const ObjectRecord& b) const { return a < b.key(); }
+    bool operator()(const ObjectRecord& a, absl::string_view b) const { return a.position() < b; }
+    bool operator()(absl::string_view a, const ObjectRecord& b) const { return a < b.position(); }
   };
   using Set = absl::btree_set<ObjectRecord, KeyOrder>;
   // For merging several tables: a position, and the end.
@@ -161,6 +197,7 @@ class ObjectTable {
     std::vector<ObjectCut*> cuts;
     // Objects that are not inline, by source and wanted replicas; no count is 0.
     std::map<std::pair<ReplicaSource, uint32_t>, uint64_t> chunked;
+    absl::flat_hash_map<std::string, TableUsage> usage;  // by bucket; none is empty
   };
   // To be called before anything at `key` changes: whoever reads the table as it was keeps that.
   void Keep(absl::string_view key);
@@ -188,8 +225,8 @@ class ObjectCut {
       if (ahead != state_->objects.end()) (ahead++)->Prefetch(192);
       const auto kept = kept_.begin();
       const bool is_kept =
-          kept != kept_.end() && (now == state_->objects.end() || kept->first <= now->key());
-      const absl::string_view key = is_kept ? absl::string_view(kept->first) : now->key();
+          kept != kept_.end() && (now == state_->objects.end() || kept->first <= now->position());
+      const absl::string_view key = is_kept ? absl::string_view(kept->first) : now->position();
       read_.assign(key.data(), key.size());
       bool more = true;
       if (!is_kept) {
@@ -197,7 +234,7 @@ class ObjectCut {
       } else if (kept->second.has_value()) {
         more = fn(*kept->second);
       }
-      if (now != state_->objects.end() && now->key() == read_) ++now;
+      if (now != state_->objects.end() && now->position() == read_) ++now;
       if (is_kept) kept_.erase(kept);
       if (!more) return false;
     }

@@ -4,6 +4,7 @@
 #include <set>
 #include <string>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "common/base/crc32c.h"
@@ -12,7 +13,9 @@
 #include "common/types/error.h"
 #include "common/types/key.h"
 #include "common/types/limits.h"
+#include "services/master/metadata/bucket_rules.h"
 #include "services/master/metadata/commands.h"
+#include "services/master/metadata/version_commands.h"
 
 namespace ballast::master {
 namespace {
@@ -194,7 +197,8 @@ absl::Status Check(const v1::GetChunksRequest& request) {
   return absl::OkStatus();
 }
 
-absl::Status Check(const v1::ListObjectsRequest& request) {
+template <typename Request>
+static absl::Status CheckListing(const Request& request) {
   RETURN_IF_ERROR(ValidatePrefix(request.prefix()));
   if (request.start_after().size() > kKeyBytesMax) {
     return InvalidArgument("start_after is over 1152 bytes");
@@ -205,8 +209,32 @@ absl::Status Check(const v1::ListObjectsRequest& request) {
   return CheckLimit(request.limit());
 }
 
+absl::Status Check(const v1::ListObjectsRequest& request) { return CheckListing(request); }
+
+absl::Status Check(const v1::ListVersionsRequest& request) {
+  if (absl::StrContains(request.start_after(), '\0') || absl::StrContains(request.prefix(), '\0')) {
+    return InvalidArgument("prefix and start_after must not contain NUL");
+  }
+  return CheckListing(request);
+}
+
+absl::Status Check(const v1::SetObjectLockRequest& request, uint32_t shard_count) {
+  RETURN_IF_ERROR(ValidateKey(request.key()));
+  RETURN_IF_ERROR(CheckLock(request.lock()));
+  return CheckIdentity(request.request(), ShardOfKey(request.key(), shard_count));
+}
+
+absl::Status Check(const v1::GetUsageRequest& request) {
+  if (request.buckets().empty() || static_cast<size_t>(request.buckets_size()) > kUsageBucketsMax) {
+    return InvalidArgument("buckets: 1 to 100 are needed");
+  }
+  for (const std::string& bucket : request.buckets()) RETURN_IF_ERROR(CheckBucketName(bucket));
+  return absl::OkStatus();
+}
+
 absl::Status Check(const v1::PutInlineRequest& request, uint32_t shard_count,
                    const v1::Settings& settings) {
+  RETURN_IF_ERROR(CheckLock(request.new_version().lock()));
   RETURN_IF_ERROR(ValidateKey(request.key()));
   RETURN_IF_ERROR(CheckIdentity(request.request(), ShardOfKey(request.key(), shard_count)));
   RETURN_IF_ERROR(CheckMetadata(request.metadata()));
@@ -221,6 +249,11 @@ absl::Status Check(const v1::PutInlineRequest& request, uint32_t shard_count,
 }
 
 absl::Status Check(const v1::DeleteObjectRequest& request, uint32_t shard_count) {
+  RETURN_IF_ERROR(CheckLock(request.new_version().lock()));
+  RETURN_IF_ERROR(CheckMetadata(request.expiry().metadata()));
+  if (request.expiry().newer_noncurrent_min() > kNewerNoncurrentMax) {
+    return InvalidArgument("expiry.newer_noncurrent_min is over 100");
+  }
   RETURN_IF_ERROR(ValidateKey(request.key()));
   return CheckIdentity(request.request(), ShardOfKey(request.key(), shard_count));
 }
@@ -255,6 +288,7 @@ absl::Status Check(const v1::SealChunksRequest& request) {
 }
 
 absl::Status Check(const v1::CommitObjectRequest& request, uint32_t shard_count) {
+  RETURN_IF_ERROR(CheckLock(request.new_version().lock()));
   RETURN_IF_ERROR(ValidateKey(request.key()));
   RETURN_IF_ERROR(CheckDraft(request.draft_id()));
   const ShardId shard = ShardOfKey(request.key(), shard_count);
@@ -340,6 +374,7 @@ void FillInfo(const ObjectRecord& object, v1::ObjectInfo& info) {
   info.set_is_inline(object.is_inline());
   info.set_modified_unix_ms(object.modified_unix_ms());
   ToProtos(object.metadata(), *info.mutable_metadata());
+  FillVersionInfo(object, info);
 }
 
 void FillInfo(const MasterMachine::ChunkView& chunk, v1::ChunkInfo& info) {

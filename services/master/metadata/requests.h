@@ -40,6 +40,9 @@ absl::Status Check(const v1::ListPartsRequest& request);
 absl::Status Check(const v1::ListUploadsRequest& request);
 absl::Status Check(const v1::UpdateMetadataRequest& request, uint32_t shard_count);
 absl::Status Check(const v1::RaiseWriteEpochRequest& request);
+absl::Status Check(const v1::ListVersionsRequest& request);
+absl::Status Check(const v1::SetObjectLockRequest& request, uint32_t shard_count);
+absl::Status Check(const v1::GetUsageRequest& request);
 absl::Status Check(const v1::SetReplicationRequest& request, uint32_t shard_count);
 
 // Bytes that the answers to all begin_write of a checked batch may have.

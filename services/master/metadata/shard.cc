@@ -33,6 +33,7 @@ bool NeedsRequest(mlog::Command::OpCase op) {
     case mlog::Command::kBeginUpload:
     case mlog::Command::kFinishPart:
     case mlog::Command::kUpdateMetadata:
+    case mlog::Command::kSetObjectLock:
       return true;
     default:
       return false;
@@ -51,10 +52,11 @@ Shard::Shard(ShardId id, uint32_t shard_count) : id_(id), shard_count_(shard_cou
 
 mlog::Result Shard::Apply(const mlog::Command& command, uint64_t now_ms) {
   CHECK(serving());
-  return ApplyAnyway(command, now_ms);
+  return ApplyAnyway(command, now_ms, now_ms);
 }
 
-mlog::Result Shard::ApplyAnyway(const mlog::Command& command, uint64_t now_ms) {
+mlog::Result Shard::ApplyAnyway(const mlog::Command& command, uint64_t now_ms, uint64_t exact_ms) {
+  lock_clock_ms_ = exact_ms + lock_clock_offset_ms_;
   if (!NeedsRequest(command.op_case())) return Execute(command, now_ms);
   if (!command.has_request() || ChunkHandle(command.request().session_id()).shard() != id_) {
     return Refusal(v1::REASON_INVALID_ARGUMENT, "request.session_id is not of the key's shard");
@@ -80,9 +82,9 @@ mlog::Result Shard::Execute(const mlog::Command& command, uint64_t now_ms) {
       }
       return {};
     case mlog::Command::kPutInline:
-      return PutInline(command.put_inline(), now_ms);
+      return PutInline(command, now_ms);
     case mlog::Command::kDeleteObject:
-      return Delete(command.delete_object(), now_ms);
+      return Delete(command, now_ms);
     case mlog::Command::kBeginWrite:
       return BeginWrite(command.begin_write(), now_ms);
     case mlog::Command::kAllocateChunks:
@@ -90,7 +92,7 @@ mlog::Result Shard::Execute(const mlog::Command& command, uint64_t now_ms) {
     case mlog::Command::kSealChunks:
       return SealChunks(command.seal_chunks(), now_ms);
     case mlog::Command::kCommit:
-      return Commit(command.commit(), now_ms);
+      return Commit(command, now_ms);
     case mlog::Command::kBeginUpload:
       return BeginUpload(command.begin_upload(), now_ms);
     case mlog::Command::kFinishPart:
@@ -124,9 +126,13 @@ mlog::Result Shard::Execute(const mlog::Command& command, uint64_t now_ms) {
     case mlog::Command::kFinishTrim:
       return EndTrim(command.finish_trim().handle(), command.finish_trim().server_index(), true);
     case mlog::Command::kSetReplication:
-      return SetReplication(command.set_replication());
+      return SetReplication(command);
     case mlog::Command::kUpdateMetadata:
-      return UpdateMetadata(command.update_metadata());
+      return UpdateMetadata(command);
+    case mlog::Command::kSetBucketRules:
+      return SetBucketRules(command.set_bucket_rules());
+    case mlog::Command::kSetObjectLock:
+      return SetObjectLock(command);
     case mlog::Command::kRaiseWriteEpoch:
       return RaiseWriteEpoch(command.raise_write_epoch());
     case mlog::Command::kFollowDefaultReplicas:
@@ -165,7 +171,8 @@ mlog::Result Shard::OpenSession(uint64_t now_ms) {
   return result;
 }
 
-mlog::Result Shard::PutInline(const mlog::Command::PutInline& op, uint64_t now_ms) {
+mlog::Result Shard::PutInline(const mlog::Command& command, uint64_t now_ms) {
+  const mlog::Command::PutInline& op = command.put_inline();
   if (absl::Status status = CheckKey(op.key()); !status.ok()) return Refusal(status);
   if (op.value().size() > kInlineBytesMax) {
     return Refusal(v1::REASON_INVALID_ARGUMENT, "value is too long to be stored inline");
@@ -186,30 +193,10 @@ mlog::Result Shard::PutInline(const mlog::Command::PutInline& op, uint64_t now_m
   facts.is_inline = true;
   facts.inline_data = op.value();
   facts.metadata = *std::move(metadata);
-  return Install(std::move(facts), op.grace_ms(), now_ms);
-}
-
-mlog::Result Shard::Delete(const mlog::Command::Delete& op, uint64_t now_ms) {
-  if (absl::Status status = CheckKey(op.key()); !status.ok()) return Refusal(status);
-  const ObjectRecord* current = objects_.Find(op.key());
-  if (current == nullptr) return Refusal(v1::REASON_OBJECT_NOT_FOUND, "no such object");
-  if (!Matches(op)) {
-    return Refusal(v1::REASON_GENERATION_MISMATCH, "if_generation_match does not hold");
+  if (absl::Status status = PrepareEntry(command.version(), facts); !status.ok()) {
+    return Refusal(status);
   }
-  mlog::Result result;
-  result.set_generation(current->generation().value());
-  Doom(*current, op.grace_ms(), now_ms);
-  objects_.Erase(op.key());
-  return result;
-}
-
-mlog::Result Shard::Install(ObjectFacts facts, uint64_t grace_ms, uint64_t now_ms) {
-  facts.generation = Generation(++last_generation_);
-  const std::optional<ObjectRecord> replaced = objects_.Put(ObjectRecord(facts));
-  if (replaced.has_value()) Doom(*replaced, grace_ms, now_ms);
-  mlog::Result result;
-  result.set_generation(facts.generation.value());
-  return result;
+  return AddEntry(std::move(facts), op.grace_ms(), now_ms);
 }
 
 void Shard::Doom(const ObjectRecord& object, uint64_t grace_ms, uint64_t now_ms) {

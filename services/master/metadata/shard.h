@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -19,14 +20,16 @@
 #include "services/master/metadata/session_table.h"
 #include "services/master/metadata/shard_pieces.h"
 #include "services/master/metadata/trim_set.h"
+#include "services/master/metadata/version_table.h"
 
 namespace ballast::master {
 
 // One shard of the metadata: all its replicated state, and what each command does to it.
 //
 // Invariants (import proves them of foreign bytes):
-//  * every chunk of the chunk table belongs to exactly one object, draft or doomed entry, and every
-//    chunk these name is in the table;
+//  * every chunk of the chunk table belongs to exactly one object, version, draft or doomed entry, and
+//    every chunk these name is in the table;
+//  * a key has at most one null entry; its newest entry is its object, or else a delete marker;
 //  * handles, drafts, sessions and generations come from counters that never go back, so none is
 //  ever
 //    used twice, not even after a delete;
@@ -96,6 +99,13 @@ class Shard {
 
   // --- reads ---
   const ObjectTable& objects() const { return objects_; }
+  const VersionTable& versions() const { return versions_; }
+  // The version or delete marker with this id; without one, the key's newest entry. Null if there is none.
+  const ObjectRecord* FindEntry(absl::string_view key, std::optional<uint64_t> version_id) const;
+  // Whether the lock clock has yet to reach the end of some retention.
+  bool AwaitsRetention(uint64_t now_ms) const {
+    return now_ms + lock_clock_offset_ms_ < retained_until_clock_ms_;
+  }
   const ChunkTable& chunks() const { return chunks_; }
   // For live views only: public mutators of the records, nothing else.
   ChunkTable& mutable_chunks() { return chunks_; }
@@ -146,7 +156,9 @@ class Shard {
   class Importer;
   class Reading;
 
-  mlog::Result ApplyAnyway(const mlog::Command& command, uint64_t now_ms);
+  // `exact_ms` is for the lock clock. It differs from `now_ms` only in the replay of another group's
+  // commands, whose outcomes must repeat.
+  mlog::Result ApplyAnyway(const mlog::Command& command, uint64_t now_ms, uint64_t exact_ms);
   mlog::Result Execute(const mlog::Command& command, uint64_t now_ms);
   // Everything but what it is: number, observer, and how it stands.
   void Empty();
@@ -160,23 +172,41 @@ class Shard {
   mlog::Result ReleaseFrozen(const mlog::Command::ReleaseShard& op);
   mlog::Result Keep(const mlog::Command::KeepShard& op);
   mlog::Result OpenSession(uint64_t now_ms);
-  mlog::Result PutInline(const mlog::Command::PutInline& op, uint64_t now_ms);
-  mlog::Result Delete(const mlog::Command::Delete& op, uint64_t now_ms);
+  mlog::Result PutInline(const mlog::Command& command, uint64_t now_ms);
   mlog::Result BeginWrite(const mlog::Command::BeginWrite& op, uint64_t now_ms);
   mlog::Result AllocateChunks(const mlog::Command::AllocateChunks& op, uint64_t now_ms);
   mlog::Result SealChunks(const mlog::Command::SealChunks& op, uint64_t now_ms);
-  mlog::Result Commit(const mlog::Command::Commit& op, uint64_t now_ms);
+  mlog::Result Commit(const mlog::Command& command, uint64_t now_ms);
+  // shard_versions.cc
+  // Null if the key's bucket has none.
+  const mlog::BucketRules* RulesOf(absl::string_view key) const;
+  mlog::Result SetBucketRules(const mlog::BucketRules& op);
+  mlog::Result SetObjectLock(const mlog::Command& command);
+  mlog::Result Delete(const mlog::Command& command, uint64_t now_ms);
+  bool MeetsExpiry(const ObjectRecord& entry, const mlog::VersionOptions& options) const;
+  // The entry that a command acts on: the version that it names, or else the current one.
+  const ObjectRecord* TargetOf(absl::string_view key, const mlog::VersionOptions& options) const;
+  LockTime LockTimeAt(uint64_t unix_ms) const { return {unix_ms, lock_clock_ms_}; }
+  // Every write is these two steps. The first decides id and lock of a key's next entry, and changes
+  // nothing; `facts.modified_unix_ms` is the leader's clock. OBJECT_LOCKED, INVALID_ARGUMENT.
+  absl::Status PrepareEntry(const mlog::VersionOptions& options, ObjectFacts& facts) const;
+  // Makes it the newest entry, with the next generation. A null entry replaces the one before.
+  mlog::Result AddEntry(ObjectFacts facts, uint64_t grace_ms, uint64_t now_ms);
+  // Removes an entry permanently. The next older one becomes the newest.
+  void RemoveEntry(const ObjectRecord& entry, uint64_t grace_ms, uint64_t now_ms);
+  // Stores an entry in the table that `in_history` names, in the place of its earlier facts.
+  void StoreEntry(ObjectFacts facts);
   // shard_updates.cc
   // The refusal if a condition that any command may carry does not hold.
   std::optional<mlog::Result> CheckCommandConditions(const mlog::Command& command);
-  mlog::Result UpdateMetadata(const mlog::Command::UpdateMetadata& op);
+  mlog::Result UpdateMetadata(const mlog::Command& command);
   mlog::Result RaiseWriteEpoch(const mlog::Command::RaiseWriteEpoch& op);
   // shard_uploads.cc
   mlog::Result BeginUpload(const mlog::Command::BeginUpload& op, uint64_t now_ms);
   mlog::Result FinishPart(const mlog::Command::FinishPart& op, uint64_t now_ms);
-  mlog::Result CommitUpload(const Draft& upload, const mlog::Command::Commit& op, uint64_t now_ms);
+  mlog::Result CommitUpload(const Draft& upload, const mlog::Command& command, uint64_t now_ms);
   void EndParts(DraftId upload);
-  mlog::Result SetReplication(const mlog::Command::SetReplication& op);
+  mlog::Result SetReplication(const mlog::Command& command);
   mlog::Result FollowDefaultReplicas(const mlog::Command::FollowDefaultReplicas& op);
   void SetWanted(const ObjectRecord& object, uint32_t wanted_replicas, ReplicaSource source);
   ReplicaSource SourceOnCommit(const Draft& draft, const mlog::Command::Commit& op) const;
@@ -190,9 +220,12 @@ class Shard {
   // Whether the object is of the generation that `op` wants, if it wants one; 0: there is none.
   template <typename Op>
   bool Matches(const Op& op) const {
-    if (!op.has_if_generation_match()) return true;
-    const ObjectRecord* const current = objects_.Find(op.key());
-    return op.if_generation_match() == (current ? current->generation().value() : 0);
+    return !op.has_if_generation_match() || Matches(op, objects_.Find(op.key()));
+  }
+  template <typename Op>
+  static bool Matches(const Op& op, const ObjectRecord* target) {
+    return !op.has_if_generation_match() ||
+           op.if_generation_match() == (target ? target->generation().value() : 0);
   }
   absl::Status CheckSeal(const Draft& draft, const mlog::SealedChunk& chunk) const;
   // What is sealed is what the operation says: a Commit or a FinishPart.
@@ -230,8 +263,6 @@ class Shard {
   // Ends a draft; with `keep_chunks` its sealed chunks stay in the chunk table. An upload's parts end with it.
   void EndDraft(DraftId id, bool keep_chunks);
   void EraseChunk(uint64_t sequence);
-  // Makes `facts` the next generation of its key and dooms the one before.
-  mlog::Result Install(ObjectFacts facts, uint64_t grace_ms, uint64_t now_ms);
   // Its chunks, if any, become doomed. Does not remove the object.
   void Doom(const ObjectRecord& object, uint64_t grace_ms, uint64_t now_ms);
 
@@ -256,7 +287,12 @@ class Shard {
   uint32_t digest_ = 0;               // INCOMING: of what has been read and replayed
   // INCOMING: group time here minus that of the group it comes from.
   int64_t time_offset_ms_ = 0;
+  int64_t lock_clock_offset_ms_ = 0;
+  uint64_t retained_until_clock_ms_ = 0;
+  uint64_t lock_clock_ms_ = 0;  // of the command that is being applied
+  std::map<std::string, mlog::BucketRules, std::less<>> rules_;  // by bucket
   ObjectTable objects_;
+  VersionTable versions_;
   ChunkTable chunks_;
   DraftTable drafts_;
   DoomedList doomed_;

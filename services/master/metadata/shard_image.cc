@@ -8,6 +8,7 @@
 #include "common/routing/shard_router.h"
 #include "common/types/key.h"
 #include "common/types/limits.h"
+#include "services/master/metadata/bucket_rules.h"
 #include "services/master/metadata/commands.h"
 #include "services/master/metadata/image_records.h"
 #include "services/master/metadata/shard.h"
@@ -19,6 +20,27 @@ namespace ballast::master {
 namespace {
 
 constexpr uint32_t kShardImageFormat = 1;
+
+// Records come in ascending rank.
+int RankOf(int kind) {
+  if (kind == mlog::ImageRecord::kVersion) return 2 * mlog::ImageRecord::kObject + 1;
+  return kind == mlog::ImageRecord::kBucketRules ? 2 * mlog::ImageRecord::kSession + 1 : 2 * kind;
+}
+
+bool ImportVersionFacts(const mlog::Object& proto, bool in_history, ObjectFacts& facts) {
+  facts.has_version_id = proto.has_version_id();
+  facts.in_history = in_history;
+  facts.is_delete_marker = proto.is_delete_marker();
+  facts.noncurrent_unix_ms = proto.noncurrent_unix_ms();
+  facts.lock = {proto.retention_mode(), proto.legal_hold(), proto.retain_until_unix_ms(),
+                proto.retain_until_clock_ms()};
+  if (!mlog::RetentionMode_IsValid(facts.lock.mode) ||
+      !mlog::LegalHold_IsValid(facts.lock.legal_hold) || facts.lock.until_unix_ms >= kUnixMsEnd) {
+    return false;
+  }
+  if (!facts.is_delete_marker) return in_history == (facts.noncurrent_unix_ms != 0);
+  return in_history && proto.is_inline() && proto.size_bytes() == 0 && facts.lock == VersionLock{};
+}
 
 }  // namespace
 
@@ -45,6 +67,8 @@ std::unique_ptr<ShardPieces> Shard::BeginImage(const ImageStamp& stamp) const {
     exempt.set_count(run.count);
   }
   header.set_fence_base(fence_base_);
+  header.set_lock_clock_offset_ms(lock_clock_offset_ms_);
+  header.set_retained_until_clock_ms(retained_until_clock_ms_);
   header.set_peer_group(move_.peer.value());
   header.set_moving_version(move_.version.value());
   header.set_received_bytes(move_.received_bytes);
@@ -77,8 +101,12 @@ std::unique_ptr<ShardPieces> Shard::BeginImage(const ImageStamp& stamp) const {
     *record.mutable_session() = std::move(session);
     tail.Append(record);
   });
-  return std::make_unique<ShardPieces>(std::move(head), objects_, chunks_, std::move(tail),
-                                       received_);
+  for (const auto& [bucket, rules] : rules_) {
+    *record.mutable_bucket_rules() = rules;
+    tail.Append(record);
+  }
+  return std::make_unique<ShardPieces>(std::move(head), objects_, versions_.records(), chunks_,
+                                       std::move(tail), received_);
 }
 
 // Builds a new shard from records in their order; the caller throws it away on any error.
@@ -92,7 +120,10 @@ class Shard::Importer {
   absl::Status Finish();
 
  private:
-  bool ImportObject(const mlog::Object& proto);
+  bool ImportObject(const mlog::Object& proto, bool in_history);
+  // Whether a version may follow the entries that have been imported.
+  bool FollowsInHistory(const mlog::Object& proto) const;
+  bool ImportRules(const mlog::BucketRules& rules);
   bool ImportPage(const mlog::ChunkPage& page);
   bool ImportTrim(const mlog::TrimRecord& proto);
   bool ImportRecord(const mlog::ImageRecord& record);
@@ -146,6 +177,8 @@ absl::StatusOr<Shard::ImageStamp> Shard::Importer::ImportHeader(const mlog::Imag
     shard_.quarantine_exempt_.push_back({run.first_sequence(), run.count()});
   }
   shard_.fence_base_ = header.fence_base();
+  shard_.lock_clock_offset_ms_ = header.lock_clock_offset_ms();
+  shard_.retained_until_clock_ms_ = header.retained_until_clock_ms();
   shard_.move_ = {.peer = GroupId(header.peer_group()),
                   .version = ConfigVersion(header.moving_version()),
                   .received_bytes = header.received_bytes(),
@@ -157,8 +190,31 @@ absl::StatusOr<Shard::ImageStamp> Shard::Importer::ImportHeader(const mlog::Imag
   return ImageStamp{RaftIndex(header.applied_index()), header.group_time_ms()};
 }
 
-bool Shard::Importer::ImportObject(const mlog::Object& proto) {
-  if (proto.key() <= last_.key || !shard_.CheckKey(proto.key()).ok()) return false;
+bool Shard::Importer::FollowsInHistory(const mlog::Object& proto) const {
+  if (!proto.has_version_id() && shard_.FindEntry(proto.key(), 0) != nullptr) return false;
+  const bool noncurrent = proto.noncurrent_unix_ms() != 0;
+  if (last_.in_history && proto.key() <= last_.key) {
+    return noncurrent && proto.key() == last_.key && proto.generation() < last_.generation.value();
+  }
+  const ObjectRecord* const current = shard_.objects_.Find(proto.key());
+  return current == nullptr ? !noncurrent
+                            : noncurrent && proto.generation() < current->generation().value();
+}
+
+bool Shard::Importer::ImportRules(const mlog::BucketRules& rules) {
+  auto& all = shard_.rules_;
+  if (!CheckBucketRules(rules).ok() || rules.versioning() == mlog::VERSIONING_OFF ||
+      all.size() >= kVersionedBucketsMax ||
+      (!all.empty() && rules.bucket() <= all.rbegin()->first)) {
+    return false;
+  }
+  all.emplace(rules.bucket(), rules);
+  return true;
+}
+
+bool Shard::Importer::ImportObject(const mlog::Object& proto, bool in_history) {
+  if (in_history ? !FollowsInHistory(proto) : proto.key() <= last_.key) return false;
+  if (!shard_.CheckKey(proto.key()).ok()) return false;
   if (proto.generation() == 0 || proto.generation() > shard_.last_generation_) return false;
   absl::StatusOr<MetadataList> metadata = CheckedMetadata(proto.metadata());
   if (!metadata.ok()) return false;
@@ -192,7 +248,12 @@ bool Shard::Importer::ImportObject(const mlog::Object& proto) {
     facts.chunks.push_back({run.first_sequence(), run.count()});
   }
   facts.metadata = *std::move(metadata);
-  shard_.objects_.Append(ObjectRecord(facts));
+  if (!ImportVersionFacts(proto, in_history, facts)) return false;
+  if (in_history) {
+    shard_.versions_.Put(facts);
+  } else {
+    shard_.objects_.Append(ObjectRecord(facts));
+  }
   return true;
 }
 
@@ -252,7 +313,11 @@ bool Shard::Importer::ImportTrim(const mlog::TrimRecord& proto) {
 bool Shard::Importer::ImportRecord(const mlog::ImageRecord& record) {
   switch (record.record_case()) {
     case mlog::ImageRecord::kObject:
-      return ImportObject(record.object());
+      return ImportObject(record.object(), /*in_history=*/false);
+    case mlog::ImageRecord::kVersion:
+      return ImportObject(record.version(), /*in_history=*/true);
+    case mlog::ImageRecord::kBucketRules:
+      return ImportRules(record.bucket_rules());
     case mlog::ImageRecord::kChunkPage:
       return ImportPage(record.chunk_page());
     case mlog::ImageRecord::kDraft:
@@ -278,7 +343,7 @@ bool Shard::Importer::ImportRecord(const mlog::ImageRecord& record) {
 
 absl::Status Shard::Importer::Import(const mlog::ImageRecord& record) {
   const int kind = record.record_case();
-  if (kind < last_case_ || !ImportRecord(record)) {
+  if (RankOf(kind) < RankOf(last_case_) || !ImportRecord(record)) {
     return absl::DataLossError(
         absl::StrCat("image of shard ", shard_.id_.value(), ": bad record of kind ", kind));
   }
@@ -308,11 +373,13 @@ absl::Status Shard::Importer::Finish() {
   uint64_t claimed = shard_.doomed_.handle_count();
   shard_.drafts_.ForEach([&claimed](const Draft& draft) { claimed += draft.sealed_count(); });
   bool good = true;
-  shard_.objects_.Scan("", "", [&](const ObjectRecord& object) {
+  const auto claim = [&](const ObjectRecord& object) {
     good = ClaimChunks(object);
     claimed += object.chunk_count();
     return good;
-  });
+  };
+  shard_.objects_.Scan("", "", claim);
+  if (good) shard_.versions_.records().Scan("", "", claim);
   if (!good) return damaged("an object's chunks do not add up");
   if (claimed != shard_.chunks_.size()) return damaged("chunks that belong to nothing");
   shard_.chunks_.ClearMarks();
@@ -351,7 +418,7 @@ absl::Status Shard::Reading::Take() {
     ended_ = has_times_ = true;
     return absl::OkStatus();
   }
-  has_times_ = !record_.has_object() && !record_.has_chunk_page();
+  has_times_ = !record_.has_object() && !record_.has_version() && !record_.has_chunk_page();
   return has_times_ ? absl::OkStatus() : importer_->Import(record_);
 }
 

@@ -195,6 +195,7 @@ mlog::Result Shard::ReadReceived(const mlog::Command::ReceiveShard& op, uint64_t
                 .received_all = true};
   from.digest_ = op.crc32c();
   from.time_offset_ms_ = static_cast<int64_t>(now_ms - read->stamp.group_time_ms);
+  if (from.retained_until_clock_ms_ != 0) from.lock_clock_offset_ms_ -= from.time_offset_ms_;
   *this = std::move(from);
   return {};
 }
@@ -209,7 +210,8 @@ mlog::Result Shard::Replay(const mlog::Command::ReplayCommands& op, uint64_t now
   for (const mlog::Command::ReplayCommands::Applied& applied : op.applied()) {
     mlog::Command command;
     if (command.ParseFromString(applied.command())) {
-      ApplyAnyway(command, std::min(Shift(applied.now_ms(), time_offset_ms_), now_ms));
+      const uint64_t shifted_ms = Shift(applied.now_ms(), time_offset_ms_);
+      ApplyAnyway(command, std::min(shifted_ms, now_ms), shifted_ms);
     }
     digest_ = ExtendDigest(digest_, applied.now_ms(), applied.command());
     ++move_.replayed;

@@ -23,6 +23,14 @@ void ExportObject(const ObjectRecord& record, mlog::Object& out) {
   ToProtos(record.metadata(), *out.mutable_metadata());
   out.set_is_inline(record.is_inline());
   out.mutable_inline_data()->assign(record.inline_data().data(), record.inline_data().size());
+  out.set_has_version_id(record.version_id() != 0);
+  out.set_is_delete_marker(record.is_delete_marker());
+  out.set_noncurrent_unix_ms(record.noncurrent_unix_ms());
+  const VersionLock lock = record.lock();
+  out.set_retention_mode(lock.mode);
+  out.set_retain_until_unix_ms(lock.until_unix_ms);
+  out.set_retain_until_clock_ms(lock.until_clock_ms);
+  out.set_legal_hold(lock.legal_hold);
   for (const Run& run : record.chunks()) {
     mlog::Run& part = *out.add_chunks();
     part.set_first_sequence(run.first);
@@ -32,14 +40,15 @@ void ExportObject(const ObjectRecord& record, mlog::Object& out) {
 
 }  // namespace
 
-ShardPieces::ShardPieces(ImageWriter head, const ObjectTable& objects, const ChunkTable& chunks,
-                         ImageWriter tail, ReceivedPieces received)
+ShardPieces::ShardPieces(ImageWriter head, const ObjectTable& objects, const ObjectTable& versions,
+                         const ChunkTable& chunks, ImageWriter tail, ReceivedPieces received)
     : writer_(std::move(head)),
       objects_(std::in_place, objects),
+      versions_(std::in_place, versions),
       chunks_(std::in_place, chunks),
       tail_(std::move(tail)),
       received_(std::move(received)),
-      objects_left_(objects.size()),
+      objects_left_(objects.size() + versions.size()),
       chunks_left_(chunks.size()) {}
 
 uint64_t ShardPieces::BytesLeft() const {
@@ -54,7 +63,8 @@ std::string ShardPieces::Next(size_t bytes) {
   mlog::ImageRecord record;
   const auto has_room = [&] { return writer_.size() < bytes; };
   const auto append = [&](const ObjectRecord& object) {
-    ExportObject(object, *record.mutable_object());
+    ExportObject(object,
+                 object.in_history() ? *record.mutable_version() : *record.mutable_object());
     const size_t before = writer_.size();
     writer_.Append(record);
     object_bytes_ += writer_.size() - before;
@@ -63,7 +73,10 @@ std::string ShardPieces::Next(size_t bytes) {
     return has_room();
   };
   if (has_room() && objects_.has_value() && objects_->Read(append)) objects_.reset();
-  while (has_room() && !objects_.has_value() && chunks_.has_value()) {
+  if (has_room() && !objects_.has_value() && versions_.has_value() && versions_->Read(append)) {
+    versions_.reset();
+  }
+  while (has_room() && !objects_.has_value() && !versions_.has_value() && chunks_.has_value()) {
     if (!chunks_->ReadPage([this](uint64_t sequence, const ChunkRecord& chunk) {
           AppendChunk(sequence, chunk);
         })) {

@@ -26,7 +26,10 @@ class ShardPieces : public ImagePieces {
  public:
   // `head` and `tail`: the records before and behind these.
   ShardPieces(ImageWriter head, const ObjectTable& objects, const ChunkTable& chunks,
-              ImageWriter tail, ReceivedPieces received);
+              ImageWriter tail, ReceivedPieces received)
+      : ShardPieces(std::move(head), objects, {}, chunks, std::move(tail), std::move(received)) {}
+  ShardPieces(ImageWriter head, const ObjectTable& objects, const ObjectTable& versions,
+              const ChunkTable& chunks, ImageWriter tail, ReceivedPieces received);
 
   std::string Next(size_t bytes) override;
   uint64_t BytesLeft() const override;
@@ -37,6 +40,7 @@ class ShardPieces : public ImagePieces {
 
   ImageWriter writer_;
   std::optional<ObjectCut> objects_;  // none: all were read
+  std::optional<ObjectCut> versions_;
   std::optional<ChunkCut> chunks_;
   v1::master_log::ImageRecord page_;  // of chunks; incomplete
   uint64_t next_sequence_ = 0;        // that its next column stands for

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
+#include "common/types/buckets.h"
 #include "services/master/metadata/image_records.h"
 #include "services/master/metadata/shard.h"
 
@@ -82,7 +83,23 @@ mlog::Doomed AsDeleted(const mlog::Object& object) {
   return doomed;
 }
 
+mlog::ImageRecord AsMarker(const mlog::Object& object) {
+  mlog::ImageRecord record;
+  mlog::Object& marker = *record.mutable_version();
+  marker.set_key(object.key());
+  marker.set_generation(object.generation());
+  marker.set_modified_unix_ms(object.modified_unix_ms());
+  marker.set_has_version_id(object.has_version_id());
+  marker.set_is_inline(true);
+  marker.set_is_delete_marker(true);
+  return record;
+}
+
 }  // namespace
+
+std::string VersionLabel(absl::string_view key, uint64_t version_id) {
+  return absl::StrCat(key, " (version ", VersionIdText(version_id), ")");
+}
 
 absl::StatusOr<std::string> RebaseShard(absl::string_view image, const ShardHistory& history,
                                         const std::function<bool(const std::string& key)>& drop) {
@@ -92,12 +109,14 @@ absl::StatusOr<std::string> RebaseShard(absl::string_view image, const ShardHist
   mlog::ShardHeader& header = *head.mutable_shard_header();
 
   ImageWriter body;
+  ImageWriter rules;
   std::map<uint64_t, uint64_t> kept;
   const auto keep = [&kept](const auto& runs) {
     for (const mlog::Run& run : runs)
       kept[run.first_sequence()] = run.first_sequence() + run.count();
   };
   std::map<uint64_t, mlog::Doomed> deleted;  // by generation, their order when all are due together
+  std::map<std::string, mlog::ImageRecord> markers;  // by the key of a dropped object
   mlog::ImageRecord record;
   while (true) {
     ASSIGN_OR_RETURN(const bool more, reader.Next(record));
@@ -107,11 +126,20 @@ absl::StatusOr<std::string> RebaseShard(absl::string_view image, const ShardHist
       keep(record.draft().allocated());
       record.mutable_draft()->set_expiry_ms(0);
     }
-    if (record.has_doomed()) {
+    const mlog::Object& version = record.version();
+    if (const auto marker = markers.extract(version.key())) body.Append(marker.mapped());
+    if (version.chunks_size() > 0 &&
+        drop(VersionLabel(version.key(), version.has_version_id() ? version.generation() : 0))) {
+      keep(version.chunks());
+      deleted[version.generation()] = AsDeleted(version);
+    } else if (record.has_doomed()) {
       deleted[record.doomed().generation()] = record.doomed();
     } else if (record.object().chunks_size() > 0 && drop(record.object().key())) {
       keep(record.object().chunks());  // they may be intact on an absent disk
       deleted[record.object().generation()] = AsDeleted(record.object());
+      markers[record.object().key()] = AsMarker(record.object());
+    } else if (record.has_bucket_rules()) {
+      rules.Append(record);
     } else if (!record.has_trim() && !record.has_session()) {
       body.Append(record);
     }
@@ -127,6 +155,7 @@ absl::StatusOr<std::string> RebaseShard(absl::string_view image, const ShardHist
   ImageWriter writer;
   writer.Append(head);
   writer.Append(body);
+  writer.Append(rules);
   return writer.Finish();
 }
 

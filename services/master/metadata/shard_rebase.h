@@ -18,6 +18,9 @@ struct ShardHistory {
   uint64_t highest_fence = 0;     // configuration part of a fence on the disks
 };
 
+// "KEY (version ID)".
+std::string VersionLabel(absl::string_view key, uint64_t version_id);
+
 // Rewrites the image of a shard so that it can serve among chunk servers and clients that have seen
 // a later state (docs/decisions/0019-backup-and-restore.md). Pure.
 //
@@ -25,7 +28,9 @@ struct ShardHistory {
 //    fences outrank all earlier ones.
 //  * The skipped handles and those of unfinished writes are quarantined.
 //  * Sessions and trims end. Unfinished writes and deleted objects expire at once.
-//  * Chunked objects for which `drop` returns true are deleted, and their handles quarantined.
+//  * Chunked objects for which `drop` returns true are deleted, and their handles quarantined. A
+//    noncurrent version is asked for by its VersionLabel. A current one that has older versions becomes
+//    a delete marker, so that none of them takes its place.
 //
 // Requires: Shard::Import accepts the image. OUT_OF_RANGE if no identifiers would be left.
 absl::StatusOr<std::string> RebaseShard(absl::string_view image, const ShardHistory& history,

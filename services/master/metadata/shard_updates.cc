@@ -4,6 +4,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
+#include "common/types/buckets.h"
 #include "services/master/metadata/commands.h"
 #include "services/master/metadata/shard.h"
 
@@ -20,6 +21,13 @@ absl::string_view TargetKey(const mlog::Command& command) {
   return command.update_metadata().key();
 }
 
+bool ChangesOnlyTagsOrAcl(const mlog::Command::UpdateMetadata& op) {
+  return !op.has_modified_unix_ms() && absl::c_all_of(op.remove_prefixes(), IsMutableInVersion) &&
+         absl::c_all_of(op.metadata(), [](const mlog::Metadata& entry) {
+           return IsMutableInVersion(entry.name());
+         });
+}
+
 }  // namespace
 
 std::optional<mlog::Result> Shard::CheckCommandConditions(const mlog::Command& command) {
@@ -30,7 +38,7 @@ std::optional<mlog::Result> Shard::CheckCommandConditions(const mlog::Command& c
   }
   if (!command.has_if_modified_unix_ms()) return std::nullopt;
   // A missing object is reported by the operation itself.
-  const ObjectRecord* const object = objects_.Find(TargetKey(command));
+  const ObjectRecord* const object = TargetOf(TargetKey(command), command.version());
   if (object == nullptr || object->modified_unix_ms() == command.if_modified_unix_ms()) {
     return std::nullopt;
   }
@@ -42,12 +50,23 @@ std::optional<mlog::Result> Shard::CheckCommandConditions(const mlog::Command& c
   return Refusal(v1::REASON_GENERATION_MISMATCH, "if_modified_unix_ms does not hold");
 }
 
-mlog::Result Shard::UpdateMetadata(const mlog::Command::UpdateMetadata& op) {
+mlog::Result Shard::UpdateMetadata(const mlog::Command& command) {
+  const mlog::Command::UpdateMetadata& op = command.update_metadata();
   if (absl::Status status = CheckKey(op.key()); !status.ok()) return Refusal(status);
-  const ObjectRecord* const object = objects_.Find(op.key());
-  if (object == nullptr) return Refusal(v1::REASON_OBJECT_NOT_FOUND, "no such object");
-  if (!Matches(op)) {
+  const ObjectRecord* const object = TargetOf(op.key(), command.version());
+  if (object == nullptr || object->is_delete_marker()) {
+    return Refusal(v1::REASON_OBJECT_NOT_FOUND, "no such object");
+  }
+  if (!Matches(op, object)) {
     return Refusal(v1::REASON_GENERATION_MISMATCH, "if_generation_match does not hold");
+  }
+  const mlog::BucketRules* const rules = RulesOf(op.key());
+  const bool immutable = object->version_id() != 0 || object->in_history() ||
+                         object->lock() != VersionLock{} ||
+                         (rules != nullptr && rules->versioning() == mlog::VERSIONING_ENABLED);
+  if (immutable && !ChangesOnlyTagsOrAcl(op)) {
+    return Refusal(v1::REASON_VERSION_IMMUTABLE,
+                   "only the tags and the ACL of a version can change; write a new version");
   }
   ObjectFacts facts = object->ToFacts();
   std::erase_if(facts.metadata, [&op](const auto& entry) {
@@ -61,9 +80,10 @@ mlog::Result Shard::UpdateMetadata(const mlog::Command::UpdateMetadata& op) {
   if (op.has_modified_unix_ms()) {
     facts.modified_unix_ms = std::max(op.modified_unix_ms(), facts.modified_unix_ms + 1);
   }
-  objects_.Put(ObjectRecord(facts));
   mlog::Result result;
   result.set_generation(facts.generation.value());
+  result.set_version_id(object->version_id());
+  StoreEntry(std::move(facts));
   return result;
 }
 

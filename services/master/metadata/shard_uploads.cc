@@ -61,8 +61,9 @@ mlog::Result Shard::FinishPart(const mlog::Command::FinishPart& op, uint64_t now
   return {};
 }
 
-mlog::Result Shard::CommitUpload(const Draft& upload, const mlog::Command::Commit& op,
+mlog::Result Shard::CommitUpload(const Draft& upload, const mlog::Command& command,
                                  uint64_t now_ms) {
+  const mlog::Command::Commit& op = command.commit();
   if (op.key() != upload.key) {
     return Refusal(v1::REASON_INVALID_ARGUMENT, "key is not the upload's");
   }
@@ -89,11 +90,14 @@ mlog::Result Shard::CommitUpload(const Draft& upload, const mlog::Command::Commi
   facts.wanted_replicas = upload.wanted_replicas;
   facts.replica_source = upload.replica_source;
   facts.metadata = *std::move(metadata);
+  if (absl::Status status = PrepareEntry(command.version(), facts); !status.ok()) {
+    return Refusal(status);
+  }
   for (const uint64_t number : named) EndDraft(DraftId(number), /*keep_chunks=*/true);
   EndDraft(upload.id, /*keep_chunks=*/false);
   const uint64_t size_bytes = facts.size_bytes;
   const Crc32c crc32c = facts.crc32c;
-  mlog::Result result = Install(std::move(facts), op.grace_ms(), now_ms);
+  mlog::Result result = AddEntry(std::move(facts), op.grace_ms(), now_ms);
   result.set_size_bytes(size_bytes);
   result.set_crc32c(crc32c.value);
   return result;

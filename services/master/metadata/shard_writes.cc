@@ -172,11 +172,12 @@ mlog::Result Shard::SealChunks(const mlog::Command::SealChunks& op, uint64_t now
   return {};
 }
 
-mlog::Result Shard::Commit(const mlog::Command::Commit& op, uint64_t now_ms) {
+mlog::Result Shard::Commit(const mlog::Command& command, uint64_t now_ms) {
+  const mlog::Command::Commit& op = command.commit();
   const DraftId id(op.draft_id());
   const Draft* draft = drafts_.Find(id);
   if (draft == nullptr) return DraftEnded();
-  if (draft->is_upload()) return CommitUpload(*draft, op, now_ms);
+  if (draft->is_upload()) return CommitUpload(*draft, command, now_ms);
   if (draft->is_part() || op.key() != draft->key) {
     return Refusal(v1::REASON_INVALID_ARGUMENT, "the draft is not of this object");
   }
@@ -196,8 +197,11 @@ mlog::Result Shard::Commit(const mlog::Command::Commit& op, uint64_t now_ms) {
   facts.replica_source = SourceOnCommit(*draft, op);
   facts.chunks = draft->PrefixRuns();
   facts.metadata = *std::move(metadata);
+  if (absl::Status status = PrepareEntry(command.version(), facts); !status.ok()) {
+    return Refusal(status);
+  }
   EndDraft(id, /*keep_chunks=*/true);
-  return Install(std::move(facts), op.grace_ms(), now_ms);
+  return AddEntry(std::move(facts), op.grace_ms(), now_ms);
 }
 
 // Clients change an object's metadata by rewriting it with the count that it has. That is no
@@ -212,7 +216,8 @@ ReplicaSource Shard::SourceOnCommit(const Draft& draft, const mlog::Command::Com
   return rewrites_unrecorded ? mlog::REPLICA_SOURCE_UNSPECIFIED : draft.replica_source;
 }
 
-mlog::Result Shard::SetReplication(const mlog::Command::SetReplication& op) {
+mlog::Result Shard::SetReplication(const mlog::Command& command) {
+  const mlog::Command::SetReplication& op = command.set_replication();
   if (absl::Status status = CheckKey(op.key()); !status.ok()) return Refusal(status);
   if (op.wanted_replicas() == 0 || op.wanted_replicas() > kReplicasMax) {
     return Refusal(v1::REASON_INVALID_ARGUMENT, "wanted_replicas is not 1..5");
@@ -225,6 +230,11 @@ mlog::Result Shard::SetReplication(const mlog::Command::SetReplication& op) {
   if (object->is_inline()) {
     return Refusal(v1::REASON_OBJECT_INLINE, "the object is inline: its copies are the group's");
   }
+  if (op.wanted_replicas() < object->wanted_replicas()) {
+    const absl::Status unlocked = CheckUnlocked(object->lock(), LockTimeAt(command.wall_unix_ms()),
+                                                /*bypass_governance=*/false);
+    if (!unlocked.ok()) return Refusal(unlocked);
+  }
   SetWanted(*object, op.wanted_replicas(), op.replica_source());
   return {};
 }
@@ -233,17 +243,18 @@ mlog::Result Shard::FollowDefaultReplicas(const mlog::Command::FollowDefaultRepl
   if (op.default_replicas() == 0 || op.default_replicas() > kReplicasMax) {
     return Refusal(v1::REASON_INVALID_ARGUMENT, "default_replicas is not 1..5");
   }
-  if (static_cast<size_t>(op.keys_size()) > kFollowKeysMax) {
+  if (static_cast<size_t>(std::max(op.keys_size(), op.versions_size())) > kFollowKeysMax) {
     return Refusal(v1::REASON_INVALID_ARGUMENT, "more than 256 keys");
   }
   const DefaultReplicas setting = DefaultOf(op.default_replicas(), op.registry_version());
   followed_registry_version_ = std::max(followed_registry_version_, op.registry_version());
-  for (const std::string& key : op.keys()) {
-    const ObjectRecord* const object = objects_.Find(key);
-    if (object == nullptr) continue;
+  const auto follow = [&](const ObjectRecord* object) {
+    if (object == nullptr) return;
     const uint32_t wanted = setting.For(object->replica_source(), object->wanted_replicas());
     if (wanted != object->wanted_replicas()) SetWanted(*object, wanted, object->replica_source());
-  }
+  };
+  for (const std::string& key : op.keys()) follow(objects_.Find(key));
+  for (const std::string& position : op.versions()) follow(versions_.records().Find(position));
   return {};
 }
 
@@ -251,6 +262,7 @@ void Shard::SetWanted(const ObjectRecord& object, uint32_t wanted_replicas, Repl
   for (const Run& run : object.chunks()) {
     chunks_.SetWanted(run.first, run.end(), wanted_replicas);
   }
+  if (object.in_history()) return versions_.SetWanted(object, wanted_replicas, source);
   objects_.SetWanted(object.key(), wanted_replicas, source);
 }
 

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "client/client.h"
+
+namespace ballast::client {
+
+// One deletion. The fields are those of DeleteObjectRequest.
+struct Deletion {
+  std::string key;
+  std::optional<uint64_t> version_id = std::nullopt;
+  std::optional<uint64_t> if_generation_match = std::nullopt;
+  std::optional<uint64_t> if_modified_unix_ms = std::nullopt;
+  bool bypass_governance = false;
+  bool mark_missing = false;
+  bool no_grace = false;
+  std::optional<v1::NewVersion> new_version = std::nullopt;
+  std::optional<v1::ExpiryCondition> expiry = std::nullopt;
+};
+
+// The id of the delete marker that a read found instead of an object.
+std::optional<uint64_t> DeleteMarkerOf(const absl::Status& status);
+
+// Versions, locks, bucket rules and usage (docs/protocols/versions.md). A version id of 0 is the null
+// version, and an absent one the current version. GetOptions and MetadataUpdate also take one.
+//
+// Thread-safe and cheap to construct; the client and `cancel` outlive it. Failure: as Client, and
+// NOT_SUPPORTED_YET for what needs feature level 3.
+class Versions {
+ public:
+  explicit Versions(Client& client, Cancellation* cancel = nullptr)
+      : client_(client), control_{cancel, {}} {}
+
+  absl::StatusOr<v1::ObjectInfo> Stat(const std::string& key, std::optional<uint64_t> version_id);
+
+  // One page of versions, markers and common prefixes; at most 1000. To continue, pass the last entry's
+  // key as start_after and its generation as `after_version_id`.
+  absl::StatusOr<ListResult> List(const ListOptions& options,
+                                  std::optional<uint64_t> after_version_id = std::nullopt);
+  // Calls `visit` with each page below a prefix, until it fails. It may delete what it is given.
+  absl::Status ForEachPage(const std::string& prefix,
+                           absl::FunctionRef<absl::Status(std::vector<v1::ObjectInfo>&)> visit);
+
+  // OBJECT_NOT_FOUND, GENERATION_MISMATCH, OBJECT_LOCKED.
+  absl::StatusOr<v1::DeleteObjectResponse> Delete(const Deletion& deletion,
+                                                  const WriteGuard& guard = nullptr);
+  // The same for many, in few log entries. Not atomic.
+  std::vector<absl::StatusOr<v1::DeleteObjectResponse>> DeleteAll(
+      const std::vector<Deletion>& deletions, const WriteGuard& guard = nullptr);
+
+  // Returns the id of the version that was changed.
+  absl::StatusOr<uint64_t> SetLock(const std::string& key, std::optional<uint64_t> version_id,
+                                   const v1::ObjectLock& lock, bool bypass_governance);
+
+  // Returns when every shard has the rules. After a failure some may have them.
+  absl::Status SetRules(const v1::SetBucketRulesRequest& request);
+
+  // In the order of `buckets`.
+  absl::StatusOr<std::vector<v1::BucketUsage>> Usage(const std::vector<std::string>& buckets);
+
+ private:
+  Client& client_;
+  const CallControl control_;
+};
+
+}  // namespace ballast::client

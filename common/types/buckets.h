@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "absl/strings/match.h"
+#include "absl/strings/string_view.h"
+
+// What masters and clients know of buckets and versions (docs/protocols/versions.md).
+
+namespace ballast {
+
+// The text before the first slash; empty if there is none.
+inline absl::string_view BucketOfKey(absl::string_view key) {
+  const size_t slash = key.find('/');
+  return slash == key.npos ? absl::string_view() : key.substr(0, slash);
+}
+
+// Whether metadata entries that start with this name may change within a version: tags and ACLs.
+// Part of what the log means.
+inline bool IsMutableInVersion(absl::string_view name) {
+  return absl::StartsWith(name, "x-amz-tagging") || absl::StartsWith(name, "x-amz-acl");
+}
+
+// "null" for 0, otherwise 16 hexadecimal digits in lower case. ParseVersionId accepts nothing else.
+std::string VersionIdText(uint64_t version_id);
+std::optional<uint64_t> ParseVersionId(absl::string_view text);
+
+}  // namespace ballast

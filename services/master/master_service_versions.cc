@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <utility>
+#include <vector>
+
+#include "services/master/leader/object_reads.h"
+#include "services/master/leader/propose_all.h"
+#include "services/master/master_service_calls.h"
+#include "services/master/metadata/bucket_rules.h"
+#include "services/master/metadata/requests.h"
+#include "services/master/metadata/version_commands.h"
+#include "services/master/reserved_access.h"
+
+// Versions, locks, bucket rules and usage.
+
+namespace ballast::master {
+
+grpc::ServerUnaryReactor* MasterService::ListVersions(Context* context,
+                                                      const v1::ListVersionsRequest* request,
+                                                      v1::ListVersionsResponse* response) {
+  absl::Status checked = Check(*request);
+  checked.Update(CheckMayRead(*context, request->prefix()));
+  const absl::string_view hidden = HiddenPrefix(*context, request->prefix());
+  return ReadAsLeader(context, checked, [this, request, response, hidden] {
+    ReadVersions(machine_, *request, *response, hidden);
+    return absl::OkStatus();
+  });
+}
+
+grpc::ServerUnaryReactor* MasterService::GetUsage(Context* context,
+                                                  const v1::GetUsageRequest* request,
+                                                  v1::GetUsageResponse* response) {
+  return ReadAsLeader(context, Check(*request), [this, request, response] {
+    ReadUsage(machine_, *request, *response);
+    return absl::OkStatus();
+  });
+}
+
+grpc::ServerUnaryReactor* MasterService::SetObjectLock(Context* context,
+                                                       const v1::SetObjectLockRequest* request,
+                                                       v1::SetObjectLockResponse* response) {
+  return Mutate(
+      context, Check(*request, machine_.shard_count()),
+      [&] { return ToCommand(machine_.ShardOf(request->key()), *request, ContextNow()); },
+      [response](const mlog::Result& result) {
+        response->set_version_id(result.version_id());
+        return absl::OkStatus();
+      });
+}
+
+grpc::ServerUnaryReactor* MasterService::SetBucketRules(Context* context,
+                                                        const v1::SetBucketRulesRequest* request,
+                                                        v1::SetBucketRulesResponse* response) {
+  const auto work = [this, request, response](UnaryAnswer answer) {
+    mlog::Command command;
+    *command.mutable_set_bucket_rules() = ToRules(*request);
+    if (request->has_write_epoch()) command.set_write_epoch(request->write_epoch());
+    std::vector<mlog::Command> commands;
+    std::vector<uint32_t> shards;
+    machine_.ForEachShard([&](const Shard& shard) {
+      if (!shard.serving()) return;
+      shards.push_back(shard.id().value());
+      commands.emplace_back(command).set_shard(shards.back());
+    });
+    ProposeAll(proposer_, std::move(commands),
+               [this, response, shards = std::move(shards),
+                answer = std::move(answer)](const ProposedResults& results) mutable {
+                 for (size_t i = 0; i < results.size(); ++i) {
+                   if (!results[i].ok()) return answer.Finish(rpcs_.WithHint(results[i].status()));
+                   if (results[i]->reason() == v1::REASON_WRONG_GROUP)
+                     continue;  // it has just left
+                   if (results[i]->code() != 0) return answer.Finish(ToStatus(*results[i]));
+                   response->add_shards(shards[i]);
+                 }
+                 answer.Finish(absl::OkStatus());
+               });
+  };
+  return AsLeader(context, CheckBucketRules(ToRules(*request)), work);
+}
+
+}  // namespace ballast::master

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/master/metadata/bucket_rules.h"
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
+#include "common/types/key.h"
+#include "common/types/limits.h"
+#include "common/types/reserved_keys.h"
+#include "services/master/metadata/results.h"
+
+namespace ballast::master {
+
+absl::Status CheckBucketName(absl::string_view bucket) {
+  if (bucket.size() > kBucketNameBytesMax || !ValidateKey(bucket).ok() ||
+      absl::StrContains(bucket, '/') || IsReservedKey(absl::StrCat(bucket, "/"))) {
+    return InvalidArgument("bucket must have 1 to 63 bytes and no slash, and not be reserved");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckBucketRules(const mlog::BucketRules& rules) {
+  RETURN_IF_ERROR(CheckBucketName(rules.bucket()));
+  if (rules.revision() == 0) return InvalidArgument("revision is missing");
+  if (!mlog::Versioning_IsValid(rules.versioning()) ||
+      !mlog::RetentionMode_IsValid(rules.default_mode())) {
+    return InvalidArgument("rules: versioning or default_mode is unknown");
+  }
+  if (rules.object_lock() && rules.versioning() != mlog::VERSIONING_ENABLED) {
+    return InvalidArgument("rules: object_lock requires versioning to be enabled");
+  }
+  const bool has_default = rules.default_mode() != mlog::RETENTION_MODE_NONE;
+  if (has_default != (rules.default_retention_ms() > 0) || (has_default && !rules.object_lock()) ||
+      rules.default_retention_ms() > kDefaultRetentionMsMax) {
+    return InvalidArgument(
+        "rules: a default retention needs object_lock, a mode and a period of up to 100 years");
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace ballast::master

@@ -1,0 +1,220 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "common/base/status_macros.h"
+#include "common/types/buckets.h"
+#include "services/master/metadata/bucket_rules.h"
+#include "services/master/metadata/shard.h"
+
+// The list of entries that each key has, and every change to it (docs/protocols/versions.md).
+
+namespace ballast::master {
+namespace {
+
+bool NamesLock(const mlog::VersionOptions& options) {
+  return options.has_retention_mode() || options.legal_hold() != mlog::LEGAL_HOLD_UNSET;
+}
+
+absl::Status CheckLockEnabled(const mlog::BucketRules* rules) {
+  return rules != nullptr && rules->object_lock()
+             ? absl::OkStatus()
+             : InvalidArgument("object lock is not enabled for the bucket");
+}
+
+mlog::Result NoSuchObject() { return Refusal(v1::REASON_OBJECT_NOT_FOUND, "no such object"); }
+
+}  // namespace
+
+const mlog::BucketRules* Shard::RulesOf(absl::string_view key) const {
+  const auto it = rules_.find(BucketOfKey(key));
+  return it == rules_.end() ? nullptr : &it->second;
+}
+
+mlog::Result Shard::SetBucketRules(const mlog::BucketRules& op) {
+  if (absl::Status status = CheckBucketRules(op); !status.ok()) return Refusal(status);
+  const auto known = rules_.find(op.bucket());
+  if (known != rules_.end() && known->second.revision() >= op.revision()) return {};
+  if (op.versioning() == mlog::VERSIONING_OFF) {
+    rules_.erase(op.bucket());
+  } else if (known == rules_.end() && rules_.size() >= kVersionedBucketsMax) {
+    return Refusal(v1::REASON_INVALID_ARGUMENT, "at most 10000 buckets can be versioned");
+  } else {
+    rules_[op.bucket()] = op;
+  }
+  return {};
+}
+
+const ObjectRecord* Shard::FindEntry(absl::string_view key,
+                                     std::optional<uint64_t> version_id) const {
+  const ObjectRecord* const current = objects_.Find(key);
+  if (!version_id.has_value()) return current != nullptr ? current : versions_.Newest(key);
+  if (current != nullptr && current->version_id() == *version_id) return current;
+  if (*version_id == 0) return versions_.FindNull(key);
+  const ObjectRecord* const entry = versions_.Find(key, Generation(*version_id));
+  return entry != nullptr && entry->version_id() == *version_id ? entry : nullptr;
+}
+
+const ObjectRecord* Shard::TargetOf(absl::string_view key,
+                                    const mlog::VersionOptions& options) const {
+  return options.has_version_id() ? FindEntry(key, options.version_id()) : objects_.Find(key);
+}
+
+absl::Status Shard::PrepareEntry(const mlog::VersionOptions& options, ObjectFacts& facts) const {
+  const mlog::BucketRules* const rules = RulesOf(facts.key);
+  const LockTime now = LockTimeAt(facts.modified_unix_ms);
+  if (options.modified_unix_ms() >= kUnixMsEnd) {
+    return InvalidArgument("new_version.modified_unix_ms must be before the year 10000");
+  }
+  if (options.modified_unix_ms() != 0) facts.modified_unix_ms = options.modified_unix_ms();
+  facts.has_version_id = rules != nullptr && rules->versioning() == mlog::VERSIONING_ENABLED;
+  if (const ObjectRecord* replaced = facts.has_version_id ? nullptr : FindEntry(facts.key, 0)) {
+    RETURN_IF_ERROR(CheckUnlocked(replaced->lock(), now, /*bypass_governance=*/false));
+  }
+  if (NamesLock(options)) {
+    if (facts.is_delete_marker) return InvalidArgument("a delete marker cannot be locked");
+    RETURN_IF_ERROR(CheckLockEnabled(rules));
+    ASSIGN_OR_RETURN(facts.lock, ChangedLock({}, options, now));
+  }
+  if (rules != nullptr && rules->default_mode() != mlog::RETENTION_MODE_NONE &&
+      facts.lock.mode == mlog::RETENTION_MODE_NONE && !facts.is_delete_marker) {
+    facts.lock.mode = rules->default_mode();
+    facts.lock.until_unix_ms =
+        std::min(now.unix_ms + rules->default_retention_ms(), kUnixMsEnd - 1);
+    facts.lock.until_clock_ms = now.clock_ms + rules->default_retention_ms();
+  }
+  return absl::OkStatus();
+}
+
+void Shard::StoreEntry(ObjectFacts facts) {
+  retained_until_clock_ms_ = std::max(retained_until_clock_ms_, facts.lock.until_clock_ms);
+  if (facts.in_history) return versions_.Put(std::move(facts));
+  objects_.Put(ObjectRecord(facts));
+}
+
+mlog::Result Shard::AddEntry(ObjectFacts facts, uint64_t grace_ms, uint64_t now_ms) {
+  facts.generation = Generation(++last_generation_);
+  facts.in_history = facts.is_delete_marker;
+  const ObjectRecord* const null_entry = facts.has_version_id ? nullptr : FindEntry(facts.key, 0);
+  if (null_entry != nullptr) Doom(*null_entry, grace_ms, now_ms);
+  const bool replaces_current = null_entry != nullptr && !null_entry->in_history();
+  if (null_entry != nullptr && !replaces_current) versions_.Erase(*null_entry);
+  const ObjectRecord* const previous = replaces_current ? nullptr : FindEntry(facts.key, {});
+  // After a null marker is gone, the entry before it has long been noncurrent.
+  if (previous != nullptr && previous->noncurrent_unix_ms() == 0) {
+    ObjectFacts older = previous->ToFacts();
+    older.noncurrent_unix_ms = std::max<uint64_t>(facts.modified_unix_ms, 1);
+    versions_.Put(std::move(older));
+  }
+  if (facts.is_delete_marker) objects_.Erase(facts.key);
+  mlog::Result result;
+  result.set_generation(facts.generation.value());
+  if (facts.has_version_id) result.set_version_id(facts.generation.value());
+  result.set_delete_marker(facts.is_delete_marker);
+  StoreEntry(std::move(facts));
+  return result;
+}
+
+void Shard::RemoveEntry(const ObjectRecord& entry, uint64_t grace_ms, uint64_t now_ms) {
+  const std::string key(entry.key());
+  const bool was_newest = entry.noncurrent_unix_ms() == 0;
+  Doom(entry, grace_ms, now_ms);
+  if (entry.in_history()) {
+    versions_.Erase(entry);
+  } else {
+    objects_.Erase(key);
+  }
+  const ObjectRecord* const next = was_newest ? versions_.Newest(key) : nullptr;
+  if (next == nullptr) return;
+  ObjectFacts facts = next->ToFacts();
+  facts.noncurrent_unix_ms = 0;
+  facts.in_history = facts.is_delete_marker;
+  versions_.Erase(*next);
+  StoreEntry(std::move(facts));
+}
+
+bool Shard::MeetsExpiry(const ObjectRecord& entry, const mlog::VersionOptions& options) const {
+  if (options.if_noncurrent_unix_ms() != 0 &&
+      options.if_noncurrent_unix_ms() != entry.noncurrent_unix_ms()) {
+    return false;
+  }
+  const bool has_object = objects_.Find(entry.key()) != nullptr;
+  if (options.if_sole_entry() && versions_.CountLeading(entry.key(), 2, [](const ObjectRecord&) {
+        return true;
+      }) + has_object > 1) {
+    return false;
+  }
+  if (options.if_newer_noncurrent_min() > 0) {
+    // Without an object, the first entry of the table is the current marker.
+    const size_t wanted =
+        std::min(options.if_newer_noncurrent_min(), kNewerNoncurrentMax) + !has_object;
+    const auto is_newer = [&](const ObjectRecord& other) {
+      return other.generation() > entry.generation();
+    };
+    if (versions_.CountLeading(entry.key(), wanted, is_newer) < wanted) return false;
+  }
+  if (options.if_metadata().empty()) return true;
+  const MetadataList metadata = entry.metadata();
+  return absl::c_all_of(options.if_metadata(), [&](const mlog::Metadata& wanted) {
+    return absl::c_linear_search(metadata, std::make_pair(wanted.name(), wanted.value()));
+  });
+}
+
+mlog::Result Shard::Delete(const mlog::Command& command, uint64_t now_ms) {
+  const mlog::Command::Delete& op = command.delete_object();
+  const mlog::VersionOptions& options = command.version();
+  if (absl::Status status = CheckKey(op.key()); !status.ok()) return Refusal(status);
+  const ObjectRecord* const target = TargetOf(op.key(), options);
+  // A key that has versions keeps them even if its bucket's rules are gone.
+  const bool adds_marker = !options.has_version_id() &&
+                           (RulesOf(op.key()) != nullptr || versions_.Newest(op.key()) != nullptr ||
+                            (target != nullptr && target->version_id() != 0));
+  if (target == nullptr && !(adds_marker && op.mark_missing())) return NoSuchObject();
+  if (!Matches(op, target)) {
+    return Refusal(v1::REASON_GENERATION_MISMATCH, "if_generation_match does not hold");
+  }
+  if (command.has_version() && target != nullptr && !MeetsExpiry(*target, options)) {
+    return Refusal(v1::REASON_GENERATION_MISMATCH, "the expiry condition does not hold");
+  }
+  const uint64_t generation = target == nullptr ? 0 : target->generation().value();
+  mlog::Result result;
+  if (adds_marker) {
+    ObjectFacts marker;
+    marker.key = op.key();
+    marker.modified_unix_ms = command.wall_unix_ms();
+    marker.is_inline = marker.is_delete_marker = true;
+    if (absl::Status status = PrepareEntry(options, marker); !status.ok()) return Refusal(status);
+    result = AddEntry(std::move(marker), op.grace_ms(), now_ms);
+  } else {
+    const absl::Status unlocked = CheckUnlocked(target->lock(), LockTimeAt(command.wall_unix_ms()),
+                                                options.bypass_governance());
+    if (!unlocked.ok()) return Refusal(unlocked);
+    result.set_version_id(target->version_id());
+    result.set_delete_marker(target->is_delete_marker());
+    RemoveEntry(*target, op.grace_ms(), now_ms);
+  }
+  result.set_generation(generation);
+  return result;
+}
+
+mlog::Result Shard::SetObjectLock(const mlog::Command& command) {
+  const std::string& key = command.set_object_lock().key();
+  if (absl::Status status = CheckKey(key); !status.ok()) return Refusal(status);
+  if (absl::Status status = CheckLockEnabled(RulesOf(key)); !status.ok()) return Refusal(status);
+  const ObjectRecord* const target = TargetOf(key, command.version());
+  if (target == nullptr || target->is_delete_marker()) return NoSuchObject();
+  const absl::StatusOr<VersionLock> lock =
+      ChangedLock(target->lock(), command.version(), LockTimeAt(command.wall_unix_ms()));
+  if (!lock.ok()) return Refusal(lock.status());
+  mlog::Result result;
+  result.set_version_id(target->version_id());
+  ObjectFacts facts = target->ToFacts();
+  facts.lock = *lock;
+  StoreEntry(std::move(facts));
+  return result;
+}
+
+}  // namespace ballast::master
