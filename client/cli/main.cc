@@ -11,6 +11,7 @@
 #include "client/cli/cli_options.h"
 #include "client/cli/commands.h"
 #include "common/cli/descriptors.h"
+#include "gateway/s3/admin/verbs.h"
 #include "services/backup/verbs.h"
 
 namespace {
@@ -32,6 +33,11 @@ void CancelOnSignals(ballast::client::Cancellation& cancel) {
 }
 
 void AddOuterVerbs(ballast::client::Verbs& verbs) {
+  ballast::s3::AddBucketVerbs(verbs);
+  ballast::s3::AddRewindVerb(verbs);
+  ballast::s3::AddAccessVerbs(verbs);
+  ballast::s3::AddEncryptionVerbs(verbs);
+  ballast::s3::AddImportVerb(verbs);
   ballast::client::AddNodeVerbs(verbs);
   ballast::client::AddMemberVerbs(verbs);
   ballast::client::AddSecurityVerbs(verbs);

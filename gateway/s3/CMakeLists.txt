@@ -9,11 +9,11 @@ ballast_library(s3_http
           http/connection_table.cc http/message_body.cc http/request_head.cc http/response.cc
           http/s3_error.cc http/server.cc http/tls_context.cc http/transport.cc http/uri_coding.cc
           model/target.cc
-  DEPS common_base common_env Boost::headers OpenSSL::SSL PkgConfig::XXHASH)
+  DEPS common_base common_env common_types Boost::headers OpenSSL::SSL PkgConfig::XXHASH)
 
 # The XML documents of S3. Pure.
 ballast_library(s3_documents
-  SOURCES model/acl.cc model/cors.cc model/lifecycle_rules.cc model/tags.cc model/xml.cc
+  SOURCES model/acl.cc model/cors.cc model/lifecycle_rules.cc model/object_lock.cc model/tags.cc model/xml.cc
   DEPS s3_http common_types pugixml::pugixml)
 
 if(BALLAST_GRPC)
@@ -21,8 +21,21 @@ if(BALLAST_GRPC)
     SOURCES api/access.cc api/arguments.cc api/bucket.cc api/call.cc api/copy.cc api/delete.cc api/get.cc api/list.cc
             api/multipart.cc api/multipart_complete.cc api/object_writes.cc api/put.cc api/rights.cc api/streams.cc
             api/tagging.cc api/uploads.cc model/buckets.cc model/errors.cc model/object_facts.cc
+            api/versioning.cc api/versions.cc model/expiry_planner.cc model/quotas.cc
             endpoint.cc health.cc lifecycle.cc operations.cc router.cc
+    ALONE
+            api/permissions.cc
+
+            api/encryption.cc
     DEPS s3_documents client)
+  ballast_library(s3_admin
+    SOURCES admin/access_verbs.cc
+
+            admin/bucket_verbs.cc admin/rewind_verb.cc
+
+            admin/encryption_verbs.cc
+    DEPS s3_endpoint client_cli)
+  add_subdirectory(import)
   ballast_library(s3_endpoint_flags SOURCES endpoint_flags.cc DEPS s3_endpoint common_cli)
   ballast_binary(s3gateway SOURCES main.cc DEPS s3_endpoint_flags client)
 endif()

@@ -10,6 +10,7 @@
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/expiry_planner.h"
 
 namespace ballast::s3 {
 namespace {
@@ -43,6 +44,7 @@ absl::Status Lifecycle::Sweep(absl::Time now) {
   ASSIGN_OR_RETURN(const auto buckets, buckets_.List());
   absl::Status first;
   for (const Bucket& bucket : buckets) {
+    if (bucket.rules_pending) first.Update(buckets_.SettleRules(bucket.name).status());
     if (bucket.lifecycle.empty() || stop_.cancelled()) continue;
     if (const absl::Status status = SweepBucket(bucket.name, now);
         !status.ok() && !IsSuperseded(status)) {
@@ -66,33 +68,31 @@ absl::Status Lifecycle::SweepBucket(const std::string& name, absl::Time now) {
 
 absl::Status Lifecycle::ExpireObjects(const Bucket& bucket, const LifecycleRule& rule,
                                       absl::Time now) {
-  if (rule.object_age == absl::InfiniteDuration() && now < rule.object_date)
-    return absl::OkStatus();
-  client::ListOptions list;
-  list.prefix = absl::StrCat(bucket.name, "/", rule.prefix);
-  list.cancel = &stop_;
-  client::DeleteOptions removal;
-  removal.cancel = &stop_;
-  removal.guard = [&](uint64_t epoch_min) {
+  ExpiryPlanner planner(rule, now);
+  if (!planner.HasWork()) return absl::OkStatus();
+  client::Versions versions(client_, &stop_);
+  const auto guard = [&](uint64_t epoch_min) {
     return CheckSameRules(bucket, buckets_.Find(bucket.name, epoch_min));
   };
-  auto lister = client_.Lister(list);
-  while (true) {
-    ASSIGN_OR_RETURN(const auto page, lister.Next(kListPageMax));
-    for (const v1::ObjectInfo& object : page) {
-      if (now <
-          rule.ObjectExpiry(object.key().substr(bucket.name.size() + 1), object.modified_unix_ms()))
-        continue;
-      // Not if it was replaced or touched since it was listed.
-      removal.if_generation_match = object.generation();
-      removal.if_modified_unix_ms = object.modified_unix_ms();
-      const absl::Status status = client_.Delete(object.key(), removal).status();
-      const v1::Reason reason = ReasonOf(status);
-      if (reason != v1::REASON_OBJECT_NOT_FOUND && reason != v1::REASON_GENERATION_MISMATCH)
-        RETURN_IF_ERROR(status);
+  std::vector<client::Deletion> due;
+  const auto delete_due = [&]() -> absl::Status {
+    for (const auto& result : versions.DeleteAll(std::exchange(due, {}), guard)) {
+      // What has changed since it was listed, or is locked, stays.
+      const v1::Reason reason = ReasonOf(result.status());
+      if (reason != v1::REASON_OBJECT_NOT_FOUND && reason != v1::REASON_GENERATION_MISMATCH &&
+          reason != v1::REASON_OBJECT_LOCKED) {
+        RETURN_IF_ERROR(result.status());
+      }
     }
-    if (page.size() < kListPageMax) return absl::OkStatus();
-  }
+    return absl::OkStatus();
+  };
+  RETURN_IF_ERROR(
+      versions.ForEachPage(absl::StrCat(bucket.name, "/", rule.prefix), [&](const auto& page) {
+        for (const v1::ObjectInfo& entry : page) planner.Add(entry, due);
+        return delete_due();
+      }));
+  planner.Finish(due);
+  return delete_due();
 }
 
 absl::Status Lifecycle::ExpireUploads(const Bucket& bucket, const LifecycleRule& rule,

@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "gateway/s3/api/encryption.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/xml.h"
@@ -40,17 +41,21 @@ std::vector<Operation> BuiltOperations() {
   using enum Operation::Variant;
   const Parameters acl = {&kAcl,          &kGrantRead,     &kGrantWrite,
                           &kGrantReadAcp, &kGrantWriteAcp, &kGrantFullControl};
-  const Parameters new_object = acl + Parameters{&kCacheControl,     &kContentDisposition,
-                                                 &kContentEncoding,  &kContentLanguage,
-                                                 &kContentType,      &kExpires,
-                                                 &kUserMetadata,     &kTagging,
-                                                 &kRedirectLocation, &kStorageClass,
-                                                 &kChecksumAlgorithm};
+  const Parameters new_object = acl + Parameters{&kCacheControl,      &kContentDisposition,
+                                                 &kContentEncoding,   &kContentLanguage,
+                                                 &kContentType,       &kExpires,
+                                                 &kUserMetadata,      &kTagging,
+                                                 &kRedirectLocation,  &kStorageClass,
+                                                 &kChecksumAlgorithm, &kLockMode,
+                                                 &kLockUntil,         &kLegalHold,
+                                                 &kImportedTime};
+  const Parameters version = {&kAnyVersionId};
   const Parameters conditions = {&kIfMatch, &kIfNoneMatch, &kIfModifiedSince, &kIfUnmodifiedSince};
   const Parameters read =
-      conditions + Parameters{&kRange, &kIfRange, &kPartNumber, &kChecksumMode, &kResponseHeaders};
+      version + conditions +
+      Parameters{&kRange, &kIfRange, &kPartNumber, &kChecksumMode, &kResponseHeaders};
   const Parameters attributes =
-      conditions + Parameters{&kAttributes, &kAttributesMaxParts, &kAttributesPartMarker};
+      version + conditions + Parameters{&kAttributes, &kAttributesMaxParts, &kAttributesPartMarker};
   const Parameters source = {&kCopySource,     &kCopyIfMatch,      &kCopyIfNoneMatch,
                              &kCopyIfModified, &kCopyIfUnmodified, &kExpectedSourceOwner};
   const Parameters form = {&kFormBucket, &kFormKey,      &kFormTagging,
@@ -66,14 +71,20 @@ std::vector<Operation> BuiltOperations() {
        new_object + conditions + source + Parameters{&kMetadataDirective, &kTaggingDirective}, kNone, kCopy},
       {"PostObject", "POST", kBucket, "", "s3:PutObject", PostObject, new_object + form, kForm},
       {"DeleteObject", "DELETE", kObject, "", "s3:DeleteObject", DeleteObject,
-       conditions + Parameters{&kIfMatchSize, &kIfMatchModified}},
-      {"DeleteObjects", "POST", kBucket, "delete", "s3:DeleteObject", DeleteObjects, {}, kDocument},
+       version + conditions + Parameters{&kIfMatchSize, &kIfMatchModified, &kBypassGovernance, &kImportedTime}},
+      {"DeleteObjects", "POST", kBucket, "delete", "s3:DeleteObject", DeleteObjects, {&kBypassGovernance}, kDocument},
       {"GetObjectAttributes", "GET", kObject, "attributes", "s3:GetObject", GetObjectAttributes, attributes},
-      {"GetObjectAcl", "GET", kObject, "acl", "s3:GetObjectAcl", GetObjectAcl},
-      {"PutObjectAcl", "PUT", kObject, "acl", "s3:PutObjectAcl", PutObjectAcl, acl, kDocument},
-      {"GetObjectTagging", "GET", kObject, "tagging", "s3:GetObjectTagging", GetObjectTagging},
-      {"PutObjectTagging", "PUT", kObject, "tagging", "s3:PutObjectTagging", PutObjectTagging, {}, kDocument},
-      {"DeleteObjectTagging", "DELETE", kObject, "tagging", "s3:DeleteObjectTagging", DeleteObjectTagging},
+      {"GetObjectAcl", "GET", kObject, "acl", "s3:GetObjectAcl", GetObjectAcl, version},
+      {"PutObjectAcl", "PUT", kObject, "acl", "s3:PutObjectAcl", PutObjectAcl, version + acl, kDocument},
+      {"GetObjectTagging", "GET", kObject, "tagging", "s3:GetObjectTagging", GetObjectTagging, version},
+      {"PutObjectTagging", "PUT", kObject, "tagging", "s3:PutObjectTagging", PutObjectTagging, version, kDocument},
+      {"DeleteObjectTagging", "DELETE", kObject, "tagging", "s3:DeleteObjectTagging", DeleteObjectTagging, version},
+      {"GetObjectRetention", "GET", kObject, "retention", "s3:GetObjectRetention", GetObjectRetention, version},
+      {"PutObjectRetention", "PUT", kObject, "retention", "s3:PutObjectRetention", PutObjectRetention,
+       {&kAnyVersionId, &kBypassGovernance}, kDocument},
+      {"GetObjectLegalHold", "GET", kObject, "legal-hold", "s3:GetObjectLegalHold", GetObjectLegalHold, version},
+      {"PutObjectLegalHold", "PUT", kObject, "legal-hold", "s3:PutObjectLegalHold", PutObjectLegalHold, version,
+       kDocument},
 
       {"CreateMultipartUpload", "POST", kObject, "uploads", "s3:PutObject", CreateUpload,
        new_object + Parameters{&kChecksumType}},
@@ -99,7 +110,7 @@ std::vector<Operation> BuiltOperations() {
        list + Parameters{&kMaxUploads, &kKeyMarker, &kUploadMarker}},
 
       {"CreateBucket", "PUT", kBucket, "", "s3:CreateBucket", CreateBucket,
-       acl + Parameters{&kOwnership, &kBucketNamespace}, kDocument},
+       acl + Parameters{&kOwnership, &kBucketNamespace, &kBucketLock}, kDocument},
       {"DeleteBucket", "DELETE", kBucket, "", "s3:DeleteBucket", DeleteBucket},
       {"HeadBucket", "HEAD", kBucket, "", "s3:ListBucket", HeadBucket},
       {"GetBucketLocation", "GET", kBucket, "location", "s3:GetBucketLocation", GetBucketLocation},
@@ -117,16 +128,24 @@ std::vector<Operation> BuiltOperations() {
       {"GetBucketTagging", "GET", kBucket, "tagging", "s3:GetBucketTagging", GetBucketTagging},
       {"PutBucketTagging", "PUT", kBucket, "tagging", "s3:PutBucketTagging", PutBucketTagging, {}, kDocument},
       {"DeleteBucketTagging", "DELETE", kBucket, "tagging", "s3:PutBucketTagging", DeleteBucketTagging},
+      {"GetBucketVersioning", "GET", kBucket, "versioning", "s3:GetBucketVersioning", GetBucketVersioning},
+      {"PutBucketVersioning", "PUT", kBucket, "versioning", "s3:PutBucketVersioning", PutBucketVersioning, {},
+       kDocument},
+      {"GetObjectLockConfiguration", "GET", kBucket, "object-lock", "s3:GetBucketObjectLockConfiguration",
+       GetObjectLockConfiguration},
+      {"PutObjectLockConfiguration", "PUT", kBucket, "object-lock", "s3:PutBucketObjectLockConfiguration",
+       PutObjectLockConfiguration, {&kBucketLockToken}, kDocument},
+      {"GetBucketEncryption", "GET", kBucket, "encryption", "s3:GetEncryptionConfiguration", GetBucketEncryption},
+      {"PutBucketEncryption", "PUT", kBucket, "encryption", "s3:PutEncryptionConfiguration", PutBucketEncryption,
+       {}, kDocument},
+      {"DeleteBucketEncryption", "DELETE", kBucket, "encryption", "s3:PutEncryptionConfiguration",
+       DeleteBucketEncryption},
 
       {"GetBucketAccelerateConfiguration", "GET", kBucket, "accelerate", "s3:GetAccelerateConfiguration",
        Unset("AccelerateConfiguration")},
-      {"GetBucketEncryption", "GET", kBucket, "encryption", "s3:GetEncryptionConfiguration",
-       Missing("ServerSideEncryptionConfigurationNotFoundError")},
       {"GetBucketLogging", "GET", kBucket, "logging", "s3:GetBucketLogging", Unset("BucketLoggingStatus")},
       {"GetBucketNotificationConfiguration", "GET", kBucket, "notification", "s3:GetBucketNotification",
        Unset("NotificationConfiguration")},
-      {"GetObjectLockConfiguration", "GET", kBucket, "object-lock", "s3:GetBucketObjectLockConfiguration",
-       Missing("ObjectLockConfigurationNotFoundError")},
       {"GetBucketOwnershipControls", "GET", kBucket, "ownershipControls", "s3:GetBucketOwnershipControls",
        Missing("OwnershipControlsNotFoundError")},
       {"GetBucketPolicy", "GET", kBucket, "policy", "s3:GetBucketPolicy", Missing(kNoSuchPolicy.name)},
@@ -138,8 +157,6 @@ std::vector<Operation> BuiltOperations() {
        Missing("ReplicationConfigurationNotFoundError")},
       {"GetBucketRequestPayment", "GET", kBucket, "requestPayment", "s3:GetBucketRequestPayment",
        Unset("RequestPaymentConfiguration", "Payer", "BucketOwner")},
-      {"GetBucketVersioning", "GET", kBucket, "versioning", "s3:GetBucketVersioning",
-       Unset("VersioningConfiguration")},
       {"GetBucketWebsite", "GET", kBucket, "website", "s3:GetBucketWebsite",
        Missing("NoSuchWebsiteConfiguration")},
   };
@@ -153,18 +170,16 @@ struct Unbuilt {
   absl::string_view subresources;
 };
 constexpr Unbuilt kUnbuilt[] = {
-    {Resource::kBucket, "PUT",
-     "accelerate logging notification object-lock requestPayment versioning"},
+    {Resource::kBucket, "PUT", "accelerate logging notification requestPayment"},
     {Resource::kBucket, "PUT",
      "metadataAnnotationTable metadataInventoryTable metadataJournalTable"},
     {Resource::kBucket, "PUT DELETE",
-     "encryption ownershipControls policy publicAccessBlock replication website"},
+     "ownershipControls policy publicAccessBlock replication website"},
     {Resource::kBucket, "GET PUT DELETE", "analytics intelligent-tiering inventory metrics"},
     {Resource::kBucket, "GET POST DELETE", "metadataConfiguration metadataTable"},
     {Resource::kBucket, "GET PUT", "abac"},
     {Resource::kBucket, "GET", "session"},
     {Resource::kObject, "GET PUT DELETE", "annotation"},
-    {Resource::kObject, "GET PUT", "legal-hold retention"},
     {Resource::kObject, "GET", "torrent"},
     {Resource::kObject, "PUT", "encryption renameObject"},
     {Resource::kObject, "POST", "restore select"},
@@ -175,7 +190,11 @@ std::vector<Operation> AllOperations() {
   for (Operation& operation : operations) {
     Parameters& parameters = operation.parameters;
     parameters.push_back(&param::kExpectedOwner);
-    if (operation.resource == Resource::kObject) parameters.push_back(&param::kVersionId);
+    if (operation.resource == Resource::kObject &&
+        !absl::c_linear_search(parameters, &param::kAnyVersionId)) {
+      parameters.push_back(&param::kVersionId);
+    }
+    parameters = parameters + EncryptionParameters(operation.name);
     if (operation.method != "GET" && operation.method != "HEAD")
       parameters = parameters + BodyParameters();
     // S3 ignores it without a body, and some SDKs send the whole file's when they start an upload.

@@ -105,6 +105,8 @@ Router::Router(const EndpointOptions& options, client::Client& client, Buckets& 
       buckets_(buckets),
       keys_(client),
       rights_(keys_),
+      quotas_(client),
+      encryption_(options, client),
       authenticator_(
           {.allow_v2 = options.allow_v2, .domains = options.domains},
           Authenticator::KeyStore{[this](absl::string_view id) -> absl::StatusOr<std::string> {
@@ -228,7 +230,7 @@ absl::Status Router::ServeForm(Exchange& exchange, const Operation& operation) {
 absl::Status Router::Invoke(Exchange& exchange, const Operation& operation,
                             const FormCaller& caller, const Bucket& bucket,
                             const Arguments& arguments, BodyReader* file) {
-  RETURN_IF_ERROR(CheckExpectedOwner(arguments, param::kExpectedOwner));
+  RETURN_IF_ERROR(CheckExpectedOwner(arguments, param::kExpectedOwner, bucket));
   const Request request = arguments.AsHeadersOf(exchange.request);
   if (operation.body == Operation::Body::kNone && operation.method != "GET" &&
       operation.method != "HEAD") {
@@ -246,6 +248,8 @@ absl::Status Router::Invoke(Exchange& exchange, const Operation& operation,
             .client = client_,
             .buckets = buckets_,
             .rights = rights_,
+            .quotas = quotas_,
+            .encryption = encryption_,
             .options = options_,
             .file = file,
             .file_limits = {caller.file_bytes_min, caller.file_bytes_max}};

@@ -6,6 +6,7 @@
 
 #include "client/access_keys.h"
 #include "client/client.h"
+#include "gateway/s3/api/encryption.h"
 #include "gateway/s3/api/options.h"
 #include "gateway/s3/api/rights.h"
 #include "gateway/s3/auth/authenticator.h"
@@ -43,6 +44,8 @@ class Router {
   Buckets& buckets_;
   client::AccessKeys keys_;
   Rights rights_;
+  Quotas quotas_;
+  Encryption encryption_;
   Authenticator authenticator_;
   HealthChecks health_;
   std::atomic<uint64_t> next_request_id_;

@@ -20,7 +20,7 @@ ANY = r""
 # Rooms of services/master, lowest first; `leader/`, which drives them, comes after them.
 MASTER_ROOMS = ("metadata", "fleet", "maintenance")
 # Directories of gateway/s3, lowest first.
-S3_LAYERS = ("http", "model", "auth", "body", "api")
+S3_LAYERS = ("http", "policy", "crypto", "model", "auth", "body", "api")
 # The gateway's messages but for what waits and reads; what its clusters only remember or translate.
 GATEWAY_PURE = (r"gateway/json/(protocol/(?!dispatcher|message_queue|standard_streams)|"
                 r"embedded/(adopted_chunks|config_history|reported_usage|shard_owners)|"
@@ -40,7 +40,8 @@ ONLY_IN = [
     (r"^raft(/|\.h$)", r"common/raft/craft_shim|tests/.*craft"),
     (r"^spdlog/", r"common/base/log\.cc"),
     (r"^isa-l", r"common/base/crc32c?\.cc"),
-    (r"^(boost|openssl)/", r"gateway/s3/(http|auth|body)/|common/security/|tests/"),
+    (r"^(boost|openssl)/", r"gateway/s3/(http|crypto|auth|body|import)/|common/security/|tests/"),
+    (r"^curl/", r"gateway/s3/import/"),
     (r"^pugixml", r"gateway/s3/"),
     (r"^xxhash\.h$", r"common/routing/|gateway/s3/body/checksum\.cc"),
     (r"^(grpc|grpcpp)/|\.grpc\.pb\.h$",
@@ -74,7 +75,7 @@ RULES = [
       for s in SERVICES],
     *[(rf"services/{s}/", [r"common/", MESSAGES, STUBS, rf"services/{s}/"]) for s in SERVICES],
     (r"services/backup/", [r"common/", r"client/", r"services/", MESSAGES]),
-    (r"client/cli/main\.cc", [r"common/", r"client/", r"services/backup/verbs\.h"]),
+    (r"client/cli/main\.cc", [r"common/", r"client/", r"services/backup/verbs\.h", r"gateway/s3/admin/verbs\.h"]),
     (r"node/",
      [r"common/", r"client/", r"services/", MESSAGES, r"node/", r"gateway/s3/\w+\.h", r"gateway/s3/model/"]),
     (GATEWAY_PURE,

@@ -4,6 +4,8 @@
 #include "common/base/status_macros.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/object_writes.h"
+#include "gateway/s3/api/permissions.h"
+#include "gateway/s3/api/versions.h"
 #include "gateway/s3/model/acl.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
@@ -31,7 +33,8 @@ absl::Status SendAcl(Call& call, bool is_public) {
 
 absl::Status GetObjectAcl(Call& call) {
   ASSIGN_OR_RETURN(const Bucket bucket, call.buckets.FindCurrent(call.name.bucket));
-  ASSIGN_OR_RETURN(const v1::ObjectInfo object, call.client.Stat(call.key()));
+  ASSIGN_OR_RETURN(const v1::ObjectInfo object, StatTarget(call));
+  AddVersionId(call, object.version_id());
   return SendAcl(call, bucket.public_read && !IsPrivate(object));
 }
 
@@ -40,12 +43,12 @@ absl::Status PutObjectAcl(Call& call) {
   ASSIGN_OR_RETURN(const absl::string_view stored, StoredAcl(call, acl));
   if (stored.empty()) {
     // The bucket is private. An object that is marked as private stays marked.
-    RETURN_IF_ERROR(call.client.Stat(call.key()).status());
+    RETURN_IF_ERROR(StatTarget(call).status());
     return call.response.Send(200);
   }
   client::MetadataUpdate update;
   SetEntry(update.metadata, kAclName, stored);
-  RETURN_IF_ERROR(AgainIfReplaced(call, [&] { return UpdateObject(call, update); }));
+  RETURN_IF_ERROR(UpdateVersion(call, update));
   return call.response.Send(200);
 }
 

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "common/base/status_macros.h"
+#include "common/types/buckets.h"
 #include "common/types/key.h"
 #include "gateway/s3/body/checksum.h"
 #include "gateway/s3/http/response.h"
@@ -21,7 +22,7 @@
 namespace ballast::s3 {
 namespace {
 
-// Refused by every operation, unless the value is "false": protection must not appear to be given.
+// Refused by operations that do not understand them, unless the value is "false": protection must not appear to be given.
 constexpr absl::string_view kUnsupportedPrefixes[] = {
     "x-amz-server-side-encryption",
     "x-amz-copy-source-server-side-encryption",
@@ -36,7 +37,7 @@ constexpr absl::string_view kHarmlessHeaders[] = {
     "x-amz-algorithm", "x-amz-api-version", "x-amz-credential", "x-amz-date", "x-amz-expires",
     "x-amz-security-token", "x-amz-signature", "x-amz-signedheaders", "x-amz-te",
     "x-amz-user-agent",
-    // They pay for, confirm or bypass something that does not exist here.
+    // They pay for, confirm or bypass something that does not apply.
     "x-amz-bypass-governance-retention", "x-amz-mfa", "x-amz-object-annotation-directive",
     "x-amz-request-payer", "x-amz-transition-default-minimum-object-size",
     // They describe a new object. Clients repeat them on every request of an upload.
@@ -103,7 +104,7 @@ absl::StatusOr<std::optional<absl::string_view>> CheckValue(const Parameter& par
                                                             absl::string_view name,
                                                             absl::string_view text, bool writes) {
   if (text.empty() &&
-      (parameter.type == Parameter::kChoice ||
+      (parameter.type == Parameter::kChoice || parameter.type == Parameter::kVersion ||
        (parameter.place == Parameter::kQuery && parameter.type == Parameter::kNumber))) {
     return std::nullopt;
   }
@@ -123,6 +124,9 @@ absl::StatusOr<std::optional<absl::string_view>> CheckValue(const Parameter& par
       }
       return InvalidValue(name, absl::StrCat("must be one of: ", parameter.choices),
                           parameter.error);
+    case Parameter::kVersion:
+      if (ParseVersionId(text).has_value()) return text;
+      return InvalidValue(name, "is not the id of a version", parameter.error);
     case Parameter::kEtags:
       if (writes && text.empty()) return InvalidValue(name, "must not be empty");
       break;

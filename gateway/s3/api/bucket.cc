@@ -8,6 +8,7 @@
 #include "gateway/s3/model/acl.h"
 #include "gateway/s3/model/cors.h"
 #include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/tags.h"
 #include "gateway/s3/model/xml.h"
 
@@ -47,11 +48,18 @@ absl::Status CreateBucket(Call& call) {
                      "BucketOwnerEnforced disables ACLs");
   }
   ASSIGN_OR_RETURN(fresh.tagging, ReadBucketConfiguration(call));
+  if (call.arguments.Text(param::kBucketLock) == "true") {
+    fresh.versioning = kVersioningEnabled;
+    fresh.object_lock = LockEnabledDocument();
+  }
   fresh.created_unix_ms = NowUnixMs();
   ASSIGN_OR_RETURN(const Bucket bucket, call.buckets.FindOrCreate(fresh));
   if ((acl.has_value() && bucket.public_read != fresh.public_read) ||
       (!fresh.tagging.empty() && bucket.tagging != fresh.tagging)) {
     return MakeError(kBucketAlreadyOwned, "the bucket exists with another ACL or other tags");
+  }
+  if (!fresh.object_lock.empty() && bucket.object_lock.empty()) {
+    return MakeError(kBucketAlreadyOwned, "the bucket exists without object lock");
   }
   call.response.AddHeader("Location", absl::StrCat("/", fresh.name));
   return call.response.Send(200);

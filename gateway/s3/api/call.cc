@@ -63,15 +63,18 @@ void AddChecksums(pugi::xml_node node, const client::MetadataPairs& checksums,
   if (!type.empty()) AddText(node, "ChecksumType", type);
 }
 
-absl::Status CheckExpectedOwner(const Arguments& arguments, const Parameter& parameter) {
+absl::Status CheckExpectedOwner(const Arguments& arguments, const Parameter& parameter,
+                                const Bucket&) {
   const absl::string_view owner = arguments.Text(parameter);
   return owner.empty() || owner == kOwnerId
              ? absl::OkStatus()
              : MakeError(kAccessDenied, absl::StrCat("the bucket's owner is '", kOwnerId, "'"));
 }
 
-void AddExpiration(Call& call, absl::string_view key, uint64_t modified_unix_ms) {
-  const Expiry expiry = ObjectExpiry(*call.bucket.rules, key, modified_unix_ms);
+void AddExpiration(Call& call, absl::string_view key, const v1::ObjectInfo& object) {
+  if (call.bucket.rules->empty() || object.noncurrent_unix_ms() != 0) return;
+  const Expiry expiry = ObjectExpiry(*call.bucket.rules, key, object.modified_unix_ms(),
+                                     {PlainSizeOf(object), MetadataOf(object, kTaggingName)});
   if (expiry.time == absl::InfiniteFuture()) return;
   call.response.AddHeader(
       "x-amz-expiration",

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "client/client.h"
+#include "common/types/buckets.h"
 #include "gateway/s3/api/arguments.h"
 #include "gateway/s3/api/options.h"
 #include "gateway/s3/api/rights.h"
@@ -16,9 +17,12 @@
 #include "gateway/s3/http/request.h"
 #include "gateway/s3/http/response.h"
 #include "gateway/s3/model/buckets.h"
+#include "gateway/s3/model/quotas.h"
 #include "gateway/s3/model/target.h"
 
 namespace ballast::s3 {
+
+class Encryption;
 
 // A request that was routed, authorized and parsed, and what its handler needs.
 struct Call {
@@ -33,12 +37,18 @@ struct Call {
   client::Client& client;
   Buckets& buckets;
   Rights& rights;
+  Quotas& quotas;
+  Encryption& encryption;
   const EndpointOptions& options;
   // Of a form: its file, and the length that its policy allows.
   BodyReader* const file = nullptr;
   const BodyLimits file_limits = {};
 
   std::string key() const { return name.bucket + "/" + name.key; }  // the object's in the cluster
+  // The version that the request names, if any.
+  std::optional<uint64_t> version_id() const {
+    return ParseVersionId(arguments.Text(param::kVersionId));
+  }
 };
 
 // The algorithm that the request names, if any. InvalidRequest.
@@ -64,10 +74,11 @@ absl::Status StoreSetting(Call& call, BucketSetting setting, const std::string& 
 void AddChecksums(pugi::xml_node node, const client::MetadataPairs& checksums,
                   absl::string_view type = "");
 
-// AccessDenied if the parameter names another owner than the store's.
-absl::Status CheckExpectedOwner(const Arguments& arguments, const Parameter& parameter);
+// AccessDenied if the parameter names another owner than the bucket's.
+absl::Status CheckExpectedOwner(const Arguments& arguments, const Parameter& parameter,
+                                const Bucket& bucket);
 // Adds x-amz-expiration if a lifecycle rule applies.
-void AddExpiration(Call& call, absl::string_view key, uint64_t modified_unix_ms);
+void AddExpiration(Call& call, absl::string_view key, const v1::ObjectInfo& object);
 // The full URL of an object in the request's bucket.
 std::string UrlOf(const Call& call, absl::string_view key);
 uint64_t NowUnixMs();

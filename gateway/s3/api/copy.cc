@@ -7,14 +7,18 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/versions.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/object_writes.h"
+#include "gateway/s3/api/permissions.h"
 #include "gateway/s3/api/uploads.h"
+#include "gateway/s3/api/versions.h"
 #include "gateway/s3/body/background_hasher.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/xml.h"
 
 // Chunk servers copy the bytes. The endpoint reads them only to compute a checksum, or the MD5 of a short copy.
@@ -33,19 +37,45 @@ bool IsDescription(absl::string_view name) {
                         [&](absl::string_view prefix) { return absl::StartsWith(name, prefix); });
 }
 
-absl::StatusOr<std::string> AuthorizeSource(Call& call) {
-  ASSIGN_OR_RETURN(const ObjectName source,
-                   ParseCopySource(call.arguments.Text(param::kCopySource)));
-  RETURN_IF_ERROR(call.rights.CheckAction(call.caller, "s3:GetObject", source.bucket));
-  RETURN_IF_ERROR(call.buckets.Find(source.bucket).status());
-  RETURN_IF_ERROR(CheckExpectedOwner(call.arguments, param::kExpectedSourceOwner));
-  return absl::StrCat(source.bucket, "/", source.key);
+struct CopySource {
+  Bucket bucket;
+  std::string name;  // within the bucket
+  std::optional<uint64_t> version_id;
+
+  std::string key() const { return absl::StrCat(bucket.name, "/", name); }
+};
+
+absl::StatusOr<CopySource> AuthorizeSource(Call& call) {
+  CopySource source;
+  ASSIGN_OR_RETURN(const ObjectName name,
+                   ParseCopySource(call.arguments.Text(param::kCopySource), &source.version_id));
+  source.name = name.key;
+  ASSIGN_OR_RETURN(source.bucket, call.buckets.Find(name.bucket));
+  RETURN_IF_ERROR(Authorize(call, "s3:GetObject", {source.bucket, source.name, source.version_id}));
+  RETURN_IF_ERROR(CheckExpectedOwner(call.arguments, param::kExpectedSourceOwner, source.bucket));
+  return source;
 }
 
-absl::StatusOr<v1::ObjectInfo> FindSource(Call& call, const std::string& key) {
-  ASSIGN_OR_RETURN(v1::ObjectInfo object, call.client.Stat(key));
-  RETURN_IF_ERROR(CheckConditions(call.request, object, /*is_read=*/false, "x-amz-copy-source-"));
+absl::StatusOr<v1::ObjectInfo> FindSource(Call& call, const CopySource& source) {
+  auto object = client::Versions(call.client).Stat(source.key(), source.version_id);
+  if (source.version_id.has_value() && ReasonOf(object.status()) == v1::REASON_OBJECT_NOT_FOUND) {
+    if (client::DeleteMarkerOf(object.status()).has_value()) {
+      return MakeError(kInvalidRequest, "the source of a copy must not be a delete marker");
+    }
+    if (!source.bucket.versioning.empty() || *source.version_id != 0) {
+      return MakeError(kNoSuchVersion, "the version of the source does not exist");
+    }
+  }
+  RETURN_IF_ERROR(object.status());
+  RETURN_IF_ERROR(
+      Authorize(call, "s3:GetObject", {source.bucket, source.name, source.version_id, &*object}));
+  RETURN_IF_ERROR(CheckConditions(call.request, *object, /*is_read=*/false, "x-amz-copy-source-"));
   return object;
+}
+
+void AddSourceVersionId(Call& call, const v1::ObjectInfo& source) {
+  if (source.version_id() == 0) return;
+  call.response.AddHeader("x-amz-copy-source-version-id", VersionIdText(source.version_id()));
 }
 
 // Reads a range, and returns its ETag and its checksum of this kind.
@@ -130,9 +160,10 @@ absl::StatusOr<client::MetadataUpdate> RequestedChanges(Call& call) {
 }
 
 // Returns the object with its new ETag and checksums.
-absl::StatusOr<v1::ObjectInfo> CopyOntoItself(Call& call, client::MetadataUpdate update,
+absl::StatusOr<v1::ObjectInfo> CopyOntoItself(Call& call, const CopySource& source,
+                                              client::MetadataUpdate update,
                                               std::optional<ChecksumKind> kind) {
-  ASSIGN_OR_RETURN(v1::ObjectInfo object, FindSource(call, call.key()));
+  ASSIGN_OR_RETURN(v1::ObjectInfo object, FindSource(call, source));
   RETURN_IF_ERROR(CheckConditions(call.request, object, /*is_read=*/false));
   update.touch = true;
   update.if_generation_match = object.generation();
@@ -146,26 +177,28 @@ absl::StatusOr<v1::ObjectInfo> CopyOntoItself(Call& call, client::MetadataUpdate
                                   {kChecksumPrefix, kPartChecksumsName});
     update.metadata.push_back(digests.back());
     digests.front().second = EtagOf(object);  // it is fixed within a generation
+    SetEntry(digests, kTaggingName, MetadataOf(object, kTaggingName));
     object.clear_metadata();
     client::AddMetadata(digests, object);
   }
   RETURN_IF_ERROR(UpdateObject(call, update));
-  return object;
+  return WrittenObject(UpdatedMetadata(object, update), object.size_bytes(), object.version_id());
 }
 
-// Returns an object with the copy's ETag and checksums.
-absl::StatusOr<v1::ObjectInfo> CopyToOtherKey(Call& call, const std::string& source_key,
-                                              const client::MetadataUpdate& changes,
-                                              std::optional<ChecksumKind> kind) {
-  ASSIGN_OR_RETURN(const v1::ObjectInfo object, FindSource(call, source_key));
+// Returns the copy. It has chunks of its own, also if it is a new version of its source.
+absl::StatusOr<v1::ObjectInfo> CopyToNewObject(Call& call, const CopySource& from,
+                                               const client::MetadataUpdate& changes,
+                                               std::optional<ChecksumKind> kind) {
+  ASSIGN_OR_RETURN(const v1::ObjectInfo object, FindSource(call, from));
   ASSIGN_OR_RETURN(const Pin pin, CheckWriteConditions(call));
   client::PutOptions put;
   pin.ApplyTo(put);
   put.replicas = call.options.replicas;
   put.guard = GuardOf(call);
   ASSIGN_OR_RETURN(put.metadata, DigestsOfCopy(call, object, {}, kind));
-  v1::ObjectInfo copy;
-  client::AddMetadata(put.metadata, copy);
+  ASSIGN_OR_RETURN(put.new_version, NewVersionOf(call, call.name.key));
+  Quotas::Claim claim(call.quotas, call.bucket);
+  RETURN_IF_ERROR(claim.GrowTo(object.size_bytes()));
   v1::ObjectInfo inherited;
   for (const v1::UserMetadata& entry : object.metadata()) {
     // Renaming a private object must not publish it.
@@ -174,8 +207,9 @@ absl::StatusOr<v1::ObjectInfo> CopyToOtherKey(Call& call, const std::string& sou
   }
   absl::c_move(UpdatedMetadata(inherited, changes), std::back_inserter(put.metadata));
   ASSIGN_OR_RETURN(const auto source, call.client.OpenSource(object));
-  RETURN_IF_ERROR(call.client.Put(call.key(), *source, put).status());
-  return copy;
+  ASSIGN_OR_RETURN(const client::PutResult stored, call.client.Put(call.key(), *source, put));
+  AddSourceVersionId(call, object);
+  return WrittenObject(put.metadata, stored.size_bytes, stored.version_id);
 }
 
 absl::StatusOr<client::ByteRange> CopyRange(absl::string_view header, uint64_t size) {
@@ -194,32 +228,44 @@ absl::StatusOr<client::ByteRange> CopyRange(absl::string_view header, uint64_t s
 
 absl::Status CopyObject(Call& call) {
   RETURN_IF_ERROR(CheckKey(call.name));
-  ASSIGN_OR_RETURN(const std::string source_key, AuthorizeSource(call));
+  ASSIGN_OR_RETURN(const CopySource from, AuthorizeSource(call));
   ASSIGN_OR_RETURN(const std::optional<ChecksumKind> kind, RequestedChecksum(call));
   ASSIGN_OR_RETURN(const client::MetadataUpdate changes, RequestedChanges(call));
-  const bool onto_itself = source_key == call.key();
+  const bool unversioned = call.bucket.versioning.empty();
+  const bool locks = call.arguments.Has(param::kLockMode) ||
+                     call.arguments.Has(param::kLockUntil) || call.arguments.Has(param::kLegalHold);
+  // Otherwise a copy to the same key is a new version, which is how an old one is restored.
+  const bool onto_itself = from.key() == call.key() && !locks &&
+                           call.bucket.versioning != kVersioningEnabled &&
+                           (!from.version_id.has_value() || (unversioned && *from.version_id == 0));
   // rclone asks for the storage class that the object has.
-  if (onto_itself && changes.remove_prefixes.empty() && changes.metadata.empty() &&
+  if (onto_itself && unversioned && changes.remove_prefixes.empty() && changes.metadata.empty() &&
       !kind.has_value() && !call.arguments.Has(param::kAcl) &&
       !call.arguments.Has(param::kStorageClass)) {
     return MakeError(kInvalidRequest, "a copy of an object onto itself must change its metadata");
   }
   return AgainIfReplaced(call, [&]() -> absl::Status {
-    ASSIGN_OR_RETURN(const v1::ObjectInfo copy,
-                     onto_itself ? CopyOntoItself(call, changes, kind)
-                                 : CopyToOtherKey(call, source_key, changes, kind));
-    AddExpiration(call, call.name.key, NowUnixMs());
-    return SendCopyResult(call, "CopyObjectResult", copy, /*with_type=*/true);
+    absl::StatusOr<v1::ObjectInfo> copy;
+    if (onto_itself) copy = CopyOntoItself(call, from, changes, kind);
+    if (!onto_itself || ReasonOf(copy.status()) == v1::REASON_VERSION_IMMUTABLE) {
+      copy = CopyToNewObject(call, from, changes, kind);
+    }
+    RETURN_IF_ERROR(copy.status());
+    AddVersionId(call, copy->version_id());
+    AddExpiration(call, call.name.key, *copy);
+    return SendCopyResult(call, "CopyObjectResult", *copy, /*with_type=*/true);
   });
 }
 
 absl::Status UploadPartCopy(Call& call) {
-  ASSIGN_OR_RETURN(const std::string source_key, AuthorizeSource(call));
+  ASSIGN_OR_RETURN(const CopySource from, AuthorizeSource(call));
   ASSIGN_OR_RETURN(const PartTarget target, FindPartTarget(call));
   return AgainIfReplaced(call, [&]() -> absl::Status {
-    ASSIGN_OR_RETURN(const v1::ObjectInfo object, FindSource(call, source_key));
+    ASSIGN_OR_RETURN(const v1::ObjectInfo object, FindSource(call, from));
     ASSIGN_OR_RETURN(const client::ByteRange range,
                      CopyRange(call.arguments.Text(param::kCopyRange), object.size_bytes()));
+    Quotas::Claim claim(call.quotas, call.bucket);
+    RETURN_IF_ERROR(claim.GrowTo(range.length_bytes.value_or(object.size_bytes())));
     client::PutOptions put;
     ASSIGN_OR_RETURN(put.metadata, DigestsOfCopy(call, object, range, target.checksum));
     if (!target.checksum.has_value()) put.metadata.resize(1);
@@ -228,6 +274,7 @@ absl::Status UploadPartCopy(Call& call) {
     RETURN_IF_ERROR(call.client.uploads()
                         .PutPart(call.key(), target.upload_id, target.number, *source, put)
                         .status());
+    AddSourceVersionId(call, object);
     v1::ObjectInfo part;
     client::AddMetadata(put.metadata, part);
     return SendCopyResult(call, "CopyPartResult", part, /*with_type=*/false);

@@ -5,11 +5,14 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "client/versions.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/object_writes.h"
+#include "gateway/s3/api/permissions.h"
+#include "gateway/s3/api/versions.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/xml.h"
@@ -28,39 +31,67 @@ struct DeleteConditions {
   bool empty() const { return etag.empty() && !size.has_value() && !modified.has_value(); }
 };
 
+using Deleted = absl::StatusOr<v1::DeleteObjectResponse>;
+
 struct Deletion {
   std::string key;
   std::string version;
   DeleteConditions conditions;
-  absl::Status status;
+  Deleted result = v1::DeleteObjectResponse();
 };
 
-absl::Status IgnoreMissing(const absl::Status& status) {
-  return ReasonOf(status) == v1::REASON_OBJECT_NOT_FOUND ? absl::OkStatus() : status;
+// Deleting what is not there succeeds, as on S3: a retried request must succeed.
+Deleted IgnoreMissing(Deleted deleted) {
+  if (ReasonOf(deleted.status()) == v1::REASON_OBJECT_NOT_FOUND) return v1::DeleteObjectResponse();
+  return deleted;
 }
 
-// A missing object satisfies every condition, as on S3: a retried request must succeed.
-absl::Status DeleteIf(Call& call, const std::string& key, const DeleteConditions& conditions) {
-  return IgnoreMissing(AgainIfReplaced(call, [&]() -> absl::Status {
-    ASSIGN_OR_RETURN(const v1::ObjectInfo object, call.client.Stat(key));
-    RETURN_IF_ERROR(CheckConditions(call.request, object, /*is_read=*/false));
-    if (!conditions.etag.empty() && !NamesEtag(conditions.etag, EtagOf(object)))
-      return ConditionFailed("If-Match");
-    if (conditions.size.value_or(object.size_bytes()) != object.size_bytes())
-      return ConditionFailed(param::kIfMatchSize.name);
-    if (conditions.modified.has_value() &&
-        !IsSameSecond(*conditions.modified, object.modified_unix_ms())) {
-      return ConditionFailed(param::kIfMatchModified.name);
+absl::StatusOr<client::Deletion> Prepare(Call& call, absl::string_view key,
+                                         std::optional<uint64_t> version_id) {
+  client::Deletion deletion{absl::StrCat(call.name.bucket, "/", key), version_id};
+  deletion.mark_missing = !version_id.has_value();
+  if (version_id.has_value()) {
+    ASSIGN_OR_RETURN(deletion.bypass_governance, BypassesGovernance(call, key, version_id));
+  }
+  return deletion;
+}
+
+absl::Status CheckDeleteConditions(Call& call, const v1::ObjectInfo& object,
+                                   const DeleteConditions& conditions) {
+  RETURN_IF_ERROR(CheckConditions(call.request, object, /*is_read=*/false));
+  if (!conditions.etag.empty() && !NamesEtag(conditions.etag, EtagOf(object)))
+    return ConditionFailed("If-Match");
+  if (conditions.size.value_or(PlainSizeOf(object)) != PlainSizeOf(object))
+    return ConditionFailed(param::kIfMatchSize.name);
+  if (conditions.modified.has_value() &&
+      !IsSameSecond(*conditions.modified, object.modified_unix_ms())) {
+    return ConditionFailed(param::kIfMatchModified.name);
+  }
+  return absl::OkStatus();
+}
+
+// A missing object satisfies every condition, and gets no delete marker.
+Deleted DeleteIf(Call& call, client::Deletion deletion, const DeleteConditions& conditions) {
+  client::Versions versions(call.client);
+  deletion.mark_missing = false;
+  Deleted deleted;
+  const absl::Status status = AgainIfReplaced(call, [&]() -> absl::Status {
+    const auto object = versions.Stat(deletion.key, deletion.version_id);
+    if (deletion.version_id.has_value() && client::DeleteMarkerOf(object.status()).has_value()) {
+      return MakeError(kPreconditionFailed, "a delete marker satisfies no condition");
     }
-    client::DeleteOptions options;
-    Pin{object.generation(), object.modified_unix_ms()}.ApplyTo(options);
-    return call.client.Delete(key, options).status();
-  }));
+    RETURN_IF_ERROR(object.status());
+    RETURN_IF_ERROR(CheckDeleteConditions(call, *object, conditions));
+    Pin{object->generation(), object->modified_unix_ms()}.ApplyTo(deletion);
+    deleted = versions.Delete(deletion, GuardOf(call));
+    return deleted.status();
+  });
+  return IgnoreMissing(status.ok() ? deleted : status);
 }
 
 absl::StatusOr<Deletion> ParseDeletion(pugi::xml_node object) {
   RETURN_IF_ERROR(CheckChildren(object, {"Key", "VersionId", "ETag", "Size", "LastModifiedTime"}));
-  Deletion deletion{object.child_value("Key"), TextOf(object, "VersionId"), {}, {}};
+  Deletion deletion{object.child_value("Key"), TextOf(object, "VersionId"), {}};
   if (deletion.key.empty()) return MakeError(kMalformedXml, "an Object has no Key");
   DeleteConditions& conditions = deletion.conditions;
   conditions.etag = TextOf(object, "ETag");
@@ -71,28 +102,33 @@ absl::StatusOr<Deletion> ParseDeletion(pugi::xml_node object) {
       (object.child("LastModifiedTime") && !conditions.modified.has_value())) {
     return MakeError(kMalformedXml, "an Object has an invalid ETag, Size or LastModifiedTime");
   }
-  deletion.status = CheckVersion(deletion.version);
   return deletion;
 }
 
-// Sets the status of each.
+absl::StatusOr<client::Deletion> AuthorizeEntry(Call& call, const Deletion& deletion) {
+  RETURN_IF_ERROR(CheckVersion(deletion.version));
+  const std::optional<uint64_t> version_id = ParseVersionId(deletion.version);
+  RETURN_IF_ERROR(Authorize(call, "s3:DeleteObject", {call.bucket, deletion.key, version_id}));
+  return Prepare(call, deletion.key, version_id);
+}
+
+// Sets the result of each.
 void DeleteAll(Call& call, std::vector<Deletion>& deletions) {
-  std::vector<client::BatchOperation> batch;
+  std::vector<client::Deletion> batch;
   std::vector<Deletion*> batched;
   for (Deletion& deletion : deletions) {
-    if (!deletion.status.ok()) continue;
-    const std::string key = absl::StrCat(call.name.bucket, "/", deletion.key);
-    if (!deletion.conditions.empty()) {
-      deletion.status = DeleteIf(call, key, deletion.conditions);
-      continue;
+    absl::StatusOr<client::Deletion> prepared = AuthorizeEntry(call, deletion);
+    if (!prepared.ok()) {
+      deletion.result = prepared.status();
+    } else if (!deletion.conditions.empty()) {
+      deletion.result = DeleteIf(call, *std::move(prepared), deletion.conditions);
+    } else {
+      batch.push_back(*std::move(prepared));
+      batched.push_back(&deletion);
     }
-    batch.emplace_back().kind = client::BatchOperation::Kind::kDelete;
-    batch.back().key = key;
-    batched.push_back(&deletion);
   }
-  const auto results = call.client.Batch(batch);
-  for (size_t i = 0; i < batched.size(); ++i)
-    batched[i]->status = IgnoreMissing(results[i].status());
+  const auto results = client::Versions(call.client).DeleteAll(batch, GuardOf(call));
+  for (size_t i = 0; i < batched.size(); ++i) batched[i]->result = IgnoreMissing(results[i]);
 }
 
 }  // namespace
@@ -100,9 +136,19 @@ void DeleteAll(Call& call, std::vector<Deletion>& deletions) {
 absl::Status DeleteObject(Call& call) {
   const DeleteConditions conditions{"", call.arguments.Number(param::kIfMatchSize),
                                     call.arguments.Date(param::kIfMatchModified)};
-  RETURN_IF_ERROR(conditions.empty() && !HasWriteConditions(call)
-                      ? IgnoreMissing(call.client.Delete(call.key(), {}).status())
-                      : DeleteIf(call, call.key(), conditions));
+  ASSIGN_OR_RETURN(client::Deletion deletion, Prepare(call, call.name.key, call.version_id()));
+  ASSIGN_OR_RETURN(deletion.new_version, NewVersionOf(call, call.name.key));
+  ASSIGN_OR_RETURN(
+      const v1::DeleteObjectResponse deleted,
+      conditions.empty() && !HasWriteConditions(call)
+          ? IgnoreMissing(client::Versions(call.client).Delete(deletion, GuardOf(call)))
+          : DeleteIf(call, deletion, conditions));
+  if (deleted.delete_marker()) call.response.AddHeader("x-amz-delete-marker", "true");
+  if (deleted.delete_marker() ||
+      (deletion.version_id.has_value() && !call.bucket.versioning.empty())) {
+    call.response.AddHeader("x-amz-version-id",
+                            VersionIdText(deletion.version_id.value_or(deleted.version_id())));
+  }
   return call.response.Send(204);
 }
 
@@ -126,13 +172,18 @@ absl::Status DeleteObjects(Call& call) {
   pugi::xml_document document;
   pugi::xml_node result = AddRoot(document, "DeleteResult");
   for (const Deletion& deletion : deletions) {
-    if (deletion.status.ok() && quiet) continue;
-    const pugi::xml_node entry = result.append_child(deletion.status.ok() ? "Deleted" : "Error");
+    const absl::Status& status = deletion.result.status();
+    if (status.ok() && quiet) continue;
+    const pugi::xml_node entry = result.append_child(status.ok() ? "Deleted" : "Error");
     AddText(entry, "Key", deletion.key);
     if (!deletion.version.empty()) AddText(entry, "VersionId", deletion.version);
-    if (deletion.status.ok()) continue;
-    AddText(entry, "Code", ErrorOf(ToS3(deletion.status)).name);
-    AddText(entry, "Message", PrintableText(deletion.status.message()));
+    if (status.ok() && deletion.result->delete_marker()) {
+      AddText(entry, "DeleteMarker", "true");
+      AddText(entry, "DeleteMarkerVersionId", VersionIdText(deletion.result->version_id()));
+    }
+    if (status.ok()) continue;
+    AddText(entry, "Code", ErrorOf(ToS3(status)).name);
+    AddText(entry, "Message", PrintableText(status.message()));
   }
   return SendXml(call, ToText(document));
 }

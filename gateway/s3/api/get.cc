@@ -12,6 +12,8 @@
 #include "common/base/status_macros.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/object_writes.h"
+#include "gateway/s3/api/permissions.h"
+#include "gateway/s3/api/versions.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/xml.h"
@@ -26,9 +28,7 @@ constexpr absl::string_view kOverridable[] = {"cache-control",    "content-dispo
 
 // Checks what depends on the object: its ACL and the request's conditions.
 absl::Status AdmitRead(Call& call, const v1::ObjectInfo& object) {
-  if (call.caller.anonymous() && IsPrivate(object)) {
-    return MakeError(kAccessDenied, "access denied: the object is private");
-  }
+  RETURN_IF_ERROR(AuthorizeRead(call, object));
   absl::Status status = CheckConditions(call.request, object, /*is_read=*/true);
   if (status.ok()) return status;
   call.response.AddHeader("ETag", Quoted(EtagOf(object)));
@@ -96,7 +96,8 @@ class ObjectResponse {
     const bool checksums =
         absl::EqualsIgnoreCase(call_.arguments.Text(param::kChecksumMode), "ENABLED");
     DescribeObject(object_, checksums && !range_.has_value(), overridden, response);
-    AddExpiration(call_, call_.name.key, object_.modified_unix_ms());
+    DescribeVersion(call_, object_);
+    AddExpiration(call_, call_.name.key, object_);
     if (part_.has_value()) DescribePart(checksums && range_.has_value());
     if (!range_.has_value()) return response.Begin(200, object_.size_bytes());
     const uint64_t length = *range_->length_bytes;
@@ -154,13 +155,15 @@ absl::Status GetObject(Call& call) {
   ObjectResponse response(call);
   RETURN_IF_ERROR(response.CheckRequest());
   client::GetOptions get;
+  get.version_id = call.version_id();
   get.choose_range = [&](const v1::ObjectInfo& object) { return response.Select(object); };
   const auto sink = client::MakeCallbackSink([&](absl::string_view bytes) {
     RETURN_IF_ERROR(response.Begin());
     return call.response.Write(bytes);
   });
-  RETURN_IF_ERROR(
-      AgainIfReplaced(call, [&] { return call.client.Get(call.key(), *sink, get).status(); }));
+  RETURN_IF_ERROR(ExplainMissing(call, AgainIfReplaced(call, [&] {
+                                   return call.client.Get(call.key(), *sink, get).status();
+                                 })));
   RETURN_IF_ERROR(response.Begin());  // of an empty object
   return call.response.End();
 }
@@ -168,7 +171,7 @@ absl::Status GetObject(Call& call) {
 absl::Status HeadObject(Call& call) {
   ObjectResponse response(call);
   RETURN_IF_ERROR(response.CheckRequest());
-  ASSIGN_OR_RETURN(const v1::ObjectInfo object, call.client.Stat(call.key()));
+  ASSIGN_OR_RETURN(const v1::ObjectInfo object, StatTarget(call));
   RETURN_IF_ERROR(response.Select(object).status());
   RETURN_IF_ERROR(response.Begin());
   return call.response.End();
@@ -183,7 +186,7 @@ absl::Status GetObjectAttributes(Call& call) {
     return MakeError(kInvalidArgument, absl::StrCat("x-amz-object-attributes must name some of: ",
                                                     absl::StrJoin(known, ", ")));
   }
-  ASSIGN_OR_RETURN(const v1::ObjectInfo object, call.client.Stat(call.key()));
+  ASSIGN_OR_RETURN(const v1::ObjectInfo object, StatTarget(call));
   RETURN_IF_ERROR(AdmitRead(call, object));
   pugi::xml_document document;
   pugi::xml_node root = AddRoot(document, "GetObjectAttributesResponse");
@@ -196,6 +199,7 @@ absl::Status GetObjectAttributes(Call& call) {
   if (wanted.contains("StorageClass")) AddText(root, "StorageClass", "STANDARD");
   if (wanted.contains("ObjectSize")) AddNumber(root, "ObjectSize", object.size_bytes());
   call.response.AddHeader("Last-Modified", HttpDate(object.modified_unix_ms()));
+  AddVersionId(call, object.version_id());
   return SendXml(call, ToText(document));
 }
 

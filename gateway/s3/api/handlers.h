@@ -62,6 +62,21 @@ absl::Status GetBucketTagging(Call& call);
 absl::Status PutBucketTagging(Call& call);
 absl::Status DeleteBucketTagging(Call& call);
 
+// versioning.cc
+absl::Status GetBucketVersioning(Call& call);
+absl::Status PutBucketVersioning(Call& call);
+absl::Status GetObjectLockConfiguration(Call& call);
+absl::Status PutObjectLockConfiguration(Call& call);
+absl::Status GetObjectRetention(Call& call);
+absl::Status PutObjectRetention(Call& call);
+absl::Status GetObjectLegalHold(Call& call);
+absl::Status PutObjectLegalHold(Call& call);
+
+// encryption.cc
+absl::Status GetBucketEncryption(Call& call);
+absl::Status PutBucketEncryption(Call& call);
+absl::Status DeleteBucketEncryption(Call& call);
+
 // access.cc
 absl::Status GetObjectAcl(Call& call);
 absl::Status PutObjectAcl(Call& call);

@@ -9,6 +9,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "client/versions.h"
 #include "common/base/status_macros.h"
 #include "common/types/key.h"
 #include "common/types/limits.h"
@@ -82,15 +83,19 @@ void AddChecksumKinds(pugi::xml_node node, const v1::ObjectInfo& object) {
 // One page of objects and its response.
 class ObjectListing : public Listing {
  public:
-  explicit ObjectListing(Call& call) : Listing(call, param::kMaxKeys), call_(call) {}
+  explicit ObjectListing(Call& call, bool versions = false)
+      : Listing(call, param::kMaxKeys), call_(call), versions_(versions) {}
 
   // Reads the page and returns the root of its document.
   absl::StatusOr<pugi::xml_node> Read(absl::string_view marker, const char* root_name) {
     if (!IsEmpty()) {
-      ASSIGN_OR_RETURN(page_, call_.client.List({.prefix = prefix(),
-                                                 .start_after = KeyOfMarker(marker),
-                                                 .delimiter = std::string(delimiter()),
-                                                 .limit = limit()}));
+      const client::ListOptions list{.prefix = prefix(),
+                                     .start_after = KeyOfMarker(marker),
+                                     .delimiter = std::string(delimiter()),
+                                     .limit = limit()};
+      const auto after = ParseVersionId(call_.arguments.Text(param::kVersionMarker));
+      ASSIGN_OR_RETURN(page_, versions_ ? client::Versions(call_.client).List(list, after)
+                                        : call_.client.List(list));
     }
     const pugi::xml_node root = AddRoot(document_, root_name);
     AddText(root, "Name", call_.name.bucket);
@@ -101,22 +106,28 @@ class ObjectListing : public Listing {
   size_t size() const { return page_.objects.size(); }
   bool more() const { return page_.more; }
   absl::string_view last() const { return NameOf(page_.objects.back().key()); }
+  uint64_t last_version_id() const { return page_.objects.back().version_id(); }
 
-  absl::Status Send(bool owners, bool versions) {
+  absl::Status Send(bool owners) {
     pugi::xml_node root = document_.document_element();
     for (const v1::ObjectInfo& object : page_.objects) {
       if (object.is_folder()) continue;
-      const pugi::xml_node one = root.append_child(versions ? "Version" : "Contents");
+      const pugi::xml_node one = root.append_child(!versions_                  ? "Contents"
+                                                   : object.is_delete_marker() ? "DeleteMarker"
+                                                                               : "Version");
       AddName(one, "Key", NameOf(object.key()));
-      if (versions) {
-        AddText(one, "VersionId", "null");
-        AddText(one, "IsLatest", "true");
+      if (versions_) {
+        AddText(one, "VersionId", VersionIdText(object.version_id()));
+        AddText(one, "IsLatest", object.noncurrent_unix_ms() == 0 ? "true" : "false");
       }
-      AddText(one, "LastModified", ListedDate(object.modified_unix_ms()));
+      // Clients order versions by their dates, which whole seconds would not allow.
+      const bool exact = versions_ && !call_.bucket.versioning.empty();
+      AddText(one, "LastModified", (exact ? XmlDate : ListedDate)(object.modified_unix_ms()));
+      if (owners) AddOwner(one);
+      if (object.is_delete_marker()) continue;
       AddText(one, "ETag", Quoted(EtagOf(object)));
       AddChecksumKinds(one, object);
-      AddNumber(one, "Size", object.size_bytes());
-      if (owners) AddOwner(one);
+      AddNumber(one, "Size", PlainSizeOf(object));
       AddText(one, "StorageClass", "STANDARD");
     }
     for (const v1::ObjectInfo& object : page_.objects) {
@@ -127,6 +138,7 @@ class ObjectListing : public Listing {
 
  private:
   Call& call_;
+  const bool versions_;
   client::ListResult page_;
   pugi::xml_document document_;
 };
@@ -215,7 +227,7 @@ absl::Status ListObjects(Call& call) {
   ASSIGN_OR_RETURN(const pugi::xml_node root, listing.Read(marker, "ListBucketResult"));
   listing.AddName(root, "Marker", marker);
   if (listing.more()) listing.AddName(root, "NextMarker", listing.last());
-  return listing.Send(/*owners=*/true, /*versions=*/false);
+  return listing.Send(/*owners=*/true);
 }
 
 absl::Status ListObjectsV2(Call& call) {
@@ -230,7 +242,7 @@ absl::Status ListObjectsV2(Call& call) {
   if (!start_after.empty()) listing.AddName(root, "StartAfter", start_after);
   if (listing.more())
     AddText(root, "NextContinuationToken", absl::WebSafeBase64Escape(listing.last()));
-  return listing.Send(call.arguments.Text(param::kFetchOwner) == "true", /*versions=*/false);
+  return listing.Send(call.arguments.Text(param::kFetchOwner) == "true");
 }
 
 absl::Status ListVersions(Call& call) {
@@ -238,15 +250,15 @@ absl::Status ListVersions(Call& call) {
   if (marker.empty() && call.arguments.Has(param::kVersionMarker)) {
     return MakeError(kInvalidArgument, "version-id-marker requires key-marker");
   }
-  ObjectListing listing(call);
+  ObjectListing listing(call, /*versions=*/true);
   ASSIGN_OR_RETURN(const pugi::xml_node root, listing.Read(marker, "ListVersionsResult"));
   listing.AddName(root, "KeyMarker", marker);
   AddText(root, "VersionIdMarker", call.arguments.Text(param::kVersionMarker));
   if (listing.more()) {
     listing.AddName(root, "NextKeyMarker", listing.last());
-    AddText(root, "NextVersionIdMarker", "null");
+    AddText(root, "NextVersionIdMarker", VersionIdText(listing.last_version_id()));
   }
-  return listing.Send(/*owners=*/true, /*versions=*/true);
+  return listing.Send(/*owners=*/true);
 }
 
 absl::Status ListUploads(Call& call) {

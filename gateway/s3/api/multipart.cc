@@ -9,6 +9,7 @@
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/uploads.h"
+#include "gateway/s3/api/versions.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/xml.h"
@@ -59,6 +60,8 @@ absl::Status CreateUpload(Call& call) {
   client::UploadOptions upload;
   ASSIGN_OR_RETURN(upload.metadata, NewObjectMetadata(call));
   upload.metadata.insert(upload.metadata.end(), settings.begin(), settings.end());
+  ASSIGN_OR_RETURN(const auto version, NewVersionOf(call, call.name.key));
+  KeepNewVersion(version, upload.metadata);
   upload.replicas = call.options.replicas;
   upload.guard = GuardOf(call);
   ASSIGN_OR_RETURN(const uint64_t id, call.client.uploads().Begin(call.key(), upload));

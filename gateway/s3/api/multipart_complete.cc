@@ -17,6 +17,7 @@
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/uploads.h"
+#include "gateway/s3/api/versions.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/xml.h"
@@ -232,7 +233,8 @@ absl::Status SendCompleted(Call& call, const v1::ObjectInfo& object) {
   AddText(root, "Key", call.name.key);
   AddText(root, "ETag", Quoted(EtagOf(object)));
   AddChecksums(root, ChecksumsOf(object), ChecksumTypeOf(object));
-  AddExpiration(call, call.name.key, object.modified_unix_ms());
+  AddVersionId(call, object.version_id());
+  AddExpiration(call, call.name.key, object);
   return SendXml(call, ToText(document));
 }
 
@@ -244,19 +246,20 @@ absl::Status TryComplete(Call& call, uint64_t id, const std::vector<NamedPart>& 
   ASSIGN_OR_RETURN(const Pin pin, CheckWriteConditions(call));
   pin.ApplyTo(put);
   put.guard = GuardOf(call);
+  ASSIGN_OR_RETURN(put.new_version, KeptNewVersion(upload.info));
   std::vector<uint64_t> ids;
   for (const v1::PartInfo* part : parts) ids.push_back(part->part_id());
-  const absl::Status status = call.client.uploads().Complete(call.key(), id, ids, put).status();
+  const auto stored = call.client.uploads().Complete(call.key(), id, ids, put);
+  const absl::Status& status = stored.status();
   if (ReasonOf(status) == v1::REASON_INVALID_ARGUMENT &&
       absl::StartsWith(status.message(), "part_ids")) {
     // A part was uploaded again since it was listed, perhaps with the same bytes.
     return ballast::MakeError(v1::REASON_GENERATION_MISMATCH, status.message());
   }
   RETURN_IF_ERROR(status);
-  v1::ObjectInfo object;
-  object.set_modified_unix_ms(NowUnixMs());
-  client::AddMetadata(put.metadata, object);
-  return SendCompleted(call, object);
+  SetEntry(put.metadata, kTaggingName, MetadataOf(upload.info, kTaggingName));
+  return SendCompleted(call,
+                       WrittenObject(put.metadata, stored->size_bytes(), stored->version_id()));
 }
 
 // Whether `object` is what this request would have made of the upload.

@@ -12,9 +12,10 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
+#include "gateway/s3/api/permissions.h"
 #include "gateway/s3/api/streams.h"
+#include "gateway/s3/api/versions.h"
 #include "gateway/s3/body/payload.h"
-#include "gateway/s3/model/acl.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/tags.h"
@@ -70,21 +71,8 @@ absl::StatusOr<client::MetadataPairs> NewObjectMetadata(Call& call) {
   Request request;
   request.headers = headers;
   ASSIGN_OR_RETURN(client::MetadataPairs metadata, MetadataOf(request));
-  ASSIGN_OR_RETURN(const std::optional<Acl> acl, ParseAclHeaders(call.request));
-  if (acl.has_value()) {
-    ASSIGN_OR_RETURN(const absl::string_view stored, StoredAcl(call, *acl));
-    SetEntry(metadata, kAclName, stored);
-  }
+  RETURN_IF_ERROR(AddObjectAccess(call, metadata));
   return metadata;
-}
-
-absl::StatusOr<absl::string_view> StoredAcl(Call& call, Acl acl) {
-  // Not the cached bucket: another endpoint may just have made it public.
-  ASSIGN_OR_RETURN(const Bucket bucket, call.buckets.FindCurrent(call.name.bucket));
-  if (bucket.public_read) return acl == Acl::kPrivate ? kPrivate : kPublicRead;
-  if (acl == Acl::kPrivate) return "";
-  return MakeError(kNotImplemented,
-                   "an object can be public only in a public bucket; set the bucket's ACL");
 }
 
 absl::StatusOr<Content> Content::Open(Call& call, std::optional<ChecksumKind> also) {
@@ -101,7 +89,11 @@ absl::StatusOr<Content> Content::Open(Call& call, std::optional<ChecksumKind> al
     payload.Need(*kind);
     content.stored_.push_back(*kind);
   }
-  content.source_ = MakeBodySource(payload, payload.length(), call.file_limits);
+  content.claim_ = std::make_unique<Quotas::Claim>(call.quotas, call.bucket);
+  RETURN_IF_ERROR(content.claim_->GrowTo(payload.length().value_or(0)));
+  BodyLimits limits = call.file_limits;
+  limits.admit = [claim = content.claim_.get()](uint64_t bytes) { return claim->GrowTo(bytes); };
+  content.source_ = MakeBodySource(payload, payload.length(), std::move(limits));
   return content;
 }
 
@@ -121,6 +113,16 @@ std::string Content::Describe(Response& response) const {
   for (size_t i = 1; i < metadata.size(); ++i)
     response.AddHeader(metadata[i].first, metadata[i].second);
   return etag;
+}
+
+v1::ObjectInfo WrittenObject(const client::MetadataPairs& metadata, uint64_t size_bytes,
+                             uint64_t version_id) {
+  v1::ObjectInfo object;
+  client::AddMetadata(metadata, object);
+  object.set_size_bytes(size_bytes);
+  object.set_version_id(version_id);
+  object.set_modified_unix_ms(NowUnixMs());
+  return object;
 }
 
 client::WriteGuard GuardOf(Call& call) {
@@ -187,6 +189,19 @@ absl::Status UpdateObject(Call& call, const client::MetadataUpdate& update) {
   absl::Status status = call.client.UpdateMetadata(call.key(), update);
   if (ReasonOf(status) == v1::REASON_NOT_SUPPORTED_YET) status = RewriteObject(call, update);
   return status;
+}
+
+absl::Status UpdateVersion(Call& call, client::MetadataUpdate update) {
+  update.version_id = call.version_id();
+  return AgainIfReplaced(call, [&]() -> absl::Status {
+    if (call.bucket.versioning.empty() && !call.version_id().has_value())
+      return UpdateObject(call, update);
+    ASSIGN_OR_RETURN(const v1::ObjectInfo object, StatTarget(call));
+    update.if_generation_match = object.generation();
+    RETURN_IF_ERROR(ExplainMissing(call, UpdateObject(call, update)));
+    AddVersionId(call, object.version_id());
+    return absl::OkStatus();
+  });
 }
 
 }  // namespace ballast::s3

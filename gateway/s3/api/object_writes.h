@@ -10,7 +10,6 @@
 
 #include "gateway/s3/api/call.h"
 #include "gateway/s3/body/payload.h"
-#include "gateway/s3/model/acl.h"
 
 // What the operations that write an object have in common.
 
@@ -24,10 +23,6 @@ void SetEntry(client::MetadataPairs& metadata, absl::string_view name, absl::str
 
 // The headers, user metadata, tags and ACL that the request gives to an object.
 absl::StatusOr<client::MetadataPairs> NewObjectMetadata(Call& call);
-
-// The value of kAclName for an object with this ACL in the request's bucket. NotImplemented for a public
-// object in a private bucket.
-absl::StatusOr<absl::string_view> StoredAcl(Call& call, Acl acl);
 
 // The bytes of a new object or part, which computes their MD5 and the checksums to store.
 class Content {
@@ -43,10 +38,15 @@ class Content {
   std::string Describe(Response& response) const;
 
  private:
+  std::unique_ptr<Quotas::Claim> claim_;
   std::unique_ptr<Payload> payload_;
   std::unique_ptr<client::Source> source_;
   std::vector<ChecksumKind> stored_;
 };
+
+// An object with this metadata and stored size that was written just now.
+v1::ObjectInfo WrittenObject(const client::MetadataPairs& metadata, uint64_t size_bytes,
+                             uint64_t version_id);
 
 // Keeps a write from succeeding in a bucket that was deleted. It refers to `call`.
 client::WriteGuard GuardOf(Call& call);
@@ -79,5 +79,7 @@ client::MetadataPairs UpdatedMetadata(const v1::ObjectInfo& object,
                                       const client::MetadataUpdate& update);
 // Changes the metadata of the request's object in one step.
 absl::Status UpdateObject(Call& call, const client::MetadataUpdate& update);
+// The same for the version that the request names, for its tags or its ACL. Adds the version's headers.
+absl::Status UpdateVersion(Call& call, client::MetadataUpdate update);
 
 }  // namespace ballast::s3

@@ -15,13 +15,14 @@ struct Parameter {
     kField,  // of a form
   };
   enum Type {
-    kText,    // UTF-8
-    kBytes,   // only sent back
-    kList,    // text; repetitions are joined with commas
-    kEtags,   // a list that a write must not leave empty
-    kNumber,  // not negative
-    kDate,    // a read ignores an invalid one, as HTTP requires
-    kChoice,  // one of `choices`, in any case
+    kText,     // UTF-8
+    kBytes,    // only sent back
+    kList,     // text; repetitions are joined with commas
+    kEtags,    // a list that a write must not leave empty
+    kNumber,   // not negative
+    kDate,     // a read ignores an invalid one, as HTTP requires
+    kChoice,   // one of `choices`, in any case
+    kVersion,  // a version id
   };
 
   absl::string_view name;  // ends with "-": every name with this prefix
@@ -38,6 +39,8 @@ using enum Parameter::Type;
 
 inline constexpr Parameter kExpectedOwner{"x-amz-expected-bucket-owner", kHeader};
 inline constexpr Parameter kVersionId{"versionId", kQuery, kChoice, "null", kNoSuchVersion};
+// The same parameter for the operations that can address any version.
+inline constexpr Parameter kAnyVersionId{"versionId", kQuery, kVersion, "", kNoSuchVersion};
 
 // The framing and integrity of a body.
 inline constexpr Parameter kContentMd5{"content-md5", kHeader};
@@ -74,6 +77,18 @@ inline constexpr Parameter kGrantWrite{"x-amz-grant-write", kHeader, kList};
 inline constexpr Parameter kGrantReadAcp{"x-amz-grant-read-acp", kHeader, kList};
 inline constexpr Parameter kGrantWriteAcp{"x-amz-grant-write-acp", kHeader, kList};
 inline constexpr Parameter kGrantFullControl{"x-amz-grant-full-control", kHeader, kList};
+
+// Object lock.
+inline constexpr Parameter kLockMode{"x-amz-object-lock-mode", kHeader};
+inline constexpr Parameter kLockUntil{"x-amz-object-lock-retain-until-date", kHeader};
+inline constexpr Parameter kLegalHold{"x-amz-object-lock-legal-hold", kHeader, kChoice, "ON OFF"};
+inline constexpr Parameter kBypassGovernance{"x-amz-bypass-governance-retention", kHeader, kChoice,
+                                             "true false"};
+inline constexpr Parameter kBucketLock{"x-amz-bucket-object-lock-enabled", kHeader, kChoice,
+                                       "true false"};
+inline constexpr Parameter kBucketLockToken{"x-amz-bucket-object-lock-token", kHeader};
+// Ballast's own: the modification time of an imported version or marker, in Unix milliseconds.
+inline constexpr Parameter kImportedTime{"x-amz-ballast-modified-ms", kHeader, kNumber};
 
 // Conditions.
 inline constexpr Parameter kIfMatch{"if-match", kHeader, kEtags};
@@ -128,7 +143,7 @@ inline constexpr Parameter kStartAfter{"start-after", kQuery};
 inline constexpr Parameter kContinuationToken{"continuation-token", kQuery};
 inline constexpr Parameter kKeyMarker{"key-marker", kQuery};
 inline constexpr Parameter kUploadMarker{"upload-id-marker", kQuery};
-inline constexpr Parameter kVersionMarker{"version-id-marker", kQuery, kChoice, "null"};
+inline constexpr Parameter kVersionMarker{"version-id-marker", kQuery, kVersion};
 
 // Buckets.
 inline constexpr Parameter kBucketNamespace{"x-amz-bucket-namespace", kHeader, kChoice, "global",

@@ -7,6 +7,7 @@
 #include "common/base/status_macros.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/object_writes.h"
+#include "gateway/s3/api/versions.h"
 #include "gateway/s3/http/uri_coding.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
@@ -20,6 +21,7 @@ absl::StatusOr<std::string> StoreObject(Call& call, const ObjectName& name) {
   RETURN_IF_ERROR(CheckKey(name));
   client::PutOptions put;
   ASSIGN_OR_RETURN(put.metadata, NewObjectMetadata(call));
+  ASSIGN_OR_RETURN(put.new_version, NewVersionOf(call, name.key));
   ASSIGN_OR_RETURN(Content content, Content::Open(call));
   ASSIGN_OR_RETURN(const Pin pin, CheckWriteConditions(call));
   pin.ApplyTo(put);
@@ -29,7 +31,11 @@ absl::StatusOr<std::string> StoreObject(Call& call, const ObjectName& name) {
   const auto stored =
       call.client.Put(absl::StrCat(name.bucket, "/", name.key), content.source(), put);
   RETURN_IF_ERROR(ExplainConflict(call, stored.status()));
-  AddExpiration(call, name.key, NowUnixMs());
+  AddVersionId(call, stored->version_id);
+  if (!call.bucket.rules->empty()) {
+    AddExpiration(call, name.key,
+                  WrittenObject(put.metadata, stored->size_bytes, stored->version_id));
+  }
   if (content.has_checksum()) call.response.AddHeader(kChecksumTypeName, kFullObject);
   return content.Describe(call.response);
 }

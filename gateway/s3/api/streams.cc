@@ -11,7 +11,7 @@ namespace {
 class BodySource final : public client::Source {
  public:
   BodySource(BodyReader& body, std::optional<uint64_t> length, BodyLimits limits)
-      : body_(body), length_(length), limits_(limits) {}
+      : body_(body), length_(length), limits_(std::move(limits)) {}
 
   bool rereadable() const override { return false; }
   std::optional<uint64_t> size_bytes() const override { return length_; }
@@ -28,6 +28,7 @@ class BodySource final : public client::Source {
                          "the body is longer than allowed or declared");
       }
     }
+    if (limits_.admit) RETURN_IF_ERROR(limits_.admit(read_));
     return filled;
   }
   // A length that was told may have been reached without a look at the end.
@@ -55,7 +56,7 @@ class BodySource final : public client::Source {
 
 std::unique_ptr<client::Source> MakeBodySource(BodyReader& body, std::optional<uint64_t> length,
                                                BodyLimits limits) {
-  return std::make_unique<BodySource>(body, length, limits);
+  return std::make_unique<BodySource>(body, length, std::move(limits));
 }
 
 }  // namespace ballast::s3

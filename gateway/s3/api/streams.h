@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 
@@ -12,6 +13,8 @@ namespace ballast::s3 {
 struct BodyLimits {
   uint64_t bytes_min = 0;
   uint64_t bytes_max = UINT64_MAX;
+  // Asked with the number of bytes read so far; its error ends the body.
+  std::function<absl::Status(uint64_t)> admit = nullptr;
 };
 
 // A request's body as what a Put reads. `length` if it is known. The body's end, which says that its checksums are

@@ -2,6 +2,7 @@
 #include "common/base/status_macros.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/object_writes.h"
+#include "gateway/s3/api/versions.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/tags.h"
 
@@ -17,14 +18,15 @@ absl::StatusOr<Tags> ReadTags(Call& call, size_t count_max) {
 absl::Status ReplaceObjectTags(Call& call, const Tags& tags, int status) {
   client::MetadataUpdate update{.remove_prefixes = {kTaggingName}};
   SetEntry(update.metadata, kTaggingName, EncodeTags(tags));
-  RETURN_IF_ERROR(AgainIfReplaced(call, [&] { return UpdateObject(call, update); }));
+  RETURN_IF_ERROR(UpdateVersion(call, update));
   return call.response.Send(status);
 }
 
 }  // namespace
 
 absl::Status GetObjectTagging(Call& call) {
-  ASSIGN_OR_RETURN(const v1::ObjectInfo object, call.client.Stat(call.key()));
+  ASSIGN_OR_RETURN(const v1::ObjectInfo object, StatTarget(call));
+  AddVersionId(call, object.version_id());
   return SendXml(call, TaggingDocument(DecodeTags(MetadataOf(object, kTaggingName))));
 }
 

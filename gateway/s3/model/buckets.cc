@@ -8,12 +8,14 @@
 #include "absl/strings/str_cat.h"
 #include "client/sink.h"
 #include "client/source.h"
+#include "client/versions.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/error.h"
 #include "common/types/reserved_keys.h"
 #include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/object_lock.h"
 
 namespace ballast::s3 {
 namespace {
@@ -60,6 +62,11 @@ json ToJson(const Bucket& bucket) {
               {"cors", bucket.cors},
               {"lifecycle", bucket.lifecycle},
               {"tagging", bucket.tagging},
+              {"encryption", bucket.encryption},
+              {"object_lock", bucket.object_lock},
+              {"versioning", bucket.versioning},
+              {"rules_pending", bucket.rules_pending},
+              {"quota_bytes", bucket.quota_bytes},
               {"closing", bucket.state == Bucket::State::kClosing},
               {"deleted", bucket.state == Bucket::State::kDeleted}};
 }
@@ -87,6 +94,11 @@ absl::StatusOr<Bucket> Decode(const std::string& name, const std::string& text) 
                 .cors = fields["cors"],
                 .lifecycle = fields["lifecycle"],
                 .tagging = fields["tagging"],
+                .encryption = fields["encryption"],
+                .object_lock = fields["object_lock"],
+                .versioning = fields["versioning"],
+                .rules_pending = fields["rules_pending"],
+                .quota_bytes = fields["quota_bytes"],
                 .state = fields["deleted"]   ? Bucket::State::kDeleted
                          : fields["closing"] ? Bucket::State::kClosing
                                              : Bucket::State::kOpen};
@@ -183,12 +195,14 @@ absl::StatusOr<Bucket> Buckets::FindOrCreate(const Bucket& fresh) {
     if (found.ok() && found->state == Bucket::State::kDeleted) {
       RETURN_IF_ERROR(Purge(*found));
     } else if (!IsNoSuchBucket(found.status())) {
-      return found;
+      return found.ok() && found->rules_pending ? SettleRules(fresh.name) : found;
     }
     Bucket created = fresh;
     created.generation = 0;
+    created.rules_pending = !fresh.versioning.empty();
+    if (created.rules_pending) RETURN_IF_ERROR(CheckRulesSupported(fresh.name));
     ASSIGN_OR_RETURN(const bool stored, Store(created));
-    if (stored) return created;
+    if (stored) return created.rules_pending ? SettleRules(fresh.name) : created;
   }
   return Contended();
 }
@@ -197,9 +211,11 @@ absl::Status Buckets::CheckEmpty(const std::string& name) {
   client::ListOptions list;
   list.prefix = name + "/";
   list.limit = 1;
-  ASSIGN_OR_RETURN(const auto page, client_.List(list));
-  return page.objects.empty() ? absl::OkStatus()
-                              : MakeError(kBucketNotEmpty, "the bucket is not empty");
+  ASSIGN_OR_RETURN(const auto page, client::Versions(client_).List(list));
+  return page.objects.empty()
+             ? absl::OkStatus()
+             : MakeError(kBucketNotEmpty,
+                         "the bucket still has objects, versions or delete markers");
 }
 
 absl::Status Buckets::Delete(const std::string& name) {
@@ -241,6 +257,12 @@ absl::Status Buckets::Purge(const Bucket& deleted) {
       RETURN_IF_ERROR(client_.uploads().Abort(upload.upload_id()));
     }
   }
+  if (!deleted.versioning.empty()) {
+    v1::SetBucketRulesRequest none;
+    none.set_bucket(deleted.name);
+    none.set_revision(deleted.generation);
+    RETURN_IF_ERROR(client::Versions(client_).SetRules(none));
+  }
   const absl::Status status =
       client_.Delete(key, {.if_generation_match = deleted.generation}).status();
   const v1::Reason reason = ReasonOf(status);
@@ -256,6 +278,52 @@ absl::Status Buckets::Change(const std::string& name, const std::function<void(B
     bucket.state = Bucket::State::kOpen;
     ASSIGN_OR_RETURN(const bool stored, Store(bucket));
     if (stored) return absl::OkStatus();
+  }
+  return Contended();
+}
+
+absl::Status Buckets::CheckRulesSupported(const std::string& name) {
+  v1::SetBucketRulesRequest probe;
+  probe.set_bucket(name);
+  probe.set_revision(1);  // the lowest, so it changes nothing
+  return client::Versions(client_).SetRules(probe);
+}
+
+absl::Status Buckets::ChangeRules(const std::string& name,
+                                  const std::function<absl::Status(Bucket&)>& change) {
+  for (int i = 0; i < kTriesMax; ++i) {
+    ASSIGN_OR_RETURN(Bucket bucket, FindCurrent(name));
+    if (bucket.versioning.empty()) RETURN_IF_ERROR(CheckRulesSupported(name));
+    RETURN_IF_ERROR(change(bucket));
+    bucket.state = Bucket::State::kOpen;
+    bucket.rules_pending = true;
+    ASSIGN_OR_RETURN(const bool stored, Store(bucket));
+    if (stored) return SettleRules(name).status();
+  }
+  return Contended();
+}
+
+absl::StatusOr<Bucket> Buckets::SettleRules(const std::string& name) {
+  for (int i = 0; i < kTriesMax; ++i) {
+    ASSIGN_OR_RETURN(Bucket bucket, FindCurrent(name));
+    if (!bucket.rules_pending) return bucket;
+    // The epoch keeps the rules of an open bucket from arriving after its deletion.
+    if (bucket.state == Bucket::State::kOpen) {
+      v1::SetBucketRulesRequest request;
+      request.set_bucket(name);
+      ASSIGN_OR_RETURN(*request.mutable_rules(), RulesOf(bucket.versioning, bucket.object_lock));
+      request.set_revision(bucket.generation);
+      request.set_write_epoch(bucket.write_epoch);
+      const absl::Status status = client::Versions(client_).SetRules(request);
+      if (ReasonOf(status) == v1::REASON_STALE_WRITE_EPOCH) {
+        LearnEpoch(DetailOf(status)->write_epoch());
+        continue;
+      }
+      RETURN_IF_ERROR(status);
+      bucket.rules_pending = false;
+    }
+    bucket.state = Bucket::State::kOpen;
+    RETURN_IF_ERROR(Store(bucket).status());
   }
   return Contended();
 }

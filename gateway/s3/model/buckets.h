@@ -25,6 +25,12 @@ struct Bucket {
   std::string cors;
   std::string lifecycle;
   std::string tagging;
+  std::string encryption = "";
+  std::string object_lock = "";
+  std::string versioning = "";  // "Enabled", "Suspended", or empty if it never was versioned
+  // Some shards may not have the current versioning and object_lock yet.
+  bool rules_pending = false;
+  uint64_t quota_bytes = 0;  // 0: none
 
   // Set when the record is read.
   enum class State { kOpen, kClosing, kDeleted };
@@ -58,6 +64,13 @@ class Buckets {
   // Reads, changes and stores it; again if it was changed meanwhile.
   absl::Status Change(const std::string& name, const std::function<void(Bucket&)>& change);
 
+  // The same for versioning and object_lock. `change` may refuse. Returns when every shard enforces them
+  // (docs/protocols/versions.md#bucket-rules).
+  absl::Status ChangeRules(const std::string& name,
+                           const std::function<absl::Status(Bucket&)>& change);
+  // Finishes a ChangeRules that is in progress or was interrupted, and returns the current bucket.
+  absl::StatusOr<Bucket> SettleRules(const std::string& name);
+
   // The client::WriteGuard of a request that began at `begun_unix_ms` and found the bucket as `seen`.
   // Cancels a deletion that is in progress. NoSuchBucket also if the bucket was deleted and created again
   // during the request.
@@ -70,6 +83,8 @@ class Buckets {
   absl::StatusOr<Bucket> Load(const std::string& name);
   // Replaces bucket.generation, and updates it. False if the record has another one.
   absl::StatusOr<bool> Store(Bucket& bucket);
+  // Fails if some group cannot store rules yet, before a record promises them.
+  absl::Status CheckRulesSupported(const std::string& name);
   absl::Status CheckEmpty(const std::string& name);
   // Aborts the uploads of a deleted bucket, then removes its record.
   absl::Status Purge(const Bucket& deleted);

@@ -21,6 +21,8 @@ absl::Status ToS3(const absl::Status& status) {
       return MakeError(kNoSuchKey, "the object does not exist");
     case v1::REASON_GENERATION_MISMATCH:
       return MakeError(kPreconditionFailed, "precondition failed");
+    case v1::REASON_OBJECT_LOCKED:
+      return MakeError(kAccessDenied, status.message());
     case v1::REASON_DRAFT_ENDED:
       return MakeError(kNoSuchUpload, "the upload does not exist, or was completed or aborted");
     case v1::REASON_NO_SPACE:

@@ -9,6 +9,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
+#include "common/types/limits.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/xml.h"
 
@@ -37,12 +38,58 @@ absl::Time MidnightAfter(uint64_t unix_ms, absl::Duration age) {
   return absl::UnixEpoch() + absl::Ceil(absl::Milliseconds(unix_ms) + age, absl::Hours(24));
 }
 
-// The prefix that a rule selects, with its white space. Absent if it selects by anything else.
-std::optional<std::string> PrefixOf(pugi::xml_node rule) {
+absl::Status ParseSize(pugi::xml_node filter, const char* name, std::optional<uint64_t>& size) {
+  return filter.child(name).empty() || absl::SimpleAtoi(TextOf(filter, name), &size.emplace())
+             ? absl::OkStatus()
+             : MakeError(kInvalidArgument, absl::StrCat(name, " must be a number of bytes"));
+}
+
+// A rule with only what it selects. The prefix and the tags keep their white space.
+absl::StatusOr<LifecycleRule> ParseFilter(pugi::xml_node rule) {
   pugi::xml_node filter = rule.child("Filter");
   if (CheckChildren(filter, {"And/"}).ok()) filter = filter.child("And");
-  if (!CheckChildren(filter, {"Prefix"}).ok()) return std::nullopt;
-  return absl::StrCat(filter.child_value("Prefix"), rule.child_value("Prefix"));
+  RETURN_IF_ERROR(
+      CheckChildren(filter, {"Prefix", "*Tag/", "ObjectSizeGreaterThan", "ObjectSizeLessThan"}));
+  LifecycleRule parsed{.prefix =
+                           absl::StrCat(filter.child_value("Prefix"), rule.child_value("Prefix"))};
+  for (const pugi::xml_node tag : filter.children("Tag")) {
+    RETURN_IF_ERROR(CheckChildren(tag, {"Key", "Value"}));
+    if (*tag.child_value("Key") == '\0' ||
+        !parsed.tags.emplace(tag.child_value("Key"), tag.child_value("Value")).second) {
+      return MakeError(kInvalidRequest, "each Tag of a filter needs a Key of its own");
+    }
+  }
+  RETURN_IF_ERROR(ParseSize(filter, "ObjectSizeGreaterThan", parsed.size_above));
+  RETURN_IF_ERROR(ParseSize(filter, "ObjectSizeLessThan", parsed.size_below));
+  if (parsed.size_below.has_value() && *parsed.size_below <= parsed.size_above.value_or(0)) {
+    return MakeError(kInvalidRequest, "ObjectSizeLessThan must be above ObjectSizeGreaterThan");
+  }
+  return parsed;
+}
+
+absl::Status ParseNoncurrent(pugi::xml_node action, LifecycleRule& rule) {
+  if (!action) return absl::OkStatus();
+  RETURN_IF_ERROR(CheckChildren(action, {"NoncurrentDays", "NewerNoncurrentVersions"}));
+  uint32_t kept = 0;
+  if (action.child("NewerNoncurrentVersions") &&
+      (!absl::SimpleAtoi(TextOf(action, "NewerNoncurrentVersions"), &kept) ||
+       kept > kNewerNoncurrentMax)) {
+    return MakeError(kInvalidArgument, "NewerNoncurrentVersions must be at most 100");
+  }
+  // MinIO's clients may give only the count.
+  const absl::Duration age = kept > 0 && !action.child("NoncurrentDays")
+                                 ? absl::ZeroDuration()
+                                 : DaysOf(action, "NoncurrentDays");
+  if (age == absl::InfiniteDuration()) {
+    return MakeError(kInvalidArgument, "NoncurrentDays must be a positive integer");
+  }
+  rule.noncurrent_age = age;
+  rule.noncurrent_kept = kept;
+  return absl::OkStatus();
+}
+
+bool FiltersByPrefixOnly(const LifecycleRule& rule) {
+  return rule.tags.empty() && !rule.size_above.has_value() && !rule.size_below.has_value();
 }
 
 absl::Status CheckFilter(pugi::xml_node rule) {
@@ -66,7 +113,7 @@ absl::Status CheckDays(pugi::xml_node action, const char* name) {
 }
 
 absl::Status CheckExpiration(pugi::xml_node expiration) {
-  // ExpiredObjectAllVersions is MinIO's. Every object has one version here.
+  // ExpiredObjectAllVersions is MinIO's. It is accepted, and noncurrent versions stay.
   RETURN_IF_ERROR(CheckChildren(
       expiration, {"Days", "Date", "ExpiredObjectDeleteMarker", "ExpiredObjectAllVersions"}));
   const std::string marker = TextOf(expiration, "ExpiredObjectDeleteMarker");
@@ -83,7 +130,6 @@ absl::Status CheckExpiration(pugi::xml_node expiration) {
 }
 
 absl::Status CheckLifecycleRule(pugi::xml_node rule) {
-  // Without object versions, the actions on noncurrent ones have nothing to act on.
   RETURN_IF_ERROR(CheckChildren(
       rule, {"ID", "Status", "Filter/", "Prefix", "Expiration/", "AbortIncompleteMultipartUpload/",
              "*Transition/", "NoncurrentVersionExpiration/", "*NoncurrentVersionTransition/"}));
@@ -103,8 +149,16 @@ absl::Status CheckLifecycleRule(pugi::xml_node rule) {
     RETURN_IF_ERROR(CheckDays(abort, "DaysAfterInitiation"));
   }
   if (status == "Disabled") return absl::OkStatus();
-  if (!PrefixOf(rule).has_value()) {
-    return MakeError(kNotImplemented, "rules can filter by prefix only, not by tag or size");
+  ASSIGN_OR_RETURN(LifecycleRule parsed, ParseFilter(rule));
+  RETURN_IF_ERROR(ParseNoncurrent(rule.child("NoncurrentVersionExpiration"), parsed));
+  if (!parsed.tags.empty() &&
+      TextOf(rule.child("Expiration"), "ExpiredObjectDeleteMarker") == "true") {
+    return MakeError(kInvalidRequest,
+                     "ExpiredObjectDeleteMarker cannot be combined with a tag filter");
+  }
+  if (!FiltersByPrefixOnly(parsed) && rule.child("AbortIncompleteMultipartUpload")) {
+    return MakeError(kInvalidRequest,
+                     "AbortIncompleteMultipartUpload cannot be combined with a tag or size filter");
   }
   return rule.child("Transition")
              ? MakeError(kNotImplemented, "there is one storage class, so rules cannot change it")
@@ -122,10 +176,27 @@ Expiry Earliest(absl::Span<const LifecycleRule> rules, TimeOf time_of) {
 
 }  // namespace
 
-absl::Time LifecycleRule::ObjectExpiry(absl::string_view key, uint64_t modified_unix_ms) const {
-  return absl::StartsWith(key, prefix)
-             ? std::min(object_date, MidnightAfter(modified_unix_ms, object_age))
-             : absl::InfiniteFuture();
+bool LifecycleRule::Selects(absl::string_view key, const FilterFacts& facts) const {
+  if (!absl::StartsWith(key, prefix) ||
+      (size_above.has_value() && facts.size_bytes <= *size_above) ||
+      (size_below.has_value() && facts.size_bytes >= *size_below)) {
+    return false;
+  }
+  if (tags.empty()) return true;
+  const Tags own = DecodeTags(facts.tags);
+  return std::includes(own.begin(), own.end(), tags.begin(), tags.end());
+}
+
+absl::Time LifecycleRule::NoncurrentExpiry(absl::string_view key, uint64_t noncurrent_unix_ms,
+                                           const FilterFacts& facts) const {
+  return Selects(key, facts) ? MidnightAfter(noncurrent_unix_ms, noncurrent_age)
+                             : absl::InfiniteFuture();
+}
+
+absl::Time LifecycleRule::ObjectExpiry(absl::string_view key, uint64_t modified_unix_ms,
+                                       const FilterFacts& facts) const {
+  return Selects(key, facts) ? std::min(object_date, MidnightAfter(modified_unix_ms, object_age))
+                             : absl::InfiniteFuture();
 }
 
 absl::Time LifecycleRule::UploadExpiry(absl::string_view key, uint64_t begun_unix_ms) const {
@@ -134,9 +205,10 @@ absl::Time LifecycleRule::UploadExpiry(absl::string_view key, uint64_t begun_uni
 }
 
 Expiry ObjectExpiry(absl::Span<const LifecycleRule> rules, absl::string_view key,
-                    uint64_t modified_unix_ms) {
-  return Earliest(
-      rules, [&](const LifecycleRule& rule) { return rule.ObjectExpiry(key, modified_unix_ms); });
+                    uint64_t modified_unix_ms, const FilterFacts& facts) {
+  return Earliest(rules, [&](const LifecycleRule& rule) {
+    return rule.ObjectExpiry(key, modified_unix_ms, facts);
+  });
 }
 
 Expiry UploadExpiry(absl::Span<const LifecycleRule> rules, absl::string_view key,
@@ -171,14 +243,18 @@ std::vector<LifecycleRule> ParseLifecycle(absl::string_view rules) {
   const auto root = ParseRoot(document, rules, "LifecycleConfiguration");
   if (!root.ok()) return parsed;
   for (const pugi::xml_node rule : root->children("Rule")) {
-    const std::optional<std::string> prefix = PrefixOf(rule);
-    if (TextOf(rule, "Status") != "Enabled" || !prefix.has_value()) continue;
-    parsed.push_back(
-        {.prefix = *prefix,
-         .object_age = DaysOf(rule.child("Expiration"), "Days"),
-         .object_date = DateOf(rule.child("Expiration")),
-         .upload_age = DaysOf(rule.child("AbortIncompleteMultipartUpload"), "DaysAfterInitiation"),
-         .id = TextOf(rule, "ID")});
+    absl::StatusOr<LifecycleRule> one = ParseFilter(rule);
+    if (TextOf(rule, "Status") != "Enabled" || !one.ok()) continue;
+    const pugi::xml_node expiration = rule.child("Expiration");
+    one->object_age = DaysOf(expiration, "Days");
+    one->object_date = DateOf(expiration);
+    one->removes_sole_markers = TextOf(expiration, "ExpiredObjectDeleteMarker") == "true";
+    if (FiltersByPrefixOnly(*one)) {
+      one->upload_age = DaysOf(rule.child("AbortIncompleteMultipartUpload"), "DaysAfterInitiation");
+    }
+    one->id = TextOf(rule, "ID");
+    ParseNoncurrent(rule.child("NoncurrentVersionExpiration"), *one).IgnoreError();
+    parsed.push_back(*std::move(one));
   }
   return parsed;
 }

@@ -13,6 +13,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "common/base/byte_units.h"
+#include "common/types/buckets.h"
 #include "common/types/limits.h"
 #include "gateway/s3/model/errors.h"
 
@@ -39,8 +40,8 @@ std::string Derived(uint64_t identity, uint32_t crc32c, uint64_t size, absl::str
 
 bool IsInternalName(absl::string_view name) {
   return name == kEtagName || name == kPartsName || name == kPartSizesName ||
-         name == kPartChecksumsName || name == kUploadName || name == kAclName ||
-         absl::StartsWith(name, kChecksumPrefix);
+         name == kPartChecksumsName || name == kUploadName || absl::StartsWith(name, kAclName) ||
+         absl::StartsWith(name, kInternalPrefix) || absl::StartsWith(name, kChecksumPrefix);
 }
 
 std::optional<absl::Time> ParseHttpDate(absl::string_view text) {
@@ -141,6 +142,8 @@ std::string XmlDate(uint64_t unix_ms) {
                       absl::Dec(unix_ms % 1000, absl::kZeroPad3), "Z");
 }
 
+uint64_t PlainSizeOf(const v1::ObjectInfo& object) { return object.size_bytes(); }
+
 std::string ListedDate(uint64_t unix_ms) { return XmlDate(unix_ms - unix_ms % 1000); }
 
 void DescribeObject(const v1::ObjectInfo& object, bool checksums,
@@ -176,9 +179,9 @@ void DescribeObject(const v1::ObjectInfo& object, bool checksums,
 }
 
 absl::Status CheckVersion(absl::string_view id) {
-  return id.empty() || id == "null"
+  return id.empty() || ParseVersionId(id).has_value()
              ? absl::OkStatus()
-             : MakeError(kNoSuchVersion, "object versions are not supported");
+             : MakeError(kNoSuchVersion, "the version does not exist");
 }
 
 bool NamesEtag(absl::string_view list, absl::string_view etag) {

@@ -39,6 +39,8 @@ inline constexpr char kRedirectName[] = "x-amz-website-redirect-location";
 inline constexpr char kChecksumPrefix[] = "x-amz-checksum-";
 inline constexpr char kChecksumAlgorithmName[] = "x-amz-checksum-algorithm";  // of an upload
 inline constexpr char kChecksumTypeName[] = "x-amz-checksum-type";
+// Further entries that the endpoint keeps for itself. A copy does not inherit them.
+inline constexpr char kInternalPrefix[] = "x-ballast-";
 inline constexpr char kFullObject[] = "FULL_OBJECT";
 inline constexpr char kComposite[] = "COMPOSITE";
 
@@ -86,6 +88,8 @@ absl::StatusOr<client::MetadataPairs> MetadataOf(const Request& request);
 // the form of an upload's, which no client takes for an MD5.
 std::string EtagOf(const v1::ObjectInfo& object);
 std::string EtagOf(const v1::PartInfo& part);
+// The size that S3 clients see.
+uint64_t PlainSizeOf(const v1::ObjectInfo& object);
 bool IsMd5Etag(absl::string_view etag);
 std::string Quoted(absl::string_view etag);
 
@@ -102,7 +106,7 @@ bool IsSameSecond(absl::Time time, uint64_t unix_ms);
 void DescribeObject(const v1::ObjectInfo& object, bool checksums,
                     absl::Span<const absl::string_view> replaced, Response& response);
 
-// There are no versions but "null", the object as it is: what is meant for another one must not reach it.
+// NoSuchVersion unless the text is empty or has the form of a version id.
 absl::Status CheckVersion(absl::string_view id);
 
 // Whether a condition's list, as of If-Match, names this ETag.

@@ -8,6 +8,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "common/base/status_macros.h"
+#include "common/types/buckets.h"
 #include "gateway/s3/http/s3_error.h"
 #include "gateway/s3/http/uri_coding.h"
 
@@ -88,10 +89,16 @@ absl::StatusOr<ObjectName> ParseObjectName(absl::string_view raw_path, absl::str
   return name;
 }
 
-absl::StatusOr<ObjectName> ParseCopySource(absl::string_view value) {
-  const size_t question = value.find("?versionId=");
-  if (question != value.npos && value.substr(question) != "?versionId=null") {
-    return MakeError(kInvalidArgument, "object versions are not supported");
+absl::StatusOr<ObjectName> ParseCopySource(absl::string_view value,
+                                           std::optional<uint64_t>* version_id) {
+  constexpr absl::string_view kVersion = "?versionId=";
+  const size_t question = value.find(kVersion);
+  if (question != value.npos) {
+    const std::optional<uint64_t> id = ParseVersionId(value.substr(question + kVersion.size()));
+    if (!id.has_value() || (version_id == nullptr && *id != 0)) {
+      return MakeError(kInvalidArgument, "the version id of the copy source is invalid");
+    }
+    if (version_id != nullptr) *version_id = id;
   }
   ASSIGN_OR_RETURN(const std::string decoded, UriDecode(value.substr(0, question), Plus::kIsPlus));
   absl::string_view path = decoded;

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -56,7 +58,9 @@ absl::StatusOr<ObjectName> ParseObjectName(absl::string_view raw_path, absl::str
 absl::string_view BucketOfHost(absl::string_view host, absl::Span<const std::string> domains);
 
 // The value of x-amz-copy-source: decoded before it is split, with or without a leading slash; a
-// `+` stays one. kInvalidArgument if there is no bucket or no key in it, or a version is asked for.
-absl::StatusOr<ObjectName> ParseCopySource(absl::string_view value);
+// `+` stays one. kInvalidArgument if there is no bucket or no key in it, or the version id is invalid.
+// Without `version_id`, which receives it, only the id "null" is valid.
+absl::StatusOr<ObjectName> ParseCopySource(absl::string_view value,
+                                           std::optional<uint64_t>* version_id = nullptr);
 
 }  // namespace ballast::s3

@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/api/versions.h"
+
+#include <string>
+
+#include "absl/strings/escaping.h"
+#include "client/versions.h"
+#include "common/base/status_macros.h"
+#include "gateway/s3/api/permissions.h"
+#include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/model/object_lock.h"
+
+namespace ballast::s3 {
+namespace {
+
+constexpr char kNewVersionName[] = "x-ballast-new-version";
+constexpr char kVersionIdHeader[] = "x-amz-version-id";
+
+}  // namespace
+
+absl::Status ExplainMissing(Call& call, const absl::Status& status) {
+  if (ReasonOf(status) != v1::REASON_OBJECT_NOT_FOUND) return status;
+  const std::optional<uint64_t> marker = client::DeleteMarkerOf(status);
+  if (marker.has_value()) {
+    call.response.AddHeader("x-amz-delete-marker", "true");
+    call.response.AddHeader(kVersionIdHeader, VersionIdText(*marker));
+  }
+  if (!call.version_id().has_value()) return status;
+  if (marker.has_value()) {
+    call.response.AddHeader("Allow", "DELETE");
+    return MakeError(kMethodNotAllowed, "the version is a delete marker");
+  }
+  const bool names_object = *call.version_id() == 0 && call.bucket.versioning.empty();
+  return names_object ? status : MakeError(kNoSuchVersion, "the version does not exist");
+}
+
+absl::StatusOr<v1::ObjectInfo> StatTarget(Call& call) {
+  auto object = client::Versions(call.client).Stat(call.key(), call.version_id());
+  RETURN_IF_ERROR(ExplainMissing(call, object.status()));
+  return object;
+}
+
+void AddVersionId(Call& call, uint64_t version_id) {
+  if (version_id != 0) call.response.AddHeader(kVersionIdHeader, VersionIdText(version_id));
+}
+
+void DescribeVersion(Call& call, const v1::ObjectInfo& object) {
+  if (object.version_id() != 0 || !call.bucket.versioning.empty()) {
+    call.response.AddHeader(kVersionIdHeader, VersionIdText(object.version_id()));
+  }
+  const v1::ObjectLock& lock = object.lock();
+  const ObjectTarget target{call.bucket, call.name.key, call.version_id(), &object};
+  if (lock.has_retention() && Authorize(call, "s3:GetObjectRetention", target).ok()) {
+    call.response.AddHeader(param::kLockMode.name, ModeText(lock.retention().mode()));
+    call.response.AddHeader(param::kLockUntil.name, XmlDate(lock.retention().until_unix_ms()));
+  }
+  if (lock.legal_hold() != v1::LEGAL_HOLD_UNSET &&
+      Authorize(call, "s3:GetObjectLegalHold", target).ok()) {
+    call.response.AddHeader(param::kLegalHold.name, LegalHoldText(lock.legal_hold()));
+  }
+}
+
+absl::Status CheckLockEnabled(Call& call) {
+  if (!call.bucket.object_lock.empty() && !call.bucket.rules_pending) return absl::OkStatus();
+  // Another endpoint may just have enabled it.
+  ASSIGN_OR_RETURN(const Bucket bucket, call.buckets.SettleRules(call.name.bucket));
+  return bucket.object_lock.empty()
+             ? MakeError(kInvalidRequest, "object lock is not enabled for the bucket")
+             : absl::OkStatus();
+}
+
+absl::StatusOr<bool> BypassesGovernance(Call& call, absl::string_view key,
+                                        std::optional<uint64_t> version_id) {
+  if (call.arguments.Text(param::kBypassGovernance) != "true") return false;
+  const absl::Status allowed =
+      Authorize(call, "s3:BypassGovernanceRetention", {call.bucket, key, version_id});
+  // Some clients always send the header. Without the permission it has no effect.
+  if (ErrorOf(allowed).name == kAccessDenied.name) return false;
+  RETURN_IF_ERROR(allowed);
+  return true;
+}
+
+absl::StatusOr<std::optional<v1::NewVersion>> NewVersionOf(Call& call, absl::string_view key) {
+  const Arguments& given = call.arguments;
+  const ObjectTarget target{call.bucket, key};
+  v1::NewVersion version;
+  if (given.Has(param::kLockMode) || given.Has(param::kLockUntil)) {
+    RETURN_IF_ERROR(Authorize(call, "s3:PutObjectRetention", target));
+    ASSIGN_OR_RETURN(const v1::Retention retention,
+                     ParseRetention(given.Text(param::kLockMode), given.Text(param::kLockUntil),
+                                    call.begun_unix_ms, kInvalidArgument));
+    if (retention.mode() != v1::RETENTION_MODE_NONE)
+      *version.mutable_lock()->mutable_retention() = retention;
+  }
+  if (given.Has(param::kLegalHold)) {
+    RETURN_IF_ERROR(Authorize(call, "s3:PutObjectLegalHold", target));
+    version.mutable_lock()->set_legal_hold(
+        given.Text(param::kLegalHold) == "ON" ? v1::LEGAL_HOLD_ON : v1::LEGAL_HOLD_OFF);
+  }
+  if (version.has_lock()) RETURN_IF_ERROR(CheckLockEnabled(call));
+  if (const std::optional<uint64_t> modified = given.Number(param::kImportedTime)) {
+    const bool deletes = call.request.method == "DELETE";
+    RETURN_IF_ERROR(Authorize(call, deletes ? "s3:ReplicateDelete" : "s3:ReplicateObject", target));
+    if (*modified == 0 || *modified >= kUnixMsEnd) {
+      return MakeError(kInvalidArgument,
+                       "the modification time must be after 1970 and before the year 10000");
+    }
+    version.set_modified_unix_ms(*modified);
+  }
+  if (version.ByteSizeLong() == 0) return std::nullopt;
+  return version;
+}
+
+void KeepNewVersion(const std::optional<v1::NewVersion>& version, client::MetadataPairs& metadata) {
+  if (!version.has_value()) return;
+  metadata.emplace_back(kNewVersionName, absl::Base64Escape(version->SerializeAsString()));
+}
+
+absl::StatusOr<std::optional<v1::NewVersion>> KeptNewVersion(const v1::UploadInfo& upload) {
+  const absl::string_view kept = MetadataOf(upload, kNewVersionName);
+  if (kept.empty()) return std::nullopt;
+  v1::NewVersion version;
+  if (std::string bytes; !absl::Base64Unescape(kept, &bytes) || !version.ParseFromString(bytes)) {
+    return absl::DataLossError("the lock of the upload is damaged");
+  }
+  return version;
+}
+
+}  // namespace ballast::s3

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/model/expiry_planner.h"
+
+#include <utility>
+
+#include "gateway/s3/model/object_facts.h"
+
+namespace ballast::s3 {
+
+bool ExpiryPlanner::HasWork() const {
+  return rule_.object_age != absl::InfiniteDuration() || now_ >= rule_.object_date ||
+         rule_.noncurrent_age != absl::InfiniteDuration() || rule_.removes_sole_markers;
+}
+
+void ExpiryPlanner::Add(const v1::ObjectInfo& entry, std::vector<client::Deletion>& deletions) {
+  if (entry.key() != key_) {
+    Finish(deletions);
+    key_ = entry.key();
+    newer_noncurrent_ = 0;
+  }
+  const absl::string_view name = absl::string_view(key_).substr(key_.find('/') + 1);
+  const FilterFacts facts{PlainSizeOf(entry), MetadataOf(entry, kTaggingName)};
+  client::Deletion deletion{.key = key_,
+                            .if_generation_match = entry.generation(),
+                            .if_modified_unix_ms = entry.modified_unix_ms()};
+  v1::ExpiryCondition condition;
+  if (!rule_.tags.empty())
+    client::AddMetadata({{kTaggingName, std::string(facts.tags)}}, condition);
+  if (entry.noncurrent_unix_ms() != 0) {
+    if (newer_noncurrent_++ < rule_.noncurrent_kept ||
+        now_ < rule_.NoncurrentExpiry(name, entry.noncurrent_unix_ms(), facts)) {
+      marker_.reset();
+      return;
+    }
+    condition.set_noncurrent_unix_ms(entry.noncurrent_unix_ms());
+    condition.set_newer_noncurrent_min(rule_.noncurrent_kept);
+    deletion.version_id = entry.version_id();
+  } else if (now_ < rule_.ObjectExpiry(name, entry.modified_unix_ms(), facts) &&
+             !(entry.is_delete_marker() && rule_.removes_sole_markers &&
+               rule_.Selects(name, facts))) {
+    return;
+  } else if (entry.is_delete_marker()) {
+    condition.set_sole_entry(true);
+    deletion.version_id = entry.version_id();
+  }
+  if (condition.ByteSizeLong() > 0) deletion.expiry = condition;
+  if (condition.sole_entry()) {
+    marker_ = std::move(deletion);
+  } else {
+    deletions.push_back(std::move(deletion));
+  }
+}
+
+void ExpiryPlanner::Finish(std::vector<client::Deletion>& deletions) {
+  if (marker_.has_value()) deletions.push_back(*std::exchange(marker_, std::nullopt));
+}
+
+}  // namespace ballast::s3
