@@ -16,7 +16,7 @@ ballast_library(client_cli
           cli/group_verbs.cc cli/json_output.cc cli/key_verbs.cc cli/object_verbs.cc
           cli/pool_verbs.cc cli/progress_bar.cc cli/purge_all.cc cli/rebalance_verbs.cc cli/server_names.cc cli/server_verbs.cc
           cli/server_lookup.cc cli/text_output.cc
-          cli/upgrade_text.cc
+          cli/upgrade_text.cc cli/version_list.cc
   DEPS client_logic common_cli)
 
 if(BALLAST_GRPC)

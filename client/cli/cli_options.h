@@ -85,6 +85,11 @@ struct CliOptions {
   v1::UpdateSettingsRequest settings;
   bool changes_settings = false;
 
+  // get, stat, rm; ls
+  std::optional<uint64_t> version_id;
+  bool bypass_governance = false;
+  bool versions = false;
+
   bool offline = false;  // the subcommand does not connect to a cluster
 };
 

@@ -114,6 +114,7 @@ PutOptions PutOptionsOf(Command& command) {
 
 GetOptions GetOptionsOf(Command& command) {
   GetOptions get;
+  get.version_id = command.options.version_id;
   get.offset_bytes = command.options.offset_bytes;
   get.length_bytes = command.options.length_bytes;
   get.replica_choice = command.options.spread ? ReplicaChoice::kRandom : ReplicaChoice::kPreferred;

@@ -16,9 +16,12 @@
 #include "client/cli/progress_bar.h"
 #include "client/cli/text_output.h"
 #include "client/cli/verbs.h"
+#include "client/cli/version_list.h"
 #include "client/replica_counts.h"
+#include "client/versions.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
+#include "common/types/buckets.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "common/types/reserved_keys.h"
@@ -151,6 +154,7 @@ absl::Status RunReplicas(Command& command) {
 
 absl::Status RunLs(Command& command) {
   const CliOptions& options = command.options;
+  if (options.versions) return ListVersions(command);
   ListOptions list;
   list.prefix = options.prefix;
   list.start_after = options.start_after;
@@ -190,30 +194,37 @@ absl::Status RunLs(Command& command) {
 
 absl::Status RunStat(Command& command) {
   ASSIGN_OR_RETURN(const v1::ObjectInfo object,
-                   command.client->Stat(command.options.key, &command.cancel));
+                   Versions(*command.client, &command.cancel)
+                       .Stat(command.options.key, command.options.version_id));
   return PrintEither(command, ObjectJson(object), ObjectText(object));
 }
 
 // Says of each key what happened: a failure does not keep the others from being removed.
 absl::Status RunRm(Command& command) {
-  std::vector<BatchOperation> operations;
+  std::vector<Deletion> operations;
   for (const std::string& key : command.options.keys) {
-    BatchOperation operation;
-    operation.kind = BatchOperation::Kind::kDelete;
+    Deletion operation;
+    operation.version_id = command.options.version_id;
+    operation.bypass_governance = command.options.bypass_governance;
     operation.key = key;
     operation.if_generation_match = command.options.if_generation_match;
     operation.no_grace = command.options.now;
     operations.push_back(std::move(operation));
   }
-  const auto results = command.client->Batch(operations, &command.cancel);
+  const auto results = Versions(*command.client, &command.cancel).DeleteAll(operations);
   for (size_t i = 0; i < results.size(); ++i) {
     const std::string& key = operations[i].key;
     const absl::Status& status = results[i].status();
     if (command.options.json) {
       RETURN_IF_ERROR(
-          Print(RemovedJson(key, status.ok() ? results[i]->generation : 0, status) + "\n"));
+          Print(RemovedJson(key, status.ok() ? results[i]->generation() : 0, status) + "\n"));
     } else if (!status.ok()) {
       Complain(ErrorText(absl::StrCat("rm ", PrintableKey(key)), status));
+    } else if (results[i]->delete_marker() && !operations[i].version_id.has_value() &&
+               command.notes_wanted()) {
+      Note(absl::StrCat(PrintableKey(key), ": added the delete marker ",
+                        VersionIdText(results[i]->version_id()),
+                        "; 'ballast ls --versions' shows what is kept"));
     }
     command.failed |= !status.ok();
   }
@@ -225,6 +236,7 @@ absl::Status RunRm(Command& command) {
 struct Texts {
   FlagText if_generation_match;
   std::string replicas;
+  FlagText version_id;
   FlagText range;
   FlagText offset;
   FlagText length;
@@ -234,7 +246,16 @@ struct Texts {
 constexpr char kGenerationHelp[] =
     "Require the object to have this generation; 0: require that it does not exist";
 
+constexpr char kVersionHelp[] = "Version, as shown by 'ls --versions' (default: the current one)";
+
 absl::Status CheckShared(const Texts& raw, CliOptions* options) {
+  if (raw.version_id.has_value()) {
+    options->version_id = ParseVersionId(*raw.version_id);
+    if (!options->version_id.has_value())
+      return Misuse("--version-id: 16 hexadecimal digits, or null");
+    if (options->recursive || options->keys.size() > 1)
+      return Misuse("--version-id requires exactly one key");
+  }
   if (raw.if_generation_match.has_value()) {
     ASSIGN_OR_RETURN(options->if_generation_match,
                      ParseCount("--if-generation-match", *raw.if_generation_match));
@@ -347,6 +368,8 @@ absl::Status CheckReplicaCount(const Texts& raw, const std::set<std::string>&,
 }
 
 absl::Status CheckLs(const Texts&, const std::set<std::string>&, CliOptions* options) {
+  if (options->null && options->versions)
+    return Misuse("--null cannot be combined with --versions");
   return options->null && (options->json || options->long_form)
              ? Misuse("--null cannot be combined with --json or --long")
              : absl::OkStatus();
@@ -401,6 +424,8 @@ void AddObjectVerbs(Verbs& verbs) {
             "Number of ranges (with -r, also files) to download concurrently, 1 to 16")
       .Bool("-r,--recursive", &options.recursive,
             "Write all objects with the prefix KEY/ to the directory FILE")
+      .String("--version-id", &raw.version_id, kVersionHelp)
+      .Environment("")
       .Bool("--spread", &options.spread,
             "Read from any replica instead of the preferred one; useful for a few objects with "
             "many concurrent readers")
@@ -439,6 +464,8 @@ void AddObjectVerbs(Verbs& verbs) {
               "Group keys by their part up to the first delimiter after PREFIX; / lists one "
               "directory level")
       .Bool("-l,--long", &options.long_form, "Show size, generation and time")
+      .Bool("--versions", &options.versions, "Show all versions and delete markers, newest first")
+      .Environment("")
       .Bool("-0,--null", &options.null, "Print keys unescaped, each terminated by a NUL byte")
       .Footer(
           "System objects under .ballast/ are listed only if PREFIX starts with .ballast/.\n"
@@ -447,8 +474,13 @@ void AddObjectVerbs(Verbs& verbs) {
           "keys with spaces are quoted too. With --json, each line is one JSON object.\n"
           "Examples: ballast ls films/ --long\n"
           "          ballast ls -0 tmp/ | xargs -0 ballast rm --");
-  verbs.Add("stat", "Show an object's attributes", RunStat)
+  verbs
+      .Add(
+          "stat", "Show an object's attributes", RunStat,
+          [&options, texts](const std::set<std::string>&) { return CheckShared(*texts, &options); })
       .Positional("KEY", &options.key, "Object key")
+      .String("--version-id", &raw.version_id, kVersionHelp)
+      .Environment("")
       .Footer("Example: ballast stat films/film.mkv --json");
   verbs.Add("rm", "Remove objects", RunRm, after_shared(CheckRm))
       .Positionals("KEY", &options.keys, "Object keys")
@@ -457,7 +489,14 @@ void AddObjectVerbs(Verbs& verbs) {
           "--now", &options.now,
           "Reclaim space immediately instead of after the grace period; reads in progress may fail")
       .Environment("")
-      .Footer("Example: ballast rm films/film.mkv notes/today");
+      .String("--version-id", &raw.version_id, "Permanently remove this version or delete marker")
+      .Environment("")
+      .Bool("--bypass-governance", &options.bypass_governance,
+            "Remove a version that is under governance retention")
+      .Environment("")
+      .Footer(
+          "In a versioned bucket, rm without --version-id only adds a delete marker.\nExample: "
+          "ballast rm films/film.mkv notes/today");
 }
 
 }  // namespace ballast::client

@@ -15,6 +15,7 @@
 #include "client/retry_loop.h"
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
+#include "common/types/buckets.h"
 #include "common/types/error.h"
 
 namespace ballast::client {
@@ -167,6 +168,16 @@ std::string ObjectText(const v1::ObjectInfo& object) {
                        object.wanted_replicas(), " copies wanted",
                        object.follows_default_replicas() ? " (the store's setting)" : "")});
   table.Row({"modified", TimeText(object.modified_unix_ms())});
+  if (object.version_id() != 0) table.Row({"version", VersionIdText(object.version_id())});
+  if (object.noncurrent_unix_ms() != 0)
+    table.Row({"noncurrent since", TimeText(object.noncurrent_unix_ms())});
+  if (const v1::Retention& retention = object.lock().retention(); object.lock().has_retention()) {
+    table.Row(
+        {"retention", absl::StrCat(retention.mode() == v1::RETENTION_MODE_COMPLIANCE ? "compliance"
+                                                                                     : "governance",
+                                   " until ", TimeText(retention.until_unix_ms()))});
+  }
+  if (object.lock().legal_hold() == v1::LEGAL_HOLD_ON) table.Row({"legal hold", "on"});
   for (const v1::UserMetadata& entry : object.metadata()) {
     table.Row({absl::StrCat("meta.", PrintableKey(entry.name())), PrintableKey(entry.value())});
   }
@@ -179,6 +190,16 @@ std::string ObjectLine(const v1::ObjectInfo& object, const std::string& name) {
   }
   return absl::StrFormat("%10s  %8d  %s  %s\n", FormatBytes(object.size_bytes()),
                          object.generation(), TimeText(object.modified_unix_ms()), name);
+}
+
+std::string VersionLine(const v1::ObjectInfo& entry) {
+  const std::string key = PrintableKey(entry.key());
+  if (entry.is_folder())
+    return absl::StrFormat("%16s  %7s  %10s  %23s  %s\n", "", "", "folder", "", key);
+  return absl::StrFormat("%-16s  %-7s  %10s  %s  %s\n", VersionIdText(entry.version_id()),
+                         entry.noncurrent_unix_ms() == 0 ? "current" : "",
+                         entry.is_delete_marker() ? "deleted" : FormatBytes(entry.size_bytes()),
+                         TimeText(entry.modified_unix_ms()), key);
 }
 
 absl::string_view LivenessName(v1::Liveness liveness) {

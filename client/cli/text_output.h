@@ -29,6 +29,8 @@ class Table {
 std::string ObjectText(const v1::ObjectInfo& object);
 // For ls --long; `name`: the key as it is to be shown.
 std::string ObjectLine(const v1::ObjectInfo& object, const std::string& name);
+// For ls --versions.
+std::string VersionLine(const v1::ObjectInfo& entry);
 std::string StatusText(const ClusterStatus& status);
 // UNAVAILABLE if some group has no leader, so that a part of all objects cannot be reached, or if
 // no shard controller answers: a script that asks for the cluster's state need not read the text.

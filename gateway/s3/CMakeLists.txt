@@ -21,7 +21,7 @@ if(BALLAST_GRPC)
     SOURCES api/access.cc api/arguments.cc api/bucket.cc api/call.cc api/copy.cc api/delete.cc api/get.cc api/list.cc
             api/multipart.cc api/multipart_complete.cc api/object_writes.cc api/put.cc api/rights.cc api/streams.cc
             api/tagging.cc api/uploads.cc model/buckets.cc model/errors.cc model/object_facts.cc
-            api/versioning.cc api/versions.cc model/expiry_planner.cc model/quotas.cc
+            api/versioning.cc api/versions.cc model/expiry_planner.cc model/quotas.cc model/rewind_planner.cc
             endpoint.cc health.cc lifecycle.cc operations.cc router.cc
     ALONE
             api/permissions.cc

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/model/rewind_planner.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+
+namespace ballast::s3 {
+namespace {
+
+// True for a version and the copy that an earlier rewind made of it.
+bool HaveSameContent(const v1::ObjectInfo& a, const v1::ObjectInfo& b) {
+  return a.size_bytes() == b.size_bytes() && a.crc32c() == b.crc32c() &&
+         std::equal(a.metadata().begin(), a.metadata().end(), b.metadata().begin(),
+                    b.metadata().end(), [](const v1::UserMetadata& x, const v1::UserMetadata& y) {
+                      return x.name() == y.name() && x.value() == y.value();
+                    });
+}
+
+std::optional<absl::Time> ParseMoment(absl::string_view text, absl::Time now, absl::TimeZone zone) {
+  for (const char* format : {"%Y-%m-%dT%H:%M:%E*S%Ez", "%Y-%m-%dT%H:%M:%E*S", "%Y-%m-%d %H:%M:%E*S",
+                             "%Y-%m-%dT%H:%M", "%Y-%m-%d %H:%M", "%Y-%m-%d"}) {
+    if (absl::Time time; absl::ParseTime(format, text, zone, &time, nullptr)) return time;
+  }
+  // As `ballast ls` prints it.
+  if (absl::Time time; absl::ParseTime("%Y-%m-%d %H:%M:%E*S UTC", text, &time, nullptr))
+    return time;
+  absl::Duration ago;
+  if (uint32_t days = 0; absl::ConsumeSuffix(&text, "d")) {
+    if (absl::SimpleAtoi(text, &days)) ago = absl::Hours(24) * days;
+  } else if (!absl::ParseDuration(text, &ago)) {
+    return std::nullopt;
+  }
+  return ago > absl::ZeroDuration() ? std::optional(now - ago) : std::nullopt;
+}
+
+}  // namespace
+
+std::optional<RewindStep> RewindPlanner::Add(const v1::ObjectInfo& entry) {
+  std::optional<RewindStep> step;
+  if (newest_.has_value() && newest_->key() != entry.key()) step = Finish();
+  if (!newest_.has_value()) newest_ = entry;
+  if (!then_.has_value() && entry.modified_unix_ms() <= to_unix_ms_) then_ = entry;
+  return step;
+}
+
+std::optional<RewindStep> RewindPlanner::Finish() {
+  if (!newest_.has_value()) return std::nullopt;
+  const v1::ObjectInfo newest = *std::exchange(newest_, std::nullopt);
+  const std::optional<v1::ObjectInfo> then = std::exchange(then_, std::nullopt);
+  const bool exists = !newest.is_delete_marker();
+  RewindStep step{.key = newest.key(), .current_generation = exists ? newest.generation() : 0};
+  if (then.has_value() && then->noncurrent_unix_ms() != 0 &&
+      then->noncurrent_unix_ms() <= to_unix_ms_) {
+    step.kind = RewindStep::Kind::kLost;
+  } else if (!then.has_value() || then->is_delete_marker()) {
+    if (exists) step.kind = RewindStep::Kind::kDelete;
+  } else if (!exists || !HaveSameContent(newest, *then)) {
+    step.kind = RewindStep::Kind::kRestore;
+    step.version = *then;
+  }
+  return step;
+}
+
+absl::StatusOr<absl::Time> ParseRewindTime(absl::string_view text, absl::Time now,
+                                           absl::TimeZone zone) {
+  const std::optional<absl::Time> time = ParseMoment(text, now, zone);
+  if (!time.has_value() || *time < absl::UnixEpoch()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("--to: '", text,
+                     "' is not a time; use 2026-12-24T18:00:00Z, '2026-12-24 19:00' or an age such "
+                     "as 90m or 2d"));
+  }
+  if (*time > now)
+    return absl::InvalidArgumentError(absl::StrCat("--to: '", text, "' is in the future"));
+  return *time;
+}
+
+}  // namespace ballast::s3
