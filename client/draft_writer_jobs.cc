@@ -21,7 +21,13 @@ uint64_t DraftWriter::ChunkBytes() const {
   const uint64_t chunks_max = kChunksPerObjectMax / (part_.upload_id != 0 ? kUploadPartsMax : 1);
   const uint64_t needed =
       std::min(CeilDiv(source_.size_bytes().value_or(0), chunks_max), kChunkBytesMax);
-  return std::max(options_.stream_chunk_bytes, CeilDiv(needed, kBlockBytes) * kBlockBytes);
+  const uint64_t bytes =
+      std::max(options_.stream_chunk_bytes, CeilDiv(needed, kBlockBytes) * kBlockBytes);
+  // Encryption makes round sizes slightly longer, which should not cost a further chunk.
+  const uint64_t rest = source_.size_bytes().value_or(0) % bytes;
+  const bool absorbs_rest =
+      rest > 0 && rest <= kBlockBytes && bytes >= MiB(4) && bytes < kChunkBytesMax;
+  return absorbs_rest ? bytes + kBlockBytes : bytes;
 }
 
 absl::StatusOr<std::unique_ptr<DraftWriter::Job>> DraftWriter::NextJob(

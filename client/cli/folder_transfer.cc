@@ -19,6 +19,7 @@
 #include "client/cli/text_output.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
+#include "common/types/encryption_names.h"
 #include "common/types/error.h"
 
 namespace ballast::client {
@@ -117,6 +118,15 @@ GetOptions GetOptionsOf(Command& command) {
   get.version_id = command.options.version_id;
   get.offset_bytes = command.options.offset_bytes;
   get.length_bytes = command.options.length_bytes;
+  get.choose_range = [range = ByteRange{get.offset_bytes, get.length_bytes}](
+                         const v1::ObjectInfo& object) -> absl::StatusOr<ByteRange> {
+    for (const v1::UserMetadata& entry : object.metadata()) {
+      if (entry.name() == kEncryptionEntry) {
+        return absl::FailedPreconditionError("the object is encrypted; read it through S3");
+      }
+    }
+    return range;
+  };
   get.replica_choice = command.options.spread ? ReplicaChoice::kRandom : ReplicaChoice::kPreferred;
   get.cancel = &command.cancel;
   return get;

@@ -22,6 +22,7 @@
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/types/buckets.h"
+#include "common/types/encryption_names.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "common/types/reserved_keys.h"
@@ -249,6 +250,12 @@ constexpr char kGenerationHelp[] =
 constexpr char kVersionHelp[] = "Version, as shown by 'ls --versions' (default: the current one)";
 
 absl::Status CheckShared(const Texts& raw, CliOptions* options) {
+  const bool replaces_ring = options->verb == "put" ? options->key == kKeyRingObject
+                                                    : options->target_key == kKeyRingObject;
+  if (replaces_ring || std::count(options->keys.begin(), options->keys.end(), kKeyRingObject) > 0) {
+    return Misuse(absl::StrCat(
+        kKeyRingObject, " holds the keys of all SSE-S3 objects and cannot be replaced or removed"));
+  }
   if (raw.version_id.has_value()) {
     options->version_id = ParseVersionId(*raw.version_id);
     if (!options->version_id.has_value())

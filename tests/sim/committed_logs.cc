@@ -17,6 +17,13 @@ std::string ContentOf(const master::Shard& shard) {
                     object.crc32c().value);
     return true;
   });
+  const auto add_version = [&](const master::ObjectRecord& entry) {
+    absl::StrAppend(&out, " ", entry.key(), "#", entry.version_id(),
+                    entry.is_delete_marker() ? "x" : "=", entry.crc32c().value, " since ",
+                    entry.noncurrent_unix_ms(), " until ", entry.lock().until_unix_ms);
+    return true;
+  };
+  shard.versions().records().Scan("", "", add_version);
   for (uint64_t sequence = 1; sequence <= shard.allocated_mark(); ++sequence) {
     if (const master::ChunkRecord* const chunk = shard.chunks().Find(sequence)) {
       absl::StrAppend(&out, " chunk ", sequence, "=", chunk->crc32c().value, " on");

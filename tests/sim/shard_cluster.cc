@@ -9,6 +9,7 @@
 #include "common/base/crc32c.h"
 #include "common/routing/shard_router.h"
 #include "common/types/error.h"
+#include "tests/support/version_model.h"
 
 namespace ballast::testing {
 namespace {
@@ -88,6 +89,7 @@ struct ShardCluster::Group {
 struct ShardCluster::Client {
   size_t number = 0;
   std::map<std::string, std::string> values;  // of its keys, as acknowledged
+  std::map<ShardId, VersionModel> versions;
   std::map<ShardId, uint64_t> sessions;
   std::map<ShardId, GroupId> routes;  // learned from hints
   uint64_t sequence = 0;
@@ -229,16 +231,20 @@ void ShardCluster::Begin(Client& client) {
     client.command.set_shard(shard.value());
     if (!client.sessions.contains(shard)) {
       client.command.mutable_open_session();
-    } else if (sim_.rng().OneIn(3)) {
+    } else if (!profile_.versions && sim_.rng().OneIn(3)) {
       Read(client);
       return;
     } else {
+      if (profile_.versions) {
+        client.command.MergeFrom(client.versions[shard].Next(sim_.rng(), client.key, NowMs()));
+      }
       client.value = absl::StrCat("v", next_value_++);
       auto& request = *client.command.mutable_request();
       request.set_session_id(client.sessions[shard]);
       request.set_sequence(++client.sequence);
       request.set_first_incomplete(client.sequence);
       request.set_fingerprint(static_cast<uint32_t>(client.sequence));
+      if (profile_.versions) return Try(client);
       auto& put = *client.command.mutable_put_inline();
       put.set_key(client.key);
       put.set_value(client.value);
@@ -297,6 +303,15 @@ void ShardCluster::Answered(Client& client, uint64_t attempt,
   }
   const ShardId shard(client.command.shard());
   absl::Status status = result.ok() ? master::ToStatus(*result) : result.status();
+  const bool locked = ReasonOf(status) == v1::REASON_OBJECT_LOCKED;
+  if (profile_.versions && client.command.has_request() &&
+      (status.ok() || locked || absl::IsNotFound(status))) {
+    ++client.attempt;
+    ++(locked ? lock_refusals_ : writes_);
+    const std::string broken = client.versions[shard].Check(client.command, *result, NowMs());
+    if (!broken.empty()) Violate(absl::StrCat(client.key, ": ", broken, States()));
+    return Begin(client);
+  }
   if (!status.ok()) {
     if (!absl::IsUnavailable(status) && !absl::IsDeadlineExceeded(status) &&
         ReasonOf(status) != v1::REASON_WRONG_GROUP && ReasonOf(status) != v1::REASON_OVERLOADED) {
@@ -368,6 +383,13 @@ void ShardCluster::Read(Client& client) {
       Begin(client);
     }
   });
+}
+
+void ShardCluster::CheckVersions(const Client& client) {
+  for (const auto& [shard, model] : client.versions) {
+    if (const std::string broken = model.Compare(*logs_.FindShard(shard)); !broken.empty())
+      Violate(broken);
+  }
 }
 
 // --- faults --------------------------------------------------------------------------------------
@@ -458,6 +480,10 @@ void ShardCluster::Converge() {
     Violate("does not converge" + States());
   }
   if (!violation_.empty()) {
+    return;
+  }
+  if (profile_.versions) {
+    for (const auto& client : clients_) CheckVersions(*client);
     return;
   }
   std::map<uint32_t, uint64_t> given_out;

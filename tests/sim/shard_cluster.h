@@ -28,6 +28,7 @@ namespace ballast::testing {
 //   - a request that succeeded was executed once: generations of a shard are given out once each, and there
 //     are as many as requests
 //   - a read returns the last value acknowledged before it began, or a later one
+//   - with Profile::versions, those of VersionModel instead of these two
 //   - when faults have ceased (Converge): every shard is served by its owner, nothing is left elsewhere,
 //     every write has ended
 class ShardCluster {
@@ -39,6 +40,7 @@ class ShardCluster {
     size_t clients = 6;
     uint32_t loss_per_mille = 0;
     absl::Duration delay_max = absl::Milliseconds(5);
+    bool versions = false;  // the clients follow a VersionModel for each shard, and never read
   };
 
   ShardCluster(uint64_t seed, const Profile& profile);
@@ -56,6 +58,7 @@ class ShardCluster {
   const std::string& violation() const { return violation_; }
   uint64_t writes() const { return writes_; }
   uint64_t reads() const { return reads_; }
+  uint64_t lock_refusals() const { return lock_refusals_; }
   uint64_t moves() const { return logs_.migrations(); }
 
  private:
@@ -83,6 +86,8 @@ class ShardCluster {
                 const absl::StatusOr<master::mlog::Result>& result);
   void FollowHint(Client& client, ShardId shard, const absl::Status& status);
   void Read(Client& client);
+  void CheckVersions(const Client& client);
+  uint64_t NowMs() { return absl::ToInt64Milliseconds(sim_.SteadyNow().SinceOrigin()); }
 
   void Violate(const std::string& what);
   std::string States() const;
@@ -102,6 +107,7 @@ class ShardCluster {
   uint64_t next_value_ = 1;
   uint64_t writes_ = 0;
   uint64_t reads_ = 0;
+  uint64_t lock_refusals_ = 0;
   std::string violation_;
 };
 

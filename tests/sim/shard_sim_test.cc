@@ -42,6 +42,26 @@ TEST(ShardSimTest, EveryMutationIsExecutedOnceWhereverItsShardIs) {
   EXPECT_GT(moves, 10 * (last - first + 1)) << "the runs were meant to do something";
 }
 
+TEST(ShardSimTest, VersionsAndLocksMigrateWithTheirShard) {
+  SetLogLevel(SimLogs() ? LogLevel::kInfo : LogLevel::kError);
+  const auto [first, last] = SimSeeds(1, 30);
+  uint64_t refusals = 0;
+  uint64_t moves = 0;
+  for (uint64_t seed = first; seed <= last; ++seed) {
+    ShardCluster::Profile profile = ProfileOf(seed);
+    profile.versions = true;
+    ShardCluster cluster(seed, profile);
+    cluster.RunFaults(absl::Seconds(30));
+    cluster.Converge();
+    ASSERT_EQ(cluster.violation(), "") << "again: BALLAST_SIM_SEEDS=" << seed;
+    refusals += cluster.lock_refusals();
+    moves += cluster.moves();
+  }
+  std::cout << refusals << " refusals by a lock, " << moves << " shards moved\n";
+  EXPECT_GT(refusals, last - first);
+  EXPECT_GT(moves, 10 * (last - first + 1));
+}
+
 TEST(ShardSimTest, ShardsWaitForTheFeatureLevelOfTheirReceiver) {
   SetLogLevel(SimLogs() ? LogLevel::kInfo : LogLevel::kError);
   for (uint64_t seed = 1; seed <= 5; ++seed) {

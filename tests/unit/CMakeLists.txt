@@ -8,6 +8,7 @@ add_subdirectory(cluster)
 add_subdirectory(support)
 add_subdirectory(gateway)
 add_subdirectory(upgrade)
+add_subdirectory(versions)
 
 # Under sanitizers, optimising these takes longer than all their tests do without it.
 if(BALLAST_SANITIZE AND NOT BALLAST_FUZZ)

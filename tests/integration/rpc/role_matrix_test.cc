@@ -40,12 +40,14 @@ const std::string kClient = kWithoutCertificate + R"(
     CommitObject CountCopies DeleteObject FinishPart GetChunks GetGroupStatus GetMaintenance
     GetObject ListMigrations ListObjects ListParts ListServers ListUploads OpenSessions PutInline
     ReclaimSpace ReportBadReplica SealChunks SetReplication StatObject UpdateMetadata
+    GetUsage ListVersions
   Pools: GetPool ListPools Route WatchPool
   ShardControl: GetCluster GetControllerStatus Query Watch
 )";
 const std::string kNodeAndAdministrator = kClient + R"(
   Cluster: GetSealingKey GetTrust ListNodes SetNodeState UpdateNode
-  Master: CheckRemoval Explain Fsck ListCopies PlanRebalance RaiseWriteEpoch
+  Master: CheckRemoval Explain Fsck ListCopies PlanRebalance RaiseWriteEpoch SetBucketRules
+    SetObjectLock
   Membership: ChangeMembers GetMembers
   ShardControl: Join SetServerState UpdateSettings
 )";

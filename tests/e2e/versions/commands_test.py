@@ -1,0 +1,96 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`ballast rewind` and `ballast bucket`."""
+
+import concurrent.futures
+import datetime
+import unittest
+
+from cluster_case import poll_until
+from s3.endpoints_case import error_code
+from versions_case import CHUNKED, VersionsCase
+
+
+class CommandsTest(VersionsCase):
+
+    def moment(self):
+        """A time after all writes so far, and before all later ones."""
+        newest = max(one["modified_unix_ms"] for one in self.json("ls", "--versions", f"{self.bucket}/"))
+        moment = datetime.datetime.fromtimestamp((newest + 1) / 1000, datetime.timezone.utc)
+        poll_until(lambda: datetime.datetime.now(datetime.timezone.utc) > moment + datetime.timedelta(milliseconds=2),
+                   1, "the clock stands still")
+        return moment.isoformat()
+
+    def state(self):
+        listed = self.s3.list_objects_v2(Bucket=self.bucket).get("Contents", [])
+        return {one["Key"]: (one["ETag"], self.read(one["Key"]),
+                             self.s3.head_object(Bucket=self.bucket, Key=one["Key"])["Metadata"]) for one in listed}
+
+    def test_a_rewind_restores_a_moment_and_can_be_undone(self):
+        self.write(b"from before versioning", "a/replaced", Metadata={"by": "me"})
+        self.assertIn("not versioned", self.ballast("rewind", self.bucket, "--to", "1h", status=1))
+        self.versioning("Enabled")
+        self.write(CHUNKED, "a/deleted")
+        self.write(b"same", "a/same")
+        self.write(b"1", "b/outside")
+        good, then = self.state(), self.moment()
+        self.write(b"ransom", "a/replaced")
+        self.write(b"note", "a/new\nline")
+        self.write(b"2", "b/outside")
+        self.s3.delete_object(Bucket=self.bucket, Key="a/deleted")
+        bad, entries, later = self.state(), self.entries(), self.moment()
+
+        self.assertIn("2 restored", self.ballast("rewind", f"{self.bucket}/a/", "--to", then, "--dry-run"))
+        self.assertEqual(self.entries(), entries)
+        *steps, summary = self.json("rewind", f"{self.bucket}/a/", "--to", then)
+        self.assertEqual([step["action"] for step in steps], ["restore", "delete", "restore"])
+        self.assertEqual((summary["unchanged"], summary["copied_bytes"]), (1, len(CHUNKED) + 22))
+        self.assertEqual(self.state(), {**good, "b/outside": bad["b/outside"]})
+        self.assertLess(set(entries), set(self.entries()))
+        self.assertIn("0 restored (0 B), 0 deleted", self.ballast("rewind", f"{self.bucket}/a/", "--to", then))
+        self.ballast("rewind", self.bucket, "--to", later)
+        self.assertEqual(self.state(), bad)
+
+    def test_a_rewind_reports_what_is_gone_and_refuses_bad_input(self):
+        self.versioning("Enabled")
+        self.write(b"1")
+        gone = self.write(b"2")
+        then = self.moment()
+        self.write(b"3")
+        self.s3.delete_object(**self.at, VersionId=gone)
+        self.assertIn("deleted permanently", self.ballast("rewind", self.bucket, "--to", then, status=1))
+        self.assertEqual(self.read(), b"3")
+        self.assertIn("future", self.ballast("rewind", self.bucket, "--to", "2999-01-01", status=2))
+        self.assertIn("does not exist", self.ballast("rewind", "nowhere", "--to", "1h", status=1))
+        self.versioning("Suspended")
+        self.assertIn("suspended", self.ballast("rewind", self.bucket, "--to", then, status=1))
+
+    def test_a_quota_counts_versions_parts_copies_and_concurrent_writes(self):
+        self.versioning("Enabled")
+        size = len(CHUNKED)
+        self.ballast("bucket", "quota", self.bucket, 5 * size)
+        self.s3.head_bucket(Bucket=self.bucket)  # reloads the endpoint's record
+        upload = self.s3.create_multipart_upload(**self.at)["UploadId"]
+        self.s3.upload_part(**self.at, UploadId=upload, PartNumber=1, Body=CHUNKED)
+        with concurrent.futures.ThreadPoolExecutor(8) as pool:
+            codes = list(pool.map(lambda _: error_code(self.write, body=CHUNKED), range(8)))
+        self.assertEqual(set(codes), {"ok", "QuotaExceeded"})
+        for _ in range(4 - codes.count("ok")):  # a write in flight may have been counted twice
+            self.write(CHUNKED)
+        self.assertEqual(error_code(self.write, body=b"1"), "QuotaExceeded")
+        self.assertEqual(error_code(self.s3.copy_object, **self.at, CopySource=self.at), "QuotaExceeded")
+        self.assertEqual(error_code(self.s3.upload_part_copy, **self.at, UploadId=upload, PartNumber=2,
+                                    CopySource=self.at), "QuotaExceeded")
+        self.s3.delete_object(**self.at)
+        usage = self.json("bucket", "usage", self.bucket)[0]["buckets"][0]
+        self.assertEqual([usage[name] for name in ("objects", "noncurrent_versions", "delete_markers", "upload_bytes",
+                                                   "used_bytes")], [0, 4, 1, size, 5 * size])
+        self.s3.abort_multipart_upload(**self.at, UploadId=upload)
+        self.write(CHUNKED)
+        self.assertIn("quota none", self.ballast("bucket", "quota", self.bucket, "none"))
+        poll_until(lambda: error_code(self.write, body=b"1") == "ok", 2, "the quota stays")
+        for bad in ("0", "much", ""):
+            self.ballast("bucket", "quota", self.bucket, bad, status=2)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,128 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Versions through S3 and the command line, their expiry, and their migration between groups."""
+
+import json
+import time
+import unittest
+
+from botocore.exceptions import ClientError
+
+from cluster_case import poll_until
+from s3.endpoints_case import ENDPOINTS, error_code
+from versions_case import CHUNKED, VersionsCase
+
+
+class HistoryTest(VersionsCase):
+
+    def test_no_interface_destroys_a_version(self):
+        self.other.put_object(**self.at, Body=b"before")  # this endpoint now caches an unversioned bucket
+        self.versioning("Enabled")
+        self.other.copy_object(**self.at, CopySource=self.at, MetadataDirective="REPLACE", Metadata={"a": "1"})
+        self.other.put_object(**self.at, Body=CHUNKED)
+        self.other.delete_object(**self.at)
+        self.put(f"{self.bucket}/k", b"by the command")
+        self.ballast("rm", f"{self.bucket}/k")
+        entries = self.entries(page=1)
+        self.assertEqual([None if marker else self.read(VersionId=id_) for _, id_, marker in entries],
+                         [None, b"by the command", None, CHUNKED, b"before", b"before"])
+        self.assertEqual(self.s3.head_object(**self.at, VersionId="null")["Metadata"], {})
+        listed = self.json("ls", "--versions", f"{self.bucket}/")
+        self.assertEqual([(one["version_id"], one.get("delete_marker", False)) for one in listed],
+                         [entry[1:] for entry in entries])
+        self.assert_same(self.get(f"{self.bucket}/k", "--version-id", entries[3][1]), CHUNKED)
+        self.ballast("rm", f"{self.bucket}/k", "--version-id", entries[0][1])
+        self.assertEqual(self.read(), b"by the command")
+        self.ballast("rm", f"{self.bucket}/k", "--version-id", "7", status=2)
+
+    def test_markers_and_unknown_ids_have_their_own_errors(self):
+        self.versioning("Enabled")
+        marker = self.s3.delete_object(**self.at)["VersionId"]
+        with self.assertRaises(ClientError) as caught:
+            self.read()
+        headers = caught.exception.response["ResponseMetadata"]["HTTPHeaders"]
+        self.assertEqual((headers["x-amz-delete-marker"], headers["x-amz-version-id"]), ("true", marker))
+        self.assertEqual(error_code(self.read, VersionId=marker), "MethodNotAllowed")
+        self.assertEqual(error_code(self.s3.delete_bucket, Bucket=self.bucket), "BucketNotEmpty")
+        self.write(b"kept")
+        for unknown in ("00000000ffffffff", "no-id", "null"):
+            self.assertEqual(error_code(self.s3.get_object, **self.at, VersionId=unknown), "NoSuchVersion")
+            error_code(self.s3.delete_object, **self.at, VersionId=unknown)
+        self.assertEqual(self.read(), b"kept")
+
+    def test_a_copy_onto_the_key_restores_a_version_with_chunks_of_its_own(self):
+        self.versioning("Enabled")
+        old = self.write(CHUNKED)
+        self.write(b"newer")
+        copied = self.s3.copy_object(**self.at, CopySource={**self.at, "VersionId": old})
+        self.assertEqual(copied["CopySourceVersionId"], old)
+        self.ballast("rm", f"{self.bucket}/k", "--version-id", old, "--now")
+        self.ballast("free")
+        self.assert_same(self.read(VersionId=copied["VersionId"]), CHUNKED)
+
+    def test_tags_change_without_a_new_version_or_date(self):
+        self.versioning("Enabled")
+        old = self.write(b"1")
+        self.write(b"2")
+        before = self.s3.list_object_versions(Bucket=self.bucket)["Versions"]
+        tags = [{"Key": "a", "Value": "b"}]
+        self.assertEqual(self.s3.put_object_tagging(**self.at, VersionId=old, Tagging={"TagSet": tags})["VersionId"], old)
+        self.assertEqual(self.s3.list_object_versions(Bucket=self.bucket)["Versions"], before)
+        self.assertEqual(self.s3.get_object_tagging(**self.at, VersionId=old)["TagSet"], tags)
+        self.assertEqual(self.s3.get_object_tagging(**self.at)["TagSet"], [])
+
+    def test_a_new_bucket_does_not_inherit_the_rules_of_its_name(self):
+        self.versioning("Enabled")
+        self.s3.delete_bucket(Bucket=self.bucket)
+        self.s3.create_bucket(Bucket=self.bucket)
+        self.assertIsNone(self.write(b"1"))
+        self.s3.delete_object(**self.at)
+        self.assertEqual(self.entries(), [])
+
+    def test_an_interrupted_change_is_finished_before_it_is_reported(self):
+        record = f".ballast/s3/buckets/{self.bucket}"
+        self.put(record, json.dumps({**json.loads(self.get(record)), "versioning": "Enabled",
+                                     "rules_pending": True}).encode())
+        self.assertEqual(self.other.get_bucket_versioning(Bucket=self.bucket)["Status"], "Enabled")
+        self.assertIsNotNone(self.write(b"1"))
+
+    def test_lifecycle_removes_old_versions_and_then_their_marker(self):
+        self.versioning("Enabled")
+        self.s3.put_object_lock_configuration(Bucket=self.bucket, ObjectLockConfiguration={"ObjectLockEnabled": "Enabled"})
+
+        def backdate(request, **_):
+            request.headers["x-amz-ballast-modified-ms"] = str(int(time.time() - 10 * 86400) * 1000)
+
+        self.s3.meta.events.register("before-sign.s3", backdate)
+        kept = [("held", self.write(b"1", "held", ObjectLockLegalHoldStatus="ON"), False)]
+        kept.insert(0, ("held", self.s3.delete_object(Bucket=self.bucket, Key="held")["VersionId"], True))
+        self.write(CHUNKED, "old")
+        self.s3.delete_object(Bucket=self.bucket, Key="old")
+        recent = ("recent", self.write(b"1", "recent"), False)
+        self.s3.meta.events.unregister("before-sign.s3", backdate)
+        kept += [("recent", self.write(b"2", "recent"), False), recent]
+        self.s3.put_bucket_lifecycle_configuration(Bucket=self.bucket, LifecycleConfiguration={"Rules": [{
+            "Status": "Enabled", "Filter": {}, "NoncurrentVersionExpiration": {"NoncurrentDays": 3},
+            "Expiration": {"ExpiredObjectDeleteMarker": True}}]})
+        self.cluster.restart_process(ENDPOINTS[1])
+        poll_until(lambda: not self.entries(Prefix="old"), 10, "the old key is not removed")
+        self.assertEqual(self.entries(page=1), kept)
+
+    def test_versions_rules_and_usage_migrate_and_survive_a_crash(self):
+        self.versioning("Enabled")
+        keys = [f"{number % 3}/{number}" for number in range(12)]
+        written = {self.write(CHUNKED + key.encode() if turn else b"", key) + key: turn
+                   for key in keys for turn in range(2)}
+        before = self.entries(page=1), self.json("bucket", "usage", self.bucket)
+        self.ballast("group", "join", 2, *self.cluster.add_group(2))
+        for name in self.cluster.names("master"):
+            self.cluster.restart_process(name, kill=True)
+        self.cluster.wait_ready()
+        self.assertEqual((self.entries(page=5), self.json("bucket", "usage", self.bucket)), before)
+        self.assertEqual([entry[0] for entry in self.entries(page=2, Delimiter="/")], ["0/", "1/", "2/"])
+        for key, id_, _ in before[0]:
+            self.assert_same(self.read(key, VersionId=id_), CHUNKED + key.encode() if written[id_ + key] else b"")
+        self.assertTrue(all(self.write(b"more", key) for key in keys))
+
+
+if __name__ == "__main__":
+    unittest.main()
