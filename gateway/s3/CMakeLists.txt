@@ -11,6 +11,11 @@ ballast_library(s3_http
           model/target.cc
   DEPS common_base common_env common_types Boost::headers OpenSSL::SSL PkgConfig::XXHASH)
 
+# Keys and the stored form of encrypted objects. No cluster and no gRPC.
+ballast_library(s3_crypto
+  SOURCES crypto/cipher.cc crypto/envelope.cc crypto/frames.cc crypto/key_ring.cc crypto/segments.cc
+  DEPS common_base common_types OpenSSL::Crypto)
+
 # The XML documents of S3. Pure.
 ballast_library(s3_documents
   SOURCES model/acl.cc model/cors.cc model/lifecycle_rules.cc model/object_lock.cc model/tags.cc model/xml.cc
@@ -26,8 +31,8 @@ if(BALLAST_GRPC)
     ALONE
             api/permissions.cc
 
-            api/encryption.cc
-    DEPS s3_documents client)
+            api/encrypted_content.cc api/encryption.cc model/key_ring_store.cc
+    DEPS s3_crypto s3_documents client)
   ballast_library(s3_admin
     SOURCES admin/access_verbs.cc
 

@@ -63,7 +63,10 @@ void EndpointFlags::AddTo(FlagSet& flags) {
       .Duration("--receive-timeout", &receive_timeout,
                 "Close an upload if the client sends nothing for this long")
       .Duration("--lifecycle-interval", &lifecycle_interval,
-                "Time between two runs of the lifecycle rules");
+                "Time between two runs of the lifecycle rules")
+      .String("--encryption-key-file", &encryption_key_file,
+              "File with the master keys of SSE-S3, to keep off the data disks (default: use the "
+              "cluster's sealing key)");
 }
 
 absl::StatusOr<EndpointOptions> EndpointFlags::ToOptions() const {
@@ -95,6 +98,7 @@ absl::StatusOr<EndpointOptions> EndpointFlags::ToOptions() const {
   options.http.send_timeout = send_timeout;
   options.http.progress_timeout = receive_timeout;
   options.lifecycle_interval = lifecycle_interval;
+  options.encryption_key_file = encryption_key_file;
   options.region = region;
   options.allow_v2 = allow_v2;
   return options;

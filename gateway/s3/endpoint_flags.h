@@ -21,6 +21,7 @@ struct EndpointFlags {
   absl::Duration send_timeout = absl::Minutes(10);
   absl::Duration receive_timeout = absl::Minutes(1);
   absl::Duration lifecycle_interval = EndpointOptions().lifecycle_interval;
+  std::string encryption_key_file;
 
   void AddTo(FlagSet& flags);
   // INVALID_ARGUMENT with one line that names the flag.

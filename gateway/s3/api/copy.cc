@@ -4,12 +4,14 @@
 #include <string>
 
 #include "absl/algorithm/container.h"
+#include "absl/functional/function_ref.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/versions.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
+#include "gateway/s3/api/encrypted_content.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/permissions.h"
@@ -22,6 +24,7 @@
 #include "gateway/s3/model/xml.h"
 
 // Chunk servers copy the bytes. The endpoint reads them only to compute a checksum, or the MD5 of a short copy.
+// If the copy has another data key than its source, the endpoint decrypts and encrypts them instead.
 
 namespace ballast::s3 {
 namespace {
@@ -56,7 +59,13 @@ absl::StatusOr<CopySource> AuthorizeSource(Call& call) {
   return source;
 }
 
-absl::StatusOr<v1::ObjectInfo> FindSource(Call& call, const CopySource& source) {
+// The state of a source that is copied.
+struct FoundSource {
+  v1::ObjectInfo object;
+  std::optional<DataKey> key;
+};
+
+absl::StatusOr<FoundSource> FindSource(Call& call, const CopySource& source) {
   auto object = client::Versions(call.client).Stat(source.key(), source.version_id);
   if (source.version_id.has_value() && ReasonOf(object.status()) == v1::REASON_OBJECT_NOT_FOUND) {
     if (client::DeleteMarkerOf(object.status()).has_value()) {
@@ -69,8 +78,18 @@ absl::StatusOr<v1::ObjectInfo> FindSource(Call& call, const CopySource& source) 
   RETURN_IF_ERROR(object.status());
   RETURN_IF_ERROR(
       Authorize(call, "s3:GetObject", {source.bucket, source.name, source.version_id, &*object}));
+  ASSIGN_OR_RETURN(std::optional<DataKey> key,
+                   OpenDataKey(call, MetadataOf(*object, kEncryptionName), KeyUse::kCopySource));
   RETURN_IF_ERROR(CheckConditions(call.request, *object, /*is_read=*/false, "x-amz-copy-source-"));
-  return object;
+  RETURN_IF_ERROR(RevealChecksums(key, *object));
+  return FoundSource{*std::move(object), std::move(key)};
+}
+
+// Whether the source's stored bytes are also those of a whole copy with this key: both are
+// unencrypted, or both use SSE-S3 and can share the source's data key.
+bool KeepsStoredBytes(const FoundSource& source, const std::optional<DataKey>& key) {
+  if (source.key.has_value() != key.has_value()) return false;
+  return !key.has_value() || (!source.key->is_customer && !key->is_customer);
 }
 
 void AddSourceVersionId(Call& call, const v1::ObjectInfo& source) {
@@ -79,21 +98,18 @@ void AddSourceVersionId(Call& call, const v1::ObjectInfo& source) {
 }
 
 // Reads a range, and returns its ETag and its checksum of this kind.
-absl::StatusOr<client::MetadataPairs> HashRange(Call& call, const v1::ObjectInfo& object,
+absl::StatusOr<client::MetadataPairs> HashRange(Call& call, const FoundSource& source,
                                                 const client::ByteRange& range,
                                                 std::optional<ChecksumKind> kind) {
-  ASSIGN_OR_RETURN(const auto source, call.client.OpenSource(object, range));
+  ASSIGN_OR_RETURN(const auto plain, OpenPlaintext(call.client, source.object, source.key, range));
   const auto md5 = InBackground(MakeHasher(ChecksumKind::kMd5));
   const auto checksum = kind.has_value() ? MakeHasher(*kind) : nullptr;
-  const uint64_t size = *source->size_bytes();
-  const client::Cancellation never;
-  std::string buffer(std::min(size, MiB(1)), '\0');
-  for (uint64_t offset = 0; offset < size;) {
-    ASSIGN_OR_RETURN(const size_t got, source->ReadAt(offset, buffer.data(), buffer.size(), never));
-    if (got == 0) return absl::DataLossError("the source ended early");
+  std::string buffer(KiB(64), '\0');
+  while (true) {
+    ASSIGN_OR_RETURN(const size_t got, plain->Read(absl::MakeSpan(buffer)));
+    if (got == 0) break;
     md5->Add({buffer.data(), got});
     if (checksum != nullptr) checksum->Add({buffer.data(), got});
-    offset += got;
   }
   client::MetadataPairs digests = {{kEtagName, absl::BytesToHexString(md5->Finish())}};
   if (checksum != nullptr) {
@@ -103,11 +119,12 @@ absl::StatusOr<client::MetadataPairs> HashRange(Call& call, const v1::ObjectInfo
 }
 
 // The ETag, first, and the checksums of a copy. Without `kind` it keeps the source's, if they apply.
-absl::StatusOr<client::MetadataPairs> DigestsOfCopy(Call& call, const v1::ObjectInfo& object,
+absl::StatusOr<client::MetadataPairs> DigestsOfCopy(Call& call, const FoundSource& source,
                                                     const client::ByteRange& range,
                                                     std::optional<ChecksumKind> kind) {
-  const uint64_t length = range.length_bytes.value_or(object.size_bytes());
-  const bool whole = length == object.size_bytes();
+  const v1::ObjectInfo& object = source.object;
+  const uint64_t length = range.length_bytes.value_or(PlainSizeOf(object));
+  const bool whole = length == PlainSizeOf(object);
   client::MetadataPairs known;
   if (whole && ChecksumTypeOf(object) == kFullObject) known = ChecksumsOf(object);
   if (!kind.has_value() && whole && length <= kHashedCopyBytesMax &&
@@ -117,11 +134,11 @@ absl::StatusOr<client::MetadataPairs> DigestsOfCopy(Call& call, const v1::Object
   if (kind.has_value()) {
     std::erase_if(known,
                   [&](const auto& entry) { return entry.first != HeaderOfChecksumKind(*kind); });
-    if (known.empty()) return HashRange(call, object, range, kind);
+    if (known.empty()) return HashRange(call, source, range, kind);
   }
   std::string etag = EtagOf(object);
   if (!(whole && IsMd5Etag(etag)) && length <= kHashedCopyBytesMax) {
-    ASSIGN_OR_RETURN(const auto digests, HashRange(call, object, range, std::nullopt));
+    ASSIGN_OR_RETURN(const auto digests, HashRange(call, source, range, std::nullopt));
     etag = digests.front().second;
   } else if (!whole) {
     // The same for the same bytes, and in a form that no client takes for an MD5.
@@ -160,10 +177,10 @@ absl::StatusOr<client::MetadataUpdate> RequestedChanges(Call& call) {
 }
 
 // Returns the object with its new ETag and checksums.
-absl::StatusOr<v1::ObjectInfo> CopyOntoItself(Call& call, const CopySource& source,
+absl::StatusOr<v1::ObjectInfo> CopyOntoItself(Call& call, const FoundSource& source,
                                               client::MetadataUpdate update,
                                               std::optional<ChecksumKind> kind) {
-  ASSIGN_OR_RETURN(v1::ObjectInfo object, FindSource(call, source));
+  v1::ObjectInfo object = source.object;
   RETURN_IF_ERROR(CheckConditions(call.request, object, /*is_read=*/false));
   update.touch = true;
   update.if_generation_match = object.generation();
@@ -172,12 +189,13 @@ absl::StatusOr<v1::ObjectInfo> CopyOntoItself(Call& call, const CopySource& sour
     update.if_modified_unix_ms = object.modified_unix_ms();
   }
   if (kind.has_value()) {
-    ASSIGN_OR_RETURN(client::MetadataPairs digests, DigestsOfCopy(call, object, {}, kind));
+    ASSIGN_OR_RETURN(client::MetadataPairs digests, DigestsOfCopy(call, source, {}, kind));
     update.remove_prefixes.insert(update.remove_prefixes.end(),
                                   {kChecksumPrefix, kPartChecksumsName});
     update.metadata.push_back(digests.back());
     digests.front().second = EtagOf(object);  // it is fixed within a generation
-    SetEntry(digests, kTaggingName, MetadataOf(object, kTaggingName));
+    for (const char* name : {kTaggingName, kEncryptionName, kPlainSizeName})
+      SetEntry(digests, name, MetadataOf(object, name));
     object.clear_metadata();
     client::AddMetadata(digests, object);
   }
@@ -185,29 +203,78 @@ absl::StatusOr<v1::ObjectInfo> CopyOntoItself(Call& call, const CopySource& sour
   return WrittenObject(UpdatedMetadata(object, update), object.size_bytes(), object.version_id());
 }
 
+// Stores a copy as an object or a part.
+using StoreCopy = absl::FunctionRef<absl::Status(client::Source&, const client::PutOptions&)>;
+
+// Passes the plaintext through the endpoint. Adds the copy's digests and encryption entry to `put`.
+absl::Status CopyThroughEndpoint(Call& call, const FoundSource& source,
+                                 const client::ByteRange& range, const Content::Target& target,
+                                 client::PutOptions& put, StoreCopy store) {
+  ASSIGN_OR_RETURN(const auto plain, OpenPlaintext(call.client, source.object, source.key, range));
+  const uint64_t length = range.length_bytes.value_or(PlainSizeOf(source.object));
+  ASSIGN_OR_RETURN(Content content, Content::Open(call, target, *plain, length));
+  client::PutOptions streamed = put;
+  streamed.metadata_at_end = [&content] { return content.Metadata(); };
+  RETURN_IF_ERROR(store(content.source(), streamed));
+  absl::c_move(content.Digests(), std::back_inserter(put.metadata));
+  if (target.key.has_value()) put.metadata.emplace_back(kEncryptionName, target.key->envelope);
+  return absl::OkStatus();
+}
+
+// The same by the chunk servers. Requires: the source is not encrypted, or is copied whole to SSE-S3.
+absl::Status CopyStoredBytes(Call& call, const FoundSource& source, const client::ByteRange& range,
+                             const Content::Target& target, client::PutOptions& put,
+                             StoreCopy store) {
+  Quotas::Claim claim(call.quotas, call.bucket);
+  RETURN_IF_ERROR(claim.GrowTo(range.length_bytes.value_or(source.object.size_bytes())));
+  ASSIGN_OR_RETURN(client::MetadataPairs digests,
+                   DigestsOfCopy(call, source, range, target.checksum));
+  if (target.part_number != 0 && !target.checksum.has_value()) digests.resize(1);
+  absl::c_move(digests, std::back_inserter(put.metadata));
+  if (source.key.has_value()) {
+    ASSIGN_OR_RETURN(const DataKey key, Rewrapped(call, source.key->key));
+    SetEntry(put.metadata, kEncryptionName, key.envelope);
+    for (const char* name : {kPlainSizeName, kPartSizesName, kPartGroupsName}) {
+      SetEntry(put.metadata, name, MetadataOf(source.object, name));
+    }
+  }
+  ASSIGN_OR_RETURN(const auto stored, call.client.OpenSource(source.object, range));
+  return store(*stored, put);
+}
+
 // Returns the copy. It has chunks of its own, also if it is a new version of its source.
-absl::StatusOr<v1::ObjectInfo> CopyToNewObject(Call& call, const CopySource& from,
+// With `replaces_source`, a write that came after the source was found is not overwritten.
+absl::StatusOr<v1::ObjectInfo> CopyToNewObject(Call& call, const FoundSource& source,
                                                const client::MetadataUpdate& changes,
-                                               std::optional<ChecksumKind> kind) {
-  ASSIGN_OR_RETURN(const v1::ObjectInfo object, FindSource(call, from));
+                                               Content::Target target, bool replaces_source) {
+  const v1::ObjectInfo& object = source.object;
   ASSIGN_OR_RETURN(const Pin pin, CheckWriteConditions(call));
   client::PutOptions put;
   pin.ApplyTo(put);
+  if (replaces_source) put.if_generation_match = pin.generation.value_or(object.generation());
   put.replicas = call.options.replicas;
-  put.guard = GuardOf(call);
-  ASSIGN_OR_RETURN(put.metadata, DigestsOfCopy(call, object, {}, kind));
+  put.guard = GuardOfContent(call, target.key.has_value());
   ASSIGN_OR_RETURN(put.new_version, NewVersionOf(call, call.name.key));
-  Quotas::Claim claim(call.quotas, call.bucket);
-  RETURN_IF_ERROR(claim.GrowTo(object.size_bytes()));
   v1::ObjectInfo inherited;
   for (const v1::UserMetadata& entry : object.metadata()) {
     // Renaming a private object must not publish it.
     if (!IsInternalName(entry.name()) || entry.name() == kAclName)
       *inherited.add_metadata() = entry;
   }
-  absl::c_move(UpdatedMetadata(inherited, changes), std::back_inserter(put.metadata));
-  ASSIGN_OR_RETURN(const auto source, call.client.OpenSource(object));
-  ASSIGN_OR_RETURN(const client::PutResult stored, call.client.Put(call.key(), *source, put));
+  put.metadata = UpdatedMetadata(inherited, changes);
+  client::PutResult stored;
+  const auto store = [&](client::Source& bytes, const client::PutOptions& options) {
+    ASSIGN_OR_RETURN(stored, call.client.Put(call.key(), bytes, options));
+    return absl::OkStatus();
+  };
+  if (KeepsStoredBytes(source, target.key)) {
+    RETURN_IF_ERROR(CopyStoredBytes(call, source, {}, target, put, store));
+  } else {
+    if (const auto known = ChecksumsOf(object); !target.checksum.has_value() && !known.empty()) {
+      target.checksum = ChecksumKindOfHeader(known.front().first);
+    }
+    RETURN_IF_ERROR(CopyThroughEndpoint(call, source, {}, target, put, store));
+  }
   AddSourceVersionId(call, object);
   return WrittenObject(put.metadata, stored.size_bytes, stored.version_id);
 }
@@ -231,6 +298,7 @@ absl::Status CopyObject(Call& call) {
   ASSIGN_OR_RETURN(const CopySource from, AuthorizeSource(call));
   ASSIGN_OR_RETURN(const std::optional<ChecksumKind> kind, RequestedChecksum(call));
   ASSIGN_OR_RETURN(const client::MetadataUpdate changes, RequestedChanges(call));
+  ASSIGN_OR_RETURN(const std::optional<DataKey> key, NewDataKey(call));
   const bool unversioned = call.bucket.versioning.empty();
   const bool locks = call.arguments.Has(param::kLockMode) ||
                      call.arguments.Has(param::kLockUntil) || call.arguments.Has(param::kLegalHold);
@@ -240,18 +308,21 @@ absl::Status CopyObject(Call& call) {
                            (!from.version_id.has_value() || (unversioned && *from.version_id == 0));
   // rclone asks for the storage class that the object has.
   if (onto_itself && unversioned && changes.remove_prefixes.empty() && changes.metadata.empty() &&
-      !kind.has_value() && !call.arguments.Has(param::kAcl) &&
-      !call.arguments.Has(param::kStorageClass)) {
+      !kind.has_value() && !key.has_value() && !call.arguments.Has(param::kSseSourceKey) &&
+      !call.arguments.Has(param::kAcl) && !call.arguments.Has(param::kStorageClass)) {
     return MakeError(kInvalidRequest, "a copy of an object onto itself must change its metadata");
   }
   return AgainIfReplaced(call, [&]() -> absl::Status {
+    ASSIGN_OR_RETURN(const FoundSource source, FindSource(call, from));
+    const bool in_place = onto_itself && KeepsStoredBytes(source, key);
     absl::StatusOr<v1::ObjectInfo> copy;
-    if (onto_itself) copy = CopyOntoItself(call, from, changes, kind);
-    if (!onto_itself || ReasonOf(copy.status()) == v1::REASON_VERSION_IMMUTABLE) {
-      copy = CopyToNewObject(call, from, changes, kind);
+    if (in_place) copy = CopyOntoItself(call, source, changes, kind);
+    if (!in_place || ReasonOf(copy.status()) == v1::REASON_VERSION_IMMUTABLE) {
+      copy = CopyToNewObject(call, source, changes, {key, kind}, onto_itself);
     }
     RETURN_IF_ERROR(copy.status());
     AddVersionId(call, copy->version_id());
+    if (key.has_value()) DescribeEncryption(call, key->envelope);
     AddExpiration(call, call.name.key, *copy);
     return SendCopyResult(call, "CopyObjectResult", *copy, /*with_type=*/true);
   });
@@ -260,21 +331,24 @@ absl::Status CopyObject(Call& call) {
 absl::Status UploadPartCopy(Call& call) {
   ASSIGN_OR_RETURN(const CopySource from, AuthorizeSource(call));
   ASSIGN_OR_RETURN(const PartTarget target, FindPartTarget(call));
+  ASSIGN_OR_RETURN(const std::optional<DataKey> key, OpenPartKey(call));
   return AgainIfReplaced(call, [&]() -> absl::Status {
-    ASSIGN_OR_RETURN(const v1::ObjectInfo object, FindSource(call, from));
+    ASSIGN_OR_RETURN(const FoundSource source, FindSource(call, from));
+    const v1::ObjectInfo& object = source.object;
     ASSIGN_OR_RETURN(const client::ByteRange range,
-                     CopyRange(call.arguments.Text(param::kCopyRange), object.size_bytes()));
-    Quotas::Claim claim(call.quotas, call.bucket);
-    RETURN_IF_ERROR(claim.GrowTo(range.length_bytes.value_or(object.size_bytes())));
+                     CopyRange(call.arguments.Text(param::kCopyRange), PlainSizeOf(object)));
     client::PutOptions put;
-    ASSIGN_OR_RETURN(put.metadata, DigestsOfCopy(call, object, range, target.checksum));
-    if (!target.checksum.has_value()) put.metadata.resize(1);
     if (IsPrivate(object)) SetEntry(put.metadata, kAclName, kPrivate);
-    ASSIGN_OR_RETURN(const auto source, call.client.OpenSource(object, range));
-    RETURN_IF_ERROR(call.client.uploads()
-                        .PutPart(call.key(), target.upload_id, target.number, *source, put)
-                        .status());
+    const auto store = [&](client::Source& bytes, const client::PutOptions& options) {
+      return call.client.uploads()
+          .PutPart(call.key(), target.upload_id, target.number, bytes, options)
+          .status();
+    };
+    const auto copy =
+        source.key.has_value() || key.has_value() ? CopyThroughEndpoint : CopyStoredBytes;
+    RETURN_IF_ERROR(copy(call, source, range, {key, target.checksum, target.number}, put, store));
     AddSourceVersionId(call, object);
+    if (key.has_value()) DescribeEncryption(call, key->envelope);
     v1::ObjectInfo part;
     client::AddMetadata(put.metadata, part);
     return SendCopyResult(call, "CopyPartResult", part, /*with_type=*/false);

@@ -1,22 +1,275 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/api/encryption.h"
 
+#include "absl/algorithm/container.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "common/base/log.h"
+#include "common/base/status_macros.h"
+#include "common/types/node_addresses.h"
 #include "gateway/s3/api/handlers.h"
+#include "gateway/s3/api/object_writes.h"
+#include "gateway/s3/api/uploads.h"
+#include "gateway/s3/crypto/envelope.h"
 #include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/model/xml.h"
 
 namespace ballast::s3 {
+namespace {
 
-Parameters EncryptionParameters(absl::string_view) { return {}; }
+using crypto::Envelope;
+
+constexpr char kAes256[] = "AES256";
+constexpr ErrorCode kInvalidAlgorithm{"InvalidEncryptionAlgorithmError", 400};
+// How long Buckets::Find may return a record that has changed.
+constexpr absl::Duration kBucketCacheLifetime = absl::Seconds(1);
+
+struct CustomerHeaders {
+  const Parameter& algorithm;
+  const Parameter& key;
+  const Parameter& md5;
+};
+constexpr CustomerHeaders kTargetHeaders{param::kSseCustomerAlgorithm, param::kSseCustomerKey,
+                                         param::kSseCustomerKeyMd5};
+constexpr CustomerHeaders kSourceHeaders{param::kSseSourceAlgorithm, param::kSseSourceKey,
+                                         param::kSseSourceKeyMd5};
+
+absl::Status BadHeader(const Parameter& parameter, absl::string_view problem) {
+  return WithElement(MakeError(kInvalidArgument, absl::StrCat(parameter.name, " ", problem)),
+                     "ArgumentName", parameter.name);
+}
+
+bool IsKms(absl::string_view algorithm) {
+  return algorithm == "aws:kms" || algorithm == "aws:kms:dsse";
+}
+
+absl::Status KmsRefused() {
+  return MakeError(kNotImplemented, "aws:kms is not supported; use AES256 (SSE-S3) or SSE-C");
+}
+
+absl::Status RefuseKmsHeaders(const Arguments& given) {
+  for (const Parameter* parameter : {&param::kSseKmsKey, &param::kSseKmsContext}) {
+    if (given.Has(*parameter)) return BadHeader(*parameter, "is only valid with aws:kms");
+  }
+  return absl::OkStatus();
+}
+
+// Trying again does not help in a store that has no master key.
+template <typename Value>
+absl::StatusOr<Value> ExplainRing(absl::StatusOr<Value> result) {
+  if (!absl::IsUnimplemented(result.status())) return result;
+  return MakeError(kNotImplemented, result.status().message());
+}
+
+// The rule protects the sender's own key, so the sender's X-Forwarded-Proto is good enough.
+bool IsPrivateConnection(const Call& call) {
+  return absl::StartsWith(call.origin, "https://") ||
+         IsLoopbackAddress(std::string(call.request.peer)) ||
+         absl::StartsWith(call.request.peer, "[::ffff:127.");
+}
+
+absl::StatusOr<std::optional<crypto::Key>> CustomerKey(const Call& call,
+                                                       const CustomerHeaders& headers) {
+  const Arguments& given = call.arguments;
+  if (!given.Has(headers.algorithm) && !given.Has(headers.key) && !given.Has(headers.md5)) {
+    return std::nullopt;
+  }
+  if (!IsPrivateConnection(call)) {
+    return MakeError(kInvalidArgument, "a request with an SSE-C key must use HTTPS");
+  }
+  for (const Parameter* parameter : {&headers.algorithm, &headers.key, &headers.md5}) {
+    if (!given.Has(*parameter)) return BadHeader(*parameter, "is required for SSE-C");
+  }
+  if (given.Text(headers.algorithm) != kAes256) {
+    return MakeError(kInvalidAlgorithm, absl::StrCat(headers.algorithm.name, " must be AES256"));
+  }
+  std::string bytes;
+  if (!absl::Base64Unescape(given.Text(headers.key), &bytes) || bytes.size() != crypto::kKeyBytes) {
+    return BadHeader(headers.key, "must be 32 bytes in base64");
+  }
+  if (given.Text(headers.md5) != absl::Base64Escape(ComputeChecksum(ChecksumKind::kMd5, bytes))) {
+    return BadHeader(headers.md5, "is not the MD5 of the key");
+  }
+  return crypto::Key::FromBytes(bytes);
+}
+
+// Clients repeat the SSE-S3 header on the later requests of an upload, but a read must not have it.
+absl::Status CheckRepeatedHeader(const Call& call, bool is_sse_s3) {
+  if (!call.arguments.Has(param::kSse)) return RefuseKmsHeaders(call.arguments);
+  if (call.request.method == "GET" || call.request.method == "HEAD") {
+    return BadHeader(param::kSse, "is not valid on a read");
+  }
+  return is_sse_s3 && call.arguments.Text(param::kSse) == kAes256
+             ? absl::OkStatus()
+             : BadHeader(param::kSse, "differs from the request that created the upload");
+}
+
+absl::Status CheckConfiguration(pugi::xml_node root) {
+  RETURN_IF_ERROR(CheckChildren(root, {"Rule/"}));
+  const pugi::xml_node rule = root.child("Rule");
+  RETURN_IF_ERROR(CheckChildren(rule, {"ApplyServerSideEncryptionByDefault/", "BucketKeyEnabled",
+                                       "BlockedEncryptionTypes/"}));
+  const pugi::xml_node blocked = rule.child("BlockedEncryptionTypes");
+  RETURN_IF_ERROR(CheckChildren(blocked, {"EncryptionType"}));
+  if (const std::string type = TextOf(blocked, "EncryptionType"); !type.empty() && type != "NONE") {
+    return MakeError(kNotImplemented, "BlockedEncryptionTypes is not supported; use a policy");
+  }
+  if (const std::string enabled = TextOf(rule, "BucketKeyEnabled");
+      !enabled.empty() && enabled != "true" && enabled != "false") {
+    return MakeError(kMalformedXml, "BucketKeyEnabled must be true or false");
+  }
+  const pugi::xml_node standard = rule.child("ApplyServerSideEncryptionByDefault");
+  RETURN_IF_ERROR(CheckChildren(standard, {"SSEAlgorithm", "KMSMasterKeyID"}));
+  const std::string algorithm = TextOf(standard, "SSEAlgorithm");
+  if (IsKms(algorithm)) return KmsRefused();
+  if (algorithm != kAes256) {
+    return MakeError(kMalformedXml, "the configuration needs one Rule with SSEAlgorithm AES256");
+  }
+  return TextOf(standard, "KMSMasterKeyID").empty()
+             ? absl::OkStatus()
+             : MakeError(kInvalidArgument, "KMSMasterKeyID cannot be used with AES256");
+}
+
+}  // namespace
+
+Parameters EncryptionParameters(absl::string_view operation) {
+  using namespace param;
+  const bool copies = operation == "CopyObject" || operation == "UploadPartCopy";
+  constexpr absl::string_view kOthers[] = {"GetObject",  "HeadObject", "GetObjectAttributes",
+                                           "PutObject",  "PostObject", "CreateMultipartUpload",
+                                           "UploadPart", "ListParts",  "CompleteMultipartUpload"};
+  if (!copies && !absl::c_linear_search(kOthers, operation)) return {};
+  Parameters all = {&kSse,
+                    &kSseKmsKey,
+                    &kSseKmsContext,
+                    &kSseBucketKey,
+                    &kSseCustomerAlgorithm,
+                    &kSseCustomerKey,
+                    &kSseCustomerKeyMd5};
+  if (copies) all.insert(all.end(), {&kSseSourceAlgorithm, &kSseSourceKey, &kSseSourceKeyMd5});
+  return all;
+}
+
+Encryption::Encryption(const EndpointOptions& options, client::Client& client)
+    : ring_(client, options.encryption_key_file) {
+  if (options.encryption_key_file.empty()) return;
+  if (const auto keys = ReadKeyFile(options.encryption_key_file); !keys.ok()) {
+    LogWarning("s3.key_file_unusable", {{"error", keys.status().message()}});
+  }
+}
+
+absl::StatusOr<std::optional<DataKey>> NewDataKey(Call& call) {
+  const Arguments& given = call.arguments;
+  ASSIGN_OR_RETURN(const std::optional<crypto::Key> customer, CustomerKey(call, kTargetHeaders));
+  const bool named = given.Has(param::kSse);
+  if (named && customer.has_value()) return BadHeader(param::kSse, "cannot be used with SSE-C");
+  if (IsKms(given.Text(param::kSse))) return KmsRefused();
+  if (named && given.Text(param::kSse) != kAes256) return BadHeader(param::kSse, "must be AES256");
+  RETURN_IF_ERROR(RefuseKmsHeaders(given));
+  if (customer.has_value()) {
+    const crypto::Key key = crypto::Key::Random();
+    return DataKey{key, /*is_customer=*/true, Envelope::ForCustomer(key, *customer).Encode()};
+  }
+  if (!named && call.bucket.encryption.empty()) return std::nullopt;
+  return Rewrapped(call, crypto::Key::Random());
+}
+
+absl::StatusOr<DataKey> Rewrapped(Call& call, const crypto::Key& key) {
+  ASSIGN_OR_RETURN(const crypto::RingKey outer, ExplainRing(call.encryption.ring().CurrentKey()));
+  return DataKey{key, /*is_customer=*/false, Envelope::ForRing(key, outer.id, outer.key).Encode()};
+}
+
+absl::StatusOr<std::optional<DataKey>> OpenDataKey(Call& call, absl::string_view envelope,
+                                                   KeyUse use) {
+  const bool of_source = use == KeyUse::kCopySource;
+  const CustomerHeaders& headers = of_source ? kSourceHeaders : kTargetHeaders;
+  ASSIGN_OR_RETURN(std::optional<crypto::Key> outer, CustomerKey(call, headers));
+  std::optional<Envelope> parsed;
+  if (!envelope.empty()) {
+    ASSIGN_OR_RETURN(parsed, Envelope::Parse(envelope));
+  }
+  const bool is_customer = parsed.has_value() && parsed->is_customer();
+  if (!of_source) RETURN_IF_ERROR(CheckRepeatedHeader(call, parsed.has_value() && !is_customer));
+  if (outer.has_value() && !is_customer) {
+    return MakeError(
+        kInvalidRequest,
+        absl::StrCat(headers.key.name, " was given, but the object does not use SSE-C"));
+  }
+  if (!outer.has_value()) {
+    if (!parsed.has_value() || use == KeyUse::kIfGiven) return std::nullopt;
+    if (is_customer) {
+      return MakeError(kInvalidRequest, absl::StrCat("the object uses SSE-C, so ", headers.key.name,
+                                                     " is required"));
+    }
+    if (use == KeyUse::kMetadata) return std::nullopt;
+    ASSIGN_OR_RETURN(outer, call.encryption.ring().FindKey(parsed->ring_key_id()));
+  }
+  const std::optional<crypto::Key> key = parsed->Open(*outer);
+  if (key.has_value()) return DataKey{*key, is_customer, std::string(envelope)};
+  if (!is_customer) return absl::DataLossError("the object's data key is damaged");
+  return MakeError(kInvalidRequest, absl::StrCat(headers.key.name, " is not the object's key"));
+}
+
+void DescribeEncryption(Call& call, absl::string_view envelope) {
+  if (envelope.empty()) return;
+  if (!Envelope::IsCustomer(envelope)) return call.response.AddHeader(param::kSse.name, kAes256);
+  call.response.AddHeader(param::kSseCustomerAlgorithm.name, kAes256);
+  if (const absl::string_view md5 = call.arguments.Text(param::kSseCustomerKeyMd5); !md5.empty()) {
+    call.response.AddHeader(param::kSseCustomerKeyMd5.name, md5);
+  }
+}
+
+client::WriteGuard GuardOfContent(Call& call, bool encrypted) {
+  if (encrypted) return GuardOf(call);
+  return [&call](uint64_t epoch_min) -> absl::StatusOr<uint64_t> {
+    ASSIGN_OR_RETURN(const uint64_t epoch, GuardOf(call)(epoch_min));
+    ASSIGN_OR_RETURN(const Bucket bucket, call.buckets.Find(call.bucket.name, epoch));
+    if (bucket.encryption.empty()) return epoch;
+    return MakeError(
+        kServiceUnavailable,
+        "the bucket's default encryption was enabled during the request; send it again");
+  };
+}
+
+absl::StatusOr<std::optional<DataKey>> OpenPartKey(Call& call) {
+  ASSIGN_OR_RETURN(const v1::UploadInfo upload, FindUpload(call));
+  RETURN_IF_ERROR(CheckUploadEncryption(call, upload));
+  return OpenDataKey(call, MetadataOf(upload, kEncryptionName), KeyUse::kContent);
+}
+
+absl::Status CheckUploadEncryption(const Call& call, const v1::UploadInfo& upload) {
+  if (call.bucket.encryption.empty() || IsEncrypted(upload)) return absl::OkStatus();
+  return MakeError(kInvalidRequest,
+                   "the upload began before the bucket's default encryption was enabled; abort it "
+                   "and start again");
+}
 
 absl::Status GetBucketEncryption(Call& call) {
   return SendSetting(call, &Bucket::encryption,
                      {"ServerSideEncryptionConfigurationNotFoundError", 404});
 }
 
-absl::Status PutBucketEncryption(Call&) {
-  return MakeError(kNotImplemented, "encryption is not implemented");
+absl::Status PutBucketEncryption(Call& call) {
+  pugi::xml_document document;
+  ASSIGN_OR_RETURN(const std::string text,
+                   ReadXml(call, document, "ServerSideEncryptionConfiguration"));
+  RETURN_IF_ERROR(CheckConfiguration(document.document_element()));
+  // Without a key, the default would make every write to the bucket fail.
+  RETURN_IF_ERROR(ExplainRing(call.encryption.ring().CurrentKey()).status());
+  RETURN_IF_ERROR(StoreSetting(call, &Bucket::encryption, text));
+  RETURN_IF_ERROR(call.buckets.InvalidateReads());
+  // The guard now refuses plaintext, but only after its chunks were written. After this wait, no
+  // endpoint starts such a write.
+  absl::SleepFor(kBucketCacheLifetime);
+  return call.response.Send(200);
 }
 
-absl::Status DeleteBucketEncryption(Call& call) { return PutBucketEncryption(call); }
+absl::Status DeleteBucketEncryption(Call& call) {
+  RETURN_IF_ERROR(StoreSetting(call, &Bucket::encryption, ""));
+  return call.response.Send(204);
+}
 
 }  // namespace ballast::s3

@@ -1,18 +1,89 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <optional>
+#include <string>
+
 #include "client/client.h"
 #include "gateway/s3/api/arguments.h"
 #include "gateway/s3/api/options.h"
+#include "gateway/s3/crypto/cipher.h"
+#include "gateway/s3/model/key_ring_store.h"
+
+// What a request says about encryption, and the keys that follow from it (docs/encryption.md).
 
 namespace ballast::s3 {
+
+struct Call;
+
+namespace param {
+
+inline constexpr Parameter kSse{"x-amz-server-side-encryption", kHeader};
+inline constexpr Parameter kSseKmsKey{"x-amz-server-side-encryption-aws-kms-key-id", kHeader};
+inline constexpr Parameter kSseKmsContext{"x-amz-server-side-encryption-context", kHeader};
+inline constexpr Parameter kSseBucketKey{"x-amz-server-side-encryption-bucket-key-enabled", kHeader,
+                                         kChoice, "true false"};
+inline constexpr Parameter kSseCustomerAlgorithm{"x-amz-server-side-encryption-customer-algorithm",
+                                                 kHeader};
+inline constexpr Parameter kSseCustomerKey{"x-amz-server-side-encryption-customer-key", kHeader};
+inline constexpr Parameter kSseCustomerKeyMd5{"x-amz-server-side-encryption-customer-key-md5",
+                                              kHeader};
+inline constexpr Parameter kSseSourceAlgorithm{
+    "x-amz-copy-source-server-side-encryption-customer-algorithm", kHeader};
+inline constexpr Parameter kSseSourceKey{"x-amz-copy-source-server-side-encryption-customer-key",
+                                         kHeader};
+inline constexpr Parameter kSseSourceKeyMd5{
+    "x-amz-copy-source-server-side-encryption-customer-key-md5", kHeader};
+
+}  // namespace param
 
 // The encryption headers that the operation with this name understands.
 Parameters EncryptionParameters(absl::string_view operation);
 
+// What an endpoint keeps between requests. Thread-safe.
 class Encryption {
  public:
-  Encryption(const EndpointOptions&, client::Client&) {}
+  // A key file that cannot be used is logged; only requests that need it fail.
+  Encryption(const EndpointOptions& options, client::Client& client);
+
+  KeyRingStore& ring() { return ring_; }
+
+ private:
+  KeyRingStore ring_;
 };
+
+// The key of one object or upload. Where it is optional, absent means "not encrypted".
+struct DataKey {
+  crypto::Key key;
+  bool is_customer;      // SSE-C; otherwise SSE-S3
+  std::string envelope;  // the value of kEncryptionName
+};
+
+// For a new object or upload, as the request or else the bucket's default asks.
+//   InvalidArgument, InvalidRequest; NotImplemented for aws:kms; ServiceUnavailable without the key file
+absl::StatusOr<std::optional<DataKey>> NewDataKey(Call& call);
+// The same SSE-S3 key, wrapped by the current ring key.
+absl::StatusOr<DataKey> Rewrapped(Call& call, const crypto::Key& key);
+
+enum class KeyUse {
+  kContent,     // to read or write bytes
+  kCopySource,  // the same, by the x-amz-copy-source-* headers
+  kMetadata,    // SSE-S3 needs no key for this, and the result is then absent
+  kIfGiven,     // the same, and SSE-C also gives absent if the request has no key
+};
+// For an existing object or upload whose kEncryptionName entry is `envelope`, which may be empty.
+// InvalidRequest if the request's key is missing, wrong or not called for; otherwise as NewDataKey.
+absl::StatusOr<std::optional<DataKey>> OpenDataKey(Call& call, absl::string_view envelope,
+                                                   KeyUse use);
+
+// Adds the response's encryption headers. Requires: the request's key was checked.
+void DescribeEncryption(Call& call, absl::string_view envelope);
+
+// GuardOf, which also keeps a write that is not `encrypted` out of a bucket that has gained a default.
+client::WriteGuard GuardOfContent(Call& call, bool encrypted);
+// The key for a new part of the request's upload. Errors as OpenDataKey and CheckUploadEncryption.
+absl::StatusOr<std::optional<DataKey>> OpenPartKey(Call& call);
+// InvalidRequest for an unencrypted upload in a bucket that has gained a default.
+absl::Status CheckUploadEncryption(const Call& call, const v1::UploadInfo& upload);
 
 }  // namespace ballast::s3

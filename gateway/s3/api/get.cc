@@ -10,6 +10,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "common/base/status_macros.h"
+#include "gateway/s3/api/encrypted_content.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/permissions.h"
@@ -26,9 +27,7 @@ constexpr absl::string_view kOverridable[] = {"cache-control",    "content-dispo
                                               "content-encoding", "content-language",
                                               "content-type",     "expires"};
 
-// Checks what depends on the object: its ACL and the request's conditions.
-absl::Status AdmitRead(Call& call, const v1::ObjectInfo& object) {
-  RETURN_IF_ERROR(AuthorizeRead(call, object));
+absl::Status CheckReadConditions(Call& call, const v1::ObjectInfo& object) {
   absl::Status status = CheckConditions(call.request, object, /*is_read=*/true);
   if (status.ok()) return status;
   call.response.AddHeader("ETag", Quoted(EtagOf(object)));
@@ -41,6 +40,17 @@ absl::Status AdmitRead(Call& call, const v1::ObjectInfo& object) {
     if (!value.empty()) call.response.AddHeader(name, value);
   }
   return status;
+}
+
+// Checks what depends on the object: its ACL, its key and the request's conditions. Adds the checksums
+// that the key protects to `object`.
+absl::StatusOr<std::optional<DataKey>> AdmitRead(Call& call, v1::ObjectInfo& object, KeyUse use) {
+  RETURN_IF_ERROR(AuthorizeRead(call, object));
+  ASSIGN_OR_RETURN(std::optional<DataKey> key,
+                   OpenDataKey(call, MetadataOf(object, kEncryptionName), use));
+  RETURN_IF_ERROR(CheckReadConditions(call, object));
+  RETURN_IF_ERROR(RevealChecksums(key, object));
+  return key;
 }
 
 // The response to GetObject or HeadObject.
@@ -63,22 +73,41 @@ class ObjectResponse {
     return absl::OkStatus();
   }
 
-  // The bytes to send of the object that was found.
-  absl::StatusOr<client::ByteRange> Select(const v1::ObjectInfo& object) {
+  // Chooses the bytes to send of the object that was found.
+  absl::Status Select(const v1::ObjectInfo& object, KeyUse use) {
     object_ = object;
     range_.reset();
-    RETURN_IF_ERROR(AdmitRead(call_, object));
+    size_ = PlainSizeOf(object);
+    ASSIGN_OR_RETURN(key_, AdmitRead(call_, object_, use));
     if (part_.has_value()) {
       ASSIGN_OR_RETURN(range_, PartRange(object, call_.arguments.Text(param::kPartNumber)));
     } else if (MatchesIfRange(call_.arguments.Text(param::kIfRange), object)) {
-      const auto parsed = ParseRange(call_.arguments.Text(param::kRange), object.size_bytes());
+      const auto parsed = ParseRange(call_.arguments.Text(param::kRange), size_);
       if (!parsed.ok()) {
-        call_.response.AddHeader("Content-Range", absl::StrCat("bytes */", object.size_bytes()));
+        call_.response.AddHeader("Content-Range", absl::StrCat("bytes */", size_));
         return parsed.status();
       }
       range_ = *parsed;
     }
-    return range_.value_or(client::ByteRange{});
+    return absl::OkStatus();
+  }
+
+  // The same, and returns the stored bytes that Write needs.
+  absl::StatusOr<client::ByteRange> SelectStored(const v1::ObjectInfo& object) {
+    RETURN_IF_ERROR(Select(object, KeyUse::kContent));
+    const client::ByteRange range = range_.value_or(client::ByteRange{});
+    decryptor_ = nullptr;
+    if (!key_.has_value()) return range;
+    ASSIGN_OR_RETURN(decryptor_, OpenDecryptor(call_.client, object, *key_, range));
+    return client::ByteRange{decryptor_->stored_offset(), decryptor_->stored_bytes()};
+  }
+
+  absl::Status Write(absl::string_view stored) {
+    const auto send = [this](absl::string_view plain) {
+      RETURN_IF_ERROR(Begin());
+      return call_.response.Write(plain);
+    };
+    return decryptor_ == nullptr ? send(stored) : decryptor_->Add(stored, send);
   }
 
   // Called when the first bytes have been read, so that a failure before can still be reported.
@@ -97,13 +126,14 @@ class ObjectResponse {
         absl::EqualsIgnoreCase(call_.arguments.Text(param::kChecksumMode), "ENABLED");
     DescribeObject(object_, checksums && !range_.has_value(), overridden, response);
     DescribeVersion(call_, object_);
+    DescribeEncryption(call_, MetadataOf(object_, kEncryptionName));
     AddExpiration(call_, call_.name.key, object_);
     if (part_.has_value()) DescribePart(checksums && range_.has_value());
-    if (!range_.has_value()) return response.Begin(200, object_.size_bytes());
+    if (!range_.has_value()) return response.Begin(200, size_);
     const uint64_t length = *range_->length_bytes;
     response.AddHeader("Content-Range",
                        absl::StrCat("bytes ", range_->offset_bytes, "-",
-                                    range_->offset_bytes + length - 1, "/", object_.size_bytes()));
+                                    range_->offset_bytes + length - 1, "/", size_));
     return response.Begin(206, length);
   }
 
@@ -122,7 +152,10 @@ class ObjectResponse {
   Call& call_;
   const std::optional<uint64_t> part_;
   v1::ObjectInfo object_;
+  uint64_t size_ = 0;  // of the plaintext, as is range_
   std::optional<client::ByteRange> range_;
+  std::optional<DataKey> key_;
+  std::unique_ptr<crypto::Decryptor> decryptor_;
 };
 
 void AddObjectParts(const Call& call, const v1::ObjectInfo& object, pugi::xml_node root) {
@@ -156,11 +189,9 @@ absl::Status GetObject(Call& call) {
   RETURN_IF_ERROR(response.CheckRequest());
   client::GetOptions get;
   get.version_id = call.version_id();
-  get.choose_range = [&](const v1::ObjectInfo& object) { return response.Select(object); };
-  const auto sink = client::MakeCallbackSink([&](absl::string_view bytes) {
-    RETURN_IF_ERROR(response.Begin());
-    return call.response.Write(bytes);
-  });
+  get.choose_range = [&](const v1::ObjectInfo& object) { return response.SelectStored(object); };
+  const auto sink =
+      client::MakeCallbackSink([&](absl::string_view bytes) { return response.Write(bytes); });
   RETURN_IF_ERROR(ExplainMissing(call, AgainIfReplaced(call, [&] {
                                    return call.client.Get(call.key(), *sink, get).status();
                                  })));
@@ -172,7 +203,7 @@ absl::Status HeadObject(Call& call) {
   ObjectResponse response(call);
   RETURN_IF_ERROR(response.CheckRequest());
   ASSIGN_OR_RETURN(const v1::ObjectInfo object, StatTarget(call));
-  RETURN_IF_ERROR(response.Select(object).status());
+  RETURN_IF_ERROR(response.Select(object, KeyUse::kMetadata));
   RETURN_IF_ERROR(response.Begin());
   return call.response.End();
 }
@@ -186,8 +217,8 @@ absl::Status GetObjectAttributes(Call& call) {
     return MakeError(kInvalidArgument, absl::StrCat("x-amz-object-attributes must name some of: ",
                                                     absl::StrJoin(known, ", ")));
   }
-  ASSIGN_OR_RETURN(const v1::ObjectInfo object, StatTarget(call));
-  RETURN_IF_ERROR(AdmitRead(call, object));
+  ASSIGN_OR_RETURN(v1::ObjectInfo object, StatTarget(call));
+  RETURN_IF_ERROR(AdmitRead(call, object, KeyUse::kMetadata).status());
   pugi::xml_document document;
   pugi::xml_node root = AddRoot(document, "GetObjectAttributesResponse");
   if (wanted.contains("ETag")) AddText(root, "ETag", EtagOf(object));
@@ -197,7 +228,7 @@ absl::Status GetObjectAttributes(Call& call) {
   }
   if (wanted.contains("ObjectParts")) AddObjectParts(call, object, root);
   if (wanted.contains("StorageClass")) AddText(root, "StorageClass", "STANDARD");
-  if (wanted.contains("ObjectSize")) AddNumber(root, "ObjectSize", object.size_bytes());
+  if (wanted.contains("ObjectSize")) AddNumber(root, "ObjectSize", PlainSizeOf(object));
   call.response.AddHeader("Last-Modified", HttpDate(object.modified_unix_ms()));
   AddVersionId(call, object.version_id());
   return SendXml(call, ToText(document));

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/types/limits.h"
+#include "gateway/s3/api/encrypted_content.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/uploads.h"
@@ -62,10 +63,13 @@ absl::Status CreateUpload(Call& call) {
   upload.metadata.insert(upload.metadata.end(), settings.begin(), settings.end());
   ASSIGN_OR_RETURN(const auto version, NewVersionOf(call, call.name.key));
   KeepNewVersion(version, upload.metadata);
+  ASSIGN_OR_RETURN(const std::optional<DataKey> key, NewDataKey(call));
+  if (key.has_value()) upload.metadata.emplace_back(kEncryptionName, key->envelope);
   upload.replicas = call.options.replicas;
-  upload.guard = GuardOf(call);
+  upload.guard = GuardOfContent(call, key.has_value());
   ASSIGN_OR_RETURN(const uint64_t id, call.client.uploads().Begin(call.key(), upload));
   for (const auto& [name, value] : settings) call.response.AddHeader(name, value);
+  if (key.has_value()) DescribeEncryption(call, key->envelope);
   AddAbortDate(call, NowUnixMs());
   pugi::xml_document document;
   AddUploadRoot(document, "InitiateMultipartUploadResult", call, id);
@@ -74,13 +78,15 @@ absl::Status CreateUpload(Call& call) {
 
 absl::Status PutPart(Call& call) {
   ASSIGN_OR_RETURN(const PartTarget target, FindPartTarget(call));
-  ASSIGN_OR_RETURN(Content content, Content::Open(call, target.checksum));
+  ASSIGN_OR_RETURN(const std::optional<DataKey> key, OpenPartKey(call));
+  ASSIGN_OR_RETURN(Content content, Content::Open(call, {key, target.checksum, target.number}));
   client::PutOptions put;
   put.metadata_at_end = [&content] { return content.Metadata(); };
   RETURN_IF_ERROR(call.client.uploads()
                       .PutPart(call.key(), target.upload_id, target.number, content.source(), put)
                       .status());
   content.Describe(call.response);
+  if (key.has_value()) DescribeEncryption(call, key->envelope);
   return call.response.Send(200);
 }
 
@@ -101,8 +107,10 @@ absl::Status ListParts(Call& call) {
   const uint64_t marker = call.arguments.Number(param::kPartMarker).value_or(0);
   const auto after = static_cast<uint32_t>(
       limit == 0 ? kUploadPartsMax : std::min<uint64_t>(marker, kUploadPartsMax));
-  ASSIGN_OR_RETURN(const auto page, call.client.uploads().ListParts(call.key(), id, after,
-                                                                    std::max<uint64_t>(limit, 1)));
+  ASSIGN_OR_RETURN(auto page, call.client.uploads().ListParts(call.key(), id, after,
+                                                              std::max<uint64_t>(limit, 1)));
+  ASSIGN_OR_RETURN(const std::optional<DataKey> key,
+                   OpenDataKey(call, MetadataOf(page.upload(), kEncryptionName), KeyUse::kIfGiven));
   pugi::xml_document document;
   pugi::xml_node root = AddUploadRoot(document, "ListPartsResult", call, id);
   DescribeUpload(page.upload(), root);
@@ -111,12 +119,13 @@ absl::Status ListParts(Call& call) {
     AddNumber(root, "NextPartNumberMarker", page.parts().rbegin()->part_number());
   AddNumber(root, "MaxParts", limit);
   AddText(root, "IsTruncated", page.more() ? "true" : "false");
-  for (const v1::PartInfo& part : page.parts()) {
+  for (v1::PartInfo& part : *page.mutable_parts()) {
+    RETURN_IF_ERROR(RevealChecksums(key, part));
     const pugi::xml_node one = root.append_child("Part");
     AddNumber(one, "PartNumber", part.part_number());
     AddText(one, "LastModified", ListedDate(part.modified_unix_ms()));
     AddText(one, "ETag", Quoted(EtagOf(part)));
-    AddNumber(one, "Size", part.size_bytes());
+    AddNumber(one, "Size", PlainSizeOf(part));
     AddChecksums(one, ChecksumsOf(part));
   }
   AddAbortDate(call, page.upload().begun_unix_ms());

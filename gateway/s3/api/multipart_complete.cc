@@ -14,6 +14,7 @@
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
+#include "gateway/s3/api/encrypted_content.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/uploads.h"
@@ -31,6 +32,7 @@ constexpr size_t kPartChecksumsBytesMax = 640;
 struct StoredUpload {
   v1::UploadInfo info;
   std::map<uint64_t, v1::PartInfo> parts;  // by number
+  std::optional<DataKey> key;              // only under SSE-C, if the request has it
 };
 using ChosenParts = std::vector<const v1::PartInfo*>;
 
@@ -46,6 +48,17 @@ absl::StatusOr<StoredUpload> LoadUpload(Call& call, uint64_t id) {
     }
     if (!page.more() || page.parts().empty()) return upload;
   }
+}
+
+// Under SSE-C the key is needed only if there are checksums to verify or combine.
+absl::Status OpenChecksums(Call& call, StoredUpload& upload) {
+  const bool sealed = absl::c_any_of(upload.parts, [](const auto& entry) {
+    return !MetadataOf(entry.second, kSealedChecksumsName).empty();
+  });
+  ASSIGN_OR_RETURN(upload.key, OpenDataKey(call, MetadataOf(upload.info, kEncryptionName),
+                                           sealed ? KeyUse::kMetadata : KeyUse::kIfGiven));
+  for (auto& [number, part] : upload.parts) RETURN_IF_ERROR(RevealChecksums(upload.key, part));
+  return absl::OkStatus();
 }
 
 absl::Status InvalidPart(uint64_t number, absl::string_view problem) {
@@ -110,6 +123,9 @@ absl::StatusOr<ChosenParts> ChooseParts(const std::vector<NamedPart>& named_part
     const auto found = upload.parts.find(named.number);
     if (found == upload.parts.end()) return InvalidPart(named.number, "was not uploaded");
     const v1::PartInfo& part = found->second;
+    // An endpoint of an older release, or a gRPC client, stores a part as it is.
+    if (IsEncrypted(part) != IsEncrypted(upload.info))
+      return InvalidPart(named.number, "is not encrypted like its upload");
     if (!named.etag.empty() && named.etag != EtagOf(part))
       return InvalidPart(named.number, "has another ETag");
     for (const auto& [kind, value] : named.checksums) {
@@ -141,7 +157,7 @@ std::string ObjectChecksum(const ChosenParts& parts, ChecksumKind kind, absl::st
     const std::string checksum = ChecksumOfPart(*part, kind);
     if (checksum.empty()) return "";
     if (full) {
-      all = CombineCrcs(kind, all, checksum, part->size_bytes());
+      all = CombineCrcs(kind, all, checksum, PlainSizeOf(*part));
     } else {
       all += checksum;
     }
@@ -205,7 +221,7 @@ absl::StatusOr<client::MetadataPairs> MetadataOfParts(const Call& call,
   std::vector<uint64_t> sizes;
   std::vector<std::string> etags;
   for (const v1::PartInfo* part : parts) {
-    sizes.push_back(part->size_bytes());
+    sizes.push_back(PlainSizeOf(*part));
     etags.push_back(EtagOf(*part));
   }
   const uint64_t size = absl::c_accumulate(sizes, uint64_t{0});
@@ -218,11 +234,30 @@ absl::StatusOr<client::MetadataPairs> MetadataOfParts(const Call& call,
       absl::c_any_of(parts, [](const v1::PartInfo* part) { return IsPrivate(*part); })) {
     SetEntry(metadata, kAclName, kPrivate);
   }
-  SetEntry(metadata, kPartSizesName, PartSizes(sizes));
+  const std::string part_sizes = PartSizes(sizes);
+  SetEntry(metadata, kPartSizesName, part_sizes);
+  if (IsEncrypted(upload)) {
+    SetEntry(metadata, kPlainSizeName, absl::StrCat(size));
+    if (part_sizes.empty()) SetEntry(metadata, kPartGroupsName, crypto::EncodeSegmentGroups(sizes));
+  }
   SetEntry(metadata, kPartsName, absl::StrCat(parts.size()));
   SetEntry(metadata, kUploadName, UploadIdText(upload.upload_id()));
   SetEntry(metadata, kEtagName, MultipartEtag(etags));
   return metadata;
+}
+
+// The stored form of those entries. An encrypted object may lack the room for the checksums of its parts.
+client::MetadataPairs StoredMetadata(const StoredUpload& upload, client::MetadataPairs entries) {
+  client::MetadataPairs stored = entries;
+  SealChecksums(upload.key, stored);
+  size_t bytes = 0;
+  for (const auto& [name, value] : stored) bytes += name.size() + value.size();
+  for (const auto& entry : upload.info.metadata())
+    bytes += entry.name().size() + entry.value().size();
+  if (bytes <= kUserMetadataBytesMax) return stored;
+  SetEntry(entries, kPartChecksumsName, "");
+  SealChecksums(upload.key, entries);
+  return entries;
 }
 
 absl::Status SendCompleted(Call& call, const v1::ObjectInfo& object) {
@@ -234,18 +269,22 @@ absl::Status SendCompleted(Call& call, const v1::ObjectInfo& object) {
   AddText(root, "ETag", Quoted(EtagOf(object)));
   AddChecksums(root, ChecksumsOf(object), ChecksumTypeOf(object));
   AddVersionId(call, object.version_id());
+  DescribeEncryption(call, MetadataOf(object, kEncryptionName));
   AddExpiration(call, call.name.key, object);
   return SendXml(call, ToText(document));
 }
 
 absl::Status TryComplete(Call& call, uint64_t id, const std::vector<NamedPart>& named) {
-  ASSIGN_OR_RETURN(const StoredUpload upload, LoadUpload(call, id));
+  ASSIGN_OR_RETURN(StoredUpload upload, LoadUpload(call, id));
+  RETURN_IF_ERROR(CheckUploadEncryption(call, upload.info));
+  RETURN_IF_ERROR(OpenChecksums(call, upload));
   ASSIGN_OR_RETURN(const ChosenParts parts, ChooseParts(named, upload));
   client::PutOptions put;
-  ASSIGN_OR_RETURN(put.metadata, MetadataOfParts(call, upload.info, parts));
+  ASSIGN_OR_RETURN(client::MetadataPairs metadata, MetadataOfParts(call, upload.info, parts));
+  put.metadata = StoredMetadata(upload, metadata);
   ASSIGN_OR_RETURN(const Pin pin, CheckWriteConditions(call));
   pin.ApplyTo(put);
-  put.guard = GuardOf(call);
+  put.guard = GuardOfContent(call, IsEncrypted(upload.info));
   ASSIGN_OR_RETURN(put.new_version, KeptNewVersion(upload.info));
   std::vector<uint64_t> ids;
   for (const v1::PartInfo* part : parts) ids.push_back(part->part_id());
@@ -257,13 +296,13 @@ absl::Status TryComplete(Call& call, uint64_t id, const std::vector<NamedPart>& 
     return ballast::MakeError(v1::REASON_GENERATION_MISMATCH, status.message());
   }
   RETURN_IF_ERROR(status);
-  SetEntry(put.metadata, kTaggingName, MetadataOf(upload.info, kTaggingName));
-  return SendCompleted(call,
-                       WrittenObject(put.metadata, stored->size_bytes(), stored->version_id()));
+  for (const char* name : {kTaggingName, kEncryptionName})
+    SetEntry(metadata, name, MetadataOf(upload.info, name));
+  return SendCompleted(call, WrittenObject(metadata, stored->size_bytes(), stored->version_id()));
 }
 
-// Whether `object` is what this request would have made of the upload.
-bool IsResultOf(const Call& call, uint64_t id, const std::vector<NamedPart>& named,
+// Whether `object`, which was made of the upload, is what this request would have made of it.
+bool IsResultOf(const Call& call, const std::vector<NamedPart>& named,
                 const v1::ObjectInfo& object) {
   std::vector<std::string> etags;
   etags.reserve(named.size());
@@ -271,11 +310,10 @@ bool IsResultOf(const Call& call, uint64_t id, const std::vector<NamedPart>& nam
   // Parts may be named without ETags, and earlier releases did not derive the object's from them.
   const absl::string_view etag = MetadataOf(object, kEtagName);
   const bool comparable = !etag.empty() && !absl::c_linear_search(etags, "");
-  return MetadataOf(object, kUploadName) == UploadIdText(id) &&
-         MetadataOf(object, kPartsName) == absl::StrCat(named.size()) &&
+  return MetadataOf(object, kPartsName) == absl::StrCat(named.size()) &&
          (!comparable || etag == MultipartEtag(etags)) &&
-         call.arguments.Number(param::kObjectSize).value_or(object.size_bytes()) ==
-             object.size_bytes() &&
+         call.arguments.Number(param::kObjectSize).value_or(PlainSizeOf(object)) ==
+             PlainSizeOf(object) &&
          absl::c_all_of(call.request.headers, [&](const HeaderField& claim) {
            return !IsChecksumName(claim.name) ||
                   IsClaimed(MetadataOf(object, claim.name), claim.value);
@@ -290,10 +328,14 @@ absl::Status CompleteUpload(Call& call) {
   absl::Status status = AgainIfReplaced(call, [&] { return TryComplete(call, id, named); });
   if (ReasonOf(status) != v1::REASON_DRAFT_ENDED) return status;
   // The response to an earlier attempt may have been lost.
-  const auto object = call.client.Stat(call.key());
+  auto object = call.client.Stat(call.key());
   if (ReasonOf(object.status()) == v1::REASON_OBJECT_NOT_FOUND) return status;
   RETURN_IF_ERROR(object.status());
-  return IsResultOf(call, id, named, *object) ? SendCompleted(call, *object) : status;
+  if (MetadataOf(*object, kUploadName) != UploadIdText(id)) return status;
+  ASSIGN_OR_RETURN(const std::optional<DataKey> key,
+                   OpenDataKey(call, MetadataOf(*object, kEncryptionName), KeyUse::kIfGiven));
+  RETURN_IF_ERROR(RevealChecksums(key, *object));
+  return IsResultOf(call, named, *object) ? SendCompleted(call, *object) : status;
 }
 
 }  // namespace ballast::s3

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
+#include "gateway/s3/api/encrypted_content.h"
 #include "gateway/s3/api/permissions.h"
 #include "gateway/s3/api/streams.h"
 #include "gateway/s3/api/versions.h"
@@ -75,31 +76,60 @@ absl::StatusOr<client::MetadataPairs> NewObjectMetadata(Call& call) {
   return metadata;
 }
 
-absl::StatusOr<Content> Content::Open(Call& call, std::optional<ChecksumKind> also) {
+absl::StatusOr<Content> Content::Open(Call& call, Target target) {
   Content content;
+  content.target_ = std::move(target);
   ASSIGN_OR_RETURN(content.payload_, call.file != nullptr
                                          ? Payload::Open(*call.file, call.request)
                                          : Payload::Open(call.request, call.caller));
-  Payload& payload = *content.payload_;
-  payload.Need(ChecksumKind::kMd5);
-  content.stored_ = payload.declared();
+  content.stored_ = content.payload_->declared();
   ASSIGN_OR_RETURN(const std::optional<ChecksumKind> requested, RequestedChecksum(call));
-  for (const std::optional<ChecksumKind>& kind : {requested, also}) {
-    if (!kind.has_value() || absl::c_linear_search(content.stored_, *kind)) continue;
-    payload.Need(*kind);
-    content.stored_.push_back(*kind);
-  }
-  content.claim_ = std::make_unique<Quotas::Claim>(call.quotas, call.bucket);
-  RETURN_IF_ERROR(content.claim_->GrowTo(payload.length().value_or(0)));
-  BodyLimits limits = call.file_limits;
-  limits.admit = [claim = content.claim_.get()](uint64_t bytes) { return claim->GrowTo(bytes); };
-  content.source_ = MakeBodySource(payload, payload.length(), std::move(limits));
+  content.Store(requested);
+  RETURN_IF_ERROR(content.OpenSource(call, content.payload_->length()));
   return content;
 }
 
+absl::StatusOr<Content> Content::Open(Call& call, Target target, BodyReader& bytes,
+                                      uint64_t length) {
+  Content content;
+  content.target_ = std::move(target);
+  ASSIGN_OR_RETURN(content.payload_, Payload::Open(bytes, Request()));
+  RETURN_IF_ERROR(content.OpenSource(call, length));
+  return content;
+}
+
+void Content::Store(std::optional<ChecksumKind> kind) {
+  if (!kind.has_value() || absl::c_linear_search(stored_, *kind)) return;
+  payload_->Need(*kind);
+  stored_.push_back(*kind);
+}
+
+absl::Status Content::OpenSource(Call& call, std::optional<uint64_t> length) {
+  payload_->Need(ChecksumKind::kMd5);
+  Store(target_.checksum);
+  claim_ = std::make_unique<Quotas::Claim>(call.quotas, call.bucket);
+  RETURN_IF_ERROR(claim_->GrowTo(length.value_or(0)));
+  BodyLimits limits = call.file_limits;
+  limits.admit = [claim = claim_.get()](uint64_t bytes) { return claim->GrowTo(bytes); };
+  source_ = MakeBodySource(*payload_, length, std::move(limits));
+  if (target_.key.has_value()) {
+    source_ = MakeEncryptingSource(std::move(source_), *target_.key, target_.part_number);
+  }
+  return absl::OkStatus();
+}
+
 client::MetadataPairs Content::Metadata() const {
+  client::MetadataPairs metadata = Digests();
+  if (!target_.key.has_value()) return metadata;
+  SealChecksums(target_.key, metadata);
+  metadata.emplace_back(kEncryptionName,
+                        target_.part_number == 0 ? target_.key->envelope : kEncryptedPart);
+  return metadata;
+}
+
+client::MetadataPairs Content::Digests() const {
   client::MetadataPairs metadata = {
-      {kEtagName, absl::BytesToHexString(payload_->checksum(ChecksumKind::kMd5))}};
+      {kEtagName, EtagOfMd5(payload_->checksum(ChecksumKind::kMd5), target_.key)}};
   for (const ChecksumKind kind : stored_) {
     metadata.emplace_back(HeaderOfChecksumKind(kind), absl::Base64Escape(payload_->checksum(kind)));
   }
@@ -107,7 +137,7 @@ client::MetadataPairs Content::Metadata() const {
 }
 
 std::string Content::Describe(Response& response) const {
-  const client::MetadataPairs metadata = Metadata();
+  const client::MetadataPairs metadata = Digests();
   std::string etag = Quoted(metadata.front().second);
   response.AddHeader("ETag", etag);
   for (size_t i = 1; i < metadata.size(); ++i)

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "gateway/s3/api/call.h"
+#include "gateway/s3/api/encryption.h"
 #include "gateway/s3/body/payload.h"
 
 // What the operations that write an object have in common.
@@ -24,20 +25,36 @@ void SetEntry(client::MetadataPairs& metadata, absl::string_view name, absl::str
 // The headers, user metadata, tags and ACL that the request gives to an object.
 absl::StatusOr<client::MetadataPairs> NewObjectMetadata(Call& call);
 
-// The bytes of a new object or part, which computes their MD5 and the checksums to store.
+// The bytes of a new object or part, which computes their MD5 and the checksums to store, and encrypts them.
 class Content {
  public:
-  // `also`: a checksum to store even if the client sends none of this kind.
-  static absl::StatusOr<Content> Open(Call& call, std::optional<ChecksumKind> also = std::nullopt);
+  struct Target {
+    std::optional<DataKey> key;
+    std::optional<ChecksumKind> checksum =
+        std::nullopt;          // to store even if the client sends none of this kind
+    uint32_t part_number = 0;  // 0: a whole object
+  };
+
+  // Of the request's body or form.
+  static absl::StatusOr<Content> Open(Call& call, Target target);
+  // Of `length` bytes that are copied. `bytes` must outlive it.
+  static absl::StatusOr<Content> Open(Call& call, Target target, BodyReader& bytes,
+                                      uint64_t length);
 
   client::Source& source() { return *source_; }
   bool has_checksum() const { return !stored_.empty(); }
   // The ETag first, then the checksums. Requires: the source has been read to its end.
+  client::MetadataPairs Digests() const;
+  // The same as they are stored, and the entry that marks ciphertext.
   client::MetadataPairs Metadata() const;
-  // Adds them to the response, and returns the quoted ETag.
+  // Adds the digests to the response, and returns the quoted ETag.
   std::string Describe(Response& response) const;
 
  private:
+  void Store(std::optional<ChecksumKind> kind);
+  absl::Status OpenSource(Call& call, std::optional<uint64_t> length);
+
+  Target target_;
   std::unique_ptr<Quotas::Claim> claim_;
   std::unique_ptr<Payload> payload_;
   std::unique_ptr<client::Source> source_;

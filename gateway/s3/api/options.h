@@ -16,6 +16,7 @@ struct EndpointOptions {
   std::string region = "us-east-1";  // what GetBucketLocation tells
   uint32_t replicas = 0;             // of what is stored; 0: the cluster's default
   absl::Duration lifecycle_interval = absl::Hours(1);
+  std::string encryption_key_file = "";  // master keys of SSE-S3; empty: the sealing key
 };
 
 }  // namespace ballast::s3

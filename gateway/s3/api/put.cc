@@ -22,17 +22,20 @@ absl::StatusOr<std::string> StoreObject(Call& call, const ObjectName& name) {
   client::PutOptions put;
   ASSIGN_OR_RETURN(put.metadata, NewObjectMetadata(call));
   ASSIGN_OR_RETURN(put.new_version, NewVersionOf(call, name.key));
-  ASSIGN_OR_RETURN(Content content, Content::Open(call));
+  ASSIGN_OR_RETURN(const std::optional<DataKey> key, NewDataKey(call));
+  ASSIGN_OR_RETURN(Content content, Content::Open(call, {key}));
   ASSIGN_OR_RETURN(const Pin pin, CheckWriteConditions(call));
   pin.ApplyTo(put);
   put.replicas = call.options.replicas;
-  put.guard = GuardOf(call);
+  put.guard = GuardOfContent(call, key.has_value());
   put.metadata_at_end = [&content] { return content.Metadata(); };
   const auto stored =
       call.client.Put(absl::StrCat(name.bucket, "/", name.key), content.source(), put);
   RETURN_IF_ERROR(ExplainConflict(call, stored.status()));
   AddVersionId(call, stored->version_id);
+  if (key.has_value()) DescribeEncryption(call, key->envelope);
   if (!call.bucket.rules->empty()) {
+    if (key.has_value()) put.metadata.emplace_back(kEncryptionName, key->envelope);
     AddExpiration(call, name.key,
                   WrittenObject(put.metadata, stored->size_bytes, stored->version_id));
   }

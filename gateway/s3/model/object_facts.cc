@@ -15,6 +15,7 @@
 #include "common/base/byte_units.h"
 #include "common/types/buckets.h"
 #include "common/types/limits.h"
+#include "gateway/s3/crypto/segments.h"
 #include "gateway/s3/model/errors.h"
 
 namespace ballast::s3 {
@@ -142,7 +143,18 @@ std::string XmlDate(uint64_t unix_ms) {
                       absl::Dec(unix_ms % 1000, absl::kZeroPad3), "Z");
 }
 
-uint64_t PlainSizeOf(const v1::ObjectInfo& object) { return object.size_bytes(); }
+// Damaged metadata gives a size all the same, so that listings work; reading the object then fails.
+uint64_t PlainSizeOf(const v1::ObjectInfo& object) {
+  if (!IsEncrypted(object)) return object.size_bytes();
+  uint64_t size = 0;
+  if (absl::SimpleAtoi(MetadataOf(object, kPlainSizeName), &size)) return size;
+  return crypto::SegmentPlainBytes(object.size_bytes()).value_or(object.size_bytes());
+}
+
+uint64_t PlainSizeOf(const v1::PartInfo& part) {
+  if (!IsEncrypted(part)) return part.size_bytes();
+  return crypto::SegmentPlainBytes(part.size_bytes()).value_or(part.size_bytes());
+}
 
 std::string ListedDate(uint64_t unix_ms) { return XmlDate(unix_ms - unix_ms % 1000); }
 
@@ -271,7 +283,7 @@ std::string PartSizes(absl::Span<const uint64_t> sizes) {
 
 std::vector<uint64_t> PartSizesOf(const v1::ObjectInfo& object) {
   std::vector<uint64_t> sizes;
-  uint64_t left = object.size_bytes();
+  uint64_t left = PlainSizeOf(object);
   // Any client of the cluster can write metadata, so they may not fit the object.
   for (const absl::string_view run : absl::StrSplit(MetadataOf(object, kPartSizesName), ',')) {
     const std::pair<absl::string_view, absl::string_view> pair = absl::StrSplit(run, '*');
@@ -312,7 +324,7 @@ absl::StatusOr<std::optional<client::ByteRange>> PartRange(const v1::ObjectInfo&
     return MakeError(kNotImplemented, "the sizes of this object's parts are not known");
   }
   if (wanted > sizes.size()) return missing;
-  if (object.size_bytes() == 0) return std::nullopt;
+  if (PlainSizeOf(object) == 0) return std::nullopt;
   if (sizes[wanted - 1] == 0) return MakeError(kInvalidRange, "the part is empty");
   return client::ByteRange{
       .offset_bytes = std::accumulate(sizes.begin(), sizes.begin() + (wanted - 1), uint64_t{0}),

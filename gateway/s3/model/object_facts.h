@@ -41,6 +41,13 @@ inline constexpr char kChecksumAlgorithmName[] = "x-amz-checksum-algorithm";  //
 inline constexpr char kChecksumTypeName[] = "x-amz-checksum-type";
 // Further entries that the endpoint keeps for itself. A copy does not inherit them.
 inline constexpr char kInternalPrefix[] = "x-ballast-";
+// Those of an encrypted object (docs/formats/encrypted_object.md). Every one has the first.
+inline constexpr char kEncryptionName[] = "x-ballast-encryption";
+inline constexpr char kPlainSizeName[] = "x-ballast-plain-size";
+inline constexpr char kPartGroupsName[] = "x-ballast-part-groups";
+inline constexpr char kSealedChecksumsName[] = "x-ballast-sealed-checksums";
+inline constexpr char kEncryptedPart[] =
+    "part";  // kEncryptionName of a part; its upload has the key
 inline constexpr char kFullObject[] = "FULL_OBJECT";
 inline constexpr char kComposite[] = "COMPOSITE";
 
@@ -57,6 +64,12 @@ absl::string_view MetadataOf(const Facts& facts, absl::string_view name) {
 template <typename Facts>
 bool IsPrivate(const Facts& facts) {
   return MetadataOf(facts, kAclName) == kPrivate;
+}
+
+// Whether the stored bytes of an object, upload or part are ciphertext.
+template <typename Facts>
+bool IsEncrypted(const Facts& facts) {
+  return !MetadataOf(facts, kEncryptionName).empty();
 }
 
 // Whether the endpoint keeps this entry for itself, and does not send it as a header.
@@ -90,6 +103,7 @@ std::string EtagOf(const v1::ObjectInfo& object);
 std::string EtagOf(const v1::PartInfo& part);
 // The size that S3 clients see.
 uint64_t PlainSizeOf(const v1::ObjectInfo& object);
+uint64_t PlainSizeOf(const v1::PartInfo& part);
 bool IsMd5Etag(absl::string_view etag);
 std::string Quoted(absl::string_view etag);
 

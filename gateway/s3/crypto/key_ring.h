@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "gateway/s3/crypto/cipher.h"
+
+// The keys of SSE-S3: a master key wraps the ring, and the ring's keys wrap the objects' data keys.
+
+namespace ballast::s3::crypto {
+
+inline constexpr size_t kRingKeysMax = 1000;
+
+struct MasterKey {
+  enum class Source { kSealingKey, kKeyFile };
+  Source source;
+  Key key;
+};
+
+struct RingKey {
+  std::string id;  // the key's fingerprint
+  uint64_t created_unix_ms;
+  Key key;
+
+  static RingKey Generate(uint64_t now_unix_ms);
+};
+
+// Oldest first, and never empty. New objects use the last key.
+using KeyRing = std::vector<RingKey>;
+
+// A key ring as it is stored. All but the keys themselves can be read without the master key.
+struct WrappedRing {
+  struct Entry {
+    std::string id;
+    uint64_t created_unix_ms = 0;
+    std::string wrapped;
+  };
+  MasterKey::Source master_source = MasterKey::Source::kSealingKey;
+  std::string master_fingerprint;
+  std::vector<Entry> entries;
+
+  static WrappedRing Of(const KeyRing& ring, const MasterKey& master);
+  // DATA_LOSS: damaged, or written by a newer release.
+  static absl::StatusOr<WrappedRing> Parse(absl::string_view text);
+  std::string Encode() const;
+  // DATA_LOSS: another master key, or a changed entry.
+  absl::StatusOr<KeyRing> Open(const Key& master) const;
+};
+
+// The keys of a key file, at least one. INVALID_ARGUMENT names a line, but never quotes it.
+absl::StatusOr<std::vector<Key>> ParseKeyFile(absl::string_view text);
+
+}  // namespace ballast::s3::crypto

@@ -1,0 +1,199 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/model/key_ring_store.h"
+
+#include "absl/strings/str_cat.h"
+#include "common/base/byte_units.h"
+#include "common/base/log.h"
+#include "common/base/status_macros.h"
+#include "common/env/clock.h"
+#include "common/env/file_system.h"
+#include "common/types/error.h"
+
+namespace ballast::s3 {
+namespace {
+
+using crypto::MasterKey;
+using crypto::WrappedRing;
+
+constexpr absl::Duration kRingLifetime = absl::Seconds(1);
+constexpr absl::Duration kSealingKeyTimeout = absl::Seconds(3);
+constexpr uint64_t kKeyFileBytesMax = KiB(64);
+constexpr uint64_t kRingBytesMax = MiB(1);
+constexpr int kRingWritesMax = 100;
+
+crypto::RingKey NewRingKey() {
+  return crypto::RingKey::Generate(
+      static_cast<uint64_t>(absl::ToUnixMillis(RealClock().WallNow())));
+}
+
+absl::Status RingContended() {
+  return absl::AbortedError("concurrent requests keep changing the key ring; try again");
+}
+
+}  // namespace
+
+absl::StatusOr<std::vector<crypto::Key>> ReadKeyFile(const std::string& path) {
+  const absl::StatusOr<std::string> text = ReadFile(PosixFileSystem(), path, kKeyFileBytesMax);
+  absl::StatusOr<std::vector<crypto::Key>> keys =
+      text.status().ok() ? crypto::ParseKeyFile(*text) : text.status();
+  if (keys.ok()) return keys;
+  return absl::FailedPreconditionError(
+      absl::StrCat("cannot use the encryption key file ", path, ": ", keys.status().message()));
+}
+
+absl::StatusOr<crypto::RingKey> KeyRingStore::CurrentKey() {
+  {
+    absl::MutexLock lock(&mu_);
+    if (ring_ != nullptr && RealClock().SteadyNow() < fresh_until_) return ring_->keys.back();
+  }
+  for (int i = 0; i < kRingWritesMax; ++i) {
+    ASSIGN_OR_RETURN(const Snapshot ring, Refresh());
+    if (ring != nullptr) return ring->keys.back();
+    ASSIGN_OR_RETURN(const MasterKey master, MasterKeyForWrapping(key_file_.empty()));
+    ASSIGN_OR_RETURN(const bool created,
+                     Store(WrappedRing::Of({NewRingKey()}, master).Encode(), 0));
+    if (created) LogInfo("s3.key_ring_created", {{"master_key", master.key.Fingerprint()}});
+  }
+  return RingContended();
+}
+
+absl::StatusOr<crypto::Key> KeyRingStore::FindKey(const std::string& id) {
+  const auto find = [&](const Snapshot& ring) -> std::optional<crypto::Key> {
+    if (ring == nullptr) return std::nullopt;
+    for (auto one = ring->keys.rbegin(); one != ring->keys.rend(); ++one) {
+      if (one->id == id) return one->key;
+    }
+    return std::nullopt;
+  };
+  {
+    absl::MutexLock lock(&mu_);
+    if (const auto key = find(ring_)) return *key;
+  }
+  ASSIGN_OR_RETURN(const Snapshot ring, Refresh());
+  if (const auto key = find(ring)) return *key;
+  return absl::DataLossError(absl::StrCat("the object's key ", id, " is not in ", kKeyRingRecord));
+}
+
+absl::StatusOr<std::optional<WrappedRing>> KeyRingStore::Describe() {
+  ASSIGN_OR_RETURN(const Record record, Load());
+  if (record.generation == 0) return std::nullopt;
+  return WrappedRing::Parse(record.text);
+}
+
+absl::Status KeyRingStore::CheckOpens(const WrappedRing& ring) { return Open(ring).status(); }
+
+absl::StatusOr<WrappedRing> KeyRingStore::Rotate(bool to_sealing_key) {
+  for (int i = 0; i < kRingWritesMax; ++i) {
+    ASSIGN_OR_RETURN(const Snapshot old, Refresh());
+    crypto::KeyRing keys = old == nullptr ? crypto::KeyRing() : old->keys;
+    if (keys.size() == crypto::kRingKeysMax) {
+      return absl::FailedPreconditionError(
+          absl::StrCat("the key ring is full: it has ", keys.size(), " keys"));
+    }
+    keys.push_back(NewRingKey());
+    ASSIGN_OR_RETURN(const MasterKey master,
+                     MasterKeyForWrapping(to_sealing_key || key_file_.empty()));
+    WrappedRing ring = WrappedRing::Of(keys, master);
+    ASSIGN_OR_RETURN(const bool stored,
+                     Store(ring.Encode(), old == nullptr ? 0 : old->record.generation));
+    if (stored) return ring;
+  }
+  return RingContended();
+}
+
+absl::StatusOr<KeyRingStore::Record> KeyRingStore::Load() {
+  Record record;
+  const auto sink = client::MakeStringSink(&record.text, kRingBytesMax);
+  const auto got = client_.Get(kKeyRingRecord, *sink, {});
+  if (ReasonOf(got.status()) == v1::REASON_OBJECT_NOT_FOUND) return record;
+  RETURN_IF_ERROR(got.status());
+  record.generation = got->object.generation();
+  return record;
+}
+
+absl::StatusOr<bool> KeyRingStore::Store(const std::string& text, uint64_t generation) {
+  client::PutOptions put;
+  put.if_generation_match = generation;
+  const auto stored = client_.Put(kKeyRingRecord, *client::MakeStringSource(text), put);
+  if (ReasonOf(stored.status()) == v1::REASON_GENERATION_MISMATCH) return false;
+  RETURN_IF_ERROR(stored.status());
+  return true;
+}
+
+absl::StatusOr<KeyRingStore::Snapshot> KeyRingStore::Refresh() {
+  const SteadyTime until = RealClock().SteadyNow() + kRingLifetime;
+  Snapshot ring;
+  {
+    absl::MutexLock lock(&mu_);
+    ring = ring_;
+  }
+  ASSIGN_OR_RETURN(Record record, Load());
+  if (record.generation == 0) {
+    if (ring == nullptr) return ring;
+    // Somebody deleted the record, and this may be the last copy of the keys.
+    LogWarning("s3.key_ring_restored", {{"record", kKeyRingRecord}});
+    RETURN_IF_ERROR(Store(ring->record.text, 0).status());
+    return ring;
+  }
+  if (ring == nullptr || ring->record.generation != record.generation) {
+    ASSIGN_OR_RETURN(const WrappedRing wrapped, WrappedRing::Parse(record.text));
+    ASSIGN_OR_RETURN(crypto::KeyRing keys, Open(wrapped));
+    ring = std::make_shared<const OpenRing>(OpenRing{std::move(record), std::move(keys)});
+  }
+  absl::MutexLock lock(&mu_);
+  if (ring_ == nullptr || fresh_until_ < until) {
+    ring_ = ring;
+    fresh_until_ = until;
+  }
+  return ring;
+}
+
+absl::StatusOr<crypto::KeyRing> KeyRingStore::Open(const WrappedRing& ring) {
+  const std::string& wanted = ring.master_fingerprint;
+  absl::StatusOr<std::vector<crypto::Key>> in_file = std::vector<crypto::Key>();
+  if (!key_file_.empty()) in_file = ReadKeyFile(key_file_);
+  for (const crypto::Key& key : in_file.value_or(std::vector<crypto::Key>())) {
+    if (key.Fingerprint() == wanted) return ring.Open(key);
+  }
+  if (ring.master_source == MasterKey::Source::kSealingKey) {
+    ASSIGN_OR_RETURN(const std::optional<crypto::Key> sealing_key, SealingKey());
+    if (sealing_key.has_value() && sealing_key->Fingerprint() == wanted) {
+      return ring.Open(*sealing_key);
+    }
+    return absl::FailedPreconditionError(
+        absl::StrCat("the key ring needs the sealing key with fingerprint ", wanted,
+                     "; restore security/sealing.key from your copy"));
+  }
+  RETURN_IF_ERROR(in_file.status());
+  return absl::FailedPreconditionError(absl::StrCat(
+      "the key ring needs the master key with fingerprint ", wanted,
+      key_file_.empty() ? "; name its file with --encryption-key-file" : ", which is not in ",
+      key_file_));
+}
+
+absl::StatusOr<MasterKey> KeyRingStore::MasterKeyForWrapping(bool sealing_key) {
+  if (!sealing_key) {
+    ASSIGN_OR_RETURN(const std::vector<crypto::Key> keys, ReadKeyFile(key_file_));
+    return MasterKey{MasterKey::Source::kKeyFile, keys.front()};
+  }
+  ASSIGN_OR_RETURN(const std::optional<crypto::Key> key, SealingKey());
+  if (key.has_value()) return MasterKey{MasterKey::Source::kSealingKey, *key};
+  return absl::UnimplementedError(
+      "SSE-S3 needs a master key, and this open cluster has no sealing key: run 'ballast secure', "
+      "or use --encryption-key-file");
+}
+
+absl::StatusOr<std::optional<crypto::Key>> KeyRingStore::SealingKey() {
+  const auto response = client_.controller().Call<v1::GetSealingKeyResponse>(
+      v1::GetSealingKeyRequest(), kSealingKeyTimeout);
+  if (absl::IsNotFound(response.status()) || absl::IsUnimplemented(response.status())) {
+    if (client_.cluster().security_mode() < v1::SECURITY_MODE_ENFORCED) return std::nullopt;
+    return absl::UnavailableError("the controller has not obtained the sealing key yet");
+  }
+  RETURN_IF_ERROR(response.status());
+  const std::optional<crypto::Key> key = crypto::Key::FromBytes(response->key());
+  if (!key.has_value()) return absl::DataLossError("the controller sent an invalid sealing key");
+  return key;
+}
+
+}  // namespace ballast::s3

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/statusor.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
+#include "client/client.h"
+#include "common/base/steady_time.h"
+#include "gateway/s3/crypto/key_ring.h"
+
+namespace ballast::s3 {
+
+inline constexpr char kKeyRingRecord[] = ".ballast/s3/key_ring";
+
+// FAILED_PRECONDITION names the file and its problem.
+absl::StatusOr<std::vector<crypto::Key>> ReadKeyFile(const std::string& path);
+
+// The key ring of SSE-S3, one record that is only changed by compare-and-set, and the master keys that
+// open it: those of a key file, and the cluster's sealing key.
+//
+// Guarantees: no key ever leaves the ring, and a ring that cannot be opened is never replaced. The key
+// file is read again whenever the record has changed. Concurrency: thread-safe.
+// Failure, besides the client's: FAILED_PRECONDITION names the missing key or file; UNIMPLEMENTED if
+// the store has no master key at all; DATA_LOSS.
+class KeyRingStore {
+ public:
+  // `key_file` is empty if there is none.
+  KeyRingStore(client::Client& client, std::string key_file)
+      : client_(client), key_file_(std::move(key_file)) {}
+
+  // The key for new objects, as of at most a second ago. Creates the ring if there is none.
+  absl::StatusOr<crypto::RingKey> CurrentKey();
+  absl::StatusOr<crypto::Key> FindKey(const std::string& id);
+
+  // The record, without opening it; absent before the first use of SSE-S3.
+  absl::StatusOr<std::optional<crypto::WrappedRing>> Describe();
+  // Whether a master key that opens `ring` is at hand.
+  absl::Status CheckOpens(const crypto::WrappedRing& ring);
+
+  // Adds a key for new objects and wraps the whole ring anew, in one write: with the first key of the
+  // key file, or with the sealing key if there is no key file or `to_sealing_key` is set.
+  absl::StatusOr<crypto::WrappedRing> Rotate(bool to_sealing_key);
+
+ private:
+  struct Record {
+    uint64_t generation = 0;  // 0: there is none
+    std::string text;
+  };
+  struct OpenRing {
+    Record record;
+    crypto::KeyRing keys;
+  };
+  using Snapshot = std::shared_ptr<const OpenRing>;
+
+  absl::StatusOr<Record> Load();
+  // False if the record's generation is another one.
+  absl::StatusOr<bool> Store(const std::string& text, uint64_t generation);
+  // The current ring; null if there is none.
+  absl::StatusOr<Snapshot> Refresh();
+  absl::StatusOr<crypto::KeyRing> Open(const crypto::WrappedRing& ring);
+  absl::StatusOr<crypto::MasterKey> MasterKeyForWrapping(bool sealing_key);
+  absl::StatusOr<std::optional<crypto::Key>> SealingKey();
+
+  client::Client& client_;
+  const std::string key_file_;
+  absl::Mutex mu_;
+  Snapshot ring_ ABSL_GUARDED_BY(mu_);
+  SteadyTime fresh_until_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace ballast::s3
