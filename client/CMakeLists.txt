@@ -7,7 +7,7 @@ ballast_library(client_logic
           maintenance_client.cc member_status.cc metadata_batch.cc metadata_client.cc metadata_moves.cc object_copier.cc object_lister.cc object_reader.cc object_source.cc object_writer.cc pool_ring.cc
           disk_states.cc machine_losses.cc machines.cc redundancy.cc redundancy_rules.cc replica_counts.cc space_wait.cc write_guard.cc
           request_identity.cc retry_loop.cc retry_policy.cc routing_cache.cc shard_arrival.cc shardctl_source.cc sink.cc source.cc uploads.cc
-          versions.cc
+          users.cc versions.cc
   DEPS common_cli common_env common_retry common_routing common_security common_types)
 
 # The command line: what its verbs do, print and take.

@@ -68,13 +68,25 @@ std::string Encode(const AccessKey& key, const std::string& sealing_key) {
     // Older releases require the field, and would accept an empty or constant secret.
     json["secret"] = Draw(kDrawnSecretLength, kLetters.size());
   }
+  if (!key.user.empty() || key.expires_unix_ms != 0) {
+    json["user"] = key.user;
+    json["expires_unix_ms"] = key.expires_unix_ms;
+    // Older releases would ignore both fields. They see a key with an unknown secret and no rights.
+    json = {{"secret", Draw(kDrawnSecretLength, kLetters.size())},
+            {"read_only", true},
+            {"buckets", Json::array({std::string(kReservedPrefix)})},
+            {"created_unix_ms", key.created_unix_ms},
+            {"scoped", json}};
+  }
   return json.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 
 // Sets `sealed_secret`, in base64, if there is one.
 absl::StatusOr<AccessKey> Decode(const std::string& id, const std::string& text,
                                  std::optional<std::string>& sealed_secret) {
-  const Json json = Json::parse(text, nullptr, /*allow_exceptions=*/false);
+  const Json record = Json::parse(text, nullptr, /*allow_exceptions=*/false);
+  const bool scoped = record.contains("scoped");
+  const Json& json = scoped ? record["scoped"] : record;
   const auto field = [&json](const char* name) {
     return json.is_object() ? json.value(name, Json()) : Json();
   };
@@ -82,10 +94,13 @@ absl::StatusOr<AccessKey> Decode(const std::string& id, const std::string& text,
   const Json read_only = field("read_only");
   const Json buckets = field("buckets");
   const Json created = field("created_unix_ms");
+  const Json user = scoped ? field("user") : Json("");
+  const Json expires = scoped ? field("expires_unix_ms") : Json(0u);
   const bool sound = secret.is_string() && read_only.is_boolean() && buckets.is_array() &&
                      std::all_of(buckets.begin(), buckets.end(),
                                  [](const Json& bucket) { return bucket.is_string(); }) &&
-                     created.is_number_unsigned();
+                     created.is_number_unsigned() && user.is_string() &&
+                     expires.is_number_unsigned();
   if (!sound) {
     return absl::DataLossError(
         absl::StrCat("access key '", id, "' is stored in an unrecognized format"));
@@ -93,7 +108,7 @@ absl::StatusOr<AccessKey> Decode(const std::string& id, const std::string& text,
   if (const Json sealed = field("sealed_secret"); !sealed.is_null()) {
     sealed_secret = sealed.is_string() ? sealed.get<std::string>() : "";
   }
-  return AccessKey{id, secret, read_only, buckets, created};
+  return AccessKey{id, secret, read_only, buckets, created, user, expires};
 }
 
 }  // namespace

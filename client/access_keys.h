@@ -22,6 +22,8 @@ struct AccessKey {
   std::vector<std::string>
       buckets;  // the only ones that it may use; empty: all, and to make new ones
   uint64_t created_unix_ms = 0;
+  std::string user = "";         // empty: the store's own account
+  uint64_t expires_unix_ms = 0;  // 0: never
 };
 
 // INVALID_ARGUMENT if the id or the secret is neither empty nor as above. Quotes neither.

@@ -11,6 +11,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/strip.h"
 #include "client/cli/text_output.h"
+#include "common/types/buckets.h"
 #include "common/types/error.h"
 #include "common/types/ids.h"
 #include "google/protobuf/descriptor.h"
@@ -100,15 +101,28 @@ Json Object(const v1::ObjectInfo& object) {
   for (const v1::UserMetadata& entry : object.metadata()) {
     metadata[entry.name()] = entry.value();
   }
-  return {{"key", object.key()},
-          {"generation", object.generation()},
-          {"size_bytes", object.size_bytes()},
-          {"crc32c", Hex(object.crc32c())},
-          {"inline", object.is_inline()},
-          {"chunk_count", object.chunk_count()},
-          {"wanted_replicas", object.wanted_replicas()},
-          {"modified_unix_ms", object.modified_unix_ms()},
-          {"metadata", metadata}};
+  Json json = {{"key", object.key()},
+               {"generation", object.generation()},
+               {"size_bytes", object.size_bytes()},
+               {"crc32c", Hex(object.crc32c())},
+               {"inline", object.is_inline()},
+               {"chunk_count", object.chunk_count()},
+               {"wanted_replicas", object.wanted_replicas()},
+               {"modified_unix_ms", object.modified_unix_ms()},
+               {"metadata", metadata}};
+  if (object.version_id() != 0 || object.noncurrent_unix_ms() != 0 || object.is_delete_marker()) {
+    json["version_id"] = VersionIdText(object.version_id());
+  }
+  if (object.is_delete_marker()) json["delete_marker"] = true;
+  if (object.noncurrent_unix_ms() != 0) json["noncurrent_unix_ms"] = object.noncurrent_unix_ms();
+  if (object.lock().has_retention()) {
+    const v1::Retention& retention = object.lock().retention();
+    json["retention"] = {
+        {"mode", retention.mode() == v1::RETENTION_MODE_COMPLIANCE ? "COMPLIANCE" : "GOVERNANCE"},
+        {"until_unix_ms", retention.until_unix_ms()}};
+  }
+  if (object.lock().legal_hold() == v1::LEGAL_HOLD_ON) json["legal_hold"] = true;
+  return json;
 }
 
 Json Server(const ServerView& view) {
@@ -157,21 +171,26 @@ Json Settings(const v1::Settings& settings) {
 }
 
 Json Stored(const std::string& key, const PutResult& result, absl::Duration took) {
-  return {{"key", key},
-          {"generation", result.generation},
-          {"size_bytes", result.size_bytes},
-          {"crc32c", Hex(result.crc32c.value)},
-          {"chunk_count", result.chunk_count},
-          {"wanted_replicas", result.wanted_replicas},
-          {"least_replicas", result.least_replicas},
-          {"seconds", absl::ToDoubleSeconds(took)}};
+  Json json = {{"key", key},
+               {"generation", result.generation},
+               {"size_bytes", result.size_bytes},
+               {"crc32c", Hex(result.crc32c.value)},
+               {"chunk_count", result.chunk_count},
+               {"wanted_replicas", result.wanted_replicas},
+               {"least_replicas", result.least_replicas},
+               {"seconds", absl::ToDoubleSeconds(took)}};
+  if (result.version_id != 0) json["version_id"] = VersionIdText(result.version_id);
+  return json;
 }
 
 Json KeyWithoutSecret(const AccessKey& key) {
-  return {{"id", key.id},
-          {"read_only", key.read_only},
-          {"buckets", key.buckets},
-          {"created_unix_ms", key.created_unix_ms}};
+  Json json = {{"id", key.id},
+               {"read_only", key.read_only},
+               {"buckets", key.buckets},
+               {"created_unix_ms", key.created_unix_ms}};
+  if (!key.user.empty()) json["user"] = key.user;
+  if (key.expires_unix_ms != 0) json["expires_unix_ms"] = key.expires_unix_ms;
+  return json;
 }
 
 }  // namespace

@@ -3,13 +3,16 @@
 #include <string>
 #include <vector>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
 #include "client/access_keys.h"
 #include "client/cli/command.h"
 #include "client/cli/json_output.h"
 #include "client/cli/text_output.h"
 #include "client/cli/verbs.h"
+#include "client/users.h"
 #include "common/base/status_macros.h"
 
 // The verbs about access keys of the S3 endpoint.
@@ -17,7 +20,36 @@
 namespace ballast::client {
 namespace {
 
+// "90d", "12h", "2027-01-31" (midnight UTC) or RFC 3339.
+absl::StatusOr<uint64_t> ParseKeyExpiry(absl::string_view text, absl::Time now) {
+  constexpr uint64_t kDaysMax = 100 * 366;
+  absl::Time time;
+  absl::Duration span;
+  uint64_t days = 0;
+  if (absl::string_view number = text;
+      absl::ConsumeSuffix(&number, "d") && ParseNumber(number, &days)) {
+    time = now + absl::Hours(24) * static_cast<double>(days);
+  } else if (ParseTimeSpan(text, absl::Seconds(1), &span)) {
+    time = now + span;
+  } else if (!absl::ParseTime(absl::RFC3339_full, text, &time, nullptr) &&
+             !absl::ParseTime("%Y-%m-%d", text, &time, nullptr)) {
+    return Misuse("--expires must be a duration such as 12h or 90d, a date, or an RFC 3339 time");
+  }
+  if (time <= now || time > now + absl::Hours(24 * kDaysMax)) {
+    return Misuse("--expires must be in the future, within 100 years");
+  }
+  return static_cast<uint64_t>(absl::ToUnixMillis(time));
+}
+
+std::string KeyExpiryText(const AccessKey& key) {
+  if (key.expires_unix_ms == 0) return "never";
+  const absl::Time time = absl::FromUnixMillis(static_cast<int64_t>(key.expires_unix_ms));
+  return absl::StrCat(absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", time, absl::UTCTimeZone()),
+                      time <= RealClock().WallNow() ? " (expired)" : "");
+}
+
 absl::Status RunKeyCreate(Command& command, const AccessKey& wanted) {
+  if (!wanted.user.empty()) RETURN_IF_ERROR(Users(*command.client).Find(wanted.user).status());
   ASSIGN_OR_RETURN(AccessKey key, AccessKeys(*command.client).Create(wanted));
   if (!wanted.secret.empty()) {
     key.secret.clear();  // a supplied secret is never printed
@@ -34,11 +66,19 @@ absl::Status RunKeyCreate(Command& command, const AccessKey& wanted) {
 
 absl::Status RunKeyList(Command& command) {
   ASSIGN_OR_RETURN(const std::vector<AccessKey> keys, AccessKeys(*command.client).List());
-  Table table({Table::Align::kLeft, Table::Align::kLeft, Table::Align::kLeft});
-  table.Row({"access key", "may", "buckets"});
+  const bool scoped = absl::c_any_of(
+      keys, [](const AccessKey& key) { return !key.user.empty() || key.expires_unix_ms != 0; });
+  const size_t columns = scoped ? 5 : 3;
+  Table table(std::vector(columns, Table::Align::kLeft));
+  const auto add_row = [&](std::vector<std::string> cells) {
+    cells.resize(columns);
+    table.Row(std::move(cells));
+  };
+  add_row({"access key", "may", "buckets", "user", "expires"});
   for (const AccessKey& key : keys) {
-    table.Row({key.id, key.read_only ? "read" : "read and write",
-               key.buckets.empty() ? "all" : absl::StrJoin(key.buckets, " ")});
+    add_row({key.id, key.read_only ? "read" : "read and write",
+             key.buckets.empty() ? "all" : absl::StrJoin(key.buckets, " "),
+             key.user.empty() ? "-" : key.user, KeyExpiryText(key)});
   }
   return PrintEither(command, AccessKeysJson(keys), table.ToString());
 }
@@ -48,9 +88,27 @@ absl::Status RunKeyList(Command& command) {
 void AddKeyVerbs(Verbs& verbs) {
   verbs.Add("key", "Create, list and remove S3 access keys");
   const auto wanted = std::make_shared<AccessKey>();
+  const auto expires = std::make_shared<FlagText>();
   verbs
-      .Add("key create", "Create an access key; a generated secret is shown once",
-           [wanted](Command& command) { return RunKeyCreate(command, *wanted); })
+      .Add(
+          "key create", "Create an access key; a generated secret is shown once",
+          [wanted](Command& command) { return RunKeyCreate(command, *wanted); },
+          [wanted, expires](const std::set<std::string>& given) -> absl::Status {
+            // An unset shell variable must not create a key with all rights.
+            if (given.contains("--user") && wanted->user.empty()) {
+              return Misuse("--user must not be empty");
+            }
+            if (!expires->has_value()) return absl::OkStatus();
+            ASSIGN_OR_RETURN(wanted->expires_unix_ms,
+                             ParseKeyExpiry(**expires, RealClock().WallNow()));
+            return absl::OkStatus();
+          })
+      .String("--user", &wanted->user,
+              "The user whose rights the key has (default: the store's own account)")
+      .Environment("")
+      .String("--expires", expires.get(),
+              "A duration such as 12h or 90d, a date, or an RFC 3339 time (default: never)")
+      .Environment("")
       .Bool("--read-only", &wanted->read_only, "Allow only read access")
       .Environment("")
       .Texts("--bucket", &wanted->buckets,

@@ -91,7 +91,7 @@ class Parser {
         wrong = LongFlag(arguments, &i);
       } else if (!flags_over && argument.size() > 1 && argument[0] == '-') {
         wrong = Letters(arguments, &i);
-      } else if (!verb_->verbs.empty()) {
+      } else if (TakesSubcommand(argument)) {
         Verb* const below = verb_->Find(argument);
         if (below == nullptr) {
           return absl::StrCat("unknown subcommand '", argument, "'");
@@ -104,7 +104,7 @@ class Parser {
         return wrong;
       }
     }
-    return "";
+    return ReturnToParent();
   }
 
   std::string ConfigFile() {
@@ -143,7 +143,7 @@ class Parser {
   }
 
   std::string CheckComplete() const {
-    if (!verb_->verbs.empty()) {
+    if (!verb_->verbs.empty() && verb_->positionals.empty()) {
       return absl::StrCat(
           "missing subcommand: ",
           absl::StrJoin(verb_->verbs, ", ", [](std::string* out, const auto& below) {
@@ -163,6 +163,24 @@ class Parser {
   }
 
  private:
+  bool TakesSubcommand(const std::string& argument) const {
+    if (verb_->positionals.empty()) return !verb_->verbs.empty();
+    return !given_.contains(&verb_->positionals.front()) && verb_->Find(argument) != nullptr;
+  }
+
+  // Below a verb with positional arguments, a subcommand's name alone is such an argument.
+  std::string ReturnToParent() {
+    if (verb_->parent == nullptr || verb_->parent->positionals.empty() || wants_help_) return "";
+    for (const std::deque<Flag>* flags : {&verb_->positionals, &verb_->flags}) {
+      for (const Flag& flag : *flags) {
+        if (given_.contains(&flag)) return "";
+      }
+    }
+    const std::string& name = verb_->name;
+    verb_ = verb_->parent;
+    return Positional(name);
+  }
+
   // Of the verb or one above it; null if there is none.
   template <typename Is>
   Flag* FindFlag(const Is& is) const {

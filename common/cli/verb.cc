@@ -72,7 +72,11 @@ std::string HelpText(const Verb& verb) {
     const std::string shown = positional.name + (positional.repeated ? "..." : "");
     absl::StrAppend(&text, " ", positional.required ? shown : "[" + shown + "]");
   }
-  absl::StrAppend(&text, verb.verbs.empty() ? "" : " SUBCOMMAND", "\n");
+  absl::StrAppend(&text,
+                  verb.verbs.empty()         ? ""
+                  : verb.positionals.empty() ? " SUBCOMMAND"
+                                             : " | SUBCOMMAND",
+                  "\n");
   if (!verb.positionals.empty()) {
     text += "\nPositionals:\n";
     for (const Flag& positional : verb.positionals) {

@@ -3,6 +3,7 @@
 # From a socket to an authenticated request with a verified body. No cluster and no gRPC.
 ballast_library(s3_http
   SOURCES auth/authenticator.cc auth/digest.cc auth/post_policy.cc auth/signature_v2.cc auth/signature_v4.cc
+          auth/sessions.cc
           body/aws_chunks.cc body/background_hasher.cc body/checksum.cc body/crc64.cc body/form_upload.cc
           body/payload.cc
           http/body_reader.cc http/chunked_reader.cc http/client_stream.cc http/connection.cc
@@ -16,10 +17,16 @@ ballast_library(s3_crypto
   SOURCES crypto/cipher.cc crypto/envelope.cc crypto/frames.cc crypto/key_ring.cc crypto/segments.cc
   DEPS common_base common_types OpenSSL::Crypto)
 
+# Policies, grants and the evaluator. Pure.
+ballast_library(s3_policy
+  SOURCES policy/actions.cc policy/condition.cc policy/context.cc policy/evaluator.cc policy/grants.cc
+          policy/pattern.cc policy/policy.cc
+  DEPS common_base)
+
 # The XML documents of S3. Pure.
 ballast_library(s3_documents
   SOURCES model/acl.cc model/cors.cc model/lifecycle_rules.cc model/object_lock.cc model/tags.cc model/xml.cc
-  DEPS s3_http common_types pugixml::pugixml)
+  DEPS s3_http s3_policy common_types pugixml::pugixml)
 
 if(BALLAST_GRPC)
   ballast_library(s3_endpoint
@@ -29,12 +36,12 @@ if(BALLAST_GRPC)
             api/versioning.cc api/versions.cc model/expiry_planner.cc model/quotas.cc model/rewind_planner.cc
             endpoint.cc health.cc lifecycle.cc operations.cc router.cc
     ALONE
-            api/permissions.cc
+            api/permissions.cc api/request_context.cc api/sts.cc model/stored_access.cc
 
             api/encrypted_content.cc api/encryption.cc model/key_ring_store.cc
     DEPS s3_crypto s3_documents client)
   ballast_library(s3_admin
-    SOURCES admin/access_verbs.cc
+    SOURCES admin/access_verbs.cc admin/explain_access.cc
 
             admin/bucket_verbs.cc admin/rewind_verb.cc
 

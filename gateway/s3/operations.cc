@@ -10,6 +10,7 @@
 #include "absl/strings/str_split.h"
 #include "gateway/s3/api/encryption.h"
 #include "gateway/s3/api/handlers.h"
+#include "gateway/s3/api/sts.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/xml.h"
 
@@ -98,6 +99,8 @@ std::vector<Operation> BuiltOperations() {
       {"ListParts", "GET", kObject, "uploadId", "s3:ListMultipartUploadParts", ListParts,
        {&kUploadId, &kMaxParts, &kPartMarker}},
 
+      {"AssumeRole", "POST", kService, "", "sts:AssumeRole", AssumeRole, {}, Operation::Body::kQuery, kSts},
+
       {"ListBuckets", "GET", kService, "", "s3:ListAllMyBuckets", ListBuckets,
        {&kPrefix, &kMaxBuckets, &kContinuationToken, &kBucketRegion}},
       {"ListObjects", "GET", kBucket, "", "s3:ListBucket", ListObjects,
@@ -116,6 +119,23 @@ std::vector<Operation> BuiltOperations() {
       {"GetBucketLocation", "GET", kBucket, "location", "s3:GetBucketLocation", GetBucketLocation},
       {"GetBucketAcl", "GET", kBucket, "acl", "s3:GetBucketAcl", GetBucketAcl},
       {"PutBucketAcl", "PUT", kBucket, "acl", "s3:PutBucketAcl", PutBucketAcl, acl, kDocument},
+      {"GetBucketPolicy", "GET", kBucket, "policy", "s3:GetBucketPolicy", GetBucketPolicy},
+      {"PutBucketPolicy", "PUT", kBucket, "policy", "s3:PutBucketPolicy", PutBucketPolicy, {&kRemoveSelfAccess},
+       kDocument},
+      {"DeleteBucketPolicy", "DELETE", kBucket, "policy", "s3:DeleteBucketPolicy", DeleteBucketPolicy},
+      {"GetBucketPolicyStatus", "GET", kBucket, "policyStatus", "s3:GetBucketPolicyStatus", GetBucketPolicyStatus},
+      {"GetBucketOwnershipControls", "GET", kBucket, "ownershipControls", "s3:GetBucketOwnershipControls",
+       GetOwnershipControls},
+      {"PutBucketOwnershipControls", "PUT", kBucket, "ownershipControls", "s3:PutBucketOwnershipControls",
+       PutOwnershipControls, {}, kDocument},
+      {"DeleteBucketOwnershipControls", "DELETE", kBucket, "ownershipControls", "s3:PutBucketOwnershipControls",
+       DeleteOwnershipControls},
+      {"GetPublicAccessBlock", "GET", kBucket, "publicAccessBlock", "s3:GetBucketPublicAccessBlock",
+       GetPublicAccessBlock},
+      {"PutPublicAccessBlock", "PUT", kBucket, "publicAccessBlock", "s3:PutBucketPublicAccessBlock",
+       PutPublicAccessBlock, {}, kDocument},
+      {"DeletePublicAccessBlock", "DELETE", kBucket, "publicAccessBlock", "s3:PutBucketPublicAccessBlock",
+       DeletePublicAccessBlock},
       {"GetBucketCors", "GET", kBucket, "cors", "s3:GetBucketCORS", GetBucketCors},
       {"PutBucketCors", "PUT", kBucket, "cors", "s3:PutBucketCORS", PutBucketCors, {}, kDocument},
       {"DeleteBucketCors", "DELETE", kBucket, "cors", "s3:PutBucketCORS", DeleteBucketCors},
@@ -146,13 +166,6 @@ std::vector<Operation> BuiltOperations() {
       {"GetBucketLogging", "GET", kBucket, "logging", "s3:GetBucketLogging", Unset("BucketLoggingStatus")},
       {"GetBucketNotificationConfiguration", "GET", kBucket, "notification", "s3:GetBucketNotification",
        Unset("NotificationConfiguration")},
-      {"GetBucketOwnershipControls", "GET", kBucket, "ownershipControls", "s3:GetBucketOwnershipControls",
-       Missing("OwnershipControlsNotFoundError")},
-      {"GetBucketPolicy", "GET", kBucket, "policy", "s3:GetBucketPolicy", Missing(kNoSuchPolicy.name)},
-      {"GetBucketPolicyStatus", "GET", kBucket, "policyStatus", "s3:GetBucketPolicyStatus",
-       Missing(kNoSuchPolicy.name)},
-      {"GetPublicAccessBlock", "GET", kBucket, "publicAccessBlock", "s3:GetBucketPublicAccessBlock",
-       Missing("NoSuchPublicAccessBlockConfiguration")},
       {"GetBucketReplication", "GET", kBucket, "replication", "s3:GetReplicationConfiguration",
        Missing("ReplicationConfigurationNotFoundError")},
       {"GetBucketRequestPayment", "GET", kBucket, "requestPayment", "s3:GetBucketRequestPayment",
@@ -173,8 +186,7 @@ constexpr Unbuilt kUnbuilt[] = {
     {Resource::kBucket, "PUT", "accelerate logging notification requestPayment"},
     {Resource::kBucket, "PUT",
      "metadataAnnotationTable metadataInventoryTable metadataJournalTable"},
-    {Resource::kBucket, "PUT DELETE",
-     "ownershipControls policy publicAccessBlock replication website"},
+    {Resource::kBucket, "PUT DELETE", "replication website"},
     {Resource::kBucket, "GET PUT DELETE", "analytics intelligent-tiering inventory metrics"},
     {Resource::kBucket, "GET POST DELETE", "metadataConfiguration metadataTable"},
     {Resource::kBucket, "GET PUT", "abac"},
@@ -218,6 +230,7 @@ bool IsSubresource(absl::string_view name) {
 }
 
 bool AsksForVariant(const Request& request, const Query& query, Operation::Variant variant) {
+  if (variant == Operation::Variant::kSts) return IsStsRequest(request, query);
   if (variant == Operation::Variant::kListV2) return query.Get(param::kListType.name) == "2";
   return request.Find(param::kCopySource.name).has_value() ||
          absl::c_any_of(query.parameters(), [](const QueryParameter& parameter) {

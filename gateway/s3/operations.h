@@ -15,12 +15,13 @@ enum class Resource { kService, kBucket, kObject };
 // One row of the table of operations. Routing, permissions and parameters all follow from it.
 struct Operation {
   // What tells it from another operation with the same method, resource and sub-resource.
-  enum class Variant { kPlain, kCopy, kListV2 };
+  enum class Variant { kPlain, kCopy, kListV2, kSts };
   enum class Body {
     kNone,      // a body is verified and discarded
     kDocument,  // the handler reads it
     kContent,   // the handler stores it
     kForm,      // holds the signature and the parameters
+    kQuery,     // holds the parameters of STS
   };
 
   absl::string_view name;

@@ -10,6 +10,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
+#include "common/base/check.h"
 #include "common/base/log.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
@@ -18,6 +19,8 @@
 #include "common/types/key.h"
 #include "common/types/limits.h"
 #include "gateway/s3/api/object_writes.h"
+#include "gateway/s3/api/permissions.h"
+#include "gateway/s3/api/sts.h"
 #include "gateway/s3/body/form_upload.h"
 #include "gateway/s3/body/payload.h"
 #include "gateway/s3/model/cors.h"
@@ -31,7 +34,7 @@ namespace {
 constexpr size_t kDiscardedBytesMax = KiB(64);
 
 void SendError(const Request& request, const absl::Status& status, const std::string& request_id,
-               Response& response) {
+               bool of_sts, Response& response) {
   const absl::Status shown = ToS3(status);
   const S3Error error = ErrorOf(shown);
   // Without the query, which may hold a signature.
@@ -48,6 +51,11 @@ void SendError(const Request& request, const absl::Status& status, const std::st
   if (error.http_status == kNotModified.http_status)
     return response.Send(error.http_status).IgnoreError();
   if (error.http_status == kServiceUnavailable.http_status) response.AddHeader("Retry-After", "1");
+  response.AddHeader("Content-Type", "application/xml");
+  if (of_sts) {
+    const std::string text = StsErrorDocument(error, PrintableText(shown.message()), request_id);
+    return response.Send(error.http_status, text).IgnoreError();
+  }
   pugi::xml_document document;
   const pugi::xml_node root = document.append_child("Error");
   AddText(root, "Code", error.name);
@@ -56,7 +64,6 @@ void SendError(const Request& request, const absl::Status& status, const std::st
     AddText(root, name.c_str(), PrintableText(text));
   AddText(root, "Resource", PrintableText(path));
   AddText(root, "RequestId", request_id);
-  response.AddHeader("Content-Type", "application/xml");
   response.Send(error.http_status, ToText(document)).IgnoreError();
 }
 
@@ -84,6 +91,15 @@ absl::Status DiscardBody(const Operation& operation, const Request& request, con
   return absl::OkStatus();
 }
 
+absl::Status RunHandler(const Operation& operation, Call& call) {
+  RETURN_IF_ERROR(CheckExpectedOwner(call.arguments, param::kExpectedOwner, call.bucket));
+  if (operation.body == Operation::Body::kNone && operation.method != "GET" &&
+      operation.method != "HEAD") {
+    RETURN_IF_ERROR(DiscardBody(operation, call.request, call.caller));
+  }
+  return operation.handler(call);
+}
+
 std::string OriginOf(const Request& request) {
   const bool tls = request.over_tls || request.Get("x-forwarded-proto") == "https";
   return absl::StrCat(tls ? "https://" : "http://", PrintableText(request.Get("host")));
@@ -97,22 +113,24 @@ struct Router::Exchange {
   const absl::Time begun;
   ObjectName name = {};
   Query query = {};
+  bool of_sts = false;
+  // Set by Admit.
+  iam::Principal principal = {};
+  const iam::Action* action = nullptr;
+  Bucket bucket = {};
 };
 
 Router::Router(const EndpointOptions& options, client::Client& client, Buckets& buckets)
     : options_(options),
       client_(client),
       buckets_(buckets),
-      keys_(client),
-      rights_(keys_),
+      rights_(client),
       quotas_(client),
       encryption_(options, client),
-      authenticator_(
-          {.allow_v2 = options.allow_v2, .domains = options.domains},
-          Authenticator::KeyStore{[this](absl::string_view id) -> absl::StatusOr<std::string> {
-            ASSIGN_OR_RETURN(client::AccessKey key, keys_.Find(id));
-            return std::move(key.secret);
-          }}),
+      authenticator_({.allow_v2 = options.allow_v2, .domains = options.domains},
+                     Authenticator::KeyStore{[this](absl::string_view id, absl::string_view token) {
+                       return rights_.SecretOf(id, token);
+                     }}),
       health_(client),
       next_request_id_(absl::ToUnixNanos(RealClock().WallNow())) {}
 
@@ -123,7 +141,7 @@ void Router::Handle(const Request& request, Response& response) {
   response.AddHeader("x-amz-request-id", id);
   Exchange exchange{request, response, RealClock().WallNow()};
   if (const absl::Status status = Dispatch(exchange); !status.ok())
-    SendError(request, status, id, response);
+    SendError(request, status, id, exchange.of_sts, response);
 }
 
 // Leaves threads for refusals and health checks.
@@ -153,6 +171,8 @@ absl::Status Router::Dispatch(Exchange& exchange) {
   const absl::StatusOr<const Operation*> operation = Route(request, exchange.name, exchange.query);
   if (operation.ok() && (*operation)->body == Operation::Body::kForm)
     return ServeForm(exchange, **operation);
+  if (operation.ok() && (*operation)->body == Operation::Body::kQuery)
+    return ServeSts(exchange, **operation);
   ASSIGN_OR_RETURN(const Caller caller, authenticator_.Authenticate(request, exchange.begun));
   RETURN_IF_ERROR(operation.status());
   RETURN_IF_ERROR(CheckObjectName(exchange.name));
@@ -180,35 +200,51 @@ absl::Status Router::AddCorsHeaders(Exchange& exchange) {
                          : absl::OkStatus();
 }
 
-// Returns the bucket that the operation works in.
-absl::StatusOr<Bucket> Router::Authorize(const Operation& operation, const Caller& caller,
-                                         const std::string& name) {
-  const bool in_bucket =
-      operation.resource != Resource::kService && operation.action != "s3:CreateBucket";
-  if (!caller.anonymous() || !in_bucket)
-    RETURN_IF_ERROR(rights_.CheckAction(caller, operation.action, name));
-  if (!in_bucket) return Bucket{};
+// Finds the principal and the bucket. A key that is restricted to other buckets does not learn whether
+// this one exists.
+absl::Status Router::Admit(Exchange& exchange, const Operation& operation, const Caller& caller) {
+  const std::string& name = exchange.name.bucket;
+  ASSIGN_OR_RETURN(exchange.principal,
+                   rights_.Identify(caller.access_key_id, caller.session_token, exchange.begun));
+  exchange.action = iam::FindAction(operation.action);
+  CHECK(exchange.action != nullptr) << operation.action;
+  if (const auto denial = iam::CheckKeyLimits(exchange.principal, *exchange.action, name))
+    return DenialOf(exchange.principal, *denial);
+  if (operation.resource == Resource::kService || operation.action == "s3:CreateBucket") {
+    exchange.bucket.name = name;
+    exchange.bucket.owner = exchange.principal.account;
+    return absl::OkStatus();
+  }
   // Operations on objects are frequent, and the guard of a write makes up for the cache. Parts have
   // no guard, and the uploads of a deleted bucket exist until they have been aborted.
   const bool cached =
       operation.resource == Resource::kObject && operation.subresource != param::kUploadId.name;
-  ASSIGN_OR_RETURN(Bucket bucket, cached ? buckets_.Find(name) : buckets_.FindCurrent(name));
-  if (caller.anonymous())
-    RETURN_IF_ERROR(Rights::CheckAnonymous(!Rights::IsPublicAction(operation.action), bucket));
-  return bucket;
+  ASSIGN_OR_RETURN(exchange.bucket, cached ? buckets_.Find(name) : buckets_.FindCurrent(name));
+  return absl::OkStatus();
 }
 
 absl::Status Router::Serve(Exchange& exchange, const Operation& operation, const Caller& caller) {
-  ASSIGN_OR_RETURN(const Bucket bucket, Authorize(operation, caller, exchange.name.bucket));
-  if (!operation.handler) {
-    return MakeError(kNotImplemented, absl::StrCat(operation.method, " ?", operation.subresource,
-                                                   " is not implemented"));
-  }
+  RETURN_IF_ERROR(Admit(exchange, operation, caller));
   const bool lists = operation.method == "GET" && operation.resource != Resource::kObject;
-  ASSIGN_OR_RETURN(const Arguments arguments,
-                   Arguments::Parse(operation.parameters, exchange.request, exchange.query,
-                                    operation.subresource, lists));
-  return Invoke(exchange, operation, FormCaller{caller}, bucket, arguments, nullptr);
+  const absl::StatusOr<Arguments> arguments =
+      operation.handler
+          ? Arguments::Parse(operation.parameters, exchange.request, exchange.query,
+                             operation.subresource, lists)
+          : MakeError(kNotImplemented, absl::StrCat(operation.method, " ?", operation.subresource,
+                                                    " is not implemented"));
+  return Invoke(exchange, operation, FormCaller{caller}, arguments, nullptr);
+}
+
+absl::Status Router::ServeSts(Exchange& exchange, const Operation& operation) {
+  exchange.of_sts = true;
+  const Request& request = exchange.request;
+  ASSIGN_OR_RETURN(const std::string body, ReadAll(*request.body, kStsBodyBytesMax));
+  ASSIGN_OR_RETURN(const Caller caller,
+                   authenticator_.AuthenticateSts(request, body, exchange.begun));
+  ASSIGN_OR_RETURN(exchange.query,
+                   ParseQuery(absl::StrCat(SplitTarget(request.target).query, "&", body)));
+  RETURN_IF_ERROR(Admit(exchange, operation, caller));
+  return Invoke(exchange, operation, FormCaller{caller}, Arguments(), nullptr);
 }
 
 absl::Status Router::ServeForm(Exchange& exchange, const Operation& operation) {
@@ -221,28 +257,32 @@ absl::Status Router::ServeForm(Exchange& exchange, const Operation& operation) {
   ASSIGN_OR_RETURN(
       const FormCaller caller,
       authenticator_.AuthenticateForm(form->fields(), exchange.name.bucket, exchange.begun));
-  ASSIGN_OR_RETURN(const Bucket bucket, Authorize(operation, caller.caller, exchange.name.bucket));
-  ASSIGN_OR_RETURN(const Arguments arguments,
-                   Arguments::ParseForm(operation.parameters, form->fields()));
-  return Invoke(exchange, operation, caller, bucket, arguments, form.get());
+  RETURN_IF_ERROR(Admit(exchange, operation, caller.caller));
+  return Invoke(exchange, operation, caller,
+                Arguments::ParseForm(operation.parameters, form->fields()), form.get());
 }
 
+// A caller without permission gets AccessDenied even if the parameters are invalid.
 absl::Status Router::Invoke(Exchange& exchange, const Operation& operation,
-                            const FormCaller& caller, const Bucket& bucket,
-                            const Arguments& arguments, BodyReader* file) {
-  RETURN_IF_ERROR(CheckExpectedOwner(arguments, param::kExpectedOwner, bucket));
+                            const FormCaller& caller, const absl::StatusOr<Arguments>& parsed,
+                            BodyReader* file) {
+  const Arguments none;
+  const Arguments& arguments = parsed.ok() ? *parsed : none;
   const Request request = arguments.AsHeadersOf(exchange.request);
-  if (operation.body == Operation::Body::kNone && operation.method != "GET" &&
-      operation.method != "HEAD") {
-    RETURN_IF_ERROR(DiscardBody(operation, request, caller.caller));
-  }
+  const iam::Action* const action = arguments.Has(param::kAnyVersionId)
+                                        ? iam::FindAction(operation.action, /*names_version=*/true)
+                                        : exchange.action;
   const std::string origin = OriginOf(exchange.request);
   Call call{.request = request,
             .arguments = arguments,
+            .received = exchange.request,
+            .subresource = operation.subresource,
+            .action = *action,
             .response = exchange.response,
             .name = exchange.name,
             .caller = caller.caller,
-            .bucket = bucket,
+            .principal = exchange.principal,
+            .bucket = exchange.bucket,
             .begun_unix_ms = static_cast<uint64_t>(absl::ToUnixMillis(exchange.begun)),
             .origin = origin,
             .client = client_,
@@ -252,8 +292,10 @@ absl::Status Router::Invoke(Exchange& exchange, const Operation& operation,
             .encryption = encryption_,
             .options = options_,
             .file = file,
-            .file_limits = {caller.file_bytes_min, caller.file_bytes_max}};
-  return operation.handler(call);
+            .file_limits = {caller.file_bytes_min, caller.file_bytes_max},
+            .sts_parameters = exchange.of_sts ? &exchange.query : nullptr};
+  RETURN_IF_ERROR(AuthorizeOperation(call, /*per_entry=*/operation.subresource == "delete"));
+  return ConcealFailure(call, parsed.ok() ? RunHandler(operation, call) : parsed.status());
 }
 
 }  // namespace ballast::s3

@@ -4,7 +4,6 @@
 #include <atomic>
 #include <cstdint>
 
-#include "client/access_keys.h"
 #include "client/client.h"
 #include "gateway/s3/api/encryption.h"
 #include "gateway/s3/api/options.h"
@@ -32,17 +31,16 @@ class Router {
   uint64_t RequestsInFlightMax() const;
   absl::Status Dispatch(Exchange& exchange);
   absl::Status AddCorsHeaders(Exchange& exchange);
-  absl::StatusOr<Bucket> Authorize(const Operation& operation, const Caller& caller,
-                                   const std::string& bucket);
+  absl::Status Admit(Exchange& exchange, const Operation& operation, const Caller& caller);
   absl::Status Serve(Exchange& exchange, const Operation& operation, const Caller& caller);
   absl::Status ServeForm(Exchange& exchange, const Operation& operation);
+  absl::Status ServeSts(Exchange& exchange, const Operation& operation);
   absl::Status Invoke(Exchange& exchange, const Operation& operation, const FormCaller& caller,
-                      const Bucket& bucket, const Arguments& arguments, BodyReader* file);
+                      const absl::StatusOr<Arguments>& parsed, BodyReader* file);
 
   const EndpointOptions& options_;
   client::Client& client_;
   Buckets& buckets_;
-  client::AccessKeys keys_;
   Rights rights_;
   Quotas quotas_;
   Encryption encryption_;

@@ -5,10 +5,12 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/api/handlers.h"
+#include "gateway/s3/api/permissions.h"
 #include "gateway/s3/model/acl.h"
 #include "gateway/s3/model/cors.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_lock.h"
+#include "gateway/s3/model/stored_access.h"
 #include "gateway/s3/model/tags.h"
 #include "gateway/s3/model/xml.h"
 
@@ -39,14 +41,16 @@ absl::Status StoreLifecycle(Call& call, const std::string& text, int status) {
 }  // namespace
 
 absl::Status CreateBucket(Call& call) {
-  ASSIGN_OR_RETURN(const std::optional<Acl> acl, ParseAclHeaders(call.request));
+  ASSIGN_OR_RETURN(const std::optional<RequestedAcl> acl, ParseAclHeaders(call.request));
+  const std::string& account = call.principal.account;
   Bucket fresh;
   fresh.name = call.name.bucket;
-  fresh.public_read = acl == Acl::kPublicRead;
-  if (fresh.public_read && call.arguments.Text(param::kOwnership) == "BucketOwnerEnforced") {
-    return MakeError({"InvalidBucketAclWithObjectOwnership", 400},
-                     "BucketOwnerEnforced disables ACLs");
+  SetOwner(fresh, account);
+  if (acl.has_value()) {
+    ASSIGN_OR_RETURN(const iam::Grants grants, call.rights.Resolve(*acl, account, account));
+    SetGrants(fresh, grants);
   }
+  RETURN_IF_ERROR(SetOwnership(fresh, call.arguments.Text(param::kOwnership)));
   ASSIGN_OR_RETURN(fresh.tagging, ReadBucketConfiguration(call));
   if (call.arguments.Text(param::kBucketLock) == "true") {
     fresh.versioning = kVersioningEnabled;
@@ -54,7 +58,13 @@ absl::Status CreateBucket(Call& call) {
   }
   fresh.created_unix_ms = NowUnixMs();
   ASSIGN_OR_RETURN(const Bucket bucket, call.buckets.FindOrCreate(fresh));
-  if ((acl.has_value() && bucket.public_read != fresh.public_read) ||
+  if (!IsCallersBucket(call, bucket)) {
+    return MakeError(kBucketAlreadyExists, "the bucket exists and belongs to another account");
+  }
+  if (!fresh.ownership.empty() && bucket.ownership != fresh.ownership) {
+    return MakeError(kBucketAlreadyOwned, "the bucket exists with another ownership setting");
+  }
+  if ((acl.has_value() && (bucket.public_read != fresh.public_read || bucket.acl != fresh.acl)) ||
       (!fresh.tagging.empty() && bucket.tagging != fresh.tagging)) {
     return MakeError(kBucketAlreadyOwned, "the bucket exists with another ACL or other tags");
   }

@@ -13,6 +13,7 @@
 #include "gateway/s3/model/acl.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/model/stored_access.h"
 #include "gateway/s3/model/xml.h"
 
 namespace ballast::s3 {
@@ -64,11 +65,16 @@ void AddChecksums(pugi::xml_node node, const client::MetadataPairs& checksums,
 }
 
 absl::Status CheckExpectedOwner(const Arguments& arguments, const Parameter& parameter,
-                                const Bucket&) {
+                                const Bucket& bucket) {
   const absl::string_view owner = arguments.Text(parameter);
-  return owner.empty() || owner == kOwnerId
+  return owner.empty() || owner == OwnerOf(bucket)
              ? absl::OkStatus()
-             : MakeError(kAccessDenied, absl::StrCat("the bucket's owner is '", kOwnerId, "'"));
+             : MakeError(kAccessDenied, "access denied: the bucket has another owner");
+}
+
+void AddOwner(const Call& call, pugi::xml_node node, absl::string_view account,
+              const char* element) {
+  AddAccount(node, element, account, call.rights.DisplayName(account));
 }
 
 void AddExpiration(Call& call, absl::string_view key, const v1::ObjectInfo& object) {

@@ -28,10 +28,15 @@ class Encryption;
 struct Call {
   const Request& request;  // its headers are those of `arguments`
   const Arguments& arguments;
+  const Request& received;  // with the headers as they were sent
+  const absl::string_view subresource;
+  const iam::Action& action;  // in its "...Version" form if the request names a version
   Response& response;
   const ObjectName& name;
   const Caller& caller;
-  const Bucket& bucket;  // empty for ListBuckets and CreateBucket
+  const iam::Principal& principal;
+  const Bucket&
+      bucket;  // only a name and the caller as owner for CreateBucket and the operations on the service
   const uint64_t begun_unix_ms;
   const absl::string_view origin;  // "https://host:9000", as the client reached the endpoint
   client::Client& client;
@@ -43,6 +48,10 @@ struct Call {
   // Of a form: its file, and the length that its policy allows.
   BodyReader* const file = nullptr;
   const BodyLimits file_limits = {};
+  const Query* const sts_parameters = nullptr;
+  // Whether the action can be authorized only on the stored object, and whether that was tried.
+  bool checks_object = false;
+  bool object_checked = false;
 
   std::string key() const { return name.bucket + "/" + name.key; }  // the object's in the cluster
   // The version that the request names, if any.
@@ -77,6 +86,9 @@ void AddChecksums(pugi::xml_node node, const client::MetadataPairs& checksums,
 // AccessDenied if the parameter names another owner than the bucket's.
 absl::Status CheckExpectedOwner(const Arguments& arguments, const Parameter& parameter,
                                 const Bucket& bucket);
+// Adds an element with the account's id and display name.
+void AddOwner(const Call& call, pugi::xml_node node, absl::string_view account,
+              const char* element = "Owner");
 // Adds x-amz-expiration if a lifecycle rule applies.
 void AddExpiration(Call& call, absl::string_view key, const v1::ObjectInfo& object);
 // The full URL of an object in the request's bucket.

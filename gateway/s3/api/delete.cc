@@ -77,7 +77,7 @@ Deleted DeleteIf(Call& call, client::Deletion deletion, const DeleteConditions& 
   Deleted deleted;
   const absl::Status status = AgainIfReplaced(call, [&]() -> absl::Status {
     const auto object = versions.Stat(deletion.key, deletion.version_id);
-    if (deletion.version_id.has_value() && client::DeleteMarkerOf(object.status()).has_value()) {
+    if (client::DeleteMarkerOf(object.status()).has_value()) {
       return MakeError(kPreconditionFailed, "a delete marker satisfies no condition");
     }
     RETURN_IF_ERROR(object.status());

@@ -82,5 +82,15 @@ absl::Status GetObjectAcl(Call& call);
 absl::Status PutObjectAcl(Call& call);
 absl::Status GetBucketAcl(Call& call);
 absl::Status PutBucketAcl(Call& call);
+absl::Status GetBucketPolicy(Call& call);
+absl::Status PutBucketPolicy(Call& call);
+absl::Status DeleteBucketPolicy(Call& call);
+absl::Status GetBucketPolicyStatus(Call& call);
+absl::Status GetOwnershipControls(Call& call);
+absl::Status PutOwnershipControls(Call& call);
+absl::Status DeleteOwnershipControls(Call& call);
+absl::Status GetPublicAccessBlock(Call& call);
+absl::Status PutPublicAccessBlock(Call& call);
+absl::Status DeletePublicAccessBlock(Call& call);
 
 }  // namespace ballast::s3

@@ -14,11 +14,13 @@
 #include "common/types/key.h"
 #include "common/types/limits.h"
 #include "gateway/s3/api/handlers.h"
+#include "gateway/s3/api/permissions.h"
 #include "gateway/s3/api/uploads.h"
 #include "gateway/s3/http/uri_coding.h"
 #include "gateway/s3/model/acl.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/model/stored_access.h"
 #include "gateway/s3/model/xml.h"
 
 namespace ballast::s3 {
@@ -123,7 +125,7 @@ class ObjectListing : public Listing {
       // Clients order versions by their dates, which whole seconds would not allow.
       const bool exact = versions_ && !call_.bucket.versioning.empty();
       AddText(one, "LastModified", (exact ? XmlDate : ListedDate)(object.modified_unix_ms()));
-      if (owners) AddOwner(one);
+      if (owners) AddOwner(call_, one, OwnerOf(*call_.bucket.access, object));
       if (object.is_delete_marker()) continue;
       AddText(one, "ETag", Quoted(EtagOf(object)));
       AddChecksumKinds(one, object);
@@ -196,7 +198,7 @@ absl::Status ListBuckets(Call& call) {
   ASSIGN_OR_RETURN(const std::vector<Bucket> buckets, call.buckets.List());
   pugi::xml_document document;
   pugi::xml_node root = AddRoot(document, "ListAllMyBucketsResult");
-  AddOwner(root);
+  AddOwner(call, root, call.principal.account);
   if (!prefix.empty()) AddText(root, "Prefix", prefix);
   pugi::xml_node list = root.append_child("Buckets");
   uint64_t count = 0;
@@ -205,9 +207,7 @@ absl::Status ListBuckets(Call& call) {
         (!region.empty() && region != call.options.region)) {
       continue;
     }
-    const absl::Status allowed = call.rights.CheckAction(call.caller, "s3:ListBucket", bucket.name);
-    if (ErrorOf(allowed).name == kAccessDenied.name) continue;
-    RETURN_IF_ERROR(allowed);
+    if (!IsCallersBucket(call, bucket)) continue;
     if (++count > limit) {
       AddText(root, "ContinuationToken",
               absl::WebSafeBase64Escape(list.last_child().child_value("Name")));
@@ -283,7 +283,7 @@ absl::Status ListUploads(Call& call) {
     listing.AddName(one, "Key", listing.NameOf(upload.key()));
     AddText(one, "UploadId", UploadIdText(upload.upload_id()));
     AddText(one, "Initiated", ListedDate(upload.begun_unix_ms()));
-    DescribeUpload(upload, one);
+    DescribeUpload(call, upload, one);
   }
   for (const v1::UploadInfo& upload : entries) {
     if (upload.upload_id() == 0) listing.AddCommonPrefix(root, upload.key());

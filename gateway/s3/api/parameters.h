@@ -150,6 +150,8 @@ inline constexpr Parameter kBucketNamespace{"x-amz-bucket-namespace", kHeader, k
                                             kNotImplemented};
 inline constexpr Parameter kOwnership{"x-amz-object-ownership", kHeader, kChoice,
                                       "BucketOwnerEnforced BucketOwnerPreferred ObjectWriter"};
+inline constexpr Parameter kRemoveSelfAccess{"x-amz-confirm-remove-self-bucket-access", kHeader,
+                                             kChoice, "true false"};
 
 // Forms.
 inline constexpr Parameter kFormBucket{"bucket", kField};

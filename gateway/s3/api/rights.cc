@@ -2,47 +2,162 @@
 #include "gateway/s3/api/rights.h"
 
 #include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
+#include "common/env/clock.h"
+#include "common/security/crypto.h"
 #include "gateway/s3/model/errors.h"
 
 namespace ballast::s3 {
+namespace {
 
-absl::Status Rights::Check(const Caller& caller, bool writes, const std::string& bucket) {
-  if (caller.anonymous()) {
-    return MakeError(kAccessDenied, "access denied: the request is not signed");
-  }
-  const absl::StatusOr<client::AccessKey> found = keys_.Find(caller.access_key_id);
-  if (absl::IsNotFound(found.status())) {
-    return MakeError(kInvalidAccessKeyId, "the access key does not exist");
-  }
-  RETURN_IF_ERROR(found.status());
-  const client::AccessKey& key = *found;
-  if (key.read_only && writes) {
-    return MakeError(kAccessDenied, "the access key is read-only");
-  }
-  const bool its_own =
-      key.buckets.empty() || (bucket.empty() && !writes) ||
-      std::find(key.buckets.begin(), key.buckets.end(), bucket) != key.buckets.end();
-  return its_own ? absl::OkStatus()
-                 : MakeError(kAccessDenied, "the access key is restricted to other buckets");
+constexpr size_t kSessionIdBytes = 8;
+
+bool HasPassed(uint64_t unix_ms, absl::Time now) {
+  return static_cast<uint64_t>(absl::ToUnixMillis(now)) >= unix_ms;
 }
 
-absl::Status Rights::CheckAction(const Caller& caller, absl::string_view action,
-                                 const std::string& bucket) {
-  const bool reads = absl::StartsWith(action, "s3:Get") || absl::StartsWith(action, "s3:List");
-  return Check(caller, !reads, bucket);
+absl::Status AsKeyError(const absl::Status& status) {
+  return absl::IsNotFound(status) ? MakeError(kInvalidAccessKeyId, "the access key does not exist")
+                                  : status;
 }
 
-bool Rights::IsPublicAction(absl::string_view action) {
-  return action == "s3:GetObject" || action == "s3:ListBucket" || action == "s3:ListBucketVersions";
+}  // namespace
+
+absl::StatusOr<Rights::OpenedSession> Rights::OpenSession(absl::string_view id,
+                                                          absl::string_view token) {
+  OpenedSession opened;
+  ASSIGN_OR_RETURN(opened.session, ReadSessionToken(token));
+  if (opened.session.id != id)
+    return MakeError(kInvalidToken, "the session token belongs to another access key");
+  ASSIGN_OR_RETURN(opened.parent, keys_.Find(opened.session.parent_id));
+  ASSIGN_OR_RETURN(opened.secret,
+                   VerifySessionToken(token, opened.session,
+                                      {opened.parent.secret, opened.parent.created_unix_ms}));
+  return opened;
 }
 
-absl::Status Rights::CheckAnonymous(bool writes, const Bucket& bucket) {
-  return bucket.public_read && !writes
-             ? absl::OkStatus()
-             : MakeError(kAccessDenied, "access denied: the request is not signed");
+absl::StatusOr<std::string> Rights::SecretOf(absl::string_view id, absl::string_view token) {
+  if (IsSessionId(id)) {
+    ASSIGN_OR_RETURN(OpenedSession opened, OpenSession(id, token));
+    return std::move(opened.secret);
+  }
+  ASSIGN_OR_RETURN(client::AccessKey key, keys_.Find(id));
+  return std::move(key.secret);
+}
+
+absl::StatusOr<iam::Principal> Rights::Identify(absl::string_view id, absl::string_view token,
+                                                absl::Time now) {
+  if (id.empty()) return iam::Principal();
+  if (!IsSessionId(id)) {
+    absl::StatusOr<client::AccessKey> key = keys_.Find(id);
+    if (!key.ok()) return AsKeyError(key.status());
+    return IdentifyKey(*std::move(key), now);
+  }
+  absl::StatusOr<OpenedSession> opened = OpenSession(id, token);
+  if (!opened.ok()) return AsKeyError(opened.status());
+  if (HasPassed(opened->session.expires_unix_ms, now))
+    return MakeError(kExpiredToken, "the session has expired");
+  ASSIGN_OR_RETURN(iam::Principal principal, IdentifyKey(std::move(opened->parent), now));
+  principal.in_session = true;
+  principal.session_policy = SessionPolicy(opened->session.policy);
+  return principal;
+}
+
+absl::StatusOr<iam::Principal> Rights::IdentifyKey(client::AccessKey key, absl::Time now) {
+  if (key.expires_unix_ms != 0 && HasPassed(key.expires_unix_ms, now))
+    return MakeError(kInvalidAccessKeyId, "the access key has expired");
+  iam::Principal principal;
+  principal.account = iam::kStoreAccount;
+  if (!key.user.empty()) {
+    absl::StatusOr<iam::Principal> user = IdentifyUser(key.user);
+    if (!user.ok()) return AsKeyError(user.status());
+    principal = *std::move(user);
+  }
+  principal.read_only = key.read_only;
+  principal.buckets = std::move(key.buckets);
+  return principal;
+}
+
+absl::StatusOr<iam::Principal> Rights::IdentifyUser(absl::string_view name) {
+  ASSIGN_OR_RETURN(const auto user, FindUser(name));
+  if (user == nullptr) return absl::NotFoundError(absl::StrCat("no such user: '", name, "'"));
+  return user->principal;
+}
+
+absl::StatusOr<std::shared_ptr<const Rights::KnownUser>> Rights::FindUser(absl::string_view name) {
+  const SteadyTime now = RealClock().SteadyNow();
+  if (auto known = known_users_.Find(name, now)) return *std::move(known);
+  const absl::StatusOr<client::User> user = users_.Find(std::string(name));
+  std::shared_ptr<KnownUser> known;
+  if (user.ok()) {
+    known = std::make_shared<KnownUser>();
+    known->display_name = user->display_name;
+    known->principal.account = user->name;
+    known->principal.creates_buckets = user->creates_buckets;
+    known->principal.policy = iam::LoadPolicy(user->policy);
+  } else if (!absl::IsNotFound(user.status())) {
+    return user.status();
+  }
+  known_users_.Keep(name, now, known);
+  return known;
+}
+
+std::shared_ptr<const iam::Policy> Rights::SessionPolicy(const std::string& text) {
+  if (text.empty()) return nullptr;
+  const SteadyTime now = RealClock().SteadyNow();
+  if (auto known = session_policies_.Find(text, now)) return *std::move(known);
+  std::shared_ptr<const iam::Policy> policy = iam::LoadPolicy(text);
+  session_policies_.Keep(text, now, policy);
+  return policy;
+}
+
+absl::StatusOr<SessionCredentials> Rights::StartSession(Session& session) {
+  const absl::StatusOr<client::AccessKey> parent = keys_.Find(session.parent_id);
+  if (!parent.ok()) return AsKeyError(parent.status());
+  session.id = MakeSessionId(security::RandomBytes(kSessionIdBytes));
+  if (parent->expires_unix_ms != 0)
+    session.expires_unix_ms = std::min(session.expires_unix_ms, parent->expires_unix_ms);
+  return IssueSession(session, {parent->secret, parent->created_unix_ms});
+}
+
+std::string Rights::DisplayName(absl::string_view account) {
+  const auto user = account == iam::kStoreAccount ? nullptr : FindUser(account).value_or(nullptr);
+  return user == nullptr ? std::string(account) : user->display_name;
+}
+
+absl::StatusOr<iam::Grants> Rights::Resolve(const RequestedAcl& acl, absl::string_view owner,
+                                            absl::string_view bucket_owner) {
+  if (!acl.owner.empty() && acl.owner != owner)
+    return MakeError(kAccessDenied, "an ACL cannot change the owner");
+  if (!acl.canned.empty()) return CannedGrants(acl.canned, owner, bucket_owner);
+  iam::Grants grants;
+  std::optional<std::vector<client::User>> users;
+  for (const RequestedAcl::Entry& entry : acl.entries) {
+    iam::Grant& grant = grants.emplace_back(entry.grant);
+    if (entry.by_email) {
+      if (!users.has_value()) {
+        ASSIGN_OR_RETURN(users, users_.List());
+      }
+      const auto found = absl::c_find_if(*users, [&](const client::User& user) {
+        return absl::EqualsIgnoreCase(user.email, grant.grantee);
+      });
+      if (found == users->end())
+        return MakeError(kUnresolvableEmail, "no user has the email address of a grantee");
+      grant.grantee = found->name;
+    } else if (!grant.is_group() && grant.grantee != owner && grant.grantee != iam::kStoreAccount) {
+      const absl::Status found = IdentifyUser(grant.grantee).status();
+      if (absl::IsNotFound(found)) return MakeError(kInvalidArgument, found.message());
+      RETURN_IF_ERROR(found);
+    }
+  }
+  return grants;
 }
 
 }  // namespace ballast::s3

@@ -1,33 +1,65 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <memory>
 #include <string>
 
-#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "client/access_keys.h"
-#include "gateway/s3/auth/authenticator.h"
-#include "gateway/s3/model/buckets.h"
+#include "client/recent_values.h"
+#include "client/users.h"
+#include "gateway/s3/auth/sessions.h"
+#include "gateway/s3/model/acl.h"
+#include "gateway/s3/policy/evaluator.h"
 
 namespace ballast::s3 {
 
-// What callers may do, by their access keys. Thread-safe; `keys` outlives it.
+// Who is behind credentials and grantees: access keys, sessions and users. What it says of them is at
+// most a second old. Thread-safe; `client` outlives it.
 class Rights {
  public:
-  explicit Rights(client::AccessKeys& keys) : keys_(keys) {}
+  explicit Rights(client::Client& client) : keys_(client), users_(client) {}
 
-  // AccessDenied unless the caller may read, or write, what is in this bucket; an empty name is the service, whose list
-  // of buckets has only those that each caller may read.
-  absl::Status Check(const Caller& caller, bool writes, const std::string& bucket);
-  // The same for an IAM action, such as "s3:GetObject".
-  absl::Status CheckAction(const Caller& caller, absl::string_view action,
-                           const std::string& bucket);
-  // Whether anybody may perform the action on a public bucket.
-  static bool IsPublicAction(absl::string_view action);
-  // The same as Check for a request without a signature: of buckets that everybody may read.
-  static absl::Status CheckAnonymous(bool writes, const Bucket& bucket);
+  // NOT_FOUND if there is no such key. InvalidToken.
+  absl::StatusOr<std::string> SecretOf(absl::string_view access_key_id, absl::string_view token);
+  // An empty id is anonymous. InvalidAccessKeyId, also for an expired key or a removed user;
+  // InvalidToken, ExpiredToken.
+  absl::StatusOr<iam::Principal> Identify(absl::string_view access_key_id, absl::string_view token,
+                                          absl::Time now);
+  // NOT_FOUND.
+  absl::StatusOr<iam::Principal> IdentifyUser(absl::string_view name);
+  // Draws the session's id, and shortens it to the lifetime of its parent key.
+  absl::StatusOr<SessionCredentials> StartSession(Session& session);
+
+  // The account's own name if the user cannot be read.
+  std::string DisplayName(absl::string_view account);
+  // The grants of an ACL for a resource of `owner`. InvalidArgument and UnresolvableGrantByEmailAddress
+  // for an unknown grantee; AccessDenied if the ACL names another owner.
+  absl::StatusOr<iam::Grants> Resolve(const RequestedAcl& acl, absl::string_view owner,
+                                      absl::string_view bucket_owner);
 
  private:
-  client::AccessKeys& keys_;
+  struct KnownUser {
+    std::string display_name;
+    iam::Principal principal;
+  };
+  struct OpenedSession {
+    Session session;
+    client::AccessKey parent;
+    std::string secret;
+  };
+
+  // Null if there is none.
+  absl::StatusOr<std::shared_ptr<const KnownUser>> FindUser(absl::string_view name);
+  absl::StatusOr<OpenedSession> OpenSession(absl::string_view id, absl::string_view token);
+  absl::StatusOr<iam::Principal> IdentifyKey(client::AccessKey key, absl::Time now);
+  std::shared_ptr<const iam::Policy> SessionPolicy(const std::string& text);
+
+  client::AccessKeys keys_;
+  client::Users users_;
+  client::RecentValues<std::shared_ptr<const KnownUser>> known_users_;
+  client::RecentValues<std::shared_ptr<const iam::Policy>> session_policies_;  // by their text
 };
 
 }  // namespace ballast::s3

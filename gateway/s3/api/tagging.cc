@@ -2,6 +2,7 @@
 #include "common/base/status_macros.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/object_writes.h"
+#include "gateway/s3/api/permissions.h"
 #include "gateway/s3/api/versions.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/tags.h"
@@ -15,10 +16,24 @@ absl::StatusOr<Tags> ReadTags(Call& call, size_t count_max) {
   return ParseTagging(document.document_element(), count_max);
 }
 
+// Changes only the object that the caller was authorized for.
+absl::Status UpdateCheckedTags(Call& call, const Tags& tags, client::MetadataUpdate update) {
+  update.version_id = call.version_id();
+  return AgainIfReplaced(call, [&]() -> absl::Status {
+    ASSIGN_OR_RETURN(const v1::ObjectInfo object, StatTarget(call));
+    RETURN_IF_ERROR(AuthorizeChange(call, object, tags));
+    update.if_generation_match = object.generation();
+    RETURN_IF_ERROR(ExplainMissing(call, UpdateObject(call, update)));
+    AddVersionId(call, object.version_id());
+    return absl::OkStatus();
+  });
+}
+
 absl::Status ReplaceObjectTags(Call& call, const Tags& tags, int status) {
   client::MetadataUpdate update{.remove_prefixes = {kTaggingName}};
   SetEntry(update.metadata, kTaggingName, EncodeTags(tags));
-  RETURN_IF_ERROR(UpdateVersion(call, update));
+  RETURN_IF_ERROR(call.checks_object ? UpdateCheckedTags(call, tags, update)
+                                     : UpdateVersion(call, update));
   return call.response.Send(status);
 }
 
@@ -26,6 +41,7 @@ absl::Status ReplaceObjectTags(Call& call, const Tags& tags, int status) {
 
 absl::Status GetObjectTagging(Call& call) {
   ASSIGN_OR_RETURN(const v1::ObjectInfo object, StatTarget(call));
+  RETURN_IF_ERROR(AuthorizeRead(call, object));
   AddVersionId(call, object.version_id());
   return SendXml(call, TaggingDocument(DecodeTags(MetadataOf(object, kTaggingName))));
 }

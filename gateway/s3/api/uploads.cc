@@ -12,6 +12,7 @@
 #include "gateway/s3/model/acl.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/model/stored_access.h"
 #include "gateway/s3/model/xml.h"
 
 namespace ballast::s3 {
@@ -32,13 +33,24 @@ std::optional<ChecksumKind> UploadChecksum(const v1::UploadInfo& upload) {
   return ChecksumKindOfAlgorithm(MetadataOf(upload, kChecksumAlgorithmName));
 }
 
+void DescribeUpload(const Call& call, const v1::UploadInfo& upload, pugi::xml_node node) {
+  if (UploadChecksum(upload).has_value()) {
+    AddText(node, "ChecksumAlgorithm", MetadataOf(upload, kChecksumAlgorithmName));
+    AddText(node, "ChecksumType", MetadataOf(upload, kChecksumTypeName));
+  }
+  const absl::string_view owner = OwnerOf(*call.bucket.access, upload);
+  AddOwner(call, node, owner, "Initiator");
+  AddOwner(call, node, owner);
+  AddText(node, "StorageClass", "STANDARD");
+}
+
 void DescribeUpload(const v1::UploadInfo& upload, pugi::xml_node node) {
   if (UploadChecksum(upload).has_value()) {
     AddText(node, "ChecksumAlgorithm", MetadataOf(upload, kChecksumAlgorithmName));
     AddText(node, "ChecksumType", MetadataOf(upload, kChecksumTypeName));
   }
-  AddOwner(node, "Initiator");
-  AddOwner(node);
+  AddAccount(node, "Initiator", iam::kStoreAccount, iam::kStoreAccount);
+  AddAccount(node, "Owner", iam::kStoreAccount, iam::kStoreAccount);
   AddText(node, "StorageClass", "STANDARD");
 }
 
@@ -55,7 +67,8 @@ absl::StatusOr<PartTarget> FindPartTarget(Call& call) {
     return MakeError(kInvalidArgument, "partNumber must be 1 to 10000");
   }
   ASSIGN_OR_RETURN(const v1::UploadInfo upload, FindUpload(call));
-  return PartTarget{upload.upload_id(), static_cast<uint32_t>(number), UploadChecksum(upload)};
+  return PartTarget{upload.upload_id(), static_cast<uint32_t>(number), UploadChecksum(upload),
+                    upload};
 }
 
 }  // namespace ballast::s3

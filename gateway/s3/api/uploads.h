@@ -19,6 +19,8 @@ absl::StatusOr<uint64_t> ParseUploadId(absl::string_view text);
 // The algorithm that was chosen when the upload was created.
 std::optional<ChecksumKind> UploadChecksum(const v1::UploadInfo& upload);
 // Adds ChecksumAlgorithm and ChecksumType, Initiator, Owner and StorageClass.
+void DescribeUpload(const Call& call, const v1::UploadInfo& upload, pugi::xml_node node);
+// The same for an upload of the store's own account.
 void DescribeUpload(const v1::UploadInfo& upload, pugi::xml_node node);
 
 // The upload that the request names. NoSuchUpload.
@@ -28,6 +30,7 @@ struct PartTarget {
   uint64_t upload_id;
   uint32_t number;
   std::optional<ChecksumKind> checksum;  // that every part must have
+  v1::UploadInfo upload;
 };
 // The part that the request writes.
 absl::StatusOr<PartTarget> FindPartTarget(Call& call);

@@ -27,16 +27,26 @@ absl::string_view ValueOf(absl::Span<const FormField> fields, absl::string_view 
   return "";
 }
 
+constexpr absl::string_view kTokenName = "x-amz-security-token";
+
+std::string TokenOf(const Request& request, const Query& query) {
+  for (const QueryParameter& parameter : query.parameters()) {
+    if (absl::EqualsIgnoreCase(parameter.name, kTokenName)) return parameter.value;
+  }
+  return std::string(request.Get(kTokenName));
+}
+
 }  // namespace
 
 Authenticator::Authenticator(AuthenticatorOptions options, SecretOfKey secret_of_key)
-    : Authenticator(std::move(options),
-                    KeyStore{[find = std::move(secret_of_key)](
-                                 absl::string_view id) -> absl::StatusOr<std::string> {
-                      std::optional<std::string> secret = find(id);
-                      if (!secret.has_value()) return absl::NotFoundError("no such access key");
-                      return *std::move(secret);
-                    }}) {}
+    : Authenticator(
+          std::move(options),
+          KeyStore{[find = std::move(secret_of_key)](
+                       absl::string_view id, absl::string_view) -> absl::StatusOr<std::string> {
+            std::optional<std::string> secret = find(id);
+            if (!secret.has_value()) return absl::NotFoundError("no such access key");
+            return *std::move(secret);
+          }}) {}
 
 Authenticator::Authenticator(AuthenticatorOptions options, KeyStore store)
     : options_(std::move(options)), store_(std::move(store)) {}
@@ -49,12 +59,7 @@ absl::StatusOr<Caller> Authenticator::Authenticate(const Request& request, absl:
   }
   if (!authorization.empty()) {
     ASSIGN_OR_RETURN(const SignatureV4 claimed, ParseHeaderV4(request));
-    RETURN_IF_ERROR(CheckSkew(claimed.signed_at, now));
-    ASSIGN_OR_RETURN(std::string key, SigningKey(claimed.credential));
-    RETURN_IF_ERROR(VerifyV4(request, claimed, key));
-    return Caller{
-        claimed.credential.access_key_id, claimed.credential.region,
-        ChunkSigning{std::move(key), claimed.time, claimed.credential.Scope(), claimed.signature}};
+    return AuthenticateV4(request, claimed, now);
   }
   if (absl::StrContains(request.target, "X-Amz-Algorithm=")) {
     ASSIGN_OR_RETURN(const Query query, ParseQuery(SplitTarget(request.target).query));
@@ -65,9 +70,11 @@ absl::StatusOr<Caller> Authenticator::Authenticate(const Request& request, absl:
     if (claimed.valid_for <= absl::ZeroDuration() || now > claimed.signed_at + claimed.valid_for) {
       return MakeError(kAccessDenied, "the presigned URL has expired");
     }
-    ASSIGN_OR_RETURN(const std::string key, SigningKey(claimed.credential));
+    std::string token = TokenOf(request, query);
+    ASSIGN_OR_RETURN(const std::string key, SigningKey(claimed.credential, token));
     RETURN_IF_ERROR(VerifyV4(request, claimed, key));
-    return Caller{claimed.credential.access_key_id, claimed.credential.region, std::nullopt};
+    return Caller{claimed.credential.access_key_id, claimed.credential.region, std::nullopt,
+                  std::move(token)};
   }
   if (absl::StrContains(request.target, "AWSAccessKeyId=")) {
     ASSIGN_OR_RETURN(const Query query, ParseQuery(SplitTarget(request.target).query));
@@ -75,6 +82,31 @@ absl::StatusOr<Caller> Authenticator::Authenticate(const Request& request, absl:
     return AuthenticateV2(request, claimed, now);
   }
   return Caller{};
+}
+
+absl::StatusOr<Caller> Authenticator::AuthenticateSts(const Request& request,
+                                                      absl::string_view body, absl::Time now) {
+  if (request.Get("authorization").empty()) {
+    return MakeError(kAccessDenied, "access denied: the request has no Authorization header");
+  }
+  ASSIGN_OR_RETURN(const SignatureV4 claimed,
+                   ParseHeaderV4(request, absl::BytesToHexString(Sha256(body))));
+  if (claimed.credential.service != "sts") {
+    return MakeError(kSignatureDoesNotMatch, "the credential must be scoped to the service 'sts'");
+  }
+  return AuthenticateV4(request, claimed, now);
+}
+
+absl::StatusOr<Caller> Authenticator::AuthenticateV4(const Request& request,
+                                                     const SignatureV4& claimed, absl::Time now) {
+  RETURN_IF_ERROR(CheckSkew(claimed.signed_at, now));
+  const absl::string_view token = request.Get(kTokenName);
+  ASSIGN_OR_RETURN(std::string key, SigningKey(claimed.credential, token));
+  RETURN_IF_ERROR(VerifyV4(request, claimed, key));
+  return Caller{
+      claimed.credential.access_key_id, claimed.credential.region,
+      ChunkSigning{std::move(key), claimed.time, claimed.credential.Scope(), claimed.signature},
+      std::string(token)};
 }
 
 absl::StatusOr<Caller> Authenticator::AuthenticateV2(const Request& request,
@@ -88,10 +120,11 @@ absl::StatusOr<Caller> Authenticator::AuthenticateV2(const Request& request,
   } else if (now > claimed.time) {
     return MakeError(kAccessDenied, "the presigned URL has expired");
   }
-  ASSIGN_OR_RETURN(const std::string secret, Secret(claimed.access_key_id));
   ASSIGN_OR_RETURN(const Query query, ParseQuery(SplitTarget(request.target).query));
+  std::string token = TokenOf(request, query);
+  ASSIGN_OR_RETURN(const std::string secret, Secret(claimed.access_key_id, token));
   RETURN_IF_ERROR(VerifyV2(request, query, options_.domains, claimed, secret));
-  return Caller{claimed.access_key_id, "", std::nullopt};
+  return Caller{claimed.access_key_id, "", std::nullopt, std::move(token), true};
 }
 
 absl::StatusOr<FormCaller> Authenticator::AuthenticateForm(absl::Span<const FormField> fields,
@@ -102,14 +135,15 @@ absl::StatusOr<FormCaller> Authenticator::AuthenticateForm(absl::Span<const Form
     return FormCaller{};
   }
   FormCaller caller;
+  const std::string token(ValueOf(fields, kTokenName));
   if (const auto signature = ValueOf(fields, "x-amz-signature"); !signature.empty()) {
     ASSIGN_OR_RETURN(const CredentialV4 credential,
                      ParseCredentialV4(ValueOf(fields, "x-amz-credential")));
-    ASSIGN_OR_RETURN(const std::string key, SigningKey(credential));
+    ASSIGN_OR_RETURN(const std::string key, SigningKey(credential, token));
     if (!EqualSecrets(absl::BytesToHexString(HmacSha256(key, encoded)), signature)) {
       return MakeError(kSignatureDoesNotMatch, "the policy was not signed with this key's secret");
     }
-    caller.caller = {credential.access_key_id, credential.region, std::nullopt};
+    caller.caller = {credential.access_key_id, credential.region, std::nullopt, token};
   } else {
     if (ValueOf(fields, "signature").empty()) {
       return MakeError(kInvalidArgument, "the form has a policy but no signature");
@@ -118,12 +152,12 @@ absl::StatusOr<FormCaller> Authenticator::AuthenticateForm(absl::Span<const Form
       return MakeError(kAccessDenied, "the policy has no signature of version 4");
     }
     const std::string access_key_id(ValueOf(fields, "awsaccesskeyid"));
-    ASSIGN_OR_RETURN(const std::string secret, Secret(access_key_id));
+    ASSIGN_OR_RETURN(const std::string secret, Secret(access_key_id, token));
     if (!EqualSecrets(absl::Base64Escape(HmacSha1(secret, encoded)),
                       ValueOf(fields, "signature"))) {
       return MakeError(kSignatureDoesNotMatch, "the policy was not signed with this key's secret");
     }
-    caller.caller = {access_key_id, "", std::nullopt};
+    caller.caller = {access_key_id, "", std::nullopt, token, true};
   }
   std::string json;
   if (!absl::Base64Unescape(encoded, &json)) {
@@ -145,16 +179,18 @@ absl::Status Authenticator::CheckSkew(absl::Time signed_at, absl::Time now) cons
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::string> Authenticator::Secret(const std::string& access_key_id) const {
-  absl::StatusOr<std::string> secret = store_.find_secret(access_key_id);
+absl::StatusOr<std::string> Authenticator::Secret(const std::string& access_key_id,
+                                                  absl::string_view token) const {
+  absl::StatusOr<std::string> secret = store_.find_secret(access_key_id, token);
   if (absl::IsNotFound(secret.status())) {
     return MakeError(kInvalidAccessKeyId, "the access key does not exist");
   }
   return secret;
 }
 
-absl::StatusOr<std::string> Authenticator::SigningKey(const CredentialV4& credential) {
-  ASSIGN_OR_RETURN(const std::string secret, Secret(credential.access_key_id));
+absl::StatusOr<std::string> Authenticator::SigningKey(const CredentialV4& credential,
+                                                      absl::string_view token) {
+  ASSIGN_OR_RETURN(const std::string secret, Secret(credential.access_key_id, token));
   const std::string scope = absl::StrCat(credential.access_key_id, "/", credential.Scope());
   {
     absl::ReaderMutexLock lock(&mu_);

@@ -35,6 +35,8 @@ struct Caller {
   std::string region;         // as the client named it; empty with V2
   // Set if the request was signed by V4 in its headers.
   std::optional<ChunkSigning> chunks;
+  std::string session_token = "";  // as sent; it counts only with the id of a session
+  bool signature_v2 = false;
 
   bool anonymous() const { return access_key_id.empty(); }
 };
@@ -68,7 +70,9 @@ class Authenticator {
 
   // The same for a store that can fail: NOT_FOUND if there is no such key. Other errors are passed on.
   struct KeyStore {
-    std::function<absl::StatusOr<std::string>(absl::string_view access_key_id)> find_secret;
+    std::function<absl::StatusOr<std::string>(absl::string_view access_key_id,
+                                              absl::string_view session_token)>
+        find_secret;
   };
 
   Authenticator(AuthenticatorOptions options, SecretOfKey secret_of_key);
@@ -76,6 +80,10 @@ class Authenticator {
 
   // Reads the head alone. What the signature says of the body is checked by Payload.
   absl::StatusOr<Caller> Authenticate(const Request& request, absl::Time now);
+
+  // For the Security Token Service: V4 in the header, for the service "sts" and over this body.
+  absl::StatusOr<Caller> AuthenticateSts(const Request& request, absl::string_view body,
+                                         absl::Time now);
 
   // For POST with multipart/form-data to `bucket`. Anonymous without a policy.
   absl::StatusOr<FormCaller> AuthenticateForm(absl::Span<const FormField> fields,
@@ -87,11 +95,14 @@ class Authenticator {
     std::string key;
   };
 
+  absl::StatusOr<Caller> AuthenticateV4(const Request& request, const SignatureV4& claimed,
+                                        absl::Time now);
   absl::StatusOr<Caller> AuthenticateV2(const Request& request, const SignatureV2& claimed,
                                         absl::Time now);
   absl::Status CheckSkew(absl::Time signed_at, absl::Time now) const;
-  absl::StatusOr<std::string> Secret(const std::string& access_key_id) const;
-  absl::StatusOr<std::string> SigningKey(const CredentialV4& credential);
+  absl::StatusOr<std::string> Secret(const std::string& access_key_id,
+                                     absl::string_view token) const;
+  absl::StatusOr<std::string> SigningKey(const CredentialV4& credential, absl::string_view token);
 
   const AuthenticatorOptions options_;
   const KeyStore store_;

@@ -134,7 +134,7 @@ absl::StatusOr<CredentialV4> ParseCredentialV4(absl::string_view text) {
                       parts[count - 3], parts[count - 2]};
 }
 
-absl::StatusOr<SignatureV4> ParseHeaderV4(const Request& request) {
+absl::StatusOr<SignatureV4> ParseHeaderV4(const Request& request, absl::string_view body_hash) {
   absl::string_view text = request.Get("authorization");
   if (!absl::ConsumePrefix(&text, kAlgorithm)) {
     return MakeError(kAuthorizationMalformed, "unknown authorization scheme");
@@ -155,7 +155,8 @@ absl::StatusOr<SignatureV4> ParseHeaderV4(const Request& request) {
   ASSIGN_OR_RETURN(signature.credential, ParseCredentialV4(credential));
   RETURN_IF_ERROR(ReadSignedHeaders(signed_headers, kAuthorizationMalformed, signature));
   RETURN_IF_ERROR(ReadTime(request.Get("x-amz-date"), kAccessDenied, signature));
-  signature.payload_hash = std::string(request.Get("x-amz-content-sha256"));
+  signature.payload_hash =
+      std::string(body_hash.empty() ? request.Get("x-amz-content-sha256") : body_hash);
   if (signature.payload_hash.empty()) {
     return MakeError(kInvalidRequest, "the header x-amz-content-sha256 is missing");
   }

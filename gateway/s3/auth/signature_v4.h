@@ -36,7 +36,8 @@ struct SignatureV4 {
   absl::Duration valid_for;  // of a presigned URL
   std::string payload_hash;  // as signed: hex, or one of the words that stand for it
 };
-absl::StatusOr<SignatureV4> ParseHeaderV4(const Request& request);
+// `body_hash`, in hex, replaces x-amz-content-sha256, which only S3 has.
+absl::StatusOr<SignatureV4> ParseHeaderV4(const Request& request, absl::string_view body_hash = "");
 absl::StatusOr<SignatureV4> ParseQueryV4(const Request& request, const Query& query);
 
 // The key that a day's signatures are made with.

@@ -44,6 +44,18 @@ void Response::AddHeader(absl::string_view name, absl::string_view value) {
   fields_ += "\r\n";
 }
 
+void Response::RemoveHeader(absl::string_view name) {
+  const std::string start = absl::StrCat(name, ": ");
+  for (size_t at = 0; at < fields_.size();) {
+    const size_t next = fields_.find('\n', at) + 1;
+    if (fields_.compare(at, start.size(), start) == 0) {
+      fields_.erase(at, next - at);
+    } else {
+      at = next;
+    }
+  }
+}
+
 absl::Status Response::Send(int status, absl::string_view body) {
   RETURN_IF_ERROR(Begin(status, body.size()));
   if (!body.empty()) {

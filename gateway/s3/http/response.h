@@ -48,6 +48,8 @@ class Response {
   // become spaces, and nothing is added for an invalid name or for one of the response's own
   // (Content-Length, Transfer-Encoding, Connection, Date).
   void AddHeader(absl::string_view name, absl::string_view value);
+  // Removes what AddHeader added under exactly this name.
+  void RemoveHeader(absl::string_view name);
 
   // A whole answer: one write to the connection.
   absl::Status Send(int status, absl::string_view body = "");

@@ -3,6 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -16,6 +17,7 @@
 #include "common/types/reserved_keys.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_lock.h"
+#include "gateway/s3/model/stored_access.h"
 
 namespace ballast::s3 {
 namespace {
@@ -67,17 +69,36 @@ json ToJson(const Bucket& bucket) {
               {"versioning", bucket.versioning},
               {"rules_pending", bucket.rules_pending},
               {"quota_bytes", bucket.quota_bytes},
+              {"owner", bucket.owner},
+              {"acl", bucket.acl},
+              {"policy", bucket.policy},
+              {"ownership", bucket.ownership},
+              {"public_access_block", bucket.public_access_block},
               {"closing", bucket.state == Bucket::State::kClosing},
               {"deleted", bucket.state == Bucket::State::kDeleted}};
 }
 
+// Whether a release that ignores the access settings would allow what they forbid.
+bool RestrictsAccess(const Bucket& bucket) {
+  const iam::BucketAccess access = ParseAccess(bucket);
+  return (bucket.public_read && access.block.ignore_acls) ||
+         (access.policy != nullptr &&
+          absl::c_any_of(access.policy->statements, [](const auto& one) { return !one.allows; }));
+}
+
 // Clients' texts need not be UTF-8.
 std::string Encode(const Bucket& bucket) {
-  return ToJson(bucket).dump(-1, ' ', false, json::error_handler_t::replace);
+  json record = ToJson(bucket);
+  // Such releases refuse a record in which a field has another type.
+  if (RestrictsAccess(bucket)) record["public_read"] = json::array({bucket.public_read});
+  return record.dump(-1, ' ', false, json::error_handler_t::replace);
 }
 
 absl::StatusOr<Bucket> Decode(const std::string& name, const std::string& text) {
-  const json record = json::parse(text, nullptr, /*allow_exceptions=*/false);
+  json record = json::parse(text, nullptr, /*allow_exceptions=*/false);
+  if (record.contains("public_read") && record["public_read"].is_array()) {
+    record["public_read"] = json(record["public_read"][0]);
+  }
   json fields = ToJson(Bucket{});
   bool sound = record.is_object();
   for (auto& [field, value] : fields.items()) {
@@ -99,6 +120,11 @@ absl::StatusOr<Bucket> Decode(const std::string& name, const std::string& text) 
                 .versioning = fields["versioning"],
                 .rules_pending = fields["rules_pending"],
                 .quota_bytes = fields["quota_bytes"],
+                .owner = fields["owner"],
+                .acl = fields["acl"],
+                .policy = fields["policy"],
+                .ownership = fields["ownership"],
+                .public_access_block = fields["public_access_block"],
                 .state = fields["deleted"]   ? Bucket::State::kDeleted
                          : fields["closing"] ? Bucket::State::kClosing
                                              : Bucket::State::kOpen};
@@ -118,6 +144,10 @@ absl::StatusOr<Bucket> Buckets::Load(const std::string& name) {
   bucket.generation = got->object.generation();
   bucket.write_epoch = epoch;
   bucket.rules = std::make_shared<std::vector<LifecycleRule>>(ParseLifecycle(bucket.lifecycle));
+  const auto known = known_.Find(name, RealClock().SteadyNow());
+  bucket.access = known.has_value() && known->generation == bucket.generation
+                      ? known->access
+                      : std::make_shared<iam::BucketAccess>(ParseAccess(bucket));
   return bucket;
 }
 
@@ -272,9 +302,17 @@ absl::Status Buckets::Purge(const Bucket& deleted) {
 }
 
 absl::Status Buckets::Change(const std::string& name, const std::function<void(Bucket&)>& change) {
+  return TryChange(name, [&](Bucket& bucket) {
+    change(bucket);
+    return absl::OkStatus();
+  });
+}
+
+absl::Status Buckets::TryChange(const std::string& name,
+                                const std::function<absl::Status(Bucket&)>& change) {
   for (int i = 0; i < kTriesMax; ++i) {
     ASSIGN_OR_RETURN(Bucket bucket, FindCurrent(name));
-    change(bucket);
+    RETURN_IF_ERROR(change(bucket));
     bucket.state = Bucket::State::kOpen;
     ASSIGN_OR_RETURN(const bool stored, Store(bucket));
     if (stored) return absl::OkStatus();

@@ -17,6 +17,10 @@
 
 namespace ballast::s3 {
 
+namespace iam {
+struct BucketAccess;
+}  // namespace iam
+
 struct Bucket {
   std::string name;
   uint64_t created_unix_ms = 0;
@@ -31,6 +35,12 @@ struct Bucket {
   // Some shards may not have the current versioning and object_lock yet.
   bool rules_pending = false;
   uint64_t quota_bytes = 0;  // 0: none
+  // Change these and public_read through model/stored_access.h.
+  std::string owner = "";                // a user; empty: the store's own account
+  std::string acl = "";                  // empty: the default, by owner and public_read
+  std::string policy = "";               // JSON
+  std::string ownership = "";            // such as "BucketOwnerEnforced"
+  std::string public_access_block = "";  // XML
 
   // Set when the record is read.
   enum class State { kOpen, kClosing, kDeleted };
@@ -38,6 +48,7 @@ struct Bucket {
   uint64_t generation = 0;   // of the record
   uint64_t write_epoch = 0;  // known before the record was read
   std::shared_ptr<const std::vector<LifecycleRule>> rules = nullptr;  // of `lifecycle`
+  std::shared_ptr<const iam::BucketAccess> access = nullptr;
 };
 
 // Buckets: one small object each, below kReservedPrefix, as JSON. The objects of bucket B are called B/KEY, which
@@ -63,8 +74,11 @@ class Buckets {
   absl::Status Delete(const std::string& name);
   // Reads, changes and stores it; again if it was changed meanwhile.
   absl::Status Change(const std::string& name, const std::function<void(Bucket&)>& change);
+  // The same, but `change` may refuse, and then nothing is stored.
+  absl::Status TryChange(const std::string& name,
+                         const std::function<absl::Status(Bucket&)>& change);
 
-  // The same for versioning and object_lock. `change` may refuse. Returns when every shard enforces them
+  // The same for versioning and object_lock. Returns when every shard enforces them
   // (docs/protocols/versions.md#bucket-rules).
   absl::Status ChangeRules(const std::string& name,
                            const std::function<absl::Status(Bucket&)>& change);

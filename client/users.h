@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "client/client.h"
+
+namespace ballast::client {
+
+// An account of the S3 endpoint, which owns access keys, buckets and objects.
+struct User {
+  std::string name;  // also its canonical id in ACLs
+  std::string display_name;
+  std::string email;
+  bool creates_buckets = false;
+  std::string policy;  // JSON, not interpreted here; empty: none
+  uint64_t created_unix_ms = 0;
+  uint64_t generation = 0;  // of the record that was read
+};
+
+// 1 to 128 letters, digits and -_.@+$, the first a letter or digit.
+bool IsUserName(absl::string_view name);
+
+// The cluster's users: one small object each, below kReservedPrefix, as JSON. Nothing is cached.
+// Thread-safe. Failure: Client's, and NOT_FOUND for a user who does not exist.
+class Users {
+ public:
+  explicit Users(Client& client) : client_(client) {}
+
+  // ALREADY_EXISTS if the name or the email address is taken. INVALID_ARGUMENT.
+  absl::StatusOr<User> Create(User wanted);
+  absl::StatusOr<User> Find(const std::string& name);
+  // By name.
+  absl::StatusOr<std::vector<User>> List();
+  // GENERATION_MISMATCH if the user was changed meanwhile.
+  absl::Status SetPolicy(const std::string& name, const std::string& policy);
+  // Also removes the user's access keys.
+  absl::Status Remove(const std::string& name);
+
+ private:
+  absl::Status Write(const User& user);
+  absl::Status RemoveKeys(const std::string& name);
+
+  Client& client_;
+};
+
+}  // namespace ballast::client

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/api/request_context.h"
+
+#include <optional>
+#include <string>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "gateway/s3/model/xml.h"
+
+namespace ballast::s3 {
+namespace {
+
+void AddConnectionKeys(const Request& request, iam::Context& context) {
+  absl::string_view address = request.peer.substr(0, request.peer.rfind(':'));
+  address = absl::StripSuffix(absl::StripPrefix(address, "["), "]");
+  if (absl::StrContains(address, '.')) absl::ConsumePrefix(&address, "::ffff:");
+  if (!address.empty())
+    context["aws:sourceip"] = {std::string(address.substr(0, address.find('%')))};
+  context["aws:securetransport"] = {request.over_tls ? "true" : "false"};
+  for (const auto& [key, header] :
+       {std::pair("aws:referer", "referer"), std::pair("aws:useragent", "user-agent")}) {
+    if (const auto value = request.Find(header)) context[key] = {std::string(*value)};
+  }
+}
+
+void AddSignatureKeys(const Call& call, iam::Context& context) {
+  if (call.caller.anonymous()) return;
+  const bool in_header = !call.received.Get("authorization").empty();
+  context["s3:authtype"] = {call.file != nullptr ? "POST"
+                            : in_header          ? "REST-HEADER"
+                                                 : "REST-QUERY-STRING"};
+  context["s3:signatureversion"] = {call.caller.signature_v2 ? "AWS" : "AWS4-HMAC-SHA256"};
+  const absl::string_view hash = call.received.Get(param::kContentSha256.name);
+  context["s3:x-amz-content-sha256"] = {call.caller.chunks.has_value() ? std::string(hash)
+                                                                       : "UNSIGNED-PAYLOAD"};
+}
+
+}  // namespace
+
+iam::Context ContextOf(const Call& call) {
+  iam::Context context;
+  iam::AddTimeKeys(absl::FromUnixMillis(static_cast<int64_t>(call.begun_unix_ms)), context);
+  AddConnectionKeys(call.received, context);
+  AddSignatureKeys(call, context);
+  // Only parameters that the operation acts on, so that an ignored header satisfies no condition.
+  const Arguments& given = call.arguments;
+  for (const HeaderField& header : call.request.headers) {
+    std::string key = absl::StrCat("s3:", header.name);
+    if (!header.value.empty() && iam::IsHeaderKey(key))
+      context[std::move(key)] = {std::string(header.value)};
+  }
+  for (const Parameter* parameter : {&param::kPrefix, &param::kDelimiter, &param::kMaxKeys}) {
+    if (given.Has(*parameter))
+      context[absl::StrCat("s3:", parameter->name)] = {std::string(given.Text(*parameter))};
+  }
+  // In one spelling, however the client encoded it.
+  std::optional<uint64_t> version_id;
+  if (const auto source = ParseCopySource(given.Text(param::kCopySource), &version_id); source.ok())
+    context["s3:x-amz-copy-source"] = {absl::StrCat(source->bucket, "/", source->key)};
+  if (call.action.name == "s3:PutObject") {
+    const bool prepares = call.subresource == "uploads" || given.Has(param::kPartNumber);
+    context["s3:objectcreationoperation"] = {prepares ? "false" : "true"};
+    AddRequestTags(RequestedTags(call), context);
+  }
+  return context;
+}
+
+Tags RequestedTags(const Call& call) {
+  const Arguments& given = call.arguments;
+  if (given.Has(param::kCopySource) && given.Text(param::kTaggingDirective) != "REPLACE") return {};
+  const absl::string_view field = given.Text(param::kFormTagging);
+  if (field.empty()) return ParseTagHeader(given.Text(param::kTagging)).value_or(Tags());
+  pugi::xml_document document;
+  const auto root = ParseRoot(document, field, "Tagging");
+  return root.ok() ? ParseTagging(*root, kObjectTagsMax).value_or(Tags()) : Tags();
+}
+
+void AddRequestTags(const Tags& tags, iam::Context& context) {
+  for (const auto& [name, value] : tags) {
+    context[iam::kRequestTagPrefix + name] = {value};
+    context["s3:requestobjecttagkeys"].push_back(name);
+  }
+}
+
+}  // namespace ballast::s3

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "gateway/s3/api/call.h"
+#include "gateway/s3/model/tags.h"
+#include "gateway/s3/policy/context.h"
+
+namespace ballast::s3 {
+
+// The condition keys that a request supplies. The address and TLS are those of the connection, whatever
+// headers claim. The keys of the principal and the stored object are the evaluator's.
+iam::Context ContextOf(const Call& call);
+
+// The tags that the request gives to a new object; none if they are invalid, which its handler reports.
+Tags RequestedTags(const Call& call);
+void AddRequestTags(const Tags& tags, iam::Context& context);
+
+}  // namespace ballast::s3

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/api/sts.h"
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
+#include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/model/xml.h"
+
+namespace ballast::s3 {
+namespace {
+
+constexpr ErrorCode kInvalidAction{"InvalidAction", 400};
+constexpr ErrorCode kInvalidParameter{"ValidationError", 400};
+constexpr ErrorCode kMalformedSessionPolicy{"MalformedPolicyDocument", 400};
+constexpr ErrorCode kSessionPolicyTooLarge{"PackedPolicyTooLarge", 400};
+
+constexpr size_t kSessionPolicyBytesMax = 2048;
+constexpr uint64_t kSessionSecondsMin = 900;
+constexpr uint64_t kSessionSecondsDefault = 3600;
+constexpr uint64_t kSessionSecondsMax = 7 * 24 * 3600;
+
+// There are no roles, but SDKs require a role and a session name. Anything else, such as PolicyArns,
+// is refused, because it could be meant to narrow the session.
+constexpr absl::string_view kStsParameters[] = {
+    "Action", "Version", "DurationSeconds", "Policy", "RoleArn", "RoleSessionName", "ExternalId"};
+
+pugi::xml_node AddStsRoot(pugi::xml_document& document, const char* name) {
+  pugi::xml_node root = AddRoot(document, name);
+  root.attribute("xmlns") = "https://sts.amazonaws.com/doc/2011-06-15/";
+  return root;
+}
+
+absl::Status CheckStsParameters(const Query& given) {
+  if (given.Get("Action") != "AssumeRole")
+    return MakeError(kInvalidAction, "the only supported action is AssumeRole");
+  for (const QueryParameter& parameter : given.parameters()) {
+    if (!absl::c_linear_search(kStsParameters, parameter.name))
+      return MakeError(kInvalidParameter, absl::StrCat("'", parameter.name, "' is not supported"));
+    if (parameter.value != given.Get(parameter.name))
+      return MakeError(kInvalidParameter, absl::StrCat(parameter.name, " is given twice"));
+  }
+  const absl::string_view policy = given.Get("Policy");
+  if (policy.size() > kSessionPolicyBytesMax)
+    return MakeError(kSessionPolicyTooLarge, "a session policy has at most 2048 bytes");
+  if (!given.Has("Policy")) return absl::OkStatus();
+  const absl::Status parsed = iam::ParsePolicy(policy).status();
+  return parsed.ok() ? parsed : MakeError(kMalformedSessionPolicy, parsed.message());
+}
+
+}  // namespace
+
+bool IsStsRequest(const Request& request, const Query& query) {
+  return query.Has("Action") || absl::StartsWithIgnoreCase(request.Get("content-type"),
+                                                           "application/x-www-form-urlencoded");
+}
+
+absl::Status AssumeRole(Call& call) {
+  if (call.principal.in_session)
+    return MakeError(kAccessDenied, "access denied: a session cannot start another session");
+  const Query& given = *call.sts_parameters;
+  RETURN_IF_ERROR(CheckStsParameters(given));
+  uint64_t seconds = kSessionSecondsDefault;
+  if (given.Has("DurationSeconds") &&
+      (!absl::SimpleAtoi(given.Get("DurationSeconds"), &seconds) || seconds < kSessionSecondsMin ||
+       seconds > kSessionSecondsMax)) {
+    return MakeError(kInvalidParameter, "DurationSeconds must be 900 to 604800");
+  }
+  Session session{"", call.caller.access_key_id, (call.begun_unix_ms / 1000 + seconds) * 1000,
+                  std::string(given.Get("Policy"))};
+  ASSIGN_OR_RETURN(const SessionCredentials issued, call.rights.StartSession(session));
+  pugi::xml_document document;
+  pugi::xml_node result =
+      AddStsRoot(document, "AssumeRoleResponse").append_child("AssumeRoleResult");
+  const pugi::xml_node credentials = result.append_child("Credentials");
+  AddText(credentials, "AccessKeyId", session.id);
+  AddText(credentials, "SecretAccessKey", issued.secret);
+  AddText(credentials, "SessionToken", issued.token);
+  AddText(credentials, "Expiration", XmlDate(session.expires_unix_ms));
+  const pugi::xml_node user = result.append_child("AssumedRoleUser");
+  const std::string& account = call.principal.account;
+  AddText(user, "Arn", absl::StrCat("arn:aws:sts:::assumed-role/", account, "/", session.id));
+  AddText(user, "AssumedRoleId", absl::StrCat(account, ":", session.id));
+  return SendXml(call, ToText(document));
+}
+
+std::string StsErrorDocument(const S3Error& error, absl::string_view message,
+                             absl::string_view request_id) {
+  pugi::xml_document document;
+  pugi::xml_node root = AddStsRoot(document, "ErrorResponse");
+  const pugi::xml_node node = root.append_child("Error");
+  AddText(node, "Type", error.http_status < 500 ? "Sender" : "Receiver");
+  AddText(node, "Code", error.name);
+  AddText(node, "Message", message);
+  AddText(root, "RequestId", request_id);
+  return ToText(document);
+}
+
+}  // namespace ballast::s3

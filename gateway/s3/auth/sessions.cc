@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/auth/sessions.h"
+
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "gateway/s3/auth/digest.h"
+
+// A token is BASE64(ID "\n" PARENT_ID "\n" EXPIRES_UNIX_MS "\n" POLICY) "." BASE64(TAG).
+
+namespace ballast::s3 {
+namespace {
+
+constexpr absl::string_view kSessionIdPrefix = "_STS";
+constexpr size_t kSessionSecretBytes = 30;
+
+absl::Status InvalidSessionToken() {
+  return MakeError(kInvalidToken, "the session token is missing or invalid");
+}
+
+}  // namespace
+
+bool IsSessionId(absl::string_view access_key_id) {
+  return absl::StartsWith(access_key_id, kSessionIdPrefix);
+}
+
+std::string MakeSessionId(absl::string_view random_bytes) {
+  return absl::StrCat(kSessionIdPrefix,
+                      absl::AsciiStrToUpper(absl::BytesToHexString(random_bytes)));
+}
+
+SessionCredentials IssueSession(const Session& session, const SessionParent& parent) {
+  const std::string claims = absl::StrCat(session.id, "\n", session.parent_id, "\n",
+                                          session.expires_unix_ms, "\n", session.policy);
+  // The prefix keeps this key apart from those that sign requests.
+  const std::string key =
+      HmacSha256(absl::StrCat("STS ", parent.secret), absl::StrCat(parent.created_unix_ms));
+  const std::string secret = HmacSha256(key, absl::StrCat("secret\n", claims));
+  const std::string tag = HmacSha256(key, absl::StrCat("token\n", claims));
+  return {absl::WebSafeBase64Escape(secret.substr(0, kSessionSecretBytes)),
+          absl::StrCat(absl::WebSafeBase64Escape(claims), ".", absl::WebSafeBase64Escape(tag))};
+}
+
+absl::StatusOr<Session> ReadSessionToken(absl::string_view token) {
+  std::string claims;
+  if (!absl::WebSafeBase64Unescape(token.substr(0, token.find('.')), &claims))
+    return InvalidSessionToken();
+  const std::vector<std::string> fields = absl::StrSplit(claims, absl::MaxSplits('\n', 3));
+  uint64_t expires_unix_ms = 0;
+  if (fields.size() != 4 || !absl::SimpleAtoi(fields[2], &expires_unix_ms))
+    return InvalidSessionToken();
+  return Session{fields[0], fields[1], expires_unix_ms, fields[3]};
+}
+
+absl::StatusOr<std::string> VerifySessionToken(absl::string_view token, const Session& claimed,
+                                               const SessionParent& parent) {
+  const SessionCredentials issued = IssueSession(claimed, parent);
+  if (!EqualSecrets(issued.token, token)) return InvalidSessionToken();
+  return issued.secret;
+}
+
+}  // namespace ballast::s3

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "gateway/s3/http/s3_error.h"
+
+// Temporary credentials. Nothing is stored: the token holds the session, and its tag and the session's
+// secret are derived from the parent key, so they are valid only while that key is unchanged. Pure.
+
+namespace ballast::s3 {
+
+inline constexpr ErrorCode kExpiredToken{"ExpiredToken", 400};
+inline constexpr ErrorCode kInvalidToken{"InvalidToken", 400};
+
+struct Session {
+  std::string id;         // its access key id
+  std::string parent_id;  // of the access key that created it
+  uint64_t expires_unix_ms = 0;
+  std::string policy;  // empty: none
+};
+
+// What a session's credentials are derived from.
+struct SessionParent {
+  absl::string_view secret;
+  uint64_t created_unix_ms = 0;  // tells the key from a later one with the same id and secret
+};
+
+struct SessionCredentials {
+  std::string secret;
+  std::string token;
+};
+
+// No stored access key has such an id.
+bool IsSessionId(absl::string_view access_key_id);
+std::string MakeSessionId(absl::string_view random_bytes);
+
+SessionCredentials IssueSession(const Session& session, const SessionParent& parent);
+// What the token claims, not yet verified. InvalidToken.
+absl::StatusOr<Session> ReadSessionToken(absl::string_view token);
+// The session's secret. InvalidToken unless `parent` issued the token.
+absl::StatusOr<std::string> VerifySessionToken(absl::string_view token, const Session& claimed,
+                                               const SessionParent& parent);
+
+}  // namespace ballast::s3

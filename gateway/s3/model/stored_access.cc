@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/model/stored_access.h"
+
+#include <utility>
+
+#include "gateway/s3/model/acl.h"
+#include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/tags.h"
+
+namespace ballast::s3 {
+namespace {
+
+iam::Grants GrantsOf(const Bucket& bucket) {
+  return iam::DecodeGrants(bucket.acl)
+      .value_or(iam::DefaultGrants(OwnerOf(bucket), bucket.public_read));
+}
+
+}  // namespace
+
+absl::string_view OwnerOf(const Bucket& bucket) {
+  return bucket.owner.empty() ? absl::string_view(iam::kStoreAccount) : bucket.owner;
+}
+
+iam::BucketAccess ParseAccess(const Bucket& bucket) {
+  return {.owner = std::string(OwnerOf(bucket)),
+          .grants = GrantsOf(bucket),
+          .publishes_objects = bucket.public_read,
+          .versioned = !bucket.versioning.empty(),
+          .ownership = ParseOwnership(bucket.ownership),
+          .block = LoadPublicAccessBlock(bucket.public_access_block),
+          .policy = iam::LoadPolicy(bucket.policy, bucket.name)};
+}
+
+void SetGrants(Bucket& bucket, const iam::Grants& grants) {
+  // As released, for the store's own buckets. On Amazon a bucket's ACL never opens its objects.
+  bucket.public_read =
+      (bucket.owner.empty() || bucket.public_read) && iam::AllowsPublicRead(grants);
+  const bool is_default =
+      iam::SameGrants(grants, iam::DefaultGrants(OwnerOf(bucket), bucket.public_read));
+  bucket.acl = is_default ? "" : iam::EncodeGrants(grants);
+}
+
+void SetOwner(Bucket& bucket, const std::string& account) {
+  iam::Grants grants = GrantsOf(bucket);
+  for (iam::Grant& grant : grants) {
+    if (grant.grantee == OwnerOf(bucket)) grant.grantee = account;
+  }
+  bucket.owner = account == iam::kStoreAccount ? "" : account;
+  // Not by SetGrants: a change of owner must not publish objects.
+  if (!bucket.acl.empty()) bucket.acl = iam::EncodeGrants(grants);
+}
+
+absl::Status SetPolicy(Bucket& bucket, const std::string& text) {
+  if (!text.empty()) {
+    const absl::StatusOr<iam::Policy> policy = iam::ParsePolicy(text, bucket.name);
+    if (!policy.ok()) return MakeError(kMalformedPolicy, policy.status().message());
+    if (policy->is_public && LoadPublicAccessBlock(bucket.public_access_block).block_policy)
+      return MakeError(kAccessDenied, "access denied: BlockPublicPolicy forbids a public policy");
+  }
+  bucket.policy = text;
+  return absl::OkStatus();
+}
+
+absl::Status SetOwnership(Bucket& bucket, absl::string_view name) {
+  if (ParseOwnership(name) == iam::Ownership::kBucketOwnerEnforced &&
+      iam::GrantsToOthers(GrantsOf(bucket), OwnerOf(bucket))) {
+    return MakeError(kAclWithOwnership, "BucketOwnerEnforced requires a private bucket ACL");
+  }
+  bucket.ownership = std::string(name);
+  return absl::OkStatus();
+}
+
+iam::ObjectAccess AccessOf(const iam::BucketAccess& bucket, const v1::ObjectInfo& object) {
+  iam::ObjectAccess access;
+  access.owner = std::string(OwnerOf(bucket, object));
+  std::optional<iam::Grants> grants = iam::DecodeGrants(MetadataOf(object, kObjectGrantsName));
+  access.grants =
+      grants.has_value() && bucket.ownership != iam::Ownership::kBucketOwnerEnforced
+          ? *std::move(grants)
+          : iam::DefaultGrants(access.owner, bucket.publishes_objects && !IsPrivate(object));
+  access.noncurrent = object.noncurrent_unix_ms() != 0;
+  access.tags = DecodeTags(MetadataOf(object, kTaggingName));
+  return access;
+}
+
+client::MetadataPairs GrantEntries(const iam::BucketAccess& bucket, absl::string_view owner,
+                                   const iam::Grants& grants) {
+  const bool is_public = iam::AllowsPublicRead(grants);
+  const bool is_default =
+      iam::SameGrants(grants, iam::DefaultGrants(owner, is_public && bucket.publishes_objects));
+  client::MetadataPairs entries = {
+      {kObjectGrantsName, is_default ? kDefaultAccess : iam::EncodeGrants(grants)}};
+  // Copies inherit this entry, and earlier releases read only it.
+  if (bucket.publishes_objects || !is_default)
+    entries.emplace_back(kAclName, is_public ? kPublicRead : kPrivate);
+  return entries;
+}
+
+}  // namespace ballast::s3

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "absl/strings/string_view.h"
+#include "absl/types/span.h"
+#include "gateway/s3/policy/grants.h"
+
+// The actions that operations require and policies name. Pure.
+
+namespace ballast::s3::iam {
+
+struct Action {
+  enum class Scope {
+    kService,
+    kBucket,
+    kKey,     // the resource is an object's ARN; the bucket's owner and ACL decide
+    kObject,  // the stored object's owner, ACL and tags decide
+  };
+
+  absl::string_view name;
+  Scope scope;
+  Permission permission = Permission::kNone;  // that grants it in an ACL
+  absl::string_view for_version = "";         // replaces it if the request names a version
+
+  bool reads() const;
+};
+
+absl::Span<const Action> Actions();
+// Ignores case. Null if there is none.
+const Action* FindAction(absl::string_view name, bool names_version = false);
+
+// Whether a pattern such as "s3:Get*" matches an action of S3, implemented or not.
+bool MatchesSomeAction(absl::string_view pattern);
+
+}  // namespace ballast::s3::iam

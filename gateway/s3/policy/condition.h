@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "gateway/s3/policy/context.h"
+#include "gateway/s3/policy/pattern.h"
+
+namespace ballast::s3::iam {
+
+struct ConditionOperator;
+
+// An IPv6 network. IPv4 is mapped into ::ffff:0:0/96.
+struct Network {
+  std::array<uint8_t, 16> address = {};
+  int prefix_bits = 128;
+};
+
+// One operator applied to one key, as in {"StringLike": {"s3:prefix": ["a/*", "b/*"]}}. Pure.
+//
+// One of the values must match, or none under a negated operator. A missing key makes the condition
+// false, except under a negated operator, ...IfExists and ForAllValues.
+class Condition {
+ public:
+  // INVALID_ARGUMENT for an unknown operator or key, or a value of the wrong type.
+  static absl::StatusOr<Condition> Parse(absl::string_view operator_name, absl::string_view key,
+                                         const std::vector<std::string>& values, bool variables);
+
+  bool Holds(const Context& context) const;
+  // Whether only particular callers or networks can satisfy it.
+  bool RestrictsCaller() const;
+  const std::string& key() const { return key_; }
+
+ private:
+  enum class Quantifier { kNone, kAny, kAll };
+
+  absl::Status AddValue(const std::string& value, bool variables);
+  bool MatchesOne(const std::string& given, const Context& context) const;
+
+  const ConditionOperator* operator_ = nullptr;
+  Quantifier quantifier_ = Quantifier::kNone;
+  bool if_exists_ = false;
+  std::string key_;
+  // The operator's type selects one of them.
+  std::vector<Pattern> patterns_;
+  std::vector<double> numbers_;  // dates in Unix seconds
+  std::vector<Network> networks_;
+};
+
+}  // namespace ballast::s3::iam

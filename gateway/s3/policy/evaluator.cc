@@ -1,0 +1,240 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/policy/evaluator.h"
+
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+
+namespace ballast::s3::iam {
+namespace {
+
+using Basis = Decision::Basis;
+
+void AddPrincipalKeys(const Principal& principal, Context& context) {
+  context["aws:principaltype"] = {principal.anonymous()  ? "Anonymous"
+                                  : principal.in_session ? "AssumedRole"
+                                  : principal.is_store() ? "Account"
+                                                         : "User"};
+  context["aws:userid"] = {principal.anonymous() ? "anonymous" : principal.account};
+  if (principal.anonymous()) return;
+  context["aws:username"] = {principal.account};
+  context["aws:principalarn"] = {principal.is_store()
+                                     ? absl::StrCat("arn:aws:iam::", kStoreAccount, ":root")
+                                     : absl::StrCat("arn:aws:iam:::user/", principal.account)};
+}
+
+bool Applies(const Statement& statement, const AccessRequest& request, absl::string_view arn) {
+  const auto matches = [&](const std::vector<Pattern>& patterns, absl::string_view text) {
+    return absl::c_any_of(patterns,
+                          [&](const Pattern& one) { return one.Matches(text, request.context); });
+  };
+  const bool named = absl::c_any_of(statement.principals, [&](const std::string& name) {
+    return name == "*" || name == request.principal.account;
+  });
+  return named != statement.not_principal &&
+         matches(statement.actions, request.action.name) != statement.not_action &&
+         matches(statement.resources, arn) != statement.not_resource &&
+         absl::c_all_of(statement.conditions, [&](const Condition& condition) {
+           return request.continues_upload && DescribesNewObject(condition.key())
+                      ? statement.allows
+                      : condition.Holds(request.context);
+         });
+}
+
+// The first statements of each effect that apply.
+struct Verdict {
+  const Statement* deny = nullptr;
+  const Statement* allow = nullptr;
+};
+
+Verdict Judge(const Policy* policy, const AccessRequest& request) {
+  Verdict verdict;
+  if (policy == nullptr) return verdict;
+  const std::string arn = ResourceArn(request.action, request.bucket, request.key);
+  for (const Statement& statement : policy->statements) {
+    const Statement*& first = statement.allows ? verdict.allow : verdict.deny;
+    if (first == nullptr && Applies(statement, request, arn)) first = &statement;
+  }
+  return verdict;
+}
+
+// Otherwise a Deny could lock everybody out for good.
+bool RepairsPolicy(const AccessRequest& request) {
+  const absl::string_view action = request.action.name;
+  return (request.principal.is_store() || request.principal.account == request.access.owner) &&
+         (action == "s3:GetBucketPolicy" || action == "s3:PutBucketPolicy" ||
+          action == "s3:DeleteBucketPolicy");
+}
+
+Basis InherentRight(const AccessRequest& request) {
+  const Principal& principal = request.principal;
+  const Action& action = request.action;
+  if (principal.anonymous()) return Basis::kNothing;
+  if (principal.is_store()) return Basis::kStore;
+  if (action.scope == Action::Scope::kService) return Basis::kEveryUser;
+  if (action.name == "s3:CreateBucket")
+    return principal.creates_buckets ? Basis::kCreatesBuckets : Basis::kNothing;
+  if (action.scope == Action::Scope::kObject && request.object != nullptr) {
+    if (principal.account == request.object->owner) return Basis::kObjectOwner;
+    // The content and the ACL of another account's object are closed to the bucket's owner.
+    if (action.permission != Permission::kNone && !request.creates_object) return Basis::kNothing;
+  }
+  return principal.account == request.access.owner ? Basis::kBucketOwner : Basis::kNothing;
+}
+
+// What a grant's permission would cover, but must not reach.
+bool IsWithheld(const Grant& grant, const AccessRequest& request) {
+  const absl::string_view action = request.action.name;
+  if (action == "s3:DeleteObjectVersion") return request.access.versioned;
+  if (!grant.is_public()) return false;
+  if (action == "s3:ListBucketVersions") return request.access.versioned;
+  if (action == "s3:ListBucketMultipartUploads") return request.access.publishes_objects;
+  return request.object != nullptr && request.object->noncurrent;
+}
+
+Decision JudgeGrants(const AccessRequest& request) {
+  const bool on_object = request.action.scope == Action::Scope::kObject && !request.creates_object;
+  const Permission needed = request.creates_object ? Permission::kWrite : request.action.permission;
+  Decision decision;
+  if (needed == Permission::kNone || (on_object && request.object == nullptr) ||
+      request.access.ownership == Ownership::kBucketOwnerEnforced) {
+    return decision;
+  }
+  const Principal& principal = request.principal;
+  for (const Grant& grant : on_object ? request.object->grants : request.access.grants) {
+    const bool named = grant.grantee == kAllUsers || grant.grantee == principal.account ||
+                       (grant.grantee == kAuthenticatedUsers && !principal.anonymous());
+    if (!named || (grant.permission != needed && grant.permission != Permission::kFullControl) ||
+        IsWithheld(grant, request)) {
+      continue;
+    }
+    if (grant.is_public() && request.access.block.ignore_acls) {
+      decision = {false, Basis::kIgnoredAcls, nullptr, &grant};
+      continue;
+    }
+    decision = {true, on_object ? Basis::kObjectGrant : Basis::kBucketGrant, nullptr, &grant};
+    if (!grant.is_public()) break;
+  }
+  return decision;
+}
+
+struct BasisText {
+  absl::string_view name;
+  absl::string_view phrase;
+};
+// In the order of Basis.
+constexpr BasisText kBasisTexts[] = {
+    {"none", "no policy, ownership or grant allows it"},
+    {"read_only_key", "the access key is read-only"},
+    {"key_buckets", "the access key is restricted to other buckets"},
+    {"user_policy", "the user's policy"},
+    {"session_policy", "the session's policy"},
+    {"bucket_policy", "the bucket's policy"},
+    {"store_key", "the access key belongs to the store's own account"},
+    {"every_user", "every user may do this"},
+    {"creates_buckets", "the user may create buckets"},
+    {"bucket_owner", "the user owns the bucket"},
+    {"object_owner", "the user owns the object"},
+    {"bucket_acl", "the bucket's ACL"},
+    {"object_acl", "the object's ACL"},
+    {"ignore_public_acls", "IgnorePublicAcls disables the public ACL"},
+    {"restrict_public_buckets", "RestrictPublicBuckets disables the bucket's public policy"},
+};
+
+}  // namespace
+
+bool Decision::forbidden() const {
+  return !allowed && basis != Basis::kNothing && basis != Basis::kIgnoredAcls &&
+         basis != Basis::kRestrictedPolicy;
+}
+
+bool InvolvesPolicy(const Principal& principal, const BucketAccess& access) {
+  return access.policy != nullptr || principal.policy != nullptr ||
+         principal.session_policy != nullptr;
+}
+
+bool DependsOnObject(const Principal& principal, const Action& action, const BucketAccess& access) {
+  return action.scope == Action::Scope::kObject &&
+         (!principal.is_store() || InvolvesPolicy(principal, access));
+}
+
+std::optional<Decision> CheckKeyLimits(const Principal& principal, const Action& action,
+                                       absl::string_view bucket) {
+  // A listing of buckets is filtered, and a session inherits the limits.
+  if (action.scope == Action::Scope::kService) return std::nullopt;
+  if (principal.read_only && !action.reads()) return Decision{false, Basis::kReadOnlyKey};
+  if (!principal.buckets.empty() && !absl::c_linear_search(principal.buckets, bucket))
+    return Decision{false, Basis::kKeyBuckets};
+  return std::nullopt;
+}
+
+Decision Evaluate(AccessRequest request) {
+  const Principal& principal = request.principal;
+  const BucketAccess& access = request.access;
+  if (const auto denial = CheckKeyLimits(principal, request.action, request.bucket)) return *denial;
+  if (InvolvesPolicy(principal, access)) {
+    AddPrincipalKeys(principal, request.context);
+    if (request.object != nullptr) {
+      for (const auto& [name, value] : request.object->tags)
+        request.context[kExistingTagPrefix + name] = {value};
+    }
+  }
+  const Verdict user = Judge(principal.policy.get(), request);
+  const Verdict session = Judge(principal.session_policy.get(), request);
+  const Verdict bucket = Judge(access.policy.get(), request);
+  if (user.deny != nullptr) return {false, Basis::kUserPolicy, user.deny};
+  if (bucket.deny != nullptr && !RepairsPolicy(request))
+    return {false, Basis::kBucketPolicy, bucket.deny};
+  if (principal.session_policy != nullptr && (session.deny != nullptr || session.allow == nullptr))
+    return {false, Basis::kSessionPolicy, session.deny};
+
+  if (const Basis right = InherentRight(request); right != Basis::kNothing) return {true, right};
+  if (user.allow != nullptr) return {true, Basis::kUserPolicy, user.allow};
+  const Decision granted = JudgeGrants(request);
+  if (bucket.allow == nullptr) return granted;
+  if (!access.block.restrict_policy || !access.policy->is_public)
+    return {true, Basis::kBucketPolicy, bucket.allow};
+  return granted.allowed ? granted : Decision{false, Basis::kRestrictedPolicy, bucket.allow};
+}
+
+absl::string_view OwnerOfNewObject(const Principal& principal, const BucketAccess& access,
+                                   bool gives_owner_full_control) {
+  // In the store's buckets, users act for the store, as IAM users do for their account.
+  const bool writer_owns =
+      access.ownership == Ownership::kObjectWriter ||
+      (access.ownership == Ownership::kUnset && access.owner != kStoreAccount) ||
+      (access.ownership == Ownership::kBucketOwnerPreferred && !gives_owner_full_control);
+  return writer_owns && !principal.anonymous() && !principal.is_store() ? principal.account
+                                                                        : access.owner;
+}
+
+std::string ResourceArn(const Action& action, absl::string_view bucket, absl::string_view key) {
+  if (action.scope == Action::Scope::kService) return absl::StrCat(kArnPrefix, "*");
+  if (action.scope == Action::Scope::kBucket) return absl::StrCat(kArnPrefix, bucket);
+  return absl::StrCat(kArnPrefix, bucket, "/", key);
+}
+
+absl::string_view BasisName(Basis basis) { return kBasisTexts[static_cast<size_t>(basis)].name; }
+
+std::string Describe(const Decision& decision, bool details) {
+  std::string text(kBasisTexts[static_cast<size_t>(decision.basis)].phrase);
+  const Statement* const statement = decision.statement;
+  if (decision.basis == Basis::kSessionPolicy && statement == nullptr)
+    return text + " does not allow it";
+  if (statement != nullptr && statement->number == 0) return text + " cannot be read";
+  if (statement != nullptr && decision.basis != Basis::kRestrictedPolicy)
+    text += decision.allowed ? " allows it" : " denies it";
+  if (details && statement != nullptr) {
+    absl::StrAppend(&text, " in statement ", statement->number);
+    if (!statement->sid.empty()) absl::StrAppend(&text, " (", statement->sid, ")");
+  }
+  if (const Grant* const grant = decision.grant; details && grant != nullptr) {
+    absl::StrAppend(&text, decision.allowed ? " grants " : " that grants ",
+                    PermissionName(grant->permission), " to ",
+                    grant->grantee.substr(grant->is_group() ? 1 : 0));
+  }
+  return text;
+}
+
+}  // namespace ballast::s3::iam

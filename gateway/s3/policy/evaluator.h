@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/strings/string_view.h"
+#include "gateway/s3/policy/actions.h"
+#include "gateway/s3/policy/context.h"
+#include "gateway/s3/policy/grants.h"
+#include "gateway/s3/policy/policy.h"
+
+// Decides every request; docs/access.md lists the rules in the order in which they apply. Pure.
+
+namespace ballast::s3::iam {
+
+// Who makes a request.
+struct Principal {
+  std::string account;  // a user or kStoreAccount; empty: anonymous
+  // The limits of the access key.
+  bool read_only = false;
+  std::vector<std::string> buckets;  // empty: all
+  // Of the user.
+  bool creates_buckets = false;
+  std::shared_ptr<const Policy> policy;
+  // Of temporary credentials.
+  bool in_session = false;
+  std::shared_ptr<const Policy> session_policy;
+
+  bool anonymous() const { return account.empty(); }
+  bool is_store() const { return account == kStoreAccount; }
+};
+
+enum class Ownership { kUnset, kObjectWriter, kBucketOwnerPreferred, kBucketOwnerEnforced };
+
+struct PublicAccessBlock {
+  bool block_acls = false;
+  bool ignore_acls = false;
+  bool block_policy = false;
+  bool restrict_policy = false;
+};
+
+struct BucketAccess {
+  std::string owner;  // empty: the bucket does not exist
+  Grants grants;
+  bool publishes_objects = false;  // everybody may read the objects that have no ACL
+  bool versioned = false;          // now or earlier
+  Ownership ownership = Ownership::kUnset;
+  PublicAccessBlock block;
+  std::shared_ptr<const Policy> policy;
+};
+
+struct ObjectAccess {
+  std::string owner;
+  Grants grants;
+  bool noncurrent = false;
+  std::map<std::string, std::string> tags;
+};
+
+struct AccessRequest {
+  const Principal& principal;
+  const Action& action;
+  const BucketAccess& access;
+  absl::string_view bucket = "";
+  absl::string_view key = "";
+  // For an action on a stored object. Null: an object of the bucket's owner without grants or tags.
+  const ObjectAccess* object = nullptr;
+  // The action sets the ACL or the tags of the object that the request creates.
+  bool creates_object = false;
+  // The request continues an upload, whose start satisfied the conditions on the new object.
+  bool continues_upload = false;
+  // Needed only if InvolvesPolicy(). The keys of the principal and the object are added here.
+  Context context = {};
+};
+
+struct Decision {
+  enum class Basis {
+    kNothing,
+    kReadOnlyKey,
+    kKeyBuckets,
+    kUserPolicy,
+    kSessionPolicy,  // without a statement: none of them allows it
+    kBucketPolicy,
+    kStore,
+    kEveryUser,
+    kCreatesBuckets,
+    kBucketOwner,
+    kObjectOwner,
+    kBucketGrant,
+    kObjectGrant,
+    kIgnoredAcls,
+    kRestrictedPolicy,
+  };
+
+  bool allowed = false;
+  Basis basis = Basis::kNothing;
+  // They point into the request's policies and ACLs.
+  const Statement* statement = nullptr;
+  const Grant* grant = nullptr;
+
+  // Whether a statement or a limit forbids the request, so that no grant could allow it.
+  bool forbidden() const;
+};
+
+bool InvolvesPolicy(const Principal& principal, const BucketAccess& access);
+// Whether the decision needs AccessRequest::object.
+bool DependsOnObject(const Principal& principal, const Action& action, const BucketAccess& access);
+
+// The denial, if the limits of the access key exclude the action. Evaluate includes this check.
+std::optional<Decision> CheckKeyLimits(const Principal& principal, const Action& action,
+                                       absl::string_view bucket);
+Decision Evaluate(AccessRequest request);
+
+// The account that owns an object which this principal writes.
+absl::string_view OwnerOfNewObject(const Principal& principal, const BucketAccess& access,
+                                   bool gives_owner_full_control);
+
+std::string ResourceArn(const Action& action, absl::string_view bucket, absl::string_view key);
+// A short name such as "bucket_policy".
+absl::string_view BasisName(Decision::Basis basis);
+// The reason as a phrase. Only with `details` does it name the statement or grant.
+std::string Describe(const Decision& decision, bool details);
+
+}  // namespace ballast::s3::iam

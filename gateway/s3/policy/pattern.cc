@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/policy/pattern.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "common/base/status_macros.h"
+
+namespace ballast::s3::iam {
+namespace {
+
+constexpr char16_t kAnyText = 0x100;
+constexpr char16_t kAnyCharacter = 0x101;
+
+char16_t SymbolOf(char c, bool ignores_case) {
+  return static_cast<unsigned char>(ignores_case ? absl::ascii_tolower(c) : c);
+}
+
+size_t NextCharacter(absl::string_view text, size_t at) {
+  do {
+    ++at;
+  } while (at < text.size() && (static_cast<unsigned char>(text[at]) & 0xC0) == 0x80);
+  return at;
+}
+
+}  // namespace
+
+Pattern Pattern::Plain(absl::string_view text, PatternSyntax syntax) {
+  Pattern pattern;
+  pattern.ignores_case_ = syntax.ignores_case;
+  pattern.Append(text, syntax.wildcards, pattern.symbols_);
+  return pattern;
+}
+
+absl::StatusOr<Pattern> Pattern::WithVariables(absl::string_view text, PatternSyntax syntax) {
+  Pattern pattern = Plain("", syntax);
+  const absl::Status malformed =
+      absl::InvalidArgumentError(absl::StrCat("malformed variable in '", text, "'"));
+  for (size_t begin = 0; (begin = text.find("${")) != text.npos;) {
+    const size_t end = text.find('}', begin);
+    if (end == text.npos) return malformed;
+    pattern.Append(text.substr(0, begin), syntax.wildcards, pattern.symbols_);
+    const absl::string_view inside = text.substr(begin + 2, end - begin - 2);
+    text.remove_prefix(end + 1);
+    if (inside == "*" || inside == "?" || inside == "$") {
+      pattern.Append(inside, /*wildcards=*/false, pattern.symbols_);
+      continue;
+    }
+    Variable variable{pattern.symbols_.size(), "", std::nullopt};
+    const size_t comma = inside.find(',');
+    ASSIGN_OR_RETURN(variable.key, ParseKey(absl::StripAsciiWhitespace(inside.substr(0, comma))));
+    if (comma != inside.npos) {
+      absl::string_view fallback = absl::StripAsciiWhitespace(inside.substr(comma + 1));
+      if (!absl::ConsumePrefix(&fallback, "'") || !absl::ConsumeSuffix(&fallback, "'"))
+        return malformed;
+      variable.fallback = std::string(fallback);
+    }
+    pattern.variables_.push_back(std::move(variable));
+  }
+  pattern.Append(text, syntax.wildcards, pattern.symbols_);
+  return pattern;
+}
+
+void Pattern::Append(absl::string_view text, bool wildcards, std::u16string& symbols) const {
+  for (const char c : text) {
+    symbols += wildcards && c == '*'   ? kAnyText
+               : wildcards && c == '?' ? kAnyCharacter
+                                       : SymbolOf(c, ignores_case_);
+  }
+}
+
+bool Pattern::Matches(absl::string_view text, const Context& context) const {
+  if (variables_.empty()) return MatchSymbols(symbols_, text);
+  std::u16string symbols;
+  size_t copied = 0;
+  size_t value_bytes = 0;
+  for (const Variable& variable : variables_) {
+    const auto found = context.find(variable.key);
+    const bool has_value = found != context.end() && found->second.size() == 1;
+    if (!has_value && !variable.fallback.has_value()) return false;
+    const std::string& value = has_value ? found->second.front() : *variable.fallback;
+    // Bounds the memory that a pattern with many variables takes.
+    value_bytes += value.size();
+    if (value_bytes > text.size()) return false;
+    symbols.append(symbols_, copied, variable.position - copied);
+    copied = variable.position;
+    Append(value, /*wildcards=*/false, symbols);
+  }
+  symbols.append(symbols_, copied);
+  return MatchSymbols(symbols, text);
+}
+
+// Only the last * is ever retried, so the time is at most the product of the two lengths.
+bool Pattern::MatchSymbols(const std::u16string& symbols, absl::string_view text) const {
+  size_t next = 0;
+  size_t after_star = symbols.npos;
+  size_t star_end = 0;
+  for (size_t at = 0; at < text.size();) {
+    const bool more = next < symbols.size();
+    if (more && symbols[next] == kAnyText) {
+      after_star = ++next;
+      if (next == symbols.size()) return true;
+      star_end = at;
+    } else if (more && symbols[next] == kAnyCharacter) {
+      ++next;
+      at = NextCharacter(text, at);
+    } else if (more && symbols[next] == SymbolOf(text[at], ignores_case_)) {
+      ++next;
+      ++at;
+    } else if (after_star != symbols.npos) {
+      next = after_star;
+      at = star_end = NextCharacter(text, star_end);
+    } else {
+      return false;
+    }
+  }
+  return symbols.find_first_not_of(kAnyText, next) == symbols.npos;
+}
+
+bool Pattern::IsFixed() const {
+  return variables_.empty() &&
+         std::all_of(symbols_.begin(), symbols_.end(), [](char16_t c) { return c < kAnyText; });
+}
+
+}  // namespace ballast::s3::iam

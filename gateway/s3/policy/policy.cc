@@ -1,0 +1,255 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/policy/policy.h"
+
+#include <initializer_list>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "common/base/status_macros.h"
+#include "gateway/s3/policy/actions.h"
+
+namespace ballast::s3::iam {
+namespace {
+
+using Json = nlohmann::json;
+
+constexpr int kJsonDepthMax = 8;
+
+template <typename... Parts>
+absl::Status Malformed(const Parts&... parts) {
+  return absl::InvalidArgumentError(absl::StrCat(parts...));
+}
+
+// A repeated member is refused, because the parser would drop the first one, which may be a Deny.
+absl::StatusOr<Json> ParseJson(absl::string_view text) {
+  absl::Status status;
+  std::vector<std::set<std::string>> names;
+  const auto watch = [&](int depth, Json::parse_event_t event, Json& value) {
+    if (depth > kJsonDepthMax) status.Update(Malformed("the policy is nested too deeply"));
+    if (event == Json::parse_event_t::object_start) names.emplace_back();
+    if (event == Json::parse_event_t::object_end) names.pop_back();
+    if (event == Json::parse_event_t::key && !names.back().insert(value.get<std::string>()).second)
+      status.Update(Malformed("'", value.get<std::string>(), "' is given twice"));
+    return true;
+  };
+  // The parser would take a NUL for the end of the text.
+  if (absl::StrContains(text, '\0')) return Malformed("the policy is not valid JSON");
+  Json json = Json::parse(text.begin(), text.end(), watch, /*allow_exceptions=*/false);
+  if (json.is_discarded()) return Malformed("the policy is not valid JSON");
+  RETURN_IF_ERROR(status);
+  return json;
+}
+
+absl::Status CheckMembers(const Json& json, absl::string_view what,
+                          std::initializer_list<absl::string_view> known) {
+  if (!json.is_object()) return Malformed(what, " must be a JSON object");
+  for (const auto& member : json.items()) {
+    if (!absl::c_linear_search(known, member.key()))
+      return Malformed("unknown element '", member.key(), "' in ", what);
+  }
+  return absl::OkStatus();
+}
+
+// Empty if there is no such member.
+absl::StatusOr<std::string> StringMember(const Json& json, const char* name) {
+  if (!json.contains(name)) return "";
+  if (!json[name].is_string()) return Malformed(name, " must be a string");
+  return json[name].get<std::string>();
+}
+
+std::vector<const Json*> OneOrMany(const Json& json) {
+  if (!json.is_array()) return {&json};
+  std::vector<const Json*> items;
+  for (const Json& item : json) items.push_back(&item);
+  return items;
+}
+
+// With `scalars`, numbers and booleans count as their text.
+absl::StatusOr<std::vector<std::string>> Strings(const Json& json, absl::string_view what,
+                                                 bool scalars = false) {
+  std::vector<std::string> texts;
+  for (const Json* item : OneOrMany(json)) {
+    if (item->is_string()) {
+      texts.push_back(item->get<std::string>());
+    } else if (scalars && (item->is_number() || item->is_boolean())) {
+      texts.push_back(item->dump());
+    } else {
+      return Malformed(what, " must be a string or a list of strings");
+    }
+  }
+  if (texts.empty()) return Malformed(what, " must not be empty");
+  return texts;
+}
+
+// The member `name` or Not`name`.
+absl::StatusOr<const Json*> EitherMember(const Json& json, const std::string& name, bool& negated) {
+  negated = json.contains("Not" + name);
+  if (negated == json.contains(name))
+    return Malformed("exactly one of ", name, " and Not", name, " is required");
+  return &json[negated ? "Not" + name : name];
+}
+
+// Roles keep their ARN, which is nobody's name.
+absl::StatusOr<std::string> AccountOf(const std::string& principal) {
+  if (principal == "*") return principal;
+  if (principal.empty() || principal.find_first_of("*?") != principal.npos)
+    return Malformed("invalid principal '", principal, "'");
+  if (!absl::StrContains(principal, ':')) return principal;
+  const std::vector<absl::string_view> parts = absl::StrSplit(principal, ':');
+  if (parts.size() == 6 && parts[0] == "arn" && (parts[2] == "iam" || parts[2] == "sts")) {
+    if (parts[5] == "root" && !parts[4].empty()) return std::string(parts[4]);
+    const size_t slash = parts[5].rfind('/');
+    if (slash != parts[5].npos && slash + 1 < parts[5].size()) {
+      return absl::StartsWith(parts[5], "user/") ? std::string(parts[5].substr(slash + 1))
+                                                 : principal;
+    }
+  }
+  return Malformed("invalid principal '", principal, "'");
+}
+
+class StatementParser {
+ public:
+  StatementParser(absl::string_view bucket, bool variables)
+      : bucket_(bucket), variables_(variables) {}
+
+  absl::Status Parse(const Json& json, Statement& statement) const {
+    RETURN_IF_ERROR(CheckMembers(json, "a statement",
+                                 {"Sid", "Effect", "Principal", "NotPrincipal", "Action",
+                                  "NotAction", "Resource", "NotResource", "Condition"}));
+    ASSIGN_OR_RETURN(statement.sid, StringMember(json, "Sid"));
+    ASSIGN_OR_RETURN(const std::string effect, StringMember(json, "Effect"));
+    if (effect != "Allow" && effect != "Deny") return Malformed("Effect must be Allow or Deny");
+    statement.allows = effect == "Allow";
+    RETURN_IF_ERROR(ParsePrincipals(json, statement));
+    RETURN_IF_ERROR(ParseActions(json, statement));
+    RETURN_IF_ERROR(ParseResources(json, statement));
+    return json.contains("Condition") ? ParseConditions(json["Condition"], statement)
+                                      : absl::OkStatus();
+  }
+
+ private:
+  absl::Status ParsePrincipals(const Json& json, Statement& statement) const {
+    if (bucket_.empty()) {
+      statement.principals = {"*"};
+      return json.contains("Principal") || json.contains("NotPrincipal")
+                 ? Malformed("only the policy of a bucket names principals")
+                 : absl::OkStatus();
+    }
+    ASSIGN_OR_RETURN(const Json* const given,
+                     EitherMember(json, "Principal", statement.not_principal));
+    if (statement.not_principal && statement.allows) return Malformed("NotPrincipal requires Deny");
+    if (given->is_string() && *given == "*") {
+      statement.principals = {"*"};
+      return absl::OkStatus();
+    }
+    RETURN_IF_ERROR(CheckMembers(*given, "a Principal other than \"*\"",
+                                 {"AWS", "CanonicalUser", "Service", "Federated"}));
+    if (given->empty()) return Malformed("Principal must not be empty");
+    for (const auto& member : given->items()) {
+      ASSIGN_OR_RETURN(const auto names, Strings(member.value(), member.key()));
+      // No request comes from a service or an identity provider.
+      if (member.key() == "Service" || member.key() == "Federated") continue;
+      for (const std::string& name : names) {
+        ASSIGN_OR_RETURN(statement.principals.emplace_back(), AccountOf(name));
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  static absl::Status ParseActions(const Json& json, Statement& statement) {
+    ASSIGN_OR_RETURN(const Json* const given, EitherMember(json, "Action", statement.not_action));
+    ASSIGN_OR_RETURN(const auto names, Strings(*given, "Action"));
+    for (const std::string& name : names) {
+      if (!MatchesSomeAction(name)) return Malformed("unknown action '", name, "'");
+      statement.actions.push_back(Pattern::Plain(name, {.wildcards = true, .ignores_case = true}));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status ParseResources(const Json& json, Statement& statement) const {
+    ASSIGN_OR_RETURN(const Json* const given,
+                     EitherMember(json, "Resource", statement.not_resource));
+    ASSIGN_OR_RETURN(const auto names, Strings(*given, "Resource"));
+    for (const std::string& name : names) {
+      absl::string_view path = name;
+      if (name != "*" && (!absl::ConsumePrefix(&path, kArnPrefix) || path.empty()))
+        return Malformed("the resource '", name, "' must be * or start with ", kArnPrefix,
+                         "BUCKET");
+      const absl::string_view bucket = path.substr(0, path.find('/'));
+      const PatternSyntax syntax{.wildcards = true};
+      if (!bucket_.empty() && !absl::StrContains(bucket, "${") &&
+          !Pattern::Plain(bucket, syntax).Matches(bucket_, {})) {
+        return Malformed("the resource '", name, "' is not in this bucket");
+      }
+      ASSIGN_OR_RETURN(
+          statement.resources.emplace_back(),
+          variables_ ? Pattern::WithVariables(name, syntax) : Pattern::Plain(name, syntax));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status ParseConditions(const Json& json, Statement& statement) const {
+    if (!json.is_object()) return Malformed("Condition must be a JSON object");
+    for (const auto& group : json.items()) {
+      if (!group.value().is_object() || group.value().empty())
+        return Malformed("'", group.key(), "' must be a JSON object with condition keys");
+      for (const auto& member : group.value().items()) {
+        ASSIGN_OR_RETURN(const auto values, Strings(member.value(), member.key(), true));
+        ASSIGN_OR_RETURN(statement.conditions.emplace_back(),
+                         Condition::Parse(group.key(), member.key(), values, variables_));
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  const absl::string_view bucket_;
+  const bool variables_;
+};
+
+}  // namespace
+
+bool Statement::IsPublic() const {
+  return allows && absl::c_linear_search(principals, "*") &&
+         absl::c_none_of(conditions, [](const Condition& one) { return one.RestrictsCaller(); });
+}
+
+absl::StatusOr<Policy> ParsePolicy(absl::string_view text, absl::string_view bucket) {
+  if (text.size() > kPolicyBytesMax)
+    return Malformed("a policy has at most ", kPolicyBytesMax, " bytes");
+  ASSIGN_OR_RETURN(const Json json, ParseJson(text));
+  RETURN_IF_ERROR(CheckMembers(json, "the policy", {"Version", "Id", "ID", "Statement"}));
+  RETURN_IF_ERROR(StringMember(json, "Id").status());
+  ASSIGN_OR_RETURN(const std::string version, StringMember(json, "Version"));
+  if (json.contains("Version") && version != "2012-10-17" && version != "2008-10-17")
+    return Malformed("Version must be 2012-10-17 or 2008-10-17");
+  if (!json.contains("Statement") || json["Statement"].empty())
+    return Malformed("the policy has no statement");
+  const StatementParser parser(bucket, /*variables=*/version == "2012-10-17");
+  Policy policy;
+  for (const Json* item : OneOrMany(json["Statement"])) {
+    Statement& statement = policy.statements.emplace_back();
+    statement.number = policy.statements.size();
+    if (const absl::Status status = parser.Parse(*item, statement); !status.ok())
+      return Malformed("statement ", statement.number, ": ", status.message());
+    policy.is_public |= !bucket.empty() && statement.IsPublic();
+  }
+  return policy;
+}
+
+std::shared_ptr<const Policy> LoadPolicy(absl::string_view text, absl::string_view bucket) {
+  if (text.empty()) return nullptr;
+  absl::StatusOr<Policy> parsed = ParsePolicy(text, bucket);
+  if (parsed.ok()) return std::make_shared<Policy>(*std::move(parsed));
+  auto policy = std::make_shared<Policy>();
+  Statement& denial = policy->statements.emplace_back();
+  denial.not_principal = denial.not_action = denial.not_resource = true;
+  return policy;
+}
+
+}  // namespace ballast::s3::iam

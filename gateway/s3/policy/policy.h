@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "gateway/s3/policy/condition.h"
+#include "gateway/s3/policy/pattern.h"
+
+// Policy documents in the language of IAM. Pure.
+
+namespace ballast::s3::iam {
+
+inline constexpr size_t kPolicyBytesMax = 20 * 1024;
+inline constexpr absl::string_view kArnPrefix = "arn:aws:s3:::";
+
+struct Statement {
+  size_t number = 0;  // from 1; 0 stands for a stored policy that cannot be read
+  std::string sid;
+  bool allows = false;
+  std::vector<std::string> principals;  // accounts, or "*"
+  std::vector<Pattern> actions;
+  std::vector<Pattern> resources;
+  bool not_principal = false;
+  bool not_action = false;
+  bool not_resource = false;
+  std::vector<Condition> conditions;
+
+  // Whether it allows something to callers that it does not name.
+  bool IsPublic() const;
+};
+
+struct Policy {
+  std::vector<Statement> statements;
+  bool is_public = false;  // some statement IsPublic()
+};
+
+// The policy of `bucket`, whose statements name principals, or without one that of a user or session.
+// INVALID_ARGUMENT, with the statement's number, for anything that is not understood.
+absl::StatusOr<Policy> ParsePolicy(absl::string_view text, absl::string_view bucket = "");
+
+// The same for a stored text. Null if it is empty. A text that cannot be parsed denies everything.
+std::shared_ptr<const Policy> LoadPolicy(absl::string_view text, absl::string_view bucket = "");
+
+}  // namespace ballast::s3::iam
