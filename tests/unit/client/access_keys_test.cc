@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/access_keys.h"
 
+#include <nlohmann/json.hpp>
 #include <string>
 #include <vector>
 
@@ -60,6 +61,29 @@ TEST_F(AccessKeysTest, SealAllEncryptsASecretThatWasStoredInPlainText) {
   EXPECT_THAT(stored(), ::testing::Not(::testing::HasSubstr("plain-secret")));
   ASSERT_OK_AND_ASSIGN(const AccessKey found, keys_.Find("old"));
   EXPECT_EQ(found.secret, "plain-secret");
+}
+
+TEST_F(AccessKeysTest, OlderReleasesSeeNeitherTheSecretNorTheRightsOfAScopedKey) {
+  AccessKey of_user = Key("of-user", "plain-secret");
+  of_user.user = "alice";
+  AccessKey expiring = Key("expiring", "plain-secret");
+  expiring.expires_unix_ms = 5000;
+  for (const AccessKey& key : {of_user, expiring}) {
+    ASSERT_OK(keys_.Create(key));
+    ASSERT_OK(keys_.SetSecret(key.id, "second-secret"));
+    std::string value;
+    ASSERT_OK(
+        fake_.client->Get(".ballast/access_keys/" + key.id, *MakeStringSink(&value, 4096), {}));
+    const auto record = nlohmann::json::parse(value);
+    EXPECT_NE(record["secret"], "second-secret");
+    EXPECT_FALSE(record.contains("sealed_secret"));
+    EXPECT_EQ(record["buckets"].dump(), R"([".ballast/"])");
+    ASSERT_OK_AND_ASSIGN(const AccessKey found, keys_.Find(key.id));
+    EXPECT_EQ(found.secret, "second-secret");
+    EXPECT_EQ(found.user, key.user);
+    EXPECT_EQ(found.expires_unix_ms, key.expires_unix_ms);
+    EXPECT_TRUE(found.buckets.empty());
+  }
 }
 
 TEST_F(AccessKeysTest, ASecretUnderAnotherSealingKeyIsUnusableUntilItIsReplaced) {

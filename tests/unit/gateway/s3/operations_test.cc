@@ -3,6 +3,7 @@
 
 #include <set>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "gateway/s3/model/lifecycle_rules.h"
@@ -46,6 +47,37 @@ TEST(OperationsTest, ExactlyTheSafeMethodsNeedOnlyReadRights) {
         absl::StartsWith(row.action, "s3:Get") || absl::StartsWith(row.action, "s3:List");
     EXPECT_EQ(reads, row.method == "GET" || row.method == "HEAD") << row.name;
   }
+}
+
+TEST(OperationsTest, EveryRowHasAnActionOnTheRightKindOfResource) {
+  using Scope = iam::Action::Scope;
+  for (const Operation& row : Operations()) {
+    const iam::Action* const action = iam::FindAction(row.action);
+    ASSERT_NE(action, nullptr) << row.name;
+    if (!row.handler) continue;
+    const bool keys_in_body = row.body == Operation::Body::kForm || row.subresource == "delete";
+    const Resource resource = action->scope == Scope::kService  ? Resource::kService
+                              : action->scope == Scope::kBucket ? Resource::kBucket
+                                                                : Resource::kObject;
+    EXPECT_EQ(resource, keys_in_body ? Resource::kObject : row.resource) << row.name;
+    EXPECT_FALSE(absl::StrContains(row.action, '*')) << row.name;
+    // Amazon has no separate actions for the lock of a version.
+    if (absl::c_linear_search(row.parameters, &param::kAnyVersionId) &&
+        row.subresource != "retention" && row.subresource != "legal-hold") {
+      const iam::Action* const for_version = iam::FindAction(row.action, /*names_version=*/true);
+      ASSERT_NE(for_version, nullptr) << row.name;
+      EXPECT_TRUE(absl::StrContains(for_version->name, "Version")) << row.name;
+    }
+  }
+}
+
+TEST(OperationsTest, EveryActionBelongsToARowOrIsAnAdditionalCheck) {
+  std::set<absl::string_view> used = {"s3:BypassGovernanceRetention", "s3:ReplicateDelete",
+                                      "s3:ReplicateObject"};
+  for (const Operation& row : Operations())
+    used.insert({row.action, iam::FindAction(row.action, /*names_version=*/true)->name});
+  for (const iam::Action& action : iam::Actions())
+    EXPECT_TRUE(used.contains(action.name)) << action.name;
 }
 
 TEST(OperationsTest, ASubresourceNeverFallsThroughToTheObject) {

@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/policy/policy.h"
+
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+
+namespace ballast::s3::iam {
+namespace {
+
+using ::testing::HasSubstr;
+
+std::string WithCondition(absl::string_view condition) {
+  return absl::StrCat(
+      R"({"Version": "2012-10-17", "Statement": {"Effect": "Allow", "Principal": "*",
+      "Action": "s3:*", "Resource": "*", "Condition": )",
+      condition, "}}");
+}
+
+std::string Refusal(absl::string_view text, absl::string_view bucket = "b") {
+  return std::string(ParsePolicy(text, bucket).status().message());
+}
+
+bool Holds(absl::string_view name, const std::vector<std::string>& wanted,
+           const std::vector<std::string>& given) {
+  Context context;
+  if (!given.empty()) context["s3:prefix"] = given;
+  return Condition::Parse(name, "S3:Prefix", wanted, true).value().Holds(context);
+}
+
+bool Like(absl::string_view pattern, absl::string_view text, const Context& context = {}) {
+  return Pattern::WithVariables(pattern, {.wildcards = true}).value().Matches(text, context);
+}
+
+TEST(PatternTest, AStarCrossesSlashesAndAQuestionMarkIsOneCharacter) {
+  EXPECT_TRUE(Like("a/*/z", "a/b/c/z"));
+  EXPECT_TRUE(Like("*ab*", "aab"));
+  EXPECT_TRUE(Like("a**", "a"));
+  EXPECT_TRUE(Like("?.txt", "é.txt"));
+  EXPECT_FALSE(Like("??.txt", "é.txt"));
+  EXPECT_FALSE(Like("a/*/z", "a/z"));
+  EXPECT_FALSE(Like("a", "A"));
+}
+
+TEST(PatternTest, TheValueOfAVariableIsLiteral) {
+  EXPECT_TRUE(Like("home/${aws:username}/*", "home/al/x", {{"aws:username", {"al"}}}));
+  EXPECT_FALSE(Like("home/${aws:username}/*", "home/alice/x", {{"aws:username", {"al"}}}));
+  EXPECT_FALSE(Like("${aws:Referer}", "anything", {{"aws:referer", {"*"}}}));
+  EXPECT_FALSE(Like("home/${aws:username}*", "home/x"));
+  EXPECT_TRUE(Like("home/${aws:username, 'guest'}", "home/guest"));
+  EXPECT_TRUE(Like("a${*}", "a*"));
+  EXPECT_FALSE(Like("a${*}", "ab"));
+}
+
+TEST(ConditionTest, AMissingKeyIsFalseUnlessTheOperatorSaysOtherwise) {
+  EXPECT_FALSE(Holds("StringEquals", {"a"}, {}));
+  EXPECT_FALSE(Holds("ForAnyValue:StringNotEquals", {"a"}, {}));
+  EXPECT_FALSE(Holds("Null", {"false"}, {}));
+  EXPECT_TRUE(Holds("StringNotEquals", {"a"}, {}));
+  EXPECT_TRUE(Holds("NotIpAddress", {"10.0.0.0/8"}, {}));
+  EXPECT_TRUE(Holds("StringEqualsIfExists", {"a"}, {}));
+  EXPECT_TRUE(Holds("ForAllValues:StringEquals", {"a"}, {}));
+  EXPECT_TRUE(Holds("Null", {"true"}, {}));
+}
+
+TEST(ConditionTest, OneValueMustMatchAndUnderNegationNone) {
+  EXPECT_TRUE(Holds("StringEquals", {"a", "b"}, {"b"}));
+  EXPECT_FALSE(Holds("StringEquals", {"a*"}, {"ab"}));
+  EXPECT_FALSE(Holds("StringNotEquals", {"a", "b"}, {"b"}));
+  EXPECT_TRUE(Holds("StringNotLike", {"a*", "b*"}, {"c"}));
+  EXPECT_TRUE(Holds("StringEqualsIgnoreCase", {"Ab"}, {"aB"}));
+  EXPECT_FALSE(Holds("ForAllValues:StringEquals", {"a"}, {"a", "b"}));
+  EXPECT_TRUE(Holds("ForAnyValue:StringEquals", {"a"}, {"b", "a"}));
+}
+
+TEST(ConditionTest, ComparesNumbersDatesAndNetworks) {
+  EXPECT_TRUE(Holds("NumericLessThan", {"10"}, {"9"}));
+  EXPECT_FALSE(Holds("NumericLessThan", {"10"}, {"10"}));
+  EXPECT_TRUE(Holds("NumericGreaterThanEquals", {"10"}, {"10"}));
+  EXPECT_TRUE(Holds("DateLessThan", {"2027-01-01"}, {"2027-01-01T00:30:00+01:00"}));
+  EXPECT_TRUE(Holds("DateEquals", {"86400"}, {"1970-01-02T00:00:00Z"}));
+  EXPECT_TRUE(Holds("IpAddress", {"10.0.0.0/9"}, {"10.127.0.1"}));
+  EXPECT_FALSE(Holds("IpAddress", {"10.0.0.0/9"}, {"10.128.0.1"}));
+  EXPECT_TRUE(Holds("IpAddress", {"2001:db8::/32"}, {"2001:db8:1::1"}));
+  EXPECT_FALSE(Holds("IpAddress", {"0.0.0.0/0"}, {"::1"}));
+  EXPECT_FALSE(Holds("IpAddress", {"::/0"}, {"10.0.0.1"}));
+}
+
+TEST(PolicyTest, RefusesConditionsThatItDoesNotUnderstand) {
+  EXPECT_EQ(Refusal(WithCondition(R"({"Bool": {"aws:SecureTransport": true}})")), "");
+  const std::pair<const char*, const char*> cases[] = {
+      {R"({"StringMatches": {"s3:prefix": "a"}})", "statement 1: unknown condition operator"},
+      {R"({"NullIfExists": {"s3:prefix": "true"}})", "unknown condition operator"},
+      {R"({"StringEquals": {"s3:prefx": "a"}})", "unsupported condition key"},
+      {R"({"StringEquals": {"s3:prefix": []}})", "must not be empty"},
+      {R"({"StringEquals": {"s3:prefix": "${aws:username"}})", "malformed variable"},
+      {R"({"StringEquals": {}})", "condition keys"},
+      {R"({"IpAddress": {"aws:SourceIp": "10.0.0.0/33"}})", "not a valid value"},
+      {R"({"NumericEquals": {"s3:max-keys": "nan"}})", "not a valid value"},
+      {R"({"DateEquals": {"aws:CurrentTime": "soon"}})", "not a valid value"},
+      {R"({"Null": {"s3:prefix": "true"}, "Null": {"s3:delimiter": "true"}})", "given twice"},
+  };
+  for (const auto& [condition, error] : cases)
+    EXPECT_THAT(Refusal(WithCondition(condition)), HasSubstr(error)) << condition;
+}
+
+TEST(PolicyTest, RefusesMalformedAndOversizedDocuments) {
+  const std::pair<const char*, const char*> cases[] = {
+      {R"("Effect": "allow")", "Effect must be"},
+      {R"("Effect": "Deny", "Actions": "*")", "unknown element"},
+      {R"("Effect": "Deny", "Action": "*", "Resource": "*")", "one of Principal"},
+      {R"("Effect": "Allow", "NotPrincipal": {"AWS": "a"})", "requires Deny"},
+      {R"("Effect": "Deny", "Principal": {"AWS": "arn:aws:iam:::user/*"})", "invalid principal"},
+      {R"("Effect": "Deny", "Principal": "*", "Action": "s3:GetObjekt")", "unknown action"},
+      {R"("Effect": "Deny", "Principal": "*", "Action": "*", "NotAction": "*")", "one of Action"},
+      {R"("Effect": "Deny", "Principal": "*", "Action": "*", "Resource": "b/*")", "must be * or"},
+      {R"("Effect": "Deny", "Principal": "*", "Action": "*", "Resource": "arn:aws:s3:::c/*")",
+       "not in this bucket"},
+  };
+  for (const auto& [members, error] : cases)
+    EXPECT_THAT(Refusal(absl::StrCat(R"({"Statement": [{)", members, "}]}")), HasSubstr(error));
+  const std::string valid = WithCondition("{}");
+  EXPECT_THAT(Refusal(valid, ""), HasSubstr("only the policy of a bucket"));
+  EXPECT_THAT(Refusal(valid + std::string(kPolicyBytesMax, ' ')), HasSubstr("at most 20480"));
+  EXPECT_THAT(Refusal(valid + std::string("\0x", 2)), HasSubstr("not valid JSON"));
+  EXPECT_THAT(Refusal(std::string(9000, '[') + std::string(9000, ']')), HasSubstr("too deeply"));
+  EXPECT_THAT(Refusal(R"({"Statement": []})"), HasSubstr("no statement"));
+  EXPECT_THAT(Refusal("[]"), HasSubstr("JSON object"));
+}
+
+TEST(PolicyTest, IsPublicUnlessAConditionFixesTheCaller) {
+  const auto is_public = [](absl::string_view condition) {
+    return ParsePolicy(WithCondition(condition), "b").value().is_public;
+  };
+  EXPECT_TRUE(is_public("{}"));
+  EXPECT_TRUE(is_public(R"({"StringEquals": {"aws:Referer": "a"}})"));
+  EXPECT_TRUE(is_public(R"({"StringLike": {"aws:username": "*"}})"));
+  EXPECT_TRUE(is_public(R"({"StringEqualsIfExists": {"aws:username": "a"}})"));
+  EXPECT_TRUE(is_public(R"({"IpAddress": {"aws:SourceIp": "0.0.0.0/1"}})"));
+  EXPECT_TRUE(is_public(R"({"NotIpAddress": {"aws:SourceIp": "10.0.0.0/8"}})"));
+  EXPECT_FALSE(is_public(R"({"IpAddress": {"aws:SourceIp": "10.0.0.0/8"}})"));
+  EXPECT_FALSE(is_public(R"({"StringEquals": {"aws:username": "a"}})"));
+}
+
+}  // namespace
+}  // namespace ballast::s3::iam
