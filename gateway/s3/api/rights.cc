@@ -92,6 +92,7 @@ absl::StatusOr<iam::Principal> Rights::IdentifyUser(absl::string_view name) {
 }
 
 absl::StatusOr<std::shared_ptr<const Rights::KnownUser>> Rights::FindUser(absl::string_view name) {
+  if (!client::IsUserName(name)) return std::shared_ptr<const KnownUser>();
   const SteadyTime now = RealClock().SteadyNow();
   if (auto known = known_users_.Find(name, now)) return *std::move(known);
   const absl::StatusOr<client::User> user = users_.Find(std::string(name));

@@ -18,6 +18,7 @@ namespace {
 
 constexpr absl::string_view kSessionIdPrefix = "_STS";
 constexpr size_t kSessionSecretBytes = 30;
+constexpr size_t kParentIdBytesMax = 128;
 
 absl::Status InvalidSessionToken() {
   return MakeError(kInvalidToken, "the session token is missing or invalid");
@@ -52,7 +53,8 @@ absl::StatusOr<Session> ReadSessionToken(absl::string_view token) {
     return InvalidSessionToken();
   const std::vector<std::string> fields = absl::StrSplit(claims, absl::MaxSplits('\n', 3));
   uint64_t expires_unix_ms = 0;
-  if (fields.size() != 4 || !absl::SimpleAtoi(fields[2], &expires_unix_ms))
+  if (fields.size() != 4 || fields[1].size() > kParentIdBytesMax ||
+      !absl::SimpleAtoi(fields[2], &expires_unix_ms))
     return InvalidSessionToken();
   return Session{fields[0], fields[1], expires_unix_ms, fields[3]};
 }

@@ -227,6 +227,13 @@ absl::StatusOr<Bucket> Buckets::FindOrCreate(const Bucket& fresh) {
     } else if (!IsNoSuchBucket(found.status())) {
       return found.ok() && found->rules_pending ? SettleRules(fresh.name) : found;
     }
+    // A user must not gain the objects that gRPC clients have stored under this name.
+    if (const absl::Status empty = fresh.owner.empty() ? absl::OkStatus() : CheckEmpty(fresh.name);
+        !empty.ok()) {
+      return ErrorOf(empty).name == kBucketNotEmpty.name
+                 ? MakeError(kBucketAlreadyExists, "the store has objects under this name")
+                 : empty;
+    }
     Bucket created = fresh;
     created.generation = 0;
     created.rules_pending = !fresh.versioning.empty();
@@ -373,6 +380,9 @@ absl::StatusOr<uint64_t> Buckets::Admit(const Bucket& seen, uint64_t begun_unix_
     // A new bucket that is older than the request only shows that `seen` came from the cache.
     if (bucket.created_unix_ms != seen.created_unix_ms && bucket.created_unix_ms > begun_unix_ms) {
       return NoSuchBucket(seen.name);
+    }
+    if (bucket.created_unix_ms != seen.created_unix_ms && bucket.owner != seen.owner) {
+      return MakeError(kOperationAborted, "the bucket was created again by another account");
     }
     if (bucket.state == Bucket::State::kOpen) return bucket.write_epoch;
     bucket.state = Bucket::State::kOpen;

@@ -97,6 +97,12 @@ class CredentialsTest(AccessCase):
         self.cli("user", "assign", "ballast", bucket)
         self.assertEqual(self.cli("user", "remove", name), {"removed": name})
 
+    def test_a_user_cannot_claim_objects_by_creating_their_bucket(self):
+        self.put("native/k", b"stored through gRPC")
+        _, _, s3 = self.new_user(flags=["--create-buckets"])
+        self.assertEqual(error_code(s3.create_bucket, Bucket="native"), "BucketAlreadyExists")
+        self.assertEqual(error_code(self.root.create_bucket, Bucket="native"), "ok")
+
     def test_explain_names_the_statement_or_grant(self):
         bucket = self.new_bucket()
         self.root.put_object(Bucket=bucket, Key="k", ACL="public-read")
