@@ -78,7 +78,8 @@ class CredentialsTest(AccessCase):
         name, _, _ = self.new_user()
         before = self.cli("key", "list"), self.cli("user", "list")
         for status, *arguments in ((2, "key", "create", "--user", ""), (1, "key", "create", "--user", "nobody"),
-                                   (2, "key", "create", "--expires", ""), (2, "key", "create", "--expires", "2020-01-01"),
+                                   (2, "key", "create", "--expires", ""),
+                                   (2, "key", "create", "--expires", "2020-01-01"),
                                    (1, "user", "create", name), (1, "user", "create", "ballast"),
                                    (1, "user", "create", "a/b"), (1, "policy", "set", "--user", name, "-"),
                                    (2, "policy", "get")):
@@ -117,7 +118,8 @@ class CredentialsTest(AccessCase):
             result = self.cli("explain", "access", action, f"{bucket}/k", *flags)
             return result["allowed"], result["basis"], result.get("statement") or result.get("grant")
 
-        self.assertEqual(explain("UploadPart", "--user", name), (False, "bucket_policy", {"number": 2, "sid": "Office"}))
+        self.assertEqual(explain("UploadPart", "--user", name),
+                         (False, "bucket_policy", {"number": 2, "sid": "Office"}))
         self.assertEqual(explain("s3:PutObject", "--key", key["id"], "--context", "aws:SourceIp=10.1.1.1"),
                          (True, "user_policy", {"number": 1, "sid": "Uploads"}))
         self.assertEqual(explain("HeadObject"), (True, "object_acl", {"grantee": "AllUsers", "permission": "READ"}))

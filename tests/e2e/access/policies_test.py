@@ -175,7 +175,8 @@ class PoliciesTest(AccessCase):
         bucket = self.new_bucket("k", ACL="public-read")
         public = policy(statement("Allow", "s3:GetObject", f"{bucket}/*", Principal="*"))
         self.root.put_bucket_policy(Bucket=bucket, Policy=public)
-        block = dict.fromkeys(("BlockPublicAcls", "IgnorePublicAcls", "BlockPublicPolicy", "RestrictPublicBuckets"), True)
+        settings = ("BlockPublicAcls", "IgnorePublicAcls", "BlockPublicPolicy", "RestrictPublicBuckets")
+        block = dict.fromkeys(settings, True)
         self.root.put_public_access_block(Bucket=bucket, PublicAccessBlockConfiguration=block)
         self.assertEqual(self.root.get_public_access_block(Bucket=bucket)["PublicAccessBlockConfiguration"], block)
         self.assertEqual({error_code(self.anonymous.get_object, Bucket=bucket, Key="k"),
