@@ -71,6 +71,8 @@ class ReservedAccessTest : public ServiceFixture {
     using Operation = v1::BatchRequest::Operation;
     v1::ListObjectsRequest objects;
     objects.set_prefix(key);
+    v1::ListVersionsRequest versions;
+    versions.set_prefix(key);
     v1::ListUploadsRequest uploads;
     uploads.set_prefix(key);
     return {IsDenied(&MasterStub::StatObject, For<v1::StatObjectRequest>(key)),
@@ -78,6 +80,7 @@ class ReservedAccessTest : public ServiceFixture {
             IsDenied(&MasterStub::GetChunks, For<v1::GetChunksRequest>(key)),
             IsDenied(&MasterStub::ListParts, For<v1::ListPartsRequest>(key)),
             IsDenied(&MasterStub::ListObjects, objects),
+            IsDenied(&MasterStub::ListVersions, versions),
             IsDenied(&MasterStub::ListUploads, uploads),
             IsDeniedInBatch(&Operation::mutable_get_object, key),
             IsDeniedInBatch(&Operation::mutable_stat_object, key)};
@@ -129,6 +132,28 @@ TEST_F(ReservedAccessTest, AClientReadsNoAccessKeyAndChangesNoSystemObject) {
     EXPECT_THAT(ReadsDenied(kSecret), Each(false));
     EXPECT_THAT(ChangesDenied(kSecret), Each(false));
   }
+}
+
+TEST_F(ReservedAccessTest, AClientMayNotBypassGovernanceRetention) {
+  auto removal = For<v1::DeleteObjectRequest>("z");
+  removal.set_bypass_governance(true);
+  v1::BatchRequest batch;
+  *batch.add_operations()->mutable_delete_object() = removal;
+  EXPECT_TRUE(IsDenied(&MasterStub::DeleteObject, removal));
+  EXPECT_TRUE(IsDenied(&MasterStub::Batch, batch));
+  Become(Role::kAdministrator);
+  EXPECT_FALSE(IsDenied(&MasterStub::DeleteObject, removal));
+}
+
+TEST_F(ReservedAccessTest, AClientsVersionListingLeavesOutAccessKeys) {
+  v1::ListVersionsRequest request;
+  request.set_prefix(".ballast/");
+  request.set_start_after(kSecret);
+  request.set_after_version_id(UINT64_MAX);
+  v1::ListVersionsResponse page;
+  ASSERT_TRUE(Call(&MasterStub::ListVersions, request, &page).ok());
+  ASSERT_EQ(page.objects_size(), 1);
+  EXPECT_EQ(page.objects(0).key(), kBucket);
 }
 
 TEST_F(ReservedAccessTest, AClientsListingsLeaveOutAccessKeys) {
