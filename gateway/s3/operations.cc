@@ -49,7 +49,7 @@ std::vector<Operation> BuiltOperations() {
                                                  &kRedirectLocation,  &kStorageClass,
                                                  &kChecksumAlgorithm, &kLockMode,
                                                  &kLockUntil,         &kLegalHold,
-                                                 &kImportedTime};
+                                                 &kImportedTime,      &kImportOrigin};
   const Parameters version = {&kAnyVersionId};
   const Parameters conditions = {&kIfMatch, &kIfNoneMatch, &kIfModifiedSince, &kIfUnmodifiedSince};
   const Parameters read =

@@ -89,6 +89,8 @@ inline constexpr Parameter kBucketLock{"x-amz-bucket-object-lock-enabled", kHead
 inline constexpr Parameter kBucketLockToken{"x-amz-bucket-object-lock-token", kHeader};
 // Ballast's own: the modification time of an imported version or marker, in Unix milliseconds.
 inline constexpr Parameter kImportedTime{"x-amz-ballast-modified-ms", kHeader, kNumber};
+// Stored with an imported version: its time and ETag in the source.
+inline constexpr Parameter kImportOrigin{"x-amz-ballast-origin", kHeader};
 
 // Conditions.
 inline constexpr Parameter kIfMatch{"if-match", kHeader, kEtags};

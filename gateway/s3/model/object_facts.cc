@@ -22,8 +22,9 @@ namespace ballast::s3 {
 namespace {
 
 constexpr absl::string_view kStoredHeaders[] = {
-    "cache-control", "content-disposition", "content-encoding", "content-language", "content-type",
-    "expires",       kTaggingName,          kRedirectName,
+    "cache-control",    "content-disposition", "content-encoding",
+    "content-language", "content-type",        "expires",
+    kTaggingName,       kRedirectName,         "x-amz-ballast-origin",
 };
 constexpr absl::string_view kMetaPrefix = "x-amz-meta-";
 

@@ -45,8 +45,12 @@ absl::StatusOr<std::string> ParseVersioning(pugi::xml_node root) {
     return MakeError(kNotImplemented, "versioning applies to all keys of a bucket");
   }
   RETURN_IF_ERROR(CheckChildren(root, {"Status", "MfaDelete", "MFADelete", "ExcludeFolders"}));
-  if (TextOf(root, "MfaDelete") == "Enabled" || TextOf(root, "MFADelete") == "Enabled") {
-    return MakeError(kNotImplemented, "MFA delete is not supported; use object lock");
+  for (const char* name : {"MfaDelete", "MFADelete"}) {
+    const std::string mfa = TextOf(root, name);
+    if (mfa == "Enabled")
+      return MakeError(kNotImplemented, "MFA delete is not supported; use object lock");
+    if (!mfa.empty() && mfa != "Disabled")
+      return MakeError(kMalformedXml, "MfaDelete must be Enabled or Disabled");
   }
   std::string status = TextOf(root, "Status");
   if (root.child("Status") && status != kVersioningEnabled && status != kVersioningSuspended) {
