@@ -9,6 +9,7 @@
 #include <limits>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -93,9 +94,7 @@ class Parser {
         wrong = Letters(arguments, &i);
       } else if (TakesSubcommand(argument)) {
         Verb* const below = verb_->Find(argument);
-        if (below == nullptr) {
-          return absl::StrCat("unknown subcommand '", argument, "'");
-        }
+        if (below == nullptr) return absl::StrCat("unknown subcommand '", argument, "'");
         verb_ = below;
       } else {
         wrong = Positional(argument);
@@ -171,14 +170,10 @@ class Parser {
   // Below a verb with positional arguments, a subcommand's name alone is such an argument.
   std::string ReturnToParent() {
     if (verb_->parent == nullptr || verb_->parent->positionals.empty() || wants_help_) return "";
-    for (const std::deque<Flag>* flags : {&verb_->positionals, &verb_->flags}) {
-      for (const Flag& flag : *flags) {
-        if (given_.contains(&flag)) return "";
-      }
-    }
-    const std::string& name = verb_->name;
-    verb_ = verb_->parent;
-    return Positional(name);
+    const auto is_given = [this](const Flag& flag) { return given_.contains(&flag); };
+    if (absl::c_any_of(verb_->positionals, is_given) || absl::c_any_of(verb_->flags, is_given))
+      return "";
+    return Positional(std::exchange(verb_, verb_->parent)->name);
   }
 
   // Of the verb or one above it; null if there is none.

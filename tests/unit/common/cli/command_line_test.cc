@@ -103,6 +103,22 @@ TEST(CommandLineTest, VerbsMayHaveTwoWords) {
   EXPECT_EQ(p.group, "3");
 }
 
+TEST(CommandLineTest, ASubcommandsNameAloneIsAnArgumentOfAVerbThatTakesOne) {
+  const auto parse = [](const std::vector<std::string>& arguments) {
+    CommandLine line("tool", "A tool.", "BALLAST_TESTTOOL");
+    std::string value;
+    line.Verb("show", "Show.").Positional("WHAT", &value, "What.");
+    line.Verb("show rights", "Show rights.").Positional("WHOSE", &value, "Whose.");
+    const auto outcome = line.Parse(arguments);
+    return outcome.proceed ? outcome.verb + ": " + value : "refused";
+  };
+  EXPECT_EQ(parse({"show", "x"}), "show: x");
+  EXPECT_EQ(parse({"show", "rights"}), "show: rights");
+  EXPECT_EQ(parse({"show", "--", "rights"}), "show: rights");
+  EXPECT_EQ(parse({"show", "rights", "x"}), "show rights: x");
+  EXPECT_EQ(parse({"show", "x", "rights"}), "refused");
+}
+
 TEST(CommandLineTest, HelpAndVersionSucceed) {
   {
     Program p;
