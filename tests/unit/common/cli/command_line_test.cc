@@ -107,7 +107,7 @@ TEST(CommandLineTest, ASubcommandsNameAloneIsAnArgumentOfAVerbThatTakesOne) {
   const auto parse = [](const std::vector<std::string>& arguments) {
     CommandLine line("tool", "A tool.", "BALLAST_TESTTOOL");
     std::string value;
-    line.Verb("show", "Show.").Positional("WHAT", &value, "What.");
+    line.Verb("show", "Show.").Positional("WHAT", &value, "What.", /*required=*/false);
     line.Verb("show rights", "Show rights.").Positional("WHOSE", &value, "Whose.");
     const auto outcome = line.Parse(arguments);
     return outcome.proceed ? outcome.verb + ": " + value : "refused";
