@@ -61,6 +61,9 @@ absl::Status RunEncryptionRotate(client::Command& command, const EncryptionFlags
   KeyRingStore store(*command.client, flags.key_file.value_or(""));
   ASSIGN_OR_RETURN(const crypto::WrappedRing ring, store.Rotate(flags.to_sealing_key));
   RETURN_IF_ERROR(PrintKeyRing(command, ring, /*verified=*/true));
+  if (ring.entries.size() == crypto::kRingKeysMax && command.notes_wanted()) {
+    client::Note("the ring is full: a rotation now wraps it anew, but adds no key");
+  }
   if (UsesKeyFile(ring) && command.notes_wanted()) {
     client::Note("every endpoint needs this master key in its --encryption-key-file");
   }

@@ -14,7 +14,8 @@
 
 namespace ballast::s3::crypto {
 
-inline constexpr size_t kRingKeysMax = 1000;
+// An encoded ring must fit into an object's metadata.
+inline constexpr size_t kRingKeysMax = 64;
 
 struct MasterKey {
   enum class Source { kSealingKey, kKeyFile };

@@ -8,6 +8,7 @@
 #include "common/env/clock.h"
 #include "common/env/file_system.h"
 #include "common/types/error.h"
+#include "gateway/s3/model/object_facts.h"
 
 namespace ballast::s3 {
 namespace {
@@ -18,7 +19,9 @@ using crypto::WrappedRing;
 constexpr absl::Duration kRingLifetime = absl::Seconds(1);
 constexpr absl::Duration kSealingKeyTimeout = absl::Seconds(3);
 constexpr uint64_t kKeyFileBytesMax = KiB(64);
-constexpr uint64_t kRingBytesMax = MiB(1);
+// The ring is metadata of an empty object, so every backup holds it. As content it could be in a chunk,
+// which a later rotation would free.
+constexpr char kRingEntry[] = "x-ballast-key-ring";
 constexpr int kRingWritesMax = 100;
 
 crypto::RingKey NewRingKey() {
@@ -48,7 +51,16 @@ absl::StatusOr<crypto::RingKey> KeyRingStore::CurrentKey() {
   }
   for (int i = 0; i < kRingWritesMax; ++i) {
     ASSIGN_OR_RETURN(const Snapshot ring, Refresh());
-    if (ring != nullptr) return ring->keys.back();
+    if (ring != nullptr) {
+      if (!key_file_.empty() && ring->master_source == MasterKey::Source::kSealingKey &&
+          !warned_.exchange(true)) {
+        LogWarning(
+            "s3.key_file_unused",
+            {{"why",
+              "the sealing key still wraps the key ring; see 'ballast encryption rotate --help'"}});
+      }
+      return ring->keys.back();
+    }
     ASSIGN_OR_RETURN(const MasterKey master, MasterKeyForWrapping(key_file_.empty()));
     ASSIGN_OR_RETURN(const bool created,
                      Store(WrappedRing::Of({NewRingKey()}, master).Encode(), 0));
@@ -71,7 +83,7 @@ absl::StatusOr<crypto::Key> KeyRingStore::FindKey(const std::string& id) {
   }
   ASSIGN_OR_RETURN(const Snapshot ring, Refresh());
   if (const auto key = find(ring)) return *key;
-  return absl::DataLossError(absl::StrCat("the object's key ", id, " is not in ", kKeyRingRecord));
+  return absl::DataLossError(absl::StrCat("the object's key ", id, " is not in ", kKeyRingObject));
 }
 
 absl::StatusOr<std::optional<WrappedRing>> KeyRingStore::Describe() {
@@ -86,11 +98,7 @@ absl::StatusOr<WrappedRing> KeyRingStore::Rotate(bool to_sealing_key) {
   for (int i = 0; i < kRingWritesMax; ++i) {
     ASSIGN_OR_RETURN(const Snapshot old, Refresh());
     crypto::KeyRing keys = old == nullptr ? crypto::KeyRing() : old->keys;
-    if (keys.size() == crypto::kRingKeysMax) {
-      return absl::FailedPreconditionError(
-          absl::StrCat("the key ring is full: it has ", keys.size(), " keys"));
-    }
-    keys.push_back(NewRingKey());
+    if (keys.size() < crypto::kRingKeysMax) keys.push_back(NewRingKey());
     ASSIGN_OR_RETURN(const MasterKey master,
                      MasterKeyForWrapping(to_sealing_key || key_file_.empty()));
     WrappedRing ring = WrappedRing::Of(keys, master);
@@ -102,19 +110,17 @@ absl::StatusOr<WrappedRing> KeyRingStore::Rotate(bool to_sealing_key) {
 }
 
 absl::StatusOr<KeyRingStore::Record> KeyRingStore::Load() {
-  Record record;
-  const auto sink = client::MakeStringSink(&record.text, kRingBytesMax);
-  const auto got = client_.Get(kKeyRingRecord, *sink, {});
-  if (ReasonOf(got.status()) == v1::REASON_OBJECT_NOT_FOUND) return record;
-  RETURN_IF_ERROR(got.status());
-  record.generation = got->object.generation();
-  return record;
+  const auto object = client_.Stat(kKeyRingObject);
+  if (ReasonOf(object.status()) == v1::REASON_OBJECT_NOT_FOUND) return Record{};
+  RETURN_IF_ERROR(object.status());
+  return Record{object->generation(), std::string(MetadataOf(*object, kRingEntry))};
 }
 
 absl::StatusOr<bool> KeyRingStore::Store(const std::string& text, uint64_t generation) {
   client::PutOptions put;
   put.if_generation_match = generation;
-  const auto stored = client_.Put(kKeyRingRecord, *client::MakeStringSource(text), put);
+  put.metadata = {{kRingEntry, text}};
+  const auto stored = client_.Put(kKeyRingObject, *client::MakeStringSource(""), put);
   if (ReasonOf(stored.status()) == v1::REASON_GENERATION_MISMATCH) return false;
   RETURN_IF_ERROR(stored.status());
   return true;
@@ -131,14 +137,15 @@ absl::StatusOr<KeyRingStore::Snapshot> KeyRingStore::Refresh() {
   if (record.generation == 0) {
     if (ring == nullptr) return ring;
     // Somebody deleted the record, and this may be the last copy of the keys.
-    LogWarning("s3.key_ring_restored", {{"record", kKeyRingRecord}});
+    LogWarning("s3.key_ring_restored", {{"record", kKeyRingObject}});
     RETURN_IF_ERROR(Store(ring->record.text, 0).status());
     return ring;
   }
   if (ring == nullptr || ring->record.generation != record.generation) {
     ASSIGN_OR_RETURN(const WrappedRing wrapped, WrappedRing::Parse(record.text));
     ASSIGN_OR_RETURN(crypto::KeyRing keys, Open(wrapped));
-    ring = std::make_shared<const OpenRing>(OpenRing{std::move(record), std::move(keys)});
+    ring = std::make_shared<const OpenRing>(
+        OpenRing{std::move(record), wrapped.master_source, std::move(keys)});
   }
   absl::MutexLock lock(&mu_);
   if (ring_ == nullptr || fresh_until_ < until) {

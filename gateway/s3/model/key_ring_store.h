@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -17,8 +18,6 @@
 #include "gateway/s3/crypto/key_ring.h"
 
 namespace ballast::s3 {
-
-inline constexpr char kKeyRingRecord[] = ".ballast/s3/key_ring";
 
 // FAILED_PRECONDITION names the file and its problem.
 absl::StatusOr<std::vector<crypto::Key>> ReadKeyFile(const std::string& path);
@@ -45,8 +44,9 @@ class KeyRingStore {
   // Whether a master key that opens `ring` is at hand.
   absl::Status CheckOpens(const crypto::WrappedRing& ring);
 
-  // Adds a key for new objects and wraps the whole ring anew, in one write: with the first key of the
-  // key file, or with the sealing key if there is no key file or `to_sealing_key` is set.
+  // Adds a key for new objects, unless the ring is full, and wraps the whole ring anew, in one write:
+  // with the first key of the key file, or with the sealing key if there is no key file or
+  // `to_sealing_key` is set.
   absl::StatusOr<crypto::WrappedRing> Rotate(bool to_sealing_key);
 
  private:
@@ -56,6 +56,7 @@ class KeyRingStore {
   };
   struct OpenRing {
     Record record;
+    crypto::MasterKey::Source master_source;
     crypto::KeyRing keys;
   };
   using Snapshot = std::shared_ptr<const OpenRing>;
@@ -71,6 +72,7 @@ class KeyRingStore {
 
   client::Client& client_;
   const std::string key_file_;
+  std::atomic<bool> warned_{false};  // that the key file does not protect the ring
   absl::Mutex mu_;
   Snapshot ring_ ABSL_GUARDED_BY(mu_);
   SteadyTime fresh_until_ ABSL_GUARDED_BY(mu_);

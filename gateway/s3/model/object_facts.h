@@ -13,6 +13,7 @@
 #include "absl/types/span.h"
 #include "client/object_reader.h"
 #include "client/object_writer.h"
+#include "common/types/encryption_names.h"
 #include "gateway/s3/http/request.h"
 #include "gateway/s3/http/response.h"
 #include "protos/master_service.pb.h"
@@ -42,7 +43,7 @@ inline constexpr char kChecksumTypeName[] = "x-amz-checksum-type";
 // Further entries that the endpoint keeps for itself. A copy does not inherit them.
 inline constexpr char kInternalPrefix[] = "x-ballast-";
 // Those of an encrypted object (docs/formats/encrypted_object.md). Every one has the first.
-inline constexpr char kEncryptionName[] = "x-ballast-encryption";
+inline constexpr const char* kEncryptionName = kEncryptionEntry;
 inline constexpr char kPlainSizeName[] = "x-ballast-plain-size";
 inline constexpr char kPartGroupsName[] = "x-ballast-part-groups";
 inline constexpr char kSealedChecksumsName[] = "x-ballast-sealed-checksums";

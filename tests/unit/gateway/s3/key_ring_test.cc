@@ -4,6 +4,7 @@
 #include <string>
 
 #include "absl/strings/match.h"
+#include "common/types/limits.h"
 #include "gateway/s3/crypto/envelope.h"
 #include "gtest/gtest.h"
 
@@ -52,6 +53,14 @@ TEST(KeyRingTest, OnlyTheWrappingKeyOpens) {
   EXPECT_TRUE(envelope->Open(key).has_value());
   EXPECT_FALSE(envelope->Open(Key::Random()).has_value());
   EXPECT_EQ(Unwrap(key, "another purpose", Wrap(key, "purpose", "value")), std::nullopt);
+}
+
+TEST(KeyRingTest, AFullRingFitsIntoMetadata) {
+  const KeyRing ring(kRingKeysMax, RingKey::Generate(9'999'999'999'999));
+  const std::string text =
+      WrappedRing::Of(ring, {MasterKey::Source::kSealingKey, Key::Random()}).Encode();
+  EXPECT_LE(text.size() + 64, kUserMetadataBytesMax);
+  EXPECT_EQ(WrappedRing::Parse(text)->entries.size(), kRingKeysMax);
 }
 
 TEST(KeyRingTest, RefusesTruncatedRecords) {
