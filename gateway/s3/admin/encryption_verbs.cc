@@ -2,7 +2,9 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <set>
 #include <string>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "client/cli/command.h"
@@ -43,16 +45,25 @@ absl::Status PrintKeyRing(client::Command& command, const crypto::WrappedRing& r
       command, nlohmann::json{{"master_key", master}, {"ring_keys", keys}}.dump(), text);
 }
 
+// Unlike an endpoint, this does not fall back on the sealing key, so that it can verify a copy of that.
+absl::Status CheckKeyFile(const std::string& path, const crypto::WrappedRing& ring) {
+  ASSIGN_OR_RETURN(const std::vector<crypto::Key> keys, ReadKeyFile(path));
+  for (const crypto::Key& key : keys) {
+    if (key.Fingerprint() == ring.master_fingerprint) return ring.Open(key).status();
+  }
+  return absl::FailedPreconditionError(absl::StrCat(path, " does not hold the master key"));
+}
+
 absl::Status RunEncryptionStatus(client::Command& command, const EncryptionFlags& flags) {
-  if (flags.key_file.has_value()) RETURN_IF_ERROR(ReadKeyFile(*flags.key_file).status());
-  KeyRingStore store(*command.client, flags.key_file.value_or(""));
+  KeyRingStore store(*command.client, "");
   ASSIGN_OR_RETURN(const std::optional<crypto::WrappedRing> ring, store.Describe());
   if (!ring.has_value()) {
     return client::PrintEither(command, std::string(R"({"master_key":null,"ring_keys":[]})"),
                                "no key ring yet; the first use of SSE-S3 creates it\n");
   }
   if (UsesKeyFile(*ring) && !flags.key_file.has_value()) return PrintKeyRing(command, *ring, false);
-  const absl::Status opens = store.CheckOpens(*ring);
+  const absl::Status opens =
+      flags.key_file.has_value() ? CheckKeyFile(*flags.key_file, *ring) : store.CheckOpens(*ring);
   RETURN_IF_ERROR(PrintKeyRing(command, *ring, opens.ok()));
   return opens;
 }
@@ -61,7 +72,7 @@ absl::Status RunEncryptionRotate(client::Command& command, const EncryptionFlags
   KeyRingStore store(*command.client, flags.key_file.value_or(""));
   ASSIGN_OR_RETURN(const crypto::WrappedRing ring, store.Rotate(flags.to_sealing_key));
   RETURN_IF_ERROR(PrintKeyRing(command, ring, /*verified=*/true));
-  if (ring.entries.size() == crypto::kRingKeysMax && command.notes_wanted()) {
+  if (ring.entries.size() == crypto::kRingKeysMax) {
     client::Note("the ring is full: a rotation now wraps it anew, but adds no key");
   }
   if (UsesKeyFile(ring) && command.notes_wanted()) {
