@@ -331,7 +331,7 @@ absl::Status CopyObject(Call& call) {
 absl::Status UploadPartCopy(Call& call) {
   ASSIGN_OR_RETURN(const CopySource from, AuthorizeSource(call));
   ASSIGN_OR_RETURN(const PartTarget target, FindPartTarget(call));
-  ASSIGN_OR_RETURN(const std::optional<DataKey> key, OpenPartKey(call));
+  ASSIGN_OR_RETURN(const std::optional<DataKey> key, OpenPartKey(call, target.upload));
   return AgainIfReplaced(call, [&]() -> absl::Status {
     ASSIGN_OR_RETURN(const FoundSource source, FindSource(call, from));
     const v1::ObjectInfo& object = source.object;

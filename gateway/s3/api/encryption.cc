@@ -11,7 +11,6 @@
 #include "common/types/node_addresses.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/object_writes.h"
-#include "gateway/s3/api/uploads.h"
 #include "gateway/s3/crypto/envelope.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
@@ -234,8 +233,7 @@ client::WriteGuard GuardOfContent(Call& call, bool encrypted) {
   };
 }
 
-absl::StatusOr<std::optional<DataKey>> OpenPartKey(Call& call) {
-  ASSIGN_OR_RETURN(const v1::UploadInfo upload, FindUpload(call));
+absl::StatusOr<std::optional<DataKey>> OpenPartKey(Call& call, const v1::UploadInfo& upload) {
   RETURN_IF_ERROR(CheckUploadEncryption(call, upload));
   return OpenDataKey(call, MetadataOf(upload, kEncryptionName), KeyUse::kContent);
 }

@@ -81,8 +81,8 @@ void DescribeEncryption(Call& call, absl::string_view envelope);
 
 // GuardOf, which also keeps a write that is not `encrypted` out of a bucket that has gained a default.
 client::WriteGuard GuardOfContent(Call& call, bool encrypted);
-// The key for a new part of the request's upload. Errors as OpenDataKey and CheckUploadEncryption.
-absl::StatusOr<std::optional<DataKey>> OpenPartKey(Call& call);
+// The key for a new part of the upload. Errors as OpenDataKey and CheckUploadEncryption.
+absl::StatusOr<std::optional<DataKey>> OpenPartKey(Call& call, const v1::UploadInfo& upload);
 // InvalidRequest for an unencrypted upload in a bucket that has gained a default.
 absl::Status CheckUploadEncryption(const Call& call, const v1::UploadInfo& upload);
 

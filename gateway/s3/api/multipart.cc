@@ -78,7 +78,7 @@ absl::Status CreateUpload(Call& call) {
 
 absl::Status PutPart(Call& call) {
   ASSIGN_OR_RETURN(const PartTarget target, FindPartTarget(call));
-  ASSIGN_OR_RETURN(const std::optional<DataKey> key, OpenPartKey(call));
+  ASSIGN_OR_RETURN(const std::optional<DataKey> key, OpenPartKey(call, target.upload));
   ASSIGN_OR_RETURN(Content content, Content::Open(call, {key, target.checksum, target.number}));
   client::PutOptions put;
   put.metadata_at_end = [&content] { return content.Metadata(); };
@@ -113,7 +113,7 @@ absl::Status ListParts(Call& call) {
                    OpenDataKey(call, MetadataOf(page.upload(), kEncryptionName), KeyUse::kIfGiven));
   pugi::xml_document document;
   pugi::xml_node root = AddUploadRoot(document, "ListPartsResult", call, id);
-  DescribeUpload(page.upload(), root);
+  DescribeUpload(call, page.upload(), root);
   AddNumber(root, "PartNumberMarker", marker);
   if (!page.parts().empty())
     AddNumber(root, "NextPartNumberMarker", page.parts().rbegin()->part_number());

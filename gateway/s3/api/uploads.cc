@@ -44,16 +44,6 @@ void DescribeUpload(const Call& call, const v1::UploadInfo& upload, pugi::xml_no
   AddText(node, "StorageClass", "STANDARD");
 }
 
-void DescribeUpload(const v1::UploadInfo& upload, pugi::xml_node node) {
-  if (UploadChecksum(upload).has_value()) {
-    AddText(node, "ChecksumAlgorithm", MetadataOf(upload, kChecksumAlgorithmName));
-    AddText(node, "ChecksumType", MetadataOf(upload, kChecksumTypeName));
-  }
-  AddAccount(node, "Initiator", iam::kStoreAccount, iam::kStoreAccount);
-  AddAccount(node, "Owner", iam::kStoreAccount, iam::kStoreAccount);
-  AddText(node, "StorageClass", "STANDARD");
-}
-
 absl::StatusOr<v1::UploadInfo> FindUpload(Call& call) {
   ASSIGN_OR_RETURN(const uint64_t id, ParseUploadId(call.arguments.Text(param::kUploadId)));
   ASSIGN_OR_RETURN(const auto page,

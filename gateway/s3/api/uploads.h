@@ -20,8 +20,6 @@ absl::StatusOr<uint64_t> ParseUploadId(absl::string_view text);
 std::optional<ChecksumKind> UploadChecksum(const v1::UploadInfo& upload);
 // Adds ChecksumAlgorithm and ChecksumType, Initiator, Owner and StorageClass.
 void DescribeUpload(const Call& call, const v1::UploadInfo& upload, pugi::xml_node node);
-// The same for an upload of the store's own account.
-void DescribeUpload(const v1::UploadInfo& upload, pugi::xml_node node);
 
 // The upload that the request names. NoSuchUpload.
 absl::StatusOr<v1::UploadInfo> FindUpload(Call& call);
