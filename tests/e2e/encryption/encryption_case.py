@@ -35,6 +35,12 @@ def key_of(mode):
     return {name: value for name, value in mode.items() if name.startswith("SSECustomer")}
 
 
+def encoded_key_of(mode):
+    """For CompleteMultipartUpload and GetObjectAttributes, where botocore 1.29 does not encode the key."""
+    key = mode["SSECustomerKey"].encode()
+    return {**mode, "SSECustomerKey": encoded(key), "SSECustomerKeyMD5": encoded(hashlib.md5(key).digest())}
+
+
 def source_key_of(mode):
     return {"CopySource" + name: value for name, value in key_of(mode).items()}
 
@@ -94,11 +100,8 @@ class EncryptionCase(StoreCase):
         for number, part in zip(range(1, 10000, 2), parts):
             sent = self.client.upload_part(**at, PartNumber=number, Body=part, **key_of(mode), **checksum)
             done.append({"PartNumber": number, "ETag": sent["ETag"]})
-        key = {}
-        if checksum and key_of(mode):  # botocore 1.29 does not encode the key for this operation
-            raw = mode["SSECustomerKey"].encode()
-            key = {**mode, "SSECustomerKey": encoded(raw), "SSECustomerKeyMD5": encoded(hashlib.md5(raw).digest())}
-        return self.client.complete_multipart_upload(**at, MultipartUpload={"Parts": done}, **key)
+        return self.client.complete_multipart_upload(**at, MultipartUpload={"Parts": done},
+                                                     **(encoded_key_of(mode) if checksum else {}))
 
     def ballast(self, *arguments, status=0):
         return self.call("ballast", *arguments, status=status)

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from cluster_case import poll_until
 from encryption_case import (BUCKET, CUSTOMER_KEY, FRAME, MODES, OTHER_SSE_C, SSE_C, SSE_S3, EncryptionCase, content,
-                             encoded, key_of, refusal, reported, source_key_of)
+                             encoded, encoded_key_of, key_of, refusal, reported, source_key_of)
 from s3.paused_writes import BOUNDARY, PausedRequest
 
 ENCRYPTED = {name: mode for name, mode in MODES.items() if mode}
@@ -190,7 +190,7 @@ class ObjectsTest(EncryptionCase):
         self.assertEqual(composite, encoded(hashlib.sha256(hashlib.sha256(large).digest() +
                                                            hashlib.sha256(small).digest()).digest()) + "-2")
         attributes = self.client.get_object_attributes(Bucket=BUCKET, Key="parts", ObjectAttributes=["ObjectParts"],
-                                                       **SSE_C)
+                                                       **encoded_key_of(SSE_C))
         self.assertEqual([(part["Size"], part["ChecksumSHA256"]) for part in attributes["ObjectParts"]["Parts"]],
                          [(len(data), encoded(hashlib.sha256(data).digest())) for data in (large, small)])
         self.stop()
