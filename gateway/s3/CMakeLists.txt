@@ -47,7 +47,8 @@ if(BALLAST_GRPC)
 
             admin/encryption_verbs.cc
     DEPS s3_endpoint client_cli)
-  add_subdirectory(import)
   ballast_library(s3_endpoint_flags SOURCES endpoint_flags.cc DEPS s3_endpoint common_cli)
   ballast_binary(s3gateway SOURCES main.cc DEPS s3_endpoint_flags client)
 endif()
+
+add_subdirectory(import)

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/import/temporary_key.h"
+
+#include <signal.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <string>
+#include <vector>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "common/base/status_macros.h"
+#include "common/cli/text_file.h"
+#include "gateway/s3/auth/digest.h"
+
+namespace ballast::s3::importer {
+namespace {
+
+// The same for all processes that see the same process ids.
+std::string TemporaryKeyPrefix() {
+  char host[256] = {};
+  ::gethostname(host, sizeof(host) - 1);
+  struct stat pids = {};
+  ::stat("/proc/self/ns/pid", &pids);
+  const std::string machine = cli::ReadTextFile("/etc/machine-id").value_or("");
+  const std::string hash = Sha256(absl::StrCat(host, " ", machine, " ", pids.st_ino));
+  return absl::StrCat("import-", absl::BytesToHexString(hash.substr(0, 6)), "-");
+}
+
+}  // namespace
+
+absl::StatusOr<client::AccessKey> CreateTemporaryKey(client::AccessKeys& keys) {
+  const std::string prefix = TemporaryKeyPrefix();
+  ASSIGN_OR_RETURN(const std::vector<client::AccessKey> existing, keys.List());
+  for (const client::AccessKey& key : existing) {
+    absl::string_view rest = key.id;
+    pid_t pid = 0;
+    if (absl::ConsumePrefix(&rest, prefix) && absl::SimpleAtoi(rest, &pid) && pid > 0 &&
+        (pid == ::getpid() || (::kill(pid, 0) != 0 && errno == ESRCH))) {
+      keys.Remove(key.id).IgnoreError();  // another import may have been faster
+    }
+  }
+  client::AccessKey wanted;
+  wanted.id = absl::StrCat(prefix, ::getpid());
+  return keys.Create(wanted);
+}
+
+}  // namespace ballast::s3::importer

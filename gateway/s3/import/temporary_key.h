@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "absl/status/statusor.h"
+#include "client/access_keys.h"
+
+namespace ballast::s3::importer {
+
+// Creates an access key for this process, which the caller removes. Its id names the machine and
+// the process, so this also removes the keys that killed imports on this machine left behind.
+absl::StatusOr<client::AccessKey> CreateTemporaryKey(client::AccessKeys& keys);
+
+}  // namespace ballast::s3::importer
