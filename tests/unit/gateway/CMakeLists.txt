@@ -34,3 +34,6 @@ if(BALLAST_GRPC)
   add_library(moved_headers_check OBJECT ${CMAKE_CURRENT_BINARY_DIR}/moved_headers.cc)
   target_link_libraries(moved_headers_check PRIVATE ballast_flags gateway_backends s3_endpoint_flags)
 endif()
+ballast_test(s3_import_test LABEL unit
+  SOURCES s3/import_documents_test.cc s3/import_plan_test.cc
+  DEPS s3_import_logic)

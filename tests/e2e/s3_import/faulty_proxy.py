@@ -1,0 +1,72 @@
+# SPDX-License-Identifier: Apache-2.0
+"""An HTTP proxy on the loopback interface that lets a test change, delay or drop responses."""
+
+import http.client
+import http.server
+import threading
+from dataclasses import dataclass
+
+
+@dataclass
+class Exchange:
+    method: str
+    path: str
+    status: int
+    headers: dict  # of the response, with names in lower case
+    body: bytes
+    dropped: bool = False  # the client gets no response
+
+    def reads(self, key):
+        return self.method == "GET" and self.path.partition("?")[0].endswith("/" + key) and "=&" not in self.path + "&"
+
+
+class FaultyProxy(http.server.ThreadingHTTPServer):
+    """Calls `self.fault(exchange)` after the store has answered."""
+
+    def __init__(self, case, url, tls=None):
+        super().__init__(("127.0.0.1", 0), Handler)
+        if tls:
+            self.socket = tls.wrap_socket(self.socket, server_side=True)
+        self.store = url.removeprefix("http://")
+        self.url = f"{'https' if tls else 'http'}://127.0.0.1:{self.server_port}"
+        self.methods = set()
+        self.fault = lambda exchange: None
+        threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
+        case.addCleanup(self.server_close)
+        case.addCleanup(self.shutdown)
+
+    def handle_error(self, request, client_address):
+        """Clients are killed and give up on purpose."""
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def forward(self):
+        self.server.methods.add(self.command)
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        store = http.client.HTTPConnection(self.server.store)
+        try:
+            store.request(self.command, self.path, body or None, dict(self.headers))
+            response = store.getresponse()
+            exchange = Exchange(self.command, self.path, response.status,
+                                {name.lower(): value for name, value in response.getheaders()}, response.read())
+        finally:
+            store.close()
+        self.server.fault(exchange)
+        self.close_connection = exchange.dropped
+        if exchange.dropped:
+            return
+        if self.command != "HEAD":
+            exchange.headers["content-length"] = str(len(exchange.body))
+        self.send_response_only(exchange.status)
+        for name, value in exchange.headers.items():
+            self.send_header(name, value)
+        self.end_headers()
+        self.wfile.write(exchange.body)
+
+    do_GET = do_HEAD = do_PUT = do_POST = do_DELETE = forward
+
+    def log_message(self, *arguments):
+        pass
