@@ -24,9 +24,9 @@ class KeyImport {
   KeyOutcome Run() {
     uint32_t attempt = 0;
     while (true) {
-      const uint64_t copied_before = copied_;
+      const size_t reached_before = reached_;
       outcome_.status = Attempt();
-      if (copied_ != copied_before) attempt = 0;
+      if (reached_ > reached_before) attempt = 0;
       if (!IsWorthRetrying(outcome_.status, attempt) || !job_.source.AwaitRetry(attempt++)) break;
       work_.must_list_again = true;
     }
@@ -126,6 +126,7 @@ class KeyImport {
       const Entry& entry = work_.source[index];
       active_version_ = entry.version_id;
       waiting_ = work_.source.size() - index - 1;
+      reached_ = std::max(reached_, index);
       absl::StatusOr<Entry> copy =
           CopyEntry(job_, work_.key, entry, current.has_value() ? &*current : nullptr);
       if (NeedsCustomerKey(copy.status())) {
@@ -133,7 +134,6 @@ class KeyImport {
         continue;
       }
       ASSIGN_OR_RETURN(current, std::move(copy));
-      ++copied_;
       job_.report.RemoveFailure(job_.bucket, work_.key, entry.version_id);
     }
     return absl::OkStatus();
@@ -176,7 +176,7 @@ class KeyImport {
   KeyWork work_;
   KeyOutcome outcome_;
   bool planned_ = false;
-  uint64_t copied_ = 0;
+  size_t reached_ = 0;          // the newest source entry tried; each entry has its own retries
   std::string active_version_;  // to which a failure is attributed
   uint64_t waiting_ = 0;        // versions that are newer than that one
 };
