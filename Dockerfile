@@ -34,11 +34,12 @@ FROM ${BASE}
 LABEL org.opencontainers.image.title="Ballast" \
       org.opencontainers.image.description="A distributed object store that keeps itself level" \
       org.opencontainers.image.licenses="Apache-2.0"
+# ca-certificates is for `ballast import` from HTTPS.
 # curl is for health checks: curl -f http://localhost:9000/minio/health/ready
 COPY docker/runtime_packages.txt /tmp/
 RUN apt-get update -q \
     && grep -v '^#' /tmp/runtime_packages.txt | DEBIAN_FRONTEND=noninteractive xargs \
-       apt-get install -y -q --no-install-recommends curl \
+       apt-get install -y -q --no-install-recommends ca-certificates curl \
     && rm -rf /var/lib/apt/lists/* /tmp/runtime_packages.txt \
     && useradd --uid 10001 --user-group --no-create-home --home-dir /data \
        --shell /usr/sbin/nologin ballast \

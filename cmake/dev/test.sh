@@ -100,17 +100,25 @@ install_s3_clients() {
   fi
 }
 
-# For tests/e2e/cluster/helm_test.py, which skips itself without it. Debian 12 has no package.
-install_helm() {
-  if command -v helm >/dev/null || [ -x build/deps/helm/bin/helm ]; then
+# install_from_conda DIRECTORY PROGRAM PACKAGE...: into build/deps/DIRECTORY, for programs that Debian 12 lacks.
+# Their tests skip themselves without them.
+install_from_conda() {
+  local prefix="$BALLAST_TOP/build/deps/$1" program="$2"
+  shift 2
+  if [ -x "$prefix/bin/$program" ]; then
     return
   fi
   if ! command -v micromamba >/dev/null; then
-    say "neither helm nor micromamba is installed: skipping the Helm chart"
-  elif ! micromamba create --yes --quiet --prefix "$BALLAST_TOP/build/deps/helm" --channel conda-forge kubernetes-helm; then
-    rm -rf build/deps/helm
-    say "micromamba could not install helm: skipping the Helm chart"
+    say "neither $program nor micromamba is installed: skipping the tests that need $program"
+  elif ! micromamba create --yes --quiet --prefix "$prefix" --override-channels --channel conda-forge "$@"; then
+    rm -rf "$prefix"
+    say "micromamba could not install $*: skipping the tests that need $program"
   fi
+}
+
+# For tests/e2e/cluster/helm_test.py.
+install_helm() {
+  command -v helm >/dev/null || install_from_conda helm helm kubernetes-helm
 }
 
 # All before the build: installing a package invalidates the precompiled headers.
@@ -119,6 +127,8 @@ install_test_tools() {
   install_helm
   if [ -n "$BALLAST_FULL" ]; then
     install_s3_clients all
+    install_from_conda minio minio minio-server minio-client
+    install_from_conda opentofu tofu opentofu
   else
     install_s3_clients
   fi

@@ -1,0 +1,133 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`ballast import` from a real MinIO, over HTTPS and in a region of its own."""
+
+import base64
+import os
+import subprocess
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+
+import boto3
+from botocore.config import Config
+
+from install.store_case import http_status
+from local_cluster import free_ports
+from s3_import.import_case import (ODD_KEYS, SOURCE_KEY, SOURCE_SECRET, ImportCase, entries, put_in_parts,
+                                   set_versioning)
+from tools.conda_tools import OFFLINE, find, needs
+
+PART = 5 << 20  # MinIO's smallest
+
+
+@needs("minio")
+class MinioImportTest(ImportCase):
+
+    def setUp(self):
+        super().setUp()
+        certificate = self.scratch / "certs/public.crt"
+        certificate.parent.mkdir()
+        self.call("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=minio", "-addext",
+                  "subjectAltName=IP:127.0.0.1", "-keyout", "certs/private.key", "-out", certificate)
+        address = f"127.0.0.1:{free_ports(1)[0]}"
+        self.source_url = f"https://{address}"
+        minio = subprocess.Popen(
+            [find("minio"), "server", "--address", address, "--certs-dir", "certs", "minio"], cwd=self.scratch,
+            env={**self.environment, **OFFLINE, "MINIO_ROOT_USER": SOURCE_KEY, "MINIO_ROOT_PASSWORD": SOURCE_SECRET,
+                 "MINIO_BROWSER": "off", "MINIO_SITE_REGION": "eu-home-1",
+                 "MINIO_KMS_SECRET_KEY": "key:" + base64.b64encode(os.urandom(32)).decode()},
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        self.addCleanup(minio.communicate)
+        self.addCleanup(minio.kill)
+        self.assertTrue(any(line.startswith("API:") for line in minio.stdout), "MinIO did not start")
+        self.old = boto3.client("s3", endpoint_url=self.source_url, region_name="eu-home-1", verify=str(certificate),
+                                aws_access_key_id=SOURCE_KEY, aws_secret_access_key=SOURCE_SECRET,
+                                config=Config(signature_version="s3v4", proxies={}))
+        self.addCleanup(self.old.close)
+        self.start_destination()
+        self.environment["BALLAST_SOURCE_CA"] = str(certificate)
+        self.old.create_bucket(Bucket="data")
+
+    def mc(self, *arguments):
+        self.call(find("mc"), "--config-dir", "mc", "--insecure", *arguments, **OFFLINE,
+                  MC_HOST_m=self.source_url.replace("//", f"//{SOURCE_KEY}:{SOURCE_SECRET}@"))
+
+    def test_copies_objects_versions_and_locks_and_catches_up(self):
+        old = self.old
+        for key in ODD_KEYS:
+            old.put_object(Bucket="data", Key=key, Body=b"" if key.endswith("/") else key.encode(),
+                           Metadata={"spaces": "a  b"}, Tagging="a+b=c", ContentDisposition="inline")
+        put_in_parts(old, "data", "parts", [os.urandom(PART + 1), os.urandom(PART), b"end"], Tagging="p=1")
+        self.fill_history("history")
+        self.fill_locked("locked")
+        report = self.run_import()
+        self.assertEqual((report["verified_by_size_only"], report["etags_changed"]), (0, 0))
+        self.assertEqual(set(self.notes(report)), {"version ids", "users, access keys and quotas"})
+        self.assert_same("data", "history", "locked")
+        self.assert_nothing_left()
+        self.assert_locks_catch_up("locked")
+        old.put_object(Bucket="data", Key="a0", Body=b"changed")
+        old.delete_object(Bucket="data", Key="a.b")
+        old.put_object(Bucket="history", Key="gone", Body=b"back")
+        old.put_object(Bucket="locked", Key="free", Body=b"under the default", ChecksumAlgorithm="CRC32")
+        report = self.run_import("--prune")
+        self.assertEqual((report["versions_copied"], report["pruned"]), (3, 1))
+        self.assert_same("data", "history", "locked")
+
+    def test_copies_settings_and_names_what_it_cannot(self):
+        self.old.put_object(Bucket="data", Key="public/page", Body=b"page")
+        self.old.put_object(Bucket="data", Key="private", Body=b"private")
+        self.mc("anonymous", "set", "download", "m/data/public")
+        self.mc("version", "enable", "m/data", "--excluded-prefixes", "tmp/")
+        self.mc("ilm", "rule", "add", "m/data", "--prefix", "tmp/", "--expire-days", "3", "--noncurrent-expire-days", "1")
+        self.mc("tag", "set", "m/data", "team=a&cost=b")
+        self.mc("encrypt", "set", "sse-kms", "key", "m/data")
+        report = self.run_import()
+        self.assertEqual(set(self.notes(report)), {"version ids", "users, access keys and quotas",
+                                                   "exclusions from versioning", "default encryption"}, report)
+        self.assertEqual([http_status(self.url, f"/data/{key}") for key in ("public/page", "private")], [200, 403])
+        self.assertEqual(self.new.get_bucket_lifecycle_configuration(Bucket="data")["Rules"],
+                         self.old.get_bucket_lifecycle_configuration(Bucket="data")["Rules"])
+        self.assertEqual(len(self.new.get_bucket_tagging(Bucket="data")["TagSet"]), 2)
+        self.assertEqual(self.new.head_object(Bucket="data", Key="private")["ServerSideEncryption"], "AES256")
+        self.assertEqual(self.notes(self.assert_nothing_left()), self.notes(report))
+
+    def test_copies_encrypted_objects_except_those_of_customer_keys(self):
+        old = self.old
+        set_versioning(old, "data", "Enabled")
+        parts = [os.urandom(PART), b"end"]
+        for kind in ("AES256", "aws:kms"):
+            old.put_object(Bucket="data", Key=f"{kind}/whole", Body=b"".join(parts), ServerSideEncryption=kind)
+            put_in_parts(old, "data", f"{kind}/parts", parts, ServerSideEncryption=kind)
+        old.put_object(Bucket="data", Key="customer", Body=b"c", SSECustomerAlgorithm="AES256", SSECustomerKey="k" * 32)
+        old.put_object(Bucket="data", Key="customer", Body=b"newer")
+        for copied, size_only in ((5, 2), (0, 0)):
+            report = self.run_import(status=1)
+            self.assertEqual(list(self.failures(report)), ["customer"], report)
+            self.assertIn("SSE-C", self.failures(report)["customer"])
+            self.assertEqual((report["versions_copied"], report["verified_by_size_only"]), (copied, size_only))
+        found = {entry["Key"]: self.new.get_object(Bucket="data", Key=entry["Key"]) for entry in entries(self.new, "data")}
+        self.assertEqual(found.pop("customer")["Body"].read(), b"newer")
+        self.assertEqual([(read["ServerSideEncryption"], read["Body"].read() == b"".join(parts))
+                          for read in found.values()], [("AES256", True)] * 4)
+
+    def test_follows_a_source_that_is_being_written(self):
+        set_versioning(self.old, "data", "Enabled")
+
+        def write(writer):
+            for number in range(300):
+                self.old.put_object(Bucket="data", Key=f"{writer} {number % 7}", Body=b"%d" % number)
+
+        with ThreadPoolExecutor(4) as pool:
+            writers = [pool.submit(write, writer) for writer in range(4)]
+            while not all(writer.done() for writer in writers):
+                self.run_import()
+        self.run_import()
+        found, wanted = ([(version["Key"], version["ETag"], version["LastModified"]) for page in
+                          s3.get_paginator("list_object_versions").paginate(Bucket="data")
+                          for version in page["Versions"]] for s3 in (self.new, self.old))
+        self.assertEqual(len(found), 1200)
+        self.assertEqual(found, wanted)
+
+
+if __name__ == "__main__":
+    unittest.main()

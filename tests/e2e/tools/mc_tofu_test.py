@@ -1,0 +1,129 @@
+# SPDX-License-Identifier: Apache-2.0
+"""MinIO's client and OpenTofu use versioning, object lock, policies and encryption of a ballastd."""
+
+import json
+import unittest
+
+from install.store_case import BALLASTD, StoreCase, http_status
+from tools.conda_tools import OFFLINE, find, needs
+
+CONFIGURATION = """
+terraform {
+  backend "s3" {
+    bucket                      = "files"
+    key                         = "state"
+    region                      = "us-east-1"
+    endpoints                   = { s3 = "URL" }
+    use_path_style              = true
+    use_lockfile                = true
+    encrypt                     = true
+    skip_credentials_validation = true
+    skip_metadata_api_check     = true
+    skip_requesting_account_id  = true
+  }
+}
+variable "text" {}
+output "text" { value = var.text }
+"""
+
+
+class ToolCase(StoreCase):
+
+    def setUp(self):
+        super().setUp()
+        self.start(BALLASTD, "store")
+        self.client = self.s3()
+        self.client.create_bucket(Bucket="files")
+        self.environment.update(OFFLINE)
+
+
+@needs("mc")
+class McTest(ToolCase):
+
+    def mc(self, *arguments, status=0):
+        alias = self.url.replace("//", f"//{self.exported['ACCESS_KEY_ID']}:{self.exported['SECRET_ACCESS_KEY']}@")
+        return self.call(find("mc"), "--config-dir", "mc", "--quiet", *arguments, status=status, MC_HOST_b=alias)
+
+    def put(self, target, text):
+        (self.scratch / "file").write_text(text)
+        self.mc("cp", "file", target)
+
+    def versioning(self):
+        return json.loads(self.mc("--json", "version", "info", "b/files"))["versioning"]["status"]
+
+    def test_version_and_undo(self):
+        self.assertEqual(self.versioning(), "")
+        self.mc("version", "enable", "b/files")
+        self.assertEqual(self.versioning(), "Enabled")
+        self.put("b/files/note", "first")
+        self.put("b/files/note", "second")
+        self.mc("rm", "b/files/note")
+        self.assertEqual(len(self.mc("ls", "--versions", "b/files").splitlines()), 3)
+        for expected in ("second", "first"):
+            self.mc("undo", "b/files/note")
+            self.assertEqual(self.mc("cat", "b/files/note"), expected)
+        self.mc("version", "suspend", "b/files")
+        self.assertEqual(self.versioning(), "Suspended")
+
+    def test_retention_and_legal_hold(self):
+        self.mc("mb", "--with-lock", "b/locked")
+        self.mc("retention", "set", "--default", "governance", "1d", "b/locked")
+        self.assertIn("GOVERNANCE", self.mc("retention", "info", "--default", "b/locked"))
+        self.put("b/locked/note", "kept")
+        version = ("--version-id", self.client.head_object(Bucket="locked", Key="note")["VersionId"], "b/locked/note")
+        self.mc("retention", "set", "governance", "30d", "b/locked/note")
+        self.assertRegex(self.mc("retention", "info", "b/locked/note"), r"GOVERNANCE, expiring in (29|30) days")
+        self.mc("rm", *version, status=1)
+        self.mc("legalhold", "set", "b/locked/note")
+        self.assertIn("ON", self.mc("legalhold", "info", "b/locked/note"))
+        self.mc("retention", "clear", "b/locked/note")
+        self.mc("rm", "--bypass", *version, status=1)
+        self.assertEqual(self.mc("cat", "b/locked/note"), "kept")
+        self.mc("legalhold", "clear", "b/locked/note")
+        self.mc("rm", *version)
+        self.assertEqual(self.mc("ls", "--versions", "b/locked"), "")
+
+    def test_anonymous_download(self):
+        self.put("b/files/public/note", "open")
+        self.put("b/files/private", "closed")
+        self.mc("anonymous", "set", "download", "b/files/public")
+        self.assertIn("download", self.mc("anonymous", "get", "b/files/public"))
+        self.assertEqual(http_status(self.url, "/files/public/note"), 200)
+        self.assertEqual(http_status(self.url, "/files/private"), 403)
+        self.assertEqual(http_status(self.url, "/files/public/note", "DELETE"), 403)
+        self.mc("anonymous", "set", "none", "b/files/public")
+        self.assertEqual(http_status(self.url, "/files/public/note"), 403)
+
+    def test_encrypt(self):
+        self.mc("encrypt", "set", "sse-s3", "b/files")
+        self.assertIn("sse-s3", self.mc("encrypt", "info", "b/files"))
+        self.put("b/files/secret", "secret text")
+        self.assertEqual(self.mc("cat", "b/files/secret"), "secret text")
+        self.mc("encrypt", "clear", "b/files")
+        self.put("b/files/plain", "plain text")
+        self.assertEqual([self.client.head_object(Bucket="files", Key=key).get("ServerSideEncryption")
+                          for key in ("secret", "plain")], ["AES256", None])
+
+
+@needs("tofu")
+class OpenTofuTest(ToolCase):
+
+    def tofu(self, *arguments):
+        return self.call(find("tofu"), *arguments, AWS_ACCESS_KEY_ID=self.exported["ACCESS_KEY_ID"],
+                         AWS_SECRET_ACCESS_KEY=self.exported["SECRET_ACCESS_KEY"])
+
+    def test_keeps_encrypted_versions_of_its_state(self):
+        self.client.put_bucket_versioning(Bucket="files", VersioningConfiguration={"Status": "Enabled"})
+        (self.scratch / "main.tf").write_text(CONFIGURATION.replace("URL", self.url))
+        self.tofu("init", "-input=false")
+        for text in ("first", "second"):
+            self.tofu("apply", "-auto-approve", "-var", f"text={text}")
+            self.assertEqual(self.tofu("output", "-raw", "text"), text)
+        self.assertEqual(self.client.head_object(Bucket="files", Key="state")["ServerSideEncryption"], "AES256")
+        self.assertEqual([entry["Key"] for entry in self.client.list_objects_v2(Bucket="files")["Contents"]], ["state"])
+        versions = self.client.list_object_versions(Bucket="files")["Versions"]
+        self.assertGreaterEqual([version["Key"] for version in versions].count("state"), 2)
+
+
+if __name__ == "__main__":
+    unittest.main()
