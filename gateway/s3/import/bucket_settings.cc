@@ -21,13 +21,13 @@ struct Setting {
 };
 
 constexpr Setting kEncryptionSetting = {"encryption", "default encryption"};
-// A public access block comes after the policy, which it might refuse.
+// A public access block comes before the policy, which it may have to restrict.
 constexpr Setting kLateSettings[] = {
     {"tagging", "tags"},
     {"cors", "CORS"},
     {"object-lock", "default retention"},
-    {"policy", "policy", true},
     {"publicAccessBlock", "public access block"},
+    {"policy", "policy", true},
     {"ownershipControls", "ownership controls"},
     {"lifecycle", "lifecycle", true},
 };
@@ -129,6 +129,14 @@ absl::Status ReadDestinationState(BucketJob& job) {
   return absl::OkStatus();
 }
 
+// Whether other settings of the source bucket may keep its ACLs from publishing anything.
+bool SourceIgnoresAcls(const BucketJob& job) {
+  const absl::StatusOr<std::string> block = ReadSetting(job, job.source, "publicAccessBlock");
+  const absl::StatusOr<std::string> ownership = ReadSetting(job, job.source, "ownershipControls");
+  return !block.ok() || RootText(*block, "IgnorePublicAcls") == "true" ||
+         absl::StrContains(ownership.value_or(""), "BucketOwnerEnforced");
+}
+
 // The bucket's canned ACL in the source; absent if it cannot be read.
 std::optional<std::string> ReadSourceAcl(const BucketJob& job) {
   const absl::StatusOr<std::string> document = ReadSetting(job, job.source, "acl");
@@ -161,9 +169,16 @@ absl::Status CreateDestination(BucketJob& job, const std::string& acl) {
 absl::Status PrepareBucket(BucketJob& job) {
   RETURN_IF_ERROR(ReadSourceState(job));
   RETURN_IF_ERROR(ReadDestinationState(job));
-  const std::optional<std::string> acl = ReadSourceAcl(job);
+  std::optional<std::string> acl = ReadSourceAcl(job);
   // A public bucket may hold private objects, which must stay so.
   job.copies_acls = job.options.object_acls || acl.value_or("private") != "private";
+  if (job.copies_acls && SourceIgnoresAcls(job)) {
+    job.report.AddNote(
+        job.bucket, "ACL",
+        "the source's public access block or ownership controls disable it, or cannot be read");
+    job.copies_acls = false;
+    acl.reset();
+  }
   if (!job.destination_exists) {
     RETURN_IF_ERROR(CreateDestination(job, acl.value_or("private")));
   } else if (acl.has_value()) {

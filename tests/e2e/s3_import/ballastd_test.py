@@ -14,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 from cluster_case import CALL_SECONDS
 from install.store_case import http_status
 from s3_import.faulty_proxy import FaultyProxy
-from s3_import.import_case import (ODD_KEYS, SOURCE_KEY, SOURCE_SECRET, ImportCase, contents, entries, in_days,
+from s3_import.import_case import (ODD_KEYS, SOURCE_KEY, SOURCE_SECRET, ImportCase, contents, entries, future_day,
                                    put_in_parts, set_versioning)
 
 LIFECYCLE = {"Rules": [{"ID": "old", "Status": "Enabled", "Filter": {"Prefix": "tmp/"}, "Expiration": {"Days": 3}}]}
@@ -77,7 +77,7 @@ class BallastdImportTest(ImportCase):
         old.put_object(Bucket="locked", Key="unlocked", Body=b"u")
         old.put_object_retention(Bucket="locked", Key="unlocked", Retention={}, BypassGovernanceRetention=True)
         old.put_object(Bucket="locked", Key="short", Body=b"s", ObjectLockMode="GOVERNANCE",
-                       ObjectLockRetainUntilDate=in_days(1))
+                       ObjectLockRetainUntilDate=future_day(1))
         self.assert_locks_catch_up("locked")
         set_versioning(old, "history", "Enabled")
         old.put_object(Bucket="history", Key="gone", Body=b"back")
@@ -239,10 +239,15 @@ class BallastdImportTest(ImportCase):
         put_in_parts(old, "data", "secret", [os.urandom(100_000), b"end"])
         report = self.run_import()
         self.assertEqual((report["settings_copied"], report["verified_by_size_only"]), (3, 0), report)
-        statuses = [http_status(self.url, path) for path in ("/site/page", "/site/hidden", "/data/open", "/data/secret")]
-        self.assertEqual(statuses, [200, 403, 200, 403])
+        statuses = {"/site/page": 200, "/site/hidden": 403, "/data/open": 200, "/data/secret": 403}
+        self.assertEqual({path: http_status(self.url, path) for path in statuses}, statuses)
         self.assertEqual(contents(self.new, "data")[1], contents(old, "data")[1])
         self.assert_nothing_left()
+
+        old.create_bucket(Bucket="blocked", ACL="public-read")
+        old.put_public_access_block(Bucket="blocked", PublicAccessBlockConfiguration={"IgnorePublicAcls": True})
+        self.assertIn("ACL", self.notes(self.run_import("blocked")))
+        self.assertEqual(len(self.new.get_bucket_acl(Bucket="blocked")["Grants"]), 1)
 
         def unknown_operator(exchange):
             if "policy" in exchange.path:

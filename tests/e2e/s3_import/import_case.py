@@ -18,8 +18,8 @@ COMPARED = ("ETag", "ContentType", "CacheControl", "ContentEncoding", "ContentDi
 ODD_KEYS = ("a b+c%20&=?#", "ünï/ço€de", "directory/", "a.b", "a/b", "a0")
 
 
-def in_days(days):
-    return datetime.datetime.now(datetime.timezone.utc).replace(microsecond=0) + datetime.timedelta(days=days)
+def future_day(day):
+    return datetime.datetime(2090, 1, day, tzinfo=datetime.timezone.utc)
 
 
 def set_versioning(s3, bucket, status):
@@ -132,7 +132,7 @@ class ImportCase(StoreCase):
         old.create_bucket(Bucket=bucket, ObjectLockEnabledForBucket=True)
         old.put_object(Bucket=bucket, Key="free", Body=b"before the default")
         old.put_object(Bucket=bucket, Key="held", Body=b"h", ObjectLockLegalHoldStatus="ON", ChecksumAlgorithm="CRC32")
-        put_in_parts(old, bucket, "kept", [b"k"], ObjectLockMode="COMPLIANCE", ObjectLockRetainUntilDate=in_days(3))
+        put_in_parts(old, bucket, "kept", [b"k"], ObjectLockMode="COMPLIANCE", ObjectLockRetainUntilDate=future_day(3))
         old.put_object_lock_configuration(Bucket=bucket, ObjectLockConfiguration={
             "ObjectLockEnabled": "Enabled", "Rule": {"DefaultRetention": {"Mode": "GOVERNANCE", "Days": 9}}})
 
@@ -140,6 +140,6 @@ class ImportCase(StoreCase):
         old = self.old
         old.put_object_legal_hold(Bucket=bucket, Key="free", LegalHold={"Status": "ON"})
         old.put_object_retention(Bucket=bucket, Key="kept", Retention={"Mode": "COMPLIANCE",
-                                                                       "RetainUntilDate": in_days(5)})
+                                                                       "RetainUntilDate": future_day(5)})
         self.assertEqual(self.run_import(bucket)["updated"], 2)
         self.assert_same(bucket)

@@ -78,7 +78,8 @@ class MinioImportTest(ImportCase):
         self.old.put_object(Bucket="data", Key="private", Body=b"private")
         self.mc("anonymous", "set", "download", "m/data/public")
         self.mc("version", "enable", "m/data", "--excluded-prefixes", "tmp/")
-        self.mc("ilm", "rule", "add", "m/data", "--prefix", "tmp/", "--expire-days", "3", "--noncurrent-expire-days", "1")
+        self.mc("ilm", "rule", "add", "m/data", "--prefix", "tmp/", "--expire-days", "3",
+                "--noncurrent-expire-days", "1")
         self.mc("tag", "set", "m/data", "team=a&cost=b")
         self.mc("encrypt", "set", "sse-kms", "key", "m/data")
         report = self.run_import()
@@ -105,7 +106,8 @@ class MinioImportTest(ImportCase):
             self.assertEqual(list(self.failures(report)), ["customer"], report)
             self.assertIn("SSE-C", self.failures(report)["customer"])
             self.assertEqual((report["versions_copied"], report["verified_by_size_only"]), (copied, size_only))
-        found = {entry["Key"]: self.new.get_object(Bucket="data", Key=entry["Key"]) for entry in entries(self.new, "data")}
+        found = {entry["Key"]: self.new.get_object(Bucket="data", Key=entry["Key"])
+                 for entry in entries(self.new, "data")}
         self.assertEqual(found.pop("customer")["Body"].read(), b"newer")
         self.assertEqual([(read["ServerSideEncryption"], read["Body"].read() == b"".join(parts))
                           for read in found.values()], [("AES256", True)] * 4)
