@@ -12,10 +12,11 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "absl/time/clock.h"
+#include "absl/time/time.h"
 #include "common/base/byte_units.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
+#include "common/env/clock.h"
 #include "gateway/s3/auth/digest.h"
 #include "gateway/s3/auth/signature_v4.h"
 #include "gateway/s3/body/checksum.h"
@@ -118,7 +119,8 @@ HttpRequest RemoteStore::Sign(const StoreRequest& request, const std::string& re
     http.headers["content-md5"] =
         absl::Base64Escape(ComputeChecksum(ChecksumKind::kMd5, request.document));
   }
-  const std::string time = absl::FormatTime("%Y%m%dT%H%M%SZ", absl::Now(), absl::UTCTimeZone());
+  const std::string time =
+      absl::FormatTime("%Y%m%dT%H%M%SZ", RealClock().WallNow(), absl::UTCTimeZone());
   const std::string payload = request.stream != nullptr
                                   ? "UNSIGNED-PAYLOAD"
                                   : absl::BytesToHexString(Sha256(request.document));

@@ -7,8 +7,9 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/time/clock.h"
+#include "absl/time/time.h"
 #include "common/base/status_macros.h"
+#include "common/env/clock.h"
 #include "gateway/s3/import/setting_documents.h"
 #include "gateway/s3/model/tags.h"
 #include "gateway/s3/model/xml.h"
@@ -60,7 +61,7 @@ absl::StatusOr<VersionLock> ReadLock(RemoteStore& store, const StoreRequest& ver
                        nullptr)) {
     return absl::InvalidArgumentError("its retention has an invalid date");
   }
-  if (until > absl::Now() + kRetentionMin) {
+  if (until > RealClock().WallNow() + kRetentionMin) {
     lock.mode = mode;
     lock.until = absl::FromUnixMillis(absl::ToUnixMillis(until));
   }
@@ -123,7 +124,7 @@ absl::Status AddLock(const BucketJob& job, const StoreRequest& original,
   }
   if (attributes.has_placeholder) {
     lock.mode = "GOVERNANCE";
-    lock.until = absl::Now() + kPlaceholderRetention;
+    lock.until = RealClock().WallNow() + kPlaceholderRetention;
   }
   if (!lock.mode.empty()) {
     attributes.headers["x-amz-object-lock-mode"] = lock.mode;

@@ -215,6 +215,7 @@ class BallastdImportTest(ImportCase):
         self.assertEqual(self.read("parts"), b"firstsecond")
         self.assert_nothing_left()
 
+    @unittest.skipUnless(os.environ.get("BALLAST_FULL"), "needs ./dev test --full")
     def test_a_history_may_span_pages(self):
         set_versioning(self.old, "data", "Enabled")
         with ThreadPoolExecutor(8) as pool:
