@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A bucket with every kind of state, which can be compared with an earlier state and restored."""
+"""Buckets with every kind of state, which can be compared with an earlier state and restored."""
 
 import http.client
+import json
 import re
+import secrets
 from xml.etree import ElementTree
 
-from botocore_model import ModelClient
+from botocore_model import FUTURE, ModelClient
 from cluster_case import CALL_SECONDS, poll_until
 from raw_client import RawClient, Response
 from s3_case import S3Case
@@ -14,7 +16,12 @@ OBJECTS = {"dir/a": b"a", "dir/ü": b"u", "k": b"0123456789", "source": b"bytes 
 PARTS = {1: b"first part", 2: b"second part"}  # Of the object "parts", and of the first upload to "k".
 KEYS = sorted([*OBJECTS, "parts"])
 UPLOAD_KEYS = ["dir/ü", "k", "k"]
-_SETTINGS = {
+OLD_CONTENT = b"the noncurrent version"
+RETENTION = {"Mode": "GOVERNANCE", "RetainUntilDate": FUTURE.replace(year=2090)}
+DEFAULT_ENCRYPTION = {"Rules": [{"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "AES256"}}]}
+SETTINGS = ["acl", "cors", "lifecycle", "tagging", "versioning", "object-lock", "encryption", "policy",
+            "ownershipControls", "publicAccessBlock"]
+_COMMON_SETTINGS = {
     "cors": ("PutBucketCors", {"CORSConfiguration": {"CORSRules": [
         {"AllowedOrigins": ["https://old.example"], "AllowedMethods": ["GET"]}]}}),
     "lifecycle": ("PutBucketLifecycleConfiguration", {"LifecycleConfiguration": {"Rules": [
@@ -24,13 +31,37 @@ _SETTINGS = {
 
 
 class SmallS3Case(S3Case):
+    """Its endpoint has a master key for SSE-S3."""
     SERVERS = 1
     SETTINGS = {**S3Case.SETTINGS, "default-replicas": 1, "min-replicas": 1}
 
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
+        key_file = cls.scratch / "encryption.key"
+        key_file.write_text(secrets.token_hex(32))
+        cls.cluster.add_arguments("s3gateway", "--encryption-key-file", key_file)
+        cls.cluster.kill_process("s3gateway")
+        cls.cluster.start_s3()
         cls.raw = RawClient(cls.s3["endpoint_url"], cls.s3["access_key"], cls.s3["secret_key"])
+
+    @classmethod
+    def create_key(cls, *flags):
+        key = json.loads(cls.cluster.ballast("key", "create", "--json", *flags).stdout)
+        return key["id"], key["secret"]
+
+    @classmethod
+    def create_user(cls, name):
+        """Returns an access key of the user, who has no rights."""
+        cls.cluster.ballast("user", "create", name, "--email", f"{name}@example.test")
+        return cls.create_key("--user", name)
+
+
+def policy_text(name, actions, *resources, principal="*"):
+    """A policy with one Allow statement, whose Sid is `name`. A user's policy has no principal."""
+    return json.dumps({"Version": "2012-10-17", "Statement": [{
+        "Sid": name, "Effect": "Allow", **({"Principal": {"AWS": principal}} if principal else {}), "Action": actions,
+        "Resource": [f"arn:aws:s3:::{resource}" for resource in resources]}]})
 
 
 def differences(before, after):
@@ -42,6 +73,10 @@ def differences(before, after):
 def _children(document, name):
     return [{field.tag.split("}")[-1]: field.text for field in element}
             for element in ElementTree.fromstring(document).iterfind(".//{*}" + name)]
+
+
+def _headers(response, pattern):
+    return {name: value for name, value in response.headers.items() if re.match(pattern, name, re.I)}
 
 
 class BucketFixture:
@@ -58,27 +93,32 @@ class BucketFixture:
         # Snapshots are most of the requests, so they share a connection and are signed only once.
         self._connection = http.client.HTTPConnection(raw_client.endpoint_url.split("//")[1], timeout=CALL_SECONDS)
         self._signed_targets = {}
-        self._rebuild([f"bucket {name}", f"bucket {self.empty}", "acl", *_SETTINGS,
-                       *(f"object {key}" for key in KEYS), "upload"], {})
+        self._rebuild([f"bucket {name}", f"bucket {self.empty}"], {})
 
     def close(self):
+        """Deletes the buckets."""
+        for name in (self.name, self.empty):
+            self._delete_bucket(name)
         self._connection.close()
 
     def snapshot(self):
         """The state, by entry.
 
-        Entries: "bucket NAME", "acl", "cors", "lifecycle", "tagging", "object KEY", "upload KEY ID" and, for the key
-        "k", "content k", "tags k", "acl k" and "parts k ID". What is not set has no entry.
+        Entries: "bucket NAME", the names in SETTINGS, "object KEY", "upload KEY ID" and, for the key "k",
+        "content k", "tags k", "acl k", "lock k" and "parts k ID". What is not set has no entry.
         """
         state = {f"bucket {one['Name']}": one for one in _children(self._read("/").body, "Bucket")}
-        for setting in ("acl", *_SETTINGS):
+        for setting in SETTINGS:
             state[setting] = self._read(f"/{self.name}", setting).body
+        if b"<Status>" not in state["versioning"]:
+            del state["versioning"]
         for one in _children(self._read(f"/{self.name}").body, "Contents"):
             state[f"object {one['Key']}"] = one
         if "object k" in state:
             got = self._read(f"/{self.name}/k")
-            state["content k"] = got.body, {name: value for name, value in got.headers.items() if re.match(
-                "content-|cache-control|expires|x-amz-meta-|x-amz-website-", name, re.I)}
+            state["content k"] = (got.code or got.body), _headers(
+                got, "content-|cache-control|expires|x-amz-meta-|x-amz-website-|x-amz-server-side-")
+            state["lock k"] = _headers(got, "x-amz-object-lock-")
             state["tags k"] = _children(self._read(f"/{self.name}/k", "tagging").body, "Tag")
             state["acl k"] = self._read(f"/{self.name}/k", "acl").body
         for one in _children(self._read(f"/{self.name}", "uploads").body, "Upload"):
@@ -112,28 +152,56 @@ class BucketFixture:
         self._connection.request("GET", self._signed_targets[path, query])
         received = self._connection.getresponse()
         response = Response(received.status, received.headers, received.read())
-        if response.status == 404 and query in _SETTINGS:
+        if response.status == 404 and query in SETTINGS:
             return response._replace(body=b"")
-        if response.status != 200:
+        if response.status != 200 and b"uses SSE-C" not in response.body:
             raise AssertionError(f"GET {path} {query}: {response.status} {response.body}")
         return response
 
     def _call(self, operation, **parameters):
         return self._client.call(operation, **{"Bucket": self.name, **parameters}).output
 
+    def _settings(self):
+        """By sub-resource, the call that restores each setting other than the ACL."""
+        return {**_COMMON_SETTINGS, "encryption": ("DeleteBucketEncryption", {}), "policy": ("DeleteBucketPolicy", {}),
+                "ownershipControls": ("DeleteBucketOwnershipControls", {}),
+                "publicAccessBlock": ("DeletePublicAccessBlock", {})}
+
+    def _delete_versions(self, bucket, key=None):
+        """Of one key or all. A COMPLIANCE retention makes this fail."""
+        listed = self._read(f"/{bucket}", "versions").body
+        for one in _children(listed, "Version") + _children(listed, "DeleteMarker"):
+            if key not in (None, one["Key"]):
+                continue
+            version = {"Bucket": bucket, "Key": one["Key"], "VersionId": one["VersionId"]}
+            deletion = self._client.serialize("DeleteObject", {**version, "BypassGovernanceRetention": True})
+            if self._raw.send(**deletion).status != 204:
+                self._call("PutObjectLegalHold", **version, LegalHold={"Status": "OFF"})
+                self._call("DeleteObject", **version, BypassGovernanceRetention=True)
+
+    def _delete_bucket(self, name):
+        self._delete_versions(name)
+        self._call("DeleteBucket", Bucket=name)
+
     def _rebuild(self, entries, current):
+        # Only a new bucket is unversioned.
+        if f"bucket {self.name}" in entries or ("versioning" in entries and "versioning" not in self._settings()):
+            entries = [*(entry for entry in entries if entry.startswith("bucket ") and entry != f"bucket {self.name}"),
+                       f"bucket {self.name}", "acl", *self._settings(), *(f"object {key}" for key in KEYS), "upload"]
+            current = {entry: value for entry, value in current.items() if entry.startswith("bucket ")}
         kinds = {entry.split()[0] for entry in entries}
-        keys = {entry.split()[1] for entry in entries if re.match("(object|content|tags|acl) ", entry)}
+        keys = {entry.split()[1] for entry in entries if re.match("(object|content|tags|acl|lock|versions|old) ", entry)}
         for name in (entry.split()[1] for entry in entries if entry.startswith("bucket ")):
             if f"bucket {name}" in current:
-                self._call("DeleteBucket", Bucket=name)
+                self._delete_bucket(name)
             if name in (self.name, self.empty):
                 self._call("CreateBucket", Bucket=name)
+        for setting, (operation, members) in self._settings().items():
+            if setting in kinds:
+                self._call(operation, **members)
         if "acl" in entries:
             self._call("PutBucketAcl", ACL="public-read" if self._public else "private")
             self.await_anonymous_status(f"/{self.name}", 200 if self._public else 403)
-        for setting in kinds & _SETTINGS.keys():
-            self._call(_SETTINGS[setting][0], **_SETTINGS[setting][1])
         for key in keys:
             self._rebuild_object(key)
         if kinds & {"upload", "parts"}:
@@ -143,10 +211,13 @@ class BucketFixture:
             self.parts = self._upload_parts("k", self.upload_id)
         self.initial = self.snapshot()
 
+    def _put(self, key, **members):
+        return self._call("PutObject", Key=key, Body=OBJECTS[key], ContentType="text/old", Tagging="of=" + key[0],
+                          Metadata={"of": key[0]}, **members)
+
     def _rebuild_object(self, key):
         if key in OBJECTS:
-            self._call("PutObject", Key=key, Body=OBJECTS[key], ContentType="text/old", Tagging="of=" + key[0],
-                       Metadata={"of": key[0]})
+            self._put(key)
         elif key == "parts":
             upload_id = self._call("CreateMultipartUpload", Key=key)["UploadId"]
             self._call("CompleteMultipartUpload", Key=key, UploadId=upload_id,
@@ -158,3 +229,50 @@ class BucketFixture:
         return [{"PartNumber": number,
                  "ETag": self._call("UploadPart", Key=key, UploadId=upload_id, PartNumber=number, Body=body)["ETag"]}
                 for number, body in PARTS.items()]
+
+
+class ProtectedFixture(BucketFixture):
+    """The bucket also has versioning, object lock, a policy, ownership controls and a public access block.
+
+    The current version of "k", `current_id`, has RETENTION. Its noncurrent version, `old_id`, has no lock.
+    """
+
+    def __init__(self, raw_client, name, encrypted=False):
+        """`encrypted` adds default encryption, which takes a second to set."""
+        self._encrypted = encrypted
+        super().__init__(raw_client, name)
+
+    def snapshot(self):
+        """Adds "versions KEY", and "old k" for the tags, the ACL and the lock of `old_id`."""
+        state, listed = super().snapshot(), self._read(f"/{self.name}", "versions").body
+        for kind in ("Version", "DeleteMarker"):
+            for one in _children(listed, kind):
+                state.setdefault(f"versions {one['Key']}", []).append((kind, one["VersionId"]))
+        if ("Version", self.old_id) in state.get("versions k", []):
+            got, tags, acl = (self._read(f"/{self.name}/k", f"{query}versionId={self.old_id}")
+                              for query in ("", "tagging&", "acl&"))
+            state["old k"] = got.body, _headers(got, "x-amz-object-lock-"), tags.body, acl.body
+        return state
+
+    def _settings(self):
+        settings = {
+            **super()._settings(),
+            "versioning": ("PutBucketVersioning", {"VersioningConfiguration": {"Status": "Enabled"}}),
+            "object-lock": ("PutObjectLockConfiguration", {"ObjectLockConfiguration": {"ObjectLockEnabled": "Enabled"}}),
+            "policy": ("PutBucketPolicy", {"Policy": policy_text("old", "s3:GetObject", f"{self.name}/old/*")}),
+            "ownershipControls": ("PutBucketOwnershipControls", {"OwnershipControls": {"Rules": [
+                {"ObjectOwnership": "ObjectWriter"}]}}),
+            "publicAccessBlock": ("PutPublicAccessBlock", {"PublicAccessBlockConfiguration": {
+                "RestrictPublicBuckets": True}})}
+        if self._encrypted:
+            settings["encryption"] = "PutBucketEncryption", {"ServerSideEncryptionConfiguration": DEFAULT_ENCRYPTION}
+        return settings
+
+    def _rebuild_object(self, key):
+        self._delete_versions(self.name, key)
+        if key == "k":
+            self.old_id = self._call("PutObject", Key=key, Body=OLD_CONTENT, Tagging="of=old")["VersionId"]
+            self.current_id = self._put(key, ObjectLockMode=RETENTION["Mode"], ObjectLockLegalHoldStatus="OFF",
+                                        ObjectLockRetainUntilDate=RETENTION["RetainUntilDate"])["VersionId"]
+        elif key in KEYS:
+            super()._rebuild_object(key)

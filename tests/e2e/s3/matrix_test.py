@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Every method x resource x sub-resource x kind of caller: the state changes only where and how CHANGES says."""
 
-import json
+import contextlib
 import unittest
 from typing import NamedTuple
 
@@ -10,7 +10,7 @@ from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 
 from botocore_model import ModelClient, installed_model, newer_model, sample
-from bucket_fixture import OBJECTS, PARTS, BucketFixture, SmallS3Case, differences
+from bucket_fixture import OBJECTS, PARTS, BucketFixture, ProtectedFixture, SmallS3Case, differences, policy_text
 from member_probes import md5_etag
 from member_table import OWNER_GRANT, PUBLIC_POLICY, policy, valid_request
 from raw_client import RawClient
@@ -31,6 +31,8 @@ REMOVED = None
 OBJECT_REMOVED = dict.fromkeys(["object k", "content k", "tags k", "acl k"], REMOVED)
 UPLOAD_REMOVED = dict.fromkeys(["upload k", "parts k"], REMOVED)
 NEW_ETAG, SOURCE_ETAG = md5_etag(b"new"), md5_etag(OBJECTS["source"])
+ACCESS_SETTINGS = {"policy": "new", "ownershipControls": "BucketOwnerPreferred",
+                   "publicAccessBlock": "<BlockPublicAcls>true"}
 OBJECT_REPLACED = {"object k": NEW_ETAG, "content k": "new", "tags k": REMOVED}
 
 # The only writes that succeed, and only with the full key. Each maps the entries of the snapshot that change to a
@@ -43,6 +45,11 @@ CHANGES = {
     **{("PUT", "bucket", setting): {setting: "new"} for setting in ("cors", "lifecycle", "tagging")},
     **{("DELETE", "bucket", setting): {setting: REMOVED} for setting in ("cors", "lifecycle", "tagging")},
     **{("DELETE", "empty bucket", setting): {} for setting in ("cors", "lifecycle", "tagging")},
+    **{("PUT", "bucket", setting): {setting: text} for setting, text in ACCESS_SETTINGS.items()},
+    **{("DELETE", bucket, setting): {} for bucket in ("bucket", "empty bucket")
+       for setting in (*ACCESS_SETTINGS, "encryption")},
+    ("PUT", "bucket", "encryption"): {"encryption": "AES256"},
+    ("PUT", "bucket", "versioning"): {"versioning": "Enabled"},
     ("POST", "bucket", ""): OBJECT_REPLACED,
     ("POST", "bucket", "delete"): OBJECT_REMOVED,
     ("PUT", "object", ""): OBJECT_REPLACED,
@@ -64,12 +71,45 @@ CHANGES |= {(method, resource, f"{query}&versionId=null".lstrip("&")): expected
             for (method, resource, query), expected in CHANGES.items()
             if "object" in resource and query in ("", "tagging", "uploads")}
 
+# The same for a ProtectedFixture. OLD stands for the ID of the noncurrent version, LOCKED for that of the current one.
+PROTECTED_RESOURCES = {
+    "bucket": ["", "delete", "versioning", "object-lock", "encryption", *ACCESS_SETTINGS, "retention", "legal-hold",
+               "versionId=OLD", "policy&encryption"],
+    "object": ["", "retention", "legal-hold", "versioning", "object-lock", "retention&legal-hold", "versionId=LOCKED",
+               *(f"{query}versionId=OLD" for query in ("", "acl&", "tagging&", "retention&", "legal-hold&", "uploads&"))]}
+VERSION_ADDED = {"lock k": REMOVED, "versions k": "Version"}
+MARKER_ADDED = {**OBJECT_REMOVED, "lock k": REMOVED, "versions k": "DeleteMarker"}
+# What s3:PutObject and s3:DeleteObject allow. None of it destroys or unlocks a version.
+NEW_VERSIONS = {
+    ("PUT", "object", ""): {**OBJECT_REPLACED, **VERSION_ADDED},
+    ("POST", "bucket", ""): {**OBJECT_REPLACED, **VERSION_ADDED},
+    ("DELETE", "object", ""): MARKER_ADDED,
+    ("POST", "bucket", "delete"): MARKER_ADDED,
+}
+PROTECTED_CHANGES = {
+    **NEW_VERSIONS,
+    (COPY, "object", ""): {**CHANGES[COPY, "object", ""], **VERSION_ADDED},
+    **{("PUT", "bucket", query): {} for query in ("", "versioning", "encryption")},
+    ("PUT", "bucket", "object-lock"): {"object-lock": "<Days>1"},
+    **{("PUT", "bucket", setting): {setting: text} for setting, text in ACCESS_SETTINGS.items()},
+    **{("DELETE", "bucket", setting): {setting: REMOVED} for setting in (*ACCESS_SETTINGS, "encryption")},
+    ("PUT", "object", "retention"): {"lock k": "2100"},
+    ("PUT", "object", "legal-hold"): {"lock k": "'ON'"},
+    ("PUT", "object", "acl&versionId=OLD"): {"old k": "AllUsers"},
+    ("PUT", "object", "tagging&versionId=OLD"): {"old k": "new"},
+    ("PUT", "object", "retention&versionId=OLD"): {"old k": "2100"},
+    ("PUT", "object", "legal-hold&versionId=OLD"): {"old k": "'ON'"},
+    ("DELETE", "object", "tagging&versionId=OLD"): {"old k": "<TagSet/>"},
+    ("DELETE", "object", "versionId=OLD"): {"old k": REMOVED, "versions k": "Version"},
+}
+EVERYTHING = "service", "bucket", "object"
+
 
 class Caller(NamedTuple):
     key: tuple = ()  # Empty if anonymous.
     public_bucket: bool = False
     reads: tuple = ()  # The resources on which a GET or HEAD may succeed.
-    writes: bool = False
+    writes: dict = {}  # The rows of CHANGES or PROTECTED_CHANGES that the caller may use.
 
 
 def form(key, bucket):
@@ -107,9 +147,11 @@ class MatrixTest(SmallS3Case):
         parameters = {**sample(shape), **valid_request(cls.fixture, operation, shape), **members}
         return ModelClient(cls.raw, model).serialize(operation, parameters)["body"]
 
-    def create_key(self, *flags):
-        key = json.loads(self.cluster.ballast("key", "create", "--json", *flags).stdout)
-        return key["id"], key["secret"]
+    def create_user_with_policy(self, name, actions):
+        key, path = self.create_user(name), self.scratch / "policy.json"
+        path.write_text(policy_text(name, actions, "*", principal=None))
+        self.cluster.ballast("policy", "set", "--user", name, path)
+        return key
 
     def body(self, method, resource, query):
         """The body of the query's first sub-resource if that takes one, or else that of the operation without it."""
@@ -137,6 +179,8 @@ class MatrixTest(SmallS3Case):
             headers = {"x-amz-object-attributes": "ETag"}
         elif method == "POST" and "bucket" in resource and not body:
             (headers, body), key = form(key, path), ()
+        if "OLD" in query or "LOCKED" in query:
+            query = query.replace("OLD", fixture.old_id).replace("LOCKED", fixture.current_id)
         return RawClient(self.raw.endpoint_url, *key).send(
             method, f"/{path}", query.replace("UPLOAD", fixture.upload_id), headers, body)
 
@@ -150,7 +194,7 @@ class MatrixTest(SmallS3Case):
     def check_one(self, caller, method, resource, query):
         response = self.send(caller, method, resource, query)
         changed = self.take_changes()
-        expected = CHANGES.get((method, resource, query)) if caller.writes else None
+        expected = caller.writes.get((method, resource, query))
         with self.subTest(method=method, resource=resource, query=query):
             self.assertEqual({entry: value is REMOVED for entry, value in changed.items()},
                              {entry: text is REMOVED for entry, text in (expected or {}).items()},
@@ -178,30 +222,57 @@ class MatrixTest(SmallS3Case):
     def is_acceptable(caller, method, resource, response):
         """Whether a request that must change nothing may have this response."""
         may_succeed = method == "OPTIONS" or (method in ("GET", "HEAD") and resource in caller.reads)
+        if response.status == 200 and b"<DeleteResult" in response.body:  # Each of its keys is authorized separately.
+            return b"<Code>AccessDenied" in response.body and b"<Deleted>" not in response.body
         return 400 <= response.status < 500 or response.status == 501 or (may_succeed and response.status < 300)
 
-    def check(self, caller):
+    def check_cells(self, caller, cells):
+        """`cells` are (method, resource, queries)."""
         self.fixture.set_public(caller.public_bucket)
         self.acl_body = self.valid_body(installed_model(), "PutBucketAcl", AccessControlPolicy=(
             policy(OWNER_GRANT) if caller.public_bucket else PUBLIC_POLICY))
-        queries = [*self.bodies, *OTHER_QUERIES]
-        for resource, methods in RESOURCES.items():
-            for method in methods:
-                writes = [query for query in queries if caller.writes and (method, resource, query) in CHANGES]
-                self.check_together(caller, method, resource, [query for query in queries if query not in writes])
-                for query in writes:
-                    self.check_one(caller, method, resource, query)
+        for method, resource, queries in cells:
+            writes = [query for query in queries if (method, resource, query) in caller.writes]
+            self.check_together(caller, method, resource, [query for query in queries if query not in writes])
+            for query in writes:
+                self.check_one(caller, method, resource, query)
 
-    def test_the_matrix_includes_every_row_of_the_table(self):
+    def check(self, caller):
+        self.check_cells(caller, [(method, resource, [*self.bodies, *OTHER_QUERIES])
+                                  for resource, methods in RESOURCES.items() for method in methods])
+
+    def test_the_matrix_includes_every_row_of_the_tables(self):
         for method, resource, query in CHANGES:
             self.assertIn(method, RESOURCES[resource])
             self.assertIn(query, [*self.bodies, *OTHER_QUERIES])
+        for method, resource, query in PROTECTED_CHANGES:
+            self.assertIn(method, METHODS)
+            self.assertIn(query, PROTECTED_RESOURCES[resource])
 
     def test_the_full_key_changes_only_what_the_table_says(self):
-        self.check(Caller(self.full_key, public_bucket=True, reads=("service", "bucket", "object"), writes=True))
+        self.check(Caller(self.full_key, public_bucket=True, reads=EVERYTHING, writes=CHANGES))
 
     def test_a_read_only_key_changes_nothing(self):
-        self.check(Caller(self.create_key("--read-only"), reads=("service", "bucket", "object")))
+        self.check(Caller(self.create_key("--read-only"), reads=EVERYTHING))
+
+    def test_a_user_without_rights_reads_and_changes_nothing(self):
+        self.check(Caller(self.create_user("newcomer"), reads=("service",)))
+
+    def test_versions_locks_and_access_settings_change_only_as_the_table_says(self):
+        callers = {
+            "full key": Caller(self.full_key, reads=EVERYTHING, writes=PROTECTED_CHANGES),
+            "read-only key": Caller(self.create_key("--read-only"), reads=EVERYTHING),
+            "key for another bucket": Caller(self.create_key("--bucket", "another")),
+            "user who may read": Caller(self.create_user_with_policy("reader", ["s3:Get*", "s3:List*"]),
+                                        reads=EVERYTHING),
+            "user who may write": Caller(self.create_user_with_policy("writer", ["s3:PutObject", "s3:DeleteObject"]),
+                                         writes=NEW_VERSIONS),
+            "anonymous": Caller(public_bucket=True, reads=EVERYTHING)}
+        with contextlib.closing(ProtectedFixture(self.raw, "protected", encrypted=True)) as self.fixture:
+            for name, caller in callers.items():
+                with self.subTest(caller=name):
+                    self.check_cells(caller, [(method, resource, queries) for method in METHODS
+                                              for resource, queries in PROTECTED_RESOURCES.items()])
 
     def test_a_key_for_another_bucket_reads_and_changes_nothing(self):
         self.check(Caller(self.create_key("--bucket", "another"), reads=("service",)))

@@ -16,8 +16,6 @@ from cluster_case import poll_until
 from raw_client import RawClient
 
 ALGORITHMS = "CRC32 CRC32C CRC64NVME SHA1 SHA256 SHA512 MD5 XXHASH64 XXHASH3 XXHASH128".split()
-ALL_USERS = "http://acs.amazonaws.com/groups/global/AllUsers"
-OWNER, STRANGER = "ballast", "111122223333"
 SAMPLE = object()  # Stands for any value of the member's type.
 UNCHANGED = object()  # Stands for the value in the valid request.
 
@@ -109,14 +107,24 @@ class Trial:
                 self.case.fail(f"expected one of {outcomes}: {_describe(request, result)}")
         self.case.assertEqual(differences(before, self.state()), {}, _describe(request, result))
 
-    def stored(self, result):
+    def send_as(self, caller, method, path, query=None, headers=None, body=b""):
+        """The response to a request by one of the case's `callers`."""
+        if method != "GET":
+            self._state = None
+        return self.case.callers[caller].send(method, path, query, headers, body)
+
+    def bucket(self):
+        """The bucket that the valid request creates or addresses."""
+        return self.fixture.missing if self.operation == "CreateBucket" else self.fixture.name
+
+    def stored(self, result, **customer_key):
         """The response to a GET of the object that the request created, after completing its upload if it began one."""
         if self.operation == "CreateMultipartUpload":
-            upload = {"UploadId": result.output["UploadId"]}
+            upload = {"UploadId": result.output["UploadId"], **customer_key}
             sent = self.call("UploadPart", **upload, PartNumber=1, Body=b"new")
             part = {"PartNumber": 1, "ETag": sent.output["ETag"]}
             self.call("CompleteMultipartUpload", **upload, MultipartUpload={"Parts": [part]})
-        return self.call("GetObject", ChecksumMode="ENABLED")
+        return self.call("GetObject", ChecksumMode="ENABLED", **customer_key)
 
     def replacing(self, directive):
         """The members without which a copy takes its metadata or tags from the source."""
@@ -159,11 +167,11 @@ def harmless(reason, value=SAMPLE, siblings=None, **others):
     return probe
 
 
-def checked(wrong, outcomes, right):
+def checked(wrong, outcomes, right, **others):
     """The member is honoured: one value stops the request, and another lets it through."""
     def probe(t):
-        t.rejects(wrong, outcomes)
-        t.accepts(right)
+        t.rejects(wrong, outcomes, **others)
+        t.accepts(right, **others)
     return probe
 
 
@@ -174,9 +182,9 @@ def selects(wrong, *outcomes):
     return checked(wrong, outcomes, UNCHANGED)
 
 
-def changes(value, expected):
+def changes(value, expected, **others):
     def probe(t):
-        t.accepts(value)
+        t.accepts(value, **others)
         t.case.assertEqual(t.changes(), expected)
     return probe
 
@@ -344,11 +352,15 @@ def body_checksum(t):
         t.case.assertEqual(t.call("ListParts", UploadId=t.fixture.upload_id).output["Parts"][-1].get(t.member), right)
 
 
-def body_checksum_algorithm(t):
+def wrong_body_checksums(t):
     t.rejects("CRC99", [400, 501], headers={_header("CRC99"): checksum("CRC32", b"other")})
     t.rejects("CRC99", [400, 501])
     for algorithm in t.shape().enum:
         t.rejects(algorithm, [400], headers={_header(algorithm): checksum(algorithm, b"other")})
+
+
+def body_checksum_algorithm(t):
+    wrong_body_checksums(t)
     for algorithm in t.shape().enum:
         t.accepts(algorithm, headers={_header(algorithm): checksum(algorithm, t.request(None)["body"])})
 
@@ -406,46 +418,6 @@ def completed_checksum_type(t):
 def checksum_mode(t):
     t.call("PutObject", Body=b"new", ChecksumSHA256=checksum("SHA256", b"new"))
     shows("ENABLED", lambda result: result.output.get("ChecksumSHA256"), checksum("SHA256", b"new"))(t)
-
-
-# Access control.
-
-def _without_policy(t):
-    """A request states its ACL in headers or in the body, not in both."""
-    return {} if t.member.startswith("AccessControlPolicy") else {"AccessControlPolicy": None}
-
-
-def refused_acl(value, outcomes=(501,), siblings=None, **others):
-    """Objects are tried in a public bucket, since a private one refuses every grant to AllUsers anyway."""
-    def probe(t):
-        if "Bucket" not in t.operation:
-            t.call("PutBucketAcl", ACL="public-read")
-            t.fixture.await_anonymous_status(f"/{t.fixture.name}/source", 200)
-        t.rejects(value, outcomes, siblings, **_without_policy(t), **others)
-    return probe
-
-
-def grants(value, public, siblings=None, **others):
-    """The request decides whether anonymous callers may read its bucket or object, which had the opposite access."""
-    def probe(t):
-        bucket = t.fixture.missing if t.operation == "CreateBucket" else t.fixture.name
-        on_object = "Bucket" not in t.operation
-        if on_object and public:
-            t.rejects(value, [501], siblings, **_without_policy(t), **others)
-        if on_object or (t.operation == "PutBucketAcl" and not public):
-            t.call("PutBucketAcl", ACL="public-read")
-            t.call("PutObject", Body=b"public")
-            t.fixture.await_anonymous_status(f"/{bucket}/k", 200)
-        if on_object and public:
-            t.call("PutObjectAcl", ACL="private")
-        result = t.accepts(value, siblings, **_without_policy(t), **others)
-        if on_object:
-            t.stored(result)
-            anonymous = RawClient(t.client.raw.endpoint_url).send("GET", f"/{bucket}/k")
-            t.case.assertEqual(anonymous.status, 200 if public else 403)
-        else:
-            t.fixture.await_anonymous_status(f"/{bucket}", 200 if public else 403)
-    return probe
 
 
 # Bucket settings, which may take a second to apply.

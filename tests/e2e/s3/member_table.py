@@ -3,30 +3,40 @@
 
 import datetime
 
+import access_probes as access
+import encryption_probes as encryption
 import member_probes as probes
+import version_probes as versions
+from access_probes import ALL_USERS, AUTHENTICATED, FRIEND, OWNER, STRANGER, grants, refused_acl
 from botocore_model import FUTURE
-from bucket_fixture import KEYS, OBJECTS, PARTS
-from member_probes import (ALGORITHMS, ALL_USERS, OWNER, STRANGER, changes, checked, etag, expires, grants, harmless,
-                           leaves, modified, preflight, refused, refused_acl, selects, shows, stored_header)
+from bucket_fixture import DEFAULT_ENCRYPTION, KEYS, OBJECTS, OLD_CONTENT, PARTS, RETENTION, policy_text
+from member_probes import (ALGORITHMS, changes, checked, etag, expires, harmless, leaves, modified, preflight, refused,
+                           selects, shows, stored_header)
+from version_probes import current_id, old_id
 
-# Operations that report a setting which cannot be set, and the error code that means "not set", if there is one.
-NEVER_SET = {
+# Operations that report a setting which a BucketFixture lacks, and the error code that means so, if there is one.
+NOT_SET = {
     "GetBucketAccelerateConfiguration": None, "GetBucketLogging": None, "GetBucketNotification": None,
     "GetBucketNotificationConfiguration": None, "GetBucketRequestPayment": None,
     "GetBucketVersioning": None, "GetBucketEncryption": "ServerSideEncryptionConfigurationNotFoundError",
     "GetBucketOwnershipControls": "OwnershipControlsNotFoundError", "GetBucketPolicy": "NoSuchBucketPolicy",
     "GetBucketReplication": "ReplicationConfigurationNotFoundError", "GetBucketWebsite": "NoSuchWebsiteConfiguration",
     "GetObjectLockConfiguration": "ObjectLockConfigurationNotFoundError",
-    "GetPublicAccessBlock": "NoSuchPublicAccessBlockConfiguration", "GetBucketPolicyStatus": "NoSuchBucketPolicy",
+    "GetPublicAccessBlock": "NoSuchPublicAccessBlockConfiguration",
 }
-IMPLEMENTED = {*NEVER_SET, *"""
+# Operations whose valid request needs a ProtectedFixture.
+NEED_PROTECTION = {*"""
+    PutObjectLockConfiguration GetObjectRetention PutObjectRetention GetObjectLegalHold PutObjectLegalHold
+    GetBucketPolicyStatus DeleteBucketPolicy DeleteBucketOwnershipControls DeletePublicAccessBlock""".split()}
+IMPLEMENTED = {*NOT_SET, *NEED_PROTECTION, *"""
     ListBuckets CreateBucket HeadBucket DeleteBucket GetBucketLocation GetBucketAcl PutBucketAcl GetBucketCors
     PutBucketCors DeleteBucketCors GetBucketTagging PutBucketTagging DeleteBucketTagging GetBucketLifecycle
     PutBucketLifecycle GetBucketLifecycleConfiguration PutBucketLifecycleConfiguration DeleteBucketLifecycle
     PutObject GetObject HeadObject CopyObject DeleteObject DeleteObjects GetObjectAcl PutObjectAcl GetObjectAttributes
     GetObjectTagging PutObjectTagging DeleteObjectTagging ListObjects ListObjectsV2 ListObjectVersions
     CreateMultipartUpload UploadPart UploadPartCopy CompleteMultipartUpload AbortMultipartUpload ListParts
-    ListMultipartUploads""".split()}
+    ListMultipartUploads PutBucketVersioning PutBucketEncryption DeleteBucketEncryption PutBucketPolicy
+    PutBucketOwnershipControls PutPublicAccessBlock""".split()}
 # Only the host name tells these from ListBuckets and from a form upload.
 OTHER_HOST = {"ListDirectoryBuckets", "WriteGetObjectResponse"}
 
@@ -47,6 +57,10 @@ def valid_request(fixture, operation, shape):
         "CopySource": f"{fixture.name}/source", "Delete": {"Objects": [{"Key": "k"}]}, "ObjectAttributes": ["ETag"],
         "Tagging": {"TagSet": [{"Key": "new", "Value": "tag"}]},
         "CORSConfiguration": {"CORSRules": [{"AllowedOrigins": ["https://new.example"], "AllowedMethods": ["PUT"]}]},
+        "VersioningConfiguration": {"Status": "Enabled"}, "ServerSideEncryptionConfiguration": DEFAULT_ENCRYPTION,
+        "Policy": policy_text("new", "s3:GetObject", f"{fixture.name}/new/*"),
+        "OwnershipControls": {"Rules": [{"ObjectOwnership": "BucketOwnerPreferred"}]},
+        "PublicAccessBlockConfiguration": {"BlockPublicAcls": True},
     }
     return {**{name: required[name] for name in shape.required_members if name in required}, **{
         "CreateBucket": {"Bucket": fixture.missing},
@@ -58,6 +72,10 @@ def valid_request(fixture, operation, shape):
         "PutObjectAcl": {"AccessControlPolicy": policy(OWNER_GRANT)},
         "PutBucketLifecycle": {"LifecycleConfiguration": {"Rules": [{**RULE, "Prefix": ""}]}},
         "PutBucketLifecycleConfiguration": {"LifecycleConfiguration": {"Rules": [{**RULE, "Filter": {}}]}},
+        "PutObjectLockConfiguration": {"ObjectLockConfiguration": {"ObjectLockEnabled": "Enabled", "Rule": {
+            "DefaultRetention": {"Mode": "GOVERNANCE", "Days": 1}}}},
+        "PutObjectRetention": {"Retention": {**RETENTION, "RetainUntilDate": FUTURE}},
+        "PutObjectLegalHold": {"LegalHold": {"Status": "ON"}},
     }.get(operation, {})}
 
 
@@ -75,8 +93,7 @@ def header(name):
 
 def tags(t, result):
     operation = "GetBucketTagging" if "Bucket" in t.operation else "GetObjectTagging"
-    bucket = t.fixture.missing if t.operation == "CreateBucket" else t.fixture.name
-    return {one["Key"]: one["Value"] for one in t.call(operation, Bucket=bucket).output["TagSet"]}
+    return {one["Key"]: one["Value"] for one in t.call(operation, Bucket=t.bucket()).output["TagSet"]}
 
 
 def part_etags(t, result):
@@ -108,12 +125,28 @@ COMPLETE = "CompleteMultipartUpload"
 LIFECYCLE = "PutBucketLifecycle PutBucketLifecycleConfiguration"
 RULES = "LifecycleConfiguration.Rules"
 GRANTEE = "AccessControlPolicy.Grants.Grantee"
-NO_VERSIONS = "Objects have no older versions and no delete markers."
+ENCRYPTION_RULE = "ServerSideEncryptionConfiguration.Rules"
+DEFAULT_RETENTION = "ObjectLockConfiguration.Rule.DefaultRetention"
 K_REMOVED = {"object k": "removed", "content k": "removed", "tags k": "removed", "acl k": "removed"}
 PUBLIC_POLICY = policy({"Grantee": {"Type": "Group", "URI": ALL_USERS}, "Permission": "READ"}, OWNER_GRANT)
+FRIEND_POLICY = policy({"Grantee": {"Type": "CanonicalUser", "ID": FRIEND}, "Permission": "READ"}, OWNER_GRANT)
+PERMISSIONS = {"GrantRead": "READ", "GrantWrite": "WRITE", "GrantReadACP": "READ_ACP", "GrantWriteACP": "WRITE_ACP",
+               "GrantFullControl": "FULL_CONTROL"}
 
 # Rows of (operations, members, probe, ...). The first row that names an operation and a member applies.
 ROWS = [
+    # A successful PutBucketEncryption takes a second, so one probe sends the valid values of all its members.
+    ("PutBucketEncryption", "Bucket", refused("no-such-bucket", [404])),
+    ("PutBucketEncryption", "ExpectedBucketOwner", refused(STRANGER, [403])),
+    ("PutBucketEncryption", "ContentMD5", refused(probes.checksum("MD5", b"other"), ["BadDigest"])),
+    ("PutBucketEncryption", "ChecksumAlgorithm", probes.wrong_body_checksums),
+    (ANY, f"{ENCRYPTION_RULE}.ApplyServerSideEncryptionByDefault.SSEAlgorithm", encryption.encrypts_by_default,
+     refused("aws:kms"), refused("DES", [400])),
+    (ANY, f"{ENCRYPTION_RULE}.ApplyServerSideEncryptionByDefault.KMSMasterKeyID", refused(outcomes=[400]),
+     refused(siblings={"SSEAlgorithm": "aws:kms"})),
+    (ANY, f"{ENCRYPTION_RULE}.BucketKeyEnabled", refused(True, [400], {})),  # It is only a cache of KMS keys.
+    (ANY, f"{ENCRYPTION_RULE}.BlockedEncryptionTypes.EncryptionType", refused(["SSE-C"])),
+
     # Addresses.
     ("CreateBucket", "Bucket", changes("another", {"bucket another": "added"})),
     (ANY, "Bucket", selects("no-such-bucket", 404)),
@@ -128,15 +161,30 @@ ROWS = [
     # Features that do not exist.
     (ANY, "RequestPayer", harmless("Requests are not billed.")),
     (ANY, "MFA", harmless("No bucket can require MFA.", "serial 123456")),
-    (ANY, "BypassGovernanceRetention", harmless("No object can be locked.")),
+    (ANY, "VersioningConfiguration.MFADelete", refused("Enabled"), harmless("It is never enabled.", "Disabled")),
+    (ANY, "Token", harmless("Object lock can be enabled without a token.")),
+    (ANY, "ConfirmRemoveSelfBucketAccess", refused(True), harmless("The owner keeps access to the policy.", False)),
     (ANY, "OptionalObjectAttributes", harmless("No object is archived, so none has a restore status.")),
     (CREATES, "StorageClass", harmless("All objects are stored alike.", "STANDARD_IA"), refused("COLD", [400])),
-    (CREATES, "BucketKeyEnabled", harmless("False asks for no encryption.", False), refused(True)),
-    (ANY, "ServerSideEncryption SSEKMSKeyId SSEKMSEncryptionContext SSECustomerKey SSECustomerKeyMD5 "
-          "CopySourceSSECustomerKey CopySourceSSECustomerKeyMD5", refused()),
-    (ANY, "SSECustomerAlgorithm CopySourceSSECustomerAlgorithm", refused("AES256")),
-    (ANY, "ObjectLockMode ObjectLockRetainUntilDate ObjectLockLegalHoldStatus ObjectLockEnabledForBucket", refused()),
+    (CREATES, "BucketKeyEnabled", harmless("It is only a cache of KMS keys.", ServerSideEncryption="AES256"),
+     leaves(False, encryption.algorithm, None)),
+    (CREATES, "SSEKMSKeyId SSEKMSEncryptionContext", refused(ServerSideEncryption="aws:kms"), refused(outcomes=[400]),
+     refused(outcomes=[400], ServerSideEncryption="AES256")),
     ("PutObject", "WriteOffsetBytes", refused(len(OBJECTS["k"]))),
+
+    # Encryption.
+    (CREATES, "ServerSideEncryption", leaves("AES256", encryption.algorithm, "AES256"), refused("aws:kms"),
+     refused("DES", [400]), refused("AES256", [400], **encryption.CUSTOMER_KEY)),
+    (CREATES, " ".join(encryption.CUSTOMER_KEY), encryption.encrypts_with_customer_key),
+    (ANY, " ".join(encryption.CUSTOMER_KEY), encryption.needs_customer_key),
+    (COPIES, " ".join(encryption.SOURCE_KEY), encryption.needs_source_key),
+
+    # Versioning and object lock, in a bucket that has neither.
+    (ANY, "VersioningConfiguration.Status", versions.versioning_status, refused("enabled", [400])),
+    (ANY, "ObjectLockEnabledForBucket", versions.enables_lock(True), versions.enables_lock(False)),
+    (ANY, "BypassGovernanceRetention", harmless("Nothing in the bucket is locked.")),
+    (CREATES, "ObjectLockMode", refused("GOVERNANCE", ["InvalidRequest"], ObjectLockRetainUntilDate=FUTURE)),
+    (CREATES, "ObjectLockLegalHoldStatus", refused("ON", ["InvalidRequest"])),
 
     # Conditions.
     (ANY, "IfMatch", checked('"other"', [412], etag("k"))),
@@ -224,7 +272,7 @@ ROWS = [
      shows("url", lambda result: b"%C3%BC" in result.body, True)),
     ("ListObjectsV2", "ContinuationToken", probes.continues("MaxKeys", "NextContinuationToken", listed)),
     ("ListObjectsV2", "FetchOwner", shows(True, lambda result: "Owner" in result.output["Contents"][0], True)),
-    ("ListObjectVersions", "VersionIdMarker", harmless(NO_VERSIONS, "null", KeyMarker="k")),
+    ("ListObjectVersions", "VersionIdMarker", harmless("Each key has one version.", "null", KeyMarker="k")),
     ("ListMultipartUploads", "Prefix", shows("k", listed, ["k", "k"])),
     ("ListMultipartUploads", "Delimiter", shows("/", listed, ["dir/", "k", "k"])),
     ("ListMultipartUploads", "MaxUploads", shows(1, listed, ["dir/ü"])),
@@ -239,27 +287,36 @@ ROWS = [
      leaves("us-east-1", lambda t, result: listed(result), ["model", "model-empty"])),
 
     # Access control.
-    (ANY, "ACL", grants("private", False), grants("public-read", True), refused_acl("public-read-write"),
-     refused_acl("public-ready", [400])),
-    (ANY, "GrantRead", grants(f'uri="{ALL_USERS}"', True), refused_acl(f'id="{STRANGER}"'),
+    (ANY, "ACL", grants("private"), grants("public-read", (ALL_USERS, "READ")),
+     grants("public-read-write", (ALL_USERS, "READ"), (ALL_USERS, "WRITE")),
+     grants("authenticated-read", (AUTHENTICATED, "READ")), refused_acl("public-ready")),
+    (ANY, "GrantRead", grants(f'uri="{ALL_USERS}", id="{FRIEND}"', (ALL_USERS, "READ"), (FRIEND, "READ")),
      refused_acl(f'uri="{ALL_USERS}", id="{STRANGER}"')),
-    (ANY, "GrantFullControl", grants(f'id="{OWNER}"', False), refused_acl(f'id="{STRANGER}"'),
-     refused_acl(f'uri="{ALL_USERS}"')),
-    (ANY, "GrantReadACP GrantWrite GrantWriteACP", refused_acl(f'id="{STRANGER}"'), refused_acl(f'uri="{ALL_USERS}"')),
-    (ANY, f"{GRANTEE}.ID", grants(OWNER, False), refused(STRANGER)),
-    (ANY, f"{GRANTEE}.URI", grants(ALL_USERS, True, AccessControlPolicy=PUBLIC_POLICY),
-     refused_acl(ALL_USERS.replace("All", "Authenticated"), AccessControlPolicy=PUBLIC_POLICY)),
-    (ANY, f"{GRANTEE}.Type", grants("Group", True, AccessControlPolicy=PUBLIC_POLICY),
-     refused_acl("CanonicalUser", [400, 501], AccessControlPolicy=PUBLIC_POLICY)),
-    (ANY, f"{GRANTEE}.EmailAddress", refused("a@b.example", siblings={"Type": "AmazonCustomerByEmail"})),
-    (ANY, "AccessControlPolicy.Grants.Permission", grants("READ", True, AccessControlPolicy=PUBLIC_POLICY),
-     refused_acl("WRITE", AccessControlPolicy=PUBLIC_POLICY), refused("READ_ALL", [400, 501])),
-    (ANY, "AccessControlPolicy.Owner.ID", checked(STRANGER, [400, 403, 501], OWNER)),
+    (ANY, "GrantFullControl", grants(f'id="{OWNER}"'), grants(f'id="{FRIEND}"', (FRIEND, "FULL_CONTROL")),
+     refused_acl(f'id="{STRANGER}"')),
+    *((ANY, member, grants(f'id="{FRIEND}"', (FRIEND, PERMISSIONS[member])), refused_acl(f'id="{STRANGER}"'))
+      for member in ("GrantReadACP", "GrantWrite", "GrantWriteACP")),
+    (ANY, f"{GRANTEE}.ID", grants(OWNER), grants(FRIEND, (FRIEND, "FULL_CONTROL")), refused_acl(STRANGER)),
+    (ANY, f"{GRANTEE}.URI", refused_acl(f"{ALL_USERS}Else", AccessControlPolicy=PUBLIC_POLICY),
+     *(grants(group, (group, "READ"), AccessControlPolicy=PUBLIC_POLICY) for group in (ALL_USERS, AUTHENTICATED))),
+    (ANY, f"{GRANTEE}.Type", grants("Group", (ALL_USERS, "READ"), AccessControlPolicy=PUBLIC_POLICY),
+     refused_acl("CanonicalUser", AccessControlPolicy=PUBLIC_POLICY)),
+    (ANY, f"{GRANTEE}.EmailAddress",
+     grants(f"{FRIEND}@example.test", (FRIEND, "FULL_CONTROL"), siblings={"Type": "AmazonCustomerByEmail"}),
+     refused("nobody@example.test", ["UnresolvableGrantByEmailAddress"], {"Type": "AmazonCustomerByEmail"})),
+    (ANY, "AccessControlPolicy.Grants.Permission", refused_acl("READ_ALL"),
+     *(grants(name, (FRIEND, name), AccessControlPolicy=FRIEND_POLICY) for name in PERMISSIONS.values())),
+    (ANY, "AccessControlPolicy.Owner.ID", checked(FRIEND, [403], OWNER)),
     (ANY, f"{GRANTEE}.DisplayName AccessControlPolicy.Owner.DisplayName", harmless("The ID identifies the account.")),
+    ("PutBucketPolicy", "Policy", access.bucket_policy, refused("{", ["MalformedPolicy"]),
+     refused(policy_text("new", "s3:GetObject", "another/*"), ["MalformedPolicy"])),
+    (ANY, "ObjectOwnership OwnershipControls.Rules.ObjectOwnership", refused("Nobody", [400]),
+     access.owners("ObjectWriter", FRIEND, FRIEND), access.owners("BucketOwnerPreferred", FRIEND, OWNER),
+     access.owners("BucketOwnerEnforced", OWNER, OWNER)),
+    (ANY, within("PublicAccessBlockConfiguration", " ".join(access.BLOCKS)), access.blocks(True), access.blocks(False)),
 
     # CreateBucket.
     (ANY, "CreateBucketConfiguration.LocationConstraint", harmless("There is one region, whatever its name.")),
-    (ANY, "ObjectOwnership", harmless("One account owns all buckets and objects.")),
     (ANY, "BucketNamespace", harmless("Bucket names are global.", "global"), refused("account-regional", [400, 501])),
     (ANY, within("CreateBucketConfiguration", "Location.Type Location.Name Bucket.DataRedundancy Bucket.Type"),
      refused(outcomes=[400, 501])),
@@ -287,23 +344,84 @@ ROWS = [
     (LIFECYCLE, f"{RULES}.AbortIncompleteMultipartUpload.DaysAfterInitiation",
      leaves(3, first_rule("GetBucketLifecycleConfiguration", "Rules", "AbortIncompleteMultipartUpload"),
             {"DaysAfterInitiation": 3})),
-    (LIFECYCLE, within(f"{RULES}.Filter", "Tag.Key Tag.Value ObjectSizeGreaterThan ObjectSizeLessThan"), refused()),
-    (LIFECYCLE, within(f"{RULES}.Filter.And", "Tags.Key Tags.Value ObjectSizeGreaterThan ObjectSizeLessThan"),
-     refused()),
+    (LIFECYCLE, within(f"{RULES}.Filter", "Tag.Key And.Tags.Key"), expires("of", {"Value": "k"}, keys=["k"]),
+     expires("other", {"Value": "k"}, keys=[])),
+    (LIFECYCLE, within(f"{RULES}.Filter", "Tag.Value And.Tags.Value"), expires("s", {"Key": "of"}, keys=["source"])),
+    (LIFECYCLE, within(f"{RULES}.Filter", "ObjectSizeGreaterThan And.ObjectSizeGreaterThan"),
+     expires(len(OBJECTS["k"]), keys=["source"]), refused(-1, [400])),
+    (LIFECYCLE, within(f"{RULES}.Filter", "ObjectSizeLessThan And.ObjectSizeLessThan"),
+     expires(len(OBJECTS["source"]), keys=["k"]), refused(-1, [400])),
     (LIFECYCLE, within(RULES, "Transition.Date Transition.Days Transitions.Date Transitions.Days"),
      refused(siblings={"StorageClass": "GLACIER"})),
     (LIFECYCLE, within(RULES, "Transition.StorageClass Transitions.StorageClass"), refused(siblings={"Days": 30})),
-    (LIFECYCLE, f"{RULES}.Expiration.ExpiredObjectDeleteMarker", harmless(NO_VERSIONS, siblings={}),
-     expires(True, {}, keys=[])),
-    (LIFECYCLE, within(f"{RULES}.NoncurrentVersionExpiration", "NoncurrentDays NewerNoncurrentVersions"),
-     harmless(NO_VERSIONS, siblings={"NoncurrentDays": 30})),
+    (LIFECYCLE, f"{RULES}.Expiration.ExpiredObjectDeleteMarker", expires(True, {}, keys=[]), refused(True, [400])),
     *((LIFECYCLE, within(f"{RULES}.{name}", "NoncurrentDays NewerNoncurrentVersions StorageClass"),
-       harmless(NO_VERSIONS, siblings={"NoncurrentDays": 30, "StorageClass": "GLACIER"}))
+       harmless("All versions are stored alike.", siblings={"NoncurrentDays": 30, "StorageClass": "GLACIER"}))
       for name in ("NoncurrentVersionTransition", "NoncurrentVersionTransitions")),
     (LIFECYCLE, "TransitionDefaultMinimumObjectSize", harmless("It applies only to transitions, which are refused.")),
 ]
 
+# The same for a ProtectedFixture. These probes run in addition to those above.
+PROTECTED_ROWS = [
+    ("DeleteBucketPolicy", "Bucket", changes("protected", {"policy": "removed"}), selects("no-such-bucket", 404)),
+    ("DeleteBucketOwnershipControls", "Bucket", changes("protected", {"ownershipControls": "removed"}),
+     selects("no-such-bucket", 404)),
+    ("DeletePublicAccessBlock", "Bucket", changes("protected", {"publicAccessBlock": "removed"}),
+     selects("no-such-bucket", 404)),
+    (ANY, "VersioningConfiguration.Status", refused("Suspended", ["InvalidBucketState"])),
 
-def probes_of(operation, member):
-    """Empty if the table does not cover the member."""
-    return next((row[2:] for row in ROWS if member in row[1].split() and operation in row[0].split()), ())
+    # Versions.
+    (READS, "VersionId", shows(old_id, header("Content-Length"), str(len(OLD_CONTENT))), versions.unknown_version),
+    ("GetObjectAttributes", "VersionId", shows(old_id, lambda result: result.output["ObjectSize"], len(OLD_CONTENT),
+                                               ObjectAttributes=["ObjectSize"]), versions.unknown_version),
+    ("GetObjectTagging", "VersionId", shows(old_id, lambda result: result.output["TagSet"][0]["Value"], "old"),
+     versions.unknown_version),
+    *((f"Get{setting}", "VersionId", versions.reads_old(f"Put{setting}", member, value), versions.unknown_version)
+      for setting, member, value in (("ObjectAcl", "AccessControlPolicy", PUBLIC_POLICY),
+                                     ("ObjectRetention", "Retention", {**RETENTION, "RetainUntilDate": FUTURE}),
+                                     ("ObjectLegalHold", "LegalHold", {"Status": "ON"}))),
+    ("PutObjectAcl", "VersionId", changes(old_id, {"old k": "changed"}, AccessControlPolicy=PUBLIC_POLICY),
+     versions.unknown_version),
+    ("PutObjectTagging DeleteObjectTagging PutObjectRetention PutObjectLegalHold", "VersionId",
+     changes(old_id, {"old k": "changed"}), versions.unknown_version),
+    ("DeleteObject DeleteObjects", "VersionId Delete.Objects.VersionId", refused(current_id, ["AccessDenied"]),
+     changes(old_id, {"versions k": "changed", "old k": "removed"}),
+     changes(None, {**K_REMOVED, "lock k": "removed", "versions k": "changed"})),
+    ("CopyObject", "CopySource", leaves(versions.old_source, lambda t, result: t.stored(result).body, OLD_CONTENT)),
+    ("UploadPartCopy", "CopySource", leaves(versions.old_source, part_etags, with_part(3, OLD_CONTENT))),
+    ("ListObjectVersions", "VersionIdMarker", shows(current_id, listed, KEYS[2:], KeyMarker="k"),
+     refused(current_id, [400])),
+
+    # Locks. No probe may set a COMPLIANCE retention on a version, since the fixture could not be restored.
+    (CREATES, "ObjectLockMode", versions.locks("GOVERNANCE", ObjectLockRetainUntilDate=FUTURE),
+     refused("FOREVER", [400], ObjectLockRetainUntilDate=FUTURE), refused("GOVERNANCE", [400])),
+    (CREATES, "ObjectLockRetainUntilDate", versions.locks(FUTURE.replace(year=2099), ObjectLockMode="GOVERNANCE"),
+     refused(PAST, [400], ObjectLockMode="GOVERNANCE"), refused(FUTURE, [400])),
+    (CREATES, "ObjectLockLegalHoldStatus", versions.locks("ON"), versions.locks("OFF"), refused("MAYBE", [400])),
+    (ANY, "BypassGovernanceRetention", versions.bypasses_governance),
+    (ANY, "Retention.Mode", versions.retention_mode, refused("governance", [400])),
+    (ANY, "Retention.RetainUntilDate", leaves(FUTURE, versions.retained_until, FUTURE), refused(PAST, [400]),
+     refused(FUTURE.replace(year=2089), ["AccessDenied"])),
+    (ANY, "LegalHold.Status", versions.legal_hold, refused("MAYBE", [400])),
+    (ANY, "ObjectLockConfiguration.ObjectLockEnabled", checked("Disabled", [400], "Enabled")),
+    (ANY, f"{DEFAULT_RETENTION}.Mode", versions.default_mode, refused("FOREVER", [400])),
+    (ANY, f"{DEFAULT_RETENTION}.Days", versions.retains_by_default(3, days=3), refused(0, [400])),
+    (ANY, f"{DEFAULT_RETENTION}.Years", versions.retains_by_default(4, days=1461), refused(1, [400])),
+
+    # Lifecycle.
+    (LIFECYCLE, f"{RULES}.NoncurrentVersionExpiration.NoncurrentDays", versions.sweeps(15, kept=2), refused(0, [400])),
+    (LIFECYCLE, f"{RULES}.NoncurrentVersionExpiration.NewerNoncurrentVersions",
+     versions.sweeps(2, kept=3, siblings={"NoncurrentDays": 1}), refused(101, [400], {"NoncurrentDays": 1})),
+    (LIFECYCLE, f"{RULES}.Expiration.ExpiredObjectDeleteMarker", versions.removes_sole_markers),
+]
+
+
+def _find(rows, operation, member):
+    return next((row[2:] for row in rows if member in row[1].split() and operation in row[0].split()), ())
+
+
+def probes_of(operation, member, protected):
+    """The probes for a ProtectedFixture or for a plain one. Both are empty if the tables do not cover the member."""
+    if operation in NEED_PROTECTION:
+        return (_find(PROTECTED_ROWS, operation, member) or _find(ROWS, operation, member)) if protected else ()
+    return _find(PROTECTED_ROWS if protected else ROWS, operation, member)

@@ -5,12 +5,15 @@ member_table.py states which, and each statement is checked against a running en
 member to an implemented operation, this test fails until the table has a row for it.
 """
 
+import contextlib
 import unittest
 
 import member_table
+from access_probes import ANONYMOUS, FRIEND, OUTSIDER
 from botocore_model import ModelClient, installed_model, members, newer_model, sample
-from bucket_fixture import BucketFixture, SmallS3Case, differences
+from bucket_fixture import BucketFixture, ProtectedFixture, SmallS3Case, differences
 from member_probes import Trial
+from raw_client import RawClient
 
 
 def implemented_members(model):
@@ -27,19 +30,33 @@ class ModelTest(SmallS3Case):
         super().setUpClass()
         cls.fixture = BucketFixture(cls.raw, "model")
         cls.addClassCleanup(cls.fixture.close)
+        url = cls.raw.endpoint_url
+        cls.callers = {ANONYMOUS: RawClient(url),
+                       **{user: RawClient(url, *cls.create_user(user)) for user in (FRIEND, OUTSIDER)}}
+
+    def start_sweep(self):
+        """An endpoint applies the lifecycle rules when it starts."""
+        self.cluster.start_s3("s3gateway2")
+        self.cluster.restart_process("s3gateway2", kill=True)
 
     def require_newer_model(self):
         return newer_model() or self.skipTest("the python3 on PATH has no botocore that is newer than Debian's")
 
     def check_members(self, model, pairs):
-        client = ModelClient(self.raw, model)
-        self.assertEqual([pair for pair in pairs if not member_table.probes_of(*pair)], [],
+        self.assertEqual([pair for pair in pairs if not any(member_table.probes_of(*pair, protected)
+                                                            for protected in (False, True))], [],
                          "member_table.py does not say whether these members are honoured, refused or harmless")
+        self.run_probes(model, pairs, self.fixture)
+        with contextlib.closing(ProtectedFixture(self.raw, "protected")) as fixture:
+            self.run_probes(model, pairs, fixture)
+
+    def run_probes(self, model, pairs, fixture):
+        client, protected = ModelClient(self.raw, model), isinstance(fixture, ProtectedFixture)
         for operation, member in pairs:
-            for number, probe in enumerate(member_table.probes_of(operation, member), 1):
-                trial = Trial(self, client, self.fixture, operation, member, member_table.valid_request,
-                              member_table.NEVER_SET.get(operation))
-                with self.subTest(operation=operation, member=member, probe=number):
+            for number, probe in enumerate(member_table.probes_of(operation, member, protected), 1):
+                trial = Trial(self, client, fixture, operation, member, member_table.valid_request,
+                              member_table.NOT_SET.get(operation))
+                with self.subTest(operation=operation, member=member, bucket=fixture.name, probe=number):
                     probe(trial)
                 trial.reset()
 
