@@ -231,12 +231,14 @@ class RequestsTest(S3Case):
     def test_what_is_not_built_is_refused_and_harms_nothing(self):
         self.client.create_bucket(Bucket="safe")
         # Without the name in its query each of these would be the end of the bucket.
-        for what in ("policy", "website", "replication", "encryption"):
+        for what in ("website", "replication"):
             self.assert_refused("NotImplemented", getattr(self.client, f"delete_bucket_{what}"),
                                 Bucket="safe")
         for what in ("analytics", "inventory", "metrics"):
             call = getattr(self.client, f"delete_bucket_{what}_configuration")
             self.assert_refused("NotImplemented", call, Bucket="safe", Id="x")
+        for what in ("policy", "encryption", "ownership_controls"):
+            getattr(self.client, f"delete_bucket_{what}")(Bucket="safe")
         self.client.head_bucket(Bucket="safe")
 
         self.client.put_object(Bucket="safe", Key="k", Body=b"v")
@@ -248,15 +250,15 @@ class RequestsTest(S3Case):
         # Nor is protection promised that is not there.
         self.assert_refused("NotImplemented", self.client.put_object, Bucket="safe", Key="k", Body=b"x",
                             ServerSideEncryption="aws:kms")
-        self.assert_refused("NotImplemented", self.client.create_bucket, Bucket="locked",
-                            ObjectLockEnabledForBucket=True)
-        self.assert_refused("NotImplemented", self.client.put_object, Bucket="safe", Key="k", Body=b"x", ACL="public-read")
+        self.assert_refused("InvalidRequest", self.client.put_object, Bucket="safe", Key="k", Body=b"x",
+                            ObjectLockLegalHoldStatus="ON")
+        self.assert_refused("NotImplemented", self.client.put_bucket_versioning, Bucket="safe",
+                            VersioningConfiguration={"Status": "Enabled", "MFADelete": "Enabled"})
+        rule = {"Status": "Enabled", "Transitions": [{"Days": 1, "StorageClass": "GLACIER"}], "Filter": {"Prefix": ""}}
+        self.assert_refused("NotImplemented", self.client.put_bucket_lifecycle_configuration, Bucket="safe",
+                            LifecycleConfiguration={"Rules": [rule]})
         everybody = "uri=http://acs.amazonaws.com/groups/global/AllUsers"
-        self.assert_refused("NotImplemented", self.client.put_bucket_acl, Bucket="safe", GrantReadACP=everybody)
-        for rule in ({"Transitions": [{"Days": 1, "StorageClass": "GLACIER"}], "Filter": {"Prefix": ""}},
-                     {"Expiration": {"Days": 1}, "Filter": {"Tag": {"Key": "a", "Value": "b"}}}):
-            self.assert_refused("NotImplemented", self.client.put_bucket_lifecycle_configuration, Bucket="safe",
-                                LifecycleConfiguration={"Rules": [{"ID": "r", "Status": "Enabled", **rule}]})
+        self.client.put_bucket_acl(Bucket="safe", GrantReadACP=everybody)  # It does not publish the objects.
         with self.assertRaises(urllib.error.HTTPError):
             urllib.request.urlopen(f"{self.s3['endpoint_url']}/safe/k")
         self.assertEqual(self.client.get_object(Bucket="safe", Key="k")["Body"].read(), b"v")
@@ -329,9 +331,8 @@ class RequestsTest(S3Case):
                 "Content-Type": "multipart/form-data; boundary=B"})).close()
 
         post({"Cache-Control": "no-store"})
-        for not_built in ({"acl": "public-read"}, {"x-amz-server-side-encryption": "AES256"}):
-            with self.assertRaisesRegex(urllib.error.HTTPError, "501"):
-                post(not_built)
+        with self.assertRaisesRegex(urllib.error.HTTPError, "501"):
+            post({"x-amz-server-side-encryption": "aws:kms"})
         got = self.client.get_object(Bucket="browsers", Key="from/f.txt")
         self.assertEqual((got["Body"].read(), got["CacheControl"]), (b"hello", "no-store"))
 

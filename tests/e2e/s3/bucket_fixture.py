@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Buckets with every kind of state, which can be compared with an earlier state and restored."""
 
-import http.client
 import json
 import re
 import secrets
+import socket
+from urllib.parse import urlsplit
 from xml.etree import ElementTree
 
 from botocore_model import FUTURE, ModelClient
@@ -76,7 +77,31 @@ def _children(document, name):
 
 
 def _headers(response, pattern):
-    return {name: value for name, value in response.headers.items() if re.match(pattern, name, re.I)}
+    return {name: value for name, value in response.headers.items() if re.match(pattern, name)}
+
+
+class _Reader:
+    """Snapshots are most of the requests, so they share a connection, are signed once, and avoid http.client."""
+
+    def __init__(self, raw_client):
+        self._raw, self._url, self._requests = raw_client, urlsplit(raw_client.endpoint_url), {}
+        self._socket = socket.create_connection((self._url.hostname, self._url.port), CALL_SECONDS)
+        self._received = self._socket.makefile("rb")
+
+    def close(self):
+        self._received.close()
+        self._socket.close()
+
+    def get(self, path, query):
+        if (path, query) not in self._requests:
+            target = self._raw.sign("GET", path, query, presigned=True)[0]
+            self._requests[path, query] = f"GET {target} HTTP/1.1\r\nHost: {self._url.netloc}\r\n\r\n".encode()
+        self._socket.sendall(self._requests[path, query])
+        status, headers = int(self._received.readline().split()[1]), {}
+        while line := self._received.readline().decode("latin-1").strip():
+            name, _, value = line.partition(":")
+            headers[name.lower()] = value.strip()
+        return Response(status, headers, self._received.read(int(headers["content-length"])))
 
 
 class BucketFixture:
@@ -90,16 +115,14 @@ class BucketFixture:
         self.name, self.empty, self.missing = name, f"{name}-empty", f"{name}-missing"
         self._raw, self._client, self._public = raw_client, ModelClient(raw_client), False
         self._anonymous = RawClient(raw_client.endpoint_url)
-        # Snapshots are most of the requests, so they share a connection and are signed only once.
-        self._connection = http.client.HTTPConnection(raw_client.endpoint_url.split("//")[1], timeout=CALL_SECONDS)
-        self._signed_targets = {}
+        self._reader = _Reader(raw_client)
         self._rebuild([f"bucket {name}", f"bucket {self.empty}"], {})
 
     def close(self):
         """Deletes the buckets."""
         for name in (self.name, self.empty):
             self._delete_bucket(name)
-        self._connection.close()
+        self._reader.close()
 
     def snapshot(self):
         """The state, by entry.
@@ -147,11 +170,7 @@ class BucketFixture:
                    f"an anonymous GET of {path} does not return {status}")
 
     def _read(self, path, query=None):
-        if (path, query) not in self._signed_targets:
-            self._signed_targets[path, query] = self._raw.sign("GET", path, query, presigned=True)[0]
-        self._connection.request("GET", self._signed_targets[path, query])
-        received = self._connection.getresponse()
-        response = Response(received.status, received.headers, received.read())
+        response = self._reader.get(path, query)
         if response.status == 404 and query in SETTINGS:
             return response._replace(body=b"")
         if response.status != 200 and b"uses SSE-C" not in response.body:

@@ -76,7 +76,12 @@ class DocumentsTest(RequestCase):
 
     def test_a_deeply_nested_document_is_refused(self):
         for method, query, root in (("POST", "delete", "Delete"), ("PUT", "cors", "CORSConfiguration"),
-                                    ("PUT", "lifecycle", "LifecycleConfiguration"), ("PUT", "tagging", "Tagging")):
+                                    ("PUT", "lifecycle", "LifecycleConfiguration"), ("PUT", "tagging", "Tagging"),
+                                    ("PUT", "versioning", "VersioningConfiguration"),
+                                    ("PUT", "object-lock", "ObjectLockConfiguration"),
+                                    ("PUT", "encryption", "ServerSideEncryptionConfiguration"),
+                                    ("PUT", "ownershipControls", "OwnershipControls"),
+                                    ("PUT", "publicAccessBlock", "PublicAccessBlockConfiguration")):
             with self.subTest(query=query):
                 body = f"<{root}>{'<a>' * 100_000}{'</a>' * 100_000}</{root}>"
                 self.assert_rejected(self.send(method, None, query, body=body))
@@ -164,6 +169,20 @@ class DocumentsTest(RequestCase):
                 poll_until(lambda: "logs/tmp/old" not in self.keys(), 10, "the object expires")
                 self.assertEqual(self.keys(), ["logs/keep"])
 
+    def test_a_rule_expires_only_the_objects_that_meet_all_its_conditions(self):
+        for key, size, tags in (("logs/due", 3, "a=1&b=2&c=3"), ("other", 3, "a=1&b=2"), ("logs/one tag", 3, "a=1"),
+                                ("logs/other value", 3, "a=1&b=22"), ("logs/small", 2, "a=1&b=2"),
+                                ("logs/large", 4, "a=1&b=2")):
+            self.store(key, b"x" * size, {"x-amz-tagging": tags})
+        kept = [key for key in self.keys() if key != "logs/due"]
+        self.ok("PUT", None, "lifecycle", body=lifecycle(
+            f"{ENABLED}{EXPIRED}<Filter><And><Prefix>logs/</Prefix><Tag><Key>b</Key><Value>2</Value></Tag>"
+            "<Tag><Key>a</Key><Value>1</Value></Tag><ObjectSizeGreaterThan>2</ObjectSizeGreaterThan>"
+            "<ObjectSizeLessThan>4</ObjectSizeLessThan></And></Filter>"))
+        self.start_endpoint()
+        poll_until(lambda: "logs/due" not in self.keys(), 10, "the object expires")
+        self.assertEqual(self.keys(), kept)
+
     def test_an_invalid_rule_is_refused_and_leaves_the_old_rules(self):
         valid = ENABLED + FILTER + ONE_DAY
 
@@ -193,12 +212,19 @@ class DocumentsTest(RequestCase):
             with self.subTest(name):
                 self.assert_error(self.send("PUT", None, "lifecycle", body=lifecycle(*rules)), 400)
         tag = "<Tag><Key>a</Key><Value>1</Value></Tag>"
-        for content in (tag, f"<And><Prefix>a</Prefix>{tag}</And>", "<ObjectSizeLessThan>9</ObjectSizeLessThan>",
-                        "<And><Prefix>a</Prefix><ObjectSizeGreaterThan>9</ObjectSizeGreaterThan></And>",
-                        "<prefix>logs/</prefix>"):
+        sizes = "<ObjectSizeGreaterThan>9</ObjectSizeGreaterThan><ObjectSizeLessThan>9</ObjectSizeLessThan>"
+        for content in (f"<Prefix>a</Prefix>{tag}", f"<And>{tag}{tag}</And>", "<Tag><Value>1</Value></Tag>",
+                        "<ObjectSizeLessThan>nine</ObjectSizeLessThan>", f"<And>{sizes}</And>",
+                        "<And><Suffix>.log</Suffix></And>", "<prefix>logs/</prefix>"):
             with self.subTest(content):
-                self.assert_rejected(self.send("PUT", None, "lifecycle",
-                                               body=lifecycle(*selection(f"<Filter>{content}</Filter>"))))
+                self.assert_error(self.send("PUT", None, "lifecycle",
+                                            body=lifecycle(*selection(f"<Filter>{content}</Filter>"))), 400)
+        for action in ("<Expiration><ExpiredObjectDeleteMarker>true</ExpiredObjectDeleteMarker></Expiration>",
+                       "<AbortIncompleteMultipartUpload><DaysAfterInitiation>1</DaysAfterInitiation>"
+                       "</AbortIncompleteMultipartUpload>"):
+            with self.subTest(action):
+                self.assert_error(self.send("PUT", None, "lifecycle",
+                                            body=lifecycle(f"{ENABLED}<Filter>{tag}</Filter>{action}")), 400)
         self.assertEqual(texts(parse(self.ok("GET", None, "lifecycle")), "Rule/ID"), ["old"])
 
     def test_valid_rules_are_returned_as_they_were_set(self):

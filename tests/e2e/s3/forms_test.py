@@ -45,9 +45,10 @@ class FormsTest(RequestCase):
     def test_a_field_that_cannot_be_honoured_is_refused(self):
         for fields, status in (({"tagging": "a=1"}, 400), ({"acl": "public-ready"}, 400),
                                ({"x-amz-storage-class": "FROZEN"}, 400), ({"x-amz-meta-a": "x" * 20_000}, 400),
-                               ({"acl": "public-read"}, 501), ({"x-amz-acl": "public-read"}, 501),
+                               ({"x-amz-grant-read": "id=somebody"}, 400),
+                               ({"x-amz-server-side-encryption": "aws:kms"}, 501),
                                ({"x-amz-write-offset-bytes": "3"}, 501), ({"x-amz-invented-later": "1"}, 501),
-                               ({"x-amz-object-lock-mode": "COMPLIANCE"}, 501),
+                               ({"x-amz-object-lock-mode": "COMPLIANCE"}, 400),
                                ({"x-amz-expected-bucket-owner": "111122223333"}, 403)):
             with self.subTest(name=list(fields), status=status):
                 self.store("k")

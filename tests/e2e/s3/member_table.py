@@ -161,7 +161,8 @@ ROWS = [
     # Features that do not exist.
     (ANY, "RequestPayer", harmless("Requests are not billed.")),
     (ANY, "MFA", harmless("No bucket can require MFA.", "serial 123456")),
-    (ANY, "VersioningConfiguration.MFADelete", refused("Enabled"), harmless("It is never enabled.", "Disabled")),
+    (ANY, "VersioningConfiguration.MFADelete", refused("Enabled"), refused("On", [400]),
+     harmless("It is never enabled.", "Disabled")),
     (ANY, "Token", harmless("Object lock can be enabled without a token.")),
     (ANY, "ConfirmRemoveSelfBucketAccess", refused(True), harmless("The owner keeps access to the policy.", False)),
     (ANY, "OptionalObjectAttributes", harmless("No object is archived, so none has a restore status.")),

@@ -7,6 +7,7 @@ from request_case import FUTURE, OTHER_ETAG, PAST, PUBLIC, RequestCase, deletion
 
 EVERYBODY = "http://acs.amazonaws.com/groups/global/AllUsers"
 PRIVATE = {"x-amz-acl": "private"}
+UNTIL = {"x-amz-object-lock-retain-until-date": "2100-01-01T00:00:00Z"}
 
 
 def policy(*grants):
@@ -24,6 +25,9 @@ class ParametersTest(RequestCase):
         yield {"headers": parameters}
         if all(name.startswith("x-amz-") for name in parameters):
             yield {"query": parameters, "presigned": True}
+
+    def writers_and_form(self):
+        return {**self.writers(), "form": lambda key, fields: self.form(key, fields=fields)}
 
     # --- wrong operation -----------------------------------------------------------------------
 
@@ -103,20 +107,24 @@ class ParametersTest(RequestCase):
                     self.assertIn(self.send("PUT", "k", body=b"new", **place).status, (400, 412, 501))
                     self.assert_holds("k", b"old")
 
-    def test_no_write_promises_protection_that_is_not_built(self):
-        for way, write in self.writers().items():
-            for name, value in {"x-amz-server-side-encryption": "AES256",
-                                "x-amz-server-side-encryption-customer-algorithm": "AES256",
-                                "x-amz-server-side-encryption-aws-kms-key-id": "key",
-                                "x-amz-object-lock-mode": "COMPLIANCE", "x-amz-object-lock-legal-hold": "ON",
-                                "x-amz-object-lock-retain-until-date": "2100-01-01T00:00:00Z",
-                                "x-amz-grant-read": 'id="somebody"', "x-amz-grant-write": f'uri="{EVERYBODY}"',
-                                "x-amz-acl": "public-read"}.items():
-                with self.subTest(way=way, name=name):
-                    self.assert_error(write(way + name, {name: value}), 501, "NotImplemented")
+    def test_no_write_promises_protection_that_it_cannot_give(self):
+        """This store has no master key, and the bucket has no object lock."""
+        sse, retention = "x-amz-server-side-encryption", {"x-amz-object-lock-mode": "COMPLIANCE", **UNTIL}
+        for way, write in self.writers_and_form().items():
+            for parameters, status in (({sse: "AES256"}, 501), ({sse: "aws:kms"}, 501),
+                                       ({f"{sse}-customer-algorithm": "AES256"}, 400),
+                                       ({f"{sse}-aws-kms-key-id": "key"}, 400), ({f"{sse}-invented-later": "1"}, 501),
+                                       (retention, 400), ({"x-amz-object-lock-mode": "COMPLIANCE"}, 400), (UNTIL, 400),
+                                       ({"x-amz-object-lock-legal-hold": "ON"}, 400),
+                                       ({"x-amz-grant-read": 'id="somebody"'}, 400)):
+                with self.subTest(way=way, parameters=parameters):
+                    self.assert_error(write(way, parameters), status)
         with self.subTest("an encrypted source"):
             self.assert_error(self.copy("source", "k", {
-                "x-amz-copy-source-server-side-encryption-customer-algorithm": "AES256"}), 501)
+                "x-amz-copy-source-server-side-encryption-customer-algorithm": "AES256"}), 400)
+        with self.subTest("a lock on a part"):
+            part = {**self.begin("k"), "partNumber": 1}
+            self.assert_error(self.send("PUT", "k", part, retention, b"new"), 501)
         self.assertEqual(self.keys(), ["source"])
 
     def test_unknown_values_are_refused(self):
@@ -182,6 +190,16 @@ class ParametersTest(RequestCase):
                 self.assert_ok(write(way, {"x-amz-meta-Colour": "dark red", "x-amz-tagging": "a=1&b=x%20y"}))
                 self.assertEqual(self.ok("HEAD", way).headers["x-amz-meta-colour"], "dark red")
                 self.assertEqual(self.tags(way), {"a": "1", "b": "x y"})
+
+    def test_every_write_can_lock_its_version_for_compliance(self):
+        self.new_bucket({"x-amz-bucket-object-lock-enabled": "true"})
+        for way, write in self.writers_and_form().items():
+            with self.subTest(way=way):
+                written = self.assert_ok(write(way, {"x-amz-object-lock-mode": "COMPLIANCE", **UNTIL}))
+                version = {"versionId": written.headers["x-amz-version-id"]}
+                self.assertEqual(self.ok("HEAD", way, version).headers["x-amz-object-lock-mode"], "COMPLIANCE")
+                self.assert_error(self.send("DELETE", way, version, {"x-amz-bypass-governance-retention": "true"}), 403)
+                self.assert_holds(way, b"new")
 
     def test_each_condition_alone_decides_a_write(self):
         self.store("source", b"new")
@@ -316,6 +334,17 @@ class ParametersTest(RequestCase):
                 self.assert_public(way, True)
         self.assert_public("source", True)
 
+    def test_a_public_object_in_a_private_bucket_is_public_until_it_is_replaced(self):
+        for way, write in self.writers_and_form().items():
+            with self.subTest(way=way):
+                self.assert_ok(write(way, PUBLIC))
+                self.assert_public(way, True)
+                self.assert_ok(self.copy(way, "another"))
+                self.assert_public("another", False)
+                self.assert_ok(write(way, {}))
+                self.assert_public(way, False)
+        self.assert_error(self.anonymous.send("GET", self.path(None)), 403)
+
     def test_an_object_can_be_made_private_in_every_notation(self):
         self.new_bucket(PUBLIC)
         for headers, body in ((PRIVATE, ""), ({"x-amz-grant-full-control": 'id="ballast"'}, ""),
@@ -368,26 +397,24 @@ class ParametersTest(RequestCase):
 
     def test_an_acl_for_authenticated_users_does_not_publish(self):
         self.new_bucket(PUBLIC)
-        response = self.send("PUT", "k", None, {"x-amz-acl": "authenticated-read"}, b"new")
-        self.assertIn((response.status, self.anonymous.send("GET", self.path("k")).status), ((200, 403), (501, 404)))
+        self.store("k", headers={"x-amz-acl": "authenticated-read"})
+        self.assert_error(self.anonymous.send("GET", self.path("k")), 403)
 
     def test_an_acl_that_cannot_be_applied_changes_nothing(self):
-        authenticated = "http://acs.amazonaws.com/groups/global/AuthenticatedUsers"
-        for headers, body, statuses in (
-                ({"x-amz-acl": "public-ready"}, "", (400,)), ({"x-amz-acl": "public-read-write"}, "", (501,)),
-                ({"x-amz-grant-read": 'id="somebody"'}, "", (501,)),
-                ({"x-amz-grant-read": f'uri="{EVERYBODY}", id="somebody"'}, "", (501,)),
-                ({"x-amz-grant-read": f'uri="{EVERYBODY}Else"'}, "", (400, 501)),
-                ({**PRIVATE, "x-amz-grant-read": f'uri="{EVERYBODY}"'}, "", (400,)),
-                (PRIVATE, policy(("Group", f"<URI>{EVERYBODY}</URI>", "READ")), (400,)),
-                ({}, policy(("CanonicalUser", "<ID>somebody</ID>", "READ")), (501,)),
-                ({}, policy(("Group", f"<URI>{authenticated}</URI>", "READ")), (501,)),
-                ({}, policy(("CanonicalUser", "<ID>ballast</ID>", "EVERYTHING")), (400,))):
+        for headers, body in (
+                ({"x-amz-acl": "public-ready"}, ""), ({"x-amz-grant-read": 'id="somebody"'}, ""),
+                ({"x-amz-grant-read": f'uri="{EVERYBODY}", id="somebody"'}, ""),
+                ({"x-amz-grant-read": f'uri="{EVERYBODY}Else"'}, ""),
+                ({**PRIVATE, "x-amz-grant-read": f'uri="{EVERYBODY}"'}, ""),
+                (PRIVATE, policy(("Group", f"<URI>{EVERYBODY}</URI>", "READ"))),
+                ({}, policy(("CanonicalUser", "<ID>somebody</ID>", "READ"))),
+                ({}, policy(("Group", f"<URI>{EVERYBODY}Else</URI>", "READ"))),
+                ({}, policy(("CanonicalUser", "<ID>ballast</ID>", "EVERYTHING")))):
             with self.subTest(headers=headers, body=body):
                 self.new_bucket(PUBLIC)
                 self.store("k")
                 for key in ("k", None):
-                    self.assertIn(self.send("PUT", key, "acl", headers, body).status, statuses)
+                    self.assert_error(self.send("PUT", key, "acl", headers, body), 400)
                 self.assert_public("k", True)
         self.assert_error(self.raw.send("PUT", "/misspelt", None, {"x-amz-acl": "public-ready"}), 400)
         self.assertEqual(self.raw.send("HEAD", "/misspelt").status, 404)
