@@ -209,7 +209,8 @@ class BucketFixture:
                        f"bucket {self.name}", "acl", *self._settings(), *(f"object {key}" for key in KEYS), "upload"]
             current = {entry: value for entry, value in current.items() if entry.startswith("bucket ")}
         kinds = {entry.split()[0] for entry in entries}
-        keys = {entry.split()[1] for entry in entries if re.match("(object|content|tags|acl|lock|versions|old) ", entry)}
+        keys = {entry.split()[1] for entry in entries
+                if re.match("(object|content|tags|acl|lock|versions|old) ", entry)}
         for name in (entry.split()[1] for entry in entries if entry.startswith("bucket ")):
             if f"bucket {name}" in current:
                 self._delete_bucket(name)
@@ -277,7 +278,8 @@ class ProtectedFixture(BucketFixture):
         settings = {
             **super()._settings(),
             "versioning": ("PutBucketVersioning", {"VersioningConfiguration": {"Status": "Enabled"}}),
-            "object-lock": ("PutObjectLockConfiguration", {"ObjectLockConfiguration": {"ObjectLockEnabled": "Enabled"}}),
+            "object-lock": ("PutObjectLockConfiguration", {"ObjectLockConfiguration": {
+                "ObjectLockEnabled": "Enabled"}}),
             "policy": ("PutBucketPolicy", {"Policy": policy_text("old", "s3:GetObject", f"{self.name}/old/*")}),
             "ownershipControls": ("PutBucketOwnershipControls", {"OwnershipControls": {"Rules": [
                 {"ObjectOwnership": "ObjectWriter"}]}}),

@@ -43,8 +43,8 @@ def encrypts_by_default(t):
 
 def _rejects_wrong_member(t, key, **others):
     """The member is missing, or contradicts the other two."""
-    wrong = "AES128" if t.member.endswith("Algorithm") else _key_members(_OTHER_KEY)[t.member.removeprefix("CopySource")]
-    for value in (None, wrong):
+    wrong = {**_key_members(_OTHER_KEY), "SSECustomerAlgorithm": "AES128"}
+    for value in (None, wrong[t.member.removeprefix("CopySource")]):
         t.rejects(value, [400], **key, **others)
 
 
@@ -53,8 +53,8 @@ def encrypts_with_customer_key(t):
     if t.member != "SSECustomerKey":  # Its probe shows the effect of all three members.
         return
     stored = t.stored(t.accepts(UNCHANGED, **CUSTOMER_KEY), **CUSTOMER_KEY)
-    t.case.assertEqual((stored.body, stored.output["SSECustomerKeyMD5"]),
-                       (OBJECTS["source"] if t.operation == "CopyObject" else b"new", CUSTOMER_KEY["SSECustomerKeyMD5"]))
+    t.case.assertEqual(stored.body, OBJECTS["source"] if t.operation == "CopyObject" else b"new")
+    t.case.assertEqual(stored.output["SSECustomerKeyMD5"], CUSTOMER_KEY["SSECustomerKeyMD5"])
     for key in ({}, _key_members(_OTHER_KEY)):
         read = t.client.serialize("GetObject", {"Bucket": t.bucket(), "Key": "k", **key})
         t.case.assertEqual(t.client.send("GetObject", read).status, 400)
@@ -77,6 +77,8 @@ def needs_customer_key(t):
     if t.operation not in ("ListParts", "CompleteMultipartUpload"):  # They need the key only for checksums.
         t.rejects(UNCHANGED, [400], **target)
     result = t.accepts(UNCHANGED, **CUSTOMER_KEY, **target)
+    if t.operation == "ListParts":
+        return t.case.assertEqual([one["Size"] for one in result.output["Parts"]], [len(_SECRET)])
     if t.operation.startswith("UploadPart"):
         etag = result.output.get("CopyPartResult", result.output)["ETag"]
         t.call("CompleteMultipartUpload", **target, MultipartUpload={"Parts": [{"PartNumber": 3, "ETag": etag}]})

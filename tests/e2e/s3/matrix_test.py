@@ -76,7 +76,8 @@ PROTECTED_RESOURCES = {
     "bucket": ["", "delete", "versioning", "object-lock", "encryption", *ACCESS_SETTINGS, "retention", "legal-hold",
                "versionId=OLD", "policy&encryption"],
     "object": ["", "retention", "legal-hold", "versioning", "object-lock", "retention&legal-hold", "versionId=LOCKED",
-               *(f"{query}versionId=OLD" for query in ("", "acl&", "tagging&", "retention&", "legal-hold&", "uploads&"))]}
+               *(f"{query}versionId=OLD"
+                 for query in ("", "acl&", "tagging&", "retention&", "legal-hold&", "uploads&"))]}
 VERSION_ADDED = {"lock k": REMOVED, "versions k": "Version"}
 MARKER_ADDED = {**OBJECT_REMOVED, "lock k": REMOVED, "versions k": "DeleteMarker"}
 # What s3:PutObject and s3:DeleteObject allow. None of it destroys or unlocks a version.
