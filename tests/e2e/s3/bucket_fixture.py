@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Buckets with every kind of state, which can be compared with an earlier state and restored."""
 
+import functools
 import json
 import re
 import secrets
@@ -71,6 +72,7 @@ def differences(before, after):
             for entry in before.keys() | after.keys() if before.get(entry) != after.get(entry)}
 
 
+@functools.lru_cache(256)  # Most documents are the same as in the previous snapshot.
 def _children(document, name):
     return [{field.tag.split("}")[-1]: field.text for field in element}
             for element in ElementTree.fromstring(document).iterfind(".//{*}" + name)]

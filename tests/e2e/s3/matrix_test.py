@@ -87,6 +87,8 @@ NEW_VERSIONS = {
     ("DELETE", "object", ""): MARKER_ADDED,
     ("POST", "bucket", "delete"): MARKER_ADDED,
 }
+# The bucket's ownership setting gives a new version to its writer.
+USER_CHANGES = {request: {"acl k": "writer", **expected} for request, expected in NEW_VERSIONS.items()}
 PROTECTED_CHANGES = {
     **NEW_VERSIONS,
     (COPY, "object", ""): {**CHANGES[COPY, "object", ""], **VERSION_ADDED},
@@ -161,6 +163,8 @@ class MatrixTest(SmallS3Case):
         first = query.partition("&")[0]
         if first == "acl":
             return self.acl_body
+        if first == "policy":  # It must name the bucket.
+            return policy_text("new", "s3:GetObject", f"{self.fixture.name}/new/*")
         if self.bodies.get(query) or self.bodies.get(first):
             return self.bodies.get(query) or self.bodies[first]
         if method == "POST" and "uploadId" in query:
@@ -267,7 +271,7 @@ class MatrixTest(SmallS3Case):
             "user who may read": Caller(self.create_user_with_policy("reader", ["s3:Get*", "s3:List*"]),
                                         reads=EVERYTHING),
             "user who may write": Caller(self.create_user_with_policy("writer", ["s3:PutObject", "s3:DeleteObject"]),
-                                         writes=NEW_VERSIONS),
+                                         writes=USER_CHANGES),
             "anonymous": Caller(public_bucket=True, reads=EVERYTHING)}
         with contextlib.closing(ProtectedFixture(self.raw, "protected", encrypted=True)) as self.fixture:
             for name, caller in callers.items():
