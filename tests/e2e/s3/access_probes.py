@@ -6,7 +6,7 @@ from bucket_fixture import policy_text
 ALL_USERS = "http://acs.amazonaws.com/groups/global/AllUsers"
 AUTHENTICATED = "http://acs.amazonaws.com/groups/global/AuthenticatedUsers"
 OWNER, STRANGER = "ballast", "111122223333"  # No account has the second ID.
-ANONYMOUS, FRIEND, OUTSIDER = "anonymous", "friend", "outsider"  # The callers; the last two are users.
+ANONYMOUS, FRIEND, OUTSIDER = "anonymous", "friend", "outsider"  # Callers besides OWNER; the last two are users.
 BLOCKS = "BlockPublicAcls", "IgnorePublicAcls", "BlockPublicPolicy", "RestrictPublicBuckets"
 _MEMBERS = {ALL_USERS: (ANONYMOUS, FRIEND, OUTSIDER), AUTHENTICATED: (FRIEND, OUTSIDER), FRIEND: (FRIEND,)}
 
@@ -79,7 +79,7 @@ def owners(value, of_plain, of_given):
         for headers, owner in (({}, of_plain), ({"x-amz-acl": "bucket-owner-full-control"}, of_given)):
             t.case.assertTrue(_may(t, FRIEND, "PUT", f"/{bucket}/k", None, headers))
             t.case.assertEqual(t.call("GetObjectAcl", Bucket=bucket).output["Owner"]["ID"], owner, headers)
-        acl = t.client.raw.send("PUT", f"/{bucket}/k", "acl", {"x-amz-acl": "public-read"})
+        acl = t.send_as(OWNER, "PUT", f"/{bucket}/k", "acl", {"x-amz-acl": "public-read"})
         t.case.assertEqual(acl.code, "AccessControlListNotSupported" if value == "BucketOwnerEnforced" else None)
     return probe
 
@@ -92,9 +92,9 @@ def blocks(value):
         t.call("PutObjectAcl", ACL="public-read")
         t.call("PutBucketPolicy", Policy=text)
         t.accepts(value, {})
-        statuses = [t.client.raw.send("PUT", f"/{bucket}/k", "acl", {"x-amz-acl": "public-read"}).status,
+        statuses = [t.send_as(OWNER, "PUT", f"/{bucket}/k", "acl", {"x-amz-acl": "public-read"}).status,
                     t.send_as(ANONYMOUS, "GET", f"/{bucket}/k").status,
-                    t.client.raw.send("PUT", f"/{bucket}", "policy", body=text).status,
+                    t.send_as(OWNER, "PUT", f"/{bucket}", "policy", body=text).status,
                     t.send_as(ANONYMOUS, "GET", f"/{bucket}/source").status]
         expected = {name: value and name == setting for name in BLOCKS}
         t.case.assertEqual(statuses, [403 if blocked else success

@@ -78,6 +78,10 @@ def _children(document, name):
             for element in ElementTree.fromstring(document).iterfind(".//{*}" + name)]
 
 
+def _is_setting(entry):
+    return entry in SETTINGS or entry.startswith("bucket ")
+
+
 def _headers(response, pattern):
     return {name: value for name, value in response.headers.items() if re.match(pattern, name)}
 
@@ -126,17 +130,14 @@ class BucketFixture:
             self._delete_bucket(name)
         self._reader.close()
 
-    def snapshot(self):
-        """The state, by entry.
+    def snapshot(self, settings=True):
+        """The state, by entry. Without `settings`, the list of buckets and the settings are taken from `initial`.
 
         Entries: "bucket NAME", the names in SETTINGS, "object KEY", "upload KEY ID" and, for the key "k",
         "content k", "tags k", "acl k", "lock k" and "parts k ID". What is not set has no entry.
         """
-        state = {f"bucket {one['Name']}": one for one in _children(self._read("/").body, "Bucket")}
-        for setting in SETTINGS:
-            state[setting] = self._read(f"/{self.name}", setting).body
-        if b"<Status>" not in state["versioning"]:
-            del state["versioning"]
+        state = self._read_settings() if settings else {
+            entry: value for entry, value in self.initial.items() if _is_setting(entry)}
         for one in _children(self._read(f"/{self.name}").body, "Contents"):
             state[f"object {one['Key']}"] = one
         if "object k" in state:
@@ -170,6 +171,13 @@ class BucketFixture:
     def await_anonymous_status(self, path, status):
         poll_until(lambda: self._anonymous.send("GET", path).status == status, 1,
                    f"an anonymous GET of {path} does not return {status}")
+
+    def _read_settings(self):
+        state = {f"bucket {one['Name']}": one for one in _children(self._read("/").body, "Bucket")}
+        state |= {setting: self._read(f"/{self.name}", setting).body for setting in SETTINGS}
+        if b"<Status>" not in state["versioning"]:
+            del state["versioning"]
+        return state
 
     def _read(self, path, query=None):
         response = self._reader.get(path, query)
@@ -231,7 +239,7 @@ class BucketFixture:
                 self._call("AbortMultipartUpload", Key=key, UploadId=upload_id)
             self.upload_id = [self._call("CreateMultipartUpload", Key=key)["UploadId"] for key in UPLOAD_KEYS][1]
             self.parts = self._upload_parts("k", self.upload_id)
-        self.initial = self.snapshot()
+        self.initial = self.snapshot(settings=any(map(_is_setting, entries)))
 
     def _put(self, key, **members):
         return self._call("PutObject", Key=key, Body=OBJECTS[key], ContentType="text/old", Tagging="of=" + key[0],
@@ -264,9 +272,9 @@ class ProtectedFixture(BucketFixture):
         self._encrypted = encrypted
         super().__init__(raw_client, name)
 
-    def snapshot(self):
+    def snapshot(self, settings=True):
         """Adds "versions KEY", and "old k" for the tags, the ACL and the lock of `old_id`."""
-        state, listed = super().snapshot(), self._read(f"/{self.name}", "versions").body
+        state, listed = super().snapshot(settings), self._read(f"/{self.name}", "versions").body
         for kind in ("Version", "DeleteMarker"):
             for one in _children(listed, kind):
                 state.setdefault(f"versions {one['Key']}", []).append((kind, one["VersionId"]))

@@ -44,8 +44,9 @@ def encrypts_by_default(t):
 def _rejects_wrong_member(t, key, **others):
     """The member is missing, or contradicts the other two."""
     wrong = {**_key_members(_OTHER_KEY), "SSECustomerAlgorithm": "AES128"}
-    for value in (None, wrong[t.member.removeprefix("CopySource")]):
-        t.rejects(value, [400], **key, **others)
+    with t.unchanged():
+        for value in (None, wrong[t.member.removeprefix("CopySource")]):
+            t.rejects(value, [400], **key, **others)
 
 
 def encrypts_with_customer_key(t):

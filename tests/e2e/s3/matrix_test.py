@@ -72,6 +72,7 @@ CHANGES |= {(method, resource, f"{query}&versionId=null".lstrip("&")): expected
             if "object" in resource and query in ("", "tagging", "uploads")}
 
 # The same for a ProtectedFixture. OLD stands for the ID of the noncurrent version, LOCKED for that of the current one.
+PROTECTED_METHODS = ["GET", "PUT", COPY, "POST", "DELETE"]
 PROTECTED_RESOURCES = {
     "bucket": ["", "delete", "versioning", "object-lock", "encryption", *ACCESS_SETTINGS, "retention", "legal-hold",
                "versionId=OLD", "policy&encryption"],
@@ -251,7 +252,7 @@ class MatrixTest(SmallS3Case):
             self.assertIn(method, RESOURCES[resource])
             self.assertIn(query, [*self.bodies, *OTHER_QUERIES])
         for method, resource, query in PROTECTED_CHANGES:
-            self.assertIn(method, METHODS)
+            self.assertIn(method, PROTECTED_METHODS)
             self.assertIn(query, PROTECTED_RESOURCES[resource])
 
     def test_the_full_key_changes_only_what_the_table_says(self):
@@ -276,7 +277,7 @@ class MatrixTest(SmallS3Case):
         with contextlib.closing(ProtectedFixture(self.raw, "protected", encrypted=True)) as self.fixture:
             for name, caller in callers.items():
                 with self.subTest(caller=name):
-                    self.check_cells(caller, [(method, resource, queries) for method in METHODS
+                    self.check_cells(caller, [(method, resource, queries) for method in PROTECTED_METHODS
                                               for resource, queries in PROTECTED_RESOURCES.items()])
 
     def test_a_key_for_another_bucket_reads_and_changes_nothing(self):

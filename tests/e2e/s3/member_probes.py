@@ -2,6 +2,7 @@
 """Probes: functions that take a Trial and check what the endpoint does with one input member of one operation."""
 
 import base64
+import contextlib
 import copy
 import ctypes
 import datetime
@@ -31,14 +32,15 @@ class Trial:
         self.case, self.client, self.fixture, self.operation, self.member = case, client, fixture, operation, member
         self._valid_request, self._empty_code = valid_request, empty_code
         self._input = client.model.operation_model(operation).input_shape
-        self._state = fixture.initial
+        self._state, self._checks_state_later = fixture.initial, False
+        self._wrote_bucket = False  # Until then, snapshots leave out the settings, which are half of their cost.
 
     def shape(self):
         """The shape of a top-level member."""
         return self._input.members[self.member]
 
     def state(self):
-        self._state = self._state or self.fixture.snapshot()
+        self._state = self._state or self.fixture.snapshot(settings=self._wrote_bucket)
         return self._state
 
     def changes(self):
@@ -53,7 +55,7 @@ class Trial:
         """Another operation, which must succeed. The bucket and the key default to those of the fixture."""
         model = self.client.model.operation_model(operation)
         if model.http["method"] not in ("GET", "HEAD"):
-            self._state = None
+            self._forget_state(model.http["requestUri"])
         defaults = {"Bucket": self.fixture.name, "Key": "k"}
         return self.client.call(operation, **{
             **{name: value for name, value in defaults.items() if name in model.input_shape.members}, **parameters})
@@ -78,8 +80,12 @@ class Trial:
             holder[name] = value(self) if callable(value) else value
         return self.client.serialize(self.operation, parameters)
 
-    def send(self, request):
+    def _forget_state(self, written_path):
         self._state = None
+        self._wrote_bucket |= written_path is not None and written_path.count("/") == 1
+
+    def send(self, request):
+        self._forget_state(None if request["method"] in ("GET", "HEAD") else request["path"])
         return self.client.send(self.operation, request)
 
     def accepts(self, value, siblings=None, headers=None, **others):
@@ -96,21 +102,32 @@ class Trial:
         """The status or error code is among `outcomes` and nothing changes, also with x-amz-* headers in the query."""
         request = self.request(value, siblings, **others)
         request["headers"].update(headers or {})
-        requests, before = [request], self.state()
+        requests = [request]
         moved = {name: text for name, text in request["headers"].items() if name.startswith("x-amz-")}
         if moved:
             requests.append({**request, "presigned": True, "query": {**request["query"], **moved}, "headers": {
                 name: text for name, text in request["headers"].items() if name not in moved}})
-        for request in requests:
-            result = self.send(request)
-            if result.status not in outcomes and result.code not in outcomes:
-                self.case.fail(f"expected one of {outcomes}: {_describe(request, result)}")
-        self.case.assertEqual(differences(before, self.state()), {}, _describe(request, result))
+        with self.unchanged():
+            for request in requests:
+                result = self.send(request)
+                if result.status not in outcomes and result.code not in outcomes:
+                    self.case.fail(f"expected one of {outcomes}: {_describe(request, result)}")
+
+    @contextlib.contextmanager
+    def unchanged(self):
+        """The requests within change nothing. Nested uses share the snapshots of the outermost one."""
+        if self._checks_state_later:
+            yield
+            return
+        before, self._checks_state_later = self.state(), True
+        yield
+        self._checks_state_later = False
+        self.case.assertEqual(differences(before, self.state()), {}, "a refused request changed the state")
 
     def send_as(self, caller, method, path, query=None, headers=None, body=b""):
         """The response to a request by one of the case's `callers`."""
         if method != "GET":
-            self._state = None
+            self._forget_state(path)
         return self.case.callers[caller].send(method, path, query, headers, body)
 
     def bucket(self):
@@ -353,10 +370,11 @@ def body_checksum(t):
 
 
 def wrong_body_checksums(t):
-    t.rejects("CRC99", [400, 501], headers={_header("CRC99"): checksum("CRC32", b"other")})
-    t.rejects("CRC99", [400, 501])
-    for algorithm in t.shape().enum:
-        t.rejects(algorithm, [400], headers={_header(algorithm): checksum(algorithm, b"other")})
+    with t.unchanged():
+        t.rejects("CRC99", [400, 501], headers={_header("CRC99"): checksum("CRC32", b"other")})
+        t.rejects("CRC99", [400, 501])
+        for algorithm in t.shape().enum:
+            t.rejects(algorithm, [400], headers={_header(algorithm): checksum(algorithm, b"other")})
 
 
 def body_checksum_algorithm(t):

@@ -6,10 +6,11 @@ member to an implemented operation, this test fails until the table has a row fo
 """
 
 import contextlib
+import itertools
 import unittest
 
 import member_table
-from access_probes import ANONYMOUS, FRIEND, OUTSIDER
+from access_probes import ANONYMOUS, FRIEND, OUTSIDER, OWNER
 from botocore_model import ModelClient, installed_model, members, newer_model, sample
 from bucket_fixture import BucketFixture, ProtectedFixture, SmallS3Case, differences
 from member_probes import Trial
@@ -31,7 +32,7 @@ class ModelTest(SmallS3Case):
         cls.fixture = BucketFixture(cls.raw, "model")
         cls.addClassCleanup(cls.fixture.close)
         url = cls.raw.endpoint_url
-        cls.callers = {ANONYMOUS: RawClient(url),
+        cls.callers = {OWNER: cls.raw, ANONYMOUS: RawClient(url),
                        **{user: RawClient(url, *cls.create_user(user)) for user in (FRIEND, OUTSIDER)}}
 
     def start_sweep(self):
@@ -52,13 +53,17 @@ class ModelTest(SmallS3Case):
 
     def run_probes(self, model, pairs, fixture):
         client, protected = ModelClient(self.raw, model), isinstance(fixture, ProtectedFixture)
-        for operation, member in pairs:
-            for number, probe in enumerate(member_table.probes_of(operation, member, protected), 1):
+        for operation, group in itertools.groupby(pairs, lambda pair: pair[0]):
+            probes = [(member, number, probe) for _, member in group
+                      for number, probe in enumerate(member_table.probes_of(operation, member, protected), 1)]
+            for member, number, probe in probes:
                 trial = Trial(self, client, fixture, operation, member, member_table.valid_request,
                               member_table.NOT_SET.get(operation))
                 with self.subTest(operation=operation, member=member, bucket=fixture.name, probe=number):
                     probe(trial)
                 trial.reset()
+            if probes:  # A trial compares the settings only after it has written to a bucket.
+                self.assertEqual(differences(fixture.initial, fixture.snapshot()), {}, operation)
 
     def check_other_operations(self, model, operations):
         client = ModelClient(self.raw, model)

@@ -4,6 +4,7 @@
 import datetime
 import time
 
+from access_probes import OWNER
 from botocore_model import FUTURE
 from bucket_fixture import OBJECTS, RETENTION
 from cluster_case import poll_until
@@ -28,8 +29,8 @@ def _versions(t, key):
 
 
 def _deletes(t, version_id, bypass=False):
-    response = t.client.raw.send("DELETE", f"/{t.bucket()}/k", {"versionId": version_id},
-                                 {"x-amz-bypass-governance-retention": str(bypass).lower()})
+    response = t.send_as(OWNER, "DELETE", f"/{t.bucket()}/k", {"versionId": version_id},
+                         {"x-amz-bypass-governance-retention": str(bypass).lower()})
     t.case.assertIn(response.status, (204, 403), response.body)
     return response.status == 204
 
@@ -75,7 +76,7 @@ def enables_lock(value):
         bucket = t.bucket()
         t.case.assertEqual(t.call("GetBucketVersioning", Bucket=bucket).output.get("Status"),
                            "Enabled" if value else None)
-        held = t.client.raw.send("PUT", f"/{bucket}/k", None, {"x-amz-object-lock-legal-hold": "ON"})
+        held = t.send_as(OWNER, "PUT", f"/{bucket}/k", None, {"x-amz-object-lock-legal-hold": "ON"})
         t.case.assertEqual(held.code, None if value else "InvalidRequest")
         if value:
             t.case.assertFalse(_deletes(t, held.headers["x-amz-version-id"]))
@@ -146,7 +147,7 @@ def retains_by_default(value, days):
 def _write_earlier(t, key, days):
     """Adds a version with the modification time of an import, and returns its ID."""
     modified_ms = int(time.time() - days * 86400) * 1000
-    response = t.client.raw.send("PUT", f"/{t.bucket()}/{key}", None, {"x-amz-ballast-modified-ms": modified_ms})
+    response = t.send_as(OWNER, "PUT", f"/{t.bucket()}/{key}", None, {"x-amz-ballast-modified-ms": modified_ms})
     return response.headers["x-amz-version-id"]
 
 
