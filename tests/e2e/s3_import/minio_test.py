@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import boto3
 from botocore.config import Config
+from botocore.handlers import add_expect_header
 
 from install.store_case import http_status
 from local_cluster import free_ports
@@ -43,6 +44,8 @@ class MinioImportTest(ImportCase):
                                 aws_access_key_id=SOURCE_KEY, aws_secret_access_key=SOURCE_SECRET,
                                 config=Config(signature_version="s3v4", proxies={}))
         self.addCleanup(self.old.close)
+        # After an empty upload with "Expect: 100-continue", boto3's next request to MinIO stalls.
+        self.old.meta.events.unregister("before-call.s3", add_expect_header)
         self.start_destination()
         self.environment["BALLAST_SOURCE_CA"] = str(certificate)
         self.old.create_bucket(Bucket="data")
