@@ -2,12 +2,12 @@
 """Probes for versioning, object lock and the lifecycle rules for versions."""
 
 import datetime
-import time
 
 from access_probes import OWNER
 from botocore_model import FUTURE
 from bucket_fixture import OBJECTS, RETENTION
 from cluster_case import poll_until
+from member_probes import modified
 
 
 def old_id(t):
@@ -145,8 +145,8 @@ def retains_by_default(value, days):
 # Lifecycle.
 
 def _write_earlier(t, key, days):
-    """Adds a version with the modification time of an import, and returns its ID."""
-    modified_ms = int(time.time() - days * 86400) * 1000
+    """Adds a version that is this much older than "k", as an import does, and returns its ID."""
+    modified_ms = int(modified("k")(t).timestamp() - days * 86400) * 1000
     response = t.send_as(OWNER, "PUT", f"/{t.bucket()}/{key}", None, {"x-amz-ballast-modified-ms": modified_ms})
     return response.headers["x-amz-version-id"]
 
