@@ -9,6 +9,7 @@ import unittest
 
 from botocore.exceptions import ClientError
 
+import level3_records
 from cluster_case import poll_until
 from fixture_store import BUCKET, FIXTURES, READER_KEY, FixtureStore, fixture_addresses
 from make_fixture import UPDATED_KEYS, content_of
@@ -92,6 +93,11 @@ class FixturesTest(unittest.TestCase):
         self.assertEqual([entry["revoked"] for entry in store.query("credentials", "list")["credentials"]],
                          [False, True, True])
         store.ballast("credentials", "--out", store.path("issued"))  # the authority's key still opens
+
+    def test_level3_versions(self):
+        store = self.check("level3-versions")
+        for name in level3_records.NAMES:
+            level3_records.check(self, store, name)
 
     def test_every_fixture_has_a_test(self):
         for path in FIXTURES.glob("*.json"):

@@ -6,6 +6,7 @@ import shutil
 import subprocess
 import tempfile
 
+import level3_records
 from cluster_case import poll_until
 from fixture_store import (ADMIN_KEY, BUCKET, FIRST_PORT, FIXTURES, HOST, PREFIX, READER_KEY, FixtureStore, digest,
                            fixture_addresses)
@@ -149,9 +150,17 @@ def write_secured(store, writer):
             writer.force_master_snapshot()
 
 
+def write_versions(store, writer):
+    start_ballastd(store, writer)
+    writer.s3_records()
+    level3_records.write(store, level3_records.NAMES[0])
+    writer.force_master_snapshot()
+    level3_records.write(store, level3_records.NAMES[1])
+
+
 def main():
     kinds = {"programs": write_programs, "groups": write_groups, "ballastd": write_ballastd, "updates": write_updates,
-             "secured": write_secured}
+             "secured": write_secured, "versions": write_versions}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("release", help="first part of the fixture's name")
     parser.add_argument("kind", choices=kinds)
