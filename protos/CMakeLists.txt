@@ -7,6 +7,7 @@ ballast_protos(MESSAGES ballast_protos SERVICES ballast_grpc
     cluster_service.proto
     membership_service.proto
     maintenance.proto
+    master_status.proto
     uploads.proto
     versions.proto
     master_service.proto

@@ -294,7 +294,11 @@ absl::Status Router::Invoke(Exchange& exchange, const Operation& operation,
             .file = file,
             .file_limits = {caller.file_bytes_min, caller.file_bytes_max},
             .sts_parameters = exchange.of_sts ? &exchange.query : nullptr};
-  RETURN_IF_ERROR(AuthorizeOperation(call, /*per_entry=*/operation.subresource == "delete"));
+  // Policies can depend on what the bodies of these operations say.
+  const bool by_body = operation.subresource == "delete" ||
+                       (operation.method == "PUT" && (operation.subresource == "retention" ||
+                                                      operation.subresource == "legal-hold"));
+  RETURN_IF_ERROR(AuthorizeOperation(call, by_body));
   return ConcealFailure(call, parsed.ok() ? RunHandler(operation, call) : parsed.status());
 }
 

@@ -55,7 +55,7 @@ std::string VersioningText(const Bucket& bucket) {
 
 std::string LockText(const Bucket& bucket) {
   const absl::StatusOr<v1::BucketRules> rules = RulesOf(bucket.versioning, bucket.object_lock);
-  if (!rules.ok() || rules->default_mode() == v1::RETENTION_MODE_NONE) {
+  if (!rules.ok() || rules->default_mode() == v1::RETENTION_MODE_UNSPECIFIED) {
     return bucket.object_lock.empty() ? "off" : "on";
   }
   return absl::StrCat(absl::AsciiStrToLower(ModeText(rules->default_mode())), " ",

@@ -37,6 +37,7 @@ iam::AccessRequest Question(const Call& call, const iam::Action& action,
   request.context = ContextOf(call);
   request.continues_upload =
       call.subresource == param::kUploadId.name && action.name == "s3:PutObject";
+  if (target.lock != nullptr) AddLockKeys(*target.lock, call.begun_unix_ms, request.context);
   if (target.version_id.has_value())
     request.context["s3:versionid"] = {VersionIdText(*target.version_id)};
   return request;
@@ -137,7 +138,8 @@ absl::Status Authorize(Call& call, absl::string_view name, const ObjectTarget& t
   if (ReasonOf(object.status()) == v1::REASON_OBJECT_NOT_FOUND)
     return CheckMayLearn(call, *action, target, /*missing=*/true);
   RETURN_IF_ERROR(object.status());
-  return Check(call, *action, {target.bucket, target.key, target.version_id, &*object});
+  return Check(call, *action,
+               {target.bucket, target.key, target.version_id, &*object, target.lock});
 }
 
 absl::Status AuthorizeRead(Call& call, const v1::ObjectInfo& object) {

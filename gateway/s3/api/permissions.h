@@ -18,6 +18,7 @@ struct ObjectTarget {
   absl::string_view key;  // within the bucket
   std::optional<uint64_t> version_id = std::nullopt;
   const v1::ObjectInfo* object = nullptr;  // null if the handler has not looked it up
+  const v1::ObjectLock* lock = nullptr;    // that the request's body sets
 };
 
 // AccessDenied unless the caller may perform the action. With a version id, an action such as

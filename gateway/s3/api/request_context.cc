@@ -7,6 +7,9 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "gateway/s3/api/versions.h"
+#include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/xml.h"
 
 namespace ballast::s3 {
@@ -59,6 +62,7 @@ iam::Context ContextOf(const Call& call) {
   std::optional<uint64_t> version_id;
   if (const auto source = ParseCopySource(given.Text(param::kCopySource), &version_id); source.ok())
     context["s3:x-amz-copy-source"] = {absl::StrCat(source->bucket, "/", source->key)};
+  AddLockKeys(RequestedLock(call).value_or(v1::ObjectLock()), call.begun_unix_ms, context);
   if (call.action.name == "s3:PutObject") {
     const bool prepares = call.subresource == "uploads" || given.Has(param::kPartNumber);
     context["s3:objectcreationoperation"] = {prepares ? "false" : "true"};
@@ -75,6 +79,19 @@ Tags RequestedTags(const Call& call) {
   pugi::xml_document document;
   const auto root = ParseRoot(document, field, "Tagging");
   return root.ok() ? ParseTagging(*root, kObjectTagsMax).value_or(Tags()) : Tags();
+}
+
+void AddLockKeys(const v1::ObjectLock& lock, uint64_t now_unix_ms, iam::Context& context) {
+  if (lock.legal_hold() != v1::LEGAL_HOLD_UNSPECIFIED) {
+    context["s3:object-lock-legal-hold"] = {std::string(LegalHoldText(lock.legal_hold()))};
+  }
+  const v1::Retention& retention = lock.retention();
+  if (retention.mode() == v1::RETENTION_MODE_UNSPECIFIED) return;
+  constexpr uint64_t kDayMs = uint64_t{24} * 3600 * 1000;
+  context["s3:object-lock-mode"] = {std::string(ModeText(retention.mode()))};
+  context["s3:object-lock-retain-until-date"] = {XmlDate(retention.until_unix_ms())};
+  context["s3:object-lock-remaining-retention-days"] = {
+      absl::StrCat(CeilDiv(retention.until_unix_ms() - now_unix_ms, kDayMs))};
 }
 
 void AddRequestTags(const Tags& tags, iam::Context& context) {

@@ -15,4 +15,7 @@ iam::Context ContextOf(const Call& call);
 Tags RequestedTags(const Call& call);
 void AddRequestTags(const Tags& tags, iam::Context& context);
 
+// For the lock that a request sets. A part of a day counts as a day.
+void AddLockKeys(const v1::ObjectLock& lock, uint64_t now_unix_ms, iam::Context& context);
+
 }  // namespace ballast::s3

@@ -4,6 +4,7 @@
 #include "client/versions.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/api/handlers.h"
+#include "gateway/s3/api/permissions.h"
 #include "gateway/s3/api/versions.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
@@ -31,6 +32,9 @@ absl::Status NoLock(absl::string_view text) {
 }
 
 absl::Status StoreLock(Call& call, const v1::ObjectLock& lock) {
+  RETURN_IF_ERROR(Authorize(call, call.action.name,
+                            {call.bucket, call.name.key, call.version_id(), nullptr, &lock}));
+  RETURN_IF_ERROR(CheckLockEnabled(call));
   ASSIGN_OR_RETURN(const bool bypass, BypassesGovernance(call, call.name.key, call.version_id()));
   const absl::StatusOr<uint64_t> id =
       client::Versions(call.client).SetLock(call.key(), call.version_id(), lock, bypass);
@@ -104,7 +108,6 @@ absl::Status GetObjectRetention(Call& call) {
 absl::Status PutObjectRetention(Call& call) {
   pugi::xml_document document;
   RETURN_IF_ERROR(ReadXml(call, document, "Retention").status());
-  RETURN_IF_ERROR(CheckLockEnabled(call));
   const pugi::xml_node root = document.document_element();
   RETURN_IF_ERROR(CheckChildren(root, {"Mode", "RetainUntilDate"}));
   v1::ObjectLock lock;
@@ -116,7 +119,7 @@ absl::Status PutObjectRetention(Call& call) {
 
 absl::Status GetObjectLegalHold(Call& call) {
   ASSIGN_OR_RETURN(const v1::ObjectLock lock, FindLock(call));
-  if (lock.legal_hold() == v1::LEGAL_HOLD_UNSET)
+  if (lock.legal_hold() == v1::LEGAL_HOLD_UNSPECIFIED)
     return NoLock("the version never had a legal hold");
   pugi::xml_document document;
   AddText(AddRoot(document, "LegalHold"), "Status", LegalHoldText(lock.legal_hold()));
@@ -126,7 +129,6 @@ absl::Status GetObjectLegalHold(Call& call) {
 absl::Status PutObjectLegalHold(Call& call) {
   pugi::xml_document document;
   RETURN_IF_ERROR(ReadXml(call, document, "LegalHold").status());
-  RETURN_IF_ERROR(CheckLockEnabled(call));
   RETURN_IF_ERROR(CheckChildren(document.document_element(), {"Status"}));
   const std::string status = TextOf(document.document_element(), "Status");
   if (status != "ON" && status != "OFF")

@@ -55,7 +55,7 @@ void DescribeVersion(Call& call, const v1::ObjectInfo& object) {
     call.response.AddHeader(param::kLockMode.name, ModeText(lock.retention().mode()));
     call.response.AddHeader(param::kLockUntil.name, XmlDate(lock.retention().until_unix_ms()));
   }
-  if (lock.legal_hold() != v1::LEGAL_HOLD_UNSET &&
+  if (lock.legal_hold() != v1::LEGAL_HOLD_UNSPECIFIED &&
       Authorize(call, "s3:GetObjectLegalHold", target).ok()) {
     call.response.AddHeader(param::kLegalHold.name, LegalHoldText(lock.legal_hold()));
   }
@@ -81,23 +81,29 @@ absl::StatusOr<bool> BypassesGovernance(Call& call, absl::string_view key,
   return true;
 }
 
+absl::StatusOr<v1::ObjectLock> RequestedLock(const Call& call) {
+  const Arguments& given = call.arguments;
+  v1::ObjectLock lock;
+  ASSIGN_OR_RETURN(const v1::Retention retention,
+                   ParseRetention(given.Text(param::kLockMode), given.Text(param::kLockUntil),
+                                  call.begun_unix_ms, kInvalidArgument));
+  if (retention.mode() != v1::RETENTION_MODE_UNSPECIFIED) *lock.mutable_retention() = retention;
+  if (given.Has(param::kLegalHold)) {
+    lock.set_legal_hold(given.Text(param::kLegalHold) == "ON" ? v1::LEGAL_HOLD_ON
+                                                              : v1::LEGAL_HOLD_OFF);
+  }
+  return lock;
+}
+
 absl::StatusOr<std::optional<v1::NewVersion>> NewVersionOf(Call& call, absl::string_view key) {
   const Arguments& given = call.arguments;
   const ObjectTarget target{call.bucket, key};
+  ASSIGN_OR_RETURN(const v1::ObjectLock lock, RequestedLock(call));
+  const bool holds = lock.legal_hold() != v1::LEGAL_HOLD_UNSPECIFIED;
+  if (lock.has_retention()) RETURN_IF_ERROR(Authorize(call, "s3:PutObjectRetention", target));
+  if (holds) RETURN_IF_ERROR(Authorize(call, "s3:PutObjectLegalHold", target));
   v1::NewVersion version;
-  if (given.Has(param::kLockMode) || given.Has(param::kLockUntil)) {
-    RETURN_IF_ERROR(Authorize(call, "s3:PutObjectRetention", target));
-    ASSIGN_OR_RETURN(const v1::Retention retention,
-                     ParseRetention(given.Text(param::kLockMode), given.Text(param::kLockUntil),
-                                    call.begun_unix_ms, kInvalidArgument));
-    if (retention.mode() != v1::RETENTION_MODE_NONE)
-      *version.mutable_lock()->mutable_retention() = retention;
-  }
-  if (given.Has(param::kLegalHold)) {
-    RETURN_IF_ERROR(Authorize(call, "s3:PutObjectLegalHold", target));
-    version.mutable_lock()->set_legal_hold(
-        given.Text(param::kLegalHold) == "ON" ? v1::LEGAL_HOLD_ON : v1::LEGAL_HOLD_OFF);
-  }
+  if (lock.has_retention() || holds) *version.mutable_lock() = lock;
   if (version.has_lock()) RETURN_IF_ERROR(CheckLockEnabled(call));
   if (const std::optional<uint64_t> modified = given.Number(param::kImportedTime)) {
     const bool deletes = call.request.method == "DELETE";

@@ -27,6 +27,8 @@ absl::Status CheckLockEnabled(Call& call);
 absl::StatusOr<bool> BypassesGovernance(Call& call, absl::string_view key,
                                         std::optional<uint64_t> version_id);
 
+// The lock in the request's headers. InvalidArgument.
+absl::StatusOr<v1::ObjectLock> RequestedLock(const Call& call);
 // The lock and the modification time that the request's headers give to a new version of `key`.
 absl::StatusOr<std::optional<v1::NewVersion>> NewVersionOf(Call& call, absl::string_view key);
 // An upload keeps them in its metadata until it is completed.

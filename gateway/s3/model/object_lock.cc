@@ -16,7 +16,7 @@ constexpr int64_t kYearsMax = 100;
 
 v1::RetentionMode ParseMode(absl::string_view text) {
   if (text == "GOVERNANCE") return v1::RETENTION_MODE_GOVERNANCE;
-  return text == "COMPLIANCE" ? v1::RETENTION_MODE_COMPLIANCE : v1::RETENTION_MODE_NONE;
+  return text == "COMPLIANCE" ? v1::RETENTION_MODE_COMPLIANCE : v1::RETENTION_MODE_UNSPECIFIED;
 }
 
 absl::Status ParseDefaultRetention(pugi::xml_node node, v1::BucketRules& rules) {
@@ -24,7 +24,8 @@ absl::Status ParseDefaultRetention(pugi::xml_node node, v1::BucketRules& rules) 
   rules.set_default_mode(ParseMode(TextOf(node, "Mode")));
   const bool in_years = !node.child("Years").empty();
   int64_t count = 0;
-  if (rules.default_mode() == v1::RETENTION_MODE_NONE || in_years == !node.child("Days").empty() ||
+  if (rules.default_mode() == v1::RETENTION_MODE_UNSPECIFIED ||
+      in_years == !node.child("Days").empty() ||
       !absl::SimpleAtoi(TextOf(node, in_years ? "Years" : "Days"), &count)) {
     return MakeError(kMalformedXml,
                      "DefaultRetention needs the Mode GOVERNANCE or COMPLIANCE, and Days or Years");
@@ -92,7 +93,7 @@ absl::StatusOr<v1::Retention> ParseRetention(absl::string_view mode, absl::strin
   if (mode.empty() && until.empty()) return retention;
   retention.set_mode(ParseMode(mode));
   absl::Time date;
-  if (retention.mode() == v1::RETENTION_MODE_NONE ||
+  if (retention.mode() == v1::RETENTION_MODE_UNSPECIFIED ||
       !absl::ParseTime(absl::RFC3339_full, until, &date, nullptr) ||
       date >= absl::FromUnixMillis(kUnixMsEnd)) {
     return MakeError(malformed,

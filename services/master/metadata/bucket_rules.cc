@@ -29,7 +29,7 @@ absl::Status CheckBucketRules(const mlog::BucketRules& rules) {
   if (rules.object_lock() && rules.versioning() != mlog::VERSIONING_ENABLED) {
     return InvalidArgument("rules: object_lock requires versioning to be enabled");
   }
-  const bool has_default = rules.default_mode() != mlog::RETENTION_MODE_NONE;
+  const bool has_default = rules.default_mode() != mlog::RETENTION_MODE_UNSPECIFIED;
   if (has_default != (rules.default_retention_ms() > 0) || (has_default && !rules.object_lock()) ||
       rules.default_retention_ms() > kDefaultRetentionMsMax) {
     return InvalidArgument(

@@ -203,7 +203,7 @@ bool Shard::Importer::FollowsInHistory(const mlog::Object& proto) const {
 
 bool Shard::Importer::ImportRules(const mlog::BucketRules& rules) {
   auto& all = shard_.rules_;
-  if (!CheckBucketRules(rules).ok() || rules.versioning() == mlog::VERSIONING_OFF ||
+  if (!CheckBucketRules(rules).ok() || rules.versioning() == mlog::VERSIONING_UNSPECIFIED ||
       all.size() >= kVersionedBucketsMax ||
       (!all.empty() && rules.bucket() <= all.rbegin()->first)) {
     return false;

@@ -16,7 +16,7 @@ namespace ballast::master {
 namespace {
 
 bool NamesLock(const mlog::VersionOptions& options) {
-  return options.has_retention_mode() || options.legal_hold() != mlog::LEGAL_HOLD_UNSET;
+  return options.has_retention_mode() || options.legal_hold() != mlog::LEGAL_HOLD_UNSPECIFIED;
 }
 
 absl::Status CheckLockEnabled(const mlog::BucketRules* rules) {
@@ -38,7 +38,7 @@ mlog::Result Shard::SetBucketRules(const mlog::BucketRules& op) {
   if (absl::Status status = CheckBucketRules(op); !status.ok()) return Refusal(status);
   const auto known = rules_.find(op.bucket());
   if (known != rules_.end() && known->second.revision() >= op.revision()) return {};
-  if (op.versioning() == mlog::VERSIONING_OFF) {
+  if (op.versioning() == mlog::VERSIONING_UNSPECIFIED) {
     rules_.erase(op.bucket());
   } else if (known == rules_.end() && rules_.size() >= kVersionedBucketsMax) {
     return Refusal(v1::REASON_INVALID_ARGUMENT, "at most 10000 buckets can be versioned");
@@ -79,8 +79,8 @@ absl::Status Shard::PrepareEntry(const mlog::VersionOptions& options, ObjectFact
     RETURN_IF_ERROR(CheckLockEnabled(rules));
     ASSIGN_OR_RETURN(facts.lock, ChangedLock({}, options, now));
   }
-  if (rules != nullptr && rules->default_mode() != mlog::RETENTION_MODE_NONE &&
-      facts.lock.mode == mlog::RETENTION_MODE_NONE && !facts.is_delete_marker) {
+  if (rules != nullptr && rules->default_mode() != mlog::RETENTION_MODE_UNSPECIFIED &&
+      facts.lock.mode == mlog::RETENTION_MODE_UNSPECIFIED && !facts.is_delete_marker) {
     facts.lock.mode = rules->default_mode();
     facts.lock.until_unix_ms =
         std::min(now.unix_ms + rules->default_retention_ms(), kUnixMsEnd - 1);

@@ -18,7 +18,7 @@ void CopyLock(const v1::ObjectLock& lock, mlog::Command& command) {
     options.set_retention_mode(static_cast<mlog::RetentionMode>(lock.retention().mode()));
     options.set_retain_until_unix_ms(lock.retention().until_unix_ms());
   }
-  if (lock.legal_hold() != v1::LEGAL_HOLD_UNSET) {
+  if (lock.legal_hold() != v1::LEGAL_HOLD_UNSPECIFIED) {
     command.mutable_version()->set_legal_hold(static_cast<mlog::LegalHold>(lock.legal_hold()));
   }
 }
@@ -76,7 +76,7 @@ void FillVersionInfo(const ObjectRecord& object, v1::ObjectInfo& info) {
   const VersionLock lock = object.lock();
   if (lock == VersionLock{}) return;
   info.mutable_lock()->set_legal_hold(static_cast<v1::LegalHold>(lock.legal_hold));
-  if (lock.mode == mlog::RETENTION_MODE_NONE) return;
+  if (lock.mode == mlog::RETENTION_MODE_UNSPECIFIED) return;
   v1::Retention& retention = *info.mutable_lock()->mutable_retention();
   retention.set_mode(static_cast<v1::RetentionMode>(lock.mode));
   retention.set_until_unix_ms(lock.until_unix_ms);

@@ -46,10 +46,10 @@ absl::StatusOr<VersionLock> ChangedLock(VersionLock lock, const mlog::VersionOpt
   const mlog::RetentionMode mode = options.retention_mode();
   const uint64_t until = options.retain_until_unix_ms();
   if (!mlog::RetentionMode_IsValid(mode) || !mlog::LegalHold_IsValid(options.legal_hold()) ||
-      (mode == mlog::RETENTION_MODE_NONE) != (until == 0) || until >= kUnixMsEnd) {
+      (mode == mlog::RETENTION_MODE_UNSPECIFIED) != (until == 0) || until >= kUnixMsEnd) {
     return InvalidArgument("lock: a retention needs a mode and a date before the year 10000");
   }
-  if (options.legal_hold() != mlog::LEGAL_HOLD_UNSET) lock.legal_hold = options.legal_hold();
+  if (options.legal_hold() != mlog::LEGAL_HOLD_UNSPECIFIED) lock.legal_hold = options.legal_hold();
   if (!options.has_retention_mode()) return lock;
   const bool extends = mode == lock.mode && until >= lock.until_unix_ms;
   if (!extends) RETURN_IF_ERROR(CheckRetentionEnded(lock, now, options.bypass_governance()));

@@ -3,22 +3,23 @@
 
 import concurrent.futures
 import datetime
+import time
 import unittest
 
 from cluster_case import poll_until
 from s3.endpoints_case import error_code
 from versions_case import CHUNKED, VersionsCase
 
+EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.timezone.utc)
+
 
 class CommandsTest(VersionsCase):
 
     def moment(self):
-        """A time after all writes so far, and before all later ones."""
+        """The time of the latest write, which later ones do not share."""
         newest = max(one["modified_unix_ms"] for one in self.json("ls", "--versions", f"{self.bucket}/"))
-        moment = datetime.datetime.fromtimestamp((newest + 1) / 1000, datetime.timezone.utc)
-        poll_until(lambda: datetime.datetime.now(datetime.timezone.utc) > moment + datetime.timedelta(milliseconds=2),
-                   1, "the clock stands still")
-        return moment.isoformat()
+        time.sleep(0.002)
+        return (EPOCH + datetime.timedelta(milliseconds=newest)).isoformat()
 
     def state(self):
         listed = self.s3.list_objects_v2(Bucket=self.bucket).get("Contents", [])

@@ -2,7 +2,6 @@
 """Versions through S3 and the command line, their expiry, and their migration between groups."""
 
 import json
-import time
 import unittest
 
 from botocore.exceptions import ClientError
@@ -89,8 +88,10 @@ class HistoryTest(VersionsCase):
         self.versioning("Enabled")
         self.s3.put_object_lock_configuration(Bucket=self.bucket, ObjectLockConfiguration={"ObjectLockEnabled": "Enabled"})
 
+        long_ago = int(self.server_time().timestamp()) - 10 * 86400
+
         def backdate(request, **_):
-            request.headers["x-amz-ballast-modified-ms"] = str(int(time.time() - 10 * 86400) * 1000)
+            request.headers["x-amz-ballast-modified-ms"] = str(long_ago * 1000)
 
         self.s3.meta.events.register("before-sign.s3", backdate)
         kept = [("held", self.write(b"1", "held", ObjectLockLegalHoldStatus="ON"), False)]

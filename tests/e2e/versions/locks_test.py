@@ -2,6 +2,7 @@
 """Object lock on every interface."""
 
 import datetime
+import json
 import unittest
 
 from cluster_case import poll_until
@@ -9,12 +10,11 @@ from s3.endpoints_case import error_code
 from versions_case import CHUNKED, VersionsCase
 
 
-def from_now(**period):
-    return (datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(**period)).replace(microsecond=0)
-
-
 class LocksTest(VersionsCase):
     CREATE = {"ObjectLockEnabledForBucket": True}
+
+    def from_now(self, **period):
+        return self.server_time() + datetime.timedelta(**period)
 
     def test_the_default_protects_what_the_command_line_writes(self):
         self.s3.put_object_lock_configuration(Bucket=self.bucket, ObjectLockConfiguration={
@@ -36,7 +36,7 @@ class LocksTest(VersionsCase):
         self.assertIn("compliance 1d", self.ballast("bucket", "list"))
 
     def test_a_batch_fails_only_for_its_locked_entry(self):
-        locked = self.write(b"1", ObjectLockMode="GOVERNANCE", ObjectLockRetainUntilDate=from_now(days=1))
+        locked = self.write(b"1", ObjectLockMode="GOVERNANCE", ObjectLockRetainUntilDate=self.from_now(days=1))
         free = self.write(b"2")
         result = self.other.delete_objects(Bucket=self.bucket, Delete={
             "Objects": [{"Key": "k", "VersionId": id_} for id_ in (locked, free)]})
@@ -46,7 +46,7 @@ class LocksTest(VersionsCase):
         self.assertEqual(self.entries(), [])
 
     def test_an_upload_keeps_its_lock_and_a_copy_inherits_none(self):
-        until = from_now(days=1)
+        until = self.from_now(days=1)
         upload = self.s3.create_multipart_upload(**self.at, ObjectLockMode="COMPLIANCE", ObjectLockRetainUntilDate=until,
                                                  ObjectLockLegalHoldStatus="ON")["UploadId"]
         etag = self.s3.upload_part(**self.at, UploadId=upload, PartNumber=1, Body=CHUNKED)["ETag"]
@@ -59,14 +59,31 @@ class LocksTest(VersionsCase):
         self.assertEqual(error_code(self.s3.delete_object, **self.at, VersionId=copy), "ok")
 
     def test_a_retention_ends(self):
-        until = from_now(seconds=4)
+        until = self.from_now(seconds=4)
         id_ = self.write(b"1", ObjectLockMode="COMPLIANCE", ObjectLockRetainUntilDate=until)
         poll_until(lambda: error_code(self.s3.delete_object, **self.at, VersionId=id_) == "ok", 10, "it stays locked")
-        self.assertGreaterEqual(from_now(), until)
+        self.assertGreaterEqual(self.from_now(), until)
+
+    def test_a_policy_can_limit_retentions_and_a_bypass_needs_its_permission(self):
+        on = {"Principal": "*", "Resource": f"arn:aws:s3:::{self.bucket}/*"}
+        self.s3.put_bucket_policy(Bucket=self.bucket, Policy=json.dumps({"Statement": [
+            {**on, "Effect": "Deny", "Action": "s3:PutObjectRetention",
+             "Condition": {"NumericGreaterThan": {"s3:object-lock-remaining-retention-days": "10"}}},
+            {**on, "Effect": "Deny", "Action": ["s3:BypassGovernanceRetention", "s3:PutObjectLegalHold"]}]}))
+        for days, code in ((11, "AccessDenied"), (9, "ok")):
+            until = self.from_now(days=days)
+            lock = {"ObjectLockMode": "GOVERNANCE", "ObjectLockRetainUntilDate": until}
+            self.assertEqual(error_code(self.write, body=b"1", **lock), code)
+            self.assertEqual(error_code(self.s3.put_object_retention, **self.at,
+                                        Retention={"Mode": "GOVERNANCE", "RetainUntilDate": until}), code)
+        self.assertEqual(error_code(self.s3.put_object_legal_hold, **self.at, LegalHold={"Status": "ON"}),
+                         "AccessDenied")
+        self.assertEqual(error_code(self.s3.delete_object, **self.at, VersionId=self.entries()[0][1],
+                                    BypassGovernanceRetention=True), "AccessDenied")
 
     def test_an_invalid_lock_stores_nothing(self):
-        for lock in ({"ObjectLockMode": "COMPLIANCE"}, {"ObjectLockRetainUntilDate": from_now(days=1)},
-                     {"ObjectLockMode": "COMPLIANCE", "ObjectLockRetainUntilDate": from_now(days=-1)}):
+        for lock in ({"ObjectLockMode": "COMPLIANCE"}, {"ObjectLockRetainUntilDate": self.from_now(days=1)},
+                     {"ObjectLockMode": "COMPLIANCE", "ObjectLockRetainUntilDate": self.from_now(days=-1)}):
             self.assertEqual(error_code(self.write, body=b"1", **lock), "InvalidArgument")
         self.assertEqual(self.entries(), [])
         self.s3.create_bucket(Bucket="plain")

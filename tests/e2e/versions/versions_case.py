@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Two S3 endpoints and the command line on one cluster, with a new bucket for each test."""
 
+import email.utils
 import itertools
 import json
 
@@ -19,6 +20,11 @@ class VersionsCase(EndpointsCase):
         self.bucket = f"bucket-{next(NUMBERS)}"
         self.at = {"Bucket": self.bucket, "Key": "k"}
         self.s3.create_bucket(Bucket=self.bucket, **self.CREATE)
+
+    def server_time(self):
+        """In whole seconds."""
+        headers = self.s3.head_bucket(Bucket=self.bucket)["ResponseMetadata"]["HTTPHeaders"]
+        return email.utils.parsedate_to_datetime(headers["date"])
 
     def versioning(self, status):
         self.s3.put_bucket_versioning(Bucket=self.bucket, VersioningConfiguration={"Status": status})

@@ -80,14 +80,14 @@ TEST_F(HistoryTest, ChunksOfANoncurrentVersionStayUntilItIsDeleted) {
 TEST_F(HistoryTest, VersionsOutliveTheRulesOfTheirBucket) {
   Enable();
   Store("a");
-  Apply(RulesCommand(mlog::VERSIONING_OFF));
+  Apply(RulesCommand(mlog::VERSIONING_UNSPECIFIED));
   Delete("b/k");
   Store("b");
   EXPECT_EQ(History(), "b0* a");
 }
 
 TEST_F(HistoryTest, LateRulesChangeNothing) {
-  const mlog::Command late = RulesCommand(mlog::VERSIONING_OFF);
+  const mlog::Command late = RulesCommand(mlog::VERSIONING_UNSPECIFIED);
   Enable();
   EXPECT_THAT(Apply(late), Succeeded());
   EXPECT_NE(Store("a"), 0u);

@@ -47,7 +47,7 @@ TEST_F(LockTest, ComplianceCanOnlyBeExtended) {
   ASSERT_THAT(Retain(kCompliance, kHourMs), Succeeded());
   EXPECT_THAT(Retain(kCompliance, kHourMs - 1, true), Locked());
   EXPECT_THAT(Retain(kGovernance, 2 * kHourMs, true), Locked());
-  EXPECT_THAT(Retain(mlog::RETENTION_MODE_NONE, 0, true), Locked());
+  EXPECT_THAT(Retain(mlog::RETENTION_MODE_UNSPECIFIED, 0, true), Locked());
   EXPECT_THAT(RemoveWithBypass(), Locked());
   EXPECT_THAT(Retain(kCompliance, 2 * kHourMs), Succeeded());
 }

@@ -157,7 +157,7 @@ TEST(LifecycleTest, RulesThatAreNotUnderstoodRemoveNothing) {
       "<Expiration><Days>2</Days></Expiration></Rule>"
       "<Rule><Prefix>old/</Prefix><Status>Disabled</Status><Expiration><Days>1</Days></"
       "Expiration></Rule>"
-      "<Rule><Filter><Tag><Key>a</Key></Tag></Filter><Status>Enabled</Status>"
+      "<Rule><Filter><Tag><Value>a</Value></Tag></Filter><Status>Enabled</Status>"
       "<Expiration><Days>1</Days></Expiration></Rule>"
       "<Rule><Filter><Prefix>a</Prefix><Other>1</Other></Filter><Status>Enabled</Status>"
       "<Expiration><Days>1</Days></Expiration></Rule>"
