@@ -19,7 +19,8 @@ import tempfile
 from pathlib import Path
 
 TOP = Path(__file__).resolve().parents[2]
-NAMES = ("common", "errors", "maintenance", "uploads", "pool_service", "shardctl_service", "master_service", "chunkserver_data_service")
+NAMES = ("common", "errors", "maintenance", "master_status", "uploads", "versions",
+         "pool_service", "shardctl_service", "master_service", "chunkserver_data_service")
 
 
 def _generate(folder):

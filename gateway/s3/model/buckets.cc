@@ -78,8 +78,10 @@ json ToJson(const Bucket& bucket) {
               {"deleted", bucket.state == Bucket::State::kDeleted}};
 }
 
-// Whether a release that ignores the access settings would allow what they forbid.
-bool RestrictsAccess(const Bucket& bucket) {
+// Whether a release that ignores the newer settings would allow what they forbid, store plaintext, or drop
+// rules from the record that the shards still have.
+bool NeedsNewRelease(const Bucket& bucket) {
+  if (!bucket.versioning.empty() || !bucket.encryption.empty()) return true;
   const iam::BucketAccess access = ParseAccess(bucket);
   return (bucket.public_read && access.block.ignore_acls) ||
          (access.policy != nullptr &&
@@ -90,7 +92,7 @@ bool RestrictsAccess(const Bucket& bucket) {
 std::string Encode(const Bucket& bucket) {
   json record = ToJson(bucket);
   // Such releases refuse a record in which a field has another type.
-  if (RestrictsAccess(bucket)) record["public_read"] = json::array({bucket.public_read});
+  if (NeedsNewRelease(bucket)) record["public_read"] = json::array({bucket.public_read});
   return record.dump(-1, ' ', false, json::error_handler_t::replace);
 }
 
