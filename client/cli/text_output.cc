@@ -6,6 +6,7 @@
 #include <map>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
@@ -430,9 +431,11 @@ std::string RateText(uint64_t bytes, absl::Duration took) {
 }
 
 std::string ErrorText(absl::string_view what, const absl::Status& status) {
-  std::string text = absl::StrCat(
-      "ballast: ", what, what.empty() ? "" : ": ",
-      ReasonOf(status) == v1::REASON_OBJECT_NOT_FOUND ? "no such object" : status.message());
+  const bool is_missing = ReasonOf(status) == v1::REASON_OBJECT_NOT_FOUND &&
+                          !absl::StrContains(status.message(), "no such version") &&
+                          !absl::StrContains(status.message(), "is a delete marker");
+  std::string text = absl::StrCat("ballast: ", what, what.empty() ? "" : ": ",
+                                  is_missing ? "no such object" : status.message());
   const std::string advice = Advice(status);
   if (!advice.empty()) {
     absl::StrAppend(&text, " (", advice, ")");

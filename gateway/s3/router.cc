@@ -162,6 +162,12 @@ absl::Status Router::Dispatch(Exchange& exchange) {
   if (const auto check = FindHealthRoute(request, exchange.name, exchange.query)) {
     return health_.Respond(*check, exchange.query, exchange.response);
   }
+  if (absl::StartsWith(target.path, "/minio/admin/v3/") &&
+      absl::StrContains(request.Get("user-agent"), "madmin-go")) {
+    return MakeError(kNotImplemented,
+                     "Ballast has no MinIO admin API; use `ballast status`, `ballast user`, "
+                     "`ballast policy` and `ballast bucket quota`");
+  }
   const absl::Cleanup done = [this] { --requests_in_flight_; };
   if (++requests_in_flight_ > requests_max_) {
     return MakeError(kSlowDown, "too many requests in flight; retry later");

@@ -6,6 +6,7 @@
 #include <thread>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/cli/command.h"
 #include "client/cli/text_output.h"
@@ -17,6 +18,7 @@
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/rewind_planner.h"
+#include "gateway/s3/model/stored_access.h"
 
 namespace ballast::s3 {
 namespace {
@@ -30,6 +32,11 @@ struct RewindFlags {
   bool dry_run = false;
   absl::Time time;
 };
+
+bool HasPublicAcl(const v1::ObjectInfo& version) {
+  const auto grants = iam::DecodeGrants(MetadataOf(version, kObjectGrantsName));
+  return grants.has_value() && iam::HasPublicGrant(*grants);
+}
 
 class Rewind {
  public:
@@ -47,6 +54,7 @@ class Rewind {
                                     : "versioning is suspended, so a rewind would replace objects "
                                       "permanently; enable it first");
     }
+    blocks_public_acls_ = ParseAccess(bucket).block.block_acls;
     RewindPlanner planner(absl::ToUnixMillis(flags_.time));
     std::vector<RewindStep> steps;
     const auto add = [&](std::optional<RewindStep> step) {
@@ -69,6 +77,11 @@ class Rewind {
     if (step.kind == Kind::kLost) {
       return absl::NotFoundError(
           "its version of that time has been deleted permanently; left unchanged");
+    }
+    if (step.kind == Kind::kRestore && blocks_public_acls_ && HasPublicAcl(step.version)) {
+      return absl::PermissionDeniedError(absl::StrCat(
+          "version ", VersionIdText(step.version.version_id()),
+          " has a public ACL and the bucket has BlockPublicAcls; make that version private first"));
     }
     if (flags_.dry_run || step.kind == Kind::kUnchanged) return absl::OkStatus();
     if (step.kind == Kind::kDelete) {
@@ -162,6 +175,7 @@ class Rewind {
   client::Command& command_;
   const RewindFlags& flags_;
   client::Versions versions_;
+  bool blocks_public_acls_ = false;
   std::atomic<uint64_t> keys_ = 0;
   std::atomic<uint64_t> bytes_ = 0;
   uint64_t restored_ = 0;
@@ -175,6 +189,9 @@ class Rewind {
 void AddRewindVerb(client::Verbs& verbs) {
   const auto flags = std::make_shared<RewindFlags>();
   const auto check = [flags](const std::set<std::string>&) -> absl::Status {
+    if (absl::StartsWith(flags->target, "s3://")) {
+      return absl::InvalidArgumentError("write BUCKET[/PREFIX] without s3://");
+    }
     ASSIGN_OR_RETURN(flags->time,
                      ParseRewindTime(flags->to, RealClock().WallNow(), absl::LocalTimeZone()));
     return absl::OkStatus();

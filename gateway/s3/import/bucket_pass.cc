@@ -131,9 +131,14 @@ class KeyWorkers {
 
 absl::Status SubmitKeys(const BucketJob& job, const std::string& prefix, KeyWorkers& workers) {
   ListingJoin join(job, prefix);
+  bool matched = prefix.empty();
   while (!job.cancel.cancelled()) {
     ASSIGN_OR_RETURN(std::optional<KeyWork> work, join.Next());
-    if (!work.has_value()) break;
+    if (!work.has_value()) {
+      if (!matched) job.report.AddNote(job.bucket, "prefix " + prefix, "no source key has it");
+      break;
+    }
+    matched |= !work->source.empty();
     RETURN_IF_ERROR(workers.Submit(*std::move(work)));
   }
   return absl::OkStatus();

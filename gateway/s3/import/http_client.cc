@@ -202,7 +202,8 @@ class HttpClient::Transfer final : public HttpResponse {
       return absl::FailedPreconditionError(absl::StrCat(
           text, "; name a private certificate authority with --", client_.options_.name, "-ca"));
     }
-    absl::Status status = absl::UnavailableError(text);
+    absl::Status status = absl::UnavailableError(
+        code == CURLE_SSL_CONNECT_ERROR ? text + "; if the port has no TLS, use http://" : text);
     if (code == CURLE_COULDNT_CONNECT || code == CURLE_COULDNT_RESOLVE_HOST ||
         code == CURLE_OPERATION_TIMEDOUT) {
       status.SetPayload(kUnreachablePayload, absl::Cord());

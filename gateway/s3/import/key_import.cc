@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
@@ -67,8 +68,17 @@ class KeyImport {
   // Listings suffice for a key that is up to date. Other versions need their origin.
   absl::StatusOr<KeyPlan> Plan() {
     KeyPlan plan = PlanKey(work_.source, work_.destination, job_.versioning);
-    if (plan.extra.empty() || (work_.source.empty() && !job_.options.prune)) return plan;
-    for (const size_t index : plan.extra) {
+    if (work_.source.empty() && !job_.options.prune) return plan;
+    std::vector<size_t> unknown = plan.extra;
+    for (const auto& [original, copy] : plan.present) {
+      // Equal content with another time: another tool's copy, or an outdated one of an import.
+      if (work_.source[original].modified_unix_ms / 1000 !=
+          work_.destination[copy].modified_unix_ms / 1000) {
+        unknown.push_back(copy);
+      }
+    }
+    if (unknown.empty()) return plan;
+    for (const size_t index : unknown) {
       Entry& entry = work_.destination[index];
       if (entry.is_marker) continue;
       const auto reply = job_.destination.Call(job_.VersionRequest(work_.key, entry).With("HEAD"));

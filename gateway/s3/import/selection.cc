@@ -13,6 +13,9 @@ absl::StatusOr<Selection> ParseSelection(std::vector<std::string> arguments) {
   std::sort(arguments.begin(), arguments.end());
   Selection selection;
   for (const std::string& argument : arguments) {
+    if (absl::StartsWith(argument, "s3://")) {
+      return absl::InvalidArgumentError("write BUCKET[/PREFIX] without s3://");
+    }
     const std::pair<std::string, std::string> name =
         absl::StrSplit(argument, absl::MaxSplits('/', 1));
     if (name.first.empty())

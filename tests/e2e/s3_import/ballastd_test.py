@@ -115,6 +115,19 @@ class BallastdImportTest(ImportCase):
         self.assertIn("not imported", self.failures(self.run_import(source=self.proxy.url, status=1))["raced"])
         self.assertEqual(self.read("raced"), b"written here")
 
+    def test_the_same_bytes_with_other_metadata_are_copied_again(self):
+        def modified():
+            return self.old.head_object(Bucket="data", Key="k")["LastModified"]
+
+        self.put("k", b"same")
+        self.run_import()
+        first = modified()
+        while modified() == first:
+            self.put("k", b"same", Metadata={"new": "1"}, ContentType="a/b")
+        self.assertEqual(self.run_import()["versions_copied"], 1)
+        self.assert_same("data")
+        self.assertIn("prefix typo", self.notes(self.run_import("data/typo")))
+
     def test_resumes_after_kill_and_interrupt(self):
         set_versioning(self.old, "data", "Enabled")
         for number in range(6):

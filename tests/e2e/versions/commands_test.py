@@ -51,6 +51,26 @@ class CommandsTest(VersionsCase):
         self.ballast("rewind", self.bucket, "--to", later)
         self.assertEqual(self.state(), bad)
 
+    def test_a_rewind_does_not_publish_what_the_bucket_blocks(self):
+        self.versioning("Enabled")
+        public = self.write(b"public", ACL="public-read")
+        then = self.moment()
+        self.write(b"private")
+        self.s3.put_public_access_block(Bucket=self.bucket, PublicAccessBlockConfiguration={"BlockPublicAcls": True})
+        self.assertIn("public ACL", self.ballast("rewind", self.bucket, "--to", then, status=1))
+        self.assertEqual(self.read(), b"private")
+        self.s3.put_object_acl(**self.at, VersionId=public, ACL="private")
+        self.ballast("rewind", self.bucket, "--to", then)
+        self.assertEqual(self.read(), b"public")
+
+    def test_errors_name_a_marker_and_a_missing_version(self):
+        self.versioning("Enabled")
+        self.write(b"1")
+        self.s3.delete_object(**self.at)
+        key = f"{self.bucket}/k"
+        self.assertIn("delete marker", self.ballast("stat", key, status=1))
+        self.assertIn("no such version", self.ballast("stat", key, "--version-id", "00000000000000ff", status=1))
+
     def test_a_rewind_reports_what_is_gone_and_refuses_bad_input(self):
         self.versioning("Enabled")
         self.write(b"1")
@@ -60,6 +80,7 @@ class CommandsTest(VersionsCase):
         self.s3.delete_object(**self.at, VersionId=gone)
         self.assertIn("deleted permanently", self.ballast("rewind", self.bucket, "--to", then, status=1))
         self.assertEqual(self.read(), b"3")
+        self.assertIn("without s3://", self.ballast("rewind", f"s3://{self.bucket}", "--to", "1h", status=2))
         self.assertIn("future", self.ballast("rewind", self.bucket, "--to", "2999-01-01", status=2))
         self.assertIn("does not exist", self.ballast("rewind", "nowhere", "--to", "1h", status=1))
         self.versioning("Suspended")

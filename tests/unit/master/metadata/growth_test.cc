@@ -34,7 +34,7 @@ TEST(GrowthTest, OnlyNewValuesWritesAndChunksGrow) {
   }
   EXPECT_THAT(growing, ::testing::ElementsAre("put_inline", "begin_write", "allocate_chunks",
                                               "begin_upload", "update_metadata", "receive_shard"));
-  EXPECT_EQ(operations->field_count(), 33) << "a new operation: may it grow the state?";
+  EXPECT_EQ(operations->field_count(), 35) << "a new operation: may it grow the state?";
 }
 
 }  // namespace
