@@ -98,7 +98,17 @@ absl::Status RunRestore(client::Command& command, RestoreOptions options) {
   RETURN_IF_ERROR(BecomeStoreOwner(options.disks));
   options.now = RealClock().WallNow();
   ASSIGN_OR_RETURN(const RestoreReport report, Restore(fs, *file, options));
-  return PrintEither(command, RestoreJson(report), RestoreText(report, options));
+  RETURN_IF_ERROR(PrintEither(command, RestoreJson(report), RestoreText(report, options)));
+  const auto has_sealing_key = [&fs](const std::string& disk) {
+    return fs.Exists(JoinPath(disk, "security/sealing.key")).value_or(false);
+  };
+  if (!options.disks.empty() && !options.separate &&
+      absl::c_none_of(options.disks, has_sealing_key)) {
+    client::Note(
+        "no disk has security/sealing.key. If the store had one, put your copy there before the "
+        "first start: access keys and SSE-S3 objects need it");
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace

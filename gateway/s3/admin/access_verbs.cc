@@ -77,8 +77,16 @@ absl::Status RunUserAssign(client::Command& command, const std::string& name,
                            const std::string& bucket) {
   if (name != iam::kStoreAccount)
     RETURN_IF_ERROR(client::Users(*command.client).Find(name).status());
-  RETURN_IF_ERROR(
-      Buckets(*command.client).Change(bucket, [&](Bucket& one) { SetOwner(one, name); }));
+  bool publishes = false;
+  RETURN_IF_ERROR(Buckets(*command.client).Change(bucket, [&](Bucket& one) {
+    SetOwner(one, name);
+    publishes = one.public_read;
+  }));
+  if (publishes) {
+    client::Note(
+        "the bucket is public: anyone can read its objects, new ones too, until its ACL is set to "
+        "private");
+  }
   return PrintEither(command, nlohmann::json{{"bucket", bucket}, {"owner", name}}.dump(),
                      absl::StrCat(name, " owns ", bucket, "\n"));
 }

@@ -75,6 +75,11 @@ absl::Status RunEncryptionRotate(client::Command& command, const EncryptionFlags
   if (ring.entries.size() == crypto::kRingKeysMax) {
     client::Note("the ring is full: a rotation now wraps it anew, but adds no key");
   }
+  if (flags.to_sealing_key) {
+    client::Note(
+        "the master key is now this store's present DISK/security/sealing.key; back that file up, "
+        "and do not replace it with an older copy");
+  }
   if (UsesKeyFile(ring) && command.notes_wanted()) {
     client::Note("every endpoint needs this master key in its --encryption-key-file");
   }

@@ -69,9 +69,10 @@ absl::Status TryCopySetting(const BucketJob& job, const Setting& setting,
   const std::string found = TranslateSetting(setting.subresource, stored).text;
   if (IsSameSetting(wanted.text, found)) return absl::OkStatus();
   if (wanted.text.empty()) {
-    return setting.is_risky
-               ? absl::FailedPreconditionError("the source has none; the destination's stays")
-               : absl::OkStatus();
+    return setting.is_risky ? absl::FailedPreconditionError(
+                                  "the source has none; the destination's stays, and applies to "
+                                  "imported objects")
+                            : absl::OkStatus();
   }
   if (!setting.is_risky) objection = "";
   if (!found.empty()) objection = "the destination has a different one";
@@ -183,10 +184,11 @@ absl::Status PrepareBucket(BucketJob& job) {
     RETURN_IF_ERROR(CreateDestination(job, acl.value_or("private")));
   } else if (acl.has_value()) {
     ASSIGN_OR_RETURN(const std::string found, ReadSetting(job, job.destination, "acl"));
-    if (TranslateAcl(found).text != *acl) {
+    if (const std::string kept = TranslateAcl(found).text; kept != *acl) {
       job.report.AddNote(
           job.bucket, "ACL",
-          absl::StrCat("the source's is ", *acl, "; an existing bucket keeps its own"));
+          absl::StrCat("the source's is ", *acl, "; an existing bucket keeps its own, ", kept,
+                       kept == "public-read" ? ", so imported objects are public" : ""));
     }
   }
   NoteSettingError(job, kEncryptionSetting.name, TryCopySetting(job, kEncryptionSetting, ""));

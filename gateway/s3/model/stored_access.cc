@@ -33,8 +33,9 @@ iam::BucketAccess ParseAccess(const Bucket& bucket) {
 
 void SetGrants(Bucket& bucket, const iam::Grants& grants) {
   // As released, for the store's own buckets. On Amazon a bucket's ACL never opens its objects.
-  bucket.public_read =
-      (bucket.owner.empty() || bucket.public_read) && iam::AllowsPublicRead(grants);
+  // A bucket that allows only listing stays so: its private objects are not recorded as such.
+  const bool begins_publishing = bucket.owner.empty() && !iam::AllowsPublicRead(GrantsOf(bucket));
+  bucket.public_read = (begins_publishing || bucket.public_read) && iam::AllowsPublicRead(grants);
   const bool is_default =
       iam::SameGrants(grants, iam::DefaultGrants(OwnerOf(bucket), bucket.public_read));
   bucket.acl = is_default ? "" : iam::EncodeGrants(grants);

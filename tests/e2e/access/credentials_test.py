@@ -98,6 +98,19 @@ class CredentialsTest(AccessCase):
         self.cli("user", "assign", "ballast", bucket)
         self.assertEqual(self.cli("user", "remove", name), {"removed": name})
 
+    def test_a_change_of_owner_neither_publishes_nor_hides_objects(self):
+        name, _, s3 = self.new_user(flags=["--create-buckets"])
+        site = self.new_bucket("k")
+        self.root.put_bucket_acl(Bucket=site, ACL="public-read")
+        self.assertIn("anyone can read", self.cluster.ballast("user", "assign", name, site).stderr)
+        self.assertEqual(error_code(self.anonymous.get_object, Bucket=site, Key="k"), "ok")
+
+        s3.create_bucket(Bucket="listable", ACL="public-read")
+        s3.put_object(Bucket="listable", Key="k", Body=b"k", ACL="private")
+        self.cli("user", "assign", "ballast", "listable")
+        self.root.put_bucket_acl(Bucket="listable", ACL="public-read")
+        self.assertEqual(error_code(self.anonymous.get_object, Bucket="listable", Key="k"), "AccessDenied")
+
     def test_a_user_cannot_claim_objects_by_creating_their_bucket(self):
         self.put("native/k", b"stored through gRPC")
         _, _, s3 = self.new_user(flags=["--create-buckets"])

@@ -118,10 +118,18 @@ class KeysTest(EncryptionCase):
         self.stop()
         shutil.move(self.scratch / "disk/security/sealing.key", self.scratch / "master.key")
         shutil.rmtree(self.scratch / "disk/security")
-        self.ballast("restore", "--force", "backup", "disk")
+        self.assertIn("no disk has security/sealing.key", self.ballast("restore", "--force", "backup", "disk"))
         self.serve("disk")  # with a new sealing key
         self.assertIn("security/sealing.key", refusal(self.get, "k")[1])
-        self.ballast("encryption", "rotate", *FLAG, "--to-sealing-key")
+        self.assertIn("back that file up", self.ballast("encryption", "rotate", *FLAG, "--to-sealing-key"))
+        self.assert_reads("k", DATA)
+
+        # The way back to the old sealing key, with the new one kept aside.
+        self.stop()
+        shutil.move(self.scratch / "disk/security/sealing.key", self.scratch / "new.key")
+        shutil.copy(self.scratch / "master.key", self.scratch / "disk/security/sealing.key")
+        self.serve("disk")
+        self.ballast("encryption", "rotate", "--encryption-key-file", "new.key", "--to-sealing-key")
         self.assert_reads("k", DATA)
 
 
