@@ -79,15 +79,15 @@ end
 """
 
 
-def presigned(address, method, path, **query):
+def presigned(address, method, path, keys=(ACCESS_KEY, SECRET_KEY), /, **query):
     """The URL of a request, by signature version 4."""
     now = datetime.datetime.now(datetime.timezone.utc).strftime("%Y%m%dT%H%M%SZ")
     scope = f"{now[:8]}/us-east-1/s3/aws4_request"
     query = {**query, "X-Amz-Algorithm": "AWS4-HMAC-SHA256", "X-Amz-Date": now, "X-Amz-Expires": "86400",
-             "X-Amz-Credential": f"{ACCESS_KEY}/{scope}", "X-Amz-SignedHeaders": "host"}
+             "X-Amz-Credential": f"{keys[0]}/{scope}", "X-Amz-SignedHeaders": "host"}
     text = urllib.parse.urlencode(sorted(query.items()), quote_via=urllib.parse.quote, safe="-_.~")
     request = f"{method}\n{path}\n{text}\nhost:{address}\n\nhost\nUNSIGNED-PAYLOAD"
-    key = f"AWS4{SECRET_KEY}".encode()
+    key = f"AWS4{keys[1]}".encode()
     for part in scope.split("/"):
         key = hmac.digest(key, part.encode(), "sha256")
     to_sign = f"AWS4-HMAC-SHA256\n{now}\n{scope}\n{hashlib.sha256(request.encode()).hexdigest()}"
