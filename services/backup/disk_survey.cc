@@ -11,6 +11,7 @@
 #include "common/raft/member_folder.h"
 #include "services/chunkserver/core/fence_table.h"
 #include "services/chunkserver/store/chunk_store.h"
+#include "services/chunkserver/store/container_file.h"
 #include "services/chunkserver/store/sealed_text.h"
 
 namespace ballast::backup {
@@ -66,9 +67,11 @@ absl::StatusOr<std::string> ReadServerId(FileSystem& fs, const std::string& dire
   return server_id;
 }
 
-absl::StatusOr<std::vector<ChunkHandle>> ListChunks(FileSystem& fs, const std::string& directory) {
+absl::StatusOr<std::vector<ChunkHandle>> ListChunks(FileSystem& fs, const std::string& directory,
+                                                    absl::string_view cluster_id) {
   const chunkserver::StoreLayout layout(directory);
-  std::vector<ChunkHandle> handles;
+  ASSIGN_OR_RETURN(std::vector<ChunkHandle> handles,
+                   chunkserver::ListPackedChunks(fs, directory, cluster_id));
   for (uint64_t last_byte = 0; last_byte <= 0xff; ++last_byte) {
     const auto names = fs.List(layout.ChunkFolder(ChunkHandle(last_byte)));
     if (absl::IsNotFound(names.status())) continue;
@@ -80,16 +83,20 @@ absl::StatusOr<std::vector<ChunkHandle>> ListChunks(FileSystem& fs, const std::s
       }
     }
   }
+  // A chunk that was being moved has two copies.
+  std::sort(handles.begin(), handles.end());
+  handles.erase(std::unique(handles.begin(), handles.end()), handles.end());
   return handles;
 }
 
-absl::Status SurveyChunks(FileSystem& fs, const std::string& directory, uint32_t shard_count,
-                          DiskSurvey& survey) {
-  ASSIGN_OR_RETURN(const std::vector<ChunkHandle> handles, ListChunks(fs, directory));
+absl::Status SurveyChunks(FileSystem& fs, const std::string& directory,
+                          const format::Header& backup, DiskSurvey& survey) {
+  ASSIGN_OR_RETURN(const std::vector<ChunkHandle> handles,
+                   ListChunks(fs, directory, backup.cluster_id()));
   survey.chunks.Add(handles);
   ASSIGN_OR_RETURN(const std::string bytes, ReadIfPresent(fs, JoinPath(directory, "fences")));
   const auto fences = chunkserver::FenceTable::Decode(bytes);
-  for (uint32_t shard = 0; fences.ok() && shard < shard_count; ++shard) {
+  for (uint32_t shard = 0; fences.ok() && shard < backup.shard_count(); ++shard) {
     survey.highest_fence =
         std::max(survey.highest_fence, fences->Highest(ShardId(shard)).config_version.value());
   }
@@ -126,7 +133,7 @@ absl::StatusOr<DiskSurvey> SurveyDisks(FileSystem& fs, const std::vector<std::st
       if (name == "chunkserver") {
         ASSIGN_OR_RETURN(disk.server_id, ReadServerId(fs, entry, backup));
         if (lock) RETURN_IF_ERROR(LockDirectory(fs, entry, survey));
-        RETURN_IF_ERROR(SurveyChunks(fs, entry, backup.shard_count(), survey));
+        RETURN_IF_ERROR(SurveyChunks(fs, entry, backup, survey));
       } else if (IsGroupDirectory(name)) {
         RETURN_IF_ERROR(CheckMember(fs, entry, backup));
         if (lock) RETURN_IF_ERROR(LockDirectory(fs, entry, survey));

@@ -2,21 +2,22 @@
 ballast_library(chunkserver_core
   SOURCES core/bandwidth_limiter.cc core/chunk_format.cc core/chunk_index.cc core/command_queue.cc
           core/disk_health.cc core/foreground_monitor.cc core/late_deletes.cc core/report_builder.cc
-          core/source_plan.cc
+          core/compaction_plan.cc core/container_format.cc core/source_plan.cc
   ALONE core/fence_table.cc core/scrub_schedule.cc
   DEPS common_types common_routing)
 
 ballast_library(chunkserver_store
   SOURCES store/chunk_store.cc store/chunk_store_disk.cc store/chunk_verification.cc
           store/chunk_writer.cc store/damaged_list.cc store/folder_audit.cc store/recovery.cc
-          store/sealed_text.cc store/server_identity.cc
+          store/sealed_text.cc store/server_identity.cc store/chunk_store_packed.cc
+          store/chunk_store_reports.cc store/compaction.cc store/container_file.cc store/container_set.cc
   DEPS chunkserver_core common_env)
 
 # The control loop over its seam to the masters, without gRPC.
 ballast_library(chunkserver_control
   SOURCES control/bandwidth_gate.cc control/chunk_copier.cc control/command_runner.cc
           control/copy_task.cc control/disk_watch.cc control/gate_chain.cc control/group_session.cc
-          control/heartbeater.cc control/scrubber.cc
+          control/compactor.cc control/heartbeater.cc control/scrubber.cc
   ALONE control/traffic_control.cc
   DEPS chunkserver_store common_retry)
 

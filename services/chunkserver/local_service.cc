@@ -166,7 +166,7 @@ std::optional<LocalChunk> LocalService::FindOpen(const std::string& server_id, C
   if (traffic_ != nullptr) {
     traffic_->OnServed(ForegroundMonitor::Kind::kRead, RealClock().SteadyNow() - begin);
   }
-  return LocalChunk{open->file->descriptor(), kChunkPrefixBytes, open->header.length_bytes,
+  return LocalChunk{open->file->descriptor(), open->data_offset_bytes, open->header.length_bytes,
                     open->header.blocks, open};
 }
 
@@ -175,7 +175,7 @@ absl::Status LocalService::Read(ChunkStore& store, ChunkHandle handle, v1::Local
   ASSIGN_OR_RETURN(file, store.Open(handle));
   store.CountRead(handle);
   response.set_length_bytes(file->header.length_bytes);
-  response.set_data_offset_bytes(static_cast<uint32_t>(kChunkPrefixBytes));
+  response.set_data_offset_bytes(static_cast<uint32_t>(file->data_offset_bytes));
   for (const Crc32c crc : file->header.blocks) {
     response.add_block_crc32c(crc.value);
   }

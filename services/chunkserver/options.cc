@@ -2,11 +2,13 @@
 #include "services/chunkserver/options.h"
 
 #include "common/cli/command_line.h"
+#include "services/chunkserver/core/container_format.h"
 
 namespace ballast::chunkserver {
 
 Options ParseOptionsOrExit(int argc, char** argv) {
   Options options;
+  options.pack_bytes = kPackedChunkBytesMax;
   CommandLine command_line("chunkserver", "Store and serve object chunks.", "BALLAST_CHUNKSERVER");
   FlagSet& format =
       command_line.Verb("format", "Initialize a chunk server directory and print the server id");
@@ -30,6 +32,8 @@ Options ParseOptionsOrExit(int argc, char** argv) {
   run.Bytes("--capacity-bytes", &options.capacity_bytes,
             "Maximum total size of chunks; 0: the whole file system");
   run.Uint("--disk-threads", &options.disk_threads, "Number of disk I/O threads, 1 to 256");
+  run.Bytes("--pack-bytes", &options.pack_bytes,
+            "Pack chunks up to this size, at most 64 KiB, into container files; 0: none");
   for (FlagSet* verb : {&format, &run}) {
     verb->String("--credentials", &options.credentials,
                  "Directory from 'ballast credentials --role node', for a server that is new to a "

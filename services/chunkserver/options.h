@@ -28,6 +28,7 @@ struct Options {
   std::string address_remedy = "use --advertise HOST:PORT";  // if others cannot reach it
   uint64_t capacity_bytes = 0;                               // 0: the whole file system
   uint32_t disk_threads = 8;
+  uint64_t pack_bytes = 0;  // chunks up to this length go into containers; the programs set 64 KiB
 };
 
 // Prints and exits where the command line asks for it or is wrong (exit code 2).

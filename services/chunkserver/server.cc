@@ -23,6 +23,7 @@
 #include "common/types/error.h"
 #include "services/chunkserver/chunk_data_service.h"
 #include "services/chunkserver/control/chunk_copier.h"
+#include "services/chunkserver/control/compactor.h"
 #include "services/chunkserver/control/grpc_chunk_sources.h"
 #include "services/chunkserver/control/grpc_master_streams.h"
 #include "services/chunkserver/control/heartbeater.h"
@@ -69,6 +70,9 @@ absl::Status Validate(const Options& options) {
   }
   if (options.disk_threads < 1 || options.disk_threads > kDiskThreadsMax) {
     return InvalidArgument(absl::StrCat("--disk-threads must be 1 to ", kDiskThreadsMax));
+  }
+  if (options.pack_bytes > kPackedChunkBytesMax) {
+    return InvalidArgument(absl::StrCat("--pack-bytes must be at most ", kPackedChunkBytesMax));
   }
   return absl::OkStatus();
 }
@@ -123,7 +127,8 @@ struct Server::State {
   std::unique_ptr<LocalService> relocated_service_;  // named after the new address; on registrar_
   std::unique_ptr<GrpcChunkSources> sources_;
   std::unique_ptr<ChunkCopier> copier_;
-  std::unique_ptr<Scrubber> scrubber_;  // used on pacer_
+  std::unique_ptr<Scrubber> scrubber_;    // used on pacer_
+  std::unique_ptr<Compactor> compactor_;  // used on pacer_
   std::unique_ptr<GrpcMasterStreams> streams_;
   std::unique_ptr<ShardctlClient> shardctl_;
   v1::RegisterChunkServerRequest registration_;
@@ -146,6 +151,8 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
   store.folder = FolderOf(options);
   store.cluster_id = server->identity_->cluster_id();
   store.capacity_bytes = options.capacity_bytes;
+  store.packing.chunk_bytes_max = options.pack_bytes;
+  store.packing.seed = MakeSeed();
   store.on_news = [raw = server.get()] {
     if (!raw->news_posted_.exchange(true)) {
       raw->gate_->Post([raw] {
@@ -238,6 +245,10 @@ void Server::State::StartControl(FileSystem& fs, const Options& options, FenceTa
       std::make_unique<Scrubber>(std::move(scrub), *pacer_, RealClock(), pacer_gate_, *store_,
                                  post_blocking, [this] { return traffic_->foreground_factor(); });
   pacer_->Post([this] { scrubber_->Start(); });
+  compactor_ =
+      std::make_unique<Compactor>(*pacer_, RealClock(), pacer_gate_, *store_, post_blocking,
+                                  [this] { return traffic_->foreground_factor(); });
+  pacer_->Post([this] { compactor_->Start(); });
   traffic_->StartBackOff([this] { return scrubber_->read_bytes(); });
   heartbeater_ = std::make_unique<Heartbeater>(
       std::move(heartbeat), *control_, RealClock(), gate_, *store_, *identity_, std::move(fences),

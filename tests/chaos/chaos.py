@@ -93,13 +93,13 @@ class Chaos:
         self._hurt(self.disks.files(name))
         return name
 
-    def claim_files(self, rng, most):
-        """Some chunk files of one server that may be lost."""
+    def claim_files(self, rng, most, packed=False):
+        """Some replicas of one server that may be lost; with `packed`, also those in containers."""
         self._wait_for_healing()
         name = self.claim(rng, "chunkserver")
         others = self.disks.copies(without=name)
-        files = {handle: path for handle, path in sorted(self.disks.files(name).items())
-                 if others[handle] >= 2}
+        files = {handle: replica for handle, replica in sorted(self.disks.files(name).items())
+                 if others[handle] >= 2 and (packed or not replica.packed)}
         if not files:
             raise Skip("no chunk has enough copies")
         handles = rng.sample(sorted(files), min(len(files), rng.randint(1, most)))

@@ -5,11 +5,11 @@ well" can be checked without believing those who say it."""
 import collections
 import json
 
+from chunk_replicas import replicas
 from local_cluster import ClusterError
 
 WANTED = 3
 ASK_MAX = 20        # chunks of which masters are asked at once, so that faults go on meanwhile
-DATA_OFFSET = 8192  # docs/formats/chunk_file.md
 
 
 class Disks:
@@ -20,19 +20,13 @@ class Disks:
     def __init__(self, cluster, masters_answer):
         self.cluster = cluster
         self._masters_answer = masters_answer
-        self._damaged = {}  # file -> its inode: a replaced one is sound
+        self._damaged = set()  # replicas; a replaced one has another inode or offset
         self._hurt = set()
 
     def files(self, name):
-        """Handle -> file, of those that were not damaged."""
-        found = {}
-        for path in (self.cluster.path(name) / "chunks").glob("??/*"):
-            try:
-                if self._damaged.get(path) != path.stat().st_ino:
-                    found[path.name] = path
-            except OSError:  # deleted meanwhile
-                pass
-        return found
+        """Handle -> replica, of those that were not damaged."""
+        return {handle: replica for handle, replica in replicas(self.cluster.path(name)).items()
+                if replica not in self._damaged}
 
     def copies(self, without=""):
         """Handle -> how many disks have it."""
@@ -60,15 +54,16 @@ class Disks:
     def hurt(self, handles):
         self._hurt |= set(handles)
 
-    def damage(self, path, rng):
-        """Flips a bit somewhere in it."""
-        offset = rng.randrange(path.stat().st_size)
+    def damage(self, replica, rng):
+        """Flips a bit somewhere in its file, or in its data if it is packed."""
+        path = replica.path
+        offset = rng.randrange(replica.offset if replica.packed else 0, replica.offset + replica.length)
         with open(path, "r+b") as file:
             file.seek(offset)
             byte = file.read(1)[0]
             file.seek(offset)
             file.write(bytes([byte ^ 1 << rng.randrange(8)]))
-        self._damaged[path] = path.stat().st_ino
+        self._damaged.add(replica)
         return f"{path.name} at byte {offset}"
 
     def healed(self):

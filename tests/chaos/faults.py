@@ -89,14 +89,14 @@ def full_disk(chaos, rng):
 
 
 def flip_bits(chaos, rng):
-    name, files = chaos.claim_files(rng, 2)
-    yield f"{name}: {', '.join(chaos.disks.damage(path, rng) for path in files)}"
+    name, files = chaos.claim_files(rng, 2, packed=True)
+    yield f"{name}: {', '.join(chaos.disks.damage(replica, rng) for replica in files)}"
 
 
 def lose_files(chaos, rng):
     name, files = chaos.claim_files(rng, 4)
-    for path in files:
-        path.unlink(missing_ok=True)
+    for replica in files:
+        replica.path.unlink(missing_ok=True)
     yield f"{name}: {len(files)} chunk files"
 
 
@@ -105,6 +105,7 @@ def lose_folder(chaos, rng):
     name = chaos.claim_disk(rng)
     folder = chaos.cluster.path(name) / "chunks"
     shutil.rmtree(folder, ignore_errors=True)
+    shutil.rmtree(folder.with_name("containers"), ignore_errors=True)
     yield name
     folder.mkdir(exist_ok=True)
 

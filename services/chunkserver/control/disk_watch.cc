@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/base/log.h"
+#include "services/chunkserver/store/container_file.h"
 #include "services/chunkserver/store/folder_audit.h"
 #include "services/chunkserver/store/recovery.h"
 
@@ -80,12 +81,21 @@ class DiskWatch::Looker {
         // What is mounted there now may be the same disk under another number. An empty folder is
         // the place where it belongs.
         const auto names = store_.file_system().List(store_.layout().ChunksFolder());
-        folder = names.ok() && !names->empty() ? absl::OkStatus() : folder;
+        folder = (names.ok() && !names->empty()) || HasContainers() ? absl::OkStatus() : folder;
       }
     }
     // Out of descriptors: nothing is known. Unreadable: the disk's other files say whether it is
     // the whole disk.
     return absl::IsUnavailable(folder) || absl::IsDataLoss(folder) ? absl::OkStatus() : folder;
+  }
+
+  // On the same file system as the folder of chunk files, which is empty if all chunks are packed.
+  bool HasContainers() {
+    FileSystem& fs = store_.file_system();
+    const std::string chunks = store_.layout().ChunksFolder();
+    const auto ours = fs.Space(chunks);
+    const auto theirs = fs.Space(ContainersFolder(ParentPath(chunks)));
+    return ours.ok() && theirs.ok() && ours->device == theirs->device;
   }
 
   void TryFiles(bool suspended, DiskLook& look) {

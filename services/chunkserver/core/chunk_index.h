@@ -2,11 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <vector>
 
-#include "absl/container/btree_map.h"
 #include "absl/functional/function_ref.h"
 #include "common/base/crc32c.h"
 #include "common/types/ids.h"
@@ -28,7 +28,16 @@ struct ReplicaFacts {
   friend bool operator==(const ReplicaFacts&, const ReplicaFacts&) = default;
 };
 
-// The chunks on this server, by handle and thus by shard. Some 30 bytes a chunk.
+// Where a replica is stored: in a container, or in a file of its own.
+struct ChunkPlace {
+  static constexpr uint32_t kContainerMax = (1 << 24) - 1;
+  uint32_t container = 0;     // a number that is valid in this process; 0: a file of its own
+  uint32_t offset_bytes = 0;  // of its record
+  bool packed() const { return container != 0; }
+  friend bool operator==(const ChunkPlace&, const ChunkPlace&) = default;
+};
+
+// The chunks on this server, by handle and thus by shard. About 21 bytes a chunk.
 //
 // Concurrency: none; its owner serialises. Pure.
 class ChunkIndex {
@@ -36,6 +45,12 @@ class ChunkIndex {
   // Adds a chunk; false if it is there already, which is then unchanged.
   // Requires length_bytes <= kChunkBytesMax.
   bool Insert(ChunkHandle handle, const ReplicaFacts& facts);
+  // The same with a place. A packed chunk is within the limits of core/container_format.h.
+  bool Insert(ChunkHandle handle, const ReplicaFacts& facts, ChunkPlace place);
+  // Replaces the facts and the place, and keeps the time. Requires that the chunk is there.
+  void Move(ChunkHandle handle, const ReplicaFacts& facts, ChunkPlace place);
+  // Not packed() if there is no such chunk.
+  ChunkPlace PlaceOf(ChunkHandle handle) const;
   // False if there is no such chunk.
   bool SetState(ChunkHandle handle, ReplicaState state);
   // Its state is verified, since `at_s` by the owner's clock. False if there is no such chunk.
@@ -59,25 +74,47 @@ class ChunkIndex {
       ChunkHandle after,
       absl::FunctionRef<bool(ChunkHandle, const ReplicaFacts&, uint32_t verified_s)> visit) const;
 
-  uint64_t size() const { return chunks_.size(); }
+  struct Chunk {
+    ChunkHandle handle;
+    ReplicaFacts facts;
+    ChunkPlace place;
+    uint32_t verified_s = 0;
+  };
+  // As Visit, with all that is known.
+  void VisitChunks(ChunkHandle after, absl::FunctionRef<bool(const Chunk&)> visit) const;
+
+  uint64_t size() const { return size_; }
+  // How many chunks have a file of their own.
+  uint64_t file_count() const { return file_count_; }
   uint64_t corrupt_count() const { return corrupt_.size(); }
   // The corrupt ones, ascending, at most so many.
   std::vector<ChunkHandle> Corrupt(size_t chunks_max) const;
-  // What the files take on disk (see ChunkFileBytesOnDisk).
+  // What the files take on disk (see ChunkFileBytesOnDisk), without packed chunks.
   uint64_t bytes_on_disk() const { return bytes_on_disk_; }
 
  private:
-  // Length and state in one word: kChunkBytesMax needs 27 bits.
-  struct Packed {
-    uint32_t length_and_state;
+  struct Entry {
+    uint32_t handle_low;
     uint32_t crc;
     uint32_t verified_s;
+    uint32_t state_and_container;  // 2 and 24 bits, then the upper 6 bits of a packed length - 1
+    uint32_t length_and_offset;    // a file's length; or 10 bits of length - 1, and offset / 8
   };
-  static_assert(kChunkBytesMax < (uint64_t{1} << 30));
-  static Packed Pack(const ReplicaFacts& facts, uint32_t verified_s);
-  static ReplicaFacts Unpack(const Packed& packed);
+  // Sorted and not empty. Its handles are at least its key, and have the key's upper 32 bits.
+  using Page = std::vector<Entry>;
+  using Pages = std::map<uint64_t, Page>;
+  static Entry Pack(const Chunk& chunk);
+  static Chunk Unpack(uint64_t page_key, const Entry& entry);
+  const Entry* FindEntry(ChunkHandle handle) const;
+  Entry* FindEntry(ChunkHandle handle);
+  void VisitFrom(uint64_t first, absl::FunctionRef<bool(const Chunk&)> visit) const;
+  void MergeWithNext(Pages::iterator page);
+  void Count(const Chunk& chunk);
+  void Uncount(const Chunk& chunk);
 
-  absl::btree_map<uint64_t, Packed> chunks_;
+  Pages pages_;
+  uint64_t size_ = 0;
+  uint64_t file_count_ = 0;
   std::set<uint64_t> corrupt_;
   uint64_t bytes_on_disk_ = 0;
 };

@@ -11,6 +11,7 @@
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "services/chunkserver/store/chunk_verification.h"
+#include "services/chunkserver/store/container_set.h"
 
 namespace ballast::chunkserver {
 namespace {
@@ -39,7 +40,10 @@ std::string StoreLayout::ChunkFile(ChunkHandle handle) const {
 }
 
 ChunkStore::ChunkStore(FileSystem& fs, ChunkStoreOptions options)
-    : fs_(fs), options_(std::move(options)), layout_(options_.folder) {
+    : fs_(fs),
+      options_(std::move(options)),
+      layout_(options_.folder),
+      containers_(std::make_unique<ContainerSet>(fs, options_)) {
   CHECK_GT(options_.open_files_max, 0u);
   CHECK(!options_.capacity_is_nominal || options_.capacity_bytes > 0);
 }
@@ -69,7 +73,7 @@ absl::Status ChunkStore::Reserve(uint64_t more_bytes, Backing backing) {
   RETURN_IF_ERROR(DiskError(found.status()));
   const SpaceInfo& space = *found;
   absl::MutexLock lock(&mu_);
-  const uint64_t taken = index_.bytes_on_disk() + reserved_bytes_;
+  const uint64_t taken = index_.bytes_on_disk() + containers_->bytes() + reserved_bytes_;
   const uint64_t disk_bytes = backing == Backing::kDisk ? more_bytes : 0;
   const uint64_t left_free = BytesLeftFree(space);
   if (taken + more_bytes > CapacityBytes(space) || disk_bytes + left_free > space.free_bytes) {
@@ -104,12 +108,15 @@ void ChunkStore::ReleaseWrite(ChunkHandle handle, uint64_t reserved_bytes) {
   writing_.erase(handle);
 }
 
-void ChunkStore::Publish(ChunkHandle handle, const ReplicaFacts& facts, uint64_t reserved_bytes) {
+void ChunkStore::Publish(ChunkHandle handle, const ReplicaFacts& facts, uint64_t reserved_bytes,
+                         ChunkPlace place) {
   absl::MutexLock lock(&mu_);
   reserved_bytes_ -= reserved_bytes;
   writing_.erase(handle);
-  CHECK(index_.Insert(handle, facts)) << handle;
-  net_written_bytes_ += static_cast<int64_t>(ChunkFileBytesOnDisk(facts.length_bytes));
+  CHECK(index_.Insert(handle, facts, place)) << handle;
+  if (!place.packed()) {
+    net_written_bytes_ += static_cast<int64_t>(ChunkFileBytesOnDisk(facts.length_bytes));
+  }
   index_.SetTime(handle, verification_clock_s_.load(std::memory_order_relaxed));
   Notify(handle, std::nullopt);
 }
@@ -131,17 +138,15 @@ absl::StatusOr<std::unique_ptr<ChunkWriter>> ChunkStore::StartWrite(ChunkHandle 
                                     " already exists or is being written on this server"));
     }
   }
-  const std::string path = JoinPath(
-      layout_.StagingFolder(), absl::StrCat(handle.ToString(), ".", next_staging_.fetch_add(1)));
-  absl::StatusOr<std::unique_ptr<File>> file = fs_.Open(path, OpenMode::kCreateExclusive);
-  if (!file.ok()) {
-    ReleaseWrite(handle, 0);
-    return DiskError(file.status());
-  }
   // From here on the writer's destructor cleans up.
-  std::unique_ptr<ChunkWriter> writer(new ChunkWriter(*this, handle, path, *std::move(file), 0));
+  std::unique_ptr<ChunkWriter> writer(new ChunkWriter(*this, handle));
+  const bool small = writer->packing_ && length_hint_bytes <= options_.packing.chunk_bytes_max;
+  if (!small) {
+    RETURN_IF_ERROR(writer->CreateFile());
+  }
   if (length_hint_bytes > 0) {
-    const uint64_t bytes = ChunkFileBytesOnDisk(length_hint_bytes);
+    const uint64_t bytes =
+        small ? RecordBytes(length_hint_bytes) : ChunkFileBytesOnDisk(length_hint_bytes);
     RETURN_IF_ERROR(Reserve(bytes, Backing::kDisk));
     writer->reserved_bytes_ = bytes;
     // What comes in one message is written at once, which shows as early whether there is room.
@@ -157,6 +162,7 @@ absl::Status ChunkStore::CreateZeroChunk(ChunkHandle handle, uint64_t length_byt
     return InvalidArgument(absl::StrCat("invalid chunk length: ", length_bytes, " bytes"));
   }
   ASSIGN_OR_RETURN(const std::unique_ptr<ChunkWriter> writer, StartWrite(handle, 0));
+  RETURN_IF_ERROR(writer->StopPacking());
   const uint64_t bytes = ChunkFileBytesOnDisk(length_bytes);
   RETURN_IF_ERROR(Reserve(bytes, Backing::kNone));
   writer->reserved_bytes_ = bytes;
@@ -177,9 +183,9 @@ absl::StatusOr<ReplicaFacts> ChunkStore::FindForUse(ChunkHandle handle) {
   return *facts;
 }
 
-absl::StatusOr<std::shared_ptr<const OpenChunk>> ChunkStore::OpenFile(ChunkHandle handle,
-                                                                      const ReplicaFacts& facts,
-                                                                      bool from_disk) {
+absl::StatusOr<std::shared_ptr<const OpenChunk>> ChunkStore::OpenOwnFile(ChunkHandle handle,
+                                                                         const ReplicaFacts& facts,
+                                                                         bool from_disk) {
   const uint64_t deletes = deletes_.load();
   ASSIGN_OR_RETURN(std::unique_ptr<File> file,
                    fs_.Open(layout_.ChunkFile(handle), OpenMode::kRead));
@@ -205,11 +211,16 @@ absl::StatusOr<std::shared_ptr<const OpenChunk>> ChunkStore::OpenFile(ChunkHandl
 }
 
 std::shared_ptr<const OpenChunk> ChunkStore::FindOpen(ChunkHandle handle) {
-  if (const auto facts = FindForUse(handle);
-      !facts.ok() || facts->state == ReplicaState::kCorrupt) {
+  const absl::StatusOr<ReplicaFacts> facts = FindForUse(handle);
+  if (!facts.ok() || facts->state == ReplicaState::kCorrupt) {
     return nullptr;
   }
   absl::MutexLock lock(&mu_);
+  if (const ChunkPlace place = index_.PlaceOf(handle); place.packed()) {
+    std::shared_ptr<File> file = containers_->FindOpen(place.container);
+    return file == nullptr ? nullptr
+                           : MakePacked({handle, *facts, place}, std::move(file), deletes_.load());
+  }
   const auto it = open_by_handle_.find(handle);
   if (it == open_by_handle_.end()) {
     return nullptr;
@@ -236,7 +247,7 @@ absl::StatusOr<std::shared_ptr<const OpenChunk>> ChunkStore::Open(ChunkHandle ha
   if (deleting_.contains(handle) || !index_.Find(handle).has_value()) {
     return NoSuchChunk(handle);
   }
-  if (!open_by_handle_.contains(handle)) {
+  if (!index_.PlaceOf(handle).packed() && !(*opened)->packed && !open_by_handle_.contains(handle)) {
     open_.push_front(*opened);
     open_by_handle_[handle] = open_.begin();
     if (open_.size() > options_.open_files_max) {
@@ -269,7 +280,7 @@ absl::StatusOr<size_t> ChunkStore::ReadBlocks(const OpenChunk& chunk, uint64_t f
 absl::Status ChunkStore::ReadAndVerify(const OpenChunk& chunk, uint64_t first, uint64_t bytes,
                                        char* out) {
   const absl::StatusOr<size_t> got =
-      chunk.file->ReadAt(kChunkPrefixBytes + first * kBlockBytes, bytes, out);
+      chunk.file->ReadAt(chunk.data_offset_bytes + first * kBlockBytes, bytes, out);
   RETURN_IF_ERROR(got.status());
   if (*got != bytes) {
     return IsCorrupt(chunk.header.handle);
@@ -325,12 +336,22 @@ absl::Status ChunkStore::Delete(ChunkHandle handle, uint32_t length_bytes) {
         "chunk ", handle.ToString(), " has ", facts.length_bytes, " bytes, not ", length_bytes));
   }
   std::shared_ptr<const OpenChunk> dropped;
+  ChunkIndex::Chunk chunk;
   {
     absl::MutexLock lock(&mu_);
+    // During a move the disk has two copies, and one would outlive the delete.
+    const auto settled = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+      return !moving_.contains(handle);
+    };
+    mu_.Await(absl::Condition(&settled));
     if (!index_.Find(handle).has_value() || !deleting_.insert(handle).second) {
       return NoSuchChunk(handle);
     }
+    chunk = {handle, *index_.Find(handle), index_.PlaceOf(handle)};
     dropped = TakeOpenLocked(handle);
+  }
+  if (chunk.place.packed()) {
+    return DeletePacked(chunk);
   }
   const absl::Status removed = fs_.Remove(layout_.ChunkFile(handle));
   const bool gone = removed.ok() || absl::IsNotFound(removed);
@@ -354,7 +375,7 @@ absl::Status ChunkStore::Delete(ChunkHandle handle, uint32_t length_bytes) {
 StoreUsage ChunkStore::UsageLocked(const std::optional<SpaceInfo>& space) const {
   StoreUsage usage;
   usage.capacity_bytes = space.has_value() ? CapacityBytes(*space) : options_.capacity_bytes;
-  usage.used_bytes = usage.chunk_bytes = index_.bytes_on_disk();
+  usage.used_bytes = usage.chunk_bytes = index_.bytes_on_disk() + containers_->bytes();
   if (space.has_value() && options_.capacity_bytes == 0) {
     // The file system is ours to fill, and whatever else is on it is not free.
     usage.used_bytes = std::max(usage.used_bytes, space->capacity_bytes - space->free_bytes);
@@ -368,7 +389,7 @@ StoreUsage ChunkStore::UsageLocked(const std::optional<SpaceInfo>& space) const 
   usage.chunk_count = index_.size();
   usage.corrupt_count = index_.corrupt_count();
   usage.space = space;
-  usage.net_written_bytes = net_written_bytes_;
+  usage.net_written_bytes = net_written_bytes_ + containers_->net_written_bytes();
   return usage;
 }
 
@@ -382,7 +403,8 @@ StoreUsage ChunkStore::UsageSince(const StoreUsage& seen) {
   absl::MutexLock lock(&mu_);
   std::optional<SpaceInfo> space = seen.space;
   if (space.has_value()) {
-    const int64_t written = net_written_bytes_ - seen.net_written_bytes;
+    const int64_t written =
+        net_written_bytes_ + containers_->net_written_bytes() - seen.net_written_bytes;
     const auto bytes = static_cast<uint64_t>(std::abs(written));
     space->free_bytes = written > 0 ? space->free_bytes - std::min(space->free_bytes, bytes)
                                     : std::min(space->capacity_bytes, space->free_bytes + bytes);
@@ -417,70 +439,6 @@ std::vector<ChunkStore::Verification> ChunkStore::ListVerifications(ChunkHandle 
         return true;
       });
   return out;
-}
-
-void ChunkStore::Notify(ChunkHandle handle, const std::optional<ReplicaFacts>& before) {
-  for (auto& [id, builder] : reporters_) {
-    builder.OnChange(handle, before);
-  }
-  if (options_.on_news != nullptr) {
-    options_.on_news();
-  }
-}
-
-ChunkStore::ReporterId ChunkStore::AddReporter() {
-  absl::MutexLock lock(&mu_);
-  const ReporterId id = next_reporter_++;
-  reporters_.emplace(id, ReportBuilder(index_));
-  return id;
-}
-
-void ChunkStore::RemoveReporter(ReporterId id) {
-  absl::MutexLock lock(&mu_);
-  reporters_.erase(id);
-}
-
-void ChunkStore::StartReports(ReporterId id, absl::Span<const ShardId> shards) {
-  absl::MutexLock lock(&mu_);
-  for (const ShardId shard : shards) {
-    reporters_.at(id).Start(shard);
-  }
-}
-
-void ChunkStore::StopReports(ReporterId id, absl::Span<const ShardId> shards) {
-  absl::MutexLock lock(&mu_);
-  for (const ShardId shard : shards) {
-    reporters_.at(id).Stop(shard);
-  }
-}
-
-bool ChunkStore::HasNews(ReporterId id) {
-  absl::MutexLock lock(&mu_);
-  return reporters_.at(id).HasNews();
-}
-
-void ChunkStore::AnswerReports(ReporterId id, const v1::HeartbeatReply& reply) {
-  absl::MutexLock lock(&mu_);
-  reporters_.at(id).OnReply(reply);
-}
-
-void ChunkStore::BuildReports(ReporterId id, size_t replicas_max, size_t reports_max,
-                              bool with_heat,
-                              google::protobuf::RepeatedPtrField<v1::ShardReport>* out) {
-  absl::MutexLock lock(&mu_);
-  reporters_.at(id).Build(replicas_max, reports_max, with_heat, out);
-}
-
-std::optional<ToldLists> ChunkStore::AllTold(ReporterId id) {
-  absl::MutexLock lock(&mu_);
-  return reporters_.at(id).AllTold();
-}
-
-void ChunkStore::CountRead(ChunkHandle handle) {
-  absl::MutexLock lock(&mu_);
-  for (auto& [id, builder] : reporters_) {
-    builder.OnRead(handle);
-  }
 }
 
 }  // namespace ballast::chunkserver

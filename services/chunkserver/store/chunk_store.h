@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -24,11 +25,13 @@
 #include "common/types/ids.h"
 #include "services/chunkserver/core/chunk_format.h"
 #include "services/chunkserver/core/chunk_index.h"
+#include "services/chunkserver/core/container_format.h"
 #include "services/chunkserver/core/report_builder.h"
 
 namespace ballast::chunkserver {
 
 class ChunkWriter;
+class ContainerSet;
 
 // Names inside a chunk server's folder.
 class StoreLayout {
@@ -47,6 +50,14 @@ class StoreLayout {
   std::string folder_;
 };
 
+// How small chunks are stored. Existing containers are read and compacted with any values.
+struct PackingOptions {
+  // Chunks up to this length, at most kPackedChunkBytesMax, go into containers; 0: none do.
+  uint64_t chunk_bytes_max = 0;
+  uint64_t container_bytes = kContainerBytesMax;  // at which a container is sealed
+  uint64_t seed = 0;                              // of container ids; clients must not know it
+};
+
 struct ChunkStoreOptions {
   std::string folder;  // formatted (store/server_identity.h)
   std::string cluster_id;
@@ -58,13 +69,16 @@ struct ChunkStoreOptions {
   size_t open_files_max = 256;  // chunk files kept open for reading
   // Called after every change that reports tell of, with the store locked: it may only post.
   std::function<void()> on_news;
+  PackingOptions packing = {};
 };
 
 // An open chunk file and its header. Stays readable after the chunk's deletion.
 struct OpenChunk {
   ChunkHeader header;
-  std::unique_ptr<File> file;
-  uint64_t deletes = 0;  // of the store, when it was opened
+  std::shared_ptr<File> file;
+  uint64_t deletes = 0;                            // of the store, when it was opened
+  uint64_t data_offset_bytes = kChunkPrefixBytes;  // of the chunk's first byte in the file
+  bool packed = false;                             // the file is a container
 };
 
 // Bytes whose block checksums have been verified: the only thing a writer takes. The pieces it was
@@ -91,7 +105,7 @@ class VerifiedBlocks {
 struct StoreUsage {
   uint64_t capacity_bytes = 0;
   uint64_t used_bytes = 0;      // >= chunk_bytes
-  uint64_t chunk_bytes = 0;     // of the chunks alone, on the disk
+  uint64_t chunk_bytes = 0;     // of chunk files and containers, on the disk
   uint64_t incoming_bytes = 0;  // reserved by writers
   uint64_t chunk_count = 0;
   uint64_t corrupt_count = 0;
@@ -109,6 +123,8 @@ struct StoreUsage {
 // block, or one that the disk does not give, is marked corrupt, reported, not served and kept, also
 // after a restart, until a whole check finds it good. A chunk whose file is found missing is not
 // held any more, and reported so. Whatever is wrong with one file, the other chunks are served.
+// Small chunks can be packed into containers, with the same guarantees; store/compaction.h frees
+// the space of those that were deleted.
 // Concurrency: thread-safe. Methods block on the disk except where they say not; no lock is held
 // over I/O, so that a slow disk operation delays nothing else.
 // Lifetime: `fs` and then the store outlive all writers.
@@ -130,6 +146,17 @@ class ChunkStore {
   // Makes a chunk found on disk known. `deletes`: what deletes() was before its file was opened.
   // False if it is known already, or being written or deleted.
   bool Adopt(ChunkHandle handle, const ReplicaFacts& facts, uint64_t deletes);
+  struct ContainerReport {
+    uint64_t chunks = 0;
+    uint64_t corrupt = 0;
+    uint64_t quarantined = 0;      // containers
+    uint64_t unknown_version = 0;  // containers
+  };
+  // Adopts the chunks of containers that are not known yet, and drops those of missing ones. May be
+  // repeated while the store serves. `damaged`: as from BeginScan. `stop` may be null.
+  //   CANCELLED; the file system's status if the containers cannot be listed
+  absl::StatusOr<ContainerReport> ScanContainers(absl::Span<const ChunkHandle> damaged,
+                                                 const std::atomic<bool>* stop);
   // How many files of chunks were removed so far.
   uint64_t deletes() const { return deletes_.load(); }
   // Begins to serve. Before it the index is incomplete.
@@ -194,6 +221,8 @@ class ChunkStore {
   StoreUsage UsageSince(const StoreUsage& seen);
   // The chunks with handles above `after`, ascending, at most `chunks_max`. Does not block.
   std::vector<std::pair<ChunkHandle, ReplicaFacts>> List(ChunkHandle after, size_t chunks_max);
+  // The same, with the place of each.
+  std::vector<ChunkIndex::Chunk> ListChunks(ChunkHandle after, size_t chunks_max);
 
   // --- the disk, for whoever judges it (store/disk_look.h) ---
   // False from a refused write or sync on, until TryWriting succeeds.
@@ -255,6 +284,7 @@ class ChunkStore {
  private:
   friend class ChunkVerification;
   friend class ChunkWriter;
+  friend class Compaction;
 
   // What the writer needs: see ChunkWriter.
   enum class Backing { kDisk, kNone };  // whether the disk must have the bytes free, too
@@ -263,7 +293,8 @@ class ChunkStore {
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   absl::Status EnsureFolder(ChunkHandle handle) ABSL_LOCKS_EXCLUDED(mu_);
   void ReleaseWrite(ChunkHandle handle, uint64_t reserved_bytes);
-  void Publish(ChunkHandle handle, const ReplicaFacts& facts, uint64_t reserved_bytes);
+  void Publish(ChunkHandle handle, const ReplicaFacts& facts, uint64_t reserved_bytes,
+               ChunkPlace place = {});
   // What a failed write, sync or change of names is answered with.
   absl::Status DiskError(const absl::Status& status);
   // What is to be said of a chunk whose file could not be opened or read for this reason; its state
@@ -272,7 +303,10 @@ class ChunkStore {
       ABSL_LOCKS_EXCLUDED(mu_);
   absl::Status NotServing() const;
 
-  // `from_disk`: nothing that is cached is believed.
+  absl::StatusOr<std::shared_ptr<const OpenChunk>> OpenOwnFile(ChunkHandle handle,
+                                                               const ReplicaFacts& facts,
+                                                               bool from_disk);
+  // `from_disk`: nothing that is cached is believed, and a packed chunk is verified completely.
   absl::StatusOr<std::shared_ptr<const OpenChunk>> OpenFile(ChunkHandle handle,
                                                             const ReplicaFacts& facts,
                                                             bool from_disk = false);
@@ -300,6 +334,37 @@ class ChunkStore {
   uint64_t CapacityBytes(const SpaceInfo& space) const;
   uint64_t BytesLeftFree(const SpaceInfo& space) const;
 
+  // --- packed chunks ---
+  ChunkPlace PlaceOf(ChunkHandle handle) ABSL_LOCKS_EXCLUDED(mu_);
+  absl::StatusOr<std::string> PathOf(ChunkHandle handle, ChunkPlace place);
+  // Whether the chunk's own file or its container exists.
+  absl::StatusOr<bool> HasFile(ChunkHandle handle);
+  absl::Status CommitPacked(ChunkHandle handle, absl::string_view data, Crc32c crc32c,
+                            uint64_t reserved_bytes);
+  absl::StatusOr<std::shared_ptr<const OpenChunk>> OpenPacked(const ChunkIndex::Chunk& chunk,
+                                                              bool from_disk);
+  std::shared_ptr<const OpenChunk> MakePacked(const ChunkIndex::Chunk& chunk,
+                                              std::shared_ptr<File> file, uint64_t deletes) const;
+  // Reads the record from the device and checks it; marks nothing.
+  absl::Status VerifyRecord(const ChunkIndex::Chunk& chunk);
+  // Requires the chunk to be in deleting_, and removes it from there.
+  absl::Status DeletePacked(const ChunkIndex::Chunk& chunk);
+  absl::Status LoadContainer(uint64_t id, absl::Span<const ChunkHandle> damaged,
+                             ContainerReport& report);
+  void ResolveDuplicates(absl::Span<const ChunkIndex::Chunk> found, bool durable);
+  void DropContainers(const std::set<uint32_t>& numbers);
+  struct Move {
+    ChunkIndex::Chunk from;
+    std::optional<ChunkIndex::Chunk> to;  // durable and intact; none: the chunk stays
+  };
+  // Keeps the chunk at its place until EndMoves, and fills in its facts. False if it is elsewhere,
+  // or is being deleted or moved. The caller holds containers_mu_ until EndMoves returns.
+  bool BeginMove(ChunkIndex::Chunk& chunk);
+  // Switches to the new places and discards the old copies. An error means that one may remain.
+  absl::Status EndMoves(absl::Span<const Move> moves);
+  // Durably removes copies that the index does not refer to.
+  absl::Status Discard(absl::Span<const ChunkIndex::Chunk> copies);
+
   FileSystem& fs_;
   const ChunkStoreOptions options_;
   const StoreLayout layout_;
@@ -311,7 +376,15 @@ class ChunkStore {
   std::atomic<uint64_t> deletes_{0};  // how many files of chunks were removed
   std::atomic<uint32_t> verification_clock_s_{0};
 
-  // Held while the list is written: the only lock held over I/O. Waited for by those alone who
+  const std::unique_ptr<ContainerSet> containers_;
+  // Held over I/O by a scan of the containers. Taken before containers_mu_.
+  absl::Mutex container_scan_mu_;
+  std::set<uint64_t> containers_logged_ ABSL_GUARDED_BY(container_scan_mu_);  // as not loaded
+  // Shared, over I/O, by whoever changes containers. Exclusive only to forget containers, so that
+  // no change in flight refers to them. Taken before damaged_mu_.
+  absl::Mutex containers_mu_;
+
+  // Held while the list is written, and so over I/O. Waited for by those alone who
   // found damage, or removed some. Taken before mu_.
   absl::Mutex damaged_mu_;
   std::vector<ChunkHandle> damaged_stored_ ABSL_GUARDED_BY(damaged_mu_);
@@ -323,6 +396,8 @@ class ChunkStore {
   std::vector<ChunkHandle> writing_before_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_set<ChunkHandle> writing_ ABSL_GUARDED_BY(mu_);   // not in index_
   absl::flat_hash_set<ChunkHandle> deleting_ ABSL_GUARDED_BY(mu_);  // still in index_
+  absl::flat_hash_set<ChunkHandle> moving_ ABSL_GUARDED_BY(mu_);    // in index_, not in deleting_
+  uint64_t scans_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t reserved_bytes_ ABSL_GUARDED_BY(mu_) = 0;
   int64_t net_written_bytes_ ABSL_GUARDED_BY(mu_) = 0;  // of chunks committed, less those deleted
   std::bitset<256> durable_folders_ ABSL_GUARDED_BY(mu_);  // by the handle's last two digits
@@ -337,6 +412,7 @@ class ChunkStore {
 
 // A chunk being written, under a temporary name. Used by one thread at a time; every method blocks.
 // Blocks of zeros are not written, and long runs of them take no space once prepared.
+// A chunk that will be packed stays in memory, and becomes durable only in Commit.
 // After an error only destruction makes sense. Destroyed without Commit it removes what it wrote
 // (also blocking).
 class ChunkWriter {
@@ -363,8 +439,11 @@ class ChunkWriter {
 
  private:
   friend class ChunkStore;
-  ChunkWriter(ChunkStore& store, ChunkHandle handle, std::string path, std::unique_ptr<File> file,
-              uint64_t reserved_bytes);
+  ChunkWriter(ChunkStore& store, ChunkHandle handle);
+  absl::Status CreateFile();
+  // From now on the chunk is written to a file of its own.
+  absl::Status StopPacking();
+  absl::Status AppendToFile(const VerifiedBlocks& blocks);
   absl::Status MakeRoom(uint64_t data_bytes);
   absl::Status WriteBlocks(const VerifiedBlocks& blocks);
   absl::Status AppendZeros(uint64_t bytes);
@@ -378,10 +457,12 @@ class ChunkWriter {
 
   ChunkStore& store_;
   const ChunkHandle handle_;
-  const std::string path_;
+  std::string path_;  // empty: there is no file
   std::unique_ptr<File> file_;
-  uint64_t reserved_bytes_;  // on disk and counted by the store
-  uint64_t length_ = 0;      // of data appended
+  bool packing_;  // all data is in packed_
+  std::string packed_;
+  uint64_t reserved_bytes_ = 0;  // on disk and counted by the store
+  uint64_t length_ = 0;          // of data appended
   uint64_t writeback_started_ = 0;
   std::vector<Crc32c> blocks_;
   std::vector<ZeroRun> zero_runs_;  // ascending, not touching

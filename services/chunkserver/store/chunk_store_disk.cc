@@ -8,6 +8,7 @@
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "services/chunkserver/store/chunk_store.h"
+#include "services/chunkserver/store/container_set.h"
 #include "services/chunkserver/store/damaged_list.h"
 
 namespace ballast::chunkserver {
@@ -25,7 +26,11 @@ absl::StatusOr<std::vector<ChunkHandle>> ChunkStore::BeginScan() {
   CHECK(!serving());
   ASSIGN_OR_RETURN(const SpaceInfo space, fs_.Space(layout_.ChunksFolder()));
   {
+    absl::MutexLock scanning(&container_scan_mu_);
+    absl::MutexLock exclusive(&containers_mu_);
+    containers_->Reset();
     absl::MutexLock lock(&mu_);
+    ++scans_;
     chunks_device_ = space.device;
     index_ = ChunkIndex();
     durable_folders_.reset();
@@ -75,6 +80,7 @@ void ChunkStore::StopServing() {
 }
 
 void ChunkStore::CloseFiles() {
+  containers_->CloseFiles();
   OpenList closed;  // outside the lock
   absl::MutexLock lock(&mu_);
   closed.swap(open_);
@@ -135,8 +141,13 @@ bool ChunkStore::DropMissing(ChunkHandle handle, uint64_t deletes) {
   std::shared_ptr<const OpenChunk> dropped;  // closed outside the lock
   absl::MutexLock lock(&mu_);
   const std::optional<ReplicaFacts> before = index_.Find(handle);
-  if (deletes_.load() != deletes || deleting_.contains(handle) || !index_.Erase(handle)) {
+  const ChunkPlace place = index_.PlaceOf(handle);
+  if (deletes_.load() != deletes || deleting_.contains(handle) || moving_.contains(handle) ||
+      !index_.Erase(handle)) {
     return false;
+  }
+  if (place.packed()) {
+    containers_->SetMissing(place.container);
   }
   dropped = TakeOpenLocked(handle);
   Notify(handle, before);
@@ -216,7 +227,7 @@ void ChunkStore::StoreDamaged() {
 absl::StatusOr<ReplicaFacts> ChunkStore::LookFor(ChunkHandle handle) {
   const uint64_t deletes = deletes_.load();
   ASSIGN_OR_RETURN(const ReplicaFacts facts, FindForUse(handle));
-  const absl::StatusOr<bool> there = fs_.Exists(layout_.ChunkFile(handle));
+  const absl::StatusOr<bool> there = HasFile(handle);
   if (!there.ok() || !*there) {
     return ReadError(handle, there.ok() ? absl::NotFoundError("") : there.status(), deletes);
   }
@@ -225,7 +236,7 @@ absl::StatusOr<ReplicaFacts> ChunkStore::LookFor(ChunkHandle handle) {
 
 bool ChunkStore::DropIfMissing(ChunkHandle handle) {
   const uint64_t deletes = deletes_.load();
-  const absl::StatusOr<bool> there = fs_.Exists(layout_.ChunkFile(handle));
+  const absl::StatusOr<bool> there = HasFile(handle);
   if (!there.ok()) {
     ReadError(handle, there.status(), deletes).IgnoreError();
   }
@@ -233,6 +244,10 @@ bool ChunkStore::DropIfMissing(ChunkHandle handle) {
 }
 
 absl::Status ChunkStore::TryReading(ChunkHandle handle) {
+  if (const ChunkPlace place = PlaceOf(handle); place.packed()) {
+    ASSIGN_OR_RETURN(const std::string path, PathOf(handle, place));
+    return ReadFromDevice(fs_, path, place.offset_bytes, kRecordHeaderBytes).status();
+  }
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
                    fs_.Open(layout_.ChunkFile(handle), OpenMode::kRead));
   file->DropCached();

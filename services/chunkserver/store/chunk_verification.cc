@@ -37,10 +37,12 @@ absl::StatusOr<bool> ChunkVerification::Step(uint64_t bytes_max) {
   CHECK_LT(next_block_, blocks);
   const uint64_t count =
       std::min(std::max(bytes_max / kBlockBytes, uint64_t{1}), blocks - next_block_);
-  buffer_.resize(std::max<size_t>(buffer_.size(), count * kBlockBytes));
-  ASSIGN_OR_RETURN(const size_t bytes,
-                   store_.ReadBlocks(*chunk_, next_block_, count, buffer_.data()));
-  DropCached(next_block_ * kBlockBytes, bytes);
+  if (!chunk_->packed) {  // a packed chunk was verified when it was opened
+    buffer_.resize(std::max<size_t>(buffer_.size(), count * kBlockBytes));
+    ASSIGN_OR_RETURN(const size_t bytes,
+                     store_.ReadBlocks(*chunk_, next_block_, count, buffer_.data()));
+    DropCached(next_block_ * kBlockBytes, bytes);
+  }
   next_block_ += count;
   if (next_block_ < blocks) {
     return false;

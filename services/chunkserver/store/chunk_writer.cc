@@ -71,25 +71,45 @@ absl::StatusOr<VerifiedBlocks> VerifiedBlocks::Verify(std::vector<absl::string_v
   return verified;
 }
 
-ChunkWriter::ChunkWriter(ChunkStore& store, ChunkHandle handle, std::string path,
-                         std::unique_ptr<File> file, uint64_t reserved_bytes)
-    : store_(store),
-      handle_(handle),
-      path_(std::move(path)),
-      file_(std::move(file)),
-      reserved_bytes_(reserved_bytes) {}
+ChunkWriter::ChunkWriter(ChunkStore& store, ChunkHandle handle)
+    : store_(store), handle_(handle), packing_(store.options_.packing.chunk_bytes_max > 0) {}
+
+absl::Status ChunkWriter::CreateFile() {
+  std::string path =
+      JoinPath(store_.layout_.StagingFolder(),
+               absl::StrCat(handle_.ToString(), ".", store_.next_staging_.fetch_add(1)));
+  absl::StatusOr<std::unique_ptr<File>> file = store_.fs_.Open(path, OpenMode::kCreateExclusive);
+  RETURN_IF_ERROR(store_.DiskError(file.status()));
+  path_ = std::move(path);
+  file_ = *std::move(file);
+  return absl::OkStatus();
+}
+
+absl::Status ChunkWriter::StopPacking() {
+  if (!std::exchange(packing_, false)) {
+    return absl::OkStatus();
+  }
+  if (file_ == nullptr) {
+    RETURN_IF_ERROR(CreateFile());
+  }
+  const std::string data = std::exchange(packed_, {});
+  return data.empty() ? absl::OkStatus()
+                      : store_.DiskError(file_->WriteAt(kChunkPrefixBytes, data));
+}
 
 ChunkWriter::~ChunkWriter() {
-  if (committed_) {
+  if (committed_ && !packing_) {
     return;
   }
   file_.reset();
-  if (const absl::Status removed = store_.fs_.Remove(path_);
+  if (const absl::Status removed = path_.empty() ? absl::OkStatus() : store_.fs_.Remove(path_);
       !removed.ok() && !absl::IsNotFound(removed)) {
     // The next start removes it; until then its space is lost.
     LogWarning("chunk_store.staging_not_removed", {{"error", removed.ToString()}});
   }
-  store_.ReleaseWrite(handle_, reserved_bytes_);
+  if (!committed_) {
+    store_.ReleaseWrite(handle_, reserved_bytes_);
+  }
 }
 
 absl::Status ChunkWriter::MakeRoom(uint64_t data_bytes) {
@@ -113,6 +133,23 @@ absl::Status ChunkWriter::Append(const VerifiedBlocks& blocks) {
   if (blocks.bytes() > kChunkBytesMax - length_) {
     return InvalidArgument(absl::StrCat("a chunk has at most ", kChunkBytesMax, " bytes"));
   }
+  if (!packing_ || length_ + blocks.bytes() > store_.options_.packing.chunk_bytes_max) {
+    RETURN_IF_ERROR(StopPacking());
+    return AppendToFile(blocks);
+  }
+  if (const uint64_t need = RecordBytes(length_ + blocks.bytes()); need > reserved_bytes_) {
+    RETURN_IF_ERROR(store_.Reserve(need - reserved_bytes_, ChunkStore::Backing::kDisk));
+    reserved_bytes_ = need;
+  }
+  for (const absl::string_view piece : blocks.pieces()) {
+    packed_.append(piece.data(), piece.size());
+  }
+  blocks_.insert(blocks_.end(), blocks.blocks().begin(), blocks.blocks().end());
+  length_ = packed_.size();
+  return absl::OkStatus();
+}
+
+absl::Status ChunkWriter::AppendToFile(const VerifiedBlocks& blocks) {
   RETURN_IF_ERROR(MakeRoom(length_ + blocks.bytes()));
   RETURN_IF_ERROR(WriteBlocks(blocks));
   blocks_.insert(blocks_.end(), blocks.blocks().begin(), blocks.blocks().end());
@@ -178,6 +215,10 @@ absl::Status ChunkWriter::Prepare(uint64_t length_bytes, Crc32c crc32c) {
                      "the checksum of the whole chunk does not fit its blocks'");
   }
   crc32c_ = crc32c;
+  if (packing_) {
+    prepared_ = true;
+    return absl::OkStatus();
+  }
   for (const ZeroRun& run : zero_runs_) {
     if (run.bytes >= kHoleBytesMin) {
       file_->ReleaseZeros(kChunkPrefixBytes + run.offset, run.bytes);
@@ -197,6 +238,11 @@ absl::Status ChunkWriter::Prepare(uint64_t length_bytes, Crc32c crc32c) {
 
 absl::Status ChunkWriter::Commit() {
   CHECK(prepared_ && !committed_);
+  if (packing_) {
+    RETURN_IF_ERROR(store_.CommitPacked(handle_, packed_, crc32c_, reserved_bytes_));
+    committed_ = true;
+    return absl::OkStatus();
+  }
   file_.reset();
   const std::string final_path = store_.layout_.ChunkFile(handle_);
   const absl::Status renamed = store_.fs_.RenameExclusive(path_, final_path);

@@ -52,6 +52,10 @@ absl::Status FolderAudit::ListFiles(const std::atomic<bool>& stop,
 }
 
 void FolderAudit::Run(const std::atomic<bool>& stop) {
+  if (const absl::Status scanned = store_.ScanContainers({}, &stop).status();
+      !scanned.ok() && !stop.load()) {
+    LogWarning("folder_audit.not_listed", {{"error", scanned.ToString()}});
+  }
   std::vector<ChunkHandle> files;
   if (const absl::Status listed = ListFiles(stop, &files); !listed.ok()) {
     if (!stop.load()) {
@@ -59,15 +63,23 @@ void FolderAudit::Run(const std::atomic<bool>& stop) {
     }
     return;
   }
-  std::vector<ChunkHandle> held;
+  const uint64_t count = store_.Usage().chunk_count;
+  const uint64_t samples = std::min<uint64_t>(count, kSampleMax);
+  uint64_t position = 0;
+  sample_.clear();
   std::vector<ChunkHandle> missing;
   std::vector<ChunkHandle> unknown;
   auto file = files.begin();
   ChunkHandle after(0);
   while (true) {
-    const auto page = store_.List(after, kPageChunks);
-    for (const auto& [handle, facts] : page) {
-      held.push_back(handle);
+    const auto page = store_.ListChunks(after, kPageChunks);
+    for (const auto& [handle, facts, place, verified_s] : page) {
+      if (sample_.size() < samples && position++ == sample_.size() * count / samples) {
+        sample_.push_back(handle);
+      }
+      if (place.packed()) {
+        continue;
+      }
       for (; file != files.end() && *file < handle; ++file) {
         unknown.push_back(*file);
       }
@@ -80,7 +92,7 @@ void FolderAudit::Run(const std::atomic<bool>& stop) {
     if (page.size() < kPageChunks) {
       break;
     }
-    after = page.back().first;
+    after = page.back().handle;
   }
   unknown.insert(unknown.end(), file, files.end());
   // Written, or deleted, since the folders were listed: both are looked at once more.
@@ -101,11 +113,6 @@ void FolderAudit::Run(const std::atomic<bool>& stop) {
   }
   if (lost > 0 || found > 0) {
     LogWarning("folder_audit.changed", {{"missing", lost}, {"found", found}});
-  }
-  sample_.clear();
-  const size_t samples = std::min(held.size(), kSampleMax);
-  for (size_t i = 0; i < samples; ++i) {
-    sample_.push_back(held[i * held.size() / samples]);
   }
 }
 

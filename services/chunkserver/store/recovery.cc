@@ -285,7 +285,21 @@ absl::StatusOr<RecoveryReport> RecoverChunks(ChunkStore& store, const std::atomi
   }
   ScanFolders(*shared);
   ASSIGN_OR_RETURN(RecoveryReport report, shared->Await());
-  if (report.folders > 0 && report.folders_unlisted == report.folders) {
+  const auto packed = store.ScanContainers(shared->damaged, stop);
+  if (absl::IsCancelled(packed.status())) {
+    return packed.status();
+  }
+  if (packed.ok()) {
+    report.chunks += packed->chunks;
+    report.corrupt += packed->corrupt;
+    report.quarantined += packed->quarantined;
+    report.unknown_version += packed->unknown_version;
+  } else {
+    ++report.folders;
+    ++report.folders_unlisted;
+    shared->Problem("containers", packed.status().message());
+  }
+  if (report.chunks == 0 && report.folders > 0 && report.folders_unlisted == report.folders) {
     return absl::DataLossError(
         absl::StrCat("no directory in ", store.layout().ChunksFolder(), " can be listed"));
   }

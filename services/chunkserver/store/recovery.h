@@ -27,7 +27,8 @@ struct RecoveryReport {
 // Rebuilds the store's index from its folder: removes what unfinished writes left, makes the names
 // of chunk files durable (the process before may have ended between a rename and its fsync), reads
 // the header of every one, adopts what is this cluster's and begins to serve. Data are not read:
-// chunks start unverified, but for those that were known to be damaged. What is wrong with single
+// chunks start unverified, but for those that were known to be damaged. Of containers the index is
+// read, or the records if there is none. What is wrong with single
 // files or folders never fails it; the first few are logged, all are counted.
 //
 // Blocks for the whole scan. `stop` (may be null) ends it early with CANCELLED. Several folders are

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
@@ -19,6 +20,7 @@ namespace ballast::chunkserver {
 namespace {
 
 constexpr absl::string_view kIdentityTitle = "ballast chunk server, format 1\n";
+constexpr absl::string_view kContainersTitle = "ballast chunk server, format 2\n";
 constexpr absl::string_view kEpochTitle = "ballast boot epoch, format 1\n";
 constexpr uint64_t kSmallFileBytesMax = KiB(4);
 // 65536 shards with 20 bytes each, and the frame.
@@ -73,6 +75,20 @@ absl::Status FormatFolder(FileSystem& fs, const std::string& folder, absl::strin
   return WriteFileAtomically(fs, IdentityPath(folder),
                              SealText(absl::StrCat(kIdentityTitle, "server_id ", server_id,
                                                    "\ncluster_id ", cluster_id, "\n")));
+}
+
+absl::Status RaiseFormatForContainers(FileSystem& fs, const std::string& folder) {
+  const std::string path = IdentityPath(folder);
+  ASSIGN_OR_RETURN(const std::string content, ReadFile(fs, path, kSmallFileBytesMax));
+  if (absl::StartsWith(content, kContainersTitle)) {
+    return fs.SyncDir(folder);  // an earlier attempt may have failed after its rename
+  }
+  ASSIGN_OR_RETURN(const std::vector<std::string> lines, UnsealText(path, kIdentityTitle, content));
+  std::string body(kContainersTitle);
+  for (const std::string& line : lines) {
+    absl::StrAppend(&body, line, "\n");
+  }
+  return WriteFileAtomically(fs, path, SealText(body));
 }
 
 absl::StatusOr<std::unique_ptr<ServerIdentity>> ServerIdentity::Open(FileSystem& fs,
@@ -134,7 +150,9 @@ absl::Status ServerIdentity::RaiseBootEpoch(uint64_t taken) {
 absl::Status ServerIdentity::Read() {
   const std::string path = IdentityPath(folder_);
   ASSIGN_OR_RETURN(const std::string content, ReadFile(fs_, path, kSmallFileBytesMax));
-  ASSIGN_OR_RETURN(const std::vector<std::string> lines, UnsealText(path, kIdentityTitle, content));
+  const absl::string_view title =
+      absl::StartsWith(content, kContainersTitle) ? kContainersTitle : kIdentityTitle;
+  ASSIGN_OR_RETURN(const std::vector<std::string> lines, UnsealText(path, title, content));
   for (const std::string& line : lines) {
     absl::string_view value = line;
     if (absl::ConsumePrefix(&value, "server_id ")) {

@@ -26,6 +26,10 @@ namespace ballast::chunkserver {
 absl::Status FormatFolder(FileSystem& fs, const std::string& folder, absl::string_view cluster_id,
                           absl::string_view server_id);
 
+// Changes the identity file to format 2, which releases without containers refuse. Durable on
+// return. The caller holds the folder's lock.
+absl::Status RaiseFormatForContainers(FileSystem& fs, const std::string& folder);
+
 // Who this process is: holds the folder's lock until destroyed.
 //
 // Guarantees: at most one process has a folder open; boot_epoch() is durable, and higher than in

@@ -14,12 +14,14 @@ from pathlib import Path
 import boto3
 from botocore.config import Config
 
+from chunk_replicas import replicas
 from cluster_case import BINARIES, CALL_SECONDS, poll_until
 from local_cluster import free_ports
 
 FIXTURE = Path(__file__).with_name("format1.backup")
 BUCKET = "files"
-LARGE = 50_000  # stored as a chunk
+LARGE = 50_000  # stored as a packed chunk
+OWN_FILE = 100_000
 NOBODY = 65534
 
 
@@ -83,11 +85,11 @@ class StoreCase(unittest.TestCase):
 
     def chunks(self, *disks):
         """The name of every replica."""
-        return [path.name for disk in disks or self.disks for path in disk.glob("chunkserver/chunks/*/*")]
+        return [handle for disk in disks or self.disks for handle in replicas(disk / "chunkserver")]
 
-    def put_chunk(self, key):
+    def put_chunk(self, key, size=LARGE):
         before = set(self.chunks())
-        self.put(key)
+        self.put(key, size)
         chunk, = set(self.chunks()) - before
         return chunk
 
@@ -134,7 +136,7 @@ class BallastdTest(StoreCase):
 
     def test_the_store_works_after_losing_every_copy_of_its_metadata(self):
         self.create()
-        chunk = {key: self.put_chunk(key) for key in ("deleted before", "deleted after")}
+        chunk = {key: self.put_chunk(key, OWN_FILE) for key in ("deleted before", "deleted after")}
         self.put("several chunks \N{SNOWMAN}", 9 << 20)
         upload = {"Bucket": BUCKET, "Key": "upload"}
         upload["UploadId"] = self.s3.create_multipart_upload(**upload)["UploadId"]

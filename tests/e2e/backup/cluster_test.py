@@ -5,6 +5,7 @@ import shutil
 import subprocess
 import unittest
 
+from chunk_replicas import replicas
 from cluster_case import BINARIES, ClusterCase, poll_until
 
 
@@ -15,7 +16,7 @@ class ClusterTest(ClusterCase):
     SETTINGS = {"heartbeat-interval": "1s", "grace": "0s"}
 
     def chunks(self):
-        return set(self.cluster.folder.glob("chunkserver*/chunks/*/*"))
+        return {(path, handle) for path in self.cluster.folder.glob("chunkserver*") for handle in replicas(path)}
 
     def write(self, prefix):
         objects = {f"{prefix}{number}": self.random_bytes(20_000, f"{prefix}{number}") for number in range(12)}

@@ -164,7 +164,7 @@ class LossTest(DiskCase):
         staging.rmdir()
         staging.touch()
         for number in range(40):
-            self.put(str(number), os.urandom(10_000))
+            self.put(str(number), os.urandom(70_000))  # too large to be packed
         self.await_failed(first)
         self.await_status(lambda status: status["directory_losses"] == 1)
         self.assert_suffice(third)

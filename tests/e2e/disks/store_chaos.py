@@ -52,7 +52,7 @@ class StoreChaos(DiskCase):
 
     def flip_bits(self, disk):
         self.kill()
-        chunks = sorted(disk.glob("chunkserver/chunks/*/*"))
+        chunks = sorted([*disk.glob("chunkserver/chunks/*/*"), *disk.glob("chunkserver/containers/*")])
         for path in metadata_files(disk) + self.rng.sample(chunks, min(len(chunks), 5)):
             flip_bit(path, self.rng.randrange(len(path.read_bytes().rstrip(b"\0")) or 1))
         self.run_on(*self.disks)

@@ -27,7 +27,7 @@ class DisksTest(StatusCase):
         self.ballast("settings", "--heartbeat-interval", "60s")
         for disk, summary in (("d1", "2 objects have one copy"), ("d2", "2 objects have no readable copy")):
             self.stop()
-            self.call("find", f"{disk}/chunkserver/chunks", "-type", "f", "-delete")
+            self.call("find", f"{disk}/chunkserver", "-regex", r".*/\(chunks\|containers\)/.*", "-type", "f", "-delete")
             self.assertRegex(self.start(BALLASTD, "d1", "d2"), f"redundancy +DEGRADED.*{summary}")
             self.assertIn(summary, self.ballast("status", "--check", status=1))
             self.assertIn(f"{disk}: missing", self.ballast("explain", "files/large"))

@@ -5,6 +5,7 @@ import json
 import os
 import unittest
 
+from chunk_replicas import replicas
 from cluster_case import poll_until
 from status_case import SECONDS, StatusCase
 
@@ -36,7 +37,7 @@ class ReplicasTest(StatusCase):
         s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": [part]})
         self.await_redundancy(degraded=False, objects_with_one_copy=1)
         self.assertEqual(self.wanted("files/"), {"plain": 2, "tagged": 2, "multipart": 2, "own": 1})
-        self.assertEqual(sum(path.is_file() for path in self.scratch.glob("d2/chunkserver/chunks/*/*")), 3)
+        self.assertEqual(len(replicas(self.scratch / "d2/chunkserver")), 3)
 
         self.ballast("replicas", "files/own", "2")
         self.ballast("settings", "--default-replicas", "1")

@@ -7,3 +7,7 @@ ballast_test(chunkserver_unit_test LABEL unit
           store/identity_on_full_disk_test.cc store/recovery_test.cc store/server_identity_test.cc
   ALONE control/copy_crash_test.cc core/command_queue_test.cc store/chunk_store_test.cc
   DEPS chunkserver_control test_support)
+ballast_test(chunk_packing_test LABEL unit
+  SOURCES core/chunk_index_test.cc core/container_format_test.cc store/compaction_test.cc
+          store/packed_store_test.cc
+  DEPS chunkserver_control test_support)

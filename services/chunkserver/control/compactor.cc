@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/chunkserver/control/compactor.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/log.h"
+
+namespace ballast::chunkserver {
+
+Compactor::Compactor(Executor& executor, Clock& clock, std::shared_ptr<PostGate> gate,
+                     ChunkStore& store, PostBlocking post_blocking,
+                     std::function<double()> foreground_factor)
+    : executor_(executor),
+      clock_(clock),
+      gate_(std::move(gate)),
+      compaction_(std::make_shared<Compaction>(store)),
+      post_blocking_(std::move(post_blocking)),
+      foreground_factor_(std::move(foreground_factor)) {}
+
+void Compactor::Start() {
+  post_blocking_([this, gate = gate_, compaction = compaction_, now = clock_.SteadyNow()] {
+    gate->Post([this, cost_bytes = compaction->Step(now)] { OnStep(cost_bytes); });
+  });
+}
+
+void Compactor::OnStep(const absl::StatusOr<uint64_t>& cost_bytes) {
+  absl::Duration pause = kIdlePause;
+  if (!cost_bytes.ok()) {
+    LogWarning("compaction.failed", {{"error", cost_bytes.status().ToString()}});
+    pause = failure_pause_ = std::clamp(2 * failure_pause_, kIdlePause, absl::Minutes(1));
+  } else {
+    failure_pause_ = absl::ZeroDuration();
+    if (*cost_bytes > 0) {
+      const double rate = double{kBytesPerSecond} * std::max(foreground_factor_(), 0.1);
+      pause = absl::Seconds(static_cast<double>(*cost_bytes) / rate);
+    }
+  }
+  executor_.RunAfter(pause, [this] { Start(); });
+}
+
+}  // namespace ballast::chunkserver

@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/strings/string_view.h"
+#include "absl/types/span.h"
+#include "common/base/crc32c.h"
+#include "common/types/ids.h"
+#include "common/types/limits.h"
+
+// The file that holds many small chunks: a header, deletion marks, records, and an index once it is
+// sealed. docs/formats/container_file.md specifies the bytes. Pure; decoders accept any input.
+
+namespace ballast::chunkserver {
+
+// A packed chunk is one block, so its checksum is also its only block checksum.
+inline constexpr uint64_t kPackedChunkBytesMax = kBlockBytes;
+// Every record of a chunk ends at or before this offset.
+inline constexpr uint64_t kContainerBytesMax = MiB(8);
+inline constexpr uint64_t kRecordHeaderBytes = 32;
+inline constexpr uint64_t kRecordAlignmentBytes = 8;
+// No two chunk records begin in the same aligned range of this size, which has one deletion mark.
+inline constexpr uint64_t kRecordBytesMin = KiB(2);
+inline constexpr uint64_t kMarkBytes = 4;
+inline constexpr uint64_t kContainerHeaderBytes = KiB(4);
+// The header and the deletion marks.
+inline constexpr uint64_t kContainerPrefixBytes =
+    kContainerHeaderBytes + kContainerBytesMax / kRecordBytesMin * kMarkBytes;
+inline constexpr uint64_t kIndexEntryBytes = 20;
+inline constexpr uint64_t kIndexTrailerBytes = 16;
+inline constexpr uint64_t kContainerFileBytesMax = kContainerBytesMax + KiB(128);
+
+// What the checksums of a container depend on besides its bytes.
+struct ContainerKey {
+  absl::string_view cluster_id;
+  uint64_t id = 0;  // random, so that the data of a chunk cannot imitate a record
+};
+
+struct ContainerRecord {
+  ChunkHandle handle;
+  uint32_t offset_bytes = 0;  // of the record's header
+  uint32_t length_bytes = 0;  // of the chunk: 1..kPackedChunkBytesMax
+  Crc32c crc32c;
+  friend bool operator==(const ContainerRecord&, const ContainerRecord&) = default;
+};
+
+std::string ContainerName(uint64_t id);
+std::optional<uint64_t> ParseContainerName(absl::string_view name);
+
+// The size of the record of a chunk, with header and padding.
+uint64_t RecordBytes(uint64_t length_bytes);
+
+// The first kContainerPrefixBytes of a new container.
+std::string EncodeContainerPrefix(const ContainerKey& key);
+
+enum class ContainerHeader {
+  kIntact,
+  kDamaged,
+  kForeign,  // intact, but of another cluster or id
+  kNewer,    // intact, but of an unknown format version
+};
+ContainerHeader CheckContainerHeader(const ContainerKey& key, absl::string_view prefix);
+
+void AppendRecord(const ContainerKey& key, const ContainerRecord& record, absl::string_view data,
+                  std::string& out);
+// The record that states that everything before `offset_bytes` has been synced.
+std::string EncodeCommitRecord(const ContainerKey& key, uint32_t offset_bytes);
+// Whether `bytes` begins with exactly this record's header and matching data.
+bool IsRecordIntact(const ContainerKey& key, const ContainerRecord& record,
+                    absl::string_view bytes);
+
+uint64_t MarkOffset(const ContainerRecord& record);
+std::string EncodeMark(const ContainerKey& key, const ContainerRecord& record);
+// False also if the mark is damaged or `prefix` is too short.
+bool IsMarkedDeleted(const ContainerKey& key, const ContainerRecord& record,
+                     absl::string_view prefix);
+
+// The index with its trailer.
+std::string EncodeContainerIndex(const ContainerKey& key,
+                                 absl::Span<const ContainerRecord> records);
+// The size of the index that ends with this trailer; none if it is not a trailer.
+std::optional<uint64_t> IndexBytes(absl::string_view trailer);
+std::optional<std::vector<ContainerRecord>> DecodeContainerIndex(const ContainerKey& key,
+                                                                 absl::string_view index);
+
+struct ScannedRecord {
+  ContainerRecord record;
+  bool damaged = false;  // it was synced, and its data no longer matches
+};
+struct ContainerScan {
+  std::vector<ScannedRecord> records;  // including deleted ones, without torn ones
+  uint64_t unidentified_bytes = 0;     // synced, but in no record with an intact header
+};
+// Finds the records of a whole file without its index, also those behind damage.
+ContainerScan ScanContainer(const ContainerKey& key, absl::string_view file);
+
+}  // namespace ballast::chunkserver

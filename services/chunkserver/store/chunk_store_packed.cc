@@ -1,0 +1,336 @@
+// SPDX-License-Identifier: Apache-2.0
+// The store's operations on chunks in containers.
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/log.h"
+#include "common/base/status_macros.h"
+#include "common/types/error.h"
+#include "services/chunkserver/store/chunk_store.h"
+#include "services/chunkserver/store/container_set.h"
+
+namespace ballast::chunkserver {
+namespace {
+
+// The store is locked for this many chunks at a time when all are visited.
+constexpr size_t kVisitChunksMax = 4096;
+
+ContainerRecord RecordOf(const ChunkIndex::Chunk& chunk) {
+  return {chunk.handle, chunk.place.offset_bytes, chunk.facts.length_bytes, chunk.facts.crc32c};
+}
+
+}  // namespace
+
+ChunkPlace ChunkStore::PlaceOf(ChunkHandle handle) {
+  absl::MutexLock lock(&mu_);
+  return index_.PlaceOf(handle);
+}
+
+std::vector<ChunkIndex::Chunk> ChunkStore::ListChunks(ChunkHandle after, size_t chunks_max) {
+  std::vector<ChunkIndex::Chunk> out;
+  absl::MutexLock lock(&mu_);
+  index_.VisitChunks(after, [&](const ChunkIndex::Chunk& chunk) {
+    if (out.size() == chunks_max) return false;
+    out.push_back(chunk);
+    return true;
+  });
+  return out;
+}
+
+absl::Status ChunkStore::CommitPacked(ChunkHandle handle, absl::string_view data, Crc32c crc32c,
+                                      uint64_t reserved_bytes) {
+  absl::ReaderMutexLock using_containers(&containers_mu_);
+  if (!serving()) return NotServing();
+  ContainerSet::NewRecord record{.handle = handle, .data = data, .crc32c = crc32c};
+  containers_->Append(absl::MakeSpan(&record, 1));
+  RETURN_IF_ERROR(DiskError(record.place.status()));
+  Publish(handle, {.length_bytes = static_cast<uint32_t>(data.size()), .crc32c = crc32c},
+          reserved_bytes, *record.place);
+  return absl::OkStatus();
+}
+
+std::shared_ptr<const OpenChunk> ChunkStore::MakePacked(const ChunkIndex::Chunk& chunk,
+                                                        std::shared_ptr<File> file,
+                                                        uint64_t deletes) const {
+  auto open = std::make_shared<OpenChunk>();
+  open->header = {options_.cluster_id,
+                  chunk.handle,
+                  chunk.facts.length_bytes,
+                  chunk.facts.crc32c,
+                  {chunk.facts.crc32c}};
+  open->file = std::move(file);
+  open->deletes = deletes;
+  open->data_offset_bytes = chunk.place.offset_bytes + kRecordHeaderBytes;
+  open->packed = true;
+  return open;
+}
+
+absl::Status ChunkStore::VerifyRecord(const ChunkIndex::Chunk& chunk) {
+  ASSIGN_OR_RETURN(const uint64_t id, containers_->IdOf(chunk.place.container));
+  ASSIGN_OR_RETURN(const std::string bytes,
+                   ReadFromDevice(fs_, ContainerPath(options_.folder, id), chunk.place.offset_bytes,
+                                  kRecordHeaderBytes + chunk.facts.length_bytes));
+  if (IsRecordIntact({options_.cluster_id, id}, RecordOf(chunk), bytes)) return absl::OkStatus();
+  return MakeError(v1::REASON_CHECKSUM_MISMATCH,
+                   absl::StrCat("the record at offset ", chunk.place.offset_bytes, " of container ",
+                                ContainerName(id), " does not match its checksum"));
+}
+
+absl::StatusOr<std::shared_ptr<const OpenChunk>> ChunkStore::OpenPacked(
+    const ChunkIndex::Chunk& chunk, bool from_disk) {
+  const uint64_t deletes = deletes_.load();
+  if (from_disk) RETURN_IF_ERROR(VerifyRecord(chunk));
+  ASSIGN_OR_RETURN(std::shared_ptr<File> file, containers_->Open(chunk.place.container));
+  // The damage may have been in the cached copy only.
+  if (from_disk && chunk.facts.state == ReplicaState::kCorrupt) file->DropCached();
+  return MakePacked(chunk, std::move(file), deletes);
+}
+
+absl::StatusOr<std::shared_ptr<const OpenChunk>> ChunkStore::OpenFile(ChunkHandle handle,
+                                                                      const ReplicaFacts& facts,
+                                                                      bool from_disk) {
+  while (true) {
+    const ChunkPlace place = PlaceOf(handle);
+    auto opened = place.packed() ? OpenPacked({handle, facts, place}, from_disk)
+                                 : OpenOwnFile(handle, facts, from_disk);
+    // A move changes the index before it removes the old copy.
+    if (opened.ok() || PlaceOf(handle) == place) return opened;
+  }
+}
+
+absl::StatusOr<std::string> ChunkStore::PathOf(ChunkHandle handle, ChunkPlace place) {
+  if (!place.packed()) return layout_.ChunkFile(handle);
+  ASSIGN_OR_RETURN(const uint64_t id, containers_->IdOf(place.container));
+  return ContainerPath(options_.folder, id);
+}
+
+absl::StatusOr<bool> ChunkStore::HasFile(ChunkHandle handle) {
+  while (true) {
+    const ChunkPlace place = PlaceOf(handle);
+    const absl::StatusOr<std::string> path = PathOf(handle, place);
+    absl::StatusOr<bool> there = path.ok() ? fs_.Exists(*path) : false;
+    if (there.value_or(false) || PlaceOf(handle) == place) return there;
+  }
+}
+
+absl::Status ChunkStore::DeletePacked(const ChunkIndex::Chunk& chunk) {
+  absl::Status status;
+  {
+    absl::ReaderMutexLock using_containers(&containers_mu_);
+    bool gone = false;
+    if (serving() && PlaceOf(chunk.handle) == chunk.place) {
+      // A record that may have been marked must not be counted as a replica any more.
+      status = containers_->MarkDeleted(chunk.place.container, {RecordOf(chunk)}, gone);
+      gone = gone || absl::IsNotFound(status);
+      status = absl::IsNotFound(status) ? absl::OkStatus() : DiskError(status);
+    } else {
+      status = NotServing();
+    }
+    absl::MutexLock lock(&mu_);
+    deleting_.erase(chunk.handle);
+    const std::optional<ReplicaFacts> before = index_.Find(chunk.handle);
+    if (gone && index_.Erase(chunk.handle)) {
+      ++deletes_;
+      containers_->Release(chunk.place.container, chunk.facts.length_bytes);
+      Notify(chunk.handle, before);
+    }
+  }
+  if (chunk.facts.state == ReplicaState::kCorrupt) StoreDamaged();
+  return status;
+}
+
+bool ChunkStore::BeginMove(ChunkIndex::Chunk& chunk) {
+  absl::MutexLock lock(&mu_);
+  const std::optional<ReplicaFacts> facts = index_.Find(chunk.handle);
+  if (!facts.has_value() || index_.PlaceOf(chunk.handle) != chunk.place ||
+      deleting_.contains(chunk.handle) || !moving_.insert(chunk.handle).second) {
+    return false;
+  }
+  chunk.facts = *facts;
+  return true;
+}
+
+absl::Status ChunkStore::EndMoves(absl::Span<const Move> moves) {
+  std::vector<ChunkIndex::Chunk> obsolete;
+  std::vector<std::shared_ptr<const OpenChunk>> dropped;  // closed outside the lock
+  {
+    absl::MutexLock lock(&mu_);
+    for (const auto& [from, to] : moves) {
+      if (!to.has_value()) continue;
+      const ReplicaFacts before = *index_.Find(from.handle);
+      ReplicaFacts facts = to->facts;
+      facts.state =
+          before.state == ReplicaState::kCorrupt ? ReplicaState::kUnverified : before.state;
+      index_.Move(from.handle, facts, to->place);
+      if (facts != before) Notify(from.handle, before);
+      if (!from.place.packed()) {
+        net_written_bytes_ -= static_cast<int64_t>(ChunkFileBytesOnDisk(before.length_bytes));
+      }
+      ++deletes_;
+      dropped.push_back(TakeOpenLocked(from.handle));
+      obsolete.push_back(from);
+    }
+  }
+  const absl::Status discarded = Discard(obsolete);
+  absl::MutexLock lock(&mu_);
+  for (const Move& move : moves) moving_.erase(move.from.handle);
+  return discarded;
+}
+
+absl::Status ChunkStore::Discard(absl::Span<const ChunkIndex::Chunk> copies) {
+  absl::Status status;
+  std::map<uint32_t, std::vector<ContainerRecord>> records;
+  std::set<std::string> folders;
+  for (const ChunkIndex::Chunk& copy : copies) {
+    if (copy.place.packed()) {
+      records[copy.place.container].push_back(RecordOf(copy));
+    } else {
+      status.Update(fs_.Remove(layout_.ChunkFile(copy.handle)));
+      folders.insert(layout_.ChunkFolder(copy.handle));
+    }
+  }
+  for (const std::string& folder : folders) status.Update(fs_.SyncDir(folder));
+  for (const auto& [number, marked] : records) {
+    bool changed = false;
+    status.Update(containers_->MarkDeleted(number, marked, changed));
+    for (const ContainerRecord& record : marked) containers_->Release(number, record.length_bytes);
+  }
+  return status;
+}
+
+// A crash during a move leaves two copies. One must go now, or it would outlive a delete.
+void ChunkStore::ResolveDuplicates(absl::Span<const ChunkIndex::Chunk> found, bool durable) {
+  std::vector<Move> moves;
+  std::vector<ChunkIndex::Chunk> surplus;
+  for (const ChunkIndex::Chunk& chunk : found) {
+    ChunkIndex::Chunk known{chunk.handle, {}, PlaceOf(chunk.handle)};
+    if (!BeginMove(known)) {
+      surplus.push_back(chunk);
+      continue;
+    }
+    const bool replaceable = known.facts.state == ReplicaState::kCorrupt ||
+                             (known.facts.length_bytes == chunk.facts.length_bytes &&
+                              known.facts.crc32c == chunk.facts.crc32c);
+    Move& move = moves.emplace_back(Move{known, std::nullopt});
+    if (durable && replaceable && VerifyRecord(chunk).ok()) {
+      move.to = chunk;
+    } else {
+      surplus.push_back(chunk);
+    }
+  }
+  absl::Status status = Discard(surplus);
+  status.Update(EndMoves(moves));
+  if (!status.ok()) LogWarning("containers.duplicate_not_removed", {{"error", status.ToString()}});
+}
+
+absl::Status ChunkStore::LoadContainer(uint64_t id, absl::Span<const ChunkHandle> damaged,
+                                       ContainerReport& report) {
+  const std::string path = ContainerPath(options_.folder, id);
+  ASSIGN_OR_RETURN(const ContainerContents contents,
+                   ReadContainer(fs_, options_.folder, {options_.cluster_id, id}, SyncFirst::kYes));
+  if (contents.header == ContainerHeader::kNewer) {
+    ++report.unknown_version;
+    return absl::FailedPreconditionError("a newer release wrote it");
+  }
+  if (contents.header == ContainerHeader::kForeign) {
+    ++report.quarantined;
+    RETURN_IF_ERROR(fs_.RenameExclusive(
+        path, JoinPath(layout_.QuarantineFolder(), "container." + ContainerName(id))));
+    return absl::FailedPreconditionError("it belongs to another cluster, or has a wrong name");
+  }
+  if (contents.incomplete && contents.records.empty()) {
+    return absl::DataLossError("the disk cannot read it");
+  }
+  if (contents.incomplete || contents.unidentified_bytes > 0) {
+    LogError("containers.damaged", {{"file", path},
+                                    {"unreadable", contents.incomplete},
+                                    {"unidentified_bytes", contents.unidentified_bytes}});
+  }
+  const uint32_t number = containers_->Add(id, contents);
+  std::vector<ChunkIndex::Chunk> duplicates;
+  {
+    absl::MutexLock lock(&mu_);
+    for (const auto& [record, has_bad_data] : contents.records) {
+      const bool corrupt =
+          has_bad_data || std::binary_search(damaged.begin(), damaged.end(), record.handle);
+      const ChunkIndex::Chunk chunk{
+          .handle = record.handle,
+          .facts = {record.length_bytes, record.crc32c,
+                    corrupt ? ReplicaState::kCorrupt : ReplicaState::kUnverified},
+          .place = {number, record.offset_bytes}};
+      if (writing_.contains(chunk.handle) || deleting_.contains(chunk.handle) ||
+          !index_.Insert(chunk.handle, chunk.facts, chunk.place)) {
+        duplicates.push_back(chunk);
+        continue;
+      }
+      ++report.chunks;
+      report.corrupt += corrupt ? 1 : 0;
+      if (serving()) Notify(chunk.handle, std::nullopt);
+    }
+  }
+  ResolveDuplicates(duplicates, contents.durable);
+  return absl::OkStatus();
+}
+
+void ChunkStore::DropContainers(const std::set<uint32_t>& numbers) {
+  absl::MutexLock exclusive(&containers_mu_);
+  for (auto page = ListChunks(ChunkHandle(0), kVisitChunksMax); !page.empty();
+       page = ListChunks(page.back().handle, kVisitChunksMax)) {
+    absl::MutexLock lock(&mu_);
+    for (const ChunkIndex::Chunk& chunk : page) {
+      if (!numbers.contains(chunk.place.container)) continue;
+      const std::optional<ReplicaFacts> before = index_.Find(chunk.handle);
+      if (index_.PlaceOf(chunk.handle) == chunk.place && index_.Erase(chunk.handle)) {
+        Notify(chunk.handle, before);
+      }
+    }
+  }
+  for (const uint32_t number : numbers) containers_->Forget(number);
+}
+
+absl::StatusOr<ChunkStore::ContainerReport> ChunkStore::ScanContainers(
+    absl::Span<const ChunkHandle> damaged, const std::atomic<bool>* stop) {
+  absl::MutexLock scanning(&container_scan_mu_);
+  ASSIGN_OR_RETURN(const std::vector<uint64_t> ids, ListContainers(fs_, options_.folder));
+  std::map<uint64_t, ContainerSet::Known> known = containers_->ById();
+  const auto is_lost = [&](uint64_t id, const ContainerSet::Known& container) {
+    return container.missing || (!std::binary_search(ids.begin(), ids.end(), id) &&
+                                 !fs_.Exists(ContainerPath(options_.folder, id)).value_or(true));
+  };
+  std::set<uint32_t> lost;
+  if (std::any_of(known.begin(), known.end(),
+                  [&](const auto& entry) { return is_lost(entry.first, entry.second); })) {
+    // A container that is being created or removed has no file either, so look again when none is.
+    absl::MutexLock exclusive(&containers_mu_);
+    known = containers_->ById();
+    std::erase_if(known, [&](const auto& entry) {
+      if (!is_lost(entry.first, entry.second)) return false;
+      LogError("containers.missing", {{"file", ContainerPath(options_.folder, entry.first)}});
+      containers_->SetMissing(entry.second.number);
+      return lost.insert(entry.second.number).second;
+    });
+  }
+  if (!lost.empty()) DropContainers(lost);
+  ContainerReport report;
+  bool names_synced = false;
+  for (const uint64_t id : ids) {
+    if (stop != nullptr && stop->load()) return absl::CancelledError("the scan was stopped");
+    if (known.contains(id)) continue;
+    if (!std::exchange(names_synced, true)) {
+      // What is reported must survive a power loss. Acknowledged chunks do even if this fails.
+      fs_.SyncDir(ContainersFolder(options_.folder)).IgnoreError();
+    }
+    absl::ReaderMutexLock using_containers(&containers_mu_);
+    const absl::Status loaded = LoadContainer(id, damaged, report);
+    if (loaded.ok() || absl::IsNotFound(loaded)) continue;
+    if (containers_logged_.insert(id).second) {
+      LogWarning("containers.not_loaded",
+                 {{"file", ContainerPath(options_.folder, id)}, {"error", loaded.message()}});
+    }
+  }
+  return report;
+}
+
+}  // namespace ballast::chunkserver

@@ -1,0 +1,243 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/chunkserver/store/compaction.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/log.h"
+#include "common/base/status_macros.h"
+#include "services/chunkserver/store/container_set.h"
+
+namespace ballast::chunkserver {
+namespace {
+
+// The cost in bytes of opening, removing or syncing a file.
+constexpr uint64_t kFileCostBytes = KiB(32);
+constexpr size_t kExaminedPerStepMax = 16384;
+constexpr absl::Duration kPostponeMin = absl::Seconds(1);
+constexpr absl::Duration kPostponeMax = absl::Hours(1);
+constexpr absl::Duration kProgressInterval = absl::Seconds(10);
+
+uint64_t BatchBytes(const PackingOptions& options) { return options.container_bytes / 8; }
+
+}  // namespace
+
+absl::StatusOr<uint64_t> Compaction::Step(SteadyTime now) {
+  absl::ReaderMutexLock using_containers(&store_.containers_mu_);
+  if (!store_.serving()) return 0;
+  if (container_ == 0) RETURN_IF_ERROR(ChooseContainer(now));
+  return container_ != 0 ? CompactBatch(now) : ConvertBatch(now);
+}
+
+absl::Status Compaction::ChooseContainer(SteadyTime now) {
+  const ChunkStoreOptions& options = store_.options_;
+  std::vector<ContainerUsage> containers = store_.containers_->Usage();
+  if (containers.empty() && !reserve_.has_value()) return absl::OkStatus();
+  RETURN_IF_ERROR(store_.CheckChunksFolder());  // else the reserve would go to an empty mount point
+  if (!reserve_.has_value()) {
+    reserve_.emplace(store_.fs_, JoinPath(options.folder, "compaction_reserve"));
+  }
+  std::erase_if(postponed_,
+                [&](const auto& entry) { return !store_.containers_->IdOf(entry.first).ok(); });
+  for (ContainerUsage& container : containers) {
+    const auto it = postponed_.find(container.number);
+    container.postponed = it != postponed_.end() && now < it->second.until;
+  }
+  const StoreUsage usage = store_.Usage();
+  if (!usage.space.has_value()) return absl::UnavailableError("the free space is unknown");
+  const uint64_t available =
+      usage.chunk_bytes_max - std::min(usage.chunk_bytes_max, usage.chunk_bytes);
+  const CompactionLimits limits{
+      .container_bytes = options.packing.container_bytes,
+      .room_bytes = usage.space->free_bytes + reserve_->bytes(),
+      .short_of_space =
+          available < std::max(usage.chunk_bytes / 16, 2 * options.packing.container_bytes)};
+  const std::optional<ContainerUsage> chosen = PlanCompaction(containers, limits);
+  if (!chosen.has_value()) {
+    const uint64_t wanted = PlanCompactionReserve(containers, limits);
+    // What was borrowed is taken back even from the space that is otherwise left free.
+    reserve_->Fill(std::min(wanted, reserve_->bytes() + std::exchange(borrowed_bytes_, 0)), 0);
+    reserve_->Fill(wanted, store_.BytesLeftFree(*usage.space));
+    return reserve_->TakeError();
+  }
+  store_.containers_->Deactivate(chosen->number);
+  if (chosen->live_bytes > 0) {
+    ASSIGN_OR_RETURN(const uint64_t id, store_.containers_->IdOf(chosen->number));
+    const auto contents =
+        ReadContainer(store_.fs_, options.folder, {options.cluster_id, id}, SyncFirst::kNo);
+    if (!contents.ok()) {
+      Postpone(chosen->number, now);
+      return contents.status();
+    }
+    for (const auto& [record, damaged] : contents->records) {
+      queue_.push_back({.handle = record.handle,
+                        .facts = {record.length_bytes, record.crc32c},
+                        .place = {chosen->number, record.offset_bytes}});
+    }
+  }
+  container_ = chosen->number;
+  return absl::OkStatus();
+}
+
+void Compaction::Postpone(uint32_t number, SteadyTime now) {
+  Postponed& postponed = postponed_[number];
+  postponed.pause = std::clamp(2 * postponed.pause, kPostponeMin, kPostponeMax);
+  postponed.until = now + postponed.pause;
+}
+
+absl::StatusOr<uint64_t> Compaction::CompactBatch(SteadyTime now) {
+  std::vector<ChunkIndex::Chunk> batch;
+  uint64_t bytes = 0;
+  for (; !queue_.empty() && bytes < BatchBytes(store_.options_.packing); queue_.pop_front()) {
+    batch.push_back(queue_.front());
+    bytes += RecordBytes(batch.back().facts.length_bytes);
+  }
+  absl::Status status = MoveChunks(batch).status();
+  if (!status.ok() || queue_.empty()) {
+    queue_.clear();
+    const uint32_t number = std::exchange(container_, 0);
+    const absl::StatusOr<bool> removed = store_.containers_->RemoveIfEmpty(number);
+    if (!removed.value_or(false)) Postpone(number, now);
+    status.Update(removed.status());
+  }
+  RETURN_IF_ERROR(status);
+  return bytes + kFileCostBytes;
+}
+
+absl::StatusOr<uint64_t> Compaction::ConvertBatch(SteadyTime now) {
+  const PackingOptions& options = store_.options_.packing;
+  {
+    absl::MutexLock lock(&store_.mu_);
+    if (conversion_.scan != store_.scans_) {
+      conversion_ = Conversion();
+      conversion_.scan = store_.scans_;
+      conversion_.files = store_.index_.file_count();
+      conversion_.finished = options.chunk_bytes_max == 0 || conversion_.files == 0;
+      conversion_.next_log = now;
+    }
+  }
+  if (conversion_.finished) return 0;
+  const std::vector<ChunkIndex::Chunk> page =
+      store_.ListChunks(conversion_.after, kExaminedPerStepMax);
+  std::vector<ChunkIndex::Chunk> batch;
+  uint64_t cost = 0;
+  Conversion next = conversion_;
+  for (const ChunkIndex::Chunk& chunk : page) {
+    if (cost >= 2 * BatchBytes(options)) break;
+    next.after = chunk.handle;
+    if (chunk.place.packed()) continue;
+    ++next.examined;
+    if (chunk.facts.length_bytes > options.chunk_bytes_max) continue;
+    batch.push_back(chunk);
+    cost += chunk.facts.length_bytes + kFileCostBytes;
+  }
+  ASSIGN_OR_RETURN(const size_t moved, MoveChunks(batch));
+  conversion_ = next;
+  conversion_.converted += moved;
+  conversion_.finished = page.empty();
+  if (conversion_.converted > 0 && (conversion_.finished || now >= conversion_.next_log)) {
+    conversion_.next_log = now + kProgressInterval;
+    // A warning, because ballastd shows nothing less by default.
+    LogWarning(conversion_.finished ? "compaction.converted" : "compaction.converting",
+               {{"folder", store_.options_.folder},
+                {"converted", conversion_.converted},
+                {"examined", std::min(conversion_.examined, conversion_.files)},
+                {"files", conversion_.files}});
+  }
+  return cost + kFileCostBytes;
+}
+
+absl::StatusOr<size_t> Compaction::MoveChunks(const std::vector<ChunkIndex::Chunk>& chunks) {
+  std::vector<ChunkStore::Move> moves;
+  for (ChunkIndex::Chunk chunk : chunks) {
+    if (store_.BeginMove(chunk)) moves.push_back({chunk, std::nullopt});
+  }
+  absl::Status status = Copy(moves);
+  status.Update(store_.DiskError(store_.EndMoves(moves)));
+  RETURN_IF_ERROR(status);
+  return static_cast<size_t>(
+      std::count_if(moves.begin(), moves.end(),
+                    [](const ChunkStore::Move& move) { return move.to.has_value(); }));
+}
+
+absl::StatusOr<std::string> Compaction::Read(const ChunkIndex::Chunk& chunk) {
+  ASSIGN_OR_RETURN(const auto open, store_.OpenFile(chunk.handle, chunk.facts));
+  std::string data(chunk.facts.length_bytes, '\0');
+  RETURN_IF_ERROR(store_.ReadAndVerify(*open, 0, data.size(), data.data()));
+  return data;
+}
+
+// Sets `to` of each move whose copy is durable and intact.
+absl::Status Compaction::Copy(std::vector<ChunkStore::Move>& moves) {
+  std::deque<std::string> data;
+  std::vector<ContainerSet::NewRecord> records;
+  std::vector<ChunkStore::Move*> copied;  // parallel to `records`
+  for (ChunkStore::Move& move : moves) {
+    if (move.from.facts.state == ReplicaState::kCorrupt) continue;
+    absl::StatusOr<std::string> read = Read(move.from);
+    if (absl::IsUnavailable(read.status())) return read.status();
+    if (!read.ok()) {
+      if (!absl::IsNotFound(read.status())) store_.MarkCorrupt(move.from.handle, read.status());
+      continue;
+    }
+    records.push_back({.handle = move.from.handle,
+                       .data = data.emplace_back(*std::move(read)),
+                       .crc32c = move.from.facts.crc32c});
+    copied.push_back(&move);
+  }
+  if (records.empty()) return absl::OkStatus();
+  store_.containers_->Append(absl::MakeSpan(records));
+  // Once a record of a call has failed, so have all behind it.
+  size_t placed = 0;
+  const auto count_placed = [&] {
+    while (placed < records.size() && records[placed].place.ok()) ++placed;
+  };
+  count_placed();
+  if (absl::IsResourceExhausted(records.back().place.status()) && reserve_.has_value()) {
+    borrowed_bytes_ += reserve_->bytes();
+    if (reserve_->GiveBack(reserve_->bytes())) {
+      store_.containers_->Append(absl::MakeSpan(records).subspan(placed));
+      count_placed();
+    }
+  }
+  std::vector<ChunkIndex::Chunk> copies;
+  copies.reserve(placed);
+  for (size_t i = 0; i < placed; ++i) {
+    copies.push_back({records[i].handle, copied[i]->from.facts, *records[i].place});
+  }
+  if (const absl::Status intact = ReadBack(copies); !intact.ok()) {
+    store_.Discard(copies).IgnoreError();
+    return store_.DiskError(intact);
+  }
+  for (size_t i = 0; i < placed; ++i) copied[i]->to = copies[i];
+  return store_.DiskError(records.back().place.status());
+}
+
+// The original may be the only replica, or one whose verification a master relies on.
+absl::Status Compaction::ReadBack(absl::Span<const ChunkIndex::Chunk> copies) {
+  const ChunkStoreOptions& options = store_.options_;
+  while (!copies.empty()) {
+    const ChunkPlace first = copies.front().place;
+    size_t count = 1;
+    while (count < copies.size() && copies[count].place.container == first.container) ++count;
+    const ChunkIndex::Chunk& last = copies[count - 1];
+    const uint64_t end = last.place.offset_bytes + RecordBytes(last.facts.length_bytes);
+    ASSIGN_OR_RETURN(const uint64_t id, store_.containers_->IdOf(first.container));
+    const std::string path = ContainerPath(options.folder, id);
+    ASSIGN_OR_RETURN(std::string bytes, ReadFromDevice(store_.fs_, path, first.offset_bytes,
+                                                       end - first.offset_bytes));
+    bytes.resize(end - first.offset_bytes);
+    for (const ChunkIndex::Chunk& copy : copies.first(count)) {
+      const uint32_t offset = copy.place.offset_bytes;
+      if (!IsRecordIntact({options.cluster_id, id},
+                          {copy.handle, offset, copy.facts.length_bytes, copy.facts.crc32c},
+                          absl::string_view(bytes).substr(offset - first.offset_bytes))) {
+        return absl::DataLossError(path + " does not return what was written to it");
+      }
+    }
+    copies.remove_prefix(count);
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace ballast::chunkserver

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "common/base/steady_time.h"
+#include "common/env/disk_reserve.h"
+#include "services/chunkserver/store/chunk_store.h"
+
+namespace ballast::chunkserver {
+
+// Frees the space of deleted packed chunks, and converts small chunk files into packed chunks.
+//
+// A step copies a batch of chunks to the active container, syncs it, reads the copies back from the
+// device, switches the index to them and durably discards the originals. A container without live
+// chunks is unlinked. core/compaction_plan.h chooses the containers.
+//
+// Guarantees: a crash or error at any point loses no chunk. Damaged chunks stay where they are. On
+// a full disk the copies use a reserve file. Readers are not affected, and a delete of a chunk in
+// the batch waits for the step.
+// Concurrency: one thread at a time, and one object per store. The store outlives it.
+class Compaction {
+ public:
+  explicit Compaction(ChunkStore& store) : store_(store) {}
+
+  // Does a bounded amount of work, and blocks. Returns its cost in bytes; 0 if there is nothing to
+  // do. After an error, later steps try again.
+  absl::StatusOr<uint64_t> Step(SteadyTime now);
+
+ private:
+  struct Postponed {
+    SteadyTime until;
+    absl::Duration pause;
+  };
+  struct Conversion {
+    uint64_t scan = 0;  // of the store; each scan starts a new pass
+    bool finished = false;
+    ChunkHandle after{0};
+    uint64_t files = 0;
+    uint64_t examined = 0;
+    uint64_t converted = 0;
+    SteadyTime next_log;
+  };
+
+  absl::Status ChooseContainer(SteadyTime now);
+  absl::StatusOr<uint64_t> CompactBatch(SteadyTime now);
+  absl::StatusOr<uint64_t> ConvertBatch(SteadyTime now);
+  void Postpone(uint32_t number, SteadyTime now);
+  // Returns how many of the chunks were moved.
+  absl::StatusOr<size_t> MoveChunks(const std::vector<ChunkIndex::Chunk>& chunks);
+  absl::StatusOr<std::string> Read(const ChunkIndex::Chunk& chunk);
+  absl::Status Copy(std::vector<ChunkStore::Move>& moves);
+  absl::Status ReadBack(absl::Span<const ChunkIndex::Chunk> copies);
+
+  ChunkStore& store_;
+  std::optional<DiskReserve> reserve_;
+  uint64_t borrowed_bytes_ = 0;          // from the reserve
+  uint32_t container_ = 0;               // being emptied; 0: none
+  std::deque<ChunkIndex::Chunk> queue_;  // its records that are still to be moved
+  std::map<uint32_t, Postponed> postponed_;
+  Conversion conversion_;
+};
+
+}  // namespace ballast::chunkserver

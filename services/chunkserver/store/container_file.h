@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "common/env/file_system.h"
+#include "services/chunkserver/core/container_format.h"
+
+// Reading container files. Nothing here changes their content. All functions block.
+
+namespace ballast::chunkserver {
+
+// `folder` is the chunk server's directory.
+std::string ContainersFolder(absl::string_view folder);
+std::string ContainerPath(absl::string_view folder, uint64_t id);
+
+// The ids of the containers, ascending; none if there is no directory for them.
+absl::StatusOr<std::vector<uint64_t>> ListContainers(FileSystem& fs, absl::string_view folder);
+
+struct ContainerContents {
+  ContainerHeader header = ContainerHeader::kDamaged;
+  uint64_t file_bytes = 0;
+  bool indexed = false;     // the records come from the index, and their data was not read
+  bool incomplete = false;  // the disk refused to read a part, so records may be missing
+  bool durable = true;      // false if the sync that was asked for failed
+  uint64_t unidentified_bytes = 0;
+  std::vector<ScannedRecord> records;  // those not deleted; none if foreign or newer
+};
+
+enum class SyncFirst : bool { kNo, kYes };
+
+// Reads the index, or scans the records if there is no intact one. With SyncFirst::kYes a scan
+// finds only what survives a power loss. Fails only if the file cannot be opened.
+absl::StatusOr<ContainerContents> ReadContainer(FileSystem& fs, absl::string_view folder,
+                                                const ContainerKey& key, SyncFirst sync);
+
+// Reads a range from the device instead of the page cache; fewer bytes only at the end of the file.
+// Where the file system allows it, the file's other pages stay cached.
+absl::StatusOr<std::string> ReadFromDevice(FileSystem& fs, const std::string& path, uint64_t offset,
+                                           uint64_t bytes);
+
+// The chunks in all containers of a stopped server, in any order and possibly repeated. Containers
+// that the disk cannot read are omitted.
+absl::StatusOr<std::vector<ChunkHandle>> ListPackedChunks(FileSystem& fs, absl::string_view folder,
+                                                          absl::string_view cluster_id);
+
+}  // namespace ballast::chunkserver
