@@ -8,7 +8,7 @@ ballast_test(chunk_sim_test LABEL sim
   SOURCES
     chunk_checkers.cc chunk_cluster.cc chunk_cluster_masters.cc chunk_faults.cc chunk_network.cc
     chunk_sim_test.cc chunk_workload.cc chunk_world.cc chunk_zone_checker.cc order_checker.cc raft_group.cc
-    sim_chunk_server.cc sim_chunk_sources.cc sim_process.cc
+    chunk_container_checker.cc container_view.cc sim_chunk_server.cc sim_chunk_sources.cc sim_process.cc
   ALONE sim_master.cc
   DEPS sim_groups chunkserver_control common_raft_driver raft_shim_for_tests common_retry
        test_support)

@@ -123,6 +123,7 @@ DiskId ChunkChecker::AddDisk(MemFileSystem& fs, const std::string& folder,
   disk->folder = folder;
   disk->cluster_id = cluster_id;
   disk->capacity_bytes = capacity_bytes;
+  disk->containers = std::make_unique<ContainerView>(fs, folder, cluster_id);
   disks_.push_back(std::move(disk));
   fs.SetObserver([this, id](const std::string& what) { OnDiskOperation(id, what); });
   return id;
@@ -139,10 +140,6 @@ void ChunkChecker::LoseDisk(DiskId disk) {
   }
 }
 
-std::string ChunkChecker::PathOf(const Disk& disk, ChunkHandle handle) const {
-  return StoreLayout(disk.folder).ChunkFile(handle);
-}
-
 std::vector<ChunkHandle> ChunkChecker::ChunksOn(DiskId disk) const {
   std::vector<ChunkHandle> handles;
   for (const std::string& path : disks_[disk]->fs->Files()) {
@@ -150,6 +147,7 @@ std::vector<ChunkHandle> ChunkChecker::ChunksOn(DiskId disk) const {
       handles.push_back(*handle);
     }
   }
+  for (const ChunkHandle handle : disks_[disk]->containers->Handles()) handles.push_back(handle);
   return handles;
 }
 
@@ -162,6 +160,7 @@ std::vector<DiskId> ChunkChecker::SoundOn(ChunkHandle handle) const {
 
 void ChunkChecker::OnProcessEnd(DiskId disk) {
   disks_[disk]->touched.clear();
+  disks_[disk]->containers->InvalidateAll();
   for (ChunkHandle handle : std::exchange(disks_[disk]->rotting, {})) {
     std::map<DiskId, Rotten>& rotten = chunks_.at(handle).rotten;
     if (rotten.contains(disk)) {
@@ -183,6 +182,7 @@ void ChunkChecker::OnProcessEnd(DiskId disk) {
 }
 
 void ChunkChecker::OnRot(DiskId disk, ChunkHandle handle) {
+  disks_[disk]->containers->InvalidateAll();
   const auto it = chunks_.find(handle);
   if (it != chunks_.end() && it->second.sound.contains(disk)) {
     it->second.rotten[disk] = TakenNow(disk, handle, absl::InfiniteDuration());
@@ -222,9 +222,11 @@ std::optional<ChunkHandle> ChunkChecker::SomeChunk() const {
 void ChunkChecker::OnDiskOperation(DiskId id, const std::string& what) {
   Disk& disk = *disks_[id];
   const std::vector<absl::string_view> words = absl::StrSplit(what, ' ');
-  if (words[0] == "remove") {
+  if (disk.containers->IsContainer(words[1])) {
+    OnContainerOperation(id, words);
+  } else if (words[0] == "remove") {
     if (const auto handle = HandleOf(words[1], disk.folder)) {
-      CheckRemoval(id, *handle);
+      if (SoundRecords(disk, *handle) == 0) CheckRemoval(id, *handle);
       dirty_.insert({id, *handle});
       disk.touched.insert(*handle);
     }
@@ -236,6 +238,7 @@ void ChunkChecker::OnDiskOperation(DiskId id, const std::string& what) {
       }
     }
   } else if (absl::StartsWith(what, "sync folder")) {
+    if (absl::EndsWith(what, "/containers")) disk.containers->InvalidateAll();
     for (ChunkHandle handle : std::exchange(disk.touched, {})) {
       dirty_.insert({id, handle});
     }
@@ -252,16 +255,7 @@ void ChunkChecker::Examine(DiskId id, ChunkHandle handle) {
     return;
   }
   const Disk& disk = *disks_[id];
-  bool sound = false;
-  if (!disk.lost) {
-    const std::optional<std::string> file = disk.fs->DurableContent(PathOf(disk, handle));
-    if (file.has_value() && file->size() > chunkserver::kChunkPrefixBytes) {
-      const auto header = chunkserver::DecodeChunkPrefix(
-          absl::string_view(*file).substr(0, chunkserver::kChunkPrefixBytes), file->size());
-      sound = header.ok() && header->handle == handle && header->cluster_id == disk.cluster_id &&
-              absl::string_view(*file).substr(chunkserver::kChunkPrefixBytes) == *it->second.bytes;
-    }
-  }
+  const bool sound = !disk.lost && (HasSoundFile(disk, handle) || SoundRecords(disk, handle) > 0);
   if (sound) {
     it->second.sound.insert(id);
     it->second.rotten.erase(id);
@@ -271,6 +265,10 @@ void ChunkChecker::Examine(DiskId id, ChunkHandle handle) {
 }
 
 void ChunkChecker::AfterStep() {
+  for (DiskId id = 0; id < disks_.size(); ++id) {
+    if (disks_[id]->lost) continue;
+    for (ChunkHandle handle : disks_[id]->containers->TakeChanged()) dirty_.insert({id, handle});
+  }
   for (const auto& [disk, handle] : std::exchange(dirty_, {})) {
     Examine(disk, handle);
   }
@@ -510,7 +508,7 @@ uint64_t ChunkChecker::FreeBytes(const Disk& disk) const {
 
 bool ChunkChecker::CouldHaveOneMore(ChunkHandle handle, const Chunk& chunk) const {
   return std::any_of(disks_.begin(), disks_.end(), [&](const auto& disk) {
-    return !disk->lost && !disk->fs->FileSize(PathOf(*disk, handle)).ok() &&
+    return !disk->lost && !Holds(*disk, handle) &&
            FreeBytes(*disk) > 2 * (chunk.bytes->size() + chunkserver::kChunkPrefixBytes);
   });
 }
@@ -538,14 +536,14 @@ std::string ChunkChecker::Unfinished() const {
     if (disk->lost) {
       continue;
     }
-    for (const std::string& path : disk->fs->Files()) {
-      const auto handle = HandleOf(path, disk->folder);
-      if (handle.has_value()) {
-        lying.insert({id, *handle});
+    for (const ChunkHandle handle : ChunksOn(id)) {
+      lying.insert({id, handle});
+      if (!log_.IsReferenced(handle)) {
+        add("garbage: chunk ", handle.ToString(), " on server ", disk->server.value());
       }
-      if (handle.has_value() && !log_.IsReferenced(*handle)) {
-        add("garbage: ", path, " on server ", disk->server.value());
-      } else if (absl::StartsWith(path, StoreLayout(disk->folder).StagingFolder() + "/")) {
+    }
+    for (const std::string& path : disk->fs->Files()) {
+      if (absl::StartsWith(path, StoreLayout(disk->folder).StagingFolder() + "/")) {
         add("staging: ", path, " on server ", disk->server.value());
       }
     }

@@ -18,6 +18,7 @@
 #include "services/master/leader/member.h"
 #include "services/master/metadata/master_machine.h"
 #include "tests/sim/committed_logs.h"
+#include "tests/sim/container_view.h"
 #include "tests/support/mem_file_system.h"
 #include "tests/support/sim_scheduler.h"
 
@@ -93,6 +94,7 @@ class ChunkChecker {
   bool MayDestroy(DiskId disk, ChunkHandle handle) const;
   bool MayDestroy(DiskId disk) const;
   std::vector<ChunkHandle> ChunksOn(DiskId disk) const;
+  std::vector<ContainerView::Replica> PackedOn(DiskId disk, ChunkHandle handle) const;
   // Those with a sound replica of it.
   std::vector<DiskId> SoundOn(ChunkHandle handle) const;
   // Any chunk that the log has; none if it has none.
@@ -134,6 +136,7 @@ class ChunkChecker {
     uint64_t removed = 0;  // chunk files
     uint64_t removed_by_trim = 0;
     uint64_t deaths = 0;
+    uint64_t moved = 0;  // within a disk, by compaction or conversion
   };
   const Counts& counts() const { return counts_; }
 
@@ -163,6 +166,7 @@ class ChunkChecker {
     uint64_t capacity_bytes = 0;
     ServerIndex server;
     bool lost = false;
+    std::unique_ptr<ContainerView> containers;
     std::set<ChunkHandle> touched;  // names that changed and were not synced
     std::set<ChunkHandle> rotting;  // rot that the process has not noticed
     std::set<ChunkHandle> unseen;   // likewise, nor one after it
@@ -175,6 +179,11 @@ class ChunkChecker {
   };
 
   void OnDiskOperation(DiskId disk, const std::string& what);
+  void OnContainerOperation(DiskId disk, const std::vector<absl::string_view>& words);
+  // In any state, in a file or a container.
+  bool Holds(const Disk& disk, ChunkHandle handle) const;
+  bool HasSoundFile(const Disk& disk, ChunkHandle handle) const;
+  size_t SoundRecords(const Disk& disk, ChunkHandle handle) const;
   void CheckRemoval(DiskId disk, ChunkHandle handle);
   // Of those that were held back: none may be sealed without a replica.
   void CheckHeldBack();

@@ -187,7 +187,8 @@ size_t ChunkCluster::AddServer() {
                 .zone = absl::StrCat("zone", number % 3),
                 .node = network_.AddNode(),
                 .fs = slot.fs.get(),
-                .capacity_bytes = profile_.capacity_bytes};
+                .capacity_bytes = profile_.capacity_bytes,
+                .packs = profile_.packs};
   slot.server_id = NewUuid();
   CHECK_OK(chunkserver::FormatFolder(*slot.fs, SimChunkServer::kFolder, kCluster, slot.server_id));
   slot.place.disk =

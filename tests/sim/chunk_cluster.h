@@ -45,6 +45,7 @@ class ChunkCluster {
     uint32_t grace_ms = 6'000;
     uint32_t session_idle_ms = 60'000;
     int surplus_hold_intervals = 60;
+    bool packs = false;  // small chunks, in most starts of a server
   };
 
   ChunkCluster(uint64_t seed, const Profile& profile);

@@ -245,9 +245,19 @@ bool ChunkFaults::RotSomeReplica() {
 }
 
 void ChunkFaults::Rot(size_t number, ChunkHandle handle) {
-  const std::string path = chunkserver::StoreLayout(SimChunkServer::kFolder).ChunkFile(handle);
-  const auto bytes = cluster_.disk(number).FileSize(path);
-  const uint64_t byte = cluster_.rng().Below(*bytes);
+  std::string path = chunkserver::StoreLayout(SimChunkServer::kFolder).ChunkFile(handle);
+  uint64_t first = 0;
+  absl::StatusOr<uint64_t> bytes = cluster_.disk(number).FileSize(path);
+  const auto packed = cluster_.checker().PackedOn(cluster_.disk_id(number), handle);
+  if (packed.size() + (bytes.ok() ? 1 : 0) != 1) {
+    return;  // a crash has interrupted a move, so one flipped bit would not destroy the replica
+  }
+  if (!packed.empty()) {
+    path = packed.front().path;
+    first = packed.front().record.offset_bytes + chunkserver::kRecordHeaderBytes;
+    bytes = packed.front().record.length_bytes;
+  }
+  const uint64_t byte = first + cluster_.rng().Below(*bytes);
   cluster_.Trace(absl::StrCat("rot at server", number, " ", handle.ToString(), " ", byte));
   if (cluster_.disk(number).FlipBit(path, byte, static_cast<int>(cluster_.rng().Below(8))).ok()) {
     cluster_.checker().OnRot(cluster_.disk_id(number), handle);

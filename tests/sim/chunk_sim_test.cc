@@ -37,6 +37,7 @@ ChunkCluster::Profile ProfileOf(uint64_t seed, bool real_logs, size_t groups) {
   profile.shards = static_cast<uint32_t>(rng.Between(1, 8));
   profile.surplus_hold_intervals = rng.OneIn(3) ? 60 : 4;
   profile.capacity_bytes = rng.OneIn(3) ? 1 << 20 : 8 << 20;
+  profile.packs = seed % 3 != 0;
   return profile;
 }
 
@@ -48,6 +49,7 @@ struct Total {
   uint64_t removed = 0;
   uint64_t trimmed = 0;
   uint64_t deaths = 0;
+  uint64_t moved = 0;
   uint64_t migrations = 0;
   std::map<std::string, uint64_t> faults;
 };
@@ -76,6 +78,7 @@ uint32_t Live(uint64_t seed, const ChunkCluster::Profile& profile, absl::Duratio
   total->reads += cluster.checker().counts().reads;
   total->removed += cluster.checker().counts().removed;
   total->trimmed += cluster.checker().counts().removed_by_trim;
+  total->moved += cluster.checker().counts().moved;
   total->deaths += cluster.checker().counts().deaths;
   for (const auto& [kind, count] : faults.done()) {
     total->faults[kind] += count;
@@ -133,8 +136,8 @@ void LiveAll(uint64_t first, uint64_t last, bool real_logs, size_t groups = 1) {
   std::cout << "seeds " << first << ".." << last << ": " << total.puts << " puts, " << total.copies
             << " copies and moves, " << total.acked << " chunks acknowledged, " << total.reads
             << " chunks read, " << total.removed << " removed, " << total.trimmed
-            << " of them trimmed, " << total.deaths << " servers declared dead, "
-            << total.migrations << " shards migrated\n";
+            << " of them trimmed, " << total.moved << " moved by compaction, " << total.deaths
+            << " servers declared dead, " << total.migrations << " shards migrated\n";
   for (const auto& [kind, count] : total.faults) {
     std::cout << "  " << count << " x " << kind << "\n";
   }

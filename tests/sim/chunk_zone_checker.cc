@@ -17,7 +17,7 @@ std::string ChunkChecker::Unspread(const std::map<DiskId, std::string>& zones) c
     }
     std::set<std::string> used;  // also by replicas whose damage nobody has noticed
     for (const auto& [id, zone] : zones) {
-      if (!disks_[id]->lost && disks_[id]->fs->FileSize(PathOf(*disks_[id], handle)).ok()) {
+      if (!disks_[id]->lost && Holds(*disks_[id], handle)) {
         used.insert(zone);
       }
     }

@@ -51,6 +51,12 @@ SimChunkServer::SimChunkServer(ChunkWorld& world, Place place,
   options.capacity_bytes = place_.capacity_bytes;
   options.free_bytes_min = 0;
   options.open_files_max = 4;
+  if (place_.packs) {
+    // A start without packing leaves small files for the next one to convert.
+    options.packing = {.chunk_bytes_max = world_.rng().OneIn(5) ? 0 : kBlockBytes,
+                       .container_bytes = KiB(64),
+                       .seed = world_.rng().Next()};
+  }
   options.on_news = [this] {
     if (!std::exchange(news_posted_, true)) {
       gate_->Post([this] {
@@ -80,6 +86,12 @@ SimChunkServer::SimChunkServer(ChunkWorld& world, Place place,
           .register_server = [this] { Register(); },
           .on_fatal = [this](const absl::Status& status) { Fatal(status); },
           .on_settings = [this](const v1::Settings& s) { traffic_->SetLimits(s); }});
+  if (place_.packs) {
+    compactor_ = std::make_unique<chunkserver::Compactor>(
+        *control_, world_.sim, gate_, *store_, [this](Task task) { OnDisk(std::move(task)); },
+        [] { return 1.0; });
+    control_->Post([this] { compactor_->Start(); });
+  }
   process_.SetAfterTurn([this] { world_.checker.LookForNoticed(place_.disk, *store_); });
   control_->Post([this] { heartbeater_->Start(); });
   control_->Post([this] { WatchShardctl(); });
@@ -98,6 +110,7 @@ SimChunkServer::~SimChunkServer() {
   hops_.clear();
   EndCopies();
   heartbeater_.reset();
+  compactor_.reset();
   copier_.reset();
   traffic_.reset();
   streams_.reset();

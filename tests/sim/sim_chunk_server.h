@@ -11,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "services/chunkserver/control/chunk_copier.h"
+#include "services/chunkserver/control/compactor.h"
 #include "services/chunkserver/control/heartbeater.h"
 #include "services/chunkserver/control/post_gate.h"
 #include "services/chunkserver/control/traffic_control.h"
@@ -38,6 +39,7 @@ class SimChunkServer {
     DiskId disk = 0;
     MemFileSystem* fs = nullptr;
     uint64_t capacity_bytes = 0;
+    bool packs = false;
   };
   static constexpr char kFolder[] = "/server";
 
@@ -104,6 +106,7 @@ class SimChunkServer {
   std::unique_ptr<chunkserver::ChunkCopier> copier_;
   std::unique_ptr<chunkserver::TrafficControl> traffic_;
   std::unique_ptr<chunkserver::Heartbeater> heartbeater_;
+  std::unique_ptr<chunkserver::Compactor> compactor_;
   bool news_posted_ = false;
   bool fatal_ = false;
   ShardConfig config_;
