@@ -77,6 +77,7 @@ absl::Status DiskKeeper::StartServer(size_t index, const SurveyedDisk& disk, con
   options.name = disk.path;
   options.zone = cluster.zone;
   options.address_remedy = "correct --cluster-address";
+  options.pack_bytes = cluster.pack_bytes;
   ASSIGN_OR_RETURN(const bool formatted, fs_.Exists(JoinPath(options.folder, "identity")));
   const v1::RegisteredServer* const known = FindServer(registry, disk);
   if (!formatted) {

@@ -31,6 +31,7 @@ class DiskKeeper {
     std::vector<std::string> controllers;
     std::string zone;
     bool reactivates = false;  // the disks belonged to a node that was removed
+    uint64_t pack_bytes = 0;   // as in chunkserver::Options
   };
 
   DiskKeeper(FileSystem& fs, Survey survey, mirror::Mirror& mirror);

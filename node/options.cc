@@ -121,6 +121,9 @@ absl::Status Resolve(Options& options) {
   RETURN_IF_ERROR(ResolveKey(minio_form, options.first_key));
   RETURN_IF_ERROR(ResolveDisks(minio_form, options.store.disks));
   RETURN_IF_ERROR(ResolveCluster(options));
+  if (options.store.pack_bytes > chunkserver::kPackedChunkBytesMax) {
+    return InvalidArgument("--pack-bytes must be at most 64 KiB");
+  }
   options.buckets = SplitBuckets(options.buckets);
   if (options.s3.listen == kListenNotGiven) {
     const std::string address = minio_form ? Variable("MINIO_ADDRESS") : "";
@@ -163,6 +166,8 @@ Options ParseOptionsOrExit(int argc, char** argv) {
           "Copies of each object, 1 to 5; 0: the previous value, initially one per disk, at most 3")
       .Bool("--degraded", &options.store.degraded,
             "Start even if disks are missing; their data is rebuilt from the remaining disks")
+      .Bytes("--pack-bytes", &options.store.pack_bytes,
+             "Pack chunks up to this size, at most 64 KiB, into container files; 0: none")
       .Secret("--join", &options.join.token,
               "Join the cluster that printed this token with 'ballast invite'; ignored once joined")
       .Addresses(

@@ -152,7 +152,8 @@ absl::Status Store::StartServing(const StoreOptions& options, uint32_t replicas_
                                          .address = address_,
                                          .controllers = controllers_,
                                          .zone = options.zone.empty() ? stored.zone : options.zone,
-                                         .reactivates = formatted_as_spare_},
+                                         .reactivates = formatted_as_spare_,
+                                         .pack_bytes = options.pack_bytes},
                                         client_->controller()));
   if (formatted_as_spare_) {
     RETURN_IF_ERROR(trust_->store().Update(

@@ -39,6 +39,20 @@ class FullDisksTest(StatusCase):
         device = self.mount("device", 192)
         self.fill_empty_and_refill(device / "d1", device / "d2")
 
+    def test_a_disk_full_of_packed_objects_takes_writes_after_half_are_deleted(self):
+        s3 = self.serve(self.mount("d1", 96))
+        s3.create_bucket(Bucket="files")
+        small, count = DATA[:60_000], 0
+        with self.assertRaisesRegex(ClientError, "Storage|Full"):
+            for count in range(2000):
+                s3.put_object(Bucket="files", Key=str(count), Body=small)
+        self.assertGreater(count, 200)
+        s3.delete_objects(Bucket="files", Delete={"Objects": [{"Key": str(key)} for key in range(1, count, 2)]})
+        for key in range(count // 4):
+            s3.put_object(Bucket="files", Key=f"new{key}", Body=small)
+        for key in range(0, count, 2):
+            self.assertTrue(s3.get_object(Bucket="files", Key=str(key))["Body"].read() == small)
+
     def test_a_short_last_chunk_needs_only_its_own_space(self):
         self.serve(self.mount("d1"))
         (self.scratch / "data").write_bytes(DATA * 17)
