@@ -264,6 +264,9 @@ absl::Status ChunkStore::TryWriting() {
     return fs_.Remove(path);
   };
   const absl::Status status = write();
+  if (absl::IsResourceExhausted(status)) {
+    fs_.Remove(path).IgnoreError();
+  }
   // A full disk is no broken disk, nor is one that nobody can ask.
   if (status.ok() || absl::IsResourceExhausted(status) || absl::IsUnavailable(status)) {
     healthy_.store(true);
