@@ -61,6 +61,7 @@ bool IsStsRequest(const Request& request, const Query& query) {
 absl::Status AssumeRole(Call& call) {
   if (call.principal.in_session)
     return MakeError(kAccessDenied, "access denied: a session cannot start another session");
+  if (call.sts_parameters == nullptr) return absl::InternalError("the form was not read");
   const Query& given = *call.sts_parameters;
   RETURN_IF_ERROR(CheckStsParameters(given));
   uint64_t seconds = kSessionSecondsDefault;

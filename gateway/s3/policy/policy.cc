@@ -178,9 +178,10 @@ class StatementParser {
     ASSIGN_OR_RETURN(const auto names, Strings(*given, "Resource"));
     for (const std::string& name : names) {
       absl::string_view path = name;
-      if (name != "*" && (!absl::ConsumePrefix(&path, kArnPrefix) || path.empty()))
+      if (name != "*" && (!absl::ConsumePrefix(&path, kArnPrefix) || path.empty())) {
         return Malformed("the resource '", name, "' must be * or start with ", kArnPrefix,
                          "BUCKET");
+      }
       const absl::string_view bucket = path.substr(0, path.find('/'));
       const PatternSyntax syntax{.wildcards = true};
       if (!bucket_.empty() && !absl::StrContains(bucket, "${") &&

@@ -64,7 +64,8 @@ class HistoryTest(VersionsCase):
         self.write(b"2")
         before = self.s3.list_object_versions(Bucket=self.bucket)["Versions"]
         tags = [{"Key": "a", "Value": "b"}]
-        self.assertEqual(self.s3.put_object_tagging(**self.at, VersionId=old, Tagging={"TagSet": tags})["VersionId"], old)
+        tagged = self.s3.put_object_tagging(**self.at, VersionId=old, Tagging={"TagSet": tags})
+        self.assertEqual(tagged["VersionId"], old)
         self.assertEqual(self.s3.list_object_versions(Bucket=self.bucket)["Versions"], before)
         self.assertEqual(self.s3.get_object_tagging(**self.at, VersionId=old)["TagSet"], tags)
         self.assertEqual(self.s3.get_object_tagging(**self.at)["TagSet"], [])
@@ -86,7 +87,8 @@ class HistoryTest(VersionsCase):
 
     def test_lifecycle_removes_old_versions_and_then_their_marker(self):
         self.versioning("Enabled")
-        self.s3.put_object_lock_configuration(Bucket=self.bucket, ObjectLockConfiguration={"ObjectLockEnabled": "Enabled"})
+        self.s3.put_object_lock_configuration(Bucket=self.bucket,
+                                              ObjectLockConfiguration={"ObjectLockEnabled": "Enabled"})
 
         long_ago = int(self.server_time().timestamp()) - 10 * 86400
 

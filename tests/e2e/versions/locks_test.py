@@ -25,7 +25,8 @@ class LocksTest(VersionsCase):
         self.cluster.restart_process(self.cluster.names("master")[0], kill=True)
         self.assertIn("compliance until", self.ballast("stat", key))
         self.assertIn("compliance retention", self.ballast("replicas", key, 1, status=1))
-        self.assertIn("compliance retention", self.ballast("rm", key, "--version-id", id_, "--bypass-governance", status=1))
+        self.assertIn("compliance retention",
+                      self.ballast("rm", key, "--version-id", id_, "--bypass-governance", status=1))
         self.assertEqual(error_code(self.s3.delete_object, **self.at, VersionId=id_, BypassGovernanceRetention=True),
                          "AccessDenied")
         self.put(key, b"a new version")
@@ -47,7 +48,8 @@ class LocksTest(VersionsCase):
 
     def test_an_upload_keeps_its_lock_and_a_copy_inherits_none(self):
         until = self.from_now(days=1)
-        upload = self.s3.create_multipart_upload(**self.at, ObjectLockMode="COMPLIANCE", ObjectLockRetainUntilDate=until,
+        upload = self.s3.create_multipart_upload(**self.at, ObjectLockMode="COMPLIANCE",
+                                                 ObjectLockRetainUntilDate=until,
                                                  ObjectLockLegalHoldStatus="ON")["UploadId"]
         etag = self.s3.upload_part(**self.at, UploadId=upload, PartNumber=1, Body=CHUNKED)["ETag"]
         self.other.complete_multipart_upload(**self.at, UploadId=upload,
