@@ -61,7 +61,8 @@ absl::Status SendFormResponse(Call& call, const ObjectName& name, const std::str
   const absl::string_view status = call.arguments.Text(param::kFormStatus);
   if (status != "201") return call.response.Send(status == "200" ? 200 : 204);
   pugi::xml_document document;
-  const pugi::xml_node root = AddRoot(document, "PostResponse");
+  pugi::xml_node root = AddRoot(document, "PostResponse");
+  root.remove_attribute("xmlns");  // Amazon sends none here
   AddText(root, "Location", url);
   AddText(root, "Bucket", name.bucket);
   AddText(root, "Key", name.key);

@@ -159,6 +159,7 @@ class FormsTest(RequestCase):
                 self.assertEqual((response.status, response.headers["Location"]), (status, url))
         self.assertEqual({one.tag: one.text for one in parse(response)},
                          {"Location": url, "Bucket": self.bucket, "Key": "a b", "ETag": md5_etag(b"new")})
+        self.assertNotIn(b"xmlns", response.body)
 
     def test_both_redirect_fields_redirect(self):
         for name in ("success_action_redirect", "redirect"):
