@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
+#include "common/env/clock.h"
 #include "node/addresses.h"
 
 namespace ballast::standalone {
@@ -13,7 +14,8 @@ namespace {
 
 constexpr absl::Duration kTickInterval = absl::Seconds(1);
 constexpr uint64_t kTicksPerScrub = 3600;
-constexpr uint32_t kFailedProbesMax = 6;  // three heartbeat intervals
+constexpr uint64_t kScrubRestFactor = 200;  // a large database is scrubbed less often
+constexpr uint32_t kFailedProbesMax = 6;    // three heartbeat intervals
 constexpr uint64_t kTicksPerWriteCheck = 10;
 // By then the copies of a stopped server no longer count, even at the longest heartbeat interval.
 constexpr uint64_t kTicksUntilDead = 240;
@@ -155,7 +157,12 @@ void DiskKeeper::Tick(client::Client& client) {
   ReportChanges();
   FailUnwritableDisk(client);
   StopServersIf(/*only_failed=*/true);
-  if (++ticks_ % kTicksPerScrub == 0) mirror_.Scrub();
+  if (++ticks_ >= scrubbed_at_ + kTicksPerScrub + scrub_rest_ticks_) {
+    const SteadyTime begun = RealClock().SteadyNow();
+    mirror_.Scrub();
+    scrubbed_at_ = ticks_;
+    scrub_rest_ticks_ = kScrubRestFactor * ((RealClock().SteadyNow() - begun) / kTickInterval);
+  }
   absl::MutexLock lock(&mu_);
   if (!stopping_) maintenance_->RunAfter(kTickInterval, [this, &client] { Tick(client); });
 }

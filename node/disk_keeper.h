@@ -78,6 +78,8 @@ class DiskKeeper {
   std::map<std::string, std::string> logged_problems_;
   uint64_t config_version_ = 0;
   uint64_t ticks_ = 0;
+  uint64_t scrubbed_at_ = 0;  // in ticks
+  uint64_t scrub_rest_ticks_ = 0;
   uint64_t next_write_check_ = 0;
   std::unique_ptr<Executor> maintenance_;
 };

@@ -103,6 +103,7 @@ absl::Status ResolveCluster(Options& options) {
   JoinOptions& join = options.join;
   if (!options.store.name.empty()) RETURN_IF_ERROR(ValidateNodeName(options.store.name));
   RETURN_IF_ERROR(ValidateZone(options.store.zone));
+  RETURN_IF_ERROR(master::ValidateCacheBytes(options.store.cache_bytes));
   if (join.peers.empty()) return absl::OkStatus();
   if (!join.token.empty()) return InvalidArgument("--join and --peers exclude each other");
   for (const std::string& peer : join.peers) RETURN_IF_ERROR(ValidateAddress(peer));
@@ -168,6 +169,7 @@ Options ParseOptionsOrExit(int argc, char** argv) {
             "Start even if disks are missing; their data is rebuilt from the remaining disks")
       .Bytes("--pack-bytes", &options.store.pack_bytes,
              "Pack chunks up to this size, at most 64 KiB, into container files; 0: none")
+      .Bytes("--cache-bytes", &options.store.cache_bytes, master::kCacheBytesHelp)
       .Secret("--join", &options.join.token,
               "Join the cluster that printed this token with 'ballast invite'; ignored once joined")
       .Addresses(

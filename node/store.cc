@@ -270,6 +270,10 @@ absl::Status Store::StartMetadata(const StoreOptions& options, const OnFailure& 
   master::Options master;
   master.folder = JoinPath(mirror_->root(), "master");
   master.node_storage = [this] { return keeper_->Describe(); };
+  master.cache_bytes = options.cache_bytes;
+  master.repair_table = [this](const std::string& path, const store::TableFile& table) {
+    return mirror_->RepairTable(path, table);
+  };
   RETURN_IF_ERROR(ChooseAddress(options.address, shardctl, master));
   const bool local_only = IsLoopbackAddress(address_) || !options.standing_secret.empty();
   trust_->SetLocalOnly(local_only);

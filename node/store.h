@@ -32,6 +32,7 @@ struct StoreOptions {
   std::string name;     // of the node; empty: the host name
   std::string zone;     // empty: as it was; in a secured cluster at first the node's name
   std::string recover;  // the cluster id, to confirm RecoverNode; empty: a normal start
+  uint64_t cache_bytes = master::kCacheBytesDefault;
   // Set by PrepareJoin.
   std::vector<std::string> controllers;  // tried in addition to the remembered ones
   std::string standing_secret;           // with it, the node secures its cluster and admits peers

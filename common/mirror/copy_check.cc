@@ -38,6 +38,12 @@ absl::StatusOr<Finding> InspectDisk(FileSystem& fs, const std::string& disk) {
 }
 
 absl::Status CheckMember(FileSystem& fs, const std::string& directory) {
+  std::set<std::string> verified;
+  return CheckMember(fs, directory, verified);
+}
+
+absl::Status CheckMember(FileSystem& fs, const std::string& directory,
+                         std::set<std::string>& verified) {
   ASSIGN_OR_RETURN(const MemberIdentity identity, ReadMemberIdentity(fs, directory));
   WalReplay replay;
   RETURN_IF_ERROR(Wal::Read(fs, JoinPath(directory, "log/wal"),
@@ -52,12 +58,15 @@ absl::Status CheckMember(FileSystem& fs, const std::string& directory) {
     if (!absl::StartsWith(name, "manifest-") || absl::EndsWith(name, ".tmp")) continue;
     const auto manifest =
         DecodeManifest(ReadFile(fs, JoinPath(snapshots, name), kManifestBytesMax).value_or(""));
-    if (manifest.ok() && manifest->id.index >= needed &&
-        absl::c_all_of(manifest->files, [&](const SnapshotFile& image) {
-          return store.CheckImage(manifest->id, image).ok();
-        })) {
-      return absl::OkStatus();
+    if (!manifest.ok() || manifest->id.index < needed) continue;
+    bool intact = true;
+    for (const SnapshotFile& image : manifest->files) {
+      if (verified.contains(image.name)) continue;
+      const bool matches = store.CheckImage(manifest->id, image).ok();
+      if (matches && store::IsTableName(image.name)) verified.insert(image.name);
+      intact &= matches;
     }
+    if (intact) return absl::OkStatus();
   }
   return absl::DataLossError(absl::StrCat(snapshots, " has no intact snapshot"));
 }

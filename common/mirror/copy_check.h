@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <set>
 #include <string>
 
 #include "absl/status/status.h"
@@ -16,6 +17,9 @@ absl::StatusOr<Finding> InspectDisk(FileSystem& fs, const std::string& disk);
 
 // OK if the member in `directory` has an identity, a whole log, and the snapshot that the log needs.
 absl::Status CheckMember(FileSystem& fs, const std::string& directory);
+// The same, but does not read the tables that are in `verified`, to which it adds the intact ones.
+absl::Status CheckMember(FileSystem& fs, const std::string& directory,
+                         std::set<std::string>& verified);
 
 // True if the member's identity or its whole log is absent. Much cheaper than CheckMember.
 bool LacksFiles(FileSystem& fs, const std::string& directory);

@@ -91,6 +91,11 @@ class Repairer {
     return result_;
   }
 
+  RepairResult RunOnTable(const std::string& name, const store::TableFile& table) {
+    result_.unrepairable = RepairImage(name, table.bytes, table.crc);
+    return result_;
+  }
+
  private:
   enum class Kind { kSegment, kImage, kReplaced };
 
@@ -126,15 +131,33 @@ class Repairer {
       Copies copies = Load(path, /*bypass_cache=*/false);
       const auto manifest = DecodeManifest(MergeBlocks(copies, EndsWithChecksum).value_or(""));
       if (!manifest.ok()) continue;
+      uint64_t table_bytes = 0;
       for (const SnapshotFile& image : manifest->files) {
-        Repair(absl::StrCat("log/snapshot/image-", id, "-", image.name), Kind::kImage,
-               [&](const std::string& content) {
-                 return content.size() == image.bytes && ComputeCrc32c(content) == image.crc;
-               })
-            .IgnoreError();
+        std::string file = absl::StrCat("log/snapshot/image-", id, "-", image.name);
+        if (store::IsTableName(image.name)) {
+          file = "log/snapshot/" + image.name;
+          table_bytes += image.bytes;
+          if (options_.gate == nullptr && table_bytes > store::kTableBytesVerifiedAtStart &&
+              AllHaveLength(file, image.bytes)) {
+            continue;
+          }
+        }
+        RepairImage(file, image.bytes, image.crc).IgnoreError();
       }
       Repair(path, Kind::kReplaced, EndsWithChecksum).IgnoreError();
     }
+  }
+
+  absl::Status RepairImage(const std::string& name, uint64_t bytes, Crc32c crc) {
+    return Repair(name, Kind::kImage, [&](const std::string& content) {
+      return content.size() == bytes && ComputeCrc32c(content) == crc;
+    });
+  }
+
+  bool AllHaveLength(const std::string& name, uint64_t bytes) {
+    return absl::c_all_of(directories_, [&](const std::string& directory) {
+      return fs_.FileSize(JoinPath(directory, name)).value_or(0) == bytes;
+    });
   }
 
   Copies Load(const std::string& name, bool bypass_cache) {
@@ -222,6 +245,12 @@ class Repairer {
 RepairResult RepairCopies(FileSystem& fs, const std::vector<std::string>& directories,
                           const RepairOptions& options) {
   return Repairer(fs, directories, options).Run();
+}
+
+RepairResult RepairTableCopies(FileSystem& fs, const std::vector<std::string>& directories,
+                               const std::string& name, const store::TableFile& table,
+                               const RepairOptions& options) {
+  return Repairer(fs, directories, options).RunOnTable(name, table);
 }
 
 }  // namespace ballast::mirror

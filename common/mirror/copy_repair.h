@@ -9,6 +9,7 @@
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
 #include "common/env/file_system.h"
+#include "common/store/ordered_store.h"
 
 namespace ballast::mirror {
 
@@ -34,5 +35,10 @@ struct RepairResult {
 // Where intact versions differ, that of the earliest of `directories` wins.
 RepairResult RepairCopies(FileSystem& fs, const std::vector<std::string>& directories,
                           const RepairOptions& options = {});
+
+// The same for one table of the database, whose path in each directory is `name`.
+RepairResult RepairTableCopies(FileSystem& fs, const std::vector<std::string>& directories,
+                               const std::string& name, const store::TableFile& table,
+                               const RepairOptions& options);
 
 }  // namespace ballast::mirror

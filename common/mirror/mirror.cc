@@ -236,12 +236,34 @@ void Mirror::RepairMembers() {
   }
 }
 
+absl::Status Mirror::RepairTable(const std::string& path, const store::TableFile& table) {
+  const std::vector<size_t> members = disks_.members();
+  std::vector<std::string> directories;
+  directories.reserve(members.size());
+  for (const size_t disk : members) directories.push_back(disks_.path(disk));
+  const RepairResult result =
+      RepairTableCopies(disks_.fs(), directories, path.substr(root().size() + 1), table,
+                        {.gate = &files_.gate(),
+                         .still_current = [&] { return disks_.members() == members; },
+                         .stop = nullptr});
+  for (size_t i = 0; i < members.size(); ++i) {
+    if (!result.copies[i].ok()) disks_.Drop(members[i], result.copies[i]);
+  }
+  return result.unrepairable;
+}
+
 absl::Status Mirror::CheckCopy(size_t disk) {
   for (const char* service : kServices) {
     const std::string directory = JoinPath(disks_.path(disk), service);
-    if (CheckMember(*timed_, directory).ok()) continue;
-    absl::MutexLock pause(&files_.gate());  // files may have changed during the first attempt
-    RETURN_IF_ERROR(CheckMember(*timed_, directory));
+    // Files may change during an attempt. Each leaves fewer tables for the one that pauses writers.
+    std::set<std::string> verified;
+    absl::Status checked = CheckMember(*timed_, directory, verified);
+    for (int passes = 1; !checked.ok() && !verified.empty() && passes < kPassesMax; ++passes) {
+      checked = CheckMember(*timed_, directory, verified);
+    }
+    if (checked.ok()) continue;
+    absl::MutexLock pause(&files_.gate());
+    RETURN_IF_ERROR(CheckMember(*timed_, directory, verified));
   }
   return absl::OkStatus();
 }

@@ -12,6 +12,7 @@
 #include "common/mirror/disk_set.h"
 #include "common/mirror/mirrored_file_system.h"
 #include "common/mirror/placement.h"
+#include "common/store/ordered_store.h"
 
 namespace ballast::mirror {
 
@@ -52,6 +53,9 @@ class Mirror {
   void Maintain(const Goal& goal);
   // Reads all copies from their devices and repairs them from each other.
   void Scrub();
+  // Repairs the copies of a table from each other, or drops the disks where that fails. `path` is one
+  // of file_system(). Blocks; any thread may call it. DATA_LOSS if no intact content can be made.
+  absl::Status RepairTable(const std::string& path, const store::TableFile& table);
   // Begins an epoch after the last write, so that images taken of a running disk are stale.
   void Seal();
   // Makes Maintain and Scrub return soon.

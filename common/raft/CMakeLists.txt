@@ -19,7 +19,7 @@ ballast_library(common_raft_driver
           wal.cc wal_replay.cc format_marker.cc raft_log_level.cc
           membership_rules.cc raft_log_admission.cc raft_log_members.cc raft_log_recovery.cc stored_log.cc
   ALONE wal_format.cc
-  DEPS common_raft_interface)
+  DEPS common_raft_interface common_store)
 add_library(common_raft INTERFACE)
 target_link_libraries(common_raft INTERFACE common_raft_driver common_raft_shim)
 

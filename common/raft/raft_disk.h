@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -29,7 +30,8 @@ struct RaftDisk {
            std::function<absl::Status()> mark_membership = nullptr)
       : fs(file_system),
         folder(std::move(folder_of_log)),
-        reserve(fs, JoinPath(folder, "reserve")),
+        shared_reserve(std::make_shared<DiskReserve>(fs, JoinPath(folder, "reserve"))),
+        reserve(*shared_reserve),
         snapshots(fs, JoinPath(folder, "snapshot"), std::move(owner)),
         marker(std::move(mark_format), std::move(mark_membership)) {}
 
@@ -61,6 +63,15 @@ struct RaftDisk {
       return configuration.has_value()
                  ? snapshots.CommitSnapshot(id, files, *configuration).status()
                  : snapshots.CommitSnapshot(id, files).status();
+    });
+  }
+
+  // Keeps the snapshots `kept`, the tables of the machine, and the files `incoming` of a snapshot that
+  // has no manifest yet.
+  absl::Status RemoveSnapshotsBut(const std::vector<SnapshotId>& kept,
+                                  const std::set<std::string>& incoming = {}) {
+    return snapshots.RemoveAllBut(kept, [&](const std::string& name) {
+      return incoming.contains(name) || tables->IsInUse(name);
     });
   }
 
@@ -106,7 +117,9 @@ struct RaftDisk {
 
   FileSystem& fs;
   const std::string folder;
-  DiskReserve reserve;
+  const std::shared_ptr<DiskReserve> shared_reserve;  // with `tables`, which may outlive the log
+  DiskReserve& reserve;
+  std::shared_ptr<store::TableDirectory> tables;  // null if there is no machine
   std::unique_ptr<Wal> wal;
   SnapshotStore snapshots;
   FormatMarker marker;

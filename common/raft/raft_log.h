@@ -92,6 +92,7 @@ struct RaftLogOptions {
   // Makes older releases refuse this member's directory (format_marker.h). May be null.
   std::function<absl::Status(FileSystem&)> mark_format;
   std::function<absl::Status(FileSystem&)> mark_membership_format;  // likewise
+  store::TableRepairer repair_table;  // null: the disk has no other copies
 };
 
 // ReplicatedLog on the consensus core, this folder's write-ahead log, snapshots and messages.
@@ -208,6 +209,9 @@ class RaftLog final : public ReplicatedLog {
     OwnSnapshot() {}
     SnapshotId id;
     std::vector<std::string> names;
+    // Of a checkpoint: the images, in the order of names, and the tables.
+    std::vector<std::unique_ptr<ImagePieces>> checkpoint_images;
+    store::Checkpoint checkpoint;
     std::vector<SnapshotFile> files;      // written so far, in the order of names
     std::unique_ptr<ImagePieces> pieces;  // of the next one; null: not begun
     SnapshotFile file;                    // that one as far as it is written
@@ -239,7 +243,7 @@ class RaftLog final : public ReplicatedLog {
     std::unique_ptr<RaftDisk> disk;
     WalReplay replay;
     SnapshotId snapshot;
-    uint64_t snapshot_bytes = 0;
+    std::vector<SnapshotFile> files;
     VoterRecord voter;
     MembershipHistory members;
   };
@@ -254,6 +258,8 @@ class RaftLog final : public ReplicatedLog {
   static ballast_craft_config CoreConfig(const RaftLogOptions& options);
   absl::StatusOr<Recovered> Recover(FileSystem& fs, const RaftLogOptions& options,
                                     const std::string& configuration);
+  static void GiveTables(const RaftLogOptions& options, RaftDisk& disk, StateMachine& machine);
+  absl::Status RestoreSnapshot(SnapshotStore& snapshots, const SnapshotManifest& manifest);
   static absl::StatusOr<StoredLog> ReadStored(FileSystem& fs, const RaftLogOptions& options);
   // What the log's own snapshots and entry 1 must name; empty for a spare.
   static std::string FormattedConfiguration(const RaftLogOptions& options);
@@ -388,6 +394,8 @@ class RaftLog final : public ReplicatedLog {
   bool CanSnapshot() const;
   void MaybeSnapshot();
   void StartSnapshot();
+  void WriteCheckpoint(MachineCheckpoint checkpoint);
+  void CountSnapshotBytes(const std::vector<SnapshotFile>& files);
   void NextPiece();
   void CommitOwnSnapshotIfDurable();
   void OwnSnapshotCommitted(const absl::Status& status);
@@ -406,6 +414,7 @@ class RaftLog final : public ReplicatedLog {
   void OnManifestPage(const FetchPage& page);
   void OnImagePage(const FetchPage& page);
   void FetchNextFile();
+  void FetchTableIfMissing();
   void EndFetch(absl::string_view why);
   void StepInstall();
   void StartInstall(SnapshotId id);
@@ -515,6 +524,7 @@ class RaftLog final : public ReplicatedLog {
   std::string install_configuration_;
   std::string install_members_;  // the members image; empty: there is none
   uint64_t snapshot_bytes_ = 0;  // of its images
+  uint64_t table_bytes_ = 0;     // of its tables
   // A member's own share of options_.snapshot_log_bytes: not all are to write one at a time.
   uint64_t snapshot_log_bytes_ = 0;
   uint64_t bytes_since_snapshot_ = 0;

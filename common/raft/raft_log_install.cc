@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/base/log.h"
+#include "common/base/status_macros.h"
 #include "common/raft/raft_log.h"
 #include "common/raft/stored_log.h"
 
@@ -181,9 +182,38 @@ void RaftLog::FetchNextFile() {
   fetch_->offset = 0;
   if (fetch_->file == fetch_->manifest->files.size()) {
     StepInstall();
+  } else if (store::IsTableName(fetch_->manifest->files[fetch_->file].name)) {
+    FetchTableIfMissing();
   } else {
     RequestPage();
   }
+}
+
+// An earlier snapshot of the same source may have brought the table, and the database may be reading it.
+void RaftLog::FetchTableIfMissing() {
+  fetch_->writing = true;
+  fetch_->request = next_request_++;
+  OnSnapshots<absl::Status>(
+      [id = fetch_->id, file = fetch_->manifest->files[fetch_->file]](RaftDisk& disk) {
+        RETURN_IF_ERROR(disk.snapshots.CheckImage(id, file));
+        // A killed process may have left its last page unsynced.
+        return disk.snapshots.WritePage(id, file.name, file.bytes, "");
+      },
+      [this, request = fetch_->request](const absl::Status& status) {
+        if (!fetch_.has_value() || fetch_->request != request) {
+          return;
+        }
+        if (status.ok()) {
+          ++fetch_->file;
+          FetchNextFile();
+        } else if (absl::IsNotFound(status) || absl::IsDataLoss(status)) {
+          fetch_->writing = false;
+          RequestPage();
+        } else {
+          EndFetch(status.ToString());
+          ProbeDisk();
+        }
+      });
 }
 
 // The leader sends its message again; then everything starts anew. What was written of the images
@@ -263,6 +293,9 @@ void RaftLog::LoadImage(size_t file) {
     machine_.Reset();
     install_members_.clear();
   }
+  while (file < install_files_.size() && store::IsTableName(install_files_[file].name)) {
+    ++file;
+  }
   if (file == install_files_.size()) {
     Installed();
     return;
@@ -294,10 +327,7 @@ void RaftLog::Installed() {
   }
   installing_ = false;
   snapshot_ = installing_id_;
-  snapshot_bytes_ = 0;
-  for (const SnapshotFile& file : install_files_) {
-    snapshot_bytes_ += file.bytes;
-  }
+  CountSnapshotBytes(install_files_);
   applied_ = committed_ = snapshot_.index;
   bytes_since_snapshot_ = 0;
   install_files_.clear();

@@ -217,6 +217,38 @@ absl::StatusOr<StoredLog> RaftLog::ReadStored(FileSystem& fs, const RaftLogOptio
   return stored;
 }
 
+void RaftLog::GiveTables(const RaftLogOptions& options, RaftDisk& disk, StateMachine& machine) {
+  disk.tables = std::make_shared<store::TableDirectory>(
+      disk.fs,
+      store::TableDirectory::Options{.path = JoinPath(options.folder, "snapshot"),
+                                     .seed = options.seed ^ (uint64_t{options.self.value()} << 48),
+                                     .reserve = disk.shared_reserve,
+                                     .reserve_kept_bytes = options.segment_bytes / 8,
+                                     .repair = options.repair_table});
+  machine.UseTables(disk.tables);
+}
+
+// Images that hold objects take long to load into a database.
+absl::Status RaftLog::RestoreSnapshot(SnapshotStore& snapshots, const SnapshotManifest& manifest) {
+  constexpr absl::Duration kProgressInterval = absl::Seconds(2);
+  SteadyTime next_progress = clock_.SteadyNow() + kProgressInterval;
+  machine_.Reset();
+  for (size_t i = 0; i < manifest.files.size(); ++i) {
+    const SnapshotFile& file = manifest.files[i];
+    if (store::IsTableName(file.name)) {
+      continue;
+    }
+    ASSIGN_OR_RETURN(const std::string image, snapshots.ReadImage(manifest.id, file));
+    RETURN_IF_ERROR(RestoreImage(file.name, image));
+    if (clock_.SteadyNow() >= next_progress) {
+      next_progress = clock_.SteadyNow() + kProgressInterval;
+      LogWarning("raft.loading_snapshot", {{"group", options_.group.value()},
+                                           {"percent", 100 * (i + 1) / manifest.files.size()}});
+    }
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<RaftLog::Recovered> RaftLog::Recover(FileSystem& fs, const RaftLogOptions& options,
                                                     const std::string& configuration) {
   ASSIGN_OR_RETURN(const bool formatted, fs.Exists(WalFolder(options)));
@@ -257,15 +289,15 @@ absl::StatusOr<RaftLog::Recovered> RaftLog::Recover(FileSystem& fs, const RaftLo
     end = {.term = found.newest->id.term, .index = found.newest->id.index};
   }
 
+  GiveTables(options, *recovered.disk, machine_);
   std::vector<WalRecord> records;
   if (found.newest.has_value()) {
     recovered.snapshot = found.newest->id;
-    machine_.Reset();
-    for (const SnapshotFile& file : found.newest->files) {
-      recovered.snapshot_bytes += file.bytes;
-      ASSIGN_OR_RETURN(const std::string image, snapshots.ReadImage(found.newest->id, file));
-      RETURN_IF_ERROR(RestoreImage(file.name, image));
+    recovered.files = found.newest->files;
+    if (found.unusable.empty()) {  // a conversion that was killed may have filled the disk
+      WarnIfNotRemoved(snapshots.RemoveUnnamedTables());
     }
+    RETURN_IF_ERROR(RestoreSnapshot(snapshots, *found.newest));
     if (fit == Fit::kDropLog) {
       records.emplace_back(
           WalReset{.index = found.newest->id.index, .term = found.newest->id.term});
@@ -275,7 +307,7 @@ absl::StatusOr<RaftLog::Recovered> RaftLog::Recover(FileSystem& fs, const RaftLo
     }
   }
   if (found.unusable.empty()) {
-    WarnIfNotRemoved(snapshots.RemoveAllBut({recovered.snapshot}));
+    WarnIfNotRemoved(recovered.disk->RemoveSnapshotsBut({recovered.snapshot}));
   }
   if (recovered.members.latest().IsLoneVoter(options.self) && recovered.voter.entered &&
       end >= recovered.voter.floor) {
@@ -306,7 +338,7 @@ absl::StatusOr<std::unique_ptr<RaftLog>> RaftLog::Open(RaftLogOptions options, C
   log->disk_ = std::move(recovered.disk);
   log->wal_syncs_ = log->disk_->wal->syncs();
   log->snapshot_ = recovered.snapshot;
-  log->snapshot_bytes_ = recovered.snapshot_bytes;
+  log->CountSnapshotBytes(recovered.files);
   log->core_term_ = recovered.replay.term();
   log->vote_ = recovered.replay.vote();
   log->voter_ = recovered.voter;

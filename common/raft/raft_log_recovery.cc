@@ -30,6 +30,7 @@ absl::StatusOr<FeatureLevel> ApplyStoredLog(const StoredLog& stored, SnapshotSto
     applied = stored.snapshot->id.index;
     machine.Reset();
     for (const SnapshotFile& file : stored.snapshot->files) {
+      if (store::IsTableName(file.name)) continue;
       ASSIGN_OR_RETURN(const std::string image, snapshots.ReadImage(stored.snapshot->id, file));
       if (file.name == kLevelImageName) {
         RETURN_IF_ERROR(raise(image));
@@ -91,6 +92,7 @@ absl::Status RaftLog::ForceLoneVoter(FileSystem& fs, const RaftLogOptions& optio
                   return options.mark_membership_format ? options.mark_membership_format(fs)
                                                         : absl::OkStatus();
                 });
+  GiveTables(options, disk, machine);
   ASSIGN_OR_RETURN(
       const FeatureLevel level,
       ApplyStoredLog(stored, disk.snapshots, options.feature_level_supported, machine));

@@ -12,6 +12,8 @@ namespace ballast {
 namespace {
 
 constexpr absl::Duration kWriteAgainAfter = absl::Milliseconds(500);
+// Deleted objects leave the database by compactions, which write before they free.
+constexpr uint64_t kCompactionReserveBytes = MiB(512);
 constexpr uint32_t kProposeAgainAfterMs = 200;  // while a snapshot makes room
 
 }  // namespace
@@ -33,7 +35,7 @@ uint64_t RaftLog::ReserveNeeded() const {
     snapshot += own_->log_bytes;
     snapshot -= std::min(snapshot, own_->bytes);
   }
-  return log_reserve_bytes() + snapshot;
+  return log_reserve_bytes() + snapshot + std::min(table_bytes_, kCompactionReserveBytes);
 }
 
 void RaftLog::RoomTimer() {

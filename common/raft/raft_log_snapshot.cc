@@ -45,7 +45,8 @@ bool RaftLog::CanSnapshot() const {
 // few changes, nor is the log to take much longer to replay than the state to read.
 void RaftLog::MaybeSnapshot() {
   if ((bytes_since_snapshot_ >= std::max(snapshot_log_bytes_, snapshot_bytes_ / 2) ||
-       growth_.verdict() != GrowthRule::Verdict::kAllowed) &&
+       growth_.verdict() != GrowthRule::Verdict::kAllowed ||
+       (level_ >= kCheckpointFeatureLevel && machine_.WantsCheckpoint())) &&
       CanSnapshot()) {
     StartSnapshot();
   }
@@ -55,18 +56,59 @@ void RaftLog::MaybeSnapshot() {
 void RaftLog::StartSnapshot() {
   own_.emplace();
   own_->id = {.index = applied_, .term = log_.TermAt(applied_)};
-  own_->names = machine_.ImageNames();
   if (const Membership& at = members_.At(applied_);
       at.version > kFormattedVersion || options_.joined) {
     own_->members = EncodeMembership(at);
   }
   own_->begun = clock_.SteadyNow();
   own_->log_bytes = std::exchange(bytes_since_snapshot_, 0);
+  if (level_ >= kCheckpointFeatureLevel) {
+    if (std::optional<MachineCheckpoint> checkpoint = machine_.BeginCheckpoint()) {
+      WriteCheckpoint(*std::move(checkpoint));
+      return;
+    }
+  }
+  own_->names = machine_.ImageNames();
   PostToOwner([this, id = own_->id] {
     if (own_.has_value() && own_->id == id) {
       NextPiece();
     }
   });
+}
+
+// The tables first; the catalog that names them is then one of the images.
+void RaftLog::WriteCheckpoint(MachineCheckpoint checkpoint) {
+  for (auto& [name, pieces] : checkpoint.images) {
+    own_->names.push_back(name);
+    own_->checkpoint_images.push_back(std::move(pieces));
+  }
+  OnSnapshots<absl::StatusOr<store::Checkpoint>>(
+      [write = std::move(checkpoint.write_tables),
+       reclaim = growth_.verdict() != GrowthRule::Verdict::kAllowed](RaftDisk&) mutable {
+        return write(reclaim);
+      },
+      [this, id = own_->id](absl::StatusOr<store::Checkpoint> written) {
+        if (!own_.has_value() || own_->id != id) {
+          return;
+        }
+        if (!written.ok()) {
+          EndOwnSnapshot(written.status());
+          RemoveOldSnapshots();
+          return;
+        }
+        own_->checkpoint = *std::move(written);
+        own_->names.emplace_back(kCatalogImageName);
+        own_->checkpoint_images.push_back(
+            std::make_unique<WholeImage>(std::move(own_->checkpoint.catalog)));
+        NextPiece();
+      });
+}
+
+void RaftLog::CountSnapshotBytes(const std::vector<SnapshotFile>& files) {
+  snapshot_bytes_ = table_bytes_ = 0;
+  for (const SnapshotFile& file : files) {
+    (store::IsTableName(file.name) ? table_bytes_ : snapshot_bytes_) += file.bytes;
+  }
 }
 
 // One piece a turn; the next is made when this one is on disk, and after a rest, in which clients have the
@@ -87,6 +129,9 @@ void RaftLog::NextPiece() {
         continue;
       }
       if (own_->files.size() >= own_->names.size()) {
+        for (const store::TableFile& table : own_->checkpoint.tables) {
+          own_->files.push_back({.name = table.name, .bytes = table.bytes, .crc = table.crc});
+        }
         std::sort(own_->files.begin(), own_->files.end(),
                   [](const SnapshotFile& a, const SnapshotFile& b) { return a.name < b.name; });
         own_->written = true;
@@ -94,7 +139,9 @@ void RaftLog::NextPiece() {
         return;
       }
       own_->file = {.name = own_->names[own_->files.size()], .bytes = 0, .crc = {}};
-      own_->pieces = machine_.BeginImage(own_->file.name);
+      own_->pieces = own_->checkpoint_images.empty()
+                         ? machine_.BeginImage(own_->file.name)
+                         : std::move(own_->checkpoint_images[own_->files.size()]);
       piece = own_->pieces->Next(kPieceBytes);
       break;  // also an empty image is a file
     }
@@ -164,7 +211,7 @@ void RaftLog::OwnSnapshotCommitted(const absl::Status& status) {
       ballast_craft_snapshot_taken(core_.get(), NowMs(), id.index, id.term, trailing, &update);
   snapshot_ = id;
   members_.TrimTo(id.index);
-  snapshot_bytes_ = own_->bytes;
+  CountSnapshotBytes(own_->files);
   const uint64_t trim = id.index - trailing;
   if (trim > log_.base_index()) {
     wal_queue_.emplace_back(WalTrim{.index = trim, .term = log_.TermAt(trim)});
@@ -244,13 +291,20 @@ void RaftLog::RemoveOldSnapshots() {
   if (own_.has_value()) {
     kept.push_back(own_->id);
   }
+  std::set<std::string> incoming;
   if (fetch_.has_value()) {
     kept.push_back(fetch_->id);
+    for (size_t i = 0; fetch_->manifest.has_value() && i < fetch_->manifest->files.size(); ++i) {
+      incoming.insert(fetch_->manifest->files[i].name);
+    }
   }
   if (installing_) {
     kept.push_back(installing_id_);
+    for (const SnapshotFile& file : install_files_) {
+      incoming.insert(file.name);
+    }
   }
-  RemoveFiles([kept](RaftDisk& disk) { return disk.snapshots.RemoveAllBut(kept); });
+  RemoveFiles([kept, incoming](RaftDisk& disk) { return disk.RemoveSnapshotsBut(kept, incoming); });
 }
 
 void RaftLog::RemoveFiles(absl::AnyInvocable<absl::Status(RaftDisk&)> remove) {

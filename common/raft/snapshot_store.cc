@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <set>
 
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
@@ -22,7 +23,9 @@ constexpr absl::string_view kMagic = "BLSTSNP1";
 constexpr uint32_t kVersion = 1;
 constexpr absl::string_view kManifestPrefix = "manifest-";
 constexpr absl::string_view kImagePrefix = "image-";
-constexpr size_t kImagesMax = kShardsMax + 3;  // the group, the level and the members
+constexpr size_t kTablesMax = size_t{1} << 17;
+// Beside the shards: the group, the level, the members and the catalog.
+constexpr size_t kImagesMax = kShardsMax + 4 + kTablesMax;
 constexpr size_t kReadBytes = size_t{1} << 20;
 
 bool IsImageName(absl::string_view name) {
@@ -116,17 +119,32 @@ std::string SnapshotStore::ManifestPath(SnapshotId id) const {
 }
 
 std::string SnapshotStore::ImagePath(SnapshotId id, absl::string_view name) const {
+  if (store::IsTableName(name)) {
+    return JoinPath(folder_, name);
+  }
   return JoinPath(folder_, absl::StrCat(kImagePrefix, IdText(id), "-", name));
 }
 
-absl::StatusOr<SnapshotManifest> SnapshotStore::Verify(SnapshotId id) {
+absl::StatusOr<SnapshotManifest> SnapshotStore::ReadManifest(SnapshotId id) {
   ASSIGN_OR_RETURN(const std::string bytes, ReadFile(fs_, ManifestPath(id), kManifestBytesMax));
-  ASSIGN_OR_RETURN(SnapshotManifest manifest, DecodeManifest(bytes));
+  return DecodeManifest(bytes);
+}
+
+absl::StatusOr<SnapshotManifest> SnapshotStore::Verify(SnapshotId id) {
+  ASSIGN_OR_RETURN(SnapshotManifest manifest, ReadManifest(id));
   if (manifest.id != id) {
     return absl::DataLossError("manifest under another snapshot's name");
   }
   RETURN_IF_ERROR(CheckOwner(manifest));
+  uint64_t table_bytes = 0;
   for (const SnapshotFile& file : manifest.files) {
+    if (store::IsTableName(file.name)) {
+      table_bytes += file.bytes;
+      if (table_bytes > store::kTableBytesVerifiedAtStart &&
+          fs_.FileSize(ImagePath(id, file.name)).value_or(0) == file.bytes) {
+        continue;
+      }
+    }
     RETURN_IF_ERROR(CheckImage(id, file));
   }
   return manifest;
@@ -254,9 +272,41 @@ absl::StatusOr<SnapshotStore::Page> SnapshotStore::ReadPage(SnapshotId id, absl:
   return page;
 }
 
-absl::Status SnapshotStore::RemoveAllBut(const std::vector<SnapshotId>& kept) {
+absl::Status SnapshotStore::RemoveUnnamedTables() {
   ASSIGN_OR_RETURN(const std::vector<std::string> names, fs_.List(folder_));
-  const auto doomed = [&kept](const std::string& name) {
+  std::set<SnapshotId> all;
+  for (const std::string& name : names) {
+    if (const std::optional<SnapshotId> id = IdOf(name)) {
+      all.insert(*id);
+    }
+  }
+  return RemoveAllBut({all.begin(), all.end()});
+}
+
+absl::Status SnapshotStore::RemoveAllBut(const std::vector<SnapshotId>& kept) {
+  return RemoveAllBut(kept, [](const std::string&) { return false; });
+}
+
+absl::Status SnapshotStore::RemoveAllBut(const std::vector<SnapshotId>& kept,
+                                         const std::function<bool(const std::string&)>& is_needed) {
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, fs_.List(folder_));
+  std::set<std::string> named;
+  bool all_known = true;  // a manifest that cannot be read may name any table
+  for (const SnapshotId id : kept) {
+    if (!std::binary_search(names.begin(), names.end(),
+                            absl::StrCat(kManifestPrefix, IdText(id)))) {
+      continue;
+    }
+    const absl::StatusOr<SnapshotManifest> manifest = ReadManifest(id);
+    all_known &= manifest.ok();
+    for (size_t i = 0; manifest.ok() && i < manifest->files.size(); ++i) {
+      named.insert(manifest->files[i].name);
+    }
+  }
+  const auto doomed = [&](const std::string& name) {
+    if (store::IsTableName(name)) {
+      return all_known && !named.contains(name) && !is_needed(name);
+    }
     const std::optional<SnapshotId> id = IdOf(name);
     return !id.has_value() || std::find(kept.begin(), kept.end(), *id) == kept.end();
   };
@@ -265,7 +315,11 @@ absl::Status SnapshotStore::RemoveAllBut(const std::vector<SnapshotId>& kept) {
     bool removed = false;
     for (const std::string& name : names) {
       if (absl::StartsWith(name, kManifestPrefix) == manifests && doomed(name)) {
-        RETURN_IF_ERROR(RemoveInSteps(fs_, JoinPath(folder_, name)));
+        const absl::Status status = RemoveInSteps(fs_, JoinPath(folder_, name));
+        // The database may have removed a table of its own since the listing.
+        if (!absl::IsNotFound(status) || !store::IsTableName(name)) {
+          RETURN_IF_ERROR(status);
+        }
         removed = true;
       }
     }

@@ -3,6 +3,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -13,6 +14,7 @@
 #include "absl/strings/string_view.h"
 #include "common/base/crc32c.h"
 #include "common/env/file_system.h"
+#include "common/store/table_directory.h"
 
 namespace ballast {
 
@@ -51,6 +53,8 @@ absl::StatusOr<SnapshotManifest> DecodeManifest(absl::string_view data);
 // Snapshots in a folder of their own: files "image-<index>-<term>-<name>" and, once all of them
 // are durable, "manifest-<index>-<term>"; a snapshot exists from the moment its manifest does.
 //
+// A file whose name begins with "table-" is stored under that name alone, and snapshots share it.
+//
 // An image may have any size: what reads or writes one that is not in memory does so in pieces.
 //
 // Concurrency: none; all methods block and are called by one thread at a time.
@@ -72,7 +76,8 @@ class SnapshotStore {
     // Newer ones that cannot be used, each with its reason.
     std::vector<std::string> unusable;
   };
-  // Reads every image of the newest snapshot once. Errors only of the folder itself.
+  // Reads every image of the newest snapshot once, and the first of its tables; of the others it
+  // checks the length. Errors only of the folder itself.
   absl::StatusOr<Found> FindNewest();
 
   // Writes a page of an image, behind the one before (the first at 0, and an empty image has that, too).
@@ -108,10 +113,16 @@ class SnapshotStore {
 
   // Removes every file of the folder that does not belong to one of `kept`.
   absl::Status RemoveAllBut(const std::vector<SnapshotId>& kept);
+  // The same, but also keeps the tables for which `is_needed` is true.
+  absl::Status RemoveAllBut(const std::vector<SnapshotId>& kept,
+                            const std::function<bool(const std::string&)>& is_needed);
+  // Removes the tables that no manifest names. Requires: no database is open.
+  absl::Status RemoveUnnamedTables();
 
  private:
   std::string ManifestPath(SnapshotId id) const;
   std::string ImagePath(SnapshotId id, absl::string_view name) const;
+  absl::StatusOr<SnapshotManifest> ReadManifest(SnapshotId id);
   absl::StatusOr<SnapshotManifest> Verify(SnapshotId id);
 
   FileSystem& fs_;

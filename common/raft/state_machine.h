@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -12,6 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "common/store/ordered_store.h"
 #include "common/types/feature_level.h"
 #include "common/types/ids.h"
 
@@ -37,6 +39,17 @@ class WholeImage final : public ImagePieces {
 
  private:
   std::string image_;
+};
+
+// From this level on, every member can read a snapshot with tables.
+inline constexpr FeatureLevel kCheckpointFeatureLevel = 4;
+// Holds the catalog of a checkpoint. It is restored before the images whose names sort after it.
+inline constexpr char kCatalogImageName[] = "database";
+
+// The state of a machine with a database, at one index.
+struct MachineCheckpoint {
+  store::CheckpointWriter write_tables;
+  std::vector<std::pair<std::string, std::unique_ptr<ImagePieces>>> images;  // of the rest, by name
 };
 
 // What a replicated log drives. Its state is cut into *images*, each with an applied index of its
@@ -80,6 +93,16 @@ class StateMachine {
   virtual std::unique_ptr<ImagePieces> BeginImage(const std::string& name) const {
     return std::make_unique<WholeImage>(TakeImage(name));
   }
+
+  // Where the machine may keep a database. Called once, before anything is restored or applied.
+  virtual void UseTables(std::shared_ptr<store::TableDirectory> /*directory*/) {}
+
+  // A snapshot that costs only what changed in the database; none if there is no database. Unlike
+  // images, its bytes differ between members, and only RestoreImage after Reset can read them.
+  virtual std::optional<MachineCheckpoint> BeginCheckpoint() { return std::nullopt; }
+
+  // True if a checkpoint is worthwhile however little was logged.
+  virtual bool WantsCheckpoint() const { return false; }
 
   // Replaces one image. Every byte is treated as hostile: DATA_LOSS and unchanged state of that
   // image on anything malformed.

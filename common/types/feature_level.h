@@ -12,9 +12,10 @@ namespace ballast {
 //   1   members halt on what they do not understand; shard migration compares levels
 //   2   online membership changes; the shard controller's record of machines and credentials
 //   3   object versions, locks and bucket rules
+//   4   snapshots that are checkpoints of a database
 using FeatureLevel = uint32_t;
 
 // The highest level that this build can apply.
-inline constexpr FeatureLevel kFeatureLevelSupported = 3;
+inline constexpr FeatureLevel kFeatureLevelSupported = 4;
 
 }  // namespace ballast

@@ -12,6 +12,7 @@ if(BALLAST_GRPC)
     DEPS master_leader common_rpc)
   ballast_library(master_server
     SOURCES group_publisher.cc options.cc published_masters.cc server.cc
-    DEPS master_service common_raft common_raft_backup_service common_raft_grpc common_routing common_cli)
+    DEPS master_service common_raft common_raft_backup_service common_raft_grpc common_routing common_cli
+         common_store_rocks)
   ballast_binary(master SOURCES main.cc DEPS master_server PkgConfig::JEMALLOC)
 endif()

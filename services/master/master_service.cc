@@ -41,6 +41,8 @@ MasterService::MasterService(Member& member, PlacementView& view, Clock& clock,
       proposer_(member.proposer()),
       view_(view),
       node_storage_(std::move(facts.node_storage)),
+      run_read_(std::move(facts.run_read)),
+      on_damage_(std::move(facts.on_damage)),
       rpcs_(member.executor(),
             {"the master", std::move(facts.cluster_id), std::move(facts.addresses), facts.node,
              facts.device_id},
@@ -79,6 +81,29 @@ absl::Status MasterService::CheckLeading() const {
     return rpcs_.NotServing();
   }
   return NotLeaderError(rpcs_.LeaderAddress());
+}
+
+void MasterService::RunPrefetch(std::vector<Prefetch> plan, UnaryAnswer answer,
+                                absl::AnyInvocable<void(UnaryAnswer)> work) {
+  run_read_([this, plan = std::move(plan), answer = std::move(answer),
+             work = std::move(work)]() mutable {
+    for (Prefetch& prefetch : plan) {
+      if (const absl::Status status = prefetch(); !status.ok()) {
+        return FailRead(std::move(answer), status);
+      }
+    }
+    member_.executor().Post([this, answer = std::move(answer), work = std::move(work)]() mutable {
+      const absl::Status leading = CheckLeading();
+      leading.ok() ? work(std::move(answer)) : answer.Finish(leading);
+    });
+  });
+}
+
+void MasterService::FailRead(UnaryAnswer answer, const absl::Status& status) {
+  if (absl::IsDataLoss(status) && on_damage_) {
+    member_.executor().Post([this, status] { on_damage_(status); });
+  }
+  answer.Finish(status);
 }
 
 // --- sessions ------------------------------------------------------------------------------------
@@ -150,8 +175,15 @@ grpc::ServerUnaryReactor* MasterService::Batch(Context* context, const v1::Batch
   return AsLeader(
       context, checked,
       [this, request, response, commands = std::move(commands)](UnaryAnswer answer) mutable {
-        RunBatch({&machine_, &view_, &proposer_}, *request, std::move(commands), *response,
-                 [answer = std::move(answer)]() mutable { answer.Finish(absl::OkStatus()); });
+        std::vector<Prefetch> plan;
+        PlanPrefetch(machine_, *request, plan);
+        for (const mlog::Command& command : commands) PlanPrefetch(machine_, command, plan);
+        AfterPrefetch(
+            std::move(plan), std::move(answer),
+            [this, request, response, commands = std::move(commands)](UnaryAnswer loaded) mutable {
+              RunBatch({&machine_, &view_, &proposer_}, *request, std::move(commands), *response,
+                       [loaded = std::move(loaded)]() mutable { loaded.Finish(absl::OkStatus()); });
+            });
       });
 }
 
@@ -162,9 +194,9 @@ grpc::ServerUnaryReactor* MasterService::StatObject(Context* context,
                                                     v1::StatObjectResponse* response) {
   absl::Status checked = Check(*request);
   checked.Update(CheckMayRead(*context, request->key()));
-  return ReadAsLeader(context, checked, [this, request, response] {
-    return ReadInfo(machine_, *request, *response);
-  });
+  return ReadKeyAsLeader(
+      context, checked, request->key(), request->version_id(),
+      [this, request, response] { return ReadInfo(machine_, *request, *response); });
 }
 
 grpc::ServerUnaryReactor* MasterService::GetObject(Context* context,
@@ -172,9 +204,9 @@ grpc::ServerUnaryReactor* MasterService::GetObject(Context* context,
                                                    v1::GetObjectResponse* response) {
   absl::Status checked = Check(*request);
   checked.Update(CheckMayRead(*context, request->key()));
-  return ReadAsLeader(context, checked, [this, request, response] {
-    return ReadObject(machine_, view_, *request, *response);
-  });
+  return ReadKeyAsLeader(
+      context, checked, request->key(), request->version_id(),
+      [this, request, response] { return ReadObject(machine_, view_, *request, *response); });
 }
 
 grpc::ServerUnaryReactor* MasterService::GetChunks(Context* context,
@@ -182,7 +214,7 @@ grpc::ServerUnaryReactor* MasterService::GetChunks(Context* context,
                                                    v1::GetChunksResponse* response) {
   absl::Status checked = Check(*request);
   checked.Update(CheckMayRead(*context, request->key()));
-  return ReadAsLeader(context, checked, [this, request, response] {
+  return ReadKeyAsLeader(context, checked, request->key(), 0, [this, request, response] {
     return ReadChunks(machine_, view_, *request, *response);
   });
 }
@@ -193,9 +225,10 @@ grpc::ServerUnaryReactor* MasterService::ListObjects(Context* context,
   absl::Status checked = Check(*request);
   checked.Update(CheckMayRead(*context, request->prefix()));
   const absl::string_view hidden = HiddenPrefix(*context, request->prefix());
-  return ReadAsLeader(context, checked, [this, request, response, hidden] {
-    ReadList(machine_, *request, *response, hidden);
-    return absl::OkStatus();
+  return AsLeader(context, checked, [this, request, response, hidden](UnaryAnswer answer) {
+    ListBehindBarrier(
+        std::move(answer), [=, this] { return PlanList(machine_, *request, *response, hidden); },
+        [=, this] { ReadList(machine_, *request, *response, hidden); });
   });
 }
 

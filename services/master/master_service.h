@@ -30,6 +30,10 @@ struct MasterServiceFacts {
   std::map<NodeId, std::string> addresses;   // of all members of the group, for NOT_LEADER hints
   uint64_t device_id = 0;                    // of its directory
   NodeStorageSource node_storage = nullptr;  // only in ballastd
+  // Runs a task that reads the database on another thread. Null: the executor reads it.
+  std::function<void(Task)> run_read = nullptr;
+  // Called on the executor when such a read has found damage that could not be repaired. May be null.
+  std::function<void(const absl::Status&)> on_damage = nullptr;
 };
 
 // The Master RPCs (protos/master_service.proto) on a machine that a replicated log drives.
@@ -155,6 +159,23 @@ class MasterService final : public v1::Master::CallbackService {
   // Answers with read(), called behind a read barrier.
   template <typename Read>
   Reactor* ReadAsLeader(Context* context, const absl::Status& checked, Read read);
+  // The same for a read of one key, whose records are prefetched.
+  template <typename Read>
+  Reactor* ReadKeyAsLeader(Context* context, const absl::Status& checked, absl::string_view key,
+                           uint64_t version_id, Read read);
+  template <typename Read>
+  void ReadBehindBarrier(UnaryAnswer answer, Read read);
+  // Runs the work that plan() returns on a reader thread, or read() on the executor if it is null.
+  template <typename Plan, typename Read>
+  void ListBehindBarrier(UnaryAnswer answer, Plan plan, Read read);
+  // Runs `work` on the executor once `plan` has run elsewhere, if this node still leads; immediately if
+  // there is nothing to load.
+  template <typename Work>
+  void AfterPrefetch(std::vector<Prefetch> plan, UnaryAnswer answer, Work work);
+  void RunPrefetch(std::vector<Prefetch> plan, UnaryAnswer answer,
+                   absl::AnyInvocable<void(UnaryAnswer)> work);
+  // From any thread.
+  void FailRead(UnaryAnswer answer, const absl::Status& status);
   // Proposes make_command() for a shard that is served here; answers with fill(result) once it was
   // executed with success.
   template <typename MakeCommand, typename Fill>
@@ -182,6 +203,8 @@ class MasterService final : public v1::Master::CallbackService {
   Proposer& proposer_;            // on the executor
   PlacementView& view_;           // on the executor
   const NodeStorageSource node_storage_;
+  const std::function<void(Task)> run_read_;
+  const std::function<void(const absl::Status&)> on_damage_;
   const LogRpcs rpcs_;
 
   mutable absl::Mutex mu_;

@@ -6,6 +6,7 @@
 #include "common/rpc/grpc_server.h"
 #include "common/rpc/unary_answer.h"
 #include "common/types/error.h"
+#include "services/master/leader/prefetch_plan.h"
 #include "services/master/leader/replica_check.h"
 #include "services/master/master_service.h"
 
@@ -39,14 +40,57 @@ grpc::ServerUnaryReactor* MasterService::AskLeader(Context* context, const absl:
 }
 
 template <typename Read>
+void MasterService::ReadBehindBarrier(UnaryAnswer answer, Read read) {
+  rpcs_.BehindBarrier(std::move(answer),
+                      [this, read = std::move(read)](UnaryAnswer behind) mutable {
+                        const absl::Status leading = CheckLeading();
+                        behind.Finish(leading.ok() ? read() : leading);
+                      });
+}
+
+template <typename Read>
 grpc::ServerUnaryReactor* MasterService::ReadAsLeader(Context* context, const absl::Status& checked,
                                                       Read read) {
   return AsLeader(context, checked, [this, read = std::move(read)](UnaryAnswer answer) mutable {
-    rpcs_.BehindBarrier(std::move(answer),
-                        [this, read = std::move(read)](UnaryAnswer behind) mutable {
-                          const absl::Status leading = CheckLeading();
-                          behind.Finish(leading.ok() ? read() : leading);
-                        });
+    ReadBehindBarrier(std::move(answer), std::move(read));
+  });
+}
+
+template <typename Plan, typename Read>
+void MasterService::ListBehindBarrier(UnaryAnswer answer, Plan plan, Read read) {
+  rpcs_.BehindBarrier(std::move(answer), [this, plan, read](UnaryAnswer behind) {
+    if (const absl::Status leading = CheckLeading(); !leading.ok()) return behind.Finish(leading);
+    auto work = run_read_ ? plan() : nullptr;
+    if (!work) {
+      read();
+      return behind.Finish(absl::OkStatus());
+    }
+    run_read_([this, work = std::move(work), behind = std::move(behind)]() mutable {
+      const absl::Status status = work();
+      status.ok() ? behind.Finish(status) : FailRead(std::move(behind), status);
+    });
+  });
+}
+
+template <typename Work>
+void MasterService::AfterPrefetch(std::vector<Prefetch> plan, UnaryAnswer answer, Work work) {
+  if (plan.empty() || !run_read_) {
+    work(std::move(answer));
+  } else {
+    RunPrefetch(std::move(plan), std::move(answer), std::move(work));
+  }
+}
+
+template <typename Read>
+grpc::ServerUnaryReactor* MasterService::ReadKeyAsLeader(Context* context,
+                                                         const absl::Status& checked,
+                                                         absl::string_view key, uint64_t version_id,
+                                                         Read read) {
+  return AsLeader(context, checked, [this, key, version_id, read](UnaryAnswer answer) {
+    std::vector<Prefetch> plan;
+    machine_.PlanPrefetch(key, version_id, plan);
+    AfterPrefetch(std::move(plan), std::move(answer),
+                  [this, read](UnaryAnswer loaded) { ReadBehindBarrier(std::move(loaded), read); });
   });
 }
 
@@ -81,7 +125,13 @@ grpc::ServerUnaryReactor* MasterService::Mutate(Context* context, const absl::St
   return AsLeader(
       context, checked,
       [this, command = std::move(command), fill = std::move(fill)](UnaryAnswer answer) mutable {
-        Propose(std::move(command), std::move(answer), std::move(fill));
+        std::vector<Prefetch> plan;
+        PlanPrefetch(machine_, command, plan);
+        AfterPrefetch(std::move(plan), std::move(answer),
+                      [this, command = std::move(command),
+                       fill = std::move(fill)](UnaryAnswer loaded) mutable {
+                        Propose(std::move(command), std::move(loaded), std::move(fill));
+                      });
       });
 }
 

@@ -20,9 +20,15 @@ grpc::ServerUnaryReactor* MasterService::ListVersions(Context* context,
   absl::Status checked = Check(*request);
   checked.Update(CheckMayRead(*context, request->prefix()));
   const absl::string_view hidden = HiddenPrefix(*context, request->prefix());
-  return ReadAsLeader(context, checked, [this, request, response, hidden] {
-    ReadVersions(machine_, *request, *response, hidden);
-    return absl::OkStatus();
+  const auto list = [this, request, response, hidden](UnaryAnswer loaded) {
+    ListBehindBarrier(
+        std::move(loaded), [=, this] { return PlanList(machine_, *request, *response, hidden); },
+        [=, this] { ReadVersions(machine_, *request, *response, hidden); });
+  };
+  return AsLeader(context, checked, [this, request, list](UnaryAnswer answer) {
+    std::vector<Prefetch> plan;
+    if (!request->start_after().empty()) machine_.PlanPrefetch(request->start_after(), 0, plan);
+    AfterPrefetch(std::move(plan), std::move(answer), list);
   });
 }
 

@@ -2,8 +2,14 @@
 #include "services/master/options.h"
 
 #include "common/cli/command_line.h"
+#include "common/types/error.h"
 
 namespace ballast::master {
+
+absl::Status ValidateCacheBytes(uint64_t bytes) {
+  return bytes >= kCacheBytesMin ? absl::OkStatus()
+                                 : InvalidArgument("--cache-bytes must be at least 8MiB");
+}
 
 Options ParseOptionsOrExit(int argc, char** argv) {
   Options options;
@@ -51,6 +57,7 @@ Options ParseOptionsOrExit(int argc, char** argv) {
                "all nodes, longer than a write to the slowest disk");
   run.Addresses("--shardctl", &options.shardctl,
                 "Shard controller addresses (HOST:PORT), separated by commas");
+  run.Bytes("--cache-bytes", &options.cache_bytes, kCacheBytesHelp);
   const std::string verb = command_line.ParseOrExit(argc, argv);
   options.verb = verb == "format"    ? Options::Verb::kFormat
                  : verb == "grow"    ? Options::Verb::kGrow

@@ -6,11 +6,20 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "common/base/byte_units.h"
 #include "common/raft/election.h"
+#include "common/store/table_directory.h"
 #include "common/types/limits.h"
 #include "common/types/node_storage.h"
 
 namespace ballast::master {
+
+// Memory for the cache and the write buffers of the database.
+inline constexpr uint64_t kCacheBytesDefault = MiB(192);
+inline constexpr uint64_t kCacheBytesMin = MiB(8);
+inline constexpr char kCacheBytesHelp[] =
+    "Memory for cached metadata and small objects, and for their write buffers; at least 8MiB";
+absl::Status ValidateCacheBytes(uint64_t bytes);
 
 // What the master program was told. Values are validated where they are used: by
 // FormatMemberFolder and Server::Start.
@@ -36,6 +45,8 @@ struct Options {
   absl::Duration election_timeout = kElectionTimeoutDefault;
   std::vector<std::string> shardctl = {"127.0.0.1:7400"};
   NodeStorageSource node_storage;  // set by ballastd only; valid until the server is destroyed
+  uint64_t cache_bytes = kCacheBytesDefault;
+  store::TableRepairer repair_table;  // set by ballastd only, likewise
 };
 
 // Prints and exits where the command line asks for it or is wrong (exit code 2).

@@ -25,6 +25,7 @@
 #include "common/rpc/grpc_server.h"
 #include "common/rpc/own_address.h"
 #include "common/rpc/shardctl_watcher.h"
+#include "common/store/rocks_store.h"
 #include "common/types/error.h"
 #include "services/master/direct_calls.h"
 #include "services/master/group_publisher.h"
@@ -43,6 +44,16 @@ namespace {
 constexpr char kService[] = "master";
 constexpr absl::Duration kShutdownGrace = absl::Seconds(1);
 constexpr absl::Duration kHandOverPatience = absl::Seconds(1);
+constexpr int kReadThreads = 8;
+// A start replays at most about this much, and the log keeps as much in memory.
+constexpr uint64_t kCheckpointLogBytes = MiB(32);
+constexpr absl::Duration kSweepPause = absl::Milliseconds(5);
+constexpr absl::Duration kSweepCheck = absl::Seconds(1);
+
+std::unique_ptr<StateMachine> MakeOfflineMachine(const MemberIdentity& identity) {
+  return std::make_unique<MasterMachine>(identity.group, identity.shard_count,
+                                         store::RocksOpener(kCacheBytesDefault));
+}
 
 }  // namespace
 
@@ -66,21 +77,14 @@ absl::Status Format(FileSystem& fs, const Options& options) {
 }
 
 absl::Status Grow(FileSystem& fs, const Options& options) {
-  return GrowMember(fs, options.folder, kService, options.voters,
-                    [](const MemberIdentity& identity) {
-                      return std::make_unique<MasterMachine>(identity.group, identity.shard_count);
-                    });
+  return GrowMember(fs, options.folder, kService, options.voters, MakeOfflineMachine);
 }
 
 absl::Status Recover(FileSystem& fs, const Options& options) {
-  return RecoverMember(
-      fs, options.folder, kService, options.advertise,
-      [](const MemberIdentity& identity) {
-        return std::make_unique<MasterMachine>(identity.group, identity.shard_count);
-      },
-      [now = RealClock().WallNow()](std::string image) {
-        return RebaseRecoveredImage(std::move(image), now);
-      });
+  return RecoverMember(fs, options.folder, kService, options.advertise, MakeOfflineMachine,
+                       [now = RealClock().WallNow()](std::string image) {
+                         return RebaseRecoveredImage(std::move(image), now);
+                       });
 }
 
 struct Server::State {
@@ -93,6 +97,9 @@ struct Server::State {
   void RecallRegistry();
   void OnRegistry(const v1::Registry& registry);
   void Follow(const Options& options);
+  // Both on the executor.
+  void Sweep();
+  void OnDamage(const absl::Status& status);
 
   FileSystem& fs_;
   const std::string registry_path_;
@@ -100,6 +107,8 @@ struct Server::State {
   std::unique_ptr<Executor> executor_;  // of the log and all that stands on it
   std::unique_ptr<Executor> disk_;
   std::unique_ptr<Executor> snapshots_;
+  std::unique_ptr<ThreadPool> readers_;                  // of the database
+  std::function<void(const absl::Status&)> on_failure_;  // null once it was called
   MasterMachine machine_;
   std::unique_ptr<GrpcShardPeers> peers_;
   Member member_;
@@ -123,7 +132,8 @@ Server::State::State(FileSystem& fs, const Options& options, std::unique_ptr<Mem
       executor_(MakeThreadExecutor(kService)),
       disk_(MakeThreadExecutor("master-disk")),
       snapshots_(MakeThreadExecutor("master-images")),
-      machine_(identity().group, identity().shard_count),
+      readers_(std::make_unique<ThreadPool>("master-read", kReadThreads)),
+      machine_(identity().group, identity().shard_count, store::RocksOpener(options.cache_bytes)),
       peers_(std::make_unique<GrpcShardPeers>(*executor_, identity().cluster_id, options.shardctl)),
       member_(*executor_, RealClock(), machine_,
               {.cluster_id = identity().cluster_id,
@@ -135,7 +145,9 @@ Server::State::State(FileSystem& fs, const Options& options, std::unique_ptr<Mem
                        identity().node,
                        {},
                        DeviceIdOfDirectory(fs, options.folder),
-                       options.node_storage}),
+                       options.node_storage,
+                       [this](Task task) { readers_->Post(std::move(task)); },
+                       [this](const absl::Status& status) { OnDamage(status); }}),
       heartbeat_service_(member_, identity().cluster_id),
       migration_service_(member_, {"the master", identity().cluster_id, {}}),
       backup_(*executor_, identity(), machine_),
@@ -148,6 +160,7 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
   if (options.shardctl.empty()) {
     return InvalidArgument("--shardctl needs at least one HOST:PORT");
   }
+  RETURN_IF_ERROR(ValidateCacheBytes(options.cache_bytes));
   for (const std::string& address : options.shardctl) {
     RETURN_IF_ERROR(ValidateAddress(address));
   }
@@ -221,7 +234,12 @@ absl::Status Server::State::OpenLog(const Options& own,
   RaftLogOptions options = LogOptionsOf(identity(), folder_->log_folder());
   SetElectionTimeout(options, own.election_timeout);
   options.advertise = own.advertise;
-  options.on_failure = std::move(on_failure);
+  on_failure_ = std::move(on_failure);
+  options.on_failure = [this](const absl::Status& status) {
+    if (on_failure_) std::exchange(on_failure_, nullptr)(status);
+  };
+  options.snapshot_log_bytes = kCheckpointLogBytes;
+  options.repair_table = own.repair_table;
   options.on_room = [this](bool has_room) { port_->SetHasRoom(has_room); };
   ASSIGN_OR_RETURN(log_, RaftLog::Open(std::move(options), RealClock(), *executor_, *disk_,
                                        *snapshots_, fs_, *transport_, machine_));
@@ -235,8 +253,23 @@ absl::Status Server::State::OpenLog(const Options& own,
       member_.SetLeaderAddress(members.leader_address());
       publisher_.OnMembers(members);
     });
+    Sweep();
   });
   return absl::OkStatus();
+}
+
+void Server::State::Sweep() {
+  if (log_ != nullptr) {
+    executor_->RunAfter(machine_.Sweep() ? kSweepPause : kSweepCheck, [this] { Sweep(); });
+  }
+}
+
+// A lone voter goes on serving the other keys. In a larger group another member can serve all of them.
+void Server::State::OnDamage(const absl::Status& status) {
+  LogError("master.database_damaged", {{"error", status.message()}});
+  if (log_ != nullptr && log_->membership()->VoterCount() > 1 && on_failure_) {
+    std::exchange(on_failure_, nullptr)(status);
+  }
 }
 
 void Server::State::Follow(const Options& options) {
@@ -274,6 +307,7 @@ Server::State::~State() {
     port_->Shutdown(kShutdownGrace);
   }
   transport_.reset();
+  readers_.reset();
   disk_.reset();
   snapshots_.reset();
   executor_.reset();

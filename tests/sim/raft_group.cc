@@ -74,6 +74,10 @@ class RaftGroup::Voter final : public ReplicatedLog, public RaftTransport, publi
     return machine_.RestoreImage(name, image);
   }
   void Reset() override { machine_.Reset(); }
+  void UseTables(std::shared_ptr<store::TableDirectory> directory) override {
+    machine_.UseTables(std::move(directory));
+  }
+  std::optional<MachineCheckpoint> BeginCheckpoint() override { return machine_.BeginCheckpoint(); }
   absl::StatusOr<FeatureLevel> RequiredLevel(absl::string_view command) const override {
     return machine_.RequiredLevel(command);
   }

@@ -8,7 +8,10 @@
 #include "common/base/check.h"
 #include "common/base/crc32c.h"
 #include "common/routing/shard_router.h"
+#include "common/store/table_directory.h"
 #include "common/types/error.h"
+#include "tests/support/mem_file_system.h"
+#include "tests/support/memory_store.h"
 #include "tests/support/version_model.h"
 
 namespace ballast::testing {
@@ -40,14 +43,16 @@ class ShardCluster::Node {
       : cluster_(cluster),
         executor_(cluster.sim_.MakeExecutor()),
         peers_(*executor_, cluster.sim_.rng(), cluster.controllers_, cluster.PeerNetwork()),
-        machine_(IdOf(group), cluster.profile_.shards),
+        machine_(IdOf(group), cluster.profile_.shards, MemoryOpener()),
         member_(*executor_, cluster.sim_, machine_,
                 {.cluster_id = "simulated",
                  .seed = cluster.sim_.rng().Next(),
                  .repair = {},
                  .peers = &peers_,
-                 .image_piece_bytes = cluster.sim_.rng().Between(100, 10'000)}),
-        log_(log.Open(member, *executor_, nullptr, machine_)) {
+                 .image_piece_bytes = cluster.sim_.rng().Between(100, 10'000)}) {
+    machine_.UseTables(
+        std::make_shared<store::TableDirectory>(fs_, store::TableDirectory::Options{.path = "/"}));
+    log_ = log.Open(member, *executor_, nullptr, machine_);
     executor_->Post([this] {
       member_.Attach(log_.get());
       log_->SetRoleObserver(
@@ -63,6 +68,7 @@ class ShardCluster::Node {
 
  private:
   void Poll() {
+    machine_.Sweep();
     while (!cluster_.Lost() && cluster_.controllers_.Advance(config_)) {
       member_.OnConfiguration(config_);
     }
@@ -73,6 +79,7 @@ class ShardCluster::Node {
   ShardCluster& cluster_;
   std::unique_ptr<Executor> executor_;
   SimPeers peers_;
+  MemFileSystem fs_;  // stays empty: this log takes images, not checkpoints
   master::MasterMachine machine_;
   master::Member member_;
   std::unique_ptr<ReplicatedLog> log_;

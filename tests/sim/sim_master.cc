@@ -10,6 +10,7 @@
 #include "services/master/leader/write_replies.h"
 #include "services/master/metadata/commands.h"
 #include "services/master/metadata/requests.h"
+#include "tests/support/memory_store.h"
 
 namespace ballast::testing {
 namespace {
@@ -34,7 +35,7 @@ SimMaster::SimMaster(ChunkWorld& world, Place place, SimGroup& group,
       executor_(process_.MakeExecutor()),
       peers_(*executor_, world.rng(), world.controllers, PeerNetwork()),
       machine_(world.checker.log().of_group(place_.group).group(),
-               world.checker.log().shard_count()),
+               world.checker.log().shard_count(), MemoryOpener()),
       member_(*executor_, world.sim, machine_,
               {.cluster_id = place_.cluster_id,
                .seed = world.rng().Next(),
@@ -52,8 +53,10 @@ SimMaster::SimMaster(ChunkWorld& world, Place place, SimGroup& group,
   limits.interval =
       absl::Milliseconds(world_.shardctl.registry().settings().heartbeat_interval_ms());
   process_.SetMoment(limits.tick_gap_max());
-  process_.SetAfterTurn(
-      [this] { world_.checker.CheckLiveness(place_.name, member_, process_.RunningTime()); });
+  process_.SetAfterTurn([this] {
+    machine_.Sweep();
+    world_.checker.CheckLiveness(place_.name, member_, process_.RunningTime());
+  });
 }
 
 SimMaster::~SimMaster() {

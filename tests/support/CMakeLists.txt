@@ -1,8 +1,8 @@
 # Shared by tests only: the simulated twins of the seams, and matchers.
 ballast_library(test_support
-  SOURCES hex_example.cc local_log.cc set_machine.cc sim_scheduler.cc
+  SOURCES hex_example.cc local_log.cc memory_store.cc set_machine.cc sim_scheduler.cc
   ALONE mem_file_system.cc
-  DEPS common_env common_types common_raft_interface GTest::gmock)
+  DEPS common_env common_types common_raft_interface common_store GTest::gmock)
 
 # Whether what clients saw is linearizable: for C++ tests as a library, for others as a program.
 ballast_library(linearizability

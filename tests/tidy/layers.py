@@ -11,7 +11,9 @@ TYPES = r"common/types/"
 ROUTING = r"common/routing/"
 ENV = r"common/env/"
 RAFT = r"common/raft/"
-RAFT_INTERFACES = r"common/raft/(state_machine|session_table)\.h"
+STORE = r"common/store/"
+STORE_INTERFACE = r"common/store/ordered_store\.h"
+RAFT_INTERFACES = rf"common/raft/(state_machine|session_table)\.h|{STORE_INTERFACE}"
 RPC = r"common/rpc/"
 CLI = r"common/cli/"
 SECURITY = r"common/security/"
@@ -42,6 +44,7 @@ ONLY_IN = [
     (r"^isa-l", r"common/base/crc32c?\.cc"),
     (r"^(boost|openssl)/", r"gateway/s3/(http|crypto|auth|body|import)/|common/security/|tests/"),
     (r"^curl/", r"gateway/s3/import/"),
+    (r"^rocksdb/", r"common/store/rocks_"),
     (r"^pugixml", r"gateway/s3/"),
     (r"^xxhash\.h$", r"common/routing/|gateway/s3/body/checksum\.cc"),
     (r"^(grpc|grpcpp)/|\.grpc\.pb\.h$",
@@ -54,9 +57,11 @@ RULES = [
     (r"common/routing/", [BASE, TYPES, ROUTING, MESSAGES]),
     (r"common/env/", [BASE, ENV]),
     (r"common/cli/", [BASE, CLI]),
-    (r"common/raft/(replicated_log|state_machine|session_table|transport)\.h", [BASE, TYPES]),
-    (r"common/raft/", [BASE, TYPES, ENV, RAFT, MESSAGES, RPC, STUBS]),
-    (r"common/mirror/", [BASE, TYPES, ENV, RAFT, r"common/mirror/"]),
+    (STORE_INTERFACE, [BASE]),
+    (STORE, [BASE, ENV, STORE]),
+    (r"common/raft/(replicated_log|state_machine|session_table|transport)\.h", [BASE, TYPES, STORE_INTERFACE]),
+    (r"common/raft/", [BASE, TYPES, ENV, STORE, RAFT, MESSAGES, RPC, STUBS]),
+    (r"common/mirror/", [BASE, TYPES, ENV, STORE, RAFT, r"common/mirror/"]),
     (r"common/security/", [BASE, TYPES, ENV, SECURITY, MESSAGES]),
     (r"common/rpc/", [BASE, TYPES, ROUTING, ENV, SECURITY, RPC, MESSAGES, STUBS]),
     (r"common/metrics/", [BASE, TYPES, ENV, r"common/metrics/"]),

@@ -13,6 +13,7 @@
 #include "common/types/shard_set.h"
 #include "services/master/metadata/commands.h"
 #include "services/master/metadata/requests.h"
+#include "services/master/metadata/stored_listing.h"
 #include "services/master/metadata/version_reads.h"
 
 namespace ballast::master {
@@ -55,8 +56,8 @@ void FillInfo(const Draft& upload, v1::UploadInfo& info) {
 
 // `list(after, limit)` returns a ListPage.
 template <typename Request, typename Response, typename List>
-void FillPage(const MasterMachine& machine, const Request& request, Response& response,
-              absl::string_view hidden, const List& list) {
+void FillPage(const Request& request, Response& response, absl::string_view hidden,
+              const List& list) {
   const size_t limit = PageLimit(request.limit());
   ListPage page = list(request.start_after(), limit);
   const auto first_hidden = hidden.empty()
@@ -65,16 +66,16 @@ void FillPage(const MasterMachine& machine, const Request& request, Response& re
                                                [hidden](const ListEntry& entry) {
                                                  return absl::StartsWith(entry.key, hidden);
                                                });
+  ListPage rest;
   if (first_hidden != page.entries.end()) {
     // The page is filled from behind them: callers continue after its last entry.
     page.entries.erase(first_hidden, page.entries.end());
     const std::string behind = std::string(hidden) + '\xff';  // no key contains this byte
-    const ListPage rest = list(behind, limit - page.entries.size());
+    rest = list(behind, limit - page.entries.size());
     page.entries.insert(page.entries.end(), rest.entries.begin(), rest.entries.end());
     page.more = rest.more;
   }
   response.set_more(page.more);
-  response.set_shards(ListedShards(machine));
   size_t bytes = 0;
   for (const ListEntry& entry : page.entries) {
     if (bytes > kReplyBytesTarget) {
@@ -90,6 +91,20 @@ void FillPage(const MasterMachine& machine, const Request& request, Response& re
     }
     bytes += info.ByteSizeLong();
   }
+}
+
+template <typename Request, typename Response>
+absl::AnyInvocable<absl::Status()> PlanPage(PageReader read, const Request& request,
+                                            Response& response, absl::string_view hidden) {
+  return [read = std::move(read), &request, &response, hidden]() mutable {
+    absl::Status status;
+    FillPage(request, response, hidden, [&](const std::string& after, size_t limit) {
+      absl::StatusOr<ListPage> page = read(after, limit);
+      status.Update(page.status());
+      return std::move(page).value_or(ListPage());
+    });
+    return status;
+  };
 }
 
 template <typename Request>
@@ -133,14 +148,40 @@ absl::Status ReadChunks(const MasterMachine& machine, const PlacementView& view,
 
 void ReadList(const MasterMachine& machine, const v1::ListObjectsRequest& request,
               v1::ListObjectsResponse& response, absl::string_view hidden) {
-  FillPage(machine, request, response, hidden, [&](const std::string& after, size_t limit) {
+  response.set_shards(ListedShards(machine));
+  FillPage(request, response, hidden, [&](const std::string& after, size_t limit) {
     return machine.List({request.prefix(), after, request.delimiter(), limit});
   });
 }
 
+absl::AnyInvocable<absl::Status()> PlanList(const MasterMachine& machine,
+                                            const v1::ListObjectsRequest& request,
+                                            v1::ListObjectsResponse& response,
+                                            absl::string_view hidden) {
+  const std::vector<const ObjectTable*> tables = machine.ServedObjects();
+  if (tables.empty() || tables.front()->database() == nullptr) return nullptr;
+  response.set_shards(ListedShards(machine));
+  PageReader read = [listing = std::make_unique<StoredListing>(tables, request.prefix()), &request](
+                        const std::string& after, size_t limit) {
+    return listing->List({request.prefix(), after, request.delimiter(), limit});
+  };
+  return PlanPage(std::move(read), request, response, hidden);
+}
+
+absl::AnyInvocable<absl::Status()> PlanList(const MasterMachine& machine,
+                                            const v1::ListVersionsRequest& request,
+                                            v1::ListVersionsResponse& response,
+                                            absl::string_view hidden) {
+  PageReader read = PlanVersionPages(machine, request);
+  if (!read) return nullptr;
+  response.set_shards(ListedShards(machine));
+  return PlanPage(std::move(read), request, response, hidden);
+}
+
 void ReadVersions(const MasterMachine& machine, const v1::ListVersionsRequest& request,
                   v1::ListVersionsResponse& response, absl::string_view hidden) {
-  FillPage(machine, request, response, hidden, [&](const std::string& after, size_t limit) {
+  response.set_shards(ListedShards(machine));
+  FillPage(request, response, hidden, [&](const std::string& after, size_t limit) {
     v1::ListVersionsRequest rest = request;
     rest.set_start_after(after);
     return ListVersions(machine, rest, limit);

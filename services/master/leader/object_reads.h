@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "protos/master_service.pb.h"
 #include "services/master/leader/placement_view.h"
@@ -29,6 +30,17 @@ void ReadUploads(const MasterMachine& machine, const v1::ListUploadsRequest& req
 // Entries that begin with `hidden`, if it is not empty, are left out.
 void ReadList(const MasterMachine& machine, const v1::ListObjectsRequest& request,
               v1::ListObjectsResponse& response, absl::string_view hidden = {});
+// Work that has the result of ReadList as of now, and may run on any thread. Null if the objects are in
+// memory. The arguments but the first outlive it.
+absl::AnyInvocable<absl::Status()> PlanList(const MasterMachine& machine,
+                                            const v1::ListObjectsRequest& request,
+                                            v1::ListObjectsResponse& response,
+                                            absl::string_view hidden);
+// Likewise for ReadVersions.
+absl::AnyInvocable<absl::Status()> PlanList(const MasterMachine& machine,
+                                            const v1::ListVersionsRequest& request,
+                                            v1::ListVersionsResponse& response,
+                                            absl::string_view hidden);
 void ReadVersions(const MasterMachine& machine, const v1::ListVersionsRequest& request,
                   v1::ListVersionsResponse& response, absl::string_view hidden = {});
 

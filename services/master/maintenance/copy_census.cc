@@ -18,19 +18,28 @@ void AddToHistogram(google::protobuf::RepeatedField<uint64_t>& histogram, int bu
 
 bool CopyCensus::Step(const MasterMachine& machine, Fleet& fleet, size_t visits_max) {
   size_t visits = 0;
-  for (; shard_.value() < machine.shard_count(); shard_ = shard_.Next(), after_.clear()) {
+  for (; shard_.value() < machine.shard_count();
+       shard_ = shard_.Next(), after_.clear(), in_versions_ = false) {
     const Shard* const shard = machine.FindShard(shard_);
     if (shard == nullptr || !shard->owned() || !IsReported(fleet)) continue;
-    const ObjectTable& objects = shard->objects();
     const ShardReports reports{&fleet.replicas.KnownServers(shard_), &shard->trims()};
-    for (auto it = objects.Start("", after_); !objects.all_inline() && it != objects.End(); ++it) {
-      if (!it->chunks().empty()) Count(*shard, reports, *it, fleet);
-      visits += 1 + it->chunk_count();
-      if (visits >= visits_max) {
-        after_ = std::string(it->key());
-        return true;
-      }
+    const auto visit = [&](const ObjectRecord& object) {
+      if (!object.chunks().empty()) Count(*shard, reports, object, fleet);
+      visits += 1 + object.chunk_count();
+      if (visits >= visits_max) after_ = std::string(object.position());
+      return visits < visits_max;
+    };
+    const auto scan = [&](const ObjectTable& table) {
+      return table.all_inline() || table.TryScan("", std::string(after_), visit).ok();
+    };
+    if (!in_versions_) {
+      if (!scan(shard->objects())) continue;
+      if (visits > 0 && visits >= visits_max) return true;
+      in_versions_ = true;
+      after_.clear();
     }
+    if (!scan(shard->versions().records())) continue;
+    if (visits > 0 && visits >= visits_max) return true;
     result_.set_shards_counted(result_.shards_counted() + 1);
   }
   return false;

@@ -33,7 +33,8 @@ class CopyCensus {
   std::set<ServerIndex> failed_;
   v1::CountCopiesResponse result_;
   ShardId shard_;
-  std::string after_;  // the last key of shard_ that was examined
+  bool in_versions_ = false;  // noncurrent versions count as objects
+  std::string after_;         // the last key of shard_ that was examined
 };
 
 }  // namespace ballast::master

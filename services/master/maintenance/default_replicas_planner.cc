@@ -23,18 +23,21 @@ std::optional<mlog::Command> DefaultReplicasPlanner::Plan(const MasterMachine& m
     op.set_default_replicas(setting.count);
     op.set_registry_version(registry.version());
     size_t visits = 0;
-    for (auto it = table.Start("", after_); it != table.End(); ++it) {
-      if (setting.For(it->replica_source(), it->wanted_replicas()) != it->wanted_replicas()) {
-        *(in_versions_ ? op.add_versions() : op.add_keys()) = std::string(it->position());
-        visits += it->chunk_count();
+    bool stopped = false;
+    const auto visit = [&](const ObjectRecord& object) {
+      if (setting.For(object.replica_source(), object.wanted_replicas()) !=
+          object.wanted_replicas()) {
+        *(in_versions_ ? op.add_versions() : op.add_keys()) = std::string(object.position());
+        visits += object.chunk_count();
       }
-      if (++visits >= visits_max ||
-          static_cast<size_t>(op.keys_size() + op.versions_size()) == kFollowKeysMax) {
-        after_ = std::string(it->position());
-        return command;
-      }
-    }
-    NextTable(shard_count);
+      stopped = ++visits >= visits_max ||
+                op.keys_size() + op.versions_size() == static_cast<int>(kFollowKeysMax);
+      if (stopped) after_ = std::string(object.position());
+      return !stopped;
+    };
+    // What is behind damage keeps its number of replicas.
+    table.TryScan("", std::string(after_), visit).IgnoreError();
+    if (!stopped) NextTable(shard_count);
     return command;
   }
   return std::nullopt;

@@ -2,6 +2,7 @@
 #include "services/master/maintenance/removal_check.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace ballast::master {
 
@@ -41,16 +42,16 @@ bool RemovalCheck::Step(const MasterMachine& machine, const ClusterView& view,
       result_.set_shards_unsettled(result_.shards_unsettled() + 1);
       continue;
     }
-    const ObjectTable& objects = shard->objects();
-    for (auto it = objects.Start("", after_); it != objects.End(); it = objects.Start("", after_)) {
-      const ObjectRecord& object = *it;
+    bool paused = false;
+    const auto visit = [&](const ObjectRecord& object) {
       if (object.generation() != generation_) {
         generation_ = object.generation();
         position_ = 0;
         lost_ = false;
       }
-      if (visits_max == 0) {
-        return true;
+      paused = visits_max == 0;
+      if (paused) {
+        return false;
       }
       const uint64_t chunks = object.chunk_count();
       const uint64_t count = std::min<uint64_t>(visits_max, chunks - position_);
@@ -61,9 +62,27 @@ bool RemovalCheck::Step(const MasterMachine& machine, const ClusterView& view,
       });
       position_ += count;
       visits_max -= std::max<uint64_t>(count, 1);
-      if (position_ == chunks) {
-        after_ = std::string(object.key());
+      paused = position_ < chunks;
+      if (!paused) {
+        after_ = std::string(object.position());
       }
+      return !paused;
+    };
+    const auto scan = [&](const ObjectTable& table) {
+      return table.all_inline() || table.TryScan("", std::string(after_), visit).ok();
+    };
+    bool readable = in_versions_ || scan(shard->objects());
+    if (readable && !paused) {
+      if (!std::exchange(in_versions_, true)) {
+        after_.clear();
+      }
+      readable = scan(shard->versions().records());
+    }
+    if (paused) {
+      return true;
+    }
+    if (!readable) {
+      result_.set_shards_unsettled(result_.shards_unsettled() + 1);
     }
   }
   return false;
@@ -71,6 +90,7 @@ bool RemovalCheck::Step(const MasterMachine& machine, const ClusterView& view,
 
 void RemovalCheck::BeginShard(ShardId shard) {
   shard_ = shard;
+  in_versions_ = false;
   after_.clear();
   generation_ = Generation();
 }

@@ -37,6 +37,7 @@ class RemovalCheck {
   v1::CheckRemovalResponse result_;
   // Where it goes on: behind the last object that was looked at whole, and of the next one so far.
   ShardId shard_;
+  bool in_versions_ = false;  // noncurrent versions count as objects
   std::string after_;
   Generation generation_;
   uint64_t position_ = 0;

@@ -11,14 +11,19 @@ ballast_library(master_metadata
     log_schema.cc
     machine_catalog.cc
     master_machine.cc
+    master_machine_database.cc
     master_machine_image.cc
     master_machine_reads.cc
+    object_codec.cc
+    object_database.cc
     object_list.cc
+    object_record.cc
     object_table.cc
     requests.cc
     results.cc
     session_table.cc
     shard.cc
+    shard_export.cc
     shard_image.cc
     shard_moves.cc
     shard_pieces.cc
@@ -27,6 +32,8 @@ ballast_library(master_metadata
     shard_uploads.cc
     shard_versions.cc
     shard_writes.cc
+    stored_listing.cc
+    table_counts.cc
     version_commands.cc
     version_lock.cc
     version_reads.cc

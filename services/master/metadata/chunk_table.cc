@@ -2,6 +2,7 @@
 #include "services/master/metadata/chunk_table.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/base/check.h"
 #include "services/master/metadata/heat.h"
@@ -105,8 +106,7 @@ bool ChunkRecord::DropLogged(ServerIndex server) {
 const ChunkRecord* ChunkTable::Find(uint64_t sequence) const {
   const auto it = state_->pages.find(sequence / kPageRecords);
   if (it == state_->pages.end()) return nullptr;
-  const ChunkRecord& record = it->second->records[sequence % kPageRecords];
-  return record.exists() ? &record : nullptr;
+  return it->second->Find(sequence % kPageRecords);
 }
 
 ChunkRecord* ChunkTable::Find(uint64_t sequence) {
@@ -118,7 +118,7 @@ std::optional<uint64_t> ChunkTable::FirstFrom(uint64_t sequence) const {
        ++it) {
     const uint64_t base = it->first * kPageRecords;
     for (uint64_t i = base < sequence ? sequence - base : 0; i < kPageRecords; ++i) {
-      if (it->second->records[i].exists()) return base + i;
+      if (it->second->Find(i) != nullptr) return base + i;
     }
   }
   return std::nullopt;
@@ -130,8 +130,16 @@ ChunkRecord& ChunkTable::Insert(uint64_t sequence, const ChunkFacts& facts,
   CHECK(facts.wanted_replicas > 0 && facts.wanted_replicas <= kReplicasMax);
   Keep(sequence / kPageRecords);
   std::unique_ptr<Page>& page = state_->pages[sequence / kPageRecords];
-  if (page == nullptr) page = std::make_unique<Page>();
-  ChunkRecord& record = page->records[sequence % kPageRecords];
+  if (page == nullptr) {
+    page = std::make_unique<Page>();
+    const auto it = state_->pages.find(sequence / kPageRecords);
+    if (it != state_->pages.begin()) unchecked_.push_back(std::prev(it)->first);
+    unchecked_.push_back(it->first);
+  } else if (!page->has_slot[sequence % kPageRecords]) {
+    page->Repack(/*all=*/true);
+    unchecked_.push_back(sequence / kPageRecords);
+  }
+  ChunkRecord& record = page->records[page->SlotOf(sequence % kPageRecords)];
   CHECK(!record.exists()) << " sequence " << sequence;
   record.SetFacts(facts);
   for (ServerIndex server : logged) {
@@ -146,14 +154,41 @@ ChunkRecord& ChunkTable::Insert(uint64_t sequence, const ChunkFacts& facts,
 bool ChunkTable::Erase(uint64_t sequence) {
   const auto it = state_->pages.find(sequence / kPageRecords);
   if (it == state_->pages.end()) return false;
-  ChunkRecord& record = it->second->records[sequence % kPageRecords];
-  if (!record.exists()) return false;
+  ChunkRecord* const record = it->second->Find(sequence % kPageRecords);
+  if (record == nullptr) return false;
   Keep(it->first);
-  length_sum_ -= record.length_bytes();
-  record = ChunkRecord();
+  length_sum_ -= record->length_bytes();
+  *record = ChunkRecord();
   --size_;
-  if (--it->second->used == 0) state_->pages.erase(it);
+  if (--it->second->used == 0) {
+    state_->pages.erase(it);
+  } else if (it->second->used == it->second->records.size() / 2) {
+    unchecked_.push_back(it->first);
+  }
   return true;
+}
+
+void ChunkTable::Page::Repack(bool all) {
+  std::bitset<kPageRecords> slots;
+  std::vector<ChunkRecord> packed;
+  packed.reserve(all ? kPageRecords : used);
+  for (uint64_t i = 0; i < kPageRecords; ++i) {
+    const ChunkRecord* const record = Find(i);
+    slots[i] = all || record != nullptr;
+    if (slots[i]) packed.push_back(record != nullptr ? *record : ChunkRecord());
+  }
+  has_slot = slots;
+  records = std::move(packed);
+}
+
+void ChunkTable::Shrink() {
+  for (const uint64_t number : std::exchange(unchecked_, {})) {
+    const auto it = state_->pages.find(number);
+    if (it != state_->pages.end() && std::next(it) != state_->pages.end() &&
+        it->second->used <= it->second->records.size() / 2) {
+      it->second->Repack(/*all=*/false);
+    }
+  }
 }
 
 bool ChunkTable::ChangeLogged(uint64_t sequence, absl::Span<const ServerIndex> add,
@@ -186,10 +221,10 @@ void ChunkTable::Page::DecayHeat(uint32_t epoch) {
 bool ChunkTable::AddReads(uint64_t sequence, uint64_t reads, uint32_t epoch, Rng& rng) {
   const auto it = state_->pages.find(sequence / kPageRecords);
   if (it == state_->pages.end()) return false;
-  ChunkRecord& record = it->second->records[sequence % kPageRecords];
-  if (!record.exists()) return false;
+  ChunkRecord* const record = it->second->Find(sequence % kPageRecords);
+  if (record == nullptr) return false;
   it->second->DecayHeat(epoch);
-  record.heat_ = HeatedBy(record.heat_, reads, rng);
+  record->heat_ = HeatedBy(record->heat_, reads, rng);
   return true;
 }
 
@@ -226,7 +261,11 @@ void ChunkTable::ClearMarks() {
 }
 
 size_t ChunkTable::memory_bytes() const {
-  return state_->pages.size() * (sizeof(Page) + sizeof(uint64_t) + sizeof(void*));
+  size_t bytes = state_->pages.size() * (sizeof(Page) + sizeof(uint64_t) + sizeof(void*));
+  for (const auto& [number, page] : state_->pages) {
+    bytes += page->records.capacity() * sizeof(ChunkRecord);
+  }
+  return bytes;
 }
 
 void ChunkTable::Keep(uint64_t page) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <array>
+#include <bitset>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -118,9 +119,11 @@ class ChunkRecord {
 static_assert(sizeof(ChunkRecord) == 30);
 
 // The sealed chunks of one shard, by sequence. Sequences are dense, so records lie in pages of 256
-// that come and go with their chunks: 30.2 bytes a chunk when pages are full.
+// that come and go with their chunks: 30.5 bytes a chunk when pages are full. After Shrink, a page
+// has at most two slots for each chunk.
 //
-// Concurrency: none. Pointers to records stay valid until that record is erased.
+// Concurrency: none. Pointers to records stay valid until that record is erased, unless Shrink is used:
+// it moves records, and so does an Insert into a page that it has shrunk.
 class ChunkTable {
  public:
   static constexpr uint64_t kPageRecords = 256;
@@ -173,6 +176,9 @@ class ChunkTable {
   bool Mark(uint64_t sequence);
   void ClearMarks();
 
+  // Frees the unused slots of pages that are at most half full, except the last page.
+  void Shrink();
+
   // Bytes of memory of the pages and their directory, without the allocator's own.
   size_t memory_bytes() const;
 
@@ -182,7 +188,21 @@ class ChunkTable {
     uint32_t used = 0;
     uint32_t heat_epoch = 0;  // of its records' heat
     void DecayHeat(uint32_t epoch);
-    std::array<ChunkRecord, kPageRecords> records;
+    // Null if there is no chunk at this position of the page.
+    ChunkRecord* Find(uint64_t position) {
+      const size_t slot = SlotOf(position);
+      return has_slot[position] && records[slot].exists() ? &records[slot] : nullptr;
+    }
+    size_t SlotOf(uint64_t position) const {
+      return records.size() == kPageRecords ? position
+                                            : (has_slot << (kPageRecords - position)).count();
+    }
+    // Afterwards every position has a slot, or only those with a chunk.
+    void Repack(bool all);
+
+    // records.size() == has_slot.count()
+    std::bitset<kPageRecords> has_slot = ~std::bitset<kPageRecords>();
+    std::vector<ChunkRecord> records = std::vector<ChunkRecord>(kPageRecords);
   };
 
   template <typename Self, typename Fn>
@@ -193,8 +213,9 @@ class ChunkTable {
       const uint64_t base = it->first * kPageRecords;
       if (base >= end) return;
       for (uint64_t i = base < begin ? begin - base : 0; i < kPageRecords && base + i < end; ++i) {
-        Record& record = it->second->records[i];
-        if (!record.exists()) continue;
+        Record* const found = it->second->Find(i);
+        if (found == nullptr) continue;
+        Record& record = *found;
         if constexpr (std::is_same_v<std::invoke_result_t<Fn&, uint64_t, Record&>, bool>) {
           if (!fn(base + i, record)) return;
         } else {
@@ -215,6 +236,7 @@ class ChunkTable {
   std::shared_ptr<State> state_ = std::make_shared<State>();  // cuts may outlive the table
   size_t size_ = 0;
   uint64_t length_sum_ = 0;
+  std::vector<uint64_t> unchecked_;  // pages that may have become sparse since Shrink
 };
 
 // The durable part of a table as it was when this was made, read by sequence and in parts, while the table
@@ -235,9 +257,10 @@ class ChunkCut {
     const bool is_kept =
         kept != kept_.end() && (now == state_->pages.end() || kept->first <= now->first);
     const uint64_t number = is_kept ? kept->first : now->first;
-    const ChunkTable::Page* const page = is_kept ? kept->second.get() : now->second.get();
+    ChunkTable::Page* const page = is_kept ? kept->second.get() : now->second.get();
     for (uint64_t i = 0; page != nullptr && i < ChunkTable::kPageRecords; ++i) {
-      if (page->records[i].exists()) fn(number * ChunkTable::kPageRecords + i, page->records[i]);
+      if (const ChunkRecord* record = page->Find(i))
+        fn(number * ChunkTable::kPageRecords + i, *record);
     }
     if (is_kept) kept_.erase(kept);
     next_ = number + 1;

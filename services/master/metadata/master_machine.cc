@@ -16,8 +16,8 @@
 
 namespace ballast::master {
 
-MasterMachine::MasterMachine(GroupId group, uint32_t shard_count)
-    : group_(group), shard_count_(shard_count) {
+MasterMachine::MasterMachine(GroupId group, uint32_t shard_count, store::StoreOpener opener)
+    : group_(group), shard_count_(shard_count), opener_(std::move(opener)) {
   CHECK_GT(group.value(), 0u);
   CHECK(shard_count > 0 && shard_count <= kShardsMax) << " shards " << shard_count;
 }
@@ -42,6 +42,7 @@ std::string MasterMachine::Apply(RaftIndex index, absl::string_view command) {
   applied_ = index;
   stamp_max_ms_ = std::max(stamp_max_ms_, entry.stamp_ms());
   skipped_ = false;
+  if (database_ != nullptr) database_->TrimCache();
   mlog::EntryResult results;
   for (int i = 0; i < entry.commands_size(); ++i) {
     const mlog::Command& one = entry.commands(i);
@@ -87,6 +88,7 @@ mlog::Result MasterMachine::ApplyToShard(const mlog::Command& command, RaftIndex
     }
     if (slot.shard.serving()) {
       mlog::Result result = slot.shard.Apply(command, now_ms);
+      slot.shard.mutable_chunks().Shrink();
       if (tap_) tap_(id, now_ms, command);
       return result;
     }
@@ -205,7 +207,10 @@ bool MasterMachine::SetOwner(ShardId id, GroupId owner, GroupId from, ConfigVers
   auto it = shards_.find(id);
   if (it == shards_.end()) {
     if (owner != group_) return false;
-    it = shards_.emplace(id, std::make_unique<Slot>(Slot{Shard(id, shard_count_), Floor{}})).first;
+    it = shards_
+             .emplace(id, std::make_unique<Slot>(
+                              Slot{Shard(id, shard_count_, EnsureDatabase()), Floor{}}))
+             .first;
     it->second->shard.SetObserver(observer_);
   }
   Slot& slot = *it->second;
@@ -222,6 +227,8 @@ void MasterMachine::Reset() {
   std::vector<ShardId> dropped;
   for (const auto& [id, slot] : shards_) dropped.push_back(id);
   shards_.clear();
+  database_.reset();
+  from_checkpoint_ = converted_ = false;
   applied_ = RaftIndex();
   stamp_max_ms_ = 0;
   group_floor_ = Floor{};

@@ -37,12 +37,15 @@ namespace ballast::master {
 // shard that comes from nobody and was never here is empty. Whether a configuration is accepted
 // follows from the one before alone, not from the shards, so that any mix of images replays alike.
 //
+// With a StoreOpener, and once its log has called UseTables, the machine keeps objects and versions in
+// a database. Otherwise they are in memory.
+//
 // Group time: the largest stamp applied, in ms.
 //
 // Concurrency: none. Lifetime: an observer outlives the machine.
 class MasterMachine : public StateMachine {
  public:
-  MasterMachine(GroupId group, uint32_t shard_count);
+  MasterMachine(GroupId group, uint32_t shard_count, store::StoreOpener opener = nullptr);
 
   // StateMachine. The result is a serialised EntryResult; empty if a part was skipped.
   std::string Apply(RaftIndex index, absl::string_view command) override;
@@ -51,6 +54,9 @@ class MasterMachine : public StateMachine {
   std::unique_ptr<ImagePieces> BeginImage(const std::string& name) const override;
   absl::Status RestoreImage(const std::string& name, absl::string_view image) override;
   void Reset() override;
+  void UseTables(std::shared_ptr<store::TableDirectory> directory) override;
+  std::optional<MachineCheckpoint> BeginCheckpoint() override;
+  bool WantsCheckpoint() const override;
   absl::StatusOr<FeatureLevel> RequiredLevel(absl::string_view command) const override;
   // False while a shard migrates away: once frozen, it must remain acceptable to its receiver.
   bool AllowsLevelRaise() const override;
@@ -67,6 +73,13 @@ class MasterMachine : public StateMachine {
   mlog::Command::ApplyConfiguration MakeConfiguration(
       ConfigVersion version, const std::vector<GroupId>& owners,
       const std::vector<ShardId>& cancelled = {}) const;
+
+  // --- the database; these end the life of records as Apply does ---
+  // Removes some records of shards that are gone. True if there are more.
+  bool Sweep();
+  // What should run before a key, or one of its versions, is read or written, so that this does not wait
+  // for a disk. Adds nothing if the records are cached.
+  void PlanPrefetch(absl::string_view key, uint64_t version_id, std::vector<Prefetch>& plan) const;
 
   // --- the group ---
   GroupId group() const { return group_; }
@@ -129,6 +142,8 @@ class MasterMachine : public StateMachine {
 
   // Of all shards served here. Entries live until the next Apply.
   ListPage List(const ListQuery& query) const;
+  // The tables that List looks through.
+  std::vector<const ObjectTable*> ServedObjects() const;
 
   struct Counts {
     uint64_t shards = 0;  // served
@@ -185,6 +200,10 @@ class MasterMachine : public StateMachine {
   std::string TakeGroupImage() const;
   absl::Status RestoreGroupImage(absl::string_view image);
   absl::Status RestoreShardImage(ShardId id, absl::string_view image);
+  absl::Status RestoreDatabase(absl::string_view image);
+  // Opens an empty one if needed. Null if the objects are in memory.
+  const std::shared_ptr<ObjectDatabase>& EnsureDatabase();
+  Shard::ImageStamp StampOf(const Slot& slot) const;
   static std::vector<ChunkView> ViewChunks(const Shard& shard, absl::Span<const Run> runs,
                                            ChunkPlace first, uint64_t count);
 
@@ -192,6 +211,11 @@ class MasterMachine : public StateMachine {
   const uint32_t shard_count_;
   ChunkObserver* observer_ = nullptr;
   Tap tap_;
+  const store::StoreOpener opener_;
+  std::shared_ptr<store::TableDirectory> directory_;
+  std::shared_ptr<ObjectDatabase> database_;
+  bool from_checkpoint_ = false;  // database_ was restored
+  bool converted_ = false;        // it has objects from images, and no checkpoint was begun since
 
   RaftIndex applied_;          // last index given to Apply
   uint64_t stamp_max_ms_ = 0;  // of the entries given to Apply

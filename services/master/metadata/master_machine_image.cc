@@ -48,9 +48,26 @@ std::unique_ptr<ImagePieces> MasterMachine::BeginImage(const std::string& name) 
   CHECK(ParseShardImageName(name, id)) << " image " << name;
   const auto it = shards_.find(id);
   CHECK(it != shards_.end()) << " image " << name;
-  const Slot& slot = *it->second;
-  return slot.shard.BeginImage(
-      {std::max(slot.floor.applied, applied_), std::max(slot.floor.group_time_ms, stamp_max_ms_)});
+  return it->second->shard.BeginImage(StampOf(*it->second));
+}
+
+Shard::ImageStamp MasterMachine::StampOf(const Slot& slot) const {
+  return {std::max(slot.floor.applied, applied_),
+          std::max(slot.floor.group_time_ms, stamp_max_ms_)};
+}
+
+std::optional<MachineCheckpoint> MasterMachine::BeginCheckpoint() {
+  if (database_ == nullptr) return std::nullopt;
+  MachineCheckpoint checkpoint;
+  checkpoint.images.emplace_back(kGroupImage, StateMachine::BeginImage(kGroupImage));
+  std::vector<ObjectDatabase::OwnedTable> tables;
+  for (const auto& [id, slot] : shards_) {
+    checkpoint.images.emplace_back(ShardImageName(id),
+                                   slot->shard.BeginCheckpoint(StampOf(*slot), tables));
+  }
+  checkpoint.write_tables = database_->BeginCheckpoint(tables);
+  converted_ = false;
+  return checkpoint;
 }
 
 std::string MasterMachine::TakeGroupImage() const {
@@ -77,6 +94,7 @@ std::string MasterMachine::TakeGroupImage() const {
 
 absl::Status MasterMachine::RestoreImage(const std::string& name, absl::string_view image) {
   if (name == kGroupImage) return RestoreGroupImage(image);
+  if (name == kCatalogImageName) return RestoreDatabase(image);
   ShardId id;
   if (!ParseShardImageName(name, id) || id.value() >= shard_count_) {
     return absl::DataLossError(absl::StrCat("no image is named ", name));
@@ -85,7 +103,9 @@ absl::Status MasterMachine::RestoreImage(const std::string& name, absl::string_v
 }
 
 absl::Status MasterMachine::RestoreShardImage(ShardId id, absl::string_view image) {
-  ASSIGN_OR_RETURN(Shard::Imported imported, Shard::Import(id, shard_count_, image));
+  ASSIGN_OR_RETURN(Shard::Imported imported,
+                   Shard::Import(id, shard_count_, image, EnsureDatabase(), from_checkpoint_));
+  converted_ |= database_ != nullptr && !from_checkpoint_ && imported.shard.objects().size() > 0;
   std::unique_ptr<Slot>& slot = shards_[id];
   slot = std::make_unique<Slot>(
       Slot{std::move(imported.shard), Floor{imported.stamp.applied, imported.stamp.group_time_ms}});

@@ -139,11 +139,15 @@ absl::StatusOr<std::vector<MasterMachine::ChunkView>> MasterMachine::FindChunks(
 }
 
 ListPage MasterMachine::List(const ListQuery& query) const {
+  return ListObjects(ServedObjects(), query);
+}
+
+std::vector<const ObjectTable*> MasterMachine::ServedObjects() const {
   std::vector<const ObjectTable*> tables;
   for (const auto& [id, slot] : shards_) {
     if (slot->shard.serving()) tables.push_back(&slot->shard.objects());
   }
-  return ListObjects(tables, query);
+  return tables;
 }
 
 MasterMachine::Counts MasterMachine::Count() const {

@@ -9,6 +9,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/strings/match.h"
+#include "services/master/metadata/stored_listing.h"
 
 namespace ballast::master {
 namespace {
@@ -17,17 +18,6 @@ namespace {
 constexpr int kStepsMax = 8;
 // Memory brings many records in the time that it takes for one.
 constexpr int kPrefetched = 24;
-
-// The folder that a key lies in if it has the prefix; empty: none.
-absl::string_view FolderOf(absl::string_view key, const ListQuery& query) {
-  if (query.delimiter.empty()) return {};
-  const size_t at =
-      query.delimiter.size() == 1
-          ? std::string_view(key.data(), key.size()).find(query.delimiter[0], query.prefix.size())
-          : key.find(query.delimiter, query.prefix.size());
-  return at == absl::string_view::npos ? absl::string_view()
-                                       : key.substr(0, at + query.delimiter.size());
-}
 
 // The least text behind all that begin with `folder`, whose last byte is not 0xFF: it is UTF-8.
 std::string Behind(absl::string_view folder) {
@@ -111,7 +101,22 @@ class LeastEntries {
 
 }  // namespace
 
+absl::string_view FolderOf(absl::string_view key, const ListQuery& query) {
+  if (query.delimiter.empty()) return {};
+  const size_t at =
+      query.delimiter.size() == 1
+          ? std::string_view(key.data(), key.size()).find(query.delimiter[0], query.prefix.size())
+          : key.find(query.delimiter, query.prefix.size());
+  return at == absl::string_view::npos ? absl::string_view()
+                                       : key.substr(0, at + query.delimiter.size());
+}
+
 ListPage ListObjects(const std::vector<const ObjectTable*>& tables, const ListQuery& query) {
+  if (!tables.empty() && tables.front()->database() != nullptr) {
+    absl::StatusOr<ListPage> page = StoredListing(tables, query.prefix).List(query);
+    CheckReadable(page.status());
+    return *std::move(page);
+  }
   const absl::string_view folder =
       absl::StartsWith(query.after, query.prefix) ? FolderOf(query.after, query) : "";
   const std::string behind = folder.empty() ? std::string() : Behind(folder);

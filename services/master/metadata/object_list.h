@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <memory>
 #include <vector>
 
 #include "absl/strings/string_view.h"
@@ -28,10 +29,15 @@ struct ListEntry {
 struct ListPage {
   std::vector<ListEntry> entries;  // by key; live until the next change of a table
   bool more = false;               // there are entries behind the last one
+  // Of tables in a database: holds the entries, whose records have no inline values.
+  std::shared_ptr<const void> storage = nullptr;
 };
 
+// The folder that a key with the prefix is in; empty: none.
+absl::string_view FolderOf(absl::string_view key, const ListQuery& query);
+
 // The entries of several tables, merged. What lies in a folder is passed over with one search a table, so
-// that a page costs what it returns, times the tables at most.
+// that a page costs what it returns, times the tables at most. Tables of a database go to StoredListing.
 ListPage ListObjects(const std::vector<const ObjectTable*>& tables, const ListQuery& query);
 
 }  // namespace ballast::master

@@ -46,7 +46,13 @@ uint64_t SaturatingAdd(uint64_t a, uint64_t b) {
 
 }  // namespace
 
-Shard::Shard(ShardId id, uint32_t shard_count) : id_(id), shard_count_(shard_count) {
+Shard::Shard(ShardId id, uint32_t shard_count, std::shared_ptr<ObjectDatabase> database)
+    : id_(id),
+      shard_count_(shard_count),
+      database_(std::move(database)),
+      received_(database_, TableKind::kReceived),
+      objects_(database_, TableKind::kObjects),
+      versions_(database_) {
   CHECK_LT(id.value(), shard_count);
 }
 

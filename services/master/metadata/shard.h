@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
@@ -43,8 +45,8 @@ class Shard {
   // By SkipHandles. Part of what the log means: never to be changed.
   static constexpr uint64_t kSkippedHandles = uint64_t{1} << 32;
 
-  // A new shard, not served.
-  Shard(ShardId id, uint32_t shard_count);
+  // A new shard, not served. Without a database its objects are in memory.
+  Shard(ShardId id, uint32_t shard_count, std::shared_ptr<ObjectDatabase> database = nullptr);
   Shard(Shard&&) = default;
   Shard& operator=(Shard&&) = default;
 
@@ -146,15 +148,30 @@ class Shard {
   };
   // Holds `stamp`.
   std::unique_ptr<ShardPieces> BeginImage(const ImageStamp& stamp) const;
+  // An image without the records that are in the database, whose tables it adds to `tables`.
+  std::unique_ptr<ShardPieces> BeginCheckpoint(
+      const ImageStamp& stamp, std::vector<ObjectDatabase::OwnedTable>& tables) const;
 
   struct Imported;
   // DATA_LOSS on anything malformed or inconsistent. Re-exporting what was imported with its own
   // stamp gives the same bytes.
   static absl::StatusOr<Imported> Import(ShardId id, uint32_t shard_count, absl::string_view image);
+  // The same into a database. `of_checkpoint`: the database is that of the image's checkpoint.
+  static absl::StatusOr<Imported> Import(ShardId id, uint32_t shard_count, absl::string_view image,
+                                         std::shared_ptr<ObjectDatabase> database,
+                                         bool of_checkpoint);
 
  private:
   class Importer;
   class Reading;
+
+  std::unique_ptr<ShardPieces> BeginPieces(const ImageStamp& stamp, bool with_tables) const;
+  // By TableKind.
+  template <typename Self>
+  static auto TablesOf(Self& shard) {
+    return std::array{&shard.objects_, &shard.versions_.records_, &shard.versions_.null_entries_,
+                      &shard.received_};
+  }
 
   // `exact_ms` is for the lock clock. It differs from `now_ms` only in the replay of another group's
   // commands, whose outcomes must repeat.
@@ -269,6 +286,7 @@ class Shard {
   ShardId id_;
   uint32_t shard_count_;
   ChunkObserver* observer_ = nullptr;
+  std::shared_ptr<ObjectDatabase> database_;  // may be null
 
   mlog::ShardState state_ = mlog::SHARD_STATE_NONE;
   ConfigVersion acquired_version_;
@@ -282,7 +300,7 @@ class Shard {
   Runs quarantine_exempt_;  // ascending, disjoint
   uint64_t fence_base_ = 0;
   Move move_;
-  ReceivedPieces received_;           // INCOMING: the image, until it is whole
+  ObjectTable received_;              // INCOMING: the image, until it is whole
   std::shared_ptr<Reading> reading_;  // what follows from that; null: to be made of it
   uint32_t digest_ = 0;               // INCOMING: of what has been read and replayed
   // INCOMING: group time here minus that of the group it comes from.

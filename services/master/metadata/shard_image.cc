@@ -14,12 +14,10 @@
 #include "services/master/metadata/shard.h"
 #include "services/master/metadata/shard_reading.h"
 
-// A shard's image: export, and import of bytes that nobody vouches for.
+// A shard's image: import of bytes that nobody vouches for.
 
 namespace ballast::master {
 namespace {
-
-constexpr uint32_t kShardImageFormat = 1;
 
 // Records come in ascending rank.
 int RankOf(int kind) {
@@ -44,75 +42,10 @@ bool ImportVersionFacts(const mlog::Object& proto, bool in_history, ObjectFacts&
 
 }  // namespace
 
-std::unique_ptr<ShardPieces> Shard::BeginImage(const ImageStamp& stamp) const {
-  ImageWriter head;
-  mlog::ImageRecord record;
-  mlog::ShardHeader& header = *record.mutable_shard_header();
-  header.set_format(kShardImageFormat);
-  header.set_shard(id_.value());
-  header.set_applied_index(stamp.applied.value());
-  header.set_group_time_ms(stamp.group_time_ms);
-  header.set_state(state_);
-  header.set_acquired_config_version(acquired_version_.value());
-  header.set_allocated_mark(allocated_mark_);
-  header.set_last_draft(last_draft_);
-  header.set_followed_registry_version(followed_registry_version_);
-  header.set_write_epoch(write_epoch_);
-  header.set_last_session(last_session_);
-  header.set_last_generation(last_generation_);
-  header.set_quarantined_below(quarantined_below_);
-  for (const Run& run : quarantine_exempt_) {
-    mlog::Run& exempt = *header.add_quarantine_exempt();
-    exempt.set_first_sequence(run.first);
-    exempt.set_count(run.count);
-  }
-  header.set_fence_base(fence_base_);
-  header.set_lock_clock_offset_ms(lock_clock_offset_ms_);
-  header.set_retained_until_clock_ms(retained_until_clock_ms_);
-  header.set_peer_group(move_.peer.value());
-  header.set_moving_version(move_.version.value());
-  header.set_received_bytes(move_.received_bytes);
-  header.set_received_all(move_.received_all);
-  header.set_replayed(move_.replayed);
-  header.set_digest(digest_);
-  header.set_time_offset_ms(time_offset_ms_);
-  header.set_kept(move_.kept);
-  head.Append(record);
-  ImageWriter tail;
-  drafts_.Export([&](mlog::Draft draft) {
-    record.Clear();
-    *record.mutable_draft() = std::move(draft);
-    tail.Append(record);
-  });
-  doomed_.Export([&](mlog::Doomed doomed) {
-    record.Clear();
-    *record.mutable_doomed() = std::move(doomed);
-    tail.Append(record);
-  });
-  trims_.ForEach([&](uint64_t sequence, ServerIndex server, uint32_t keep) {
-    record.Clear();
-    record.mutable_trim()->set_handle(ChunkHandle(id_, sequence).value());
-    record.mutable_trim()->set_server_index(server.value());
-    record.mutable_trim()->set_keep_replicas(keep);
-    tail.Append(record);
-  });
-  sessions_.Export([&](mlog::Session session) {
-    record.Clear();
-    *record.mutable_session() = std::move(session);
-    tail.Append(record);
-  });
-  for (const auto& [bucket, rules] : rules_) {
-    *record.mutable_bucket_rules() = rules;
-    tail.Append(record);
-  }
-  return std::make_unique<ShardPieces>(std::move(head), objects_, versions_.records(), chunks_,
-                                       std::move(tail), received_);
-}
-
 // Builds a new shard from records in their order; the caller throws it away on any error.
 class Shard::Importer {
  public:
-  explicit Importer(Shard& shard) : shard_(shard) {}
+  Importer(Shard& shard, bool of_checkpoint) : shard_(shard), of_checkpoint_(of_checkpoint) {}
 
   absl::StatusOr<ImageStamp> ImportHeader(const mlog::ImageRecord& record);
   absl::Status Import(const mlog::ImageRecord& record);
@@ -133,9 +66,19 @@ class Shard::Importer {
     return parts.shard() == shard_.id_ && parts.sequence() > 0 && parts.sequence() <= last;
   }
   // Marks an object's chunks; false if they are not its own or do not add up.
-  bool ClaimChunks(const ObjectRecord& object);
+  bool ClaimChunks(absl::Span<const Run> runs, uint64_t size_bytes);
+  // Proves that every chunk has one owner.
+  absl::Status CheckOwners();
+  absl::Status AdoptTables();
+  absl::Status Damaged(absl::string_view what) const {
+    return absl::DataLossError(absl::StrCat("image of shard ", shard_.id_.value(), ": ", what));
+  }
 
   Shard& shard_;
+  const bool of_checkpoint_;
+  // Of the objects that are not inline, so that they need not be read again: size and number of runs.
+  std::vector<std::pair<uint64_t, size_t>> chunked_;
+  Runs runs_;
   ObjectFacts last_;  // of the latest object; its memory is used again
   uint64_t next_sequence_ = 1;
   uint64_t received_bytes_ = 0;
@@ -145,7 +88,7 @@ class Shard::Importer {
 absl::StatusOr<Shard::ImageStamp> Shard::Importer::ImportHeader(const mlog::ImageRecord& record) {
   const mlog::ShardHeader& header = record.shard_header();
   if (!record.has_shard_header()) return absl::DataLossError("not a shard image");
-  if (header.format() != kShardImageFormat) {
+  if (header.format() != (of_checkpoint_ ? kShardCheckpointFormat : kShardImageFormat)) {
     return absl::DataLossError(absl::StrCat("shard image of unknown format ", header.format()));
   }
   if (header.shard() != shard_.id_.value()) {
@@ -213,6 +156,7 @@ bool Shard::Importer::ImportRules(const mlog::BucketRules& rules) {
 }
 
 bool Shard::Importer::ImportObject(const mlog::Object& proto, bool in_history) {
+  if (shard_.database_ != nullptr) shard_.database_->TrimCache();
   if (in_history ? !FollowsInHistory(proto) : proto.key() <= last_.key) return false;
   if (!shard_.CheckKey(proto.key()).ok()) return false;
   if (proto.generation() == 0 || proto.generation() > shard_.last_generation_) return false;
@@ -249,6 +193,10 @@ bool Shard::Importer::ImportObject(const mlog::Object& proto, bool in_history) {
   }
   facts.metadata = *std::move(metadata);
   if (!ImportVersionFacts(proto, in_history, facts)) return false;
+  if (!facts.is_inline) {
+    chunked_.emplace_back(facts.size_bytes, facts.chunks.size());
+    runs_.insert(runs_.end(), facts.chunks.begin(), facts.chunks.end());
+  }
   if (in_history) {
     shard_.versions_.Put(facts);
   } else {
@@ -311,6 +259,9 @@ bool Shard::Importer::ImportTrim(const mlog::TrimRecord& proto) {
 }
 
 bool Shard::Importer::ImportRecord(const mlog::ImageRecord& record) {
+  if (of_checkpoint_ && (record.has_object() || record.has_version() || record.has_received())) {
+    return false;
+  }
   switch (record.record_case()) {
     case mlog::ImageRecord::kObject:
       return ImportObject(record.object(), /*in_history=*/false);
@@ -333,7 +284,7 @@ bool Shard::Importer::ImportRecord(const mlog::ImageRecord& record) {
       return IsIssued(record.session().session_id(), shard_.last_session_) &&
              shard_.sessions_.Import(record.session());
     case mlog::ImageRecord::kReceived:
-      shard_.received_.push_back(std::make_shared<const std::string>(record.received().data()));
+      AppendReceived(shard_.received_, record.received().data());
       received_bytes_ += record.received().data().size();
       return shard_.state_ == mlog::SHARD_STATE_INCOMING && !shard_.move_.received_all;
     default:
@@ -351,44 +302,55 @@ absl::Status Shard::Importer::Import(const mlog::ImageRecord& record) {
   return absl::OkStatus();
 }
 
-bool Shard::Importer::ClaimChunks(const ObjectRecord& object) {
+bool Shard::Importer::ClaimChunks(absl::Span<const Run> runs, uint64_t size_bytes) {
   uint64_t bytes = 0;
-  for (const Run& run : object.chunks()) {
+  for (const Run& run : runs) {
     for (uint64_t i = 0; i < run.count; ++i) {
       if (!shard_.chunks_.Mark(run.first + i)) return false;
       bytes += shard_.chunks_.Find(run.first + i)->length_bytes();
     }
   }
-  return object.is_inline() || bytes == object.size_bytes();
+  return bytes == size_bytes;
 }
 
-absl::Status Shard::Importer::Finish() {
-  const auto damaged = [this](absl::string_view what) {
-    return absl::DataLossError(absl::StrCat("image of shard ", shard_.id_.value(), ": ", what));
-  };
+absl::Status Shard::Importer::CheckOwners() {
   if (shard_.state_ == mlog::SHARD_STATE_INCOMING && !shard_.move_.received_all &&
       received_bytes_ != shard_.move_.received_bytes) {
-    return damaged("what was received is not whole");
+    return Damaged("what was received is not whole");
   }
-  uint64_t claimed = shard_.doomed_.handle_count();
+  uint64_t claimed = shard_.doomed_.handle_count() + CountOf(runs_);
   shard_.drafts_.ForEach([&claimed](const Draft& draft) { claimed += draft.sealed_count(); });
-  bool good = true;
-  const auto claim = [&](const ObjectRecord& object) {
-    good = ClaimChunks(object);
-    claimed += object.chunk_count();
-    return good;
-  };
-  shard_.objects_.Scan("", "", claim);
-  if (good) shard_.versions_.records().Scan("", "", claim);
-  if (!good) return damaged("an object's chunks do not add up");
-  if (claimed != shard_.chunks_.size()) return damaged("chunks that belong to nothing");
-  shard_.chunks_.ClearMarks();
+  absl::Span<const Run> rest = runs_;
+  for (const auto& [size_bytes, run_count] : chunked_) {
+    if (!ClaimChunks(rest.first(run_count), size_bytes)) {
+      return Damaged("an object's chunks do not add up");
+    }
+    rest.remove_prefix(run_count);
+  }
+  return claimed == shard_.chunks_.size() ? absl::OkStatus()
+                                          : Damaged("chunks that belong to nothing");
+}
+
+absl::Status Shard::Importer::AdoptTables() {
+  for (StoredTable& stored : shard_.database_->ClaimTables(shard_.id_)) {
+    ObjectTable& table = *TablesOf(shard_)[static_cast<size_t>(KindOf(stored.id))];
+    if (table.id() != 0) return Damaged("two tables of one kind");
+    table.Adopt(std::move(stored));
+  }
   return absl::OkStatus();
 }
 
-Shard::Reading::Reading(ShardId id, uint32_t shard_count)
-    : imported_{Shard(id, shard_count), {}},
-      importer_(std::make_unique<Importer>(imported_.shard)),
+absl::Status Shard::Importer::Finish() {
+  RETURN_IF_ERROR(of_checkpoint_ ? AdoptTables() : CheckOwners());
+  shard_.chunks_.ClearMarks();
+  shard_.chunks_.Shrink();
+  return absl::OkStatus();
+}
+
+Shard::Reading::Reading(ShardId id, uint32_t shard_count, std::shared_ptr<ObjectDatabase> database,
+                        bool of_checkpoint)
+    : imported_{Shard(id, shard_count, std::move(database)), {}},
+      importer_(std::make_unique<Importer>(imported_.shard, of_checkpoint)),
       reader_("") {}
 
 Shard::Reading::~Reading() = default;
@@ -442,7 +404,14 @@ absl::StatusOr<Shard::Imported> Shard::Reading::Finish(std::optional<uint64_t> n
 
 absl::StatusOr<Shard::Imported> Shard::Import(ShardId id, uint32_t shard_count,
                                               absl::string_view image) {
-  Reading reading(id, shard_count);
+  return Import(id, shard_count, image, nullptr, /*of_checkpoint=*/false);
+}
+
+absl::StatusOr<Shard::Imported> Shard::Import(ShardId id, uint32_t shard_count,
+                                              absl::string_view image,
+                                              std::shared_ptr<ObjectDatabase> database,
+                                              bool of_checkpoint) {
+  Reading reading(id, shard_count, std::move(database), of_checkpoint);
   reading.Add(image);
   return std::move(reading).Finish();
 }

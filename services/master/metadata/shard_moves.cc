@@ -86,7 +86,7 @@ bool Shard::Lose(ConfigVersion version, GroupId to) {
 }
 
 void Shard::Empty() {
-  Shard empty(id_, shard_count_);
+  Shard empty(id_, shard_count_, database_);
   empty.observer_ = observer_;
   empty.state_ = state_;
   empty.acquired_version_ = acquired_version_;
@@ -148,7 +148,7 @@ mlog::Result Shard::ApplyMove(const mlog::Command& command, uint64_t now_ms) {
 // What is kept stays until a whole image is there in its place: the other group has the shard then.
 void Shard::ForgetReceived() {
   if (!move_.kept) return Empty();
-  received_.clear();
+  received_ = ObjectTable(database_, TableKind::kReceived);
   reading_.reset();
   move_.received_bytes = 0;
 }
@@ -167,11 +167,14 @@ mlog::Result Shard::Receive(const mlog::Command::ReceiveShard& op, uint64_t now_
     return DoesNotFollow();
   }
   if (reading_ == nullptr) {
-    reading_ = std::make_shared<Reading>(id_, shard_count_);
-    for (const auto& piece : received_) reading_->Add(*piece);  // from a snapshot
+    reading_ = std::make_shared<Reading>(id_, shard_count_, database_);
+    received_.Scan("", "", [this](const ObjectRecord& piece) {  // from a snapshot
+      reading_->Add(piece.inline_data());
+      return true;
+    });
   }
   reading_->Add(op.data());
-  if (!op.data().empty()) received_.push_back(std::make_shared<const std::string>(op.data()));
+  if (!op.data().empty()) AppendReceived(received_, op.data());
   move_.received_bytes += op.data().size();
   return op.last() ? ReadReceived(op, now_ms) : mlog::Result();
 }

@@ -1,61 +1,63 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/metadata/shard_pieces.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_format.h"
 #include "common/types/limits.h"
-#include "services/master/metadata/commands.h"
+#include "services/master/metadata/object_codec.h"
 
 namespace ballast::master {
 namespace {
 
 constexpr uint64_t kChunkBytes = 16;  // of an image, about
 
-void ExportObject(const ObjectRecord& record, mlog::Object& out) {
-  out.Clear();  // keeps its memory, as a cleared record would not
-  out.mutable_key()->assign(record.key().data(), record.key().size());
-  out.set_generation(record.generation().value());
-  out.set_size_bytes(record.size_bytes());
-  out.set_crc32c(record.crc32c().value);
-  out.set_wanted_replicas(record.wanted_replicas());
-  out.set_replica_source(record.replica_source());
-  out.set_modified_unix_ms(record.modified_unix_ms());
-  ToProtos(record.metadata(), *out.mutable_metadata());
-  out.set_is_inline(record.is_inline());
-  out.mutable_inline_data()->assign(record.inline_data().data(), record.inline_data().size());
-  out.set_has_version_id(record.version_id() != 0);
-  out.set_is_delete_marker(record.is_delete_marker());
-  out.set_noncurrent_unix_ms(record.noncurrent_unix_ms());
-  const VersionLock lock = record.lock();
-  out.set_retention_mode(lock.mode);
-  out.set_retain_until_unix_ms(lock.until_unix_ms);
-  out.set_retain_until_clock_ms(lock.until_clock_ms);
-  out.set_legal_hold(lock.legal_hold);
-  for (const Run& run : record.chunks()) {
-    mlog::Run& part = *out.add_chunks();
-    part.set_first_sequence(run.first);
-    part.set_count(run.count);
-  }
+ObjectTable TableOfPieces(const ReceivedPieces& pieces) {
+  ObjectTable table;
+  for (const auto& piece : pieces) AppendReceived(table, *piece);
+  return table;
+}
+
+uint64_t BytesOfPieces(const ReceivedPieces& pieces) {
+  uint64_t bytes = 0;
+  for (const auto& piece : pieces) bytes += piece->size();
+  return bytes;
 }
 
 }  // namespace
 
+void AppendReceived(ObjectTable& received, absl::string_view piece) {
+  ObjectFacts facts;
+  facts.key = absl::StrFormat("%016x", received.size());
+  facts.is_inline = true;
+  facts.inline_data = std::string(piece);
+  facts.size_bytes = piece.size();
+  received.Append(ObjectRecord(facts));
+}
+
+ShardPieces::ShardPieces(ImageWriter head, const ObjectTable& objects, const ChunkTable& chunks,
+                         ImageWriter tail, const ReceivedPieces& received)
+    : ShardPieces(std::move(head), objects, {}, chunks, std::move(tail), TableOfPieces(received),
+                  BytesOfPieces(received)) {}
+
 ShardPieces::ShardPieces(ImageWriter head, const ObjectTable& objects, const ObjectTable& versions,
-                         const ChunkTable& chunks, ImageWriter tail, ReceivedPieces received)
+                         const ChunkTable& chunks, ImageWriter tail, const ObjectTable& received,
+                         uint64_t received_bytes)
     : writer_(std::move(head)),
       objects_(std::in_place, objects),
       versions_(std::in_place, versions),
       chunks_(std::in_place, chunks),
       tail_(std::move(tail)),
-      received_(std::move(received)),
+      received_(received),
+      received_bytes_left_(received_bytes),
       objects_left_(objects.size() + versions.size()),
       chunks_left_(chunks.size()) {}
 
 uint64_t ShardPieces::BytesLeft() const {
   uint64_t bytes = 1 + (tail_.has_value() ? tail_->size() : 0) + chunks_left_ * kChunkBytes;
   if (objects_read_ > 0) bytes += objects_left_ * (object_bytes_ / objects_read_);
-  for (size_t i = next_received_; i < received_.size(); ++i) bytes += received_[i]->size();
-  return bytes;
+  return bytes + received_bytes_left_;
 }
 
 std::string ShardPieces::Next(size_t bytes) {
@@ -88,12 +90,14 @@ std::string ShardPieces::Next(size_t bytes) {
   if (tail_.has_value()) {
     writer_.Append(*std::exchange(tail_, std::nullopt));
   }
-  for (; has_room() && next_received_ < received_.size(); ++next_received_) {
+  const auto append_received = [&](const ObjectRecord& piece) {
     record.Clear();
-    record.mutable_received()->set_data(*received_[next_received_]);
+    record.mutable_received()->set_data(std::string(piece.inline_data()));
     writer_.Append(record);
-  }
-  if (next_received_ < received_.size()) return writer_.Take();
+    received_bytes_left_ -= std::min(received_bytes_left_, piece.size_bytes());
+    return has_room();
+  };
+  if (!received_.Read(append_received)) return writer_.Take();
   finished_ = true;
   return writer_.Finish();
 }

@@ -16,9 +16,15 @@
 
 namespace ballast::master {
 
-// What a shard that comes from another group has received of its image so far; never changed, so that
-// whoever writes it down needs no copy.
+// Values of ShardHeader.format. The image in a checkpoint has no objects, versions or received pieces.
+inline constexpr uint32_t kShardImageFormat = 1;
+inline constexpr uint32_t kShardCheckpointFormat = 2;
+
+// What a shard that comes from another group has received of its image so far.
 using ReceivedPieces = std::vector<std::shared_ptr<const std::string>>;
+
+// Adds a piece to a table of such pieces, as the inline value of a record.
+void AppendReceived(ObjectTable& received, absl::string_view piece);
 
 // A shard's image as it was when this was made (protos/master_log.proto: ImageRecord), in pieces, while the
 // shard changes or goes. Objects and chunks, of which there may be millions, are read when their turn has come.
@@ -26,10 +32,10 @@ class ShardPieces : public ImagePieces {
  public:
   // `head` and `tail`: the records before and behind these.
   ShardPieces(ImageWriter head, const ObjectTable& objects, const ChunkTable& chunks,
-              ImageWriter tail, ReceivedPieces received)
-      : ShardPieces(std::move(head), objects, {}, chunks, std::move(tail), std::move(received)) {}
+              ImageWriter tail, const ReceivedPieces& received);
   ShardPieces(ImageWriter head, const ObjectTable& objects, const ObjectTable& versions,
-              const ChunkTable& chunks, ImageWriter tail, ReceivedPieces received);
+              const ChunkTable& chunks, ImageWriter tail, const ObjectTable& received,
+              uint64_t received_bytes);
 
   std::string Next(size_t bytes) override;
   uint64_t BytesLeft() const override;
@@ -45,8 +51,8 @@ class ShardPieces : public ImagePieces {
   v1::master_log::ImageRecord page_;  // of chunks; incomplete
   uint64_t next_sequence_ = 0;        // that its next column stands for
   std::optional<ImageWriter> tail_;
-  ReceivedPieces received_;
-  size_t next_received_ = 0;
+  ObjectCut received_;
+  uint64_t received_bytes_left_;
   uint64_t objects_left_;
   uint64_t chunks_left_;
   uint64_t object_bytes_ = 0;  // of those read,

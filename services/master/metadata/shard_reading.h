@@ -20,7 +20,9 @@ namespace ballast::master {
 // for a look at whether all fits together.
 class Shard::Reading {
  public:
-  Reading(ShardId id, uint32_t shard_count);
+  // See Shard::Import for the last two.
+  Reading(ShardId id, uint32_t shard_count, std::shared_ptr<ObjectDatabase> database = nullptr,
+          bool of_checkpoint = false);
   ~Reading();
   Reading(const Reading&) = delete;
   Reading& operator=(const Reading&) = delete;

@@ -1,10 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/metadata/version_reads.h"
 
+#include <memory>
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/match.h"
+#include "common/base/status_macros.h"
+#include "services/master/metadata/stored_listing.h"
 
 namespace ballast::master {
 namespace {
@@ -24,32 +29,68 @@ Generation ResumeBelow(const Shard* shard, const v1::ListVersionsRequest& reques
   return null_entry != nullptr ? null_entry->generation() : Generation(UINT64_MAX);
 }
 
-}  // namespace
-
-ListPage ListVersions(const MasterMachine& machine, const v1::ListVersionsRequest& request,
-                      size_t limit) {
+std::vector<const ObjectTable*> ServedTables(const MasterMachine& machine) {
   std::vector<const ObjectTable*> tables;
   machine.ForEachShard([&](const Shard& shard) {
     if (!shard.serving()) return;
     tables.push_back(&shard.objects());
     if (shard.versions().records().size() > 0) tables.push_back(&shard.versions().records());
   });
+  return tables;
+}
+
+// Where a page starts within the entries of start_after.
+struct Start {
+  std::string position;
+  // An older version becomes the object when the newer ones are deleted between two pages.
+  const ObjectRecord* object = nullptr;
+};
+
+Start StartOf(const MasterMachine& machine, const v1::ListVersionsRequest& request) {
   const std::string& key = request.start_after();
+  if (key.empty()) return {};
   const Shard* const shard = machine.Serving(machine.ShardOf(key)).value_or(nullptr);
   const Generation below = ResumeBelow(shard, request);
-  const std::string position = key.empty() ? "" : VersionPosition(key, below);
-  ListPage page =
-      ListObjects(tables, {request.prefix(), key, request.delimiter(), limit, position});
-  // An older version becomes the object when the newer ones are deleted between two pages.
   const ObjectRecord* const object = shard == nullptr ? nullptr : shard->objects().Find(key);
-  if (object != nullptr && object->generation() < below && IsListed(key, request)) {
-    page.entries.insert(page.entries.begin(), {object->position(), object});
-    if (page.entries.size() > limit) {
-      page.entries.pop_back();
-      page.more = true;
-    }
+  const bool pending = object != nullptr && object->generation() < below && IsListed(key, request);
+  return {VersionPosition(key, below), pending ? object : nullptr};
+}
+
+void Prepend(const ObjectRecord& object, size_t limit, ListPage& page) {
+  page.entries.insert(page.entries.begin(), {object.position(), &object});
+  if (page.entries.size() > limit) {
+    page.entries.pop_back();
+    page.more = true;
   }
+}
+
+}  // namespace
+
+ListPage ListVersions(const MasterMachine& machine, const v1::ListVersionsRequest& request,
+                      size_t limit) {
+  const Start start = StartOf(machine, request);
+  ListPage page = ListObjects(ServedTables(machine), {request.prefix(), request.start_after(),
+                                                      request.delimiter(), limit, start.position});
+  if (start.object != nullptr) Prepend(*start.object, limit, page);
   return page;
+}
+
+PageReader PlanVersionPages(const MasterMachine& machine, const v1::ListVersionsRequest& request) {
+  const std::vector<const ObjectTable*> tables = ServedTables(machine);
+  if (tables.empty() || tables.front()->database() == nullptr) return nullptr;
+  Start start = StartOf(machine, request);
+  std::optional<ObjectRecord> object;
+  if (start.object != nullptr) object = start.object->Copy();
+  return [listing = std::make_unique<StoredListing>(tables, request.prefix()), &request,
+          first_position = std::move(start.position), object = std::move(object)](
+             const std::string& after, size_t limit) -> absl::StatusOr<ListPage> {
+    const bool is_first = after == request.start_after();
+    const std::string position = is_first ? first_position : VersionPosition(after, Generation(0));
+    ASSIGN_OR_RETURN(ListPage page, listing->List({request.prefix(), after, request.delimiter(),
+                                                   limit, position}));
+    if (is_first && object.has_value()) Prepend(*object, limit, page);
+    return page;
+  };
 }
 
 v1::BucketUsage UsageOf(const MasterMachine& machine, const std::string& bucket) {

@@ -2,7 +2,10 @@
 #pragma once
 
 #include <cstddef>
+#include <string>
 
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
 #include "protos/master_service.pb.h"
 #include "services/master/metadata/master_machine.h"
 
@@ -13,6 +16,12 @@ namespace ballast::master {
 // Up to `limit` entries, which live until the next Apply. Their order is that of ListVersions.
 ListPage ListVersions(const MasterMachine& machine, const v1::ListVersionsRequest& request,
                       size_t limit);
+
+using PageReader =
+    absl::AnyInvocable<absl::StatusOr<ListPage>(const std::string& after, size_t limit)>;
+// The pages of ListVersions as of now, to be read on any thread. Null if the records are in memory.
+// The request outlives the reader, and the reader its pages.
+PageReader PlanVersionPages(const MasterMachine& machine, const v1::ListVersionsRequest& request);
 
 v1::BucketUsage UsageOf(const MasterMachine& machine, const std::string& bucket);
 

@@ -10,23 +10,33 @@ const ObjectRecord* VersionTable::Find(absl::string_view key, Generation generat
 }
 
 const ObjectRecord* VersionTable::FindNull(absl::string_view key) const {
-  const auto it = null_entries_.find(key);
-  return it == null_entries_.end() ? nullptr : Find(key, it->second);
+  const ObjectRecord* const entry = null_entries_.Find(key);
+  return entry == nullptr ? nullptr : Find(key, entry->generation());
 }
 
 const ObjectRecord* VersionTable::Newest(absl::string_view key) const {
-  const auto it = records_.From(key);
-  return it != records_.End() && it->key() == key ? &*it : nullptr;
+  Generation newest;
+  const size_t found = CountLeading(key, 1, [&newest](const ObjectRecord& entry) {
+    newest = entry.generation();
+    return true;
+  });
+  return found == 0 ? nullptr : Find(key, newest);
 }
 
 void VersionTable::Put(ObjectFacts facts) {
   facts.in_history = true;
-  if (!facts.has_version_id) null_entries_[facts.key] = facts.generation;
+  if (!facts.has_version_id) {
+    ObjectFacts entry;
+    entry.key = facts.key;
+    entry.generation = facts.generation;
+    entry.is_inline = true;
+    null_entries_.Put(ObjectRecord(entry));
+  }
   records_.Put(ObjectRecord(facts));
 }
 
 void VersionTable::Erase(const ObjectRecord& record) {
-  if (record.version_id() == 0) null_entries_.erase(std::string(record.key()));
+  if (record.version_id() == 0) null_entries_.Erase(record.key());
   records_.Erase(record.position());
 }
 

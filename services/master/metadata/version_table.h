@@ -2,7 +2,7 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
+#include <memory>
 #include <string>
 
 #include "absl/strings/string_view.h"
@@ -16,6 +16,12 @@ namespace ballast::master {
 // Concurrency: none. Pointers to records stay valid until the next change of the table.
 class VersionTable {
  public:
+  VersionTable() = default;
+  // `database` may be null.
+  explicit VersionTable(const std::shared_ptr<ObjectDatabase>& database)
+      : records_(database, TableKind::kVersions),
+        null_entries_(database, TableKind::kNullVersions) {}
+
   const ObjectTable& records() const { return records_; }
 
   // These return null if there is no such entry.
@@ -28,10 +34,9 @@ class VersionTable {
   template <typename Fn>
   size_t CountLeading(absl::string_view key, size_t limit, Fn&& fn) const {
     size_t count = 0;
-    for (auto it = records_.From(key);
-         count < limit && it != records_.End() && it->key() == key && fn(*it); ++it) {
-      ++count;
-    }
+    records_.Scan(std::string(key) + '\0', "", [&](const ObjectRecord& entry) {
+      return count < limit && fn(entry) && ++count < limit;
+    });
     return count;
   }
 
@@ -43,8 +48,10 @@ class VersionTable {
   void SetWanted(const ObjectRecord& record, uint32_t wanted_replicas, ReplicaSource source);
 
  private:
+  friend class Shard;  // for checkpoints
+
   ObjectTable records_;
-  std::map<std::string, Generation, std::less<>> null_entries_;  // by key
+  ObjectTable null_entries_;  // of each, only the key and the generation
 };
 
 }  // namespace ballast::master

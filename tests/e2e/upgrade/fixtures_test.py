@@ -99,6 +99,11 @@ class FixturesTest(unittest.TestCase):
         for name in level3_records.NAMES:
             level3_records.check(self, store, name)
 
+    def test_level4_versions(self):
+        store = self.check("level4-versions")
+        for name in level3_records.NAMES:
+            level3_records.check(self, store, name)
+
     def test_every_fixture_has_a_test(self):
         for path in FIXTURES.glob("*.json"):
             self.assertIn("test_" + path.stem.replace("-", "_"), dir(self))

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/maintenance/copy_census.h"
 
+#include "services/master/maintenance/removal_check.h"
 #include "tests/unit/master/redundancy/object_world.h"
 
 namespace ballast::master {
@@ -30,6 +31,28 @@ TEST_F(CopyCensusTest, AnObjectHasTheCopiesOfItsWeakestChunk) {
   EXPECT_THAT(Census().objects_by_copies(), ElementsAre(0, 2, 1));
   EXPECT_EQ(Census().objects_below_wanted(), 1u);
   EXPECT_EQ(Census().shards_counted(), kShards);
+}
+
+TEST_F(CopyCensusTest, NoncurrentVersionsCountAndAreNotForgottenByARemoval) {
+  mlog::Command rules;
+  rules.mutable_set_bucket_rules()->set_bucket("b");
+  rules.mutable_set_bucket_rules()->set_revision(1);
+  rules.mutable_set_bucket_rules()->set_versioning(mlog::VERSIONING_ENABLED);
+  ASSERT_THAT(Apply(rules), Succeeded());
+  std::string key = "b/k";
+  while (machine_.ShardOf(key) != ShardId(0)) key += "k";
+  ASSERT_THAT(Apply(Prepare(key, 2, kDefault, {{3}})), Succeeded());
+  ASSERT_THAT(Apply(Prepare(key, 2, kDefault, {{1, 2}})), Succeeded());
+  Report({1, 2, 3});
+  EXPECT_THAT(Census().objects_by_copies(), ElementsAre(0, 1, 1));
+
+  const ShardReports reports{&leader().fleet.replicas.KnownServers(ShardId(0)),
+                             &machine_.FindShard(ShardId(0))->trims()};
+  RemovalCheck check(ServerIndex(3));
+  while (check.Step(
+      machine_, leader().fleet.Servers(), [&](ShardId) { return &reports; }, 1)) {
+  }
+  EXPECT_THAT(check.result().keys_lost(), ElementsAre(key));
 }
 
 TEST_F(CopyCensusTest, CopiesOnOneDeviceCountOnce) {

@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "common/base/crc32c.h"
+
+namespace ballast::store {
+
+class TableDirectory;
+
+// An immutable file of a store. Its name identifies its content, on every member of a group.
+struct TableFile {
+  std::string name;
+  uint64_t bytes = 0;
+  Crc32c crc;
+};
+
+// The content of a store at one moment.
+struct Checkpoint {
+  std::string catalog;  // opens the store again, given the tables
+  std::vector<TableFile> tables;
+  std::shared_ptr<const void> pin;  // keeps the tables from being removed
+};
+
+// Blocks until the tables of a checkpoint are synced, apart from their directory. Any thread, at most
+// once. With `reclaim`, it first compacts away what it can of deleted data.
+using CheckpointWriter = absl::AnyInvocable<absl::StatusOr<Checkpoint>(bool reclaim)>;
+
+// Reads keys in ascending order, as they were when it was created. One thread at a time.
+class Cursor {
+ public:
+  virtual ~Cursor() = default;
+
+  // To the first key that is not less than `key`.
+  virtual void Seek(absl::string_view key) = 0;
+  // These three require valid(). The views end with the next move.
+  virtual void Next() = 0;
+  virtual absl::string_view key() const = 0;
+  virtual absl::string_view value() const = 0;
+  // False at the end, and after an error.
+  virtual bool valid() const = 0;
+  virtual absl::Status status() const = 0;
+};
+
+// An ordered map of byte strings that may be larger than memory. It has no write-ahead log: only
+// checkpoints are durable, and its owner repeats the later writes after a crash.
+//
+// Concurrency: reads from any thread; the other methods from one.
+// Failure: writes do not fail. What cannot be written stays in memory, and checkpoints report it. A read
+// of data that is damaged in every copy is DATA_LOSS.
+// Lifetime: outlives its cursors. A CheckpointWriter keeps its store alive.
+class OrderedStore {
+ public:
+  enum class Access {
+    kNormal,
+    kCachedOnly,  // UNAVAILABLE instead of reading a file
+    kBulk,        // does not displace cached data
+  };
+
+  virtual ~OrderedStore() = default;
+
+  // Empty if the key is absent.
+  virtual absl::StatusOr<std::optional<std::string>> Get(absl::string_view key, Access access) = 0;
+  // Of the keys that are less than `end`. It has no position before the first Seek.
+  virtual std::unique_ptr<Cursor> NewCursor(std::string end, Access access) = 0;
+
+  virtual void Put(absl::string_view key, absl::string_view value) = 0;
+  virtual void Erase(absl::string_view key) = 0;
+
+  // The checkpoint holds exactly the writes before this call. Requires: the previous writer has run or
+  // was destroyed.
+  virtual CheckpointWriter BeginCheckpoint() = 0;
+  // True if a checkpoint would allow much disk space to be freed.
+  virtual bool WantsCheckpoint() const = 0;
+};
+
+// Opens the store of a checkpoint's catalog, or a new one if that is empty. DATA_LOSS if it is damaged.
+using StoreOpener = std::function<absl::StatusOr<std::shared_ptr<OrderedStore>>(
+    const std::shared_ptr<TableDirectory>& directory, absl::string_view catalog)>;
+
+}  // namespace ballast::store

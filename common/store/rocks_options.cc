@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "common/store/rocks_options.h"
+
+#include <rocksdb/env.h>
+#include <rocksdb/filter_policy.h>
+#include <rocksdb/table.h>
+#include <rocksdb/utilities/table_properties_collectors.h>
+
+#include <utility>
+
+#include "common/base/byte_units.h"
+
+namespace ballast::store {
+namespace {
+
+// Errors are logged where they are handled.
+class SilentLogger final : public rocksdb::Logger {
+ public:
+  SilentLogger() : Logger(rocksdb::InfoLogLevel::FATAL_LEVEL) {}
+  void Logv(const char*, va_list) override {}
+  void Logv(rocksdb::InfoLogLevel, const char*, va_list) override {}
+};
+
+// Indexes and filters are read in parts, so the cache also bounds them.
+rocksdb::BlockBasedTableOptions TableOptions(std::shared_ptr<rocksdb::Cache> cache) {
+  rocksdb::BlockBasedTableOptions table;
+  table.format_version = 5;
+  table.checksum = rocksdb::kXXH3;
+  table.block_size = KiB(8);
+  table.block_cache = std::move(cache);
+  table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
+  table.optimize_filters_for_memory = true;
+  table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+  table.partition_filters = true;
+  table.cache_index_and_filter_blocks = true;
+  table.pin_l0_filter_and_index_blocks_in_cache = true;
+  return table;
+}
+
+}  // namespace
+
+rocksdb::Options RocksOptions(std::shared_ptr<rocksdb::Cache> cache) {
+  constexpr int kNever = 1 << 20;
+  rocksdb::Options options;
+  options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(TableOptions(std::move(cache))));
+  options.compression = rocksdb::kNoCompression;  // most values do not compress
+  options.info_log = std::make_shared<SilentLogger>();
+  options.stats_dump_period_sec = 0;
+  options.stats_persist_period_sec = 0;
+
+  options.write_buffer_size = GiB(64);
+  options.arena_block_size = KiB(256);
+  options.max_write_buffer_number = kNever;
+  options.level0_slowdown_writes_trigger = kNever;
+  options.level0_stop_writes_trigger = kNever;
+  options.soft_pending_compaction_bytes_limit = 0;
+  options.hard_pending_compaction_bytes_limit = 0;
+  options.avoid_flush_during_shutdown = true;
+  options.max_bgerror_resume_count = 0;
+  options.allow_concurrent_memtable_write = false;
+
+  options.max_background_jobs = 2;  // one flush and one compaction
+  options.level_compaction_dynamic_level_bytes = true;
+  options.target_file_size_base = MiB(32);  // a repair holds a table's copies in memory
+  options.max_compaction_bytes = MiB(512);
+  options.compaction_readahead_size = KiB(512);
+  // Runs of tombstones, which a listing would have to skip, are compacted early.
+  options.table_properties_collector_factories.push_back(
+      rocksdb::NewCompactOnDeletionCollectorFactory(/*sliding_window_size=*/2048,
+                                                    /*deletion_trigger=*/1536));
+
+  options.max_open_files = 1024;
+  options.max_manifest_file_size = KiB(256);  // it is part of every catalog
+  options.skip_stats_update_on_db_open = true;
+  options.avoid_unnecessary_blocking_io = true;
+  return options;
+}
+
+}  // namespace ballast::store

@@ -1,0 +1,339 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "common/store/rocks_store.h"
+
+#include <rocksdb/db.h>
+#include <rocksdb/listener.h>
+#include <rocksdb/snapshot.h>
+
+#include <algorithm>
+#include <atomic>
+#include <utility>
+
+#include "absl/cleanup/cleanup.h"
+#include "common/base/byte_units.h"
+#include "common/base/check.h"
+#include "common/base/log.h"
+#include "common/base/status_macros.h"
+#include "common/env/steady_condition.h"
+#include "common/store/rocks_files.h"
+#include "common/store/rocks_options.h"
+
+namespace ballast::store {
+namespace {
+
+// Cursors skip the tombstones of a write buffer one by one, and only tables are compacted.
+constexpr uint64_t kBufferedErasesMax = 50'000;
+constexpr uint64_t kEntryOverheadBytes = 40;  // in a write buffer
+constexpr int kRepairsMax = 16;               // for one read
+constexpr uint64_t kObsoleteBytesMin = MiB(64);
+constexpr uint64_t kFullCompactionBytesMax = MiB(256);
+constexpr absl::Duration kCompactionPause = absl::Seconds(30);
+constexpr absl::Duration kReclaimTimeout = absl::Seconds(10);
+// RocksDB updates its counters shortly after it reports an event.
+constexpr absl::Duration kBackgroundPoll = absl::Milliseconds(5);
+
+rocksdb::Slice ToSlice(absl::string_view text) { return {text.data(), text.size()}; }
+
+rocksdb::ReadOptions ReadOptionsFor(OrderedStore::Access access) {
+  rocksdb::ReadOptions options;
+  options.fill_cache = access != OrderedStore::Access::kBulk;
+  if (access == OrderedStore::Access::kCachedOnly) options.read_tier = rocksdb::kBlockCacheTier;
+  return options;
+}
+
+// OK if the error was damage that has been repaired, so the operation may be repeated.
+absl::Status Recover(RocksFiles& files, const rocksdb::Status& error) {
+  const absl::Status status = FromRocks(error);
+  return absl::IsDataLoss(status) ? files.Repair(error) : status;
+}
+
+// Keeps a failed flush or compaction from making the database read-only. Neither has changed anything.
+class ErrorListener final : public rocksdb::EventListener {
+ public:
+  explicit ErrorListener(RocksFiles& files) : files_(files) {}
+
+  void OnFlushBegin(rocksdb::DB*, const rocksdb::FlushJobInfo&) override {
+    RocksFiles::MarkFlushThread();
+  }
+
+  void OnFlushCompleted(rocksdb::DB*, const rocksdb::FlushJobInfo&) override {
+    absl::MutexLock lock(&mu_);
+    ++flushes_;
+    flushed_.NotifyAll();
+  }
+
+  void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override {
+    const rocksdb::Status cause = std::exchange(*error, rocksdb::Status::OK());
+    if (reason != rocksdb::BackgroundErrorReason::kCompaction) {
+      LogWarning("database.flush_failed", {{"error", cause.ToString()}});
+      absl::MutexLock lock(&mu_);
+      flush_error_ = FromRocks(cause);
+      return;
+    }
+    ++compaction_errors_;
+    if (cause.IsBusy()) return;
+    const absl::Status status = cause.IsCorruption() ? files_.Repair(cause) : FromRocks(cause);
+    if (status.ok()) return;
+    LogWarning("database.compaction_failed", {{"error", status.message()}});
+    files_.PauseCompactions(RealClock().SteadyNow() + kCompactionPause);
+  }
+
+  // Returns when a flush has ended, or it is time to look at the counters again.
+  void AwaitEvent() {
+    absl::MutexLock lock(&mu_);
+    const uint64_t seen = flushes_;
+    flushed_.WaitFor(mu_, kBackgroundPoll, [&] { return flushes_ != seen; });
+  }
+
+  absl::Status flush_error() const {
+    absl::MutexLock lock(&mu_);
+    return flush_error_;
+  }
+  void ClearFlushError() {
+    absl::MutexLock lock(&mu_);
+    flush_error_ = absl::OkStatus();
+  }
+  uint64_t compaction_errors() const { return compaction_errors_; }
+
+ private:
+  RocksFiles& files_;
+  std::atomic<uint64_t> compaction_errors_{0};
+  mutable absl::Mutex mu_;
+  SteadyCondition flushed_;
+  std::atomic<uint64_t> flushes_{0};
+  absl::Status flush_error_ ABSL_GUARDED_BY(mu_);
+};
+
+class RocksCursor final : public Cursor {
+ public:
+  RocksCursor(rocksdb::DB& db, RocksFiles& files, std::string end, OrderedStore::Access access)
+      : db_(db),
+        files_(files),
+        end_(std::move(end)),
+        bound_(end_),
+        snapshot_(&db),
+        options_(ReadOptionsFor(access)) {
+    options_.iterate_upper_bound = &bound_;
+    options_.snapshot = snapshot_.snapshot();
+  }
+
+  void Seek(absl::string_view key) override {
+    if (iterator_ == nullptr) iterator_.reset(db_.NewIterator(options_));
+    iterator_->Seek(ToSlice(key));
+    RetryIfDamaged(key);
+  }
+  void Next() override {
+    successor_.assign(key().data(), key().size()).push_back('\0');
+    iterator_->Next();
+    RetryIfDamaged(successor_);
+  }
+  absl::string_view key() const override {
+    return {iterator_->key().data(), iterator_->key().size()};
+  }
+  absl::string_view value() const override {
+    return {iterator_->value().data(), iterator_->value().size()};
+  }
+  bool valid() const override { return status_.ok() && iterator_ != nullptr && iterator_->Valid(); }
+  absl::Status status() const override { return status_; }
+
+ private:
+  // An iterator remembers a bad block, so each attempt needs a new one. One seek may meet several tables.
+  void RetryIfDamaged(absl::string_view from) {
+    for (int repairs = 0; status_.ok() && !iterator_->Valid() && !iterator_->status().ok();
+         ++repairs) {
+      status_ = repairs < kRepairsMax ? Recover(files_, iterator_->status())
+                                      : FromRocks(iterator_->status());
+      if (!status_.ok()) return;
+      iterator_.reset(db_.NewIterator(options_));
+      iterator_->Seek(ToSlice(from));
+    }
+  }
+
+  rocksdb::DB& db_;
+  RocksFiles& files_;
+  const std::string end_;
+  const rocksdb::Slice bound_;
+  rocksdb::ManagedSnapshot snapshot_;
+  rocksdb::ReadOptions options_;
+  std::unique_ptr<rocksdb::Iterator> iterator_;
+  std::string successor_;  // of the previous key
+  absl::Status status_;
+};
+
+// A checkpoint is exact because only this class starts flushes, and it starts none between
+// BeginCheckpoint and the capture: the tables then hold the writes before that call and no others.
+class RocksStore final : public OrderedStore, public std::enable_shared_from_this<RocksStore> {
+ public:
+  RocksStore(const std::shared_ptr<TableDirectory>& directory, uint64_t buffer_bytes)
+      : buffer_bytes_(buffer_bytes),
+        memory_(rocksdb::NewMemEnv(rocksdb::Env::Default())),
+        files_(std::make_shared<RocksFiles>(*memory_, directory)),
+        env_(rocksdb::NewCompositeEnv(files_)),
+        listener_(std::make_shared<ErrorListener>(*files_)) {
+    write_options_.disableWAL = true;
+  }
+
+  absl::Status Open(absl::string_view catalog, std::shared_ptr<rocksdb::Cache> cache) {
+    if (!catalog.empty()) RETURN_IF_ERROR(files_->Restore(catalog));
+    rocksdb::Options options = RocksOptions(std::move(cache));
+    options.env = env_.get();
+    options.create_if_missing = catalog.empty();
+    options.listeners.push_back(listener_);
+    rocksdb::DB* db = nullptr;
+    rocksdb::Status status = rocksdb::DB::Open(options, kRocksDirectory, &db);
+    for (int repairs = 0; !status.ok() && repairs < kRepairsMax; ++repairs) {
+      RETURN_IF_ERROR(Recover(*files_, status));
+      status = rocksdb::DB::Open(options, kRocksDirectory, &db);
+    }
+    db_.reset(db);
+    return FromRocks(status);
+  }
+
+  absl::StatusOr<std::optional<std::string>> Get(absl::string_view key, Access access) override {
+    const rocksdb::ReadOptions options = ReadOptionsFor(access);
+    std::string value;
+    rocksdb::Status status = db_->Get(options, ToSlice(key), &value);
+    // For a block that is not cached, RocksDB may also report success without a value.
+    if (access == Access::kCachedOnly && !status.IsNotFound() && (!status.ok() || value.empty())) {
+      return absl::UnavailableError("");
+    }
+    for (int repairs = 0; !status.ok() && !status.IsNotFound() && repairs < kRepairsMax;
+         ++repairs) {
+      RETURN_IF_ERROR(Recover(*files_, status));
+      status = db_->Get(options, ToSlice(key), &value);
+    }
+    if (status.IsNotFound()) return std::optional<std::string>();
+    RETURN_IF_ERROR(FromRocks(status));
+    return std::optional(std::move(value));
+  }
+
+  std::unique_ptr<Cursor> NewCursor(std::string end, Access access) override {
+    return std::make_unique<RocksCursor>(*db_, *files_, std::move(end), access);
+  }
+
+  void Put(absl::string_view key, absl::string_view value) override {
+    Wrote(db_->Put(write_options_, ToSlice(key), ToSlice(value)), key.size() + value.size());
+  }
+
+  void Erase(absl::string_view key) override {
+    ++buffered_erases_;
+    Wrote(db_->Delete(write_options_, ToSlice(key)), key.size());
+  }
+
+  CheckpointWriter BeginCheckpoint() override {
+    ++capturing_;
+    StartFlush();
+    std::shared_ptr<RocksStore> hold(
+        this, [self = shared_from_this()](RocksStore*) { --self->capturing_; });
+    return [hold = std::move(hold)](bool reclaim) mutable {
+      return std::exchange(hold, nullptr)->Capture(reclaim);
+    };
+  }
+
+  bool WantsCheckpoint() const override {
+    return files_->obsolete_bytes() > std::max(kObsoleteBytesMin, files_->live_bytes() / 4);
+  }
+
+ private:
+  uint64_t Property(const std::string& name) {
+    uint64_t value = 0;
+    CHECK(db_->GetIntProperty(name, &value)) << " " << name;
+    return value;
+  }
+
+  void Wrote(const rocksdb::Status& status, uint64_t bytes) {
+    CHECK(status.ok()) << " " << status.ToString();
+    buffered_bytes_ += bytes + kEntryOverheadBytes;
+    if ((buffered_bytes_ < buffer_bytes_ && buffered_erases_ < kBufferedErasesMax) ||
+        capturing_ > 0) {
+      return;
+    }
+    // Waiting bounds the memory. After an error the writes stay in memory instead.
+    if (buffered_bytes_ >= buffer_bytes_) AwaitFlushes().IgnoreError();
+    StartFlush();
+  }
+
+  // Also repeats flushes that have failed.
+  void StartFlush() {
+    buffered_bytes_ = buffered_erases_ = 0;
+    listener_->ClearFlushError();
+    rocksdb::FlushOptions options;
+    options.wait = false;
+    options.allow_write_stall = true;
+    const rocksdb::Status status = db_->Flush(options);
+    CHECK(status.ok()) << " " << status.ToString();
+  }
+
+  absl::Status AwaitFlushes() {
+    while (Property(rocksdb::DB::Properties::kNumImmutableMemTable) > 0) {
+      RETURN_IF_ERROR(listener_->flush_error());
+      listener_->AwaitEvent();
+    }
+    return absl::OkStatus();
+  }
+
+  void AwaitCompactions(SteadyTime deadline) {
+    const uint64_t errors = listener_->compaction_errors();
+    while ((Property(rocksdb::DB::Properties::kNumRunningCompactions) > 0 ||
+            Property(rocksdb::DB::Properties::kCompactionPending) > 0) &&
+           errors == listener_->compaction_errors() && RealClock().SteadyNow() < deadline) {
+      listener_->AwaitEvent();
+    }
+  }
+
+  // Not by CompactRange, which would flush later writes. A failure only leaves the space in use.
+  void Reclaim() {
+    files_->PauseCompactions(SteadyTime());
+    AwaitCompactions(RealClock().SteadyNow() + kReclaimTimeout);
+    std::vector<rocksdb::LiveFileMetaData> tables;
+    db_->GetLiveFilesMetaData(&tables);
+    if (tables.size() < 2 || files_->live_bytes() > kFullCompactionBytesMax) return;
+    std::vector<std::string> names;
+    names.reserve(tables.size());
+    for (const rocksdb::LiveFileMetaData& table : tables) names.push_back(table.name);
+    rocksdb::CompactionOptions options;
+    options.compression = rocksdb::kDisableCompressionOption;  // as configured
+    options.output_file_size_limit = db_->GetOptions().target_file_size_base;
+    db_->CompactFiles(options, names, db_->NumberLevels() - 1).PermitUncheckedError();
+  }
+
+  absl::StatusOr<Checkpoint> Capture(bool reclaim) {
+    RETURN_IF_ERROR(AwaitFlushes());
+    if (reclaim) Reclaim();
+    RETURN_IF_ERROR(FromRocks(db_->DisableFileDeletions()));
+    const absl::Cleanup enable = [this] {
+      db_->EnableFileDeletions(/*force=*/false).PermitUncheckedError();
+    };
+    std::vector<std::string> names;
+    uint64_t manifest_bytes = 0;
+    RETURN_IF_ERROR(FromRocks(db_->GetLiveFiles(names, &manifest_bytes, /*flush_memtable=*/false)));
+    return files_->Capture(names, manifest_bytes);
+  }
+
+  const uint64_t buffer_bytes_;
+  const std::unique_ptr<rocksdb::Env> memory_;
+  const std::shared_ptr<RocksFiles> files_;
+  const std::unique_ptr<rocksdb::Env> env_;
+  const std::shared_ptr<ErrorListener> listener_;
+  std::unique_ptr<rocksdb::DB> db_;
+  rocksdb::WriteOptions write_options_;
+  uint64_t buffered_bytes_ = 0;  // since the last flush began
+  uint64_t buffered_erases_ = 0;
+  std::atomic<int> capturing_{0};
+};
+
+}  // namespace
+
+StoreOpener RocksOpener(uint64_t memory_bytes) {
+  // One buffer fills while another is flushed.
+  const uint64_t buffer_bytes = std::min(memory_bytes / 6, MiB(64));
+  return [buffer_bytes, cache = rocksdb::NewLRUCache(memory_bytes - 2 * buffer_bytes, 3)](
+             const std::shared_ptr<TableDirectory>& directory,
+             absl::string_view catalog) -> absl::StatusOr<std::shared_ptr<OrderedStore>> {
+    auto store = std::make_shared<RocksStore>(directory, buffer_bytes);
+    RETURN_IF_ERROR(store->Open(catalog, cache));
+    return store;
+  };
+}
+
+}  // namespace ballast::store

@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+
+#include "common/store/ordered_store.h"
+
+namespace ballast::store {
+
+// Opens OrderedStores on RocksDB. They share one block cache. That cache and the write buffers of one
+// store take about `memory_bytes`, unless the disk refuses writes.
+StoreOpener RocksOpener(uint64_t memory_bytes);
+
+}  // namespace ballast::store

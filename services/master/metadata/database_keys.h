@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/string_view.h"
+
+// The keys of the metadata database (docs/formats/metadata_database.md).
+
+namespace ballast::master {
+
+enum class TableKind : uint32_t { kObjects, kVersions, kNullVersions, kReceived };
+inline constexpr uint32_t kTableKinds = 4;
+
+// Identifies the records of one table. Never reused; the remainder by kTableKinds is the kind. 0: none.
+using TableId = uint32_t;
+
+inline TableKind KindOf(TableId table) { return static_cast<TableKind>(table % kTableKinds); }
+inline bool IsListed(TableKind kind) { return kind <= TableKind::kVersions; }
+
+inline std::string TableIdBytes(TableId table) {
+  return {static_cast<char>(table >> 24), static_cast<char>(table >> 16),
+          static_cast<char>(table >> 8), static_cast<char>(table)};
+}
+
+// Records are ordered by table, so that a shard is exported sequentially.
+inline std::string RecordKey(TableId table, absl::string_view position) {
+  return absl::StrCat("r", TableIdBytes(table), position);
+}
+inline absl::string_view PositionOfRecordKey(absl::string_view key) { return key.substr(5); }
+
+// Listing entries are ordered by position across all shards, so that a page is one scan.
+inline std::string ListingPrefix(TableKind kind, absl::string_view start) {
+  return absl::StrCat(kind == TableKind::kObjects ? "l" : "m", start);
+}
+inline std::string ListingKey(TableId table, absl::string_view position) {
+  return ListingPrefix(KindOf(table), position) + '\0' + TableIdBytes(table);
+}
+inline absl::string_view PositionOfListingKey(absl::string_view key) {
+  return key.substr(1, key.size() - 6);
+}
+inline TableId TableOfListingKey(absl::string_view key) {
+  TableId table = 0;
+  for (const char byte : key.substr(key.size() - 4))
+    table = table << 8 | static_cast<uint8_t>(byte);
+  return table;
+}
+
+// The least key after all that start with `prefix`, which has a byte other than 0xFF.
+inline std::string EndOfPrefix(std::string prefix) {
+  while (prefix.back() == '\xff') prefix.pop_back();
+  prefix.back() = static_cast<char>(static_cast<uint8_t>(prefix.back()) + 1);
+  return prefix;
+}
+
+}  // namespace ballast::master

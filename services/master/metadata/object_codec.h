@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "protos/master_log.pb.h"
+#include "services/master/metadata/object_record.h"
+#include "services/master/metadata/results.h"
+
+namespace ballast::master {
+
+// As in an image.
+void ExportObject(const ObjectRecord& record, mlog::Object& out);
+
+// Converts records to and from the values of the database (docs/formats/metadata_database.md). Reuses
+// its buffers. Concurrency: none.
+class ObjectCodec {
+ public:
+  struct Values {
+    std::string record;
+    std::string listing;  // without the inline value
+  };
+
+  // Valid until the next call.
+  const Values& Encode(const ObjectRecord& record);
+  // `position` is the record's; `is_listing` tells which of the two values it is.
+  absl::StatusOr<ObjectRecord> Decode(absl::string_view position, bool in_history, bool is_listing,
+                                      absl::string_view value);
+
+ private:
+  mlog::Object proto_;
+  ObjectFacts facts_;
+  Values values_;
+};
+
+}  // namespace ballast::master

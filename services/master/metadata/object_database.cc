@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/master/metadata/object_database.h"
+
+#include <limits>
+
+#include "common/base/byte_units.h"
+#include "common/base/check.h"
+#include "common/base/status_macros.h"
+
+namespace ballast::master {
+namespace {
+
+using Access = store::OrderedStore::Access;
+
+constexpr uint64_t kDatabaseImageFormat = 1;
+constexpr size_t kRecordCacheBytes = MiB(2);
+constexpr size_t kCacheEntryBytes = 96;
+
+}  // namespace
+
+void CheckReadable(const absl::Status& status) {
+  CHECK(status.ok()) << " " << status.message() << "; see docs/scale.md, 'Damage'";
+}
+
+absl::StatusOr<std::shared_ptr<ObjectDatabase>> ObjectDatabase::Open(
+    const store::StoreOpener& opener, const std::shared_ptr<store::TableDirectory>& directory,
+    std::optional<absl::string_view> image) {
+  std::shared_ptr<ObjectDatabase> database(new ObjectDatabase());
+  absl::string_view catalog;
+  if (image.has_value()) {
+    ASSIGN_OR_RETURN(catalog, database->Restore(*image));
+  }
+  ASSIGN_OR_RETURN(database->store_, opener(directory, catalog));
+  return database;
+}
+
+absl::StatusOr<absl::string_view> ObjectDatabase::Restore(absl::string_view image) {
+  VarintReader in(image);
+  if (in.Number() != kDatabaseImageFormat) {
+    return absl::DataLossError("database image of unknown format");
+  }
+  tables_created_ = static_cast<uint32_t>(in.Number());
+  bool valid = true;
+  const auto read_id = [&] {
+    const uint64_t id = in.Number();
+    valid &= id >= kTableKinds && id / kTableKinds <= tables_created_ &&
+             tables_.insert(static_cast<TableId>(id)).second;
+    return static_cast<TableId>(id);
+  };
+  for (uint64_t left = in.Number(); left > 0 && in.ok(); --left) {
+    StoredTable& table = unclaimed_[ShardId(static_cast<uint32_t>(in.Number()))].emplace_back();
+    table.id = read_id();
+    table.counts = TableCounts::Read(in);
+  }
+  for (uint64_t left = in.Number(); left > 0 && in.ok(); --left) dropped_.push_back(read_id());
+  const absl::string_view catalog = in.Bytes();
+  if (!valid || !in.AtEnd() || catalog.empty()) {
+    return absl::DataLossError("database image: malformed");
+  }
+  return catalog;
+}
+
+store::CheckpointWriter ObjectDatabase::BeginCheckpoint(const std::vector<OwnedTable>& owned) {
+  VarintWriter head;
+  head.Number(kDatabaseImageFormat).Number(tables_created_).Number(owned.size());
+  std::set<TableId> others = tables_;
+  for (const OwnedTable& table : owned) {
+    CHECK_EQ(others.erase(table.id), 1u);
+    head.Number(table.shard.value()).Number(table.id);
+    table.counts->Write(head);
+  }
+  head.Number(others.size());
+  for (const TableId table : others) head.Number(table);
+  return [head = std::move(head), write = store_->BeginCheckpoint()](
+             bool reclaim) mutable -> absl::StatusOr<store::Checkpoint> {
+    ASSIGN_OR_RETURN(store::Checkpoint checkpoint, write(reclaim));
+    checkpoint.catalog = head.Bytes(checkpoint.catalog).Take();
+    return checkpoint;
+  };
+}
+
+TableId ObjectDatabase::CreateTable(TableKind kind) {
+  CHECK_LT(tables_created_, std::numeric_limits<TableId>::max() / kTableKinds);
+  return *tables_.insert(++tables_created_ * kTableKinds + static_cast<uint32_t>(kind)).first;
+}
+
+void ObjectDatabase::DropTable(TableId table) { dropped_.push_back(table); }
+
+std::vector<StoredTable> ObjectDatabase::ClaimTables(ShardId shard) {
+  auto node = unclaimed_.extract(shard);
+  return node ? std::move(node.mapped()) : std::vector<StoredTable>();
+}
+
+bool ObjectDatabase::Sweep(size_t records) {
+  if (dropped_.empty()) return false;
+  const TableId table = dropped_.front();
+  std::vector<std::string> positions;
+  absl::Status status;
+  {
+    const auto cursor = store_->NewCursor(EndOfPrefix(RecordKey(table, "")), Access::kBulk);
+    for (cursor->Seek(RecordKey(table, swept_)); cursor->valid() && positions.size() < records;
+         cursor->Next()) {
+      positions.emplace_back(PositionOfRecordKey(cursor->key()));
+    }
+    status = cursor->status();
+  }
+  for (const std::string& position : positions) Erase(table, position);
+  if (positions.size() == records) {
+    swept_ = positions.back();
+    return true;
+  }
+  // After an error the table stays in checkpoints, and the next start sweeps it again.
+  if (status.ok()) tables_.erase(table);
+  dropped_.pop_front();
+  swept_.clear();
+  return !dropped_.empty();
+}
+
+std::optional<ObjectRecord>& ObjectDatabase::Cache(TableId table, std::string key,
+                                                   const std::optional<std::string>& value) {
+  std::optional<ObjectRecord> record;
+  if (value.has_value()) {
+    absl::StatusOr<ObjectRecord> decoded =
+        codec_.Decode(PositionOfRecordKey(key), KindOf(table) == TableKind::kVersions,
+                      /*is_listing=*/false, *value);
+    CheckReadable(decoded.status());
+    record = *std::move(decoded);
+  }
+  cache_bytes_ += kCacheEntryBytes + key.size() + (record ? record->memory_bytes() : 0);
+  return cache_[std::move(key)] = std::move(record);
+}
+
+std::optional<ObjectRecord>& ObjectDatabase::Load(TableId table, absl::string_view position) {
+  std::string key = RecordKey(table, position);
+  if (const auto cached = cache_.find(key); cached != cache_.end()) return cached->second;
+  const auto value = store_->Get(key, Access::kNormal);
+  CheckReadable(value.status());
+  return Cache(table, std::move(key), *value);
+}
+
+const ObjectRecord* ObjectDatabase::Find(TableId table, absl::string_view position) {
+  const std::optional<ObjectRecord>& record = Load(table, position);
+  return record.has_value() ? &*record : nullptr;
+}
+
+Prefetch ObjectDatabase::PlanPrefetch(TableId table, absl::string_view position) {
+  std::string key = RecordKey(table, position);
+  if (cache_.contains(key)) return nullptr;
+  if (const auto value = store_->Get(key, Access::kCachedOnly); value.ok()) {
+    Cache(table, std::move(key), *value);
+    return nullptr;
+  }
+  return
+      [store = store_, key = std::move(key)] { return store->Get(key, Access::kNormal).status(); };
+}
+
+std::optional<ObjectRecord> ObjectDatabase::Take(TableId table, absl::string_view position) {
+  return std::exchange(Load(table, position), std::nullopt);
+}
+
+void ObjectDatabase::Write(TableId table, const ObjectRecord& record) {
+  const std::string key = RecordKey(table, record.position());
+  const ObjectCodec::Values& values = codec_.Encode(record);
+  store_->Put(key, values.record);
+  if (IsListed(KindOf(table))) store_->Put(ListingKey(table, record.position()), values.listing);
+  cache_.erase(key);
+}
+
+void ObjectDatabase::Erase(TableId table, absl::string_view position) {
+  const std::string key = RecordKey(table, position);
+  store_->Erase(key);
+  if (IsListed(KindOf(table))) store_->Erase(ListingKey(table, position));
+  cache_.erase(key);
+}
+
+absl::Status ObjectDatabase::Scan(TableId table, absl::string_view prefix, absl::string_view after,
+                                  absl::FunctionRef<bool(const ObjectRecord&)> fn) {
+  const auto cursor = store_->NewCursor(EndOfPrefix(RecordKey(table, prefix)),
+                                        prefix.empty() ? Access::kBulk : Access::kNormal);
+  const bool from_prefix = after.empty() || after < prefix;
+  cursor->Seek(from_prefix ? RecordKey(table, prefix) : RecordKey(table, after) + '\0');
+  for (; cursor->valid(); cursor->Next()) {
+    ASSIGN_OR_RETURN(
+        const ObjectRecord record,
+        codec_.Decode(PositionOfRecordKey(cursor->key()), KindOf(table) == TableKind::kVersions,
+                      /*is_listing=*/false, cursor->value()));
+    if (!fn(record)) return absl::OkStatus();
+  }
+  return cursor->status();
+}
+
+void ObjectDatabase::TrimCache() {
+  if (cache_bytes_ < kRecordCacheBytes) return;
+  cache_.clear();
+  cache_bytes_ = 0;
+}
+
+}  // namespace ballast::master

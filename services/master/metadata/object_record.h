@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/string_view.h"
+#include "absl/types/span.h"
+#include "common/base/crc32c.h"
+#include "common/types/ids.h"
+#include "services/master/metadata/replica_source.h"
+#include "services/master/metadata/runs.h"
+#include "services/master/metadata/version_lock.h"
+
+namespace ballast::master {
+
+using MetadataList = std::vector<std::pair<std::string, std::string>>;  // name, value; as given
+
+// All facts of one generation of an object, as a plain value.
+struct ObjectFacts {
+  std::string key;
+  Generation generation;
+  uint64_t size_bytes = 0;
+  Crc32c crc32c;
+  uint64_t modified_unix_ms = 0;
+  bool is_inline = false;
+  std::string inline_data;       // inline: size_bytes of them
+  uint32_t wanted_replicas = 0;  // chunked: 1..5
+  Runs chunks;                   // chunked: in object order; none if size_bytes is 0
+  MetadataList metadata;
+  ReplicaSource replica_source = {};  // chunked
+  bool has_version_id = false;        // otherwise it is the null version
+  bool in_history = false;            // it belongs in the version table
+  bool is_delete_marker = false;      // in_history, inline and empty
+  uint64_t noncurrent_unix_ms = 0;    // in_history: when its successor was created
+  VersionLock lock = {};
+  bool omits_value = false;  // inline, from a listing: inline_data is empty whatever the size
+};
+
+// Where an entry is in a version table: behind its key, and behind the key's newer entries.
+std::string VersionPosition(absl::string_view key, Generation generation);
+
+// The key of such a position.
+absl::string_view KeyOfVersionPosition(absl::string_view position);
+
+// One generation of an object: immutable but for the replicas wanted, packed into a single block of
+// memory (some 50 bytes beside key and value), since a shard may hold millions.
+class ObjectRecord {
+ public:
+  explicit ObjectRecord(const ObjectFacts& facts);
+  ~ObjectRecord() { delete[] std::exchange(block_, nullptr); }
+  ObjectRecord(ObjectRecord&& other) noexcept : block_(std::exchange(other.block_, nullptr)) {}
+  ObjectRecord& operator=(ObjectRecord&& other) noexcept {
+    std::swap(block_, other.block_);
+    return *this;
+  }
+
+  // Views live as long as the record.
+  absl::string_view key() const;
+  // What tables are ordered by: the key, or the VersionPosition of a record that is in_history.
+  absl::string_view position() const { return {block_ + KeyOffset(), header().key_bytes}; }
+  Generation generation() const { return Generation(header().generation); }
+  uint64_t size_bytes() const { return header().size_bytes; }
+  Crc32c crc32c() const { return Crc32c{header().crc32c}; }
+  uint64_t modified_unix_ms() const { return header().modified_unix_ms; }
+  bool is_inline() const { return header().is_inline; }
+  uint32_t wanted_replicas() const { return header().wanted_replicas; }
+  ReplicaSource replica_source() const {
+    return static_cast<ReplicaSource>(header().replica_source);
+  }
+  absl::string_view inline_data() const;
+  absl::Span<const Run> chunks() const;
+  uint64_t chunk_count() const { return CountOf(chunks()); }
+  MetadataList metadata() const;
+  ObjectFacts ToFacts() const;
+  ObjectRecord Copy() const;
+  uint64_t version_id() const { return header().has_version_id ? header().generation : 0; }
+  bool in_history() const { return header().in_history; }
+  bool is_delete_marker() const { return header().is_delete_marker; }
+  uint64_t noncurrent_unix_ms() const { return trailer().noncurrent_unix_ms; }
+  VersionLock lock() const { return trailer().lock; }
+
+  size_t memory_bytes() const { return sizeof(*this) + BlockBytes(); }
+
+  // So much of the record will be read soon: for those who read many, and know which before they look at the first.
+  void Prefetch(size_t bytes) const {
+    for (size_t at = 0; at <= bytes; at += 64) __builtin_prefetch(block_ + at);
+  }
+
+ private:
+  friend class ObjectCut;
+  friend class ObjectTable;
+  explicit ObjectRecord(char* block) : block_(block) {}
+  // The block: Header, runs, position, inline data, then (u32 length, bytes) twice for each metadata
+  // entry, and a Trailer unless that is all zero.
+  struct Header {
+    uint64_t generation;
+    uint64_t size_bytes;
+    uint64_t modified_unix_ms;
+    uint32_t crc32c;
+    uint32_t run_count;
+    uint32_t metadata_bytes;
+    uint16_t key_bytes;
+    uint8_t wanted_replicas : 4;
+    uint8_t replica_source : 4;
+    bool is_inline : 1;
+    bool has_version_id : 1;
+    bool in_history : 1;
+    bool is_delete_marker : 1;
+    bool has_trailer : 1;
+    bool omits_value : 1;
+  };
+  struct Trailer {
+    uint64_t noncurrent_unix_ms = 0;
+    VersionLock lock;
+  };
+  Trailer trailer() const;
+  const Header& header() const { return *reinterpret_cast<const Header*>(block_); }
+  size_t InlineBytes() const { return is_inline() && !header().omits_value ? size_bytes() : 0; }
+  size_t KeyOffset() const { return sizeof(Header) + header().run_count * sizeof(Run); }
+  size_t BlockBytes() const {
+    return KeyOffset() + header().key_bytes + InlineBytes() + header().metadata_bytes +
+           (header().has_trailer ? sizeof(Trailer) : 0);
+  }
+
+  char* block_;
+};
+
+}  // namespace ballast::master

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "absl/container/flat_hash_set.h"
+#include "absl/status/statusor.h"
+#include "common/store/ordered_store.h"
+#include "services/master/metadata/object_list.h"
+
+namespace ballast::master {
+
+// Lists tables of one database as they were at construction. A page reads the entries that it returns,
+// with one seek for each folder, however many shards there are.
+//
+// Concurrency: constructed by the tables' owner. List may then run on another thread, if the store's
+// cursors allow that.
+class StoredListing {
+ public:
+  // Requires: at least one table, and all are in the same database.
+  StoredListing(const std::vector<const ObjectTable*>& tables, absl::string_view prefix);
+
+  // Requires: the prefix is that of the constructor. DATA_LOSS if the database is damaged.
+  absl::StatusOr<ListPage> List(const ListQuery& query);
+
+ private:
+  struct Source {
+    TableKind kind;
+    std::unique_ptr<store::Cursor> cursor;
+  };
+
+  // The source whose entry comes next; null at the end. Skips other tables and positions up to `after`.
+  Source* Least(absl::string_view after);
+  void SkipFolder(absl::string_view folder);
+
+  std::shared_ptr<store::OrderedStore> store_;  // outlives the cursors
+  absl::flat_hash_set<TableId> tables_;
+  std::vector<Source> sources_;
+  ObjectCodec codec_;
+};
+
+}  // namespace ballast::master

@@ -1,0 +1,125 @@
+# SPDX-License-Identifier: Apache-2.0
+"""ballastd with more inline data than its cache holds: restarts, damaged tables and new disks."""
+
+import json
+import os
+import subprocess
+import unittest
+
+from cluster_case import poll_until
+from disks.disk_case import DiskCase, flip_bit
+from install.store_case import BALLASTD
+
+SMALL_CACHE = ("--cache-bytes", "8MiB")
+VALUE_BYTES = 60_000
+VALUES = 1200  # more than two checkpoints, and more than a start verifies
+
+
+class DatabaseTest(DiskCase):
+
+    def load(self, disk_count):
+        disks = self.create(self.paths(disk_count), *SMALL_CACHE)
+        self.call("ballast", "settings", "--inline-bytes", "64KiB")
+        (self.scratch / "in").mkdir()
+        self.values = {f"{number % 7}-{number}": os.urandom(VALUE_BYTES) for number in range(VALUES)}
+        for name, value in self.values.items():
+            (self.scratch / "in" / name).write_bytes(value)
+        self.call("ballast", "put", "-r", "in", "files/many/", XDG_CACHE_HOME=str(self.scratch / "new-cache"))
+        poll_until(lambda: sum(path.stat().st_size for path in self.named_tables(disks[0])) > 50_000_000, 30,
+                   "no checkpoint")
+        return disks
+
+    @staticmethod
+    def named_tables(disk):
+        """Those of the newest snapshot, in its order."""
+        directory = disk / "master/log/snapshot"
+        try:
+            manifest = max(directory.glob("manifest-*[0-9a-f]")).read_bytes()
+        except (ValueError, FileNotFoundError):
+            return []
+        return [path for path in sorted(directory.glob("table-*")) if path.name.encode() in manifest]
+
+    def assert_values(self):
+        for name, value in self.values.items():
+            self.assertTrue(self.get(f"many/{name}") == value, name)
+
+    def test_values_and_listings_survive_kills(self):
+        (disk,) = self.load(1)
+        for name in [name for name in self.values if name.startswith("3-")]:
+            self.client.delete_object(Bucket="files", Key=f"many/{name}")
+            del self.values[name]
+        for _ in range(2):
+            self.kill()
+            self.run_on(disk, *SMALL_CACHE)
+        self.assert_values()
+        pages = self.client.get_paginator("list_objects_v2").paginate(Bucket="files", Prefix="many/", MaxKeys=300)
+        self.assertEqual([(entry["Key"], entry["Size"]) for page in pages for entry in page["Contents"]],
+                         [(f"many/{name}", VALUE_BYTES) for name in sorted(self.values)])
+        listed = self.client.list_objects_v2(Bucket="files", Prefix="many/", Delimiter="-")["CommonPrefixes"]
+        self.assertEqual([entry["Prefix"] for entry in listed], [f"many/{n}-" for n in (0, 1, 2, 4, 5, 6)])
+
+        self.call("ballast", "backup", "saved")
+        self.stop()
+        self.call("ballast", "restore", "--force", "saved", disk)
+        self.run_on(disk, *SMALL_CACHE)
+        self.assert_values()
+
+    def test_damaged_and_missing_tables_are_rebuilt_from_the_other_disk(self):
+        first, second = self.load(2)
+        self.kill()
+        missing, *damaged = self.named_tables(first)
+        missing.unlink()
+        for table in damaged:
+            flip_bit(table, table.stat().st_size // 3)
+        self.run_on(first, second, *SMALL_CACHE)
+        self.assert_values()
+        self.assertIn("mirror.repaired", self.log.read_text())
+        self.await_healthy()
+        self.assert_suffice(first)
+        self.assert_values()
+
+    def test_a_new_disk_gets_the_database(self):
+        (first,) = self.load(1)
+        self.stop()
+        second = self.paths(2)[1]
+        self.run_on(first, second, "--replicas", "2", *SMALL_CACHE)
+        self.await_status(lambda status: not status["degraded"] and (second / "master/identity").exists())
+        self.assert_suffice(second)
+        self.assert_values()
+
+    def test_damage_without_a_copy_fails_only_its_keys(self):
+        (disk,) = self.load(1)
+        self.stop()
+        table = self.named_tables(disk)[-1]
+        intact = table.read_bytes()
+        flip_bit(table, len(intact) // 2)
+        self.run_on(disk, *SMALL_CACHE)
+        done = subprocess.run(["ballast", "--json", "get", "-r", "files/many/", "out"], cwd=self.scratch,
+                              env=self.environment, text=True, capture_output=True, timeout=300, check=False)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn(f"damaged in {table.name}", done.stdout + done.stderr)
+        self.put("still writable")
+        self.assertIn("redundancy", json.loads(self.ask("status", "--json")))
+        table.write_bytes(intact)
+        self.assert_values()
+
+    def test_a_listing_fails_on_damage_and_the_store_keeps_running(self):
+        (disk,) = self.load(1)
+        self.stop()
+        self.run_on(disk, *SMALL_CACHE)
+        intact = {table: table.read_bytes() for table in self.named_tables(disk)}
+        for table in intact:
+            flip_bit(table, 12_000)  # the listing's entries come first in a table
+        for arguments in (["ls"], ["ls", "--versions"]):
+            self.assertIn("damaged in table-", self.call("ballast", *arguments, "files/many/", status=1))
+        for table, content in intact.items():
+            table.write_bytes(content)
+        self.assertEqual(len(self.client.list_object_versions(Bucket="files", Prefix="many/")["Versions"]), 1000)
+
+    def test_a_cache_that_is_too_small_is_refused(self):
+        self.assertIn("at least 8MiB", self.call(BALLASTD, "disk", "--cache-bytes", "1MiB", status=2))
+        self.assertFalse((self.scratch / "disk").exists())
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2, warnings="ignore")

@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "common/store/ordered_store.h"
+
+namespace ballast::testing {
+
+// Opens the twin of the real OrderedStore: a map, with no threads. A checkpoint divides it into a few
+// tables by key and writes those that changed, so snapshots share tables as real ones do.
+store::StoreOpener MemoryOpener();
+
+}  // namespace ballast::testing
