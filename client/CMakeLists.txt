@@ -22,7 +22,7 @@ ballast_library(client_cli
 if(BALLAST_GRPC)
   # Bytes of single chunks; the object layer stands on it.
   ballast_library(client_chunk_io
-    SOURCES local_io.cc range_receiver.cc
+    SOURCES chunk/small_writes.cc local_io.cc range_receiver.cc
     ALONE chunk_io.cc
     DEPS common_rpc)
 

@@ -11,6 +11,7 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
+#include "client/chunk/small_writes.h"
 #include "client/local_io.h"
 #include "client/range_receiver.h"
 #include "common/base/check.h"
@@ -225,12 +226,14 @@ struct ChunkIo::Impl {
       : options(std::move(options_in)),
         channels(options.idle_connections_max, options.connect_timeout),
         buffers(BufferPool::Make(options.message_bytes, kBuffersKept)),
-        local(options, buffers) {}
+        local(options, buffers),
+        small(options, channels) {}
 
   const ChunkIoOptions options;
   BulkChannelPool channels;
   const std::shared_ptr<BufferPool> buffers;
   LocalIo local;
+  SmallWrites small;
   Semaphore copies{kCopiesMax};  // that may still begin
   ChannelPool control;           // calls without bulk
 
@@ -259,6 +262,9 @@ struct ChunkIo::Impl {
     return begun;
   }
 
+  absl::StatusOr<ChunkWriteResult> WriteChain(const ChunkWriteRequest& request, ChunkSource source);
+  absl::StatusOr<ChunkWriteResult> WriteSmall(const ChunkWriteRequest& request, ChunkSource source);
+
   // One try of what `receiver` still lacks.
   absl::Status Read(const ChunkReadRequest& request, RangeReceiver& receiver, ChunkSink sink,
                     bool* on_old_connection);
@@ -277,11 +283,50 @@ absl::StatusOr<ChunkWriteResult> ChunkIo::WriteChunk(const ChunkWriteRequest& re
   if (auto written = impl_->local.Write(request, source)) {
     return *std::move(written);
   }
-  WriteMessages messages(request, *impl_->buffers);
+  const bool is_small = request.length_hint_bytes > 0 && request.length_hint_bytes <= kBlockBytes;
+  return request.may_batch && is_small ? impl_->WriteSmall(request, source)
+                                       : impl_->WriteChain(request, source);
+}
+
+absl::StatusOr<ChunkWriteResult> ChunkIo::Impl::WriteSmall(const ChunkWriteRequest& request,
+                                                           ChunkSource source) {
+  std::string data(request.length_hint_bytes, '\0');
+  ASSIGN_OR_RETURN(const size_t got, source(data.data(), data.size()));
+  if (got == 0) {
+    return InvalidArgument("a chunk must have at least one byte");
+  }
+  data.resize(got);
+  ChunkWriteResult result;
+  result.length_bytes = static_cast<uint32_t>(got);
+  result.crc32c = ComputeCrc32c(data);
+  const SmallWrites::Result sent =
+      small.Write(request, data, result.crc32c, WatchedAddresses(request));
+  if (sent.silent.has_value()) {
+    return AsSilence(FailedAt(request, *sent.silent, absl::DeadlineExceededError("no response")));
+  }
+  for (size_t i = 0; i < request.chain.size(); ++i) {
+    absl::Status status = sent.outcomes[i];
+    if (absl::IsUnimplemented(status)) {
+      ChunkWriteRequest alone = request;
+      alone.chain = {request.chain[i]};
+      status = WriteChain(alone, StringChunkSource(data)).status();
+    }
+    if (!status.ok()) {
+      const absl::Status named = FailedAt(request, i, status);
+      return IsSilence(status) ? AsSilence(named) : named;
+    }
+    result.server_ids.push_back(request.chain[i].server_id());
+  }
+  return result;
+}
+
+absl::StatusOr<ChunkWriteResult> ChunkIo::Impl::WriteChain(const ChunkWriteRequest& request,
+                                                           ChunkSource source) {
+  WriteMessages messages(request, *buffers);
   ASSIGN_OR_RETURN(grpc::ByteBuffer message, messages.Next(source));
   const std::vector<std::string> watched = WatchedAddresses(request);
-  Impl::Begun begun = impl_->Begin(request.chain.front().address(), kWriteMethod, request.timeout,
-                                   message, messages.at_end(), watched);
+  Begun begun = Begin(request.chain.front().address(), kWriteMethod, request.timeout, message,
+                      messages.at_end(), watched);
   while (begun.open && !messages.at_end()) {
     message.Clear();
     ASSIGN_OR_RETURN(message, messages.Next(source));  // on failure the call is cancelled

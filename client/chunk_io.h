@@ -65,6 +65,9 @@ struct ChunkWriteRequest {
   absl::Duration timeout = absl::Minutes(2);
   // Fail as soon as a server of the chain is found silent; see IsSilence.
   bool leave_if_silent = false;
+  // A chunk whose length hint is at most kBlockBytes may go to each server directly, in one call with
+  // other such chunks. After an error some servers may have it.
+  bool may_batch = false;
 };
 
 struct ChunkWriteResult {

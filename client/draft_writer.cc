@@ -356,6 +356,7 @@ absl::StatusOr<ChunkWriteResult> DraftWriter::TryChunk(
   request.length_hint_bytes = job.length_bytes;
   request.timeout = kChunkTimeout;
   request.leave_if_silent = leave_if_silent;
+  request.may_batch = true;
   auto result = job.copy.sources().empty() ? transport_.WriteChunk(request, give)
                                            : transport_.CopyChunk(request, job.copy);
   if (put_.progress != nullptr) {

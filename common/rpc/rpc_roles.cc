@@ -23,6 +23,7 @@ constexpr MethodRule kRules[] = {
     {"/ballast.v1.Backup/EndExport", kAdministrators},
 
     {"/ballast.v1.ChunkData/WriteChunk", kAllRoles},
+    {"/ballast.v1.ChunkData/WriteSmallChunks", kAllRoles},
     {"/ballast.v1.ChunkData/ReadChunk", kAllRoles},
     {"/ballast.v1.ChunkData/CopyChunk", kAllRoles},
     {"/ballast.v1.ChunkData/StatChunk", kAllRoles},

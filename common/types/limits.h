@@ -41,6 +41,7 @@ inline constexpr uint32_t kScrubDaysDefault = 7;
 // --- messages -----------------------------------------------------------------------------------
 // Payload of one bulk message: whole blocks, so that each carries its checksums.
 inline constexpr uint64_t kBulkPayloadBytesMax = MiB(1);
+inline constexpr uint32_t kSmallChunksPerCallMax = 256;  // of WriteSmallChunks
 inline constexpr size_t kInlineBytesDefault = KiB(4);
 inline constexpr size_t kInlineBytesMax = KiB(64);
 inline constexpr size_t kMessageBytesMax = MiB(4);

@@ -16,6 +16,7 @@
 #include "common/types/shard_config.h"
 #include "services/chunkserver/control/chunk_copier.h"
 #include "services/chunkserver/read_stream.h"
+#include "services/chunkserver/small_chunks.h"
 #include "services/chunkserver/write_stream.h"
 
 namespace ballast::chunkserver {
@@ -93,6 +94,22 @@ grpc::ServerReadReactor<grpc::ByteBuffer>* ChunkDataService::WriteChunk(
     return new RefusedWrite(entered);
   }
   return WriteStream::Start(context_, call, response);
+}
+
+grpc::ServerUnaryReactor* ChunkDataService::WriteSmallChunks(
+    grpc::CallbackServerContext* call, const v1::WriteSmallChunksRequest* request,
+    v1::WriteSmallChunksResponse* response) {
+  grpc::ServerUnaryReactor* reactor = call->DefaultReactor();
+  if (const absl::Status entered = Enter(*call, /*is_stream=*/true, DataContext::Caller::kClient);
+      !entered.ok()) {
+    reactor->Finish(ToGrpc(entered));
+    return reactor;
+  }
+  context_.disk.Post([this, reactor, request, response] {
+    reactor->Finish(ToGrpc(StoreSmallChunks(context_, *request, *response)));
+    context_.Leave(DataContext::Caller::kClient);
+  });
+  return reactor;
 }
 
 grpc::ServerWriteReactor<grpc::ByteBuffer>* ChunkDataService::ReadChunk(

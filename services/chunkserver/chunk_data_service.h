@@ -24,7 +24,9 @@ class ChunkDataService final
           v1::ChunkData::WithRawCallbackMethod_ReadChunk<
               v1::ChunkData::WithCallbackMethod_StatChunk<
                   v1::ChunkData::WithCallbackMethod_GetServerStatus<
-                      v1::ChunkData::WithCallbackMethod_CopyChunk<v1::ChunkData::Service>>>>> {
+                      v1::ChunkData::WithCallbackMethod_CopyChunk<
+                          v1::ChunkData::WithCallbackMethod_WriteSmallChunks<
+                              v1::ChunkData::Service>>>>>> {
  public:
   ChunkDataService(const StoreDirectory& directory, ThreadPool& disk, BulkChannelPool& channels,
                    DataServiceOptions options)
@@ -37,6 +39,9 @@ class ChunkDataService final
 
   grpc::ServerReadReactor<grpc::ByteBuffer>* WriteChunk(grpc::CallbackServerContext* call,
                                                         grpc::ByteBuffer* response) override;
+  grpc::ServerUnaryReactor* WriteSmallChunks(grpc::CallbackServerContext* call,
+                                             const v1::WriteSmallChunksRequest* request,
+                                             v1::WriteSmallChunksResponse* response) override;
   grpc::ServerWriteReactor<grpc::ByteBuffer>* ReadChunk(grpc::CallbackServerContext* call,
                                                         const grpc::ByteBuffer* request) override;
   grpc::ServerUnaryReactor* CopyChunk(grpc::CallbackServerContext* call,

@@ -174,6 +174,16 @@ class ChunkStore {
   absl::StatusOr<std::unique_ptr<ChunkWriter>> StartWrite(ChunkHandle handle,
                                                           uint64_t length_hint_bytes);
 
+  // Stores whole chunks with one sync, and returns the outcome of each, with the codes of StartWrite
+  // and ChunkWriter. Requires: none is longer than packed_bytes_max().
+  struct SmallChunk {
+    ChunkHandle handle;
+    absl::string_view data;
+    Crc32c crc32c;
+  };
+  std::vector<absl::Status> WritePacked(absl::Span<const SmallChunk> chunks);
+  uint64_t packed_bytes_max() const { return options_.packing.chunk_bytes_max; }
+
   // Makes a whole chunk of zeros that takes next to no space on the disk, though it is counted by
   // its length. Durable on return. Codes as StartWrite, and
   //   INVALID_ARGUMENT                   length_bytes is not 1..kChunkBytesMax

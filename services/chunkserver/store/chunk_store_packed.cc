@@ -5,8 +5,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/base/check.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
+#include "common/types/blocks.h"
 #include "common/types/error.h"
 #include "services/chunkserver/store/chunk_store.h"
 #include "services/chunkserver/store/container_set.h"
@@ -49,6 +51,40 @@ absl::Status ChunkStore::CommitPacked(ChunkHandle handle, absl::string_view data
   Publish(handle, {.length_bytes = static_cast<uint32_t>(data.size()), .crc32c = crc32c},
           reserved_bytes, *record.place);
   return absl::OkStatus();
+}
+
+std::vector<absl::Status> ChunkStore::WritePacked(absl::Span<const SmallChunk> chunks) {
+  const auto reserve =
+      [this](const SmallChunk& chunk) -> absl::StatusOr<std::unique_ptr<ChunkWriter>> {
+    CHECK_LE(chunk.data.size(), options_.packing.chunk_bytes_max);
+    if (chunk.data.empty()) return InvalidArgument("a chunk must have at least one byte");
+    RETURN_IF_ERROR(VerifyPieces({chunk.data}, {chunk.crc32c}));
+    return StartWrite(chunk.handle, chunk.data.size());
+  };
+  std::vector<absl::Status> outcomes;
+  std::vector<std::pair<size_t, std::unique_ptr<ChunkWriter>>> writers;  // hold handles and space
+  std::vector<ContainerSet::NewRecord> records;
+  for (const SmallChunk& chunk : chunks) {
+    auto writer = reserve(chunk);
+    outcomes.push_back(writer.status());
+    if (!writer.ok()) continue;
+    writers.emplace_back(outcomes.size() - 1, *std::move(writer));
+    records.push_back({.handle = chunk.handle, .data = chunk.data, .crc32c = chunk.crc32c});
+  }
+  absl::ReaderMutexLock using_containers(&containers_mu_);
+  const bool is_serving = serving();
+  if (is_serving && !records.empty()) containers_->Append(absl::MakeSpan(records));
+  for (size_t i = 0; i < records.size(); ++i) {
+    const auto& [index, writer] = writers[i];
+    const ContainerSet::NewRecord& record = records[i];
+    outcomes[index] = is_serving ? DiskError(record.place.status()) : NotServing();
+    if (!outcomes[index].ok()) continue;
+    Publish(record.handle,
+            {.length_bytes = static_cast<uint32_t>(record.data.size()), .crc32c = record.crc32c},
+            writer->reserved_bytes_, *record.place);
+    writer->committed_ = true;
+  }
+  return outcomes;
 }
 
 std::shared_ptr<const OpenChunk> ChunkStore::MakePacked(const ChunkIndex::Chunk& chunk,

@@ -1,5 +1,6 @@
 ballast_test(chunkserver_data_test LABEL integration
-  SOURCES data_service_test.cc local_service_test.cc packed_local_test.cc stalled_streams_test.cc
+  SOURCES data_service_test.cc local_service_test.cc packed_local_test.cc small_writes_test.cc
+          stalled_streams_test.cc
   DEPS chunkserver_service client_chunk_io test_support)
 ballast_test(chunkserver_server_test LABEL integration
   SOURCES grpc_master_streams_test.cc

@@ -52,7 +52,8 @@ class ScopedFolder {
 // The data plane of one chunk server on a real port, without masters.
 class TestDataServer {
  public:
-  explicit TestDataServer(FileSystem& fs = PosixFileSystem(), uint64_t capacity_bytes = 0)
+  explicit TestDataServer(FileSystem& fs = PosixFileSystem(), uint64_t capacity_bytes = 0,
+                          PackingOptions packing = {})
       : id_(MakeUuid()), root_(scoped_.path() + "/cs"), disk_("disk", 4) {
     if (&fs != &PosixFileSystem()) {
       root_ = "/cs";
@@ -63,7 +64,8 @@ class TestDataServer {
                                                                 .capacity_bytes = capacity_bytes,
                                                                 .free_bytes_min = 0,
                                                                 .open_files_max = 16,
-                                                                .on_news = nullptr});
+                                                                .on_news = nullptr,
+                                                                .packing = packing});
     CHECK_OK(RecoverChunks(*store_, nullptr).status());
     directory_ = std::make_unique<StoreDirectory>(
         ServedStore{.server_id = id_, .boot_epoch = 1, .store = store_.get()});
