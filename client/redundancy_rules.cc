@@ -180,6 +180,9 @@ class Assessment {
         Unknown(absl::StrCat("group ", group, " has no leader"));
       } else if (absl::IsUnimplemented(it->second.status())) {
         Unknown(absl::StrCat("the leader of group ", group, " runs an older release"));
+      } else if (absl::IsDataLoss(it->second.status())) {
+        Degraded(absl::StrCat("group ", group, ": ", it->second.status().message(),
+                              "; copy out what is readable, and see docs/scale.md"));
       } else if (!it->second.ok()) {
         Unknown(absl::StrCat("group ", group, ": ", it->second.status().message()));
       } else {

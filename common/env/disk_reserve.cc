@@ -15,7 +15,7 @@ DiskReserve::DiskReserve(FileSystem& fs, std::string path) : fs_(fs), path_(std:
   file_ = *std::move(file);
   bytes_ = file_->Size().value_or(0);
   // A copied folder may hold it as a hole.
-  Record(file_->Allocate(bytes_));
+  if (bytes_ > 0) Record(file_->Allocate(bytes_));
 }
 
 void DiskReserve::Fill(uint64_t wanted, uint64_t left_free) {

@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/crc32c.h"
+#include "common/base/status_macros.h"
 #include "common/types/error.h"
 
 namespace ballast {
@@ -15,7 +16,7 @@ StateExport::StateExport(const StateMachine& machine) {
 
 absl::StatusOr<v1::ReadExportResponse> StateExport::Read(uint64_t sequence) {
   if (sequence == sequence_ + 1) {
-    latest_ = NextPiece();
+    ASSIGN_OR_RETURN(latest_, NextPiece());
     sequence_ = sequence;
   } else if (sequence == 0 || sequence != sequence_) {
     return InvalidArgument(absl::StrCat("the next piece is ", sequence_ + 1, ", not ", sequence));
@@ -23,11 +24,11 @@ absl::StatusOr<v1::ReadExportResponse> StateExport::Read(uint64_t sequence) {
   return latest_;
 }
 
-v1::ReadExportResponse StateExport::NextPiece() {
+absl::StatusOr<v1::ReadExportResponse> StateExport::NextPiece() {
   v1::ReadExportResponse piece;
   while (offset_ == buffer_.size()) {
     if (images_.empty()) return piece;
-    buffer_ = images_.front().second->Next(kPieceBytes);
+    ASSIGN_OR_RETURN(buffer_, images_.front().second->TryNext(kPieceBytes));
     offset_ = 0;
     if (buffer_.empty()) images_.pop_front();
   }

@@ -26,7 +26,7 @@ class StateExport {
   absl::StatusOr<v1::ReadExportResponse> Read(uint64_t sequence);
 
  private:
-  v1::ReadExportResponse NextPiece();
+  absl::StatusOr<v1::ReadExportResponse> NextPiece();
 
   std::deque<std::pair<std::string, std::unique_ptr<ImagePieces>>> images_;
   std::string buffer_;  // of the first image; a machine may return more than was requested

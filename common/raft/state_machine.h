@@ -26,6 +26,8 @@ class ImagePieces {
   virtual ~ImagePieces() = default;
   // The next piece, of `bytes` or a little more; less or nothing only at the end.
   virtual std::string Next(size_t bytes) = 0;
+  // The same for callers that can go on if the state cannot be read. It may be called again.
+  virtual absl::StatusOr<std::string> TryNext(size_t bytes) { return Next(bytes); }
   // About how many are still to come, for people; 1 and more before the end.
   virtual uint64_t BytesLeft() const = 0;
 };

@@ -101,7 +101,10 @@ void MasterService::RunPrefetch(std::vector<Prefetch> plan, UnaryAnswer answer,
 
 void MasterService::FailRead(UnaryAnswer answer, const absl::Status& status) {
   if (absl::IsDataLoss(status) && on_damage_) {
-    member_.executor().Post([this, status] { on_damage_(status); });
+    member_.executor().Post([this, status] {
+      damage_.Update(status);
+      on_damage_(status);
+    });
   }
   answer.Finish(status);
 }

@@ -205,6 +205,7 @@ class MasterService final : public v1::Master::CallbackService {
   const NodeStorageSource node_storage_;
   const std::function<void(Task)> run_read_;
   const std::function<void(const absl::Status&)> on_damage_;
+  absl::Status damage_;  // the first that a request has met; on the executor
   const LogRpcs rpcs_;
 
   mutable absl::Mutex mu_;

@@ -202,6 +202,7 @@ MasterService::Reactor* MasterService::CountCopies(Context* context,
                                                    const v1::CountCopiesRequest* request,
                                                    v1::CountCopiesResponse* response) {
   return AsLeader(context, absl::OkStatus(), [this, request, response](UnaryAnswer answer) {
+    if (!damage_.ok()) return answer.Finish(damage_);
     leader().census.Count(*request,
                           [response, answer = std::move(answer)](
                               const absl::StatusOr<v1::CountCopiesResponse>& counts) mutable {

@@ -46,7 +46,10 @@ void CensusQueue::Step() {
   jobs_.pop_front();
   calls_ -= job.callers.size();
   if (!jobs_.empty()) StepSoon();
-  for (Done& done : job.callers) done(job.census.result());
+  using Counts = absl::StatusOr<v1::CountCopiesResponse>;
+  const absl::Status& damage = job.census.damage();
+  const Counts counts = damage.ok() ? Counts(job.census.result()) : Counts(damage);
+  for (Done& done : job.callers) done(counts);
 }
 
 }  // namespace ballast::master

@@ -100,7 +100,7 @@ absl::StatusOr<v1::FetchShardResponse> ShardSender::FetchShard(
   ASSIGN_OR_RETURN(Fetch* const fetch,
                    Find(id, request.fetch() == 0 ? next_fetch_ : request.fetch()));
   if (request.offset_bytes() == fetch->sent_bytes) {
-    SendNext(*fetch);
+    RETURN_IF_ERROR(SendNext(*fetch));
   }
   if (request.offset_bytes() != fetch->sent_bytes - fetch->piece.size()) {
     return MakeError(v1::REASON_FETCH_ENDED, "this is not the next piece of the image");
@@ -113,9 +113,9 @@ absl::StatusOr<v1::FetchShardResponse> ShardSender::FetchShard(
   return response;
 }
 
-void ShardSender::SendNext(Fetch& fetch) const {
+absl::Status ShardSender::SendNext(Fetch& fetch) const {
   while (fetch.image != nullptr && fetch.ahead.size() <= piece_bytes_) {
-    const std::string read = fetch.image->Next(piece_bytes_);
+    ASSIGN_OR_RETURN(const std::string read, fetch.image->TryNext(piece_bytes_));
     fetch.ahead += read;
     if (read.empty()) {
       fetch.image.reset();
@@ -127,6 +127,7 @@ void ShardSender::SendNext(Fetch& fetch) const {
   fetch.image_bytes = fetch.sent_bytes + fetch.ahead.size() +
                       (fetch.image == nullptr ? 0 : fetch.image->BytesLeft());
   fetch.image_crc = ExtendCrc32c(fetch.image_crc, fetch.piece);
+  return absl::OkStatus();
 }
 
 void ShardSender::Record(ShardId shard, uint64_t now_ms, const mlog::Command& command) {

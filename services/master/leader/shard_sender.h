@@ -63,7 +63,7 @@ class ShardSender {
     size_t digested = 0;  // so many commands
     SteadyTime used;
   };
-  void SendNext(Fetch& fetch) const;
+  absl::Status SendNext(Fetch& fetch) const;
 
   // OK if the shard is on its way from here by that configuration.
   absl::Status Check(ShardId shard, ConfigVersion version) const;

@@ -30,7 +30,10 @@ bool CopyCensus::Step(const MasterMachine& machine, Fleet& fleet, size_t visits_
       return visits < visits_max;
     };
     const auto scan = [&](const ObjectTable& table) {
-      return table.all_inline() || table.TryScan("", std::string(after_), visit).ok();
+      if (table.all_inline()) return true;
+      const absl::Status status = table.TryScan("", std::string(after_), visit);
+      damage_.Update(status);
+      return status.ok();
     };
     if (!in_versions_) {
       if (!scan(shard->objects())) continue;

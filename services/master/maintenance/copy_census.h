@@ -24,6 +24,8 @@ class CopyCensus {
 
   const std::set<ServerIndex>& failed() const { return failed_; }
   const v1::CountCopiesResponse& result() const { return result_; }
+  // DATA_LOSS if a shard was not counted because the database is damaged.
+  const absl::Status& damage() const { return damage_; }
 
  private:
   bool IsReported(Fleet& fleet) const;
@@ -32,6 +34,7 @@ class CopyCensus {
 
   std::set<ServerIndex> failed_;
   v1::CountCopiesResponse result_;
+  absl::Status damage_;
   ShardId shard_;
   bool in_versions_ = false;  // noncurrent versions count as objects
   std::string after_;         // the last key of shard_ that was examined

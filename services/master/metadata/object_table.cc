@@ -3,6 +3,7 @@
 
 #include "absl/strings/match.h"
 #include "common/base/check.h"
+#include "common/base/status_macros.h"
 
 namespace ballast::master {
 
@@ -148,14 +149,14 @@ void ObjectCut::Keep(absl::string_view key, const ObjectRecord* record) {
                 record == nullptr ? std::nullopt : std::optional<ObjectRecord>(record->Copy()));
 }
 
-bool ObjectCut::Visit(ObjectTable::Visitor fn) {
+absl::StatusOr<bool> ObjectCut::TryRead(ObjectTable::Visitor fn) {
   bool more = true;
   const auto visit_kept = [&] {
     const auto node = kept_.extract(kept_.begin());
     read_ = node.key();
     more = !node.mapped().has_value() || fn(*node.mapped());
   };
-  CheckReadable(state_->Scan("", std::string(read_), [&](const ObjectRecord& now) {
+  RETURN_IF_ERROR(state_->Scan("", std::string(read_), [&](const ObjectRecord& now) {
     while (more && !kept_.empty() && kept_.begin()->first <= now.position()) visit_kept();
     if (more && read_ != now.position()) {
       read_.assign(now.position().data(), now.position().size());

@@ -12,6 +12,7 @@
 #include "absl/container/btree_set.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "services/master/metadata/object_database.h"
 #include "services/master/metadata/object_record.h"
@@ -129,12 +130,16 @@ class ObjectCut {
   // fn(const ObjectRecord&) -> bool for the next objects, until it returns false. True: that was all.
   template <typename Fn>
   bool Read(Fn&& fn) {
-    return Visit([&fn](const ObjectRecord& record) { return fn(record); });
+    const absl::StatusOr<bool> all =
+        TryRead([&fn](const ObjectRecord& record) { return fn(record); });
+    CheckReadable(all.status());
+    return *all;
   }
+  // The same for callers that can go on if the database is damaged.
+  absl::StatusOr<bool> TryRead(ObjectTable::Visitor fn);
 
  private:
   friend class ObjectTable;
-  bool Visit(ObjectTable::Visitor fn);
   void Keep(absl::string_view key, const ObjectRecord* record);
 
   std::shared_ptr<ObjectTable::State> state_;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_format.h"
+#include "common/base/status_macros.h"
 #include "common/types/limits.h"
 #include "services/master/metadata/object_codec.h"
 
@@ -61,7 +62,13 @@ uint64_t ShardPieces::BytesLeft() const {
 }
 
 std::string ShardPieces::Next(size_t bytes) {
-  if (finished_) return "";
+  absl::StatusOr<std::string> piece = TryNext(bytes);
+  CheckReadable(piece.status());
+  return *std::move(piece);
+}
+
+absl::StatusOr<std::string> ShardPieces::TryNext(size_t bytes) {
+  if (finished_) return std::string();
   mlog::ImageRecord record;
   const auto has_room = [&] { return writer_.size() < bytes; };
   const auto append = [&](const ObjectRecord& object) {
@@ -74,9 +81,10 @@ std::string ShardPieces::Next(size_t bytes) {
     --objects_left_;
     return has_room();
   };
-  if (has_room() && objects_.has_value() && objects_->Read(append)) objects_.reset();
-  if (has_room() && !objects_.has_value() && versions_.has_value() && versions_->Read(append)) {
-    versions_.reset();
+  for (std::optional<ObjectCut>* const cut : {&objects_, &versions_}) {
+    if (!has_room() || !cut->has_value()) continue;
+    ASSIGN_OR_RETURN(const bool all, (*cut)->TryRead(append));
+    if (all) cut->reset();
   }
   while (has_room() && !objects_.has_value() && !versions_.has_value() && chunks_.has_value()) {
     if (!chunks_->ReadPage([this](uint64_t sequence, const ChunkRecord& chunk) {
@@ -97,7 +105,8 @@ std::string ShardPieces::Next(size_t bytes) {
     received_bytes_left_ -= std::min(received_bytes_left_, piece.size_bytes());
     return has_room();
   };
-  if (!received_.Read(append_received)) return writer_.Take();
+  ASSIGN_OR_RETURN(const bool all_received, received_.TryRead(append_received));
+  if (!all_received) return writer_.Take();
   finished_ = true;
   return writer_.Finish();
 }

@@ -38,6 +38,7 @@ class ShardPieces : public ImagePieces {
               uint64_t received_bytes);
 
   std::string Next(size_t bytes) override;
+  absl::StatusOr<std::string> TryNext(size_t bytes) override;
   uint64_t BytesLeft() const override;
 
  private:

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """ballastd with more inline data than its cache holds: restarts, damaged tables and new disks."""
 
-import json
 import os
 import subprocess
 import unittest
@@ -99,7 +98,9 @@ class DatabaseTest(DiskCase):
         self.assertEqual(done.returncode, 1)
         self.assertIn(f"damaged in {table.name}", done.stdout + done.stderr)
         self.put("still writable")
-        self.assertIn("redundancy", json.loads(self.ask("status", "--json")))
+        self.assertIn(f"damaged in {table.name}", self.call("ballast", "status", "--check", status=1))
+        self.assertIn(f"damaged in {table.name}", self.call("ballast", "backup", "saved", status=1))
+        self.assertFalse((self.scratch / "saved").exists())
         table.write_bytes(intact)
         self.assert_values()
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/env/disk_reserve.h"
 
+#include <unistd.h>
+
 #include "gtest/gtest.h"
 #include "tests/support/mem_file_system.h"
 #include "tests/support/status_matchers.h"
@@ -31,6 +33,13 @@ TEST(DiskReserveTest, IsThereAfterARestart) {
   MemFileSystem fs;
   { DiskReserve(fs, "/reserve").Fill(300, 0); }
   EXPECT_EQ(DiskReserve(fs, "/reserve").bytes(), 300u);
+}
+
+TEST(DiskReserveTest, AnEmptyOneOpensWithoutAnError) {
+  const std::string path = ::testing::TempDir() + "reserve-" + std::to_string(getpid());
+  ASSERT_OK(PosixFileSystem().Open(path, OpenMode::kCreate));
+  EXPECT_OK(DiskReserve(PosixFileSystem(), path).TakeError());
+  EXPECT_OK(PosixFileSystem().Remove(path));
 }
 
 TEST(DiskReserveTest, IsSpentWhenTheDiskIsFullAndOnlyThen) {
