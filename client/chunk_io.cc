@@ -280,12 +280,14 @@ ChunkIo::~ChunkIo() = default;
 absl::StatusOr<ChunkWriteResult> ChunkIo::WriteChunk(const ChunkWriteRequest& request,
                                                      ChunkSource source) {
   RETURN_IF_ERROR(ValidateWrite(request));
-  if (auto written = impl_->local.Write(request, source)) {
-    return *std::move(written);
+  const bool batches = request.may_batch && request.length_hint_bytes > 0 &&
+                       request.length_hint_bytes <= kBlockBytes;
+  if (!batches || !impl_->options.write_own_chunks) {  // a direct call is cheaper than the socket
+    if (auto written = impl_->local.Write(request, source)) {
+      return *std::move(written);
+    }
   }
-  const bool is_small = request.length_hint_bytes > 0 && request.length_hint_bytes <= kBlockBytes;
-  return request.may_batch && is_small ? impl_->WriteSmall(request, source)
-                                       : impl_->WriteChain(request, source);
+  return batches ? impl_->WriteSmall(request, source) : impl_->WriteChain(request, source);
 }
 
 absl::StatusOr<ChunkWriteResult> ChunkIo::Impl::WriteSmall(const ChunkWriteRequest& request,
@@ -303,6 +305,10 @@ absl::StatusOr<ChunkWriteResult> ChunkIo::Impl::WriteSmall(const ChunkWriteReque
       small.Write(request, data, result.crc32c, WatchedAddresses(request));
   if (sent.silent.has_value()) {
     return AsSilence(FailedAt(request, *sent.silent, absl::DeadlineExceededError("no response")));
+  }
+  if (std::all_of(sent.outcomes.begin(), sent.outcomes.end(), absl::IsUnimplemented)) {
+    auto written = local.Write(request, StringChunkSource(data));
+    return written.has_value() ? *std::move(written) : WriteChain(request, StringChunkSource(data));
   }
   for (size_t i = 0; i < request.chain.size(); ++i) {
     absl::Status status = sent.outcomes[i];

@@ -33,6 +33,7 @@ struct ChunkIoOptions {
   size_t idle_connections_max = 32;
   // As in ClientOptions.
   FindOpenChunk find_open_chunk = nullptr;
+  WriteOwnChunks write_own_chunks = nullptr;
 };
 
 // Where the bytes of a chunk come from: fills `out` with up to `bytes` bytes and returns how many;

@@ -37,7 +37,9 @@ constexpr absl::Duration kReadConnectTimeout = absl::Seconds(2);
 class ChunkIoTransport final : public ChunkTransport {
  public:
   ChunkIoTransport(const std::string& cluster_id, const ClientOptions& options)
-      : writes_({.cluster_id = cluster_id, .connect_timeout = options.stall_timeout}),
+      : writes_({.cluster_id = cluster_id,
+                 .connect_timeout = options.stall_timeout,
+                 .write_own_chunks = options.write_own_chunks}),
         reads_({.cluster_id = cluster_id,
                 .stall_timeout = options.stall_timeout,
                 .connect_timeout = std::min(kReadConnectTimeout, options.stall_timeout),

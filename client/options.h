@@ -104,6 +104,9 @@ struct ClientOptions {
   // Called when an operation has been waiting for the cluster for longer than a second, at most
   // every five seconds: text for people ("no leader ... retrying"). Any thread; must not block.
   std::function<void(absl::string_view)> on_waiting;
+
+  // As find_open_chunk, for writing small chunks.
+  WriteOwnChunks write_own_chunks;
 };
 
 }  // namespace ballast::client

@@ -51,6 +51,8 @@ class DiskKeeper {
   std::set<std::string> ServerIds() const;
   NodeStorage Describe() const;
   std::optional<LocalChunk> FindOpen(const std::string& server_id, ChunkHandle handle) const;
+  bool WriteOwn(const v1::WriteSmallChunksRequest& request, v1::WriteSmallChunksResponse& response,
+                const WriteDone& done) const;
 
  private:
   struct Running {

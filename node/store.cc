@@ -322,6 +322,7 @@ absl::Status Store::Connect() {
   connect.find_open_chunk = [this](const std::string& server_id, ChunkHandle handle) {
     return keeper_->FindOpen(server_id, handle);
   };
+  connect.write_own_chunks = std::bind_front(&DiskKeeper::WriteOwn, keeper_.get());
   connect.on_waiting = [](absl::string_view text) {
     LogWarning("ballastd.waits", {{"why", text}});
   };

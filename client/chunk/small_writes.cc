@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// SPDX-License-Identifier: Apache-2.0
 #include "client/chunk/small_writes.h"
 
 #include <grpcpp/client_context.h>
@@ -93,7 +92,7 @@ SmallWrites::Result SmallWrites::Write(const ChunkWriteRequest& request, absl::s
     }
     if (write->missing == 0) return {std::move(write->outcomes), std::nullopt};
   }
-  for (std::unique_ptr<Call>& call : calls) Send(std::move(call), /*new_connection=*/false);
+  for (std::unique_ptr<Call>& call : calls) Start(std::move(call));
 
   Result result;
   const absl::Duration timeout = std::min(request.timeout, options_.stall_timeout);
@@ -145,6 +144,17 @@ std::unique_ptr<SmallWrites::Call> SmallWrites::TakeCall(const LaneKey& key) {
   return call;
 }
 
+void SmallWrites::Start(std::unique_ptr<Call> call) {
+  Call* const started = call.release();
+  const auto done = [this, started](const absl::Status& status) {
+    Finish(std::unique_ptr<Call>(started), status);
+  };
+  if (!options_.write_own_chunks ||
+      !options_.write_own_chunks(started->request, started->response, done)) {
+    Send(std::unique_ptr<Call>(started), /*new_connection=*/false);
+  }
+}
+
 void SmallWrites::Send(std::unique_ptr<Call> call, bool new_connection) {
   call->context = std::make_unique<grpc::ClientContext>();
   PrepareContext(*call->context, options_.cluster_id, options_.stall_timeout);
@@ -175,18 +185,22 @@ void SmallWrites::OnResponse(std::unique_ptr<Call> call) {
     absl::MutexLock lock(&mu_);
     in_flight_.erase(call.get());
   }
-  absl::Status status = FromGrpc(call->status);
+  const absl::Status status = FromGrpc(call->status);
   // An idle connection may have died unnoticed. If the chunks did arrive, they now fail with CHUNK_EXISTS.
   if (absl::IsUnavailable(status) && ReasonOf(status) == v1::REASON_UNSPECIFIED &&
       call->lease.reused()) {
     return Send(std::move(call), /*new_connection=*/true);
   }
-  if (status.ok() && call->response.outcomes_size() != call->request.chunks_size()) {
-    status = absl::InternalError("malformed response from the chunk server");
-  }
   if (status.ok() || absl::IsUnimplemented(status)) call->lease.KeepForReuse();
   call->context.reset();
   call->lease = {};
+  Finish(std::move(call), status);
+}
+
+void SmallWrites::Finish(std::unique_ptr<Call> call, absl::Status status) {
+  if (status.ok() && call->response.outcomes_size() != call->request.chunks_size()) {
+    status = absl::InternalError("malformed response from the chunk server");
+  }
   std::vector<Pending*> complete;
   std::unique_ptr<Call> next;
   {
@@ -201,7 +215,7 @@ void SmallWrites::OnResponse(std::unique_ptr<Call> call) {
     }
     next = TakeCall(call->key);
   }
-  if (next != nullptr) Send(std::move(next), /*new_connection=*/false);
+  if (next != nullptr) Start(std::move(next));
   for (Pending* const write : complete) write->woken.Post();
 }
 

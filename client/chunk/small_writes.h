@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-// SPDX-License-Identifier: Apache-2.0
-#pragma once
-
 #include <grpcpp/completion_queue.h>
 
 #include <deque>
@@ -66,8 +63,10 @@ class SmallWrites {
 
   // Null, and the lane is idle, if nothing is queued.
   std::unique_ptr<Call> TakeCall(const LaneKey& key) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void Start(std::unique_ptr<Call> call) ABSL_LOCKS_EXCLUDED(mu_);
   void Send(std::unique_ptr<Call> call, bool new_connection) ABSL_LOCKS_EXCLUDED(mu_);
   void OnResponse(std::unique_ptr<Call> call) ABSL_LOCKS_EXCLUDED(mu_);
+  void Finish(std::unique_ptr<Call> call, absl::Status status) ABSL_LOCKS_EXCLUDED(mu_);
   void Receive();
 
   const ChunkIoOptions& options_;

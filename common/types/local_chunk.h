@@ -7,11 +7,16 @@
 #include <optional>
 #include <string>
 
+#include "absl/status/status.h"
 #include "absl/types/span.h"
 #include "common/base/crc32c.h"
 #include "common/types/ids.h"
 
 namespace ballast {
+namespace v1 {
+class WriteSmallChunksRequest;
+class WriteSmallChunksResponse;
+}  // namespace v1
 
 // A chunk's file as its server lends it to a reader on the same machine, for one read. Nothing in it is verified yet.
 struct LocalChunk {
@@ -25,5 +30,11 @@ struct LocalChunk {
 // The chunk, if its server is in this process and has it open. Thread-safe; never waits for a disk.
 using FindOpenChunk =
     std::function<std::optional<LocalChunk>(const std::string& server_id, ChunkHandle handle)>;
+
+// Starts WriteSmallChunks if its server is in this process, and returns whether it did. `done` runs on
+// another thread; the messages live until then. Thread-safe; never waits for a disk.
+using WriteDone = std::function<void(const absl::Status&)>;
+using WriteOwnChunks = std::function<bool(const v1::WriteSmallChunksRequest&,
+                                          v1::WriteSmallChunksResponse&, const WriteDone& done)>;
 
 }  // namespace ballast

@@ -112,6 +112,16 @@ grpc::ServerUnaryReactor* ChunkDataService::WriteSmallChunks(
   return reactor;
 }
 
+bool ChunkDataService::WriteOwn(const v1::WriteSmallChunksRequest& request,
+                                v1::WriteSmallChunksResponse& response, const WriteDone& done) {
+  if (!context_.TryEnter(DataContext::Caller::kClient)) return false;
+  context_.disk.Post([this, &request, &response, done] {
+    done(StoreSmallChunks(context_, request, response));
+    context_.Leave(DataContext::Caller::kClient);
+  });
+  return true;
+}
+
 grpc::ServerWriteReactor<grpc::ByteBuffer>* ChunkDataService::ReadChunk(
     grpc::CallbackServerContext* call, const grpc::ByteBuffer* request) {
   v1::ReadChunkRequest parsed;

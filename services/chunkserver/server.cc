@@ -323,6 +323,12 @@ std::optional<LocalChunk> Server::FindOpen(const std::string& server_id, ChunkHa
                                              : std::nullopt;
 }
 
+bool Server::WriteOwn(const v1::WriteSmallChunksRequest& request,
+                      v1::WriteSmallChunksResponse& response, const WriteDone& done) {
+  return request.server_id() == identity().server_id() &&
+         state_->service_->WriteOwn(request, response, done);
+}
+
 void Server::State::Fail(const absl::Status& status) {
   if (!failed_.exchange(true)) {
     on_failure_(status);

@@ -52,6 +52,9 @@ class Server {
   void Relocate(const std::string& address, const std::string& zone);
   // For clients in this process: a FindOpenChunk.
   std::optional<LocalChunk> FindOpen(const std::string& server_id, ChunkHandle handle);
+  // Likewise: a WriteOwnChunks.
+  bool WriteOwn(const v1::WriteSmallChunksRequest& request, v1::WriteSmallChunksResponse& response,
+                const WriteDone& done);
 
  private:
   struct State;  // keeps gRPC and the services out of this header, which many include

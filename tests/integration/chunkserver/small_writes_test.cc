@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// SPDX-License-Identifier: Apache-2.0
 // Small chunks that are sent to each server directly, several in one call.
 #include <thread>
 
@@ -78,6 +77,23 @@ TEST_F(SmallWritesTest, ConcurrentWritesReachEveryServer) {
     ExpectStored(a_, sequence);
     ExpectStored(b_, sequence);
   }
+}
+
+TEST_F(SmallWritesTest, AServerOfThisProcessIsCalledDirectly) {
+  const auto write_own = [this](const v1::WriteSmallChunksRequest& request,
+                                v1::WriteSmallChunksResponse& response, const WriteDone& done) {
+    return request.server_id() == a_.id() && a_.service().WriteOwn(request, response, done);
+  };
+  client::ChunkIo io({.cluster_id = kCluster, .write_own_chunks = write_own});
+  const std::string data = DataOf(1);
+  client::ChunkWriteRequest request{.handle = HandleOf(1),
+                                    .chain = {a_.location(), b_.location()},
+                                    .length_hint_bytes = data.size(),
+                                    .may_batch = true};
+  request.chain[0].set_address("127.0.0.1:0");  // gRPC cannot use it
+  ASSERT_OK(io.WriteChunk(request, client::StringChunkSource(data)));
+  ExpectStored(a_, 1);
+  ExpectStored(b_, 1);
 }
 
 TEST_F(SmallWritesTest, AServerThatDoesNotPackGetsAStream) {
