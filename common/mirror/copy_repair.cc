@@ -55,7 +55,7 @@ absl::StatusOr<std::string> MergeBlocks(Copies& copies, const Validator& intact)
     }
     if (intact(merged)) return merged;
   }
-  return absl::DataLossError("damaged in every copy");
+  return absl::DataLossError("damaged in every copy on this machine");
 }
 
 bool EndsWithChecksum(const std::string& content) {

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-// SPDX-License-Identifier: Apache-2.0
-#pragma once
-
 #include "absl/status/status.h"
 #include "protos/chunkserver_data_service.pb.h"
 #include "services/chunkserver/data_context.h"

@@ -100,13 +100,12 @@ void MasterService::RunPrefetch(std::vector<Prefetch> plan, UnaryAnswer answer,
 }
 
 void MasterService::FailRead(UnaryAnswer answer, const absl::Status& status) {
-  if (absl::IsDataLoss(status) && on_damage_) {
-    member_.executor().Post([this, status] {
-      damage_.Update(status);
-      on_damage_(status);
-    });
-  }
-  answer.Finish(status);
+  if (!absl::IsDataLoss(status) || !on_damage_) return answer.Finish(status);
+  member_.executor().Post([this, status, answer = std::move(answer)]() mutable {
+    damage_.Update(status);
+    answer.Finish(on_damage_(status) ? NotReadyError(status.message(), absl::Milliseconds(100))
+                                     : status);
+  });
 }
 
 // --- sessions ------------------------------------------------------------------------------------

@@ -32,8 +32,9 @@ struct MasterServiceFacts {
   NodeStorageSource node_storage = nullptr;  // only in ballastd
   // Runs a task that reads the database on another thread. Null: the executor reads it.
   std::function<void(Task)> run_read = nullptr;
-  // Called on the executor when such a read has found damage that could not be repaired. May be null.
-  std::function<void(const absl::Status&)> on_damage = nullptr;
+  // Called on the executor when such a read has found damage that could not be repaired. Returns
+  // whether another member is taking over, where the request may succeed. May be null.
+  std::function<bool(const absl::Status&)> on_damage = nullptr;
 };
 
 // The Master RPCs (protos/master_service.proto) on a machine that a replicated log drives.
@@ -204,7 +205,7 @@ class MasterService final : public v1::Master::CallbackService {
   PlacementView& view_;           // on the executor
   const NodeStorageSource node_storage_;
   const std::function<void(Task)> run_read_;
-  const std::function<void(const absl::Status&)> on_damage_;
+  const std::function<bool(const absl::Status&)> on_damage_;
   absl::Status damage_;  // the first that a request has met; on the executor
   const LogRpcs rpcs_;
 

@@ -47,6 +47,9 @@ constexpr absl::Duration kHandOverPatience = absl::Seconds(1);
 constexpr int kReadThreads = 8;
 // A start replays at most about this much, and the log keeps as much in memory.
 constexpr uint64_t kCheckpointLogBytes = MiB(32);
+constexpr absl::Duration kHeirTimeout = absl::Seconds(1);
+constexpr absl::Duration kHandOverTime = absl::Seconds(5);
+constexpr absl::Duration kHandOverInterval = absl::Seconds(30);
 constexpr absl::Duration kSweepPause = absl::Milliseconds(5);
 constexpr absl::Duration kSweepCheck = absl::Seconds(1);
 
@@ -99,7 +102,7 @@ struct Server::State {
   void Follow(const Options& options);
   // Both on the executor.
   void Sweep();
-  void OnDamage(const absl::Status& status);
+  bool OnDamage(const absl::Status& status);
 
   FileSystem& fs_;
   const std::string registry_path_;
@@ -107,8 +110,8 @@ struct Server::State {
   std::unique_ptr<Executor> executor_;  // of the log and all that stands on it
   std::unique_ptr<Executor> disk_;
   std::unique_ptr<Executor> snapshots_;
-  std::unique_ptr<ThreadPool> readers_;                  // of the database
-  std::function<void(const absl::Status&)> on_failure_;  // null once it was called
+  std::unique_ptr<ThreadPool> readers_;    // of the database
+  std::optional<SteadyTime> handed_over_;  // because of damage; on the executor
   MasterMachine machine_;
   std::unique_ptr<GrpcShardPeers> peers_;
   Member member_;
@@ -147,7 +150,7 @@ Server::State::State(FileSystem& fs, const Options& options, std::unique_ptr<Mem
                        DeviceIdOfDirectory(fs, options.folder),
                        options.node_storage,
                        [this](Task task) { readers_->Post(std::move(task)); },
-                       [this](const absl::Status& status) { OnDamage(status); }}),
+                       [this](const absl::Status& status) { return OnDamage(status); }}),
       heartbeat_service_(member_, identity().cluster_id),
       migration_service_(member_, {"the master", identity().cluster_id, {}}),
       backup_(*executor_, identity(), machine_),
@@ -234,10 +237,7 @@ absl::Status Server::State::OpenLog(const Options& own,
   RaftLogOptions options = LogOptionsOf(identity(), folder_->log_folder());
   SetElectionTimeout(options, own.election_timeout);
   options.advertise = own.advertise;
-  on_failure_ = std::move(on_failure);
-  options.on_failure = [this](const absl::Status& status) {
-    if (on_failure_) std::exchange(on_failure_, nullptr)(status);
-  };
+  options.on_failure = std::move(on_failure);
   options.snapshot_log_bytes = kCheckpointLogBytes;
   options.repair_table = own.repair_table;
   options.on_room = [this](bool has_room) { port_->SetHasRoom(has_room); };
@@ -264,12 +264,22 @@ void Server::State::Sweep() {
   }
 }
 
-// A lone voter goes on serving the other keys. In a larger group another member can serve all of them.
-void Server::State::OnDamage(const absl::Status& status) {
+// Another member probably has the block intact. If all are damaged, each tries once in a while.
+bool Server::State::OnDamage(const absl::Status& status) {
   LogError("master.database_damaged", {{"error", status.message()}});
-  if (log_ != nullptr && log_->membership()->VoterCount() > 1 && on_failure_) {
-    std::exchange(on_failure_, nullptr)(status);
+  if (log_ == nullptr || log_->membership()->VoterCount() == 1) return false;
+  const SteadyTime now = RealClock().SteadyNow();
+  if (!handed_over_.has_value() || now - *handed_over_ > kHandOverInterval) handed_over_ = now;
+  if (now - *handed_over_ > kHandOverTime) return false;
+  // In a circle, so that two damaged members do not pass it back and forth; past one that is down.
+  std::vector<NodeId> voters;
+  for (const auto& [id, member] : log_->membership()->members) {
+    if (id != identity().node && member.role == Membership::Role::kVoter) voters.push_back(id);
   }
+  const auto next = std::upper_bound(voters.begin(), voters.end(), identity().node);
+  const int64_t skipped = (now - *handed_over_) / kHeirTimeout;
+  log_->TransferLeadership(voters[(next - voters.begin() + skipped) % std::ssize(voters)]);
+  return true;
 }
 
 void Server::State::Follow(const Options& options) {

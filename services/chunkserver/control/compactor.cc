@@ -27,7 +27,7 @@ void Compactor::Start() {
 void Compactor::OnStep(const absl::StatusOr<uint64_t>& cost_bytes) {
   absl::Duration pause = kIdlePause;
   if (!cost_bytes.ok()) {
-    LogWarning("compaction.failed", {{"error", cost_bytes.status().ToString()}});
+    LogWarning("compaction.failed", {{"error", cost_bytes.status().message()}});
     pause = failure_pause_ = std::clamp(2 * failure_pause_, kIdlePause, absl::Minutes(1));
   } else {
     failure_pause_ = absl::ZeroDuration();
