@@ -203,8 +203,9 @@ IOStatus RocksFiles::NewRandomAccessFile(const std::string& path,
   std::shared_ptr<Table> table = Find(path);
   if (table == nullptr) return target()->NewRandomAccessFile(path, options, file, debug);
   absl::StatusOr<std::unique_ptr<File>> opened = table->OpenForReading();
-  if (opened.ok()) *file = std::make_unique<TableReader>(std::move(table), *std::move(opened));
-  return ToRocks(opened.status());
+  if (!opened.ok()) return ToRocks(opened.status());
+  *file = std::make_unique<TableReader>(std::move(table), *std::move(opened));
+  return IOStatus::OK();
 }
 
 IOStatus RocksFiles::FileExists(const std::string& path, const IOOptions& options,

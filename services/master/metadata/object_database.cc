@@ -116,7 +116,7 @@ bool ObjectDatabase::Sweep(size_t records) {
   return !dropped_.empty();
 }
 
-std::optional<ObjectRecord>& ObjectDatabase::Cache(TableId table, std::string key,
+std::optional<ObjectRecord>& ObjectDatabase::Cache(TableId table, const std::string& key,
                                                    const std::optional<std::string>& value) {
   std::optional<ObjectRecord> record;
   if (value.has_value()) {
@@ -127,15 +127,15 @@ std::optional<ObjectRecord>& ObjectDatabase::Cache(TableId table, std::string ke
     record = *std::move(decoded);
   }
   cache_bytes_ += kCacheEntryBytes + key.size() + (record ? record->memory_bytes() : 0);
-  return cache_[std::move(key)] = std::move(record);
+  return cache_[key] = std::move(record);
 }
 
 std::optional<ObjectRecord>& ObjectDatabase::Load(TableId table, absl::string_view position) {
-  std::string key = RecordKey(table, position);
+  const std::string key = RecordKey(table, position);
   if (const auto cached = cache_.find(key); cached != cache_.end()) return cached->second;
   const auto value = store_->Get(key, Access::kNormal);
   CheckReadable(value.status());
-  return Cache(table, std::move(key), *value);
+  return Cache(table, key, *value);
 }
 
 const ObjectRecord* ObjectDatabase::Find(TableId table, absl::string_view position) {
@@ -147,7 +147,7 @@ Prefetch ObjectDatabase::PlanPrefetch(TableId table, absl::string_view position)
   std::string key = RecordKey(table, position);
   if (cache_.contains(key)) return nullptr;
   if (const auto value = store_->Get(key, Access::kCachedOnly); value.ok()) {
-    Cache(table, std::move(key), *value);
+    Cache(table, key, *value);
     return nullptr;
   }
   return

@@ -84,7 +84,7 @@ class ObjectDatabase {
   ObjectDatabase() = default;
   // Returns the catalog of the store.
   absl::StatusOr<absl::string_view> Restore(absl::string_view image);
-  std::optional<ObjectRecord>& Cache(TableId table, std::string key,
+  std::optional<ObjectRecord>& Cache(TableId table, const std::string& key,
                                      const std::optional<std::string>& value);
   std::optional<ObjectRecord>& Load(TableId table, absl::string_view position);
 

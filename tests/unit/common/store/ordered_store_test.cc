@@ -32,8 +32,9 @@ class StoreTest : public ::testing::Test {
     const auto directory = std::make_shared<TableDirectory>(
         fs_, TableDirectory::Options{.path = "/", .seed = ++opens_, .repair = repair_});
     auto opened = Opener()(directory, catalog);
-    if (opened.ok()) store_ = *std::move(opened);
-    return opened.status();
+    if (!opened.ok()) return opened.status();
+    store_ = *std::move(opened);
+    return absl::OkStatus();
   }
 
   static std::string Key(uint64_t number) { return absl::StrFormat("key%06d", number); }
