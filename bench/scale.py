@@ -66,7 +66,7 @@ def parse_arguments() -> argparse.Namespace:
                         help="on three hosts, run Ballast's separate programs without TLS instead of ballastd")
     parser.add_argument("--rounds", type=int, default=3, help="of 'small', and of the reads and restarts in 'memory'")
     parser.add_argument("--seconds", type=float, default=2, help="of each measurement of a rate")
-    parser.add_argument("--rest-seconds", type=float, default=3, help="without requests before a store is at rest")
+    parser.add_argument("--rest-seconds", type=float, default=12, help="without requests before a store is at rest")
     parser.add_argument("--settle-seconds", type=float, default=20, help="without a fall before disk use is final")
     parser.add_argument("--start-seconds", type=float, default=600, help="the time limit for a start")
     parser.add_argument("--ballastd-flags", default="", help="for the current ballastd, as --ballastd-flags='--a 1'")

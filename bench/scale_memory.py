@@ -90,6 +90,8 @@ def measure_mass_delete(store: Store, size: int, count: int, report: Report) -> 
     after = objects.page_rate("first_page", seconds)
     report.add(store.name, "first page after deleting all but the last 1,000/s", after)
     report.add(store.name, "first page, after / before", after / before)
+    time.sleep(store.arguments.rest_seconds)
+    report.add(store.name, "first page, after a rest / before", objects.page_rate("first_page", seconds) / before)
     store.check_count(objects.bucket, PAGE)
 
 

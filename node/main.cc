@@ -17,8 +17,9 @@
 #include "node/provisioning.h"
 #include "node/store.h"
 
-// Read by jemalloc: threads keep the buffers of objects of a block or two.
-const char* malloc_conf = "tcache_max:131072";
+// Read by jemalloc: threads keep the buffers of objects of a block or two, and an idle process
+// returns the memory that it has freed.
+const char* malloc_conf = "tcache_max:131072,background_thread:true,max_background_threads:1";
 
 namespace ballast::standalone {
 namespace {

@@ -80,6 +80,9 @@ class OrderedStore {
   // The checkpoint holds exactly the writes before this call. Requires: the previous writer has run or
   // was destroyed.
   virtual CheckpointWriter BeginCheckpoint() = 0;
+  // To be called about once a second. Starts to remove what erased keys have left in the way of cursors,
+  // if they have been slowed down, and returns whether it did.
+  virtual bool Maintain() { return false; }
   // True if a checkpoint would allow much disk space to be freed.
   virtual bool WantsCheckpoint() const = 0;
 };

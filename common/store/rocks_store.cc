@@ -3,6 +3,7 @@
 
 #include <rocksdb/db.h>
 #include <rocksdb/listener.h>
+#include <rocksdb/perf_context.h>
 #include <rocksdb/snapshot.h>
 
 #include <algorithm>
@@ -23,6 +24,9 @@ namespace {
 
 // Cursors skip the tombstones of a write buffer one by one, and only tables are compacted.
 constexpr uint64_t kBufferedErasesMax = 50'000;
+// A buffer with fewer is flushed once cursors have skipped this many, if that starts a compaction.
+constexpr uint64_t kSkippedErasesMax = 100'000;
+constexpr uint64_t kFlushedErasesMin = 2048;
 constexpr uint64_t kEntryOverheadBytes = 40;  // in a write buffer
 constexpr int kRepairsMax = 16;               // for one read
 constexpr uint64_t kObsoleteBytesMin = MiB(64);
@@ -106,9 +110,11 @@ class ErrorListener final : public rocksdb::EventListener {
 
 class RocksCursor final : public Cursor {
  public:
-  RocksCursor(rocksdb::DB& db, RocksFiles& files, std::string end, OrderedStore::Access access)
+  RocksCursor(rocksdb::DB& db, RocksFiles& files, std::atomic<uint64_t>& skipped_erases,
+              std::string end, OrderedStore::Access access)
       : db_(db),
         files_(files),
+        skipped_erases_(skipped_erases),
         end_(std::move(end)),
         bound_(end_),
         snapshot_(&db),
@@ -119,12 +125,12 @@ class RocksCursor final : public Cursor {
 
   void Seek(absl::string_view key) override {
     if (iterator_ == nullptr) iterator_.reset(db_.NewIterator(options_));
-    iterator_->Seek(ToSlice(key));
+    CountSkips([&] { iterator_->Seek(ToSlice(key)); });
     RetryIfDamaged(key);
   }
   void Next() override {
     successor_.assign(key().data(), key().size()).push_back('\0');
-    iterator_->Next();
+    CountSkips([&] { iterator_->Next(); });
     RetryIfDamaged(successor_);
   }
   absl::string_view key() const override {
@@ -137,6 +143,14 @@ class RocksCursor final : public Cursor {
   absl::Status status() const override { return status_; }
 
  private:
+  template <typename Move>
+  void CountSkips(const Move& move) {
+    const uint64_t& skipped = rocksdb::get_perf_context()->internal_delete_skipped_count;
+    const uint64_t before = skipped;
+    move();
+    if (skipped != before) skipped_erases_ += skipped - before;
+  }
+
   // An iterator remembers a bad block, so each attempt needs a new one. One seek may meet several tables.
   void RetryIfDamaged(absl::string_view from) {
     for (int repairs = 0; status_.ok() && !iterator_->Valid() && !iterator_->status().ok();
@@ -151,6 +165,7 @@ class RocksCursor final : public Cursor {
 
   rocksdb::DB& db_;
   RocksFiles& files_;
+  std::atomic<uint64_t>& skipped_erases_;
   const std::string end_;
   const rocksdb::Slice bound_;
   rocksdb::ManagedSnapshot snapshot_;
@@ -208,7 +223,7 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
   }
 
   std::unique_ptr<Cursor> NewCursor(std::string end, Access access) override {
-    return std::make_unique<RocksCursor>(*db_, *files_, std::move(end), access);
+    return std::make_unique<RocksCursor>(*db_, *files_, skipped_erases_, std::move(end), access);
   }
 
   void Put(absl::string_view key, absl::string_view value) override {
@@ -228,6 +243,13 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
     return [hold = std::move(hold)](bool reclaim) mutable {
       return std::exchange(hold, nullptr)->Capture(reclaim);
     };
+  }
+
+  bool Maintain() override {
+    const bool due = skipped_erases_ >= kSkippedErasesMax &&
+                     buffered_erases_ >= kFlushedErasesMin && capturing_ == 0;
+    if (due) StartFlush();
+    return due;
   }
 
   bool WantsCheckpoint() const override {
@@ -256,6 +278,7 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
   // Also repeats flushes that have failed.
   void StartFlush() {
     buffered_bytes_ = buffered_erases_ = 0;
+    skipped_erases_ = 0;
     listener_->ClearFlushError();
     rocksdb::FlushOptions options;
     options.wait = false;
@@ -319,6 +342,7 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
   rocksdb::WriteOptions write_options_;
   uint64_t buffered_bytes_ = 0;  // since the last flush began
   uint64_t buffered_erases_ = 0;
+  std::atomic<uint64_t> skipped_erases_{0};  // by cursors, likewise
   std::atomic<int> capturing_{0};
 };
 

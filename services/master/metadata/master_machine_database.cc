@@ -43,6 +43,7 @@ bool MasterMachine::WantsCheckpoint() const {
 bool MasterMachine::Sweep() {
   if (database_ == nullptr) return false;
   database_->TrimCache();
+  database_->store()->Maintain();
   return database_->Sweep(kSweepRecords);
 }
 

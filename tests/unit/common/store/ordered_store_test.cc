@@ -152,6 +152,23 @@ TEST_F(StoreTest, ReclaimingFreesTheSpaceOfErasedKeys) {
   EXPECT_LT(BytesOf(TakeCheckpoint(/*reclaim=*/true)), 500u * 450);
 }
 
+class LargeBufferTest : public StoreTest {
+  StoreOpener Opener() override { return RocksOpener(MiB(64)); }
+};
+
+TEST_F(LargeBufferTest, ErasedKeysThatSlowCursorsDownAreFlushed) {
+  Fill(5000);
+  for (int i = 0; i < 4000; ++i) {
+    store_->Erase(Key(i));
+    model_.erase(Key(i));
+  }
+  EXPECT_FALSE(store_->Maintain());
+  for (int i = 0; i < 30; ++i) store_->NewCursor("z", Access::kNormal)->Seek("");
+  EXPECT_TRUE(store_->Maintain());
+  EXPECT_FALSE(store_->Maintain());
+  EXPECT_TRUE(Content() == model_);
+}
+
 TEST_F(StoreTest, ACachedReadNeverMistakesAMissForAbsence) {
   Fill(5000);
   ASSERT_OK(Open(TakeCheckpoint().catalog));
