@@ -16,6 +16,7 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/steady_condition.h"
+#include "common/store/empty_ranges.h"
 #include "common/store/rocks_files.h"
 #include "common/store/rocks_options.h"
 
@@ -27,6 +28,7 @@ constexpr uint64_t kBufferedErasesMax = 50'000;
 // A buffer with fewer is flushed once cursors have skipped this many, if that starts a compaction.
 constexpr uint64_t kSkippedErasesMax = 100'000;
 constexpr uint64_t kFlushedErasesMin = 2048;
+constexpr uint64_t kEmptyRangeErasesMin = 256;
 constexpr uint64_t kEntryOverheadBytes = 40;  // in a write buffer
 constexpr int kRepairsMax = 16;               // for one read
 constexpr uint64_t kObsoleteBytesMin = MiB(64);
@@ -108,13 +110,21 @@ class ErrorListener final : public rocksdb::EventListener {
   absl::Status flush_error_ ABSL_GUARDED_BY(mu_);
 };
 
+// What cursors have learned about erased keys.
+struct Erases {
+  std::atomic<uint64_t> skipped{0};  // since the last flush began
+  absl::Mutex mu;                    // also held while a key is put, or a cursor is created
+  EmptyRanges ranges ABSL_GUARDED_BY(mu);
+};
+
 class RocksCursor final : public Cursor {
  public:
-  RocksCursor(rocksdb::DB& db, RocksFiles& files, std::atomic<uint64_t>& skipped_erases,
+  RocksCursor(rocksdb::DB& db, RocksFiles& files, Erases& erases, EmptyRanges empty,
               std::string end, OrderedStore::Access access)
       : db_(db),
         files_(files),
-        skipped_erases_(skipped_erases),
+        erases_(erases),
+        empty_(std::move(empty)),
         end_(std::move(end)),
         bound_(end_),
         snapshot_(&db),
@@ -125,13 +135,13 @@ class RocksCursor final : public Cursor {
 
   void Seek(absl::string_view key) override {
     if (iterator_ == nullptr) iterator_.reset(db_.NewIterator(options_));
-    CountSkips([&] { iterator_->Seek(ToSlice(key)); });
-    RetryIfDamaged(key);
+    const std::string from(empty_.Skip(key));
+    MoveTo(from, [&] { iterator_->Seek(from); });
   }
   void Next() override {
     successor_.assign(key().data(), key().size()).push_back('\0');
-    CountSkips([&] { iterator_->Next(); });
-    RetryIfDamaged(successor_);
+    if (empty_.Skip(successor_).data() != successor_.data()) return Seek(successor_);
+    MoveTo(successor_, [&] { iterator_->Next(); });
   }
   absl::string_view key() const override {
     return {iterator_->key().data(), iterator_->key().size()};
@@ -143,12 +153,19 @@ class RocksCursor final : public Cursor {
   absl::Status status() const override { return status_; }
 
  private:
+  // `move` goes to the first key that is not less than `from`.
   template <typename Move>
-  void CountSkips(const Move& move) {
-    const uint64_t& skipped = rocksdb::get_perf_context()->internal_delete_skipped_count;
-    const uint64_t before = skipped;
+  void MoveTo(absl::string_view from, const Move& move) {
+    const uint64_t& counter = rocksdb::get_perf_context()->internal_delete_skipped_count;
+    const uint64_t before = counter;
     move();
-    if (skipped != before) skipped_erases_ += skipped - before;
+    const uint64_t skipped = counter - before;
+    RetryIfDamaged(from);
+    if (skipped == 0) return;
+    erases_.skipped += skipped;
+    if (skipped < kEmptyRangeErasesMin || !status_.ok()) return;
+    absl::MutexLock lock(&erases_.mu);
+    erases_.ranges.OnEmpty(from, valid() ? key() : end_, empty_);
   }
 
   // An iterator remembers a bad block, so each attempt needs a new one. One seek may meet several tables.
@@ -165,7 +182,8 @@ class RocksCursor final : public Cursor {
 
   rocksdb::DB& db_;
   RocksFiles& files_;
-  std::atomic<uint64_t>& skipped_erases_;
+  Erases& erases_;
+  const EmptyRanges empty_;  // as of the snapshot
   const std::string end_;
   const rocksdb::Slice bound_;
   rocksdb::ManagedSnapshot snapshot_;
@@ -223,11 +241,17 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
   }
 
   std::unique_ptr<Cursor> NewCursor(std::string end, Access access) override {
-    return std::make_unique<RocksCursor>(*db_, *files_, skipped_erases_, std::move(end), access);
+    absl::MutexLock lock(&erases_.mu);
+    return std::make_unique<RocksCursor>(*db_, *files_, erases_, erases_.ranges, std::move(end),
+                                         access);
   }
 
   void Put(absl::string_view key, absl::string_view value) override {
-    Wrote(db_->Put(write_options_, ToSlice(key), ToSlice(value)), key.size() + value.size());
+    absl::ReleasableMutexLock lock(&erases_.mu);
+    erases_.ranges.OnPut(key);
+    const rocksdb::Status status = db_->Put(write_options_, ToSlice(key), ToSlice(value));
+    lock.Release();
+    Wrote(status, key.size() + value.size());
   }
 
   void Erase(absl::string_view key) override {
@@ -246,7 +270,7 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
   }
 
   bool Maintain() override {
-    const bool due = skipped_erases_ >= kSkippedErasesMax &&
+    const bool due = erases_.skipped >= kSkippedErasesMax &&
                      buffered_erases_ >= kFlushedErasesMin && capturing_ == 0;
     if (due) StartFlush();
     return due;
@@ -278,7 +302,7 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
   // Also repeats flushes that have failed.
   void StartFlush() {
     buffered_bytes_ = buffered_erases_ = 0;
-    skipped_erases_ = 0;
+    erases_.skipped = 0;
     listener_->ClearFlushError();
     rocksdb::FlushOptions options;
     options.wait = false;
@@ -342,7 +366,7 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
   rocksdb::WriteOptions write_options_;
   uint64_t buffered_bytes_ = 0;  // since the last flush began
   uint64_t buffered_erases_ = 0;
-  std::atomic<uint64_t> skipped_erases_{0};  // by cursors, likewise
+  Erases erases_;
   std::atomic<int> capturing_{0};
 };
 

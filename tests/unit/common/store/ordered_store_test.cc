@@ -7,6 +7,7 @@
 #include "absl/strings/str_format.h"
 #include "common/base/byte_units.h"
 #include "common/base/rng.h"
+#include "common/store/empty_ranges.h"
 #include "common/store/rocks_store.h"
 #include "common/store/table_directory.h"
 #include "gtest/gtest.h"
@@ -44,6 +45,10 @@ class StoreTest : public ::testing::Test {
     const std::string value(reinterpret_cast<const char*>(words), sizeof(words));
     store_->Put(key, model_[key] = value);
   }
+  void Erase(const std::string& key) {
+    store_->Erase(key);
+    model_.erase(key);
+  }
   void Fill(int count) {
     for (int i = 0; i < count; ++i) Put(Key(i));
   }
@@ -51,8 +56,7 @@ class StoreTest : public ::testing::Test {
     for (int i = 0; i < count; ++i) {
       const std::string key = Key(rng_.Below(2000));
       if (rng_.OneIn(3)) {
-        store_->Erase(key);
-        model_.erase(key);
+        Erase(key);
       } else {
         Put(key);
       }
@@ -158,15 +162,60 @@ class LargeBufferTest : public StoreTest {
 
 TEST_F(LargeBufferTest, ErasedKeysThatSlowCursorsDownAreFlushed) {
   Fill(5000);
-  for (int i = 0; i < 4000; ++i) {
-    store_->Erase(Key(i));
-    model_.erase(Key(i));
-  }
+  for (int i = 0; i < 5000; i += 2) Erase(Key(i));
   EXPECT_FALSE(store_->Maintain());
-  for (int i = 0; i < 30; ++i) store_->NewCursor("z", Access::kNormal)->Seek("");
+  for (int i = 0; i < 41; ++i) Content();
   EXPECT_TRUE(store_->Maintain());
   EXPECT_FALSE(store_->Maintain());
   EXPECT_TRUE(Content() == model_);
+}
+
+TEST_F(LargeBufferTest, CursorsLearnToJumpOverErasedKeys) {
+  Fill(5000);
+  for (int i = 100; i < 4100; ++i) Erase(Key(i));
+  for (int i = 0; i < 41; ++i) ASSERT_TRUE(Content() == model_);
+  EXPECT_FALSE(store_->Maintain());  // only the first two have skipped them
+  Put(Key(2000));
+  EXPECT_TRUE(Content() == model_);
+}
+
+TEST_F(LargeBufferTest, OldAndNewCursorsMissNoKeyAmongErasedOnes) {
+  std::vector<std::pair<std::unique_ptr<Cursor>, Model>> cursors;
+  Fill(1500);
+  for (int step = 0; step < 600; ++step) {
+    const uint64_t first = rng_.Below(1500);
+    if (rng_.OneIn(40)) {
+      for (uint64_t i = first; i < first + 500; ++i) Erase(Key(i));
+    } else if (rng_.OneIn(8)) {
+      Put(Key(first));
+    } else if (cursors.empty() || rng_.OneIn(3)) {
+      if (cursors.size() == 4) cursors.erase(cursors.begin());
+      cursors.emplace_back(store_->NewCursor("z", Access::kNormal), model_);
+    } else {
+      const auto& [cursor, model] = cursors[rng_.Below(cursors.size())];
+      const std::string from = rng_.OneIn(4) ? Key(first) : "";
+      cursor->Seek(from);
+      ASSERT_TRUE(Rest(*cursor) == Model(model.lower_bound(from), model.end())) << step;
+    }
+  }
+}
+
+TEST(EmptyRangesTest, OnlyALaterCursorConfirmsARange) {
+  EmptyRanges ranges;
+  const EmptyRanges early = ranges;
+  ranges.OnPut("c");  // which the early cursors do not see
+  ranges.OnEmpty("a", "e", early);
+  ranges.OnEmpty("a", "e", early);
+  EXPECT_EQ(ranges.Skip("b"), "b");
+  ranges.OnEmpty("a", "c", EmptyRanges(ranges));
+  EXPECT_EQ(ranges.Skip("b"), "b");
+  const EmptyRanges later = ranges;
+  ranges.OnPut("bb");
+  ranges.OnEmpty("a", "c", later);
+  EXPECT_EQ(ranges.Skip("b"), "bb");
+  EXPECT_EQ(ranges.Skip("bb"), "bb");
+  ranges.OnPut("a");
+  EXPECT_EQ(ranges.Skip("b"), "b");
 }
 
 TEST_F(StoreTest, ACachedReadNeverMistakesAMissForAbsence) {
