@@ -28,7 +28,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
 #include "bench/raw_reference.h"
-#include "client/chunk_io.h"
+#include "client/chunk/chunk_io.h"
 #include "common/base/check.h"
 #include "common/base/rng.h"
 #include "common/cli/command_line.h"

@@ -2,12 +2,12 @@
 
 # The client over the seams MasterApi, ChunkTransport and ClusterSource: no gRPC.
 ballast_library(client_logic
-  SOURCES access_keys.cc cancellation.cc chunk_buffer.cc chunk_pages.cc chunk_reader.cc chunk_transport.cc client.cc cluster_memory.cc
-          draft_writer.cc draft_writer_jobs.cc file_sink.cc gathering_master_api.cc
-          maintenance_client.cc member_status.cc metadata_batch.cc metadata_client.cc metadata_moves.cc object_copier.cc object_lister.cc object_reader.cc object_source.cc object_writer.cc pool_ring.cc
-          disk_states.cc machine_losses.cc machines.cc redundancy.cc redundancy_rules.cc replica_counts.cc space_wait.cc write_guard.cc
-          request_identity.cc retry_loop.cc retry_policy.cc routing_cache.cc shard_arrival.cc shardctl_source.cc sink.cc source.cc uploads.cc
-          users.cc versions.cc
+  SOURCES admin/access_keys.cc cancellation.cc object/chunk_buffer.cc object/chunk_pages.cc object/chunk_reader.cc chunk/chunk_transport.cc client.cc master/cluster_memory.cc
+          object/draft_writer.cc object/draft_writer_jobs.cc file_sink.cc master/gathering_master_api.cc
+          admin/maintenance_client.cc admin/member_status.cc master/metadata_batch.cc master/metadata_client.cc master/metadata_moves.cc object/object_copier.cc object/object_lister.cc object/object_reader.cc object/object_source.cc object/object_writer.cc pool/pool_ring.cc
+          admin/disk_states.cc admin/machine_losses.cc admin/machines.cc admin/redundancy.cc admin/redundancy_rules.cc object/replica_counts.cc object/space_wait.cc object/write_guard.cc
+          master/request_identity.cc master/retry_loop.cc master/retry_policy.cc master/routing_cache.cc admin/shard_arrival.cc master/shardctl_source.cc sink.cc source.cc object/uploads.cc
+          admin/users.cc object/versions.cc
   DEPS common_cli common_env common_retry common_routing common_security common_types)
 
 # The command line: what its verbs do, print and take.
@@ -22,13 +22,13 @@ ballast_library(client_cli
 if(BALLAST_GRPC)
   # Bytes of single chunks; the object layer stands on it.
   ballast_library(client_chunk_io
-    SOURCES chunk/small_writes.cc local_io.cc range_receiver.cc
-    ALONE chunk_io.cc
+    SOURCES chunk/small_writes.cc chunk/local_io.cc chunk/range_receiver.cc
+    ALONE chunk/chunk_io.cc
     DEPS common_rpc)
 
   # What callers link: the logic with its adapters.
   ballast_library(client
-    SOURCES cluster_follower.cc connect.cc credentials.cc group_leader.cc grpc_master_api.cc health_check.cc pool_router.cc
+    SOURCES master/cluster_follower.cc connect.cc credentials.cc master/group_leader.cc master/grpc_master_api.cc admin/health_check.cc pool/pool_router.cc
     DEPS client_logic client_chunk_io common_rpc)
 
   ballast_library(client_admin

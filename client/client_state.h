@@ -5,10 +5,10 @@
 #include <memory>
 #include <utility>
 
-#include "client/chunk_transport.h"
+#include "client/chunk/chunk_transport.h"
 #include "client/client.h"
-#include "client/master_api.h"
-#include "client/shardctl_source.h"
+#include "client/master/master_api.h"
+#include "client/master/shardctl_source.h"
 #include "common/base/uuid.h"
 #include "common/types/limits.h"
 

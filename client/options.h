@@ -10,7 +10,7 @@
 
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "client/retry_policy.h"
+#include "client/master/retry_policy.h"
 #include "common/base/byte_units.h"
 #include "common/types/limits.h"
 #include "common/types/local_chunk.h"

@@ -6,7 +6,7 @@
 #include <tuple>
 
 #include "absl/algorithm/container.h"
-#include "client/cluster_nodes.h"
+#include "client/admin/cluster_nodes.h"
 #include "common/types/node_addresses.h"
 
 namespace ballast::standalone {

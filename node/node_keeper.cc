@@ -6,7 +6,7 @@
 
 #include <utility>
 
-#include "client/cluster_nodes.h"
+#include "client/admin/cluster_nodes.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/rpc/process_security.h"

@@ -8,7 +8,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
-#include "client/access_keys.h"
+#include "client/admin/access_keys.h"
 #include "client/client.h"
 #include "common/env/executor.h"
 #include "common/rpc/trust_agent.h"

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "client/access_keys.h"
+#include "client/admin/access_keys.h"
 #include "gateway/s3/endpoint_flags.h"
 #include "node/join.h"
 #include "node/store.h"

@@ -6,7 +6,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "client/access_keys.h"
+#include "client/admin/access_keys.h"
 #include "client/client.h"
 
 // The access key and the buckets that ballastd's options ask for. Both functions run at every start,

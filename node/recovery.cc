@@ -4,7 +4,7 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
-#include "client/cluster_nodes.h"
+#include "client/admin/cluster_nodes.h"
 #include "common/base/status_macros.h"
 #include "common/raft/member_folder.h"
 #include "common/raft/stored_members.h"

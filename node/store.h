@@ -10,8 +10,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "client/admin/redundancy.h"
 #include "client/client.h"
-#include "client/redundancy.h"
 #include "common/env/file_system.h"
 #include "node/disk_keeper.h"
 #include "node/node_keeper.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/supervisor.h"
 
-#include "client/cluster_nodes.h"
+#include "client/admin/cluster_nodes.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/types/node_addresses.h"

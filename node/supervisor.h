@@ -5,7 +5,7 @@
 
 #include "absl/status/statusor.h"
 #include "client/client.h"
-#include "client/group_leader.h"
+#include "client/master/group_leader.h"
 #include "node/cluster_plan.h"
 
 namespace ballast::standalone {

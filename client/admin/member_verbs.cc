@@ -5,10 +5,10 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "client/admin/cluster_nodes.h"
 #include "client/admin/verbs.h"
 #include "client/cli/text_output.h"
-#include "client/cluster_nodes.h"
-#include "client/group_leader.h"
+#include "client/master/group_leader.h"
 #include "common/base/status_macros.h"
 #include "common/rpc/server_call.h"
 #include "common/types/error.h"

@@ -4,11 +4,11 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "client/admin/cluster_nodes.h"
 #include "client/admin/secure.h"
 #include "client/admin/verbs.h"
 #include "client/cli/text_output.h"
-#include "client/cluster_nodes.h"
-#include "client/group_leader.h"
+#include "client/master/group_leader.h"
 #include "common/base/status_macros.h"
 #include "common/rpc/own_address.h"
 #include "common/rpc/process_security.h"

@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "client/access_keys.h"
+#include "client/admin/access_keys.h"
 #include "client/admin/verbs.h"
 #include "client/credentials.h"
 #include "common/base/status_macros.h"

@@ -18,7 +18,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/types/span.h"
-#include "client/chunk_io.h"
+#include "client/chunk/chunk_io.h"
 #include "common/base/steady_time.h"
 #include "common/rpc/bulk_channel.h"
 

@@ -5,11 +5,11 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "client/admin/health_check.h"
 #include "client/cli/command.h"
 #include "client/cli/json_output.h"
 #include "client/cli/text_output.h"
-#include "client/cluster_memory.h"
-#include "client/health_check.h"
+#include "client/master/cluster_memory.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/cli/descriptors.h"

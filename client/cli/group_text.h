@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "client/shard_arrival.h"
+#include "client/admin/shard_arrival.h"
 #include "protos/master_service.pb.h"
 #include "protos/shardctl_service.pb.h"
 

@@ -9,11 +9,11 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "client/admin/shard_arrival.h"
 #include "client/cli/command.h"
 #include "client/cli/group_text.h"
 #include "client/cli/json_output.h"
 #include "client/cli/verbs.h"
-#include "client/shard_arrival.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/cli/descriptors.h"

@@ -4,10 +4,10 @@
 #include <string>
 #include <vector>
 
-#include "client/access_keys.h"
+#include "client/admin/access_keys.h"
+#include "client/admin/redundancy.h"
 #include "client/client.h"
-#include "client/redundancy.h"
-#include "client/replica_counts.h"
+#include "client/object/replica_counts.h"
 #include "google/protobuf/message.h"
 
 namespace ballast::client {

@@ -7,12 +7,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
-#include "client/access_keys.h"
+#include "client/admin/access_keys.h"
+#include "client/admin/users.h"
 #include "client/cli/command.h"
 #include "client/cli/json_output.h"
 #include "client/cli/text_output.h"
 #include "client/cli/verbs.h"
-#include "client/users.h"
 #include "common/base/status_macros.h"
 
 // The verbs about access keys of the S3 endpoint.

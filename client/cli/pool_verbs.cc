@@ -13,7 +13,7 @@
 #include "client/cli/command.h"
 #include "client/cli/json_output.h"
 #include "client/cli/verbs.h"
-#include "client/pool_ring.h"
+#include "client/pool/pool_ring.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/routing/hash_ring.h"

@@ -9,7 +9,7 @@
 
 #include "absl/time/time.h"
 #include "client/cancellation.h"
-#include "client/object_writer.h"
+#include "client/object/object_writer.h"
 #include "common/env/clock.h"
 
 namespace ballast::client {

@@ -6,8 +6,8 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "client/admin/disk_states.h"
 #include "client/cli/server_names.h"
-#include "client/disk_states.h"
 #include "common/base/status_macros.h"
 #include "common/types/server_place.h"
 

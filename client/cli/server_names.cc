@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
-#include "client/machines.h"
+#include "client/admin/machines.h"
 #include "common/types/server_place.h"
 
 namespace ballast::client {

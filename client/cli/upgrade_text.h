@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "client/member_status.h"
+#include "client/admin/member_status.h"
 
 namespace ballast::client {
 

@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/json_output.h"
 #include "client/cli/text_output.h"
-#include "client/versions.h"
+#include "client/object/versions.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/types/reserved_keys.h"

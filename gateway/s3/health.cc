@@ -5,8 +5,8 @@
 #include <limits>
 
 #include "absl/strings/str_cat.h"
-#include "client/disk_states.h"
-#include "client/health_check.h"
+#include "client/admin/disk_states.h"
+#include "client/admin/health_check.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 

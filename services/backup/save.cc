@@ -7,7 +7,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
-#include "client/retry_loop.h"
+#include "client/master/retry_loop.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
 #include "common/env/clock.h"

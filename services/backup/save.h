@@ -8,7 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "client/master_api.h"
+#include "client/master/master_api.h"
 #include "common/env/file_system.h"
 #include "services/backup/backup_file.h"
 

@@ -12,7 +12,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "client/cli/command.h"
-#include "client/grpc_master_api.h"
+#include "client/master/grpc_master_api.h"
 #include "common/base/status_macros.h"
 #include "common/cli/disk_arguments.h"
 #include "common/env/clock.h"

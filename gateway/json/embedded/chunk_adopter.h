@@ -9,7 +9,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
-#include "client/metadata_client.h"
+#include "client/master/metadata_client.h"
 #include "common/routing/replica_digest.h"
 #include "common/types/ids.h"
 #include "gateway/json/embedded/adopted_chunks.h"

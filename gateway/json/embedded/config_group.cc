@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/cancellation.h"
-#include "client/grpc_master_api.h"
+#include "client/master/grpc_master_api.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/types/limits.h"

@@ -7,7 +7,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "client/master_api.h"
+#include "client/master/master_api.h"
 #include "common/env/file_system.h"
 #include "common/rpc/shardctl_client.h"
 #include "common/types/ids.h"

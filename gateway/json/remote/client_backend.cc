@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/json/remote/client_backend.h"
 
-#include "client/metadata_client.h"
+#include "client/master/metadata_client.h"
 #include "common/base/status_macros.h"
 #include "gateway/json/remote/cluster_views.h"
 

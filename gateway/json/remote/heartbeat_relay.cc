@@ -7,7 +7,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "client/metadata_client.h"
+#include "client/master/metadata_client.h"
 #include "common/base/byte_units.h"
 #include "common/base/rng.h"
 #include "common/base/status_macros.h"

@@ -9,7 +9,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "client/metadata_client.h"
+#include "client/master/metadata_client.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/error.h"

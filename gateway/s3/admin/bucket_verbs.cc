@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/command.h"
 #include "client/cli/text_output.h"
-#include "client/versions.h"
+#include "client/object/versions.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/admin/verbs.h"
 #include "gateway/s3/model/buckets.h"

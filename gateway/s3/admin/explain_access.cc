@@ -12,7 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "client/cli/command.h"
-#include "client/versions.h"
+#include "client/object/versions.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"

@@ -8,7 +8,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "client/versions.h"
+#include "client/object/versions.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/api/encrypted_content.h"

@@ -9,7 +9,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "client/versions.h"
+#include "client/object/versions.h"
 #include "common/base/status_macros.h"
 #include "common/types/key.h"
 #include "common/types/limits.h"

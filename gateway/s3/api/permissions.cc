@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/versions.h"
+#include "client/object/versions.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"

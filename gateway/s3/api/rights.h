@@ -6,9 +6,9 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "client/access_keys.h"
-#include "client/recent_values.h"
-#include "client/users.h"
+#include "client/admin/access_keys.h"
+#include "client/admin/users.h"
+#include "client/master/recent_values.h"
 #include "gateway/s3/auth/sessions.h"
 #include "gateway/s3/model/acl.h"
 #include "gateway/s3/policy/evaluator.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <string>
 
-#include "client/versions.h"
+#include "client/object/versions.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/permissions.h"

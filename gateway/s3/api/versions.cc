@@ -4,7 +4,7 @@
 #include <string>
 
 #include "absl/strings/escaping.h"
-#include "client/versions.h"
+#include "client/object/versions.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/api/permissions.h"
 #include "gateway/s3/model/errors.h"

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "absl/status/statusor.h"
-#include "client/access_keys.h"
+#include "client/admin/access_keys.h"
 
 namespace ballast::s3::importer {
 

@@ -12,7 +12,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "client/client.h"
-#include "client/recent_values.h"
+#include "client/master/recent_values.h"
 #include "gateway/s3/model/lifecycle_rules.h"
 
 namespace ballast::s3 {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "client/versions.h"
+#include "client/object/versions.h"
 #include "gateway/s3/model/lifecycle_rules.h"
 
 namespace ballast::s3 {

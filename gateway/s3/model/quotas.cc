@@ -2,7 +2,7 @@
 #include "gateway/s3/model/quotas.h"
 
 #include "absl/strings/str_cat.h"
-#include "client/versions.h"
+#include "client/object/versions.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/model/errors.h"

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "client/chunk_io.h"
+#include "client/chunk/chunk_io.h"
 #include "common/base/check.h"
 #include "common/base/rng.h"
 #include "common/base/uuid.h"

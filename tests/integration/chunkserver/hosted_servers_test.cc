@@ -2,7 +2,7 @@
 // Several chunk servers behind one port, over real gRPC.
 #include "services/chunkserver/hosted_servers.h"
 
-#include "client/chunk_io.h"
+#include "client/chunk/chunk_io.h"
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/status_bridge.h"
 #include "tests/integration/chunkserver/command_results.h"

@@ -5,7 +5,7 @@
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
-#include "client/chunk_io.h"
+#include "client/chunk/chunk_io.h"
 #include "tests/integration/chunkserver/data_fixture.h"
 
 namespace ballast::chunkserver {

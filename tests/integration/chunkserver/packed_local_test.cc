@@ -2,7 +2,7 @@
 // Packed chunks on a real file system, through the transports that read a file descriptor.
 #include <unistd.h>
 
-#include "client/chunk_io.h"
+#include "client/chunk/chunk_io.h"
 #include "services/chunkserver/local_service.h"
 #include "tests/integration/chunkserver/data_fixture.h"
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "absl/synchronization/notification.h"
-#include "client/chunk_io.h"
+#include "client/chunk/chunk_io.h"
 #include "common/env/clock.h"
 #include "common/rpc/shardctl_client.h"
 #include "services/shardctl/server.h"

@@ -2,7 +2,7 @@
 // Small chunks that are sent to each server directly, several in one call.
 #include <thread>
 
-#include "client/chunk_io.h"
+#include "client/chunk/chunk_io.h"
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/status_bridge.h"
 #include "tests/integration/chunkserver/data_fixture.h"

@@ -7,9 +7,9 @@
 #include <utility>
 #include <vector>
 
-#include "client/grpc_master_api.h"
-#include "client/metadata_client.h"
-#include "client/routing_cache.h"
+#include "client/master/grpc_master_api.h"
+#include "client/master/metadata_client.h"
+#include "client/master/routing_cache.h"
 #include "common/base/byte_units.h"
 #include "common/base/crc32c.h"
 #include "common/rpc/shardctl_client.h"

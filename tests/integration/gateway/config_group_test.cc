@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/grpc_master_api.h"
+#include "client/master/grpc_master_api.h"
 #include "common/base/crc32c.h"
 #include "common/base/status_macros.h"
 #include "common/routing/shard_router.h"

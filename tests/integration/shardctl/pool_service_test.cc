@@ -4,7 +4,7 @@
 #include <thread>
 
 #include "absl/strings/str_cat.h"
-#include "client/pool_router.h"
+#include "client/pool/pool_router.h"
 #include "common/routing/shard_router.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/access_keys.h"
+#include "client/admin/access_keys.h"
 
 #include <nlohmann/json.hpp>
 #include <string>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/chunk_buffer.h"
+#include "client/object/chunk_buffer.h"
 
 #include "tests/unit/client/client_fixture.h"
 

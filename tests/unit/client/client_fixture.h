@@ -5,10 +5,10 @@
 #include <string>
 #include <vector>
 
-#include "client/chunk_transport.h"
-#include "client/metadata_client.h"
-#include "client/object_reader.h"
-#include "client/object_writer.h"
+#include "client/chunk/chunk_transport.h"
+#include "client/master/metadata_client.h"
+#include "client/object/object_reader.h"
+#include "client/object/object_writer.h"
 #include "client/options.h"
 #include "common/base/rng.h"
 #include "gtest/gtest.h"

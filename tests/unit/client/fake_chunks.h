@@ -11,7 +11,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
-#include "client/chunk_transport.h"
+#include "client/chunk/chunk_transport.h"
 #include "common/env/steady_condition.h"
 
 namespace ballast::client {

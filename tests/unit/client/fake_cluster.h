@@ -10,7 +10,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "client/cancellation.h"
-#include "client/routing_cache.h"
+#include "client/master/routing_cache.h"
 
 namespace ballast::client {
 

@@ -6,7 +6,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "client/request_identity.h"
+#include "client/master/request_identity.h"
 #include "common/base/crc32c.h"
 #include "common/routing/shard_router.h"
 #include "common/types/error.h"

@@ -14,7 +14,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
-#include "client/master_api.h"
+#include "client/master/master_api.h"
 #include "common/types/ids.h"
 #include "tests/unit/client/fake_cluster.h"
 

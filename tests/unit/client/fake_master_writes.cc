@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "client/request_identity.h"
+#include "client/master/request_identity.h"
 #include "common/base/crc32c.h"
 #include "common/types/error.h"
 #include "tests/unit/client/fake_master.h"

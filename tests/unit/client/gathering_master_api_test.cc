@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/gathering_master_api.h"
+#include "client/master/gathering_master_api.h"
 
 #include <atomic>
 #include <thread>

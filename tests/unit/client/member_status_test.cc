@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/member_status.h"
+#include "client/admin/member_status.h"
 
 #include <functional>
 #include <map>

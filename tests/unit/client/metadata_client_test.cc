@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/metadata_client.h"
+#include "client/master/metadata_client.h"
 
-#include "client/object_lister.h"
+#include "client/object/object_lister.h"
 #include "common/types/error.h"
 #include "tests/unit/client/client_fixture.h"
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/object_writer.h"
+#include "client/object/object_writer.h"
 
 #include <algorithm>
 #include <thread>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/request_identity.h"
+#include "client/master/request_identity.h"
 
 #include "gtest/gtest.h"
 

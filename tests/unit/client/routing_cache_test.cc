@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/routing_cache.h"
+#include "client/master/routing_cache.h"
 
 #include "gtest/gtest.h"
 #include "tests/support/status_matchers.h"

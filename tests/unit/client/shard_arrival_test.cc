@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/shard_arrival.h"
+#include "client/admin/shard_arrival.h"
 
 #include <string>
 #include <vector>
 
-#include "client/maintenance_client.h"
+#include "client/admin/maintenance_client.h"
 #include "common/types/error.h"
 #include "gmock/gmock.h"
 #include "tests/unit/client/client_fixture.h"

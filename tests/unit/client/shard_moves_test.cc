@@ -2,8 +2,8 @@
 // Calls and listings while shards move between groups.
 #include <map>
 
-#include "client/maintenance_client.h"
-#include "client/object_lister.h"
+#include "client/admin/maintenance_client.h"
+#include "client/object/object_lister.h"
 #include "common/routing/shard_router.h"
 #include "common/types/error.h"
 #include "gmock/gmock.h"

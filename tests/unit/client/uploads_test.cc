@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/uploads.h"
+#include "client/object/uploads.h"
 
 #include <algorithm>
 #include <string>

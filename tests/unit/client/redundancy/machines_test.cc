@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/machines.h"
+#include "client/admin/machines.h"
 
 #include "absl/strings/str_cat.h"
+#include "client/admin/redundancy_rules.h"
 #include "client/cli/server_lookup.h"
-#include "client/redundancy_rules.h"
 #include "gmock/gmock.h"
 
 namespace ballast::client {

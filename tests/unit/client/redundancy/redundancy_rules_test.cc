@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/redundancy_rules.h"
+#include "client/admin/redundancy_rules.h"
 
 #include "absl/strings/str_cat.h"
-#include "client/disk_states.h"
+#include "client/admin/disk_states.h"
 #include "common/types/metadata_disks.h"
 #include "gmock/gmock.h"
 

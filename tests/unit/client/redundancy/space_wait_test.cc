@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/space_wait.h"
+#include "client/object/space_wait.h"
 
 #include "tests/unit/client/client_fixture.h"
 

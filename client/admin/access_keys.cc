@@ -1,0 +1,276 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/admin/access_keys.h"
+
+#include <algorithm>
+#include <memory>
+#include <nlohmann/json.hpp>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
+#include "common/base/uuid.h"
+#include "common/security/crypto.h"
+#include "common/types/error.h"
+#include "common/types/reserved_keys.h"
+#include "protos/cluster_service.pb.h"
+
+namespace ballast::client {
+namespace {
+
+using Json = nlohmann::json;
+
+constexpr uint64_t kValueBytesMax = KiB(64);
+
+constexpr absl::Duration kSealingKeyWait = absl::Seconds(3);
+constexpr size_t kDrawnIdLength = 20;
+constexpr size_t kDrawnSecretLength = 40;
+constexpr absl::string_view kLetters = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567abcdefghijklmnopqrstuvwxyz";
+constexpr size_t kCapitals = 32;  // of them, digits included
+
+std::string Prefix() { return absl::StrCat(kReservedPrefix, "access_keys/"); }
+
+std::string Draw(size_t length, size_t letters) {
+  std::string text;
+  while (text.size() < length) {
+    text.push_back(kLetters[MakeSeed() % letters]);
+  }
+  return text;
+}
+
+bool IsId(absl::string_view text) {
+  return text.size() >= 3 && text.size() <= 128 && absl::ascii_isalnum(text[0]) &&
+         std::all_of(text.begin(), text.end(), [](char c) {
+           return absl::ascii_isalnum(c) || absl::StrContains("-_.@+", c);
+         });
+}
+
+bool IsSecret(absl::string_view text) {
+  return text.size() >= 8 && text.size() <= 128 &&
+         std::all_of(text.begin(), text.end(), [](char c) { return absl::ascii_isgraph(c); });
+}
+
+absl::Status NoSuchKey(absl::string_view id) {
+  return absl::NotFoundError(absl::StrCat("no such access key: '", id, "'"));
+}
+
+std::string SealingContext(const std::string& id) { return absl::StrCat("access key ", id); }
+
+std::string Encode(const AccessKey& key, const std::string& sealing_key) {
+  Json json = {{"secret", key.secret},
+               {"read_only", key.read_only},
+               {"buckets", key.buckets},
+               {"created_unix_ms", key.created_unix_ms}};
+  if (!sealing_key.empty()) {
+    json["sealed_secret"] =
+        absl::Base64Escape(security::Seal(sealing_key, SealingContext(key.id), key.secret));
+    // Older releases require the field, and would accept an empty or constant secret.
+    json["secret"] = Draw(kDrawnSecretLength, kLetters.size());
+  }
+  if (!key.user.empty() || key.expires_unix_ms != 0) {
+    json["user"] = key.user;
+    json["expires_unix_ms"] = key.expires_unix_ms;
+    // Older releases would ignore both fields. They see a key with an unknown secret and no rights.
+    json = {{"secret", Draw(kDrawnSecretLength, kLetters.size())},
+            {"read_only", true},
+            {"buckets", Json::array({std::string(kReservedPrefix)})},
+            {"created_unix_ms", key.created_unix_ms},
+            {"scoped", json}};
+  }
+  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+}
+
+// Sets `sealed_secret`, in base64, if there is one.
+absl::StatusOr<AccessKey> Decode(const std::string& id, const std::string& text,
+                                 std::optional<std::string>& sealed_secret) {
+  const Json record = Json::parse(text, nullptr, /*allow_exceptions=*/false);
+  const bool scoped = record.contains("scoped");
+  const Json& json = scoped ? record["scoped"] : record;
+  const auto field = [&json](const char* name) {
+    return json.is_object() ? json.value(name, Json()) : Json();
+  };
+  const Json secret = field("secret");
+  const Json read_only = field("read_only");
+  const Json buckets = field("buckets");
+  const Json created = field("created_unix_ms");
+  const Json user = scoped ? field("user") : Json("");
+  const Json expires = scoped ? field("expires_unix_ms") : Json(0u);
+  const bool sound = secret.is_string() && read_only.is_boolean() && buckets.is_array() &&
+                     std::all_of(buckets.begin(), buckets.end(),
+                                 [](const Json& bucket) { return bucket.is_string(); }) &&
+                     created.is_number_unsigned() && user.is_string() &&
+                     expires.is_number_unsigned();
+  if (!sound) {
+    return absl::DataLossError(
+        absl::StrCat("access key '", id, "' is stored in an unrecognized format"));
+  }
+  if (const Json sealed = field("sealed_secret"); !sealed.is_null()) {
+    sealed_secret = sealed.is_string() ? sealed.get<std::string>() : "";
+  }
+  return AccessKey{id, secret, read_only, buckets, created, user, expires};
+}
+
+}  // namespace
+
+absl::Status ValidateAccessKey(const AccessKey& key) {
+  if (!key.id.empty() && !IsId(key.id)) {
+    return InvalidArgument(
+        "an access key id must be 3 to 128 letters and digits; -_.@+ are allowed after the first "
+        "character");
+  }
+  if (!key.secret.empty() && !IsSecret(key.secret)) {
+    return InvalidArgument("a secret must be 8 to 128 printable ASCII characters without spaces");
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<AccessKey> AccessKeys::Create(AccessKey wanted) {
+  if (wanted.id.empty()) {
+    wanted.id = Draw(kDrawnIdLength, kCapitals);
+  }
+  if (wanted.secret.empty()) {
+    wanted.secret = Draw(kDrawnSecretLength, kLetters.size());
+  }
+  RETURN_IF_ERROR(ValidateAccessKey(wanted));
+  wanted.created_unix_ms = static_cast<uint64_t>(absl::ToUnixMillis(clock_.WallNow()));
+  const absl::Status status = Write(wanted, 0);
+  if (ReasonOf(status) == v1::REASON_GENERATION_MISMATCH) {
+    return absl::AlreadyExistsError(absl::StrCat("access key '", wanted.id, "' already exists"));
+  }
+  RETURN_IF_ERROR(status);
+  return wanted;
+}
+
+absl::Status AccessKeys::SetSecret(const std::string& id, const std::string& secret) {
+  if (secret.empty()) {
+    return InvalidArgument("the secret is empty");
+  }
+  ASSIGN_OR_RETURN(Stored stored, Read(id));
+  stored.key.secret = secret;
+  RETURN_IF_ERROR(ValidateAccessKey(stored.key));
+  return Write(stored.key, stored.generation);
+}
+
+absl::Status AccessKeys::Write(const AccessKey& key, uint64_t generation) {
+  absl::StatusOr<std::string> sealing_key = SealingKey();
+  // Keys of an open cluster can be changed while its controllers are down.
+  if (!sealing_key.ok() && client_.cluster().security_mode() != v1::SECURITY_MODE_OPEN) {
+    return sealing_key.status();
+  }
+  const std::string value = Encode(key, sealing_key.value_or(""));
+  if (value.size() > kValueBytesMax) {
+    return InvalidArgument("too many buckets for one access key");
+  }
+  PutOptions put;
+  put.if_generation_match = generation;
+  absl::Status status = client_.Put(Prefix() + key.id, *MakeStringSource(value), put).status();
+  found_.Forget(key.id);
+  return status;
+}
+
+absl::StatusOr<std::string> AccessKeys::SealingKey() {
+  {
+    absl::MutexLock lock(&mu_);
+    if (!sealing_key_.empty()) return sealing_key_;
+  }
+  const auto response = client_.controller().Call<v1::GetSealingKeyResponse>(
+      v1::GetSealingKeyRequest(), kSealingKeyWait);
+  if (absl::IsNotFound(response.status()) || absl::IsUnimplemented(response.status())) {
+    if (client_.cluster().security_mode() < v1::SECURITY_MODE_ENFORCED) return "";
+    return absl::UnavailableError("the controller has not obtained the sealing key yet");
+  }
+  RETURN_IF_ERROR(response.status());
+  if (response->key().size() != security::kSealingKeyBytes) {
+    return absl::DataLossError("the controller returned an invalid sealing key");
+  }
+  absl::MutexLock lock(&mu_);
+  return sealing_key_ = response->key();
+}
+
+absl::StatusOr<std::vector<AccessKeys::Stored>> AccessKeys::ReadAll() {
+  std::vector<Stored> keys;
+  ListOptions options;
+  options.prefix = Prefix();
+  ListResult page;
+  do {
+    ASSIGN_OR_RETURN(page, client_.List(options));
+    for (const v1::ObjectInfo& object : page.objects) {
+      options.start_after = object.key();
+      absl::StatusOr<Stored> key = Read(object.key().substr(options.prefix.size()));
+      if (key.ok()) {
+        keys.push_back(*std::move(key));
+      } else if (!absl::IsNotFound(key.status())) {  // else it was removed meanwhile
+        return key.status();
+      }
+    }
+  } while (page.more);
+  return keys;
+}
+
+absl::StatusOr<std::vector<AccessKey>> AccessKeys::List() {
+  ASSIGN_OR_RETURN(std::vector<Stored> all, ReadAll());
+  std::vector<AccessKey> keys;
+  keys.reserve(all.size());
+  for (Stored& stored : all) keys.push_back(std::move(stored.key));
+  return keys;
+}
+
+absl::Status AccessKeys::SealAll() {
+  ASSIGN_OR_RETURN(const std::string sealing_key, SealingKey());
+  if (sealing_key.empty()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const std::vector<Stored> all, ReadAll());
+  for (const Stored& stored : all) {
+    const absl::Status status =
+        stored.sealed ? absl::OkStatus() : Write(stored.key, stored.generation);
+    if (ReasonOf(status) != v1::REASON_GENERATION_MISMATCH) RETURN_IF_ERROR(status);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status AccessKeys::Remove(const std::string& id) {
+  const absl::Status status = IsId(id) ? client_.Delete(Prefix() + id, {}).status() : NoSuchKey(id);
+  found_.Forget(id);
+  return absl::IsNotFound(status) ? NoSuchKey(id) : status;
+}
+
+absl::StatusOr<AccessKey> AccessKeys::Find(absl::string_view id) {
+  const SteadyTime now = clock_.SteadyNow();
+  if (auto found = found_.Find(id, now); found.has_value()) {
+    return *std::move(found);
+  }
+  absl::StatusOr<Stored> stored = Read(std::string(id));
+  absl::StatusOr<AccessKey> key = stored.status().ok() ? NoSuchKey(id) : stored.status();
+  if (stored.ok() && !stored->key.secret.empty()) key = std::move(stored->key);
+  if (key.ok() || absl::IsNotFound(key.status())) {
+    found_.Keep(id, now, key);
+  }
+  return key;
+}
+
+absl::StatusOr<AccessKeys::Stored> AccessKeys::Read(const std::string& id) {
+  if (!IsId(id)) {
+    return NoSuchKey(id);
+  }
+  std::string value;
+  const std::unique_ptr<Sink> sink = MakeStringSink(&value, kValueBytesMax);
+  const absl::StatusOr<GetResult> got = client_.Get(Prefix() + id, *sink, {});
+  if (absl::IsNotFound(got.status())) {
+    return NoSuchKey(id);
+  }
+  RETURN_IF_ERROR(got.status());
+  Stored stored;
+  stored.generation = got->object.generation();
+  std::optional<std::string> sealed_secret;
+  ASSIGN_OR_RETURN(stored.key, Decode(id, value, sealed_secret));
+  stored.sealed = sealed_secret.has_value();
+  if (stored.sealed) {
+    ASSIGN_OR_RETURN(const std::string sealing_key, SealingKey());
+    std::string bytes;
+    absl::Base64Unescape(*sealed_secret, &bytes);
+    stored.key.secret = security::Unseal(sealing_key, SealingContext(id), bytes).value_or("");
+  }
+  return stored;
+}
+
+}  // namespace ballast::client

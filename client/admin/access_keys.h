@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "absl/synchronization/mutex.h"
+#include "client/client.h"
+#include "client/master/recent_values.h"
+#include "common/env/clock.h"
+
+namespace ballast::client {
+
+// Who may use the cluster through S3, and for what.
+struct AccessKey {
+  std::string id;      // 3..128 letters, digits and -_.@+, the first a letter or digit
+  std::string secret;  // 8..128 printable characters without spaces
+  bool read_only = false;
+  std::vector<std::string>
+      buckets;  // the only ones that it may use; empty: all, and to make new ones
+  uint64_t created_unix_ms = 0;
+  std::string user = "";         // empty: the store's own account
+  uint64_t expires_unix_ms = 0;  // 0: never
+};
+
+// INVALID_ARGUMENT if the id or the secret is neither empty nor as above. Quotes neither.
+absl::Status ValidateAccessKey(const AccessKey& key);
+
+// The cluster's access keys: one small object each, below kReservedPrefix, as JSON. If the
+// cluster has a sealing key, the secret is encrypted with it before it leaves this process.
+//
+// Guarantees: a change is durable when it is answered, and holds everywhere within a second: Find remembers an
+// answer for that long, also that there is no such key. Concurrency: thread-safe. Failure: Client's.
+class AccessKeys {
+ public:
+  explicit AccessKeys(Client& client, Clock& clock = RealClock())
+      : client_(client), clock_(clock) {}
+
+  // Stores a key. An empty id or secret is drawn. ALREADY_EXISTS: there is one of this id. INVALID_ARGUMENT:
+  // id or secret are not as above, or there are too many buckets.
+  absl::StatusOr<AccessKey> Create(AccessKey wanted);
+  // Replaces a key's secret in one step and keeps its permissions. NOT_FOUND, INVALID_ARGUMENT;
+  // GENERATION_MISMATCH if the key was changed or removed meanwhile.
+  absl::Status SetSecret(const std::string& id, const std::string& secret);
+  // By id. A secret that cannot be decrypted is empty.
+  absl::StatusOr<std::vector<AccessKey>> List();
+  // NOT_FOUND.
+  absl::Status Remove(const std::string& id);
+
+  // NOT_FOUND, also if its secret cannot be decrypted. As of a second ago at most.
+  absl::StatusOr<AccessKey> Find(absl::string_view id);
+  // Encrypts the secrets that were stored in plain text, if the cluster has a sealing key.
+  absl::Status SealAll();
+
+ private:
+  struct Stored {
+    AccessKey key;  // the secret is empty if it cannot be decrypted
+    bool sealed = false;
+    uint64_t generation = 0;
+  };
+
+  absl::StatusOr<Stored> Read(const std::string& id);
+  absl::StatusOr<std::vector<Stored>> ReadAll();
+  // `generation`: the one to replace; 0: none.
+  absl::Status Write(const AccessKey& key, uint64_t generation);
+  // Empty if the cluster has none.
+  absl::StatusOr<std::string> SealingKey();
+
+  Client& client_;
+  Clock& clock_;
+  RecentValues<absl::StatusOr<AccessKey>> found_;
+  absl::Mutex mu_;
+  std::string sealing_key_ ABSL_GUARDED_BY(mu_);  // never changes once it is known
+};
+
+}  // namespace ballast::client

@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/admin/disk_states.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "client/admin/machines.h"
+#include "common/types/limits.h"
+
+namespace ballast::client {
+namespace {
+
+using NodeDiskStatus = v1::NodeStorageStatus::Disk;
+
+void ApplyLeaderView(const v1::ServerStatus& server, bool draining, DiskState& disk) {
+  using Kind = DiskState::Kind;
+  disk.device_id = server.device_id();
+  const bool complains = !server.health().empty() && server.health() != "ok" && !server.loading();
+  if (server.liveness() == v1::LIVENESS_DEAD) {
+    disk.kind = Kind::kFailed;
+    disk.problem =
+        complains && server.health() != "stopping" ? server.health() : std::string(kServerIsSilent);
+  } else if (server.liveness() == v1::LIVENESS_SUSPECT || complains) {
+    disk.kind = Kind::kUnhealthy;
+    disk.problem = complains ? server.health() : std::string(kServerIsSilent);
+  } else if (server.liveness() == v1::LIVENESS_ALIVE && !server.loading()) {
+    disk.kind = draining ? Kind::kDraining : IsDiskFull(server) ? Kind::kFull : Kind::kWritable;
+  }
+}
+
+// The directory of a ballastd that is, or was, this server's. Null if there is none.
+const NodeDiskStatus* FindNodeDisk(const ClusterStatus& status,
+                                   const v1::RegisteredServer& server) {
+  const NodeDiskStatus* same_path = nullptr;
+  for (const MemberStatus& member : status.members) {
+    if (!member.status.ok()) continue;
+    for (const NodeDiskStatus& disk : member.status->node_storage().disks()) {
+      if (disk.server_id() == server.server_id()) return &disk;
+      if (disk.path() == server.name() && OnSameHost(member.address, server.address())) {
+        same_path = &disk;
+      }
+    }
+  }
+  return same_path;
+}
+
+}  // namespace
+
+bool IsDiskFull(const v1::ServerStatus& server) {
+  const uint64_t capacity = server.capacity_bytes();
+  // Older servers do not report how much of their free space they would use.
+  const uint64_t available = server.has_available_bytes()
+                                 ? server.available_bytes()
+                                 : capacity - std::min(capacity, server.used_bytes());
+  return available < std::min<uint64_t>(kChunkBytesMax, capacity / 10);
+}
+
+std::vector<DiskState> DiskStates(const ClusterStatus& status) {
+  std::map<std::string, const v1::ServerStatus*> reported;
+  if (status.servers.ok()) {
+    for (const v1::ServerStatus& server : *status.servers) reported[server.server_id()] = &server;
+  }
+  std::vector<DiskState> disks;
+  std::set<const NodeDiskStatus*> covered;
+  // Newest first: a failed path belongs to the last server that was registered with it.
+  for (int i = status.registry.servers_size() - 1; i >= 0; --i) {
+    const v1::RegisteredServer& server = status.registry.servers(i);
+    const NodeDiskStatus* const node_disk = FindNodeDisk(status, server);
+    const bool same_id = node_disk != nullptr && node_disk->server_id() == server.server_id();
+    if (same_id) covered.insert(node_disk);
+    if (server.no_placement() || server.state() == v1::SERVER_STATE_REMOVED) continue;
+    DiskState& disk = disks.emplace_back();
+    disk.name = QualifiedName(status.registry, server);
+    disk.zone = server.zone();
+    disk.server_id = server.server_id();
+    if (const auto it = reported.find(server.server_id()); it != reported.end()) {
+      ApplyLeaderView(*it->second, server.state() == v1::SERVER_STATE_DRAINING, disk);
+    }
+    if (node_disk != nullptr && !same_id &&
+        (!node_disk->server_id().empty() || !covered.insert(node_disk).second)) {
+      disk.kind = DiskState::Kind::kReplaced;
+    } else if (node_disk != nullptr && !node_disk->problem().empty()) {
+      disk.kind = DiskState::Kind::kFailed;
+      disk.problem = node_disk->problem();
+    }
+    if (disk.kind == DiskState::Kind::kFailed && server.state() == v1::SERVER_STATE_DRAINING) {
+      disk.kind = DiskState::Kind::kRetired;
+    }
+  }
+  std::reverse(disks.begin(), disks.end());
+  for (const MemberStatus& member : status.members) {
+    if (!member.status.ok()) continue;
+    for (const NodeDiskStatus& disk : member.status->node_storage().disks()) {
+      if (disk.problem().empty() || covered.contains(&disk)) continue;
+      disks.push_back({Machines(status).NameOfDisk(member.address, disk), "", disk.device_id(),
+                       DiskState::Kind::kFailed, disk.problem()});
+    }
+  }
+  return disks;
+}
+
+}  // namespace ballast::client

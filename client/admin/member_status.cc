@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/admin/member_status.h"
+
+#include <map>
+#include <thread>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "protos/membership_service.pb.h"
+
+namespace ballast::client {
+namespace {
+
+constexpr absl::Duration kAskTimeout = absl::Seconds(2);
+
+// Fills in the status of each, all at the same time.
+template <typename Request, typename Member>
+void AskEach(MasterApi& api, std::vector<Member>& members, Cancellation* cancel) {
+  std::vector<std::thread> threads;
+  threads.reserve(members.size());
+  for (Member& member : members) {
+    threads.emplace_back([&api, &member, cancel] {
+      typename decltype(member.status)::value_type response;
+      const absl::Status status = api.Run(member.address, CallContext{kAskTimeout, cancel},
+                                          MakeCall<Request>(Request(), &response));
+      if (status.ok()) {
+        member.status = std::move(response);
+      } else {
+        member.status = status;
+      }
+    });
+  }
+  for (std::thread& thread : threads) {
+    thread.join();
+  }
+}
+
+std::vector<ControllerStatus> AskControllersAt(MasterApi& api,
+                                               const std::vector<std::string>& addresses,
+                                               Cancellation* cancel) {
+  std::vector<ControllerStatus> controllers;
+  for (const std::string& address : addresses) {
+    controllers.push_back({address, absl::UnknownError("not asked")});
+  }
+  AskEach<v1::GetControllerStatusRequest>(api, controllers, cancel);
+  return controllers;
+}
+
+// AskRoles for one group. `blank` is what an added member starts as.
+template <typename Request, typename Member>
+void AskRolesOfGroup(MasterApi& api, std::vector<Member>& group, const Member& blank,
+                     Cancellation* cancel) {
+  const Member* informant = LeaderOf(absl::MakeConstSpan(group));
+  for (const Member& member : group) {
+    if (informant == nullptr && member.status.ok()) informant = &member;
+  }
+  v1::GetMembersResponse listed;
+  if (informant == nullptr ||
+      !api.Run(informant->address, CallContext{kAskTimeout, cancel},
+               MakeCall<v1::GetMembersRequest>(v1::GetMembersRequest(), &listed))
+           .ok() ||
+      listed.members().empty()) {
+    return;
+  }
+  for (Member& member : group) member.role = MemberRole::kSpare;
+  std::vector<Member> missing;
+  for (const v1::GroupMember& entry : listed.members()) {
+    // One that responds is known by its id, since it may have been reached under another name.
+    const auto known = absl::c_find_if(group, [&](const Member& member) {
+      return member.status.ok() ? member.status->node_id() == entry.node_id()
+                                : member.address == entry.address();
+    });
+    if (known == group.end()) missing.emplace_back(blank).address = entry.address();
+    (known == group.end() ? missing.back() : *known).role =
+        entry.voter() ? MemberRole::kVoter : MemberRole::kLearner;
+  }
+  AskEach<Request>(api, missing, cancel);
+  group.insert(group.end(), missing.begin(), missing.end());
+}
+
+}  // namespace
+
+const char* MemberRoleName(MemberRole role) {
+  return role == MemberRole::kVoter ? "voter" : role == MemberRole::kLearner ? "learner" : "spare";
+}
+
+void AskRoles(MasterApi& api, std::vector<MemberStatus>& members, Cancellation* cancel) {
+  std::vector<MemberStatus> all;
+  for (const absl::Span<const MemberStatus> listed : ByGroup(members)) {
+    std::vector<MemberStatus> group(listed.begin(), listed.end());
+    AskRolesOfGroup<v1::GetGroupStatusRequest>(
+        api, group, {listed.front().group, "", absl::UnknownError("not asked")}, cancel);
+    all.insert(all.end(), group.begin(), group.end());
+  }
+  members = std::move(all);
+}
+
+void AskRoles(MasterApi& api, std::vector<ControllerStatus>& controllers, Cancellation* cancel) {
+  AskRolesOfGroup<v1::GetControllerStatusRequest>(api, controllers,
+                                                  {"", absl::UnknownError("not asked")}, cancel);
+}
+
+std::vector<MemberStatus> AskMasters(MasterApi& api, const v1::Configuration& configuration,
+                                     Cancellation* cancel) {
+  std::vector<MemberStatus> members;
+  for (const v1::GroupInfo& group : configuration.groups()) {
+    for (const v1::MasterAddress& master : group.masters()) {
+      members.push_back({group.group_id(), master.address(), absl::UnknownError("not asked")});
+    }
+  }
+  AskEach<v1::GetGroupStatusRequest>(api, members, cancel);
+  return members;
+}
+
+std::vector<ControllerStatus> AskControllers(MasterApi& api, const std::vector<std::string>& known,
+                                             Cancellation* cancel) {
+  std::vector<ControllerStatus> asked = AskControllersAt(api, known, cancel);
+  std::map<uint32_t, std::string> all;  // as the controllers know each other
+  for (const ControllerStatus& controller : asked) {
+    if (controller.status.ok()) {
+      for (const v1::ControllerAddress& member : controller.status->members()) {
+        all[member.node_id()] = member.address();
+      }
+    }
+  }
+  if (all.empty()) {
+    return asked;
+  }
+  // Who answers is known by its node id: we may have reached it under another name.
+  const auto find = [&asked](uint32_t node, const std::string& address) {
+    return std::find_if(asked.begin(), asked.end(), [&](const ControllerStatus& controller) {
+      return controller.status.ok() ? controller.status->node_id() == node
+                                    : controller.address == address;
+    });
+  };
+  std::vector<std::string> unnamed;
+  for (const auto& [node, address] : all) {
+    if (find(node, address) == asked.end()) {
+      unnamed.push_back(address);
+    }
+  }
+  for (ControllerStatus& controller : AskControllersAt(api, unnamed, cancel)) {
+    asked.push_back(std::move(controller));
+  }
+  std::vector<ControllerStatus> controllers;
+  for (const auto& [node, address] : all) {
+    const auto found = find(node, address);
+    controllers.push_back(
+        {address, absl::UnavailableError("a different controller responds at this address")});
+    if (found != asked.end()) {
+      controllers.back().status = found->status;
+    }
+  }
+  return controllers;
+}
+
+std::vector<absl::Span<const MemberStatus>> ByGroup(const std::vector<MemberStatus>& members) {
+  std::vector<absl::Span<const MemberStatus>> groups;
+  for (size_t begin = 0; begin < members.size();) {
+    size_t end = begin;
+    while (end < members.size() && members[end].group == members[begin].group) {
+      ++end;
+    }
+    groups.push_back(absl::MakeSpan(members).subspan(begin, end - begin));
+    begin = end;
+  }
+  return groups;
+}
+
+}  // namespace ballast::client

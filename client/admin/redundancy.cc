@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/admin/redundancy.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "client/admin/disk_states.h"
+#include "client/admin/redundancy_rules.h"
+#include "common/base/printable.h"
+
+namespace ballast::client {
+namespace {
+
+constexpr absl::Duration kCountTimeout = absl::Minutes(1);
+constexpr absl::Duration kFindLeaderTimeout = absl::Seconds(2);
+// Enough to find the leader among five members; a group without one is not waited for.
+constexpr int kCountTriesMax = 8;
+
+}  // namespace
+
+Redundancy GetRedundancy(Client& client, Cancellation* cancel) {
+  const absl::StatusOr<ClusterStatus> status = client.Status(cancel);
+  if (status.ok()) return GetRedundancy(client, *status, cancel);
+  Redundancy unknown;
+  unknown.text = absl::StrCat("redundancy unknown: ", PrintableText(status.status().message()));
+  return unknown;
+}
+
+Redundancy GetRedundancy(Client& client, const ClusterStatus& status, Cancellation* cancel) {
+  v1::CountCopiesRequest request;
+  for (const DiskState& disk : DiskStates(status)) {
+    if (disk.lost() && !disk.server_id.empty()) request.add_failed_server_ids(disk.server_id);
+  }
+  MetadataClient& metadata = client.metadata();
+  const absl::Duration timeout = std::min(kCountTimeout, metadata.limits().total);
+  GroupCopies copies;
+  for (const absl::Span<const MemberStatus> members : ByGroup(status.members)) {
+    if (LeaderOf(members) == nullptr) continue;
+    const GroupId group(members.front().group);
+    // A short call finds the leader, so that the long timeout is not spent on a member that hangs.
+    const auto found = metadata.Ask<v1::CheckBalanceResponse>(
+        group, v1::CheckBalanceRequest(),
+        {cancel, RetryLimits{.total = timeout, .tries_max = kCountTriesMax}, kFindLeaderTimeout});
+    if (!found.ok()) {
+      copies[group.value()] = found.status();
+      continue;
+    }
+    copies[group.value()] = metadata.Ask<v1::CountCopiesResponse>(
+        group, request,
+        {cancel, RetryLimits{.total = timeout, .tries_max = kCountTriesMax}, timeout});
+  }
+  return AssessRedundancy(status, copies);
+}
+
+}  // namespace ballast::client

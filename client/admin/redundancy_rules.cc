@@ -1,0 +1,403 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/admin/redundancy_rules.h"
+
+#include <algorithm>
+#include <functional>
+#include <limits>
+#include <set>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "client/admin/disk_states.h"
+#include "client/admin/machine_losses.h"
+#include "client/admin/machines.h"
+#include "common/base/printable.h"
+#include "common/types/metadata_disks.h"
+
+namespace ballast::client {
+namespace {
+
+constexpr size_t kNamesListedMax = 3;
+constexpr size_t kNoLimit = std::numeric_limits<uint32_t>::max();
+
+// The fewest losses that make something unavailable; 0: it is unavailable now.
+struct FatalLosses {
+  size_t directories = kNoLimit;
+  size_t disks = kNoLimit;
+
+  void LimitTo(const FatalLosses& other) {
+    directories = std::min(directories, other.directories);
+    disks = std::min(disks, other.disks);
+  }
+};
+
+// The device of each copy of a voter's log.
+using LogCopies = std::vector<uint64_t>;
+
+// The cheapest way to lose `count` of `voters` in addition to the copies in `lost`.
+FatalLosses LossesOfVoters(absl::Span<const LogCopies> voters, size_t count, LogCopies lost) {
+  if (count == 0) return {lost.size(), std::set<uint64_t>(lost.begin(), lost.end()).size()};
+  if (voters.size() < count) return {};
+  FatalLosses fewest = LossesOfVoters(voters.subspan(1), count, lost);
+  lost.insert(lost.end(), voters.front().begin(), voters.front().end());
+  fewest.LimitTo(LossesOfVoters(voters.subspan(1), count - 1, std::move(lost)));
+  return fewest;
+}
+
+size_t LowestBucket(const google::protobuf::RepeatedField<uint64_t>& histogram) {
+  const auto it = absl::c_find_if(histogram, [](uint64_t count) { return count > 0; });
+  return it == histogram.end() ? kNoLimit : static_cast<size_t>(it - histogram.begin());
+}
+
+std::string Quantity(uint64_t count, absl::string_view one, absl::string_view many) {
+  return absl::StrCat(count, " ", count == 1 ? one : many);
+}
+
+// "a is", "a and b are", "7 directories are".
+std::string ListSubject(const std::vector<std::string>& names, absl::string_view one,
+                        absl::string_view many) {
+  if (names.size() == 1) return absl::StrCat(names.front(), " ", one);
+  if (names.size() > kNamesListedMax) return absl::StrCat(names.size(), " directories ", many);
+  return absl::StrCat(absl::StrJoin(names.begin(), names.end() - 1, ", "), " and ", names.back(),
+                      " ", many);
+}
+
+std::string SecurityWarning(const ClusterStatus& status) {
+  if (status.security_mode == v1::SECURITY_MODE_ENROLLING ||
+      status.security_mode == v1::SECURITY_MODE_ENCRYPTING) {
+    return absl::StrCat(
+        "the conversion to a secured cluster is unfinished",
+        status.accepts_anyone ? ", and anyone who reaches its ports has full access" : "",
+        "; to finish it, run: ballast secure");
+  }
+  return status.accepts_anyone
+             ? "the cluster is not secured: anyone who reaches its ports can read "
+               "and delete everything; run: ballast secure"
+             : "";
+}
+
+// Collects the findings of one AssessRedundancy call.
+class Assessment {
+ public:
+  explicit Assessment(const ClusterStatus& status)
+      : status_(status), machines_(status), disks_(DiskStates(status)) {}
+
+  Redundancy Run(const GroupCopies& copies) && {
+    FindSilentNodes();
+    AssessObjects(copies);
+    AssessNewObjects();
+    AssessMetadata();
+    AssessDisks();
+    NoteSharedDevices();
+    const MachineLosses machine_losses = AssessMachines(copies);
+    result_.security_warning = SecurityWarning(status_);
+    result_.known = unknown_.empty();
+    if (result_.known) {
+      result_.disk_losses = std::max<size_t>(fatal_.disks, 1) - 1;
+      result_.directory_losses = std::max<size_t>(fatal_.directories, 1) - 1;
+      result_.machine_losses = machine_losses.losses;
+      result_.two_machines = PrintableText(machine_losses.two_machines);
+    }
+    details_.insert(details_.begin(), Headline(machine_losses.headline));
+    result_.text = PrintableText(
+        absl::StrCat(result_.degraded ? "DEGRADED: " : "", absl::StrJoin(details_, "; ")));
+    return std::move(result_);
+  }
+
+ private:
+  using Kind = DiskState::Kind;
+
+  void Unknown(std::string why) {
+    if (unknown_.empty()) unknown_ = std::move(why);
+  }
+  void Degraded(std::string detail) {
+    result_.degraded = true;
+    details_.push_back(std::move(detail));
+  }
+  template <typename... Parts>
+  void Warn(const Parts&... parts) {
+    result_.warnings.push_back(PrintableText(absl::StrCat(parts...)));
+  }
+  // Sharing a device matters only among directories with the same `role`: they hold copies of
+  // the same thing.
+  void AddDirectory(uint64_t device, const std::string& name, absl::string_view role = "data") {
+    if (device == 0) {
+      Unknown(absl::StrCat(name, " does not report its device (older releases do not)"));
+    } else if (!absl::c_linear_search(by_device_[device], name)) {
+      by_device_[device].push_back(name);
+      if (!roles_.emplace(device, std::string(role)).second) shared_devices_.insert(device);
+    }
+  }
+
+  // A machine that is down is one problem, not one for each of its servers.
+  void FindSilentNodes() {
+    std::set<const v1::Node*> heard;
+    for (const DiskState& disk : disks_) {
+      const bool silent = disk.problem == kServerIsSilent;
+      if (silent || !disk.lost()) {
+        (silent ? silent_nodes_ : heard).insert(machines_.NodeOfServer(disk.server_id));
+      }
+    }
+    for (const MemberStatus& member : status_.members) {
+      if (member.status.ok()) heard.insert(machines_.NodeOfMember(member.address));
+    }
+    std::erase_if(silent_nodes_,
+                  [&](const v1::Node* node) { return node == nullptr || heard.contains(node); });
+    for (const v1::Node* const node : silent_nodes_) {
+      Degraded(absl::StrCat("machine ", node->name(), " does not respond"));
+      if (node->state() == v1::NODE_STATE_LEAVING) {
+        Warn("machine ", node->name(), " does not respond and is being removed");
+        continue;
+      }
+      Warn("machine ", node->name(),
+           " does not respond; start it, or give it up: ballast node remove ", node->name());
+    }
+  }
+
+  MachineLosses AssessMachines(const GroupCopies& copies) {
+    MachineLosses losses = AssessMachineLosses(status_, machines_, disks_, copies);
+    result_.objects_on_one_machine = losses.objects_in_one_zone;
+    if (losses.objects_in_one_zone > result_.objects_with_one_copy) {
+      const uint64_t count = losses.objects_in_one_zone - result_.objects_with_one_copy;
+      result_.degraded |= losses.has_room_to_spread;
+      details_.push_back(
+          absl::StrCat(Quantity(count, "object has", "objects have"), " all copies ",
+                       machines_.noun() == "zone" ? "in one zone" : "on one machine"));
+    }
+    for (const std::string& warning : losses.warnings) Warn(warning);
+    return losses;
+  }
+
+  void AssessObjects(const GroupCopies& copies) {
+    if (status_.members.empty()) Unknown("no group of masters is known");
+    uint64_t shards = 0;
+    for (const absl::Span<const MemberStatus> members : ByGroup(status_.members)) {
+      const uint32_t group = members.front().group;
+      const auto it = copies.find(group);
+      if (it == copies.end()) {
+        Unknown(absl::StrCat("group ", group, " has no leader"));
+      } else if (absl::IsUnimplemented(it->second.status())) {
+        Unknown(absl::StrCat("the leader of group ", group, " runs an older release"));
+      } else if (absl::IsDataLoss(it->second.status())) {
+        Degraded(absl::StrCat("group ", group, ": ", it->second.status().message(),
+                              "; copy out what is readable, and see docs/scale.md"));
+      } else if (!it->second.ok()) {
+        Unknown(absl::StrCat("group ", group, ": ", it->second.status().message()));
+      } else {
+        const auto& objects = it->second->objects_by_copies();
+        shards += it->second->shards_counted();
+        result_.objects_unavailable += objects.empty() ? 0 : objects[0];
+        result_.objects_with_one_copy += objects.size() < 2 ? 0 : objects[1];
+        result_.objects_below_wanted += it->second->objects_below_wanted();
+        fatal_.LimitTo({LowestBucket(objects), LowestBucket(it->second->objects_by_devices())});
+      }
+    }
+    if (shards < status_.shard_count) {
+      Unknown(Quantity(status_.shard_count - shards, "shard is", "shards are") +
+              " migrating or waiting for chunk servers to report");
+    }
+    if (const uint64_t count = result_.objects_unavailable; count > 0) {
+      Degraded(Quantity(count, "object has", "objects have") + " no readable copy");
+    }
+    if (const uint64_t count = result_.objects_with_one_copy; count > 0) {
+      details_.push_back(Quantity(count, "object has", "objects have") + " one copy");
+    }
+    const uint64_t below = result_.objects_below_wanted;
+    result_.degraded |= below > 0;
+    if (below > result_.objects_unavailable &&
+        below != result_.objects_unavailable + result_.objects_with_one_copy) {
+      details_.push_back(Quantity(below, "object has", "objects have") +
+                         " fewer copies than configured");
+    }
+  }
+
+  // Requires: fatal_ covers the objects only.
+  void AssessNewObjects() {
+    if (!status_.servers.ok()) return Unknown("no master has listed the chunk servers");
+    if (!status_.controller.ok()) return Unknown("the shard controllers are unavailable");
+    const v1::Settings& settings = status_.registry.settings();
+    std::map<uint64_t, size_t> writable;  // directories by device
+    size_t copies = 0;
+    for (const DiskState& disk : disks_) {
+      if (disk.kind == Kind::kStarting) return Unknown(disk.name + " has not reported yet");
+      if (disk.kind != Kind::kWritable) continue;
+      ++writable[disk.device_id];
+      copies = std::min<size_t>(copies + 1, settings.default_replicas());
+    }
+    if (copies < settings.min_replicas()) {
+      Degraded("too few disks can take new objects");
+    } else if (copies < settings.default_replicas()) {
+      Degraded(
+          absl::StrCat("new objects get ", copies, " of ", settings.default_replicas(), " copies"));
+    }
+    if (fatal_.directories != kNoLimit || copies == 0) return;
+    if (settings.default_replicas() == 1) details_.push_back("new objects get one copy");
+    // Placement ignores devices, so the copies may land on the most crowded ones.
+    std::multiset<size_t, std::greater<>> crowded;
+    for (const auto& [device, directories] : writable) crowded.insert(directories);
+    size_t devices = 0;
+    size_t placed = 0;
+    for (auto it = crowded.begin(); placed < copies; ++it, ++devices) placed += *it;
+    fatal_ = {copies, devices};
+  }
+
+  void AssessMetadata() {
+    for (const absl::Span<const MemberStatus> members : ByGroup(status_.members)) {
+      const auto spares = absl::c_count_if(
+          members, [](const MemberStatus& member) { return member.role == MemberRole::kSpare; });
+      for (const MemberStatus& member : members) {
+        if (member.status.ok() && member.status->has_node_storage()) {
+          AssessNode(member, members.size() - static_cast<size_t>(spares));
+        }
+      }
+      fatal_.LimitTo(AssessVoters(members, "master",
+                                  absl::StrCat("masters of group ", members.front().group)));
+    }
+    fatal_.LimitTo(
+        AssessVoters(absl::MakeConstSpan(status_.controllers), "shardctl", "shard controllers"));
+    if (single_metadata_copy_) details_.push_back("the metadata has one copy");
+  }
+
+  // Each of the group's `members`, a learner too, holds a copy of the metadata.
+  void AssessNode(const MemberStatus& member, size_t members) {
+    const v1::GetGroupStatusResponse& master = *member.status;
+    LogCopies& copies = mirrors_[master.process_id()];
+    for (const v1::NodeStorageStatus::Disk& disk : master.node_storage().disks()) {
+      const std::string name = machines_.NameOfDisk(member.address, disk);
+      if (HoldsCurrentMetadata(disk)) {
+        copies.push_back(disk.device_id());
+        AddDirectory(disk.device_id(), name);
+        if (member.role != MemberRole::kSpare) result_.metadata_disks.push_back(name);
+      } else if (disk.problem().empty() &&
+                 disk.metadata() == v1::NodeStorageStatus::Disk::METADATA_SYNCING) {
+        Warn("the metadata is still being copied to ", name);
+      }
+    }
+    if (member.role != MemberRole::kVoter) return;
+    const uint32_t wanted = master.node_storage().metadata_copies_wanted();
+    if (const size_t count = copies.size() + members - 1; count < wanted) {
+      Degraded(absl::StrCat("the metadata has ", count, " of ", wanted, " copies"));
+      mirror_short_ = true;
+    }
+  }
+
+  template <typename Member>
+  FatalLosses AssessVoters(absl::Span<const Member> members, absl::string_view program,
+                           absl::string_view group) {
+    std::vector<LogCopies> voters;  // one that does not count has no copies left to lose
+    size_t absent = 0;
+    bool has_learner = false;
+    for (const Member& member : members) {
+      has_learner |= member.role == MemberRole::kLearner && member.status.ok();
+      if (member.role != MemberRole::kVoter) continue;
+      const std::string name = absl::StrCat(program, " ", member.address);
+      LogCopies& copies = voters.emplace_back();
+      if (!member.status.ok()) {
+        if (!silent_nodes_.contains(machines_.NodeOfMember(member.address))) {
+          Warn(name, " does not respond; start it");
+        }
+        ++absent;
+      } else if (!FollowsItsGroup(members, member)) {
+        Warn(name, " has not caught up with its group; if that lasts, check its network");
+        ++absent;
+      } else if (const auto it = mirrors_.find(member.status->process_id()); it != mirrors_.end()) {
+        copies = it->second;
+      } else {
+        copies.push_back(member.status->device_id());
+        AddDirectory(member.status->device_id(), name, group);
+      }
+    }
+    if (absent > 0) {
+      Degraded(absl::StrCat(absent, " of ", voters.size(), " ", group, absent == 1 ? " is" : " are",
+                            " unavailable"));
+    }
+    single_metadata_copy_ |=
+        voters.size() == 1 && voters.front().size() == 1 && !mirror_short_ && !has_learner;
+    return LossesOfVoters(voters, (voters.size() + 1) / 2, {});
+  }
+
+  void AssessDisks() {
+    std::map<Kind, std::vector<std::string>> names;
+    for (const DiskState& disk : disks_) {
+      if (silent_nodes_.contains(machines_.NodeOfServer(disk.server_id))) continue;
+      names[disk.kind].push_back(disk.name);
+      if (!disk.lost() && disk.kind != Kind::kStarting) AddDirectory(disk.device_id, disk.name);
+      const std::string remove = absl::StrCat("ballast servers remove ", ShellWord(disk.name));
+      if (disk.kind == Kind::kFailed) {
+        Warn(disk.name, " has failed (", disk.problem,
+             "); repair or replace it and restart its server",
+             disk.server_id.empty() ? "" : ", or give it up: " + remove);
+      } else if (disk.kind == Kind::kReplaced) {
+        Warn(disk.name, " was replaced; to forget the old disk: ", remove);
+      } else if (disk.kind == Kind::kRetired) {
+        Warn(disk.name, " was draining and is gone; to forget it: ", remove);
+      } else if (disk.kind == Kind::kUnhealthy) {
+        Warn(disk.name, " is unhealthy (", disk.problem, "); check the disk and its server's log");
+      } else if (disk.kind == Kind::kFull) {
+        Warn(disk.name, " is full; add a disk or delete objects");
+      }
+    }
+    if (names.contains(Kind::kFailed)) {
+      Degraded(ListSubject(names[Kind::kFailed], "has failed", "have failed"));
+    }
+    if (names.contains(Kind::kUnhealthy)) {
+      Degraded(ListSubject(names[Kind::kUnhealthy], "is unhealthy", "are unhealthy"));
+    }
+    if (names.contains(Kind::kFull)) {
+      details_.push_back(ListSubject(names[Kind::kFull], "is full", "are full"));
+    }
+  }
+
+  void NoteSharedDevices() {
+    std::set<std::string> notes;
+    const size_t devices = shared_devices_.size();
+    for (const uint64_t device : shared_devices_) {
+      std::vector<std::string>& names = by_device_[device];
+      absl::c_sort(names);
+      notes.insert(ListSubject(names, "", "are on one device"));
+    }
+    if (devices > 2 || devices > notes.size()) {
+      notes = {absl::StrCat(devices, " devices hold several directories each")};
+    }
+    details_.insert(details_.end(), notes.begin(), notes.end());
+  }
+
+  std::string Headline(const std::string& of_machines) const {
+    if (!result_.known) return absl::StrCat("redundancy unknown: ", unknown_);
+    if (fatal_.directories == 0) return "data is unavailable";
+    const uint32_t disks = *result_.disk_losses;
+    const uint32_t directories = *result_.directory_losses;
+    std::string text = disks == 0 ? "does not survive the loss of a disk"
+                                  : "survives the loss of any " + Quantity(disks, "disk", "disks");
+    if (directories > disks) {
+      absl::StrAppend(&text, disks == 0 ? ", only" : ", or", " of any ",
+                      Quantity(directories, "directory", "directories"));
+    }
+    return of_machines.empty() ? text : absl::StrCat(of_machines, "; ", text);
+  }
+
+  const ClusterStatus& status_;
+  const Machines machines_;
+  const std::vector<DiskState> disks_;
+  std::set<const v1::Node*> silent_nodes_;
+  Redundancy result_;
+  FatalLosses fatal_;
+  std::string unknown_;  // the first reason
+  std::vector<std::string> details_;
+  std::map<uint64_t, LogCopies> mirrors_;  // by process: ballastd's master and controller share one
+  std::map<uint64_t, std::vector<std::string>> by_device_;
+  std::set<std::pair<uint64_t, std::string>> roles_;  // device, role
+  std::set<uint64_t> shared_devices_;
+  bool mirror_short_ = false;
+  bool single_metadata_copy_ = false;
+};
+
+}  // namespace
+
+Redundancy AssessRedundancy(const ClusterStatus& status, const GroupCopies& copies) {
+  return Assessment(status).Run(copies);
+}
+
+}  // namespace ballast::client

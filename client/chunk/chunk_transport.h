@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/statusor.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
+#include "client/chunk/chunk_io.h"
+#include "common/env/clock.h"
+
+namespace ballast::client {
+
+// Single tries at chunk servers: the seam between the logic of Put and Get and the bytes. The
+// contracts are ChunkIo's. Thread-safe.
+class ChunkTransport {
+ public:
+  virtual ~ChunkTransport() = default;
+  virtual absl::StatusOr<ChunkWriteResult> WriteChunk(const ChunkWriteRequest& request,
+                                                      ChunkSource source) = 0;
+  virtual absl::StatusOr<ChunkWriteResult> CopyChunk(const ChunkWriteRequest& request,
+                                                     const v1::CopyChunkRequest& from) = 0;
+  virtual ChunkReadResult ReadChunk(const ChunkReadRequest& request, ChunkSink sink) = 0;
+};
+
+// Chunk servers that failed lately, as this client saw it, by server id: asked last, and avoided by
+// new chunks. Only a preference; the masters decide who is alive. Thread-safe.
+class ServerHealth {
+ public:
+  explicit ServerHealth(absl::Duration memory) : memory_(memory) {}
+
+  void Failed(const std::string& server_id, SteadyTime now);
+  void Unreachable(const v1::ReplicaLocation& server, SteadyTime now);
+  // As Failed, and the other servers of its machine are avoided too for a few seconds.
+  void FellSilent(const v1::ReplicaLocation& server, SteadyTime now);
+  void Works(const std::string& server_id);
+  bool FailedLately(const std::string& server_id, SteadyTime now) const;
+  std::vector<std::string> AllFailedLately(SteadyTime now) const;
+  bool IsOnSilentHost(const v1::ReplicaLocation& server, SteadyTime now) const;
+  // For avoid_server_ids: AllFailedLately, and the machines of the servers that fell silent.
+  std::vector<std::string> ToAvoid(SteadyTime now) const;
+
+  // A chunk had to be stored on one host alone. Servers elsewhere that were unreachable some seconds
+  // ago get another chance, since they may have been restarted.
+  void OnStoredOnOneHost(const std::string& address, SteadyTime now);
+
+ private:
+  struct Failure {
+    SteadyTime when;
+    std::string address = {};  // only if it was unreachable or silent
+    bool silent = false;
+  };
+  void Note(const std::string& server_id, Failure failure);
+  bool IsStillSilent(const Failure& failure, SteadyTime now) const;
+
+  const absl::Duration memory_;
+  mutable absl::Mutex mu_;
+  std::map<std::string, Failure> failed_ ABSL_GUARDED_BY(mu_);  // bounded by kServerIndexMax
+};
+
+}  // namespace ballast::client

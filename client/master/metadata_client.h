@@ -1,0 +1,221 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "absl/synchronization/mutex.h"
+#include "client/cancellation.h"
+#include "client/master/master_api.h"
+#include "client/master/request_identity.h"
+#include "client/master/retry_loop.h"
+#include "client/master/routing_cache.h"
+#include "common/base/status_macros.h"
+#include "common/types/error.h"
+#include "common/types/ids.h"
+#include "protos/master_service.pb.h"
+
+namespace ballast::client {
+
+// What became of one move of a replica.
+struct MoveOutcome {
+  absl::Status status;
+  uint64_t bytes_copied = 0;  // received by the target, also if the move failed later
+};
+
+// How one operation wants its calls made.
+struct CallControl {
+  Cancellation* cancel = nullptr;     // may be null
+  std::optional<RetryLimits> limits;  // absent: the client's
+  // Of one try of a read; absent: the client's.
+  std::optional<absl::Duration> rpc_timeout = std::nullopt;
+};
+
+// Metadata calls with routing, retries and exactly-once identities: what a caller needs to know of
+// masters ends here.
+//
+// Guarantees
+//   * Reads are linearizable. They are retried as the limits say.
+//   * Mutations are applied at most once, however often they are retried, and are durable when OK.
+//     An error that carries OUTCOME_UNKNOWN: some try may have been applied, and it cannot be
+//     learned any more. Any other error: nothing happened and nothing will. A lost session is
+//     replaced without a word if no earlier try of the request can have been applied.
+//   * Routes follow NOT_LEADER and WRONG_GROUP hints; a silent member is left for the next. A shard
+//     that moves to another group meanwhile costs a call a few tries and some milliseconds, and a
+//     mutation keeps its identity there.
+//
+// Concurrency: thread-safe; calls block.
+// Ownership: everything given must outlive it. The destructor closes no sessions: CloseSessions.
+// Failure: besides master_service.proto's own: CANCELLED (the token; a mutation that was under way
+// has OUTCOME_UNKNOWN instead), FAILED_PRECONDITION (no group yet).
+class MetadataClient {
+ public:
+  MetadataClient(MasterApi& api, RoutingCache& routing, RetryEnvironment& env, RetryLimits limits,
+                 absl::Duration rpc_timeout)
+      : api_(api), routing_(routing), env_(env), limits_(limits), rpc_timeout_(rpc_timeout) {}
+
+  // Asks the leader of `target`'s group. FooRequest and FooResponse: any method Foo that changes no
+  // metadata, maintenance and its orders included. Retried as a read is.
+  template <typename Response, typename Request>
+  absl::StatusOr<Response> Ask(const Target& target, const Request& request,
+                               const CallControl& control) {
+    Response response;
+    RETURN_IF_ERROR(Read(target, MasterCall(request, &response), control));
+    return response;
+  }
+  // The same where the request says by its key, chunk or draft whose it is.
+  template <typename Response, typename Request>
+  absl::StatusOr<Response> Ask(const Request& request, const CallControl& control) {
+    ASSIGN_OR_RETURN(const ShardId shard, ShardOfRequest(request));
+    return Ask<Response>(Target(shard), request, control);
+  }
+  // Calls `ask` for every group, also for those that join meanwhile; the first one that fails ends it.
+  // A group that left is passed over: `ask` may fail with UNKNOWN_GROUP.
+  absl::Status ForEachGroup(absl::FunctionRef<absl::Status(GroupId)> ask);
+  // The same question to every group, as ForEachGroup does.
+  template <typename Response, typename Request>
+  absl::StatusOr<std::map<GroupId, Response>> AskGroups(const Request& request,
+                                                        const CallControl& control) {
+    std::map<GroupId, Response> answers;
+    RETURN_IF_ERROR(ForEachGroup([&](GroupId group) {
+      auto answer = Ask<Response>(Target(group), request, control);
+      if (answer.ok()) {
+        answers[group] = *std::move(answer);
+      }
+      return answer.status();
+    }));
+    return answers;
+  }
+  // What any group can answer: asks one after the other until one does, or refuses for good.
+  template <typename Response, typename Request>
+  absl::StatusOr<Response> AskAnyGroup(const Request& request, const CallControl& control) {
+    ASSIGN_OR_RETURN(const std::vector<GroupId> groups, routing_.Groups());
+    absl::StatusOr<Response> answer = absl::UnavailableError("no master group exists");
+    for (const GroupId group : groups) {
+      CallControl one = control;
+      if (group != groups.back() && !control.limits.has_value()) {
+        // With others to go to, a group that is not well is not waited for.
+        one.limits = RetryLimits{.total = absl::Seconds(2)};
+      }
+      answer = Ask<Response>(Target(group), request, one);
+      if (answer.ok() || (OutcomeOf(answer.status()) == TryOutcome::kFinal &&
+                          ReasonOf(answer.status()) != v1::REASON_UNKNOWN_GROUP)) {
+        break;
+      }
+    }
+    return answer;
+  }
+  // Changes metadata, once: any method whose request has a RequestId, which is filled in here.
+  template <typename Response, typename Request>
+  absl::StatusOr<Response> Mutate(Request request, const CallControl& control) {
+    ASSIGN_OR_RETURN(const ShardId shard, ShardOfRequest(request));
+    Response response;
+    RETURN_IF_ERROR(
+        Mutate(shard, request.mutable_request(), MasterCall(request, &response), control));
+    return response;
+  }
+
+  absl::StatusOr<v1::StatObjectResponse> Stat(const std::string& key, const CallControl& control);
+  // With chunks from the one that holds `offset_bytes` on.
+  absl::StatusOr<v1::GetObjectResponse> GetObject(const std::string& key,
+                                                  const CallControl& control,
+                                                  uint64_t offset_bytes = 0);
+  // The same two for a version; the current one if `version_id` is absent.
+  absl::StatusOr<v1::StatObjectResponse> StatVersion(const std::string& key,
+                                                     std::optional<uint64_t> version_id,
+                                                     const CallControl& control);
+  absl::StatusOr<v1::GetObjectResponse> GetVersion(const std::string& key,
+                                                   std::optional<uint64_t> version_id,
+                                                   const CallControl& control,
+                                                   uint64_t offset_bytes);
+  // INVALID_ARGUMENT; RoutingCache::Find's.
+  absl::StatusOr<ShardId> ShardOfKey(absl::string_view key);
+
+  // Moves replicas, each with its own outcome, in the order given; returns when all have ended. The
+  // moves of different groups go on at the same time. `call_timeout` is the deadline of one call,
+  // which has up to 1024 moves: how long their copying may take.
+  //
+  // A move is not made twice: what was not begun (no leader, another group) is tried
+  // again, while a call whose answer is lost is not, since its moves go on: OUTCOME_UNKNOWN for
+  // each, and GetObject or ListServers will tell. A cancelled call leaves the same.
+  std::vector<MoveOutcome> MoveReplicas(std::vector<v1::MoveReplicasRequest::Move> moves,
+                                        absl::Duration call_timeout, const CallControl& control);
+
+  // Many operations, each with its own outcome, in the order given. Grouped by group into calls
+  // that keep the limits of BatchRequest; what failed alone is retried alone. Not atomic;
+  // operations on one key keep their order only if none of them has to be retried.
+  std::vector<absl::StatusOr<v1::BatchResponse::Outcome>> Batch(
+      std::vector<v1::BatchRequest::Operation> operations, const CallControl& control);
+
+  // Best effort, one try, no answer: a hint to the masters.
+  void ReportBadReplica(const v1::ReportBadReplicaRequest& report);
+
+  // Ends all sessions, one try each, best effort. For the end of a client's life.
+  void CloseSessions();
+
+  // What a failed try, also one of a call that is not made here, teaches about routes.
+  void LearnFrom(const Route& route, const absl::Status& status);
+  RoutingCache& routing() { return routing_; }
+  RetryEnvironment& environment() { return env_; }
+  const RetryLimits& limits() const { return limits_; }
+
+ private:
+  struct BatchState;
+  struct MoveState;
+
+  template <typename Request>
+  absl::StatusOr<ShardId> ShardOfRequest(const Request& request) {
+    if constexpr (requires { request.draft_id(); }) {
+      return ShardOf(DraftId(request.draft_id()));
+    } else if constexpr (requires { request.handle(); }) {
+      static_assert(
+          !requires { request.key(); }, "either may be set: name the target");
+      return ChunkHandle(request.handle()).shard();
+    } else {
+      return ShardOfKey(request.key());
+    }
+  }
+
+  // How long a member may take to answer, after `tries` that failed.
+  absl::Duration Patience(const Route& route, int tries) const;
+  // Tries the call at the target until it has a final answer or the loop stops.
+  absl::Status CallUntilDone(RetryLoop& loop, const Target& target, const MethodCall& call,
+                             const CallControl& control);
+  absl::Status Read(const Target& target, const MethodCall& call, const CallControl& control);
+  // `id`: the request's own.
+  absl::Status Mutate(ShardId shard, v1::RequestId* id, const MethodCall& call,
+                      const CallControl& control);
+
+  // A fresh identity at `shard`, opening a session if there is none.
+  absl::StatusOr<v1::RequestId> BeginRequest(ShardId shard, const CallControl& control);
+  absl::Status OpenSession(ShardId shard, const CallControl& control);
+
+  absl::Status RunBatchRound(BatchState& state, const CallControl& control);
+  absl::Status CallBatch(BatchState& state, const std::vector<size_t>& indexes, GroupId group,
+                         const CallControl& control);
+
+  absl::Status RunMoveRound(MoveState& state, absl::Duration call_timeout,
+                            const CallControl& control);
+  absl::Status CallMoves(MoveState& state, const std::vector<size_t>& indexes, GroupId group,
+                         const CallContext& context);
+
+  MasterApi& api_;
+  RoutingCache& routing_;
+  RetryEnvironment& env_;
+  const RetryLimits limits_;
+  const absl::Duration rpc_timeout_;
+  RequestIdentity identity_;
+
+  absl::Mutex open_mu_;
+  std::set<ShardId> opening_ ABSL_GUARDED_BY(open_mu_);  // one thread each is opening a session
+};
+
+}  // namespace ballast::client

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/object/chunk_buffer.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <atomic>
+#include <cerrno>
+#include <cstdlib>
+#include <cstring>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
+
+namespace ballast::client {
+namespace {
+
+constexpr uint64_t kUncountedBytesMax = MiB(1) + kBlockBytes;
+constexpr uint64_t kFillStepBytes = KiB(128);
+
+std::atomic<uint64_t> counted_in_process{0};
+
+const char* TemporaryFolder() {
+  const char* const folder = std::getenv("TMPDIR");
+  return folder != nullptr ? folder : "/var/tmp";
+}
+
+absl::Status BufferFileError(int error) {
+  return absl::UnavailableError(absl::StrCat("a temporary file in ", TemporaryFolder(), ": ",
+                                             std::strerror(error),
+                                             "; set TMPDIR to another directory"));
+}
+
+}  // namespace
+
+ChunkBuffer::ChunkBuffer(uint64_t capacity_bytes, uint64_t memory_bytes_max)
+    : capacity_bytes_(capacity_bytes) {
+  if (capacity_bytes > kUncountedBytesMax) {
+    if ((counted_in_process += capacity_bytes) <= memory_bytes_max) {
+      counted_bytes_ = capacity_bytes;
+    } else {
+      counted_in_process -= capacity_bytes;
+      file_ = OwnedDescriptor(open(TemporaryFolder(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600));
+      if (posix_fallocate(file_.get(), 0, static_cast<off_t>(capacity_bytes)) != 0) {
+        file_ = OwnedDescriptor();
+      }
+    }
+  }
+  // Not zeroed: pages are touched as they fill.
+  memory_.reset(new char[file_.get() < 0 ? capacity_bytes : kFillStepBytes]);
+}
+
+ChunkBuffer::~ChunkBuffer() { counted_in_process -= counted_bytes_; }
+
+absl::StatusOr<uint64_t> ChunkBuffer::Fill(ChunkSource source) {
+  if (file_.get() < 0) {
+    return source(memory_.get(), capacity_bytes_);
+  }
+  crc32c_ = Crc32c();
+  for (uint64_t filled = 0;;) {
+    const uint64_t wanted = std::min(kFillStepBytes, capacity_bytes_ - filled);
+    ASSIGN_OR_RETURN(const size_t got, source(memory_.get(), wanted));
+    crc32c_ = ExtendCrc32c(*crc32c_, {memory_.get(), got});
+    const ssize_t written = pwrite(file_.get(), memory_.get(), got, static_cast<off_t>(filled));
+    if (written != static_cast<ssize_t>(got)) {
+      return BufferFileError(written < 0 ? errno : ENOSPC);
+    }
+    filled += got;
+    if (got < wanted || filled == capacity_bytes_) {
+      return filled;
+    }
+  }
+}
+
+absl::Status ChunkBuffer::Read(uint64_t offset, char* out, size_t bytes) const {
+  if (file_.get() < 0) {
+    std::memcpy(out, memory_.get() + offset, bytes);
+    return absl::OkStatus();
+  }
+  const ssize_t got = pread(file_.get(), out, bytes, static_cast<off_t>(offset));
+  return got == static_cast<ssize_t>(bytes) ? absl::OkStatus()
+                                            : BufferFileError(got < 0 ? errno : EIO);
+}
+
+}  // namespace ballast::client

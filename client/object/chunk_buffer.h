@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+
+#include "absl/status/statusor.h"
+#include "client/chunk/chunk_io.h"
+#include "common/env/local_socket.h"
+
+namespace ballast::client {
+
+// One chunk of a source that cannot be read twice, kept until it is stored, since it may have to be sent again.
+//
+// In memory if it has about 1 MiB or less, or if all longer ones of this process stay within `memory_bytes_max`.
+// Otherwise in a file without a name in $TMPDIR or /var/tmp; where there is no room, in memory all the same.
+// Concurrency: none. Failure: the source's errors; those of the file name its folder.
+class ChunkBuffer {
+ public:
+  ChunkBuffer(uint64_t capacity_bytes, uint64_t memory_bytes_max);
+  ~ChunkBuffer();
+
+  // Replaces what it holds by what `source` gives, up to the capacity; returns how much that is.
+  absl::StatusOr<uint64_t> Fill(ChunkSource source);
+  // Requires: it holds these bytes.
+  absl::Status Read(uint64_t offset, char* out, size_t bytes) const;
+  // Of what went into a file, for what comes out of it to be compared with; absent in memory.
+  std::optional<Crc32c> crc32c() const { return crc32c_; }
+
+ private:
+  const uint64_t capacity_bytes_;
+  uint64_t counted_bytes_ = 0;  // towards the limit
+  OwnedDescriptor file_;
+  std::unique_ptr<char[]> memory_;  // with a file: one step of filling it
+  std::optional<Crc32c> crc32c_;
+};
+
+}  // namespace ballast::client

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/synchronization/mutex.h"
+#include "client/master/metadata_client.h"
+#include "protos/master_service.pb.h"
+
+namespace ballast::client {
+
+// The chunks of one generation of one object, fetched a page at a time as a reader gets to them.
+//
+// Guarantees: what it returns fits the object's facts (position, offset, length, no gap), whatever
+// the master sent. Chunks may have any lengths. Never mixes generations. Holds one page.
+// Concurrency: thread-safe; at most one page fetch at a time.
+// Failure: ABORTED / GENERATION_GONE when the generation is no longer readable (also where the
+// master says NOT_FOUND: it was there when the reader began); INTERNAL for a list that does not add
+// up; otherwise MetadataClient's.
+class ChunkPages {
+ public:
+  // `object` as GetObject gave it, with chunks from any byte on.
+  ChunkPages(MetadataClient& metadata, const v1::GetObjectResponse& object, CallControl control);
+
+  // OK if the first page fits the object's facts. Must be OK before the rest is used.
+  absl::Status Check() const;
+
+  // Into how many pieces the chunks at hand cut a range of the object, where pieces end at multiples of
+  // `piece_bytes` in their chunk; more than 1 if they do not hold all of it.
+  uint64_t CountPieces(uint64_t begin, uint64_t end, uint64_t piece_bytes) const;
+
+  // The chunk that holds this byte of the object, from the page at hand or a new one.
+  absl::StatusOr<v1::ChunkInfo> Holding(uint64_t offset);
+
+  // The same, asked anew: for its replicas as they are now.
+  absl::StatusOr<v1::ChunkInfo> Refetch(const v1::ChunkInfo& old);
+
+ private:
+  using Page = std::vector<v1::ChunkInfo>;
+
+  // Completes the request; at least one chunk.
+  absl::StatusOr<Page> Fetch(v1::GetChunksRequest request);
+  absl::Status CheckPage(const Page& page) const;
+  // The chunk of the page that holds this byte; null if none does.
+  static const v1::ChunkInfo* Find(const Page& page, uint64_t offset);
+
+  MetadataClient& metadata_;
+  const v1::ObjectInfo object_;
+  const CallControl control_;
+
+  absl::Mutex fetch_mu_;  // held over a page's fetch, so that others wait for it; before mu_
+  mutable absl::Mutex mu_;
+  Page page_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace ballast::client

@@ -1,0 +1,563 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/object/draft_writer.h"
+
+#include <algorithm>
+#include <set>
+#include <thread>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "client/object/space_wait.h"
+#include "common/base/check.h"
+#include "common/base/status_macros.h"
+#include "common/types/error.h"
+#include "common/types/limits.h"
+#include "common/types/server_place.h"
+
+namespace ballast::client {
+namespace {
+
+// A chunk's stream is ended by its stall timeout; this only bounds a server that trickles.
+constexpr absl::Duration kChunkTimeout = absl::Minutes(10);
+
+// Tries of one chunk that are given up as soon as a server is silent.
+constexpr int kImpatientTries = 4;
+
+// Cleaning up must not keep anyone waiting: what is not aborted expires.
+constexpr RetryLimits kAbortLimits = {
+    .total = absl::Seconds(5), .first_wait = absl::Milliseconds(50), .wait_max = absl::Seconds(1)};
+
+bool Contains(const std::vector<std::string>& ids, const std::string& id) {
+  return std::find(ids.begin(), ids.end(), id) != ids.end();
+}
+
+bool NamesAny(const v1::ChunkPlacement& placement, const std::vector<std::string>& ids) {
+  return std::any_of(placement.servers().begin(), placement.servers().end(),
+                     [&](const v1::ReplicaLocation& s) { return Contains(ids, s.server_id()); });
+}
+
+// Faults of ours, or of the whole set-up: another server would say the same.
+bool IsHopeless(const absl::Status& status) {
+  const v1::Reason reason = ReasonOf(status);
+  return reason == v1::REASON_INVALID_ARGUMENT || reason == v1::REASON_WRONG_CLUSTER;
+}
+
+}  // namespace
+
+DraftWriter::DraftWriter(MetadataClient& metadata, ChunkTransport& transport, ServerHealth& health,
+                         const ClientOptions& options, const std::string& key, Source& source,
+                         std::string head, const PutOptions& put, UploadPart part)
+    : metadata_(metadata),
+      transport_(transport),
+      health_(health),
+      options_(options),
+      key_(key),
+      source_(source),
+      put_(put),
+      part_(part),
+      chunk_bytes_(ChunkBytes()),
+      head_(std::move(head)) {}
+
+absl::StatusOr<PutResult> DraftWriter::Run() {
+  const Cancellation::Hook hook(put_.cancel, [this] { stop_.Cancel(); });
+  absl::Status status = Begin();
+  if (status.ok()) {
+    status = RunWorkers();
+  }
+  if (status.ok() && !committed_.has_value()) {
+    status = source_.CheckUnchanged();
+  }
+  const bool complete = status.ok();
+  if (complete) {
+    auto result = Commit();
+    if (result.ok()) {
+      return result;
+    }
+    status = result.status();
+  }
+  if (draft_id_ != 0) {
+    Abort();
+  }
+  const bool unknown = ReasonOf(status) == v1::REASON_OUTCOME_UNKNOWN;
+  if (complete && unknown) {
+    return status;
+  }
+  if (put_.cancel != nullptr && put_.cancel->cancelled()) {
+    return absl::CancelledError("cancelled; nothing was stored");
+  }
+  // Of a step before the commit it does not matter whether it happened.
+  return unknown ? absl::UnavailableError(absl::StrCat("nothing was stored: ", status.message()))
+                 : status;
+}
+
+absl::Status DraftWriter::Begin() {
+  v1::BeginWriteRequest request;
+  request.set_key(key_);
+  request.set_wanted_replicas(put_.replicas);
+  request.set_upload_id(part_.upload_id);
+  request.set_part_number(part_.number);
+  {
+    absl::MutexLock lock(&mu_);
+    request.set_chunk_count(static_cast<uint32_t>(
+        std::min<uint64_t>(ChunksLeftAtMost(), static_cast<uint64_t>(options_.puts_in_flight))));
+  }
+  // The mean length, so that a short last chunk does not ask for the space of a whole one.
+  const std::optional<uint64_t> size = source_.size_bytes();
+  const uint64_t mean_bytes = size.has_value()
+                                  ? CeilDiv(*size, std::max<uint64_t>(request.chunk_count(), 1))
+                                  : chunk_bytes_;
+  request.set_chunk_bytes(static_cast<uint32_t>(std::clamp<uint64_t>(mean_bytes, 1, chunk_bytes_)));
+  for (std::string& id : health_.ToAvoid(RealClock().SteadyNow())) {
+    request.add_avoid_server_ids(std::move(id));
+  }
+  ASSIGN_OR_RETURN(const auto response,
+                   MutateWaitingForSpace<v1::BeginWriteResponse>(metadata_, request, Control()));
+  draft_id_ = response.draft_id();
+  required_replicas_ = std::max(response.required_replicas(), 1u);
+  wanted_replicas_ = response.wanted_replicas();
+  renew_every_ = absl::Milliseconds(std::max(response.expiry_ms(), 3u)) / 3;
+  absl::MutexLock lock(&mu_);
+  placements_.assign(response.chunks().begin(), response.chunks().end());
+  draft_touched_ = RealClock().SteadyNow();
+  return absl::OkStatus();
+}
+
+uint64_t DraftWriter::ChunksLeftAtMost() {
+  const std::optional<uint64_t> size = source_.size_bytes();
+  const uint64_t all = size.has_value() ? CeilDiv(*size, chunk_bytes_) : kChunksPerObjectMax;
+  return all - std::min(all, next_position_);
+}
+
+// --- workers ---------------------------------------------------------------------------------
+
+absl::Status DraftWriter::RunWorkers() {
+  uint64_t count = static_cast<uint64_t>(std::max(options_.puts_in_flight, 1));
+  {
+    absl::MutexLock lock(&mu_);
+    count = std::min(count, ChunksLeftAtMost());
+    workers_ = static_cast<int>(count);
+  }
+  std::vector<std::thread> threads;
+  if (count == 1 && renew_every_ > kChunkTimeout) {
+    WorkerMain();
+  } else {
+    for (uint64_t i = 0; i < count; ++i) {
+      threads.emplace_back([this] { WorkerMain(); });
+    }
+    RenewUntilWorkersEnd();
+  }
+  for (std::thread& thread : threads) {
+    thread.join();
+  }
+  absl::MutexLock lock(&mu_);
+  return failure_;
+}
+
+void DraftWriter::WorkerMain() {
+  std::optional<ChunkBuffer> buffer;
+  while (true) {
+    auto job = NextJob(buffer);
+    if (!job.ok()) {
+      Fail(job.status());
+      break;
+    }
+    if (*job == nullptr) {
+      break;
+    }
+    absl::Status stored = StoreChunk(**job);
+    for (SpaceWait wait(metadata_, &stop_); !stored.ok() && wait.ShouldRetry(stored);) {
+      stored = StoreChunk(**job);
+    }
+    if (!stored.ok()) {
+      Fail(stored);
+      break;
+    }
+  }
+  absl::MutexLock lock(&mu_);
+  --workers_;
+  worker_ended_.NotifyAll();
+}
+
+void DraftWriter::RenewUntilWorkersEnd() {
+  while (true) {
+    {
+      absl::MutexLock lock(&mu_);
+      const auto ended = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { return workers_ == 0; };
+      const absl::Duration wait = draft_touched_ + renew_every_ - RealClock().SteadyNow();
+      if (worker_ended_.WaitFor(mu_, std::max(wait, absl::ZeroDuration()), ended)) {
+        return;
+      }
+      if (!failure_.ok()) {
+        mu_.Await(absl::Condition(&ended));
+        return;
+      }
+      if (RealClock().SteadyNow() - draft_touched_ < renew_every_) {
+        continue;
+      }
+    }
+    const auto renewed = Allocate(0, chunk_bytes_, {});
+    if (!renewed.ok()) {
+      Fail(renewed.status());
+    }
+  }
+}
+
+void DraftWriter::Fail(const absl::Status& status) {
+  {
+    absl::MutexLock lock(&mu_);
+    if (failure_.ok()) {
+      failure_ = status;
+    }
+  }
+  stop_.Cancel();
+}
+
+void DraftWriter::TouchDraft() {
+  absl::MutexLock lock(&mu_);
+  draft_touched_ = RealClock().SteadyNow();
+}
+
+// --- one chunk -------------------------------------------------------------------------------
+
+absl::Status DraftWriter::StoreChunk(Job& job) {
+  RetryLoop loop(metadata_.environment(), options_.chunk_write_retry, &stop_);
+  std::vector<std::string> failed_here;
+  std::set<std::string> full;
+  while (true) {
+    std::vector<std::string> avoid = failed_here;
+    for (std::string& id : health_.ToAvoid(RealClock().SteadyNow())) {
+      if (!Contains(avoid, id)) {
+        avoid.push_back(std::move(id));
+      }
+    }
+    auto& sources = *job.copy.mutable_sources();
+    std::stable_partition(
+        sources.pointer_begin(), sources.pointer_end(),
+        [&](const v1::ReplicaLocation* s) { return !Contains(avoid, s->server_id()); });
+    absl::Status failed;
+    const auto placement = TakePlacement(job.length_bytes, avoid);
+    if (placement.ok() && placement->servers().empty()) {
+      return absl::InternalError("the master placed a chunk on no server");
+    }
+    if (placement.ok()) {
+      const auto chain = ChainOf(*placement, avoid, failed_here);
+      const auto roomy = std::count_if(
+          chain.begin(), chain.end(),
+          [&](const v1::ReplicaLocation& s) { return !full.contains(s.server_id()); });
+      if (!full.empty() && static_cast<uint32_t>(roomy) < required_replicas_) {
+        return MakeError(v1::REASON_NO_SPACE,
+                         "the disks of the chunk servers are full; add servers or remove objects");
+      }
+      absl::Status source_status;
+      // A server that is chosen again although it failed has no substitute, and is waited for.
+      const bool leave_if_silent =
+          loop.tries() < kImpatientTries && !NamesAny(*placement, failed_here);
+      const auto result = TryChunk(job, *placement, chain, leave_if_silent, &source_status);
+      RETURN_IF_ERROR(source_status);
+      absl::Status status = result.status();
+      if (result.ok()) {
+        status = Seal(job, *placement, chain, *result);
+        if (ReasonOf(status) != v1::REASON_CHUNK_UNAVAILABLE) {
+          return status;
+        }
+        if (put_.progress != nullptr) {
+          put_.progress->bytes_done -= job.length_bytes;
+        }
+      } else if (ReasonOf(status) == v1::REASON_COPY_FAILED && !job.copy.sources().empty()) {
+        job.copy
+            .clear_sources();  // a reader finds other replicas, reports bad ones, and knows why not
+        continue;
+      } else if (IsHopeless(status)) {
+        return status;
+      } else {
+        const std::string culprit = Blame(chain, status);
+        if (ReasonOf(status) == v1::REASON_NO_SPACE) {
+          full.insert(culprit);
+        }
+        if (!Contains(failed_here, culprit)) {
+          failed_here.push_back(culprit);
+        }
+      }
+      // Whatever it was there, elsewhere it may succeed.
+      failed = MakeError(v1::REASON_CHAIN_FAILED,
+                         absl::StrCat("storing chunk ", job.position, ": ", status.message()));
+    } else if (ReasonOf(placement.status()) == v1::REASON_TOO_FEW_SERVERS) {
+      // In the middle of an object: servers have just failed, and may be back or found alive soon.
+      failed = MakeError(v1::REASON_CHAIN_FAILED, placement.status().message());
+    } else {
+      return placement.status();
+    }
+    if (!loop.AgainUnsent(failed)) {
+      if (!placement.ok()) {
+        return placement.status();
+      }
+      return loop.Explain(failed);
+    }
+  }
+}
+
+std::string DraftWriter::Blame(const std::vector<v1::ReplicaLocation>& chain,
+                               const absl::Status& status) {
+  const auto detail = DetailOf(status);
+  std::string culprit = detail.has_value() && !detail->server_id().empty()
+                            ? detail->server_id()
+                            : chain.front().server_id();
+  const auto server = std::find_if(chain.begin(), chain.end(), [&](const v1::ReplicaLocation& s) {
+    return s.server_id() == culprit;
+  });
+  const SteadyTime now = RealClock().SteadyNow();
+  if (server != chain.end() && IsSilence(status)) {
+    health_.FellSilent(*server, now);
+    absl::MutexLock lock(&mu_);
+    placements_.clear();  // they may name other servers of its machine
+  } else if (server != chain.end() && absl::IsUnavailable(status)) {
+    health_.Unreachable(*server, now);
+  } else {
+    health_.Failed(culprit, now);
+  }
+  return culprit;
+}
+
+absl::StatusOr<ChunkWriteResult> DraftWriter::TryChunk(
+    const Job& job, const v1::ChunkPlacement& placement,
+    const std::vector<v1::ReplicaLocation>& chain, bool leave_if_silent,
+    absl::Status* source_status) {
+  uint64_t given = 0;
+  const auto give = [&](char* out, size_t bytes) -> absl::StatusOr<size_t> {
+    const size_t wanted = std::min<uint64_t>(bytes, job.length_bytes - given);
+    if (stop_.cancelled()) {
+      *source_status = absl::CancelledError("cancelled");
+      return *source_status;
+    }
+    if (job.buffer != nullptr) {
+      RETURN_IF_ERROR(*source_status = job.buffer->Read(given, out, wanted));
+    } else {
+      const auto n = source_.ReadAt(job.offset_bytes + given, out, wanted, stop_);
+      if (!n.ok()) {
+        *source_status = n.status();
+        return n.status();
+      }
+      if (*n < wanted) {
+        *source_status = absl::FailedPreconditionError(absl::StrCat(
+            "the source became shorter while it was being stored: ", *source_.size_bytes(),
+            " bytes at first, now ", job.offset_bytes + given + *n, "; nothing was stored"));
+        return *source_status;
+      }
+    }
+    given += wanted;
+    if (put_.progress != nullptr) {
+      put_.progress->bytes_done += wanted;
+    }
+    return wanted;
+  };
+  ChunkWriteRequest request;
+  request.handle = ChunkHandle(placement.handle());
+  request.chain = chain;
+  request.length_hint_bytes = job.length_bytes;
+  request.timeout = kChunkTimeout;
+  request.leave_if_silent = leave_if_silent;
+  request.may_batch = true;
+  auto result = job.copy.sources().empty() ? transport_.WriteChunk(request, give)
+                                           : transport_.CopyChunk(request, job.copy);
+  if (put_.progress != nullptr) {
+    put_.progress->bytes_done += (result.ok() ? job.length_bytes : 0) - given;  // may wrap
+  }
+  if (result.ok() && job.crc32c.value_or(result->crc32c) != result->crc32c) {
+    *source_status = MakeError(v1::REASON_CHECKSUM_MISMATCH,
+                               "what was read does not have its checksum; nothing was stored");
+  }
+  if (result.ok() && result->length_bytes != job.length_bytes) {
+    return absl::InternalError("a chunk was stored with another length");
+  }
+  return result;
+}
+
+absl::Status DraftWriter::Seal(const Job& job, const v1::ChunkPlacement& placement,
+                               const std::vector<v1::ReplicaLocation>& chain,
+                               const ChunkWriteResult& result) {
+  v1::SealChunksRequest request;
+  request.set_draft_id(draft_id_);
+  v1::SealedChunk& sealed = *request.add_chunks();
+  sealed.set_handle(placement.handle());
+  sealed.set_position(job.position);
+  sealed.set_length_bytes(result.length_bytes);
+  sealed.set_crc32c(result.crc32c.value);
+  for (const v1::ReplicaLocation& server : chain) {
+    sealed.add_server_indexes(server.server_index());
+    health_.Works(server.server_id());
+  }
+  const std::string& first = chain.front().address();
+  if (std::all_of(chain.begin(), chain.end(),
+                  [&](const v1::ReplicaLocation& s) { return OnSameHost(s.address(), first); })) {
+    health_.OnStoredOnOneHost(first, RealClock().SteadyNow());
+  }
+  RETURN_IF_ERROR(
+      job.is_all && part_.upload_id == 0
+          ? SealAndCommit(std::move(request), result)
+          : metadata_.Mutate<v1::SealChunksResponse>(std::move(request), Control()).status());
+  TouchDraft();
+  absl::MutexLock lock(&mu_);
+  if (done_.size() <= job.position) {
+    done_.resize(job.position + 1);
+  }
+  done_[job.position] = {result.length_bytes, result.crc32c};
+  const uint32_t replicas = static_cast<uint32_t>(chain.size());
+  least_replicas_ = least_replicas_ == 0 ? replicas : std::min(least_replicas_, replicas);
+  return absl::OkStatus();
+}
+
+absl::Status DraftWriter::SealAndCommit(v1::SealChunksRequest seal,
+                                        const ChunkWriteResult& result) {
+  RETURN_IF_ERROR(source_.CheckUnchanged());
+  PutResult sum;
+  sum.size_bytes = result.length_bytes;
+  sum.crc32c = result.crc32c;
+  sum.chunk_count = 1;
+  std::vector<v1::BatchRequest::Operation> both(2);
+  *both[0].mutable_seal_chunks() = std::move(seal);
+  *both[1].mutable_commit_object() = MakeCommit(sum);
+  if (put_.guard) {
+    ASSIGN_OR_RETURN(const uint64_t epoch, put_.guard(0));
+    SetWriteEpoch(epoch, *both[1].mutable_commit_object());
+  }
+  const auto outcomes = metadata_.Batch(std::move(both), Control());
+  const absl::Status commit = outcomes[1].status();
+  if (commit.ok()) {
+    committed_ = outcomes[1]->commit_object();
+    return absl::OkStatus();
+  }
+  if (ReasonOf(commit) != v1::REASON_OUTCOME_UNKNOWN) {
+    RETURN_IF_ERROR(outcomes[0].status());
+    if (ReasonOf(commit) == v1::REASON_INVALID_ARGUMENT) {
+      return absl::OkStatus();  // it came before the seal, which had to be tried again
+    }
+    if (ReasonOf(commit) == v1::REASON_STALE_WRITE_EPOCH) {
+      return absl::OkStatus();  // Commit asks the guard again
+    }
+  }
+  committed_ = commit;
+  return absl::OkStatus();
+}
+
+// --- handles ---------------------------------------------------------------------------------
+
+absl::StatusOr<v1::ChunkPlacement> DraftWriter::TakePlacement(
+    uint64_t length_bytes, const std::vector<std::string>& avoid) {
+  uint32_t count = 1;
+  {
+    absl::MutexLock lock(&mu_);
+    while (!placements_.empty()) {
+      v1::ChunkPlacement placement = std::move(placements_.front());
+      placements_.pop_front();
+      if (!NamesAny(placement, avoid)) {
+        return placement;
+      }
+      // Handles are cheap: one that was placed before a server failed is let go.
+    }
+    if (avoid.empty()) {
+      count += static_cast<uint32_t>(std::min<uint64_t>(
+          ChunksLeftAtMost(), static_cast<uint64_t>(options_.puts_in_flight - 1)));
+    }
+  }
+  ASSIGN_OR_RETURN(auto fresh, Allocate(count, count == 1 ? length_bytes : chunk_bytes_, avoid));
+  if (fresh.empty()) {
+    return absl::InternalError("the master allocated no chunk");
+  }
+  v1::ChunkPlacement first = std::move(fresh.front());
+  absl::MutexLock lock(&mu_);
+  placements_.insert(placements_.end(), std::make_move_iterator(fresh.begin() + 1),
+                     std::make_move_iterator(fresh.end()));
+  return first;
+}
+
+absl::StatusOr<std::vector<v1::ChunkPlacement>> DraftWriter::Allocate(
+    uint32_t count, uint64_t length_bytes, const std::vector<std::string>& avoid) {
+  v1::AllocateChunksRequest request;
+  request.set_draft_id(draft_id_);
+  request.set_chunk_count(count);
+  request.set_chunk_bytes(static_cast<uint32_t>(length_bytes));
+  for (const std::string& id : avoid) {
+    request.add_avoid_server_ids(id);
+  }
+  ASSIGN_OR_RETURN(const auto response,
+                   metadata_.Mutate<v1::AllocateChunksResponse>(std::move(request), Control()));
+  TouchDraft();
+  return std::vector<v1::ChunkPlacement>(response.chunks().begin(), response.chunks().end());
+}
+
+std::vector<v1::ReplicaLocation> DraftWriter::ChainOf(
+    const v1::ChunkPlacement& placement, const std::vector<std::string>& avoid,
+    const std::vector<std::string>& failed_here) const {
+  for (const auto* without : {&avoid, &failed_here}) {
+    std::vector<v1::ReplicaLocation> chain;
+    std::copy_if(placement.servers().begin(), placement.servers().end(), std::back_inserter(chain),
+                 [&](const v1::ReplicaLocation& s) { return !Contains(*without, s.server_id()); });
+    if (chain.size() >= required_replicas_) {
+      return chain;
+    }
+  }
+  return {placement.servers().begin(), placement.servers().end()};
+}
+
+// --- the end ---------------------------------------------------------------------------------
+
+template <typename Request>
+void DraftWriter::Describe(const PutResult& result, Request& request) const {
+  request.set_draft_id(draft_id_);
+  request.set_size_bytes(result.size_bytes);
+  request.set_crc32c(result.crc32c.value);
+  request.set_chunk_count(result.chunk_count);
+  AddMetadata(put_, request);
+}
+
+absl::StatusOr<PutResult> DraftWriter::Commit() {
+  PutResult result;
+  result.wanted_replicas = wanted_replicas_;
+  {
+    absl::MutexLock lock(&mu_);
+    for (const Done& done : done_) {
+      CHECK_GT(done.length_bytes, 0u) << " a chunk is missing";
+      result.crc32c = ConcatCrc32c(result.crc32c, done.crc32c, done.length_bytes);
+      result.size_bytes += done.length_bytes;
+    }
+    result.chunk_count = done_.size();
+    result.least_replicas = least_replicas_;
+  }
+  if (part_.upload_id != 0) {
+    v1::FinishPartRequest request;
+    Describe(result, request);
+    RETURN_IF_ERROR(
+        metadata_.Mutate<v1::FinishPartResponse>(std::move(request), Control()).status());
+    return result;
+  }
+  if (committed_.has_value()) {
+    RETURN_IF_ERROR(committed_->status());
+    result.generation = (*committed_)->generation();
+    result.version_id = (*committed_)->version_id();
+    return result;
+  }
+  ASSIGN_OR_RETURN(const auto response, MutateGuarded<v1::CommitObjectResponse>(
+                                            metadata_, put_.guard, MakeCommit(result), Control()));
+  result.generation = response.generation();
+  result.version_id = response.version_id();
+  return result;
+}
+
+v1::CommitObjectRequest DraftWriter::MakeCommit(const PutResult& sum) const {
+  v1::CommitObjectRequest request;
+  Describe(sum, request);
+  request.set_key(key_);
+  AddPrecondition(put_, request);
+  return request;
+}
+
+void DraftWriter::Abort() {
+  v1::AbortWriteRequest request;
+  request.set_draft_id(draft_id_);
+  // Best effort: an error was met already, and the draft expires by itself.
+  metadata_.Mutate<v1::AbortWriteResponse>(std::move(request), CallControl{nullptr, kAbortLimits})
+      .status()
+      .IgnoreError();
+}
+
+}  // namespace ballast::client

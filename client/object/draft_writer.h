@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/synchronization/mutex.h"
+#include "client/chunk/chunk_transport.h"
+#include "client/master/metadata_client.h"
+#include "client/object/chunk_buffer.h"
+#include "client/object/object_writer.h"
+#include "client/options.h"
+#include "client/source.h"
+#include "common/env/steady_condition.h"
+
+namespace ballast::client {
+
+// A part of an upload that is written instead of an object.
+struct UploadPart {
+  uint64_t upload_id = 0;  // 0: an object
+  uint32_t number = 0;
+};
+
+// With those that are known only now that the source was read.
+template <typename Request>
+void AddMetadata(const PutOptions& put, Request& request) {
+  AddMetadata(put.metadata, request);
+  if (put.metadata_at_end != nullptr) {
+    AddMetadata(put.metadata_at_end(), request);
+  }
+}
+
+// One large Put: the threads that fill the chunks of one draft, and the draft's life around them.
+//
+//   begin -> [workers: take a chunk of the source, write it along a chain, seal it] -> check the
+//   source -> commit; on any error -> abort.
+//
+// An object of one chunk, the usual one, takes no thread of its own, and one call seals and commits.
+//
+// A chunk is sealed while its worker still has its bytes: from then on the masters keep its
+// replicas up, however long the rest takes; and if its servers died before, it is written again.
+//
+// Concurrency: one Run, on one thread; its workers are its own and joined before it returns.
+// Lock order: source_mu_, then mu_. No call is made under mu_.
+class DraftWriter {
+ public:
+  // `head` are bytes that were read off the front of a source that cannot be reread.
+  DraftWriter(MetadataClient& metadata, ChunkTransport& transport, ServerHealth& health,
+              const ClientOptions& options, const std::string& key, Source& source,
+              std::string head, const PutOptions& put, UploadPart part = {});
+
+  absl::StatusOr<PutResult> Run();
+
+  // After Run: what the masters call this write.
+  uint64_t draft_id() const { return draft_id_; }
+
+ private:
+  // One chunk of the object and where its bytes are.
+  struct Job {
+    uint64_t position = 0;
+    uint64_t offset_bytes = 0;  // in the source
+    uint64_t length_bytes = 0;
+    std::optional<Crc32c> crc32c;         // that the bytes must have
+    v1::CopyChunkRequest copy;            // if it has sources, servers fetch the bytes
+    const ChunkBuffer* buffer = nullptr;  // null: reread from the source
+    bool is_all = false;                  // the object has no other chunk
+  };
+  struct Done {
+    uint32_t length_bytes = 0;  // 0: not yet
+    Crc32c crc32c;
+  };
+
+  absl::Status Begin();
+  absl::Status RunWorkers();
+  void RenewUntilWorkersEnd();
+  absl::StatusOr<PutResult> Commit();
+  v1::CommitObjectRequest MakeCommit(const PutResult& sum) const;
+  // Of a CommitObject or a FinishPart.
+  template <typename Request>
+  void Describe(const PutResult& result, Request& request) const;
+  void Abort();
+
+  void WorkerMain();
+  uint64_t ChunkBytes() const;
+  // The next chunk, or nothing at the end or after a failure. `buffer` is this worker's.
+  absl::StatusOr<std::unique_ptr<Job>> NextJob(std::optional<ChunkBuffer>& buffer);
+  // Says where the bytes at the job's offset are, and how many; none at the end.
+  absl::Status Locate(Job& job);
+  absl::Status ReadStream(std::optional<ChunkBuffer>& buffer, Job& job)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(source_mu_);
+
+  // Writes one chunk and seals it, on other servers again and again if need be.
+  absl::Status StoreChunk(Job& job);
+  absl::StatusOr<ChunkWriteResult> TryChunk(const Job& job, const v1::ChunkPlacement& placement,
+                                            const std::vector<v1::ReplicaLocation>& chain,
+                                            bool leave_if_silent, absl::Status* source_status);
+  // Remembers the failure of a write to `chain`; returns the id of the server that caused it.
+  std::string Blame(const std::vector<v1::ReplicaLocation>& chain, const absl::Status& status);
+  // CHUNK_UNAVAILABLE: write it again.
+  absl::Status Seal(const Job& job, const v1::ChunkPlacement& placement,
+                    const std::vector<v1::ReplicaLocation>& chain, const ChunkWriteResult& result);
+  // The same of the only chunk, and in the same call the commit, whose outcome is kept for Commit.
+  absl::Status SealAndCommit(v1::SealChunksRequest seal, const ChunkWriteResult& result);
+
+  // A handle nobody used, on servers other than `avoid` as far as there are others.
+  absl::StatusOr<v1::ChunkPlacement> TakePlacement(uint64_t length_bytes,
+                                                   const std::vector<std::string>& avoid);
+  absl::StatusOr<std::vector<v1::ChunkPlacement>> Allocate(uint32_t count, uint64_t length_bytes,
+                                                           const std::vector<std::string>& avoid);
+  // The chain of a placement: without servers to avoid, if enough others are left; else without
+  // those that failed this very chunk; else all of it.
+  std::vector<v1::ReplicaLocation> ChainOf(const v1::ChunkPlacement& placement,
+                                           const std::vector<std::string>& avoid,
+                                           const std::vector<std::string>& failed_here) const;
+
+  void Fail(const absl::Status& status);
+  void TouchDraft();
+  CallControl Control() { return {&stop_, {}}; }
+  uint64_t ChunksLeftAtMost() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+
+  MetadataClient& metadata_;
+  ChunkTransport& transport_;
+  ServerHealth& health_;
+  const ClientOptions& options_;
+  const std::string key_;
+  Source& source_;
+  const PutOptions& put_;
+  const UploadPart part_;
+  const uint64_t chunk_bytes_;
+
+  Cancellation stop_;  // the caller's cancellation, or the first failure
+  uint64_t draft_id_ = 0;
+  uint32_t required_replicas_ = 1;
+  uint32_t wanted_replicas_ = 0;
+  absl::Duration renew_every_;
+  std::optional<absl::StatusOr<v1::CommitObjectResponse>> committed_;
+
+  absl::Mutex source_mu_;  // held while the next chunk is found; before mu_
+  std::string head_ ABSL_GUARDED_BY(source_mu_);
+  uint64_t next_offset_ ABSL_GUARDED_BY(source_mu_) = 0;
+  bool stream_ended_ ABSL_GUARDED_BY(source_mu_) = false;
+
+  absl::Mutex mu_;
+  SteadyCondition worker_ended_;  // workers_ has become less
+  absl::Status failure_ ABSL_GUARDED_BY(mu_);
+  int workers_ ABSL_GUARDED_BY(mu_) = 0;
+  uint64_t next_position_ ABSL_GUARDED_BY(mu_) = 0;
+  std::deque<v1::ChunkPlacement> placements_ ABSL_GUARDED_BY(mu_);
+  std::vector<Done> done_ ABSL_GUARDED_BY(mu_);  // by position
+  uint32_t least_replicas_ ABSL_GUARDED_BY(mu_) = 0;
+  SteadyTime draft_touched_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace ballast::client

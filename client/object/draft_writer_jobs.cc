@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+// How a DraftWriter cuts its source into chunks.
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "client/object/draft_writer.h"
+#include "client/object/object_source.h"
+#include "common/base/status_macros.h"
+#include "common/types/error.h"
+#include "common/types/limits.h"
+
+namespace ballast::client {
+
+uint64_t DraftWriter::ChunkBytes() const {
+  if (source_.rereadable()) {
+    return source_.in_chunks() != nullptr ? source_.in_chunks()->chunk_bytes()
+                                          : options_.chunk_bytes;
+  }
+  // Chunks of a stream are held until they are stored, so they are shorter: as long as its size, where that is known,
+  // needs. A part leaves room for all others that there may be.
+  const uint64_t chunks_max = kChunksPerObjectMax / (part_.upload_id != 0 ? kUploadPartsMax : 1);
+  const uint64_t needed =
+      std::min(CeilDiv(source_.size_bytes().value_or(0), chunks_max), kChunkBytesMax);
+  const uint64_t bytes =
+      std::max(options_.stream_chunk_bytes, CeilDiv(needed, kBlockBytes) * kBlockBytes);
+  // Encryption makes round sizes slightly longer, which should not cost a further chunk.
+  const uint64_t rest = source_.size_bytes().value_or(0) % bytes;
+  const bool absorbs_rest =
+      rest > 0 && rest <= kBlockBytes && bytes >= MiB(4) && bytes < kChunkBytesMax;
+  return absorbs_rest ? bytes + kBlockBytes : bytes;
+}
+
+absl::StatusOr<std::unique_ptr<DraftWriter::Job>> DraftWriter::NextJob(
+    std::optional<ChunkBuffer>& buffer) {
+  if (stop_.cancelled()) {
+    return absl::CancelledError("cancelled");
+  }
+  absl::MutexLock source_lock(&source_mu_);
+  auto job = std::make_unique<Job>();
+  job->offset_bytes = next_offset_;
+  RETURN_IF_ERROR(source_.rereadable() ? Locate(*job) : ReadStream(buffer, *job));
+  if (job->length_bytes == 0) {
+    return nullptr;
+  }
+  next_offset_ += job->length_bytes;
+  absl::MutexLock lock(&mu_);
+  if (next_position_ == kChunksPerObjectMax) {
+    return InvalidArgument(absl::StrCat(
+        "more than ", FormatBytes(chunk_bytes_ * kChunksPerObjectMax),
+        " from a source of unknown size; store it from a file, or use a larger chunk size"));
+  }
+  job->position = next_position_++;
+  return job;
+}
+
+absl::Status DraftWriter::Locate(Job& job) {
+  const uint64_t size = *source_.size_bytes();
+  job.length_bytes = std::min(chunk_bytes_, size - job.offset_bytes);
+  if (job.length_bytes > 0 && source_.in_chunks() != nullptr) {
+    ASSIGN_OR_RETURN(job.copy, source_.in_chunks()->PlanCopy(job.offset_bytes));
+    job.length_bytes = job.copy.length_bytes();
+    if (job.copy.has_crc32c()) {
+      job.crc32c = Crc32c{job.copy.crc32c()};
+    }
+  }
+  job.is_all = job.length_bytes == size;
+  return absl::OkStatus();
+}
+
+absl::Status DraftWriter::ReadStream(std::optional<ChunkBuffer>& buffer, Job& job) {
+  if (stream_ended_) {
+    return absl::OkStatus();
+  }
+  if (!buffer.has_value()) {
+    // One byte more than there should be shows the end.
+    const uint64_t all =
+        std::max<uint64_t>(source_.size_bytes().value_or(chunk_bytes_), head_.size()) + 1;
+    buffer.emplace(std::min(chunk_bytes_, all), options_.stream_memory_bytes);
+  }
+  uint64_t offset = job.offset_bytes;
+  const auto read = [&](char* out, size_t bytes) -> absl::StatusOr<size_t> {
+    source_mu_.AssertHeld();
+    size_t got = head_.copy(out, bytes);
+    head_.erase(0, got);
+    if (got < bytes) {
+      ASSIGN_OR_RETURN(const size_t more,
+                       source_.ReadAt(offset + got, out + got, bytes - got, stop_));
+      got += more;
+    }
+    stream_ended_ = got < bytes;
+    offset += got;
+    return got;
+  };
+  ASSIGN_OR_RETURN(job.length_bytes, buffer->Fill(read));
+  if (offset > source_.size_bytes().value_or(offset)) {
+    RETURN_IF_ERROR(source_.CheckUnchanged());  // it may know why
+    return absl::FailedPreconditionError(
+        "the source grew while it was being stored; nothing was stored");
+  }
+  job.buffer = &*buffer;
+  job.crc32c = buffer->crc32c();
+  job.is_all = stream_ended_ && job.offset_bytes == 0;
+  return absl::OkStatus();
+}
+
+}  // namespace ballast::client

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/object/space_wait.h"
+
+#include <algorithm>
+
+#include "common/types/error.h"
+
+namespace ballast::client {
+namespace {
+
+constexpr absl::Duration kReclaimCallTimeout = absl::Seconds(2);
+constexpr absl::Duration kReclaimPause = absl::Milliseconds(500);
+
+}  // namespace
+
+bool SpaceWait::ShouldRetry(const absl::Status& status) {
+  const v1::Reason reason = ReasonOf(status);
+  if (reason != v1::REASON_NO_SPACE && reason != v1::REASON_METADATA_FULL) return false;
+  Pacer& pacer = metadata_.environment().pacer;
+  if (!deadline_.has_value())
+    deadline_ = pacer.Now() + std::min(kTimeout, metadata_.limits().total);
+  if (pacer.Now() >= *deadline_) return false;
+  bool in_progress = false;
+  const auto ask = [&](GroupId group) {
+    const auto response = metadata_.Ask<v1::ReclaimSpaceResponse>(
+        group, v1::ReclaimSpaceRequest(), {cancel_, RetryLimits{.total = kReclaimCallTimeout}});
+    in_progress |= response.ok() && response->in_progress();
+    return absl::OkStatus();  // other groups may help when this one is down or too old
+  };
+  if (!metadata_.ForEachGroup(ask).ok() || !in_progress) return false;
+  pacer.Wait(kReclaimPause, cancel_);
+  return true;
+}
+
+}  // namespace ballast::client

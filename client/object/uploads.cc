@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/object/uploads.h"
+
+#include <algorithm>
+#include <optional>
+#include <tuple>
+#include <utility>
+
+#include "client/object/draft_writer.h"
+#include "client/object/space_wait.h"
+#include "common/base/status_macros.h"
+
+namespace ballast::client {
+namespace {
+
+// The order of uploads.
+std::pair<std::string, uint64_t> Place(const v1::UploadInfo& upload) {
+  return {upload.key(), upload.upload_id()};
+}
+
+}  // namespace
+
+absl::StatusOr<uint64_t> Uploads::Begin(const std::string& key, const UploadOptions& upload) {
+  v1::BeginUploadRequest request;
+  request.set_key(key);
+  request.set_wanted_replicas(upload.replicas);
+  request.set_keep_ms(static_cast<uint64_t>(absl::ToInt64Milliseconds(upload.keep)));
+  AddMetadata(upload.metadata, request);
+  const auto attempt = [&](std::optional<uint64_t> epoch) {
+    SetWriteEpoch(epoch, request);
+    return MutateWaitingForSpace<v1::BeginUploadResponse>(metadata_, request, {upload.cancel, {}});
+  };
+  ASSIGN_OR_RETURN(const auto response, WithWriteGuard(upload.guard, attempt));
+  return response.upload_id();
+}
+
+absl::StatusOr<v1::PartInfo> Uploads::PutPart(const std::string& key, uint64_t upload_id,
+                                              uint32_t number, Source& source,
+                                              const PutOptions& put) {
+  if (put.progress != nullptr) {
+    put.progress->bytes_total = source.size_bytes().value_or(0);
+  }
+  DraftWriter writer(metadata_, transport_, health_, options_, key, source, "", put,
+                     {.upload_id = upload_id, .number = number});
+  ASSIGN_OR_RETURN(const PutResult result, writer.Run());
+  v1::PartInfo part;
+  part.set_part_id(writer.draft_id());
+  part.set_part_number(number);
+  part.set_size_bytes(result.size_bytes);
+  part.set_crc32c(result.crc32c.value);
+  return part;
+}
+
+absl::StatusOr<v1::CommitObjectResponse> Uploads::Complete(const std::string& key,
+                                                           uint64_t upload_id,
+                                                           const std::vector<uint64_t>& part_ids,
+                                                           const PutOptions& put) {
+  v1::CommitObjectRequest request;
+  request.set_key(key);
+  request.set_draft_id(upload_id);
+  request.mutable_part_ids()->Assign(part_ids.begin(), part_ids.end());
+  AddPrecondition(put, request);
+  AddMetadata(put.metadata, request);
+  return MutateGuarded<v1::CommitObjectResponse>(metadata_, put.guard, std::move(request),
+                                                 CallControl{put.cancel, {}});
+}
+
+absl::Status Uploads::Abort(uint64_t upload_id, Cancellation* cancel) {
+  v1::AbortWriteRequest request;
+  request.set_draft_id(upload_id);
+  return metadata_.Mutate<v1::AbortWriteResponse>(std::move(request), CallControl{cancel, {}})
+      .status();
+}
+
+absl::StatusOr<v1::ListPartsResponse> Uploads::ListParts(const std::string& key, uint64_t upload_id,
+                                                         uint32_t after_number, size_t limit,
+                                                         Cancellation* cancel) {
+  v1::ListPartsRequest request;
+  request.set_key(key);
+  request.set_upload_id(upload_id);
+  request.set_after_number(after_number);
+  request.set_limit(static_cast<uint32_t>(limit));
+  return metadata_.Ask<v1::ListPartsResponse>(request, CallControl{cancel, {}});
+}
+
+absl::StatusOr<UploadPage> Uploads::List(const std::string& prefix, const std::string& after_key,
+                                         uint64_t after_upload_id, size_t limit,
+                                         Cancellation* cancel) {
+  v1::ListUploadsRequest request;
+  request.set_prefix(prefix);
+  request.set_after_key(after_key);
+  request.set_after_upload_id(after_upload_id);
+  request.set_limit(static_cast<uint32_t>(limit));
+  ASSIGN_OR_RETURN(const auto answers,
+                   metadata_.AskGroups<v1::ListUploadsResponse>(request, CallControl{cancel, {}}));
+  UploadPage page;
+  // Behind the end of the shortest page not everything is known.
+  std::optional<std::pair<std::string, uint64_t>> end;
+  for (const auto& [group, answer] : answers) {
+    page.uploads.insert(page.uploads.end(), answer.uploads().begin(), answer.uploads().end());
+    if (answer.more() && !answer.uploads().empty()) {
+      const auto last = Place(*answer.uploads().rbegin());
+      end = end.has_value() ? std::min(*end, last) : last;
+    }
+  }
+  const auto in_order = [](const v1::UploadInfo& a, const v1::UploadInfo& b) {
+    return Place(a) < Place(b);
+  };
+  const auto same = [](const v1::UploadInfo& a, const v1::UploadInfo& b) {
+    return Place(a) == Place(b);
+  };
+  std::sort(page.uploads.begin(), page.uploads.end(), in_order);
+  // Both groups of a shard on its way may have told of it.
+  page.uploads.erase(std::unique(page.uploads.begin(), page.uploads.end(), same),
+                     page.uploads.end());
+  page.more = end.has_value();
+  std::erase_if(page.uploads, [&end](const v1::UploadInfo& upload) {
+    return end.has_value() && *end < Place(upload);
+  });
+  if (page.uploads.size() > limit) {
+    page.uploads.resize(limit);
+    page.more = true;
+  }
+  return page;
+}
+
+}  // namespace ballast::client

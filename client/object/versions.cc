@@ -1,0 +1,255 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/object/versions.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "common/base/status_macros.h"
+#include "common/types/error.h"
+#include "common/types/limits.h"
+#include "common/types/shard_set.h"
+
+namespace ballast::client {
+namespace {
+
+absl::Status ExplainOldMaster(const absl::Status& status) {
+  return absl::IsUnimplemented(status)
+             ? MakeError(v1::REASON_NOT_SUPPORTED_YET, "a master runs an older release")
+             : status;
+}
+
+absl::Status Migrating() { return NotReadyError("a shard is migrating", absl::Milliseconds(10)); }
+
+// Whether each shard is in exactly one of the responses.
+template <typename Response>
+bool CoverEachShardOnce(const std::vector<Response>& responses, uint32_t shard_count) {
+  const size_t set_bytes = ShardSet(shard_count).bytes().size();
+  std::vector<uint32_t> times(shard_count);
+  for (const Response& response : responses) {
+    if (response.shards().size() != set_bytes) return false;
+    const ShardSet shards(response.shards());
+    for (uint32_t shard = 0; shard < shard_count; ++shard)
+      times[shard] += shards.Contains(ShardId(shard));
+  }
+  return std::all_of(times.begin(), times.end(), [](uint32_t count) { return count == 1; });
+}
+
+// Asks the groups again while a migration makes them miss or repeat a shard.
+template <typename Response, typename Request>
+absl::StatusOr<std::vector<Response>> AskAllShards(MetadataClient& metadata, const Request& request,
+                                                   const CallControl& control) {
+  RetryLoop loop(metadata.environment(), control.limits.value_or(metadata.limits()),
+                 control.cancel);
+  while (true) {
+    ASSIGN_OR_RETURN(const ShardConfig config, metadata.routing().Configuration());
+    std::vector<Response> responses;
+    for (const GroupMembers& group : config.groups) {
+      absl::StatusOr<Response> response = metadata.Ask<Response>(group.group, request, control);
+      if (ReasonOf(response.status()) == v1::REASON_UNKNOWN_GROUP) continue;
+      RETURN_IF_ERROR(response.status());
+      const bool has_all = response->shards().empty();
+      if (has_all) responses.clear();
+      responses.push_back(*std::move(response));
+      if (has_all) return responses;
+    }
+    if (CoverEachShardOnce(responses, static_cast<uint32_t>(config.owners.size())))
+      return responses;
+    if (!loop.AgainUnsent(Migrating())) return loop.Explain(Migrating());
+    metadata.routing().Refresh(config.version).IgnoreError();
+  }
+}
+
+bool IsListedBefore(const v1::ObjectInfo& a, const v1::ObjectInfo& b) {
+  return a.key() != b.key() ? a.key() < b.key() : a.generation() > b.generation();
+}
+
+ListResult MergePages(std::vector<v1::ListVersionsResponse> pages, size_t limit) {
+  ListResult merged;
+  std::optional<v1::ObjectInfo> last;  // beyond it, some group's entries are missing
+  for (v1::ListVersionsResponse& page : pages) {
+    if (page.more() && !page.objects().empty() &&
+        (!last.has_value() || IsListedBefore(*page.objects().rbegin(), *last))) {
+      last = *page.objects().rbegin();
+    }
+    std::move(page.mutable_objects()->begin(), page.mutable_objects()->end(),
+              std::back_inserter(merged.objects));
+  }
+  std::vector<v1::ObjectInfo>& all = merged.objects;
+  if (pages.size() > 1) {
+    std::sort(all.begin(), all.end(), IsListedBefore);
+    const auto same = [](const auto& a, const auto& b) { return !IsListedBefore(a, b); };
+    all.erase(std::unique(all.begin(), all.end(), same), all.end());  // common prefixes
+    std::erase_if(all, [&](const auto& entry) { return last && IsListedBefore(*last, entry); });
+  }
+  merged.more = last.has_value() || all.size() > limit;
+  all.resize(std::min(all.size(), limit));
+  return merged;
+}
+
+v1::DeleteObjectRequest ToRequest(const Deletion& deletion) {
+  v1::DeleteObjectRequest request;
+  request.set_key(deletion.key);
+  AddPrecondition(deletion, request);
+  request.set_bypass_governance(deletion.bypass_governance);
+  request.set_mark_missing(deletion.mark_missing);
+  request.set_no_grace(deletion.no_grace);
+  if (deletion.expiry.has_value()) *request.mutable_expiry() = *deletion.expiry;
+  return request;
+}
+
+// Below feature level 3 no object has a version id.
+absl::Status ExplainDeletion(const Deletion& deletion, const absl::Status& status) {
+  const bool unknown_id =
+      deletion.version_id.value_or(0) != 0 && ReasonOf(status) == v1::REASON_NOT_SUPPORTED_YET;
+  return unknown_id ? MakeError(v1::REASON_OBJECT_NOT_FOUND, "no such version") : status;
+}
+
+}  // namespace
+
+std::optional<uint64_t> DeleteMarkerOf(const absl::Status& status) {
+  const std::optional<v1::ErrorDetail> detail = DetailOf(status);
+  if (!detail.has_value() || !detail->has_delete_marker_id()) return std::nullopt;
+  return detail->delete_marker_id();
+}
+
+absl::StatusOr<v1::ObjectInfo> Versions::Stat(const std::string& key,
+                                              std::optional<uint64_t> version_id) {
+  ASSIGN_OR_RETURN(auto response, client_.metadata().StatVersion(key, version_id, control_));
+  return std::move(*response.mutable_object());
+}
+
+absl::StatusOr<ListResult> Versions::List(const ListOptions& options,
+                                          std::optional<uint64_t> after_version_id) {
+  const size_t limit = std::clamp<size_t>(options.limit, 1, kListPageMax);
+  v1::ListVersionsRequest request;
+  request.set_prefix(options.prefix);
+  request.set_start_after(options.start_after);
+  request.set_delimiter(options.delimiter);
+  request.set_limit(static_cast<uint32_t>(limit));
+  if (after_version_id.has_value()) request.set_after_version_id(*after_version_id);
+  auto pages = AskAllShards<v1::ListVersionsResponse>(client_.metadata(), request, control_);
+  // While a master runs an older release, no bucket can be versioned.
+  if (absl::IsUnimplemented(pages.status())) return client_.List(options);
+  RETURN_IF_ERROR(pages.status());
+  return MergePages(*std::move(pages), limit);
+}
+
+absl::Status Versions::ForEachPage(
+    const std::string& prefix,
+    absl::FunctionRef<absl::Status(std::vector<v1::ObjectInfo>&)> visit) {
+  ListOptions options;
+  options.prefix = prefix;
+  options.cancel = control_.cancel;
+  std::optional<uint64_t> after;
+  while (true) {
+    ASSIGN_OR_RETURN(ListResult page, List(options, after));
+    if (page.objects.empty()) return absl::OkStatus();
+    options.start_after = page.objects.back().key();
+    after = page.objects.back().generation();
+    RETURN_IF_ERROR(visit(page.objects));
+    if (!page.more) return absl::OkStatus();
+  }
+}
+
+absl::StatusOr<v1::DeleteObjectResponse> Versions::Delete(const Deletion& deletion,
+                                                          const WriteGuard& guard) {
+  auto response = MutateGuarded<v1::DeleteObjectResponse>(client_.metadata(), guard,
+                                                          ToRequest(deletion), control_);
+  if (!response.ok()) return ExplainDeletion(deletion, response.status());
+  return response;
+}
+
+std::vector<absl::StatusOr<v1::DeleteObjectResponse>> Versions::DeleteAll(
+    const std::vector<Deletion>& deletions, const WriteGuard& guard) {
+  std::vector<absl::StatusOr<v1::DeleteObjectResponse>> results(deletions.size());
+  std::vector<size_t> open(deletions.size());
+  for (size_t i = 0; i < open.size(); ++i) open[i] = i;
+  const auto attempt = [&](std::optional<uint64_t> epoch) -> absl::StatusOr<bool> {
+    std::vector<v1::BatchRequest::Operation> batch(open.size());
+    for (size_t i = 0; i < open.size(); ++i) {
+      *batch[i].mutable_delete_object() = ToRequest(deletions[open[i]]);
+      SetWriteEpoch(epoch, *batch[i].mutable_delete_object());
+    }
+    const auto outcomes = client_.metadata().Batch(std::move(batch), control_);
+    const std::vector<size_t> sent = std::exchange(open, {});
+    absl::Status stale;
+    for (size_t i = 0; i < sent.size(); ++i) {
+      if (outcomes[i].ok()) {
+        results[sent[i]] = outcomes[i]->delete_object();
+      } else if (ReasonOf(outcomes[i].status()) == v1::REASON_STALE_WRITE_EPOCH) {
+        stale = outcomes[i].status();
+        open.push_back(sent[i]);
+      } else {
+        results[sent[i]] = ExplainDeletion(deletions[sent[i]], outcomes[i].status());
+      }
+    }
+    RETURN_IF_ERROR(stale);
+    return true;
+  };
+  if (open.empty()) return results;
+  const absl::Status status = WithWriteGuard(guard, attempt).status();
+  for (const size_t index : open) results[index] = status;
+  return results;
+}
+
+absl::StatusOr<uint64_t> Versions::SetLock(const std::string& key,
+                                           std::optional<uint64_t> version_id,
+                                           const v1::ObjectLock& lock, bool bypass_governance) {
+  v1::SetObjectLockRequest request;
+  request.set_key(key);
+  if (version_id.has_value()) request.set_version_id(*version_id);
+  *request.mutable_lock() = lock;
+  request.set_bypass_governance(bypass_governance);
+  const auto response = client_.metadata().Mutate<v1::SetObjectLockResponse>(request, control_);
+  RETURN_IF_ERROR(ExplainOldMaster(response.status()));
+  return response->version_id();
+}
+
+absl::Status Versions::SetRules(const v1::SetBucketRulesRequest& request) {
+  MetadataClient& metadata = client_.metadata();
+  RetryLoop loop(metadata.environment(), metadata.limits(), control_.cancel);
+  std::set<uint32_t> done;
+  while (true) {
+    const auto responses = metadata.AskGroups<v1::SetBucketRulesResponse>(request, control_);
+    RETURN_IF_ERROR(ExplainOldMaster(responses.status()));
+    for (const auto& [group, response] : *responses) {
+      done.insert(response.shards().begin(), response.shards().end());
+    }
+    ASSIGN_OR_RETURN(const uint32_t shard_count, metadata.routing().ShardCount());
+    if (done.size() == shard_count) return absl::OkStatus();
+    if (!loop.AgainUnsent(Migrating())) return loop.Explain(Migrating());
+  }
+}
+
+absl::StatusOr<std::vector<v1::BucketUsage>> Versions::Usage(
+    const std::vector<std::string>& buckets) {
+  std::vector<v1::BucketUsage> sums(buckets.size());
+  for (size_t first = 0; first < buckets.size(); first += kUsageBucketsMax) {
+    const size_t count = std::min(kUsageBucketsMax, buckets.size() - first);
+    v1::GetUsageRequest request;
+    for (size_t i = 0; i < count; ++i) request.add_buckets(buckets[first + i]);
+    const auto responses =
+        AskAllShards<v1::GetUsageResponse>(client_.metadata(), request, control_);
+    RETURN_IF_ERROR(ExplainOldMaster(responses.status()));
+    for (const v1::GetUsageResponse& response : *responses) {
+      if (static_cast<size_t>(response.usage_size()) != count) {
+        return absl::InternalError("a master reported the usage of other buckets");
+      }
+      for (size_t i = 0; i < count; ++i) {
+        const v1::BucketUsage& part = response.usage(static_cast<int>(i));
+        v1::BucketUsage& sum = sums[first + i];
+        sum.set_objects(sum.objects() + part.objects());
+        sum.set_object_bytes(sum.object_bytes() + part.object_bytes());
+        sum.set_noncurrent_versions(sum.noncurrent_versions() + part.noncurrent_versions());
+        sum.set_noncurrent_bytes(sum.noncurrent_bytes() + part.noncurrent_bytes());
+        sum.set_delete_markers(sum.delete_markers() + part.delete_markers());
+        sum.set_uploads(sum.uploads() + part.uploads());
+        sum.set_upload_bytes(sum.upload_bytes() + part.upload_bytes());
+      }
+    }
+  }
+  return sums;
+}
+
+}  // namespace ballast::client
