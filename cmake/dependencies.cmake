@@ -13,7 +13,7 @@ find_package(pugixml REQUIRED)        # the documents of S3
 find_package(OpenSSL REQUIRED)        # TLS, hashes and signatures there
 find_package(GTest REQUIRED)
 find_package(benchmark REQUIRED)
-pkg_check_modules(ISAL REQUIRED IMPORTED_TARGET libisal)      # CRC32C (common/base/crc32c.cc only)
+pkg_check_modules(ISAL REQUIRED IMPORTED_TARGET libisal)      # CRC32C and Reed-Solomon (common/base only)
 pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)  # the master's memory (its program only)
 pkg_check_modules(ROCKSDB REQUIRED IMPORTED_TARGET rocksdb)   # objects on disk (common/store only)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)  # stable hashes (common/routing), checksums of S3

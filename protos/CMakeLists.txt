@@ -2,6 +2,7 @@ ballast_protos(MESSAGES ballast_protos SERVICES ballast_grpc
   FILES
     common.proto
     errors.proto
+    protection.proto
     pool_service.proto
     shardctl_service.proto
     cluster_service.proto

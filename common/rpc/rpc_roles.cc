@@ -31,6 +31,7 @@ constexpr MethodRule kRules[] = {
 
     {"/ballast.v1.ChunkServerControl/HeartbeatStream", kNodes},
     {"/ballast.v1.ChunkServerControl/SendHeartbeat", kNodes},
+    {"/ballast.v1.ChunkServerControl/FindStripe", kNodes},
 
     {"/ballast.v1.Cluster/GetAuthority", kNewcomers},
     {"/ballast.v1.Cluster/Enroll", kNewcomers},

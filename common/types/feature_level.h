@@ -13,9 +13,10 @@ namespace ballast {
 //   2   online membership changes; the shard controller's record of machines and credentials
 //   3   object versions, locks and bucket rules
 //   4   snapshots that are checkpoints of a database
+//   5   erasure-coded chunks, and the settings for them
 using FeatureLevel = uint32_t;
 
 // The highest level that this build can apply.
-inline constexpr FeatureLevel kFeatureLevelSupported = 4;
+inline constexpr FeatureLevel kFeatureLevelSupported = 5;
 
 }  // namespace ballast

@@ -23,6 +23,11 @@ inline constexpr size_t kUserMetadataBytesMax = KiB(8);
 inline constexpr uint32_t kReplicasMax = 5;
 inline constexpr uint32_t kReplicasDefault = 3;
 inline constexpr uint32_t kMinReplicasDefault = 2;
+inline constexpr uint32_t kDataFragmentsMax = 8;
+inline constexpr uint32_t kParityFragmentsMax = 4;
+inline constexpr uint32_t kFragmentsMax = kDataFragmentsMax + kParityFragmentsMax;
+inline constexpr uint64_t kFragmentAlignmentBytes = KiB(4);
+inline constexpr uint64_t kCodedChunkBytesMin = MiB(1);  // shorter chunks are replicated
 inline constexpr uint32_t kShardsDefault = 256;
 inline constexpr uint32_t kShardsMax = 65536;
 inline constexpr uint32_t kGroupWeightMax = 1000;
@@ -37,6 +42,7 @@ inline constexpr uint32_t kMbpsMax = 1'000'000;  // MB/s of copies
 inline constexpr uint32_t kRepairServerMbpsDefault = 1000;
 inline constexpr uint32_t kRebalanceServerMbpsDefault = 50;
 inline constexpr uint32_t kScrubDaysDefault = 7;
+inline constexpr size_t kProtectionsMax = 1000;
 
 // --- messages -----------------------------------------------------------------------------------
 // Payload of one bulk message: whole blocks, so that each carries its checksums.
@@ -49,6 +55,7 @@ inline constexpr size_t kBatchOperationsMax = 1024;
 // Chunks that all writes begun in one batch may ask for; and of these, how many with placement.
 inline constexpr size_t kBatchHandlesMax = 16384;
 inline constexpr size_t kBatchPlacementsMax = 1024;
+inline constexpr size_t kStripePlacementWeight = 3;  // what with_stripes adds to each placement
 inline constexpr size_t kListPageMax = 1000;
 inline constexpr size_t kDelimiterBytesMax = 16;
 inline constexpr size_t kChunkPageMax = 1024;
@@ -78,6 +85,8 @@ inline constexpr uint64_t kUploadKeepMsMax = uint64_t{30} * 24 * 3600 * 1000;
 inline constexpr uint64_t kUploadKeepMsDefault = uint64_t{7} * 24 * 3600 * 1000;
 // Handles of one draft: those of the largest object, and as many again for retried chunk writes.
 inline constexpr uint64_t kDraftHandlesMax = 2 * kChunksPerObjectMax;
+inline constexpr uint64_t kCodedDraftHandlesMax = kDraftHandlesMax * (1 + kFragmentsMax);
+inline constexpr size_t kReservationsPerShardMax = 1024;
 inline constexpr size_t kSealChunksMax = 256;
 // Most that one command may name or remove, so that no single entry holds a leader up.
 inline constexpr size_t kExpireMax = 1024;

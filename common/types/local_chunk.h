@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/types/span.h"
@@ -36,5 +37,17 @@ using FindOpenChunk =
 using WriteDone = std::function<void(const absl::Status&)>;
 using WriteOwnChunks = std::function<bool(const v1::WriteSmallChunksRequest&,
                                           v1::WriteSmallChunksResponse&, const WriteDone& done)>;
+
+// A whole chunk in memory, which does not change while `data` is shared.
+struct ChunkInMemory {
+  ChunkHandle handle;
+  std::shared_ptr<const char> data;
+  uint32_t length_bytes = 0;
+  Crc32c crc32c;
+  std::vector<Crc32c> blocks;
+};
+// As WriteOwnChunks, for one chunk of any length. It has the outcomes of WriteChunk.
+using WriteOwnChunk = std::function<bool(const std::string& server_id, const ChunkInMemory& chunk,
+                                         const WriteDone& done)>;
 
 }  // namespace ballast

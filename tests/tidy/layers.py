@@ -41,7 +41,7 @@ IMPURE = re.compile(
 ONLY_IN = [
     (r"^raft(/|\.h$)", r"common/raft/craft_shim|tests/.*craft"),
     (r"^spdlog/", r"common/base/log\.cc"),
-    (r"^isa-l", r"common/base/crc32c?\.cc"),
+    (r"^isa-l", r"common/base/(crc32c?|reed_solomon)\.cc"),
     (r"^(boost|openssl)/", r"gateway/s3/(http|crypto|auth|body|import)/|common/security/|tests/"),
     (r"^curl/", r"gateway/s3/import/"),
     (r"^rocksdb/", r"common/store/rocks_"),

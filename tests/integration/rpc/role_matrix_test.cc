@@ -52,7 +52,7 @@ const std::string kNodeAndAdministrator = kClient + R"(
   ShardControl: Join SetServerState UpdateSettings
 )";
 const std::string kNode = kNodeAndAdministrator + R"(
-  ChunkServerControl: HeartbeatStream SendHeartbeat
+  ChunkServerControl: HeartbeatStream SendHeartbeat FindStripe
   Cluster: RenewCertificate
   Migration: FetchCommands FetchShard ReleaseShard
   NodeGroups: EnterGroup SetGroupShards
