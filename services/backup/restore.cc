@@ -30,8 +30,15 @@ constexpr FeatureLevel kRebasedLevel = 1;
 // `chunks` is null if the disks say nothing about the chunks.
 void ReportShard(const master::Shard& shard, const ChunkInventory* chunks, RestoreReport& report) {
   const auto present = [&](const master::Run& run) {
-    return chunks == nullptr ||
-           chunks->Count(shard.id(), run.first - 1, run.end() - 1) == run.count;
+    bool all = true;
+    shard.chunks().ForEachChunk(
+        run.first, run.end(), [&](uint64_t sequence, const master::ChunkRecord& chunk) {
+          const master::StripeLayout stripe =
+              chunk.stripe().value_or(master::StripeLayout{sequence, {}});
+          all &= chunks == nullptr || chunks->Count(shard.id(), stripe.first - 1,
+                                                    stripe.end() - 1) >= stripe.profile.data;
+        });
+    return all;
   };
   shard.objects().Scan("", "", [&](const master::ObjectRecord& object) {
     if (!IsReservedKey(object.key())) ++report.objects;

@@ -18,13 +18,14 @@ ballast_library(chunkserver_control
   SOURCES control/bandwidth_gate.cc control/chunk_copier.cc control/command_runner.cc
           control/copy_task.cc control/disk_watch.cc control/gate_chain.cc control/group_session.cc
           control/compactor.cc control/heartbeater.cc control/scrubber.cc
+          control/fragment_stream.cc control/range_fetch.cc control/stripe_assembler.cc
   ALONE control/traffic_control.cc
   DEPS chunkserver_store common_retry)
 
 if(BALLAST_GRPC)
   ballast_library(chunkserver_service
     SOURCES chain_forwarder.cc chunk_data_service.cc data_context.cc local_service.cc read_stream.cc
-            small_chunks.cc store_directory.cc write_stream.cc
+            small_chunks.cc store_directory.cc stripe_finder.cc write_stream.cc
     DEPS chunkserver_control common_rpc)
   # Many chunk servers behind one endpoint, without heartbeats: for those who speak for them.
   ballast_library(chunkserver_hosting

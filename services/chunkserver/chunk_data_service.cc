@@ -60,6 +60,15 @@ absl::StatusOr<CopyOrder> OrderOf(const v1::CopyChunkRequest& request) {
   return order;
 }
 
+absl::Status StoreFromMemory(ChunkStore& store, const ChunkInMemory& chunk) {
+  ASSIGN_OR_RETURN(const auto writer, store.StartWrite(chunk.handle, chunk.length_bytes));
+  const absl::string_view data(chunk.data.get(), chunk.length_bytes);
+  ASSIGN_OR_RETURN(const VerifiedBlocks blocks, VerifiedBlocks::Verify({data}, chunk.blocks));
+  RETURN_IF_ERROR(writer->Append(blocks));
+  RETURN_IF_ERROR(writer->Prepare(chunk.length_bytes, chunk.crc32c));
+  return writer->Commit();
+}
+
 }  // namespace
 
 uint64_t ResidentBytes() {
@@ -117,6 +126,22 @@ bool ChunkDataService::WriteOwn(const v1::WriteSmallChunksRequest& request,
   if (!context_.TryEnter(DataContext::Caller::kClient)) return false;
   context_.disk.Post([this, &request, &response, done] {
     done(StoreSmallChunks(context_, request, response));
+    context_.Leave(DataContext::Caller::kClient);
+  });
+  return true;
+}
+
+bool ChunkDataService::WriteOwnChunk(ChunkStore& store, const ChunkInMemory& chunk,
+                                     const WriteDone& done) {
+  if (!context_.TryEnter(DataContext::Caller::kClient)) return false;
+  context_.disk.Post([this, &store, own = chunk, done, begin = RealClock().SteadyNow()]() mutable {
+    const absl::Status status = StoreFromMemory(store, own);
+    own.data.reset();
+    if (status.ok() && context_.options.traffic != nullptr) {
+      context_.options.traffic->OnServed(ForegroundMonitor::Kind::kWrite,
+                                         RealClock().SteadyNow() - begin);
+    }
+    done(status);
     context_.Leave(DataContext::Caller::kClient);
   });
   return true;

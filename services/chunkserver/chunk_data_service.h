@@ -41,6 +41,8 @@ class ChunkDataService final
   // WriteSmallChunks for a client in this process. False: it is stopping or overloaded.
   bool WriteOwn(const v1::WriteSmallChunksRequest& request, v1::WriteSmallChunksResponse& response,
                 const WriteDone& done);
+  // Likewise for WriteChunk to one server.
+  bool WriteOwnChunk(ChunkStore& store, const ChunkInMemory& chunk, const WriteDone& done);
 
   grpc::ServerReadReactor<grpc::ByteBuffer>* WriteChunk(grpc::CallbackServerContext* call,
                                                         grpc::ByteBuffer* response) override;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <map>
 #include <memory>
@@ -75,6 +76,9 @@ class DataContext {
   BulkChannelPool& channels;  // to the next servers of chains
   const DataServiceOptions options;
   const std::shared_ptr<BufferPool> read_buffers;
+  // Reads that assemble a chunk. Each takes up to k messages of memory and of streams elsewhere.
+  static constexpr int kAssembliesMax = 32;
+  std::atomic<int> assemblies{0};
 
   enum class Caller { kClient, kOther };
   static Caller CallerOf(const v1::ReadChunkRequest& request) {

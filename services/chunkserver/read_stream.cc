@@ -10,6 +10,8 @@
 #include "common/rpc/raw_block_codec.h"
 #include "common/rpc/status_bridge.h"
 #include "common/types/error.h"
+#include "services/chunkserver/control/chunk_copier.h"
+#include "services/chunkserver/stripe_finder.h"
 
 namespace ballast::chunkserver {
 
@@ -41,6 +43,7 @@ ReadStream::ReadStream(DataContext& context, grpc::CallbackServerContext& call,
 
 ReadStream::~ReadStream() {
   call_.reset();
+  if (assembler_ != nullptr) --context_.assemblies;
   context_.Leave(DataContext::CallerOf(request_), this);
 }
 
@@ -165,11 +168,21 @@ absl::Status ReadStream::Open() {
       message_bytes % kBlockBytes != 0) {
     return InvalidArgument("message_bytes must be whole blocks of 64 KiB, 1 to 16");
   }
-  ASSIGN_OR_RETURN(const ServedStore* const served,
-                   context_.directory.FindOrOnly(request_.server_id()));
-  store_ = served->store;
+  // Small messages against the rate, so that it holds within every second.
+  blocks_at_once_ =
+      (gate_ == nullptr ? message_bytes : std::min(message_bytes, gate_->PieceBytes())) /
+      kBlockBytes;
+  ASSIGN_OR_RETURN(served_, context_.directory.FindOrOnly(request_.server_id()));
+  store_ = served_->store;
   ASSIGN_OR_RETURN(chunk_, store_->Open(ChunkHandle(request_.handle())));
-  const uint64_t length = chunk_->header.length_bytes;
+  RETURN_IF_ERROR(SelectBlocks(chunk_->header.length_bytes));
+  if (request_.traffic() == v1::TRAFFIC_CLASS_UNSPECIFIED) {
+    store_->CountRead(ChunkHandle(request_.handle()));  // a copy makes no chunk hot
+  }
+  return absl::OkStatus();
+}
+
+absl::Status ReadStream::SelectBlocks(uint64_t length) {
   const uint64_t begin = request_.offset_bytes();
   if (begin >= length) {
     return MakeError(v1::REASON_OUT_OF_RANGE,
@@ -177,15 +190,8 @@ absl::Status ReadStream::Open() {
   }
   const uint64_t wanted = request_.length_bytes() == 0 ? length : request_.length_bytes();
   const uint64_t end = begin + std::min(wanted, length - begin);
-  // Small messages against the rate, so that it holds within every second.
-  blocks_at_once_ =
-      (gate_ == nullptr ? message_bytes : std::min(message_bytes, gate_->PieceBytes())) /
-      kBlockBytes;
   next_block_ = begin / kBlockBytes;
   end_block_ = BlockCount(end);
-  if (request_.traffic() == v1::TRAFFIC_CLASS_UNSPECIFIED) {
-    store_->CountRead(ChunkHandle(request_.handle()));  // a copy makes no chunk hot
-  }
   return absl::OkStatus();
 }
 
@@ -203,8 +209,66 @@ absl::StatusOr<grpc::ByteBuffer> ReadStream::ReadOne() {
   return EncodeReadChunk(payload);
 }
 
+bool ReadStream::MayAssemble() const {
+  return served_ != nullptr && served_->stripes != nullptr && served_->stripes->enabled() &&
+         !request_.stored_only() && request_.traffic() == v1::TRAFFIC_CLASS_UNSPECIFIED;
+}
+
+void ReadStream::FindStripe(const absl::Status& not_found) {
+  // So that a silent server is left before the reader leaves this one.
+  constexpr absl::Duration kFragmentTimeout = absl::Seconds(2);
+  served_->stripes->Find(
+      ChunkHandle(request_.handle()), [this, self = shared_from_this(), not_found,
+                                       kFragmentTimeout](std::optional<v1::Stripe> stripe) {
+        if (!stripe.has_value()) return EndWork(not_found);
+        assembler_ =
+            served_->copier->Assemble(*std::move(stripe), {request_.traffic(), kFragmentTimeout});
+        if (++context_.assemblies > DataContext::kAssembliesMax) {
+          return EndWork(MakeError(v1::REASON_OVERLOADED, "too many chunks are being assembled"));
+        }
+        const absl::Status selected = SelectBlocks(assembler_->chunk_bytes());
+        selected.ok() ? AssembleOne() : EndWork(selected);
+      });
+}
+
+void ReadStream::AssembleOne() {
+  std::unique_ptr<BufferPool::Buffer> buffer = context_.read_buffers->Take();
+  const uint64_t offset = next_block_ * kBlockBytes;
+  next_block_ = std::min(next_block_ + blocks_at_once_, end_block_);
+  const uint64_t bytes = std::min(next_block_ * kBlockBytes, assembler_->chunk_bytes()) - offset;
+  char* const out = buffer->data();
+  assembler_->Read({}, 0, offset, bytes, out,
+                   [self = shared_from_this(), buffer = std::move(buffer), offset,
+                    bytes](const absl::Status& status) mutable {
+                     if (!status.ok()) return self->EndWork(status);
+                     BulkPayload payload;
+                     payload.offset_bytes = offset;
+                     const absl::string_view data(buffer->data(), bytes);
+                     for (uint64_t at = 0; at < bytes; at += kBlockBytes) {
+                       payload.blocks.push_back(ComputeCrc32c(data.substr(at, kBlockBytes)));
+                     }
+                     payload.data.push_back(SliceOf(std::move(buffer), bytes));
+                     self->EndWork(EncodeReadChunk(payload));
+                   });
+}
+
+void ReadStream::EndWork(absl::StatusOr<grpc::ByteBuffer> message) {
+  {
+    absl::MutexLock lock(&mu_);
+    working_ = false;
+    status_.Update(message.status());
+    if (message.ok()) {
+      ready_.push_back(*std::move(message));
+      all_read_ = next_block_ == end_block_;
+    }
+  }
+  Advance();
+}
+
 void ReadStream::Work() {
+  if (assembler_ != nullptr) return AssembleOne();
   absl::Status status = chunk_ == nullptr ? Open() : absl::OkStatus();
+  if (ReasonOf(status) == v1::REASON_CHUNK_NOT_FOUND && MayAssemble()) return FindStripe(status);
   while (status.ok()) {
     absl::StatusOr<grpc::ByteBuffer> message = ReadOne();
     status = message.status();
@@ -227,14 +291,7 @@ void ReadStream::Work() {
     }
     Advance();
   }
-  if (!status.ok()) {
-    absl::MutexLock lock(&mu_);
-    working_ = false;
-    if (status_.ok()) {
-      status_ = status;
-    }
-  }
-  Advance();
+  status.ok() ? Advance() : EndWork(status);
 }
 
 }  // namespace ballast::chunkserver

@@ -15,6 +15,7 @@
 #include "absl/synchronization/mutex.h"
 #include "common/base/steady_time.h"
 #include "protos/chunkserver_data_service.pb.h"
+#include "services/chunkserver/control/stripe_assembler.h"
 #include "services/chunkserver/data_context.h"
 
 namespace ballast::chunkserver {
@@ -57,7 +58,13 @@ class ReadStream final : public grpc::ServerWriteReactor<grpc::ByteBuffer>,
   // --- disk pool ---
   void Work();
   absl::Status Open();
+  absl::Status SelectBlocks(uint64_t length);
   absl::StatusOr<grpc::ByteBuffer> ReadOne();
+  // For a chunk that is not stored here and may be erasure-coded. These end the piece of work later.
+  bool MayAssemble() const;
+  void FindStripe(const absl::Status& not_found);
+  void AssembleOne();
+  void EndWork(absl::StatusOr<grpc::ByteBuffer> message) ABSL_LOCKS_EXCLUDED(mu_);
 
   // Called by the gate, on its executor.
   void OnPassed() ABSL_LOCKS_EXCLUDED(mu_);
@@ -75,7 +82,9 @@ class ReadStream final : public grpc::ServerWriteReactor<grpc::ByteBuffer>,
   grpc::ByteBuffer sending_;                 // belongs to the write under way
 
   // Used by Work alone, which runs once at a time.
-  ChunkStore* store_ = nullptr;  // of the server meant
+  const ServedStore* served_ = nullptr;
+  ChunkStore* store_ = nullptr;                 // of the server meant
+  std::shared_ptr<StripeAssembler> assembler_;  // instead of chunk_
   std::shared_ptr<const OpenChunk> chunk_;
   // When a client began to wait for its first data; none: it is no client, or has got them.
   std::optional<SteadyTime> waits_since_;

@@ -32,6 +32,7 @@
 #include "services/chunkserver/control/traffic_control.h"
 #include "services/chunkserver/local_service.h"
 #include "services/chunkserver/store/recovery.h"
+#include "services/chunkserver/stripe_finder.h"
 
 namespace ballast::chunkserver {
 namespace {
@@ -127,6 +128,7 @@ struct Server::State {
   std::unique_ptr<LocalService> relocated_service_;  // named after the new address; on registrar_
   std::unique_ptr<GrpcChunkSources> sources_;
   std::unique_ptr<ChunkCopier> copier_;
+  std::unique_ptr<StripeFinder> stripes_;
   std::unique_ptr<Scrubber> scrubber_;    // used on pacer_
   std::unique_ptr<Compactor> compactor_;  // used on pacer_
   std::unique_ptr<GrpcMasterStreams> streams_;
@@ -167,10 +169,14 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
   server->copier_ = std::make_unique<ChunkCopier>(
       *server->store_, [disk = server->disk_.get()](Task task) { disk->Post(std::move(task)); },
       *server->sources_, *server->control_, RealClock(), ChunkCopierOptions());
+  server->stripes_ = std::make_unique<StripeFinder>(
+      server->identity_->cluster_id(), server->gate_,
+      [raw = server.get()](ShardId shard) { return raw->heartbeater_->LeaderOf(shard); });
   server->directory_.Add(ServedStore{.server_id = server->identity_->server_id(),
                                      .boot_epoch = server->identity_->boot_epoch(),
                                      .store = server->store_.get(),
-                                     .copier = server->copier_.get()});
+                                     .copier = server->copier_.get(),
+                                     .stripes = server->stripes_.get()});
   DataServiceOptions data;
   data.cluster_id = server->identity_->cluster_id();
   data.traffic = server->traffic_.get();
@@ -233,6 +239,7 @@ void Server::State::StartControl(FileSystem& fs, const Options& options, FenceTa
   callbacks.on_fatal = [this](const absl::Status& status) { Fail(status); };
   callbacks.on_settings = [this](const v1::Settings& settings) {
     traffic_->SetLimits(settings);
+    if (!settings.protections().empty()) stripes_->Enable();
     pacer_->Post(
         [this, days = settings.scrub_days() == 0 ? kScrubDaysDefault : settings.scrub_days()] {
           scrubber_->SetPeriod(absl::Hours(24) * days);
@@ -321,6 +328,12 @@ void Server::State::Scan() {
 std::optional<LocalChunk> Server::FindOpen(const std::string& server_id, ChunkHandle handle) {
   return server_id == identity().server_id() ? state_->local_service_->FindOpen(server_id, handle)
                                              : std::nullopt;
+}
+
+bool Server::WriteOwnChunk(const std::string& server_id, const ChunkInMemory& chunk,
+                           const WriteDone& done) {
+  return server_id == identity().server_id() &&
+         state_->service_->WriteOwnChunk(store(), chunk, done);
 }
 
 bool Server::WriteOwn(const v1::WriteSmallChunksRequest& request,

@@ -55,6 +55,9 @@ class Server {
   // Likewise: a WriteOwnChunks.
   bool WriteOwn(const v1::WriteSmallChunksRequest& request, v1::WriteSmallChunksResponse& response,
                 const WriteDone& done);
+  // Likewise: a WriteOwnChunk.
+  bool WriteOwnChunk(const std::string& server_id, const ChunkInMemory& chunk,
+                     const WriteDone& done);
 
  private:
   struct State;  // keeps gRPC and the services out of this header, which many include

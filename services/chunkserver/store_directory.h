@@ -15,6 +15,7 @@
 namespace ballast::chunkserver {
 
 class ChunkCopier;
+class StripeFinder;
 
 // One chunk server as its data service sees it.
 struct ServedStore {
@@ -22,6 +23,8 @@ struct ServedStore {
   uint64_t boot_epoch = 0;
   ChunkStore* store = nullptr;
   ChunkCopier* copier = nullptr;  // null: CopyChunk is UNIMPLEMENTED
+  StripeFinder* stripes =
+      nullptr;  // null: ReadChunk assembles no chunk; otherwise there is a copier
 };
 
 // The chunk servers behind one endpoint: usually one; a gateway hosts many.

@@ -206,4 +206,20 @@ grpc::ServerUnaryReactor* HeartbeatService::SendHeartbeat(grpc::CallbackServerCo
   return reactor;
 }
 
+grpc::ServerUnaryReactor* HeartbeatService::FindStripe(grpc::CallbackServerContext* context,
+                                                       const v1::FindStripeRequest* request,
+                                                       v1::Stripe* response) {
+  if (const absl::Status status = CheckClusterId(*context, cluster_id_); !status.ok()) {
+    return FinishNow(context, status);
+  }
+  grpc::ServerUnaryReactor* const reactor = context->DefaultReactor();
+  member_.executor().Post([this, response, chunk = ChunkHandle(request->handle()),
+                           answer = UnaryAnswer(reactor, NotLeaderError(""))]() mutable {
+    absl::StatusOr<v1::Stripe> stripe = member_.FindStripe(chunk);
+    if (stripe.ok()) *response = *stripe;
+    answer.Finish(stripe.status());
+  });
+  return reactor;
+}
+
 }  // namespace ballast::master

@@ -27,6 +27,9 @@ class HeartbeatService final : public v1::ChunkServerControl::CallbackService {
   grpc::ServerUnaryReactor* SendHeartbeat(grpc::CallbackServerContext* context,
                                           const v1::Heartbeat* request,
                                           v1::HeartbeatReply* response) override;
+  grpc::ServerUnaryReactor* FindStripe(grpc::CallbackServerContext* context,
+                                       const v1::FindStripeRequest* request,
+                                       v1::Stripe* response) override;
 
  private:
   class IdleBatch;

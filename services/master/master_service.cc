@@ -51,6 +51,7 @@ MasterService::MasterService(Member& member, PlacementView& view, Clock& clock,
 void MasterService::SetSettings(const v1::Settings& settings) {
   absl::MutexLock lock(&mu_);
   settings_ = settings;
+  settings_->clear_protections();  // every request copies the rest
 }
 
 absl::Status MasterService::CheckSettingsKnown() const {

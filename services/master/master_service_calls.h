@@ -8,6 +8,7 @@
 #include "common/types/error.h"
 #include "services/master/leader/prefetch_plan.h"
 #include "services/master/leader/replica_check.h"
+#include "services/master/leader/write_replies.h"
 #include "services/master/master_service.h"
 
 // The ways a call of MasterService goes, for the files that hold its methods.
@@ -102,6 +103,7 @@ void MasterService::Propose(mlog::Command command, UnaryAnswer answer, Fill fill
     answer.Finish(shard.status());
     return;
   }
+  FollowBucket(view_.policy(), command);
   if (absl::Status there = CheckReplicas(machine_, view_, command); !there.ok()) {
     answer.Finish(there);
     return;

@@ -120,7 +120,7 @@ MasterService::Reactor* MasterService::Explain(Context* context, const v1::Expla
       explained.set_serving_group(machine_.group().value());
       explained.set_since_version((*shard)->acquired_version().value());
       explained.set_object_count((*shard)->objects().size());
-      explained.set_chunk_count((*shard)->chunks().size());
+      explained.set_chunk_count((*shard)->chunks().chunk_count());
       return absl::OkStatus();
     }
     std::vector<uint64_t> handles = {request->handle()};

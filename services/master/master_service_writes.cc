@@ -61,17 +61,20 @@ grpc::ServerUnaryReactor* MasterService::BeginWrite(Context* context,
           return;
         }
         // Servers first: a write that cannot succeed now leaves no draft behind.
-        auto placements = PlaceFirstChunks(machine_, view_, *request, command);
+        StripePlacements stripes;
+        auto placements = PlaceFirstChunks(machine_, view_, *request, command, stripes);
         if (!placements.ok()) {
           answer.Finish(placements.status());
           return;
         }
         const auto expiry_ms = static_cast<uint32_t>(command.begin_write().expiry_ms());
         Propose(std::move(command), std::move(answer),
-                [this, request, response, shard, expiry_ms,
+                [this, request, response, shard, expiry_ms, stripes = std::move(stripes),
                  placements = *std::move(placements)](const mlog::Result& result) mutable {
                   if (request->no_placement()) view_.LeaveToCaller(DraftId(result.draft_id()));
                   FillBegun(shard, result, expiry_ms, std::move(placements), *response);
+                  AddStripes(shard, result.fragments(), std::move(stripes),
+                             *response->mutable_chunks());
                   return absl::OkStatus();
                 });
       });
@@ -81,18 +84,28 @@ grpc::ServerUnaryReactor* MasterService::AllocateChunks(Context* context,
                                                         const v1::AllocateChunksRequest* request,
                                                         v1::AllocateChunksResponse* response) {
   const ShardId shard = ShardOfId(request->draft_id());
-  // The draft's replica counts come with the result, so servers are chosen after it. If there are
-  // none, the handles stay unused; a retry gets the same ones and another choice.
-  return Mutate(
-      context, Check(*request), [&] { return ToCommand(shard, *request); },
-      [this, request, response, shard](const mlog::Result& result) -> absl::Status {
-        if (result.allocated().count() == 0) return absl::OkStatus();
-        ASSIGN_OR_RETURN(auto placements,
-                         view_.PlaceChunks(ToPlacement(*request, result.wanted_replicas(),
-                                                       result.required_replicas())));
-        AddPlacements(shard, result.allocated(), std::move(placements), *response);
-        return absl::OkStatus();
-      });
+  return AsLeader(context, Check(*request), [this, request, response, shard](UnaryAnswer answer) {
+    mlog::Command command = ToCommand(shard, *request);
+    StripePlacements stripes = PlaceNextStripes(machine_, view_, *request);
+    if (request->with_stripes() && view_.policy().enabled()) {
+      command.mutable_allocate_chunks()->set_fragment_count(stripes.fragment_count());
+    }
+    // The draft's replica counts come with the result, so servers are chosen after it. If there are
+    // none, the handles stay unused; a retry gets the same ones and another choice.
+    Propose(std::move(command), std::move(answer),
+            [this, request, response, shard,
+             stripes = std::move(stripes)](const mlog::Result& result) mutable -> absl::Status {
+              if (result.allocated().count() == 0) return absl::OkStatus();
+              PlacementRequest placement =
+                  ToPlacement(*request, result.wanted_replicas(), result.required_replicas());
+              placement.is_fallback = !stripes.stripes.empty();
+              ASSIGN_OR_RETURN(auto placements, view_.PlaceChunks(placement));
+              AddPlacements(shard, result.allocated(), std::move(placements), *response);
+              AddStripes(shard, result.fragments(), std::move(stripes),
+                         *response->mutable_chunks());
+              return absl::OkStatus();
+            });
+  });
 }
 
 grpc::ServerUnaryReactor* MasterService::SealChunks(Context* context,

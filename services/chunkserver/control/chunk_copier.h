@@ -15,9 +15,11 @@
 #include "absl/time/time.h"
 #include "common/env/clock.h"
 #include "common/env/executor.h"
+#include "protos/chunkserver_control_service.pb.h"
 #include "services/chunkserver/control/bandwidth_gate.h"
 #include "services/chunkserver/control/chunk_source.h"
 #include "services/chunkserver/control/post_blocking.h"
+#include "services/chunkserver/control/stripe_assembler.h"
 #include "services/chunkserver/store/chunk_store.h"
 
 namespace ballast::chunkserver {
@@ -44,6 +46,7 @@ struct CopyOrder {
   std::vector<v1::ReplicaLocation> sources;                  // best first
   v1::TrafficClass traffic = v1::TRAFFIC_CLASS_UNSPECIFIED;  // sources are told
   std::shared_ptr<TrafficGate> gate;                         // what is received; null: no limit
+  std::optional<v1::Command::Derivation> derivation;         // instead of sources; valid
 };
 
 struct CopyResult {
@@ -82,6 +85,12 @@ class ChunkCopier {
 
   // `on_done` is called once, on any thread, possibly before this returns; it must not block.
   void Copy(CopyOrder order, OnDone on_done) ABSL_LOCKS_EXCLUDED(mu_);
+
+  // For reads that need no copy. They must have ended before the sources or the disk threads do.
+  std::shared_ptr<StripeAssembler> Assemble(v1::Stripe stripe,
+                                            const StripeAssembler::Options& options) {
+    return std::make_shared<StripeAssembler>(std::move(stripe), options, sources_, post_blocking_);
+  }
 
   // Running copies end soon with CANCELLED, their bytes removed; new ones are refused likewise.
   void Cancel() ABSL_LOCKS_EXCLUDED(mu_);

@@ -60,6 +60,7 @@ struct SourceRequest {
   uint64_t message_bytes = 0;   // of data, at most; whole blocks
   bool new_connection = false;  // idle ones to this address are not to be trusted
   absl::Duration timeout = absl::InfiniteDuration();  // of the whole stream
+  bool stored_only = false;                           // as in ReadChunkRequest
 };
 
 class ChunkSources {

@@ -107,6 +107,8 @@ void CommandRunner::RunCopy(QueuedCommand queued) {
   order.handle = ChunkHandle(queued.command.handle());
   order.length_bytes = replicate.length_bytes();
   order.crc32c = Crc32c{replicate.crc32c()};
+  if (replicate.has_derivation()) order.derivation = replicate.derivation();
+  if (replicate.derivation().is_new()) order.crc32c.reset();
   order.traffic = replicate.traffic();
   if (traffic_ != nullptr) {
     order.gate = traffic_->GateForCopy(replicate.traffic(), replicate.total_share_ppm());

@@ -12,17 +12,27 @@
 #include "common/base/status_macros.h"
 #include "common/types/blocks.h"
 #include "common/types/error.h"
+#include "services/chunkserver/control/fragment_stream.h"
 #include "services/chunkserver/core/command_queue.h"
 
 namespace ballast::chunkserver {
 namespace {
 
 std::vector<std::string> NamesOf(const CopyOrder& order) {
+  if (order.derivation.has_value()) return {"the stripe"};
   std::vector<std::string> names;
   for (const v1::ReplicaLocation& source : order.sources) {
     names.push_back(source.address());
   }
   return names;
+}
+
+uint64_t GateWeight(const CopyOrder& order) {
+  if (!order.derivation.has_value()) return 1;
+  const v1::Command::Derivation& derivation = *order.derivation;
+  const bool combines = derivation.index() >= derivation.data_fragments() ||
+                        ErasureProfile::Of(derivation) == ErasureProfile::Of(derivation.source());
+  return combines ? derivation.data_fragments() : 1;
 }
 
 // What is wrong on this side: the two reasons a master acts on, and the rest.
@@ -49,6 +59,7 @@ uint64_t BytesOf(const SourceMessage& message) {
 CopyTask::CopyTask(ChunkCopier& copier, CopyOrder order, ChunkCopier::OnDone on_done)
     : copier_(copier),
       order_(std::move(order)),
+      gate_weight_(GateWeight(order_)),
       on_done_(std::move(on_done)),
       plan_(NamesOf(order_)) {}
 
@@ -131,7 +142,7 @@ void CopyTask::MaybeReadLocked() {
       static_cast<int64_t>(std::min(message_bytes_, order_.length_bytes - received_bytes_));
   if (order_.gate != nullptr && credit_bytes_ < wanted) {
     asked_bytes_ = wanted - credit_bytes_;
-    ticket_ = order_.gate->Ask(static_cast<uint64_t>(asked_bytes_),
+    ticket_ = order_.gate->Ask(static_cast<uint64_t>(asked_bytes_) * gate_weight_,
                                [weak = weak_from_this(), attempt = attempt_] {
                                  if (const auto self = weak.lock()) {
                                    self->OnGranted(attempt);
@@ -248,9 +259,14 @@ void CopyTask::OnStallTimer(uint64_t attempt) {
 // --- disk pool
 // -------------------------------------------------------------------------------------
 
-// False: the chunk is here already. True: writer_ is ready.
+// False: the chunk is here already. True: writer_ is ready, or a trial run is to be made.
 absl::StatusOr<bool> CopyTask::Reserve() {
+  written_crc_ = Crc32c();
   const absl::StatusOr<ReplicaFacts> held = copier_.store_.LookFor(order_.handle);
+  if (order_.derivation.has_value() && order_.crc32c.has_value() &&
+      (order_.derivation->check_only() || (held.ok() && held->state == ReplicaState::kCorrupt))) {
+    return true;
+  }
   if (held.ok()) {
     if (held->length_bytes == order_.length_bytes && held->crc32c == order_.crc32c &&
         held->state != ReplicaState::kCorrupt) {
@@ -266,7 +282,6 @@ absl::StatusOr<bool> CopyTask::Reserve() {
     return held.status();
   }
   ASSIGN_OR_RETURN(writer_, copier_.store_.StartWrite(order_.handle, order_.length_bytes));
-  written_crc_ = Crc32c();
   return true;
 }
 
@@ -291,7 +306,8 @@ void CopyTask::OpenSource() {
   ++attempt_;
   message_bytes_ = copier_.options_.message_bytes;
   if (order_.gate != nullptr) {
-    message_bytes_ = std::min(message_bytes_, order_.gate->PieceBytes());
+    message_bytes_ = std::min(message_bytes_,
+                              BlockCount(order_.gate->PieceBytes() / gate_weight_) * kBlockBytes);
   }
   held_ = 0;
   received_bytes_ = 0;
@@ -299,15 +315,6 @@ void CopyTask::OpenSource() {
   reading_ = false;
   ended_ = false;
   failure_ = absl::OkStatus();
-  SourceRequest request;
-  request.source = order_.sources[next->source];
-  request.handle = order_.source_handle.value_or(order_.handle);
-  request.offset_bytes = order_.source_offset_bytes;
-  request.length_bytes = order_.source_handle.has_value() ? order_.length_bytes : 0;
-  request.traffic = order_.traffic;
-  request.message_bytes = message_bytes_;
-  request.new_connection = next->new_connection;
-  request.timeout = copier_.options_.source_timeout;
   SourceEvents events;
   events.on_message = [self = shared_from_this(), attempt = attempt_](SourceMessage message) {
     self->OnMessage(attempt, std::move(message));
@@ -316,9 +323,30 @@ void CopyTask::OpenSource() {
     self->OnEnd(attempt, status);
   };
   // Its events wait for mu_, so that stream_ is set before the first.
-  stream_ = copier_.sources_.Open(request, std::move(events));
+  stream_ = OpenStream(*next, message_bytes_, std::move(events));
   ArmStallTimerLocked(copier_.options_.stall_timeout);
   MaybeReadLocked();
+}
+
+std::shared_ptr<SourceStream> CopyTask::OpenStream(const SourcePlan::Try& next,
+                                                   uint64_t message_bytes, SourceEvents events) {
+  if (order_.derivation.has_value()) {
+    // Shorter than the stall timeout, so that one silent server leaves time for another.
+    const absl::Duration timeout = copier_.options_.stall_timeout / 2;
+    return StreamFragment(copier_.Assemble(order_.derivation->source(), {order_.traffic, timeout}),
+                          ErasureProfile::Of(*order_.derivation), order_.derivation->index(),
+                          message_bytes, copier_.post_blocking_, std::move(events));
+  }
+  SourceRequest request;
+  request.source = order_.sources[next.source];
+  request.handle = order_.source_handle.value_or(order_.handle);
+  request.offset_bytes = order_.source_offset_bytes;
+  request.length_bytes = order_.source_handle.has_value() ? order_.length_bytes : 0;
+  request.traffic = order_.traffic;
+  request.message_bytes = message_bytes;
+  request.new_connection = next.new_connection;
+  request.timeout = copier_.options_.source_timeout;
+  return copier_.sources_.Open(request, std::move(events));
 }
 
 void CopyTask::StoreMessage(const SourceMessage& message) {
@@ -326,7 +354,9 @@ void CopyTask::StoreMessage(const SourceMessage& message) {
   absl::StatusOr<VerifiedBlocks> blocks = VerifiedBlocks::Verify(message.pieces, message.blocks);
   if (!blocks.ok()) {
     bad_source = blocks.status();
-  } else if (const absl::Status stored = writer_->Append(*blocks); !stored.ok()) {
+  } else if (const absl::Status stored =
+                 writer_ == nullptr ? absl::OkStatus() : writer_->Append(*blocks);
+             !stored.ok()) {
     // INVALID_ARGUMENT is about what came, all else about the disk.
     (absl::IsInvalidArgument(stored) ? bad_source : fatal_) = stored;
   } else {
@@ -356,7 +386,11 @@ void CopyTask::CloseSource() {
     }
     stream_.reset();
   }
-  if (failure.status.ok()) {
+  if (failure.status.ok() && writer_ == nullptr) {
+    if (EndTrial()) return;
+    failure.status =
+        MakeError(v1::REASON_CHECKSUM_MISMATCH, "the decoded data does not have its checksum");
+  } else if (failure.status.ok()) {
     // All of it came, so how the stream ended is of no interest.
     const absl::Status prepared =
         writer_->Prepare(order_.length_bytes, order_.crc32c.value_or(written_crc_));
@@ -384,6 +418,19 @@ void CopyTask::CloseSource() {
   } else {
     phase_ = Phase::kOpening;
   }
+}
+
+bool CopyTask::EndTrial() {
+  if (written_crc_ != order_.crc32c) return false;
+  if (order_.derivation->check_only()) {
+    EndWith(absl::OkStatus(), 0);
+  } else if (const absl::Status deleted = copier_.store_.Delete(order_.handle, 0); !deleted.ok()) {
+    EndWith(OwnFailure(deleted), 0);
+  } else {
+    absl::MutexLock lock(&mu_);
+    phase_ = Phase::kOpening;
+  }
+  return true;
 }
 
 void CopyTask::EndWith(const absl::Status& status, uint64_t bytes) {

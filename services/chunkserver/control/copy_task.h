@@ -50,6 +50,10 @@ class CopyTask final : public std::enable_shared_from_this<CopyTask> {
   void Work() ABSL_LOCKS_EXCLUDED(mu_);
   void OpenSource() ABSL_LOCKS_EXCLUDED(mu_);
   absl::StatusOr<bool> Reserve();
+  std::shared_ptr<SourceStream> OpenStream(const SourcePlan::Try& next, uint64_t message_bytes,
+                                           SourceEvents events);
+  // True if the trial run has decided what comes next; false if its data was wrong.
+  bool EndTrial() ABSL_LOCKS_EXCLUDED(mu_);
   void StoreMessage(const SourceMessage& message) ABSL_LOCKS_EXCLUDED(mu_);
   void CloseSource() ABSL_LOCKS_EXCLUDED(mu_);
   void End() ABSL_LOCKS_EXCLUDED(mu_);
@@ -65,13 +69,14 @@ class CopyTask final : public std::enable_shared_from_this<CopyTask> {
 
   ChunkCopier& copier_;
   const CopyOrder order_;
+  const uint64_t gate_weight_;  // bytes that are received for each byte of the result
 
   // Used by Work alone, which runs once at a time.
   ChunkCopier::OnDone on_done_;
   SourcePlan plan_;
-  std::unique_ptr<ChunkWriter> writer_;
-  Crc32c written_crc_;  // of what writer_ has got
-  absl::Status fatal_;  // no other source would do better
+  std::unique_ptr<ChunkWriter> writer_;  // null in a trial run, which only computes the checksum
+  Crc32c written_crc_;                   // of what writer_ has got
+  absl::Status fatal_;                   // no other source would do better
   CopyResult result_;
 
   absl::Mutex mu_;

@@ -64,6 +64,7 @@ class GroupSession {
 
   uint64_t source() const { return source_; }
   const GroupMembers& members() const { return members_; }
+  const std::string& leader_address() const { return route_.current(); }
   // The group owns these now.
   void SetShards(const std::vector<ShardId>& shards);
 

@@ -35,6 +35,7 @@ class GrpcSourceStream final : public SourceStream,
     wire.set_length_bytes(request.length_bytes);
     wire.set_server_id(request.source.server_id());
     wire.set_traffic(request.traffic);
+    wire.set_stored_only(request.stored_only);
     wire.set_message_bytes(static_cast<uint32_t>(request.message_bytes));
     request_ = SerializeMessage(wire);
   }

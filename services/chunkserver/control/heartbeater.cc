@@ -151,6 +151,12 @@ void Heartbeater::OnAccepted() {
 
 // One session per group, with the addresses of the current configuration. One that owns no shards any
 // more may still serve some that have not moved yet, and must know who lives.
+std::string Heartbeater::LeaderOf(ShardId shard) const {
+  if (shard.value() >= config_.owners.size()) return "";
+  const auto session = sessions_.find(config_.owners[shard.value()]);
+  return session == sessions_.end() ? "" : session->second->leader_address();
+}
+
 void Heartbeater::SyncSessions() {
   if (!registered_ || !disk_.usage().has_value() || stopping_ || config_version_ == 0) {
     return;
@@ -232,6 +238,7 @@ v1::Heartbeat Heartbeater::MakeHeartbeat() {
   heartbeat.set_used_bytes(usage.used_bytes);
   heartbeat.set_incoming_bytes(usage.incoming_bytes);
   heartbeat.set_device_id(options_.device_id);
+  heartbeat.set_supports_stripes(true);
   heartbeat.set_available_bytes(usage.chunk_bytes_max -
                                 std::min(usage.chunk_bytes_max, usage.chunk_bytes));
   if (usage.capacity_bytes > 0) {

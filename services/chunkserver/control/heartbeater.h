@@ -71,6 +71,9 @@ class Heartbeater {
   // Tells all masters that this server stops. Sends nothing afterwards.
   void SayStopping();
 
+  // The address of the master that probably leads the shard's group; empty if none is known.
+  std::string LeaderOf(ShardId shard) const;
+
  private:
   // A look at the disk has ended.
   void OnDiskLook();

@@ -7,10 +7,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
+#include "common/base/status_macros.h"
 #include "common/base/uuid.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "common/types/shard_config.h"
+#include "common/types/stripe.h"
 
 namespace ballast::chunkserver {
 namespace {
@@ -35,11 +37,9 @@ absl::Status StaleFence(const v1::Command& command, FencePair highest) {
 
 absl::Status Overtaken() { return absl::AbortedError("a later command requires this replica"); }
 
-absl::Status ValidateReplicate(const v1::Command::Replicate& order) {
-  if (order.sources_size() < 1 || order.sources_size() > kCopySourcesMax) {
-    return InvalidArgument(absl::StrCat("a copy needs 1 to ", kCopySourcesMax, " sources"));
-  }
-  for (const v1::ReplicaLocation& source : order.sources()) {
+absl::Status ValidateSources(
+    const google::protobuf::RepeatedPtrField<v1::ReplicaLocation>& sources) {
+  for (const v1::ReplicaLocation& source : sources) {
     if (!IsUuid(source.server_id())) {
       return InvalidArgument("a source's server id must be a UUID");
     }
@@ -47,6 +47,29 @@ absl::Status ValidateReplicate(const v1::Command::Replicate& order) {
       return valid;
     }
   }
+  return absl::OkStatus();
+}
+
+absl::Status ValidateDerivation(const v1::Command::Derivation& derivation, uint32_t length_bytes) {
+  RETURN_IF_ERROR(ValidateStripe(derivation.source()));
+  for (const v1::Stripe::Fragment& fragment : derivation.source().fragments()) {
+    RETURN_IF_ERROR(ValidateSources(fragment.replicas()));
+  }
+  const StripeGeometry result{ErasureProfile::Of(derivation), derivation.source().length_bytes()};
+  if (!result.valid() || derivation.index() >= result.profile.fragments() ||
+      result.FragmentBytes(derivation.index()) != length_bytes ||
+      (derivation.is_new() && derivation.check_only())) {
+    return InvalidArgument("the derivation does not describe a fragment of this length");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status ValidateReplicate(const v1::Command::Replicate& order) {
+  if (order.has_derivation()) return ValidateDerivation(order.derivation(), order.length_bytes());
+  if (order.sources_size() < 1 || order.sources_size() > kCopySourcesMax) {
+    return InvalidArgument(absl::StrCat("a copy needs 1 to ", kCopySourcesMax, " sources"));
+  }
+  RETURN_IF_ERROR(ValidateSources(order.sources()));
   if (order.length_bytes() < 1 || order.length_bytes() > kChunkBytesMax) {
     return InvalidArgument(absl::StrCat("a chunk must have 1 to ", kChunkBytesMax, " bytes"));
   }

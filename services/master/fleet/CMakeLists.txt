@@ -8,4 +8,6 @@ ballast_library(master_fleet
     replica_map.cc
     replica_map_lists.cc
     server_directory.cc
+    protection_policy.cc
+    stripe_placement.cc
   DEPS master_metadata common_routing common_env)

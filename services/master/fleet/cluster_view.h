@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -12,6 +13,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
 #include "common/types/ids.h"
+#include "common/types/limits.h"
 
 namespace ballast::master {
 
@@ -31,6 +33,7 @@ struct ServerView {
   bool draining = false;       // its replicas are to go elsewhere
   bool managed = true;         // false: placement is not allowed; planners leave it alone
   bool overfull = false;       // it reports more used bytes than its capacity, which was lowered
+  std::string domain = {};     // what fails together, for fragments: the zone, or else the host
 
   // Of what planners count as used; a server without capacity is full.
   double fill_pct() const {
@@ -43,6 +46,17 @@ struct ServerView {
   }
   friend bool operator==(const ServerView&, const ServerView&) = default;
 };
+
+// The most fragments of one stripe that a domain holds if they are spread as evenly as possible, one
+// to a disk. `disks`: the number in each domain.
+inline uint32_t SpreadLimit(absl::Span<const uint32_t> disks, uint32_t fragments) {
+  for (uint32_t limit = 1; limit < fragments; ++limit) {
+    uint64_t places = 0;
+    for (const uint32_t count : disks) places += std::min(count, limit);
+    if (places >= fragments) return limit;
+  }
+  return fragments;
+}
 
 // All registered servers at one moment: an immutable value, the input of planners. Copies share it.
 class ClusterView {
@@ -64,6 +78,10 @@ class ClusterView {
   }
   // A small number for the zone of the server at this position; equal zones have equal numbers.
   uint32_t ZoneAt(size_t position) const { return all_->zone[position]; }
+  // Likewise for its domain.
+  uint32_t DomainAt(size_t position) const { return all_->domain[position]; }
+  // SpreadLimit over the servers that are to stay, dead ones included. Requires: at most kFragmentsMax.
+  uint32_t FragmentsPerDomain(uint32_t fragments) const { return all_->per_domain[fragments]; }
   // True if a server in a zone that is not among `zones` takes replicas and has room for `bytes`.
   // O(zones given, squared).
   bool HasRoomOutside(absl::Span<const uint32_t> zones, uint64_t bytes) const {
@@ -95,10 +113,24 @@ class ClusterView {
         }
       }
       std::sort(roomiest.rbegin(), roomiest.rend());
+      FindDomains();
+    }
+
+    void FindDomains() {
+      absl::flat_hash_map<absl::string_view, uint32_t> numbers;
+      std::vector<uint32_t> disks;
+      for (const ServerView& server : servers) {
+        domain.push_back(numbers.try_emplace(server.domain, disks.size()).first->second);
+        disks.resize(numbers.size());
+        disks[domain.back()] += server.managed && !server.draining ? 1 : 0;
+      }
+      for (uint32_t n = 0; n <= kFragmentsMax; ++n) per_domain[n] = SpreadLimit(disks, n);
     }
     const std::vector<ServerView> servers;
     std::vector<int32_t> position;  // by server index
     std::vector<uint32_t> zone;     // by position
+    std::vector<uint32_t> domain;   // by position
+    std::array<uint32_t, kFragmentsMax + 1> per_domain{};
     // Of each zone: room on the server there that takes replicas and has most of it. Most first.
     std::vector<std::pair<uint64_t, uint32_t>> roomiest;
   };

@@ -6,7 +6,9 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "common/types/node_addresses.h"
 #include "common/types/server_place.h"
 
 namespace ballast::master {
@@ -27,6 +29,11 @@ LivenessLimits LimitsOf(const v1::Settings& settings) {
 
 ServerIndex IndexOf(const v1::RegisteredServer& server) {
   return ServerIndex(server.server_index());
+}
+
+std::string DomainOf(const v1::RegisteredServer& server) {
+  return server.zone().empty() ? absl::StrCat("host ", HostOfAddress(server.address()))
+                               : server.zone();
 }
 
 }  // namespace
@@ -123,6 +130,7 @@ ClusterView Fleet::MakeView() const {
     ServerView& server = servers.emplace_back();
     server.server = index;
     server.zone = entry.zone();
+    server.domain = DomainOf(entry);
     server.managed = !entry.no_placement();
     server.alive = server.managed && state == LivenessState::kAlive;
     server.live = server.alive || (server.managed && state == LivenessState::kSuspect);
@@ -141,7 +149,7 @@ ClusterView Fleet::MakeView() const {
 }
 
 const ShardReports* Fleet::ReportsOf(ShardId shard) {
-  asked_ = {&replicas.KnownServers(shard), catalog_.trims(shard)};
+  asked_ = {&replicas.KnownServers(shard), catalog_.trims(shard), catalog_.chunks(shard)};
   return asked_.trims != nullptr && IsSettled(shard) ? &asked_ : nullptr;
 }
 
@@ -152,8 +160,15 @@ std::optional<ChunkStatus> Fleet::FindChunk(ChunkHandle handle) const {
   if (record == nullptr) {
     return std::nullopt;
   }
+  return StatusWithStripe(*table, handle, *record, [this](ChunkHandle one, const ChunkRecord& its) {
+    return JudgeRecord(one, its);
+  });
+}
+
+ChunkStatus Fleet::JudgeRecord(ChunkHandle handle, const ChunkRecord& record) const {
+  const ShardId shard = handle.shard();
   const TrimSet& trims = *catalog_.trims(shard);
-  ChunkStatus chunk = StatusOfChunk(handle, *record, [&](ServerIndex server) {
+  ChunkStatus chunk = StatusOfChunk(handle, record, [&](ServerIndex server) {
     const v1::RegisteredServer* const entry = directory_.Find(server);
     const LivenessState state = liveness.state(server);
     return ReplicaHolder{
@@ -239,7 +254,7 @@ std::vector<PlacementCandidate> Fleet::Candidates(const std::vector<std::string>
     candidates.push_back(
         {index, server.zone(), FreeBytes(index),
          std::find(avoid_ids.begin(), avoid_ids.end(), server.server_id()) != avoid_ids.end(),
-         report->capacity_bytes, IsOnAny(server, machines)});
+         report->capacity_bytes, IsOnAny(server, machines), DomainOf(server)});
   }
   return candidates;
 }

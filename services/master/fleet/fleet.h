@@ -37,6 +37,7 @@ struct ServerReport {
   std::string address;
   uint64_t device_id = 0;
   std::optional<uint64_t> available_bytes = std::nullopt;
+  bool supports_stripes = false;
   friend bool operator==(const ServerReport&, const ServerReport&) = default;
 };
 
@@ -112,6 +113,7 @@ class Fleet {
   // What is used, being written and promised there; above the capacity if that was lowered.
   uint64_t TakenBytes(ServerIndex server) const;
   ClusterView MakeView() const;
+  ChunkStatus JudgeRecord(ChunkHandle handle, const ChunkRecord& record) const;
   // One server of each machine that `avoid_ids` names as a whole.
   std::vector<const v1::RegisteredServer*> AvoidedMachines(
       const std::vector<std::string>& avoid_ids) const;

@@ -23,6 +23,7 @@ struct PlacementCandidate {
   bool avoid = false;       // the caller would rather not
   uint64_t capacity_bytes = 0;
   bool avoid_machine = false;  // the caller found another server of its machine silent
+  std::string domain = {};     // ServerView's
 };
 
 // How all registered servers stand, to explain a refusal.

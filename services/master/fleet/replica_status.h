@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <bit>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "absl/container/inlined_vector.h"
@@ -76,6 +78,62 @@ inline ReplicaStatus JudgeReplica(ServerIndex server, uint8_t flags, const Repli
   return status;
 }
 
+// The stripe that a fragment belongs to. Only stripes with parity have one.
+struct StripeStatus {
+  struct Holder {
+    uint32_t index = 0;  // of the fragment
+    ReplicaStatus replica;
+  };
+
+  ChunkHandle chunk;
+  StripeLayout layout;
+  uint32_t index = 0;                                  // of the fragment that this describes
+  absl::InlinedVector<Holder, kFragmentsMax> holders;  // of all fragments, by index
+
+  ChunkHandle HandleOf(uint32_t fragment) const {
+    return ChunkHandle(chunk.shard(), layout.first + fragment);
+  }
+  // Different fragments with such a replica: a second replica of a fragment adds no redundancy.
+  template <typename Predicate>
+  int Fragments(Predicate predicate) const {
+    uint32_t found = 0;
+    for (const Holder& holder : holders)
+      found |= (predicate(holder.replica) ? 1u : 0u) << holder.index;
+    return std::popcount(found);
+  }
+  // The number of replicas that would survive as many losses as such fragments; 0: too few to decode.
+  template <typename Predicate>
+  int Copies(Predicate predicate) const {
+    return std::max(Fragments(predicate) + 1 - static_cast<int>(layout.profile.data), 0);
+  }
+  bool readable() const {
+    return Copies([](const ReplicaStatus& r) { return r.counts; }) > 0;
+  }
+  // Other fragments with such a replica, present ones only.
+  template <typename Predicate>
+  int Siblings(Predicate predicate) const {
+    int count = 0;
+    for (const Holder& holder : holders) {
+      count +=
+          holder.index != index && holder.replica.present() && predicate(holder.replica) ? 1 : 0;
+    }
+    return count;
+  }
+  bool HasSiblingOn(ServerIndex server) const {
+    return Siblings([server](const ReplicaStatus& r) { return r.server == server; }) > 0;
+  }
+  // Whether the fragment, on the server at this position, shares neither its server with a sibling nor
+  // its domain with too many. Requires: the status was made with `view`.
+  bool FitsAt(const ClusterView& view, size_t position) const {
+    const int beside = Siblings([&](const ReplicaStatus& r) {
+      return !r.draining &&
+             view.DomainAt(static_cast<size_t>(r.position)) == view.DomainAt(position);
+    });
+    return !HasSiblingOn(view.at(position).server) &&
+           beside < static_cast<int>(view.FragmentsPerDomain(layout.profile.fragments()));
+  }
+};
+
 // Where a chunk is: every server that is known to hold it or to have held it, in any standing.
 struct ChunkStatus {
   ChunkHandle handle;
@@ -85,6 +143,10 @@ struct ChunkStatus {
   // There are as many holders as a record can name, so another one would not be seen.
   bool full = false;
   absl::InlinedVector<ReplicaStatus, ChunkRecord::kSlots> replicas;
+  std::optional<StripeStatus> stripe = std::nullopt;  // if it is a fragment
+
+  // It has no replica to copy, and its siblings can restore it.
+  bool rebuildable() const { return stripe.has_value() && counting() == 0 && stripe->readable(); }
 
   int counting() const {
     return Count([](const ReplicaStatus& r) { return r.counts; });
@@ -120,8 +182,12 @@ struct ChunkStatus {
 // The chunk as an operator is to see it: missing replicas are not present. Planners go on expecting
 // them until LocationPlanner has dropped their locations, because a full list can cross a write.
 inline ChunkStatus DiscountMissing(ChunkStatus chunk) {
-  for (ReplicaStatus& replica : chunk.replicas) {
+  const auto discount = [](ReplicaStatus& replica) {
     if (replica.missing) replica.expected = replica.draining = replica.away = false;
+  };
+  for (ReplicaStatus& replica : chunk.replicas) discount(replica);
+  if (chunk.stripe.has_value()) {
+    for (StripeStatus::Holder& holder : chunk.stripe->holders) discount(holder.replica);
   }
   return chunk;
 }
@@ -141,20 +207,48 @@ ChunkStatus StatusOfChunk(ChunkHandle handle, const ChunkRecord& record, HolderO
   return chunk;
 }
 
+// The status of a record of `table`, with its stripe. `judge(handle, record)` gives one without.
+template <typename Judge>
+ChunkStatus StatusWithStripe(const ChunkTable& table, ChunkHandle handle, const ChunkRecord& record,
+                             const Judge& judge) {
+  ChunkStatus chunk = judge(handle, record);
+  const std::optional<uint64_t> owner =
+      record.wanted_replicas() == 1 ? table.ChunkOfFragment(handle.sequence()) : std::nullopt;
+  if (!owner.has_value()) return chunk;
+  const StripeLayout layout = *table.FindChunk(*owner)->stripe();
+  if (!layout.profile.coded()) return chunk;
+  StripeStatus& stripe = chunk.stripe.emplace();
+  stripe.chunk = ChunkHandle(handle.shard(), *owner);
+  stripe.layout = layout;
+  stripe.index = static_cast<uint32_t>(handle.sequence() - layout.first);
+  table.ForEach(layout.first, layout.end(), [&](uint64_t sequence, const ChunkRecord& fragment) {
+    const ChunkStatus status = judge(ChunkHandle(handle.shard(), sequence), fragment);
+    for (const ReplicaStatus& replica : status.replicas) {
+      stripe.holders.push_back({static_cast<uint32_t>(sequence - layout.first), replica});
+    }
+  });
+  return chunk;
+}
+
+// The record through which a chunk's redundancy is judged: its own, or its first fragment's.
+inline uint64_t FirstStored(const ChunkTable& table, uint64_t sequence) {
+  const std::optional<StripeLayout> stripe = table.FindChunk(sequence)->stripe();
+  return stripe.has_value() ? stripe->first : sequence;
+}
+
 // What servers have reported of one shard, and its trims.
 struct ShardReports {
   const std::vector<bool>* known = nullptr;  // by server index: ReplicaHolder::known
   const TrimSet* trims = nullptr;            // null: none
+  const ChunkTable* chunks = nullptr;        // null: stripes are not looked for
 
   bool Knows(ServerIndex server) const {
     return server.value() < known->size() && (*known)[server.value()];
   }
 };
 
-// The status of a chunk for planners, who look at very many of them: with positions in `view`, and
-// without `current`.
-inline ChunkStatus StatusOfChunk(const ClusterView& view, const ShardReports& shard,
-                                 ChunkHandle handle, const ChunkRecord& record) {
+inline ChunkStatus StatusOfRecord(const ClusterView& view, const ShardReports& shard,
+                                  ChunkHandle handle, const ChunkRecord& record) {
   const bool any_trims = shard.trims != nullptr && shard.trims->size() > 0;
   ChunkStatus chunk = StatusOfChunk(handle, record, [&](ServerIndex server) {
     const ServerView* const own = view.Find(server);
@@ -169,6 +263,17 @@ inline ChunkStatus StatusOfChunk(const ClusterView& view, const ShardReports& sh
     replica.position = view.PositionOf(replica.server);
   }
   return chunk;
+}
+
+// The status of a chunk for planners, who look at very many of them: with positions in `view`, and
+// without `current`.
+inline ChunkStatus StatusOfChunk(const ClusterView& view, const ShardReports& shard,
+                                 ChunkHandle handle, const ChunkRecord& record) {
+  const auto judge = [&](ChunkHandle one, const ChunkRecord& its) {
+    return StatusOfRecord(view, shard, one, its);
+  };
+  return shard.chunks == nullptr ? judge(handle, record)
+                                 : StatusWithStripe(*shard.chunks, handle, record, judge);
 }
 
 }  // namespace ballast::master

@@ -4,6 +4,9 @@ ballast_library(master_leader
     batch_call.cc
     census_queue.cc
     command_sender.cc
+    conversion_loop.cc
+    policy_tracker.cc
+    stripe_info.cc
     copy_driver.cc
     deep_check.cc
     default_replicas_loop.cc

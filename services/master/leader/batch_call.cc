@@ -148,13 +148,15 @@ class BatchCall : public std::enable_shared_from_this<BatchCall> {
   // False if there are none; then the operation has its outcome.
   bool Place(int i) {
     const v1::BeginWriteRequest& request = request_.operations(i).begin_write();
-    auto placements = PlaceFirstChunks(*tools_.machine, *tools_.view, request, commands_[i]);
+    StripePlacements stripes;
+    auto placements =
+        PlaceFirstChunks(*tools_.machine, *tools_.view, request, commands_[i], stripes);
     if (!placements.ok()) {
       SetStatus(placements.status(), *response_.mutable_outcomes(i));
       return false;
     }
     begun_[i] = {*std::move(placements), ShardId(commands_[i].shard()),
-                 static_cast<uint32_t>(commands_[i].begin_write().expiry_ms())};
+                 static_cast<uint32_t>(commands_[i].begin_write().expiry_ms()), std::move(stripes)};
     return true;
   }
 
@@ -216,6 +218,8 @@ class BatchCall : public std::enable_shared_from_this<BatchCall> {
         Begun& begun = begun_.at(place);
         FillBegun(begun.shard, result, begun.expiry_ms, std::move(begun.placements),
                   *outcome.mutable_begin_write());
+        AddStripes(begun.shard, result.fragments(), std::move(begun.stripes),
+                   *outcome.mutable_begin_write()->mutable_chunks());
         return;
       }
       case Operation::kSealChunks:
@@ -239,6 +243,7 @@ class BatchCall : public std::enable_shared_from_this<BatchCall> {
     std::vector<Placement> placements;
     ShardId shard;
     uint32_t expiry_ms = 0;
+    StripePlacements stripes;
   };
 
   const BatchTools tools_;

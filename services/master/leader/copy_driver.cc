@@ -182,6 +182,7 @@ void CopyDriver::OnCommandResult(ServerIndex server, const v1::CommandResult& re
                                  const std::optional<CommandLedger::Order>& command) {
   const absl::Status status = StatusOf(result);
   scheduler.OnResult(server, result.command_id(), status, result.bytes());
+  leader_.conversions.OnCommandResult(server, result.command_id(), status);
   if (command.has_value() && command->kind == CommandKind::kVerify) {
     if (status.ok()) {
       leader_.fleet.replicas.OnVerified(server, command->handle);
@@ -240,8 +241,19 @@ void CopyDriver::SendReplicate(const CopyEffects::Replicate& order) {
                             ? v1::TRAFFIC_CLASS_REPAIR
                             : v1::TRAFFIC_CLASS_REBALANCE);
   replicate.set_total_share_ppm(order.share_ppm);
-  for (ServerIndex source : order.sources) {
-    *replicate.add_sources() = leader_.fleet.LocationOf(*leader_.fleet.directory().Find(source));
+  if (order.rebuilds) {
+    const StripeStatus stripe = *leader_.fleet.FindChunk(task.handle)->stripe;
+    v1::Command::Derivation& derivation = *replicate.mutable_derivation();
+    *derivation.mutable_source() = leader_.DescribeStripe(stripe.chunk);
+    derivation.mutable_source()
+        ->mutable_fragments(static_cast<int>(stripe.index))
+        ->clear_replicas();
+    stripe.layout.profile.CopyTo(derivation);
+    derivation.set_index(stripe.index);
+  } else {
+    for (ServerIndex source : order.sources) {
+      *replicate.add_sources() = leader_.fleet.LocationOf(*leader_.fleet.directory().Find(source));
+    }
   }
   if (order.is_first) {
     leader_.fleet.Promise(task.target, order.length_bytes, leader_.Now());

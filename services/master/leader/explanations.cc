@@ -7,9 +7,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "common/base/byte_units.h"
+#include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "services/master/leader/leader.h"
 #include "services/master/leader/maintenance_report.h"
+#include "services/master/leader/stripe_info.h"
 #include "services/master/maintenance/utilisation.h"
 #include "services/master/metadata/heat.h"
 
@@ -205,16 +207,24 @@ std::string MaintenanceReport::NeedOf(const ChunkStatus& chunk) {
     case ChunkNeed::kNone:
       return "";
     case ChunkNeed::kLost:
+      if (chunk.stripe.has_value()) {
+        return "is missing, and too few other fragments are left to rebuild it: wait for their "
+               "servers";
+      }
       return "no replica can be read: wait for one of its servers to come back";
     case ChunkNeed::kCopy:
-      need = absl::StrCat("has ", chunk.at_hand(), " of ", chunk.wanted_replicas, " replicas");
+      need = chunk.stripe.has_value() ? "is missing, and can be rebuilt from the other fragments"
+                                      : absl::StrCat("has ", chunk.at_hand(), " of ",
+                                                     chunk.wanted_replicas, " replicas");
       break;
     case ChunkNeed::kDrain:
     case ChunkNeed::kLeave:
       need = "has replicas on a server that is being drained";
       break;
     case ChunkNeed::kSpread:
-      need = "has two replicas in one zone, and there is room in another";
+      need = chunk.stripe.has_value()
+                 ? "is too close to other fragments, and there is space elsewhere"
+                 : "has two replicas in one zone, and there is room in another";
       break;
     case ChunkNeed::kTrim:
       need = absl::StrCat("has ", chunk.staying(), " replicas, ", chunk.wanted_replicas,
@@ -252,7 +262,34 @@ std::string MaintenanceReport::HistoryLine(const CopyHistory::Entry& entry) cons
                         : absl::StrCat(", failed: ", std::string(entry.status.message())));
 }
 
+absl::StatusOr<v1::ChunkExplanation> MaintenanceReport::ExplainStripe(ChunkHandle handle,
+                                                                      const ChunkRecord& record) {
+  const StripeLayout layout = *record.stripe();
+  if (!layout.profile.coded()) return ExplainChunk(ChunkHandle(handle.shard(), layout.first));
+  v1::ChunkExplanation explanation;
+  explanation.set_handle(handle.value());
+  explanation.set_standing(HandleStandingText(HandleStanding::kReferenced));
+  explanation.set_length_bytes(record.length_bytes());
+  layout.profile.CopyTo(explanation);
+  for (uint64_t sequence = layout.first; sequence < layout.end(); ++sequence) {
+    ASSIGN_OR_RETURN(*explanation.add_fragments(),
+                     ExplainChunk(ChunkHandle(handle.shard(), sequence)));
+  }
+  const uint32_t readable = CountReadableFragments(leader_.DescribeStripe(handle));
+  if (readable < layout.profile.fragments()) {
+    explanation.set_need(absl::StrCat("has ", readable, " of ", layout.profile.fragments(),
+                                      " fragments, and needs ", layout.profile.data,
+                                      " to be read"));
+  }
+  if (leader_.conversions.IsConverting(handle)) explanation.add_history("now: being converted");
+  return explanation;
+}
+
 absl::StatusOr<v1::ChunkExplanation> MaintenanceReport::ExplainChunk(ChunkHandle handle) {
+  if (const ChunkTable* const table = leader_.catalog().chunks(handle.shard())) {
+    const ChunkRecord* const record = table->FindChunk(handle.sequence());
+    if (record != nullptr && record->stripe().has_value()) return ExplainStripe(handle, *record);
+  }
   const HandleStanding standing = leader_.catalog().StandingOf(handle);
   v1::ChunkExplanation explanation;
   explanation.set_handle(handle.value());
@@ -263,6 +300,12 @@ absl::StatusOr<v1::ChunkExplanation> MaintenanceReport::ExplainChunk(ChunkHandle
       return MakeError(v1::REASON_CHUNK_NOT_FOUND, "this group does not serve the chunk's shard");
     }
     return explanation;
+  }
+  if (chunk->stripe.has_value()) {
+    const StripeStatus& stripe = *chunk->stripe;
+    explanation.set_standing(
+        absl::StrCat(stripe.index < stripe.layout.profile.data ? "data" : "parity", " fragment ",
+                     stripe.index, " of chunk ", stripe.chunk.ToString()));
   }
   explanation.set_length_bytes(chunk->length_bytes);
   explanation.set_wanted_replicas(chunk->wanted_replicas);

@@ -55,7 +55,18 @@ void Fsck::ExamineChunk(const ChunkStatus& chunk, v1::FsckResponse& response) {
     AddFinding(chunk.handle, kNoServer, kind, std::move(text), response);
   };
   const ChunkNeed need = Assess(leader_.fleet.Servers(), chunk).need;
-  if (need == ChunkNeed::kLost) {
+  if (chunk.stripe.has_value() && (need == ChunkNeed::kLost || need == ChunkNeed::kCopy)) {
+    const StripeStatus& stripe = *chunk.stripe;
+    AddFinding(stripe.chunk, kNoServer,
+               need == ChunkNeed::kLost ? Finding::KIND_LOST : Finding::KIND_SHORT,
+               absl::StrCat(stripe.Fragments([](const ReplicaStatus& r) { return r.present(); }),
+                            " of ", stripe.layout.profile.fragments(), " fragments; ",
+                            stripe.layout.profile.data, " are needed to read it"),
+               response);
+  } else if (chunk.stripe.has_value() && need == ChunkNeed::kSpread) {
+    find(Finding::KIND_MISPLACED,
+         "too close to other fragments of its stripe, and there is space elsewhere");
+  } else if (need == ChunkNeed::kLost) {
     find(Finding::KIND_LOST, "no live replica");
   } else if (need == ChunkNeed::kCopy) {
     find(Finding::KIND_SHORT,
@@ -196,7 +207,9 @@ void Fsck::AddChecks(const std::vector<CheckedReplica>& checked, v1::FsckRespons
         AddFinding(it->handle, it->server, Finding::KIND_UNCHECKED, it->text, response);
       }
     }
-    if (lost) {
+    // Whether a stripe is lost follows from its servers' reports.
+    const std::optional<ChunkStatus> chunk = leader_.fleet.FindChunk(first->handle);
+    if (lost && chunk.has_value() && !chunk->stripe.has_value()) {
       AddFinding(first->handle, kNoServer, Finding::KIND_LOST, "no replica can be read", response);
     }
     first = last;
@@ -215,7 +228,8 @@ void Fsck::DeepPage(ChunkHandle after, absl::AnyInvocable<void(v1::FsckResponse)
       response.set_next_after(until.value());
     }
     for (const ShardId shard : leader_.catalog().owned_shards()) {
-      response.set_chunks_total(response.chunks_total() + leader_.catalog().chunks(shard)->size());
+      response.set_chunks_total(response.chunks_total() +
+                                leader_.catalog().chunks(shard)->stored_count());
     }
     done(std::move(response));
   });

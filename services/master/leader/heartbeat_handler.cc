@@ -67,6 +67,7 @@ ServerReport ReportOf(const v1::Heartbeat& heartbeat, const std::string& address
   report.health_text = heartbeat.health_text();
   report.address = address;
   report.device_id = heartbeat.device_id();
+  report.supports_stripes = heartbeat.supports_stripes();
   if (heartbeat.has_available_bytes()) report.available_bytes = heartbeat.available_bytes();
   return report;
 }

@@ -14,7 +14,9 @@
 #include "common/base/log.h"
 #include "common/types/error.h"
 #include "services/master/fleet/read_order.h"
+#include "services/master/fleet/stripe_placement.h"
 #include "services/master/leader/propose_all.h"
+#include "services/master/leader/stripe_info.h"
 #include "services/master/metadata/heat.h"
 
 namespace ballast::master {
@@ -55,6 +57,7 @@ Leader::Leader(const LeaderContext& context, RaftTerm term)
       copies(*this),
       repair(*this, context_.repair),
       rebalance(*this),
+      conversions(*this),
       checks(*this),
       report(*this),
       fsck(*this),
@@ -96,6 +99,7 @@ void Leader::OnRegistryChanged() {
     expiry.SetGrace(directory.settings().grace_ms());
   }
   repair.OnRegistryChanged();
+  conversions.UpdatePolicy();
 }
 
 uint32_t Leader::HeatEpoch() const {
@@ -126,6 +130,7 @@ void Leader::Tick() {
   copies.Step();
   repair.Tick();
   rebalance.Tick();
+  conversions.Tick();
   commands.Flush();
   CorrectLocations();
   default_replicas.Tick();
@@ -237,11 +242,13 @@ void Leader::CorrectLocations() {
 void Leader::OnSessionEnded(ServerIndex server) {
   commands.OnSessionEnded(server);
   copies.trims.OnSessionEnded(server);
+  conversions.OnSessionEnded(server);
 }
 
 void Leader::OnListed(ServerIndex server, const ReplicaMap::Ingested& ingested) {
   fleet.KeepPromises(server, ingested.appeared);
   locations.Note(ingested.odd);
+  conversions.OnReport();
   for (const ChunkHandle handle : ingested.odd) {
     copies.trims.OnUnsound(server, handle);
   }
@@ -273,7 +280,12 @@ void Leader::OnShardReplaced(ShardId shard) {
   catalog_.Invalidate();
   fleet.OnShardReplaced(shard);
   copies.trims.NoteShard(shard);
+  conversions.OnShardReplaced(shard);
   receiver.StepSoon();
+}
+
+void Leader::OnObjectChanged(ShardId shard, absl::string_view key, Generation generation) {
+  conversions.OnObjectChanged(shard, key, generation);
 }
 
 // --- placement -----------------------------------------------------------------------------------
@@ -302,11 +314,37 @@ absl::StatusOr<std::vector<Placement>> Leader::PlaceChunks(const PlacementReques
   for (const std::vector<ServerIndex>& chain : *chains) {
     Placement& placement = placements.emplace_back();
     for (ServerIndex server : chain) {
-      fleet.Promise(server, request.chunk_bytes, Now());
+      if (!request.is_fallback) fleet.Promise(server, request.chunk_bytes, Now());
       placement.push_back(fleet.LocationOf(*fleet.directory().Find(server)));
     }
   }
   return placements;
+}
+
+std::vector<Placement> Leader::PlaceStripes(const PlacementRequest& request,
+                                            ErasureProfile profile) {
+  const StripeGeometry geometry{profile, request.chunk_bytes};
+  if (!profile.coded() || !geometry.valid() || !conversions.may_make_stripes()) return {};
+  const StripesToPlace wish{request.chunk_count, profile.fragments(),
+                            conversions.policy().FragmentsPerDomain(profile),
+                            geometry.piece_bytes()};
+  std::vector<Placement> placements;
+  for (const std::vector<ServerIndex>& stripe :
+       master::PlaceStripes(fleet.Candidates(request.avoid_server_ids), wish, rng_)) {
+    Placement& placement = placements.emplace_back();
+    for (const ServerIndex server : stripe) {
+      fleet.Promise(server, wish.fragment_bytes, Now());
+      placement.push_back(fleet.LocationOf(*fleet.directory().Find(server)));
+    }
+  }
+  return placements;
+}
+
+v1::Stripe Leader::DescribeStripe(ChunkHandle chunk) {
+  return master::DescribeStripe(machine().FindShard(chunk.shard())->chunks(), chunk,
+                                [this](ChunkHandle handle, const ChunkRecord& record) {
+                                  return ReadableReplicas(handle, record);
+                                });
 }
 
 std::string Leader::RoomToCome() const {

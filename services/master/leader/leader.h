@@ -13,6 +13,7 @@
 #include "services/master/fleet/fleet.h"
 #include "services/master/leader/census_queue.h"
 #include "services/master/leader/command_sender.h"
+#include "services/master/leader/conversion_loop.h"
 #include "services/master/leader/copy_driver.h"
 #include "services/master/leader/deep_check.h"
 #include "services/master/leader/default_replicas_loop.h"
@@ -95,6 +96,9 @@ class Leader final : public ChunkObserver {
   // --- PlacementView's questions ---
   absl::StatusOr<std::vector<Placement>> PlaceChunks(const PlacementRequest& request);
   std::vector<v1::ReplicaLocation> ReadableReplicas(ChunkHandle handle, const ChunkRecord& record);
+  std::vector<Placement> PlaceStripes(const PlacementRequest& request, ErasureProfile profile);
+  // Requires: the machine has this chunk.
+  v1::Stripe DescribeStripe(ChunkHandle chunk);
   PlacementView::Standing StandingOf(ServerIndex server) const;
   void ReportBadReplica(ChunkHandle handle, absl::string_view server_id);
 
@@ -104,6 +108,7 @@ class Leader final : public ChunkObserver {
   void OnTrimsChanged(ChunkHandle handle) override;
   void OnChunkRemoved(ChunkHandle handle, const ChunkRecord& record) override;
   void OnShardReplaced(ShardId shard) override;
+  void OnObjectChanged(ShardId shard, absl::string_view key, Generation generation) override;
 
  private:
   const LeaderContext context_;
@@ -121,6 +126,7 @@ class Leader final : public ChunkObserver {
   CopyDriver copies;
   RepairLoop repair;
   RebalanceLoop rebalance;
+  ConversionLoop conversions;
   DeepCheck checks;
   MaintenanceReport report;
   Fsck fsck;

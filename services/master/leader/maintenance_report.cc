@@ -41,6 +41,10 @@ v1::GetMaintenanceResponse MaintenanceReport::State(uint32_t moves_shown) {
   for (const ShardId shard : leader_.catalog().owned_shards()) {
     response.set_trims(response.trims() + leader_.catalog().trims(shard)->size());
   }
+  if (!leader_.fleet.directory().settings().protections().empty()) {
+    leader_.conversions.UpdatePolicy();
+    *response.mutable_protection() = leader_.conversions.State();
+  }
   return response;
 }
 

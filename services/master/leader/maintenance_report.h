@@ -52,6 +52,7 @@ class MaintenanceReport {
   // --- explanations.cc ---
   std::string NameOf(ServerIndex server) const;
   std::string StandingOf(const ReplicaStatus& replica) const;
+  absl::StatusOr<v1::ChunkExplanation> ExplainStripe(ChunkHandle handle, const ChunkRecord& record);
   std::string NeedOf(const ChunkStatus& chunk);
   std::string HistoryLine(const CopyHistory::Entry& entry) const;
 

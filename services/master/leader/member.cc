@@ -140,6 +140,26 @@ std::vector<v1::ReplicaLocation> Member::ReadableReplicas(ChunkHandle handle,
                             : leader_->ReadableReplicas(handle, record);
 }
 
+std::vector<Placement> Member::PlaceStripes(const PlacementRequest& request,
+                                            ErasureProfile profile) {
+  return leader_ == nullptr ? std::vector<Placement>() : leader_->PlaceStripes(request, profile);
+}
+
+const ProtectionPolicy& Member::policy() const {
+  return leader_ == nullptr ? PlacementView::policy() : leader_->conversions.policy();
+}
+
+absl::StatusOr<v1::Stripe> Member::FindStripe(ChunkHandle chunk) {
+  if (leader_ == nullptr) return NotLeading();
+  const Shard* const shard = machine_.FindShard(chunk.shard());
+  const ChunkRecord* const record =
+      shard == nullptr ? nullptr : shard->chunks().FindChunk(chunk.sequence());
+  if (record == nullptr || !record->stripe().has_value()) {
+    return MakeError(v1::REASON_CHUNK_NOT_FOUND, "this group has no such stripe");
+  }
+  return leader_->DescribeStripe(chunk);
+}
+
 PlacementView::Standing Member::StandingOf(ServerIndex server) const {
   return leader_ == nullptr ? Standing::kUnheard : leader_->StandingOf(server);
 }

@@ -70,6 +70,9 @@ class Member final : public PlacementView {
   void OnUnaryHeartbeat(std::shared_ptr<const v1::Heartbeat> heartbeat,
                         HeartbeatHandler::UnaryDone done);
 
+  // ChunkServerControl.FindStripe.
+  absl::StatusOr<v1::Stripe> FindStripe(ChunkHandle chunk);
+
   Executor& executor() { return executor_; }
   MasterMachine& machine() { return machine_; }
   Proposer& proposer() { return proposer_; }
@@ -79,6 +82,9 @@ class Member final : public PlacementView {
   absl::StatusOr<std::vector<Placement>> PlaceChunks(const PlacementRequest& request) override;
   std::vector<v1::ReplicaLocation> ReadableReplicas(ChunkHandle handle,
                                                     const ChunkRecord& record) const override;
+  std::vector<Placement> PlaceStripes(const PlacementRequest& request,
+                                      ErasureProfile profile) override;
+  const ProtectionPolicy& policy() const override;
   Standing StandingOf(ServerIndex server) const override;
   void ReportBadReplica(ChunkHandle handle, absl::string_view server_id) override;
 

@@ -11,6 +11,7 @@
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "common/types/shard_set.h"
+#include "services/master/leader/stripe_info.h"
 #include "services/master/metadata/commands.h"
 #include "services/master/metadata/requests.h"
 #include "services/master/metadata/stored_listing.h"
@@ -19,12 +20,39 @@
 namespace ballast::master {
 namespace {
 
+// For a reader without a codec: servers that assemble the chunk. Those that hold a fragment run a release
+// that can.
+void AddAssemblers(const v1::Stripe& stripe, v1::ChunkInfo& info) {
+  if (CountReadableFragments(stripe) < stripe.data_fragments()) return;
+  for (const v1::Stripe::Fragment& fragment : stripe.fragments()) {
+    for (const v1::ReplicaLocation& server : fragment.replicas()) {
+      if (static_cast<uint32_t>(info.replicas_size()) < kReplicasMax) *info.add_replicas() = server;
+    }
+  }
+}
+
 template <typename Response>
-void AddChunks(const std::vector<MasterMachine::ChunkView>& chunks, const PlacementView& view,
-               Response& response) {
+void AddChunks(const MasterMachine& machine, const std::vector<MasterMachine::ChunkView>& chunks,
+               const PlacementView& view, bool with_stripes, Response& response) {
+  const auto readable = [&](ChunkHandle handle, const ChunkRecord& record) {
+    return view.ReadableReplicas(handle, record);
+  };
+  size_t stripe_bytes = 0;
   for (const MasterMachine::ChunkView& chunk : chunks) {
+    if (stripe_bytes > kReplyBytesTarget / 2) return;
     v1::ChunkInfo& info = *response.add_chunks();
     FillInfo(chunk, info);
+    if (chunk.record->stripe().has_value()) {
+      v1::Stripe stripe =
+          DescribeStripe(machine.FindShard(chunk.handle.shard())->chunks(), chunk.handle, readable);
+      if (with_stripes) {
+        stripe_bytes += stripe.ByteSizeLong();
+        *info.mutable_stripe() = std::move(stripe);
+      } else {
+        AddAssemblers(stripe, info);
+      }
+      continue;
+    }
     for (v1::ReplicaLocation& replica : view.ReadableReplicas(chunk.handle, *chunk.record)) {
       *info.add_replicas() = std::move(replica);
     }
@@ -131,7 +159,7 @@ absl::Status ReadObject(const MasterMachine& machine, const PlacementView& view,
   ASSIGN_OR_RETURN(const auto chunks,
                    machine.FindChunks(request.key(), object->generation(),
                                       {.offset_bytes = request.offset_bytes()}, kChunkPageMax));
-  AddChunks(chunks, view, response);
+  AddChunks(machine, chunks, view, request.with_stripes(), response);
   return absl::OkStatus();
 }
 
@@ -142,7 +170,7 @@ absl::Status ReadChunks(const MasterMachine& machine, const PlacementView& view,
   ASSIGN_OR_RETURN(
       const auto chunks,
       machine.FindChunks(request.key(), Generation(request.generation()), first, request.count()));
-  AddChunks(chunks, view, response);
+  AddChunks(machine, chunks, view, request.with_stripes(), response);
   return absl::OkStatus();
 }
 

@@ -11,6 +11,7 @@
 #include "common/types/ids.h"
 #include "protos/common.pb.h"
 #include "protos/master_service.pb.h"
+#include "services/master/fleet/protection_policy.h"
 #include "services/master/metadata/chunk_table.h"
 
 namespace ballast::master {
@@ -22,6 +23,7 @@ struct PlacementRequest {
   uint32_t required_replicas = 0;             // 1..wanted; with fewer servers the call fails
   uint32_t chunk_bytes = 0;                   // expected length of each chunk, 1..64 MiB
   std::vector<std::string> avoid_server_ids;  // not used, if that leaves enough
+  bool is_fallback = false;                   // the chunks have stripes, so no space is set aside
 };
 
 // A chain: where the replicas of one new chunk go, first server first.
@@ -41,6 +43,17 @@ class PlacementView {
   //   RESOURCE_EXHAUSTED / NO_SPACE           enough servers, too few with room
   // Both are also told for chunk_count 0, so that a write that cannot succeed is not begun.
   virtual absl::StatusOr<std::vector<Placement>> PlaceChunks(const PlacementRequest& request) = 0;
+
+  // A server for each fragment of up to request.chunk_count stripes. None if they cannot be made now.
+  virtual std::vector<Placement> PlaceStripes(const PlacementRequest& /*request*/,
+                                              ErasureProfile /*profile*/) {
+    return {};
+  }
+  // Valid until the executor's next task.
+  virtual const ProtectionPolicy& policy() const {
+    static const auto* const kReplicasOnly = new ProtectionPolicy;
+    return *kReplicasOnly;
+  }
 
   // Replicas of a chunk that can be read, best first. Empty: none now.
   virtual std::vector<v1::ReplicaLocation> ReadableReplicas(ChunkHandle handle,

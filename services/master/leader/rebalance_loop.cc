@@ -49,7 +49,7 @@ BalanceLimits RebalanceLoop::Limits() const {
   uint64_t bytes = 0;
   for (const ShardId shard : leader_.catalog().owned_shards()) {
     if (const ChunkTable* const table = leader_.catalog().chunks(shard)) {
-      chunks += table->size();
+      chunks += table->stored_count();
       bytes += table->length_sum();
     }
   }

@@ -84,6 +84,7 @@ void RepairLoop::OnTransition(const Liveness::Transition& change) {
   const bool died = change.to == LivenessState::kDead;
   if (!died) {
     lost_.OnBack(change.server);
+    awaited_until_.erase(change.server);
   }
   const v1::RegisteredServer* const server = leader_.fleet.directory().Find(change.server);
   // One that nothing is placed on has nothing that could be missed.
@@ -100,6 +101,11 @@ void RepairLoop::OnTransition(const Liveness::Transition& change) {
     lost_.GiveUp(change.server);
   } else if (died) {
     lost_.OnDead(change.server, now);
+    const ServerReport* const report = leader_.fleet.FindReport(change.server);
+    if (report == nullptr || report->health != v1::SERVER_HEALTH_FAILED) {
+      awaited_until_[change.server] =
+          now + leader_.fleet.liveness.limits().interval * limits_.rebuild_hold_intervals;
+    }
     const bool was_open = breaker_.open();
     const absl::Duration silence =
         leader_.fleet.liveness.SinceHeartbeat(change.server, now).value_or(absl::ZeroDuration());
@@ -133,11 +139,18 @@ void RepairLoop::OnRegistryChanged() {
       drains_.erase(ServerIndex(server.server_index()));
     }
   }
+  const ServerDirectory& directory = leader_.fleet.directory();
+  std::erase_if(awaited_until_, [&](const auto& awaited) {
+    const v1::RegisteredServer* const server = directory.Find(awaited.first);
+    return server == nullptr || server->state() != v1::SERVER_STATE_ACTIVE ||
+           WasReplaced(directory.registry(), *server);
+  });
   BeginRound();
 }
 
 void RepairLoop::ReleaseBreaker() {
   released_ = true;
+  awaited_until_.clear();
   breaker_.Release();
   lost_.GiveUpUntil(leader_.Now());
   LogLostServers();
@@ -285,6 +298,9 @@ RepairQueue::Verdict RepairLoop::Take(ChunkHandle handle) {
   if (ends_in_delete && leader_.fleet.replicas.HasChunksAbove(handle.shard())) {
     return Block(handle, absl::FailedPreconditionError(kMetadataMayBeOld), absl::ZeroDuration());
   }
+  if (need != ChunkNeed::kNone && need != ChunkNeed::kLost && chunk->stripe.has_value()) {
+    if (const auto held = HoldFragment(*chunk)) return *held;
+  }
   switch (need) {
     case ChunkNeed::kCopy:
     case ChunkNeed::kDrain:
@@ -301,6 +317,27 @@ RepairQueue::Verdict RepairLoop::Take(ChunkHandle handle) {
       break;
   }
   return RepairQueue::Verdict::kTaken;
+}
+
+std::optional<RepairQueue::Verdict> RepairLoop::HoldFragment(const ChunkStatus& chunk) {
+  const StripeStatus& stripe = *chunk.stripe;
+  for (uint32_t i = 0; i < stripe.layout.profile.fragments(); ++i) {
+    // Its target is chosen when the sibling's is known.
+    if (leader_.copies.scheduler.HasChunk(stripe.HandleOf(i))) return RepairQueue::Verdict::kBusy;
+  }
+  const auto awaited = [&](const ReplicaStatus& replica) {
+    const auto until = awaited_until_.find(replica.server);
+    return until != awaited_until_.end() && leader_.Now() < until->second;
+  };
+  if (chunk.present() > 0 || chunk.Count(awaited) == 0 ||
+      stripe.Copies([](const ReplicaStatus& r) { return r.at_hand(); }) <= 1) {
+    return std::nullopt;
+  }
+  return Block(
+      chunk.handle,
+      absl::UnavailableError("the stripe can lose another fragment, so a silent server gets "
+                             "some minutes to return ('ballast repair all' ends that)"),
+      absl::ZeroDuration());
 }
 
 RepairQueue::Verdict RepairLoop::Copy(const ChunkStatus& chunk, ChunkNeed need) {
@@ -332,8 +369,8 @@ RepairQueue::Verdict RepairLoop::Copy(const ChunkStatus& chunk, ChunkNeed need) 
     return RepairQueue::Verdict::kBusy;
   }
   // No server can take it, but one with a damaged replica could if that were gone.
-  const bool may_make_room = chunk.any_damaged() && chunk.counting() == chunk.present() &&
-                             WhyNotRebalance().empty() &&
+  const bool may_make_room = chunk.any_damaged() && chunk.counting() > 0 &&
+                             chunk.counting() == chunk.present() && WhyNotRebalance().empty() &&
                              !leader_.fleet.replicas.HasChunksAbove(handle.shard());
   const RepairQueue::Verdict blocked = Block(handle, offered, absl::ZeroDuration());
   return may_make_room ? TrimDamaged(chunk, static_cast<uint32_t>(chunk.counting())) : blocked;

@@ -39,6 +39,9 @@ struct RepairLimits {
   absl::Duration urgent_first = absl::Milliseconds(100);
   // Surplus replicas are trimmed when nothing died or came back for so many heartbeat intervals.
   int surplus_hold_intervals = 10;
+  // A fragment on a silent server is rebuilt after so many heartbeat intervals, unless its stripe
+  // cannot lose another one. A rebuild reads k fragments, which a reboot should not cost.
+  int rebuild_hold_intervals = 60;
   size_t trims_proposed_max = 64;  // of damaged and surplus replicas, not answered yet
   // Chunks of which it is remembered why nothing can be done for them; and, with these, chunks
   // whose copy has failed and is not tried again at once. There must be room for the latter,
@@ -99,6 +102,8 @@ class RepairLoop {
   void Walk(size_t examine_max);
   void Repair();
   RepairQueue::Verdict Take(ChunkHandle handle);
+  // What a fragment must wait for, if anything.
+  std::optional<RepairQueue::Verdict> HoldFragment(const ChunkStatus& chunk);
   RepairQueue::Verdict Copy(const ChunkStatus& chunk, ChunkNeed need);
   // Trims one replica that its server says is damaged, once `keep` others are firm.
   RepairQueue::Verdict TrimDamaged(const ChunkStatus& chunk, uint32_t keep);
@@ -129,6 +134,7 @@ class RepairLoop {
   uint64_t round_ = 0;
   std::map<ChunkHandle, Blocked> blocked_;
   std::map<ServerIndex, DrainProgress> drains_;
+  std::map<ServerIndex, SteadyTime> awaited_until_;  // dead servers that may only be rebooting
   size_t trims_proposed_ = 0;
   // Rounds of the garbage planner after which what it has counted is true of all servers; none:
   // not all have reported.

@@ -19,6 +19,20 @@ absl::Status Unheard() {
                        absl::Milliseconds(200));
 }
 
+// A stripe is sealed whole or not at all.
+absl::Status CheckStripeServers(const PlacementView& view, mlog::SealedStripe& stripe) {
+  bool unheard = false;
+  for (const uint32_t index : stripe.server_indexes()) {
+    const Standing standing = view.StandingOf(ServerIndex(index));
+    if (standing == Standing::kGone) {
+      stripe.clear_server_indexes();
+      return absl::OkStatus();
+    }
+    unheard |= standing == Standing::kUnheard;
+  }
+  return unheard ? Unheard() : absl::OkStatus();
+}
+
 absl::Status CheckSeal(const Shard& shard, const PlacementView& view,
                        mlog::Command::SealChunks& seal) {
   const Draft* const draft = shard.drafts().Find(DraftId(seal.draft_id()));
@@ -26,10 +40,15 @@ absl::Status CheckSeal(const Shard& shard, const PlacementView& view,
   if (view.IsLeftToCaller(draft->id)) return absl::OkStatus();
   const int required = static_cast<int>(draft->required_replicas);
   for (mlog::SealedChunk& chunk : *seal.mutable_chunks()) {
+    const bool sealed = shard.chunks().FindChunk(ChunkHandle(chunk.handle()).sequence()) != nullptr;
+    if (chunk.has_stripe()) {
+      if (!sealed) RETURN_IF_ERROR(CheckStripeServers(view, *chunk.mutable_stripe()));
+      continue;
+    }
     if (chunk.server_indexes_size() < required) {
       return InvalidArgument("chunks.server_indexes are fewer than the required replicas");
     }
-    if (shard.chunks().Find(ChunkHandle(chunk.handle()).sequence()) != nullptr) continue;
+    if (sealed) continue;
     std::vector<uint32_t> left;
     int there = 0;
     for (uint32_t index : chunk.server_indexes()) {
@@ -50,9 +69,9 @@ absl::Status CheckSealed(const Shard& shard, const PlacementView& view,
   uint64_t short_of = 0;
   bool unheard = false;
   uint32_t required = 0;
-  const auto look = [&](uint64_t sequence, const ChunkRecord& record) {
-    uint32_t there = 0;
-    uint32_t perhaps = 0;
+  uint32_t there = 0;
+  uint32_t perhaps = 0;
+  const auto count = [&](uint64_t sequence, const ChunkRecord& record) {
     record.ForEachReplica([&](ServerIndex server, uint8_t flags) {
       if ((flags & ChunkRecord::kLogged) == 0 || (flags & ChunkRecord::kCorrupt) != 0 ||
           shard.trims().Contains(sequence, server)) {
@@ -63,8 +82,24 @@ absl::Status CheckSealed(const Shard& shard, const PlacementView& view,
       there += it->second == Standing::kThere ? 1 : 0;
       perhaps += it->second == Standing::kUnheard ? 1 : 0;
     });
-    if (there >= required) return;
-    const bool may_be = there + perhaps >= required;
+  };
+  const auto look = [&](uint64_t sequence, const ChunkRecord& record) {
+    const StripeLayout stripe = record.stripe().value_or(StripeLayout{sequence, {}});
+    const ErasureProfile profile = stripe.profile;
+    there = perhaps = 0;
+    shard.chunks().ForEach(stripe.first, stripe.end(), [&](uint64_t at, const ChunkRecord& stored) {
+      const uint32_t there_before = there;
+      const uint32_t perhaps_before = perhaps;
+      count(at, stored);
+      if (!profile.coded()) return;
+      there = std::min(there, there_before + 1);  // a fragment counts once
+      perhaps = there > there_before ? perhaps_before : std::min(perhaps, perhaps_before + 1);
+    });
+    // A stripe must survive as many losses as the required replicas would.
+    const uint32_t needed =
+        profile.coded() ? profile.data + std::min(required - 1, profile.parity) : required;
+    if (there >= needed) return;
+    const bool may_be = there + perhaps >= needed;
     unheard |= may_be;
     short_of += may_be ? 0 : 1;
   };
@@ -72,7 +107,7 @@ absl::Status CheckSealed(const Shard& shard, const PlacementView& view,
     if (draft == nullptr || view.IsLeftToCaller(draft->id)) continue;
     required = draft->required_replicas;
     draft->ForEachSealedRun([&](const Draft::PositionedRun& part) {
-      shard.chunks().ForEach(part.run.first, part.run.end(), look);
+      shard.chunks().ForEachChunk(part.run.first, part.run.end(), look);
     });
   }
   if (short_of > 0) {

@@ -7,16 +7,79 @@ absl::StatusOr<std::vector<Placement>> PlaceFirstChunks(const MasterMachine& mac
                                                         PlacementView& view,
                                                         const v1::BeginWriteRequest& request,
                                                         v1::master_log::Command& command) {
+  v1::BeginWriteRequest replicated = request;
+  replicated.clear_with_stripes();
+  StripePlacements none;
+  return PlaceFirstChunks(machine, view, replicated, command, none);
+}
+
+absl::StatusOr<std::vector<Placement>> PlaceFirstChunks(const MasterMachine& machine,
+                                                        PlacementView& view,
+                                                        const v1::BeginWriteRequest& request,
+                                                        v1::master_log::Command& command,
+                                                        StripePlacements& stripes) {
+  FollowBucket(view.policy(), command);
   v1::master_log::Command::BeginWrite& begin = *command.mutable_begin_write();
+  ReplicaSource source = begin.replica_source();
   // If the upload is not there, the log says so.
   if (const Draft* upload = machine.FindShard(ShardId(command.shard()))
                                 ->drafts()
                                 .Find(DraftId(request.upload_id()))) {
     begin.set_wanted_replicas(upload->wanted_replicas);
     begin.set_required_replicas(upload->required_replicas);
+    source = upload->replica_source;
   }
   if (request.no_placement()) return std::vector<Placement>(request.chunk_count());
-  return view.PlaceChunks(ToPlacement(request, begin.wanted_replicas(), begin.required_replicas()));
+  PlacementRequest placement =
+      ToPlacement(request, begin.wanted_replicas(), begin.required_replicas());
+  if (request.with_stripes()) {
+    stripes.profile = view.policy().ProfileFor(request.key(), {source, begin.wanted_replicas()});
+    stripes.stripes = view.PlaceStripes(placement, stripes.profile);
+    begin.set_fragment_count(stripes.fragment_count());
+    placement.is_fallback = !stripes.stripes.empty();
+  }
+  return view.PlaceChunks(placement);
+}
+
+StripePlacements PlaceNextStripes(const MasterMachine& machine, PlacementView& view,
+                                  const v1::AllocateChunksRequest& request) {
+  const DraftId id(request.draft_id());
+  const Shard* const shard = machine.FindShard(ChunkHandle(id.value()).shard());
+  const Draft* draft = shard == nullptr ? nullptr : shard->drafts().Find(id);
+  if (draft == nullptr || !request.with_stripes()) return {};
+  if (draft->is_part()) draft = shard->drafts().Find(draft->upload);
+  const ErasureProfile profile =
+      view.policy().ProfileFor(draft->key, {draft->replica_source, draft->wanted_replicas});
+  return {profile, view.PlaceStripes(ToPlacement(request, 0, 0), profile)};
+}
+
+void FollowBucket(const ProtectionPolicy& policy, v1::master_log::Command& command) {
+  const auto follow = [&](auto& op) {
+    const std::optional<uint32_t> replicas = policy.BucketReplicas(op.key());
+    if (!replicas.has_value() || op.replica_source() != v1::master_log::REPLICA_SOURCE_DEFAULT)
+      return;
+    op.set_replica_source(v1::master_log::REPLICA_SOURCE_BUCKET);
+    op.set_wanted_replicas(*replicas);
+    op.set_required_replicas(std::min(op.required_replicas(), *replicas));
+  };
+  if (command.has_begin_write()) follow(*command.mutable_begin_write());
+  if (command.has_begin_upload()) follow(*command.mutable_begin_upload());
+}
+
+void AddStripes(ShardId shard, const v1::master_log::Run& fragments, StripePlacements stripes,
+                google::protobuf::RepeatedPtrField<v1::ChunkPlacement>& chunks) {
+  const size_t count = std::min<size_t>({stripes.stripes.size(), static_cast<size_t>(chunks.size()),
+                                         fragments.count() / stripes.profile.fragments()});
+  uint64_t sequence = fragments.first_sequence();
+  for (size_t i = 0; i < count; ++i) {
+    v1::Stripe& stripe = *chunks[static_cast<int>(i)].mutable_stripe();
+    stripes.profile.CopyTo(stripe);
+    for (v1::ReplicaLocation& server : stripes.stripes[i]) {
+      v1::Stripe::Fragment& fragment = *stripe.add_fragments();
+      fragment.set_handle(ChunkHandle(shard, sequence++).value());
+      *fragment.add_replicas() = std::move(server);
+    }
+  }
 }
 
 void FillBegun(ShardId shard, const v1::master_log::Result& result, uint32_t expiry_ms,

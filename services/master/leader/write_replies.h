@@ -38,6 +38,35 @@ absl::StatusOr<std::vector<Placement>> PlaceFirstChunks(const MasterMachine& mac
                                                         const v1::BeginWriteRequest& request,
                                                         v1::master_log::Command& command);
 
+// Servers for the fragments of the first chunks of a request, which may be fewer than all.
+struct StripePlacements {
+  ErasureProfile profile;
+  std::vector<Placement> stripes;
+
+  uint32_t fragment_count() const {
+    return static_cast<uint32_t>(stripes.size()) * profile.fragments();
+  }
+};
+
+// The same, and stripes if the request and the policy allow them. `command` then asks for their handles.
+absl::StatusOr<std::vector<Placement>> PlaceFirstChunks(const MasterMachine& machine,
+                                                        PlacementView& view,
+                                                        const v1::BeginWriteRequest& request,
+                                                        v1::master_log::Command& command,
+                                                        StripePlacements& stripes);
+
+// Stripes for further chunks of a draft.
+StripePlacements PlaceNextStripes(const MasterMachine& machine, PlacementView& view,
+                                  const v1::AllocateChunksRequest& request);
+
+// Gives a BeginWrite or BeginUpload that follows default_replicas the replicas of its bucket instead, if
+// that has its own protection.
+void FollowBucket(const ProtectionPolicy& policy, v1::master_log::Command& command);
+
+// Pairs the handles of `fragments` with their servers. A retry may have fewer handles than servers.
+void AddStripes(ShardId shard, const v1::master_log::Run& fragments, StripePlacements stripes,
+                google::protobuf::RepeatedPtrField<v1::ChunkPlacement>& chunks);
+
 // Pairs the handles of shard `shard` with their chains.
 template <typename Response>
 void AddPlacements(ShardId shard, const v1::master_log::Run& allocated,

@@ -3,6 +3,8 @@ ballast_library(master_maintenance
   SOURCES
     balance_goal.cc
     command_ledger.cc
+    conversion.cc
+    conversion_planner.cc
     copy_census.cc
     copy_lanes.cc
     copy_scheduler.cc

@@ -14,6 +14,21 @@ void AddToHistogram(google::protobuf::RepeatedField<uint64_t>& histogram, int bu
   ++histogram[bucket];
 }
 
+// The server, device or zone of each replica or fragment of a chunk.
+using Places = absl::InlinedVector<uint64_t, kFragmentsMax>;
+
+// The fewest places whose loss leaves fewer than `needed` replicas or fragments.
+int FatalLosses(Places places, size_t needed) {
+  int losses = 0;
+  for (; places.size() >= needed; ++losses) {
+    const uint64_t fullest = *absl::c_max_element(places, [&](uint64_t a, uint64_t b) {
+      return absl::c_count(places, a) < absl::c_count(places, b);
+    });
+    places.erase(std::remove(places.begin(), places.end(), fullest), places.end());
+  }
+  return losses;
+}
+
 }  // namespace
 
 bool CopyCensus::Step(const MasterMachine& machine, Fleet& fleet, size_t visits_max) {
@@ -22,7 +37,8 @@ bool CopyCensus::Step(const MasterMachine& machine, Fleet& fleet, size_t visits_
        shard_ = shard_.Next(), after_.clear(), in_versions_ = false) {
     const Shard* const shard = machine.FindShard(shard_);
     if (shard == nullptr || !shard->owned() || !IsReported(fleet)) continue;
-    const ShardReports reports{&fleet.replicas.KnownServers(shard_), &shard->trims()};
+    const ShardReports reports{&fleet.replicas.KnownServers(shard_), &shard->trims(),
+                               &shard->chunks()};
     const auto visit = [&](const ObjectRecord& object) {
       if (!object.chunks().empty()) Count(*shard, reports, object, fleet);
       visits += 1 + object.chunk_count();
@@ -64,24 +80,33 @@ void CopyCensus::Count(const Shard& shard, const ShardReports& reports, const Ob
   int copies_min = ChunkRecord::kSlots;
   int devices_min = ChunkRecord::kSlots;
   int zones_min = ChunkRecord::kSlots;
-  ForEachInRuns(object.chunks(), 0, object.chunk_count(), [&](uint64_t, uint64_t sequence) {
+  ForEachInRuns(object.chunks(), 0, object.chunk_count(), [&](uint64_t, uint64_t own) {
+    const uint64_t sequence = FirstStored(shard.chunks(), own);
     const ChunkStatus chunk = DiscountMissing(StatusOfChunk(
         view, reports, ChunkHandle(shard_, sequence), *shard.chunks().Find(sequence)));
-    int copies = 0;
-    absl::InlinedVector<uint64_t, ChunkRecord::kSlots> devices;
-    absl::InlinedVector<uint32_t, ChunkRecord::kSlots> zones;
-    for (const ReplicaStatus& replica : chunk.replicas) {
-      if (!replica.at_hand() || failed_.contains(replica.server)) continue;
-      ++copies;
+    Places servers;
+    Places devices;
+    Places zones;
+    const auto add = [&](const ReplicaStatus& replica) {
+      if (!replica.at_hand() || failed_.contains(replica.server)) return false;
       const ServerReport* const report = fleet.FindReport(replica.server);
-      const uint64_t device = report == nullptr ? 0 : report->device_id;
-      if (!absl::c_linear_search(devices, device)) devices.push_back(device);
-      const uint32_t zone = view.ZoneAt(static_cast<size_t>(replica.position));
-      if (!absl::c_linear_search(zones, zone)) zones.push_back(zone);
+      servers.push_back(replica.server.value());
+      devices.push_back(report == nullptr ? 0 : report->device_id);
+      zones.push_back(view.ZoneAt(static_cast<size_t>(replica.position)));
+      return true;
+    };
+    if (chunk.stripe.has_value()) {
+      uint32_t next = 0;  // each fragment counts once
+      for (const StripeStatus::Holder& holder : chunk.stripe->holders) {
+        if (holder.index >= next && add(holder.replica)) next = holder.index + 1;
+      }
+    } else {
+      for (const ReplicaStatus& replica : chunk.replicas) add(replica);
     }
-    copies_min = std::min(copies_min, copies);
-    devices_min = std::min(devices_min, static_cast<int>(devices.size()));
-    zones_min = std::min(zones_min, static_cast<int>(zones.size()));
+    const size_t needed = chunk.stripe.has_value() ? chunk.stripe->layout.profile.data : 1;
+    copies_min = std::min(copies_min, FatalLosses(servers, needed));
+    devices_min = std::min(devices_min, FatalLosses(devices, needed));
+    zones_min = std::min(zones_min, FatalLosses(zones, needed));
   });
   AddToHistogram(*result_.mutable_objects_by_copies(), copies_min);
   AddToHistogram(*result_.mutable_objects_by_devices(), devices_min);

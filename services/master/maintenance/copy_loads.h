@@ -64,7 +64,8 @@ using SourceList = absl::InlinedVector<ServerIndex, ChunkRecord::kSlots>;
 
 // The servers that can send the chunk to `target`, best first: alive before suspect, with a free
 // slot before without, verified before not, the least loaded first, else by chance that is the same
-// every time. The first one sends; the others are for its failure. Pure.
+// every time. The first one sends; the others are for its failure. For a fragment that must be
+// rebuilt they are the servers of its siblings. Pure.
 SourceList RankSources(const ChunkStatus& chunk, ServerIndex target, const CopyLoads& loads,
                        const CopySlots& slots);
 

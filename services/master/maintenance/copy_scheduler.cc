@@ -35,6 +35,11 @@ absl::Status Wait(absl::string_view for_what) {
 }
 bool MustWait(const absl::Status& status) { return ReasonOf(status) == v1::REASON_NOT_READY; }
 
+bool ReplacesDamaged(const ChunkStatus& chunk, ServerIndex target) {
+  const ReplicaStatus* const there = chunk.Find(target);
+  return there != nullptr && there->damaged && chunk.rebuildable();
+}
+
 // What the task fails with when its target could not do what it was told.
 absl::Status FailureOf(const absl::Status& result) {
   const v1::Reason reason = ReasonOf(result);
@@ -68,12 +73,16 @@ SourceList RankSources(const ChunkStatus& chunk, ServerIndex target, const CopyL
                        const CopySlots& slots) {
   using Choice = std::tuple<bool, bool, bool, uint32_t, uint64_t, ServerIndex>;
   absl::InlinedVector<Choice, ChunkRecord::kSlots> choices;
-  for (const ReplicaStatus& replica : chunk.replicas) {
+  const auto consider = [&](const ReplicaStatus& replica) {
     if (replica.counts && replica.server != target) {
       const CopyLoad& load = loads.Of(replica.server);
       choices.emplace_back(!replica.alive, !slots.MaySend(load), !replica.verified, load.outgoing,
                            ReadPreference(chunk.handle, replica.server), replica.server);
     }
+  };
+  for (const ReplicaStatus& replica : chunk.replicas) consider(replica);
+  if (chunk.rebuildable()) {
+    for (const StripeStatus::Holder& holder : chunk.stripe->holders) consider(holder.replica);
   }
   std::sort(choices.begin(), choices.end());
   SourceList sources;
@@ -163,7 +172,10 @@ absl::StatusOr<CopyId> CopyScheduler::OfferNow(const CopyTask& task, const CopyV
   if (absl::Status slots = CheckSlots(trial, *chunk, sources); !slots.ok()) {
     return slots;
   }
-  const std::optional<uint32_t> share = BudgetFor(trial).lanes.TryBegin(chunk->length_bytes, now);
+  const std::optional<uint32_t> share = BudgetFor(trial).lanes.TryBegin(
+      uint64_t{chunk->length_bytes} *
+          (chunk->rebuildable() ? chunk->stripe->layout.profile.data : 1),
+      now);
   if (!share.has_value()) {
     return Overloaded("the cluster-wide rate limit is reached");
   }
@@ -280,7 +292,7 @@ void CopyScheduler::ExamineOrdered(CopyId id, Copy& copy, const CopyView& view, 
     } else {
       CountFor(copy, sources.front(), chunk->length_bytes);
       effects.replicates.push_back({id, copy.task, chunk->length_bytes, chunk->crc32c, sources,
-                                    copy.share_ppm, /*is_first=*/false});
+                                    copy.share_ppm, /*is_first=*/false, chunk->rebuildable()});
     }
   }
 }
@@ -298,7 +310,7 @@ absl::Status CopyScheduler::JudgeTarget(const Copy& copy, const ChunkStatus& chu
     return Wait("the target's list");
   }
   const ReplicaStatus* const replica = chunk.Find(copy.task.target);
-  if (replica != nullptr && replica->damaged) {
+  if (replica != nullptr && replica->damaged && !copy.replaces_damaged) {
     return Failed("the target reports the new replica corrupt");
   }
   if (replica == nullptr || !replica->counts) {
@@ -375,6 +387,15 @@ void CopyScheduler::ExamineReporting(CopyId id, Copy& copy, const CopyView& view
 
 // --- waiting -------------------------------------------------------------------------------------
 
+bool CopyScheduler::IsSiblingUnderWay(const StripeStatus& stripe) const {
+  for (uint32_t i = 0; i < stripe.layout.profile.fragments(); ++i) {
+    const auto tasks = by_chunk_.find(stripe.HandleOf(i));
+    if (i != stripe.index && tasks != by_chunk_.end() && HasBegun(tasks->second.front()))
+      return true;
+  }
+  return false;
+}
+
 absl::Status CopyScheduler::JudgeStart(const Copy& copy, const CopyView& view,
                                        const Granted& granted) const {
   const CopyTask& task = copy.task;
@@ -399,12 +420,23 @@ absl::Status CopyScheduler::JudgeStart(const Copy& copy, const CopyView& view,
     return MakeError(v1::REASON_REPLICA_NOT_FOUND, "the source has no usable replica");
   }
   const ReplicaStatus* const there = chunk->Find(task.target);
-  if (view.HeldBytes(task.target, task.handle).has_value() ||
-      view.IsTrimmed(task.target, task.handle) || (there != nullptr && there->logged) ||
+  const bool holds =
+      view.HeldBytes(task.target, task.handle).has_value() || (there != nullptr && there->logged);
+  if ((holds && !ReplacesDamaged(*chunk, task.target)) ||
+      view.IsTrimmed(task.target, task.handle) ||
       view.IsUnderWay(task.target, CommandKind::kReplicate, task.handle) ||
       view.IsUnderWay(task.target, CommandKind::kDelete, task.handle)) {
     return MakeError(v1::REASON_REPLICA_EXISTS,
                      "the target holds, receives or is deleting the chunk");
+  }
+  if (chunk->stripe.has_value()) {
+    if (chunk->stripe->HasSiblingOn(task.target)) {
+      return MakeError(v1::REASON_REPLICA_EXISTS,
+                       "the target holds another fragment of the stripe");
+    }
+    if (IsSiblingUnderWay(*chunk->stripe)) {
+      return Wait("another fragment of the stripe is being copied");
+    }
   }
   if (!target.takes_replicas) {
     return MakeError(v1::REASON_NO_SPACE, "the target does not accept new replicas");
@@ -437,6 +469,7 @@ void CopyScheduler::TryBegin(CopyId id, Copy& copy, const CopyView& view, Steady
   }
   CountFor(copy, sources.front(), chunk.length_bytes);
   copy.keep = std::min(chunk.wanted_replicas, static_cast<uint32_t>(chunk.present()));
+  copy.replaces_damaged = ReplacesDamaged(chunk, copy.task.target);
   copy.state = State::kOrdered;
   copy.since = now;
   copy.holder = view.FindServer(copy.task.target).holder;
@@ -444,7 +477,7 @@ void CopyScheduler::TryBegin(CopyId id, Copy& copy, const CopyView& view, Steady
   under_way_.insert(id);
   first_waiting_.erase(id);
   effects.replicates.push_back({id, copy.task, chunk.length_bytes, chunk.crc32c, sources,
-                                copy.share_ppm, /*is_first=*/true});
+                                copy.share_ppm, /*is_first=*/true, chunk.rebuildable()});
 }
 
 void CopyScheduler::BeginSome(const CopyView& view, SteadyTime now, CopyEffects& effects) {

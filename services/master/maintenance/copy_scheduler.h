@@ -44,6 +44,7 @@ struct CopyEffects {
     SourceList sources;      // the first one sends, and is the one that the copy is counted for
     uint32_t share_ppm = 0;  // of what its budget may use in the cluster; 0: all of it
     bool is_first = false;   // the bytes are to be promised to the target
+    bool rebuilds = false;   // the sources hold other fragments, from which it is decoded
   };
   struct Verify {
     ServerIndex server;
@@ -89,7 +90,8 @@ struct CopyEffects {
 //   * A trim is asked for only while at least keep = min(wanted, replicas that counted or were
 //     expected before the copy) other replicas are firm (ReplicaStatus).
 //   * Tasks of one chunk run one after another, in the order of their offers; so never two copies
-//     of a chunk go to one target, and each one sees what the one before has logged.
+//     of a chunk go to one target, and each one sees what the one before has logged. The fragments of
+//     a stripe are copied one at a time too, and never to a server that holds a sibling.
 //   * Every task ends, if Step is called from time to time: each wait is for something that its
 //     server reports, or for that server's death, or has a timeout.
 //   * Deadlines end waits and never prove anything: a task that is given up leaves a replica that
@@ -160,6 +162,7 @@ class CopyScheduler {
     State state = State::kWaiting;
     SteadyTime since;  // of the state
     uint32_t keep = 0;
+    bool replaces_damaged = false;
     ServerIndex source;                        // that it is counted for; 0: not counted yet
     uint32_t length_bytes = 0;                 // likewise
     uint32_t share_ppm = 0;                    // CopyEffects::Replicate
@@ -196,6 +199,7 @@ class CopyScheduler {
                            SteadyTime now, CopyEffects& effects) const;
   absl::Status JudgeTrim(const Copy& copy, const ChunkStatus& chunk, const CopyView& view,
                          CopyEffects& effects) const;
+  bool IsSiblingUnderWay(const StripeStatus& stripe) const;
   void BeginSome(const CopyView& view, SteadyTime now, CopyEffects& effects);
   // OK if it may begin now, NOT_READY if it must wait, otherwise why it fails.
   absl::Status JudgeStart(const Copy& copy, const CopyView& view, const Granted& granted) const;

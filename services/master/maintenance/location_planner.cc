@@ -126,8 +126,8 @@ bool LocationPlanner::Examine(ReplicaMap& replicas, const Inputs& inputs, ChunkH
   return look_again;
 }
 
-void LocationPlanner::Count(const ReplicaMap& replicas, const Inputs& inputs, ChunkHandle handle,
-                            const ChunkRecord& record, const TrimSet* trims) {
+static uint32_t CountReadable(const ReplicaMap& replicas, const LocationPlanner::Inputs& inputs,
+                              ChunkHandle handle, const ChunkRecord& record, const TrimSet* trims) {
   uint32_t readable = 0;
   record.ForEachReplica([&](ServerIndex server, uint8_t flags) {
     if (trims != nullptr && trims->Contains(handle.sequence(), server)) {
@@ -137,8 +137,25 @@ void LocationPlanner::Count(const ReplicaMap& replicas, const Inputs& inputs, Ch
     const ReadRank rank = RankReplica(inputs.liveness(server), known, flags);
     readable += rank == ReadRank::kNone || IsMissing(flags, known) ? 0 : 1;
   });
-  counting_.without_live_replica += readable == 0 ? 1 : 0;
-  counting_.below_wanted += readable < record.wanted_replicas() ? 1 : 0;
+  return readable;
+}
+
+void LocationPlanner::Count(const ReplicaMap& replicas, const Inputs& inputs, ChunkHandle handle,
+                            const ChunkTable& table, const TrimSet* trims) {
+  const std::optional<uint64_t> owner = table.ChunkOfFragment(handle.sequence());
+  const StripeLayout stripe =
+      owner.has_value() ? *table.FindChunk(*owner)->stripe() : StripeLayout{handle.sequence(), {}};
+  if (stripe.first != handle.sequence()) return;  // a stripe is counted once
+  uint32_t fragments = 0;
+  bool is_short = false;
+  table.ForEach(stripe.first, stripe.end(), [&](uint64_t sequence, const ChunkRecord& record) {
+    const uint32_t readable =
+        CountReadable(replicas, inputs, ChunkHandle(handle.shard(), sequence), record, trims);
+    fragments += readable > 0 ? 1 : 0;
+    is_short |= readable < record.wanted_replicas();
+  });
+  counting_.without_live_replica += fragments < stripe.profile.data ? 1 : 0;
+  counting_.below_wanted += is_short ? 1 : 0;
 }
 
 std::vector<LocationChange> LocationPlanner::Step(ReplicaMap& replicas, ChunkCatalog& catalog,
@@ -181,7 +198,7 @@ std::vector<LocationChange> LocationPlanner::Step(ReplicaMap& replicas, ChunkCat
     if (noted_.count(handle) == 0 && Examine(replicas, inputs, handle, record, trims, changes)) {
       Note({&handle, 1});
     }
-    Count(replicas, inputs, handle, record, trims);
+    Count(replicas, inputs, handle, *catalog.chunks(*shard), trims);
     sequence = *at + 1;
     --budget;
   }

@@ -79,7 +79,7 @@ class LocationPlanner {
   static void MakeRoom(ReplicaMap& replicas, const Inputs& inputs, const ChunkRecord& record,
                        const TrimSet* trims, LocationChange& change);
   void Count(const ReplicaMap& replicas, const Inputs& inputs, ChunkHandle handle,
-             const ChunkRecord& record, const TrimSet* trims);
+             const ChunkTable& table, const TrimSet* trims);
   void ForgetAbsences(ChunkHandle handle);
 
   absl::btree_set<ChunkHandle> noted_;

@@ -93,6 +93,10 @@ void MoveChooser::SeeHeatMax() {
 
 bool MayMoveTo(const ClusterView& view, const ChunkStatus& chunk, const ReplicaStatus& from,
                int position) {
+  if (chunk.stripe.has_value()) {
+    const auto target = static_cast<size_t>(position);
+    return chunk.Find(view.at(target).server) == nullptr && chunk.stripe->FitsAt(view, target);
+  }
   const uint32_t zone = view.ZoneAt(static_cast<size_t>(position));
   bool zone_has_one = false;   // another replica that stays in the target's zone
   bool source_shares = false;  // another one in the source's zone

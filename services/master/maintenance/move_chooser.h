@@ -159,7 +159,7 @@ RebalancePlan PlanRebalance(const ClusterView& view, const BalanceLimits& limits
 }
 
 // False if the server at `position` of `view` has the chunk, or if moving `from` there would leave
-// the chunk in fewer zones.
+// the chunk in fewer zones, or a fragment too close to its siblings.
 bool MayMoveTo(const ClusterView& view, const ChunkStatus& chunk, const ReplicaStatus& from,
                int position);
 

@@ -7,12 +7,17 @@
 namespace ballast::master {
 
 void RemovalCheck::Look(const ChunkStatus& chunk, const ObjectRecord& object) {
-  const ReplicaStatus* const own = chunk.Find(server_);
-  if (own == nullptr || own->damaged || own->trimmed || own->missing) {
+  const auto own = [&](const ReplicaStatus& r) {
+    return r.server == server_ && !r.damaged && !r.trimmed && !r.missing;
+  };
+  const auto other = [&](const ReplicaStatus& r) { return r.server != server_ && r.present(); };
+  const std::optional<StripeStatus>& stripe = chunk.stripe;
+  if ((stripe.has_value() ? stripe->Fragments(own) : chunk.Count(own)) == 0) {
     return;
   }
-  const int others = chunk.present() - (own->present() ? 1 : 0);
-  if (others < static_cast<int>(chunk.wanted_replicas)) {
+  const int others = stripe.has_value() ? stripe->Copies(other) : chunk.Count(other);
+  if (others < static_cast<int>(stripe.has_value() ? stripe->layout.profile.parity + 1
+                                                   : chunk.wanted_replicas)) {
     result_.set_chunks_short(result_.chunks_short() + 1);
   }
   if (others > 0) {
@@ -55,7 +60,8 @@ bool RemovalCheck::Step(const MasterMachine& machine, const ClusterView& view,
       }
       const uint64_t chunks = object.chunk_count();
       const uint64_t count = std::min<uint64_t>(visits_max, chunks - position_);
-      ForEachInRuns(object.chunks(), position_, count, [&](uint64_t, uint64_t sequence) {
+      ForEachInRuns(object.chunks(), position_, count, [&](uint64_t, uint64_t chunk) {
+        const uint64_t sequence = FirstStored(shard->chunks(), chunk);
         const ChunkRecord* const record = shard->chunks().Find(sequence);
         Look(DiscountMissing(StatusOfChunk(view, *known, ChunkHandle(shard_, sequence), *record)),
              object);

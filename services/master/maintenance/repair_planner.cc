@@ -35,6 +35,38 @@ bool CouldSpread(const ClusterView& view, const ChunkStatus& chunk) {
   return shared && view.HasRoomOutside(zones, chunk.length_bytes);
 }
 
+// True if a fragment is too close to its siblings, and some server would be a better place.
+bool CouldSpreadFragment(const ClusterView& view, const ChunkStatus& chunk) {
+  const auto crowded = [&](const ReplicaStatus& r) {
+    return r.present() && !chunk.stripe->FitsAt(view, static_cast<size_t>(r.position));
+  };
+  if (chunk.Count(crowded) == 0) return false;
+  for (size_t i = 0; i < view.size(); ++i) {
+    const ServerView& server = view.at(i);
+    if (server.accepts && !server.draining && server.free_bytes() >= chunk.length_bytes &&
+        chunk.Find(server.server) == nullptr && chunk.stripe->FitsAt(view, i)) {
+      return true;
+    }
+  }
+  return false;
+}
+
+// Of a fragment without a replica.
+Assessment AssessMissing(const StripeStatus& stripe) {
+  if (stripe.readable()) {
+    return {ChunkNeed::kCopy, stripe.Copies([](const ReplicaStatus& r) { return r.at_hand(); })};
+  }
+  const bool awaited = stripe.Copies([](const ReplicaStatus& r) { return r.present(); }) > 0;
+  return {awaited ? ChunkNeed::kNone : ChunkNeed::kLost, 0};
+}
+
+// A rebuilt fragment may replace a damaged one, since its server may be the only one without a sibling.
+bool MayHold(const ChunkStatus& chunk, ServerIndex server) {
+  const ReplicaStatus* const there = chunk.Find(server);
+  return (there == nullptr || (there->damaged && chunk.rebuildable())) &&
+         !(chunk.stripe.has_value() && chunk.stripe->HasSiblingOn(server));
+}
+
 struct TargetSearch {
   bool any_may = false;         // some server may take it, were it not for room and limits
   bool any_roomy = false;       // some of these has room
@@ -48,7 +80,7 @@ TargetSearch FindTargets(const ClusterView& view, const CopyLoads& loads, const 
   TargetSearch search;
   for (size_t i = 0; i < view.size(); ++i) {
     const ServerView& server = view.at(i);
-    if (!server.accepts || server.draining || chunk.Find(server.server) != nullptr) {
+    if (!server.accepts || server.draining || !MayHold(chunk, server.server)) {
       continue;
     }
     search.any_may = true;
@@ -56,7 +88,9 @@ TargetSearch FindTargets(const ClusterView& view, const CopyLoads& loads, const 
       continue;
     }
     search.any_roomy = true;
-    const bool new_zone = !HasZone(view, chunk, view.ZoneAt(i), ServerIndex(0));
+    const bool new_zone = chunk.stripe.has_value()
+                              ? chunk.stripe->FitsAt(view, i)
+                              : !HasZone(view, chunk, view.ZoneAt(i), ServerIndex(0));
     search.any_new_zone |= new_zone;
     if (!slots.MayReceive(loads.Of(server.server), chunk.length_bytes)) {
       continue;
@@ -95,7 +129,8 @@ Assessment Assess(const ClusterView& view, const ChunkStatus& chunk) {
   const int present = chunk.present();
   const int staying = chunk.staying();
   if (present == 0) {
-    return {ChunkNeed::kLost, 0};
+    return chunk.stripe.has_value() ? AssessMissing(*chunk.stripe)
+                                    : Assessment{ChunkNeed::kLost, 0};
   }
   const int at_hand = chunk.at_hand();
   if (present < wanted) {
@@ -121,7 +156,9 @@ Assessment Assess(const ClusterView& view, const ChunkStatus& chunk) {
   if (chunk.any_damaged()) {
     return {ChunkNeed::kDamaged, 0};
   }
-  return CouldSpread(view, chunk) ? Assessment{ChunkNeed::kSpread, 0} : Assessment{};
+  const bool could_spread =
+      chunk.stripe.has_value() ? CouldSpreadFragment(view, chunk) : CouldSpread(view, chunk);
+  return could_spread ? Assessment{ChunkNeed::kSpread, 0} : Assessment{};
 }
 
 absl::StatusOr<PlannedCopy> PlanCopy(const ClusterView& view, const CopyLoads& loads,
@@ -129,7 +166,7 @@ absl::StatusOr<PlannedCopy> PlanCopy(const ClusterView& view, const CopyLoads& l
   const ChunkNeed need = Assess(view, chunk).need;
   TargetSearch targets = FindTargets(view, loads, slots, chunk);
   const bool has_lost_one = chunk.at_hand() < static_cast<int>(chunk.replicas.size());
-  const bool may_wait = need == ChunkNeed::kDrain || !has_lost_one;
+  const bool may_wait = need == ChunkNeed::kDrain || !has_lost_one || chunk.stripe.has_value();
   const bool needs_new_zone = need == ChunkNeed::kSpread || (may_wait && targets.any_new_zone);
   if (needs_new_zone && !targets.found_new_zone) {
     targets.found.clear();
@@ -138,6 +175,11 @@ absl::StatusOr<PlannedCopy> PlanCopy(const ClusterView& view, const CopyLoads& l
   if (targets.found.empty()) {
     if (targets.any_roomy) {
       return MakeError(v1::REASON_OVERLOADED, "every eligible server is busy with copies");
+    }
+    if (!targets.any_may && chunk.stripe.has_value()) {
+      return MakeError(v1::REASON_TOO_FEW_SERVERS,
+                       "every disk holds another fragment of the stripe: add or replace a disk, or "
+                       "remove one, and the stripe is converted to a shorter one");
     }
     return targets.any_may
                ? MakeError(v1::REASON_NO_SPACE, "no eligible server has enough space")
@@ -175,7 +217,10 @@ ServerIndex ChooseSurplus(const ClusterView& view, const ChunkStatus& chunk) {
     }
     const ServerView& server = view.at(static_cast<size_t>(replica.position));
     const bool spare_zone =
-        HasZone(view, chunk, view.ZoneAt(static_cast<size_t>(replica.position)), replica.server);
+        chunk.stripe.has_value()
+            ? !chunk.stripe->FitsAt(view, static_cast<size_t>(replica.position))
+            : HasZone(view, chunk, view.ZoneAt(static_cast<size_t>(replica.position)),
+                      replica.server);
     const Choice choice{spare_zone, server.fill_pct(), replica.server};
     best = std::max(best, choice);
   }

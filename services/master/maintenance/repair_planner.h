@@ -15,7 +15,8 @@ namespace ballast::master {
 // What a chunk lacks.
 enum class ChunkNeed : uint8_t {
   kNone,
-  kLost,     // no replica counts or is expected: nothing can be done but wait for a server
+  kLost,     // no replica counts or is expected: nothing can be done but wait for a server;
+             // of a fragment: and too few siblings are left to rebuild it
   kCopy,     // fewer replicas are present than are wanted, or only one is at hand
   kDrain,    // enough count, but too few on servers that are to stay
   kLeave,    // enough on servers that are to stay, and one more on a server that drains
@@ -27,6 +28,7 @@ enum class ChunkNeed : uint8_t {
 struct Assessment {
   ChunkNeed need = ChunkNeed::kNone;
   // kCopy: replicas at hand, the fewer the more urgent. kDrain: those that stay.
+  // Of a fragment: StripeStatus::Copies of those at hand.
   int urgency = 0;
 };
 

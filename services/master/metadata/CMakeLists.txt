@@ -28,6 +28,7 @@ ballast_library(master_metadata
     shard_moves.cc
     shard_pieces.cc
     shard_rebase.cc
+    shard_stripes.cc
     shard_updates.cc
     shard_uploads.cc
     shard_versions.cc

@@ -64,7 +64,28 @@ bool ChunkRecord::SetLiveFlags(ServerIndex server, uint8_t flags) {
   return true;
 }
 
+std::optional<StripeLayout> ChunkRecord::stripe() const {
+  if (!coded()) return std::nullopt;
+  const uint32_t profile = flags_[kSlots - 1];
+  StripeLayout stripe{0, {profile >> 4, profile & 0xF}};
+  for (int i = 0; i < kSlots - 1; ++i) stripe.first |= uint64_t{flags_[i]} << (8 * i);
+  return stripe;
+}
+
+void ChunkRecord::SetStripe(const std::optional<StripeLayout>& stripe) {
+  static_assert(ChunkHandle::kSequenceMax >> (8 * (kSlots - 1)) == 0 && kDataFragmentsMax < 16);
+  servers_ = {};
+  flags_ = {};
+  heat_ = 0;
+  length_high_ &= static_cast<uint16_t>(~(kCodedBit >> 16));
+  if (!stripe.has_value()) return;
+  length_high_ |= kCodedBit >> 16;
+  for (int i = 0; i < kSlots - 1; ++i) flags_[i] = static_cast<uint8_t>(stripe->first >> (8 * i));
+  flags_[kSlots - 1] = static_cast<uint8_t>(stripe->profile.data << 4 | stripe->profile.parity);
+}
+
 void ChunkRecord::ClearLiveView() {
+  if (coded()) return;
   for (int i = 0; i < kSlots; ++i) {
     flags_[i] &= kLogged;
     if (flags_[i] == 0) servers_[i] = 0;
@@ -73,7 +94,8 @@ void ChunkRecord::ClearLiveView() {
 }
 
 void ChunkRecord::SetFacts(const ChunkFacts& facts) {
-  const uint32_t packed = facts.length_bytes | (facts.wanted_replicas << kLengthBits);
+  const uint32_t packed =
+      facts.length_bytes | (facts.wanted_replicas << kLengthBits) | (LengthAndWanted() & kCodedBit);
   length_low_ = static_cast<uint16_t>(packed);
   length_high_ = static_cast<uint16_t>(packed >> 16);
   crc_low_ = static_cast<uint16_t>(facts.crc32c.value);
@@ -104,6 +126,11 @@ bool ChunkRecord::DropLogged(ServerIndex server) {
 }
 
 const ChunkRecord* ChunkTable::Find(uint64_t sequence) const {
+  const ChunkRecord* const record = FindChunk(sequence);
+  return record == nullptr || record->coded() ? nullptr : record;
+}
+
+const ChunkRecord* ChunkTable::FindChunk(uint64_t sequence) const {
   const auto it = state_->pages.find(sequence / kPageRecords);
   if (it == state_->pages.end()) return nullptr;
   return it->second->Find(sequence % kPageRecords);
@@ -118,7 +145,7 @@ std::optional<uint64_t> ChunkTable::FirstFrom(uint64_t sequence) const {
        ++it) {
     const uint64_t base = it->first * kPageRecords;
     for (uint64_t i = base < sequence ? sequence - base : 0; i < kPageRecords; ++i) {
-      if (it->second->Find(i) != nullptr) return base + i;
+      if (it->second->FindStored(i) != nullptr) return base + i;
     }
   }
   return std::nullopt;
@@ -148,6 +175,7 @@ ChunkRecord& ChunkTable::Insert(uint64_t sequence, const ChunkFacts& facts,
   ++page->used;
   ++size_;
   length_sum_ += facts.length_bytes;
+  CountLayout(record, 1);
   return record;
 }
 
@@ -157,7 +185,9 @@ bool ChunkTable::Erase(uint64_t sequence) {
   ChunkRecord* const record = it->second->Find(sequence % kPageRecords);
   if (record == nullptr) return false;
   Keep(it->first);
+  CHECK(!record->coded()) << " sequence " << sequence;
   length_sum_ -= record->length_bytes();
+  CountLayout(*record, -1);
   *record = ChunkRecord();
   --size_;
   if (--it->second->used == 0) {
@@ -166,6 +196,55 @@ bool ChunkTable::Erase(uint64_t sequence) {
     unchecked_.push_back(it->first);
   }
   return true;
+}
+
+std::optional<uint64_t> ChunkTable::ChunkOfFragment(uint64_t sequence) const {
+  const auto after = chunk_of_.upper_bound(sequence);
+  if (after == chunk_of_.begin()) return std::nullopt;
+  const auto [first, chunk] = *std::prev(after);
+  return sequence - first < kFragmentsMax && sequence < FindChunk(chunk)->stripe()->end()
+             ? std::optional(chunk)
+             : std::nullopt;
+}
+
+void ChunkTable::SetStripe(uint64_t sequence, const StripeLayout& stripe) {
+  ChunkRecord* const record = Find(sequence);
+  CHECK(record != nullptr) << " sequence " << sequence;
+  Keep(sequence / kPageRecords);
+  CountLayout(*record, -1);
+  record->SetStripe(stripe);
+  CountLayout(*record, 1);
+  CountFragments(stripe, 1);
+  length_sum_ -= record->length_bytes();
+  chunk_of_[stripe.first] = sequence;
+}
+
+void ChunkTable::ClearStripe(uint64_t sequence) {
+  ChunkRecord* const record = FindAny(sequence);
+  CHECK(record != nullptr && record->coded()) << " sequence " << sequence;
+  const StripeLayout stripe = *record->stripe();
+  Keep(sequence / kPageRecords);
+  CountLayout(*record, -1);
+  record->SetStripe(std::nullopt);
+  CountLayout(*record, 1);
+  CountFragments(stripe, -1);
+  length_sum_ += record->length_bytes();
+  chunk_of_.erase(stripe.first);
+}
+
+void ChunkTable::CountLayout(const ChunkRecord& record, int change) {
+  if (record.length_bytes() < kCodedChunkBytesMin) return;
+  const auto it = layouts_.try_emplace(record.stripe().value_or(StripeLayout()).profile).first;
+  it->second.chunks += change;
+  it->second.bytes += uint64_t{record.length_bytes()} * change;
+  if (it->second.chunks == 0) layouts_.erase(it);
+}
+
+void ChunkTable::CountFragments(const StripeLayout& stripe, int change) {
+  for (uint64_t sequence = stripe.first; sequence < stripe.end(); ++sequence) {
+    CountLayout(*Find(sequence), -change);
+    fragment_count_ += change;
+  }
 }
 
 void ChunkTable::Page::Repack(bool all) {
@@ -221,7 +300,7 @@ void ChunkTable::Page::DecayHeat(uint32_t epoch) {
 bool ChunkTable::AddReads(uint64_t sequence, uint64_t reads, uint32_t epoch, Rng& rng) {
   const auto it = state_->pages.find(sequence / kPageRecords);
   if (it == state_->pages.end()) return false;
-  ChunkRecord* const record = it->second->Find(sequence % kPageRecords);
+  ChunkRecord* const record = it->second->FindStored(sequence % kPageRecords);
   if (record == nullptr) return false;
   it->second->DecayHeat(epoch);
   record->heat_ = HeatedBy(record->heat_, reads, rng);
@@ -237,16 +316,20 @@ void ChunkTable::DecayHeat(uint64_t begin, uint64_t end, uint32_t epoch) {
 
 void ChunkTable::SetWanted(uint64_t begin, uint64_t end, uint32_t wanted_replicas) {
   CHECK(wanted_replicas > 0 && wanted_replicas <= kReplicasMax);
-  ForEach(begin, end, [this, wanted_replicas](uint64_t sequence, ChunkRecord& record) {
+  const auto set = [this, wanted_replicas](uint64_t sequence, ChunkRecord& record) {
     Keep(sequence / kPageRecords);
     ChunkFacts facts = record.facts();
     facts.wanted_replicas = wanted_replicas;
     record.SetFacts(facts);
-  });
+    if (const auto stripe = record.stripe(); stripe.has_value() && !stripe->profile.coded()) {
+      SetWanted(stripe->first, stripe->end(), wanted_replicas);
+    }
+  };
+  Visit(*this, begin, end, /*with_coded=*/true, set);
 }
 
 bool ChunkTable::Mark(uint64_t sequence) {
-  ChunkRecord* record = Find(sequence);
+  ChunkRecord* record = FindAny(sequence);
   if (record == nullptr || (record->LengthAndWanted() & ChunkRecord::kMarkBit)) return false;
   record->length_high_ |= ChunkRecord::kMarkBit >> 16;
   return true;
@@ -265,7 +348,7 @@ size_t ChunkTable::memory_bytes() const {
   for (const auto& [number, page] : state_->pages) {
     bytes += page->records.capacity() * sizeof(ChunkRecord);
   }
-  return bytes;
+  return bytes + chunk_of_.size() * 2 * sizeof(uint64_t);
 }
 
 void ChunkTable::Keep(uint64_t page) {

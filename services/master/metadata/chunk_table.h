@@ -4,6 +4,7 @@
 #include <array>
 #include <bitset>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <type_traits>
@@ -14,6 +15,7 @@
 #include "absl/types/span.h"
 #include "common/base/crc32c.h"
 #include "common/base/rng.h"
+#include "common/types/erasure_profile.h"
 #include "common/types/ids.h"
 #include "common/types/limits.h"
 
@@ -30,6 +32,14 @@ struct ChunkFacts {
 };
 
 using ServerList = absl::InlinedVector<ServerIndex, kReplicasMax>;
+
+// The fragments that a chunk is stored as: the records with the sequences [first, end()).
+struct StripeLayout {
+  uint64_t first = 0;
+  ErasureProfile profile;
+
+  uint64_t end() const { return first + profile.fragments(); }
+};
 
 // One chunk in 30 bytes: its facts and up to 7 replicas, each a server and flags.
 //
@@ -57,6 +67,9 @@ class ChunkRecord {
   uint32_t wanted_replicas() const { return (LengthAndWanted() >> kLengthBits) & kWantedMask; }
   Crc32c crc32c() const { return Crc32c{Join(crc_low_, crc_high_)}; }
   ChunkFacts facts() const { return {length_bytes(), crc32c(), wanted_replicas()}; }
+
+  // Present if the chunk is stored as fragments. It then has no replicas, and never will again.
+  std::optional<StripeLayout> stripe() const;
 
   // Flags of the replica on `server`; 0 = none known.
   uint8_t FlagsOf(ServerIndex server) const;
@@ -92,14 +105,17 @@ class ChunkRecord {
   static constexpr int kLengthBits = 27;
   static constexpr uint32_t kLengthMask = (uint32_t{1} << kLengthBits) - 1;
   static constexpr uint32_t kWantedMask = 7;
+  static constexpr uint32_t kCodedBit = uint32_t{1} << 30;  // `flags_` holds a StripeLayout
   static constexpr uint32_t kMarkBit = uint32_t{1} << 31;
   static_assert(kChunkBytesMax <= kLengthMask && kReplicasMax <= kWantedMask);
-  static_assert(uint64_t{kWantedMask} << kLengthBits < kMarkBit);
+  static_assert(uint64_t{kWantedMask} << kLengthBits < kCodedBit);
   static_assert(kReplicasMax <= kSlots);
 
   static uint32_t Join(uint16_t low, uint16_t high) { return low | (uint32_t{high} << 16); }
   uint32_t LengthAndWanted() const { return Join(length_low_, length_high_); }
   bool exists() const { return length_bytes() != 0; }
+  bool coded() const { return (LengthAndWanted() & kCodedBit) != 0; }
+  void SetStripe(const std::optional<StripeLayout>& stripe);  // forgets all replicas
   int SlotOf(uint16_t server) const;
   // A free slot, else one without kLogged, whose live view is given up; -1 if all are logged.
   int SlotForLogged() const;
@@ -122,14 +138,21 @@ static_assert(sizeof(ChunkRecord) == 30);
 // that come and go with their chunks: 30.5 bytes a chunk when pages are full. After Shrink, a page
 // has at most two slots for each chunk.
 //
+// An erasure-coded chunk has a record without replicas, and each of its fragments a record like that of a
+// replicated chunk. Find, FirstFrom and ForEach see what servers store: replicated chunks and fragments.
+// FindChunk and ForEachChunk also see coded chunks, and are for the sequences that objects name.
+//
 // Concurrency: none. Pointers to records stay valid until that record is erased, unless Shrink is used:
 // it moves records, and so does an Insert into a page that it has shrunk.
 class ChunkTable {
  public:
   static constexpr uint64_t kPageRecords = 256;
 
+  // All records.
   size_t size() const { return size_; }
-  // Of all chunks, each counted once.
+  size_t stored_count() const { return size_ - chunk_of_.size(); }  // without coded chunks
+  size_t chunk_count() const { return size_ - fragment_count_; }    // without fragments
+  // Of all that servers store, each counted once.
   uint64_t length_sum() const { return length_sum_; }
 
   // Null if there is no such chunk.
@@ -143,19 +166,39 @@ class ChunkTable {
   // change live views but must not insert or erase. If it returns a bool, false ends the visit.
   template <typename Fn>
   void ForEach(uint64_t begin, uint64_t end, Fn&& fn) const {
-    Visit(*this, begin, end, fn);
+    Visit(*this, begin, end, /*with_coded=*/false, fn);
   }
   template <typename Fn>
   void ForEach(uint64_t begin, uint64_t end, Fn&& fn) {
-    Visit(*this, begin, end, fn);
+    Visit(*this, begin, end, /*with_coded=*/false, fn);
   }
+
+  const ChunkRecord* FindChunk(uint64_t sequence) const;
+  template <typename Fn>
+  void ForEachChunk(uint64_t begin, uint64_t end, Fn&& fn) const {
+    Visit(*this, begin, end, /*with_coded=*/true, fn);
+  }
+
+  // The sequence of the chunk that this is a fragment of, if it is one.
+  std::optional<uint64_t> ChunkOfFragment(uint64_t sequence) const;
+  // Makes a replicated chunk a coded one. Requires: the fragments are records that are part of no stripe.
+  void SetStripe(uint64_t sequence, const StripeLayout& stripe);
+  // The reverse: the chunk, without replicas, and its fragments become independent records.
+  void ClearStripe(uint64_t sequence);
+
+  struct LayoutCount {
+    uint64_t chunks = 0;
+    uint64_t bytes = 0;
+  };
+  // Of the chunks that are long enough to be coded, by profile; no count is 0.
+  const std::map<ErasureProfile, LayoutCount>& layouts() const { return layouts_; }
 
   // Requires: no such chunk yet; length 1..64 MiB; wanted 1..5. At most 5 different servers are
   // taken.
   ChunkRecord& Insert(uint64_t sequence, const ChunkFacts& facts,
                       absl::Span<const ServerIndex> logged);
 
-  // False if there was no such chunk.
+  // False if there was no such chunk. Requires: it is part of no stripe.
   bool Erase(uint64_t sequence);
 
   // Logged locations of an existing chunk: drops, then adds while fewer than 5 are logged. True if
@@ -193,6 +236,10 @@ class ChunkTable {
       const size_t slot = SlotOf(position);
       return has_slot[position] && records[slot].exists() ? &records[slot] : nullptr;
     }
+    ChunkRecord* FindStored(uint64_t position) {
+      ChunkRecord* const record = Find(position);
+      return record == nullptr || record->coded() ? nullptr : record;
+    }
     size_t SlotOf(uint64_t position) const {
       return records.size() == kPageRecords ? position
                                             : (has_slot << (kPageRecords - position)).count();
@@ -206,14 +253,14 @@ class ChunkTable {
   };
 
   template <typename Self, typename Fn>
-  static void Visit(Self& self, uint64_t begin, uint64_t end, Fn& fn) {
+  static void Visit(Self& self, uint64_t begin, uint64_t end, bool with_coded, Fn& fn) {
     using Record = std::conditional_t<std::is_const_v<Self>, const ChunkRecord, ChunkRecord>;
     const Pages& pages = self.state_->pages;
     for (auto it = pages.lower_bound(begin / kPageRecords); it != pages.end(); ++it) {
       const uint64_t base = it->first * kPageRecords;
       if (base >= end) return;
       for (uint64_t i = base < begin ? begin - base : 0; i < kPageRecords && base + i < end; ++i) {
-        Record* const found = it->second->Find(i);
+        Record* const found = with_coded ? it->second->Find(i) : it->second->FindStored(i);
         if (found == nullptr) continue;
         Record& record = *found;
         if constexpr (std::is_same_v<std::invoke_result_t<Fn&, uint64_t, Record&>, bool>) {
@@ -232,10 +279,17 @@ class ChunkTable {
   };
   // To be called before the durable part of a page changes: whoever reads the table as it was keeps that.
   void Keep(uint64_t page);
+  ChunkRecord* FindAny(uint64_t sequence) { return const_cast<ChunkRecord*>(FindChunk(sequence)); }
+  // `change` is 1 or -1.
+  void CountLayout(const ChunkRecord& record, int change);
+  void CountFragments(const StripeLayout& stripe, int change);
 
   std::shared_ptr<State> state_ = std::make_shared<State>();  // cuts may outlive the table
   size_t size_ = 0;
   uint64_t length_sum_ = 0;
+  size_t fragment_count_ = 0;
+  absl::btree_map<uint64_t, uint64_t> chunk_of_;  // coded chunks, by their first fragment
+  std::map<ErasureProfile, LayoutCount> layouts_;
   std::vector<uint64_t> unchecked_;  // pages that may have become sparse since Shrink
 };
 
@@ -291,6 +345,9 @@ class ChunkObserver {
   // The shard's whole state was replaced or dropped, or it came, was frozen or thawed: what its live
   // views say is of no use any more, nor is what was worked out over all shards served.
   virtual void OnShardReplaced(ShardId shard) = 0;
+  // An object with chunks was stored, or its wanted replicas were set.
+  virtual void OnObjectChanged(ShardId /*shard*/, absl::string_view /*key*/,
+                               Generation /*generation*/) {}
 };
 
 }  // namespace ballast::master

@@ -8,6 +8,7 @@
 #include "common/base/crc32c.h"
 #include "common/base/status_macros.h"
 #include "common/routing/shard_router.h"
+#include "common/types/erasure_profile.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "services/master/metadata/version_commands.h"
@@ -56,6 +57,21 @@ void CopyPrecondition(const Request& request, mlog::Command& command, Op& op) {
     command.set_if_modified_unix_ms(precondition.if_modified_unix_ms());
   }
   if (precondition.has_write_epoch()) command.set_write_epoch(precondition.write_epoch());
+}
+
+mlog::SealedStripe ToSealed(const v1::Stripe& stripe) {
+  mlog::SealedStripe sealed;
+  ErasureProfile::Of(stripe).CopyTo(*sealed.mutable_layout());
+  for (const v1::Stripe::Fragment& fragment : stripe.fragments()) {
+    if (sealed.crc32c().empty()) {
+      sealed.mutable_layout()->set_first_fragment(ChunkHandle(fragment.handle()).sequence());
+    }
+    sealed.add_crc32c(fragment.crc32c());
+    for (const v1::ReplicaLocation& server : fragment.replicas()) {
+      sealed.add_server_indexes(server.server_index());
+    }
+  }
+  return sealed;
 }
 
 ReplicaSource SourceOfRequested(uint32_t wanted_replicas) {
@@ -160,6 +176,7 @@ mlog::Command ToCommand(ShardId shard, const v1::BeginWriteRequest& request, uin
   v1::BeginWriteRequest operation = WithoutIdentity(request);
   operation.clear_chunk_bytes();
   operation.clear_avoid_server_ids();
+  operation.clear_with_stripes();
   mlog::Command command = Begin(shard, request.request(), mlog::Command::kBeginWrite, operation);
   mlog::Command::BeginWrite& op = *command.mutable_begin_write();
   op.set_key(request.key());
@@ -177,6 +194,7 @@ mlog::Command ToCommand(ShardId shard, const v1::AllocateChunksRequest& request)
   v1::AllocateChunksRequest operation = WithoutIdentity(request);
   operation.clear_chunk_bytes();
   operation.clear_avoid_server_ids();
+  operation.clear_with_stripes();
   mlog::Command command =
       Begin(shard, request.request(), mlog::Command::kAllocateChunks, operation);
   command.mutable_allocate_chunks()->set_draft_id(request.draft_id());
@@ -196,6 +214,7 @@ mlog::Command ToCommand(ShardId shard, const v1::SealChunksRequest& request) {
     out.set_length_bytes(chunk.length_bytes());
     out.set_crc32c(chunk.crc32c());
     *out.mutable_server_indexes() = chunk.server_indexes();
+    if (chunk.has_stripe()) *out.mutable_stripe() = ToSealed(chunk.stripe());
   }
   return command;
 }

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -24,7 +25,12 @@ struct DoomedEntry {
   uint32_t wanted_replicas = 0;  // of its chunks
   Runs chunks;                   // in object order; what is left
   bool removing = false;         // some are gone: no longer readable
+  // An estimate, if it is not size_bytes * wanted_replicas. Not replicated.
+  std::optional<uint64_t> disk_bytes = std::nullopt;
 };
+
+// DoomedEntry::disk_bytes, judged by the entry's first chunk.
+std::optional<uint64_t> DiskBytesOf(const DoomedEntry& entry, const ChunkTable& table);
 
 // The doomed chunks of one shard, ordered by (due time, generation). They count as referenced, and
 // readers that began before the change may go on reading, until their removal is logged.
@@ -89,7 +95,7 @@ class DoomedList {
  private:
   static mlog::Doomed ToProto(const DoomedEntry& entry);
   static uint64_t DiskBytes(const DoomedEntry& entry) {
-    return entry.removing ? 0 : entry.size_bytes * entry.wanted_replicas;
+    return entry.removing ? 0 : entry.disk_bytes.value_or(entry.size_bytes * entry.wanted_replicas);
   }
 
   std::map<std::pair<uint64_t, Generation>, DoomedEntry> entries_;  // by (due_ms, generation)

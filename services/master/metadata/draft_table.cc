@@ -52,7 +52,7 @@ void Draft::Seal(uint64_t position, uint64_t sequence, const ChunkTable& table) 
 }
 
 void Draft::ExtendPrefix(uint64_t sequence, const ChunkTable& table) {
-  const ChunkRecord* chunk = table.Find(sequence);
+  const ChunkRecord* chunk = table.FindChunk(sequence);
   CHECK(chunk != nullptr) << " sequence " << sequence;
   const uint32_t length = chunk->length_bytes();
   prefix_crc32c_ = ConcatCrc32c(prefix_crc32c_, chunk->crc32c(), length);
@@ -238,14 +238,14 @@ bool DraftTable::Import(const mlog::Draft& proto, uint64_t allocated_mark, Chunk
   Draft& draft = Insert(std::move(fresh));
   uint64_t last = 0;  // highest sequence so far
   for (const mlog::Run& run : proto.allocated()) {
-    if (run.count() == 0 || run.count() > kDraftHandlesMax || run.first_sequence() <= last ||
+    if (run.count() == 0 || run.count() > kCodedDraftHandlesMax || run.first_sequence() <= last ||
         run.first_sequence() > allocated_mark ||
         run.count() - 1 > allocated_mark - run.first_sequence()) {
       return false;
     }
     last = run.first_sequence() + run.count() - 1;
     draft.allocated_count_ += run.count();
-    if (draft.allocated_count_ > kDraftHandlesMax) return false;
+    if (draft.allocated_count_ > kCodedDraftHandlesMax) return false;
     // Another draft's run that overlaps this one.
     const auto after = owned_.upper_bound(last);
     if (after != owned_.begin() && std::prev(after)->second.end > run.first_sequence())

@@ -11,14 +11,20 @@ namespace {
 std::vector<GatedField> GatedFields() {
   // clang-format off
   return {
+      {"Command.AllocateChunks.fragment_count", 5},
       {"Command.BeginUpload.replica_source", 1},
+      {"Command.BeginWrite.fragment_count", 5},
       {"Command.BeginWrite.replica_source", 1},
       {"Command.Delete.mark_missing", 3},
+      {"Command.FollowDefaultReplicas.new_source", 5},
       {"Command.FollowDefaultReplicas.versions", 3},
       {"Command.SetReplication.replica_source", 1},
+      {"Command.convert_chunk", 5},
       {"Command.follow_default_replicas", 1},
       {"Command.if_modified_unix_ms", 1},
       {"Command.raise_write_epoch", 1},
+      {"Command.release_handles", 5},
+      {"Command.reserve_handles", 5},
       {"Command.set_bucket_rules", 3},
       {"Command.set_lost_servers", 1},
       {"Command.set_object_lock", 3},
@@ -26,6 +32,7 @@ std::vector<GatedField> GatedFields() {
       {"Command.version", 3},
       {"Command.wall_unix_ms", 3},
       {"Command.write_epoch", 1},
+      {"SealedChunk.stripe", 5},
   };
   // clang-format on
 }

@@ -112,7 +112,7 @@ std::vector<MasterMachine::ChunkView> MasterMachine::ViewChunks(const Shard& sha
     return views.size() < count;
   };
   for (const Run& run : runs) {
-    if (views.size() < count) shard.chunks().ForEach(run.first, run.end(), view);
+    if (views.size() < count) shard.chunks().ForEachChunk(run.first, run.end(), view);
   }
   return views;
 }
@@ -157,7 +157,7 @@ MasterMachine::Counts MasterMachine::Count() const {
     if (!shard.serving()) continue;
     ++counts.shards;
     counts.objects += shard.objects().size();
-    counts.chunks += shard.chunks().size();
+    counts.chunks += shard.chunks().chunk_count();
     counts.drafts += shard.drafts().size();
     counts.doomed += shard.doomed().handle_count();
     counts.sessions += shard.sessions().size();

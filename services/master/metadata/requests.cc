@@ -13,6 +13,7 @@
 #include "common/types/error.h"
 #include "common/types/key.h"
 #include "common/types/limits.h"
+#include "common/types/stripe.h"
 #include "services/master/metadata/bucket_rules.h"
 #include "services/master/metadata/commands.h"
 #include "services/master/metadata/version_commands.h"
@@ -74,6 +75,18 @@ absl::Status CheckDraft(uint64_t draft_id) {
   return draft_id == 0 ? InvalidArgument("draft_id is missing") : absl::OkStatus();
 }
 
+absl::Status CheckFragments(const v1::SealedChunk& chunk) {
+  RETURN_IF_ERROR(ValidateStripe(chunk.stripe()));
+  uint64_t next = chunk.stripe().fragments(0).handle();
+  for (const v1::Stripe::Fragment& fragment : chunk.stripe().fragments()) {
+    if (fragment.handle() != next++ || fragment.replicas_size() != 1 ||
+        ShardOfId(fragment.handle()) != ShardOfId(chunk.handle())) {
+      return InvalidArgument("chunks.stripe: handles and servers must be those of the placement");
+    }
+  }
+  return absl::OkStatus();
+}
+
 absl::Status CheckOperation(const v1::BatchRequest::Operation& one, uint32_t shard_count,
                             const v1::Settings& settings) {
   using Operation = v1::BatchRequest::Operation;
@@ -107,6 +120,7 @@ constexpr size_t kLocationBytesMax = 352;
 struct BegunChunks {
   size_t all = 0;
   size_t placed = 0;
+  size_t striped = 0;  // may get a stripe as well
 };
 BegunChunks CountBegun(const v1::BatchRequest& request) {
   BegunChunks chunks;
@@ -114,6 +128,7 @@ BegunChunks CountBegun(const v1::BatchRequest& request) {
     if (!one.has_begin_write()) continue;
     chunks.all += one.begin_write().chunk_count();
     chunks.placed += one.begin_write().no_placement() ? 0 : one.begin_write().chunk_count();
+    if (one.begin_write().with_stripes()) chunks.striped += one.begin_write().chunk_count();
   }
   return chunks;
 }
@@ -171,7 +186,8 @@ absl::Status Check(const v1::BatchRequest& request, uint32_t shard_count,
     }
   }
   const BegunChunks begun = CountBegun(request);
-  if (begun.all > kBatchHandlesMax || begun.placed > kBatchPlacementsMax) {
+  if (begun.all > kBatchHandlesMax ||
+      begun.placed + begun.striped * kStripePlacementWeight > kBatchPlacementsMax) {
     return InvalidArgument(absl::StrCat("operations: begin_write may ask for ", kBatchHandlesMax,
                                         " chunks in all, ", kBatchPlacementsMax,
                                         " of them with placement"));
@@ -181,7 +197,8 @@ absl::Status Check(const v1::BatchRequest& request, uint32_t shard_count,
 
 size_t BegunBytesMax(const v1::BatchRequest& request) {
   const BegunChunks begun = CountBegun(request);
-  return begun.all * kHandleBytesMax + begun.placed * kReplicasMax * kLocationBytesMax;
+  return begun.all * kHandleBytesMax +
+         (begun.placed + begun.striped * kStripePlacementWeight) * kReplicasMax * kLocationBytesMax;
 }
 
 absl::Status Check(const v1::StatObjectRequest& request) { return ValidateKey(request.key()); }
@@ -283,6 +300,7 @@ absl::Status Check(const v1::SealChunksRequest& request) {
     if (static_cast<size_t>(chunk.server_indexes_size()) > kReplicasMax) {
       return InvalidArgument("chunks.server_indexes must be up to 5 different servers");
     }
+    if (chunk.has_stripe()) RETURN_IF_ERROR(CheckFragments(chunk));
   }
   return absl::OkStatus();
 }

@@ -143,6 +143,13 @@ mlog::Result Shard::Execute(const mlog::Command& command, uint64_t now_ms) {
       return RaiseWriteEpoch(command.raise_write_epoch());
     case mlog::Command::kFollowDefaultReplicas:
       return FollowDefaultReplicas(command.follow_default_replicas());
+    case mlog::Command::kReserveHandles:
+      return ReserveHandles(command.reserve_handles());
+    case mlog::Command::kReleaseHandles:
+      reserved_.erase(command.release_handles().first_sequence());
+      return {};
+    case mlog::Command::kConvertChunk:
+      return ConvertChunk(command.convert_chunk());
     case mlog::Command::kSkipHandles:
       return SkipHandles(ChunkHandle(command.skip_handles().seen_handle()));
     case mlog::Command::kApplyConfiguration:
@@ -214,10 +221,12 @@ void Shard::Doom(const ObjectRecord& object, uint64_t grace_ms, uint64_t now_ms)
   entry.size_bytes = object.size_bytes();
   entry.wanted_replicas = object.wanted_replicas();
   entry.chunks.assign(object.chunks().begin(), object.chunks().end());
+  entry.disk_bytes = DiskBytesOf(entry, chunks_);
   doomed_.Add(std::move(entry));
 }
 
 void Shard::EraseChunk(uint64_t sequence) {
+  EraseFragments(sequence);
   if (observer_ != nullptr) {
     const ChunkRecord* record = chunks_.Find(sequence);
     CHECK(record != nullptr);

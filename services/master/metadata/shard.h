@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -30,7 +31,7 @@ namespace ballast::master {
 //
 // Invariants (import proves them of foreign bytes):
 //  * every chunk of the chunk table belongs to exactly one object, version, draft or doomed entry, and
-//    every chunk these name is in the table;
+//    every chunk these name is in the table; every fragment belongs to exactly one chunk;
 //  * a key has at most one null entry; its newest entry is its object, or else a delete marker;
 //  * handles, drafts, sessions and generations come from counters that never go back, so none is
 //  ever
@@ -115,6 +116,8 @@ class Shard {
   const DoomedList& doomed() const { return doomed_; }
   const SessionTable& sessions() const { return sessions_; }
   const TrimSet& trims() const { return trims_; }
+  // Handles for conversions in progress: the end of each run, by its first sequence.
+  const std::map<uint64_t, uint64_t>& reserved() const { return reserved_; }
   // How default_replicas of the registry with this version applies here.
   DefaultReplicas DefaultOf(uint32_t default_replicas, uint64_t registry_version) const {
     return {default_replicas, registry_version >= followed_registry_version_};
@@ -131,9 +134,10 @@ class Shard {
   uint64_t fence_version() const { return fence_base_ + acquired_version_.value(); }
 
   bool IsAllocated(uint64_t sequence) const { return sequence > 0 && sequence <= allocated_mark_; }
-  // True if an object, a doomed entry or a draft has this handle (a draft: sealed or not).
+  // True if an object, a doomed entry or a draft has this handle (a draft: sealed or not), or a conversion.
+  // Replicas of a chunk that has become a stripe are not referenced.
   bool IsReferenced(uint64_t sequence) const {
-    return chunks_.Find(sequence) != nullptr || drafts_.Owns(sequence);
+    return chunks_.Find(sequence) != nullptr || drafts_.Owns(sequence) || IsReserved(sequence);
   }
   // True only if no replica of this handle can ever be needed again: it was given out by this
   // shard, nothing has it, and it is not quarantined.
@@ -218,6 +222,17 @@ class Shard {
   std::optional<mlog::Result> CheckCommandConditions(const mlog::Command& command);
   mlog::Result UpdateMetadata(const mlog::Command& command);
   mlog::Result RaiseWriteEpoch(const mlog::Command::RaiseWriteEpoch& op);
+  // shard_stripes.cc
+  bool IsReserved(uint64_t sequence) const;
+  mlog::Result ReserveHandles(const mlog::Command::ReserveHandles& op);
+  mlog::Result ConvertChunk(const mlog::Command::ConvertChunk& op);
+  // For a chunk that the draft has not sealed yet. Adds the fragments' handles to `handles`.
+  absl::Status CheckSealedStripe(const Draft& draft, const mlog::SealedChunk& chunk,
+                                 std::set<uint64_t>& handles) const;
+  // Requires: the chunk has no fragments, and the stripe was checked.
+  void AddFragments(uint64_t sequence, const mlog::SealedStripe& stripe);
+  // Does nothing to a chunk without fragments.
+  void EraseFragments(uint64_t sequence);
   // shard_uploads.cc
   mlog::Result BeginUpload(const mlog::Command::BeginUpload& op, uint64_t now_ms);
   mlog::Result FinishPart(const mlog::Command::FinishPart& op, uint64_t now_ms);
@@ -315,6 +330,7 @@ class Shard {
   DraftTable drafts_;
   DoomedList doomed_;
   TrimSet trims_;
+  std::map<uint64_t, uint64_t> reserved_;
   SessionTable sessions_;
 };
 

@@ -43,6 +43,11 @@ std::unique_ptr<ShardPieces> Shard::BeginPieces(const ImageStamp& stamp, bool wi
     exempt.set_count(run.count);
   }
   header.set_fence_base(fence_base_);
+  for (const auto& [first, end] : reserved_) {
+    mlog::Run& run = *header.add_reserved();
+    run.set_first_sequence(first);
+    run.set_count(end - first);
+  }
   header.set_lock_clock_offset_ms(lock_clock_offset_ms_);
   header.set_retained_until_clock_ms(retained_until_clock_ms_);
   header.set_peer_group(move_.peer.value());

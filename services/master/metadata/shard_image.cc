@@ -13,6 +13,7 @@
 #include "services/master/metadata/image_records.h"
 #include "services/master/metadata/shard.h"
 #include "services/master/metadata/shard_reading.h"
+#include "services/master/metadata/stripe_codec.h"
 
 // A shard's image: import of bytes that nobody vouches for.
 
@@ -58,6 +59,8 @@ class Shard::Importer {
   bool FollowsInHistory(const mlog::Object& proto) const;
   bool ImportRules(const mlog::BucketRules& rules);
   bool ImportPage(const mlog::ChunkPage& page);
+  // Joins coded chunks and their fragments, once all pages have been read.
+  bool LinkStripes();
   bool ImportTrim(const mlog::TrimRecord& proto);
   bool ImportRecord(const mlog::ImageRecord& record);
   // A counter's id of this shard that has been given out.
@@ -79,6 +82,7 @@ class Shard::Importer {
   // Of the objects that are not inline, so that they need not be read again: size and number of runs.
   std::vector<std::pair<uint64_t, size_t>> chunked_;
   Runs runs_;
+  std::vector<std::pair<uint64_t, StripeLayout>> stripes_;  // by chunk; not linked yet
   ObjectFacts last_;  // of the latest object; its memory is used again
   uint64_t next_sequence_ = 1;
   uint64_t received_bytes_ = 0;
@@ -120,6 +124,15 @@ absl::StatusOr<Shard::ImageStamp> Shard::Importer::ImportHeader(const mlog::Imag
     shard_.quarantine_exempt_.push_back({run.first_sequence(), run.count()});
   }
   shard_.fence_base_ = header.fence_base();
+  uint64_t reserved_end = 1;
+  for (const mlog::Run& run : header.reserved()) {
+    if (run.first_sequence() < reserved_end || run.first_sequence() > header.allocated_mark() ||
+        run.count() == 0 || run.count() - 1 > header.allocated_mark() - run.first_sequence()) {
+      return absl::DataLossError("shard image: reserved handles out of range");
+    }
+    reserved_end = run.first_sequence() + run.count();
+    shard_.reserved_[run.first_sequence()] = reserved_end;
+  }
   shard_.lock_clock_offset_ms_ = header.lock_clock_offset_ms();
   shard_.retained_until_clock_ms_ = header.retained_until_clock_ms();
   shard_.move_ = {.peer = GroupId(header.peer_group()),
@@ -240,10 +253,41 @@ bool Shard::Importer::ImportPage(const mlog::ChunkPage& page) {
       }
       servers.push_back(server);
     }
+    if (shard_.IsReserved(first + i)) return false;
     shard_.chunks_.Insert(first + i, facts, servers);
   }
   next_sequence_ = first + count;
+  for (const mlog::ChunkPage::Coded& coded : page.coded()) {
+    const ChunkRecord* const chunk = shard_.chunks_.Find(coded.sequence());
+    if (chunk == nullptr || coded.sequence() < first || chunk->CountWith(0) > 0 ||
+        (!stripes_.empty() && coded.sequence() <= stripes_.back().first)) {
+      return false;
+    }
+    const std::optional<StripeLayout> stripe = ParseLayout(coded.layout(), chunk->length_bytes());
+    if (!stripe.has_value()) return false;
+    stripes_.emplace_back(coded.sequence(), *stripe);
+  }
   return at == page.server_indexes_size();
+}
+
+bool Shard::Importer::LinkStripes() {
+  ChunkTable& table = shard_.chunks_;
+  for (const auto& [sequence, stripe] : std::exchange(stripes_, {})) {
+    const ChunkRecord& chunk = *table.Find(sequence);
+    if (table.ChunkOfFragment(sequence).has_value()) return false;
+    const StripeGeometry geometry{stripe.profile, chunk.length_bytes()};
+    for (uint32_t i = 0; i < stripe.profile.fragments(); ++i) {
+      // The mark keeps other stripes and all owners from claiming the fragment.
+      const ChunkRecord* const fragment = table.Find(stripe.first + i);
+      if (fragment == nullptr || fragment == &chunk || !table.Mark(stripe.first + i) ||
+          fragment->length_bytes() != geometry.FragmentBytes(i) ||
+          fragment->wanted_replicas() != (stripe.profile.coded() ? 1 : chunk.wanted_replicas())) {
+        return false;
+      }
+    }
+    table.SetStripe(sequence, stripe);
+  }
+  return true;
 }
 
 bool Shard::Importer::ImportTrim(const mlog::TrimRecord& proto) {
@@ -294,6 +338,7 @@ bool Shard::Importer::ImportRecord(const mlog::ImageRecord& record) {
 
 absl::Status Shard::Importer::Import(const mlog::ImageRecord& record) {
   const int kind = record.record_case();
+  if (!record.has_chunk_page() && !LinkStripes()) return Damaged("a stripe is inconsistent");
   if (RankOf(kind) < RankOf(last_case_) || !ImportRecord(record)) {
     return absl::DataLossError(
         absl::StrCat("image of shard ", shard_.id_.value(), ": bad record of kind ", kind));
@@ -307,7 +352,7 @@ bool Shard::Importer::ClaimChunks(absl::Span<const Run> runs, uint64_t size_byte
   for (const Run& run : runs) {
     for (uint64_t i = 0; i < run.count; ++i) {
       if (!shard_.chunks_.Mark(run.first + i)) return false;
-      bytes += shard_.chunks_.Find(run.first + i)->length_bytes();
+      bytes += shard_.chunks_.FindChunk(run.first + i)->length_bytes();
     }
   }
   return bytes == size_bytes;
@@ -327,8 +372,8 @@ absl::Status Shard::Importer::CheckOwners() {
     }
     rest.remove_prefix(run_count);
   }
-  return claimed == shard_.chunks_.size() ? absl::OkStatus()
-                                          : Damaged("chunks that belong to nothing");
+  return claimed == shard_.chunks_.chunk_count() ? absl::OkStatus()
+                                                 : Damaged("chunks that belong to nothing");
 }
 
 absl::Status Shard::Importer::AdoptTables() {
@@ -341,6 +386,7 @@ absl::Status Shard::Importer::AdoptTables() {
 }
 
 absl::Status Shard::Importer::Finish() {
+  if (!LinkStripes()) return Damaged("a stripe is inconsistent");
   RETURN_IF_ERROR(of_checkpoint_ ? AdoptTables() : CheckOwners());
   shard_.chunks_.ClearMarks();
   shard_.chunks_.Shrink();

@@ -8,6 +8,7 @@
 #include "common/base/status_macros.h"
 #include "common/types/limits.h"
 #include "services/master/metadata/object_codec.h"
+#include "services/master/metadata/stripe_codec.h"
 
 namespace ballast::master {
 namespace {
@@ -138,6 +139,11 @@ void ShardPieces::AppendChunk(uint64_t sequence, const ChunkRecord& chunk) {
   page.add_wanted_replicas(chunk.wanted_replicas());
   page.add_server_count(static_cast<uint32_t>(servers.size()));
   for (ServerIndex server : servers) page.add_server_indexes(server.value());
+  if (const std::optional<StripeLayout> stripe = chunk.stripe()) {
+    mlog::ChunkPage::Coded& coded = *page.add_coded();
+    coded.set_sequence(sequence);
+    *coded.mutable_layout() = ToLogged(*stripe);
+  }
   ++next_sequence_;
 }
 

@@ -115,6 +115,8 @@ absl::StatusOr<std::string> RebaseShard(absl::string_view image, const ShardHist
     for (const mlog::Run& run : runs)
       kept[run.first_sequence()] = run.first_sequence() + run.count();
   };
+  keep(header.reserved());  // the conversions may have finished since
+  header.clear_reserved();
   std::map<uint64_t, mlog::Doomed> deleted;  // by generation, their order when all are due together
   std::map<std::string, mlog::ImageRecord> markers;  // by the key of a dropped object
   mlog::ImageRecord record;

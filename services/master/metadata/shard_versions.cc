@@ -114,6 +114,9 @@ mlog::Result Shard::AddEntry(ObjectFacts facts, uint64_t grace_ms, uint64_t now_
   result.set_generation(facts.generation.value());
   if (facts.has_version_id) result.set_version_id(facts.generation.value());
   result.set_delete_marker(facts.is_delete_marker);
+  if (observer_ != nullptr && !facts.chunks.empty()) {
+    observer_->OnObjectChanged(id_, facts.key, facts.generation);
+  }
   StoreEntry(std::move(facts));
   return result;
 }

@@ -23,6 +23,10 @@ mlog::Result DescribeDraft(const Draft& draft) {
   return result;
 }
 
+mlog::Result TooManyFragments() {
+  return Refusal(v1::REASON_INVALID_ARGUMENT, "fragment_count is over 12 for each chunk");
+}
+
 }  // namespace
 
 mlog::Result Shard::DraftEnded() {
@@ -59,6 +63,7 @@ mlog::Result Shard::BeginWrite(const mlog::Command::BeginWrite& op, uint64_t now
   if (op.chunk_count() > kAllocateChunksMax) {
     return Refusal(v1::REASON_INVALID_ARGUMENT, "chunk_count is over 256");
   }
+  if (op.fragment_count() > op.chunk_count() * kFragmentsMax) return TooManyFragments();
   Draft* upload = nullptr;
   if (op.upload_id() != 0) {
     upload = drafts_.Find(DraftId(op.upload_id()));
@@ -67,7 +72,8 @@ mlog::Result Shard::BeginWrite(const mlog::Command::BeginWrite& op, uint64_t now
       return Refusal(v1::REASON_INVALID_ARGUMENT, "part_number is not 1..10000");
     }
   }
-  if (drafts_.size() >= kDraftsPerShardMax || !CanAllocate(op.chunk_count())) {
+  if (drafts_.size() >= kDraftsPerShardMax ||
+      !CanAllocate(op.chunk_count() + op.fragment_count())) {
     return TooManyDrafts();
   }
   Draft fresh;
@@ -88,6 +94,8 @@ mlog::Result Shard::BeginWrite(const mlog::Command::BeginWrite& op, uint64_t now
   Draft& draft = drafts_.Insert(std::move(fresh));
   mlog::Result result = DescribeDraft(draft);
   *result.mutable_allocated() = AllocateFor(draft, op.chunk_count());
+  if (op.fragment_count() > 0)
+    *result.mutable_fragments() = AllocateFor(draft, op.fragment_count());
   return result;
 }
 
@@ -97,15 +105,20 @@ mlog::Result Shard::AllocateChunks(const mlog::Command::AllocateChunks& op, uint
   if (op.chunk_count() > kAllocateChunksMax) {
     return Refusal(v1::REASON_INVALID_ARGUMENT, "chunk_count is over 256");
   }
-  if (op.chunk_count() > kDraftHandlesMax - draft->allocated_count()) {
+  if (op.fragment_count() > op.chunk_count() * kFragmentsMax) return TooManyFragments();
+  const uint64_t count = op.chunk_count() + op.fragment_count();
+  if (count > 0 && draft->allocated_count() + count >
+                       (op.has_fragment_count() ? kCodedDraftHandlesMax : kDraftHandlesMax)) {
     return Refusal(v1::REASON_INVALID_ARGUMENT, "the draft has used up its chunk handles");
   }
-  if (!CanAllocate(op.chunk_count())) {
+  if (!CanAllocate(count)) {
     return Refusal(v1::REASON_OVERLOADED, "the shard has no chunk handles left");
   }
   drafts_.Renew(*draft, now_ms);
   mlog::Result result = DescribeDraft(*draft);
   *result.mutable_allocated() = AllocateFor(*draft, op.chunk_count());
+  if (op.fragment_count() > 0)
+    *result.mutable_fragments() = AllocateFor(*draft, op.fragment_count());
   return result;
 }
 
@@ -128,12 +141,14 @@ absl::Status Shard::CheckSeal(const Draft& draft, const mlog::SealedChunk& chunk
     }
     servers.push_back(ServerIndex(index));
   }
-  if (servers.size() < draft.required_replicas) {  // the leader has left out those that are gone
+  // The leader has left out the servers that are gone; of a stripe, all of them.
+  if (chunk.has_stripe() ? chunk.stripe().server_indexes().empty()
+                         : servers.size() < draft.required_replicas) {
     return MakeError(v1::REASON_CHUNK_UNAVAILABLE,
                      "chunk servers that a chunk was written to are gone: write it again");
   }
   const uint64_t sealed_there = draft.SequenceAt(chunk.position());
-  const ChunkRecord* record = chunks_.Find(handle.sequence());
+  const ChunkRecord* record = chunks_.FindChunk(handle.sequence());
   if (record == nullptr && sealed_there == 0) return absl::OkStatus();
   // Where the replicas are may have changed since the first time; what the chunk is may not.
   if (record == nullptr || sealed_there != handle.sequence() ||
@@ -155,9 +170,13 @@ mlog::Result Shard::SealChunks(const mlog::Command::SealChunks& op, uint64_t now
   std::set<uint64_t> handles;
   for (const mlog::SealedChunk& chunk : op.chunks()) {
     if (absl::Status status = CheckSeal(*draft, chunk); !status.ok()) return Refusal(status);
-    if (chunks_.Find(ChunkHandle(chunk.handle()).sequence()) != nullptr) continue;
+    if (chunks_.FindChunk(ChunkHandle(chunk.handle()).sequence()) != nullptr) continue;
     if (!fresh.emplace(chunk.position(), &chunk).second || !handles.insert(chunk.handle()).second) {
       return Refusal(v1::REASON_INVALID_ARGUMENT, "chunks: a handle or position comes twice");
+    }
+    if (!chunk.has_stripe()) continue;
+    if (absl::Status status = CheckSealedStripe(*draft, chunk, handles); !status.ok()) {
+      return Refusal(status);
     }
   }
   for (const auto& [position, chunk] : fresh) {
@@ -166,7 +185,11 @@ mlog::Result Shard::SealChunks(const mlog::Command::SealChunks& op, uint64_t now
     const ServerList servers(chunk->server_indexes().begin(), chunk->server_indexes().end());
     ChunkRecord& record = chunks_.Insert(handle.sequence(), facts, servers);
     draft->Seal(position, handle.sequence(), chunks_);
-    if (observer_ != nullptr) observer_->OnChunkAdded(handle, record);
+    if (chunk->has_stripe()) {
+      AddFragments(handle.sequence(), chunk->stripe());
+    } else if (observer_ != nullptr) {
+      observer_->OnChunkAdded(handle, record);
+    }
   }
   drafts_.Renew(*draft, now_ms);
   return {};
@@ -246,12 +269,19 @@ mlog::Result Shard::FollowDefaultReplicas(const mlog::Command::FollowDefaultRepl
   if (static_cast<size_t>(std::max(op.keys_size(), op.versions_size())) > kFollowKeysMax) {
     return Refusal(v1::REASON_INVALID_ARGUMENT, "more than 256 keys");
   }
+  const bool rebinds = op.new_source() != mlog::REPLICA_SOURCE_UNSPECIFIED;
+  if (rebinds && op.new_source() != mlog::REPLICA_SOURCE_DEFAULT &&
+      op.new_source() != mlog::REPLICA_SOURCE_BUCKET) {
+    return Refusal(v1::REASON_INVALID_ARGUMENT, "new_source is neither DEFAULT nor BUCKET");
+  }
   const DefaultReplicas setting = DefaultOf(op.default_replicas(), op.registry_version());
   followed_registry_version_ = std::max(followed_registry_version_, op.registry_version());
   const auto follow = [&](const ObjectRecord* object) {
     if (object == nullptr) return;
-    const uint32_t wanted = setting.For(object->replica_source(), object->wanted_replicas());
-    if (wanted != object->wanted_replicas()) SetWanted(*object, wanted, object->replica_source());
+    const ReplicaRule now{object->replica_source(), object->wanted_replicas()};
+    const ReplicaRule next = rebinds ? setting.Rebind(now, op.new_source())
+                                     : ReplicaRule{now.source, setting.For(now.source, now.wanted)};
+    if (next != now) SetWanted(*object, next.wanted, next.source);
   };
   for (const std::string& key : op.keys()) follow(objects_.Find(key));
   for (const std::string& position : op.versions()) follow(versions_.records().Find(position));
@@ -262,6 +292,7 @@ void Shard::SetWanted(const ObjectRecord& object, uint32_t wanted_replicas, Repl
   for (const Run& run : object.chunks()) {
     chunks_.SetWanted(run.first, run.end(), wanted_replicas);
   }
+  if (observer_ != nullptr) observer_->OnObjectChanged(id_, object.key(), object.generation());
   if (object.in_history()) return versions_.SetWanted(object, wanted_replicas, source);
   objects_.SetWanted(object.key(), wanted_replicas, source);
 }

@@ -11,6 +11,7 @@
 #include "common/types/key.h"
 #include "common/types/limits.h"
 #include "services/shardctl/core/pool_table.h"
+#include "services/shardctl/core/protections.h"
 
 namespace ballast::shardctl {
 namespace {
@@ -158,6 +159,10 @@ absl::StatusOr<log::Command> CommandOf(const v1::UpdateSettingsRequest& request)
     update->set_rebalance_total_mbps(request.rebalance_total_mbps());
   if (request.has_rebalance_auto()) update->set_rebalance_auto(request.rebalance_auto());
   if (request.has_scrub_days()) update->set_scrub_days(request.scrub_days());
+  if (request.has_set_protection()) {
+    *update->mutable_set_protection() = ToLogged(request.set_protection());
+  }
+  update->set_remove_protection(request.remove_protection());
   return command;
 }
 
@@ -319,6 +324,9 @@ v1::Settings ToWire(const log::Settings& settings) {
   // 0: of a cluster older than the setting.
   wire.set_rebalance_auto(settings.rebalance_auto() == 0 ? 1 : settings.rebalance_auto());
   wire.set_scrub_days(settings.scrub_days() == 0 ? kScrubDaysDefault : settings.scrub_days());
+  for (const log::Protection& protection : settings.protections()) {
+    *wire.add_protections() = ToWire(protection);
+  }
   return wire;
 }
 

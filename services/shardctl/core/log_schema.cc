@@ -8,7 +8,13 @@ namespace {
 
 // One line for each command or field added after level 0, such as {"Command.new_command", 2}.
 // See "Adding a command or field" in docs/upgrading.md.
-std::vector<GatedField> GatedFields() { return {{"Command.put_cluster", 2}}; }
+std::vector<GatedField> GatedFields() {
+  return {
+      {"Command.UpdateSettings.remove_protection", 5},
+      {"Command.UpdateSettings.set_protection", 5},
+      {"Command.put_cluster", 2},
+  };
+}
 
 }  // namespace
 

@@ -7,6 +7,7 @@
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
+#include "services/shardctl/core/protections.h"
 
 namespace ballast::shardctl {
 namespace {
@@ -56,6 +57,7 @@ absl::Status ValidateSettings(const v1::shardctl_log::Settings& settings) {
   RETURN_IF_ERROR(InRange("rebalance_server_mbps", settings.rebalance_server_mbps(), 0, kMbpsMax));
   RETURN_IF_ERROR(InRange("rebalance_total_mbps", settings.rebalance_total_mbps(), 0, kMbpsMax));
   RETURN_IF_ERROR(InRange("rebalance_auto", settings.rebalance_auto(), 1, 2));
+  RETURN_IF_ERROR(ValidateProtections(settings));
   return InRange("scrub_days", settings.scrub_days(), 1, 365);
 }
 
@@ -81,6 +83,7 @@ v1::shardctl_log::Settings MergeSettings(const v1::shardctl_log::Settings& setti
   }
   if (update.has_rebalance_auto()) merged.set_rebalance_auto(update.rebalance_auto());
   if (update.has_scrub_days()) merged.set_scrub_days(update.scrub_days());
+  MergeProtections(update, merged);
   // A cluster older than these settings.
   if (merged.rebalance_auto() == 0) merged.set_rebalance_auto(1);
   if (merged.scrub_days() == 0) merged.set_scrub_days(kScrubDaysDefault);

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <memory>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "absl/synchronization/mutex.h"
+#include "common/types/stripe.h"
+#include "services/chunkserver/control/range_fetch.h"
+
+namespace ballast::chunkserver {
+
+// Produces ranges of a chunk, or of any fragment of any profile, from the fragments that the chunk has
+// now. A fragment that cannot be read or fails a checksum is decoded from k others. A replica that has
+// failed is not asked again.
+//
+// One read may run at a time, of at most 1 MiB, and takes up to k times that in memory, or k * k times
+// for parity from a degraded stripe. Its `done` runs once, on the blocking pool, when nothing uses `out`
+// any more. It fails with CHUNK_UNAVAILABLE if fewer than k fragments are readable.
+// Thread-safe. `sources` outlives it; it keeps itself alive during a read.
+class StripeAssembler final : public std::enable_shared_from_this<StripeAssembler> {
+ public:
+  using Done = RangeFetch::Done;
+
+  struct Options {
+    v1::TrafficClass traffic = v1::TRAFFIC_CLASS_UNSPECIFIED;
+    absl::Duration timeout;  // of one range from one replica
+  };
+
+  // Requires: a valid stripe.
+  StripeAssembler(v1::Stripe stripe, const Options& options, ChunkSources& sources,
+                  PostBlocking post_blocking);
+
+  // Requires: the range is within fragment `index` of the chunk as coded by `profile`, which for 1+0 is
+  // the chunk itself.
+  void Read(ErasureProfile profile, uint32_t index, uint64_t offset, uint64_t bytes, char* out,
+            Done done);
+  // The running read and all later ones end soon.
+  void Cancel() ABSL_LOCKS_EXCLUDED(mu_);
+
+  uint64_t chunk_bytes() const { return geometry_.chunk_bytes; }
+
+ private:
+  using Extent = StripeGeometry::Extent;
+  struct Decoding;
+
+  // These treat what lies beyond the end as zeros.
+  void ReadChunk(uint64_t offset, uint64_t bytes, char* out, Done done);
+  void ReadFragment(const Extent& extent, char* out, Done done);
+  void Fetch(const Extent& extent, char* out, Done done) ABSL_LOCKS_EXCLUDED(mu_);
+
+  void Decode(const std::shared_ptr<Decoding>& decoding);
+  void Encode(const StripeGeometry& target, const Extent& parity, char* out, Done done);
+  void Complete(Done done, const absl::Status& status);
+
+  const v1::Stripe stripe_;
+  const StripeGeometry geometry_;
+  const Options options_;
+  ChunkSources& sources_;
+  const PostBlocking post_blocking_;
+
+  absl::Mutex mu_;
+  bool cancelled_ ABSL_GUARDED_BY(mu_) = false;
+  std::set<std::pair<uint32_t, int>> failed_ ABSL_GUARDED_BY(mu_);  // fragment and replica
+  absl::Status last_failure_ ABSL_GUARDED_BY(mu_);
+  std::vector<std::weak_ptr<RangeFetch>> fetches_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace ballast::chunkserver

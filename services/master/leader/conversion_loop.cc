@@ -1,0 +1,377 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/master/leader/conversion_loop.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/log.h"
+#include "common/base/status_macros.h"
+#include "common/types/error.h"
+#include "services/master/fleet/stripe_placement.h"
+#include "services/master/leader/leader.h"
+#include "services/master/leader/stripe_info.h"
+#include "services/master/metadata/results.h"
+
+namespace ballast::master {
+namespace {
+
+constexpr size_t kConversionVisitsMax = 512;
+constexpr absl::Duration kScanPause = absl::Milliseconds(5);
+constexpr size_t kQueuedEnough = 64;
+constexpr int kRetryIntervals = 2;
+// A conversion that needs more space leaves this part of each disk free, unless it restores redundancy.
+constexpr uint64_t kKeptFreeOneIn = 10;
+
+double Overhead(ErasureProfile profile, uint32_t replicas) {
+  return profile.coded() ? 1.0 * profile.fragments() / profile.data : replicas;
+}
+
+// The new stripe without as many data fragments as it has parity.
+v1::Stripe TrialStripe(const Conversion& conversion, const Fleet& fleet) {
+  const ConversionTask& task = conversion.task();
+  v1::Stripe stripe;
+  task.profile.CopyTo(stripe);
+  stripe.set_length_bytes(task.facts.length_bytes);
+  for (uint32_t i = 0; i < task.profile.fragments(); ++i) {
+    v1::Stripe::Fragment& fragment = *stripe.add_fragments();
+    fragment.set_handle(conversion.HandleOf(i).value());
+    if (i >= task.profile.parity) {
+      *fragment.add_replicas() = fleet.LocationOf(*fleet.directory().Find(task.servers[i]));
+    }
+  }
+  return stripe;
+}
+
+}  // namespace
+
+ConversionLoop::ConversionLoop(Leader& leader)
+    : leader_(leader), step_(leader.executor(), [this] { Step(); }) {}
+
+// --- events --------------------------------------------------------------------------------------
+
+void ConversionLoop::UpdatePolicy() {
+  if (!tracker_.Update(leader_.fleet, leader_.proposer().feature_level(), leader_.Now())) return;
+  ++policy_changes_;
+  queue_.clear();
+  to_retry_.clear();
+  retry_at_ = leader_.Now();
+  last_error_.clear();
+  planner_ = {};
+  for (const ShardId shard : leader_.catalog().owned_shards()) planner_.Scan(shard);
+}
+
+void ConversionLoop::Tick() {
+  UpdatePolicy();
+  if (!policy().enabled()) return;
+  blocked_ = false;
+  if (!to_retry_.empty() && leader_.Now() >= retry_at_ && planner_.shards_left() == 0 &&
+      queue_.empty()) {
+    for (const ShardId shard : std::exchange(to_retry_, {})) planner_.Scan(shard);
+    retry_at_ = leader_.Now() + leader_.fleet.liveness.limits().interval * kRetryIntervals;
+  }
+  Step();
+  ReleaseAbandoned();
+}
+
+void ConversionLoop::OnObjectChanged(ShardId shard, absl::string_view key, Generation generation) {
+  if (policy().enabled()) planner_.NoteObject(shard, key, generation);
+}
+
+void ConversionLoop::OnShardReplaced(ShardId shard) {
+  if (policy().enabled()) planner_.Scan(shard);
+}
+
+void ConversionLoop::OnCommandResult(ServerIndex server, uint64_t command_id,
+                                     const absl::Status& status) {
+  for (auto& [chunk, attempt] : attempts_) {
+    if (attempt.conversion.has_value() &&
+        attempt.conversion->OnResult(server, command_id, status)) {
+      return step_.Soon();
+    }
+  }
+}
+
+void ConversionLoop::OnSessionEnded(ServerIndex server) {
+  for (auto& [chunk, attempt] : attempts_) {
+    if (attempt.conversion.has_value()) attempt.conversion->OnSessionEnded(server);
+  }
+}
+
+void ConversionLoop::OnReport() {
+  if (!attempts_.empty()) step_.Soon();
+}
+
+// --- choosing ------------------------------------------------------------------------------------
+
+void ConversionLoop::Step() {
+  for (auto it = attempts_.begin(); it != attempts_.end();) {
+    auto& [chunk, attempt] = *it++;
+    if (attempt.conversion.has_value() && !attempt.logging) Advance(chunk, attempt);
+  }
+  leader_.commands.Flush();
+  Find();
+  BeginSome();
+}
+
+void ConversionLoop::Find() {
+  const ServerDirectory& directory = leader_.fleet.directory();
+  if (planner_.idle() || queue_.size() >= kQueuedEnough || proposed_ > 0 || directory.recalled()) {
+    return;
+  }
+  ConversionPlanner::Findings found = planner_.Step(
+      {leader_.machine(), policy(), directory.registry().version()}, kConversionVisitsMax);
+  queue_.insert(queue_.end(), found.chunks.begin(), found.chunks.end());
+  for (mlog::Command& command : found.commands) {
+    const ShardId shard(command.shard());
+    ++proposed_;
+    leader_.proposer().Propose(
+        std::move(command), life_.Guard([this, shard](const absl::StatusOr<mlog::Result>& result) {
+          if (!result.ok()) to_retry_.insert(shard);
+          if (--proposed_ == 0) step_.After(kScanPause);
+        }));
+  }
+  if (!planner_.idle()) step_.After(kScanPause);
+}
+
+std::string ConversionLoop::WhyNotBegin() const {
+  if (!may_make_stripes()) return tracker_.why_no_stripes();
+  if (std::string why = leader_.repair.WhyNotRebalance(); !why.empty()) return why;
+  if (tracker_.provisional()) return "a disk has not reported yet: start it or remove it";
+  return leader_.copies.scheduler.loads(CopyBudget::kRepair).under_way() > 0 ? "repair comes first"
+                                                                             : "";
+}
+
+size_t ConversionLoop::AttemptsMax() const {
+  return std::clamp<size_t>(policy().disks() / 2, 3, 64);
+}
+
+const ChunkTable* ConversionLoop::TableOf(ChunkHandle chunk) const {
+  const ChunkTable* const table = leader_.catalog().chunks(chunk.shard());
+  return table != nullptr && table->FindChunk(chunk.sequence()) != nullptr ? table : nullptr;
+}
+
+void ConversionLoop::BeginSome() {
+  if (queue_.empty() || !WhyNotBegin().empty()) return;
+  while (!queue_.empty() && !blocked_ && attempts_.size() < AttemptsMax()) {
+    const MisstoredChunk chunk = queue_.front();
+    queue_.pop_front();
+    const ChunkTable* const table = TableOf(chunk.handle);
+    const ChunkRecord* const record =
+        table == nullptr ? nullptr : table->FindChunk(chunk.handle.sequence());
+    if (record == nullptr || record->wanted_replicas() != chunk.wanted_replicas ||
+        record->stripe().value_or(StripeLayout()).profile == chunk.profile) {
+      continue;
+    }
+    if (const auto running = attempts_.find(chunk.handle); running != attempts_.end()) {
+      if (running->second.profile != chunk.profile) to_retry_.insert(chunk.handle.shard());
+      continue;
+    }
+    absl::StatusOr<ConversionTask> task = Plan(chunk, *table);
+    if (task.ok()) {
+      Begin(*std::move(task));
+      continue;
+    }
+    last_error_ = std::string(task.status().message());
+    to_retry_.insert(chunk.handle.shard());
+    if (ReasonOf(task.status()) != v1::REASON_NO_SPACE) continue;
+    // Others of this profile would fare no better, and must not keep the rest waiting.
+    blocked_ = true;
+    std::erase_if(queue_, [&](const MisstoredChunk& other) {
+      if (other.profile == chunk.profile) to_retry_.insert(other.handle.shard());
+      return other.profile == chunk.profile;
+    });
+  }
+}
+
+absl::StatusOr<ConversionTask> ConversionLoop::Plan(const MisstoredChunk& chunk,
+                                                    const ChunkTable& table) {
+  Fleet& fleet = leader_.fleet;
+  if (!fleet.IsSettled(chunk.handle.shard()) ||
+      fleet.replicas.HasChunksAbove(chunk.handle.shard())) {
+    return absl::UnavailableError("not all servers have reported yet, or the metadata may be old");
+  }
+  const ChunkRecord& record = *table.FindChunk(chunk.handle.sequence());
+  const StripeLayout old = record.stripe().value_or(StripeLayout());
+  const uint32_t readable = CountReadableFragments(leader_.DescribeStripe(chunk.handle));
+  if (readable < old.profile.data) return absl::UnavailableError("a chunk cannot be read now");
+  ConversionTask task{chunk.handle, record.facts(),
+                      old.first,    chunk.profile,
+                      {},           readable < old.profile.fragments()};
+
+  std::vector<PlacementCandidate> candidates = fleet.Candidates({});
+  const uint32_t replicas = std::clamp(policy().disks(), 1u, chunk.wanted_replicas);
+  if (!task.urgent && Overhead(task.profile, replicas) > Overhead(old.profile, replicas)) {
+    for (PlacementCandidate& disk : candidates) {
+      disk.free_bytes -= std::min(disk.free_bytes, disk.capacity_bytes / kKeptFreeOneIn);
+    }
+  }
+  const uint64_t bytes = task.geometry().piece_bytes();
+  const uint32_t count = task.profile.coded() ? task.profile.fragments() : replicas;
+  const Chains placed =
+      task.profile.coded()
+          ? PlaceStripes(candidates, {1, count, policy().FragmentsPerDomain(task.profile), bytes},
+                         leader_.rng())
+          : master::PlaceChunks(candidates, fleet.Census(),
+                                {1, count, count, task.facts.length_bytes}, leader_.rng())
+                .value_or(Chains());
+  if (placed.empty()) {
+    return MakeError(v1::REASON_NO_SPACE,
+                     absl::StrCat("it takes ", count, " working disks with free space"));
+  }
+  task.servers = placed.front();
+  for (const ServerIndex server : task.servers) fleet.Promise(server, bytes, leader_.Now());
+  return task;
+}
+
+// --- one attempt ---------------------------------------------------------------------------------
+
+void ConversionLoop::Begin(ConversionTask task) {
+  mlog::Command command;
+  command.set_shard(task.chunk.shard().value());
+  command.mutable_reserve_handles()->set_count(task.handle_count());
+  attempts_[task.chunk] = {std::nullopt, /*logging=*/false, policy_changes_, task.profile};
+  leader_.proposer().Propose(
+      std::move(command),
+      life_.Guard([this, task = std::move(task)](const absl::StatusOr<mlog::Result>& result) {
+        const absl::Status status = result.ok() ? ToStatus(*result) : result.status();
+        if (!status.ok()) return End(task.chunk, status);
+        attempts_.at(task.chunk)
+            .conversion.emplace(task, result->allocated().first_sequence(), leader_.Now());
+        step_.Soon();
+      }));
+}
+
+void ConversionLoop::Advance(ChunkHandle chunk, Attempt& attempt) {
+  if (TableOf(chunk) == nullptr || attempt.policy_changes != policy_changes_) {
+    to_retry_.insert(chunk.shard());
+    attempts_.erase(chunk);
+    return;
+  }
+  Conversion& conversion = *attempt.conversion;
+  const auto takes_replicas = [&](ServerIndex index) {
+    const ServerView* const server = leader_.fleet.Servers().Find(index);
+    return server != nullptr && server->accepts;
+  };
+  const auto reported = [&](ServerIndex server, ChunkHandle handle) {
+    return leader_.fleet.replicas.HeldFacts(server, handle);
+  };
+  const auto send = [&](const Conversion::Order& order) { return Send(conversion, order); };
+  const absl::StatusOr<bool> ready =
+      conversion.Step({takes_replicas, reported, send, leader_.Now()});
+  if (!ready.ok()) return End(chunk, ready.status());
+  if (!*ready) return;
+  attempt.logging = true;
+  leader_.proposer().Propose(conversion.Command(),
+                             life_.Guard([this, chunk](const absl::StatusOr<mlog::Result>& result) {
+                               End(chunk, result.ok() ? ToStatus(*result) : result.status());
+                             }));
+}
+
+uint64_t ConversionLoop::Send(const Conversion& conversion, const Conversion::Order& order) {
+  using Kind = Conversion::Order::Kind;
+  if (order.kind == Kind::kVerify) return leader_.commands.Verify(order.server, order.handle);
+  const ConversionTask& task = conversion.task();
+  const bool decodes = order.kind == Kind::kDecode;
+  const StripeGeometry output{decodes ? ErasureProfile() : task.profile, task.facts.length_bytes};
+  v1::Command::Replicate replicate;
+  replicate.set_length_bytes(static_cast<uint32_t>(output.FragmentBytes(order.index)));
+  replicate.set_crc32c(task.facts.crc32c.value);
+  replicate.set_traffic(task.urgent ? v1::TRAFFIC_CLASS_REPAIR : v1::TRAFFIC_CLASS_REBALANCE);
+  replicate.set_total_share_ppm(
+      static_cast<uint32_t>(1'000'000 / (AttemptsMax() * task.servers.size())));
+  v1::Command::Derivation& derivation = *replicate.mutable_derivation();
+  *derivation.mutable_source() =
+      decodes ? TrialStripe(conversion, leader_.fleet) : leader_.DescribeStripe(task.chunk);
+  output.profile.CopyTo(derivation);
+  derivation.set_index(order.index);
+  derivation.set_is_new(output.profile.coded());
+  derivation.set_check_only(decodes);
+  return leader_.commands.Replicate(order.server, order.handle, std::move(replicate));
+}
+
+void ConversionLoop::End(ChunkHandle chunk, const absl::Status& status) {
+  const auto ended = attempts_.extract(chunk);
+  if (status.ok()) {
+    const ConversionTask& task = ended.mapped().conversion->task();
+    totals_.set_chunks_converted(totals_.chunks_converted() + 1);
+    totals_.set_bytes_converted(totals_.bytes_converted() + task.facts.length_bytes);
+    last_error_.clear();
+    if (ended.mapped().policy_changes != policy_changes_) to_retry_.insert(chunk.shard());
+    LogInfo("master.chunk_converted",
+            {{"chunk", chunk.ToString()}, {"profile", task.profile.ToString()}});
+    step_.Soon();
+    return;
+  }
+  totals_.set_conversions_failed(totals_.conversions_failed() + 1);
+  last_error_ = absl::StrCat("a conversion failed: ", status.message());
+  to_retry_.insert(chunk.shard());
+  blocked_ = true;
+  LogWarning("master.conversion_failed",
+             {{"chunk", chunk.ToString()}, {"error", status.message()}});
+}
+
+void ConversionLoop::ReleaseAbandoned() {
+  if (proposed_ > 0) return;
+  std::set<ChunkHandle> used;
+  std::set<ShardId> reserving;
+  for (const auto& [chunk, attempt] : attempts_) {
+    if (attempt.conversion.has_value()) {
+      used.insert(attempt.conversion->HandleOf(0));
+    } else {
+      reserving.insert(chunk.shard());
+    }
+  }
+  for (const ShardId shard : leader_.catalog().owned_shards()) {
+    for (const auto& [first, end] : leader_.machine().FindShard(shard)->reserved()) {
+      if (reserving.contains(shard) || used.contains(ChunkHandle(shard, first))) continue;
+      mlog::Command command;
+      command.set_shard(shard.value());
+      command.mutable_release_handles()->set_first_sequence(first);
+      ++proposed_;
+      leader_.proposer().Propose(
+          std::move(command),
+          life_.Guard([this](const absl::StatusOr<mlog::Result>&) { --proposed_; }));
+    }
+  }
+}
+
+// --- for people ----------------------------------------------------------------------------------
+
+v1::ProtectionState ConversionLoop::State() const {
+  v1::ProtectionState state = totals_;
+  state.set_registry_version(leader_.fleet.directory().registry().version());
+  for (const v1::Protection& protection : leader_.fleet.directory().settings().protections()) {
+    v1::ProtectionState::Profile& profile = *state.add_profiles();
+    profile.set_bucket(protection.bucket());
+    policy().ProfileOfBucket(protection.bucket()).CopyTo(profile);
+  }
+  std::map<ErasureProfile, ChunkTable::LayoutCount> sums;
+  for (const ShardId shard : leader_.catalog().owned_shards()) {
+    for (const auto& [profile, count] : leader_.catalog().chunks(shard)->layouts()) {
+      sums[profile].chunks += count.chunks;
+      sums[profile].bytes += count.bytes;
+    }
+  }
+  for (const auto& [profile, sum] : sums) {
+    v1::LayoutUsage& usage = *state.add_layouts();
+    profile.CopyTo(usage);
+    usage.set_chunks(sum.chunks);
+    usage.set_bytes(sum.bytes);
+  }
+  std::set<ShardId> unfinished = to_retry_;
+  for (const MisstoredChunk& chunk : queue_) unfinished.insert(chunk.handle.shard());
+  for (const auto& [chunk, attempt] : attempts_) unfinished.insert(chunk.shard());
+  const size_t total = leader_.catalog().owned_shards().size();
+  state.set_shards_total(static_cast<uint32_t>(total));
+  state.set_shards_left(
+      static_cast<uint32_t>(std::min(total, unfinished.size() + planner_.shards_left())));
+  state.set_converting(state.shards_left() > 0 || !planner_.idle() || proposed_ > 0);
+  if (state.shards_left() > 0 || !may_make_stripes()) {
+    const std::string why = WhyNotBegin();
+    state.set_waiting_for(why.empty() ? last_error_ : why);
+  }
+  return state;
+}
+
+}  // namespace ballast::master

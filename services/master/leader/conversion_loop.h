@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <deque>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "common/env/later.h"
+#include "protos/protection.pb.h"
+#include "services/master/leader/policy_tracker.h"
+#include "services/master/maintenance/conversion.h"
+#include "services/master/maintenance/conversion_planner.h"
+
+namespace ballast::master {
+
+class Leader;
+
+// Brings every chunk into the layout that the protection policy wants, a few at a time, within the
+// rate limit of rebalancing and after repair. Whatever fails is found again by a later scan, also by the
+// next leader, which releases the handles that this one has reserved.
+//
+// Concurrency: everything on the executor.
+class ConversionLoop {
+ public:
+  explicit ConversionLoop(Leader& leader);
+
+  void Tick();
+  void UpdatePolicy();
+  const ProtectionPolicy& policy() const { return tracker_.policy(); }
+  bool may_make_stripes() const { return tracker_.why_no_stripes().empty(); }
+
+  void OnObjectChanged(ShardId shard, absl::string_view key, Generation generation);
+  void OnShardReplaced(ShardId shard);
+  void OnCommandResult(ServerIndex server, uint64_t command_id, const absl::Status& status);
+  void OnSessionEnded(ServerIndex server);
+  void OnReport();
+
+  bool IsConverting(ChunkHandle chunk) const { return attempts_.contains(chunk); }
+  v1::ProtectionState State() const;
+
+ private:
+  struct Attempt {
+    std::optional<Conversion> conversion;  // absent while its handles are being reserved
+    bool logging = false;                  // the attempt ends with the outcome of a proposal
+    uint64_t policy_changes = 0;           // when it began
+    ErasureProfile profile;
+  };
+
+  void Step();
+  void Find();
+  void BeginSome();
+  std::string WhyNotBegin() const;
+  absl::StatusOr<ConversionTask> Plan(const MisstoredChunk& chunk, const ChunkTable& table);
+  void Begin(ConversionTask task);
+  void Advance(ChunkHandle chunk, Attempt& attempt);
+  uint64_t Send(const Conversion& conversion, const Conversion::Order& order);
+  void End(ChunkHandle chunk, const absl::Status& status);
+  void ReleaseAbandoned();
+  // Null if the chunk is gone, or its shard is not maintained here.
+  const ChunkTable* TableOf(ChunkHandle chunk) const;
+  size_t AttemptsMax() const;
+
+  Leader& leader_;
+  PolicyTracker tracker_;
+  uint64_t policy_changes_ = 0;
+  ConversionPlanner planner_;
+  std::deque<MisstoredChunk> queue_;
+  std::map<ChunkHandle, Attempt> attempts_;
+  std::set<ShardId> to_retry_;  // scanned again at retry_at_
+  SteadyTime retry_at_;
+  bool blocked_ = false;    // until the next tick
+  size_t proposed_ = 0;     // commands other than an attempt's that have no outcome yet
+  std::string last_error_;  // since the last success
+  v1::ProtectionState totals_;
+  LaterRun step_;
+  Lifetime life_;
+};
+
+}  // namespace ballast::master

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/master/leader/policy_tracker.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/types/stripe.h"
+
+namespace ballast::master {
+
+FailureDomains PolicyTracker::Survey(Fleet& fleet, SteadyTime now) {
+  const ClusterView& view = fleet.Servers();
+  const absl::Duration outage_max = fleet.liveness.limits().window() * kOutageWindows;
+  FailureDomains domains(view.size());
+  double capacity_sum = 0;
+  double reported = 0;
+  for (size_t i = 0; i < view.size(); ++i) {
+    const ServerView& server = view.at(i);
+    if (!server.managed) continue;
+    Disk& disk = disks_.try_emplace(server.server, Disk{0, now}).first->second;
+    if (fleet.liveness.state(server.server) != LivenessState::kDead) disk.last_seen = now;
+    if (server.accepts && server.capacity_bytes > 0) disk.capacity_bytes = server.capacity_bytes;
+    const ServerReport* const report = fleet.FindReport(server.server);
+    if (server.live && report != nullptr && !report->supports_stripes) {
+      why_no_stripes_ = "a chunk server runs an older release";
+    }
+    if (server.draining || now - disk.last_seen > outage_max) continue;
+    domains[view.DomainAt(i)].push_back(disk.capacity_bytes);
+    capacity_sum += static_cast<double>(disk.capacity_bytes);
+    reported += disk.capacity_bytes > 0 ? 1 : 0;
+    provisional_ |= disk.capacity_bytes == 0;
+  }
+  std::erase_if(domains, [](const auto& disks) { return disks.empty(); });
+  const uint64_t mean = reported == 0 ? 1 : static_cast<uint64_t>(capacity_sum / reported);
+  for (auto& disks : domains) std::replace(disks.begin(), disks.end(), uint64_t{0}, mean);
+  return domains;
+}
+
+bool PolicyTracker::Update(Fleet& fleet, FeatureLevel level, SteadyTime now) {
+  const ServerDirectory& directory = fleet.directory();
+  if (directory.settings().protections().empty()) return false;
+  provisional_ = false;
+  why_no_stripes_ = level < kStripesLevel ? "a master runs an older release" : "";
+  if (level < kStripesLevel) return false;
+  FailureDomains domains = Survey(fleet, now);
+  if (domains == domains_ && directory.registry().version() == registry_version_) return false;
+  domains_ = std::move(domains);
+  registry_version_ = directory.registry().version();
+  const ProtectionPolicy before = std::exchange(policy_, {directory.settings(), domains_});
+  return policy_ != before;
+}
+
+}  // namespace ballast::master

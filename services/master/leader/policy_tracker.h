@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "common/base/steady_time.h"
+#include "common/types/feature_level.h"
+#include "services/master/fleet/fleet.h"
+#include "services/master/fleet/protection_policy.h"
+
+namespace ballast::master {
+
+// Keeps a leader's ProtectionPolicy up to date with the settings and the disks.
+//
+// A disk counts while it is registered and not draining. A dead one counts for kOutageWindows times the
+// period that declared it dead (an hour by default), so that an outage changes no profile. After that,
+// stripes that have nowhere to rebuild its fragments are converted to a shorter profile.
+//
+// Not thread-safe.
+class PolicyTracker {
+ public:
+  static constexpr int kOutageWindows = 240;
+
+  // True if the policy has changed. `level`: the group's feature level.
+  bool Update(Fleet& fleet, FeatureLevel level, SteadyTime now);
+
+  const ProtectionPolicy& policy() const { return policy_; }
+  // Why no stripe may be made now; empty if they may.
+  const std::string& why_no_stripes() const { return why_no_stripes_; }
+  // The capacity of a disk that counts is unknown, so the policy may still change.
+  bool provisional() const { return provisional_; }
+
+ private:
+  struct Disk {
+    uint64_t capacity_bytes = 0;  // the last reported; a failed disk reports none
+    SteadyTime last_seen;         // when it was last not dead
+  };
+
+  FailureDomains Survey(Fleet& fleet, SteadyTime now);
+
+  std::map<ServerIndex, Disk> disks_;
+  FailureDomains domains_;
+  uint64_t registry_version_ = 0;
+  ProtectionPolicy policy_;
+  std::string why_no_stripes_;
+  bool provisional_ = false;
+};
+
+}  // namespace ballast::master

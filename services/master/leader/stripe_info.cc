@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/master/leader/stripe_info.h"
+
+#include <utility>
+
+namespace ballast::master {
+
+v1::Stripe DescribeStripe(const ChunkTable& table, ChunkHandle chunk, ReadableReplicasOf readable) {
+  const ChunkRecord& record = *table.FindChunk(chunk.sequence());
+  const StripeLayout layout = record.stripe().value_or(StripeLayout{chunk.sequence(), {}});
+  v1::Stripe stripe;
+  layout.profile.CopyTo(stripe);
+  stripe.set_length_bytes(record.length_bytes());
+  stripe.set_crc32c(record.crc32c().value);
+  table.ForEach(layout.first, layout.end(), [&](uint64_t sequence, const ChunkRecord& stored) {
+    const ChunkHandle handle(chunk.shard(), sequence);
+    v1::Stripe::Fragment& fragment = *stripe.add_fragments();
+    fragment.set_handle(handle.value());
+    fragment.set_crc32c(stored.crc32c().value);
+    for (v1::ReplicaLocation& replica : readable(handle, stored)) {
+      *fragment.add_replicas() = std::move(replica);
+    }
+  });
+  return stripe;
+}
+
+uint32_t CountReadableFragments(const v1::Stripe& stripe) {
+  uint32_t count = 0;
+  for (const v1::Stripe::Fragment& fragment : stripe.fragments()) {
+    count += fragment.replicas().empty() ? 0 : 1;
+  }
+  return count;
+}
+
+}  // namespace ballast::master

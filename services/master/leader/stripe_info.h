@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "protos/common.pb.h"
+#include "services/master/metadata/chunk_table.h"
+
+namespace ballast::master {
+
+using ReadableReplicasOf =
+    absl::FunctionRef<std::vector<v1::ReplicaLocation>(ChunkHandle, const ChunkRecord&)>;
+
+// A chunk of `table` with the places where its fragments can be read. A replicated chunk is described as
+// 1+0, with itself as the fragment.
+v1::Stripe DescribeStripe(const ChunkTable& table, ChunkHandle chunk, ReadableReplicasOf readable);
+
+uint32_t CountReadableFragments(const v1::Stripe& stripe);
+
+}  // namespace ballast::master

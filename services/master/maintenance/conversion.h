@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+#include "common/base/steady_time.h"
+#include "protos/master_log.pb.h"
+#include "services/master/fleet/replica_map.h"
+
+namespace ballast::master {
+
+struct ConversionTask {
+  ChunkHandle chunk;
+  ChunkFacts facts;
+  uint64_t old_first_fragment = 0;   // 0: it has replicas of its own
+  ErasureProfile profile;            // the new one
+  std::vector<ServerIndex> servers;  // by fragment; of 1+0, the replicas
+  bool urgent = false;               // the chunk lacks redundancy now
+
+  StripeGeometry geometry() const { return {profile, facts.length_bytes}; }
+  // The fragments', and one for the trial decode. That one is never stored, and so separates the
+  // fragments of different stripes, by which a restore can recognize them.
+  uint32_t handle_count() const { return profile.fragments() + 1; }
+};
+
+// One attempt to store a chunk in another layout (docs/protocols/stripes.md):
+//
+//   each server derives its fragment -> reads it back from disk -> reports it
+//   one server decodes the chunk with every parity fragment and compares its checksum -> ready to log
+//
+// The old layout is not touched until Command() is applied. Any failure ends the attempt, and the next
+// one takes new handles. Pure; time is an argument. Not thread-safe.
+class Conversion {
+ public:
+  struct Order {
+    enum class Kind { kDerive, kVerify, kDecode };
+    Kind kind = Kind::kDerive;
+    ServerIndex server;
+    ChunkHandle handle;
+    uint32_t index = 0;  // of the fragment
+  };
+  struct World {
+    absl::FunctionRef<bool(ServerIndex)> takes_replicas;  // alive, sound and not draining
+    absl::FunctionRef<std::optional<ReplicaFacts>(ServerIndex, ChunkHandle)> reported;
+    absl::FunctionRef<uint64_t(const Order&)> send;  // the command's id; 0: try again later
+    SteadyTime now;
+  };
+
+  // `first_fragment`: the first of the task's reserved sequences.
+  Conversion(ConversionTask task, uint64_t first_fragment, SteadyTime now);
+
+  // Results of other commands are ignored. Returns whether this one was awaited.
+  bool OnResult(ServerIndex server, uint64_t command_id, const absl::Status& status);
+  // The server's commands may be lost, and what it has confirmed is void.
+  void OnSessionEnded(ServerIndex server);
+
+  // Sends what is due. True: Command() may be logged now. An error ends the attempt.
+  absl::StatusOr<bool> Step(const World& world);
+
+  const ConversionTask& task() const { return task_; }
+  ChunkHandle HandleOf(uint32_t index) const {
+    return ChunkHandle(task_.chunk.shard(), first_fragment_ + index);
+  }
+  // Requires: Step has returned true.
+  v1::master_log::Command Command() const;
+
+ private:
+  // A command that must succeed once.
+  struct Action {
+    Order order;
+    uint64_t command_id = 0;
+    bool done = false;
+  };
+  struct Piece {
+    Action derive;
+    Action verify;
+    std::optional<uint32_t> crc32c;  // as reported
+  };
+
+  static bool Advance(Action& action, const World& world);
+  absl::StatusOr<bool> AdvancePiece(Piece& piece, const World& world) const;
+  std::vector<uint32_t> Checksums() const;
+
+  ConversionTask task_;
+  uint64_t first_fragment_;
+  SteadyTime deadline_;
+  std::vector<Piece> pieces_;  // as task_.servers
+  Action decode_;
+  absl::Status failure_;
+};
+
+}  // namespace ballast::master

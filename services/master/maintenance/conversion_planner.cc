@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/master/maintenance/conversion_planner.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace ballast::master {
+namespace {
+
+using Findings = ConversionPlanner::Findings;
+using World = ConversionPlanner::World;
+
+constexpr size_t kNotedObjectsMax = 16384;
+
+// Null if the shard is not maintained here, or its counters show that nothing in it needs a change.
+const Shard* ShardToExamine(const World& world, ShardId id) {
+  const Shard* const shard = world.machine.FindShard(id);
+  if (shard == nullptr || !shard->owned()) return nullptr;
+  const auto& layouts = shard->chunks().layouts();
+  const ErasureProfile usual = world.policy.ProfileOfBucket("");
+  if (layouts.size() > layouts.count(usual)) return shard;
+  for (const ObjectTable* table : {&shard->objects(), &shard->versions().records()}) {
+    for (const auto& [kind, count] : table->counts().chunked) {
+      const ReplicaRule rule{kind.first, kind.second};
+      if (world.policy.has_buckets() || rule.source == mlog::REPLICA_SOURCE_BUCKET ||
+          (!layouts.empty() && world.policy.ProfileFor("", rule) != usual)) {
+        return shard;
+      }
+    }
+  }
+  return nullptr;
+}
+
+void ExamineRun(const Shard& shard, Run run, ErasureProfile profile, Findings& found) {
+  shard.chunks().ForEachChunk(
+      run.first, run.end(), [&](uint64_t sequence, const ChunkRecord& chunk) {
+        if (chunk.length_bytes() >= kCodedChunkBytesMin &&
+            chunk.stripe().value_or(StripeLayout()).profile != profile) {
+          found.chunks.push_back(
+              {ChunkHandle(shard.id(), sequence), profile, chunk.wanted_replicas()});
+        }
+      });
+}
+
+void ExamineObject(const World& world, const Shard& shard, const ObjectRecord& object,
+                   Findings& found) {
+  if (object.chunks().empty()) return;
+  const ReplicaRule now{object.replica_source(), object.wanted_replicas()};
+  const std::optional<uint32_t> of_bucket = world.policy.BucketReplicas(object.key());
+  const ReplicaSource source =
+      of_bucket.has_value() ? mlog::REPLICA_SOURCE_BUCKET : mlog::REPLICA_SOURCE_DEFAULT;
+  const DefaultReplicas setting =
+      shard.DefaultOf(of_bucket.value_or(world.policy.default_replicas()), world.registry_version);
+  if (setting.Rebind(now, source) == now) {
+    const ErasureProfile profile = world.policy.ProfileFor(object.key(), now);
+    for (const Run& run : object.chunks()) ExamineRun(shard, run, profile, found);
+  } else if (of_bucket.has_value() || now.source == mlog::REPLICA_SOURCE_BUCKET) {
+    // The other objects are DefaultReplicasPlanner's.
+    mlog::Command& command = found.commands.emplace_back();
+    command.set_shard(shard.id().value());
+    mlog::Command::FollowDefaultReplicas& op = *command.mutable_follow_default_replicas();
+    op.set_default_replicas(setting.count);
+    op.set_registry_version(world.registry_version);
+    op.set_new_source(source);
+    *(object.in_history() ? op.add_versions() : op.add_keys()) = std::string(object.position());
+  }
+}
+
+// Uploads can stay open for weeks, and must not hold up a drain.
+void ExamineDrafts(const World& world, const Shard& shard, Findings& found) {
+  shard.drafts().ForEach([&](const Draft& draft) {
+    if (!draft.finished()) return;
+    const Draft& upload = *shard.drafts().Find(draft.upload);
+    const ErasureProfile profile =
+        world.policy.ProfileFor(draft.key, {upload.replica_source, upload.wanted_replicas});
+    for (const Run& run : draft.PrefixRuns()) ExamineRun(shard, run, profile, found);
+  });
+}
+
+}  // namespace
+
+void ConversionPlanner::NoteObject(ShardId shard, absl::string_view key, Generation generation) {
+  if (noted_.size() < kNotedObjectsMax) {
+    noted_.push_back({shard, std::string(key), generation});
+  } else {
+    Scan(shard);
+  }
+}
+
+Findings ConversionPlanner::Step(const World& world, size_t visits_max) {
+  Findings found;
+  // Half is left for the scan, so that steady writing does not stop it.
+  size_t visits_left = visits_max;
+  while (!noted_.empty() && visits_left > visits_max / 2) {
+    const Noted noted = std::move(noted_.front());
+    noted_.pop_front();
+    const Shard* const shard = ShardToExamine(world, noted.shard);
+    if (shard == nullptr) continue;
+    const ObjectRecord* object = shard->objects().Find(noted.key);
+    if (object == nullptr || object->generation() != noted.generation) {
+      object = shard->versions().Find(noted.key, noted.generation);
+    }
+    if (object != nullptr) ExamineObject(world, *shard, *object, found);
+    visits_left -=
+        std::min<size_t>(visits_left, 1 + (object == nullptr ? 0 : object->chunk_count()));
+  }
+  while (visits_left > 0 && shards_left() > 0) {
+    const bool begins = !scan_.has_value();
+    if (begins) {
+      const auto next = queued_.lower_bound(next_);
+      scan_ = {queued_.extract(next == queued_.end() ? queued_.begin() : next).value(), false, {}};
+      next_ = scan_->shard.Next();
+    }
+    const Shard* const shard = ShardToExamine(world, scan_->shard);
+    if (shard != nullptr && begins) ExamineDrafts(world, *shard, found);
+    if (shard == nullptr || !ContinueScan(world, *shard, visits_left, found)) scan_.reset();
+  }
+  return found;
+}
+
+bool ConversionPlanner::ContinueScan(const World& world, const Shard& shard, size_t& visits_left,
+                                     Findings& found) {
+  const ObjectTable& table = scan_->in_versions ? shard.versions().records() : shard.objects();
+  const auto visit = [&](const ObjectRecord& object) {
+    ExamineObject(world, shard, object, found);
+    visits_left -= std::min<size_t>(visits_left, 1 + object.chunk_count());
+    if (visits_left == 0) scan_->after = std::string(object.position());
+    return visits_left > 0;
+  };
+  // What is behind damage in the database keeps its layout.
+  if (!table.all_inline()) table.TryScan("", std::string(scan_->after), visit).IgnoreError();
+  if (visits_left == 0) return true;
+  scan_->after.clear();
+  return !std::exchange(scan_->in_versions, true);
+}
+
+}  // namespace ballast::master

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "absl/status/status.h"
+#include "protos/protection.pb.h"
+#include "protos/shardctl_log.pb.h"
+
+// The setting `protections`: one entry for the store, and one for each bucket that differs from it.
+namespace ballast::shardctl {
+
+v1::shardctl_log::Protection ToLogged(const v1::Protection& protection);
+v1::Protection ToWire(const v1::shardctl_log::Protection& protection);
+
+// Keeps the entries in order. The store's is added with the first entry and never removed, since
+// servers take it as the sign that stripes may exist.
+void MergeProtections(const v1::shardctl_log::Command::UpdateSettings& update,
+                      v1::shardctl_log::Settings& settings);
+
+// INVALID_ARGUMENT, naming the field.
+absl::Status ValidateProtections(const v1::shardctl_log::Settings& settings);
+
+}  // namespace ballast::shardctl
