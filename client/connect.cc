@@ -39,7 +39,8 @@ class ChunkIoTransport final : public ChunkTransport {
   ChunkIoTransport(const std::string& cluster_id, const ClientOptions& options)
       : writes_({.cluster_id = cluster_id,
                  .connect_timeout = options.stall_timeout,
-                 .write_own_chunks = options.write_own_chunks}),
+                 .write_own_chunks = options.write_own_chunks,
+                 .write_own_chunk = options.write_own_chunk}),
         reads_({.cluster_id = cluster_id,
                 .stall_timeout = options.stall_timeout,
                 .connect_timeout = std::min(kReadConnectTimeout, options.stall_timeout),

@@ -107,6 +107,10 @@ struct ClientOptions {
 
   // As find_open_chunk, for writing small chunks.
   WriteOwnChunks write_own_chunks;
+  // Likewise for a larger chunk or a fragment that goes to one server.
+  WriteOwnChunk write_own_chunk;
+  // A Put of known size allocates chunks for so many bytes in one call, or for puts_in_flight chunks.
+  uint64_t allocate_ahead_bytes = 0;
 };
 
 }  // namespace ballast::client

@@ -285,6 +285,14 @@ std::optional<LocalChunk> DiskKeeper::FindOpen(const std::string& server_id,
   return std::nullopt;
 }
 
+bool DiskKeeper::WriteOwnChunk(const std::string& server_id, const ChunkInMemory& chunk,
+                               const WriteDone& done) const {
+  absl::ReaderMutexLock lock(&mu_);
+  return std::any_of(running_.begin(), running_.end(), [&](const Running& disk) {
+    return disk.server != nullptr && disk.server->WriteOwnChunk(server_id, chunk, done);
+  });
+}
+
 bool DiskKeeper::WriteOwn(const v1::WriteSmallChunksRequest& request,
                           v1::WriteSmallChunksResponse& response, const WriteDone& done) const {
   absl::ReaderMutexLock lock(&mu_);

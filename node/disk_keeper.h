@@ -53,6 +53,8 @@ class DiskKeeper {
   std::optional<LocalChunk> FindOpen(const std::string& server_id, ChunkHandle handle) const;
   bool WriteOwn(const v1::WriteSmallChunksRequest& request, v1::WriteSmallChunksResponse& response,
                 const WriteDone& done) const;
+  bool WriteOwnChunk(const std::string& server_id, const ChunkInMemory& chunk,
+                     const WriteDone& done) const;
 
  private:
   struct Running {

@@ -52,9 +52,14 @@ std::string DataLines(const Store& store) {
   }
   if (redundancy.known && !redundancy.degraded && !redundancy.machine_losses.has_value() &&
       store.replicas() <= store.disks()) {
-    absl::StrAppend(&text, "default      ", Counted(store.replicas(), "copy", "copies"),
-                    " of each object, on ", Counted(store.disks(), "disk", "disks"),
-                    store.replicas() == 1 ? ": what a disk holds is lost with it" : "", "\n");
+    const ErasureProfile profile = store.Profile();
+    absl::StrAppend(
+        &text, "default      ",
+        profile.coded() ? absl::StrCat(profile.ToString(), " erasure coding, and ") : "",
+        Counted(store.replicas(), "copy", "copies"),
+        profile.coded() ? " of small objects, on " : " of each object, on ",
+        Counted(store.disks(), "disk", "disks"),
+        store.replicas() == 1 ? ": what a disk holds is lost with it" : "", "\n");
   }
   for (const std::string& warning : redundancy.warnings) {
     absl::StrAppend(&text, "warning      ", warning, "\n");

@@ -8,6 +8,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "client/admin/protection.h"
 #include "client/cancellation.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
@@ -81,6 +82,12 @@ absl::StatusOr<std::unique_ptr<Store>> Store::Start(FileSystem& fs, const StoreO
   }
   if (options.replicas > kReplicasMax) {
     return InvalidArgument(absl::StrCat("--replicas: at most ", kReplicasMax));
+  }
+  if (!options.erasure.empty()) {
+    ASSIGN_OR_RETURN(const v1::Protection protection, client::ParseErasure(options.erasure));
+    if (options.replicas != 0) {
+      RETURN_IF_ERROR(client::PlanProtection({}, protection, options.replicas - 1).status());
+    }
   }
   // Its errors wait for the survey, which explains a mix of stores better.
   const auto peeked = security::SecurityStore::Open(fs, SecurityDirectories(options.disks));
@@ -159,7 +166,7 @@ absl::Status Store::StartServing(const StoreOptions& options, uint32_t replicas_
     RETURN_IF_ERROR(trust_->store().Update(
         [](security::StoredSecurity& next) { next.formats_pending = false; }));
   }
-  RETURN_IF_ERROR(ApplySettings(options.replicas, replicas_at_first));
+  RETURN_IF_ERROR(ApplySettings(options, replicas_at_first));
   if (!options.recover.empty()) {
     v1::UpdateSettingsRequest request;
     request.set_min_replicas(1);
@@ -323,6 +330,7 @@ absl::Status Store::Connect() {
     return keeper_->FindOpen(server_id, handle);
   };
   connect.write_own_chunks = std::bind_front(&DiskKeeper::WriteOwn, keeper_.get());
+  connect.write_own_chunk = std::bind_front(&DiskKeeper::WriteOwnChunk, keeper_.get());
   connect.on_waiting = [](absl::string_view text) {
     LogWarning("ballastd.waits", {{"why", text}});
   };
@@ -330,22 +338,42 @@ absl::Status Store::Connect() {
   return absl::OkStatus();
 }
 
-absl::Status Store::ApplySettings(uint32_t replicas, uint32_t replicas_at_first) {
+absl::Status Store::ApplySettings(const StoreOptions& options, uint32_t replicas_at_first) {
   ShardctlClient& controller = client_->controller();
   ASSIGN_OR_RETURN(const v1::QueryResponse cluster, controller.Query(v1::QueryRequest()));
-  if (replicas == 0 && cluster.configuration().version() == 0) {
-    replicas = replicas_at_first;
+  const bool adapts = options.replicas == 0 && cluster.configuration().version() == 0;
+  if (const uint32_t replicas = adapts ? replicas_at_first : options.replicas; replicas != 0) {
+    v1::UpdateSettingsRequest request;
+    request.set_default_replicas(replicas);
+    request.set_min_replicas(std::max(replicas, 2u) - 1);  // one disk may fail, and writing goes on
+    RETURN_IF_ERROR(controller.UpdateSettings(request).status());
   }
-  if (replicas == 0) {
-    ASSIGN_OR_RETURN(const v1::WatchResponse known, controller.Watch(v1::WatchRequest()));
-    replicas_ = known.registry().settings().default_replicas();
-    return absl::OkStatus();
+  if (adapts || !options.erasure.empty()) {
+    RETURN_IF_ERROR(ApplyErasure(options.erasure.empty() ? "auto" : options.erasure));
   }
-  replicas_ = replicas;
-  v1::UpdateSettingsRequest request;
-  request.set_default_replicas(replicas);
-  request.set_min_replicas(std::max(replicas, 2u) - 1);  // one disk may fail, and writing goes on
-  return controller.UpdateSettings(request).status();
+  ASSIGN_OR_RETURN(const v1::WatchResponse known, controller.Watch(v1::WatchRequest()));
+  replicas_ = known.registry().settings().default_replicas();
+  return absl::OkStatus();
+}
+
+absl::Status Store::ApplyErasure(const std::string& erasure) {
+  ASSIGN_OR_RETURN(const v1::Protection protection, client::ParseErasure(erasure));
+  ASSIGN_OR_RETURN(const auto known, client_->controller().Watch(v1::WatchRequest()));
+  ASSIGN_OR_RETURN(const v1::UpdateSettingsRequest request,
+                   client::PlanProtection(known.registry().settings(), protection, std::nullopt));
+  // A controller that has just started raises its feature level a moment later.
+  absl::Status status = client::UpdateProtection(*client_, request);
+  for (int tries = 0; tries < 100 && ReasonOf(status) == v1::REASON_NOT_SUPPORTED_YET; ++tries) {
+    absl::SleepFor(absl::Milliseconds(50));
+    status = client::UpdateProtection(*client_, request);
+  }
+  return status;
+}
+
+ErasureProfile Store::Profile() const {
+  const auto status = client::GetProtection(*client_, nullptr);
+  if (!status.ok() || status->state.profiles().empty()) return {};
+  return ErasureProfile::Of(status->state.profiles(0));
 }
 
 absl::Status Store::JoinMasters() {

@@ -13,6 +13,7 @@
 #include "client/admin/redundancy.h"
 #include "client/client.h"
 #include "common/env/file_system.h"
+#include "common/types/erasure_profile.h"
 #include "node/disk_keeper.h"
 #include "node/node_keeper.h"
 #include "services/chunkserver/server.h"
@@ -27,6 +28,8 @@ struct StoreOptions {
   // others reach all of them there. Empty: as it was; at first 127.0.0.1:7400.
   std::string address;
   uint32_t replicas = 0;  // 0: as it was; at first one on each disk, three at most
+  // auto, off or K+M. Empty: as it was; at first auto, unless `replicas` is given.
+  std::string erasure;
   bool degraded = false;  // start without disks that were there before
 
   std::string name;     // of the node; empty: the host name
@@ -75,6 +78,8 @@ class Store {
   absl::Status NoteFailure(const absl::Status& status) { return trust_->NoteFailure(status); }
   size_t disks() const { return WorkingServers().size(); }
   uint32_t replicas() const { return replicas_; }  // of objects that name no number
+  // Of large new objects; 1+0 if they are replicated, or if that is not known.
+  ErasureProfile Profile() const;
   // What this start did with the disks, for the operator.
   const std::vector<std::string>& notes() const { return notes_; }
   // What the store survives now. Waits a few seconds at most for the disks to report.
@@ -95,7 +100,8 @@ class Store {
   absl::Status StartServing(const StoreOptions& options, uint32_t replicas_at_first);
   absl::Status Connect();
   absl::Status AwaitMajority();
-  absl::Status ApplySettings(uint32_t replicas, uint32_t replicas_at_first);
+  absl::Status ApplySettings(const StoreOptions& options, uint32_t replicas_at_first);
+  absl::Status ApplyErasure(const std::string& erasure);
   std::set<std::string> WorkingServers() const;
   // Has the masters' group own the shards, at its present address.
   absl::Status JoinMasters();

@@ -12,6 +12,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "client/chunk/local_io.h"
+#include "client/chunk/own_write.h"
 #include "client/chunk/range_receiver.h"
 #include "client/chunk/small_writes.h"
 #include "common/base/check.h"
@@ -151,7 +152,8 @@ class BlockingCall {
 
 absl::Status ValidateWrite(const ChunkWriteRequest& request) {
   if (request.handle.value() == 0 || request.chain.empty() || request.chain.size() > kReplicasMax ||
-      request.length_hint_bytes > kChunkBytesMax) {
+      request.length_hint_bytes > kChunkBytesMax ||
+      (request.data != nullptr && request.length_hint_bytes == 0)) {
     return InvalidArgument(absl::StrCat("a chunk needs a handle, a chain of 1 to ", kReplicasMax,
                                         " servers and at most ", kChunkBytesMax, " bytes"));
   }
@@ -168,10 +170,9 @@ class WriteMessages {
 
   // The next message; once at_end() there is none. Errors of the source as they are.
   absl::StatusOr<grpc::ByteBuffer> Next(ChunkSource source) {
-    std::unique_ptr<BufferPool::Buffer> buffer = buffers_.Take();
-    const size_t wanted = std::min<uint64_t>(buffer->size(), length_max_ - length_);
-    ASSIGN_OR_RETURN(const size_t got, source(buffer->data(), wanted));
-    CHECK_LE(got, wanted);
+    size_t wanted = 0;
+    ASSIGN_OR_RETURN(grpc::Slice data, TakeData(source, wanted));
+    const size_t got = data.size();
     if (length_ == 0 && got == 0) {
       return InvalidArgument("a chunk must have at least one byte");
     }
@@ -179,8 +180,8 @@ class WriteMessages {
     message.payload.offset_bytes = length_;
     for (size_t at = 0; at < got; at += kBlockBytes) {
       const size_t bytes = std::min<size_t>(kBlockBytes, got - at);
-      message.payload.blocks.push_back(
-          ComputeCrc32c(absl::string_view(buffer->data() + at, bytes)));
+      message.payload.blocks.push_back(ComputeCrc32c(
+          absl::string_view(reinterpret_cast<const char*>(data.begin()) + at, bytes)));
     }
     if (length_ == 0) {
       v1::WriteChunkHeader& header = message.header.emplace();
@@ -191,7 +192,7 @@ class WriteMessages {
     }
     crc_ = AppendBlocks(crc_, message.payload.blocks, got);
     length_ += static_cast<uint32_t>(got);
-    message.payload.data.push_back(SliceOf(std::move(buffer), got));
+    message.payload.data.push_back(std::move(data));
     at_end_ = got < wanted || length_ == length_max_;
     if (at_end_) {
       message.finish.emplace().set_length_bytes(length_);
@@ -205,6 +206,21 @@ class WriteMessages {
   Crc32c crc32c() const { return crc_; }
 
  private:
+  absl::StatusOr<grpc::Slice> TakeData(ChunkSource source, size_t& wanted) {
+    if (request_.data != nullptr) {
+      using Owner = std::shared_ptr<const char>;
+      wanted = std::min(kBulkPayloadBytesMax, length_max_ - length_);
+      return grpc::Slice(
+          const_cast<char*>(request_.data.get()) + length_, wanted,
+          [](void* owner) { delete static_cast<Owner*>(owner); }, new Owner(request_.data));
+    }
+    std::unique_ptr<BufferPool::Buffer> buffer = buffers_.Take();
+    wanted = std::min<uint64_t>(buffer->size(), length_max_ - length_);
+    ASSIGN_OR_RETURN(const size_t got, source(buffer->data(), wanted));
+    CHECK_LE(got, wanted);
+    return SliceOf(std::move(buffer), got);
+  }
+
   const ChunkWriteRequest& request_;
   BufferPool& buffers_;
   const uint64_t length_max_;
@@ -282,6 +298,10 @@ absl::StatusOr<ChunkWriteResult> ChunkIo::WriteChunk(const ChunkWriteRequest& re
   RETURN_IF_ERROR(ValidateWrite(request));
   const bool batches = request.may_batch && request.length_hint_bytes > 0 &&
                        request.length_hint_bytes <= kBlockBytes;
+  if (!batches) {
+    if (auto written = WriteInProcess(impl_->options.write_own_chunk, request))
+      return *std::move(written);
+  }
   if (!batches || !impl_->options.write_own_chunks) {  // a direct call is cheaper than the socket
     if (auto written = impl_->local.Write(request, source)) {
       return *std::move(written);
@@ -415,6 +435,7 @@ absl::Status ChunkIo::Impl::Read(const ChunkReadRequest& request, RangeReceiver&
   const uint64_t delivered = receiver.delivered_bytes();
   wire.set_offset_bytes(request.offset_bytes + delivered);
   wire.set_length_bytes(request.length_bytes == 0 ? 0 : request.length_bytes - delivered);
+  wire.set_stored_only(request.stored_only);
   wire.set_message_bytes(static_cast<uint32_t>(options.message_bytes));
   Begun begun =
       Begin(request.replica.address(), kReadMethod, request.timeout, SerializeMessage(wire),

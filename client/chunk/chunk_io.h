@@ -34,6 +34,7 @@ struct ChunkIoOptions {
   // As in ClientOptions.
   FindOpenChunk find_open_chunk = nullptr;
   WriteOwnChunks write_own_chunks = nullptr;
+  WriteOwnChunk write_own_chunk = nullptr;
 };
 
 // Where the bytes of a chunk come from: fills `out` with up to `bytes` bytes and returns how many;
@@ -69,6 +70,9 @@ struct ChunkWriteRequest {
   // A chunk whose length hint is at most kBlockBytes may go to each server directly, in one call with
   // other such chunks. After an error some servers may have it.
   bool may_batch = false;
+  // If set, the length_hint_bytes that the source would give. They may be sent without a copy and without
+  // asking the source, and must not change while this is shared.
+  std::shared_ptr<const char> data = nullptr;
 };
 
 struct ChunkWriteResult {
@@ -87,6 +91,7 @@ struct ChunkReadRequest {
   // given to the sink all the same; what it was not given is unverified.
   char* destination = nullptr;
   bool leave_if_silent = false;  // as for a write
+  bool stored_only = false;      // the server is not to assemble an erasure-coded chunk
 };
 
 // Marks the error of a request that was given up because its server did not respond to probes

@@ -118,6 +118,33 @@ absl::Status RunFsck(Command& command) {
       findings == 0 ? std::string("nothing wrong") : absl::StrCat(findings, " findings"), "\n"));
 }
 
+// `indent` is empty for a chunk, and not for the fragments of one.
+std::string ChunkText(const v1::ChunkExplanation& chunk, const std::string& indent) {
+  std::string text = absl::StrCat(indent, indent.empty() ? "chunk " : "",
+                                  ChunkHandle(chunk.handle()).ToString(), ": ", chunk.standing());
+  if (!chunk.fragments().empty()) {
+    absl::StrAppend(&text, "; ", FormatBytes(chunk.length_bytes()), ", erasure-coded as ",
+                    chunk.data_fragments(), "+", chunk.parity_fragments());
+  } else if (!indent.empty()) {
+    absl::StrAppend(&text, "; ", FormatBytes(chunk.length_bytes()));
+  } else if (chunk.length_bytes() > 0) {
+    absl::StrAppendFormat(&text, "; %s, %d replicas wanted, heat %.1f",
+                          FormatBytes(chunk.length_bytes()), chunk.wanted_replicas(), chunk.heat());
+  }
+  text += "\n";
+  for (const auto& replica : chunk.replicas()) {
+    absl::StrAppend(&text, indent, "  on ", replica.name(), ": ", replica.standing(), "\n");
+  }
+  if (!chunk.need().empty()) {
+    absl::StrAppend(&text, indent, "  ", chunk.need(), "\n");
+  }
+  for (const std::string& line : chunk.history()) {
+    absl::StrAppend(&text, indent, "  ", line, "\n");
+  }
+  for (const v1::ChunkExplanation& fragment : chunk.fragments()) text += ChunkText(fragment, "  ");
+  return text;
+}
+
 std::string ExplanationText(const v1::ExplainResponse& explanation) {
   std::string text;
   if (explanation.has_object()) {
@@ -143,23 +170,7 @@ std::string ExplanationText(const v1::ExplainResponse& explanation) {
     absl::StrAppend(&text, "  ", note, "\n");
   }
   for (const v1::ChunkExplanation& chunk : explanation.chunks()) {
-    absl::StrAppend(&text, "chunk ", ChunkHandle(chunk.handle()).ToString(), ": ",
-                    chunk.standing());
-    if (chunk.length_bytes() > 0) {
-      absl::StrAppendFormat(&text, "; %s, %d replicas wanted, heat %.1f",
-                            FormatBytes(chunk.length_bytes()), chunk.wanted_replicas(),
-                            chunk.heat());
-    }
-    text += "\n";
-    for (const auto& replica : chunk.replicas()) {
-      absl::StrAppend(&text, "  on ", replica.name(), ": ", replica.standing(), "\n");
-    }
-    if (!chunk.need().empty()) {
-      absl::StrAppend(&text, "  ", chunk.need(), "\n");
-    }
-    for (const std::string& line : chunk.history()) {
-      absl::StrAppend(&text, "  ", line, "\n");
-    }
+    text += ChunkText(chunk, "");
   }
   return text;
 }

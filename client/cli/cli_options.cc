@@ -90,9 +90,9 @@ CliParse ParseCliWith(const std::vector<std::string>& arguments, void (*add_verb
                 "the cluster, then 10m)")
       .Footer(kExamples);
   Verbs verbs(line, options);
-  for (const auto add :
-       {AddObjectVerbs, AddServerVerbs, AddHealthVerb, AddGroupVerbs, AddRebalanceVerbs,
-        AddDrainVerbs, AddCheckVerbs, AddSettingsVerb, AddPoolVerbs, AddKeyVerbs}) {
+  for (const auto add : {AddObjectVerbs, AddServerVerbs, AddHealthVerb, AddGroupVerbs,
+                         AddRebalanceVerbs, AddDrainVerbs, AddCheckVerbs, AddSettingsVerb,
+                         AddProtectionVerb, AddPoolVerbs, AddKeyVerbs}) {
     add(verbs);
   }
   add_verbs(verbs);

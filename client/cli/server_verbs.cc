@@ -14,6 +14,7 @@
 #include "client/admin/redundancy.h"
 #include "client/cli/command.h"
 #include "client/cli/json_output.h"
+#include "client/cli/protection_text.h"
 #include "client/cli/server_lookup.h"
 #include "client/cli/server_names.h"
 #include "client/cli/text_output.h"
@@ -51,8 +52,11 @@ std::string MaintenanceText(const v1::GetMaintenanceResponse& state) {
   const uint64_t short_chunks =
       repair.chunks_one_left() + repair.chunks_two_left() + repair.chunks_more_left();
   if (repair.chunks_lost() > 0) {
-    absl::StrAppend(&text, "lost       ", repair.chunks_lost(),
-                    " chunks have no live replica; 'ballast fsck' names them\n");
+    absl::StrAppend(
+        &text, "lost       ", repair.chunks_lost(),
+        state.has_protection()
+            ? " chunks or fragments cannot be read or rebuilt; 'ballast fsck' names them\n"
+            : " chunks have no live replica; 'ballast fsck' names them\n");
   }
   if (short_chunks > 0 || repair.copies_under_way() > 0) {
     absl::StrAppendFormat(
@@ -88,6 +92,9 @@ std::string MaintenanceText(const v1::GetMaintenanceResponse& state) {
                     " shards are not judged yet: servers have not reported them\n");
   }
   absl::StrAppend(&text, "balance    ", RebalanceProgressText(state.rebalance()), "\n");
+  if (const std::string conversion = ConversionText(state.protection()); !conversion.empty()) {
+    absl::StrAppend(&text, "protection ", conversion, "\n");
+  }
   if (state.doomed_bytes() > 0) {
     absl::StrAppend(&text, "deleted    ", FormatBytes(state.doomed_bytes()), " become free in ",
                     WaitText(state.doomed_first_ms()), " to ", WaitText(state.doomed_last_ms()),

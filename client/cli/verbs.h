@@ -58,6 +58,7 @@ void AddRebalanceVerbs(Verbs& verbs);
 void AddDrainVerbs(Verbs& verbs);
 void AddCheckVerbs(Verbs& verbs);
 void AddSettingsVerb(Verbs& verbs);
+void AddProtectionVerb(Verbs& verbs);
 void AddPoolVerbs(Verbs& verbs);
 void AddKeyVerbs(Verbs& verbs);
 

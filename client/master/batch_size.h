@@ -17,7 +17,9 @@ class BatchSize {
   bool TryAdd(const v1::BatchRequest::Operation& operation) {
     const size_t bytes = operation.ByteSizeLong() + 16;
     const size_t handles = operation.begin_write().chunk_count();
-    const size_t placements = operation.begin_write().no_placement() ? 0 : handles;
+    const size_t placements =
+        (operation.begin_write().no_placement() ? 0 : handles) +
+        (operation.begin_write().with_stripes() ? handles * kStripePlacementWeight : 0);
     if (count_ > 0 &&
         (count_ == kBatchOperationsMax || bytes_ + bytes > kBytesMax ||
          handles_ + handles > kBatchHandlesMax || placements_ + placements > kBatchPlacementsMax)) {

@@ -300,6 +300,7 @@ absl::StatusOr<v1::GetObjectResponse> MetadataClient::GetVersion(const std::stri
   v1::GetObjectRequest request;
   request.set_key(key);
   request.set_offset_bytes(offset_bytes);
+  request.set_with_stripes(true);
   return AskForVersion<v1::GetObjectResponse>(*this, request, version_id, control);
 }
 

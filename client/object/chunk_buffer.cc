@@ -55,6 +55,7 @@ ChunkBuffer::~ChunkBuffer() { counted_in_process -= counted_bytes_; }
 
 absl::StatusOr<uint64_t> ChunkBuffer::Fill(ChunkSource source) {
   if (file_.get() < 0) {
+    if (memory_.use_count() > 1) memory_.reset(new char[capacity_bytes_]);
     return source(memory_.get(), capacity_bytes_);
   }
   crc32c_ = Crc32c();

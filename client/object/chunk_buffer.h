@@ -25,6 +25,10 @@ class ChunkBuffer {
   absl::StatusOr<uint64_t> Fill(ChunkSource source);
   // Requires: it holds these bytes.
   absl::Status Read(uint64_t offset, char* out, size_t bytes) const;
+  // What it holds, unless that is in a file. Fill leaves these bytes alone while they are shared.
+  std::shared_ptr<const char> memory() const {
+    return file_.get() < 0 ? std::shared_ptr<const char>(memory_, memory_.get()) : nullptr;
+  }
   // Of what went into a file, for what comes out of it to be compared with; absent in memory.
   std::optional<Crc32c> crc32c() const { return crc32c_; }
 
@@ -32,7 +36,7 @@ class ChunkBuffer {
   const uint64_t capacity_bytes_;
   uint64_t counted_bytes_ = 0;  // towards the limit
   OwnedDescriptor file_;
-  std::unique_ptr<char[]> memory_;  // with a file: one step of filling it
+  std::shared_ptr<char[]> memory_;  // with a file: one step of filling it
   std::optional<Crc32c> crc32c_;
 };
 

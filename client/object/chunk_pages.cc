@@ -8,6 +8,7 @@
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
+#include "common/types/stripe.h"
 
 namespace ballast::client {
 
@@ -32,9 +33,13 @@ absl::Status ChunkPages::CheckPage(const Page& page) const {
                                       chunk.offset_bytes() ==
                                           page[i - 1].offset_bytes() + page[i - 1].length_bytes();
     const bool is_last = chunk.position() + 1 == object_.chunk_count();
-    if (!follows || chunk.length_bytes() == 0 || chunk.length_bytes() > kChunkBytesMax ||
-        chunk.position() >= object_.chunk_count() || end < chunk.offset_bytes() ||
-        end > object_.size_bytes() || is_last != (end == object_.size_bytes())) {
+    const bool stripe_fits =
+        !chunk.has_stripe() || (ValidateStripe(chunk.stripe()).ok() &&
+                                chunk.stripe().length_bytes() == chunk.length_bytes());
+    if (!follows || !stripe_fits || chunk.length_bytes() == 0 ||
+        chunk.length_bytes() > kChunkBytesMax || chunk.position() >= object_.chunk_count() ||
+        end < chunk.offset_bytes() || end > object_.size_bytes() ||
+        is_last != (end == object_.size_bytes())) {
       return absl::InternalError(
           absl::StrCat("the master's chunk list is inconsistent at chunk ", chunk.position()));
     }
@@ -109,6 +114,7 @@ absl::StatusOr<v1::ChunkInfo> ChunkPages::Refetch(const v1::ChunkInfo& old) {
 absl::StatusOr<ChunkPages::Page> ChunkPages::Fetch(v1::GetChunksRequest request) {
   request.set_key(object_.key());
   request.set_generation(object_.generation());
+  request.set_with_stripes(true);
   const auto response = metadata_.Ask<v1::GetChunksResponse>(request, control_);
   if (!response.ok()) {
     if (ReasonOf(response.status()) == v1::REASON_OBJECT_NOT_FOUND) {

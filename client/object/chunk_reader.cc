@@ -30,48 +30,50 @@ v1::ReportBadReplicaRequest::Problem ProblemOf(const absl::Status& status) {
 
 }  // namespace
 
-struct ChunkReader::Attempt {
-  uint64_t delivered = 0;  // bytes of the piece, from its begin
-  Crc32c crc32c;           // of these
-  bool complete = false;
-  bool has_alternative = false;   // to the replica that is being tried
-  absl::Status fatal;             // not the replica's fault: ends the piece
-  absl::Status last;              // why the last replica failed
-  bool all_wrong = true;          // in this round every failure was wrong bytes
-  std::set<std::string> sources;  // servers that delivered some of it
-  std::set<std::string> reported;
-};
-
 absl::StatusOr<Crc32c> ChunkReader::Read(Piece piece, Deliver deliver) {
   RetryLoop loop(metadata_.environment(), options_.chunk_read_retry, &stop_);
   Rng rng(metadata_.environment().next_seed.fetch_add(1));
   Attempt attempt;
   int corrupt_rounds = 0;
   while (true) {
-    attempt.last = MakeError(v1::REASON_CHUNK_UNAVAILABLE,
-                             absl::StrCat("chunk ", ChunkHandle(piece.chunk.handle()).ToString(),
-                                          " has no live replica now"));
-    attempt.all_wrong = !piece.chunk.replicas().empty();
-    const std::vector<v1::ReplicaLocation> replicas = InOrder(piece.chunk, rng);
-    for (const v1::ReplicaLocation& replica : replicas) {
-      attempt.has_alternative = loop.tries() == 0 && &replica != &replicas.back();
-      TryReplica(piece, replica, deliver, attempt);
-      RETURN_IF_ERROR(attempt.fatal);
-      if (attempt.complete) {
-        return attempt.crc32c;
-      }
+    const Leave leave = loop.tries() == 0 ? Leave::kAllButLast : Leave::kNone;
+    if (piece.chunk.has_stripe()) {
+      TryStripe(piece, leave, rng, deliver, attempt);
+    } else {
+      TryReplicas(piece, leave, rng, deliver, attempt);
+    }
+    RETURN_IF_ERROR(attempt.fatal);
+    if (attempt.complete) {
+      return attempt.crc32c;
     }
     if (attempt.all_wrong && ++corrupt_rounds == kCorruptRoundsMax) {
-      return MakeError(
-          v1::REASON_CHECKSUM_MISMATCH,
-          absl::StrCat("every replica of chunk ", ChunkHandle(piece.chunk.handle()).ToString(),
-                       " is damaged: ", attempt.last.message()));
+      return MakeError(v1::REASON_CHECKSUM_MISMATCH,
+                       absl::StrCat(piece.chunk.has_stripe() ? "too much" : "every replica",
+                                    " of chunk ", ChunkHandle(piece.chunk.handle()).ToString(),
+                                    " is damaged: ", attempt.last.message()));
     }
     const absl::Status failed = MakeError(v1::REASON_CHUNK_UNAVAILABLE, attempt.last.message());
     if (!loop.AgainUnsent(failed)) {
       return stop_.cancelled() ? absl::CancelledError("cancelled") : loop.Explain(failed);
     }
     ASSIGN_OR_RETURN(piece.chunk, pages_.Refetch(piece.chunk));
+  }
+}
+
+void ChunkReader::TryReplicas(const Piece& piece, Leave leave, Rng& rng, Deliver deliver,
+                              Attempt& attempt) {
+  if (piece.chunk.replicas().empty()) {
+    attempt.last = MakeError(v1::REASON_CHUNK_UNAVAILABLE,
+                             absl::StrCat("chunk ", ChunkHandle(piece.chunk.handle()).ToString(),
+                                          " has no live replica now"));
+  }
+  attempt.all_wrong = !piece.chunk.replicas().empty();
+  const std::vector<v1::ReplicaLocation> replicas = InOrder(piece.chunk, rng);
+  for (const v1::ReplicaLocation& replica : replicas) {
+    attempt.has_alternative =
+        leave == Leave::kAll || (leave == Leave::kAllButLast && &replica != &replicas.back());
+    TryReplica(piece, replica, deliver, attempt);
+    if (attempt.complete || !attempt.fatal.ok()) return;
   }
 }
 
@@ -113,6 +115,7 @@ void ChunkReader::TryReplica(const Piece& piece, const v1::ReplicaLocation& repl
   request.offset_bytes = piece.begin + attempt.delivered;
   request.length_bytes = wanted;
   request.timeout = kReadTimeout;
+  request.stored_only = true;
   request.leave_if_silent = attempt.has_alternative;
   request.destination = piece.destination == nullptr ? nullptr : piece.destination + offset;
   const ChunkReadResult result = transport_.ReadChunk(request, sink);

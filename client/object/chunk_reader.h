@@ -37,7 +37,8 @@ struct Piece {
 // goes on where it stopped. Only a whole chunk that fails its own checksum is delivered anew from
 // its start. Replicas are tried as the master ordered them, by `choice` one drawn by lot before the
 // others, those that failed lately last; after all failed, their list is fetched anew, with growing
-// waits. Bad ones are reported once a piece.
+// waits. Bad ones are reported once a piece. Of a stripe it reads the data fragments, and decodes the
+// range of one that fails from k others, with at most 5 MiB of memory.
 // Concurrency: thread-safe. Ownership: everything given must outlive it.
 class ChunkReader {
  public:
@@ -60,7 +61,26 @@ class ChunkReader {
   absl::StatusOr<Crc32c> Read(Piece piece, Deliver deliver);
 
  private:
-  struct Attempt;  // what is known after each replica's try
+  // What is known after each replica's try.
+  struct Attempt {
+    uint64_t delivered = 0;  // bytes of the piece, from its begin
+    Crc32c crc32c;           // of these
+    bool complete = false;
+    bool has_alternative = false;   // to the replica that is being tried
+    absl::Status fatal;             // not the replica's fault: ends the piece
+    absl::Status last;              // why the last replica failed
+    bool all_wrong = true;          // in this round every failure was wrong bytes
+    std::set<std::string> sources;  // servers that delivered some of it
+    std::set<std::string> reported;
+  };
+  // Which silent servers are left for another source.
+  enum class Leave { kNone, kAllButLast, kAll };
+  class StripeRead;
+
+  // One round over the replicas of a chunk, or of a fragment.
+  void TryReplicas(const Piece& piece, Leave leave, Rng& rng, Deliver deliver, Attempt& attempt);
+  // One round over a stripe (chunk_reader_stripes.cc).
+  void TryStripe(const Piece& piece, Leave leave, Rng& rng, Deliver deliver, Attempt& attempt);
 
   std::vector<v1::ReplicaLocation> InOrder(const v1::ChunkInfo& chunk, Rng& rng) const;
   // One replica; adds what it delivered to `attempt`.

@@ -6,6 +6,7 @@
 #include <thread>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "client/object/space_wait.h"
 #include "common/base/check.h"
@@ -17,8 +18,8 @@
 namespace ballast::client {
 namespace {
 
-// A chunk's stream is ended by its stall timeout; this only bounds a server that trickles.
-constexpr absl::Duration kChunkTimeout = absl::Minutes(10);
+// A chunk that is sent from memory in one go cannot be cancelled meanwhile.
+constexpr uint64_t kUncancellableBytesMax = MiB(8);
 
 // Tries of one chunk that are given up as soon as a server is silent.
 constexpr int kImpatientTries = 4;
@@ -32,8 +33,11 @@ bool Contains(const std::vector<std::string>& ids, const std::string& id) {
 }
 
 bool NamesAny(const v1::ChunkPlacement& placement, const std::vector<std::string>& ids) {
-  return std::any_of(placement.servers().begin(), placement.servers().end(),
-                     [&](const v1::ReplicaLocation& s) { return Contains(ids, s.server_id()); });
+  const auto named = [&](const v1::ReplicaLocation& s) { return Contains(ids, s.server_id()); };
+  return absl::c_any_of(placement.servers(), named) ||
+         absl::c_any_of(placement.stripe().fragments(), [&](const v1::Stripe::Fragment& fragment) {
+           return absl::c_any_of(fragment.replicas(), named);
+         });
 }
 
 // Faults of ours, or of the whole set-up: another server would say the same.
@@ -98,8 +102,7 @@ absl::Status DraftWriter::Begin() {
   request.set_part_number(part_.number);
   {
     absl::MutexLock lock(&mu_);
-    request.set_chunk_count(static_cast<uint32_t>(
-        std::min<uint64_t>(ChunksLeftAtMost(), static_cast<uint64_t>(options_.puts_in_flight))));
+    request.set_chunk_count(static_cast<uint32_t>(std::min(ChunksLeftAtMost(), ChunksAhead())));
   }
   // The mean length, so that a short last chunk does not ask for the space of a whole one.
   const std::optional<uint64_t> size = source_.size_bytes();
@@ -107,6 +110,7 @@ absl::Status DraftWriter::Begin() {
                                   ? CeilDiv(*size, std::max<uint64_t>(request.chunk_count(), 1))
                                   : chunk_bytes_;
   request.set_chunk_bytes(static_cast<uint32_t>(std::clamp<uint64_t>(mean_bytes, 1, chunk_bytes_)));
+  request.set_with_stripes(request.chunk_bytes() >= kCodedChunkBytesMin);
   for (std::string& id : health_.ToAvoid(RealClock().SteadyNow())) {
     request.add_avoid_server_ids(std::move(id));
   }
@@ -120,6 +124,13 @@ absl::Status DraftWriter::Begin() {
   placements_.assign(response.chunks().begin(), response.chunks().end());
   draft_touched_ = RealClock().SteadyNow();
   return absl::OkStatus();
+}
+
+uint64_t DraftWriter::ChunksAhead() const {
+  const uint64_t ahead =
+      source_.size_bytes().has_value() ? options_.allocate_ahead_bytes / chunk_bytes_ : 0;
+  return std::max<uint64_t>(std::min<uint64_t>(ahead, kAllocateChunksMax),
+                            std::max(options_.puts_in_flight, 1));
 }
 
 uint64_t DraftWriter::ChunksLeftAtMost() {
@@ -235,12 +246,16 @@ absl::Status DraftWriter::StoreChunk(Job& job) {
         sources.pointer_begin(), sources.pointer_end(),
         [&](const v1::ReplicaLocation* s) { return !Contains(avoid, s->server_id()); });
     absl::Status failed;
-    const auto placement = TakePlacement(job.length_bytes, avoid);
+    auto placement = TakePlacement(job.length_bytes, avoid);
     if (placement.ok() && placement->servers().empty()) {
       return absl::InternalError("the master placed a chunk on no server");
     }
     if (placement.ok()) {
-      const auto chain = ChainOf(*placement, avoid, failed_here);
+      std::vector<v1::ReplicaLocation> chain = StripeServers(job, *placement);
+      if (chain.empty()) {
+        placement->clear_stripe();
+        chain = ChainOf(*placement, avoid, failed_here);
+      }
       const auto roomy = std::count_if(
           chain.begin(), chain.end(),
           [&](const v1::ReplicaLocation& s) { return !full.contains(s.server_id()); });
@@ -252,7 +267,10 @@ absl::Status DraftWriter::StoreChunk(Job& job) {
       // A server that is chosen again although it failed has no substitute, and is waited for.
       const bool leave_if_silent =
           loop.tries() < kImpatientTries && !NamesAny(*placement, failed_here);
-      const auto result = TryChunk(job, *placement, chain, leave_if_silent, &source_status);
+      const auto result =
+          placement->has_stripe()
+              ? TryStripe(job, *placement->mutable_stripe(), leave_if_silent, &source_status)
+              : TryChunk(job, *placement, chain, leave_if_silent, &source_status);
       RETURN_IF_ERROR(source_status);
       absl::Status status = result.status();
       if (result.ok()) {
@@ -325,25 +343,7 @@ absl::StatusOr<ChunkWriteResult> DraftWriter::TryChunk(
   uint64_t given = 0;
   const auto give = [&](char* out, size_t bytes) -> absl::StatusOr<size_t> {
     const size_t wanted = std::min<uint64_t>(bytes, job.length_bytes - given);
-    if (stop_.cancelled()) {
-      *source_status = absl::CancelledError("cancelled");
-      return *source_status;
-    }
-    if (job.buffer != nullptr) {
-      RETURN_IF_ERROR(*source_status = job.buffer->Read(given, out, wanted));
-    } else {
-      const auto n = source_.ReadAt(job.offset_bytes + given, out, wanted, stop_);
-      if (!n.ok()) {
-        *source_status = n.status();
-        return n.status();
-      }
-      if (*n < wanted) {
-        *source_status = absl::FailedPreconditionError(absl::StrCat(
-            "the source became shorter while it was being stored: ", *source_.size_bytes(),
-            " bytes at first, now ", job.offset_bytes + given + *n, "; nothing was stored"));
-        return *source_status;
-      }
-    }
+    RETURN_IF_ERROR(*source_status = ReadJob(job, given, out, wanted));
     given += wanted;
     if (put_.progress != nullptr) {
       put_.progress->bytes_done += wanted;
@@ -357,6 +357,8 @@ absl::StatusOr<ChunkWriteResult> DraftWriter::TryChunk(
   request.timeout = kChunkTimeout;
   request.leave_if_silent = leave_if_silent;
   request.may_batch = true;
+  if (job.buffer != nullptr && job.length_bytes <= kUncancellableBytesMax)
+    request.data = job.buffer->memory();
   auto result = job.copy.sources().empty() ? transport_.WriteChunk(request, give)
                                            : transport_.CopyChunk(request, job.copy);
   if (put_.progress != nullptr) {
@@ -383,9 +385,10 @@ absl::Status DraftWriter::Seal(const Job& job, const v1::ChunkPlacement& placeme
   sealed.set_length_bytes(result.length_bytes);
   sealed.set_crc32c(result.crc32c.value);
   for (const v1::ReplicaLocation& server : chain) {
-    sealed.add_server_indexes(server.server_index());
+    if (!placement.has_stripe()) sealed.add_server_indexes(server.server_index());
     health_.Works(server.server_id());
   }
+  if (placement.has_stripe()) *sealed.mutable_stripe() = placement.stripe();
   const std::string& first = chain.front().address();
   if (std::all_of(chain.begin(), chain.end(),
                   [&](const v1::ReplicaLocation& s) { return OnSameHost(s.address(), first); })) {
@@ -401,7 +404,9 @@ absl::Status DraftWriter::Seal(const Job& job, const v1::ChunkPlacement& placeme
     done_.resize(job.position + 1);
   }
   done_[job.position] = {result.length_bytes, result.crc32c};
-  const uint32_t replicas = static_cast<uint32_t>(chain.size());
+  const uint32_t replicas =
+      placement.has_stripe() ? std::min(placement.stripe().parity_fragments() + 1, wanted_replicas_)
+                             : static_cast<uint32_t>(chain.size());
   least_replicas_ = least_replicas_ == 0 ? replicas : std::min(least_replicas_, replicas);
   return absl::OkStatus();
 }
@@ -455,8 +460,7 @@ absl::StatusOr<v1::ChunkPlacement> DraftWriter::TakePlacement(
       // Handles are cheap: one that was placed before a server failed is let go.
     }
     if (avoid.empty()) {
-      count += static_cast<uint32_t>(std::min<uint64_t>(
-          ChunksLeftAtMost(), static_cast<uint64_t>(options_.puts_in_flight - 1)));
+      count += static_cast<uint32_t>(std::min(ChunksLeftAtMost(), ChunksAhead() - 1));
     }
   }
   ASSIGN_OR_RETURN(auto fresh, Allocate(count, count == 1 ? length_bytes : chunk_bytes_, avoid));
@@ -476,6 +480,7 @@ absl::StatusOr<std::vector<v1::ChunkPlacement>> DraftWriter::Allocate(
   request.set_draft_id(draft_id_);
   request.set_chunk_count(count);
   request.set_chunk_bytes(static_cast<uint32_t>(length_bytes));
+  request.set_with_stripes(count > 0);
   for (const std::string& id : avoid) {
     request.add_avoid_server_ids(id);
   }

@@ -72,6 +72,9 @@ class DraftWriter {
     const ChunkBuffer* buffer = nullptr;  // null: reread from the source
     bool is_all = false;                  // the object has no other chunk
   };
+  // A chunk's stream is ended by its stall timeout; this only bounds a server that trickles.
+  static constexpr absl::Duration kChunkTimeout = absl::Minutes(10);
+
   struct Done {
     uint32_t length_bytes = 0;  // 0: not yet
     Crc32c crc32c;
@@ -101,6 +104,17 @@ class DraftWriter {
   absl::StatusOr<ChunkWriteResult> TryChunk(const Job& job, const v1::ChunkPlacement& placement,
                                             const std::vector<v1::ReplicaLocation>& chain,
                                             bool leave_if_silent, absl::Status* source_status);
+  // Exactly `bytes` at this offset of the job. Thread-safe.
+  absl::Status ReadJob(const Job& job, uint64_t offset, char* out, size_t bytes);
+
+  // --- draft_writer_stripes.cc ---
+  // The servers of the placement's fragments, in order. Empty if the chunk is to be replicated.
+  std::vector<v1::ReplicaLocation> StripeServers(const Job& job,
+                                                 const v1::ChunkPlacement& placement) const;
+  // As TryChunk. Completes the stripe for Seal; an error names the server that failed.
+  absl::StatusOr<ChunkWriteResult> TryStripe(const Job& job, v1::Stripe& stripe,
+                                             bool leave_if_silent, absl::Status* source_status);
+
   // Remembers the failure of a write to `chain`; returns the id of the server that caused it.
   std::string Blame(const std::vector<v1::ReplicaLocation>& chain, const absl::Status& status);
   // CHUNK_UNAVAILABLE: write it again.
@@ -123,6 +137,8 @@ class DraftWriter {
   void Fail(const absl::Status& status);
   void TouchDraft();
   CallControl Control() { return {&stop_, {}}; }
+  // How many chunks one call allocates at most.
+  uint64_t ChunksAhead() const;
   uint64_t ChunksLeftAtMost() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   MetadataClient& metadata_;

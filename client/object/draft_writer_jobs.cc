@@ -53,6 +53,22 @@ absl::StatusOr<std::unique_ptr<DraftWriter::Job>> DraftWriter::NextJob(
   return job;
 }
 
+absl::Status DraftWriter::ReadJob(const Job& job, uint64_t offset, char* out, size_t bytes) {
+  if (stop_.cancelled()) {
+    return absl::CancelledError("cancelled");
+  }
+  if (job.buffer != nullptr) {
+    return job.buffer->Read(offset, out, bytes);
+  }
+  ASSIGN_OR_RETURN(const size_t got, source_.ReadAt(job.offset_bytes + offset, out, bytes, stop_));
+  if (got < bytes) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the source became shorter while it was being stored: ", *source_.size_bytes(),
+        " bytes at first, now ", job.offset_bytes + offset + got, "; nothing was stored"));
+  }
+  return absl::OkStatus();
+}
+
 absl::Status DraftWriter::Locate(Job& job) {
   const uint64_t size = *source_.size_bytes();
   job.length_bytes = std::min(chunk_bytes_, size - job.offset_bytes);

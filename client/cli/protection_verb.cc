@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+// The subcommand `protection`.
+#include <memory>
+
+#include "absl/strings/str_cat.h"
+#include "client/admin/protection.h"
+#include "client/cli/command.h"
+#include "client/cli/protection_text.h"
+#include "client/cli/verbs.h"
+#include "common/base/status_macros.h"
+#include "common/rpc/shardctl_client.h"
+
+namespace ballast::client {
+namespace {
+
+constexpr absl::Duration kConversionPoll = absl::Milliseconds(250);
+constexpr int kPollsPerProgressNote = 20;
+
+struct ProtectionFlags {
+  std::string bucket;
+  FlagText survive;
+  FlagText erasure;
+  bool inherit = false;
+  bool wait = false;
+
+  bool sets() const { return survive.has_value() || erasure.has_value(); }
+};
+
+absl::StatusOr<v1::UpdateSettingsRequest> UpdateOf(const ProtectionFlags& flags,
+                                                   const v1::Settings& now) {
+  ASSIGN_OR_RETURN(v1::Protection protection, ParseErasure(flags.erasure.value_or("auto")));
+  protection.set_bucket(flags.bucket);
+  std::optional<uint32_t> failures;
+  if (flags.survive.has_value()) {
+    ASSIGN_OR_RETURN(const uint64_t count, ParseCount("--survive", *flags.survive));
+    failures = static_cast<uint32_t>(std::min<uint64_t>(count, kReplicasMax));
+  }
+  return PlanProtection(now, std::move(protection), failures);
+}
+
+absl::Status CheckProtection(const ProtectionFlags& flags, const std::set<std::string>& given) {
+  if (given.contains("BUCKET") && flags.bucket.empty()) return Misuse("BUCKET is empty");
+  if (flags.inherit && (flags.bucket.empty() || flags.sets())) {
+    return Misuse("--inherit needs a bucket, and excludes --survive and --erasure");
+  }
+  v1::Settings any;
+  any.set_default_replicas(1);
+  const absl::Status status = flags.sets() ? UpdateOf(flags, any).status() : absl::OkStatus();
+  return status.ok() ? status : Misuse(status.message());
+}
+
+absl::Status ChangeProtection(Command& command, const ProtectionFlags& flags) {
+  v1::UpdateSettingsRequest request;
+  if (flags.inherit) {
+    request.set_remove_protection(flags.bucket);
+  } else {
+    ASSIGN_OR_RETURN(const auto known, command.client->controller().Watch(v1::WatchRequest()));
+    ASSIGN_OR_RETURN(request, UpdateOf(flags, known.registry().settings()));
+  }
+  return UpdateProtection(*command.client, request);
+}
+
+absl::Status RunProtection(Command& command, const ProtectionFlags& flags) {
+  if (flags.sets() || flags.inherit) RETURN_IF_ERROR(ChangeProtection(command, flags));
+  // Objects whose number of replicas is still changing show up as work a moment later.
+  constexpr int kIdlePollsNeeded = 3;
+  for (int polls = 0, idle = 0;; ++polls) {
+    ASSIGN_OR_RETURN(const ProtectionStatus status,
+                     GetProtection(*command.client, &command.cancel));
+    idle = status.state.converting() ? 0 : idle + 1;
+    if (!flags.wait || idle == kIdlePollsNeeded) {
+      return PrintEither(command, ProtectionJson(status), ProtectionText(status));
+    }
+    const std::string progress = ConversionText(status.state);
+    if (polls % kPollsPerProgressNote == 0 && !progress.empty() && command.notes_wanted())
+      Note(progress);
+    if (command.cancel.WaitFor(kConversionPoll)) {
+      return absl::CancelledError("stopped waiting; the conversion continues");
+    }
+  }
+}
+
+}  // namespace
+
+void AddProtectionVerb(Verbs& verbs) {
+  const auto flags = std::make_shared<ProtectionFlags>();
+  verbs
+      .Add(
+          "protection", "Show or change how many failures data survives, and its erasure coding",
+          [flags](Command& command) { return RunProtection(command, *flags); },
+          [flags](const std::set<std::string>& given) { return CheckProtection(*flags, given); })
+      .Positional("BUCKET", &flags->bucket, "Change this bucket instead of the default", false)
+      .String("--survive", &flags->survive,
+              "Lost disks or machines to survive, 0 to 4; implies --erasure auto")
+      .String("--erasure", &flags->erasure,
+              "auto (choose the profile from the disks), off (replicas), or K+M such as 4+2")
+      .Bool("--inherit", &flags->inherit, "Let the bucket follow the default again")
+      .Bool("--wait", &flags->wait, "Wait until stored data has been converted")
+      .Footer(
+          "Stored data is converted in the background. Chunks under 1 MiB, and objects with a "
+          "requested "
+          "number of replicas, stay replicated. Example: ballast protection --survive 2");
+}
+
+}  // namespace ballast::client
