@@ -49,13 +49,14 @@ class ClientTest(ClusterCase):
     @staticmethod
     def high_water(pid):
         """The most memory that a process ever had, in bytes; 0 if it is gone. (wait4's ru_maxrss
-        would count what this interpreter had when it forked.)"""
+        would count what this interpreter had when it forked.) Without the mapped program and
+        libraries, whose resident part depends on the page cache."""
         try:
             status = Path(f"/proc/{pid}/status").read_text()
         except OSError:
             return 0
-        found = re.search(r"VmHWM:\s+(\d+) kB", status)
-        return int(found.group(1)) * KIB if found else 0
+        found = re.search(r"VmHWM:\s+(\d+) kB.*RssFile:\s+(\d+) kB", status, re.S)
+        return (int(found.group(1)) - int(found.group(2))) * KIB if found else 0
 
     # --- bytes ---------------------------------------------------------------------------------
 
@@ -128,7 +129,7 @@ class ClientTest(ClusterCase):
             while copy.poll() is None:
                 peak = max(peak, self.high_water(copy.pid))
         self.assertEqual(copy.returncode, 0)
-        self.assertGreater(peak, 16 * MIB, "it was seen at work")
+        self.assertGreater(peak, MIB, "it was seen at work")
         self.assertLess(peak, 192 * MIB)
         facts = [json.loads(self.done("stat", key, "--json")) for key in ("cp/large", "cp/again")]
         self.assertEqual(facts[0]["crc32c"], facts[1]["crc32c"])
@@ -325,7 +326,7 @@ class ClientTest(ClusterCase):
 
     def test_memory_does_not_grow_with_the_object(self):
         size = 512 * MIB
-        limit = (64 + 4 * 3) * MIB
+        limit = 64 * MIB
         source = self.scratch / "sparse"
         with open(source, "wb") as out:
             out.truncate(size)
