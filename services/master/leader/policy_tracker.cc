@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/types/server_place.h"
 #include "common/types/stripe.h"
 
 namespace ballast::master {
@@ -16,7 +17,11 @@ FailureDomains PolicyTracker::Survey(Fleet& fleet, SteadyTime now) {
   double reported = 0;
   for (size_t i = 0; i < view.size(); ++i) {
     const ServerView& server = view.at(i);
-    if (!server.managed) continue;
+    const ServerDirectory& directory = fleet.directory();
+    if (!server.managed ||
+        (!server.live && WasReplaced(directory.registry(), *directory.Find(server.server)))) {
+      continue;
+    }
     Disk& disk = disks_.try_emplace(server.server, Disk{0, now}).first->second;
     if (fleet.liveness.state(server.server) != LivenessState::kDead) disk.last_seen = now;
     if (server.accepts && server.capacity_bytes > 0) disk.capacity_bytes = server.capacity_bytes;

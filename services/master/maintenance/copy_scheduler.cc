@@ -81,7 +81,8 @@ SourceList RankSources(const ChunkStatus& chunk, ServerIndex target, const CopyL
     }
   };
   for (const ReplicaStatus& replica : chunk.replicas) consider(replica);
-  if (chunk.rebuildable()) {
+  // The target may report a rebuilt fragment before its result arrives.
+  if (choices.empty() && chunk.stripe.has_value() && chunk.stripe->readable()) {
     for (const StripeStatus::Holder& holder : chunk.stripe->holders) consider(holder.replica);
   }
   std::sort(choices.begin(), choices.end());
