@@ -87,6 +87,7 @@ std::vector<ChunkChecker::Place> ChunkChecker::OnCommit(size_t group, RaftIndex 
                                                         absl::string_view command) {
   if (const auto broken = log_.Apply(group, index, command); !broken.empty()) Violate(broken);
   CheckHeldBack();
+  CheckNewStripes();
   std::vector<Place> fresh;
   std::map<Place, absl::Duration> trims;
   log_.ForEachShard([&](const master::Shard& shard) {
@@ -95,6 +96,7 @@ std::vector<ChunkChecker::Place> ChunkChecker::OnCommit(size_t group, RaftIndex 
       const auto known = trims_since_.find(place);
       if (known == trims_since_.end()) {
         fresh.push_back(place);
+        LeaveHome(place.first, server);
       }
       trims[place] = known == trims_since_.end() ? sim_.SteadyNow().SinceOrigin() : known->second;
     });
@@ -256,6 +258,7 @@ void ChunkChecker::Examine(DiskId id, ChunkHandle handle) {
   }
   const Disk& disk = *disks_[id];
   const bool sound = !disk.lost && (HasSoundFile(disk, handle) || SoundRecords(disk, handle) > 0);
+  if (it->second.stripe.has_value()) ExamineFragment(id, handle, it->second, sound);
   if (sound) {
     it->second.sound.insert(id);
     it->second.rotten.erase(id);
@@ -299,8 +302,9 @@ bool ChunkChecker::IsDoomed(ChunkHandle handle) const {
 }
 
 void ChunkChecker::CheckNotLost(ChunkHandle handle, const Chunk& chunk) {
-  if (chunk.sound.empty() && chunk.acked && Needed(handle, chunk)) {
-    Violate(absl::StrCat("I1: chunk ", handle.ToString(), " has no sound replica left"));
+  const bool lost = IsFragment(chunk) ? !IsDecodable(*chunk.stripe) : chunk.sound.empty();
+  if (lost && chunk.acked && Needed(handle, chunk)) {
+    Violate(absl::StrCat("I1: chunk ", handle.ToString(), " cannot be restored from the disks"));
   }
 }
 
@@ -389,6 +393,7 @@ bool ChunkChecker::MayDestroy(DiskId disk, ChunkHandle handle) const {
   if (it == chunks_.end() || !it->second.sound.contains(disk)) {
     return true;
   }
+  if (IsFragment(it->second)) return MayDestroyFragments(disk, *it->second.stripe, handle);
   const bool matters =
       Needed(handle, it->second) || (it->second.server_acked && log_.IsReferenced(handle));
   if (!matters) {
@@ -402,13 +407,14 @@ bool ChunkChecker::MayDestroy(DiskId disk, ChunkHandle handle) const {
 bool ChunkChecker::MayDestroy(DiskId disk) const {
   const absl::Duration known = sim_.SteadyNow().SinceOrigin() + kLossIsKnown;
   return std::all_of(chunks_.begin(), chunks_.end(), [&](const auto& entry) {
+    if (IsFragment(entry.second)) return MayDestroyFragments(disk, *entry.second.stripe, {});
     const bool told_in_time = known < entry.second.held_back.value_or(absl::ZeroDuration());
     return told_in_time || MayDestroy(disk, entry.first);
   });
 }
 
 void ChunkChecker::OnChunkMade(ChunkHandle handle, std::shared_ptr<const std::string> bytes) {
-  if (!chunks_.emplace(handle, Chunk{std::move(bytes), false, false, 0, {}, {}, {}}).second) {
+  if (!chunks_.emplace(handle, Chunk{std::move(bytes), false, false, 0, {}, {}, {}, {}}).second) {
     Violate(absl::StrCat("handle ", handle.ToString(), " was given out twice"));
   }
   made_.push_back(handle);
@@ -451,49 +457,6 @@ void ChunkChecker::OnRead(ChunkHandle handle, absl::string_view bytes) {
 const std::string* ChunkChecker::BytesOf(ChunkHandle handle) const {
   const auto it = chunks_.find(handle);
   return it == chunks_.end() ? nullptr : it->second.bytes.get();
-}
-
-// --- liveness -----------------------------------------------------------------------------------
-
-void ChunkChecker::OnHeartbeat(const std::string& master, ServerIndex server,
-                               absl::Duration running) {
-  judges_[master].heard[server] = running;
-}
-
-void ChunkChecker::CheckLiveness(const std::string& master, master::Member& member,
-                                 absl::Duration running) {
-  master::Leader* const leader = member.leader();
-  if (leader == nullptr) {
-    return;
-  }
-  Judge& judge = judges_[master];
-  if (judge.term != leader->term()) {
-    judge = Judge{leader->term(), running, {}, {}};
-  }
-  for (const v1::RegisteredServer& server : member.directory().registry().servers()) {
-    const ServerIndex index(server.server_index());
-    if (server.state() == v1::SERVER_STATE_REMOVED ||
-        leader->fleet.liveness.state(index) != master::LivenessState::kDead) {
-      judge.dead.erase(index);
-      continue;
-    }
-    if (!judge.dead.insert(index).second) {
-      continue;
-    }
-    const master::ServerReport* const report = leader->fleet.FindReport(index);
-    if (report != nullptr && report->health == v1::SERVER_HEALTH_FAILED) {
-      continue;  // it says so itself
-    }
-    ++counts_.deaths;
-    const auto heard = judge.heard.find(index);
-    const absl::Duration since =
-        running - std::max(judge.term_began,
-                           heard == judge.heard.end() ? absl::ZeroDuration() : heard->second);
-    if (since < leader->fleet.liveness.limits().window()) {
-      Violate(absl::StrCat("I6: ", master, " declares server ", index.value(), " dead after ",
-                           absl::FormatDuration(since), " of silence"));
-    }
-  }
 }
 
 // --- the end ------------------------------------------------------------------------------------

@@ -44,6 +44,15 @@ using DiskId = size_t;
 //   I7  in the end nothing is left over, and every chunk has its wanted replicas where there is
 //   room
 //
+// A fragment is a chunk whose bytes are those of ReferenceFragment, and for stripes:
+//
+//   I1  k different fragments are sound; a stripe is logged only when all are stored, and a converted
+//       one only when all were read back
+//   I3  no logged fragment has other bytes under a valid checksum
+//   I7  in the end every chunk has the policy's profile, fragments are spread over servers and zones,
+//       and no handle is reserved
+//   spread  no fragment is sent to a server that has held a sibling since the stripe was logged
+//
 // Bytes that the faults destroyed are on the faults' account: MayDestroy says what they may. A
 // replica that they took counts for I2 only where somebody could know no better: if its server was
 // told to read it after the trim was logged and before the fault; and until some time after the
@@ -115,6 +124,20 @@ class ChunkChecker {
   void OnRead(ChunkHandle handle, absl::string_view bytes);
   const std::string* BytesOf(ChunkHandle handle) const;
 
+  // --- stripes ---
+  using Bytes = std::shared_ptr<const std::string>;
+  // A client is about to write `chunk` as the fragments that begin with `first`. Returns their bytes.
+  std::vector<Bytes> OnStripeMade(ChunkHandle chunk, ChunkHandle first, ErasureProfile profile,
+                                  const Bytes& whole);
+  // An order to copy or derive has reached the server.
+  void OnCopyOrder(DiskId disk, ChunkHandle handle, const v1::Command::Replicate& order);
+  // Told when a fragment of a conversion has become durable.
+  void SetOnDerived(std::function<void(ChunkHandle, DiskId)> on_derived) {
+    on_derived_ = std::move(on_derived);
+  }
+  // The fragments of each logged stripe that has parity.
+  std::vector<std::vector<ChunkHandle>> LoggedStripes() const;
+
   // --- liveness ---
   // A master process began; `running` is its own running time.
   void OnHeartbeat(const std::string& master, ServerIndex server, absl::Duration running);
@@ -129,6 +152,9 @@ class ChunkChecker {
   std::string Unfinished() const;
   // The same for a chunk that could be in more zones than it is.
   std::string Unspread(const std::map<DiskId, std::string>& zones) const;
+  // The same for the protection settings and the places of fragments.
+  std::string Unprotected(const v1::Settings& settings,
+                          const std::map<DiskId, std::string>& zones) const;
 
   struct Counts {
     uint64_t chunks_acked = 0;
@@ -137,6 +163,9 @@ class ChunkChecker {
     uint64_t removed_by_trim = 0;
     uint64_t deaths = 0;
     uint64_t moved = 0;  // within a disk, by compaction or conversion
+    uint64_t stripes_written = 0;
+    uint64_t conversions = 0;  // to another profile
+    uint64_t rebuilds = 0;     // of fragments without a sound replica
   };
   const Counts& counts() const { return counts_; }
 
@@ -158,6 +187,16 @@ class ChunkChecker {
     std::set<DiskId> sound;  // durable and whole
     std::map<DiskId, Rotten> rotten;
     std::optional<absl::Duration> held_back;  // until then; none once it is sealed
+    std::optional<ChunkHandle> stripe;        // its key in stripes_
+  };
+  // Of any profile, including 1+0.
+  struct Stripe {
+    ErasureProfile profile;
+    Bytes whole;
+    bool converted = false;  // by servers, and not written by a client
+    bool logged = false;
+    // Fragments that have been sound and untrimmed on one disk since the stripe was logged.
+    std::map<ChunkHandle, DiskId> homes;
   };
   struct Disk {
     MemFileSystem* fs = nullptr;
@@ -205,6 +244,18 @@ class ChunkChecker {
   bool CouldHaveOneMore(ChunkHandle handle, const Chunk& chunk) const;
   uint64_t FreeBytes(const Disk& disk) const;
 
+  void AddStripe(ChunkHandle first, ErasureProfile profile, const Bytes& whole, bool converted);
+  void CheckNewStripes();
+  void CheckNewFragment(ChunkHandle handle, Stripe& stripe);
+  // Of a stripe with parity.
+  bool IsFragment(const Chunk& chunk) const;
+  // Before `chunk.sound` is updated.
+  void ExamineFragment(DiskId disk, ChunkHandle handle, Chunk& chunk, bool sound);
+  void LeaveHome(ChunkHandle handle, ServerIndex server);
+  bool IsDecodable(ChunkHandle first) const;
+  // True if at most m fragments are lost without those on this disk, or without `only` there.
+  bool MayDestroyFragments(DiskId disk, ChunkHandle first, std::optional<ChunkHandle> only) const;
+
   SimScheduler& sim_;
   const uint64_t seed_;
   CommittedLogs log_;
@@ -223,6 +274,11 @@ class ChunkChecker {
   std::map<std::pair<ChunkHandle, ServerIndex>, OldTrim> old_trims_;
   std::set<ChunkHandle> held_back_;  // those that have been and are not sealed
   std::function<void(ChunkHandle)> on_held_back_;
+  std::map<ChunkHandle, Stripe> stripes_;      // by their first fragment
+  std::map<ChunkHandle, Bytes> coded_inline_;  // chunks that a client has encoded
+  // By Stripe::whole. Attempts to convert a chunk share them.
+  std::map<std::pair<const std::string*, ErasureProfile>, std::vector<Bytes>> encodings_;
+  std::function<void(ChunkHandle, DiskId)> on_derived_;
   bool old_folder_ = false;
   bool calm_ = true;
   Counts counts_;

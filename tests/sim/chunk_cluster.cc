@@ -67,6 +67,7 @@ ChunkCluster::ChunkCluster(uint64_t seed, const Profile& profile)
              .controllers = controllers_,
              .masters = master_addresses_,
              .cluster_id = kCluster,
+             .stripes = profile.stripes,
              .master_at = [this](const std::string& address) -> SimMaster* {
                for (const MasterSlot& slot : masters_) {
                  if (slot.place.address == address) {
@@ -153,6 +154,8 @@ StreamHub::Taps ChunkCluster::MakeTaps() {
       for (const v1::Command& command : reply.commands()) {
         if (slot.place.node == server && command.has_verify()) {
           checker_.OnVerifyOrder(slot.place.disk, ChunkHandle(command.handle()));
+        } else if (slot.place.node == server && command.has_replicate()) {
+          checker_.OnCopyOrder(slot.place.disk, ChunkHandle(command.handle()), command.replicate());
         }
       }
     }
@@ -184,7 +187,7 @@ size_t ChunkCluster::AddServer() {
   slot.fs = std::make_unique<MemFileSystem>();
   slot.place = {.name = absl::StrCat("server", number),
                 .address = absl::StrCat("10.0.1.", number + 1, ":7600"),
-                .zone = absl::StrCat("zone", number % 3),
+                .zone = absl::StrCat("zone", number % profile_.zones),
                 .node = network_.AddNode(),
                 .fs = slot.fs.get(),
                 .capacity_bytes = profile_.capacity_bytes,
@@ -272,7 +275,7 @@ void ChunkCluster::StartClients() {
 
 void ChunkCluster::StartMoving() {
   moving_ = true;
-  sim_.At(absl::Milliseconds(rng().Between(10, 800)), [this] {
+  sim_.At(absl::Milliseconds(rng().Between(10, profile_.stripes ? 3000 : 800)), [this] {
     if (moving_) {
       MoveSomething();
       StartMoving();
@@ -433,7 +436,8 @@ void ChunkCluster::Converge() {
     for (const ServerSlot& slot : servers_) {
       zones[slot.place.disk] = slot.place.zone;
     }
-    unfinished = checker_.Unfinished() + checker_.Unspread(zones);
+    unfinished = checker_.Unfinished() + checker_.Unspread(zones) +
+                 checker_.Unprotected(shardctl_.registry().settings(), zones);
     for (const auto& [shard, migration] : controllers_.table().migrations()) {
       absl::StrAppend(&unfinished, "\n  on its way: ", migration.ShortDebugString());
     }

@@ -20,6 +20,7 @@ ChunkFaults::ChunkFaults(ChunkCluster& cluster, bool harsh)
 ChunkFaults::~ChunkFaults() {
   cluster_.SetOnTrim(nullptr);
   cluster_.checker().SetOnHeldBack(nullptr);
+  cluster_.checker().SetOnDerived(nullptr);
 }
 
 void ChunkFaults::Later(absl::Duration delay, std::function<void()> task) {
@@ -49,24 +50,29 @@ void ChunkFaults::Start() {
   if (cluster_.profile().groups > 1) {
     Reconfigure();
   }
+  if (cluster_.profile().stripes) {
+    StartStripeFaults();
+  }
 }
 
 void ChunkFaults::Reconfigure() {
-  Later(absl::Milliseconds(cluster_.rng().Between(10, 1500)), [this] {
-    if (!active_) {
-      return;
-    }
-    cluster_.controllers().ChangeAtRandom();
-    if (cluster_.rng().OneIn(8)) {
-      cluster_.controllers().FailAtRandom();
-      Did("controller fails");
-    }
-    Reconfigure();
-  });
+  Later(absl::Milliseconds(cluster_.rng().Between(10, cluster_.profile().stripes ? 6000 : 1500)),
+        [this] {
+          if (!active_) {
+            return;
+          }
+          cluster_.controllers().ChangeAtRandom();
+          if (cluster_.rng().OneIn(8)) {
+            cluster_.controllers().FailAtRandom();
+            Did("controller fails");
+          }
+          Reconfigure();
+        });
 }
 
 void ChunkFaults::Next() {
-  const uint64_t most = harsh_ ? 900 : 3000;
+  // Conversions wait for repair and for every server's report, so they need longer pauses.
+  const uint64_t most = (harsh_ ? 900 : 3000) * (cluster_.profile().stripes ? 4 : 1);
   Later(absl::Milliseconds(cluster_.rng().Between(50, most)), [this] {
     if (active_) {
       OneFault();
@@ -390,7 +396,8 @@ bool ChunkFaults::ElectAnother() {
 }
 
 bool ChunkFaults::TrySomeImpostor() {
-  if (!harsh_ || cluster_.profile().groups > 1 || cluster_.rng().OneIn(2)) {
+  if (!harsh_ || cluster_.profile().groups > 1 || cluster_.profile().stripes ||
+      cluster_.rng().OneIn(2)) {
     return false;
   }
   const size_t number = cluster_.rng().Below(cluster_.master_count());

@@ -19,8 +19,10 @@ namespace ballast::testing {
 //   * rot and the loss of whole disks never take the last sound replica, trimmed ones not counted,
 //     that the log needs (ChunkChecker::MayDestroy); all others they take at any moment, noticed or
 //     not
+//   * of a stripe they likewise leave k different fragments
 //   * a master with an old, empty or foreign folder gets no clients, and runs for less time than a
-//     draft takes to expire (docs/testing.md says why)
+//     draft takes to expire (docs/testing.md says why); there is none in a cluster with stripes,
+//     because its conversions would be lost with its log
 //
 // Concurrency: one thread. Ownership: the cluster outlives it.
 class ChunkFaults {
@@ -70,6 +72,13 @@ class ChunkFaults {
   void Rot(size_t number, ChunkHandle handle);
   void RestartServerLater(size_t number, absl::Duration delay);
 
+  void StartStripeFaults();
+  void NextStripeFault();
+  bool RotIfAllowed(DiskId disk, ChunkHandle handle);
+  void RotSomeStripe();
+  // A conversion has just stored this fragment.
+  void StrikeAtConversion(ChunkHandle handle, DiskId disk);
+
   ChunkCluster& cluster_;
   const bool harsh_;
   const std::shared_ptr<ChunkFaults*> alive_;
@@ -77,5 +86,8 @@ class ChunkFaults {
   size_t servers_lost_ = 0;
   std::map<std::string, uint64_t> done_;
 };
+
+// An operator sets the protection of the store or of a client's bucket, or removes the latter.
+void ChangeProtectionAtRandom(ChunkCluster& cluster);
 
 }  // namespace ballast::testing

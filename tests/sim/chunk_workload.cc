@@ -58,6 +58,7 @@ bool WorthAnotherTry(const absl::Status& status) {
 struct SimClient::Put {
   std::string key;
   bool slow = false;  // its writer stands still between writing and sealing
+  bool encodes = false;
   uint64_t session = 0;
   uint64_t draft = 0;
   uint64_t upload = 0;             // 0: all chunks are of one draft
@@ -216,9 +217,7 @@ std::string SimClient::SomeKey(size_t client) {
 std::string SimClient::SomeBytes(uint64_t length) {
   std::string bytes(length, '\0');
   Rng rng(world_.rng().Next());
-  for (char& byte : bytes) {
-    byte = static_cast<char>(rng.Next());
-  }
+  for (char& byte : bytes) byte = static_cast<char>(rng.Next());
   return bytes;
 }
 
@@ -226,11 +225,15 @@ void SimClient::StartPut() {
   auto put = std::make_shared<Put>();
   Rng& rng = world_.rng();
   put->key = SomeKey(number_);
-  put->slow = rng.OneIn(12);
-  const uint64_t count = rng.Between(1, 3);
-  const uint64_t length = rng.OneIn(8) ? rng.Between(60000, 140000) : rng.Between(1, 4000);
+  put->slow = rng.OneIn(world_.stripes ? 40 : 12);
+  const bool large = world_.stripes && rng.OneIn(2);
+  put->encodes = large && rng.OneIn(2);
+  const uint64_t count = large ? 2 : rng.Between(1, 3);
+  const uint64_t length = large          ? SomeCodedLength()
+                          : rng.OneIn(8) ? rng.Between(60000, 140000)
+                                         : rng.Between(1, 4000);
   for (uint64_t i = 0; i < count; ++i) {
-    const uint64_t bytes = i + 1 < count ? length : rng.Between(1, length);
+    const uint64_t bytes = i + 1 < count ? length : rng.Between(1, large ? 4000 : length);
     put->parts.push_back(std::make_shared<const std::string>(SomeBytes(bytes)));
     put->crc = ExtendCrc32c(put->crc, *put->parts.back());
     put->bytes += bytes;
@@ -253,6 +256,8 @@ void SimClient::StartPut() {
     begin.set_key(put->key);
     const bool single = world_.rng().OneIn(put->slow ? 2 : 40);
     begin.set_wanted_replicas(single ? 1 : (world_.rng().OneIn(5) ? 2 : 0));
+    if (follows_policy_) begin.clear_wanted_replicas();
+    begin.set_with_stripes(put->encodes);
     begin.set_chunk_count(put->parts.size());
     begin.set_chunk_bytes(static_cast<uint32_t>(length));
     Call({begin}, [this, put](const MasterAnswer& answer) {
@@ -286,24 +291,39 @@ void SimClient::WriteChunk(std::shared_ptr<Put> put, const v1::ChunkPlacement& p
                            int tries) {
   const ChunkHandle handle(placement.handle());
   const std::shared_ptr<const std::string> bytes = put->parts[put->sealed];
+  if (placement.has_stripe() && bytes->size() >= kCodedChunkBytesMin) {
+    WriteStripe(placement, bytes, [this, put, tries](const v1::ChunkPlacement& written) {
+      if (!written.has_stripe()) return WriteChunk(put, written, tries);
+      Later(absl::Seconds(put->slow ? 25 : 0), [=, this] { Seal(put, written, tries); });
+    });
+    return;
+  }
   world_.checker.OnChunkMade(handle, bytes);
-  const auto answered = Guard([this, put, placement, handle, tries](const MasterAnswer& answer) {
-    if (answer.status.ok()) {
-      world_.checker.OnChunkAcked(handle);
-      if (!put->slow) {
-        Seal(put, placement, tries);
-        return;
-      }
-      const absl::Duration pause = absl::Milliseconds(world_.rng().Between(25'000, 35'000));
-      world_.checker.OnHeldBack(handle, world_.now() + pause);
-      Later(pause, [this, put, placement, tries] { Seal(put, placement, tries); });
-    } else {
-      WriteAgain(put, placement, tries);
-    }
-  });
+  WriteToChain(handle, bytes, placement.servers(),
+               [this, put, placement, handle, tries](const MasterAnswer& answer) {
+                 if (answer.status.ok()) {
+                   world_.checker.OnChunkAcked(handle);
+                   if (!put->slow) {
+                     Seal(put, placement, tries);
+                     return;
+                   }
+                   const absl::Duration pause =
+                       absl::Milliseconds(world_.rng().Between(25'000, 35'000));
+                   world_.checker.OnHeldBack(handle, world_.now() + pause);
+                   Later(pause, [this, put, placement, tries] { Seal(put, placement, tries); });
+                 } else {
+                   WriteAgain(put, placement, tries);
+                 }
+               });
+}
+
+void SimClient::WriteToChain(ChunkHandle handle, const ChunkChecker::Bytes& bytes,
+                             const google::protobuf::RepeatedPtrField<v1::ReplicaLocation>& servers,
+                             Done done) {
+  const auto answered = Guard(std::move(done));
   Later(kChunkTimeout, [answered] { answered(Failed(absl::UnavailableError("no answer"))); });
   std::vector<std::string> chain;
-  for (const v1::ReplicaLocation& server : placement.servers()) {
+  for (const v1::ReplicaLocation& server : servers) {
     chain.push_back(server.address());
   }
   const std::string first = chain.front();
@@ -334,6 +354,7 @@ void SimClient::WriteAgain(std::shared_ptr<Put> put, const v1::ChunkPlacement& p
   *more.mutable_request() = NewRequest(put->session);
   more.set_draft_id(put->draft);
   more.set_chunk_count(1);
+  more.set_with_stripes(put->encodes);
   more.set_chunk_bytes(static_cast<uint32_t>(put->parts[put->sealed]->size()));
   for (const v1::ReplicaLocation& server : placement.servers()) {
     if (world_.rng().OneIn(2)) {
@@ -362,6 +383,10 @@ void SimClient::Seal(std::shared_ptr<Put> put, const v1::ChunkPlacement& placeme
   for (const v1::ReplicaLocation& server : placement.servers()) {
     sealed.add_server_indexes(server.server_index());
   }
+  if (placement.stripe().length_bytes() > 0) {
+    *sealed.mutable_stripe() = placement.stripe();
+    sealed.clear_server_indexes();
+  }
   Call({seal}, [this, put, placement, tries](const MasterAnswer& answer) {
     if (answer.status.ok() && !world_.rng().OneIn(40)) {
       ++put->sealed;
@@ -380,6 +405,7 @@ void SimClient::BeginPart(std::shared_ptr<Put> put) {
   begin.set_key(put->key);
   begin.set_chunk_count(1);
   begin.set_chunk_bytes(static_cast<uint32_t>(put->parts[put->sealed]->size()));
+  begin.set_with_stripes(put->encodes);
   begin.set_upload_id(put->upload);
   begin.set_part_number(static_cast<uint32_t>(put->sealed + 1));
   Call({begin}, [this, put](const MasterAnswer& answer) {
@@ -473,6 +499,7 @@ void SimClient::StartDelete() {
 void SimClient::Read(const std::string& key, std::function<void(std::string)> done) {
   v1::GetObjectRequest get;
   get.set_key(key);
+  get.set_with_stripes(true);
   Call({get}, [this, key, done = std::move(done)](const MasterAnswer& answer) {
     if (ReasonOf(answer.status) == v1::REASON_OBJECT_NOT_FOUND) {
       done("");
@@ -492,6 +519,11 @@ void SimClient::ReadChunk(std::shared_ptr<v1::GetObjectResponse> object, int chu
   }
   const v1::ChunkInfo& info = object->chunks(chunk);
   const ChunkHandle handle(info.handle());
+  if (info.has_stripe()) {
+    return ReadStripe(info.stripe(), [=, this](const std::string& problem) {
+      problem.empty() ? ReadChunk(object, chunk + 1, 0, "", done) : done(problem);
+    });
+  }
   if (replica == info.replicas_size()) {
     done(absl::StrCat(object->object().key(), ": chunk ", handle.ToString(),
                       " could not be read:", why));

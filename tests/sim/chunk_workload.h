@@ -28,6 +28,8 @@ class SimClient {
   // Works until Stop.
   void Start();
   void Stop() { working_ = false; }
+  // From now on no object requests its own number of replicas.
+  void FollowPolicyOnly() { follows_policy_ = true; }
   bool idle() const { return !busy_; }
 
   // Reads each of its own keys once. `done` gets what could not be read; empty if all could.
@@ -60,6 +62,12 @@ class SimClient {
   void StartPut();
   void WriteNextChunk(std::shared_ptr<Put> put);
   void WriteChunk(std::shared_ptr<Put> put, const v1::ChunkPlacement& placement, int tries);
+  void WriteToChain(ChunkHandle handle, const ChunkChecker::Bytes& bytes,
+                    const google::protobuf::RepeatedPtrField<v1::ReplicaLocation>& servers,
+                    Done done);
+  // `done` gets the placement with the checksums of all fragments, or without its stripe if one failed.
+  void WriteStripe(v1::ChunkPlacement placement, const ChunkChecker::Bytes& bytes,
+                   std::function<void(const v1::ChunkPlacement&)> done);
   void WriteAgain(std::shared_ptr<Put> put, const v1::ChunkPlacement& placement, int tries);
   void Seal(std::shared_ptr<Put> put, const v1::ChunkPlacement& placement, int tries);
   // Of an upload, whose parts have one chunk each.
@@ -72,6 +80,9 @@ class SimClient {
   // From this replica on; `why` the ones before did not do.
   void ReadChunk(std::shared_ptr<v1::GetObjectResponse> object, int chunk, int replica,
                  std::string why, std::function<void(std::string)> done);
+  // Reads every fragment, and succeeds if any k can be read.
+  void ReadStripe(const v1::Stripe& stripe, std::function<void(std::string)> done);
+  uint64_t SomeCodedLength();
   std::string SomeKey(size_t client);
   std::string SomeBytes(uint64_t length);
 
@@ -83,6 +94,7 @@ class SimClient {
   std::vector<GroupId> owners_;      // of shards, as last heard
   bool working_ = false;
   bool busy_ = false;
+  bool follows_policy_ = false;
   std::map<uint32_t, uint64_t> sessions_;   // by shard
   std::map<uint64_t, uint64_t> sequences_;  // by session
   std::map<std::string, Possible> keys_;

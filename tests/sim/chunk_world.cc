@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tests/sim/chunk_world.h"
 
+#include <algorithm>
+#include <map>
+
 #include "common/types/error.h"
 
 namespace ballast::testing {
@@ -44,6 +47,28 @@ void SimShardctl::SetState(const std::string& server_id, v1::ServerState state) 
       registry_.set_version(registry_.version() + 1);
     }
   }
+}
+
+void SimShardctl::SetProtection(v1::Protection protection) {
+  v1::Settings& settings = *registry_.mutable_settings();
+  if (protection.bucket().empty()) {
+    settings.set_default_replicas(protection.failures() + 1);
+    protection.clear_failures();
+  }
+  std::map<std::string, v1::Protection> by_bucket = {{"", {}}};
+  for (const v1::Protection& old : settings.protections()) by_bucket[old.bucket()] = old;
+  by_bucket[protection.bucket()] = protection;
+  settings.clear_protections();
+  for (const auto& [bucket, one] : by_bucket) *settings.add_protections() = one;
+  registry_.set_version(registry_.version() + 1);
+}
+
+void SimShardctl::RemoveProtection(const std::string& bucket) {
+  auto& protections = *registry_.mutable_settings()->mutable_protections();
+  protections.erase(std::remove_if(protections.begin(), protections.end(),
+                                   [&](const auto& one) { return one.bucket() == bucket; }),
+                    protections.end());
+  registry_.set_version(registry_.version() + 1);
 }
 
 }  // namespace ballast::testing

@@ -37,6 +37,9 @@ class SimShardctl {
   absl::StatusOr<uint32_t> Register(const std::string& server_id, const std::string& address,
                                     const std::string& zone, uint64_t boot_epoch);
   void SetState(const std::string& server_id, v1::ServerState state);
+  // The store's `failures` set default_replicas.
+  void SetProtection(v1::Protection protection);
+  void RemoveProtection(const std::string& bucket);
 
  private:
   const NetNode node_;
@@ -53,6 +56,7 @@ struct ChunkWorld {
   SimControllers& controllers;
   const std::vector<std::vector<std::string>>& masters;  // addresses, of groups 1, 2, ...
   std::string cluster_id;
+  bool stripes = false;  // ChunkCluster::Profile
   // The process that listens at an address now; null if none does.
   std::function<SimMaster*(const std::string& address)> master_at;
   std::function<SimChunkServer*(const std::string& address)> server_at;

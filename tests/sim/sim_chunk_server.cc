@@ -74,7 +74,7 @@ SimChunkServer::SimChunkServer(ChunkWorld& world, Place place,
   sources_ = std::make_unique<SimChunkSources>(world_, place_.node);
   chunkserver::ChunkCopierOptions copies;
   copies.stall_timeout = absl::Seconds(5);
-  copies.message_bytes = kBlockBytes;
+  copies.message_bytes = world_.stripes ? world_.rng().Between(3, 8) * kBlockBytes : kBlockBytes;
   copier_ = std::make_unique<chunkserver::ChunkCopier>(
       *store_, [this](Task task) { CopyOnDisk(std::move(task)); }, *sources_, *control_, world_.sim,
       copies);

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tests/sim/sim_chunk_sources.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "common/types/blocks.h"
 #include "common/types/error.h"
 #include "tests/sim/sim_chunk_server.h"
 
@@ -19,9 +21,20 @@ class SimChunkSources::Stream final : public chunkserver::SourceStream,
  public:
   Stream(ChunkWorld& world, NetNode node, chunkserver::SourceRequest request,
          chunkserver::SourceEvents events)
-      : world_(world), node_(node), request_(std::move(request)), events_(std::move(events)) {}
+      : world_(world),
+        node_(node),
+        request_(std::move(request)),
+        events_(std::move(events)),
+        offset_(request_.offset_bytes / kBlockBytes * kBlockBytes) {}
 
   void Next() override {
+    if (asked_ == 0 && request_.stored_only) {
+      Later(request_.timeout,
+            [](Stream& self) { self.Finish(absl::DeadlineExceededError("timed out")); });
+    }
+    if (BytesWanted() == 0) {
+      return Later(absl::ZeroDuration(), [](Stream& self) { self.Finish(absl::OkStatus()); });
+    }
     const uint64_t number = ++asked_;
     Later(kSilenceMax, [number](Stream& self) {
       if (self.answered_ < number) {
@@ -59,6 +72,12 @@ class SimChunkSources::Stream final : public chunkserver::SourceStream,
       }
     });
   }
+  // For the next message, in whole blocks.
+  uint64_t BytesWanted() const {
+    if (request_.length_bytes == 0) return request_.message_bytes;
+    const uint64_t end = request_.offset_bytes + request_.length_bytes;
+    return std::min(request_.message_bytes, BlockCount(end - std::min(end, offset_)) * kBlockBytes);
+  }
   // At the source's door.
   void Ask(NetNode source, uint64_t number) {
     SimChunkServer* const server = world_.server_at(request_.source.address());
@@ -74,7 +93,7 @@ class SimChunkSources::Stream final : public chunkserver::SourceStream,
       reply(absl::NotFoundError("another server lives here now"));
       return;
     }
-    server->ReadPart(request_.handle, offset_, request_.message_bytes, std::move(reply));
+    server->ReadPart(request_.handle, offset_, BytesWanted(), std::move(reply));
   }
   void Answer(uint64_t number, const absl::StatusOr<ChunkPart>& part) {
     if (ended_ || number != asked_ || number == answered_) {
@@ -91,6 +110,11 @@ class SimChunkSources::Stream final : public chunkserver::SourceStream,
     message.blocks = part->blocks;
     if (world_.rng().OneIn(200)) {
       (*part->data)[world_.rng().Below(part->data->size())] ^= 1;
+    } else if (request_.stored_only && world_.rng().OneIn(200)) {
+      const uint64_t at = world_.rng().Below(part->data->size());
+      (*part->data)[at] ^= 1;
+      message.blocks[at / kBlockBytes] = ComputeCrc32c(
+          absl::string_view(*part->data).substr(at / kBlockBytes * kBlockBytes, kBlockBytes));
     }
     message.pieces = {*part->data};
     message.owner = part->data;
@@ -103,7 +127,7 @@ class SimChunkSources::Stream final : public chunkserver::SourceStream,
   chunkserver::SourceEvents events_;
   uint64_t asked_ = 0;
   uint64_t answered_ = 0;
-  uint64_t offset_ = 0;
+  uint64_t offset_;
   bool ended_ = false;
 };
 

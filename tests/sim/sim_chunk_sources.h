@@ -23,7 +23,8 @@ using ChunkPartReply = std::function<void(absl::StatusOr<ChunkPart>)>;
 
 // Where a simulated chunk server's copier gets its bytes: other servers' stores, over the simulated
 // network, the twin of GrpcChunkSources. Messages may be lost, which ends their stream after a
-// while, and now and then one arrives with a flipped bit.
+// while, and now and then one arrives with a flipped bit. Rarely, an input of a derivation is wrong
+// under valid checksums, which has the effect of a faulty codec or a reused buffer.
 //
 // Concurrency: one thread.
 class SimChunkSources final : public chunkserver::ChunkSources {

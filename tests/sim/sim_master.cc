@@ -189,29 +189,46 @@ void SimMaster::Begin(const v1::BeginWriteRequest& request, MasterReply reply) {
   const uint32_t wanted =
       request.wanted_replicas() == 0 ? settings.default_replicas() : request.wanted_replicas();
   const uint32_t required = std::min(settings.min_replicas(), wanted);
-  auto placements = member_.PlaceChunks(master::ToPlacement(request, wanted, required));
+  if (const auto serving = machine_.Serving(shard); !serving.ok()) {
+    reply(Failed(serving.status()));
+    return;
+  }
+  Command command = master::ToCommand(shard, request, wanted, required, ContextNow());
+  master::StripePlacements stripes;
+  auto placements = master::PlaceFirstChunks(machine_, member_, request, command, stripes);
   if (!placements.ok()) {
     reply(Failed(placements.status()));
     return;
   }
-  Mutate(master::ToCommand(shard, request, wanted, required, ContextNow()), std::move(reply),
-         [shard, placements = *std::move(placements)](MasterAnswer& answer) {
+  Mutate(std::move(command), std::move(reply),
+         [shard, stripes, placements = *std::move(placements)](MasterAnswer& answer) {
            master::AddPlacements(shard, answer.result.allocated(), placements, answer.placed);
+           master::AddStripes(shard, answer.result.fragments(), stripes,
+                              *answer.placed.mutable_chunks());
            return absl::OkStatus();
          });
 }
 
 void SimMaster::Allocate(const v1::AllocateChunksRequest& request, MasterReply reply) {
   const ShardId shard = master::ShardOfId(request.draft_id());
-  Mutate(master::ToCommand(shard, request), std::move(reply),
-         [this, shard, request](MasterAnswer& answer) -> absl::Status {
-           auto placements = member_.PlaceChunks(master::ToPlacement(
-               request, answer.result.wanted_replicas(), answer.result.required_replicas()));
+  Command command = master::ToCommand(shard, request);
+  const master::StripePlacements stripes = master::PlaceNextStripes(machine_, member_, request);
+  if (request.with_stripes() && member_.policy().enabled()) {
+    command.mutable_allocate_chunks()->set_fragment_count(stripes.fragment_count());
+  }
+  Mutate(std::move(command), std::move(reply),
+         [this, shard, request, stripes](MasterAnswer& answer) -> absl::Status {
+           master::PlacementRequest placement = master::ToPlacement(
+               request, answer.result.wanted_replicas(), answer.result.required_replicas());
+           placement.is_fallback = !stripes.stripes.empty();
+           auto placements = member_.PlaceChunks(placement);
            if (!placements.ok()) {
              return placements.status();
            }
            master::AddPlacements(shard, answer.result.allocated(), *std::move(placements),
                                  answer.placed);
+           master::AddStripes(shard, answer.result.fragments(), stripes,
+                              *answer.placed.mutable_chunks());
            return absl::OkStatus();
          });
 }
@@ -247,9 +264,10 @@ void SimMaster::HandleNow(const MasterRequest& request, MasterReply reply) {
   } else if (const auto* upload = std::get_if<v1::BeginUploadRequest>(&request.body)) {
     const master::ReplicaCounts replicas =
         master::ReplicasOf(upload->wanted_replicas(), member_.directory().settings());
-    Mutate(master::ToCommand(machine_.ShardOf(upload->key()), *upload, replicas.wanted,
-                             replicas.required, ContextNow()),
-           std::move(reply));
+    Command command = master::ToCommand(machine_.ShardOf(upload->key()), *upload, replicas.wanted,
+                                        replicas.required, ContextNow());
+    master::FollowBucket(member_.policy(), command);
+    Mutate(std::move(command), std::move(reply));
   } else if (const auto* finish = std::get_if<v1::FinishPartRequest>(&request.body)) {
     Mutate(master::ToCommand(master::ShardOfId(finish->draft_id()), *finish, ContextNow()),
            std::move(reply));
