@@ -7,7 +7,9 @@ ballast_library(master_maintenance
     conversion_planner.cc
     copy_census.cc
     copy_lanes.cc
+    copy_loads.cc
     copy_scheduler.cc
+    copy_task.cc
     default_replicas_planner.cc
     garbage_planner.cc
     loss_breaker.cc
