@@ -3,7 +3,7 @@ ballast_test(client_test LABEL unit
   SOURCES access_keys_test.cc chunk_buffer_test.cc cluster_memory_test.cc errors_document_test.cc fake_chunks.cc fake_client.cc fake_cluster.cc fake_master.cc fake_master_writes.cc
           gathering_master_api_test.cc member_status_test.cc metadata_client_test.cc metadata_moves_test.cc object_copier_test.cc object_reader_test.cc object_writer_test.cc
           request_identity_test.cc retry_policy_test.cc routing_cache_test.cc shard_arrival_test.cc shard_moves_test.cc
-          source_sink_test.cc redundancy/space_wait_test.cc uploads_test.cc
+          source_sink_test.cc redundancy/space_wait_test.cc stripe_reader_test.cc stripe_writer_test.cc uploads_test.cc
   DEPS client_logic test_support)
 
 ballast_test(client_redundancy_test LABEL unit
@@ -11,5 +11,6 @@ ballast_test(client_redundancy_test LABEL unit
   DEPS client_cli test_support)
 
 ballast_test(client_cli_test LABEL unit
-  SOURCES cli/cli_options_test.cc cli/folder_transfer_test.cc cli/group_text_test.cc cli/json_output_test.cc cli/text_output_test.cc
+  SOURCES cli/cli_options_test.cc cli/folder_transfer_test.cc cli/group_text_test.cc cli/json_output_test.cc
+          cli/protection_test.cc cli/text_output_test.cc
   DEPS client_cli test_support)

@@ -37,6 +37,17 @@ void FakeMaster::SetReplicas(uint32_t wanted, uint32_t required) {
   required_ = required;
 }
 
+void FakeMaster::SetProfile(ErasureProfile profile) {
+  absl::MutexLock lock(&mu_);
+  profile_ = profile;
+}
+
+void FakeMaster::ChangeChunks(const std::string& key,
+                              const std::function<void(v1::ChunkInfo&)>& change) {
+  absl::MutexLock lock(&mu_);
+  for (v1::ChunkInfo& chunk : *objects_.at(key).mutable_chunks()) change(chunk);
+}
+
 void FakeMaster::SetInlineBytes(uint64_t bytes) {
   absl::MutexLock lock(&mu_);
   inline_bytes_ = bytes;
@@ -319,12 +330,14 @@ static uint64_t PositionOf(const v1::GetObjectResponse& object, uint64_t offset)
 }
 
 void FakeMaster::CopyChunks(const v1::GetObjectResponse& object, uint64_t first, uint32_t count,
+                            bool with_stripes,
                             google::protobuf::RepeatedPtrField<v1::ChunkInfo>* out) const {
   for (uint64_t i = first; i < first + count && i < static_cast<uint64_t>(object.chunks_size());
        ++i) {
     v1::ChunkInfo chunk = object.chunks(static_cast<int>(i));
     v1::ChunkInfo* const copy = out->Add();
     *copy = chunk;
+    if (!with_stripes) copy->clear_stripe();
     copy->clear_replicas();
     for (const v1::ReplicaLocation& replica : chunk.replicas()) {
       if (!hidden_.contains(replica.server_id())) {
@@ -342,7 +355,7 @@ absl::Status FakeMaster::GetObject(const v1::GetObjectRequest& request,
   }
   *response = it->second;
   response->clear_chunks();
-  CopyChunks(it->second, PositionOf(it->second, request.offset_bytes()), 4,
+  CopyChunks(it->second, PositionOf(it->second, request.offset_bytes()), 4, request.with_stripes(),
              response->mutable_chunks());  // small pages, so that there are many
   return absl::OkStatus();
 }
@@ -363,7 +376,8 @@ absl::Status FakeMaster::GetChunks(const v1::GetChunksRequest& request,
   }
   const uint64_t first = request.has_offset_bytes() ? PositionOf(*object, request.offset_bytes())
                                                     : request.first_position();
-  CopyChunks(*object, first, std::min(request.count(), 4u), response->mutable_chunks());
+  CopyChunks(*object, first, std::min(request.count(), 4u), request.with_stripes(),
+             response->mutable_chunks());
   return absl::OkStatus();
 }
 

@@ -15,6 +15,7 @@
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "client/master/master_api.h"
+#include "common/types/erasure_profile.h"
 #include "common/types/ids.h"
 #include "tests/unit/client/fake_cluster.h"
 
@@ -41,6 +42,10 @@ class FakeMaster final : public MasterApi {
   void SetServers(int count);  // "s1", "s2", ...
   void RemoveServer(const std::string& id);
   void SetReplicas(uint32_t wanted, uint32_t required);
+  // Placements come with such a stripe while enough servers are not to be avoided.
+  void SetProfile(ErasureProfile profile);
+  // Gives an object's chunks another layout within their generation, as a conversion does.
+  void ChangeChunks(const std::string& key, const std::function<void(v1::ChunkInfo&)>& change);
   void SetInlineBytes(uint64_t bytes);
   void SetDraftExpiryMs(uint32_t ms);
   void SetLeader(const std::string& address);  // empty: every address answers
@@ -103,13 +108,13 @@ class FakeMaster final : public MasterApi {
   absl::Status Execute(const Message& request, Message* response)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   absl::StatusOr<std::vector<v1::ChunkPlacement>> Place(
-      Draft& draft, uint32_t count, const google::protobuf::RepeatedPtrField<std::string>& avoid)
-      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+      Draft& draft, uint32_t count, const google::protobuf::RepeatedPtrField<std::string>& avoid,
+      bool with_stripes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   absl::Status Check(const std::string& key, const v1::Precondition& precondition)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   uint64_t Store(v1::GetObjectResponse object) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void CopyChunks(const v1::GetObjectResponse& object, uint64_t first, uint32_t count,
-                  google::protobuf::RepeatedPtrField<v1::ChunkInfo>* out) const
+                  bool with_stripes, google::protobuf::RepeatedPtrField<v1::ChunkInfo>* out) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   absl::Status OpenSessions(const v1::OpenSessionsRequest& request,
                             v1::OpenSessionsResponse* response) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -179,6 +184,7 @@ class FakeMaster final : public MasterApi {
   std::set<std::string> hidden_ ABSL_GUARDED_BY(mu_);
   uint32_t wanted_ ABSL_GUARDED_BY(mu_) = 3;
   uint32_t required_ ABSL_GUARDED_BY(mu_) = 2;
+  ErasureProfile profile_ ABSL_GUARDED_BY(mu_);
   uint64_t inline_bytes_ ABSL_GUARDED_BY(mu_) = 4096;
   uint32_t expiry_ms_ ABSL_GUARDED_BY(mu_) = 3600000;
   uint64_t next_id_ ABSL_GUARDED_BY(mu_) = 1;

@@ -5,6 +5,7 @@
 #include "client/master/request_identity.h"
 #include "common/base/crc32c.h"
 #include "common/types/error.h"
+#include "common/types/stripe.h"
 #include "tests/unit/client/fake_master.h"
 
 // Large writes, batches and moves of the fake master.
@@ -12,13 +13,21 @@
 namespace ballast::client {
 
 absl::StatusOr<std::vector<v1::ChunkPlacement>> FakeMaster::Place(
-    Draft& draft, uint32_t count, const google::protobuf::RepeatedPtrField<std::string>& avoid) {
+    Draft& draft, uint32_t count, const google::protobuf::RepeatedPtrField<std::string>& avoid,
+    bool with_stripes) {
+  const auto locate = [](const Server& server, v1::ReplicaLocation* location) {
+    location->set_server_id(server.id);
+    location->set_server_index(server.index);
+    location->set_address(absl::StrCat(server.id, ":1"));
+  };
   std::vector<Server> chosen;
   std::vector<Server> avoided;
   for (const Server& server : servers_) {
     const bool avoid_it = std::find(avoid.begin(), avoid.end(), server.id) != avoid.end();
     (avoid_it ? avoided : chosen).push_back(server);
   }
+  const std::vector<Server> willing = chosen;
+  const bool codes = with_stripes && profile_.coded() && willing.size() >= profile_.fragments();
   // Avoided ones only where there are not enough others.
   for (const Server& server : avoided) {
     if (chosen.size() < draft.wanted) {
@@ -36,10 +45,13 @@ absl::StatusOr<std::vector<v1::ChunkPlacement>> FakeMaster::Place(
     placement.set_handle(next_id_++);
     draft.handles.insert(placement.handle());
     for (const Server& server : chosen) {
-      v1::ReplicaLocation* const location = placement.add_servers();
-      location->set_server_id(server.id);
-      location->set_server_index(server.index);
-      location->set_address(absl::StrCat(server.id, ":1"));
+      locate(server, placement.add_servers());
+    }
+    for (uint32_t index = 0; codes && index < profile_.fragments(); ++index) {
+      profile_.CopyTo(*placement.mutable_stripe());
+      v1::Stripe::Fragment* const fragment = placement.mutable_stripe()->add_fragments();
+      fragment->set_handle(next_id_++);
+      locate(willing[index], fragment->add_replicas());
     }
     placements.push_back(std::move(placement));
   }
@@ -56,7 +68,8 @@ absl::Status FakeMaster::BeginWrite(const v1::BeginWriteRequest& request,
   if (draft.upload != 0 && !drafts_.contains(draft.upload)) {
     return MakeError(v1::REASON_DRAFT_ENDED, "no such upload");
   }
-  auto placed = Place(draft, request.chunk_count(), request.avoid_server_ids());
+  auto placed =
+      Place(draft, request.chunk_count(), request.avoid_server_ids(), request.with_stripes());
   if (!placed.ok()) {
     return placed.status();
   }
@@ -82,7 +95,8 @@ absl::Status FakeMaster::AllocateChunks(const v1::AllocateChunksRequest& request
   if (it == drafts_.end()) {
     return MakeError(v1::REASON_DRAFT_ENDED, "no such draft");
   }
-  auto placed = Place(it->second, request.chunk_count(), request.avoid_server_ids());
+  auto placed =
+      Place(it->second, request.chunk_count(), request.avoid_server_ids(), request.with_stripes());
   if (!placed.ok()) {
     return placed.status();
   }
@@ -97,7 +111,10 @@ absl::Status FakeMaster::SealChunks(const v1::SealChunksRequest& request, v1::Se
   }
   for (const v1::SealedChunk& chunk : request.chunks()) {
     if (!it->second.handles.contains(chunk.handle()) || chunk.length_bytes() == 0 ||
-        chunk.server_indexes_size() < static_cast<int>(std::min(required_, it->second.wanted))) {
+        (chunk.has_stripe()
+             ? !chunk.server_indexes().empty() || !ValidateStripe(chunk.stripe()).ok()
+             : chunk.server_indexes_size() <
+                   static_cast<int>(std::min(required_, it->second.wanted)))) {
       return InvalidArgument("bad sealed chunk");
     }
     it->second.sealed[chunk.position()] = chunk;
@@ -144,6 +161,7 @@ absl::Status FakeMaster::CommitObject(const v1::CommitObjectRequest& request,
     chunk->set_length_bytes(sealed.length_bytes());
     chunk->set_crc32c(sealed.crc32c());
     chunk->set_offset_bytes(offset);
+    if (sealed.has_stripe()) *chunk->mutable_stripe() = sealed.stripe();
     for (const uint32_t index : sealed.server_indexes()) {
       v1::ReplicaLocation* const replica = chunk->add_replicas();
       replica->set_server_index(index);
