@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <memory>
@@ -40,7 +41,7 @@ class FakeSources final : public ChunkSources {
 
   std::shared_ptr<SourceStream> Open(const SourceRequest& request, SourceEvents events) override {
     for (const auto& earlier : opened) {
-      CHECK(earlier->ended || earlier->request.handle != request.handle)
+      CHECK(earlier->ended || earlier->request.handle != request.handle || request.length_bytes > 0)
           << "two streams of one copy at a time";
     }
     opened.push_back(std::make_shared<Opened>());
@@ -98,16 +99,22 @@ class FakeSources final : public ChunkSources {
       if (ending_) {
         return;
       }
-      const uint64_t at = number * facts_->request.message_bytes;
-      if (number >= script_.messages_max || at >= script_.data.size()) {
+      const SourceRequest& request = facts_->request;
+      const uint64_t at =
+          request.offset_bytes / kBlockBytes * kBlockBytes + number * request.message_bytes;
+      const uint64_t end =
+          request.length_bytes == 0
+              ? UINT64_MAX
+              : BlockCount(request.offset_bytes + request.length_bytes) * kBlockBytes;
+      if (number >= script_.messages_max || at >= std::min(end, script_.data.size())) {
         End(script_.end);
         return;
       }
       if (script_.on_message != nullptr) {
         script_.on_message();
       }
-      auto bytes =
-          std::make_shared<std::string>(script_.data.substr(at, facts_->request.message_bytes));
+      auto bytes = std::make_shared<std::string>(
+          script_.data.substr(at, std::min(request.message_bytes, end - at)));
       SourceMessage message;
       message.offset_bytes = at + script_.skewed_bytes;
       for (size_t block = 0; block < bytes->size(); block += kBlockBytes) {
