@@ -31,6 +31,16 @@ bool LosesAZone(Fleet& fleet, const PlannedMove& move) {
          !MayMoveTo(view, *chunk, *from, view.PositionOf(move.to));
 }
 
+// Whether a fragment fits at its target is known only once the copies of its siblings have ended.
+bool WaitsForSibling(Fleet& fleet, const CopyScheduler& copies, const PlannedMove& move) {
+  const std::optional<ChunkStatus> chunk = fleet.FindChunk(move.handle);
+  if (!chunk.has_value() || !chunk->stripe.has_value()) return false;
+  for (uint32_t i = 0; i < chunk->stripe->layout.profile.fragments(); ++i) {
+    if (copies.HasChunk(chunk->stripe->HandleOf(i))) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 RebalanceLoop::RebalanceLoop(Leader& leader, size_t visits_max)
@@ -184,6 +194,10 @@ void RebalanceLoop::MoveOn() {
     if (to == nullptr || !to->accepts || LosesAZone(leader_.fleet, *move) ||
         leader_.fleet.replicas.HasChunksAbove(move->handle.shard())) {
       episode_->OnMoveEnded(false, 0);
+      continue;
+    }
+    if (WaitsForSibling(leader_.fleet, leader_.copies.scheduler, *move)) {
+      waiting.push_back(*move);
       continue;
     }
     const absl::Status offered =

@@ -66,6 +66,14 @@ bool RebalanceEpisode::Step(const ChunkWorld& world, size_t visits_max) {
 }
 
 size_t RebalanceEpisode::Choose(const ChunkStatus& chunk, uint8_t heat) {
+  if (chunk.stripe.has_value()) {
+    // The chooser does not see where siblings are planned to go, so each plan adds one per stripe.
+    int chosen = 0;
+    for (uint32_t i = 0; i < chunk.stripe->layout.profile.fragments(); ++i) {
+      chosen += chosen_.Contains(chunk.stripe->HandleOf(i)) ? 1 : 0;
+    }
+    if (chosen >= progress_.plans) return 0;
+  }
   const uint64_t tried = chooser_->targets_tried();
   if (const std::optional<PlannedMove> move = chooser_->Choose(chunk, heat)) {
     chosen_.Add(move->handle);
