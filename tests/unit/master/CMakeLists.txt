@@ -28,6 +28,12 @@ ballast_test(master_maintenance_test LABEL unit
 ballast_test(master_redundancy_test LABEL unit
   SOURCES redundancy/copy_census_test.cc redundancy/default_replicas_test.cc redundancy/space_reclaimer_test.cc
   DEPS master_leader test_support)
+ballast_test(master_stripes_test LABEL unit
+  SOURCES
+    fleet/protection_policy_test.cc fleet/stripe_placement_test.cc leader/stripe_rebalance_test.cc
+    maintenance/conversion_test.cc maintenance/fragment_repair_test.cc metadata/stripes_test.cc
+    redundancy/stripe_census_test.cc
+  DEPS master_leader test_support)
 ballast_test(master_leader_test LABEL unit
   SOURCES
     leader/batch_call_test.cc leader/copy_driver_test.cc leader/expiry_loop_test.cc

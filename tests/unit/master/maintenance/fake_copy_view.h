@@ -46,6 +46,19 @@ class FakeCopyView final : public CopyView {
   }
 
   std::optional<ChunkStatus> FindChunk(ChunkHandle handle) const override {
+    std::optional<ChunkStatus> chunk = FindAlone(handle);
+    if (!chunk.has_value() || !stripe.has_value()) return chunk;
+    StripeStatus& status = chunk->stripe.emplace();
+    status.layout = *stripe;
+    status.index = static_cast<uint32_t>(handle.sequence() - stripe->first);
+    for (uint32_t i = 0; i < stripe->profile.fragments(); ++i) {
+      const std::optional<ChunkStatus> fragment = FindAlone(status.HandleOf(i));
+      for (const ReplicaStatus& replica : fragment->replicas)
+        status.holders.push_back({i, replica});
+    }
+    return chunk;
+  }
+  std::optional<ChunkStatus> FindAlone(ChunkHandle handle) const {
     const auto found = chunks.find(handle);
     if (found == chunks.end()) return std::nullopt;
     ChunkStatus chunk;
@@ -100,6 +113,7 @@ class FakeCopyView final : public CopyView {
   std::set<ServerIndex> incomplete;
   std::set<std::tuple<ServerIndex, CommandKind, ChunkHandle>> under_way;
   bool settled = true;
+  std::optional<StripeLayout> stripe;  // given: the chunks are its fragments, in shard 0
 };
 
 }  // namespace ballast::master
