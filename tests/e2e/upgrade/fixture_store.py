@@ -40,6 +40,11 @@ def fixture_addresses():
         yield
 
 
+def content_of(name, size):
+    """Compresses well, yet differs between objects and from one KiB to the next."""
+    return b"".join(f"{name}@{offset}".encode().ljust(1024, b".") for offset in range(0, size, 1024))[:size]
+
+
 def digest(data):
     return hashlib.sha256(data).hexdigest()
 

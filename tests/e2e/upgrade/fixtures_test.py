@@ -4,15 +4,17 @@
 import contextlib
 import os
 import re
+import shutil
 import tempfile
 import unittest
 
 from botocore.exceptions import ClientError
 
 import level3_records
+import level5_records
 from cluster_case import poll_until
-from fixture_store import BUCKET, FIXTURES, READER_KEY, FixtureStore, fixture_addresses
-from make_fixture import UPDATED_KEYS, content_of
+from fixture_store import BUCKET, FIXTURES, READER_KEY, FixtureStore, content_of, fixture_addresses
+from make_fixture import UPDATED_KEYS
 from releases import all_upgraded, directory_format
 
 
@@ -103,6 +105,21 @@ class FixturesTest(unittest.TestCase):
         store = self.check("level4-versions")
         for name in level3_records.NAMES:
             level3_records.check(self, store, name)
+
+    def test_level5_erasure(self):
+        store = self.check("level5-erasure")
+        for name in level5_records.NAMES:
+            level5_records.check_layouts(self, store, name)
+            level5_records.check_content(self, store, name)
+        # Without two of its data fragments, this stripe is read from both of the stored parity fragments.
+        stripe, = store.query("explain", f"stripes/{level5_records.NAMES[0]}")["chunks"]
+        store.stop()
+        for fragment in stripe["fragments"][:2]:
+            shutil.rmtree(store.path(os.path.basename(fragment["replicas"][0]["name"])))
+        store.add_arguments("ballastd", "--degraded")
+        store.serve()
+        for name in level5_records.NAMES:
+            level5_records.check_content(self, store, name)
 
     def test_every_fixture_has_a_test(self):
         for path in FIXTURES.glob("*.json"):

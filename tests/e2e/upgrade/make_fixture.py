@@ -7,17 +7,13 @@ import subprocess
 import tempfile
 
 import level3_records
+import level5_records
 from cluster_case import poll_until
-from fixture_store import (ADMIN_KEY, BUCKET, FIRST_PORT, FIXTURES, HOST, PREFIX, READER_KEY, FixtureStore, digest,
-                           fixture_addresses)
+from fixture_store import (ADMIN_KEY, BUCKET, FIRST_PORT, FIXTURES, HOST, PREFIX, READER_KEY, FixtureStore, content_of,
+                           digest, fixture_addresses)
 
 SETTINGS = {"default-replicas": 2, "min-replicas": 2, "heartbeat-interval": "2s"}
 UPDATED_KEYS = ("updated before the snapshot", "updated after it")
-
-
-def content_of(name, size):
-    """Compresses well, yet differs between objects and from one KiB to the next."""
-    return b"".join(f"{name}@{offset}".encode().ljust(1024, b".") for offset in range(0, size, 1024))[:size]
 
 
 class Writer:
@@ -39,7 +35,7 @@ class Writer:
         self.put("empty", 0)
         self.put("inline", 4096, "--meta", "language=日本語")
         self.put("chunks", 200_000, "--chunk-size", "64KiB", "--meta", "a=1", "--meta", "b=2")
-        self.put("on every server", 4097, "--replicas", self.store.alive_servers())
+        self.put("on every server", 4097, "--replicas", min(self.store.alive_servers(), 5))
         self.put("replaced", 9000)
         self.store.write(PREFIX + "deleted", bytes(9000))
         self.store.ballast("pool", "create", "caches")
@@ -114,9 +110,10 @@ def write_groups(store, writer):
     store.serve()
 
 
-def start_ballastd(store, writer):
+def start_ballastd(store, writer, disk_count=2):
     store.state["shardctl"] = f"{HOST}:{FIRST_PORT}"
-    store.add_endpoint("ballastd", store.path("disk1"), store.path("disk2"), "--cluster-address", store.shardctl)
+    disks = [store.path(f"disk{number + 1}") for number in range(disk_count)]
+    store.add_endpoint("ballastd", *disks, "--cluster-address", store.shardctl)
     writer.before_snapshot()
 
 
@@ -158,9 +155,17 @@ def write_versions(store, writer):
     level3_records.write(store, level3_records.NAMES[1])
 
 
+def write_erasure(store, writer):
+    start_ballastd(store, writer, disk_count=6)
+    writer.s3_records()
+    level5_records.write(store, level5_records.NAMES[0])
+    writer.force_master_snapshot()
+    level5_records.write(store, level5_records.NAMES[1])
+
+
 def main():
     kinds = {"programs": write_programs, "groups": write_groups, "ballastd": write_ballastd, "updates": write_updates,
-             "secured": write_secured, "versions": write_versions}
+             "secured": write_secured, "versions": write_versions, "erasure": write_erasure}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("release", help="first part of the fixture's name")
     parser.add_argument("kind", choices=kinds)
