@@ -80,13 +80,13 @@ def free_ports(count, address="127.0.0.1"):
     raise ClusterError(f"no {count} free ports in a row at {address}")
 
 
-def poll_until(done, seconds, what):
+def poll_until(done, seconds, what, pause_seconds=POLL_SECONDS):
     """Calls done() until it is true; raises when `seconds` have passed."""
     end = time.monotonic() + seconds
     while not done():
         if time.monotonic() > end:
             raise ClusterError(f"{what}: still not so after {seconds} s")
-        time.sleep(POLL_SECONDS)
+        time.sleep(pause_seconds)
 
 
 class Cluster:
