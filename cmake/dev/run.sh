@@ -50,19 +50,20 @@ run_sim() {
   fi
 }
 
-# chaos [cluster|ballastd] ARGUMENTS: without a name both, unless an option is the cluster's alone.
+# chaos [cluster|ballastd|erasure] ARGUMENTS: without a name all, unless an option is the cluster's alone.
 run_chaos() {
-  local which=both argument
-  case "${1:-}" in cluster | ballastd) which="$1" && shift ;; esac
+  local which=all argument
+  case "${1:-}" in cluster | ballastd | erasure) which="$1" && shift ;; esac
   for argument in "$@"; do
-    [[ "$which" != both || "$argument" =~ ^([^-]|--seed|--help|-h) ]] || which=cluster
+    [[ "$which" != all || "$argument" =~ ^([^-]|--seed|--help|-h) ]] || which=cluster
   done
   setup
   [ "$which" = cluster ] || install_packages cmake/dev/test_packages.txt
   build release shardctl master chunkserver ballast ballastd
-  [ "$which" = ballastd ] || python3 -B tests/chaos/chaos.py "$@" || exit
-  [ "$which" = cluster ] ||
-    PYTHONPATH=tests/e2e:cmake/dev exec /usr/bin/python3 -B tests/e2e/disks/store_chaos.py "$@"
+  if [[ "$which" =~ all|cluster ]]; then python3 -B tests/chaos/chaos.py "$@" || exit; fi
+  export PYTHONPATH=tests/e2e:cmake/dev
+  if [[ "$which" =~ all|ballastd ]]; then /usr/bin/python3 -B tests/e2e/disks/store_chaos.py "$@" || exit; fi
+  if [[ "$which" =~ all|erasure ]]; then /usr/bin/python3 -B tests/e2e/erasure/erasure_chaos.py "$@" || exit; fi
 }
 
 # fuzz [SECONDS]: for each target; what it finds new stays in build/fuzz/corpus; a crash is kept as build/fuzz/crash-*.

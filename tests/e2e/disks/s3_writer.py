@@ -9,14 +9,17 @@ import threading
 from botocore.exceptions import BotoCoreError, ClientError
 from urllib3.exceptions import HTTPError
 
-KEYS = 150
-SIZES = (0, 100, 4000, 60_000, 60_000, 60_000, 70_000, 900_000)
 PART_BYTES = 5 << 20
 UNAVAILABLE = (BotoCoreError, ClientError, HTTPError)
 
 
 class Writer(threading.Thread):
     """The only user of its keys. A request without a response may take effect at any later time."""
+
+    KEYS = 150
+    SIZES = (0, 100, 4000, 60_000, 60_000, 60_000, 70_000, 900_000)
+    WEIGHTS = (120, 60, 19, 1)  # of put, check, delete and upload
+    PAUSE_SECONDS = 0.02
 
     def __init__(self, s3, name, seed):
         super().__init__(name=name, daemon=True)
@@ -30,10 +33,10 @@ class Writer(threading.Thread):
         self.violations = []
 
     def run(self):
-        keys = [f"{self.name}/{number}" for number in range(KEYS)]
-        while not self.stop.wait(0.02):
-            number = min(self.rng.randrange(KEYS), self.rng.randrange(KEYS))
-            action = self.rng.choices((self.put, self.check, self.delete, self.upload), (120, 60, 19, 1))[0]
+        keys = [f"{self.name}/{number}" for number in range(self.KEYS)]
+        while not self.stop.wait(self.PAUSE_SECONDS):
+            number = min(self.rng.randrange(self.KEYS), self.rng.randrange(self.KEYS))
+            action = self.rng.choices((self.put, self.check, self.delete, self.upload), self.WEIGHTS)[0]
             with self.lock:
                 try:
                     action(keys[number])
@@ -51,7 +54,7 @@ class Writer(threading.Thread):
         self.acknowledged[key] = self.uncertain.pop(key)
 
     def put(self, key):
-        data = self.rng.randbytes(self.rng.choice(SIZES))
+        data = self.rng.randbytes(self.rng.choice(self.SIZES))
         self.change(key, data, lambda **name: self.s3.put_object(**name, Body=data))
 
     def delete(self, key):
