@@ -304,7 +304,9 @@ void CopyTask::OpenSource() {
   }
   phase_ = Phase::kReceiving;
   ++attempt_;
-  message_bytes_ = copier_.options_.message_bytes;
+  // Each message of a derivation costs k calls.
+  message_bytes_ =
+      order_.derivation.has_value() ? kBulkPayloadBytesMax : copier_.options_.message_bytes;
   if (order_.gate != nullptr) {
     message_bytes_ = std::min(message_bytes_,
                               BlockCount(order_.gate->PieceBytes() / gate_weight_) * kBlockBytes);

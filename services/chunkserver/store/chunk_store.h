@@ -143,6 +143,11 @@ class ChunkStore {
   // Returns those that were known to be damaged, ascending.
   //   the file system's status if there is no folder of chunks
   absl::StatusOr<std::vector<ChunkHandle>> BeginScan();
+  // A write of this chunk has begun and not ended, so its staging file is in use.
+  bool IsWriting(ChunkHandle handle) ABSL_LOCKS_EXCLUDED(mu_) {
+    absl::MutexLock lock(&mu_);
+    return writing_.contains(handle);
+  }
   // Makes a chunk found on disk known. `deletes`: what deletes() was before its file was opened.
   // False if it is known already, or being written or deleted.
   bool Adopt(ChunkHandle handle, const ReplicaFacts& facts, uint64_t deletes);

@@ -135,11 +135,16 @@ class Scan {
     }
   }
 
-  // Whatever is there was never acknowledged.
+  // Whatever is there was never acknowledged. Writes may still be running if the disk has just returned.
   absl::Status RemoveStaging() {
     RETURN_IF_ERROR(fs_.CreateDir(layout_.StagingFolder()));
     ASSIGN_OR_RETURN(const std::vector<std::string> names, fs_.List(layout_.StagingFolder()));
     for (const std::string& name : names) {
+      uint64_t handle = 0;
+      if (absl::SimpleHexAtoi(name.substr(0, name.find('.')), &handle) &&
+          store_.IsWriting(ChunkHandle(handle))) {
+        continue;
+      }
       const std::string path = JoinPath(layout_.StagingFolder(), name);
       if (const absl::Status removed = fs_.Remove(path); !removed.ok()) {
         Problem(path, removed.message());
