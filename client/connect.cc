@@ -44,6 +44,8 @@ class ChunkIoTransport final : public ChunkTransport {
         reads_({.cluster_id = cluster_id,
                 .stall_timeout = options.stall_timeout,
                 .connect_timeout = std::min(kReadConnectTimeout, options.stall_timeout),
+                .message_bytes =
+                    options.widen_pieces ? kBulkPayloadBytesMax : ChunkIoOptions().message_bytes,
                 .find_open_chunk = options.find_open_chunk}) {}
 
   absl::StatusOr<ChunkWriteResult> WriteChunk(const ChunkWriteRequest& request,
@@ -57,6 +59,7 @@ class ChunkIoTransport final : public ChunkTransport {
   ChunkReadResult ReadChunk(const ChunkReadRequest& request, ChunkSink sink) override {
     return reads_.ReadChunk(request, sink);
   }
+  bool IsLocal(const v1::ReplicaLocation& server) override { return reads_.IsLocal(server); }
 
  private:
   ChunkIo writes_;

@@ -111,6 +111,12 @@ struct ClientOptions {
   WriteOwnChunk write_own_chunk;
   // A Put of known size allocates chunks for so many bytes in one call, or for puts_in_flight chunks.
   uint64_t allocate_ahead_bytes = 0;
+  // Reads a replica on this machine first, whatever the ReplicaChoice. Several machines then cache a chunk.
+  bool prefer_local_replicas = false;
+  // Lets a Get into an ordered sink use longer pieces, two at a time, where each piece costs more than a
+  // local read: across the network, and from stripes that lack data fragments. It does so while half of
+  // stream_memory_bytes is enough for all transfers.
+  bool widen_pieces = false;
 };
 
 }  // namespace ballast::client

@@ -15,6 +15,7 @@
 #include "client/chunk/own_write.h"
 #include "client/chunk/range_receiver.h"
 #include "client/chunk/small_writes.h"
+#include "client/chunk/split_write.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
 #include "common/env/semaphore.h"
@@ -299,6 +300,7 @@ absl::StatusOr<ChunkWriteResult> ChunkIo::WriteChunk(const ChunkWriteRequest& re
   const bool batches = request.may_batch && request.length_hint_bytes > 0 &&
                        request.length_hint_bytes <= kBlockBytes;
   if (!batches) {
+    if (auto written = WriteSplit(*this, request)) return *std::move(written);
     if (auto written = WriteInProcess(impl_->options.write_own_chunk, request))
       return *std::move(written);
   }
@@ -451,6 +453,10 @@ absl::Status ChunkIo::Impl::Read(const ChunkReadRequest& request, RangeReceiver&
     begun.lease.KeepForReuse();
   }
   return status;
+}
+
+bool ChunkIo::IsLocal(const v1::ReplicaLocation& server) {
+  return impl_->local.IsLocal(server.address());
 }
 
 ChunkReadResult ChunkIo::ReadChunk(const ChunkReadRequest& request, ChunkSink sink) {

@@ -68,7 +68,8 @@ struct ChunkWriteRequest {
   // Fail as soon as a server of the chain is found silent; see IsSilence.
   bool leave_if_silent = false;
   // A chunk whose length hint is at most kBlockBytes may go to each server directly, in one call with
-  // other such chunks. After an error some servers may have it.
+  // other such chunks, and one with `data` directly to a server on this machine. After an error some
+  // servers may have it.
   bool may_batch = false;
   // If set, the length_hint_bytes that the source would give. They may be sent without a copy and without
   // asking the source, and must not change while this is shared.
@@ -145,6 +146,9 @@ class ChunkIo {
   //   NOT_FOUND / CHUNK_NOT_FOUND, DATA_LOSS / CHECKSUM_MISMATCH: try another replica
   //   OUT_OF_RANGE / OUT_OF_RANGE: offset at or past the end
   ChunkReadResult ReadChunk(const ChunkReadRequest& request, ChunkSink sink);
+
+  // Whether the server's chunks are read and written without the network.
+  bool IsLocal(const v1::ReplicaLocation& server);
 
   // Facts of a replica; with `verify` after the server has read and checked all of it.
   absl::StatusOr<v1::StatChunkResponse> StatChunk(const v1::ReplicaLocation& replica,

@@ -24,6 +24,7 @@ class ChunkTransport {
   virtual absl::StatusOr<ChunkWriteResult> CopyChunk(const ChunkWriteRequest& request,
                                                      const v1::CopyChunkRequest& from) = 0;
   virtual ChunkReadResult ReadChunk(const ChunkReadRequest& request, ChunkSink sink) = 0;
+  virtual bool IsLocal(const v1::ReplicaLocation& /*server*/) { return false; }
 };
 
 // Chunk servers that failed lately, as this client saw it, by server id: asked last, and avoided by

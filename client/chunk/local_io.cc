@@ -125,6 +125,18 @@ LocalIo::Socket LocalIo::Take(const std::string& address) {
   return nullptr;
 }
 
+bool LocalIo::IsLocal(const std::string& address) {
+  {
+    absl::MutexLock lock(&mu_);
+    if (const auto idle = idle_.find(address); idle != idle_.end() && !idle->second.empty())
+      return true;
+  }
+  Socket socket = Take(address);
+  if (socket == nullptr) return false;
+  Return(address, std::move(socket));
+  return true;
+}
+
 void LocalIo::Return(const std::string& address, Socket socket) {
   absl::MutexLock lock(&mu_);
   std::vector<Socket>& idle = idle_[address];

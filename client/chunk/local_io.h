@@ -66,6 +66,8 @@ class LocalIo {
   std::optional<absl::StatusOr<ChunkWriteResult>> Write(const ChunkWriteRequest& request,
                                                         ChunkSource source);
 
+  bool IsLocal(const std::string& address);
+
  private:
   using Socket = std::unique_ptr<LocalSocket>;
   // Null: the server is on another machine, or does not want to.

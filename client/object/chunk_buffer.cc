@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <atomic>
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
@@ -18,8 +17,6 @@ namespace {
 
 constexpr uint64_t kUncountedBytesMax = MiB(1) + kBlockBytes;
 constexpr uint64_t kFillStepBytes = KiB(128);
-
-std::atomic<uint64_t> counted_in_process{0};
 
 const char* TemporaryFolder() {
   const char* const folder = std::getenv("TMPDIR");
@@ -36,22 +33,17 @@ absl::Status BufferFileError(int error) {
 
 ChunkBuffer::ChunkBuffer(uint64_t capacity_bytes, uint64_t memory_bytes_max)
     : capacity_bytes_(capacity_bytes) {
-  if (capacity_bytes > kUncountedBytesMax) {
-    if ((counted_in_process += capacity_bytes) <= memory_bytes_max) {
-      counted_bytes_ = capacity_bytes;
-    } else {
-      counted_in_process -= capacity_bytes;
-      file_ = OwnedDescriptor(open(TemporaryFolder(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600));
-      if (posix_fallocate(file_.get(), 0, static_cast<off_t>(capacity_bytes)) != 0) {
-        file_ = OwnedDescriptor();
-      }
+  if (capacity_bytes > kUncountedBytesMax && !counted_.TryTake(capacity_bytes, memory_bytes_max)) {
+    file_ = OwnedDescriptor(open(TemporaryFolder(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600));
+    if (posix_fallocate(file_.get(), 0, static_cast<off_t>(capacity_bytes)) != 0) {
+      file_ = OwnedDescriptor();
     }
   }
   // Not zeroed: pages are touched as they fill.
   memory_.reset(new char[file_.get() < 0 ? capacity_bytes : kFillStepBytes]);
 }
 
-ChunkBuffer::~ChunkBuffer() { counted_in_process -= counted_bytes_; }
+ChunkBuffer::~ChunkBuffer() = default;
 
 absl::StatusOr<uint64_t> ChunkBuffer::Fill(ChunkSource source) {
   if (file_.get() < 0) {

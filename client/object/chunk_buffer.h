@@ -7,6 +7,7 @@
 
 #include "absl/status/statusor.h"
 #include "client/chunk/chunk_io.h"
+#include "client/object/stream_memory.h"
 #include "common/env/local_socket.h"
 
 namespace ballast::client {
@@ -34,7 +35,7 @@ class ChunkBuffer {
 
  private:
   const uint64_t capacity_bytes_;
-  uint64_t counted_bytes_ = 0;  // towards the limit
+  StreamMemory counted_;
   OwnedDescriptor file_;
   std::shared_ptr<char[]> memory_;  // with a file: one step of filling it
   std::optional<Crc32c> crc32c_;

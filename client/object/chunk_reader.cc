@@ -83,6 +83,10 @@ std::vector<v1::ReplicaLocation> ChunkReader::InOrder(const v1::ChunkInfo& chunk
     const auto first = replicas.begin() + static_cast<std::ptrdiff_t>(rng.Below(replicas.size()));
     std::rotate(replicas.begin(), first, first + 1);
   }
+  if (options_.prefer_local_replicas && replicas.size() > 1) {
+    std::stable_partition(replicas.begin(), replicas.end(),
+                          [&](const v1::ReplicaLocation& r) { return transport_.IsLocal(r); });
+  }
   const SteadyTime now = RealClock().SteadyNow();
   std::stable_partition(replicas.begin(), replicas.end(), [&](const v1::ReplicaLocation& r) {
     return !health_.IsOnSilentHost(r, now);

@@ -38,6 +38,47 @@ class ChunkReader::StripeRead {
     return attempt;
   }
 
+  // Reads a whole chunk that lacks data fragments into `out`, reading each of k fragments once. False if that
+  // is not the case or does not work; `fatal` is then an error that ends the piece, if there is one.
+  bool ReadWhole(char* out, absl::Status& fatal) {
+    const ErasureProfile profile = geometry_.profile;
+    const uint64_t piece = geometry_.piece_bytes();
+    std::vector<uint32_t> indexes = Candidates();
+    if (indexes.size() < profile.data) return false;
+    indexes.resize(profile.data);
+    std::vector<uint32_t> missing;
+    for (uint32_t i = 0; i < profile.data; ++i) {
+      if (!absl::c_linear_search(indexes, i)) missing.push_back(i);
+    }
+    if (missing.empty()) return false;
+
+    // Parity, and a last data fragment that needs padding, do not fit into `out`.
+    const uint32_t last = profile.data - 1;
+    const uint64_t last_bytes = geometry_.FragmentBytes(last);
+    const std::unique_ptr<char[]> aside(
+        new char[(missing.size() + (last_bytes < piece ? 1 : 0)) * piece]);
+    char* const last_data =
+        last_bytes < piece ? aside.get() + missing.size() * piece : out + last * piece;
+    std::memset(last_data + last_bytes, 0, piece - last_bytes);
+    const auto data = [&](uint32_t i) { return i == last ? last_data : out + i * piece; };
+    std::vector<const char*> inputs;
+    char* parity = aside.get();
+    for (const uint32_t index : indexes) {
+      char* const input =
+          index < profile.data ? data(index) : std::exchange(parity, parity + piece);
+      if (!FetchInto({index, 0, geometry_.FragmentBytes(index)}, input, fatal)) return false;
+      inputs.push_back(input);
+    }
+    std::vector<char*> outputs(missing.size());
+    absl::c_transform(missing, outputs.begin(), data);
+    ReedSolomon(indexes, missing).Apply(inputs, outputs, piece);
+    if (last_bytes < piece) std::memcpy(out + last * piece, last_data, last_bytes);
+    return absl::c_all_of(missing, [&](uint32_t i) {
+      return ComputeCrc32c({data(i), geometry_.FragmentBytes(i)}).value ==
+             stripe_.fragments(static_cast<int>(i)).crc32c();
+    });
+  }
+
   bool all_wrong() const { return all_wrong_; }
   absl::Status Failure(ChunkHandle chunk) const {
     const std::string count =
@@ -84,27 +125,38 @@ class ChunkReader::StripeRead {
     last_ = attempt.last;
   }
 
-  // Reads the same range of k other fragments into inputs_, and returns their indexes; fewer on failure.
-  std::vector<uint32_t> FetchInputs(const StripeGeometry::Extent& missing, absl::Status& fatal) {
+  bool FetchInto(const StripeGeometry::Extent& extent, char* out, absl::Status& fatal) {
+    const auto keep = [out](uint64_t offset, absl::string_view bytes) {
+      if (bytes.data() != out + offset) bytes.copy(out + offset, bytes.size());
+      return absl::OkStatus();
+    };
+    Attempt attempt;
+    Fetch(extent.index, PieceOf(extent, out), keep, attempt);
+    fatal = attempt.fatal;
+    return attempt.complete;
+  }
+
+  // The usable fragments, best first.
+  std::vector<uint32_t> Candidates() const {
     std::vector<uint32_t> candidates = usable_;
-    std::erase(candidates, missing.index);
     std::stable_partition(candidates.begin(), candidates.end(),
                           [&](uint32_t i) { return !FailedLately(i); });
+    return candidates;
+  }
+
+  // Reads the same range of k other fragments into the buffers, and returns their indexes; fewer on failure.
+  std::vector<uint32_t> FetchInputs(const StripeGeometry::Extent& missing, absl::Status& fatal) {
+    std::vector<uint32_t> candidates = Candidates();
+    std::erase(candidates, missing.index);
     std::vector<uint32_t> indexes;
     for (const uint32_t index : candidates) {
       if (indexes.size() == geometry_.profile.data) break;
       char* const input = Buffer(indexes.size());
       const uint64_t stored = geometry_.StoredBytes(index, missing.offset, missing.bytes);
       std::memset(input + stored, 0, missing.bytes - stored);
-      Attempt attempt;
-      const auto keep = [input](uint64_t offset, absl::string_view bytes) {
-        if (bytes.data() != input + offset) bytes.copy(input + offset, bytes.size());
-        return absl::OkStatus();
-      };
-      if (stored > 0) Fetch(index, PieceOf({index, missing.offset, stored}, input), keep, attempt);
-      fatal = attempt.fatal;
+      if (stored == 0 || FetchInto({index, missing.offset, stored}, input, fatal))
+        indexes.push_back(index);
       if (!fatal.ok()) break;
-      if (stored == 0 || attempt.complete) indexes.push_back(index);
     }
     return indexes;
   }
@@ -161,6 +213,16 @@ void ChunkReader::TryStripe(const Piece& piece, Leave leave, Rng& rng, Deliver d
                             Attempt& attempt) {
   StripeRead stripe(*this, piece.chunk.stripe(), leave, rng);
   const StripeGeometry geometry = GeometryOf(piece.chunk.stripe());
+  if (piece.IsWholeChunk() && piece.destination != nullptr && attempt.delivered == 0 &&
+      stripe.ReadWhole(piece.destination, attempt.fatal)) {
+    std::vector<uint32_t> checksums;
+    for (const auto& fragment : piece.chunk.stripe().fragments())
+      checksums.push_back(fragment.crc32c());
+    attempt.crc32c = Crc32c{CombineFragments(geometry, checksums)};
+    attempt.delivered = piece.length();
+    attempt.fatal = deliver(0, {piece.destination, piece.length()});
+  }
+  if (!attempt.fatal.ok()) return;
   while (attempt.delivered < piece.length()) {
     const uint64_t base = attempt.delivered;
     const Attempt part = stripe.Read(

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "client/chunk/server_error.h"
 #include "client/object/draft_writer.h"
 #include "client/object/stripe_writer.h"
 #include "common/base/status_macros.h"
@@ -14,17 +15,6 @@ namespace {
 
 // Chunks of another object wait in files beyond this much memory.
 constexpr uint64_t kCopyMemoryBytesMax = MiB(32);
-
-// The error of one fragment's write, as a chain would report that of one of its servers.
-absl::Status NamingServer(const absl::Status& status, const v1::ReplicaLocation& server) {
-  v1::ErrorDetail detail;
-  const v1::Reason reason = ReasonOf(status);
-  detail.set_reason(reason == v1::REASON_UNSPECIFIED ? v1::REASON_CHAIN_FAILED : reason);
-  detail.set_server_id(server.server_id());
-  absl::Status named = MakeError(detail, status.message());
-  if (IsSilence(status)) named.SetPayload(kSilencePayload, absl::Cord());
-  return named;
-}
 
 }  // namespace
 

@@ -12,6 +12,7 @@
 #include "client/object/chunk_pages.h"
 #include "client/object/chunk_reader.h"
 #include "client/object/object_source.h"
+#include "client/object/read_shape.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 
@@ -27,7 +28,10 @@ class RangeReader {
   RangeReader(MetadataClient& metadata, ChunkTransport& transport, ServerHealth& health,
               const ClientOptions& options, const v1::GetObjectResponse& object, uint64_t begin,
               uint64_t end, Sink& sink, const GetOptions& get)
-      : options_(options),
+      : shape_(sink.unordered()
+                   ? ReadShape{kChunkBytesMax,
+                               static_cast<uint64_t>(std::max(options.gets_in_flight, 1))}
+                   : ChooseOrderedShape(options, transport, object, end - begin, memory_)),
         sink_(sink),
         get_(get),
         end_(end),
@@ -41,8 +45,7 @@ class RangeReader {
     RETURN_IF_ERROR(pages_.Check());
     std::vector<std::thread> threads;
     const uint64_t pieces = pages_.CountPieces(begin_, end_, PieceBytes());
-    const uint64_t count =
-        std::min<uint64_t>(pieces, static_cast<uint64_t>(std::max(options_.gets_in_flight, 1)));
+    const uint64_t count = std::min(pieces, shape_.in_flight);
     {
       absl::MutexLock lock(&mu_);
       workers_ = static_cast<int>(count);
@@ -71,9 +74,7 @@ class RangeReader {
     Crc32c crc32c;
   };
 
-  uint64_t PieceBytes() const {
-    return sink_.unordered() ? kChunkBytesMax : options_.ordered_piece_bytes;
-  }
+  uint64_t PieceBytes() const { return shape_.piece_bytes; }
 
   // The next piece in order and its number; false at the end or after a failure.
   absl::StatusOr<bool> NextPiece(Piece* piece, uint64_t* index) {
@@ -100,7 +101,7 @@ class RangeReader {
   // Ordered sinks: at most gets_in_flight + 1 pieces exist at once. False: stopped.
   bool WaitForRoom(uint64_t index) {
     absl::MutexLock lock(&mu_);
-    const uint64_t window = static_cast<uint64_t>(std::max(options_.gets_in_flight, 1)) + 1;
+    const uint64_t window = shape_.in_flight + 1;
     const auto room = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
       return !failure_.ok() || index < next_delivery_ + window;
     };
@@ -244,7 +245,8 @@ class RangeReader {
     stop_.Cancel();
   }
 
-  const ClientOptions& options_;
+  StreamMemory memory_;
+  const ReadShape shape_;
   Sink& sink_;
   const GetOptions& get_;
   const uint64_t end_;  // of the range, in the object

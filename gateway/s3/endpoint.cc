@@ -12,10 +12,12 @@ namespace ballast::s3 {
 void PrepareClient(client::ClientOptions& options) {
   constexpr absl::Duration kHeldMax = absl::Seconds(10);
   options.retry.total = options.chunk_read_retry.total = options.chunk_write_retry.total = kHeldMax;
-  options.stream_chunk_bytes = MiB(4);
-  options.stream_memory_bytes = MiB(64);
+  options.stream_chunk_bytes = MiB(8);
+  options.stream_memory_bytes = MiB(128);
   options.allocate_ahead_bytes = MiB(64);
   options.puts_in_flight = 2;
+  options.prefer_local_replicas = true;
+  options.widen_pieces = true;
   options.ordered_piece_bytes = MiB(1);
   options.gets_in_flight = 1;  // the socket's buffer is sent while the next piece is read
 }

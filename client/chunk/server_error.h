@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "absl/status/status.h"
+#include "absl/strings/cord.h"
+#include "client/chunk/chunk_io.h"
+#include "common/types/error.h"
+
+namespace ballast::client {
+
+// The error of one of several parallel writes, as a chain would report it: it names `server`, the first of
+// that write, unless it names a later one.
+inline absl::Status NamingServer(const absl::Status& status, const v1::ReplicaLocation& server) {
+  v1::ErrorDetail detail = DetailOf(status).value_or(v1::ErrorDetail());
+  if (!detail.server_id().empty()) return status;
+  if (detail.reason() == v1::REASON_UNSPECIFIED) detail.set_reason(v1::REASON_CHAIN_FAILED);
+  detail.set_server_id(server.server_id());
+  absl::Status named = MakeError(detail, status.message());
+  if (IsSilence(status)) named.SetPayload(kSilencePayload, absl::Cord());
+  return named;
+}
+
+}  // namespace ballast::client
