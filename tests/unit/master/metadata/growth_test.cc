@@ -32,9 +32,10 @@ TEST(GrowthTest, OnlyNewValuesWritesAndChunksGrow) {
       growing.push_back(operations->field(i)->name());
     }
   }
-  EXPECT_THAT(growing, ::testing::ElementsAre("put_inline", "begin_write", "allocate_chunks",
-                                              "begin_upload", "update_metadata", "receive_shard"));
-  EXPECT_EQ(operations->field_count(), 35) << "a new operation: may it grow the state?";
+  EXPECT_THAT(growing,
+              ::testing::ElementsAre("put_inline", "begin_write", "allocate_chunks", "begin_upload",
+                                     "update_metadata", "reserve_handles", "receive_shard"));
+  EXPECT_EQ(operations->field_count(), 38) << "a new operation: may it grow the state?";
 }
 
 }  // namespace
