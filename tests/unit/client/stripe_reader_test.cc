@@ -108,6 +108,36 @@ TEST_F(StripeReaderTest, RangesAtAndBesideFragmentBoundariesAreExactAlsoWhenDeco
   }
 }
 
+TEST_F(StripeReaderTest, ADegradedChunkInOnePieceFetchesKFragmentsOnceEach) {
+  options_.widen_pieces = true;
+  for (const uint64_t size : {MiB(1), MiB(1) + 777}) {  // without and with padding
+    const std::string bytes = ::ballast::testing::SeededBytes(size, size);
+    for (const uint32_t lost : LossPatterns({4, 2}, 1, 2)) {
+      SCOPED_TRACE(absl::StrCat(size, " bytes, lost ", lost));
+      ASSERT_OK(Put("k", bytes));
+      for (int i = 0; i < 6; ++i) {
+        if (lost >> i & 1) Unlist(i);
+      }
+      const size_t before = chunks_.reads().size();
+      ASSERT_TRUE(Holds("k", bytes));
+      EXPECT_EQ(chunks_.reads().size(), before + 4);
+    }
+  }
+}
+
+TEST_F(StripeReaderTest, ADegradedChunkInOnePieceSurvivesAnInputThatFails) {
+  options_.widen_pieces = true;
+  Unlist(1);
+  for (const uint32_t index : {0, 3, 4}) {
+    Lose(0);
+    chunks_.Set(HolderOf(index), [](auto& f) { f.dies_in_read_after = KiB(64); });
+    EXPECT_TRUE(Holds("k", bytes_)) << index;
+    Lose(0);
+    chunks_.Set(HolderOf(index), [](auto& f) { f.wrong_bytes = true; });
+    EXPECT_TRUE(Holds("k", bytes_)) << index;
+  }
+}
+
 TEST_F(StripeReaderTest, ADegradedRangeFetchesOnlyThatRangeOfKFragments) {
   Unlist(1);
   GetOptions get;
@@ -169,6 +199,8 @@ TEST_F(StripeReaderTest, BytesDecodedFromWrongParityAreRefused) {
   const absl::Status status = ReadWhole();
   EXPECT_THAT(status, HasReason(v1::REASON_CHECKSUM_MISMATCH));
   EXPECT_THAT(std::string(status.message()), HasSubstr("a decoded fragment"));
+  EXPECT_THAT(Get("k"), HasReason(v1::REASON_CHECKSUM_MISMATCH));
+  options_.widen_pieces = true;
   EXPECT_THAT(Get("k"), HasReason(v1::REASON_CHECKSUM_MISMATCH));
 }
 

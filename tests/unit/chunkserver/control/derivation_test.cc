@@ -21,11 +21,9 @@ class DerivationTest : public ::testing::Test {
   DerivationTest() {
     EXPECT_OK(FormatFolder(fs_, kFolder, kCluster, kServer));
     store_ = OpenStore(fs_).value();
-    ChunkCopierOptions options;
-    options.message_bytes = KiB(192);
     copier_ = std::make_unique<ChunkCopier>(
         *store_, [this](Task task) { disk_->Post(std::move(task)); }, sources_, *timers_, world_,
-        options);
+        ChunkCopierOptions());
   }
   void TearDown() override {
     EXPECT_EQ(copier_->running(), 0u);
@@ -89,7 +87,7 @@ class DerivationTest : public ::testing::Test {
     return facts.ok() && facts->state == ReplicaState::kCorrupt;
   }
 
-  const std::string chunk_ = ::ballast::testing::SeededBytes(MiB(1) + 333);
+  std::string chunk_ = ::ballast::testing::SeededBytes(MiB(1) + 333);
   ::ballast::testing::SimScheduler world_{1};
   ::ballast::testing::MemFileSystem fs_;
   std::unique_ptr<ChunkStore> store_;
@@ -138,6 +136,7 @@ TEST_F(DerivationTest, RebuildsRepeatedUntilNoOriginalIsLeftChangeNoByte) {
 }
 
 TEST_F(DerivationTest, ConvertsBetweenLayoutsAlsoFromADegradedStripe) {
+  chunk_ = ::ballast::testing::SeededBytes(2 * kBulkPayloadBytesMax + 333);
   const std::tuple<ErasureProfile, uint32_t, ErasureProfile> conversions[] = {
       {{}, 0, {8, 3}},         {{4, 2}, 0, {3, 2}}, {{4, 2}, 0b001010, {2, 1}},
       {{2, 1}, 0b010, {7, 2}}, {{4, 2}, 0b11, {}},  {{3, 2}, 0b00100, {3, 3}}};
@@ -156,6 +155,7 @@ TEST_F(DerivationTest, ConvertsBetweenLayoutsAlsoFromADegradedStripe) {
 }
 
 TEST_F(DerivationTest, AnInputThatFailsIsAGapAndIsNotAskedAgain) {
+  chunk_ = ::ballast::testing::SeededBytes(5 * kBulkPayloadBytesMax);  // two messages a fragment
   using Script = FakeSources::Script;
   for (const auto fault :
        {+[](Script& s) { s.bad_message = 0; }, +[](Script& s) { s.skewed_bytes = kBlockBytes; },

@@ -31,7 +31,10 @@ class StripeWorld : public HealingTest {
     const TestMachine::Chunk chunk = SampleAt(begun.allocated().first_sequence());
     const uint64_t first = begun.fragments().first_sequence();
     seal.mutable_seal_chunks()->set_draft_id(begun.draft_id());
-    *seal.mutable_seal_chunks()->add_chunks() = SealedSample(chunk, first, {4, 2});
+    mlog::SealedChunk& sealed = *seal.mutable_seal_chunks()->add_chunks();
+    sealed = TestMachine::ToSealed(chunk, {});
+    *sealed.mutable_stripe() = stripe_;
+    sealed.mutable_stripe()->mutable_layout()->set_first_fragment(first);
     EXPECT_THAT(Apply(seal), Succeeded());
     for (uint32_t i = 0; i < 6; ++i) {
       const ChunkHandle handle = TestMachine::Handle(first + i);
@@ -48,6 +51,7 @@ class StripeWorld : public HealingTest {
   }
 
  private:
+  const mlog::SealedStripe stripe_ = SampleStripe(0, {4, 2});
   int objects_ = 0;
 };
 
