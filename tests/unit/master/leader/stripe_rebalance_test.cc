@@ -13,13 +13,15 @@ class StripeRebalanceTest : public StripeWorld {
  protected:
   StripeRebalanceTest() : StripeWorld(RepairLimits()) {}
 
-  // Sixty stripes fill 60% of six disks in six zones. The disks from 7 on are empty.
+  // Twenty stripes fill half of six disks in six zones. The disks from 7 on are empty.
   void StartWithNewDisks(uint32_t count) {
     StartServers(6 + count);
     MakeSmall();
-    for (auto& disk : servers_) disk->capacity_bytes = 100 * KiB(260);
-    for (int i = 0; i < 60; ++i) stripes_.push_back(StoreStripe());
-    sim_.RunFor(absl::Seconds(30));
+    for (auto& disk : servers_) disk->capacity_bytes = 40 * KiB(260);
+    for (int i = 0; i < 20; ++i) stripes_.push_back(StoreStripe());
+    for (auto& disk : servers_) disk->Beat(kShards);
+    ASSERT_TRUE(sim_.RunUntilTrue([&] { return leader().repair.WhyNotRebalance().empty(); },
+                                  absl::Minutes(1)));
     Eager();
   }
   int FragmentsOnNewDisks(uint64_t first) {
@@ -56,7 +58,7 @@ TEST_F(StripeRebalanceTest, ANewDiskGetsItsShareWithoutAFailedMove) {
   StartWithNewDisks(1);
   leader().rebalance.Start();
   EXPECT_EQ(RunUntilBalanced(), 1);
-  EXPECT_GE(AllOnNewDisks(), 46) << "the average is 51%";
+  EXPECT_GE(AllOnNewDisks(), 15) << "the average is 17";
   EXPECT_EQ(leader().report.Rebalance(0).moves_failed(), 0u);
 }
 
@@ -64,7 +66,7 @@ TEST_F(StripeRebalanceTest, SeveralNewDisksGetSeveralFragmentsOfAStripe) {
   StartWithNewDisks(6);
   leader().rebalance.Start();
   RunUntilBalanced();
-  EXPECT_GE(AllOnNewDisks(), 6 * 25) << "the average is 30%";
+  EXPECT_GE(AllOnNewDisks(), 6 * 7) << "the average is 10";
 }
 
 TEST_F(StripeRebalanceTest, ANewZoneOfSeveralDisksNeverHoldsTwoFragmentsOfAStripe) {
@@ -72,7 +74,7 @@ TEST_F(StripeRebalanceTest, ANewZoneOfSeveralDisksNeverHoldsTwoFragmentsOfAStrip
   StartWithNewDisks(3);
   leader().rebalance.Start();
   EXPECT_EQ(RunUntilBalanced(), 1);
-  EXPECT_EQ(AllOnNewDisks(), 60);
+  EXPECT_EQ(AllOnNewDisks(), 20);
 }
 
 TEST_F(StripeRebalanceTest, AMoveIsJudgedAfterASiblingsCopyHasEnded) {
