@@ -96,8 +96,10 @@ void TrimPlanner::Examine(const CopyView& view, Key key, uint32_t keep, Emit emi
   }
   const std::optional<uint32_t> held = view.HeldBytes(server, handle);
   if (!held.has_value()) {
-    // With more holders than a record can name, one may be held and not seen.
-    if (!chunk->full || chunk->Find(server) != nullptr) {
+    // With more holders than a record can name, one may be held and not seen. A delete may be queued
+    // behind a rebuild that has removed the damaged fragment, and would then remove the new one.
+    if ((!chunk->full || chunk->Find(server) != nullptr) &&
+        !view.IsUnderWay(server, CommandKind::kDelete, handle)) {
       emit({Kind::kFinish, handle, server});
     }
     return;

@@ -188,6 +188,15 @@ TEST_F(TrimPlannerTest, OtherTrimmedReplicasAreNoHelp) {
       << "3 and 4 are enough for 2, not for 1";
 }
 
+TEST_F(TrimPlannerTest, DoesNotFinishWhileItsDeleteMayStillRun) {
+  EXPECT_THAT(StepsOnceChecked(), ElementsAre("delete 1"));
+  view_.under_way.insert({ServerIndex(1), CommandKind::kDelete, kChunk});
+  view_.replicas.erase({kChunk, ServerIndex(1)});  // by a rebuild that the delete waits for
+  EXPECT_THAT(Steps(), IsEmpty());
+  view_.under_way.clear();
+  EXPECT_THAT(Steps(), ElementsAre("finish 1"));
+}
+
 TEST_F(TrimPlannerTest, FinishesOnlyWhatACompleteListLacks) {
   view_.replicas.erase({kChunk, ServerIndex(1)});
   view_.incomplete.insert(ServerIndex(1));
