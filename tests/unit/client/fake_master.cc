@@ -334,7 +334,7 @@ void FakeMaster::CopyChunks(const v1::GetObjectResponse& object, uint64_t first,
                             google::protobuf::RepeatedPtrField<v1::ChunkInfo>* out) const {
   for (uint64_t i = first; i < first + count && i < static_cast<uint64_t>(object.chunks_size());
        ++i) {
-    v1::ChunkInfo chunk = object.chunks(static_cast<int>(i));
+    const v1::ChunkInfo& chunk = object.chunks(static_cast<int>(i));
     v1::ChunkInfo* const copy = out->Add();
     *copy = chunk;
     if (!with_stripes) copy->clear_stripe();

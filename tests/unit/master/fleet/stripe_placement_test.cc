@@ -4,6 +4,7 @@
 #include <map>
 #include <set>
 
+#include "common/base/byte_units.h"
 #include "gtest/gtest.h"
 
 namespace ballast::master {
