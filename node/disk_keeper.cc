@@ -8,6 +8,7 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "node/addresses.h"
+#include "services/chunkserver/control/neighbors.h"
 
 namespace ballast::standalone {
 namespace {
@@ -28,7 +29,11 @@ v1::ServerState StateOf(const v1::Registry& registry, const SurveyedDisk& disk) 
 }  // namespace
 
 DiskKeeper::DiskKeeper(FileSystem& fs, Survey survey, mirror::Mirror& mirror)
-    : fs_(fs), mirror_(mirror), survey_(std::move(survey)), running_(survey_.disks.size()) {
+    : fs_(fs),
+      mirror_(mirror),
+      neighbors_(std::make_shared<chunkserver::Neighbors>()),
+      survey_(std::move(survey)),
+      running_(survey_.disks.size()) {
   for (size_t i = 0; i < running_.size(); ++i) {
     running_[i].device = fs.Space(survey_.disks[i].path).value_or(SpaceInfo()).device;
   }
@@ -80,6 +85,7 @@ absl::Status DiskKeeper::StartServer(size_t index, const SurveyedDisk& disk, con
   options.zone = cluster.zone;
   options.address_remedy = "correct --cluster-address";
   options.pack_bytes = cluster.pack_bytes;
+  options.neighbors = neighbors_;
   ASSIGN_OR_RETURN(const bool formatted, fs_.Exists(JoinPath(options.folder, "identity")));
   const v1::RegisteredServer* const known = FindServer(registry, disk);
   if (!formatted) {

@@ -74,6 +74,7 @@ class DiskKeeper {
 
   FileSystem& fs_;
   mirror::Mirror& mirror_;
+  const std::shared_ptr<chunkserver::Neighbors> neighbors_;
   mutable absl::Mutex mu_;
   Survey survey_ ABSL_GUARDED_BY(mu_);                 // kept up to date
   std::vector<Running> running_ ABSL_GUARDED_BY(mu_);  // parallel to survey_.disks

@@ -364,7 +364,7 @@ absl::Status Store::ApplyErasure(const std::string& erasure) {
   // A controller that has just started raises its feature level a moment later.
   absl::Status status = client::UpdateProtection(*client_, request);
   for (int tries = 0; tries < 100 && ReasonOf(status) == v1::REASON_NOT_SUPPORTED_YET; ++tries) {
-    absl::SleepFor(absl::Milliseconds(50));
+    client::RealPacer().Wait(absl::Milliseconds(50), nullptr);
     status = client::UpdateProtection(*client_, request);
   }
   return status;

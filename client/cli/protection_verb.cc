@@ -61,7 +61,12 @@ absl::Status ChangeProtection(Command& command, const ProtectionFlags& flags) {
 }
 
 absl::Status RunProtection(Command& command, const ProtectionFlags& flags) {
-  if (flags.sets() || flags.inherit) RETURN_IF_ERROR(ChangeProtection(command, flags));
+  if (flags.sets() || flags.inherit) {
+    RETURN_IF_ERROR(ChangeProtection(command, flags));
+    if (command.notes_wanted()) {
+      Note("earlier metadata backups cannot read converted data: take a new one afterwards");
+    }
+  }
   // Objects whose number of replicas is still changing show up as work a moment later.
   constexpr int kIdlePollsNeeded = 3;
   for (int polls = 0, idle = 0;; ++polls) {

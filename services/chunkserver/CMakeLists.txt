@@ -18,7 +18,8 @@ ballast_library(chunkserver_control
   SOURCES control/bandwidth_gate.cc control/chunk_copier.cc control/command_runner.cc
           control/copy_task.cc control/disk_watch.cc control/gate_chain.cc control/group_session.cc
           control/compactor.cc control/heartbeater.cc control/scrubber.cc
-          control/fragment_stream.cc control/range_fetch.cc control/stripe_assembler.cc
+          control/fragment_stream.cc control/neighbors.cc control/range_fetch.cc
+          control/stripe_assembler.cc
   ALONE control/traffic_control.cc
   DEPS chunkserver_store common_retry)
 

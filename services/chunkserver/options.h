@@ -2,10 +2,13 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
 namespace ballast::chunkserver {
+
+class Neighbors;
 
 // What the chunkserver program was told. Values are validated where they are used: by Format and
 // Server::Start.
@@ -29,6 +32,8 @@ struct Options {
   uint64_t capacity_bytes = 0;                               // 0: the whole file system
   uint32_t disk_threads = 8;
   uint64_t pack_bytes = 0;  // chunks up to this length go into containers; the programs set 64 KiB
+  std::shared_ptr<Neighbors> neighbors =
+      nullptr;  // shared by the servers of one process; may be null
 };
 
 // Prints and exits where the command line asks for it or is wrong (exit code 2).

@@ -27,6 +27,7 @@
 #include "services/chunkserver/control/grpc_chunk_sources.h"
 #include "services/chunkserver/control/grpc_master_streams.h"
 #include "services/chunkserver/control/heartbeater.h"
+#include "services/chunkserver/control/neighbors.h"
 #include "services/chunkserver/control/post_gate.h"
 #include "services/chunkserver/control/scrubber.h"
 #include "services/chunkserver/control/traffic_control.h"
@@ -98,6 +99,7 @@ struct Server::State {
         std::function<void(const absl::Status&)> on_failure);
   ~State();
   void StartControl(FileSystem& fs, const Options& options, FenceTable fences);
+  void JoinNeighbors();
   void Register();
   void Relocate(const std::string& address, const std::string& zone);
   void Scan();
@@ -126,7 +128,9 @@ struct Server::State {
   std::unique_ptr<LocalService> local_service_;
   DataServiceOptions data_options_;
   std::unique_ptr<LocalService> relocated_service_;  // named after the new address; on registrar_
-  std::unique_ptr<GrpcChunkSources> sources_;
+  std::unique_ptr<GrpcChunkSources> network_;
+  std::shared_ptr<Neighbors> neighbors_;
+  std::unique_ptr<NeighborSources> sources_;
   std::unique_ptr<ChunkCopier> copier_;
   std::unique_ptr<StripeFinder> stripes_;
   std::unique_ptr<Scrubber> scrubber_;    // used on pacer_
@@ -164,8 +168,12 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
     }
   };
   server->store_ = std::make_unique<ChunkStore>(fs, std::move(store));
-  server->sources_ =
+  server->network_ =
       std::make_unique<GrpcChunkSources>(server->channels_, server->identity_->cluster_id());
+  server->neighbors_ =
+      options.neighbors != nullptr ? options.neighbors : std::make_shared<Neighbors>();
+  server->sources_ = std::make_unique<NeighborSources>(server->neighbors_, *server->network_,
+                                                       *server->pacer_, server->pacer_gate_);
   server->copier_ = std::make_unique<ChunkCopier>(
       *server->store_, [disk = server->disk_.get()](Task task) { disk->Post(std::move(task)); },
       *server->sources_, *server->control_, RealClock(), ChunkCopierOptions());
@@ -193,6 +201,7 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
   server->StartControl(fs, options, std::move(fences));
   server->local_service_ =
       std::make_unique<LocalService>(server->directory_, data, server->registration_.address());
+  server->JoinNeighbors();
   server->scan_->Post([raw = server.get()] { raw->Scan(); });
   return absl::WrapUnique(new Server(std::move(server)));
 }
@@ -270,6 +279,12 @@ void Server::State::StartControl(FileSystem& fs, const Options& options, FenceTa
   };
   events.on_registry = [this](const v1::Registry& registry) { heartbeater_->OnRegistry(registry); };
   watcher_ = std::make_unique<ShardctlWatcher>(*control_, std::move(watch), std::move(events));
+}
+
+void Server::State::JoinNeighbors() {
+  neighbors_->Add(identity_->server_id(),
+                  {store_.get(), [this](Task task) { disk_->Post(std::move(task)); },
+                   [this](v1::TrafficClass traffic) { return traffic_->SendGate(traffic); }});
 }
 
 // On the registrar's thread, until it succeeds or the server stops.
@@ -350,6 +365,7 @@ void Server::State::Fail(const absl::Status& status) {
 
 Server::State::~State() {
   stopping_ = true;
+  neighbors_->Remove(identity_->server_id());
   service_->Drain();
   local_service_.reset();
   scan_.reset();

@@ -68,6 +68,8 @@ class ChunkSources {
   virtual ~ChunkSources() = default;
   // Begins to read. Never fails: what is wrong comes as on_end.
   virtual std::shared_ptr<SourceStream> Open(const SourceRequest& request, SourceEvents events) = 0;
+  // Its fragments are read without the network.
+  virtual bool IsNeighbor(const v1::ReplicaLocation& /*source*/) const { return false; }
 };
 
 }  // namespace ballast::chunkserver

@@ -18,6 +18,9 @@
 namespace ballast::chunkserver {
 namespace {
 
+// Gates with limits below about 20 MB/s ask for shorter pieces than this.
+constexpr uint64_t kLowLimitPieceBytes = KiB(256);
+
 std::vector<std::string> NamesOf(const CopyOrder& order) {
   if (order.derivation.has_value()) return {"the stripe"};
   std::vector<std::string> names;
@@ -27,12 +30,19 @@ std::vector<std::string> NamesOf(const CopyOrder& order) {
   return names;
 }
 
-uint64_t GateWeight(const CopyOrder& order) {
+// The bytes that count against the limit for each byte stored.
+uint64_t GateWeight(const CopyOrder& order, const ChunkSources& sources) {
   if (!order.derivation.has_value()) return 1;
   const v1::Command::Derivation& derivation = *order.derivation;
   const bool combines = derivation.index() >= derivation.data_fragments() ||
                         ErasureProfile::Of(derivation) == ErasureProfile::Of(derivation.source());
-  return combines ? derivation.data_fragments() : 1;
+  uint64_t remote = 0;
+  for (const v1::Stripe::Fragment& fragment : derivation.source().fragments()) {
+    for (const v1::ReplicaLocation& replica : fragment.replicas()) {
+      remote += sources.IsNeighbor(replica) ? 0 : 1;
+    }
+  }
+  return combines && remote > 0 ? derivation.data_fragments() : 1;
 }
 
 // What is wrong on this side: the two reasons a master acts on, and the rest.
@@ -59,7 +69,7 @@ uint64_t BytesOf(const SourceMessage& message) {
 CopyTask::CopyTask(ChunkCopier& copier, CopyOrder order, ChunkCopier::OnDone on_done)
     : copier_(copier),
       order_(std::move(order)),
-      gate_weight_(GateWeight(order_)),
+      gate_weight_(GateWeight(order_, copier.sources_)),
       on_done_(std::move(on_done)),
       plan_(NamesOf(order_)) {}
 
@@ -304,12 +314,13 @@ void CopyTask::OpenSource() {
   }
   phase_ = Phase::kReceiving;
   ++attempt_;
-  // Each message of a derivation costs k calls.
-  message_bytes_ =
-      order_.derivation.has_value() ? kBulkPayloadBytesMax : copier_.options_.message_bytes;
+  message_bytes_ = copier_.options_.message_bytes;
   if (order_.gate != nullptr) {
-    message_bytes_ = std::min(message_bytes_,
-                              BlockCount(order_.gate->PieceBytes() / gate_weight_) * kBlockBytes);
+    const uint64_t piece = order_.gate->PieceBytes();
+    // Each message of a derivation costs k calls, so it is shortened only for a low limit.
+    if (!order_.derivation.has_value() || piece < kLowLimitPieceBytes) {
+      message_bytes_ = std::min(message_bytes_, BlockCount(piece / gate_weight_) * kBlockBytes);
+    }
   }
   held_ = 0;
   received_bytes_ = 0;

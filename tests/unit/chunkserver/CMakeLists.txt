@@ -1,7 +1,7 @@
 # Tests of this folder.
 ballast_test(chunkserver_unit_test LABEL unit
   SOURCES control/chunk_copier_test.cc control/disk_watch_test.cc control/heartbeater_test.cc
-          control/derivation_test.cc control/range_fetch_test.cc
+          control/derivation_test.cc control/neighbors_test.cc control/range_fetch_test.cc
           control/scrubber_test.cc control/traffic_control_test.cc core/bandwidth_limiter_test.cc
           core/chunk_format_test.cc core/disk_health_test.cc core/foreground_monitor_test.cc
           core/report_builder_test.cc core/scrub_schedule_test.cc core/source_plan_test.cc
