@@ -49,12 +49,13 @@ run_mutants() {
   [ ${#failed[@]} = 0 ] || die "not found: ${failed[*]}"
 }
 
-# The simulation that is to find a bug, by its name.
+# The simulation that is to find a bug, by its name: PROGRAM, or PROGRAM:SUITE.
 mutant_program() {
   case "$1" in
     raft_*) echo raft_sim_test ;;
     shard_*) echo shard_sim_test ;;
-    *) echo chunk_sim_test ;;
+    stripe_*) echo chunk_sim_test:StripeSimTest ;;
+    *) echo chunk_sim_test:ChunkSimTest ;;
   esac
 }
 
@@ -82,14 +83,16 @@ mutant_touch() {
 
 # One line: "passed", "seed N at TIME: RULE: ...", or what else came in between.
 mutant_verdict() {
-  local tree="$1" program="$2" seeds="$3" status=0
+  local tree="$1" program="${2%:*}" seeds="$3" status=0
+  local filter='*KeepsItsPromises*:*UnderFaults*:*ExecutedOnce*'
+  [[ "$2" != *:* ]] || filter="${2#*:}.KeepsItsPromises*"
   (cd "$tree" && ./dev build release "$program") >build/mutants/build.log 2>&1 || {
     echo "it does not build, see build/mutants/build.log"
     return
   }
   # A bug may make a run longer, but hardly by so much.
   (cd "$tree" && BALLAST_SIM_SEEDS="1..$seeds" exec timeout 900 "build/release/tests/$program" \
-    --gtest_filter='*KeepsItsPromises*:*UnderFaults*:*ExecutedOnce*') >build/mutants/run.log 2>build/mutants/run.err || status=$?
+    --gtest_filter="$filter") >build/mutants/run.log 2>build/mutants/run.err || status=$?
   if [ "$status" = 0 ]; then
     echo passed
   elif ! sed -n 's/.*Which is: "\(seed [0-9]* at .*\)"$/\1/p' build/mutants/run.log |

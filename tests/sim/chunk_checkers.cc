@@ -364,9 +364,9 @@ void ChunkChecker::CheckRemoval(DiskId id, ChunkHandle handle) {
   }
   if (!Needed(handle, chunk)) {
     if (!log_.IsProvableGarbage(handle) && !IsDoomed(handle)) {
-      Violate(absl::StrCat(
-          "I6: ", name, " is removed, and the log ",
-          log_.IsReferenced(handle) ? "has an open draft for it" : "cannot account for it"));
+      Violate(absl::StrCat("I6: ", name, " is removed, and the log ",
+                           log_.IsReferenced(handle) ? "has allocated it and not sealed it"
+                                                     : "cannot account for it"));
     }
     return;
   }

@@ -181,13 +181,13 @@ std::string ChunkCluster::NewUuid() {
 
 // --- chunk servers ------------------------------------------------------------------------------
 
-size_t ChunkCluster::AddServer() {
+size_t ChunkCluster::AddServerIn(size_t zone) {
   const size_t number = servers_.size();
   ServerSlot& slot = servers_.emplace_back();
   slot.fs = std::make_unique<MemFileSystem>();
   slot.place = {.name = absl::StrCat("server", number),
                 .address = absl::StrCat("10.0.1.", number + 1, ":7600"),
-                .zone = absl::StrCat("zone", number % profile_.zones),
+                .zone = absl::StrCat("zone", zone),
                 .node = network_.AddNode(),
                 .fs = slot.fs.get(),
                 .capacity_bytes = profile_.capacity_bytes,

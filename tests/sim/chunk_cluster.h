@@ -91,7 +91,8 @@ class ChunkCluster {
   MemFileSystem& disk(size_t number) { return *servers_[number].fs; }
   DiskId disk_id(size_t number) const { return servers_[number].place.disk; }
   // A new, empty server.
-  size_t AddServer();
+  size_t AddServer() { return AddServerIn(servers_.size() % profile_.zones); }
+  size_t AddServerIn(size_t zone);
   void StartServer(size_t number);
   void KillServer(size_t number, bool power_loss);
   // It is gone for good with its disk; some time later an operator removes it from the registry.

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// Erasure-coded chunks in the simulated cluster. Seeds are chosen as in chunk_sim_test.cc.
+// Erasure-coded chunks in the simulated cluster.
 #include <algorithm>
 #include <iostream>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -30,6 +31,12 @@ class StripeSimTest : public ::testing::Test {
     return profile;
   }
 
+  // These runs are slow, so of a range in BALLAST_SIM_SEEDS only the first tenth is used.
+  static std::pair<uint64_t, uint64_t> StripeSeeds(uint64_t count) {
+    const auto [first, last] = SimSeeds(1, 10 * count);
+    return {first, first + (last - first) / 10};
+  }
+
   static std::string Again(uint64_t seed) {
     return absl::StrCat("again: BALLAST_SIM_SEEDS=", seed,
                         " build/release/tests/chunk_sim_test --gtest_filter='StripeSimTest.",
@@ -37,7 +44,7 @@ class StripeSimTest : public ::testing::Test {
   }
 
   static void RunUnderFaults(uint64_t seeds, bool real_logs, size_t groups) {
-    const auto [first, last] = SimSeeds(1, seeds);
+    const auto [first, last] = StripeSeeds(seeds);
     std::map<std::string, uint64_t> total;
     for (uint64_t seed = first; seed <= last; ++seed) {
       Rng rng(seed * 7919);
@@ -129,7 +136,7 @@ TEST_F(StripeSimTest, KeepsItsPromisesOnRealLogs) {
 
 // The stripe has k+m files throughout, and the surplus one is not trimmed in this time.
 TEST_F(StripeSimTest, KeepsItsPromisesWithOneFragmentDoubledAndOneLost) {
-  const auto [first, last] = SimSeeds(1, 2);
+  const auto [first, last] = StripeSeeds(2);
   for (uint64_t seed = first; seed <= last; ++seed) {
     ChunkCluster::Profile profile = CodedProfile(6, 6);
     profile.masters = 1;
@@ -157,7 +164,7 @@ TEST_F(StripeSimTest, KeepsItsPromisesWithOneFragmentDoubledAndOneLost) {
 
 // Each round loses as many disks as the stripe has parity, and adds as many empty ones.
 TEST_F(StripeSimTest, KeepsItsPromisesUntilNoOriginalFragmentIsLeft) {
-  const auto [first, last] = SimSeeds(1, 2);
+  const auto [first, last] = StripeSeeds(2);
   for (uint64_t seed = first; seed <= last; ++seed) {
     const ErasureProfile code = seed % 2 == 0 ? ErasureProfile{2, 1} : ErasureProfile{4, 2};
     ChunkCluster cluster(seed, CodedProfile(code.fragments(), 3));
@@ -178,10 +185,10 @@ TEST_F(StripeSimTest, KeepsItsPromisesUntilNoOriginalFragmentIsLeft) {
 
 // The first drain moves fragments. The second leaves too few disks, so it must shorten the stripes.
 TEST_F(StripeSimTest, KeepsItsPromisesWhileTheClusterShrinksAndGrows) {
-  const auto [first, last] = SimSeeds(1, 1);
+  const auto [first, last] = StripeSeeds(1);
   for (uint64_t seed = first; seed <= last; ++seed) {
     ChunkCluster::Profile profile = CodedProfile(7, 7);
-    profile.capacity_bytes = MiB(12);
+    profile.capacity_bytes = MiB(6);
     ChunkCluster cluster(seed, profile);
     ASSERT_NO_FATAL_FAILURE(Fill(cluster, {4, 2})) << Again(seed);
     ChunkChecker& checker = cluster.checker();
@@ -210,9 +217,46 @@ TEST_F(StripeSimTest, KeepsItsPromisesWhileTheClusterShrinksAndGrows) {
   }
 }
 
+// Two disks in each of three zones hold a 4+2 stripe. New zones allow one fragment in each.
+TEST_F(StripeSimTest, KeepsItsPromisesWhenZonesAreAdded) {
+  const auto [first, last] = StripeSeeds(1);
+  for (uint64_t seed = first; seed <= last; ++seed) {
+    ChunkCluster cluster(seed, CodedProfile(6, 3));
+    ASSERT_NO_FATAL_FAILURE(Fill(cluster, {4, 2})) << Again(seed);
+    const auto stripes = cluster.checker().LoggedStripes();
+    for (const size_t zone : {3, 4, 5}) cluster.AddServerIn(zone);
+    cluster.Converge();
+    ASSERT_EQ(cluster.violation(), "") << Again(seed);
+    EXPECT_EQ(cluster.checker().LoggedStripes(), stripes)
+        << "moved, not converted; " << Again(seed);
+  }
+}
+
+// No disk can take the fragments of a dead one, and nobody removes it.
+TEST_F(StripeSimTest, KeepsItsPromisesDuringALongOutage) {
+  const auto [first, last] = StripeSeeds(1);
+  for (uint64_t seed = first; seed <= last; ++seed) {
+    ChunkCluster::Profile profile = CodedProfile(6, 6);
+    profile.masters = 1;
+    ChunkCluster cluster(seed, profile);
+    ASSERT_NO_FATAL_FAILURE(Fill(cluster, {4, 2})) << Again(seed);
+    ChunkChecker& checker = cluster.checker();
+    const uint64_t converted = checker.counts().conversions + checker.LoggedStripes().size();
+    cluster.KillServer(seed % 6, /*power_loss=*/true);
+    cluster.RunFor(absl::Minutes(5));
+    EXPECT_EQ(checker.LoggedStripes().front().size(), 6u) << Again(seed);
+    Await(cluster, "the stripes are not shortened", absl::Hours(1),
+          [&] { return checker.counts().conversions >= converted; });
+    ASSERT_EQ(cluster.violation(), "") << Again(seed);
+    EXPECT_EQ(checker.LoggedStripes().front().size(), 5u) << Again(seed);
+    cluster.Converge();
+    ASSERT_EQ(cluster.violation(), "") << Again(seed);
+  }
+}
+
 // Two fragments of a 2+2 stripe are away and one is damaged, across a change of leader and of policy.
 TEST_F(StripeSimTest, KeepsItsPromisesWhileTooFewFragmentsCanBeRead) {
-  const auto [first, last] = SimSeeds(1, 2);
+  const auto [first, last] = StripeSeeds(2);
   for (uint64_t seed = first; seed <= last; ++seed) {
     ChunkCluster cluster(seed, CodedProfile(7, 7));
     ASSERT_NO_FATAL_FAILURE(Fill(cluster, {2, 2})) << Again(seed);
