@@ -35,6 +35,8 @@ absl::StatusOr<std::unique_ptr<ChunkVerification>> ChunkVerification::Start(Chun
 absl::StatusOr<bool> ChunkVerification::Step(uint64_t bytes_max) {
   const uint64_t blocks = chunk_->header.blocks.size();
   CHECK_LT(next_block_, blocks);
+  // The open file of a deleted chunk keeps its space, and a scrub may take minutes to read it.
+  RETURN_IF_ERROR(store_.Stat(handle_).status());
   const uint64_t count =
       std::min(std::max(bytes_max / kBlockBytes, uint64_t{1}), blocks - next_block_);
   if (!chunk_->packed) {  // a packed chunk was verified when it was opened

@@ -302,6 +302,14 @@ TEST_F(ChunkStoreTest, DamageThatAReaderMeetsDuringAVerificationIsNotForgottenAt
   EXPECT_EQ(store_->Stat(kHandle)->state, ReplicaState::kCorrupt);
 }
 
+TEST_F(ChunkStoreTest, AVerificationEndsAtTheNextStepAfterItsChunkIsDeleted) {
+  ASSERT_OK(WriteChunk(*store_, kHandle, RandomBytes(kBlockBytes * 3, 1)));
+  ASSERT_OK_AND_ASSIGN(const auto verification, ChunkVerification::Start(*store_, kHandle));
+  EXPECT_THAT(verification->Step(kBlockBytes), IsOkAndHolds(false));
+  ASSERT_OK(store_->Delete(kHandle, 0));
+  EXPECT_THAT(verification->Step(kBlockBytes), HasReason(v1::REASON_CHUNK_NOT_FOUND));
+}
+
 TEST_F(ChunkStoreTest, AVerificationTakesBackTheMarkOfAChunkThatIsWholeAgain) {
   ASSERT_OK(WriteChunk(*store_, kHandle, RandomBytes(kBlockBytes * 3, 1)));
   ASSERT_OK(fs_.FlipBit(PathOf(kHandle), kChunkPrefixBytes + 5, 0));
