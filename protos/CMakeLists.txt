@@ -21,4 +21,5 @@ ballast_protos(MESSAGES ballast_protos SERVICES ballast_grpc
     gateway_service.proto
     raft_service.proto
     shardctl_log.proto
+    master_parts_log.proto
     master_log.proto)

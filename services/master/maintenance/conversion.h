@@ -22,8 +22,7 @@ struct ConversionTask {
   bool urgent = false;               // the chunk lacks redundancy now
 
   StripeGeometry geometry() const { return {profile, facts.length_bytes}; }
-  // The fragments', and one for the trial decode. That one is never stored, and so separates the
-  // fragments of different stripes, by which a restore can recognize them.
+  // The fragments', and one for the trial decode, which is never stored.
   uint32_t handle_count() const { return profile.fragments() + 1; }
 };
 
