@@ -49,9 +49,10 @@ std::vector<std::string> NotesOn(const Survey& survey, uint32_t replicas) {
     if (!disk.problem.ok()) {
       notes.push_back(absl::StrCat(disk.path, " is not used: ", disk.problem.message()));
     } else if (disk.content != SurveyedDisk::Content::kUsed) {
-      notes.push_back(
-          absl::StrCat(disk.path, " was empty and is treated as a new disk",
-                       replicas == 1 ? "; --replicas 2 gives objects a second copy" : ""));
+      notes.push_back(absl::StrCat(
+          disk.path, " was empty and is treated as a new disk",
+          replicas == 1 ? "; objects still have one copy: see 'ballast protection --survive'"
+                        : ""));
     }
   }
   return notes;
@@ -343,6 +344,12 @@ absl::Status Store::ApplySettings(const StoreOptions& options, uint32_t replicas
   ASSIGN_OR_RETURN(const v1::QueryResponse cluster, controller.Query(v1::QueryRequest()));
   const bool adapts = options.replicas == 0 && cluster.configuration().version() == 0;
   if (const uint32_t replicas = adapts ? replicas_at_first : options.replicas; replicas != 0) {
+    ASSIGN_OR_RETURN(const v1::WatchResponse before, controller.Watch(v1::WatchRequest()));
+    const uint32_t stored = before.registry().settings().default_replicas();
+    if (cluster.configuration().version() != 0 && stored != replicas) {
+      notes_.push_back(absl::StrCat("--replicas ", replicas, " replaces the stored setting of ",
+                                    stored, "; without the flag, 'ballast protection' decides"));
+    }
     v1::UpdateSettingsRequest request;
     request.set_default_replicas(replicas);
     request.set_min_replicas(std::max(replicas, 2u) - 1);  // one disk may fail, and writing goes on

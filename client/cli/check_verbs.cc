@@ -149,11 +149,16 @@ std::string ExplanationText(const v1::ExplainResponse& explanation) {
   std::string text;
   if (explanation.has_object()) {
     const v1::ObjectInfo& object = explanation.object();
+    const bool coded =
+        std::any_of(explanation.chunks().begin(), explanation.chunks().end(),
+                    [](const v1::ChunkExplanation& chunk) { return chunk.parity_fragments() > 0; });
+    const std::string wanted =
+        coded ? "erasure-coded" : absl::StrCat(object.wanted_replicas(), " replicas wanted");
     absl::StrAppend(&text, PrintableKey(object.key()), ": generation ", object.generation(), ", ",
                     FormatBytes(object.size_bytes()),
-                    object.is_inline() ? std::string(", kept with the metadata in the group's log")
-                                       : absl::StrCat(" in ", object.chunk_count(), " chunks, ",
-                                                      object.wanted_replicas(), " replicas wanted"),
+                    object.is_inline()
+                        ? std::string(", kept with the metadata in the group's log")
+                        : absl::StrCat(" in ", object.chunk_count(), " chunks, ", wanted),
                     "\n");
   }
   if (explanation.has_server()) {

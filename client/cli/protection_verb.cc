@@ -2,6 +2,7 @@
 // The subcommand `protection`.
 #include <memory>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/protection.h"
 #include "client/cli/command.h"
@@ -49,6 +50,22 @@ absl::Status CheckProtection(const ProtectionFlags& flags, const std::set<std::s
   return status.ok() ? status : Misuse(status.message());
 }
 
+// A profile that does not fit must not silently become more replicas than there are now.
+absl::Status CheckFit(const v1::Protection& protection, const v1::Registry& registry) {
+  const ErasureProfile profile = ErasureProfile::Of(protection);
+  const auto disks = absl::c_count_if(registry.servers(), [](const v1::RegisteredServer& server) {
+    return server.state() != v1::SERVER_STATE_REMOVED;
+  });
+  if (protection.mode() != v1::ERASURE_MODE_FIXED || profile.fragments() <= disks ||
+      profile.parity < registry.settings().default_replicas()) {
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(
+      absl::StrCat(profile.ToString(), " needs ", profile.fragments(), " disks, and there are ",
+                   disks, "; add disks first, or add --survive ", profile.parity, " to keep up to ",
+                   profile.parity + 1, " replicas until then"));
+}
+
 absl::Status ChangeProtection(Command& command, const ProtectionFlags& flags) {
   v1::UpdateSettingsRequest request;
   if (flags.inherit) {
@@ -56,6 +73,8 @@ absl::Status ChangeProtection(Command& command, const ProtectionFlags& flags) {
   } else {
     ASSIGN_OR_RETURN(const auto known, command.client->controller().Watch(v1::WatchRequest()));
     ASSIGN_OR_RETURN(request, UpdateOf(flags, known.registry().settings()));
+    if (!flags.survive.has_value())
+      RETURN_IF_ERROR(CheckFit(request.set_protection(), known.registry()));
   }
   return UpdateProtection(*command.client, request);
 }
@@ -63,7 +82,8 @@ absl::Status ChangeProtection(Command& command, const ProtectionFlags& flags) {
 absl::Status RunProtection(Command& command, const ProtectionFlags& flags) {
   if (flags.sets() || flags.inherit) {
     RETURN_IF_ERROR(ChangeProtection(command, flags));
-    if (command.notes_wanted()) {
+    if (!command.options.quiet && !command.options.json) {
+      if (flags.survive == "0") Note("with --survive 0, data is lost with any disk");
       Note("earlier metadata backups cannot read converted data: take a new one afterwards");
     }
   }

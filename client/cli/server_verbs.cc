@@ -52,11 +52,11 @@ std::string MaintenanceText(const v1::GetMaintenanceResponse& state) {
   const uint64_t short_chunks =
       repair.chunks_one_left() + repair.chunks_two_left() + repair.chunks_more_left();
   if (repair.chunks_lost() > 0) {
-    absl::StrAppend(
-        &text, "lost       ", repair.chunks_lost(),
-        state.has_protection()
-            ? " chunks or fragments cannot be read or rebuilt; 'ballast fsck' names them\n"
-            : " chunks have no live replica; 'ballast fsck' names them\n");
+    absl::StrAppend(&text, "lost       ", repair.chunks_lost(),
+                    state.has_protection()
+                        ? " fragments or replicated chunks cannot be rebuilt; 'ballast fsck' names "
+                          "their chunks\n"
+                        : " chunks have no live replica; 'ballast fsck' names them\n");
   }
   if (short_chunks > 0 || repair.copies_under_way() > 0) {
     absl::StrAppendFormat(

@@ -39,14 +39,15 @@ absl::string_view MissingAdvice(const RestoreReport& report, const RestoreOption
   if (!report.absent_servers.empty()) {
     return "these objects may be intact on an absent disk: mount it and restore with all disks";
   }
-  return "these objects are listed but unreadable: delete them, or restore with --drop-missing";
+  return "these objects are listed but unreadable: delete them, or restore with --drop-missing; if "
+         "their erasure coding has changed since, a newer backup restores them";
 }
 
 std::string MissingText(const std::set<std::string>& keys, absl::string_view advice) {
   if (keys.empty()) return "";
-  std::string text = absl::StrCat(
-      "the data of ", Counted(keys.size(), "object"),
-      " is not on these disks (deleted or replaced after the backup, or on another disk):\n");
+  std::string text = absl::StrCat("the data of ", Counted(keys.size(), "object"),
+                                  " is not on these disks (deleted, replaced or converted after "
+                                  "the backup, or on another disk):\n");
   size_t shown = 0;
   for (const std::string& key : keys) {
     if (shown++ == kKeysShownMax) {

@@ -120,6 +120,7 @@ class ProtectionTest(ErasureCase):
                  (["--survive", "5"], 2, "0 to 4"), (["--survive", "4294967297"], 2, "0 to 4"),
                  (["--survive", "two"], 2, "--survive"), (["--survive=-1"], 2, "--survive"),
                  (["--survive", "1", "--erasure", "4+2"], 2, "survives 2, not 1"),
+                 (["--erasure", "8+4"], 1, "8+4 needs 12 disks, and there are 4"),
                  (["--inherit"], 2, "needs a bucket"), ([BUCKET, "--inherit", "--survive", "1"], 2, "excludes"),
                  (["", "--survive", "1"], 2, "BUCKET is empty"),
                  *(([bucket, "--survive", "1"], 1, "bucket must have") for bucket in ("a/b", ".s3", "b" * 64))]
