@@ -95,7 +95,8 @@ def six_disks(name: str, arguments: argparse.Namespace, report: Report) -> None:
         before = allocated_bytes(*store.machines[0].disks)
         loads = {size_name: put_and_get(store, "six disks", size_name, report) for size_name in ("64 MiB", "4 MiB")}
         stored = sum(objects.size * objects.count for objects in loads.values())
-        report.add(name, "six disks: disk bytes per byte", (allocated_bytes(*store.machines[0].disks) - before) / stored)
+        used = allocated_bytes(*store.machines[0].disks) - before
+        report.add(name, "six disks: disk bytes per byte", used / stored)
         get_degraded(store, loads, report)
         rebuild(store, report)
 
