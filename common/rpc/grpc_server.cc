@@ -23,10 +23,11 @@
 namespace ballast {
 namespace {
 
-// Beyond it, gRPC closes idle connections and then cancels calls.
+// Beyond it, gRPC closes idle connections and then cancels calls. A flood overshoots the quota
+// severalfold before that frees memory, so the quota is derived from half of the memory.
 const grpc::ResourceQuota& ReceiveBuffersOfProcess() {
   static const auto* const quota =
-      &(new grpc::ResourceQuota("servers"))->Resize(ReceiveBufferBytesMax(UsableMemoryBytes()));
+      &(new grpc::ResourceQuota("servers"))->Resize(ReceiveBufferBytesMax(UsableMemoryBytes() / 2));
   return *quota;
 }
 
