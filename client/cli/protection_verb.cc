@@ -10,6 +10,7 @@
 #include "client/cli/verbs.h"
 #include "common/base/status_macros.h"
 #include "common/rpc/shardctl_client.h"
+#include "common/types/erasure_profile.h"
 
 namespace ballast::client {
 namespace {

@@ -7,6 +7,7 @@
 #include <thread>
 #include <vector>
 
+#include "common/base/check.h"
 #include "common/base/reed_solomon.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
@@ -32,6 +33,7 @@ class StripeWrite {
 
   StripeWriteResult Run() {
     const ErasureProfile profile = geometry_.profile;
+    CHECK(profile.data > 0);
     std::vector<std::thread> threads;
     for (uint32_t i = 0; i + 1 < profile.fragments(); ++i) {
       if (i == profile.data) EncodeInMemory();

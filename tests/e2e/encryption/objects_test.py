@@ -202,7 +202,8 @@ class ObjectsTest(EncryptionCase):
         marker = b"sixteen byte tag"
         url = self.client.generate_presigned_url("put_object", {"Bucket": BUCKET, "Key": "k", **SSE_S3})
         body = marker * (3 << 16)
-        requests = [PausedRequest("PUT", url, body, ["x-amz-server-side-encryption: AES256"]) for _ in range(10)]
+        # Together they exceed the endpoint's memory budget of 128 MiB.
+        requests = [PausedRequest("PUT", url, body, ["x-amz-server-side-encryption: AES256"]) for _ in range(48)]
         for request in requests:
             self.addCleanup(request.close)
         buffers = []
