@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import { createContext, useContext } from "react";
+
+export interface Session {
+  access_key: string;
+  account: string;
+  role: "admin" | "viewer" | "user";
+  csrf: string;
+  version: string;
+  s3_url: string;
+  read_only: boolean;
+  /** The buckets that the key is limited to, if any. */
+  buckets: string[];
+}
+
+export const SessionContext = createContext<Session | null>(null);
+
+/** The current session. Every page except the login page has one. */
+export function useSession(): Session {
+  const session = useContext(SessionContext);
+  if (!session) throw new Error("useSession() needs a session");
+  return session;
+}

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import "@mantine/core/styles.css";
+import "@mantine/charts/styles.css";
+import "@mantine/dropzone/styles.css";
+import "@mantine/notifications/styles.css";
+import "./shell/theme.css";
+
+import { MantineProvider } from "@mantine/core";
+import { Notifications } from "@mantine/notifications";
+import { QueryClient, QueryClientProvider } from "@tanstack/react-query";
+import { setNonce } from "get-nonce";
+import { createRoot } from "react-dom/client";
+import { HashRouter } from "react-router-dom";
+import { App } from "./shell/App";
+import { cssVariables, theme } from "./shell/theme";
+
+// The content security policy allows only style elements with this nonce. Dialogs get it through get-nonce.
+const nonce = document.querySelector<HTMLMetaElement>('meta[name="style-nonce"]')?.content ?? "";
+setNonce(nonce);
+
+// The server is often reachable when the browser considers itself offline.
+const queries = new QueryClient({
+  defaultOptions: { queries: { retry: false, networkMode: "always" }, mutations: { networkMode: "always" } },
+});
+
+createRoot(document.getElementById("root") as HTMLElement).render(
+  <MantineProvider
+    theme={theme}
+    cssVariablesResolver={cssVariables}
+    defaultColorScheme="auto"
+    getStyleNonce={() => nonce}
+  >
+    <QueryClientProvider client={queries}>
+      <HashRouter>
+        <Notifications />
+        <App />
+      </HashRouter>
+    </QueryClientProvider>
+  </MantineProvider>,
+);

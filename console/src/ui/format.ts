@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+
+const byteUnits = ["B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"];
+const counts = new Intl.NumberFormat("en");
+const times = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "short" });
+
+/** "512 B", "1.5 GiB", "120 GiB". */
+export function formatBytes(bytes: number): string {
+  let value = bytes;
+  let unit = 0;
+  for (; Math.round(value) >= 1024 && unit < byteUnits.length - 1; unit++) value /= 1024;
+  return `${value.toFixed(unit === 0 || value >= 99.95 ? 0 : 1)} ${byteUnits[unit]}`;
+}
+
+/** Local date and time, from Unix milliseconds, ISO 8601 text or a Date. */
+export function formatTime(time: number | string | Date): string {
+  const date = new Date(time);
+  return Number.isNaN(date.getTime()) ? "" : times.format(date);
+}
+
+/** "45 s", "12 min", "3 h 5 min", "4 days". */
+export function formatDuration(seconds: number): string {
+  const minutes = Math.round(seconds / 60);
+  if (seconds < 90) return `${Math.round(seconds)} s`;
+  if (minutes < 60) return `${minutes} min`;
+  if (minutes < 48 * 60) return `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
+  return `${Math.round(minutes / (24 * 60))} days`;
+}
+
+/** "1,000", or with a noun that has a regular plural "1 disk" and "2 disks". */
+export function formatCount(count: number, noun?: string): string {
+  return counts.format(count) + (noun ? ` ${noun}${count === 1 ? "" : "s"}` : "");
+}
