@@ -64,7 +64,7 @@ RULES = [
     (r"common/mirror/", [BASE, TYPES, ENV, STORE, RAFT, r"common/mirror/"]),
     (r"common/security/", [BASE, TYPES, ENV, SECURITY, MESSAGES]),
     (r"common/rpc/", [BASE, TYPES, ROUTING, ENV, SECURITY, RPC, MESSAGES, STUBS]),
-    (r"common/metrics/", [BASE, TYPES, ENV, r"common/metrics/"]),
+    (r"common/metrics/", [r"common/", MESSAGES]),
     *[(rf"services/master/{room}/",
        [BASE, TYPES, ROUTING, RAFT_INTERFACES, MESSAGES,
         *[rf"services/master/{r}/" for r in MASTER_ROOMS[:MASTER_ROOMS.index(room) + 1]]])

@@ -1,0 +1,3 @@
+ballast_library(common_metrics
+  SOURCES exposition.cc samples.cc source.cc
+  DEPS common_env PkgConfig::PROMETHEUS)
