@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/status/status.h"
@@ -16,14 +17,26 @@ namespace ballast::client {
 struct Command {
   const CliOptions& options;
   Cancellation& cancel;
-  std::unique_ptr<Client> client;
+  std::shared_ptr<Client> client;
   // Questions to a single server: health_check.h. They need no client.
   absl::Status (*check_health)(const std::string& address, absl::Duration timeout) = nullptr;
   bool (*lacks_room)(const std::string& address, absl::Duration timeout) = nullptr;
   bool failed = false;  // something went wrong and has been said already
+  std::optional<std::string> input = std::nullopt;  // if set, it replaces standard input
 
   bool notes_wanted() const;
   CallControl control() const { return {&cancel, std::nullopt}; }
+};
+
+// While it exists, it receives what its thread would print with the functions below.
+struct CapturedOutput {
+  CapturedOutput();
+  ~CapturedOutput();
+  CapturedOutput(const CapturedOutput&) = delete;
+  CapturedOutput& operator=(const CapturedOutput&) = delete;
+
+  std::string output;
+  std::string errors;
 };
 
 // To standard output, byte for byte.

@@ -41,6 +41,7 @@ class Verbs {
     return line_.Verb(name, help);
   }
   const Code& Find(const std::string& name) const { return code_.at(name); }
+  void IgnoreEnvironment() { line_.IgnoreEnvironment(); }
 
   CliOptions& options;
 

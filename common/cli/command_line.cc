@@ -544,6 +544,13 @@ FlagSet& CommandLine::Verb(const std::string& name, const std::string& help) {
   return *set;
 }
 
+void CommandLine::IgnoreEnvironment() {
+  for (const std::unique_ptr<FlagSet>& set : state_->sets) {
+    for (cli::Flag& flag : set->verb_->flags) flag.environment.clear();
+    for (cli::Flag& flag : set->verb_->positionals) flag.environment.clear();
+  }
+}
+
 CommandLine::Outcome CommandLine::Parse(const std::vector<std::string>& arguments) {
   Parser parser(&state_->root);
   Outcome outcome;

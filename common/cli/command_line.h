@@ -92,6 +92,9 @@ class CommandLine {
   // A verb, "run", or of two words, "group join". With verbs declared, exactly one is required.
   FlagSet& Verb(const std::string& name, const std::string& help);
 
+  // The flags declared so far take no value from environment variables.
+  void IgnoreEnvironment();
+
   struct Outcome {
     bool proceed = false;  // false: print `text` (to stderr if exit_code is not 0) and exit
     int exit_code = 0;

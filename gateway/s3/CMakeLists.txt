@@ -28,6 +28,8 @@ ballast_library(s3_documents
   SOURCES model/acl.cc model/cors.cc model/lifecycle_rules.cc model/object_lock.cc model/tags.cc model/xml.cc
   DEPS s3_http s3_policy common_types pugixml::pugixml)
 
+ballast_library(s3_traffic SOURCES observe/traffic_history.cc DEPS common_base)
+
 if(BALLAST_GRPC)
   ballast_library(s3_endpoint
     SOURCES api/access.cc api/arguments.cc api/bucket.cc api/call.cc api/copy.cc api/delete.cc api/get.cc api/list.cc
@@ -39,7 +41,7 @@ if(BALLAST_GRPC)
             api/permissions.cc api/request_context.cc api/sts.cc model/stored_access.cc
 
             api/encrypted_content.cc api/encryption.cc model/key_ring_store.cc
-    DEPS s3_crypto s3_documents client)
+    DEPS s3_crypto s3_documents s3_traffic client)
   ballast_library(s3_admin
     SOURCES admin/access_verbs.cc admin/explain_access.cc
 

@@ -5,6 +5,7 @@
 
 #include "common/base/status_macros.h"
 #include "gateway/s3/lifecycle.h"
+#include "gateway/s3/observe/traffic_history.h"
 #include "gateway/s3/router.h"
 
 namespace ballast::s3 {
@@ -27,9 +28,12 @@ struct Endpoint::State {
       : options(options_in),
         buckets(client),
         router(options, client, buckets),
-        lifecycle(client, buckets, options.lifecycle_interval) {}
+        lifecycle(client, buckets, options.lifecycle_interval) {
+    router.AddObserver(traffic);
+  }
 
   const EndpointOptions options;
+  TrafficHistory traffic;
   Buckets buckets;
   Router router;
   Lifecycle lifecycle;
@@ -51,6 +55,8 @@ Endpoint::Endpoint(std::unique_ptr<State> state) : state_(std::move(state)) {}
 Endpoint::~Endpoint() = default;
 
 int Endpoint::port() const { return state_->server->port(); }
+Router& Endpoint::router() { return state_->router; }
+TrafficHistory& Endpoint::traffic() { return state_->traffic; }
 void Endpoint::Stop(absl::Duration grace) { state_->server->Stop(grace); }
 
 }  // namespace ballast::s3

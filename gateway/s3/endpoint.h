@@ -10,6 +10,9 @@
 
 namespace ballast::s3 {
 
+class Router;
+class TrafficHistory;
+
 // Makes the options of a client those that an endpoint wants: a request outlives a change of leader and a lost
 // chunk server, but is not held for longer than its sender waits; and many go on side by side, each with little
 // memory.
@@ -25,6 +28,9 @@ class Endpoint {
   ~Endpoint();
 
   int port() const;
+  // For the console.
+  Router& router();
+  TrafficHistory& traffic();
   // Lets requests under way end for so long.
   void Stop(absl::Duration grace);
 

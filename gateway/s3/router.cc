@@ -23,6 +23,7 @@
 #include "gateway/s3/api/sts.h"
 #include "gateway/s3/body/form_upload.h"
 #include "gateway/s3/body/payload.h"
+#include "gateway/s3/http/counting_reader.h"
 #include "gateway/s3/model/cors.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
@@ -111,10 +112,13 @@ struct Router::Exchange {
   const Request& request;
   Response& response;
   const absl::Time begun;
+  const Caller* const console_caller;  // null unless the console sent the request
+  absl::string_view operation = "Unknown";
   ObjectName name = {};
   Query query = {};
   bool of_sts = false;
   // Set by Admit.
+  std::string access_key_id = "";
   iam::Principal principal = {};
   const iam::Action* action = nullptr;
   Bucket bucket = {};
@@ -134,14 +138,58 @@ Router::Router(const EndpointOptions& options, client::Client& client, Buckets& 
       health_(client),
       next_request_id_(absl::ToUnixNanos(RealClock().WallNow())) {}
 
-void Router::Handle(const Request& request, Response& response) {
-  const std::string id =
-      absl::AsciiStrToUpper(absl::StrCat(absl::Hex(next_request_id_++, absl::kZeroPad16)));
+void Router::Handle(const Request& request, Response& response) { Run(request, nullptr, response); }
+
+void Router::HandleAs(const std::string& access_key_id, const Request& request,
+                      Response& response) {
+  Caller caller;
+  caller.access_key_id = access_key_id;
+  caller.region = options_.region;
+  Run(request, &caller, response);
+}
+
+std::string Router::NextRequestId() {
+  return absl::AsciiStrToUpper(absl::StrCat(absl::Hex(next_request_id_++, absl::kZeroPad16)));
+}
+
+void Router::Observe(const RequestRecord& record) {
+  for (RequestObserver* const observer : observers_) observer->OnRequest(record);
+}
+
+void Router::Run(const Request& received, const Caller* console_caller, Response& response) {
+  const SteadyTime started = RealClock().SteadyNow();
+  const std::string id = NextRequestId();
   response.AddHeader("Server", "Ballast");
   response.AddHeader("x-amz-request-id", id);
-  Exchange exchange{request, response, RealClock().WallNow()};
-  if (const absl::Status status = Dispatch(exchange); !status.ok())
+  CountingReader body(received.body);
+  Request request = received;
+  request.body = &body;
+  Exchange exchange{request, response, RealClock().WallNow(), console_caller};
+  std::string error;
+  if (const absl::Status status = Dispatch(exchange); !status.ok()) {
     SendError(request, status, id, exchange.of_sts, response);
+    if (response.status() != kNotModified.http_status) error = ErrorOf(ToS3(status)).name;
+  }
+  using Origin = RequestRecord::Origin;
+  RequestRecord record;
+  record.id = id;
+  record.origin = console_caller == nullptr ? Origin::kS3 : Origin::kConsole;
+  record.begun = exchange.begun;
+  record.elapsed = RealClock().SteadyNow() - started;
+  record.method = request.method;
+  record.operation = exchange.operation;
+  record.bucket = exchange.name.bucket;
+  record.key = exchange.name.key;
+  record.version_id = exchange.query.Get("versionId");
+  record.http_status = response.status();
+  record.error = error;
+  record.received_bytes = body.bytes();
+  record.sent_bytes = response.sent_body_bytes();
+  record.peer = request.peer;
+  record.user_agent = request.Get("user-agent");
+  record.access_key_id = exchange.access_key_id;
+  record.account = exchange.principal.account;
+  Observe(record);
 }
 
 // Leaves threads for refusals and health checks.
@@ -156,10 +204,13 @@ uint64_t Router::RequestsInFlightMax() const {
 absl::Status Router::Dispatch(Exchange& exchange) {
   const Request& request = exchange.request;
   const RawTarget target = SplitTarget(request.target);
-  ASSIGN_OR_RETURN(exchange.name,
-                   ParseObjectName(target.path, request.Get("host"), options_.domains));
+  const bool of_console = exchange.console_caller != nullptr;
+  ASSIGN_OR_RETURN(
+      exchange.name,
+      ParseObjectName(target.path, of_console ? "" : request.Get("host"), options_.domains));
   ASSIGN_OR_RETURN(exchange.query, ParseQuery(target.query));
   if (const auto check = FindHealthRoute(request, exchange.name, exchange.query)) {
+    exchange.operation = "Health";
     return health_.Respond(*check, exchange.query, exchange.response);
   }
   if (absl::StartsWith(target.path, "/minio/admin/v3/") &&
@@ -172,14 +223,26 @@ absl::Status Router::Dispatch(Exchange& exchange) {
   if (++requests_in_flight_ > requests_max_) {
     return MakeError(kSlowDown, "too many requests in flight; retry later");
   }
-  const absl::Status cors = AddCorsHeaders(exchange);
-  if (request.method == "OPTIONS") return cors.ok() ? exchange.response.Send(200) : cors;
+  if (!of_console) {
+    const absl::Status cors = AddCorsHeaders(exchange);
+    if (request.method == "OPTIONS") {
+      exchange.operation = "Preflight";
+      return cors.ok() ? exchange.response.Send(200) : cors;
+    }
+  }
   const absl::StatusOr<const Operation*> operation = Route(request, exchange.name, exchange.query);
-  if (operation.ok() && (*operation)->body == Operation::Body::kForm)
-    return ServeForm(exchange, **operation);
-  if (operation.ok() && (*operation)->body == Operation::Body::kQuery)
-    return ServeSts(exchange, **operation);
-  ASSIGN_OR_RETURN(const Caller caller, authenticator_.Authenticate(request, exchange.begun));
+  if (operation.ok()) {
+    exchange.operation = (*operation)->name;
+    const Operation::Body body = (*operation)->body;
+    if (body == Operation::Body::kForm || body == Operation::Body::kQuery) {
+      if (of_console) return MakeError(kMethodNotAllowed, "send this request to the S3 port");
+      return body == Operation::Body::kForm ? ServeForm(exchange, **operation)
+                                            : ServeSts(exchange, **operation);
+    }
+  }
+  ASSIGN_OR_RETURN(const Caller caller, of_console
+                                            ? absl::StatusOr<Caller>(*exchange.console_caller)
+                                            : authenticator_.Authenticate(request, exchange.begun));
   RETURN_IF_ERROR(operation.status());
   RETURN_IF_ERROR(CheckObjectName(exchange.name));
   return Serve(exchange, **operation, caller);
@@ -210,6 +273,7 @@ absl::Status Router::AddCorsHeaders(Exchange& exchange) {
 // this one exists.
 absl::Status Router::Admit(Exchange& exchange, const Operation& operation, const Caller& caller) {
   const std::string& name = exchange.name.bucket;
+  exchange.access_key_id = caller.access_key_id;
   ASSIGN_OR_RETURN(exchange.principal,
                    rights_.Identify(caller.access_key_id, caller.session_token, exchange.begun));
   exchange.action = iam::FindAction(operation.action);

@@ -3,6 +3,8 @@
 
 #include <atomic>
 #include <cstdint>
+#include <string>
+#include <vector>
 
 #include "client/client.h"
 #include "gateway/s3/api/encryption.h"
@@ -11,6 +13,7 @@
 #include "gateway/s3/auth/authenticator.h"
 #include "gateway/s3/health.h"
 #include "gateway/s3/model/buckets.h"
+#include "gateway/s3/observe/request_record.h"
 #include "gateway/s3/operations.h"
 
 namespace ballast::s3 {
@@ -24,11 +27,20 @@ class Router {
   Router(const EndpointOptions& options, client::Client& client, Buckets& buckets);
 
   void Handle(const Request& request, Response& response);
+  // For the console, which has authenticated the key itself. The request is path-style.
+  void HandleAs(const std::string& access_key_id, const Request& request, Response& response);
+
+  // `observer` sees every finished request. Call it before the first request.
+  void AddObserver(RequestObserver& observer) { observers_.push_back(&observer); }
+  void Observe(const RequestRecord& record);
+  std::string NextRequestId();
+  Rights& rights() { return rights_; }
 
  private:
   struct Exchange;
 
   uint64_t RequestsInFlightMax() const;
+  void Run(const Request& received, const Caller* console_caller, Response& response);
   absl::Status Dispatch(Exchange& exchange);
   absl::Status AddCorsHeaders(Exchange& exchange);
   absl::Status Admit(Exchange& exchange, const Operation& operation, const Caller& caller);
@@ -46,6 +58,7 @@ class Router {
   Encryption encryption_;
   Authenticator authenticator_;
   HealthChecks health_;
+  std::vector<RequestObserver*> observers_;
   std::atomic<uint64_t> next_request_id_;
   const uint64_t requests_max_ = RequestsInFlightMax();
   std::atomic<uint64_t> requests_in_flight_ = 0;

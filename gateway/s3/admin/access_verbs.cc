@@ -117,7 +117,9 @@ absl::Status StorePolicy(client::Command& command, const PolicyHolder& holder,
 
 absl::Status RunPolicySet(client::Command& command, const PolicyHolder& holder) {
   absl::StatusOr<std::string> text =
-      cli::ReadTextFile(holder.file == "-" ? "/dev/stdin" : holder.file);
+      command.input.has_value()
+          ? *command.input
+          : cli::ReadTextFile(holder.file == "-" ? "/dev/stdin" : holder.file);
   if (text.ok() && text->empty()) text = absl::InvalidArgumentError("the file is empty");
   if (!text.ok())
     return absl::InvalidArgumentError(absl::StrCat(holder.file, ": ", text.status().message()));

@@ -8,6 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
 
@@ -80,8 +81,21 @@ absl::Status Response::BeginUnsized(int status) {
   return absl::OkStatus();
 }
 
+void Response::ApplyFilter() {
+  Headers headers;
+  for (const absl::string_view line : absl::StrSplit(fields_, "\r\n", absl::SkipEmpty())) {
+    const size_t colon = line.find(':');
+    headers.emplace_back(line.substr(0, colon), line.substr(colon + 2));
+  }
+  filter_(headers);
+  fields_.clear();
+  for (const auto& [name, value] : headers) AddHeader(name, value);
+}
+
 void Response::MakeHead(int status, absl::string_view length_line) {
   CHECK(!begun_);
+  if (filter_) ApplyFilter();
+  status_ = status;
   begun_ = true;
   closes_ = closes_ || !sink_.KeepsAlive();
   head_ = absl::StrCat(absl::StrCat("HTTP/1.1 ", status, " ", Reason(status), "\r\n"),
@@ -113,6 +127,7 @@ absl::Status Response::Write(absl::Span<const absl::string_view> pieces) {
   all.push_back(chunked_ ? "\r\n" : "");
   absl::Status written = sink_.Write(all);
   failed_ = !written.ok();
+  if (!failed_) sent_body_bytes_ += bytes;
   head_.clear();
   return written;
 }

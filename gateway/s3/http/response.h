@@ -2,8 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
@@ -50,6 +53,9 @@ class Response {
   void AddHeader(absl::string_view name, absl::string_view value);
   // Removes what AddHeader added under exactly this name.
   void RemoveHeader(absl::string_view name);
+  // `filter` is called once, just before the head is made, and may change the added headers.
+  using Headers = std::vector<std::pair<std::string, std::string>>;
+  void FilterHeaders(std::function<void(Headers&)> filter) { filter_ = std::move(filter); }
 
   // A whole answer: one write to the connection.
   absl::Status Send(int status, absl::string_view body = "");
@@ -63,6 +69,8 @@ class Response {
   absl::Status Write(absl::string_view piece) { return Write(absl::MakeConstSpan(&piece, 1)); }
   absl::Status End();
 
+  int status() const { return status_; }  // 0 until it has begun
+  uint64_t sent_body_bytes() const { return sent_body_bytes_; }
   bool begun() const { return begun_; }
   bool failed() const { return failed_; }      // the client is gone
   bool complete() const { return complete_; }  // End has succeeded
@@ -71,11 +79,15 @@ class Response {
  private:
   // Makes the head; `length_line` tells the length of the body, or is empty.
   void MakeHead(int status, absl::string_view length_line);
+  void ApplyFilter();
 
   ResponseSink& sink_;
   const ResponseForm form_;
   std::string fields_;  // lines of the head
   std::string head_;    // made and not yet written
+  std::function<void(Headers&)> filter_;
+  int status_ = 0;
+  uint64_t sent_body_bytes_ = 0;
   bool begun_ = false;
   bool failed_ = false;
   bool complete_ = false;
