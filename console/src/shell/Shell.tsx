@@ -1,25 +1,56 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { AppShell, Button, NavLink } from "@mantine/core";
-import { Link, Navigate, Route, Routes } from "react-router-dom";
-import { AccessRoutes } from "../access/routes";
-import { BucketRoutes } from "../buckets/routes";
+import "./shell.css";
+
+import { Burger } from "@mantine/core";
+import { useDisclosure, useDocumentTitle } from "@mantine/hooks";
+import { useRef } from "react";
+import { Navigate, Route, Routes, useLocation } from "react-router-dom";
+import { useSession } from "../api";
+import { PageBoundary } from "./PageBoundary";
+import { pagesFor } from "./pages";
+import { Sidebar } from "./Sidebar";
 
 export function Shell({ onLogout }: { onLogout: () => void }) {
+  const pages = pagesFor(useSession().role);
+  const [menuOpen, menu] = useDisclosure();
+  const main = useRef<HTMLElement>(null);
+  const { pathname } = useLocation();
+  const current = pages.find((page) => pathname.startsWith(page.to));
+  useDocumentTitle(current ? `${current.label} · Ballast` : "Ballast");
   return (
-    <AppShell navbar={{ width: 216, breakpoint: "sm", collapsed: { mobile: true } }} padding="lg">
-      <AppShell.Navbar p="sm">
-        <NavLink component={Link} to="/buckets" label="Buckets" />
-        <NavLink component={Link} to="/access" label="Access" />
-        <Button onClick={onLogout}>Log out</Button>
-      </AppShell.Navbar>
-      <AppShell.Main>
-        <Routes>
-          <Route path="/buckets/*" element={<BucketRoutes />} />
-          <Route path="/access/*" element={<AccessRoutes />} />
-          <Route path="*" element={<Navigate to="/buckets" replace />} />
-        </Routes>
-      </AppShell.Main>
-    </AppShell>
+    <div className="shell">
+      <button type="button" className="plain skip" onClick={() => main.current?.focus()}>
+        Skip to content
+      </button>
+      <header className="sidebar">
+        <div className="brand">
+          <img src="/favicon.svg" alt="" width={32} height={32} /> Ballast
+          <Burger
+            opened={menuOpen}
+            onClick={menu.toggle}
+            aria-label="Menu"
+            aria-expanded={menuOpen}
+            hiddenFrom="sm"
+            size="sm"
+            color="white"
+            ml="auto"
+          />
+        </div>
+        <nav aria-label="Main" data-open={menuOpen || undefined}>
+          <Sidebar onNavigate={menu.close} onLogout={onLogout} />
+        </nav>
+      </header>
+      <main ref={main} tabIndex={-1}>
+        <PageBoundary key={current?.to}>
+          <Routes>
+            {pages.map(({ to, rest, Page }) => (
+              <Route key={to} path={to + rest} element={<Page />} />
+            ))}
+            <Route path="*" element={<Navigate to={pages[0]?.to ?? "/"} replace />} />
+          </Routes>
+        </PageBoundary>
+      </main>
+    </div>
   );
 }

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import type { Drain, NodeDisk, Server, Status } from "./status";
+
+export type Condition = "healthy" | "starting" | "draining" | "drained" | "unhealthy" | "failed";
+
+export const conditions: Record<Condition, { label: string; color: string }> = {
+  healthy: { label: "Healthy", color: "sea" },
+  starting: { label: "Starting", color: "gray" },
+  draining: { label: "Draining", color: "indigo" },
+  drained: { label: "Drained", color: "indigo" },
+  unhealthy: { label: "Unhealthy", color: "orange" },
+  failed: { label: "Failed", color: "red" },
+};
+
+/** A chunk server, with all that the status says about it. */
+export interface Disk {
+  id: string;
+  name: string;
+  server: Server;
+  condition: Condition;
+  /** Why it is unhealthy or failed. */
+  problem: string;
+  usedPct: number;
+  /** Its usage after the rebalancing that is in progress. */
+  plannedPct?: number;
+  /** The total over all groups. */
+  drain?: Drain;
+  /** Equal for directories that share their free space. */
+  device: string;
+  hasMetadata: boolean;
+}
+
+export function splitAddress(address: string): { host: string; port: number } {
+  const colon = address.lastIndexOf(":");
+  return { host: address.slice(0, colon), port: Number(address.slice(colon + 1)) };
+}
+
+/** The later of two estimates, where a negative one is unknown. */
+export function laterEta(aMs: number, bMs: number): number {
+  return aMs < 0 || bMs < 0 ? -1 : Math.max(aMs, bMs);
+}
+
+function drainsByServer(status: Status): Map<string, Drain> {
+  // A group that did not report may still have chunks on the disk.
+  const allReported = new Set(status.members.map((member) => member.group_id)).size === status.maintenance.length;
+  const drains = new Map<string, Drain>();
+  for (const drain of status.maintenance.flatMap((group) => group.drains)) {
+    const total = drains.get(drain.server_id) ?? { ...drain, bytes_left: 0, done: allReported };
+    drains.set(drain.server_id, {
+      server_id: drain.server_id,
+      bytes_left: total.bytes_left + drain.bytes_left,
+      progress_pct: Math.min(total.progress_pct, drain.progress_pct),
+      eta_ms: laterEta(total.eta_ms, drain.eta_ms),
+      done: total.done && drain.done,
+      blocked: total.blocked || drain.blocked,
+    });
+  }
+  return drains;
+}
+
+function conditionOf(server: Server, directory?: NodeDisk, drain?: Drain): [Condition, string] {
+  const complaint = server.health === "ok" || server.loading ? "" : server.health;
+  if (directory?.problem) return ["failed", directory.problem];
+  if (server.liveness === "dead") return ["failed", complaint || "does not respond"];
+  if (server.liveness === "suspect" || complaint) return ["unhealthy", complaint || "missed a heartbeat"];
+  if (server.liveness === "unknown" || server.loading) return ["starting", ""];
+  if (server.state === "draining") return [drain?.done ? "drained" : "draining", ""];
+  return ["healthy", ""];
+}
+
+export function disksOf(status: Status): Disk[] {
+  // By server id, or by host and path if the directory's server is not running.
+  const directories = new Map<string, NodeDisk>();
+  for (const member of status.members) {
+    for (const disk of member.node_storage?.disks ?? []) {
+      directories.set(disk.server_id || splitAddress(member.address).host + disk.path, disk);
+    }
+  }
+  const drains = drainsByServer(status);
+  const planned = new Map(
+    status.maintenance
+      .flatMap(({ rebalance }) => (rebalance?.phase === "PHASE_MOVING" ? rebalance.servers : []))
+      .map((server) => [server.server_id, server.planned_pct]),
+  );
+  return status.servers
+    .filter((server) => !server.no_placement)
+    .map((server) => {
+      const id = server.server_id;
+      const directory = directories.get(id) ?? directories.get(splitAddress(server.address).host + server.name);
+      const [condition, problem] = conditionOf(server, directory, drains.get(id));
+      return {
+        id,
+        name: server.name || server.address,
+        server,
+        condition,
+        problem,
+        usedPct: server.capacity_bytes ? (100 * (server.used_bytes ?? 0)) / server.capacity_bytes : 0,
+        plannedPct: planned.get(id),
+        drain: drains.get(id),
+        device: String(directory?.device_id || id),
+        hasMetadata: directory?.metadata === "METADATA_CURRENT",
+      };
+    });
+}
+
+/** The space of the disks that work. A device with several directories counts once. */
+export function capacityOf(disks: Disk[]): { usedBytes: number; totalBytes: number } {
+  const devices = new Map(
+    disks.filter((disk) => disk.condition !== "failed").map((disk) => [disk.device, disk.server]),
+  );
+  const capacity = { usedBytes: 0, totalBytes: 0 };
+  for (const server of devices.values()) {
+    capacity.usedBytes += server.used_bytes ?? 0;
+    capacity.totalBytes += server.capacity_bytes ?? 0;
+  }
+  return capacity;
+}

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import { type Disk, splitAddress } from "./disks";
+import type { ClusterNode } from "./status";
+
+export interface Machine {
+  key: string;
+  name: string;
+  host: string;
+  zone: string;
+  /** Set for a ballastd in a cluster. */
+  node?: ClusterNode;
+  disks: Disk[];
+}
+
+export const byName = new Intl.Collator("en", { numeric: true }).compare;
+
+/** The disks of a node use the ports after its own, which tells apart several nodes on one host. */
+function nodeAt(address: string, nodesByHost: Map<string, ClusterNode[]>): ClusterNode | undefined {
+  const { host, port } = splitAddress(address);
+  return nodesByHost.get(host)?.findLast((node) => splitAddress(node.address).port < port);
+}
+
+export function machinesOf(disks: Disk[], nodes: ClusterNode[]): Machine[] {
+  const nodesByHost = new Map<string, ClusterNode[]>();
+  for (const node of [...nodes].sort((a, b) => byName(a.address, b.address))) {
+    const { host } = splitAddress(node.address);
+    nodesByHost.set(host, [...(nodesByHost.get(host) ?? []), node]);
+  }
+  const machines = new Map<string, Machine>();
+  for (const disk of disks) {
+    const { zone, address } = disk.server;
+    const { host } = splitAddress(address);
+    const node = nodeAt(address, nodesByHost);
+    const key = node ? `node ${node.id}` : `${host} ${zone}`;
+    const machine = machines.get(key) ?? { key, name: node?.name ?? host, host, zone, node, disks: [] };
+    machine.disks.push(disk);
+    machines.set(key, machine);
+  }
+  return [...machines.values()].sort((a, b) => byName(a.zone, b.zone) || byName(a.name, b.name));
+}

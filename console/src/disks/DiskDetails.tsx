@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import { Alert, Badge, Button, Group, List, Stack, Title } from "@mantine/core";
+import { useSession } from "../api";
+import { conditions, type Disk } from "../cluster/disks";
+import { useClusterChange, useLiveCommand } from "../cluster/queries";
+import { Tasks } from "../cluster/Tasks";
+import type { Cluster } from "../cluster/useCluster";
+import { ErrorAlert, formatBytes, formatCount, formatDuration } from "../ui";
+import { Facts } from "../ui/Facts";
+
+function DiskFacts({ disk, cluster }: { disk: Disk; cluster: Cluster }) {
+  const { server } = disk;
+  const heardMs = server.last_heartbeat_ms_ago ?? -1;
+  const sharing = cluster.disks.filter((other) => other.device === disk.device).length - 1;
+  const copies = (end: "source" | "target") => {
+    const own = cluster.copies.filter((copy) => copy[end]?.server_id === disk.id);
+    return (
+      own.length > 0 &&
+      `${formatCount(own.length, "chunk")} (${[...new Set(own.map((copy) => copy.purpose))].join(", ")})`
+    );
+  };
+  return (
+    <Facts
+      facts={{
+        State: <Badge color={conditions[disk.condition].color}>{conditions[disk.condition].label}</Badge>,
+        Used:
+          server.capacity_bytes !== undefined &&
+          `${formatBytes(server.used_bytes ?? 0)} of ${formatBytes(server.capacity_bytes)} (${Math.round(disk.usedPct)}%)`,
+        "After rebalancing": disk.plannedPct !== undefined && `${Math.round(disk.plannedPct)}%`,
+        Device: sharing > 0 && `shared with ${sharing} other ${sharing === 1 ? "directory" : "directories"}`,
+        Chunks: server.chunk_count !== undefined && formatCount(server.chunk_count),
+        Receiving: copies("target"),
+        Sending: copies("source"),
+        Metadata: disk.hasMetadata && "holds a copy",
+        "Last heartbeat": heardMs < 0 ? "none yet" : `${formatDuration(heardMs / 1000)} ago`,
+        Address: server.address,
+        Zone: server.zone,
+        Id: disk.id,
+      }}
+    />
+  );
+}
+
+export function DiskDetails({ disk, cluster, onRemove }: { disk: Disk; cluster: Cluster; onRemove: () => void }) {
+  const { role } = useSession();
+  const change = useClusterChange();
+  const notes = useLiveCommand<{ notes: string[] }>("explain", { arguments: [disk.id] }).data?.notes ?? [];
+  const tasks = cluster.tasks.filter(
+    (task) => task.key === disk.id || (task.kind === "repair" && disk.condition === "failed"),
+  );
+  const draining = disk.server.state === "draining";
+  return (
+    <Stack>
+      {disk.problem && (
+        <Alert color={conditions[disk.condition].color} title={disk.problem} className="wrap">
+          Check the disk and its server's log. If it will not return, remove it.
+        </Alert>
+      )}
+      {disk.condition === "drained" && <Alert color="indigo">It holds no more data, and can be removed.</Alert>}
+      <DiskFacts disk={disk} cluster={cluster} />
+      {tasks.length > 0 && <Tasks cluster={{ ...cluster, tasks }} />}
+      {notes.length > 0 && (
+        <div>
+          <Title order={3}>Notes from the master</Title>
+          <List size="sm" mt={4} className="wrap">
+            {[...new Set(notes)].map((note) => (
+              <List.Item key={note}>{note}</List.Item>
+            ))}
+          </List>
+        </div>
+      )}
+      <ErrorAlert error={change.error} />
+      {role === "admin" && (
+        <Group gap="xs">
+          <Button
+            variant="default"
+            loading={change.isPending}
+            onClick={() => change.mutate({ command: draining ? "undrain" : "drain", arguments: [disk.id] })}
+          >
+            {draining ? "Return to service" : "Drain"}
+          </Button>
+          <Button variant="light" color="red" onClick={onRemove}>
+            Remove
+          </Button>
+        </Group>
+      )}
+    </Stack>
+  );
+}

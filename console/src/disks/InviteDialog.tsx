@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import { Alert, Button, Code, CopyButton, Group, Modal, NativeSelect, Stack, Text, TextInput } from "@mantine/core";
+import { useState } from "react";
+import { useClusterChange } from "../cluster/queries";
+import { ErrorAlert, formatTime } from "../ui";
+
+interface Invitation {
+  token: string;
+  expires_unix_ms: number;
+}
+
+const validities = [
+  { value: "1h", label: "1 hour" },
+  { value: "24h", label: "1 day" },
+  { value: "168h", label: "7 days" },
+];
+
+function JoinCommand({ invitation }: { invitation: Invitation }) {
+  const command = `ballastd --join ${invitation.token} /srv/disk1`;
+  return (
+    <Stack gap="sm">
+      <Text size="sm">
+        Run this on the new machine, with its own directories. It admits one machine until{" "}
+        {formatTime(invitation.expires_unix_ms)}, so keep it secret.
+      </Text>
+      <Code block style={{ whiteSpace: "pre-wrap", wordBreak: "break-all", userSelect: "all" }}>
+        {command}
+      </Code>
+      {/* Browsers offer the clipboard only on HTTPS and localhost. */}
+      {window.isSecureContext && (
+        <CopyButton value={command}>
+          {({ copied, copy }) => <Button onClick={copy}>{copied ? "Copied" : "Copy"}</Button>}
+        </CopyButton>
+      )}
+    </Stack>
+  );
+}
+
+/** `first` says that the store has only one machine. */
+export function InviteDialog({ first, onClose }: { first: boolean; onClose: () => void }) {
+  const change = useClusterChange<Invitation>();
+  const [address, setAddress] = useState("");
+  const [valid, setValid] = useState("1h");
+  const invitation = change.data?.[0];
+  return (
+    <Modal opened onClose={onClose} title="Add a machine" size="lg">
+      {invitation ? (
+        <JoinCommand invitation={invitation} />
+      ) : (
+        <form
+          onSubmit={(event) => {
+            event.preventDefault();
+            change.mutate({ command: "invite", flags: { valid, address: address.trim() || undefined } });
+          }}
+        >
+          <Stack gap="sm">
+            {first && (
+              <>
+                <Alert>The first invitation enables mutual TLS and opens the cluster ports to the network.</Alert>
+                <TextInput
+                  label="Address of this machine"
+                  description="The host name or IP address at which other machines reach it. The default is that of its default route."
+                  value={address}
+                  onChange={(event) => setAddress(event.currentTarget.value)}
+                />
+              </>
+            )}
+            <NativeSelect
+              label="Valid for"
+              data={validities}
+              value={valid}
+              onChange={(event) => setValid(event.currentTarget.value)}
+            />
+            <ErrorAlert error={change.error} />
+            <Group justify="flex-end">
+              <Button type="submit" loading={change.isPending}>
+                Create invitation
+              </Button>
+            </Group>
+          </Stack>
+        </form>
+      )}
+    </Modal>
+  );
+}

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import { Badge, ColorSwatch, Group, SimpleGrid, Stack, Text } from "@mantine/core";
+import { Pending } from "../cluster/Pending";
+import { useStatus } from "../cluster/queries";
+import type { Master } from "../cluster/status";
+import { formatCount, PageHeader, Panel } from "../ui";
+import { groupColor } from "./colors";
+import { Members } from "./Members";
+import { Migrations } from "./Migrations";
+import { ShardMap } from "./ShardMap";
+
+const noLeader = <Badge color="red">No leader</Badge>;
+
+function GroupPanel({ id, masters }: { id: number; masters: Master[] }) {
+  const leader = masters.find((master) => master.is_leader);
+  const { shard_count = 0, object_count = 0, chunk_count = 0 } = leader ?? {};
+  const contents = [
+    formatCount(shard_count, "shard"),
+    formatCount(object_count, "object"),
+    formatCount(chunk_count, "chunk"),
+  ];
+  const aside = (
+    <Group gap="xs">
+      {leader ? (
+        <Text size="sm" c="dimmed" title="Objects include the records of buckets, users and keys.">
+          {contents.join(" · ")}
+        </Text>
+      ) : (
+        noLeader
+      )}
+      <ColorSwatch size={14} radius="sm" withShadow={false} color={groupColor(id)} />
+    </Group>
+  );
+  return (
+    <Panel title={`Group ${id}`} aside={aside}>
+      <Members members={masters} />
+    </Panel>
+  );
+}
+
+export function GroupsPage() {
+  const { data: status, error } = useStatus();
+  const groups = [...new Set(status?.members.map((member) => member.group_id))];
+  return (
+    <>
+      <PageHeader
+        title="Groups and shards"
+        description="The metadata is split into shards. Each belongs to one replicated group of masters."
+      />
+      <Stack>
+        <Pending loaded={Boolean(status)} error={error} />
+        {status && (
+          <SimpleGrid cols={{ base: 1, md: 2 }}>
+            {groups.map((id) => (
+              <GroupPanel key={id} id={id} masters={status.members.filter((member) => member.group_id === id)} />
+            ))}
+            <Panel title="Shard controllers" aside={status.controller_error && noLeader}>
+              <Members members={status.controllers} />
+            </Panel>
+          </SimpleGrid>
+        )}
+        <ShardMap />
+        <Migrations />
+      </Stack>
+    </>
+  );
+}

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import { Badge, Table } from "@mantine/core";
+import type { Member } from "../cluster/status";
+import { formatCount } from "../ui";
+
+// Fewer entries than this are in flight in any busy group.
+const entriesBehindMax = 1000;
+
+function troubleOf(member: Member): string {
+  if (member.error) return "Does not respond";
+  if (member.trouble) return member.trouble;
+  if (member.role === "spare") return "";
+  if (member.catching_up) return "Catching up";
+  const behind = member.entries_behind ?? 0;
+  return behind > entriesBehindMax ? `${formatCount(behind)} entries behind` : "";
+}
+
+/** The masters of a group, or the shard controllers. */
+export function Members({ members }: { members: Member[] }) {
+  return (
+    <Table layout="fixed" horizontalSpacing={0} className="wrap">
+      <Table.Thead>
+        <Table.Tr>
+          <Table.Th w="45%">Member</Table.Th>
+          <Table.Th w="23%">Role</Table.Th>
+          <Table.Th>State</Table.Th>
+        </Table.Tr>
+      </Table.Thead>
+      <Table.Tbody>
+        {members.map((member) => (
+          <Table.Tr key={member.address}>
+            <Table.Td>{member.address}</Table.Td>
+            <Table.Td>
+              <Badge color={member.is_leader ? "sea" : "gray"}>{member.is_leader ? "leader" : member.role}</Badge>
+            </Table.Td>
+            <Table.Td c={troubleOf(member) ? "red" : "dimmed"}>{troubleOf(member) || "Up"}</Table.Td>
+          </Table.Tr>
+        ))}
+      </Table.Tbody>
+    </Table>
+  );
+}

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import { Progress, Text } from "@mantine/core";
+import { capacityOf } from "../cluster/disks";
+import type { Cluster } from "../cluster/useCluster";
+import { formatBytes, formatCount, Panel } from "../ui";
+import { Facts } from "../ui/Facts";
+
+export function Capacity({ cluster: { status, disks } }: { cluster: Cluster }) {
+  const { usedBytes, totalBytes } = capacityOf(disks);
+  const profile = status.maintenance[0]?.protection?.profiles.find(({ bucket }) => bucket === "");
+  const copies = status.settings?.default_replicas;
+  const replicas = copies && (copies === 1 ? "1 copy" : `${copies} copies`);
+  const deleted = status.maintenance.reduce((total, group) => total + group.doomed_bytes, 0);
+  return (
+    <Panel title="Capacity">
+      <Text size="sm" c="dimmed">
+        <span className="figure">{formatBytes(usedBytes)}</span> of {formatBytes(totalBytes)} used
+      </Text>
+      <Progress value={totalBytes && (100 * usedBytes) / totalBytes} size="lg" mt={6} mb="md" aria-label="Used space" />
+      <Facts
+        facts={{
+          Free: `${formatBytes(totalBytes - usedBytes)} on ${formatCount(disks.filter((disk) => disk.condition !== "failed").length, "disk")}`,
+          "Being freed": deleted > 0 && formatBytes(deleted),
+          "Large objects": profile?.parity_fragments
+            ? `${profile.data_fragments}+${profile.parity_fragments} erasure coding`
+            : replicas,
+          "Small objects": replicas,
+        }}
+      />
+    </Panel>
+  );
+}

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import type { Redundancy } from "../cluster/status";
+
+function stateOf(redundancy: Redundancy): [tone: string, label: string] {
+  if (redundancy.objects_unavailable > 0) return ["bad", "Data unavailable"];
+  if (redundancy.degraded) return ["warn", "Degraded"];
+  if (!redundancy.known) return ["unknown", "Unknown"];
+  return redundancy.disk_losses ? ["good", "Healthy"] : ["warn", "Not redundant"];
+}
+
+function Tolerance({ count, noun }: { count: number | null; noun: string }) {
+  if (count === null) return null;
+  return (
+    <div className="verdict-figure">
+      <b>{count}</b> {count === 1 ? noun : `${noun}s`} can fail
+    </div>
+  );
+}
+
+/** What the store survives now, in the words of `ballast status`. */
+export function Verdict({ redundancy }: { redundancy: Redundancy }) {
+  const [tone, label] = stateOf(redundancy);
+  const [headline, ...details] = redundancy.summary.replace(/^DEGRADED: /, "").split("; ");
+  return (
+    <section className="verdict" data-tone={tone} aria-label="Redundancy">
+      <div className="verdict-text wrap" aria-live="polite">
+        <div className="verdict-state">{label}</div>
+        <h2>{headline}</h2>
+        <p>{details.join("; ")}</p>
+      </div>
+      <Tolerance count={redundancy.machine_losses} noun="machine" />
+      <Tolerance count={redundancy.disk_losses} noun="disk" />
+    </section>
+  );
+}

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import { IconBucket, IconGauge, IconKey, IconServer2, IconTopologyStar3 } from "@tabler/icons-react";
+import { AccessRoutes } from "../access/routes";
+import type { Session } from "../api";
+import { BucketRoutes } from "../buckets/routes";
+import { DisksPage } from "../disks/DisksPage";
+import { GroupsPage } from "../groups/GroupsPage";
+import { OverviewPage } from "../overview/OverviewPage";
+
+const pages = [
+  { label: "Overview", to: "/overview", rest: "", Icon: IconGauge, Page: OverviewPage },
+  { label: "Buckets", to: "/buckets", rest: "/*", Icon: IconBucket, Page: BucketRoutes },
+  { label: "Disks", to: "/disks", rest: "/:id?", Icon: IconServer2, Page: DisksPage },
+  { label: "Groups", to: "/groups", rest: "", Icon: IconTopologyStar3, Page: GroupsPage },
+  { label: "Access", to: "/access", rest: "/*", Icon: IconKey, Page: AccessRoutes },
+];
+
+/** The pages that a role can use, its start page first. The server checks every request itself. */
+export function pagesFor(role: Session["role"]) {
+  return role === "user" ? pages.filter((page) => page.to === "/buckets") : pages;
+}
