@@ -11,6 +11,7 @@
 #include "common/cli/stop_signal.h"
 #include "common/env/file_system.h"
 #include "common/rpc/bulk_channel.h"
+#include "gateway/s3/console/console.h"
 #include "gateway/s3/endpoint.h"
 #include "node/disk_entries.h"
 #include "node/options.h"
@@ -70,11 +71,21 @@ std::string DataLines(const Store& store) {
   return text;
 }
 
+using OptionalConsole = absl::StatusOr<std::unique_ptr<s3::console::Console>>;
+
+std::string ConsoleLine(const OptionalConsole& console) {
+  if (!console.ok()) {
+    return absl::StrCat("console      not started: ", PrintableText(console.status().message()),
+                        "; choose another address with --console-address\n");
+  }
+  return *console == nullptr ? "" : absl::StrCat("console      ", (*console)->url(), "\n");
+}
+
 // Scripts wait for the last line, the only one that contains "ballast status".
 std::string Greeting(const Store& store, const Options& options, int port,
-                     const ProvisionedKey& key) {
+                     const std::string& console_line, const ProvisionedKey& key) {
   const std::string url = options.s3.Url(port);
-  std::string text = absl::StrCat("S3 endpoint  ", url, "\n");
+  std::string text = absl::StrCat("S3 endpoint  ", url, "\n", console_line);
   if (!key.id.empty()) {
     absl::StrAppend(&text, "access key   ", key.id, "\n");
   }
@@ -131,8 +142,11 @@ absl::StatusOr<int> Serve(Store& store, const Options& options, const s3::Endpoi
   if (!secret_supplied) {
     ASSIGN_OR_RETURN(key, ProvisionOwnKey(store, options));
   }
-  std::cout << Greeting(store, options, endpoint->port(), key) << std::flush;
+  const OptionalConsole console =
+      s3::console::Console::Start(options.console, options.s3, *endpoint, store.client());
+  std::cout << Greeting(store, options, endpoint->port(), ConsoleLine(console), key) << std::flush;
   const int exit_code = WaitForStop();
+  if (console.ok() && *console != nullptr) (*console)->Stop(kStopGrace);
   endpoint->Stop(kStopGrace);
   return exit_code;
 }

@@ -130,6 +130,10 @@ absl::Status Resolve(Options& options) {
     const std::string address = minio_form ? Variable("MINIO_ADDRESS") : "";
     options.s3.listen = address.empty() ? s3::EndpointFlags().listen : address;
   }
+  if (minio_form && options.console.address.empty()) {
+    options.console.address = Variable("MINIO_CONSOLE_ADDRESS");
+  }
+  RETURN_IF_ERROR(options.console.Validate());
   options.join.s3_address = options.s3.listen;
   for (const std::string& disk : options.store.disks) {
     if (HasMinioData(disk)) {
@@ -144,7 +148,6 @@ absl::Status Resolve(Options& options) {
 
 Options ParseOptionsOrExit(int argc, char** argv) {
   Options options;
-  std::string console_address;
   CommandLine command_line(
       "ballastd",
       "Run a store with an S3 endpoint in one process, alone or as a node of a cluster.",
@@ -158,6 +161,7 @@ Options ParseOptionsOrExit(int argc, char** argv) {
       .Environment("BALLASTD_DISKS");
   options.s3.AddTo(flags);
   options.s3.listen = std::string(kListenNotGiven);  // --help has its default by now
+  options.console.AddTo(flags);
   flags
       .Address("--cluster-address", &options.store.address,
                "HOST:PORT at which 'ballast' and other machines reach this one; uses 2 consecutive "
@@ -199,9 +203,6 @@ Options ParseOptionsOrExit(int argc, char** argv) {
           "Secret key, applied at every start (default: MINIO_ROOT_PASSWORD, or generated once)")
       .Texts("--buckets", &options.buckets,
              "Buckets to create if missing, separated by commas (default: MINIO_DEFAULT_BUCKETS)")
-      .String("--console-address", &console_address,
-              "Accepted for compatibility with MinIO; has no effect")
-      .Environment("")
       .Bool("--verbose", &options.verbose,
             "Log informational messages as well as warnings and errors")
       .Footer(
@@ -213,9 +214,6 @@ Options ParseOptionsOrExit(int argc, char** argv) {
   if (const absl::Status status = Resolve(options); !status.ok()) {
     WriteAll(STDERR_FILENO, absl::StrCat("ballastd: ", PrintableText(status.message()), "\n"));
     std::exit(2);
-  }
-  if (!console_address.empty()) {
-    options.notes.emplace_back("--console-address has no effect: there is no web console");
   }
   return options;
 }

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "client/admin/access_keys.h"
+#include "gateway/s3/console/console.h"
 #include "gateway/s3/endpoint_flags.h"
 #include "node/join.h"
 #include "node/store.h"
@@ -16,6 +17,7 @@ struct Options {
   StoreOptions store;
   JoinOptions join;
   s3::EndpointFlags s3;
+  s3::console::ConsoleFlags console;
   client::AccessKey first_key;  // created or updated at start; what is empty is generated
   bool verbose = false;
   std::vector<std::string> buckets;  // created if missing

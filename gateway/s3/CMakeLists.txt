@@ -50,7 +50,8 @@ if(BALLAST_GRPC)
             admin/encryption_verbs.cc
     DEPS s3_endpoint client_cli)
   ballast_library(s3_endpoint_flags SOURCES endpoint_flags.cc DEPS s3_endpoint common_cli)
-  ballast_binary(s3gateway SOURCES main.cc DEPS s3_endpoint_flags client)
+  ballast_binary(s3gateway SOURCES main.cc DEPS s3_console s3_endpoint_flags client)
 endif()
 
+add_subdirectory(console)
 add_subdirectory(import)

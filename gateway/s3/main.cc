@@ -13,6 +13,7 @@
 #include "common/cli/stop_signal.h"
 #include "common/rpc/process_security.h"
 #include "common/rpc/trust_agent.h"
+#include "gateway/s3/console/console.h"
 #include "gateway/s3/endpoint.h"
 #include "gateway/s3/endpoint_flags.h"
 
@@ -23,9 +24,10 @@ namespace {
 
 constexpr absl::Duration kStopGrace = absl::Seconds(5);
 
-absl::StatusOr<int> Run(const EndpointFlags& flags, const std::vector<std::string>& cluster,
-                        const std::string& credentials) {
+absl::StatusOr<int> Run(const EndpointFlags& flags, const console::ConsoleFlags& console_flags,
+                        const std::vector<std::string>& cluster, const std::string& credentials) {
   ASSIGN_OR_RETURN(const EndpointOptions options, flags.ToOptions());
+  RETURN_IF_ERROR(console_flags.Validate());
   std::unique_ptr<TrustAgent> trust;
   client::ClientOptions connect;
   if (!credentials.empty()) {
@@ -52,8 +54,16 @@ absl::StatusOr<int> Run(const EndpointFlags& flags, const std::vector<std::strin
                     RequestStop(2);
                   }});
   }
+  const auto web = console::Console::Start(console_flags, flags, *endpoint, *client);
+  if (!web.ok()) {
+    LogWarning("s3gateway.no_console",
+               {{"error", web.status().message()}, {"fix", "choose another --console-address"}});
+  }
   LogInfo("s3gateway.serving", {{"url", flags.Url(endpoint->port())}});
+  const bool has_console = web.ok() && *web != nullptr;
+  if (has_console) LogInfo("s3gateway.console", {{"url", (*web)->url()}});
   const int exit_code = WaitForStop();
+  if (has_console) (*web)->Stop(kStopGrace);
   endpoint->Stop(kStopGrace);
   LogInfo("s3gateway.stopped");
   return exit_code;
@@ -77,10 +87,12 @@ int main(int argc, char** argv) {
                                "Directory from 'ballast credentials --role node', for a secured "
                                "cluster; the certificate in it is renewed");
   flags.AddTo(command_line.global());
+  ballast::s3::console::ConsoleFlags console;
+  console.AddTo(command_line.global());
   command_line.ParseOrExit(argc, argv);
   ballast::BlockStopSignals();
   ballast::AllowManyDescriptors();
-  const absl::StatusOr<int> ended = ballast::s3::Run(flags, cluster, credentials);
+  const absl::StatusOr<int> ended = ballast::s3::Run(flags, console, cluster, credentials);
   if (ended.ok()) {
     return *ended;
   }

@@ -21,11 +21,11 @@ class StartupTest(StoreCase):
 
     def test_a_minio_container_definition_needs_no_setup_script(self):
         greeting = self.start(ENTRY_POINT, "server", "disk{09...10}", "--address", "localhost:0",
-                              "--console-address", ":9001", MINIO_ROOT_USER="minio-admin",
+                              "--console-address", ":0", MINIO_ROOT_USER="minio-admin",
                               MINIO_ROOT_PASSWORD="p@ss/w0rd+$", MINIO_DEFAULT_BUCKETS="one, two")
         self.assertEqual(self.disks(), ["disk09", "disk10"])
         self.assertIn("http://localhost:", self.url)
-        self.assertIn("no web console", greeting)
+        self.assertRegex(greeting, r"\nconsole +http://127.0.0.1:\d+\n")
         self.assertEqual(http_status(self.url, "/minio/health/cluster"), 200)
         s3 = self.s3("minio-admin", "p@ss/w0rd+$")
         self.assertEqual([bucket["Name"] for bucket in s3.list_buckets()["Buckets"]], ["one", "two"])

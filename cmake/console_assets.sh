@@ -1,0 +1,19 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# console_assets.sh SOURCE OBJECT: bundles the web application into an object file for
+# gateway/s3/console/pages.cc. Without its npm packages, the only page says how to get them.
+set -euo pipefail
+source="$1" object="$2" files="$2.files"
+rm -rf "$files" && mkdir -p "$files"
+if [ -d "$source/node_modules" ]; then
+  node "$source/build.mjs" "$files"
+else
+  echo "warning: building without the console's pages; run ./dev setup" >&2
+  echo '<!doctype html><title>Ballast</title>This build has no console. Run ./dev build.' >"$files/index.html"
+  for name in console.js console.css favicon.svg; do echo >"$files/$name"; done
+fi
+cd "$files"
+cat console.js console.css favicon.svg | sha256sum | cut -c1-32 | tr -d '\n' >etag
+gzip --keep --no-name console.js console.css
+ld -r -b binary -z noexecstack -o "$object" index.html favicon.svg console.js{,.gz} console.css{,.gz} etag
+objcopy --rename-section .data=.rodata,alloc,load,readonly,data,contents "$object"

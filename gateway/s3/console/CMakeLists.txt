@@ -1,0 +1,21 @@
+# The server of the web console. Its pages are in /console.
+
+# Logins, allowed commands, links and headers. Pure.
+ballast_library(s3_console_rules
+  SOURCES commands.cc login_limiter.cc login_table.cc object_headers.cc share_link.cc
+  DEPS s3_http s3_policy)
+
+if(BALLAST_GRPC)
+  set(web ${CMAKE_SOURCE_DIR}/console)
+  file(GLOB_RECURSE web_sources CONFIGURE_DEPENDS ${web}/src/* ${web}/static/* ${web}/tools/*)
+  file(GLOB web_settings CONFIGURE_DEPENDS ${web}/*.json ${web}/*.mjs
+       ${web}/node_modules/.package-lock.json)
+  set(assets ${CMAKE_CURRENT_BINARY_DIR}/assets.o)
+  add_custom_command(OUTPUT ${assets}
+    COMMAND ${CMAKE_SOURCE_DIR}/cmake/console_assets.sh ${web} ${assets}
+    DEPENDS ${CMAKE_SOURCE_DIR}/cmake/console_assets.sh ${web_sources} ${web_settings}
+    COMMENT "Bundling the console")
+  ballast_library(s3_console
+    SOURCES command_runner.cc console.cc json_messages.cc logins.cc pages.cc routes.cc ${assets}
+    DEPS client_admin common_metrics s3_admin s3_console_rules s3_endpoint_flags)
+endif()

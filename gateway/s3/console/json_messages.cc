@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/console/json_messages.h"
+
+#include <cstddef>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/byte_units.h"
+#include "common/base/printable.h"
+#include "common/base/status_macros.h"
+
+namespace ballast::s3::console {
+namespace {
+
+constexpr size_t kJsonBytesMax = KiB(64);
+constexpr int kJsonDepthMax = 4;
+
+absl::Status AppendValues(const nlohmann::json& value, std::vector<std::string>& values) {
+  if (value.is_array()) {
+    for (const nlohmann::json& element : value) RETURN_IF_ERROR(AppendValues(element, values));
+  } else if (value.is_string()) {
+    values.push_back(value.get<std::string>());
+  } else if (value.is_number()) {
+    values.push_back(value.dump());
+  } else {
+    return MakeError(kInvalidRequest, "arguments and flags must be strings or numbers");
+  }
+  return absl::OkStatus();
+}
+
+std::string ToText(const nlohmann::json& body) {
+  return body.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+S3Error ErrorOfCommand(const absl::Status& status) {
+  switch (status.code()) {
+    case absl::StatusCode::kInvalidArgument:
+    case absl::StatusCode::kOutOfRange:
+      return {"InvalidArgument", 400};
+    case absl::StatusCode::kNotFound:
+      return {"NotFound", 404};
+    case absl::StatusCode::kAlreadyExists:
+    case absl::StatusCode::kFailedPrecondition:
+    case absl::StatusCode::kAborted:
+      return {"Conflict", 409};
+    case absl::StatusCode::kPermissionDenied:
+      return {"AccessDenied", 403};
+    case absl::StatusCode::kUnavailable:
+    case absl::StatusCode::kDeadlineExceeded:
+    case absl::StatusCode::kCancelled:
+      return {"ServiceUnavailable", 503};
+    default:
+      return {"InternalError", 500};
+  }
+}
+
+}  // namespace
+
+absl::StatusOr<nlohmann::json> ReadJsonObject(const Request& request) {
+  ASSIGN_OR_RETURN(const std::string text, ReadAll(*request.body, kJsonBytesMax));
+  bool too_deep = false;
+  const auto limit_depth = [&](int depth, nlohmann::json::parse_event_t, nlohmann::json&) {
+    too_deep = too_deep || depth > kJsonDepthMax;
+    return !too_deep;
+  };
+  nlohmann::json body = nlohmann::json::parse(text, limit_depth, /*allow_exceptions=*/false);
+  if (too_deep || !body.is_object()) {
+    return MakeError(kInvalidRequest, "the body must be a JSON object");
+  }
+  return absl::StatusOr<nlohmann::json>(absl::in_place, std::move(body));
+}
+
+absl::StatusOr<std::string> StringField(const nlohmann::json& object, const char* name) {
+  const auto found = object.find(name);
+  if (found == object.end() || found->is_null()) return std::string();
+  if (found->is_string()) return found->get<std::string>();
+  return MakeError(kInvalidRequest, absl::StrCat("'", name, "' must be a string"));
+}
+
+absl::StatusOr<CommandRequest> ParseCommandRequest(const nlohmann::json& object) {
+  CommandRequest request;
+  ASSIGN_OR_RETURN(request.name, StringField(object, "command"));
+  if (const auto arguments = object.find("arguments"); arguments != object.end()) {
+    RETURN_IF_ERROR(AppendValues(*arguments, request.arguments));
+  }
+  const auto flags = object.find("flags");
+  if (flags == object.end()) return request;
+  if (!flags->is_object()) return MakeError(kInvalidRequest, "'flags' must be an object");
+  for (const auto& flag : flags->items()) {
+    const nlohmann::json& value = flag.value();
+    if (value.empty() || value == false) continue;
+    std::vector<std::string>& values = request.flags[flag.key()];
+    if (!value.is_boolean()) RETURN_IF_ERROR(AppendValues(value, values));
+  }
+  return request;
+}
+
+absl::Status SendJsonText(int http_status, absl::string_view text, Response& response) {
+  response.AddHeader("Content-Type", "application/json");
+  response.AddHeader("Cache-Control", "no-store");
+  return response.Send(http_status, text);
+}
+
+absl::Status SendJson(const nlohmann::json& body, Response& response) {
+  return SendJsonText(200, ToText(body), response);
+}
+
+S3Error SendJsonError(const absl::Status& status, Response& response) {
+  S3Error error = ErrorOf(status);
+  if (error.http_status == 500) error = ErrorOfCommand(status);
+  if (!response.begun()) {
+    const nlohmann::json body = {{"error", error.name},
+                                 {"message", PrintableText(status.message())}};
+    SendJsonText(error.http_status, ToText(body), response).IgnoreError();
+  }
+  return error;
+}
+
+}  // namespace ballast::s3::console

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "absl/time/time.h"
+#include "common/base/steady_time.h"
+
+namespace ballast::s3::console {
+
+struct Login {
+  std::string access_key_id;
+  std::string secret_hash;  // a login ends when its key gets another secret
+  std::string csrf;
+};
+
+// The sessions of the console, by the hash of their cookie. Pure.
+class LoginTable {
+ public:
+  static constexpr absl::Duration kLifetime = absl::Hours(12);
+  // At a limit, the oldest login ends. The first keeps one key from displacing the logins of others.
+  static constexpr size_t kLoginsPerKeyMax = 64;
+  static constexpr size_t kLoginsMax = 16384;
+
+  void Add(const std::string& cookie_hash, Login login, SteadyTime now);
+  std::optional<Login> Find(const std::string& cookie_hash, SteadyTime now) const;
+  void Remove(const std::string& cookie_hash) { entries_.erase(cookie_hash); }
+
+ private:
+  struct Entry {
+    Login login;
+    SteadyTime expires;
+  };
+
+  std::map<std::string, Entry> entries_;
+};
+
+}  // namespace ballast::s3::console

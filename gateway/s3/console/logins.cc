@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/console/logins.h"
+
+#include <cstddef>
+#include <optional>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "common/base/status_macros.h"
+#include "common/env/clock.h"
+#include "common/security/crypto.h"
+#include "gateway/s3/model/errors.h"
+
+namespace ballast::s3::console {
+namespace {
+
+constexpr ErrorCode kWrongKey{"InvalidCredentials", 401};
+constexpr ErrorCode kTooManyAttempts{"TooManyAttempts", 429};
+constexpr size_t kTokenBytes = 32;
+
+std::string NewToken() { return absl::BytesToHexString(security::RandomBytes(kTokenBytes)); }
+
+// Browsers share cookies among the ports of a host, so each console needs its own name.
+std::string CookieName(const Request& request) {
+  return "ballast_" + absl::BytesToHexString(security::Sha256(request.Get("host")).substr(0, 4));
+}
+
+std::string CookieHash(const Request& request) {
+  const std::string prefix = CookieName(request) + "=";
+  for (absl::string_view cookie : absl::StrSplit(request.Get("cookie"), ';')) {
+    cookie = absl::StripAsciiWhitespace(cookie);
+    if (absl::ConsumePrefix(&cookie, prefix)) return security::Sha256(cookie);
+  }
+  return "";
+}
+
+void SetCookie(const Request& request, absl::string_view value, Response& response) {
+  const bool tls = request.over_tls || request.Get("x-forwarded-proto") == "https";
+  response.AddHeader(
+      "Set-Cookie",
+      absl::StrCat(CookieName(request), "=", value, "; Path=/api; HttpOnly; SameSite=Strict",
+                   tls ? "; Secure" : "", value.empty() ? "; Max-Age=0" : ""));
+}
+
+absl::Status LoginEnded() { return MakeError(kLoginRequired, "log in with an access key"); }
+
+}  // namespace
+
+absl::StatusOr<Visitor> Logins::Verify(const Login& login) {
+  // A store that cannot look up a key is not a reason to log out.
+  const auto failure = [](const absl::Status& status) {
+    const absl::Status error = ToS3(status);
+    return absl::IsNotFound(status) || ErrorOf(error).http_status < 500 ? LoginEnded() : error;
+  };
+  if (login.access_key_id.empty()) return LoginEnded();
+  const absl::StatusOr<std::string> secret = rights_.SecretOf(login.access_key_id, "");
+  if (!secret.ok()) return failure(secret.status());
+  if (!security::SecretsEqual(security::Sha256(*secret), login.secret_hash)) return LoginEnded();
+  const absl::StatusOr<iam::Principal> principal =
+      rights_.Identify(login.access_key_id, "", RealClock().WallNow());
+  if (!principal.ok()) return failure(principal.status());
+  return Visitor{login, *secret, *principal};
+}
+
+absl::StatusOr<Visitor> Logins::LogIn(const std::string& access_key_id, const std::string& secret,
+                                      const Request& request, Response& response) {
+  absl::Duration wait;
+  {
+    const absl::MutexLock lock(&mu_);
+    wait = limiter_.Attempt(request.peer, RealClock().SteadyNow());
+  }
+  if (wait > absl::ZeroDuration()) {
+    const auto seconds = absl::ToInt64Seconds(absl::Ceil(wait, absl::Seconds(1)));
+    response.AddHeader("Retry-After", absl::StrCat(seconds));
+    return MakeError(kTooManyAttempts,
+                     absl::StrCat("too many failed logins; try again in ", seconds, " seconds"));
+  }
+  absl::StatusOr<Visitor> visitor = Verify({access_key_id, security::Sha256(secret), NewToken()});
+  if (!visitor.ok() && ErrorOf(visitor.status()).name == kLoginRequired.name) {
+    return MakeError(kWrongKey, "the access key or the secret key is wrong");
+  }
+  const absl::MutexLock lock(&mu_);
+  limiter_.Refund(request.peer);
+  RETURN_IF_ERROR(visitor.status());
+  const std::string cookie = NewToken();
+  table_.Remove(CookieHash(request));
+  table_.Add(security::Sha256(cookie), visitor->login, RealClock().SteadyNow());
+  SetCookie(request, cookie, response);
+  return visitor;
+}
+
+void Logins::LogOut(const Request& request, Response& response) {
+  SetCookie(request, "", response);
+  const absl::MutexLock lock(&mu_);
+  table_.Remove(CookieHash(request));
+}
+
+absl::StatusOr<Visitor> Logins::Find(const Request& request) {
+  const std::string hash = CookieHash(request);
+  std::optional<Login> login;
+  {
+    const absl::MutexLock lock(&mu_);
+    login = table_.Find(hash, RealClock().SteadyNow());
+  }
+  return login.has_value() ? Verify(*login) : LoginEnded();
+}
+
+}  // namespace ballast::s3::console

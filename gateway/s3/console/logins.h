@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/synchronization/mutex.h"
+#include "gateway/s3/api/rights.h"
+#include "gateway/s3/console/login_limiter.h"
+#include "gateway/s3/console/login_table.h"
+#include "gateway/s3/http/request.h"
+#include "gateway/s3/http/response.h"
+#include "gateway/s3/http/s3_error.h"
+#include "gateway/s3/policy/evaluator.h"
+
+namespace ballast::s3::console {
+
+inline constexpr ErrorCode kLoginRequired{"LoginRequired", 401};
+
+// Who sent a request to the console, with the key's present rights.
+struct Visitor {
+  Login login;
+  std::string secret;
+  iam::Principal principal;
+};
+
+// Logs users in and out, and finds the user of a request by its cookie. Logins are kept in memory.
+// Thread-safe; `rights` outlives it.
+class Logins {
+ public:
+  explicit Logins(Rights& rights) : rights_(rights) {}
+
+  // Adds the cookie to `response`. Status 401 for a wrong key or secret, and 429 after too many.
+  absl::StatusOr<Visitor> LogIn(const std::string& access_key_id, const std::string& secret,
+                                const Request& request, Response& response);
+  void LogOut(const Request& request, Response& response);
+  // kLoginRequired, also within a second after the key was removed, expired or changed.
+  absl::StatusOr<Visitor> Find(const Request& request);
+
+ private:
+  absl::StatusOr<Visitor> Verify(const Login& login);
+
+  Rights& rights_;
+  absl::Mutex mu_;
+  LoginTable table_ ABSL_GUARDED_BY(mu_);
+  LoginLimiter limiter_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace ballast::s3::console

@@ -1,0 +1,250 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The console's server: logins, rights, and the isolation of users' content. Its pages are tested in /console."""
+
+import gzip
+import json
+import re
+import socket
+import subprocess
+import unittest
+from urllib.parse import quote
+
+from cluster_case import BINARIES, poll_until
+from console_case import Page, console_url, fetch
+from install.store_case import BALLASTD, StoreCase
+
+ODD_KEYS = ["<img src=x onerror=alert(1)>", "a b+c%20#?&.txt", "up/../and/./down", "two//slashes", "é\n\u202e\"'"]
+
+
+class ConsoleCase(StoreCase):
+
+    def serve(self, *flags, disks=("disk",), **environment):
+        self.console = console_url(self.start(BALLASTD, *disks, *flags, **environment))
+        self.key = self.exported["ACCESS_KEY_ID"], self.exported["SECRET_ACCESS_KEY"]
+        return self.page(*self.key)
+
+    def page(self, key, secret):
+        page = Page(self.console)
+        self.assertEqual(page.log_in(key, secret).status, 200)
+        return page
+
+    def page_of_new_key(self, admin, **flags):
+        key = admin.result("key create", **flags)
+        return self.page(key["id"], key["secret"])
+
+
+class StartTest(ConsoleCase):
+
+    def test_a_taken_or_invalid_address_does_not_stop_the_store(self):
+        with socket.create_server(("127.0.0.1", 0)) as taken:
+            for address in (f"127.0.0.1:{taken.getsockname()[1]}", "no-port"):
+                greeting = self.start(BALLASTD, "disk", "--console-address", address, "--access-key", "admin",
+                                      "--secret-key", "admin-secret")
+                self.assertRegex(greeting, r"console +not started: .*--console-address")
+                self.assertEqual(self.s3("admin", "admin-secret").list_buckets()["Buckets"], [])
+                self.stop()
+
+    def test_it_can_be_turned_off(self):
+        self.assertNotIn("console", self.start(BALLASTD, "disk", "--console-address", "off"))
+
+    def test_a_public_url_with_a_path_is_refused(self):
+        self.assertIn("--public-url", self.call(BALLASTD, "disk", "--public-url", "https://host/s3", status=2))
+
+    def test_s3gateway_has_a_console(self):
+        self.serve()
+        log = self.scratch / "gateway.log"
+        with open(log, "wb") as output:
+            gateway = subprocess.Popen([BINARIES / "s3gateway", "--listen", "127.0.0.1:0", "--cluster",
+                                        self.addresses["BALLAST_CLUSTER"]], stdout=output, stderr=output)
+        self.addCleanup(gateway.wait)
+        self.addCleanup(gateway.kill)
+        poll_until(lambda: "s3gateway.console" in log.read_text(), 30, "it has no console")
+        self.console = re.search(r"s3gateway.console.*(http://[\d.:]+)", log.read_text()).group(1)
+        page = self.page(*self.key)
+        self.assertEqual(page.s3("PUT", "/made").status, 200)
+        self.assertIn("made", json.dumps(page.result("bucket list")))
+
+    def test_pages_are_served_with_a_policy_and_revalidated(self):
+        self.serve()
+        index, again = fetch(self.console + "/"), fetch(self.console + "/")
+        policy = index.headers["Content-Security-Policy"]
+        self.assertIn("default-src 'none'; script-src 'self';", policy)
+        self.assertIn(re.search(r"'nonce-(\w+)'", policy).group(1).encode(), index.body)
+        self.assertNotEqual(policy, again.headers["Content-Security-Policy"])
+        plain = fetch(self.console + "/console.js")
+        packed = fetch(self.console + "/console.js", headers={"Accept-Encoding": "gzip"})
+        self.assertTrue(gzip.decompress(packed.body) == plain.body)
+        unchanged = fetch(self.console + "/console.js", headers={"If-None-Match": plain.headers["ETag"]})
+        self.assertEqual(unchanged.status, 304)
+        self.assertEqual(fetch(self.console + "/../etc/passwd").status, 404)
+        misdirected = fetch(self.console + "/", headers={"Authorization": "AWS4-HMAC-SHA256 Credential=x"})
+        self.assertIn(self.url, misdirected.json["message"])
+
+    def test_metrics_need_a_local_client_or_the_token(self):
+        self.serve()
+        self.assertEqual(fetch(self.console + "/metrics").status, 200)
+        self.assertEqual(fetch(self.console + "/metrics", headers={"X-Forwarded-For": "192.0.2.1"}).status, 403)
+        self.stop()
+        url = console_url(self.start(BALLASTD, "disk", BALLASTD_METRICS_TOKEN="token")) + "/metrics"
+        self.assertEqual(fetch(url).status, 403)
+        self.assertEqual(fetch(url, headers={"Authorization": "Bearer other"}).status, 403)
+        self.assertEqual(fetch(url, headers={"Authorization": "Bearer token"}).status, 200)
+
+
+class LoginTest(ConsoleCase):
+
+    def test_every_route_needs_a_login_and_logout_ends_it(self):
+        page = self.serve()
+        cookie = Page(self.console).log_in(*self.key).headers["Set-Cookie"]
+        self.assertIn("HttpOnly; SameSite=Strict", cookie)
+        self.assertNotIn(self.key[1].encode(), page.send("GET", "/api/session").body)
+        self.assertEqual(page.post("/api/logout").status, 200)
+        for one in (page, Page(self.console)):
+            for reply in (one.send("GET", "/api/session"), one.send("GET", "/api/traffic"), one.s3("GET", "/"),
+                          one.command("status"), one.post("/api/share", bucket="b", key="k", expires_s=1)):
+                self.assertEqual(reply.status, 401)
+
+    def test_failed_logins_are_limited_for_each_address(self):
+        self.serve()
+        guesser = Page(self.console, source="127.0.0.2")
+        wrong = [guesser.log_in(key, "wrong") for key in (self.key[0], "unknown", "", "a/../b", "x" * 5000) * 2]
+        self.assertEqual({(reply.status, reply.body) for reply in wrong}, {(401, wrong[0].body)})
+        refused = guesser.log_in(*self.key)
+        self.assertEqual(refused.status, 429)
+        self.assertLessEqual(int(refused.headers["Retry-After"]), 30)
+        for _ in range(12):
+            self.page(*self.key)
+
+    def test_a_login_ends_with_its_key(self):
+        admin = self.serve()
+        page = self.page_of_new_key(admin, id="temporary")
+        admin.result("key remove", "temporary")
+        admin.result("key create", id="temporary")
+        poll_until(lambda: page.s3("GET", "/").status == 401, 10, "the login outlives its key")
+
+    def test_requests_from_other_pages_change_nothing(self):
+        page = self.serve()
+        for headers in ({"X-Ballast-Csrf": None}, {"X-Ballast-Csrf": "guess"}, {"Sec-Fetch-Site": "same-site"}):
+            self.assertEqual(page.s3("PUT", "/forged", headers=headers).status, 403)
+        self.assertEqual(page.s3("GET", "/", headers={"Sec-Fetch-Site": "cross-site"}).status, 403)
+        body = json.dumps({"access_key": self.key[0], "secret_key": self.key[1]})
+        self.assertEqual(fetch(self.console + "/api/login", "POST", body).status, 403)
+        preflight = fetch(self.console + "/api/s3", "OPTIONS", headers={"Origin": self.url})
+        self.assertNotIn("Access-Control-Allow-Origin", preflight.headers)
+        self.assertEqual(self.s3().list_buckets()["Buckets"], [])
+
+    def test_malformed_requests_get_an_error(self):
+        page = self.serve()
+        for path in ("/api/login", "/api/share", "/api/command"):
+            for body in ("", "[]", "{", "[" * 60000, " " * 70000, '{"access_key": 1, "bucket": [], "command": {}}',
+                         b'{"command": "\xff"}'):
+                self.assertEqual(page.send("POST", path, body).status, 400, (path, body[:20]))
+        for target in ("", "bucket", "/%zz"):
+            self.assertEqual(page.s3("GET", target).status, 400)
+
+
+class RightsTest(ConsoleCase):
+
+    def test_a_user_has_the_rights_of_the_policy_and_no_commands(self):
+        admin = self.serve("--buckets", "home")
+        admin.result("user create", "alice")
+        policy = {"Version": "2012-10-17", "Statement": [
+            {"Effect": "Allow", "Action": "s3:*", "Resource": "arn:aws:s3:::home/alice/*"}]}
+        admin.result("policy set", user="alice", text=json.dumps(policy))
+        alice = self.page_of_new_key(admin, user="alice")
+        self.assertEqual(alice.send("GET", "/api/session").json["role"], "user")
+        self.assertEqual(alice.s3("PUT", "/home/alice/a", b"a").status, 200)
+        self.assertEqual(admin.s3("PUT", "/home/bob/b", b"b").status, 200)
+        link = alice.post("/api/share", bucket="home", key="bob/b", expires_s=60).json["url"]
+        for reply in (alice.s3("GET", "/home/bob/b"), alice.s3("PUT", "/other"), alice.command("status"), fetch(link),
+                      alice.command("key create"), alice.send("GET", "/api/traffic"),
+                      alice.s3("PUT", "/home/alice/c", headers={"x-amz-copy-source": "/home/bob/b"})):
+            self.assertEqual(reply.status, 403)
+        self.assertIn('"allowed": true', json.dumps(admin.result("explain access", "GetObject", "home/alice/a",
+                                                                 user="alice")))
+
+    def test_limited_keys_of_the_store_cannot_administer_it(self):
+        admin = self.serve("--buckets", "one,two", BALLAST_SURVIVE="1", BALLAST_SECRET="from-environment")
+        self.assertNotEqual(admin.result("key create")["secret"], "from-environment")
+        viewer = self.page_of_new_key(admin, read_only=True)
+        for command in ("status", "servers", "copies", "migrations", "shards", "group list", "rebalance check",
+                        "node list", "settings", "protection", "key list", "user list", "bucket list"):
+            self.assertNotIn(self.key[1], json.dumps(viewer.result(command)))
+        for reply in (viewer.command("key create"), viewer.command("bucket quota", "one", "1KiB"),
+                      viewer.command("protection", survive=1), viewer.command("drain", "x"),
+                      viewer.s3("PUT", "/one/k", b"")):
+            self.assertEqual(reply.status, 403)
+        self.assertEqual(viewer.command("servers", "remove", "x").status, 400)
+        limited = self.page_of_new_key(admin, bucket=["one"])
+        self.assertEqual([reply.status for reply in (limited.s3("GET", "/one"), limited.s3("GET", "/two"),
+                                                     limited.command("status"))], [200, 403, 403])
+
+    def test_commands_cannot_reach_files_or_other_clusters(self):
+        admin = self.serve()
+        for reply in (admin.command("put", str(self.log), "key"), admin.command("status", config=str(self.log)),
+                      admin.command("status", cluster="127.0.0.1:1"), admin.command("status --config=log"),
+                      admin.command("policy set", str(self.log), bucket="one")):
+            self.assertEqual((reply.status, reply.json["error"]), (400, "InvalidRequest"))
+        self.assertIn("--help", admin.command("drain", "--help").json["message"])
+
+    def test_a_disk_is_drained_and_returned(self):
+        admin = self.serve("--replicas", "1", disks=("a", "b"))
+
+        def state():
+            return json.dumps(json.loads(self.call("ballast", "servers", "--json"))).lower()
+
+        admin.result("drain", str(self.scratch / "b"))
+        poll_until(lambda: "drain" in state(), 30, "it is not drained")
+        admin.result("undrain", str(self.scratch / "b"))
+        poll_until(lambda: "drain" not in state(), 30, "it stays drained")
+
+
+class ContentTest(ConsoleCase):
+
+    def test_content_cannot_choose_its_headers(self):
+        page = self.serve("--buckets", "files")
+        for kind in ("text/html", "image/svg+xml", "application/pdf", "image/png,text/html", "text/javascript"):
+            self.s3().put_object(Bucket="files", Key='a/"b".html', Body=b"<script>", ContentType=kind,
+                                 ContentDisposition="inline", CacheControl="max-age=999", ContentEncoding="gzip")
+            for query in ("", "?response-content-type=text/html&response-content-disposition=inline"):
+                headers = page.s3("GET", "/files/a/%22b%22.html" + query, inline=True).headers
+                self.assertEqual(headers.get_all("Content-Type"), ["application/octet-stream"])
+                self.assertEqual(headers.get_all("Content-Disposition"), ["attachment; filename*=UTF-8''%22b%22.html"])
+                self.assertEqual(headers.get_all("Cache-Control"), ["no-store"])
+                self.assertEqual(headers["X-Content-Type-Options"], "nosniff")
+                self.assertRegex(headers["Content-Security-Policy"], "^sandbox;")
+                self.assertNotIn("Content-Encoding", headers)
+        page.s3("PUT", "/files/picture", b"picture", {"Content-Type": "image/png"})
+        self.assertEqual(page.s3("GET", "/files/picture", inline=True).headers["Content-Type"], "image/png")
+        self.assertEqual(page.s3("GET", "/files/picture").headers["X-Ballast-Content-Type"], "image/png")
+
+    def test_odd_keys_are_stored_and_shared_exactly(self):
+        page = self.serve("--buckets", "files")
+        self.s3().put_bucket_versioning(Bucket="files", VersioningConfiguration={"Status": "Enabled"})
+        for key in ODD_KEYS:
+            version = page.s3("PUT", "/files/" + quote(key), b"old").headers["x-amz-version-id"]
+            page.s3("PUT", "/files/" + quote(key), key.encode())
+            link = page.post("/api/share", bucket="files", key=key, expires_s=60).json["url"]
+            self.assertTrue(link.startswith(self.url + "/files/") and "/../" not in link, link)
+            self.assertEqual(fetch(link).body, key.encode())
+            old = page.post("/api/share", bucket="files", key=key, version_id=version, expires_s=60).json["url"]
+            self.assertEqual(fetch(old).body, b"old")
+        listed = [entry["Key"] for entry in self.s3().list_objects_v2(Bucket="files")["Contents"]]
+        self.assertEqual(listed, sorted(ODD_KEYS))
+        for seconds in (0, -1, 7 * 86400 + 1, "60"):
+            self.assertEqual(page.post("/api/share", bucket="files", key="k", expires_s=seconds).status, 400)
+
+    def test_traffic_counts_requests_and_bytes(self):
+        page = self.serve("--buckets", "files")
+        page.s3("PUT", "/files/key", b"x" * 1000)
+        self.s3().get_object(Bucket="files", Key="key")["Body"].read()
+
+        def totals():
+            samples = page.send("GET", "/api/traffic").json["samples"]
+            return [sum(sample[name] for sample in samples) for name in ("requests", "received_bytes", "sent_bytes")]
+
+        poll_until(lambda: totals() == [2, 1000, 1000], 30, "the traffic is not counted")
+
+
+if __name__ == "__main__":
+    unittest.main()
