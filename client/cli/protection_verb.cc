@@ -8,9 +8,11 @@
 #include "client/cli/command.h"
 #include "client/cli/protection_text.h"
 #include "client/cli/verbs.h"
+#include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/rpc/shardctl_client.h"
 #include "common/types/erasure_profile.h"
+#include "common/types/reserved_keys.h"
 
 namespace ballast::client {
 namespace {
@@ -80,9 +82,20 @@ absl::Status ChangeProtection(Command& command, const ProtectionFlags& flags) {
   return UpdateProtection(*command.client, request);
 }
 
+// Only a warning: the rule also covers keys "NAME/..." that are written without S3.
+void WarnOfMissingBucket(Command& command, const std::string& bucket) {
+  const std::string record = absl::StrCat(kReservedPrefix, "s3/buckets/", bucket);
+  if (!absl::IsNotFound(command.client->Stat(record, &command.cancel).status())) return;
+  Note(absl::StrCat("warning: there is no bucket '", bucket,
+                    "'; the rule applies once it is created. To remove the rule, run: ballast "
+                    "protection ",
+                    ShellWord(bucket), " --inherit"));
+}
+
 absl::Status RunProtection(Command& command, const ProtectionFlags& flags) {
   if (flags.sets() || flags.inherit) {
     RETURN_IF_ERROR(ChangeProtection(command, flags));
+    if (flags.sets() && !flags.bucket.empty()) WarnOfMissingBucket(command, flags.bucket);
     if (!command.options.quiet && !command.options.json) {
       if (flags.survive == "0") Note("with --survive 0, data is lost with any disk");
       Note("earlier metadata backups cannot read converted data: take a new one afterwards");

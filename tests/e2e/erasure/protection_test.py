@@ -87,6 +87,13 @@ class ProtectionTest(ErasureCase):
                         "all have the store's number of replicas")
         self.assert_objects()
 
+    def test_a_rule_for_a_bucket_that_does_not_exist_gets_a_warning(self):
+        self.create_store(2)
+        self.assertNotIn("no bucket", self.call("ballast", "protection", BUCKET, "--survive", "1"))
+        self.assertIn("there is no bucket 'typo'", self.call("ballast", "protection", "typo", "--survive", "1"))
+        self.assertNotIn("no bucket", self.call("ballast", "protection", "typo", "--inherit"))
+        self.assertEqual(set(self.rules()), {"", BUCKET})
+
     def test_a_store_with_replicas_is_coded_only_with_the_flag_which_later_starts_remember(self):
         self.assertIn("3 copies of each object", self.create_store(6, "--replicas", "3"))
         self.write("large", 2 * MIB)
