@@ -37,5 +37,5 @@ if(BALLAST_GRPC)
     SOURCES admin/member_verbs.cc admin/node_verbs.cc admin/secure.cc admin/security_verbs.cc
     DEPS client client_cli)
 
-  ballast_binary(ballast SOURCES cli/commands.cc cli/main.cc DEPS backup_cli s3_admin s3_import client client_admin client_cli)
+  ballast_binary(ballast SOURCES cli/commands.cc cli/main.cc DEPS backup_cli s3_admin s3_import s3_trace_verb client client_admin client_cli)
 endif()

@@ -30,6 +30,12 @@ ballast_library(s3_documents
 
 ballast_library(s3_traffic SOURCES observe/traffic_history.cc DEPS common_base)
 
+# The access log, the audit log and traces.
+ballast_library(s3_request_log
+  SOURCES observe/line_queue.cc observe/log_file.cc observe/request_lines.cc observe/request_log.cc
+          observe/trace_filter.cc observe/trace_output.cc observe/tracer.cc
+  DEPS s3_http s3_policy)
+
 if(BALLAST_GRPC)
   ballast_library(s3_endpoint
     SOURCES api/access.cc api/arguments.cc api/bucket.cc api/call.cc api/copy.cc api/delete.cc api/get.cc api/list.cc
@@ -41,7 +47,7 @@ if(BALLAST_GRPC)
             api/permissions.cc api/request_context.cc api/sts.cc model/stored_access.cc
 
             api/encrypted_content.cc api/encryption.cc model/key_ring_store.cc
-    DEPS s3_crypto s3_documents s3_traffic client)
+    DEPS s3_crypto s3_documents s3_request_log s3_traffic client)
   ballast_library(s3_admin
     SOURCES admin/access_verbs.cc admin/explain_access.cc
 
@@ -49,6 +55,7 @@ if(BALLAST_GRPC)
 
             admin/encryption_verbs.cc
     DEPS s3_endpoint client_cli)
+  ballast_library(s3_trace_verb SOURCES admin/trace_verb.cc DEPS s3_import s3_request_log)
   ballast_library(s3_endpoint_flags SOURCES endpoint_flags.cc DEPS s3_endpoint common_cli)
   ballast_binary(s3gateway SOURCES main.cc DEPS s3_console s3_endpoint_flags client)
 endif()

@@ -2,9 +2,11 @@
 #include "gateway/s3/endpoint.h"
 
 #include <utility>
+#include <vector>
 
 #include "common/base/status_macros.h"
 #include "gateway/s3/lifecycle.h"
+#include "gateway/s3/observe/request_log.h"
 #include "gateway/s3/observe/traffic_history.h"
 #include "gateway/s3/router.h"
 
@@ -32,7 +34,15 @@ struct Endpoint::State {
     router.AddObserver(traffic);
   }
 
+  absl::Status OpenLog(RequestLog::Kind kind, const std::string& path) {
+    if (path.empty()) return absl::OkStatus();
+    ASSIGN_OR_RETURN(auto log, RequestLog::Open(kind, path));
+    router.AddObserver(*logs.emplace_back(std::move(log)));
+    return absl::OkStatus();
+  }
+
   const EndpointOptions options;
+  std::vector<std::unique_ptr<RequestLog>> logs;
   TrafficHistory traffic;
   Buckets buckets;
   Router router;
@@ -43,6 +53,10 @@ struct Endpoint::State {
 absl::StatusOr<std::unique_ptr<Endpoint>> Endpoint::Start(const EndpointOptions& options,
                                                           client::Client& client) {
   auto state = std::make_unique<State>(options, client);
+  RETURN_IF_ERROR(state->OpenLog(RequestLog::Kind::kAccess, options.access_log));
+  if (options.audit_log != options.access_log) {  // which has all of its lines
+    RETURN_IF_ERROR(state->OpenLog(RequestLog::Kind::kAudit, options.audit_log));
+  }
   ASSIGN_OR_RETURN(
       state->server,
       Server::Start(options.http, [raw = state.get()](const Request& request, Response& response) {
@@ -52,11 +66,15 @@ absl::StatusOr<std::unique_ptr<Endpoint>> Endpoint::Start(const EndpointOptions&
 }
 
 Endpoint::Endpoint(std::unique_ptr<State> state) : state_(std::move(state)) {}
-Endpoint::~Endpoint() = default;
+Endpoint::~Endpoint() { Stop(absl::ZeroDuration()); }
 
 int Endpoint::port() const { return state_->server->port(); }
 Router& Endpoint::router() { return state_->router; }
 TrafficHistory& Endpoint::traffic() { return state_->traffic; }
-void Endpoint::Stop(absl::Duration grace) { state_->server->Stop(grace); }
+
+void Endpoint::Stop(absl::Duration grace) {
+  state_->router.tracer().Stop();
+  state_->server->Stop(grace);
+}
 
 }  // namespace ballast::s3

@@ -64,6 +64,10 @@ void EndpointFlags::AddTo(FlagSet& flags) {
                 "Close an upload if the client sends nothing for this long")
       .Duration("--lifecycle-interval", &lifecycle_interval,
                 "Time between two runs of the lifecycle rules")
+      .String("--access-log", &access_log,
+              "Append a JSON line for every request to this file; - is standard output")
+      .String("--audit-log", &audit_log,
+              "The same, only for changes, denied requests and administrative actions")
       .String("--encryption-key-file", &encryption_key_file,
               "File with the master keys of SSE-S3, to keep off the data disks (default: use the "
               "cluster's sealing key)");
@@ -99,6 +103,8 @@ absl::StatusOr<EndpointOptions> EndpointFlags::ToOptions() const {
   options.http.progress_timeout = receive_timeout;
   options.lifecycle_interval = lifecycle_interval;
   options.encryption_key_file = encryption_key_file;
+  options.access_log = access_log;
+  options.audit_log = audit_log;
   options.region = region;
   options.allow_v2 = allow_v2;
   return options;

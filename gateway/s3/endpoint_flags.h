@@ -22,6 +22,8 @@ struct EndpointFlags {
   absl::Duration receive_timeout = absl::Minutes(1);
   absl::Duration lifecycle_interval = EndpointOptions().lifecycle_interval;
   std::string encryption_key_file;
+  std::string access_log;
+  std::string audit_log;
 
   void AddTo(FlagSet& flags);
   // INVALID_ARGUMENT with one line that names the flag.

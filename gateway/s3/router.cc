@@ -28,6 +28,7 @@
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/xml.h"
+#include "gateway/s3/observe/request_lines.h"
 
 namespace ballast::s3 {
 namespace {
@@ -122,6 +123,8 @@ struct Router::Exchange {
   iam::Principal principal = {};
   const iam::Action* action = nullptr;
   Bucket bucket = {};
+  std::vector<EntryOutcome> entries = {};
+  std::shared_ptr<Tracer::Subscription> trace = nullptr;
 };
 
 Router::Router(const EndpointOptions& options, client::Client& client, Buckets& buckets)
@@ -189,7 +192,28 @@ void Router::Run(const Request& received, const Caller* console_caller, Response
   record.user_agent = request.Get("user-agent");
   record.access_key_id = exchange.access_key_id;
   record.account = exchange.principal.account;
+  record.entries = exchange.entries;
   Observe(record);
+  // A trace is recorded when it starts, and does not count as a request in flight.
+  if (exchange.trace != nullptr) StreamTrace(exchange);
+}
+
+// Is repeated while the trace runs, so that it ends with its key or session.
+absl::Status Router::AdmitTrace(Exchange& exchange) {
+  ASSIGN_OR_RETURN(const Caller caller,
+                   authenticator_.Authenticate(exchange.request, exchange.begun));
+  exchange.access_key_id = caller.access_key_id;
+  ASSIGN_OR_RETURN(exchange.principal, rights_.Identify(caller.access_key_id, caller.session_token,
+                                                        RealClock().WallNow()));
+  return AuthorizeTrace(exchange.principal);
+}
+
+void Router::StreamTrace(Exchange& exchange) {
+  tracer_.Stream(exchange.trace, exchange.response, [&] {
+    // A failure of the cluster is no reason to end it.
+    const absl::Status status = AdmitTrace(exchange);
+    return status.ok() || ErrorOf(ToS3(status)).http_status >= 500;
+  });
 }
 
 // Leaves threads for refusals and health checks.
@@ -222,6 +246,13 @@ absl::Status Router::Dispatch(Exchange& exchange) {
   const absl::Cleanup done = [this] { --requests_in_flight_; };
   if (++requests_in_flight_ > requests_max_) {
     return MakeError(kSlowDown, "too many requests in flight; retry later");
+  }
+  if (!of_console && IsTraceRequest(request, exchange.name)) {
+    exchange.operation = kTraceOperation;
+    exchange.name = {};
+    RETURN_IF_ERROR(AdmitTrace(exchange));
+    ASSIGN_OR_RETURN(exchange.trace, tracer_.Subscribe(exchange.query, exchange.response));
+    return absl::OkStatus();
   }
   if (!of_console) {
     const absl::Status cors = AddCorsHeaders(exchange);
@@ -328,8 +359,10 @@ absl::Status Router::ServeForm(Exchange& exchange, const Operation& operation) {
       const FormCaller caller,
       authenticator_.AuthenticateForm(form->fields(), exchange.name.bucket, exchange.begun));
   RETURN_IF_ERROR(Admit(exchange, operation, caller.caller));
-  return Invoke(exchange, operation, caller,
-                Arguments::ParseForm(operation.parameters, form->fields()), form.get());
+  const auto arguments = Arguments::ParseForm(operation.parameters, form->fields());
+  absl::Status status = Invoke(exchange, operation, caller, arguments, form.get());
+  if (arguments.ok()) exchange.name.key = std::string(arguments->Text(param::kFormKey));  // to log
+  return status;
 }
 
 // A caller without permission gets AccessDenied even if the parameters are invalid.
@@ -369,7 +402,9 @@ absl::Status Router::Invoke(Exchange& exchange, const Operation& operation,
                        (operation.method == "PUT" && (operation.subresource == "retention" ||
                                                       operation.subresource == "legal-hold"));
   RETURN_IF_ERROR(AuthorizeOperation(call, by_body));
-  return ConcealFailure(call, parsed.ok() ? RunHandler(operation, call) : parsed.status());
+  const absl::Status status = parsed.ok() ? RunHandler(operation, call) : parsed.status();
+  exchange.entries = std::move(call.entries);
+  return ConcealFailure(call, status);
 }
 
 }  // namespace ballast::s3

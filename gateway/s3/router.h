@@ -14,6 +14,7 @@
 #include "gateway/s3/health.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/observe/request_record.h"
+#include "gateway/s3/observe/tracer.h"
 #include "gateway/s3/operations.h"
 
 namespace ballast::s3 {
@@ -35,6 +36,7 @@ class Router {
   void Observe(const RequestRecord& record);
   std::string NextRequestId();
   Rights& rights() { return rights_; }
+  Tracer& tracer() { return tracer_; }
 
  private:
   struct Exchange;
@@ -42,6 +44,8 @@ class Router {
   uint64_t RequestsInFlightMax() const;
   void Run(const Request& received, const Caller* console_caller, Response& response);
   absl::Status Dispatch(Exchange& exchange);
+  absl::Status AdmitTrace(Exchange& exchange);
+  void StreamTrace(Exchange& exchange);
   absl::Status AddCorsHeaders(Exchange& exchange);
   absl::Status Admit(Exchange& exchange, const Operation& operation, const Caller& caller);
   absl::Status Serve(Exchange& exchange, const Operation& operation, const Caller& caller);
@@ -58,7 +62,8 @@ class Router {
   Encryption encryption_;
   Authenticator authenticator_;
   HealthChecks health_;
-  std::vector<RequestObserver*> observers_;
+  Tracer tracer_;
+  std::vector<RequestObserver*> observers_ = {&tracer_};
   std::atomic<uint64_t> next_request_id_;
   const uint64_t requests_max_ = RequestsInFlightMax();
   std::atomic<uint64_t> requests_in_flight_ = 0;

@@ -12,5 +12,6 @@ void AddRewindVerb(client::Verbs& verbs);
 void AddAccessVerbs(client::Verbs& verbs);
 void AddEncryptionVerbs(client::Verbs& verbs);
 void AddImportVerb(client::Verbs& verbs);
+void AddTraceVerb(client::Verbs& verbs);
 
 }  // namespace ballast::s3

@@ -5,10 +5,12 @@
 #include <optional>
 #include <pugixml.hpp>
 #include <string>
+#include <vector>
 
 #include "client/client.h"
 #include "common/types/buckets.h"
 #include "gateway/s3/api/arguments.h"
+#include "gateway/s3/api/entry_outcome.h"
 #include "gateway/s3/api/options.h"
 #include "gateway/s3/api/rights.h"
 #include "gateway/s3/api/streams.h"
@@ -52,6 +54,7 @@ struct Call {
   // Whether the action can be authorized only on the stored object, and whether that was tried.
   bool checks_object = false;
   bool object_checked = false;
+  std::vector<EntryOutcome> entries = {};  // set by DeleteObjects, for the logs
 
   std::string key() const { return name.bucket + "/" + name.key; }  // the object's in the cluster
   // The version that the request names, if any.

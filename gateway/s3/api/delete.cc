@@ -173,6 +173,8 @@ absl::Status DeleteObjects(Call& call) {
   pugi::xml_node result = AddRoot(document, "DeleteResult");
   for (const Deletion& deletion : deletions) {
     const absl::Status& status = deletion.result.status();
+    const S3Error error = status.ok() ? S3Error{"", 200} : ErrorOf(ToS3(status));
+    call.entries.push_back({deletion.key, deletion.version, error.http_status, error.name});
     if (status.ok() && quiet) continue;
     const pugi::xml_node entry = result.append_child(status.ok() ? "Deleted" : "Error");
     AddText(entry, "Key", deletion.key);
@@ -182,7 +184,7 @@ absl::Status DeleteObjects(Call& call) {
       AddText(entry, "DeleteMarkerVersionId", VersionIdText(deletion.result->version_id()));
     }
     if (status.ok()) continue;
-    AddText(entry, "Code", ErrorOf(ToS3(status)).name);
+    AddText(entry, "Code", error.name);
     AddText(entry, "Message", PrintableText(status.message()));
   }
   return SendXml(call, ToText(document));

@@ -17,6 +17,8 @@ struct EndpointOptions {
   uint32_t replicas = 0;             // of what is stored; 0: the cluster's default
   absl::Duration lifecycle_interval = absl::Hours(1);
   std::string encryption_key_file = "";  // master keys of SSE-S3; empty: the sealing key
+  std::string access_log = "";           // a path; "-": standard output; empty: none
+  std::string audit_log = "";
 };
 
 }  // namespace ballast::s3

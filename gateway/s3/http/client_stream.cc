@@ -59,7 +59,7 @@ absl::Status ClientStream::Write(absl::Span<const absl::string_view> pieces) {
   }
   for (auto next = buffers.begin(); next != buffers.end();) {
     const SteadyTime deadline = RealClock().SteadyNow() + send_timeout_;
-    entry_.Wait(deadline);
+    entry_.Wait(deadline, interruptible_);
     size_t bytes = transport_->Write(absl::MakeConstSpan(&*next, buffers.end() - next));
     entry_.Work();
     if (bytes == 0) {

@@ -35,6 +35,8 @@ class ClientStream : public BufferedReader {
 
   // Whether one of these calls failed because the client made no progress.
   bool timed_out() const { return timed_out_; }
+  // Whether a Write that waits for the client counts as an idle connection.
+  void set_interruptible(bool interruptible) { interruptible_ = interruptible; }
 
   // --- not blocking; the caller limits the wait ---
   absl::string_view buffered() const {
@@ -51,6 +53,7 @@ class ClientStream : public BufferedReader {
   const absl::Duration progress_timeout_;
   const absl::Duration send_timeout_;
   bool timed_out_ = false;
+  bool interruptible_ = false;
   std::string buffer_;  // begin_ to end_ has been read and not yet taken
   size_t begin_ = 0;
   size_t end_ = 0;

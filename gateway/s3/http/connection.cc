@@ -119,6 +119,7 @@ bool Connection::Serve() {
                         &body};
   Response response(*this, {head_->method() == "HEAD", head_->http10(), DateNow()});
   context_.handler(request, response);
+  stream_.set_interruptible(false);
   if (!response.begun()) {
     response.Send(500).IgnoreError();  // whether it arrived is asked below
   }

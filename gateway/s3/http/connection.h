@@ -54,6 +54,7 @@ class Connection : public std::enable_shared_from_this<Connection>, private Resp
   // ResponseSink
   absl::Status Write(absl::Span<const absl::string_view> pieces) override;
   bool KeepsAlive() override;
+  void MarkInterruptible() override { stream_.set_interruptible(true); }
 
   ConnectionContext& context_;
   ConnectionTable::Entry entry_;

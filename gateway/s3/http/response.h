@@ -25,6 +25,8 @@ class ResponseSink {
   virtual absl::Status Write(absl::Span<const absl::string_view> pieces) = 0;
   // Asked once, when a head is written: can another request follow on this connection?
   virtual bool KeepsAlive() = 0;
+  // See Response::MarkInterruptible.
+  virtual void MarkInterruptible() {}
 };
 
 // What the request says about the form of its response.
@@ -68,6 +70,8 @@ class Response {
   absl::Status Write(absl::Span<const absl::string_view> pieces);
   absl::Status Write(absl::string_view piece) { return Write(absl::MakeConstSpan(&piece, 1)); }
   absl::Status End();
+  // For an endless body: a server that stops does not wait for the client to read it.
+  void MarkInterruptible() { sink_.MarkInterruptible(); }
 
   int status() const { return status_; }  // 0 until it has begun
   uint64_t sent_body_bytes() const { return sent_body_bytes_; }

@@ -5,6 +5,8 @@
 
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "absl/types/span.h"
+#include "gateway/s3/api/entry_outcome.h"
 
 namespace ballast::s3 {
 
@@ -34,6 +36,7 @@ struct RequestRecord {
   absl::string_view user_agent;     // input
   absl::string_view access_key_id;  // empty unless it was authenticated
   absl::string_view account;
+  absl::Span<const EntryOutcome> entries;  // input: of DeleteObjects
 };
 
 // Implementations are thread-safe and do not block: they run on the thread of the request.

@@ -37,3 +37,6 @@ endif()
 ballast_test(s3_import_test LABEL unit
   SOURCES s3/import_documents_test.cc s3/import_plan_test.cc
   DEPS s3_import_logic)
+ballast_test(s3_request_log_test LABEL unit
+  SOURCES s3/request_lines_test.cc s3/request_log_test.cc
+  DEPS s3_request_log)

@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/observe/request_log.h"
+
+#include <pthread.h>
+#include <signal.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/memory/memory.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/byte_units.h"
+#include "common/base/log.h"
+#include "gateway/s3/observe/line_queue.h"
+#include "gateway/s3/observe/log_file.h"
+#include "gateway/s3/observe/request_lines.h"
+
+namespace ballast::s3 {
+namespace {
+
+constexpr size_t kLogQueueBytesMax = MiB(8);
+constexpr absl::Duration kLogBatchInterval = absl::Milliseconds(20);
+constexpr absl::Duration kLogRetryInterval = absl::Seconds(1);
+constexpr absl::Duration kLogFlushTimeout = absl::Seconds(3);
+
+}  // namespace
+
+class RequestLog::Writer {
+ public:
+  Writer(const char* flag, std::unique_ptr<LogFile> file) : flag_(flag), file_(std::move(file)) {}
+
+  LineQueue& queue() { return queue_; }
+
+  // Returns when the queue is closed and its lines are written or given up.
+  void Run() {
+    // A limit on the size of files then fails the write instead of killing the process.
+    sigset_t signals;
+    sigemptyset(&signals);
+    sigaddset(&signals, SIGXFSZ);
+    pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+    for (bool closed = false; !closed;) {
+      closed = queue_.WaitUntilClosed(kLogBatchInterval);
+      WriteWithRetries(queue_.Take(absl::InfiniteDuration()));
+    }
+    file_->Sync();
+    const absl::MutexLock lock(&mu_);
+    finished_ = true;
+    finished_changed_.NotifyAll();
+  }
+
+  // Returns whether Run has finished.
+  bool Stop() {
+    queue_.Close();
+    if (AwaitFinished()) return true;
+    LogError("request_log.incomplete", {{"log", flag_}, {"error", "the file blocks"}});
+    return false;
+  }
+
+ private:
+  void WriteWithRetries(absl::string_view lines) {
+    for (bool warned = false, closed = false; !lines.empty();) {
+      const absl::Status status = file_->Append(lines);
+      if (status.ok()) return;
+      if (closed) {
+        LogError("request_log.incomplete", {{"log", flag_},
+                                            {"lines", std::count(lines.begin(), lines.end(), '\n')},
+                                            {"error", status.message()}});
+        return;
+      }
+      if (!std::exchange(warned, true)) {
+        LogWarning("request_log.write_failed", {{"log", flag_}, {"error", status.message()}});
+      }
+      closed = queue_.WaitUntilClosed(kLogRetryInterval);
+    }
+  }
+
+  bool AwaitFinished() {
+    const absl::MutexLock lock(&mu_);
+    return finished_changed_.WaitFor(mu_, kLogFlushTimeout,
+                                     [this]() ABSL_NO_THREAD_SAFETY_ANALYSIS { return finished_; });
+  }
+
+  const char* const flag_;
+  const std::unique_ptr<LogFile> file_;
+  LineQueue queue_{kLogQueueBytesMax};
+  absl::Mutex mu_;
+  SteadyCondition finished_changed_;
+  bool finished_ ABSL_GUARDED_BY(mu_) = false;
+};
+
+absl::StatusOr<std::unique_ptr<RequestLog>> RequestLog::Open(Kind kind, const std::string& path) {
+  const char* const flag = kind == Kind::kAudit ? "--audit-log" : "--access-log";
+  absl::StatusOr<std::unique_ptr<LogFile>> file = LogFile::Open(path);
+  if (!file.ok()) {
+    return absl::InvalidArgumentError(absl::StrCat(flag, ": ", file.status().message()));
+  }
+  return absl::WrapUnique(new RequestLog(kind, std::make_shared<Writer>(flag, *std::move(file))));
+}
+
+RequestLog::RequestLog(Kind kind, std::shared_ptr<Writer> writer)
+    : kind_(kind), writer_(std::move(writer)), thread_([shared = writer_] { shared->Run(); }) {}
+
+RequestLog::~RequestLog() {
+  if (writer_->Stop()) {
+    thread_.join();
+  } else {
+    thread_.detach();
+  }
+}
+
+void RequestLog::OnRequest(const RequestRecord& request) {
+  if (kind_ == Kind::kAudit && !IsAudited(request)) return;
+  ForEachLoggedRecord(
+      request, [this](const RequestRecord& record) { writer_->queue().Push(RequestLine(record)); });
+}
+
+}  // namespace ballast::s3

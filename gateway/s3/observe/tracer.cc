@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/observe/tracer.h"
+
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/byte_units.h"
+#include "common/base/status_macros.h"
+#include "common/env/clock.h"
+#include "gateway/s3/http/s3_error.h"
+#include "gateway/s3/observe/line_queue.h"
+#include "gateway/s3/observe/request_lines.h"
+#include "gateway/s3/observe/trace_filter.h"
+
+namespace ballast::s3 {
+namespace {
+
+constexpr size_t kSubscriptionsMax = 16;
+constexpr size_t kTraceQueueBytesMax = MiB(1);
+constexpr absl::Duration kTraceBatchInterval = absl::Milliseconds(10);
+constexpr absl::Duration kTraceKeepaliveInterval = absl::Seconds(2);
+constexpr absl::Duration kTraceAuthorizationInterval = absl::Seconds(2);
+constexpr absl::string_view kKeepaliveLine = "{\"event\":\"keepalive\"}\n";
+constexpr ErrorCode kNoRoomForTrace{"SlowDown", 503};
+
+}  // namespace
+
+bool IsTraceRequest(const Request& request, const ObjectName& name) {
+  return name.bucket == ".ballast" && name.key == "trace" && request.method == "GET";
+}
+
+absl::Status AuthorizeTrace(const iam::Principal& principal) {
+  if (principal.is_store() && !principal.read_only && principal.buckets.empty() &&
+      principal.session_policy == nullptr) {
+    return absl::OkStatus();
+  }
+  return MakeError(kAccessDenied, "a trace needs an unrestricted key of the store's own account");
+}
+
+struct Tracer::Subscription {
+  explicit Subscription(TraceFilter wanted) : filter(std::move(wanted)) {}
+
+  const TraceFilter filter;
+  LineQueue queue{kTraceQueueBytesMax};
+};
+
+absl::StatusOr<std::shared_ptr<Tracer::Subscription>> Tracer::Subscribe(const Query& query,
+                                                                        Response& response) {
+  ASSIGN_OR_RETURN(TraceFilter filter, TraceFilter::Parse(query));
+  auto subscription = std::make_shared<Subscription>(std::move(filter));
+  subscription->queue.Push(kKeepaliveLine);  // the head is sent with the first line
+  {
+    const absl::MutexLock lock(&mu_);
+    if (stopped_) return MakeError(kNoRoomForTrace, "the endpoint is stopping");
+    if (subscriptions_.size() >= kSubscriptionsMax) {
+      return MakeError(kNoRoomForTrace,
+                       absl::StrCat("this endpoint already serves ", kSubscriptionsMax, " traces"));
+    }
+    subscriptions_.push_back(subscription);
+    active_ = true;
+  }
+  response.AddHeader("Content-Type", "application/x-ndjson");
+  response.AddHeader("Cache-Control", "no-store");
+  response.AddHeader("X-Accel-Buffering", "no");  // for nginx
+  response.BeginUnsized(200).IgnoreError();       // Stream notices a failed connection
+  return subscription;
+}
+
+void Tracer::Stream(const std::shared_ptr<Subscription>& subscription, Response& response,
+                    absl::FunctionRef<bool()> authorized) {
+  response.MarkInterruptible();
+  LineQueue& queue = subscription->queue;
+  SteadyTime authorized_until = RealClock().SteadyNow() + kTraceAuthorizationInterval;
+  while (!response.failed()) {
+    const std::string lines = queue.Take(kTraceKeepaliveInterval);
+    if (!response.Write(lines.empty() ? kKeepaliveLine : lines).ok()) break;
+    if (queue.WaitUntilClosed(kTraceBatchInterval)) break;
+    if (RealClock().SteadyNow() < authorized_until) continue;
+    if (!authorized()) break;
+    authorized_until = RealClock().SteadyNow() + kTraceAuthorizationInterval;
+  }
+  if (!response.failed()) response.End().IgnoreError();
+  const absl::MutexLock lock(&mu_);
+  std::erase(subscriptions_, subscription);
+  active_ = !subscriptions_.empty();
+}
+
+void Tracer::Stop() {
+  const absl::MutexLock lock(&mu_);
+  stopped_ = true;
+  for (const auto& subscription : subscriptions_) subscription->queue.Close();
+}
+
+void Tracer::OnRequest(const RequestRecord& request) {
+  if (!active_) return;
+  std::vector<std::shared_ptr<Subscription>> subscriptions;
+  {
+    const absl::MutexLock lock(&mu_);
+    subscriptions = subscriptions_;
+  }
+  ForEachLoggedRecord(request, [&](const RequestRecord& record) {
+    std::string line;
+    for (const auto& subscription : subscriptions) {
+      if (!subscription->filter.Matches(record)) continue;
+      if (line.empty()) line = RequestLine(record);
+      subscription->queue.Push(line);
+    }
+  });
+}
+
+}  // namespace ballast::s3

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+#include "absl/synchronization/mutex.h"
+#include "gateway/s3/http/request.h"
+#include "gateway/s3/http/response.h"
+#include "gateway/s3/model/target.h"
+#include "gateway/s3/observe/request_record.h"
+#include "gateway/s3/policy/evaluator.h"
+
+namespace ballast::s3 {
+
+// Whether it is GET /.ballast/trace. No bucket can have that name.
+bool IsTraceRequest(const Request& request, const ObjectName& name);
+// AccessDenied unless the principal is the store's account, without any restriction.
+absl::Status AuthorizeTrace(const iam::Principal& principal);
+
+// Streams the lines of finished requests to a limited number of subscribers. Each has its own
+// bounded queue, so a slow one affects neither requests nor other subscribers. Thread-safe.
+class Tracer final : public RequestObserver {
+ public:
+  struct Subscription;
+
+  // Begins the response; requests that finish from now on are queued. The caller must
+  // pass the result to Stream. InvalidArgument for a bad filter, SlowDown if there is no room.
+  absl::StatusOr<std::shared_ptr<Subscription>> Subscribe(const Query& query, Response& response);
+  // Sends lines until the client leaves, `authorized` returns false, or Stop is called.
+  void Stream(const std::shared_ptr<Subscription>& subscription, Response& response,
+              absl::FunctionRef<bool()> authorized);
+  // Ends all streams and refuses new ones.
+  void Stop();
+
+  void OnRequest(const RequestRecord& request) override;
+
+ private:
+  absl::Mutex mu_;
+  std::vector<std::shared_ptr<Subscription>> subscriptions_ ABSL_GUARDED_BY(mu_);
+  bool stopped_ ABSL_GUARDED_BY(mu_) = false;
+  std::atomic<bool> active_ = false;  // !subscriptions_.empty()
+};
+
+}  // namespace ballast::s3
