@@ -17,6 +17,7 @@ WORKDIR /src
 # own, which a change of the sources leaves alone.
 COPY dev ./
 COPY cmake/dev/ cmake/dev/
+COPY console/package.json console/package-lock.json console/.npmrc console/
 RUN if [ "$BINARIES" = compile ]; then ./dev setup; fi
 COPY . .
 RUN if [ "$BINARIES" = compile ]; then \
@@ -49,7 +50,7 @@ COPY --from=build /programs/ /usr/local/bin/
 USER ballast
 WORKDIR /data
 VOLUME /data
-# shardctl, master, chunkserver, S3. Health of the first three: ballast health 127.0.0.1:PORT.
-EXPOSE 7400 7500 7600 9000
+# shardctl, master, chunkserver, S3, console. Health of the first three: ballast health 127.0.0.1:PORT.
+EXPOSE 7400 7500 7600 9000 9001
 ENTRYPOINT ["ballast-entrypoint"]
 CMD ["ballastd"]

@@ -9,7 +9,8 @@ prebuilt_image() {
   local folder="$1" context program status=0
   shift
   context=$(mktemp -d)
-  mkdir "$context/prebuilt"
+  mkdir "$context/prebuilt" "$context/console"
+  cp console/{package.json,package-lock.json,.npmrc} "$context/console"
   cp -r Dockerfile dev cmake docker "$context"
   for program in $(programs); do
     strip -o "$context/prebuilt/$program" "$folder/$program" || status=1

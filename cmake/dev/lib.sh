@@ -171,8 +171,23 @@ build_raft_with_asserts() {
   mv "$work/libraft.a" "$root/lib/libraft.a" # last: says that all is there
 }
 
+# install_node_modules [all]: the npm packages that build the console; with "all", also those that check it.
+install_node_modules() {
+  local stamp=console/node_modules/.installed-lock.json omit=(--omit=dev)
+  command -v npm >/dev/null || install_packages cmake/dev/node_packages.txt
+  if [ "${1:-}" = all ] || [ -d console/node_modules/typescript ]; then
+    omit=(--include=dev)
+    [ -d console/node_modules/typescript ] || rm -f "$stamp"
+  fi
+  cmp -s console/package-lock.json "$stamp" && return
+  say "installing the console's npm packages"
+  (cd console && npm ci "${omit[@]}") >&2 || die "npm could not install the console's packages"
+  cp console/package-lock.json "$stamp"
+}
+
 setup() {
   install_packages
+  install_node_modules
   unpack_raft
   build_raft_with_asserts || true
 }

@@ -90,7 +90,7 @@ run_docs() {
 run_clean() {
   case "${1:-}" in
     "") find build -mindepth 1 -maxdepth 1 ! -name deps -exec rm -rf {} + 2>/dev/null || true ;;
-    --all) rm -rf build ;;
+    --all) rm -rf build console/node_modules ;;
     *) die "clean takes nothing or --all, not '$1'" ;;
   esac
 }

@@ -57,6 +57,8 @@ run_lint() {
       setup
       python3 tests/tidy/tidy_test.py --quiet
       lint_files
+      . cmake/dev/console.sh
+      lint_console
       [ $# = 0 ] || lint_everything
       ;;
     -*) die "lint takes file names or --all, not '$*'" ;;

@@ -125,6 +125,7 @@ install_helm() {
 install_test_tools() {
   install_packages cmake/dev/lint_packages.txt
   install_helm
+  install_browser
   if [ -n "$BALLAST_FULL" ]; then
     install_s3_clients all
     install_from_conda minio minio minio-server minio-client
@@ -140,6 +141,7 @@ run_tests() {
     --full) export BALLAST_FULL=1 ;;
     *) die "test takes nothing or --full, not '$1'" ;;
   esac
+  . cmake/dev/console.sh
   . cmake/dev/run.sh
   . cmake/dev/style.sh
   . cmake/dev/upgrade.sh
@@ -152,8 +154,10 @@ run_tests() {
   stage "test tools" install_test_tools
   required_stage "build release" build release
   stage "lint" lint_files
+  stage "lint, console" lint_console
   stage "tests, lint" watched lint_test 300 /usr/bin/python3 -B tests/lint/lint_test.py
   stage "tests, release" tests release
+  stage "tests, console" test_console
   required_stage "build asan-ubsan" build asan-ubsan
   stage "tests, asan-ubsan (unit)" tests asan-ubsan
   stage "fuzz" run_fuzz 15

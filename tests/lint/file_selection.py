@@ -35,6 +35,8 @@ def all_files(top: Path) -> list[str]:
     for directory, subdirectories, files in os.walk(top):
         if Path(directory) == top:
             subdirectories[:] = set(subdirectories) - {"build", ".git", ".cache"}
+        if Path(directory) == top / "console":
+            subdirectories[:] = set(subdirectories) - {"node_modules", "dist", "test-results"}
         names += [str(Path(directory, name).relative_to(top)) for name in files]
     return names
 

@@ -7,6 +7,8 @@ import subprocess
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 CODE = (".cc", ".h", ".c")
+WEB = (".ts", ".tsx", ".mjs", ".css")
+GENERATED = ("build", ".git", "__pycache__", "node_modules", "dist", "test-results")
 
 
 def list_files():
@@ -19,7 +21,7 @@ def list_files():
     except (OSError, subprocess.CalledProcessError):
         names = []
         for folder, folders, files in os.walk(TOP):
-            folders[:] = [f for f in folders if f not in ("build", ".git", "__pycache__")]
+            folders[:] = [f for f in folders if f not in GENERATED]
             names += [os.path.relpath(os.path.join(folder, f), TOP) for f in files]
     return sorted(n for n in set(names) if os.path.isfile(os.path.join(TOP, n)))
 

@@ -18,11 +18,11 @@ sys.dont_write_bytecode = True
 import layers  # noqa: E402
 import rules  # noqa: E402
 import together  # noqa: E402
-from source_tree import CODE, TOP, code_only, includes, list_files, read  # noqa: E402
+from source_tree import CODE, TOP, WEB, code_only, includes, list_files, read  # noqa: E402
 
 FILES = list_files()
 SELF = ("tests/tidy/",)  # names what it forbids
-TEXT = CODE + (".proto", ".py", ".sh", ".md", ".cmake", ".txt", ".json", ".yml", ".yaml")
+TEXT = CODE + WEB + (".proto", ".py", ".sh", ".md", ".cmake", ".txt", ".json", ".yml", ".yaml")
 
 
 def is_text(path):
@@ -53,7 +53,7 @@ class TidyTest(unittest.TestCase):
 
     def test_first_line_is_spdx(self):
         self.check(rules.spdx, [
-            f for f in FILES if f.endswith(CODE + (".proto",)) or
+            f for f in FILES if f.endswith(CODE + WEB + (".proto",)) or
             (is_script(f) and not f.endswith("CMakeLists.txt"))
         ])
 
@@ -65,7 +65,7 @@ class TidyTest(unittest.TestCase):
                 self.assertEqual(tried.returncode, 0, path + "\n" + tried.stdout + tried.stderr)
 
     def test_files_are_short(self):
-        self.check(rules.length, [f for f in FILES if f.endswith(CODE + (".proto",)) or is_script(f)])
+        self.check(rules.length, [f for f in FILES if f.endswith(CODE + WEB + (".proto",)) or is_script(f)])
 
     def test_text_is_clean(self):
         self.check(rules.layout, [f for f in FILES if is_text(f) and "/cases/" not in f])

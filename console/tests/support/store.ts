@@ -11,7 +11,7 @@ import { startProxy } from "../../tools/proxy.mjs";
 import { devBuild } from "./build";
 import { freePorts } from "./ports";
 
-const programs = resolve(
+export const programs = resolve(
   process.env.BALLAST_BIN ?? fileURLToPath(new URL("../../../build/release/bin", import.meta.url)),
 );
 
@@ -36,7 +36,8 @@ export class Store {
   s3Url = "";
   /** The directory that contains the disks. */
   directory = "";
-  private cluster = "";
+  /** The shard controller's address. */
+  cluster = "";
   private process?: ChildProcess;
   private closeProxy = () => {};
 

@@ -1,0 +1,34 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# Checks and screenshots of the web console.
+
+install_browser() {
+  install_packages cmake/dev/browser_packages.txt
+  install_node_modules all
+}
+
+lint_console() {
+  install_node_modules all
+  (cd console && npm run --silent lint)
+}
+
+# In a network namespace if possible: the test of invitations opens ports, and skips itself outside of one.
+test_console() {
+  local isolated=(unshare --net)
+  [ "$(id -u)" = 0 ] || isolated+=(--map-root-user)
+  isolated+=(sh -c 'PATH="$PATH:/usr/sbin" ip link set lo up && exec "$@"' sh)
+  if ! "${isolated[@]}" true 2>/dev/null; then
+    skipped "the console's test of invitations: needs a network namespace"
+    isolated=()
+  fi
+  (cd console && "${isolated[@]}" npm run --silent test </dev/null)
+}
+
+run_screenshots() {
+  [ $# = 0 ] || die "screenshots takes no arguments"
+  setup
+  install_browser
+  install_packages cmake/dev/test_packages.txt
+  [ -n "${BALLAST_BIN:-}" ] || build release ballast ballastd
+  exec /usr/bin/python3 -B cmake/dev/screenshots.py docs/pictures
+}

@@ -1,0 +1,114 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Usage: screenshots.py DIRECTORY, normally through ./dev screenshots.
+
+Starts three machines with four small disks each, in network namespaces and in memory. Under a light load one disk
+fails and another is drained, and Chromium takes the pictures of the console that the README shows."""
+
+import json
+import math
+import os
+import random
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+from pathlib import Path
+from typing import Any
+
+import boto3  # type: ignore[import]
+from botocore.config import Config  # type: ignore[import]
+
+from hosts import enter_namespaces, run
+from local_cluster import poll_until
+from machines import TIMEOUT_SECONDS, Machine, has_designed_voters
+
+TOP = Path(__file__).resolve().parents[2]
+BINARIES = Path(os.environ.get("BALLAST_BIN", TOP / "build/release/bin"))
+KEYS = {"AWS_ACCESS_KEY_ID": "admin", "AWS_SECRET_ACCESS_KEY": "screenshots-only"}
+DISK_MIB = (256, 256, 320, 384)
+PHOTOS = [f"2026/lisbon/IMG_{4100 + 3 * number}.jpg" for number in range(150)]
+LOAD_SECONDS = 120  # fills the charts
+
+
+def start_cluster(machines: list[Machine]) -> None:
+    run("mount", "-t", "tmpfs", "none", "/mnt")
+    for index, machine in enumerate(machines):
+        machine.disks = [Path(f"/mnt/disk{index * len(DISK_MIB) + number + 1}") for number in range(len(DISK_MIB))]
+        for disk, size in zip(machine.disks, DISK_MIB):
+            disk.mkdir()
+            run("mount", "-t", "tmpfs", "-o", f"size={size}M,mode=755", "none", disk)
+    first, *others = machines
+    first.start("--access-key", KEYS["AWS_ACCESS_KEY_ID"], "--secret-key", KEYS["AWS_SECRET_ACCESS_KEY"])
+    for machine in others:
+        machine.start("--join", first.invite())
+    poll_until(lambda: has_designed_voters(first.nodes()), TIMEOUT_SECONDS, "all machines vote", 1)
+
+
+def store_objects(s3: Any, rng: random.Random) -> None:
+    for bucket in ("backups", "photos"):
+        s3.create_bucket(Bucket=bucket)
+    s3.put_bucket_versioning(Bucket="photos", VersioningConfiguration={"Status": "Enabled"})
+    for key in PHOTOS + [f"2026/lisbon/{directory}/index.txt" for directory in ("edited", "raw")]:
+        s3.put_object(Bucket="photos", Key=key, Body=rng.randbytes(rng.randrange(2 << 20, 7 << 20)))
+
+
+def make_requests(s3: Any, rng: random.Random, stop: threading.Event) -> None:
+    while not stop.wait(0.2 + 0.12 * math.sin(time.monotonic() / 9)):
+        if rng.random() < 0.3:
+            s3.put_object(Bucket="backups", Key=f"log/{rng.randrange(1000)}", Body=rng.randbytes(400_000))
+        else:
+            s3.get_object(Bucket="photos", Key=rng.choice(PHOTOS), Range="bytes=0-499999")["Body"].read()
+
+
+def take_pictures(machine: Machine, directory: Path, shots: dict[str, tuple[str, str, str, int]]) -> None:
+    """Each shot is a route, a selector to wait for, a color scheme and a height."""
+    described = [{"path": str(directory / f"console-{name}.png"),
+                  **dict(zip(("route", "selector", "scheme", "height"), shot))} for name, shot in shots.items()]
+    subprocess.run(["node", str(TOP / "console/tools/screenshot.mjs"), f"http://{machine.host}:9001",
+                    json.dumps(described)], env={**os.environ, **KEYS}, check=True)
+
+
+def show_cluster(machines: list[Machine], directory: Path) -> None:
+    first = machines[0]
+    s3 = boto3.client("s3", endpoint_url=first.url, region_name="us-east-1", config=Config(proxies={}),
+                      **{name.lower(): value for name, value in KEYS.items()})
+    rng = random.Random(1)
+    store_objects(s3, rng)
+    stop = threading.Event()
+    load = threading.Thread(target=make_requests, args=(s3, rng, stop))
+    load.start()
+    try:
+        time.sleep(LOAD_SECONDS)
+        take_pictures(first, directory, {
+            "overview": ("/overview", ".recharts-area", "light", 800),
+            "bucket": (f"/buckets/photos?prefix=2026/lisbon/&object={PHOTOS[2]}", "text=IMG_4112", "light", 800)})
+        # Slow enough for the work to last until the picture is taken.
+        first.output("ballast", "settings", "--repair-mbps-total", "1", "--rebalance-mbps-total", "1")
+        first.output("ballast", "drain", machines[2].disks[0])
+        run("umount", "--lazy", machines[1].disks[2])
+        repairing = "main:has-text('Repairing'):has(.tank[data-flow=in]):not(:has-text('unknown'))"
+        take_pictures(first, directory, {"disks": ("/disks", repairing, "dark", 680)})
+    finally:
+        stop.set()
+        load.join()
+
+
+def main() -> None:
+    if len(sys.argv) != 2:
+        sys.exit(__doc__)
+    if reason := enter_namespaces():
+        sys.exit(f"screenshots need network namespaces: {reason}")
+    os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
+    with tempfile.TemporaryDirectory(prefix="ballast-screenshots-") as scratch:
+        machines = [Machine(f"storage{number}", Path(scratch), BINARIES, disk_count=0) for number in (1, 2, 3)]
+        try:
+            start_cluster(machines)
+            show_cluster(machines, Path(sys.argv[1]))
+        finally:
+            for machine in machines:
+                machine.kill()
+
+
+if __name__ == "__main__":
+    main()

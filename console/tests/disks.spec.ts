@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import { randomBytes } from "node:crypto";
+import { rename } from "node:fs/promises";
+import { networkInterfaces } from "node:os";
+import { join } from "node:path";
+import { Api } from "./support/api";
+import { expect, test } from "./support/fixtures";
+import { rootKey, type Store } from "./support/store";
+
+const markup = "<img src=x onerror=alert(1)>";
+
+/** Stores objects, and makes the store notice changes quickly. */
+async function fill(store: Store, api: Api) {
+  await store.ballast("settings", "--heartbeat-interval", "500ms");
+  await api.s3("PUT", "/files");
+  for (let i = 0; i < 6; i++) await api.s3("PUT", `/files/${i}`, randomBytes(200_000));
+}
+
+test("a lost disk with markup in its name is reported and can be removed", async ({
+  page,
+  request,
+  startStore,
+  open,
+}) => {
+  const store = await startStore({ disks: ["a", "b", "c", markup] });
+  await fill(store, await Api.login(request, store, rootKey));
+  await open("/overview", { store });
+  const verdict = page.getByRole("region", { name: "Redundancy" });
+  await expect(verdict).toContainText("any 2 directories");
+
+  await rename(join(store.directory, markup), join(store.directory, "away"));
+  await expect(verdict).toContainText("Degraded");
+  const warning = page.getByRole("listitem").filter({ hasText: `${markup} has failed` });
+  await expect(warning).toContainText("ballast servers remove");
+  await warning.getByRole("link", { name: "Show disk" }).click();
+  const details = page.getByRole("dialog", { name: markup });
+  await expect(details).toContainText("Failed");
+  await expect(page.locator("img[src=x]")).toHaveCount(0);
+
+  await details.getByRole("button", { name: "Remove" }).click();
+  await page.getByRole("button", { name: "Remove disk" }).click();
+  await expect(page.getByText("3 disks on 1 machine")).toBeVisible();
+  await page.getByRole("link", { name: "Overview" }).click();
+  await expect(verdict).toContainText("any 2 directories");
+
+  await store.stop();
+  await expect(page.getByRole("alert", { name: "This page is out of date" })).toContainText("does not respond");
+});
+
+test("a disk is drained, with a reason while that cannot end", async ({ page, request, startStore, open }) => {
+  const store = await startStore();
+  await fill(store, await Api.login(request, store, rootKey));
+  await open("/disks", { store });
+  await page.getByRole("link", { name: /disk3: healthy/ }).click();
+  const details = page.getByRole("dialog", { name: /disk3$/ });
+
+  await details.getByRole("button", { name: "Remove" }).click();
+  await page.getByRole("button", { name: "Remove disk" }).click();
+  await expect(page.getByRole("alert", { name: "Not removed" })).toContainText("fewer copies than configured");
+  await expect(page.getByLabel("Remove it even if data is lost")).not.toBeChecked();
+  await page.getByRole("button", { name: "Cancel" }).click();
+
+  // Three copies do not fit on the other two disks.
+  await details.getByRole("button", { name: "Drain" }).click();
+  await expect(details).toContainText("Waiting:");
+  await store.ballast("settings", "--default-replicas", "2");
+  await expect(details).toContainText("It holds no more data");
+
+  await details.getByRole("button", { name: "Return to service" }).click();
+  await expect(details).toContainText("Healthy");
+  const [servers] = await store.ballast<{ state: string }[]>("servers");
+  expect(servers?.map((server) => server.state)).toEqual(["active", "active", "active"]);
+});
+
+test("an invited machine joins, and can be removed", async ({ page, startStore, open }) => {
+  test.skip(Object.keys(networkInterfaces()).join() !== "lo", "an invitation opens ports: needs a network namespace");
+  const store = await startStore({ disks: ["a"], flags: ["--node-name", "first"] });
+  await open("/disks", { store });
+  await page.getByRole("button", { name: "Add a machine" }).click();
+  await page.getByRole("button", { name: "Create invitation" }).click();
+  const [, , token = ""] = (await page.getByText(/^ballastd --join/).innerText()).split(" ");
+  await page.keyboard.press("Escape");
+
+  await startStore({ disks: ["b"], flags: ["--join", token, "--node-name", "second"] });
+  await expect(page.getByRole("region", { name: "second" }).getByRole("link", { name: /b: healthy/ })).toBeVisible();
+
+  await store.ballast("settings", "--default-replicas", "1", "--min-replicas", "1");
+  await page.getByRole("button", { name: "Remove machine second" }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Remove machine" }).click();
+  await expect(page.getByText("1 disk on 1 machine")).toBeVisible();
+});

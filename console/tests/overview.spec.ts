@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import { expect, test } from "./support/fixtures";
+
+test("the overview shows redundancy, capacity and traffic", async ({ page, store, api, open }) => {
+  await api.s3("PUT", "/overview");
+  await api.s3("PUT", "/overview/file", Buffer.alloc(100_000));
+  await open("/");
+  await expect(page.getByRole("region", { name: "Redundancy" })).toContainText("only of any 2 directories");
+  await expect(page.getByRole("region", { name: "Needs attention" })).toContainText("Put each directory on a disk");
+
+  // The three directories are on one device, whose space counts once.
+  const [servers] = await store.ballast<{ capacity_bytes: number }[]>("servers");
+  const capacity = page.getByRole("region", { name: "Capacity" });
+  const [, number, unit = ""] = (await capacity.innerText()).match(/of ([\d.]+) (.)iB used/) ?? [];
+  const shownBytes = Number(number) * 1024 ** " KMGTP".indexOf(unit);
+  expect(shownBytes / (servers?.[0]?.capacity_bytes ?? 0)).toBeCloseTo(1, 0);
+
+  await expect(async () => {
+    await fetch(`${store.s3Url}/overview/file`);
+    await expect(page.getByRole("region", { name: "Latency" })).toContainText(/Median[\d.,]+ ms/, { timeout: 250 });
+  }).toPass({ intervals: [0] });
+});
+
+test("a hidden page stops polling", async ({ page, open }) => {
+  await page.clock.install();
+  await open("/overview");
+  await expect(page.getByRole("region", { name: "Capacity" })).toBeVisible();
+  const show = (state: string) =>
+    page.evaluate((value) => {
+      Object.defineProperty(document, "visibilityState", { value, configurable: true });
+      document.dispatchEvent(new Event("visibilitychange", { bubbles: true }));
+    }, state);
+  await show("hidden");
+  await page.evaluate(() => {
+    const original = window.fetch;
+    window.fetch = (...args) => {
+      document.body.dataset.fetched = "yes";
+      return original(...args);
+    };
+  });
+  await page.clock.runFor(60_000);
+  await expect(page.locator("body")).not.toHaveAttribute("data-fetched");
+  await show("visible");
+  await expect(page.locator("body")).toHaveAttribute("data-fetched");
+});
