@@ -14,6 +14,7 @@ x-node: &node
   cap_drop: [ALL]
   environment:
     BALLASTD_PEERS: node1:7400,node2:7400,node3:7400
+    BALLASTD_METRICS_ADDRESS: 0.0.0.0:9740
     BALLASTD_CLUSTER_SECRET: ${BALLAST_CLUSTER_SECRET:?set it to at least 16 random characters}
     BALLASTD_ACCESS_KEY: ${BALLAST_S3_KEY:-admin}
     BALLASTD_SECRET_KEY: ${BALLAST_S3_SECRET:?set it to the secret of the S3 access key}

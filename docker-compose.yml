@@ -55,6 +55,7 @@ x-shardctl-of-three: &shardctl-of-three
 x-shardctl-voters: &shardctl-voters
   BALLAST_SHARDCTL_VOTERS: 1=shardctl-a:7400,2=shardctl-b:7400,3=shardctl-c:7400
   BALLAST_SHARDCTL_LISTEN: 0.0.0.0:7400
+  BALLAST_SHARDCTL_METRICS_ADDRESS: 0.0.0.0:9740
 
 x-master-of-three: &master-of-three
   <<: *ballast
@@ -72,6 +73,7 @@ x-master-voters: &master-voters
   BALLAST_MASTER_GROUP: "1"
   BALLAST_MASTER_VOTERS: 1=master-a:7500,2=master-b:7500,3=master-c:7500
   BALLAST_MASTER_LISTEN: 0.0.0.0:7500
+  BALLAST_MASTER_METRICS_ADDRESS: 0.0.0.0:9740
   BALLAST_MASTER_SHARDCTL: shardctl-a:7400,shardctl-b:7400,shardctl-c:7400
 
 x-chunkserver-of-five: &chunkserver-of-five
@@ -81,6 +83,7 @@ x-chunkserver-of-five: &chunkserver-of-five
 
 x-chunkserver-environment: &chunkserver-environment
   BALLAST_CHUNKSERVER_LISTEN: 0.0.0.0:7600
+  BALLAST_CHUNKSERVER_METRICS_ADDRESS: 0.0.0.0:9740
   BALLAST_CHUNKSERVER_SHARDCTL: shardctl-a:7400,shardctl-b:7400,shardctl-c:7400
 
 services:
@@ -90,6 +93,7 @@ services:
     environment:
       BALLAST_SHARDCTL_VOTERS: 1=shardctl:7400
       BALLAST_SHARDCTL_LISTEN: 0.0.0.0:7400
+      BALLAST_SHARDCTL_METRICS_ADDRESS: 0.0.0.0:9740
     healthcheck:
       <<: *health
       test: [CMD, ballast, health, "127.0.0.1:7400"]
@@ -103,6 +107,7 @@ services:
       BALLAST_MASTER_GROUP: "1"
       BALLAST_MASTER_VOTERS: 1=master1:7500
       BALLAST_MASTER_LISTEN: 0.0.0.0:7500
+      BALLAST_MASTER_METRICS_ADDRESS: 0.0.0.0:9740
       BALLAST_MASTER_SHARDCTL: shardctl:7400
     healthcheck:
       <<: *health
@@ -121,6 +126,7 @@ services:
       BALLAST_MASTER_GROUP: "2"
       BALLAST_MASTER_VOTERS: 1=master2:7500
       BALLAST_MASTER_LISTEN: 0.0.0.0:7500
+      BALLAST_MASTER_METRICS_ADDRESS: 0.0.0.0:9740
       BALLAST_MASTER_SHARDCTL: shardctl:7400
     healthcheck:
       <<: *health
@@ -134,6 +140,7 @@ services:
     <<: *chunkserver
     environment:
       BALLAST_CHUNKSERVER_LISTEN: 0.0.0.0:7600
+      BALLAST_CHUNKSERVER_METRICS_ADDRESS: 0.0.0.0:9740
       BALLAST_CHUNKSERVER_ADVERTISE: chunkserver1:7600
       BALLAST_CHUNKSERVER_SHARDCTL: shardctl:7400
       BALLAST_CHUNKSERVER_ZONE: zone-a
@@ -143,6 +150,7 @@ services:
     <<: *chunkserver
     environment:
       BALLAST_CHUNKSERVER_LISTEN: 0.0.0.0:7600
+      BALLAST_CHUNKSERVER_METRICS_ADDRESS: 0.0.0.0:9740
       BALLAST_CHUNKSERVER_ADVERTISE: chunkserver2:7600
       BALLAST_CHUNKSERVER_SHARDCTL: shardctl:7400
       BALLAST_CHUNKSERVER_ZONE: zone-b
@@ -152,6 +160,7 @@ services:
     <<: *chunkserver
     environment:
       BALLAST_CHUNKSERVER_LISTEN: 0.0.0.0:7600
+      BALLAST_CHUNKSERVER_METRICS_ADDRESS: 0.0.0.0:9740
       BALLAST_CHUNKSERVER_ADVERTISE: chunkserver3:7600
       BALLAST_CHUNKSERVER_SHARDCTL: shardctl:7400
       BALLAST_CHUNKSERVER_ZONE: zone-c
@@ -161,6 +170,7 @@ services:
     <<: *chunkserver
     environment:
       BALLAST_CHUNKSERVER_LISTEN: 0.0.0.0:7600
+      BALLAST_CHUNKSERVER_METRICS_ADDRESS: 0.0.0.0:9740
       BALLAST_CHUNKSERVER_ADVERTISE: chunkserver4:7600
       BALLAST_CHUNKSERVER_SHARDCTL: shardctl:7400
       BALLAST_CHUNKSERVER_ZONE: zone-a
@@ -171,6 +181,7 @@ services:
     command: [s3gateway]
     environment:
       BALLAST_S3GATEWAY_CLUSTER: shardctl:7400
+      BALLAST_S3GATEWAY_METRICS_ADDRESS: 0.0.0.0:9740
     ports: ["${BALLAST_S3_PORT:-9000}:9000"]
     depends_on:
       shardctl: {condition: service_healthy}

@@ -8,6 +8,7 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "node/addresses.h"
+#include "node/node_metrics.h"
 #include "services/chunkserver/control/neighbors.h"
 
 namespace ballast::standalone {
@@ -37,6 +38,7 @@ DiskKeeper::DiskKeeper(FileSystem& fs, Survey survey, mirror::Mirror& mirror)
   for (size_t i = 0; i < running_.size(); ++i) {
     running_[i].device = fs.Space(survey_.disks[i].path).value_or(SpaceInfo()).device;
   }
+  metrics_.emplace([this](metrics::Samples& samples) { CollectNodeMetrics(Describe(), samples); });
 }
 
 DiskKeeper::~DiskKeeper() {

@@ -10,6 +10,7 @@
 #include "absl/synchronization/mutex.h"
 #include "client/client.h"
 #include "common/env/executor.h"
+#include "common/metrics/source.h"
 #include "common/mirror/mirror.h"
 #include "common/rpc/shardctl_client.h"
 #include "common/types/node_storage.h"
@@ -87,6 +88,8 @@ class DiskKeeper {
   uint64_t scrub_rest_ticks_ = 0;
   uint64_t next_write_check_ = 0;
   std::unique_ptr<Executor> maintenance_;
+
+  std::optional<metrics::Source> metrics_;
 };
 
 }  // namespace ballast::standalone

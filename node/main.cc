@@ -10,6 +10,7 @@
 #include "common/cli/descriptors.h"
 #include "common/cli/stop_signal.h"
 #include "common/env/file_system.h"
+#include "common/metrics/exporter.h"
 #include "common/rpc/bulk_channel.h"
 #include "gateway/s3/console/console.h"
 #include "gateway/s3/endpoint.h"
@@ -152,6 +153,9 @@ absl::StatusOr<int> Serve(Store& store, const Options& options, const s3::Endpoi
 }
 
 absl::StatusOr<int> Run(Options options) {
+  // First, so that its address is logged at any level.
+  RETURN_IF_ERROR(metrics::StartExporter("ballastd", options.metrics_address));
+  SetLogLevel(options.verbose ? LogLevel::kInfo : LogLevel::kWarning);
   ASSIGN_OR_RETURN(const s3::EndpointOptions s3, options.s3.ToOptions());
   RETURN_IF_ERROR(PrepareJoin(PosixFileSystem(), options.join, options.store));
   ASSIGN_OR_RETURN(const std::unique_ptr<Store> store,
@@ -169,7 +173,6 @@ absl::StatusOr<int> Run(Options options) {
 
 int main(int argc, char** argv) {
   const ballast::standalone::Options options = ballast::standalone::ParseOptionsOrExit(argc, argv);
-  ballast::SetLogLevel(options.verbose ? ballast::LogLevel::kInfo : ballast::LogLevel::kWarning);
   ballast::BlockStopSignals();
   ballast::AllowManyDescriptors();
   ballast::TuneBulkMemory();

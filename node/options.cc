@@ -13,6 +13,7 @@
 #include "common/cli/command_line.h"
 #include "common/cli/descriptors.h"
 #include "common/cli/disk_arguments.h"
+#include "common/cli/metrics_flag.h"
 #include "common/cli/text_file.h"
 #include "common/types/error.h"
 #include "common/types/node_names.h"
@@ -210,6 +211,7 @@ Options ParseOptionsOrExit(int argc, char** argv) {
           "To add a machine, run 'ballast invite' on a node, and the line that it prints on the "
           "new one.\n"
           "MinIO syntax is also accepted: ballastd server --address :9000 /srv/disk{1...4}");
+  AddMetricsAddressFlag(flags, &options.metrics_address);
   command_line.ParseOrExit(argc, argv);
   if (const absl::Status status = Resolve(options); !status.ok()) {
     WriteAll(STDERR_FILENO, absl::StrCat("ballastd: ", PrintableText(status.message()), "\n"));

@@ -20,6 +20,7 @@ struct Options {
   s3::console::ConsoleFlags console;
   client::AccessKey first_key;  // created or updated at start; what is empty is generated
   bool verbose = false;
+  std::string metrics_address;       // empty: none
   std::vector<std::string> buckets;  // created if missing
   std::vector<std::string> notes;    // for the operator, about options that have no effect
 };

@@ -20,6 +20,7 @@ foreach(program IN LISTS programs)
 endforeach()
 install(FILES ../LICENSE ../README.md TYPE DOC)
 install(DIRECTORY ../docs TYPE DOC)
+install(FILES monitoring/alerts.yml monitoring/dashboard.json DESTINATION ${CMAKE_INSTALL_DATADIR}/ballast/monitoring)
 
 # --- component "development": find_package(Ballast) and Ballast::client ---
 

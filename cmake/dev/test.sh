@@ -126,6 +126,7 @@ install_test_tools() {
   install_packages cmake/dev/lint_packages.txt
   install_helm
   install_browser
+  unpack prometheus prometheus # for promtool; installed, it would start a service
   if [ -n "$BALLAST_FULL" ]; then
     install_s3_clients all
     install_from_conda minio minio minio-server minio-client

@@ -1,3 +1,8 @@
 ballast_library(common_metrics
-  SOURCES exposition.cc samples.cc source.cc
+  SOURCES exposition.cc process_metrics.cc samples.cc source.cc
   DEPS common_env PkgConfig::PROMETHEUS)
+ballast_library(common_metrics_log SOURCES log_metrics.cc DEPS common_metrics common_raft_folder common_raft_interface)
+
+if(BALLAST_GRPC)
+  ballast_library(common_metrics_exporter SOURCES exporter.cc DEPS common_cli common_metrics common_rpc)
+endif()

@@ -38,5 +38,5 @@ if(BALLAST_GRPC)
     DEPS gateway_backend_core gateway_scratch client chunkserver_hosting master_server
          shardctl_server)
 
-  ballast_binary(gateway SOURCES main.cc DEPS gateway_front gateway_options gateway_backends)
+  ballast_binary(gateway SOURCES main.cc DEPS common_metrics_exporter gateway_front gateway_options gateway_backends)
 endif()

@@ -7,6 +7,7 @@
 #include "common/cli/descriptors.h"
 #include "common/cli/stop_signal.h"
 #include "common/env/clock.h"
+#include "common/metrics/exporter.h"
 #include "gateway/json/backend_starter.h"
 #include "gateway/json/backends.h"
 #include "gateway/json/gateway.h"
@@ -21,9 +22,16 @@ int main(int argc, char** argv) {
               << " (see gateway --help)\n";
     return 2;
   }
-  ballast::SetLogLevel(options.verbose ? ballast::LogLevel::kInfo : ballast::LogLevel::kWarning);
   ballast::BlockStopSignals();
   ballast::AllowManyDescriptors();
+  // Before the log level is set, so that its address is always logged.
+  if (const absl::Status status =
+          ballast::metrics::StartExporter("gateway", options.metrics_address);
+      !status.ok()) {
+    std::cerr << "gateway: " << ballast::PrintableText(status.message()) << "\n";
+    return absl::IsInvalidArgument(status) ? 2 : 1;
+  }
+  ballast::SetLogLevel(options.verbose ? ballast::LogLevel::kInfo : ballast::LogLevel::kWarning);
   // Lives as long as the process: the thread that waits for signals is never joined.
   auto* const stop = new gateway::StopEvent;
   std::thread([stop] {

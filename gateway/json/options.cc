@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
 #include "common/cli/command_line.h"
+#include "common/cli/metrics_flag.h"
 #include "common/types/limits.h"
 
 namespace ballast::gateway {
@@ -92,6 +93,7 @@ Options ParseOptionsOrExit(int argc, char** argv) {
              "move only on request");
   flags.Bool("--verbose", &options.verbose,
              "Log informational messages as well as warnings and errors");
+  AddMetricsAddressFlag(flags, &options.metrics_address);
   command_line.ParseOrExit(argc, argv);
   options.remote.pool = options.embedded.pool;
   return options;

@@ -13,7 +13,8 @@ namespace ballast::gateway {
 struct Options {
   RemoteBackendOptions remote;  // no addresses: the embedded cluster
   EmbeddedBackendOptions embedded;
-  bool verbose = false;  // log lines of information, too
+  bool verbose = false;         // log lines of information, too
+  std::string metrics_address;  // empty: none
 
   bool IsRemote() const { return !remote.cluster.empty(); }
 };

@@ -29,6 +29,7 @@ ballast_library(s3_documents
   DEPS s3_http s3_policy common_types pugixml::pugixml)
 
 ballast_library(s3_traffic SOURCES observe/traffic_history.cc DEPS common_base)
+ballast_library(s3_metrics SOURCES observe/request_metrics.cc DEPS common_metrics)
 
 # The access log, the audit log and traces.
 ballast_library(s3_request_log
@@ -47,7 +48,7 @@ if(BALLAST_GRPC)
             api/permissions.cc api/request_context.cc api/sts.cc model/stored_access.cc
 
             api/encrypted_content.cc api/encryption.cc model/key_ring_store.cc
-    DEPS s3_crypto s3_documents s3_request_log s3_traffic client)
+    DEPS s3_crypto s3_documents s3_metrics s3_request_log s3_traffic client)
   ballast_library(s3_admin
     SOURCES admin/access_verbs.cc admin/explain_access.cc
 
@@ -57,7 +58,7 @@ if(BALLAST_GRPC)
     DEPS s3_endpoint client_cli)
   ballast_library(s3_trace_verb SOURCES admin/trace_verb.cc DEPS s3_import s3_request_log)
   ballast_library(s3_endpoint_flags SOURCES endpoint_flags.cc DEPS s3_endpoint common_cli)
-  ballast_binary(s3gateway SOURCES main.cc DEPS s3_console s3_endpoint_flags client)
+  ballast_binary(s3gateway SOURCES main.cc DEPS s3_console s3_endpoint_flags client common_metrics_exporter)
 endif()
 
 add_subdirectory(console)

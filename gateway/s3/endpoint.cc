@@ -5,12 +5,24 @@
 #include <vector>
 
 #include "common/base/status_macros.h"
+#include "common/metrics/certificate_metrics.h"
 #include "gateway/s3/lifecycle.h"
 #include "gateway/s3/observe/request_log.h"
+#include "gateway/s3/observe/request_metrics.h"
 #include "gateway/s3/observe/traffic_history.h"
+#include "gateway/s3/operations.h"
 #include "gateway/s3/router.h"
 
 namespace ballast::s3 {
+namespace {
+
+std::vector<absl::string_view> OperationNames() {
+  std::vector<absl::string_view> names;
+  for (const Operation& operation : Operations()) names.push_back(operation.name);
+  return names;
+}
+
+}  // namespace
 
 void PrepareClient(client::ClientOptions& options) {
   constexpr absl::Duration kHeldMax = absl::Seconds(10);
@@ -32,6 +44,7 @@ struct Endpoint::State {
         router(options, client, buckets),
         lifecycle(client, buckets, options.lifecycle_interval) {
     router.AddObserver(traffic);
+    if (options.request_metrics) router.AddObserver(request_metrics.emplace(OperationNames()));
   }
 
   absl::Status OpenLog(RequestLog::Kind kind, const std::string& path) {
@@ -44,10 +57,12 @@ struct Endpoint::State {
   const EndpointOptions options;
   std::vector<std::unique_ptr<RequestLog>> logs;
   TrafficHistory traffic;
+  std::optional<RequestMetrics> request_metrics;
   Buckets buckets;
   Router router;
   Lifecycle lifecycle;
-  std::unique_ptr<Server> server;  // last: its threads use all of the others
+  std::unique_ptr<Server> server;  // its threads use all of the above
+  std::optional<metrics::Source> certificate_metrics;
 };
 
 absl::StatusOr<std::unique_ptr<Endpoint>> Endpoint::Start(const EndpointOptions& options,
@@ -62,6 +77,10 @@ absl::StatusOr<std::unique_ptr<Endpoint>> Endpoint::Start(const EndpointOptions&
       Server::Start(options.http, [raw = state.get()](const Request& request, Response& response) {
         raw->router.Handle(request, response);
       }));
+  state->certificate_metrics.emplace([server = state->server.get()](metrics::Samples& samples) {
+    if (const auto expiry = server->CertificateExpiry())
+      AddCertificateExpiry(samples, "s3", *expiry);
+  });
   return std::unique_ptr<Endpoint>(new Endpoint(std::move(state)));
 }
 

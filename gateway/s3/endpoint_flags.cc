@@ -58,6 +58,8 @@ void EndpointFlags::AddTo(FlagSet& flags) {
              "Domain for virtual-host addressing, as in BUCKET.DOMAIN; may be repeated")
       .String("--region", &region, "Region reported to clients")
       .Bool("--allow-v2", &allow_v2, "Also accept signature version 2, which older tools use")
+      .Bool("--no-request-metrics", &no_request_metrics,
+            "Leave S3 requests out of the Prometheus metrics")
       .Duration("--send-timeout", &send_timeout,
                 "Close a download if the client reads nothing for this long")
       .Duration("--receive-timeout", &receive_timeout,
@@ -107,6 +109,7 @@ absl::StatusOr<EndpointOptions> EndpointFlags::ToOptions() const {
   options.audit_log = audit_log;
   options.region = region;
   options.allow_v2 = allow_v2;
+  options.request_metrics = !no_request_metrics;
   return options;
 }
 

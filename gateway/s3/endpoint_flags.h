@@ -24,6 +24,7 @@ struct EndpointFlags {
   std::string encryption_key_file;
   std::string access_log;
   std::string audit_log;
+  bool no_request_metrics = false;
 
   void AddTo(FlagSet& flags);
   // INVALID_ARGUMENT with one line that names the flag.

@@ -10,7 +10,9 @@
 #include "common/base/status_macros.h"
 #include "common/cli/command_line.h"
 #include "common/cli/descriptors.h"
+#include "common/cli/metrics_flag.h"
 #include "common/cli/stop_signal.h"
+#include "common/metrics/exporter.h"
 #include "common/rpc/process_security.h"
 #include "common/rpc/trust_agent.h"
 #include "gateway/s3/console/console.h"
@@ -25,7 +27,9 @@ namespace {
 constexpr absl::Duration kStopGrace = absl::Seconds(5);
 
 absl::StatusOr<int> Run(const EndpointFlags& flags, const console::ConsoleFlags& console_flags,
-                        const std::vector<std::string>& cluster, const std::string& credentials) {
+                        const std::vector<std::string>& cluster, const std::string& credentials,
+                        const std::string& metrics_address) {
+  RETURN_IF_ERROR(metrics::StartExporter("s3gateway", metrics_address));
   ASSIGN_OR_RETURN(const EndpointOptions options, flags.ToOptions());
   RETURN_IF_ERROR(console_flags.Validate());
   std::unique_ptr<TrustAgent> trust;
@@ -89,10 +93,13 @@ int main(int argc, char** argv) {
   flags.AddTo(command_line.global());
   ballast::s3::console::ConsoleFlags console;
   console.AddTo(command_line.global());
+  std::string metrics_address;
+  ballast::AddMetricsAddressFlag(command_line.global(), &metrics_address);
   command_line.ParseOrExit(argc, argv);
   ballast::BlockStopSignals();
   ballast::AllowManyDescriptors();
-  const absl::StatusOr<int> ended = ballast::s3::Run(flags, console, cluster, credentials);
+  const absl::StatusOr<int> ended =
+      ballast::s3::Run(flags, console, cluster, credentials, metrics_address);
   if (ended.ok()) {
     return *ended;
   }

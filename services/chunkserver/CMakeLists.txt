@@ -33,7 +33,7 @@ if(BALLAST_GRPC)
     SOURCES control/grpc_chunk_sources.cc hosted_servers.cc
     DEPS chunkserver_service chunkserver_control)
   ballast_library(chunkserver_server
-    SOURCES control/grpc_master_streams.cc options.cc server.cc
-    DEPS chunkserver_hosting common_cli common_routing)
-  ballast_binary(chunkserver SOURCES main.cc DEPS chunkserver_server)
+    SOURCES control/grpc_master_streams.cc disk_metrics.cc options.cc server.cc
+    DEPS chunkserver_hosting common_cli common_metrics common_routing)
+  ballast_binary(chunkserver SOURCES main.cc DEPS common_metrics_exporter chunkserver_server)
 endif()

@@ -8,6 +8,7 @@
 #include "common/cli/stop_signal.h"
 #include "common/env/file_system.h"
 #include "common/env/private_files.h"
+#include "common/metrics/exporter.h"
 #include "common/rpc/bulk_channel.h"
 #include "common/rpc/trust_agent.h"
 #include "services/chunkserver/options.h"
@@ -42,6 +43,10 @@ int RunServer(const Options& options) {
   BlockStopSignals();
   AllowManyDescriptors();
   TuneBulkMemory();
+  if (const absl::Status status = metrics::StartExporter("chunkserver", options.metrics_address);
+      !status.ok()) {
+    return Fail(status);
+  }
   const auto trust =
       TrustAgent::OpenForServer(PosixFileSystem(), options.folder, options.credentials);
   if (!trust.ok()) {

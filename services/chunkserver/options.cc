@@ -2,6 +2,7 @@
 #include "services/chunkserver/options.h"
 
 #include "common/cli/command_line.h"
+#include "common/cli/metrics_flag.h"
 #include "services/chunkserver/core/container_format.h"
 
 namespace ballast::chunkserver {
@@ -34,6 +35,7 @@ Options ParseOptionsOrExit(int argc, char** argv) {
   run.Uint("--disk-threads", &options.disk_threads, "Number of disk I/O threads, 1 to 256");
   run.Bytes("--pack-bytes", &options.pack_bytes,
             "Pack chunks up to this size, at most 64 KiB, into container files; 0: none");
+  AddMetricsAddressFlag(run, &options.metrics_address);
   for (FlagSet* verb : {&format, &run}) {
     verb->String("--credentials", &options.credentials,
                  "Directory from 'ballast credentials --role node', for a server that is new to a "

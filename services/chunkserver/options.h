@@ -33,7 +33,8 @@ struct Options {
   uint32_t disk_threads = 8;
   uint64_t pack_bytes = 0;  // chunks up to this length go into containers; the programs set 64 KiB
   std::shared_ptr<Neighbors> neighbors =
-      nullptr;  // shared by the servers of one process; may be null
+      nullptr;                  // shared by the servers of one process; may be null
+  std::string metrics_address;  // for the program's exporter; empty: none
 };
 
 // Prints and exits where the command line asks for it or is wrong (exit code 2).

@@ -15,6 +15,7 @@
 #include "common/env/clock.h"
 #include "common/env/device_id.h"
 #include "common/env/executor.h"
+#include "common/metrics/source.h"
 #include "common/rpc/bulk_channel.h"
 #include "common/rpc/grpc_server.h"
 #include "common/rpc/own_address.h"
@@ -31,6 +32,7 @@
 #include "services/chunkserver/control/post_gate.h"
 #include "services/chunkserver/control/scrubber.h"
 #include "services/chunkserver/control/traffic_control.h"
+#include "services/chunkserver/disk_metrics.h"
 #include "services/chunkserver/local_service.h"
 #include "services/chunkserver/store/recovery.h"
 #include "services/chunkserver/stripe_finder.h"
@@ -100,6 +102,7 @@ struct Server::State {
   ~State();
   void StartControl(FileSystem& fs, const Options& options, FenceTable fences);
   void JoinNeighbors();
+  void ExportMetrics(const std::string& disk);
   void Register();
   void Relocate(const std::string& address, const std::string& zone);
   void Scan();
@@ -144,6 +147,8 @@ struct Server::State {
   std::unique_ptr<ShardctlWatcher> watcher_;
   std::unique_ptr<Executor> registrar_;  // calls to shardctl, which block
   std::unique_ptr<Executor> scan_;
+  std::optional<metrics::Source> disk_metrics_;
+  std::optional<metrics::Source> scrub_metrics_;
 };
 
 absl::StatusOr<std::unique_ptr<Server>> Server::Start(
@@ -202,6 +207,7 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
   server->local_service_ =
       std::make_unique<LocalService>(server->directory_, data, server->registration_.address());
   server->JoinNeighbors();
+  server->ExportMetrics(options.name.empty() ? FolderOf(options) : options.name);
   server->scan_->Post([raw = server.get()] { raw->Scan(); });
   return absl::WrapUnique(new Server(std::move(server)));
 }
@@ -287,6 +293,15 @@ void Server::State::JoinNeighbors() {
                    [this](v1::TrafficClass traffic) { return traffic_->SendGate(traffic); }});
 }
 
+void Server::State::ExportMetrics(const std::string& disk) {
+  disk_metrics_.emplace("disk", *control_, [this, disk](metrics::Samples& samples) {
+    CollectDiskMetrics(disk, *store_, *heartbeater_, samples);
+  });
+  scrub_metrics_.emplace("scrub", *pacer_, [this, disk](metrics::Samples& samples) {
+    CollectScrubMetrics(disk, *scrubber_, samples);
+  });
+}
+
 // On the registrar's thread, until it succeeds or the server stops.
 void Server::State::Register() {
   registration_.set_boot_epoch(identity_->boot_epoch());
@@ -364,6 +379,8 @@ void Server::State::Fail(const absl::Status& status) {
 }
 
 Server::State::~State() {
+  disk_metrics_.reset();
+  scrub_metrics_.reset();
   stopping_ = true;
   neighbors_->Remove(identity_->server_id());
   service_->Drain();

@@ -11,8 +11,8 @@ if(BALLAST_GRPC)
             master_service_updates.cc master_service_versions.cc migration_service.cc reserved_access.cc
     DEPS master_leader common_rpc)
   ballast_library(master_server
-    SOURCES group_publisher.cc options.cc published_masters.cc server.cc
+    SOURCES group_publisher.cc leader_metrics.cc options.cc published_masters.cc server.cc
     DEPS master_service common_raft common_raft_backup_service common_raft_grpc common_routing common_cli
-         common_store_rocks)
-  ballast_binary(master SOURCES main.cc DEPS master_server PkgConfig::JEMALLOC)
+         common_metrics_log common_store_rocks)
+  ballast_binary(master SOURCES main.cc DEPS common_metrics_exporter master_server PkgConfig::JEMALLOC)
 endif()

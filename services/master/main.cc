@@ -8,6 +8,7 @@
 #include "common/cli/stop_signal.h"
 #include "common/env/file_system.h"
 #include "common/env/private_files.h"
+#include "common/metrics/exporter.h"
 #include "common/raft/stored_members.h"
 #include "common/rpc/trust_agent.h"
 #include "services/master/options.h"
@@ -48,6 +49,10 @@ int RunRecover(const Options& options) {
 int RunServer(const Options& options) {
   BlockStopSignals();
   AllowManyDescriptors();
+  if (const absl::Status status = metrics::StartExporter("master", options.metrics_address);
+      !status.ok()) {
+    return Fail(status);
+  }
   const auto trust =
       TrustAgent::OpenForServer(PosixFileSystem(), options.folder, options.credentials);
   if (!trust.ok()) {

@@ -2,6 +2,7 @@
 #include "services/master/options.h"
 
 #include "common/cli/command_line.h"
+#include "common/cli/metrics_flag.h"
 #include "common/types/error.h"
 
 namespace ballast::master {
@@ -58,6 +59,7 @@ Options ParseOptionsOrExit(int argc, char** argv) {
   run.Addresses("--shardctl", &options.shardctl,
                 "Shard controller addresses (HOST:PORT), separated by commas");
   run.Bytes("--cache-bytes", &options.cache_bytes, kCacheBytesHelp);
+  AddMetricsAddressFlag(run, &options.metrics_address);
   const std::string verb = command_line.ParseOrExit(argc, argv);
   options.verb = verb == "format"    ? Options::Verb::kFormat
                  : verb == "grow"    ? Options::Verb::kGrow

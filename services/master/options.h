@@ -47,6 +47,8 @@ struct Options {
   NodeStorageSource node_storage;  // set by ballastd only; valid until the server is destroyed
   uint64_t cache_bytes = kCacheBytesDefault;
   store::TableRepairer repair_table;  // set by ballastd only, likewise
+  std::string metrics_address;        // for the program's exporter; empty: none
+  bool exports_metrics = true;        // false for all but one of the masters of a process
 };
 
 // Prints and exits where the command line asks for it or is wrong (exit code 2).

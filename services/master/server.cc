@@ -15,6 +15,8 @@
 #include "common/env/device_id.h"
 #include "common/env/executor.h"
 #include "common/env/run_and_wait.h"
+#include "common/metrics/log_metrics.h"
+#include "common/metrics/source.h"
 #include "common/raft/backup_service.h"
 #include "common/raft/grpc_raft_transport.h"
 #include "common/raft/member_growth.h"
@@ -33,6 +35,7 @@
 #include "services/master/heartbeat_service.h"
 #include "services/master/leader/member.h"
 #include "services/master/leader/registry_file.h"
+#include "services/master/leader_metrics.h"
 #include "services/master/master_service.h"
 #include "services/master/metadata/master_machine.h"
 #include "services/master/metadata/shard_rebase.h"
@@ -100,7 +103,8 @@ struct Server::State {
   void RecallRegistry();
   void OnRegistry(const v1::Registry& registry);
   void Follow(const Options& options);
-  // Both on the executor.
+  // These run on the executor.
+  void CollectMetrics(metrics::Samples& samples);
   void Sweep();
   bool OnDamage(const absl::Status& status);
 
@@ -126,6 +130,7 @@ struct Server::State {
   std::unique_ptr<RaftLog> log_;  // used on the executor
   std::unique_ptr<ShardctlWatcher> watcher_;
   std::atomic<uint64_t> registry_version_{0};  // latest heard of shardctl
+  std::optional<metrics::Source> metrics_;
 };
 
 Server::State::State(FileSystem& fs, const Options& options, std::unique_ptr<MemberFolder> folder)
@@ -255,7 +260,15 @@ absl::Status Server::State::OpenLog(const Options& own,
     });
     Sweep();
   });
+  if (own.exports_metrics) {
+    metrics_.emplace(kService, *executor_, [this](metrics::Samples& out) { CollectMetrics(out); });
+  }
   return absl::OkStatus();
+}
+
+void Server::State::CollectMetrics(metrics::Samples& samples) {
+  metrics::CollectLogMetrics(*log_, identity(), samples);
+  if (member_.leader() != nullptr) CollectLeaderMetrics(*member_.leader(), samples);
 }
 
 void Server::State::Sweep() {
@@ -302,6 +315,7 @@ void Server::State::Follow(const Options& options) {
 }
 
 Server::State::~State() {
+  metrics_.reset();
   watcher_.reset();
   if (log_ != nullptr) {
     HandOver(*executor_, *log_, kHandOverPatience);

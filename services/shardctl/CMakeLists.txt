@@ -15,6 +15,7 @@ if(BALLAST_GRPC)
     DEPS shardctl_control common_rpc)
   ballast_library(shardctl_server
     SOURCES options.cc server.cc
-    DEPS shardctl_service common_raft common_raft_backup_service common_raft_grpc common_routing common_cli)
-  ballast_binary(shardctl SOURCES main.cc DEPS shardctl_server)
+    DEPS shardctl_service common_raft common_raft_backup_service common_raft_grpc common_routing common_cli
+         common_metrics_log)
+  ballast_binary(shardctl SOURCES main.cc DEPS common_metrics_exporter shardctl_server)
 endif()

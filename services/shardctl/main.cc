@@ -8,6 +8,7 @@
 #include "common/cli/stop_signal.h"
 #include "common/env/file_system.h"
 #include "common/env/private_files.h"
+#include "common/metrics/exporter.h"
 #include "common/raft/stored_members.h"
 #include "common/rpc/trust_agent.h"
 #include "services/shardctl/options.h"
@@ -66,6 +67,10 @@ std::vector<std::string> ControllersOf(const Server& server) {
 int RunServer(Options options) {
   BlockStopSignals();
   AllowManyDescriptors();
+  if (const absl::Status status = metrics::StartExporter("shardctl", options.metrics_address);
+      !status.ok()) {
+    return Fail(status);
+  }
   const auto trust =
       TrustAgent::OpenForServer(PosixFileSystem(), options.folder, options.credentials);
   if (!trust.ok()) {

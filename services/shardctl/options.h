@@ -38,6 +38,7 @@ struct Options {
   // The process's credentials; outlives the server. Null: the cluster cannot be secured.
   security::SecurityStore* security = nullptr;
   absl::Duration election_timeout = kElectionTimeoutDefault;
+  std::string metrics_address;  // for the program's exporter; empty: none
 };
 
 // Prints and exits where the command line asks for it or is wrong (exit code 2).

@@ -2,6 +2,7 @@
 #include "services/shardctl/server.h"
 
 #include <map>
+#include <optional>
 #include <utility>
 
 #include "absl/memory/memory.h"
@@ -12,6 +13,8 @@
 #include "common/env/device_id.h"
 #include "common/env/executor.h"
 #include "common/env/run_and_wait.h"
+#include "common/metrics/log_metrics.h"
+#include "common/metrics/source.h"
 #include "common/raft/backup_service.h"
 #include "common/raft/grpc_raft_transport.h"
 #include "common/raft/member_growth.h"
@@ -82,6 +85,7 @@ struct Server::State {
                        std::function<void(const absl::Status&)> on_failure);
   std::vector<std::string> Controllers() const;
   void OnMembers(const v1::GetMembersResponse& members);
+  void CollectMetrics(metrics::Samples& samples) const;
 
   const std::unique_ptr<MemberFolder> folder_;
   std::unique_ptr<Executor> executor_;  // of the log and all that stands on it
@@ -101,6 +105,7 @@ struct Server::State {
   std::unique_ptr<GrpcServer> port_;
   std::unique_ptr<RaftLog> log_;         // used on the executor
   std::vector<std::string> remembered_;  // likewise; the last list given to RememberControllers
+  std::optional<metrics::Source> metrics_;
 };
 
 Server::State::State(FileSystem& fs, const Options& options, std::unique_ptr<MemberFolder> folder)
@@ -163,7 +168,14 @@ absl::Status Server::State::OpenLog(FileSystem& fs, const Options& own,
     backup_.Attach(log_.get());
     membership_.Attach(log_.get(), [this](const auto& members) { OnMembers(members); });
   });
+  metrics_.emplace(kService, *executor_, [this](metrics::Samples& out) { CollectMetrics(out); });
   return absl::OkStatus();
+}
+
+void Server::State::CollectMetrics(metrics::Samples& samples) const {
+  samples.Gauge("ballast_shardctl_config_version", "The latest shard configuration applied here.",
+                machine_.current_version().value());
+  metrics::CollectLogMetrics(*log_, identity(), samples);
 }
 
 // Only the leader's log is sure to be current.
@@ -192,6 +204,7 @@ void Server::State::OnMembers(const v1::GetMembersResponse& members) {
 }
 
 Server::State::~State() {
+  metrics_.reset();
   if (log_ != nullptr) {
     HandOver(*executor_, *log_, kHandOverPatience);
   }

@@ -50,7 +50,7 @@ class ReplicatedTest(unittest.TestCase):
         """As the file says, with addresses for names; a server listens on its own only."""
         values = {}
         for variable, value in cls.services[name]["environment"].items():
-            if variable.endswith("_LISTEN"):
+            if variable.endswith(("_LISTEN", "_METRICS_ADDRESS")):
                 value = value.replace("0.0.0.0", cls.hosts[name])
             values[variable] = re.sub(r"[a-z]+-[a-z](?=:\d)", lambda m: cls.hosts[m[0]], value)
         return {"PATH": f"{BINARIES}:/usr/bin:/bin", "BALLAST_DATA": str(cls.scratch / name),

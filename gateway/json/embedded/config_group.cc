@@ -52,6 +52,7 @@ absl::StatusOr<std::unique_ptr<ConfigGroup>> ConfigGroup::Start(FileSystem& fs,
   master.voters = {kLoneVoter};
   master.listen = kAnyPort;
   master.shardctl = {control};
+  master.exports_metrics = false;  // the embedded cluster's master does
   RETURN_IF_ERROR(master::Format(fs, master));
   ASSIGN_OR_RETURN(
       group->master_, master::Server::Start(fs, master, [](const absl::Status& status) {

@@ -19,6 +19,7 @@ struct EndpointOptions {
   std::string encryption_key_file = "";  // master keys of SSE-S3; empty: the sealing key
   std::string access_log = "";           // a path; "-": standard output; empty: none
   std::string audit_log = "";
+  bool request_metrics = true;
 };
 
 }  // namespace ballast::s3

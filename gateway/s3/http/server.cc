@@ -176,6 +176,10 @@ Server::~Server() { Stop(absl::ZeroDuration()); }
 
 int Server::port() const { return state_->port; }
 
+std::optional<absl::Time> Server::CertificateExpiry() const {
+  return state_->tls == nullptr ? std::nullopt : state_->tls->Expiry();
+}
+
 void Server::Stop(absl::Duration grace) {
   if (state_->context.stopping.exchange(true)) {
     return;

@@ -56,6 +56,8 @@ class Server {
   ~Server();
 
   int port() const;
+  // Of the certificate that new connections get; none without TLS.
+  std::optional<absl::Time> CertificateExpiry() const;
 
   // Takes no more connections and closes the idle ones, lets handlers end for at most `grace`, then
   // closes what is left, and returns when no handler runs. Must not be called by a handler.

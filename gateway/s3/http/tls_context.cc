@@ -55,6 +55,14 @@ std::shared_ptr<ssl::context> TlsContext::current() const {
   return current_;
 }
 
+std::optional<absl::Time> TlsContext::Expiry() const {
+  const std::shared_ptr<ssl::context> context = current();
+  const X509* const certificate = SSL_CTX_get0_certificate(context->native_handle());
+  tm expiry = {};
+  if (ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &expiry) != 1) return std::nullopt;
+  return absl::FromTM(expiry, absl::UTCTimeZone());
+}
+
 void TlsContext::Refresh() {
   const absl::Status status = ReadAgain();
   if (!status.ok()) {

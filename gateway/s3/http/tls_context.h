@@ -3,6 +3,7 @@
 
 #include <boost/asio/ssl/context.hpp>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/base/thread_annotations.h"
@@ -20,6 +21,8 @@ class TlsContext {
   static absl::StatusOr<std::unique_ptr<TlsContext>> Load(const TlsFiles& files);
 
   std::shared_ptr<boost::asio::ssl::context> current() const;
+  // Of the current certificate; none if its date is malformed.
+  std::optional<absl::Time> Expiry() const;
 
   // Reads the files, and takes them if they have changed. If they do not fit, which is logged once
   // for each content, the old certificate stays.

@@ -26,6 +26,11 @@ service:
   type: ClusterIP
   port: 9000
 
+# Prometheus metrics on a port of each pod, without authentication. No Service exposes them.
+metrics:
+  enabled: true
+  port: 9740
+
 # required: no two pods share a value of topologyKey. preferred: they may, and then fail together.
 antiAffinity: required
 topologyKey: kubernetes.io/hostname

@@ -73,12 +73,14 @@ class Heartbeater {
 
   // The address of the master that probably leads the shard's group; empty if none is known.
   std::string LeaderOf(ShardId shard) const;
+  // What heartbeats report. Sets `why` if the disk is degraded or failed.
+  v1::ServerHealth Health(std::string* why) const;
+  const DiskWatch& disk() const { return disk_; }
 
  private:
   // A look at the disk has ended.
   void OnDiskLook();
   // As it is now, and why, for people.
-  v1::ServerHealth Health(std::string* why) const;
   void SyncSessions();
   // A master has answered, which it does only to whom it knows as this server.
   void OnAccepted();

@@ -79,6 +79,13 @@ uint32_t Scrubber::ClockSeconds() const {
          static_cast<uint32_t>(absl::ToInt64Seconds(clock_.SteadyNow() - started_));
 }
 
+Scrubber::Progress Scrubber::progress() const {
+  return {.period = period_,
+          .oldest_age = absl::Seconds(plan_.chunks == 0 ? 0 : ClockSeconds() - plan_.oldest_s),
+          .verified = verified_,
+          .errors = errors_};
+}
+
 void Scrubber::Start() {
   post_blocking_([this, gate = gate_, &fs = store_.file_system(), file = options_.note_file] {
     const ScrubNote note = LoadNote(fs, file);
@@ -214,6 +221,8 @@ void Scrubber::OnRead(std::shared_ptr<ChunkVerification> verification,
   }
   // Damage is marked and logged by the store; what is gone needs no verification.
   const v1::Reason reason = ReasonOf(done.status());
+  verified_ += done.ok();
+  errors_ += !done.ok() && reason != v1::REASON_CHUNK_NOT_FOUND;
   if (!done.ok() && reason != v1::REASON_CHECKSUM_MISMATCH &&
       reason != v1::REASON_CHUNK_NOT_FOUND) {
     failed_ = true;

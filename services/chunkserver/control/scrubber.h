@@ -57,6 +57,16 @@ class Scrubber {
   // All that was ever read. Thread-safe.
   uint64_t read_bytes() const { return rate_gate_->granted_bytes(); }
 
+  struct Progress {
+    absl::Duration period;
+    // Of the oldest verification in the latest plan, by the scrub clock; zero without chunks.
+    absl::Duration oldest_age;
+    uint64_t verified = 0;  // chunks, since the start
+    uint64_t errors = 0;    // chunks that were damaged or unreadable, likewise
+  };
+  // On the executor.
+  Progress progress() const;
+
  private:
   uint32_t ClockSeconds() const;
   void Plan();
@@ -88,6 +98,8 @@ class Scrubber {
   bool failed_ = false;                              // a chunk of this batch could not be read
   SteadyTime logged_;
   bool has_logged_ = false;
+  uint64_t verified_ = 0;
+  uint64_t errors_ = 0;
   std::optional<Executor::TimerId> plan_timer_;
 };
 

@@ -114,6 +114,8 @@ void ChunkStore::Publish(ChunkHandle handle, const ReplicaFacts& facts, uint64_t
   reserved_bytes_ -= reserved_bytes;
   writing_.erase(handle);
   CHECK(index_.Insert(handle, facts, place)) << handle;
+  ++counters_.writes;
+  counters_.written_bytes += facts.length_bytes;
   if (!place.packed()) {
     net_written_bytes_ += static_cast<int64_t>(ChunkFileBytesOnDisk(facts.length_bytes));
   }

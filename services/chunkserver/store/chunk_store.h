@@ -27,6 +27,7 @@
 #include "services/chunkserver/core/chunk_index.h"
 #include "services/chunkserver/core/container_format.h"
 #include "services/chunkserver/core/report_builder.h"
+#include "services/chunkserver/store/store_counters.h"
 
 namespace ballast::chunkserver {
 
@@ -238,6 +239,10 @@ class ChunkStore {
   std::vector<std::pair<ChunkHandle, ReplicaFacts>> List(ChunkHandle after, size_t chunks_max);
   // The same, with the place of each.
   std::vector<ChunkIndex::Chunk> ListChunks(ChunkHandle after, size_t chunks_max);
+  StoreCounters counters() ABSL_LOCKS_EXCLUDED(mu_) {
+    absl::MutexLock lock(&mu_);
+    return counters_;
+  }
 
   // --- the disk, for whoever judges it (store/disk_look.h) ---
   // False from a refused write or sync on, until TryWriting succeeds.
@@ -407,6 +412,7 @@ class ChunkStore {
   absl::Mutex mu_;  // a leaf: nothing is called with it held but the pure parts below
   uint64_t chunks_device_ ABSL_GUARDED_BY(mu_) = 0;
   Refusals refusals_ ABSL_GUARDED_BY(mu_);
+  StoreCounters counters_ ABSL_GUARDED_BY(mu_);
   ChunkIndex index_ ABSL_GUARDED_BY(mu_);
   std::vector<ChunkHandle> writing_before_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_set<ChunkHandle> writing_ ABSL_GUARDED_BY(mu_);   // not in index_

@@ -108,6 +108,7 @@ absl::Status ChunkStore::DiskError(const absl::Status& status) {
   {
     absl::MutexLock lock(&mu_);
     ++refusals_.writes;
+    ++counters_.write_errors;
   }
   if (healthy_.exchange(false)) {
     LogError("chunk_store.disk_failed", {{"error", status.ToString()}});
@@ -170,6 +171,8 @@ void ChunkStore::MarkCorrupt(ChunkHandle handle, const absl::Status& why) {
         refusals_.unreadable.size() < kRefusalsMax) {
       refusals_.unreadable.push_back(handle);
     }
+    ++(ReasonOf(why) == v1::REASON_CHECKSUM_MISMATCH ? counters_.checksum_errors
+                                                     : counters_.read_errors);
     index_.SetState(handle, ReplicaState::kCorrupt);
     Notify(handle, before);
   }

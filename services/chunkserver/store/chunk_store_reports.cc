@@ -63,6 +63,7 @@ std::optional<ToldLists> ChunkStore::AllTold(ReporterId id) {
 
 void ChunkStore::CountRead(ChunkHandle handle) {
   absl::MutexLock lock(&mu_);
+  ++counters_.reads;
   for (auto& [id, builder] : reporters_) {
     builder.OnRead(handle);
   }

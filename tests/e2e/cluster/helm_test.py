@@ -60,6 +60,12 @@ class HelmTest(unittest.TestCase):
         for probe, route in (("startupProbe", "live"), ("livenessProbe", "live"), ("readinessProbe", "ready")):
             self.assertEqual(self.container[probe]["httpGet"], {"path": f"/minio/health/{route}", "port": "s3"})
 
+    def test_prometheus_is_told_the_metrics_port_unless_metrics_are_disabled(self):
+        self.assertEqual(pod_environment(self.objects, "ballast-0")["BALLASTD_METRICS_ADDRESS"], ":9740")
+        self.assertEqual(self.stateful_set["template"]["metadata"]["annotations"]["prometheus.io/port"], "9740")
+        self.assertIn({"name": "metrics", "containerPort": 9740}, self.container["ports"])
+        self.assertNotIn("9740", str(render(metrics={"enabled": False})))
+
     def test_pods_run_as_the_user_of_the_image_and_keep_their_data_on_the_volume(self):
         user = int(re.search(r"--uid (\d+)", (TOP / "Dockerfile").read_text())[1])
         context = self.pod["securityContext"]

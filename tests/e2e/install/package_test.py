@@ -39,6 +39,8 @@ class PackageTest(StoreCase):
         for program in programs:
             self.assertTrue((root / f"usr/share/man/man1/{program}.1.gz").exists())
             self.assertTrue((root / f"usr/share/bash-completion/completions/{program}").exists())
+        self.assertCountEqual([path.name for path in root.glob("usr/share/ballast/monitoring/*")],
+                              ["alerts.yml", "dashboard.json"])
         command = re.search(r"^ExecStart=(.*)", (root / "lib/systemd/system/ballast.service").read_text(), re.M)
         self.start(*(re.sub("^/", "root/", word) for word in command.group(1).split()), "disk")
         secret = self.exported["SECRET_ACCESS_KEY"]

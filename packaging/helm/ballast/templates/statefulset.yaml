@@ -22,6 +22,11 @@ spec:
     metadata:
       labels:
         {{- include "ballast.labels" . | nindent 8 }}
+      {{- if .Values.metrics.enabled }}
+      annotations:
+        prometheus.io/scrape: "true"
+        prometheus.io/port: {{ .Values.metrics.port | quote }}
+      {{- end }}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -66,6 +71,10 @@ spec:
               valueFrom: {secretKeyRef: {name: {{ $secret | quote }}, key: access-key}}
             - name: BALLASTD_SECRET_KEY
               valueFrom: {secretKeyRef: {name: {{ $secret | quote }}, key: secret-key}}
+            {{- if .Values.metrics.enabled }}
+            - name: BALLASTD_METRICS_ADDRESS
+              value: ":{{ .Values.metrics.port }}"
+            {{- end }}
             {{- with .Values.buckets }}
             - name: BALLASTD_BUCKETS
               value: {{ join "," . | quote }}
@@ -78,6 +87,9 @@ spec:
             - {name: controller, containerPort: 7400}
             - {name: master, containerPort: 7401}
             - {name: chunks, containerPort: 7402}
+            {{- if .Values.metrics.enabled }}
+            - {name: metrics, containerPort: {{ .Values.metrics.port }}}
+            {{- end }}
           # S3 opens once the cluster has formed, which may wait an hour for other pods.
           startupProbe:
             httpGet: {path: /minio/health/live, port: s3}

@@ -142,6 +142,21 @@ TEST_F(ScrubberTest, AFlippedBitIsFoundMarkedAndReported) {
   store_->RemoveReporter(reporter);
 }
 
+TEST_F(ScrubberTest, ProgressCountsChunksAndAgesWhileNothingIsVerified) {
+  Fill(20, 150000);
+  ASSERT_OK(fs_->FlipBit(StoreLayout(kFolder).ChunkFile(Handle(5)), kChunkPrefixBytes + 1, 0));
+  Start(absl::Hours(24));
+  world_.RunFor(absl::Minutes(30));
+  EXPECT_EQ(scrubber_->progress().verified, 19u);
+  EXPECT_EQ(scrubber_->progress().errors, 1u);
+  EXPECT_EQ(store_->counters().checksum_errors, 1u);
+  world_.RunFor(absl::Hours(48));
+  EXPECT_LT(scrubber_->progress().oldest_age, scrubber_->progress().period);
+  store_->StopServing();
+  world_.RunFor(absl::Hours(25));
+  EXPECT_GT(scrubber_->progress().oldest_age, scrubber_->progress().period);
+}
+
 TEST_F(ScrubberTest, ReadsAsSlowlyAsItMay) {
   Fill(4, MiB(2));
   Start(absl::Hours(24));

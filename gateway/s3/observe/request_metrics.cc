@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/observe/request_metrics.h"
+
+namespace ballast::s3 {
+namespace {
+
+constexpr char kUnknownOperationLabel[] = "Unknown";
+
+}  // namespace
+
+RequestMetrics::RequestMetrics(const std::vector<absl::string_view>& operations)
+    : requests_(prometheus::BuildCounter()
+                    .Name("ballast_s3_requests_total")
+                    .Help("Finished requests, by HTTP status.")
+                    .Register(registry_)),
+      durations_(prometheus::BuildHistogram()
+                     .Name("ballast_s3_request_duration_seconds")
+                     .Help("Time from the request's head to the end of the response.")
+                     .Register(registry_)),
+      received_bytes_(prometheus::BuildCounter()
+                          .Name("ballast_s3_received_bytes_total")
+                          .Help("Bytes of request bodies.")
+                          .Register(registry_)),
+      sent_bytes_(prometheus::BuildCounter()
+                      .Name("ballast_s3_sent_bytes_total")
+                      .Help("Bytes of response bodies.")
+                      .Register(registry_)),
+      source_([this](metrics::Samples& samples) { samples.Merge(registry_.Collect()); }) {
+  for (const absl::string_view name : operations) {
+    operations_.emplace(name, std::make_unique<LazySeries>());
+  }
+  for (const char* const name : {"Health", "Preflight", kUnknownOperationLabel}) {
+    operations_.emplace(name, std::make_unique<LazySeries>());
+  }
+}
+
+std::unique_ptr<RequestMetrics::Series> RequestMetrics::MakeSeries(const std::string& operation) {
+  const prometheus::Labels labels = {{"operation", operation}};
+  const prometheus::Histogram::BucketBoundaries seconds = {
+      0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10, 60};
+  return std::unique_ptr<Series>(new Series{durations_.Add(labels, seconds),
+                                            received_bytes_.Add(labels), sent_bytes_.Add(labels)});
+}
+
+void RequestMetrics::OnRequest(const RequestRecord& record) {
+  if (record.administrative) return;
+  auto found = operations_.find(record.operation);
+  if (found == operations_.end()) found = operations_.find(kUnknownOperationLabel);
+  const std::string& operation = found->first;
+  LazySeries& lazy = *found->second;
+  absl::call_once(lazy.once, [&] { lazy.series = MakeSeries(operation); });
+  Series& series = *lazy.series;
+
+  const int status =
+      record.http_status >= kStatusMin && record.http_status <= kStatusMax ? record.http_status : 0;
+  std::atomic<prometheus::Counter*>& slot = series.requests_by_status[status];
+  prometheus::Counter* requests = slot.load(std::memory_order_acquire);
+  if (requests == nullptr) {
+    // Threads that race here get the same counter.
+    requests = &requests_.Add({{"operation", operation}, {"code", std::to_string(status)}});
+    slot.store(requests, std::memory_order_release);
+  }
+  requests->Increment();
+  series.duration.Observe(absl::ToDoubleSeconds(record.elapsed));
+  if (record.received_bytes > 0) {
+    series.received_bytes.Increment(static_cast<double>(record.received_bytes));
+  }
+  if (record.sent_bytes > 0) series.sent_bytes.Increment(static_cast<double>(record.sent_bytes));
+}
+
+}  // namespace ballast::s3

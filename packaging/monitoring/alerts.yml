@@ -1,0 +1,119 @@
+# SPDX-License-Identifier: Apache-2.0
+# Prometheus alert rules. They expect one job per cluster, whose name starts with "ballast".
+groups:
+  - name: ballast-data
+    rules:
+      - alert: BallastDataUnavailable
+        expr: sum by (job, group) (ballast_master_unavailable_chunks) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} chunks cannot be read"
+          action: Bring back the failed servers or disks; do not remove or wipe them. 'ballast fsck' lists the chunks.
+
+      - alert: BallastRedundancyReduced
+        expr: sum by (job, group) (ballast_master_degraded_chunks) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} chunks have less redundancy than wanted"
+          action: Take nothing else offline. 'ballast status' shows what is missing and how long the repair will take.
+
+      - alert: BallastRepairStuck
+        expr: >
+          sum by (job, group) (ballast_master_degraded_chunks) > 0
+          unless sum by (job, group) (increase(ballast_master_copies_total{purpose="repair"}[15m])) > 0
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} chunks need repair, and none is being repaired"
+          action: Run 'ballast status' for the reason. Usually a disk or machine must be added, or space freed.
+
+      - alert: BallastScrubBehind
+        expr: ballast_scrub_oldest_age_seconds > ballast_scrub_period_seconds
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.disk }} has chunks that were not verified for {{ $value | humanizeDuration }}"
+          action: Check whether the disk is slow or overloaded, or allow more time with 'ballast settings --scrub-days'.
+
+  - name: ballast-disks
+    rules:
+      - alert: BallastDiskNearlyFull
+        expr: ballast_disk_available_bytes / ballast_disk_capacity_bytes < 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.disk }} has {{ $value | humanizePercentage }} of its space left"
+          action: Add a disk, or delete objects and run 'ballast free'. If others have room, run 'ballast rebalance run'.
+
+      - alert: BallastMetadataDiskNearlyFull
+        expr: min by (job, instance) (ballast_raft_disk_available_bytes) < 2^30
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The metadata's disk has {{ $value | humanize1024 }}B left"
+          action: Free space on that file system. Writes are refused when it is full.
+
+      - alert: BallastDiskFailed
+        expr: >
+          count by (job, instance, disk) (
+            ballast_node_disk_up == 0 or ballast_disk_health{state=~"degraded|failed"} == 1)
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.disk }} is failing or missing"
+          action: Run 'ballast status' for the reason, then mount or replace the disk.
+
+      - alert: BallastDiskErrors
+        expr: sum by (job, instance, disk) (increase(ballast_disk_errors_total[1h])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.disk }} had I/O or checksum errors in the last hour"
+          action: Damaged chunks are repaired automatically. Check SMART and the kernel log; replace the disk if it recurs.
+
+  - name: ballast-service
+    rules:
+      - alert: BallastNoLeader
+        expr: max by (job, component, group) (ballast_raft_has_leader and ballast_raft_is_voter == 1) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.component }} group {{ $labels.group }} has no leader"
+          action: Start or reconnect a majority of its members. If they are lost for good, see Recovery in cluster.md.
+
+      - alert: BallastProcessDown
+        expr: count by (job, instance) (up{job=~"ballast.*"} == 0 or ballast_collector_success == 0)
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is down or stuck"
+          action: Check the machine and the log of the process, then restart it.
+
+      - alert: BallastServerDead
+        expr: max by (job) (ballast_master_servers{state="dead"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} chunk servers are dead"
+          action: Find them with 'ballast servers'. Restart them, or run 'ballast servers remove' once the repair is done.
+
+      - alert: BallastCertificateExpiring
+        expr: ballast_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.certificate }} certificate expires in {{ $value | humanizeDuration }}"
+          action: >-
+            For s3, replace the files of --tls-certificate and --tls-key. A node certificate renews itself, so check
+            that the process reaches the shard controller.
+
+      - alert: BallastS3Errors
+        expr: >
+          sum by (job) (rate(ballast_s3_requests_total{operation!="Health", code=~"5..", code!="501"}[5m]))
+          / sum by (job) (rate(ballast_s3_requests_total{operation!="Health"}[5m])) > 0.05
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of S3 requests fail with a server error"
+          action: Run 'ballast status', and read the log of the S3 endpoint.

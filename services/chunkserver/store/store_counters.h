@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+
+namespace ballast::chunkserver {
+
+// Events since a ChunkStore was created.
+struct StoreCounters {
+  uint64_t reads = 0;   // calls of CountRead
+  uint64_t writes = 0;  // chunks
+  uint64_t written_bytes = 0;
+  uint64_t write_errors = 0;
+  // Chunks that became corrupt, because they were unreadable or had wrong bytes.
+  uint64_t read_errors = 0;
+  uint64_t checksum_errors = 0;
+};
+
+}  // namespace ballast::chunkserver

@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/master/leader_metrics.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "services/master/leader/leader.h"
+
+namespace ballast::master {
+namespace {
+
+void CollectContents(Leader& leader, metrics::Samples& samples) {
+  const MasterMachine::Counts counts = leader.machine().Count();
+  samples.Gauge("ballast_master_shards", "Shards that the group serves.", counts.shards);
+  samples.Gauge("ballast_master_unsettled_shards",
+                "Shards whose redundancy is unknown, because servers have yet to report.",
+                leader.fleet.CountUnsettled());
+  samples.Gauge("ballast_master_objects", "Objects, including Ballast's own records.",
+                counts.objects);
+  samples.Gauge("ballast_master_chunks", "Chunks; each fragment of a stripe counts as one.",
+                counts.chunks);
+  samples.Gauge("ballast_master_deleted_bytes",
+                "Disk space of deleted objects that is freed after their grace period.",
+                leader.machine().SumDoomed().disk_bytes);
+}
+
+void CollectServers(Leader& leader, metrics::Samples& samples) {
+  std::map<LivenessState, uint64_t> servers;
+  uint64_t draining = 0;
+  for (const v1::RegisteredServer& server : leader.fleet.directory().registry().servers()) {
+    if (server.state() == v1::SERVER_STATE_REMOVED) continue;
+    ++servers[leader.fleet.liveness.state(ServerIndex(server.server_index()))];
+    draining += server.state() == v1::SERVER_STATE_DRAINING;
+  }
+  for (const auto& [state, name] : {std::pair(LivenessState::kAlive, "alive"),
+                                    {LivenessState::kSuspect, "suspect"},
+                                    {LivenessState::kDead, "dead"},
+                                    {LivenessState::kUnknown, "unknown"}}) {
+    samples.Gauge("ballast_master_servers", "Chunk servers that are not removed, by liveness.",
+                  servers[state], {{"state", name}});
+  }
+  samples.Gauge("ballast_master_draining_servers", "Chunk servers that are being drained.",
+                draining);
+}
+
+void CollectRepair(Leader& leader, metrics::Samples& samples) {
+  const RepairQueue::Counts& counts = leader.repair.queue().counts();
+  const auto chunks_with = [&](NeedClass need) { return counts.needs[static_cast<size_t>(need)]; };
+  samples.Gauge("ballast_master_unavailable_chunks",
+                "Chunks that cannot be read from live servers.", counts.lost);
+  for (const auto& [need, copies] : {std::pair(NeedClass::kOneLeft, "1"),
+                                     {NeedClass::kTwoLeft, "2"},
+                                     {NeedClass::kMoreLeft, "3+"}}) {
+    samples.Gauge("ballast_master_degraded_chunks",
+                  "Chunks with less redundancy than wanted, by the copies that are left.",
+                  chunks_with(need), {{"copies", copies}});
+  }
+  samples.Gauge("ballast_master_misplaced_chunks", "Chunks in fewer zones than they could be.",
+                chunks_with(NeedClass::kSpread));
+}
+
+void CollectBacklog(Leader& leader, metrics::Samples& samples) {
+  const RepairQueue::Counts& counts = leader.repair.queue().counts();
+  uint64_t drain_bytes = 0;
+  for (const auto& [server, left] : counts.draining) drain_bytes += left.bytes;
+  uint64_t rebalance_bytes = 0;
+  if (const auto& episode = leader.rebalance.episode();
+      episode.has_value() && episode->phase() != RebalanceEpisode::Phase::kEnded) {
+    const RebalanceEpisode::Progress& progress = episode->progress();
+    rebalance_bytes =
+        progress.bytes_planned - std::min(progress.bytes_planned, progress.bytes_moved);
+  }
+  for (const auto& [bytes, purpose] : {std::pair(counts.bytes_short, "repair"),
+                                       {drain_bytes, "drain"},
+                                       {rebalance_bytes, "rebalance"}}) {
+    samples.Gauge("ballast_master_backlog_bytes", "Bytes that remain to be copied.", bytes,
+                  {{"purpose", purpose}});
+  }
+}
+
+void CollectCopies(Leader& leader, metrics::Samples& samples) {
+  for (const auto& [purpose, name] : {std::pair(CopyPurpose::kRepair, "repair"),
+                                      {CopyPurpose::kDrain, "drain"},
+                                      {CopyPurpose::kRebalance, "rebalance"},
+                                      {CopyPurpose::kSpread, "spread"},
+                                      {CopyPurpose::kRequested, "requested"}}) {
+    const CopyHistory::Totals& totals = leader.copies.scheduler.history().totals(purpose);
+    const metrics::Labels labels = {{"purpose", name}};
+    samples.Counter("ballast_master_copies_total", "Chunks copied between servers.", totals.done,
+                    labels);
+    samples.Counter("ballast_master_copy_failures_total", "Copies that failed.", totals.failed,
+                    labels);
+    samples.Counter("ballast_master_copied_bytes_total", "Bytes copied between servers.",
+                    totals.bytes, labels);
+  }
+  const v1::ProtectionState conversions = leader.conversions.State();
+  samples.Gauge("ballast_master_converting_shards",
+                "Shards that have yet to be converted to the wanted erasure profile.",
+                conversions.shards_left());
+  samples.Counter("ballast_master_converted_bytes_total",
+                  "Bytes converted to another erasure profile.", conversions.bytes_converted());
+}
+
+void CollectMigrations(Leader& leader, metrics::Samples& samples) {
+  const v1::ListMigrationsResponse report = leader.receiver.Report();
+  for (const bool incoming : {true, false}) {
+    const uint64_t shards = std::ranges::count_if(report.migrations(), [&](const auto& migration) {
+      return (migration.to_group() == leader.machine().group().value()) == incoming;
+    });
+    samples.Gauge("ballast_master_migrating_shards", "Shards that migrate to or from the group.",
+                  shards, {{"direction", incoming ? "in" : "out"}});
+  }
+}
+
+}  // namespace
+
+void CollectLeaderMetrics(Leader& leader, metrics::Samples& samples) {
+  samples.SetCommonLabels({{"group", absl::StrCat(leader.machine().group().value())}});
+  CollectContents(leader, samples);
+  CollectServers(leader, samples);
+  CollectRepair(leader, samples);
+  CollectBacklog(leader, samples);
+  CollectCopies(leader, samples);
+  CollectMigrations(leader, samples);
+}
+
+}  // namespace ballast::master

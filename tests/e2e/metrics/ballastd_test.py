@@ -1,0 +1,129 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The metrics of ballastd, which has every component."""
+
+import shutil
+import socket
+import ssl
+import unittest
+from pathlib import Path
+
+from botocore.exceptions import ClientError
+
+from disks.disk_case import KEY, SECRET, DiskCase, flip_bit
+from install.store_case import BALLASTD, FILES, http_status
+from scrapes import Scrape, await_scrape, documented, metrics_url, needs_promtool, promtool
+
+EXPIRY = "ballast_certificate_expiry_timestamp_seconds"
+REQUESTS = "ballast_s3_requests_total"
+
+
+class BallastdMetricsTest(DiskCase):
+
+    def serve(self, disks, *flags):
+        self.run_on(*disks, "--metrics-address", "127.0.0.1:0", "--access-key", KEY, "--secret-key", SECRET, *flags)
+        self.metrics = metrics_url(self.log.read_text())
+
+    def until(self, holds):
+        return await_scrape(self.metrics, holds)
+
+    @needs_promtool
+    def test_exactly_the_documented_metrics_are_exported_and_follow_the_conventions(self):
+        odd = self.scratch / 'a "quoted\\" disk é'
+        self.serve([self.scratch / "plain", odd])
+        self.store_files(self.client)
+        self.call("ballast", "secure")
+        scrape = self.until(lambda scrape: scrape.values(EXPIRY) and
+                            set(scrape.values("ballast_collector_success")) == {1})
+        self.maxDiff = None
+        self.assertEqual(scrape.metrics(), documented())
+        promtool("check", "metrics", stdin=scrape.text)
+        self.assertEqual(scrape.values("ballast_disk_health", disk=str(odd), state="ok"), [1])
+        self.assertEqual(scrape.values("ballast_build_info", program="ballastd",
+                                       version=self.call(BALLASTD, "--version").split()[1]), [1])
+        [expiry] = scrape.values(EXPIRY, certificate="node")
+        self.assertAlmostEqual((expiry - scrape.sum("process_start_time_seconds")) / 86400, 3 * 365, delta=2)
+        self.assertAlmostEqual(scrape.sum("process_open_fds"), len(list(Path(f"/proc/{self.process.pid}/fd").iterdir())),
+                               delta=30)
+        self.stop()
+
+    def test_requests_are_counted_without_their_names(self):
+        self.serve(self.paths(2))
+        self.client.create_bucket(Bucket="files")
+        before = self.until(lambda scrape: scrape.values("ballast_master_objects"))
+        for number in range(3):
+            self.put(f"private-{number}", bytes(100_000))
+        self.get("private-0")
+        with self.assertRaises(ClientError):
+            self.get("private-missing")
+        self.assertEqual(http_status(self.url, "/files/private-0"), 403)
+        scrape = self.until(lambda scrape: scrape.sum(REQUESTS, operation="GetObject") == 3 and
+                            scrape.sum("ballast_s3_request_duration_seconds_count", operation="GetObject") == 3 and
+                            scrape.sum("ballast_s3_sent_bytes_total", operation="GetObject") >= 100_000)
+        for operation, code, count in (("PutObject", "200", 3), ("GetObject", "200", 1), ("GetObject", "404", 1),
+                                       ("GetObject", "403", 1)):
+            self.assertEqual(scrape.values(REQUESTS, operation=operation, code=code), [count], (operation, code))
+        self.assertEqual(scrape.values("ballast_s3_received_bytes_total", operation="PutObject"), [300_000])
+        for name, added in (("master_objects", 3), ("master_chunks", 3), ("disk_chunks", 6), ("disk_writes_total", 6),
+                            ("disk_written_bytes_total", 600_000)):
+            self.assertEqual(scrape.sum(f"ballast_{name}") - before.sum(f"ballast_{name}"), added, name)
+        self.assertGreaterEqual(scrape.sum("ballast_disk_reads_total"), 1)
+        self.assertNotRegex(scrape.text, f"private|files|{KEY}")
+
+    def test_damage_and_lost_disks_show_with_their_repair(self):
+        disks = self.paths(3)
+        self.serve(disks, "--replicas", "2")
+        self.call("ballast", "settings", "--heartbeat-interval", "1s")
+        self.store_files(self.client)
+        self.assertEqual(Scrape(self.metrics).values("ballast_node_disk_up"), [1, 1, 1])
+        large = {disk: path for disk in disks for path in disk.glob("chunkserver/chunks/*/*")
+                 if path.stat().st_size > len(FILES["large"])}
+        first, second = large
+
+        # The third disk replaces the first.
+        shutil.rmtree(first)
+        self.until(lambda scrape: scrape.values("ballast_node_disk_up", disk=str(first)) == [0] and
+                   scrape.values("ballast_master_servers", state="dead") == [1] and
+                   scrape.sum("ballast_master_copied_bytes_total", purpose="repair") >= len(FILES["large"]) and
+                   scrape.values("ballast_master_degraded_chunks") == [0, 0, 0])
+
+        flip_bit(large[second], 1_000_000)
+        self.ask("fsck", "--deep")
+        self.until(lambda scrape: scrape.values("ballast_disk_errors_total", disk=str(second), kind="checksum") == [1])
+
+        # Nothing can replace the second.
+        shutil.rmtree(second)
+        self.until(lambda scrape: scrape.values("ballast_master_degraded_chunks", copies="1") == [2] and
+                   scrape.values("ballast_master_unavailable_chunks") == [0] and
+                   scrape.values("ballast_master_backlog_bytes", purpose="repair") ==
+                   [len(FILES["large"]) + len(FILES["LICENSE"])])
+
+    def test_the_expiry_is_that_of_the_s3_certificate_in_use(self):
+        def make_certificate(days):
+            self.call("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                      "-keyout", "key", "-out", "certificate", "-days", str(days), "-subj", "/CN=s3.test")
+            end = self.call("openssl", "x509", "-in", "certificate", "-noout", "-enddate")
+            return ssl.cert_time_to_seconds(end.strip().removeprefix("notAfter="))
+        first = make_certificate(2)
+        self.serve(self.paths(1), "--tls-certificate", "certificate", "--tls-key", "key")
+        self.assertEqual(Scrape(self.metrics).values(EXPIRY, certificate="s3"), [first])
+        second = make_certificate(90)
+        self.until(lambda scrape: scrape.values(EXPIRY, certificate="s3") == [second])
+
+    def test_request_metrics_can_be_turned_off(self):
+        self.serve(self.paths(1), "--no-request-metrics")
+        self.store_files(self.client)
+        scrape = self.until(lambda scrape: scrape.values("ballast_disk_writes_total"))
+        self.assertNotIn("ballast_s3_", scrape.text)
+
+    def test_a_bad_or_taken_address_is_refused(self):
+        [disk] = self.paths(1)
+        for address in ("9740", "127.0.0.1:", "127.0.0.1:65536", "127.0.0.1:0s", "127.0.0.1:0,127.0.0.1:0"):
+            self.assertIn("--metrics-address", self.call(BALLASTD, disk, "--metrics-address", address, status=2))
+        with socket.create_server(("127.0.0.1", 0)) as taken:
+            self.assertIn("the port is taken",
+                          self.refusal(disk, "--metrics-address", f"127.0.0.1:{taken.getsockname()[1]}"))
+        self.assertFalse(disk.exists())
+
+
+if __name__ == "__main__":
+    unittest.main()
