@@ -146,21 +146,21 @@ class LoginTest(ConsoleCase):
 class RightsTest(ConsoleCase):
 
     def test_a_user_has_the_rights_of_the_policy_and_no_commands(self):
-        admin = self.serve("--buckets", "home")
+        admin = self.serve("--buckets", "shared")
         admin.result("user create", "alice")
         policy = {"Version": "2012-10-17", "Statement": [
-            {"Effect": "Allow", "Action": "s3:*", "Resource": "arn:aws:s3:::home/alice/*"}]}
+            {"Effect": "Allow", "Action": "s3:*", "Resource": "arn:aws:s3:::shared/alice/*"}]}
         admin.result("policy set", user="alice", text=json.dumps(policy))
         alice = self.page_of_new_key(admin, user="alice")
         self.assertEqual(alice.send("GET", "/api/session").json["role"], "user")
-        self.assertEqual(alice.s3("PUT", "/home/alice/a", b"a").status, 200)
-        self.assertEqual(admin.s3("PUT", "/home/bob/b", b"b").status, 200)
-        link = alice.post("/api/share", bucket="home", key="bob/b", expires_s=60).json["url"]
-        for reply in (alice.s3("GET", "/home/bob/b"), alice.s3("PUT", "/other"), alice.command("status"), fetch(link),
+        self.assertEqual(alice.s3("PUT", "/shared/alice/a", b"a").status, 200)
+        self.assertEqual(admin.s3("PUT", "/shared/bob/b", b"b").status, 200)
+        link = alice.post("/api/share", bucket="shared", key="bob/b", expires_s=60).json["url"]
+        for reply in (alice.s3("GET", "/shared/bob/b"), alice.s3("PUT", "/other"), alice.command("status"), fetch(link),
                       alice.command("key create"), alice.send("GET", "/api/traffic"),
-                      alice.s3("PUT", "/home/alice/c", headers={"x-amz-copy-source": "/home/bob/b"})):
+                      alice.s3("PUT", "/shared/alice/c", headers={"x-amz-copy-source": "/shared/bob/b"})):
             self.assertEqual(reply.status, 403)
-        self.assertIn('"allowed": true', json.dumps(admin.result("explain access", "GetObject", "home/alice/a",
+        self.assertIn('"allowed": true', json.dumps(admin.result("explain access", "GetObject", "shared/alice/a",
                                                                  user="alice")))
 
     def test_limited_keys_of_the_store_cannot_administer_it(self):

@@ -22,6 +22,7 @@ ballast_test(s3_policy_test LABEL unit
   SOURCES s3/evaluator_test.cc s3/policy_test.cc s3/sessions_test.cc
   DEPS s3_http s3_policy)
 ballast_test(s3_metrics_test LABEL unit SOURCES s3/request_metrics_test.cc DEPS s3_metrics)
+ballast_test(s3_console_test LABEL unit SOURCES s3/console_test.cc DEPS s3_console_rules s3_traffic)
 ballast_test(s3_crypto_test LABEL unit SOURCES s3/frames_test.cc s3/key_ring_test.cc DEPS s3_crypto)
 ballast_test(s3_http_test LABEL unit
   SOURCES s3/authenticator_test.cc s3/checksum_test.cc s3/framing_test.cc s3/target_test.cc

@@ -1,0 +1,46 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A store grows and shrinks through the console alone, under S3 load."""
+
+import sys
+from pathlib import Path
+
+from console_case import Page
+
+sys.path.append(str(Path(__file__).resolve().parents[1] / "cluster"))
+
+import machines_case  # noqa: E402
+from s3_load import ACCESS_KEY, SECRET_KEY  # noqa: E402
+
+
+class MachinesTest(machines_case.MachinesCase):
+
+    def page(self, name):
+        page = Page(f"http://{self.machines[name].host}:9001", source="")
+        self.assertEqual(page.log_in(ACCESS_KEY, SECRET_KEY).status, 200)
+        return page
+
+    def invite(self, inviter, name):
+        token = self.page(inviter).result("invite")["token"]
+        self.machine(name).start("--join", token)
+
+    def test_1_the_first_invitation_secures_the_store_and_adds_a_machine(self):
+        self.found("one")
+        self.invite("one", "two")
+        self.wait_for_voters(self.named(["one", "two"]))
+        self.assertEqual(self.page("one").send("GET", "/metrics").status, 403)
+
+    def test_2_a_joined_machine_administers_the_cluster(self):
+        self.invite("two", "three")
+        self.invite("two", "four")
+        self.wait_for_voters(self.named(["one", "two", "three", "four"]))
+        page = self.page("two")
+        self.assertEqual(len(page.result("node list")["nodes"]), 4)
+        key = page.result("key create", read_only=True)
+        self.assertIn(key["id"], self.machines["one"].output("ballast", "key", "list"))
+        page.result("node remove", "four")
+        self.wait_for_voters(self.named(["one", "two", "three"]))
+        self.load.check()
+
+
+if __name__ == "__main__":
+    machines_case.main()
