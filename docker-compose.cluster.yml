@@ -29,7 +29,7 @@ services:
   node1:
     <<: *node
     hostname: node1
-    ports: ["9000:9000"]
+    ports: ["9000:9000", "127.0.0.1::9001"]  # the console gets a free port
     volumes: ["node1:/data"]
 
   node2:

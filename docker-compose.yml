@@ -182,7 +182,7 @@ services:
     environment:
       BALLAST_S3GATEWAY_CLUSTER: shardctl:7400
       BALLAST_S3GATEWAY_METRICS_ADDRESS: 0.0.0.0:9740
-    ports: ["${BALLAST_S3_PORT:-9000}:9000"]
+    ports: ["${BALLAST_S3_PORT:-9000}:9000", "127.0.0.1::9001"]  # the console gets a free port
     depends_on:
       shardctl: {condition: service_healthy}
       master1: {condition: service_healthy}

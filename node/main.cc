@@ -143,8 +143,8 @@ absl::StatusOr<int> Serve(Store& store, const Options& options, const s3::Endpoi
   if (!secret_supplied) {
     ASSIGN_OR_RETURN(key, ProvisionOwnKey(store, options));
   }
-  const OptionalConsole console =
-      s3::console::Console::Start(options.console, options.s3, *endpoint, store.client());
+  const OptionalConsole console = s3::console::Console::Start(
+      options.console, options.s3, *endpoint, store.client(), store.ClientAddresses());
   std::cout << Greeting(store, options, endpoint->port(), ConsoleLine(console), key) << std::flush;
   const int exit_code = WaitForStop();
   if (console.ok() && *console != nullptr) (*console)->Stop(kStopGrace);

@@ -47,7 +47,7 @@ class Conversion {
       return AccessKeys(*command_.client).SealAll();
     }
     RETURN_IF_ERROR(FindServers());
-    if (options_.out.empty() && !command_.in_server && !GetProcessSecurity().dials_tls &&
+    if (options_.out.empty() && !GetProcessSecurity().dials_tls &&
         absl::IsPermissionDenied(UseLocalCredentials(command_.options.cluster, cluster_id_))) {
       return absl::FailedPreconditionError(
           "you would lock yourself out: specify --out DIR for your administrator credentials");
@@ -113,7 +113,7 @@ class Conversion {
                           .status());
       return UseCredentialsDirectory(options_.out);
     }
-    return command_.in_server || GetProcessSecurity().dials_tls
+    return GetProcessSecurity().dials_tls
                ? absl::OkStatus()
                : UseLocalCredentials(command_.options.cluster, cluster_id_);
   }

@@ -23,7 +23,6 @@ struct Command {
   bool (*lacks_room)(const std::string& address, absl::Duration timeout) = nullptr;
   bool failed = false;  // something went wrong and has been said already
   std::optional<std::string> input = std::nullopt;  // if set, it replaces standard input
-  bool in_server = false;  // it runs in a server, whose credentials it must not replace
 
   bool notes_wanted() const;
   CallControl control() const { return {&cancel, std::nullopt}; }

@@ -230,20 +230,16 @@ absl::string_view StateName(v1::ServerState state) {
 }
 
 std::vector<ServerView> JoinServers(const ClusterStatus& status, bool with_removed) {
+  std::map<absl::string_view, const v1::ServerStatus*> by_id;
+  if (status.servers.ok()) {
+    for (const v1::ServerStatus& server : *status.servers) by_id[server.server_id()] = &server;
+  }
   std::vector<ServerView> views;
   for (const v1::RegisteredServer& registered : status.registry.servers()) {
     if (registered.state() == v1::SERVER_STATE_REMOVED && !with_removed) {
       continue;
     }
-    ServerView view{&registered, nullptr};
-    if (status.servers.ok()) {
-      for (const v1::ServerStatus& server : *status.servers) {
-        if (server.server_id() == registered.server_id()) {
-          view.status = &server;
-        }
-      }
-    }
-    views.push_back(view);
+    views.push_back({&registered, by_id[registered.server_id()]});
   }
   return views;
 }

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/str_join.h"
 #include "client/client.h"
 #include "common/base/log.h"
 #include "common/base/printable.h"
@@ -58,7 +59,8 @@ absl::StatusOr<int> Run(const EndpointFlags& flags, const console::ConsoleFlags&
                     RequestStop(2);
                   }});
   }
-  const auto web = console::Console::Start(console_flags, flags, *endpoint, *client);
+  const auto web = console::Console::Start(console_flags, flags, *endpoint, *client,
+                                           absl::StrJoin(cluster, ","));
   if (!web.ok()) {
     LogWarning("s3gateway.no_console",
                {{"error", web.status().message()}, {"fix", "choose another --console-address"}});

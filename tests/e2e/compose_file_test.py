@@ -130,7 +130,7 @@ class ComposeFileTest(unittest.TestCase):
         self.assertLessEqual({"master-a", "master-b"}, set(self.servers["master-c"]["depends_on"]))
 
     def test_nothing_is_privileged_and_only_s3_is_published(self):
-        self.assertEqual(self.services["s3gateway"]["ports"], ["${BALLAST_S3_PORT:-9000}:9000"])
+        self.assertEqual(self.services["s3gateway"]["ports"], ["${BALLAST_S3_PORT:-9000}:9000", "127.0.0.1::9001"])
         self.assertIn("--listen TEXT=0.0.0.0:9000", help_text("s3gateway"))
         for name, service in self.services.items():
             self.assertEqual(service["cap_drop"], ["ALL"], name)

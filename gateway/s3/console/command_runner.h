@@ -8,12 +8,24 @@
 #include "client/cancellation.h"
 #include "client/client.h"
 
+// Two ways to run a subcommand of `ballast`. Both block, and ignore this process's environment.
+
 namespace ballast::s3::console {
 
-// Runs a subcommand of `ballast` in this process, on this thread, and returns the response of
-// POST /api/command. The process's environment has no effect on it. `input` is its standard input.
-absl::StatusOr<std::string> RunInProcess(const std::vector<std::string>& command_line,
-                                         std::string input, client::Client& client,
-                                         client::Cancellation& cancel);
+struct CommandOutput {
+  std::string lines;  // of JSON
+  std::string notes;
+  bool failed = false;  // although it printed a result
+};
+
+// On this thread, with this process's credentials. `input` is its standard input.
+absl::StatusOr<CommandOutput> RunInProcess(const std::vector<std::string>& command_line,
+                                           std::string input, client::Client& client,
+                                           client::Cancellation& cancel);
+
+// With the program `ballast` in this program's directory. Credentials are process-wide, so only another
+// process can use those of an administrator, which a node gives to the store's user.
+absl::StatusOr<CommandOutput> RunInChild(const std::vector<std::string>& command_line,
+                                         const std::string& cluster, client::Cancellation& cancel);
 
 }  // namespace ballast::s3::console

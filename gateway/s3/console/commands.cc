@@ -22,6 +22,9 @@ struct CommandRow {
 
 constexpr size_t kMany = 1024;
 
+constexpr absl::string_view kAdministratorCommands[] = {"invite", "rebalance run", "rebalance stop",
+                                                        "repair all"};
+
 // The first row that fits decides. No flag here names a file or takes a secret, because requests are
 // written to the audit log.
 constexpr CommandRow kCommandRows[] = {
@@ -63,6 +66,9 @@ constexpr CommandRow kCommandRows[] = {
     {"bucket quota", Role::kAdmin, 2},
 };
 
+constexpr absl::string_view kStatusCommands[] = {"status", "servers",    "copies",   "migrations",
+                                                 "shards", "group list", "node list"};
+
 bool Fits(const CommandRow& row, const CommandRequest& request) {
   const std::vector<std::string> allowed = absl::StrSplit(row.flags, ' ', absl::SkipEmpty());
   return row.name == request.name && request.arguments.size() <= row.arguments_max &&
@@ -94,7 +100,9 @@ absl::StatusOr<CommandPlan> PlanCommand(const CommandRequest& request, Role role
   if (role < row->role) {
     return MakeError(kAccessDenied, "this needs an unrestricted key of the store's own account");
   }
-  CommandPlan plan{absl::StrSplit(row->name, ' '), row->role == Role::kAdmin};
+  CommandPlan plan{absl::StrSplit(row->name, ' '), row->role == Role::kAdmin,
+                   absl::c_linear_search(kStatusCommands, row->name),
+                   absl::c_linear_search(kAdministratorCommands, row->name)};
   std::vector<std::string>& line = plan.command_line;
   line.emplace_back("--json");
   if (!row->fixed.empty()) line.emplace_back(row->fixed);

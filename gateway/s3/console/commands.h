@@ -27,6 +27,8 @@ struct CommandRequest {
 struct CommandPlan {
   std::vector<std::string> command_line;
   bool changes = false;
+  bool is_status = false;  // it reports the state of servers, and nothing about users or objects
+  bool needs_administrator = false;  // a server's own certificate does not allow its RPCs
 };
 
 // No value in `request` can become a flag or name a file. AccessDenied if `role` may not run it;

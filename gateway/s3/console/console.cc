@@ -48,7 +48,8 @@ absl::Status ConsoleFlags::Validate() const {
 
 absl::StatusOr<std::unique_ptr<Console>> Console::Start(const ConsoleFlags& flags,
                                                         const EndpointFlags& s3, Endpoint& endpoint,
-                                                        client::Client& client) {
+                                                        client::Client& client,
+                                                        const std::string& cluster) {
   if (flags.address == "off") return std::unique_ptr<Console>();
   EndpointFlags own = s3;
   own.listen = flags.address.empty() ? DefaultAddress(s3.listen) : flags.address;
@@ -58,6 +59,7 @@ absl::StatusOr<std::unique_ptr<Console>> Console::Start(const ConsoleFlags& flag
         absl::StrReplaceAll(listening.status().message(), {{"--listen", "--console-address"}}));
   }
   ConsoleOptions options{.http = listening->http,
+                         .cluster = cluster,
                          .region = s3.region,
                          .s3_port = endpoint.port(),
                          .public_url = std::string(absl::StripSuffix(flags.public_url, "/")),

@@ -31,9 +31,11 @@ class Routes;
 class Console {
  public:
   // Serves when it returns; null if it is off. Fails if the address is invalid or taken; the endpoint is not affected.
+  // `cluster` is what `ballast --cluster` needs on this machine.
   static absl::StatusOr<std::unique_ptr<Console>> Start(const ConsoleFlags& flags,
                                                         const EndpointFlags& s3, Endpoint& endpoint,
-                                                        client::Client& client);
+                                                        client::Client& client,
+                                                        const std::string& cluster);
   ~Console();
 
   // Where this machine finds it.

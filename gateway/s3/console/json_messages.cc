@@ -2,9 +2,13 @@
 #include "gateway/s3/console/json_messages.h"
 
 #include <cstddef>
+#include <utility>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
@@ -30,6 +34,12 @@ absl::Status AppendValues(const nlohmann::json& value, std::vector<std::string>&
 
 std::string ToText(const nlohmann::json& body) {
   return body.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+absl::Status SendJsonText(int http_status, absl::string_view text, Response& response) {
+  response.AddHeader("Content-Type", "application/json");
+  response.AddHeader("Cache-Control", "no-store");
+  return response.Send(http_status, text);
 }
 
 S3Error ErrorOfCommand(const absl::Status& status) {
@@ -95,10 +105,15 @@ absl::StatusOr<CommandRequest> ParseCommandRequest(const nlohmann::json& object)
   return request;
 }
 
-absl::Status SendJsonText(int http_status, absl::string_view text, Response& response) {
-  response.AddHeader("Content-Type", "application/json");
-  response.AddHeader("Cache-Control", "no-store");
-  return response.Send(http_status, text);
+// The lines are not parsed again: the status of a large cluster is megabytes long.
+absl::Status SendCommandOutput(const CommandOutput& output, Response& response) {
+  const std::vector<absl::string_view> lines =
+      absl::StrSplit(output.lines, '\n', absl::SkipEmpty());
+  const std::string notes = ToText(std::string(absl::StripAsciiWhitespace(output.notes)));
+  return SendJsonText(200,
+                      absl::StrCat(R"({"output":[)", absl::StrJoin(lines, ","), R"(],"notes":)",
+                                   notes, R"(,"failed":)", output.failed ? "true" : "false", "}"),
+                      response);
 }
 
 absl::Status SendJson(const nlohmann::json& body, Response& response) {

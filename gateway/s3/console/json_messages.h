@@ -6,7 +6,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/string_view.h"
+#include "gateway/s3/console/command_runner.h"
 #include "gateway/s3/console/commands.h"
 #include "gateway/s3/http/request.h"
 #include "gateway/s3/http/response.h"
@@ -21,7 +21,7 @@ absl::StatusOr<nlohmann::json> ReadJsonObject(const Request& request);
 absl::StatusOr<std::string> StringField(const nlohmann::json& object, const char* name);
 absl::StatusOr<CommandRequest> ParseCommandRequest(const nlohmann::json& object);
 
-absl::Status SendJsonText(int http_status, absl::string_view text, Response& response);
+absl::Status SendCommandOutput(const CommandOutput& output, Response& response);
 absl::Status SendJson(const nlohmann::json& body, Response& response);
 // Returns the error's code and status. Sends nothing if the response has begun.
 S3Error SendJsonError(const absl::Status& status, Response& response);

@@ -27,6 +27,12 @@ void LoginTable::Add(const std::string& cookie_hash, Login login, SteadyTime now
   entries_[cookie_hash] = {std::move(login), now + kLifetime};
 }
 
+void LoginTable::Update(const std::string& cookie_hash, Login login) {
+  if (const auto found = entries_.find(cookie_hash); found != entries_.end()) {
+    found->second.login = std::move(login);
+  }
+}
+
 std::optional<Login> LoginTable::Find(const std::string& cookie_hash, SteadyTime now) const {
   const auto found = entries_.find(cookie_hash);
   if (found == entries_.end() || found->second.expires <= now) return std::nullopt;

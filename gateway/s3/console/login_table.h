@@ -8,6 +8,7 @@
 
 #include "absl/time/time.h"
 #include "common/base/steady_time.h"
+#include "gateway/s3/policy/evaluator.h"
 
 namespace ballast::s3::console {
 
@@ -15,6 +16,10 @@ struct Login {
   std::string access_key_id;
   std::string secret_hash;  // a login ends when its key gets another secret
   std::string csrf;
+  // For the time in which the store cannot look up the key.
+  iam::Principal last_principal = {};
+  SteadyTime used_at = {};
+  SteadyTime look_up_at = {};
 };
 
 // The sessions of the console, by the hash of their cookie. Pure.
@@ -27,6 +32,8 @@ class LoginTable {
 
   void Add(const std::string& cookie_hash, Login login, SteadyTime now);
   std::optional<Login> Find(const std::string& cookie_hash, SteadyTime now) const;
+  // Replaces a login that still exists.
+  void Update(const std::string& cookie_hash, Login login);
   void Remove(const std::string& cookie_hash) { entries_.erase(cookie_hash); }
 
  private:

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
@@ -20,6 +21,9 @@ namespace {
 constexpr ErrorCode kWrongKey{"InvalidCredentials", 401};
 constexpr ErrorCode kTooManyAttempts{"TooManyAttempts", 429};
 constexpr size_t kTokenBytes = 32;
+// A failed lookup takes as long as the client's retries, so it is not repeated for every request.
+constexpr absl::Duration kLookUpPause = absl::Seconds(30);
+constexpr absl::Duration kUnverifiedIdleMax = absl::Minutes(15);
 
 std::string NewToken() { return absl::BytesToHexString(security::RandomBytes(kTokenBytes)); }
 
@@ -47,6 +51,10 @@ void SetCookie(const Request& request, absl::string_view value, Response& respon
 
 absl::Status LoginEnded() { return MakeError(kLoginRequired, "log in with an access key"); }
 
+bool IsLoginEnded(const absl::Status& status) {
+  return ErrorOf(status).name == kLoginRequired.name;
+}
+
 }  // namespace
 
 absl::StatusOr<Visitor> Logins::Verify(const Login& login) {
@@ -62,7 +70,10 @@ absl::StatusOr<Visitor> Logins::Verify(const Login& login) {
   const absl::StatusOr<iam::Principal> principal =
       rights_.Identify(login.access_key_id, "", RealClock().WallNow());
   if (!principal.ok()) return failure(principal.status());
-  return Visitor{login, *secret, *principal};
+  return Visitor{
+      {login.access_key_id, login.secret_hash, login.csrf, *principal, RealClock().SteadyNow()},
+      *secret,
+      *principal};
 }
 
 absl::StatusOr<Visitor> Logins::LogIn(const std::string& access_key_id, const std::string& secret,
@@ -79,7 +90,7 @@ absl::StatusOr<Visitor> Logins::LogIn(const std::string& access_key_id, const st
                      absl::StrCat("too many failed logins; try again in ", seconds, " seconds"));
   }
   absl::StatusOr<Visitor> visitor = Verify({access_key_id, security::Sha256(secret), NewToken()});
-  if (!visitor.ok() && ErrorOf(visitor.status()).name == kLoginRequired.name) {
+  if (IsLoginEnded(visitor.status())) {
     return MakeError(kWrongKey, "the access key or the secret key is wrong");
   }
   const absl::MutexLock lock(&mu_);
@@ -98,14 +109,33 @@ void Logins::LogOut(const Request& request, Response& response) {
   table_.Remove(CookieHash(request));
 }
 
-absl::StatusOr<Visitor> Logins::Find(const Request& request) {
+absl::StatusOr<Visitor> Logins::Find(const Request& request, bool for_status) {
   const std::string hash = CookieHash(request);
+  const SteadyTime now = RealClock().SteadyNow();
   std::optional<Login> login;
   {
     const absl::MutexLock lock(&mu_);
-    login = table_.Find(hash, RealClock().SteadyNow());
+    login = table_.Find(hash, now);
   }
-  return login.has_value() ? Verify(*login) : LoginEnded();
+  if (!login.has_value()) return LoginEnded();
+  const bool may_go_on = for_status && now - login->used_at < kUnverifiedIdleMax;
+  absl::StatusOr<Visitor> visitor = Visitor{*login, "", login->last_principal, false};
+  if (!may_go_on || now >= login->look_up_at) {
+    absl::StatusOr<Visitor> verified = Verify(*login);
+    if (verified.ok() || !may_go_on || IsLoginEnded(verified.status())) {
+      visitor = std::move(verified);
+    } else {
+      visitor->login.look_up_at = RealClock().SteadyNow() + kLookUpPause;
+    }
+  }
+  const absl::MutexLock lock(&mu_);
+  if (visitor.ok()) {
+    visitor->login.used_at = now;
+    table_.Update(hash, visitor->login);
+  } else if (IsLoginEnded(visitor.status())) {
+    table_.Remove(hash);
+  }
+  return visitor;
 }
 
 }  // namespace ballast::s3::console

@@ -24,6 +24,7 @@ struct Visitor {
   Login login;
   std::string secret;
   iam::Principal principal;
+  bool verified = true;  // false: `principal` is the last known one, and `secret` is empty
 };
 
 // Logs users in and out, and finds the user of a request by its cookie. Logins are kept in memory.
@@ -37,7 +38,9 @@ class Logins {
                                 const Request& request, Response& response);
   void LogOut(const Request& request, Response& response);
   // kLoginRequired, also within a second after the key was removed, expired or changed.
-  absl::StatusOr<Visitor> Find(const Request& request);
+  // With `for_status`, a login that is in use outlasts an outage of the metadata, as not verified: the
+  // console must be able to show that outage.
+  absl::StatusOr<Visitor> Find(const Request& request, bool for_status);
 
  private:
   absl::StatusOr<Visitor> Verify(const Login& login);

@@ -9,6 +9,7 @@ namespace ballast::s3::console {
 
 struct ConsoleOptions {
   ServerOptions http;
+  std::string cluster;  // as for `ballast --cluster`
   std::string region;
   int s3_port = 0;
   std::string public_url;     // of S3, for links; empty: the console's host name with `s3_port`

@@ -130,7 +130,9 @@ absl::Status Routes::DispatchApi(Exchange& exchange) {
   const std::string route = absl::StrCat(request.method, " ", exchange.target.path);
   RETURN_IF_ERROR(CheckSameOrigin(request));
   if (route == "POST /api/login") return HandleLogin(exchange);
-  ASSIGN_OR_RETURN(exchange.visitor, logins_.Find(request));
+  const bool for_status = route == "GET /api/session" || route == "GET /api/traffic" ||
+                          route == "POST /api/command" || route == "POST /api/logout";
+  ASSIGN_OR_RETURN(exchange.visitor, logins_.Find(request, for_status));
   if (!IsRead(request) &&
       !security::SecretsEqual(request.Get(kCsrfHeader), exchange.visitor.login.csrf)) {
     return MakeError(kAccessDenied, "the page belongs to another login; reload it");
@@ -237,7 +239,11 @@ absl::Status Routes::HandleCommand(Exchange& exchange) {
   ASSIGN_OR_RETURN(const nlohmann::json body, ReadJsonObject(exchange.request));
   ASSIGN_OR_RETURN(const CommandRequest wanted, ParseCommandRequest(body));
   ASSIGN_OR_RETURN(std::string input, StringField(body, "input"));
-  const absl::StatusOr<CommandPlan> plan = PlanCommand(wanted, RoleOf(exchange.visitor.principal));
+  absl::StatusOr<CommandPlan> plan = PlanCommand(wanted, RoleOf(exchange.visitor.principal));
+  if (plan.ok() && !plan->is_status && !exchange.visitor.verified) {
+    ASSIGN_OR_RETURN(exchange.visitor, logins_.Find(exchange.request, /*for_status=*/false));
+    plan = PlanCommand(wanted, RoleOf(exchange.visitor.principal));
+  }
   // Pages poll, so commands that only read are recorded only if they are denied.
   if (plan.ok() ? plan->changes : ErrorOf(plan.status()).name == kAccessDenied.name) {
     exchange.operation = "ballast " + wanted.name;
@@ -249,9 +255,11 @@ absl::Status Routes::HandleCommand(Exchange& exchange) {
     exchange.detail = absl::StrJoin(words, " ");
   }
   RETURN_IF_ERROR(plan.status());
-  ASSIGN_OR_RETURN(const std::string output,
-                   RunInProcess(plan->command_line, std::move(input), client_, cancel_));
-  return SendJsonText(200, output, exchange.response);
+  ASSIGN_OR_RETURN(const CommandOutput output,
+                   plan->needs_administrator
+                       ? RunInChild(plan->command_line, options_.cluster, cancel_)
+                       : RunInProcess(plan->command_line, std::move(input), client_, cancel_));
+  return SendCommandOutput(output, exchange.response);
 }
 
 absl::Status Routes::HandleTraffic(Exchange& exchange) {

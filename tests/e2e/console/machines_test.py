@@ -37,9 +37,20 @@ class MachinesTest(machines_case.MachinesCase):
         self.assertEqual(len(page.result("node list")["nodes"]), 4)
         key = page.result("key create", read_only=True)
         self.assertIn(key["id"], self.machines["one"].output("ballast", "key", "list"))
+        for command in ("rebalance run", "rebalance stop", "repair all"):
+            page.result(command)
+        self.assertIn("--valid must be", page.command("invite", valid="999h").json["message"])
         page.result("node remove", "four")
         self.wait_for_voters(self.named(["one", "two", "three"]))
         self.load.check()
+
+    def test_3_an_open_page_shows_a_lost_majority_but_changes_nothing(self):
+        page = self.page("one")
+        self.load.release(*self.machines.values())
+        self.kill(*self.named(["two", "three"]))
+        self.wait_for("the status has no leader", lambda: page.command("status").json["failed"])
+        self.assertEqual(page.send("GET", "/api/session").json["role"], "admin")
+        self.assertEqual(page.command("key create").status, 503)
 
 
 if __name__ == "__main__":

@@ -84,6 +84,7 @@ spec:
             {{- end }}
           ports:
             - {name: s3, containerPort: 9000}
+            - {name: console, containerPort: 9001}
             - {name: controller, containerPort: 7400}
             - {name: master, containerPort: 7401}
             - {name: chunks, containerPort: 7402}
