@@ -1,7 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { PageHeader } from "../ui";
+import "./buckets.css";
+
+import { Route, Routes } from "react-router-dom";
+import { BucketList } from "./BucketList";
+import { BucketPage } from "./BucketPage";
+import { UploadPanel } from "./uploads/UploadPanel";
 
 export function BucketRoutes() {
-  return <PageHeader title="Buckets" />;
+  return (
+    <>
+      <Routes>
+        <Route index element={<BucketList />} />
+        <Route path=":bucket" element={<BucketPage tab="objects" />} />
+        <Route path=":bucket/settings" element={<BucketPage tab="settings" />} />
+      </Routes>
+      <UploadPanel />
+    </>
+  );
 }

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import { Checkbox, TextInput } from "@mantine/core";
+import { useInputState } from "@mantine/hooks";
+import { modals } from "@mantine/modals";
+import { runCommand } from "../api";
+import { DialogButtons } from "./forms/DialogButtons";
+import { Form } from "./forms/Form";
+import { useAccessChange } from "./queries";
+
+export function openCreateUser() {
+  modals.open({ title: "Create a user", children: <CreateUser /> });
+}
+
+function CreateUser() {
+  const [name, setName] = useInputState("");
+  const [displayName, setDisplayName] = useInputState("");
+  const [email, setEmail] = useInputState("");
+  const [createsBuckets, setCreatesBuckets] = useInputState(false);
+  const create = useAccessChange(async () => {
+    const flags = {
+      "display-name": displayName || undefined,
+      email: email || undefined,
+      "create-buckets": createsBuckets || undefined,
+    };
+    await runCommand("user create", { arguments: [name.trim()], flags });
+    modals.closeAll();
+  });
+  return (
+    <Form onSubmit={create.mutate}>
+      <TextInput
+        label="User name"
+        description="Letters, digits and -_.@+$. Policies and ACLs refer to it."
+        required
+        data-autofocus
+        autoCapitalize="none"
+        value={name}
+        onChange={setName}
+      />
+      <TextInput label="Display name" value={displayName} onChange={setDisplayName} />
+      <TextInput label="Email" type="email" value={email} onChange={setEmail} />
+      <Checkbox label="May create buckets, and owns them" checked={createsBuckets} onChange={setCreatesBuckets} />
+      <DialogButtons action="Create" mutation={create} />
+    </Form>
+  );
+}

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import { Alert, Stack, Text } from "@mantine/core";
+import { IconShieldCheck, IconShieldX } from "@tabler/icons-react";
+import { Facts } from "../ui/Facts";
+
+/** The output of `ballast explain access`. */
+export interface Decision {
+  allowed: boolean;
+  principal: string;
+  action: string;
+  resource: string;
+  reason: string;
+  object_missing?: boolean;
+}
+
+export function DecisionView({ decision }: { decision: Decision }) {
+  const { allowed, reason } = decision;
+  return (
+    <Stack gap="sm">
+      <Alert
+        color={allowed ? "teal" : "red"}
+        icon={allowed ? <IconShieldCheck /> : <IconShieldX />}
+        title={allowed ? "Allowed" : "Denied"}
+      >
+        {reason.charAt(0).toUpperCase() + reason.slice(1)}.
+      </Alert>
+      <Facts
+        facts={{
+          Principal: decision.principal,
+          Action: decision.action,
+          Resource: decision.resource,
+        }}
+      />
+      {decision.object_missing && (
+        <Text size="sm" c="dimmed">
+          The object does not exist, so no ACL or tags of it were considered.
+        </Text>
+      )}
+    </Stack>
+  );
+}

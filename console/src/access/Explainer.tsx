@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import { Autocomplete, Button, NativeSelect, SimpleGrid, Text, Textarea, TextInput } from "@mantine/core";
+import { useInputState } from "@mantine/hooks";
+import { useMutation } from "@tanstack/react-query";
+import { runCommand } from "../api";
+import { ErrorAlert, Panel } from "../ui";
+import { type Decision, DecisionView } from "./DecisionView";
+import { Form } from "./forms/Form";
+import { STORE_ACCOUNT, useKeys, useUsers } from "./queries";
+
+const COMMON_OPERATIONS = [
+  "GetObject",
+  "PutObject",
+  "DeleteObject",
+  "ListObjectsV2",
+  "ListObjectVersions",
+  "GetObjectTagging",
+  "PutObjectTagging",
+  "PutObjectRetention",
+  "CreateBucket",
+  "DeleteBucket",
+  "PutBucketPolicy",
+];
+
+export function Explainer() {
+  const users = [...(useUsers().data ?? []).map(({ name }) => name), STORE_ACCOUNT];
+  const keys = useKeys().data ?? [];
+  // The flag that names the caller, and its value: "user alice" or "key ID".
+  const [caller, setCaller] = useInputState("");
+  const [action, setAction] = useInputState("");
+  const [resource, setResource] = useInputState("");
+  const [version, setVersion] = useInputState("");
+  const [conditions, setConditions] = useInputState("");
+  const explain = useMutation({
+    mutationFn: async () => {
+      const [flag, name] = caller.split(" ");
+      const context = conditions.split("\n").filter((line) => line.trim());
+      const flags = {
+        ...(flag && { [flag]: name }),
+        "version-id": version.trim() || undefined,
+        context: context.length > 0 ? context : undefined,
+      };
+      const positional = [action.trim(), resource].filter(Boolean);
+      return (await runCommand<Decision>("explain access", { arguments: positional, flags })).output[0];
+    },
+  });
+  const callers = [
+    { value: "", label: "Anonymous" },
+    { group: "Accounts", items: users.map((name) => ({ value: `user ${name}`, label: name })) },
+    {
+      group: "Keys",
+      items: keys.map(({ id, user }) => ({ value: `key ${id}`, label: `${id} (${user ?? STORE_ACCOUNT})` })),
+    },
+  ];
+  return (
+    <SimpleGrid cols={{ base: 1, md: 2 }} style={{ alignItems: "start" }}>
+      <Panel title="Request">
+        <Form onSubmit={explain.mutate}>
+          <NativeSelect label="Caller" data={callers} value={caller} onChange={setCaller} />
+          <Autocomplete
+            label="Operation or action"
+            placeholder="GetObject or s3:GetObject"
+            required
+            data={COMMON_OPERATIONS}
+            value={action}
+            onChange={setAction}
+          />
+          <TextInput
+            label="Resource"
+            placeholder="bucket or bucket/key"
+            autoCapitalize="none"
+            value={resource}
+            onChange={setResource}
+          />
+          <TextInput label="Version id" placeholder="None" value={version} onChange={setVersion} />
+          <Textarea
+            label="Condition keys"
+            description="One KEY=VALUE on each line. Only the time and aws:SecureTransport=false are assumed."
+            placeholder={"aws:SourceIp=10.0.0.7\ns3:prefix=alice/"}
+            rows={2}
+            spellCheck={false}
+            value={conditions}
+            onChange={setConditions}
+          />
+          <Button type="submit" mr="auto" loading={explain.isPending}>
+            Explain
+          </Button>
+        </Form>
+      </Panel>
+      <Panel title="Decision">
+        <div aria-live="polite">
+          <ErrorAlert error={explain.error} />
+          {explain.data && <DecisionView decision={explain.data} />}
+          {explain.isIdle && (
+            <Text size="sm" c="dimmed">
+              Describe a request to see whether it is allowed, and which statement or grant decides. The request is not
+              sent.
+            </Text>
+          )}
+        </div>
+      </Panel>
+    </SimpleGrid>
+  );
+}

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import { Grid, NavLink, Paper, Text } from "@mantine/core";
+import { IconBucket, IconUser } from "@tabler/icons-react";
+import { useQuery } from "@tanstack/react-query";
+import { Link, useSearchParams } from "react-router-dom";
+import { runCommand } from "../api";
+import { getBucketPolicy, putBucketPolicy } from "../s3/buckets";
+import { ErrorAlert, Panel } from "../ui";
+import { PolicyEditor } from "./PolicyEditor";
+import { bucketExamples, userExamples } from "./policyExamples";
+import { ACCESS, useBucketNames, useUsers } from "./queries";
+
+interface Holder {
+  kind: "user" | "bucket";
+  name: string;
+}
+
+export function Policies() {
+  const [query] = useSearchParams();
+  const users = useUsers();
+  const buckets = useBucketNames();
+  const holders: Holder[] = [
+    ...(users.data ?? []).map(({ name }) => ({ kind: "user" as const, name })),
+    ...(buckets.data ?? []).map((name) => ({ kind: "bucket" as const, name })),
+  ];
+  const chosen = holders.find(({ kind, name }) => query.get(kind) === name);
+  return (
+    <Grid>
+      <Grid.Col span={{ base: 12, sm: 4, lg: 3 }}>
+        <Paper
+          component="nav"
+          aria-label="Users and buckets"
+          withBorder
+          p={6}
+          mah={{ base: 200, sm: "70vh" }}
+          style={{ overflowY: "auto" }}
+        >
+          <ErrorAlert error={users.error ?? buckets.error} />
+          {holders.map((holder) => (
+            <NavLink
+              key={`${holder.kind} ${holder.name}`}
+              component={Link}
+              to={`/access/policies?${new URLSearchParams({ [holder.kind]: holder.name })}`}
+              label={holder.name}
+              aria-label={`${holder.kind} ${holder.name}`}
+              aria-current={holder === chosen && "page"}
+              leftSection={holder.kind === "user" ? <IconUser size={16} /> : <IconBucket size={16} />}
+              bdrs="sm"
+              py={6}
+            />
+          ))}
+        </Paper>
+      </Grid.Col>
+      <Grid.Col span={{ base: 12, sm: 8, lg: 9 }}>
+        {chosen ? (
+          <HolderPolicy key={`${chosen.kind} ${chosen.name}`} {...chosen} />
+        ) : (
+          <Panel title="Policies">
+            <Text size="sm" c="dimmed">
+              Each user and each bucket has at most one policy. Select one to see or edit it.
+            </Text>
+          </Panel>
+        )}
+      </Grid.Col>
+    </Grid>
+  );
+}
+
+async function getUserPolicy(user: string): Promise<string> {
+  try {
+    return JSON.stringify((await runCommand("policy get", { flags: { user } })).output[0]);
+  } catch (error) {
+    if (error instanceof Error && error.message.includes("has no policy")) return "";
+    throw error;
+  }
+}
+
+function putUserPolicy(user: string, input: string): Promise<unknown> {
+  return input
+    ? runCommand("policy set", { flags: { user }, input })
+    : runCommand("policy remove", { flags: { user } });
+}
+
+function HolderPolicy({ kind, name }: Holder) {
+  const [get, put, examples] =
+    kind === "user"
+      ? [getUserPolicy, putUserPolicy, userExamples]
+      : [getBucketPolicy, putBucketPolicy, bucketExamples(name)];
+  const stored = useQuery({ queryKey: [ACCESS, "policy", kind, name], queryFn: () => get(name) });
+  return (
+    <Panel title={`Policy of the ${kind} ${name}`}>
+      <PolicyEditor stored={stored} store={(text) => put(name, text)} examples={examples} />
+    </Panel>
+  );
+}

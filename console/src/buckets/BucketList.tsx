@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import { Button, Group, Paper, Table, Text, TextInput } from "@mantine/core";
+import { IconBucket, IconPlus, IconSearch } from "@tabler/icons-react";
+import { useQuery } from "@tanstack/react-query";
+import { useState } from "react";
+import { Link } from "react-router-dom";
+import { Loaded } from "../access/forms/Loaded";
+import { useSession } from "../api";
+import { type Bucket, listBuckets } from "../s3/buckets";
+import { isDenied } from "../s3/error";
+import { ErrorAlert, formatBytes, formatCount, formatTime, PageHeader } from "../ui";
+import { openCreateBucket } from "./CreateBucket";
+import { Empty } from "./Empty";
+import { Name } from "./Name";
+import { OpenByName } from "./OpenByName";
+import { bucketPath } from "./paths";
+import { BUCKETS, type Usage, useUsage } from "./queries";
+import { FeatureBadges, QuotaBar } from "./UsageParts";
+
+const FILTER_FROM = 10;
+
+export function BucketList() {
+  const session = useSession();
+  const [filter, setFilter] = useState("");
+  const usage = useUsage();
+  const buckets = useQuery({
+    queryKey: [BUCKETS],
+    queryFn: () =>
+      listBuckets().catch((error) => {
+        if (!isDenied(error)) throw error;
+        return session.buckets.map((name) => ({ name, createdMs: Number.NaN }));
+      }),
+  });
+  const usedBytes = usage.data?.reduce((sum, one) => sum + one.used_bytes, 0);
+  const summary = [buckets.data && formatCount(buckets.data.length, "bucket"), usedBytes && formatBytes(usedBytes)];
+  const isUser = session.role === "user";
+  return (
+    <>
+      <PageHeader title="Buckets" description={summary.filter(Boolean).join(" · ")}>
+        {(filter || (buckets.data?.length ?? 0) >= FILTER_FROM) && (
+          <TextInput
+            aria-label="Filter buckets"
+            placeholder="Filter"
+            leftSection={<IconSearch size={16} />}
+            value={filter}
+            onChange={(event) => setFilter(event.target.value)}
+          />
+        )}
+        {!session.read_only && (
+          <Button leftSection={<IconPlus size={16} />} onClick={openCreateBucket}>
+            Create bucket
+          </Button>
+        )}
+      </PageHeader>
+      <ErrorAlert error={buckets.data && usage.error} title="Usage is not available" />
+      <Loaded query={buckets}>
+        {(all) => (
+          <Paper withBorder>
+            {all.length === 0 ? (
+              <Empty icon={<IconBucket />} title="No buckets">
+                {isUser ? "Your access key may not list any whole bucket." : "Create a bucket to store objects in."}
+              </Empty>
+            ) : (
+              <BucketTable
+                buckets={all.filter(({ name }) => name.toLowerCase().includes(filter.toLowerCase()))}
+                usage={isUser ? undefined : new Map(usage.data?.map((one) => [one.name, one]))}
+              />
+            )}
+          </Paper>
+        )}
+      </Loaded>
+      {isUser && <OpenByName />}
+    </>
+  );
+}
+
+function BucketTable({ buckets, usage }: { buckets: Bucket[]; usage?: Map<string, Usage> }) {
+  return (
+    <Table highlightOnHover verticalSpacing="sm" horizontalSpacing="md" aria-label="Buckets">
+      <Table.Thead>
+        <Table.Tr>
+          <Table.Th>Name</Table.Th>
+          {usage && (
+            <>
+              <Table.Th ta="right" visibleFrom="xs">
+                Objects
+              </Table.Th>
+              <Table.Th ta="right">Used</Table.Th>
+            </>
+          )}
+          <Table.Th visibleFrom="sm">Created</Table.Th>
+        </Table.Tr>
+      </Table.Thead>
+      <Table.Tbody>
+        {buckets.map(({ name, createdMs }) => {
+          const used = usage?.get(name);
+          return (
+            <Table.Tr key={name}>
+              <Table.Td>
+                <Group gap={6}>
+                  <Text component={Link} to={bucketPath(name)} className="row-link" size="sm" fw={600} mr={6}>
+                    <IconBucket size={20} color="var(--mantine-color-anchor)" />
+                    <Name>{name}</Name>
+                  </Text>
+                  {used && <FeatureBadges usage={used} />}
+                </Group>
+              </Table.Td>
+              {usage && (
+                <>
+                  <Table.Td className="fit-cell" ta="right" visibleFrom="xs">
+                    {used && formatCount(used.objects)}
+                  </Table.Td>
+                  <Table.Td className="fit-cell" ta="right" pl={{ sm: 40 }}>
+                    {used && formatBytes(used.used_bytes)}
+                    {used && used.quota_bytes > 0 && (
+                      <Text span inherit c="dimmed">{` of ${formatBytes(used.quota_bytes)}`}</Text>
+                    )}
+                    {used && <QuotaBar usage={used} />}
+                  </Table.Td>
+                </>
+              )}
+              <Table.Td className="fit-cell" c="dimmed" visibleFrom="sm">
+                {formatTime(createdMs)}
+              </Table.Td>
+            </Table.Tr>
+          );
+        })}
+      </Table.Tbody>
+    </Table>
+  );
+}

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import { Badge, Progress } from "@mantine/core";
+import type { Usage } from "./queries";
+
+export function FeatureBadges({ usage }: { usage: Usage }) {
+  return (
+    <>
+      {usage.versioning === "enabled" && <Badge>Versioned</Badge>}
+      {usage.versioning === "suspended" && <Badge color="gray">Versioning suspended</Badge>}
+      {usage.object_lock && <Badge color="grape">Object lock</Badge>}
+      {usage.default_encryption && <Badge color="blue">Encrypted</Badge>}
+    </>
+  );
+}
+
+/** Renders nothing without a quota. */
+export function QuotaBar({ usage }: { usage: Usage }) {
+  if (usage.quota_bytes === 0) return null;
+  const percent = Math.min(100, (100 * usage.used_bytes) / usage.quota_bytes);
+  const color = percent >= 100 ? "red" : percent >= 85 ? "orange" : undefined;
+  return <Progress value={percent} color={color} size="sm" mt={4} aria-label={`Quota used by ${usage.name}`} />;
+}

@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import { Checkbox, Divider, Fieldset, Stack, Switch, TextInput } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import { useState } from "react";
+import { Form } from "../../access/forms/Form";
+import { Loaded } from "../../access/forms/Loaded";
+import { SaveButton } from "../../access/forms/SaveButton";
+import { useSession } from "../../api";
+import { getLegalHold, getRetention, type LockMode, putLegalHold, putRetention, type Retention } from "../../s3/lock";
+import type { ObjectRef } from "../../s3/target";
+import { confirm, ErrorAlert, formatTime } from "../../ui";
+import { LockModeSelect } from "../LockModeSelect";
+import { BUCKETS, useChange } from "../queries";
+
+export function ObjectLock({ object }: { object: ObjectRef }) {
+  const hold = useQuery({ queryKey: [BUCKETS, object, "legal hold"], queryFn: () => getLegalHold(object) });
+  const retention = useQuery({ queryKey: [BUCKETS, object, "retention"], queryFn: () => getRetention(object) });
+  const setHold = useChange((on: boolean) => putLegalHold(object, on));
+  return (
+    <Fieldset variant="unstyled" disabled={useSession().read_only}>
+      <Stack>
+        <Loaded query={hold}>
+          {(on) => (
+            <Switch
+              label="Legal hold"
+              description="While it is on, this version cannot be deleted."
+              checked={setHold.isPending ? setHold.variables : on}
+              onChange={(event) => setHold.mutate(event.target.checked)}
+            />
+          )}
+        </Loaded>
+        <ErrorAlert error={setHold.error} />
+        <Divider />
+        <Loaded query={retention}>{(stored) => <RetentionForm object={object} stored={stored} />}</Loaded>
+      </Stack>
+    </Fieldset>
+  );
+}
+
+/** The value of a datetime-local input. */
+function localTime(unixMs: number): string {
+  return new Date(unixMs - new Date(unixMs).getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
+}
+
+function RetentionForm({ object, stored }: { object: ObjectRef; stored: Retention | null }) {
+  const [draft, setDraft] = useState<{ mode?: LockMode | ""; until?: string }>();
+  const [bypass, setBypass] = useState(false);
+  const { mode = stored?.mode ?? "", until = stored ? localTime(stored.untilMs) : "" } = draft ?? {};
+  const save = useChange((retention: Retention | null) => putRetention(object, retention, bypass));
+  const submit = async () => {
+    // The input has no seconds, so an unedited date would shorten the retention.
+    const untilMs = stored && draft?.until === undefined ? stored.untilMs : Date.parse(until);
+    const message = `Nobody will be able to delete this version or shorten its retention before ${formatTime(untilMs)}.`;
+    if (mode === "COMPLIANCE" && !(await confirm({ title: "Lock this version?", message, action: "Lock" }))) return;
+    save.mutate(mode ? { mode, untilMs } : null, { onSuccess: () => setDraft(undefined) });
+  };
+  return (
+    <Form onSubmit={submit}>
+      <LockModeSelect label="Retention" value={mode} onChange={(next) => setDraft({ ...draft, mode: next })} />
+      {mode && (
+        <TextInput
+          type="datetime-local"
+          label="Retain until"
+          required
+          value={until}
+          onChange={(event) => setDraft({ ...draft, until: event.target.value })}
+        />
+      )}
+      {stored?.mode === "GOVERNANCE" && (
+        <Checkbox
+          label="Bypass governance retention"
+          description="Needed to shorten or remove it."
+          checked={bypass}
+          onChange={(event) => setBypass(event.target.checked)}
+        />
+      )}
+      <SaveButton label="Save retention" changed={draft !== undefined} mutation={save} />
+    </Form>
+  );
+}

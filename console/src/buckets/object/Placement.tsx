@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import { Box, Group, Stack, Text } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import { Loaded } from "../../access/forms/Loaded";
+import { runCommand } from "../../api";
+import type { ObjectRef } from "../../s3/target";
+import { formatBytes, formatCount } from "../../ui";
+import { BUCKETS } from "../queries";
+
+/** A fragment is described as a chunk with one replica. */
+interface Chunk {
+  handle: string;
+  length_bytes: number;
+  wanted_replicas: number;
+  replicas: { server_id: string; name: string; standing: string }[];
+  need: string;
+  data_fragments: number;
+  parity_fragments: number;
+  fragments: Chunk[];
+}
+
+interface Explanation {
+  object: { is_inline: boolean; chunk_count: number };
+  chunks: Chunk[];
+}
+
+/** The disks that hold the copies or fragments of an object's current version. */
+export function Placement({ object: { bucket, key } }: { object: ObjectRef }) {
+  const explanation = useQuery({
+    queryKey: [BUCKETS, bucket, "placement", key],
+    queryFn: async () => (await runCommand<Explanation>("explain", { arguments: [`${bucket}/${key}`] })).output[0],
+    refetchInterval: 5000,
+  });
+  return (
+    <Loaded query={explanation}>
+      {(data) =>
+        data && (
+          <Stack>
+            <Text size="sm">{summaryOf(data)}</Text>
+            {data.chunks.map((chunk, index) => (
+              <ChunkRow key={index} chunk={chunk} number={index + 1} />
+            ))}
+          </Stack>
+        )
+      }
+    </Loaded>
+  );
+}
+
+function summaryOf({ object, chunks }: Explanation): string {
+  if (object.is_inline || object.chunk_count === 0) {
+    return "This object is small, so it is stored with its metadata, on every master of its group.";
+  }
+  const coded = chunks.find((chunk) => chunk.fragments.length > 0);
+  return [
+    `This object is stored in ${formatCount(object.chunk_count, "chunk")}.`,
+    coded && `Any ${coded.data_fragments} of a chunk's ${coded.fragments.length} fragments are enough to read it.`,
+    chunks.length < object.chunk_count && `The first ${chunks.length} chunks are shown.`,
+  ]
+    .filter(Boolean)
+    .join(" ");
+}
+
+function ChunkRow({ chunk, number }: { chunk: Chunk; number: number }) {
+  const { fragments, data_fragments: data } = chunk;
+  const layout =
+    fragments.length > 0
+      ? `erasure-coded as ${data}+${chunk.parity_fragments}`
+      : `${formatCount(chunk.wanted_replicas, "replica")} wanted`;
+  const needs = new Set([chunk, ...fragments].map(({ need }) => need).filter(Boolean));
+  return (
+    <section aria-label={`Chunk ${number}`}>
+      <Group gap={8} mb={6}>
+        <Text size="sm" fw={600}>
+          Chunk {number}
+        </Text>
+        <Text size="xs" c="dimmed">
+          {formatBytes(chunk.length_bytes)}, {layout}
+        </Text>
+        <Text size="xs" c="dimmed" ff="monospace" ml="auto">
+          {chunk.handle}
+        </Text>
+      </Group>
+      <div className="placement-tiles">
+        {fragments.length === 0 && <Tiles label="Copy" color="blue" holder={chunk} />}
+        {fragments.map((fragment, index) =>
+          index < data ? (
+            <Tiles key={fragment.handle} label={`Data ${index + 1}`} color="sea" holder={fragment} />
+          ) : (
+            <Tiles key={fragment.handle} label={`Parity ${index - data + 1}`} color="grape" holder={fragment} />
+          ),
+        )}
+      </div>
+      {[...needs].map((need) => (
+        <Text key={need} size="xs" mt={6}>
+          {need}
+        </Text>
+      ))}
+    </section>
+  );
+}
+
+function Tiles({ label, color, holder }: { label: string; color: string; holder: Chunk }) {
+  const replicas = holder.replicas.length > 0 ? holder.replicas : [{ server_id: "", name: "", standing: "missing" }];
+  return replicas.map(({ server_id, name, standing }) => {
+    const healthy = /^(counts, (not )?verified|just written)/.test(standing);
+    const shade = healthy ? color : "red";
+    return (
+      <Box
+        key={server_id}
+        className="placement-tile"
+        title={standing}
+        bg={`var(--mantine-color-${shade}-light)`}
+        c={`var(--mantine-color-${shade}-light-color)`}
+      >
+        <Text size="xs" fw={600}>
+          {label}
+        </Text>
+        <Text size="xs" c="var(--mantine-color-text)">
+          {name}
+        </Text>
+        {!healthy && <Text size="xs">{standing}</Text>}
+      </Box>
+    );
+  });
+}

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Keys are in the query of a route, because the router would normalize and decode them in its path.
+
+export interface Place {
+  /** A directory, followed by the start of a name to search for. */
+  prefix?: string;
+  /** Whether deleted objects are listed. */
+  deleted?: boolean;
+  /** The key whose details are open. */
+  object?: string;
+  version?: string;
+}
+
+export function placeOf(query: URLSearchParams): Place {
+  return {
+    prefix: query.get("prefix") ?? "",
+    deleted: query.has("deleted"),
+    object: query.get("object") || undefined,
+    version: query.get("version") || undefined,
+  };
+}
+
+export function bucketPath(bucket: string, place: Place = {}): string {
+  const entries = Object.entries(place).flatMap(([name, value]) => (value ? [[name, String(value)]] : []));
+  const query = new URLSearchParams(entries).toString();
+  return `/buckets/${encodeURIComponent(bucket)}${query && `?${query}`}`;
+}
+
+export function settingsPath(bucket: string): string {
+  return `${bucketPath(bucket)}/settings`;
+}
+
+/** Up to and including the last slash. */
+export function directoryOf(key: string): string {
+  return key.slice(0, key.lastIndexOf("/") + 1);
+}

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import { type QueryClient, useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
+import { runCommand, useSession } from "../api";
+import { getVersioning } from "../s3/buckets";
+import { getBucketLock } from "../s3/lock";
+
+/** The first element of every query key of these pages. */
+export const BUCKETS = "buckets";
+
+export interface Usage {
+  name: string;
+  versioning: "off" | "enabled" | "suspended";
+  object_lock: boolean;
+  default_encryption: boolean;
+  /** 0 if there is no quota. */
+  quota_bytes: number;
+  used_bytes: number;
+  objects: number;
+  object_bytes: number;
+  noncurrent_versions: number;
+  noncurrent_bytes: number;
+  uploads: number;
+  upload_bytes: number;
+}
+
+export function refreshBuckets(queries: QueryClient): Promise<void> {
+  return queries.invalidateQueries({ queryKey: [BUCKETS] });
+}
+
+/** A change that is pending until the page has been read again. It may have had an effect even if it failed. */
+export function useChange<Input = void>(change: (input: Input) => Promise<unknown>) {
+  const queries = useQueryClient();
+  return useMutation({ mutationFn: change, onSettled: () => refreshBuckets(queries) });
+}
+
+/** Of one bucket or all. It never has data for the role `user`, which may not run commands. */
+export function useUsage(bucket?: string) {
+  return useQuery({
+    queryKey: [BUCKETS, bucket, "usage"],
+    queryFn: async () => {
+      const result = await runCommand<{ buckets: Usage[] }>("bucket usage", { arguments: bucket ? [bucket] : [] });
+      return result.output[0]?.buckets ?? [];
+    },
+    enabled: useSession().role !== "user",
+  });
+}
+
+export function useVersioning(bucket: string) {
+  return useQuery({ queryKey: [BUCKETS, bucket, "versioning"], queryFn: () => getVersioning(bucket) });
+}
+
+/** Also true if the key may not read the setting, because it may still have rights to versions. */
+export function useMayHaveVersions(bucket: string): boolean {
+  const { data, isPending } = useVersioning(bucket);
+  return !isPending && data !== "Off";
+}
+
+export function useBucketLock(bucket: string) {
+  return useQuery({ queryKey: [BUCKETS, bucket, "lock"], queryFn: () => getBucketLock(bucket) });
+}

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import { Button, Group, Text } from "@mantine/core";
+import { useNavigate } from "react-router-dom";
+import { deleteBucket } from "../../s3/buckets";
+import { confirm, ErrorAlert, Panel } from "../../ui";
+import { openDelete } from "../DeleteDialog";
+import { useChange } from "../queries";
+
+export function DeleteBucket({ bucket }: { bucket: string }) {
+  const navigate = useNavigate();
+  const remove = useChange(async () => {
+    await deleteBucket(bucket);
+    navigate("/buckets");
+  });
+  const ask = async () => {
+    const message = `This deletes ${bucket} with its settings and incomplete uploads.`;
+    if (await confirm({ title: "Delete this bucket?", message, action: "Delete" })) remove.mutate();
+  };
+  return (
+    <Panel title="Delete">
+      <Text size="sm" c="dimmed" mb="sm">
+        A bucket can be deleted only when it has no objects and no versions.
+      </Text>
+      <ErrorAlert error={remove.error} />
+      <Group gap="xs">
+        <Button
+          size="xs"
+          variant="light"
+          color="red"
+          onClick={() => openDelete(bucket, { keys: [], prefixes: [""] }, remove.reset)}
+        >
+          Empty bucket
+        </Button>
+        <Button size="xs" variant="light" color="red" loading={remove.isPending} onClick={ask}>
+          Delete bucket
+        </Button>
+      </Group>
+    </Panel>
+  );
+}

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import { Checkbox, Fieldset, SimpleGrid, Stack, Switch, Text, TextInput } from "@mantine/core";
+import { modals } from "@mantine/modals";
+import { type ChangeEvent, useState } from "react";
+import { DialogButtons } from "../../access/forms/DialogButtons";
+import { Form } from "../../access/forms/Form";
+import { fieldsOf, type RuleFields, replaceRule, ruleOf, unknownElements } from "../../s3/lifecycle";
+import { useChange } from "../queries";
+import { TagFields } from "../TagFields";
+import { actionsText, filterText } from "./ruleText";
+
+type TextField = { [Name in keyof RuleFields]: RuleFields[Name] extends string ? Name : never }[keyof RuleFields];
+
+/** Edits `original`, or adds a rule. */
+export function RuleForm({ bucket, original }: { bucket: string; original?: Element }) {
+  const [fields, setFields] = useState(() => fieldsOf(original));
+  const set = (change: Partial<RuleFields>) => setFields({ ...fields, ...change });
+  const text = (name: TextField) => ({
+    value: fields[name],
+    onChange: (event: ChangeEvent<HTMLInputElement>) => set({ [name]: event.target.value }),
+  });
+  const number = (name: TextField, min = 1) => ({ ...text(name), type: "number", min });
+  const save = useChange(async () => {
+    await replaceRule(bucket, original, ruleOf(fields, original));
+    modals.closeAll();
+  });
+  const unknown = unknownElements(original);
+  const columns = { cols: { base: 1, xs: 2 }, spacing: "xs" };
+  return (
+    <Form onSubmit={save.mutate}>
+      <TextInput label="Name" data-autofocus {...text("id")} />
+      <Fieldset legend="Objects">
+        <Stack gap="xs">
+          <TextInput label="Prefix" placeholder="Whole bucket" {...text("prefix")} />
+          <SimpleGrid {...columns}>
+            <TextInput label="Larger than (bytes)" {...number("sizeAboveBytes", 0)} />
+            <TextInput label="Smaller than (bytes)" {...number("sizeBelowBytes")} />
+          </SimpleGrid>
+          <TagFields tags={fields.tags} onChange={(tags) => set({ tags })} />
+        </Stack>
+      </Fieldset>
+      <Fieldset legend="Actions">
+        <SimpleGrid {...columns} style={{ alignItems: "end" }}>
+          <TextInput label="Delete objects after (days)" {...number("expireDays")} />
+          <TextInput
+            type="date"
+            label="Or from a date on (UTC)"
+            value={fields.expireDate.slice(0, 10)}
+            onChange={({ target }) => set({ expireDate: target.value && `${target.value}T00:00:00Z` })}
+          />
+          <TextInput label="Delete earlier versions after (days)" {...number("noncurrentDays")} />
+          <TextInput label="Earlier versions to keep" {...number("noncurrentKept", 0)} />
+          <TextInput label="Abort incomplete uploads after (days)" {...number("abortDays")} />
+          <Checkbox
+            label="Remove delete markers without versions"
+            pb={8}
+            checked={fields.removeMarkers}
+            onChange={(event) => set({ removeMarkers: event.target.checked })}
+          />
+        </SimpleGrid>
+      </Fieldset>
+      <Switch
+        label="Enabled"
+        description={`${actionsText(fields)} Applies to: ${filterText(fields)}.`}
+        checked={fields.enabled}
+        onChange={(event) => set({ enabled: event.target.checked })}
+      />
+      {unknown.length > 0 && (
+        <Text size="xs" c="dimmed">
+          These elements of the rule stay as they are: {unknown.join(", ")}.
+        </Text>
+      )}
+      <DialogButtons action="Save rule" mutation={save} />
+    </Form>
+  );
+}

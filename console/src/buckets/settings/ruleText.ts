@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Describes a lifecycle rule in words.
+
+import type { RuleFields } from "../../s3/lifecycle";
+import { formatBytes, formatCount } from "../../ui";
+import { visibleName } from "../Name";
+
+export function filterText(rule: RuleFields): string {
+  const conditions = [
+    rule.prefix && `prefix ${visibleName(rule.prefix)}`,
+    ...rule.tags.map(({ key, value }) => `tag ${key}=${value}`),
+    rule.sizeAboveBytes && `larger than ${formatBytes(Number(rule.sizeAboveBytes))}`,
+    rule.sizeBelowBytes && `smaller than ${formatBytes(Number(rule.sizeBelowBytes))}`,
+  ];
+  return conditions.filter(Boolean).join(", ") || "whole bucket";
+}
+
+export function actionsText(rule: RuleFields): string {
+  const after = (days: string) => (days ? ` after ${formatCount(Number(days), "day")}` : "");
+  const except = rule.noncurrentKept && `, except the newest ${rule.noncurrentKept}`;
+  const actions = [
+    rule.expireDays && `Deletes objects${after(rule.expireDays)}.`,
+    rule.expireDate && `Deletes objects from ${rule.expireDate.slice(0, 10)} on.`,
+    (rule.noncurrentDays || except) && `Deletes earlier versions${after(rule.noncurrentDays)}${except}.`,
+    rule.removeMarkers && "Removes delete markers that have no versions.",
+    rule.abortDays && `Aborts incomplete uploads${after(rule.abortDays)}.`,
+  ];
+  return actions.filter(Boolean).join(" ") || "Has no effect.";
+}

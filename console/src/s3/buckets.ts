@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import { unlessAbsent } from "./error";
+import { request, requestXml } from "./request";
+import { child, children, element, text } from "./xml";
+
+export interface Bucket {
+  name: string;
+  createdMs: number;
+}
+
+export type Versioning = "Off" | "Enabled" | "Suspended";
+
+export async function listBuckets(): Promise<Bucket[]> {
+  const root = await requestXml("GET", {});
+  return children(child(root, "Buckets"), "Bucket").map((bucket) => ({
+    name: text(bucket, "Name"),
+    createdMs: Date.parse(text(bucket, "CreationDate")),
+  }));
+}
+
+export async function createBucket(bucket: string, objectLock: boolean): Promise<void> {
+  await request("PUT", { bucket }, { headers: objectLock ? { "x-amz-bucket-object-lock-enabled": "true" } : {} });
+}
+
+export async function deleteBucket(bucket: string): Promise<void> {
+  await request("DELETE", { bucket });
+}
+
+export async function getVersioning(bucket: string): Promise<Versioning> {
+  const root = await requestXml("GET", { bucket }, { query: { versioning: "" } });
+  return (text(root, "Status") || "Off") as Versioning;
+}
+
+export async function putVersioning(bucket: string, status: Exclude<Versioning, "Off">): Promise<void> {
+  const body = element("VersioningConfiguration", element("Status", status));
+  await request("PUT", { bucket }, { query: { versioning: "" }, body });
+}
+
+/** Empty if the bucket has no policy. */
+export async function getBucketPolicy(bucket: string): Promise<string> {
+  const response = await unlessAbsent("NoSuchBucketPolicy", request("GET", { bucket }, { query: { policy: "" } }));
+  return response?.text() ?? "";
+}
+
+/** An empty policy removes it. */
+export async function putBucketPolicy(bucket: string, policy: string): Promise<void> {
+  const query = { policy: "" };
+  await (policy ? request("PUT", { bucket }, { query, body: policy }) : request("DELETE", { bucket }, { query }));
+}

@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import { unlessAbsent } from "./error";
+import { request, requestXml } from "./request";
+import { type Tag, tagElement, tagsIn } from "./tags";
+import { child, children, copyOf, element, optional, text } from "./xml";
+
+/** What the console can edit of a rule. Numbers are decimal text, and empty if they are not set. */
+export interface RuleFields {
+  id: string;
+  enabled: boolean;
+  prefix: string;
+  tags: Tag[];
+  sizeAboveBytes: string;
+  sizeBelowBytes: string;
+  expireDays: string;
+  expireDate: string;
+  removeMarkers: boolean;
+  noncurrentDays: string;
+  noncurrentKept: string;
+  abortDays: string;
+}
+
+const query = { lifecycle: "" };
+const KNOWN: Record<string, string[]> = {
+  Rule: [
+    "ID",
+    "Status",
+    "Prefix",
+    "Filter",
+    "Expiration",
+    "NoncurrentVersionExpiration",
+    "AbortIncompleteMultipartUpload",
+  ],
+  Filter: ["And", "Prefix", "Tag", "ObjectSizeGreaterThan", "ObjectSizeLessThan"],
+  Expiration: ["Days", "Date", "ExpiredObjectDeleteMarker"],
+  NoncurrentVersionExpiration: ["NoncurrentDays", "NewerNoncurrentVersions"],
+  AbortIncompleteMultipartUpload: ["DaysAfterInitiation"],
+};
+
+function conditionsOf(rule: Element | undefined): Element | undefined {
+  return child(rule, "Filter", "And") ?? child(rule, "Filter");
+}
+
+function unknownIn(rule: Element | undefined, section: string): Element[] {
+  const parent = section === "Rule" ? rule : section === "Filter" ? conditionsOf(rule) : child(rule, section);
+  return [...(parent?.children ?? [])].filter((part) => !KNOWN[section]?.includes(part.localName));
+}
+
+/** The names of the elements that `RuleFields` does not cover. */
+export function unknownElements(rule: Element | undefined): string[] {
+  return Object.keys(KNOWN).flatMap((section) => unknownIn(rule, section).map((part) => part.localName));
+}
+
+/** Those of a new rule if `rule` is undefined. */
+export function fieldsOf(rule: Element | undefined): RuleFields {
+  const conditions = conditionsOf(rule);
+  const value = (parent: Element | undefined, ...path: string[]) => text(parent, ...path).trim();
+  return {
+    id: value(rule, "ID"),
+    enabled: value(rule, "Status") !== "Disabled",
+    prefix: text(conditions, "Prefix") || text(rule, "Prefix"),
+    tags: tagsIn(conditions),
+    sizeAboveBytes: value(conditions, "ObjectSizeGreaterThan"),
+    sizeBelowBytes: value(conditions, "ObjectSizeLessThan"),
+    expireDays: value(rule, "Expiration", "Days"),
+    expireDate: value(rule, "Expiration", "Date"),
+    removeMarkers: value(rule, "Expiration", "ExpiredObjectDeleteMarker") === "true",
+    noncurrentDays: value(rule, "NoncurrentVersionExpiration", "NoncurrentDays"),
+    noncurrentKept: value(rule, "NoncurrentVersionExpiration", "NewerNoncurrentVersions"),
+    abortDays: value(rule, "AbortIncompleteMultipartUpload", "DaysAfterInitiation"),
+  };
+}
+
+/** A rule with these fields, and with all unknown elements of `original`. */
+export function ruleOf(fields: RuleFields, original?: Element): Element {
+  const content = (name: string, known: (Element | undefined)[]) => [
+    ...known.filter((part) => part !== undefined),
+    ...unknownIn(original, name).map(copyOf),
+  ];
+  const action = (name: string, ...known: (Element | undefined)[]) => {
+    const parts = content(name, known);
+    return parts.length > 0 ? element(name, ...parts) : undefined;
+  };
+  const conditions = content("Filter", [
+    optional("Prefix", fields.prefix),
+    ...fields.tags.map(tagElement),
+    optional("ObjectSizeGreaterThan", fields.sizeAboveBytes),
+    optional("ObjectSizeLessThan", fields.sizeBelowBytes),
+  ]);
+  const parts = content("Rule", [
+    optional("ID", fields.id),
+    element("Status", fields.enabled ? "Enabled" : "Disabled"),
+    element("Filter", conditions.length > 1 ? element("And", ...conditions) : conditions[0]),
+    action(
+      "Expiration",
+      optional("Days", fields.expireDays),
+      optional("Date", fields.expireDate),
+      optional("ExpiredObjectDeleteMarker", fields.removeMarkers ? "true" : ""),
+    ),
+    action(
+      "NoncurrentVersionExpiration",
+      optional("NoncurrentDays", fields.noncurrentDays),
+      optional("NewerNoncurrentVersions", fields.noncurrentKept),
+    ),
+    action("AbortIncompleteMultipartUpload", optional("DaysAfterInitiation", fields.abortDays)),
+  ]);
+  return element("Rule", ...parts);
+}
+
+export async function getLifecycle(bucket: string): Promise<Element[]> {
+  return children(await unlessAbsent("NoSuchLifecycleConfiguration", requestXml("GET", { bucket }, { query })), "Rule");
+}
+
+/**
+ * Adds a rule if `original` is undefined, and removes one if `replacement` is. S3 can only store all rules at once,
+ * so they are read again first, to keep what others have changed since the page was loaded.
+ */
+export async function replaceRule(bucket: string, original?: Element, replacement?: Element): Promise<void> {
+  const stored = await getLifecycle(bucket);
+  const index = original ? stored.findIndex((rule) => copyOf(rule).isEqualNode(copyOf(original))) : stored.length;
+  if (index < 0) throw new Error("Someone else has changed this rule. Open it again.");
+  const rules = stored.toSpliced(index, 1, ...(replacement ? [replacement] : []));
+  const body = element("LifecycleConfiguration", ...rules.map(copyOf));
+  await (rules.length > 0 ? request("PUT", { bucket }, { query, body }) : request("DELETE", { bucket }, { query }));
+}

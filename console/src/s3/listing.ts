@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import { requestXml } from "./request";
+import type { Query } from "./target";
+import { children, text } from "./xml";
+
+/** An object, a version or a delete marker. */
+export interface Entry {
+  key: string;
+  sizeBytes: number;
+  modifiedMs: number;
+  /** Only in listings of versions. */
+  versionId?: string;
+  isLatest: boolean;
+  isDeleteMarker: boolean;
+}
+
+export interface Page {
+  prefixes: string[];
+  entries: Entry[];
+  /** Absent on the last page. */
+  next?: Query;
+}
+
+export interface ListOptions {
+  bucket: string;
+  prefix: string;
+  delimiter?: string;
+  /** List versions and delete markers, newest first for each key. */
+  versions?: boolean;
+  limit: number;
+  /** The `next` of the previous page. */
+  after?: Query;
+  signal?: AbortSignal;
+}
+
+function nameOf(parent: Element, name: string): string {
+  return decodeURIComponent(text(parent, name));
+}
+
+function entryOf(element: Element): Entry {
+  return {
+    key: nameOf(element, "Key"),
+    sizeBytes: Number(text(element, "Size")),
+    modifiedMs: Date.parse(text(element, "LastModified")),
+    versionId: text(element, "VersionId") || undefined,
+    isLatest: text(element, "IsLatest") !== "false",
+    isDeleteMarker: element.localName === "DeleteMarker",
+  };
+}
+
+function nextOf(root: Element, versions: boolean): Query | undefined {
+  if (text(root, "IsTruncated") !== "true") return undefined;
+  return versions
+    ? { "key-marker": nameOf(root, "NextKeyMarker"), "version-id-marker": text(root, "NextVersionIdMarker") }
+    : { "continuation-token": text(root, "NextContinuationToken") };
+}
+
+/** Makes one request, however large the bucket is. */
+export async function listPage(options: ListOptions): Promise<Page> {
+  const { bucket, prefix, delimiter, versions = false, limit, after, signal } = options;
+  const kind = versions ? { versions: "" } : { "list-type": "2" };
+  const query = { ...kind, prefix, delimiter, "max-keys": String(limit), "encoding-type": "url", ...after };
+  const root = await requestXml("GET", { bucket }, { query, signal });
+  return {
+    prefixes: children(root, "CommonPrefixes").map((common) => nameOf(common, "Prefix")),
+    entries: [...root.children]
+      .filter((element) => ["Contents", "Version", "DeleteMarker"].includes(element.localName))
+      .map(entryOf),
+    next: nextOf(root, versions),
+  };
+}
+
+/** A page of the versions of exactly `key`. They precede those of all longer keys with that prefix. */
+export async function listVersionsOf(key: string, options: Omit<ListOptions, "prefix" | "versions">): Promise<Page> {
+  const page = await listPage({ ...options, prefix: key, versions: true });
+  const entries = page.entries.filter((entry) => entry.key === key);
+  return { prefixes: [], entries, next: entries.length === page.entries.length ? page.next : undefined };
+}

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import { expect, test } from "../support/fixtures";
+import { button, dialog, fillBucket, panel, read } from "./helpers";
+
+test("quota, versioning, lock, tags and policy are saved, and errors are shown", async ({ page, open, api, store }) => {
+  await fillBucket(api, "settings", []);
+  await open("/buckets/settings/settings");
+  const save = async (title: string, label: string) => {
+    await button(panel(page, title), label).click();
+    await expect(panel(page, title).getByRole("status")).toHaveText("Saved");
+  };
+
+  await page.getByRole("textbox", { name: "Quota" }).fill("plenty");
+  await button(page, "Save quota").click();
+  await expect(panel(page, "Usage and quota").getByRole("alert")).toContainText("SIZE");
+  await page.getByRole("textbox", { name: "Quota" }).fill("5 GiB");
+  await save("Usage and quota", "Save quota");
+  expect(await store.ballast("bucket", "quota", "settings")).toMatchObject([{ quota_bytes: 5 * 2 ** 30 }]);
+
+  await page.getByRole("switch", { name: "Keep versions" }).click();
+  await button(dialog(page, "Enable versioning?"), "Enable").click();
+  await button(page, "Enable object lock").click();
+  await button(dialog(page, "Enable object lock?"), "Enable").click();
+  await page.getByLabel("Retention of new versions").selectOption("Governance");
+  await page.getByLabel("Period").fill("7");
+  await save("Object lock", "Save retention");
+  expect(await read(api, "/settings?object-lock")).toContain("<Mode>GOVERNANCE</Mode><Days>7</Days>");
+
+  await button(page, "Add tag").click();
+  await page.getByLabel("Key of tag 1").fill("owner");
+  await save("Tags", "Save tags");
+  expect(await read(api, "/settings?tagging")).toContain("<Key>owner</Key>");
+
+  await page.getByLabel("Policy in JSON").fill("{");
+  await button(page, "Save policy").click();
+  await expect(panel(page, "Bucket policy").getByRole("alert")).toContainText("JSON");
+  await button(page, "Examples").click();
+  await page.getByRole("menuitem", { name: "Anyone may download" }).click();
+  await save("Bucket policy", "Save policy");
+  expect(await read(api, "/settings?policy")).toContain("arn:aws:s3:::settings/public/*");
+});
+
+test("editing lifecycle rules keeps unknown elements and others' changes", async ({ page, open, api }) => {
+  const transition =
+    "<NoncurrentVersionTransition><NoncurrentDays>3</NoncurrentDays><StorageClass>GLACIER</StorageClass></NoncurrentVersionTransition>";
+  const allVersions = "<ExpiredObjectAllVersions>true</ExpiredObjectAllVersions>";
+  const rule = (id: string, rest = "") =>
+    `<Rule><ID>${id}</ID><Status>Enabled</Status><Prefix>${id}/</Prefix><Expiration><Days>9</Days>${allVersions}</Expiration>${rest}</Rule>`;
+  const put = (rules: string) =>
+    api.s3("PUT", "/rules?lifecycle", `<LifecycleConfiguration>${rules}</LifecycleConfiguration>`);
+  await fillBucket(api, "rules", []);
+  await put(rule("logs", transition));
+  await open("/buckets/rules/settings");
+  const lifecycle = panel(page, "Lifecycle rules");
+
+  await button(page, "Edit logs").click();
+  await put(rule("logs", transition) + rule("meanwhile"));
+  await page.getByLabel("Delete objects after").fill("30");
+  await page.getByLabel("Larger than").fill("1024");
+  await button(page, "Save rule").click();
+  await expect(lifecycle).toContainText("prefix logs/, larger than 1.0 KiBDeletes objects after 30 days.");
+  const stored = await read(api, "/rules?lifecycle");
+  for (const kept of [transition, `<Days>30</Days>${allVersions}`, rule("meanwhile")]) expect(stored).toContain(kept);
+
+  await button(page, "Add rule").click();
+  await button(page, "Save rule").click();
+  await expect(page.getByRole("dialog").getByRole("alert")).toContainText("at least one action");
+  await page.getByLabel("Abort incomplete uploads after").fill("2");
+  await button(page, "Save rule").click();
+  await expect(lifecycle).toContainText("Aborts incomplete uploads after 2 days.");
+  await button(page, "Remove logs").click();
+  await button(dialog(page, "Remove this rule?"), "Remove").click();
+  await expect(lifecycle).not.toContainText("logs");
+  expect((await read(api, "/rules?lifecycle")).match(/<Rule>/g)).toHaveLength(2);
+});
