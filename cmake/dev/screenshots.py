@@ -26,9 +26,9 @@ from machines import TIMEOUT_SECONDS, Machine, has_designed_voters
 TOP = Path(__file__).resolve().parents[2]
 BINARIES = Path(os.environ.get("BALLAST_BIN", TOP / "build/release/bin"))
 KEYS = {"AWS_ACCESS_KEY_ID": "admin", "AWS_SECRET_ACCESS_KEY": "screenshots-only"}
-DISK_MIB = (256, 256, 320, 384)
-PHOTOS = [f"2026/lisbon/IMG_{4100 + 3 * number}.jpg" for number in range(150)]
-LOAD_SECONDS = 120  # fills the charts
+DISK_MIB = (384, 384, 512, 448)
+PHOTOS = [f"2026/lisbon/IMG_{4100 + 3 * number}.jpg" for number in range(110)]
+LOAD_SECONDS = 185  # fills the charts
 
 
 def start_cluster(machines: list[Machine]) -> None:
@@ -81,7 +81,7 @@ def show_cluster(machines: list[Machine], directory: Path) -> None:
     try:
         time.sleep(LOAD_SECONDS)
         take_pictures(first, directory, {
-            "overview": ("/overview", ".recharts-area", "light", 800),
+            "overview": ("/overview", ".recharts-area", "light", 790),
             "bucket": (f"/buckets/photos?prefix=2026/lisbon/&object={PHOTOS[2]}", "text=IMG_4112", "light", 800)})
         # Slow enough for the work to last until the picture is taken.
         first.output("ballast", "settings", "--repair-mbps-total", "1", "--rebalance-mbps-total", "1")

@@ -2,27 +2,39 @@
 
 import { expect, test } from "./support/fixtures";
 import { joinSecondGroup } from "./support/secondGroup";
+import type { Key, Store } from "./support/store";
 
-test("shards follow a second group, and a stuck migration says why", async ({ page, startStore, open }) => {
+/** A key that stays valid without group 2. Keys are stored as objects, in a shard that depends on their random id. */
+async function createKeyInGroup1(store: Store): Promise<Key> {
+  const objects = async () =>
+    (await store.ballast<{ members: { object_count: number }[] }>("status"))[0]?.members[0]?.object_count;
+  const before = await objects();
+  for (;;) {
+    const key = await store.createKey();
+    if ((await objects()) !== before) return key;
+  }
+}
+
+test("shards are shown by group, and a stuck migration says why", async ({ page, startStore, open }) => {
   const store = await startStore({ disks: ["a"] });
-  await open("/groups", { store });
-  await expect(page.getByRole("region", { name: "Group 1" })).toContainText("256 shards");
-  await page.getByRole("button", { name: "Shard 7: group 1" }).click();
-  await expect(page.getByText(/^Shard 7: group 1; \d+ objects?, 0 chunks$/)).toBeVisible();
-
   const master = await joinSecondGroup(store);
+  const firstOfGroup1 = page.getByRole("button", { name: /^Shard \d+: group 1$/ }).first();
   try {
+    await open("/groups", { store, key: await createKeyInGroup1(store) });
     await expect(page.getByRole("region", { name: "Group 2" })).toContainText("128 shards");
     await expect(page.getByRole("button", { name: /^Shard \d+: group 2$/ })).toHaveCount(128);
+    await firstOfGroup1.click();
+    await expect(page.getByText(/^Shard \d+: group 1; \d+ objects?, 0 chunks$/)).toBeVisible();
   } finally {
     master.kill("SIGKILL");
   }
 
-  const [map] = await store.ballast<{ shards: { shard: number; group_id: number }[] }>("shards");
-  const shard = map?.shards.find((one) => one.group_id === 1)?.shard;
-  await store.ballast("shard", "move", `${shard}`, "2", "--no-wait");
+  const shard = `${(await firstOfGroup1.getAttribute("title"))?.match(/\d+/)}`;
+  await store.ballast("shard", "move", shard, "2", "--no-wait");
   await expect(page.getByRole("region", { name: "Group 2" })).toContainText("No leader");
   const migrations = page.getByRole("region", { name: "Migrations" });
   await expect(migrations).toContainText(`Shard ${shard}: group 1 to group 2`);
   await expect(migrations).toContainText("Waiting for group 2");
+  await page.getByRole("link", { name: "Overview" }).click();
+  await expect(page.getByRole("region", { name: "Needs attention" })).toContainText("Start a majority of its masters");
 });

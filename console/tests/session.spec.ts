@@ -2,12 +2,7 @@
 
 import type { Page } from "@playwright/test";
 import { expect, test } from "./support/fixtures";
-import { type Key, rootKey, type Store } from "./support/store";
-
-async function createKey(store: Store, ...flags: string[]): Promise<Key> {
-  const [key] = await store.ballast<{ id: string; secret: string }>("key", "create", ...flags);
-  return { access_key: `${key?.id}`, secret_key: `${key?.secret}` };
-}
+import { rootKey } from "./support/store";
 
 function navigation(page: Page) {
   return page.getByRole("navigation", { name: "Main" }).getByRole("link");
@@ -33,7 +28,7 @@ test("a wrong secret is refused, and the right one opens the requested page", as
 });
 
 test("a viewer has no controls, and loses the page with its key", async ({ page, store, open }) => {
-  const key = await createKey(store, "--read-only");
+  const key = await store.createKey("--read-only");
   await open("/disks", { key });
   await page.getByRole("link", { name: /disk1: healthy/ }).click();
   await expect(page.getByRole("dialog")).toContainText("Last heartbeat");
@@ -45,7 +40,7 @@ test("a viewer has no controls, and loses the page with its key", async ({ page,
 
 test("a user sees only buckets", async ({ page, store, open }) => {
   await store.ballast("user", "create", "session-user");
-  await open("/disks", { key: await createKey(store, "--user", "session-user") });
+  await open("/disks", { key: await store.createKey("--user", "session-user") });
   await expect(navigation(page)).toHaveText(["Buckets"]);
   await expect(page).toHaveURL(/#\/buckets$/);
 });

@@ -16,6 +16,7 @@ export const conditions: Record<Condition, { label: string; color: string }> = {
 /** A chunk server, with all that the status says about it. */
 export interface Disk {
   id: string;
+  /** With its machine, if there are several. */
   name: string;
   server: Server;
   condition: Condition;
@@ -69,6 +70,19 @@ function conditionOf(server: Server, directory?: NodeDisk, drain?: Drain): [Cond
   return ["healthy", ""];
 }
 
+/** Names servers as `ballast` does: a path is prefixed with its zone if that is one machine, and else with its host. */
+function namerFor(servers: Server[]): (server: Server) => string {
+  const hostsByZone = new Map<string, Set<string>>();
+  for (const { zone, address } of servers) {
+    hostsByZone.set(zone, (hostsByZone.get(zone) ?? new Set<string>()).add(splitAddress(address).host));
+  }
+  return ({ name, zone, address }) => {
+    const zoneIsMachine = hostsByZone.get(zone)?.size === 1;
+    if (!name.startsWith("/") || (zoneIsMachine && hostsByZone.size === 1)) return name || address;
+    return `${zone && zoneIsMachine ? zone : splitAddress(address).host}:${name}`;
+  };
+}
+
 export function disksOf(status: Status): Disk[] {
   // By server id, or by host and path if the directory's server is not running.
   const directories = new Map<string, NodeDisk>();
@@ -83,25 +97,25 @@ export function disksOf(status: Status): Disk[] {
       .flatMap(({ rebalance }) => (rebalance?.phase === "PHASE_MOVING" ? rebalance.servers : []))
       .map((server) => [server.server_id, server.planned_pct]),
   );
-  return status.servers
-    .filter((server) => !server.no_placement)
-    .map((server) => {
-      const id = server.server_id;
-      const directory = directories.get(id) ?? directories.get(splitAddress(server.address).host + server.name);
-      const [condition, problem] = conditionOf(server, directory, drains.get(id));
-      return {
-        id,
-        name: server.name || server.address,
-        server,
-        condition,
-        problem,
-        usedPct: server.capacity_bytes ? (100 * (server.used_bytes ?? 0)) / server.capacity_bytes : 0,
-        plannedPct: planned.get(id),
-        drain: drains.get(id),
-        device: String(directory?.device_id || id),
-        hasMetadata: directory?.metadata === "METADATA_CURRENT",
-      };
-    });
+  const servers = status.servers.filter((server) => !server.no_placement);
+  const nameOf = namerFor(servers);
+  return servers.map((server) => {
+    const id = server.server_id;
+    const directory = directories.get(id) ?? directories.get(splitAddress(server.address).host + server.name);
+    const [condition, problem] = conditionOf(server, directory, drains.get(id));
+    return {
+      id,
+      name: nameOf(server),
+      server,
+      condition,
+      problem,
+      usedPct: server.capacity_bytes ? (100 * (server.used_bytes ?? 0)) / server.capacity_bytes : 0,
+      plannedPct: planned.get(id),
+      drain: drains.get(id),
+      device: String(directory?.device_id || id),
+      hasMetadata: directory?.metadata === "METADATA_CURRENT",
+    };
+  });
 }
 
 /** The space of the disks that work. A device with several directories counts once. */

@@ -25,7 +25,7 @@ function DiskFacts({ disk, cluster }: { disk: Disk; cluster: Cluster }) {
       facts={{
         State: <Badge color={conditions[disk.condition].color}>{conditions[disk.condition].label}</Badge>,
         Used:
-          server.capacity_bytes !== undefined &&
+          !!server.capacity_bytes &&
           `${formatBytes(server.used_bytes ?? 0)} of ${formatBytes(server.capacity_bytes)} (${Math.round(disk.usedPct)}%)`,
         "After rebalancing": disk.plannedPct !== undefined && `${Math.round(disk.plannedPct)}%`,
         Device: sharing > 0 && `shared with ${sharing} other ${sharing === 1 ? "directory" : "directories"}`,
@@ -53,7 +53,7 @@ export function DiskDetails({ disk, cluster, onRemove }: { disk: Disk; cluster: 
   return (
     <Stack>
       {disk.problem && (
-        <Alert color={conditions[disk.condition].color} title={disk.problem} className="wrap">
+        <Alert color={conditions[disk.condition].color} title={`Problem: ${disk.problem}`} className="wrap">
           Check the disk and its server's log. If it will not return, remove it.
         </Alert>
       )}
@@ -73,13 +73,15 @@ export function DiskDetails({ disk, cluster, onRemove }: { disk: Disk; cluster: 
       <ErrorAlert error={change.error} />
       {role === "admin" && (
         <Group gap="xs">
-          <Button
-            variant="default"
-            loading={change.isPending}
-            onClick={() => change.mutate({ command: draining ? "undrain" : "drain", arguments: [disk.id] })}
-          >
-            {draining ? "Return to service" : "Drain"}
-          </Button>
+          {(draining || disk.condition !== "failed") && (
+            <Button
+              variant="default"
+              loading={change.isPending}
+              onClick={() => change.mutate({ command: draining ? "undrain" : "drain", arguments: [disk.id] })}
+            >
+              {draining ? "Return to service" : "Drain"}
+            </Button>
+          )}
           <Button variant="light" color="red" onClick={onRemove}>
             Remove
           </Button>

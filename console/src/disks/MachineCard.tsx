@@ -9,8 +9,11 @@ import { formatBytes } from "../ui";
 import type { Flow } from "./flows";
 import { describeDisk, Tank } from "./Tank";
 
+const flowLabels = { in: "Filling", out: "Emptying" };
+
 function DiskLink({ disk, flow }: { disk: Disk; flow?: Flow }) {
   const healthy = disk.condition === "healthy";
+  const activity = flow ? flowLabels[flow.direction] : formatBytes(disk.server.capacity_bytes ?? 0);
   const description = describeDisk(disk, flow);
   return (
     <Link
@@ -23,10 +26,10 @@ function DiskLink({ disk, flow }: { disk: Disk; flow?: Flow }) {
       <Tank disk={disk} flow={flow} large />
       <span className="disk-name">
         {disk.hasMetadata && <IconDatabase size={12} />}
-        {disk.name.startsWith("/") ? disk.name.split("/").at(-1) : disk.name}
+        {disk.server.name.split("/").at(-1) || disk.name}
       </span>
       <Text span size="xs" truncate fw={healthy ? 400 : 600} c={healthy ? "dimmed" : conditions[disk.condition].color}>
-        {healthy ? (flow?.purpose ?? formatBytes(disk.server.capacity_bytes ?? 0)) : conditions[disk.condition].label}
+        {healthy ? activity : conditions[disk.condition].label}
       </Text>
     </Link>
   );

@@ -21,13 +21,16 @@ function Tolerance({ count, noun }: { count: number | null; noun: string }) {
 /** What the store survives now, in the words of `ballast status`. */
 export function Verdict({ redundancy }: { redundancy: Redundancy }) {
   const [tone, label] = stateOf(redundancy);
-  const [headline, ...details] = redundancy.summary.replace(/^DEGRADED: /, "").split("; ");
+  const [headline, ...details] = redundancy.summary
+    .replace(/^DEGRADED: /, "")
+    .replace(/^(survives the loss of any [^;]*); survives the loss of/, "$1, or")
+    .split("; ");
   return (
     <section className="verdict" data-tone={tone} aria-label="Redundancy">
       <div className="verdict-text wrap" aria-live="polite">
         <div className="verdict-state">{label}</div>
         <h2>{headline}</h2>
-        <p>{details.join("; ")}</p>
+        <p>{details.join(" · ")}</p>
       </div>
       <Tolerance count={redundancy.machine_losses} noun="machine" />
       <Tolerance count={redundancy.disk_losses} noun="disk" />

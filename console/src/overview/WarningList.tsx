@@ -15,7 +15,7 @@ function WarningRow({ warning: { severe, text, command, link } }: { warning: War
       <Text size="sm" className="wrap">
         {text} {command && <Code style={{ userSelect: "all" }}>{command}</Code>}{" "}
         {link && (
-          <Anchor component={Link} to={link.to} fw={500} style={{ whiteSpace: "nowrap" }}>
+          <Anchor component={Link} to={link.to} fw={500} ml={6} style={{ whiteSpace: "nowrap" }}>
             {link.label}
           </Anchor>
         )}

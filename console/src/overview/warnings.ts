@@ -50,9 +50,8 @@ function* availability(status: Status): Generator<Warning> {
 function* redundancy({ redundancy }: Status, disks: Disk[]): Generator<Warning> {
   const troubled = disks.filter((disk) => disk.problem);
   for (const line of redundancy.warnings) {
-    const named = troubled.filter((disk) => line.includes(`${disk.name} `));
-    const link = named[0] && named.length === 1 ? linkToDisk(named[0].id) : disksLink;
-    yield { ...fromStore(line), link };
+    const disk = troubled.find(({ name }) => line.startsWith(`${name} `));
+    yield { ...fromStore(line), severe: disk?.condition === "failed", link: disk ? linkToDisk(disk.id) : disksLink };
   }
   if (redundancy.two_machines)
     yield { text: `${redundancy.two_machines}. Add a third machine to avoid this.`, link: disksLink };
@@ -108,5 +107,6 @@ function* space(disks: Disk[]): Generator<Warning> {
 /** The most severe first, and each once although several groups may report it. */
 export function warningsOf(status: Status, disks: Disk[]): Warning[] {
   const all = [...availability(status), ...redundancy(status, disks), ...maintenance(status), ...space(disks)];
+  all.sort((a, b) => Number(b.severe ?? false) - Number(a.severe ?? false));
   return [...new Map(all.map((warning) => [warning.text, warning])).values()];
 }

@@ -20,7 +20,7 @@ export function Sidebar({ onNavigate, onLogout }: { onNavigate: () => void; onLo
         </NavLink>
       ))}
       <div className="sidebar-session wrap">
-        <b>{access_key}</b>
+        <b title={access_key}>{access_key}</b>
         {roles[role]}
       </div>
       <button type="button" className="plain sidebar-item" onClick={() => setColorScheme(dark ? "light" : "dark")}>

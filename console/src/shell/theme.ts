@@ -2,6 +2,8 @@
 
 import { type CSSVariablesResolver, createTheme } from "@mantine/core";
 
+const overlayProps = { color: "#081117", backgroundOpacity: 0.35 };
+
 export const theme = createTheme({
   primaryColor: "sea",
   primaryShade: { light: 7, dark: 6 },
@@ -44,8 +46,8 @@ export const theme = createTheme({
   },
   components: {
     Badge: { defaultProps: { variant: "light", radius: "sm", tt: "none", fw: 600 } },
-    Modal: { defaultProps: { closeButtonProps: { "aria-label": "Close" } } },
-    Drawer: { defaultProps: { position: "right", closeButtonProps: { "aria-label": "Close" } } },
+    Modal: { defaultProps: { overlayProps, closeButtonProps: { "aria-label": "Close" } } },
+    Drawer: { defaultProps: { position: "right", overlayProps, closeButtonProps: { "aria-label": "Close" } } },
   },
 });
 

@@ -73,6 +73,12 @@ export class Store {
     return stdout.split("\n").flatMap((line) => (line ? [JSON.parse(line)] : []));
   }
 
+  /** A new access key, made with these flags of `ballast key create`. */
+  async createKey(...flags: string[]): Promise<Key> {
+    const [key] = await this.ballast<{ id: string; secret: string }>("key", "create", ...flags);
+    return { access_key: `${key?.id}`, secret_key: `${key?.secret}` };
+  }
+
   /** Kills the process. `start` can be called again. */
   async stop() {
     this.closeProxy();
