@@ -66,8 +66,8 @@ absl::StatusOr<std::set<std::string>> FindEndpoints(client::Command& command,
   const auto add_host_of = [&](const std::string& address) {
     urls.insert(absl::StrCat("http://", HostOfAddress(address), ":", arguments.s3_port));
   };
-  ASSIGN_OR_RETURN(const auto cluster,
-                   command.client->controller().Call<v1::ListNodesResponse>(v1::ListNodesRequest()));
+  ASSIGN_OR_RETURN(const auto cluster, command.client->controller().Call<v1::ListNodesResponse>(
+                                           v1::ListNodesRequest()));
   for (const v1::Node& node : cluster.nodes()) {
     if (node.state() != v1::NODE_STATE_REMOVED) add_host_of(node.address());
   }

@@ -35,8 +35,8 @@ absl::Status LogFile::OpenIfMoved() {
     return absl::OkStatus();
   }
   // With O_NONBLOCK, a named pipe without a reader is an error instead of an endless wait.
-  const int fd =
-      ::open(path_.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY | O_NONBLOCK, 0600);
+  const int fd = ::open(path_.c_str(),
+                        O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY | O_NONBLOCK, 0600);
   if (fd < 0) {
     const int error = errno;
     return absl::ErrnoToStatus(error, absl::StrCat("cannot open '", path_, "'"));

@@ -16,9 +16,10 @@ def parse_lines(data):
 class LoggingCase(StoreCase):
 
     def serve(self, *flags):
-        self.start(BALLASTD, "disk", "--buckets", "files", *flags)
+        greeting = self.start(BALLASTD, "disk", "--buckets", "files", *flags)
         self.key, self.secret = self.exported["ACCESS_KEY_ID"], self.exported["SECRET_ACCESS_KEY"]
         self.raw = RawClient(self.url, self.key, self.secret)
+        return greeting
 
     def create_key(self, name, *flags):
         self.call("ballast", "key", "create", "--id", name, "--secret", f"{name}-secret", *flags)

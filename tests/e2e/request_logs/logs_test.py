@@ -11,6 +11,7 @@ import boto3
 from botocore.config import Config
 from logging_case import LoggingCase, parse_lines
 
+from console.console_case import Page, console_url
 from install.store_case import BALLASTD, http_status
 from s3.raw_client import RawClient
 
@@ -80,6 +81,22 @@ class LogsTest(LoggingCase):
                        "X-Amz-", "private content"):
             self.assertNotIn(secret, text)
         self.assertNotRegex(text, "[0-9a-f]{64}", "a signature")
+
+    def test_logins_and_changes_in_the_console_are_audited(self):
+        page = Page(console_url(self.serve("--audit-log", "audit")))
+        page.log_in(self.secret, self.key)
+        page.log_in(self.key, self.secret)
+        page.result("status")
+        created = page.result("key create", read_only=True)
+        put = page.s3("PUT", "/files/a")
+        self.stop()
+        lines = self.lines("audit")
+        self.assertCountEqual([(line["origin"], line["operation"], line["status"]) for line in lines],
+                              [("console", "ConsoleLogin", 401), ("console", "ConsoleLogin", 200),
+                               ("console", "ballast key create", 200), ("console", "PutObject", 200)])
+        self.assertIn(put.headers["x-amz-request-id"], [line["id"] for line in lines])
+        for secret in (self.secret, created["secret"], page.headers["Cookie"].split("=")[1]):
+            self.assertNotIn(secret, str(lines))
 
     def test_any_name_gives_one_line_of_json_on_standard_output(self):
         self.serve("--access-log", "-", "--audit-log", "-")

@@ -130,8 +130,8 @@ TEST(AuditTest, ExcludesHealthChecksAndPreflights) {
 TEST(TraceFilterTest, AllConditionsMustHold) {
   EXPECT_TRUE(Traces("", Download()));
   EXPECT_TRUE(Traces("bucket=photos&prefix=2026/&errors=false&slower-than=2ms", Download()));
-  for (const char* query : {"bucket=photo", "bucket=photos&prefix=a", "errors=true",
-                            "slower-than=3ms"}) {
+  for (const char* query :
+       {"bucket=photo", "bucket=photos&prefix=a", "errors=true", "slower-than=3ms"}) {
     EXPECT_FALSE(Traces(query, Download())) << query;
   }
   EXPECT_TRUE(Traces("errors=true", Failure(404, "NoSuchKey")));
