@@ -5,8 +5,6 @@
 
 namespace ballast::metrics {
 
-inline constexpr char kTextContentType[] = "text/plain; version=0.0.4; charset=utf-8";
-
 // All metrics of this process in Prometheus's text format. Thread-safe. Blocks for at most
 // kCollectTimeout (source.h), so it must not run on an executor that has a Source.
 std::string RenderText();

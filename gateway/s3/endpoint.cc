@@ -7,6 +7,7 @@
 #include "common/base/status_macros.h"
 #include "common/metrics/certificate_metrics.h"
 #include "gateway/s3/lifecycle.h"
+#include "gateway/s3/observe/request_lines.h"
 #include "gateway/s3/observe/request_log.h"
 #include "gateway/s3/observe/request_metrics.h"
 #include "gateway/s3/observe/traffic_history.h"
@@ -17,7 +18,7 @@ namespace ballast::s3 {
 namespace {
 
 std::vector<absl::string_view> OperationNames() {
-  std::vector<absl::string_view> names;
+  std::vector<absl::string_view> names = {"Health", "Preflight", kTraceOperation};
   for (const Operation& operation : Operations()) names.push_back(operation.name);
   return names;
 }

@@ -29,9 +29,7 @@ RequestMetrics::RequestMetrics(const std::vector<absl::string_view>& operations)
   for (const absl::string_view name : operations) {
     operations_.emplace(name, std::make_unique<LazySeries>());
   }
-  for (const char* const name : {"Health", "Preflight", kUnknownOperationLabel}) {
-    operations_.emplace(name, std::make_unique<LazySeries>());
-  }
+  operations_.emplace(kUnknownOperationLabel, std::make_unique<LazySeries>());
 }
 
 std::unique_ptr<RequestMetrics::Series> RequestMetrics::MakeSeries(const std::string& operation) {

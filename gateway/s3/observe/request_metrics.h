@@ -23,7 +23,7 @@ namespace ballast::s3 {
 // first request; later ones allocate nothing. Thread-safe.
 class RequestMetrics final : public RequestObserver {
  public:
-  // Operations other than these, "Health" and "Preflight" count as "Unknown".
+  // Operations other than these count as "Unknown".
   explicit RequestMetrics(const std::vector<absl::string_view>& operations);
 
   void OnRequest(const RequestRecord& record) override;

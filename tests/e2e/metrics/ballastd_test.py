@@ -1,14 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """The metrics of ballastd, which has every component."""
 
+import os
 import shutil
 import socket
 import ssl
 import unittest
-from pathlib import Path
 
 from botocore.exceptions import ClientError
 
+from console.console_case import console_url
 from disks.disk_case import KEY, SECRET, DiskCase, flip_bit
 from install.store_case import BALLASTD, FILES, http_status
 from scrapes import Scrape, await_scrape, documented, metrics_url, needs_promtool, promtool
@@ -20,7 +21,9 @@ REQUESTS = "ballast_s3_requests_total"
 class BallastdMetricsTest(DiskCase):
 
     def serve(self, disks, *flags):
-        self.run_on(*disks, "--metrics-address", "127.0.0.1:0", "--access-key", KEY, "--secret-key", SECRET, *flags)
+        greeting = self.run_on(*disks, "--metrics-address", "127.0.0.1:0", "--console-address", "127.0.0.1:0",
+                               "--access-key", KEY, "--secret-key", SECRET, *flags)
+        self.console = console_url(greeting)
         self.metrics = metrics_url(self.log.read_text())
 
     def until(self, holds):
@@ -37,13 +40,14 @@ class BallastdMetricsTest(DiskCase):
         self.maxDiff = None
         self.assertEqual(scrape.metrics(), documented())
         promtool("check", "metrics", stdin=scrape.text)
+        await_scrape(f"{self.console}/metrics", lambda own: own.metrics() == {
+            name: metric for name, metric in documented().items() if not name.startswith("exposer_")})
         self.assertEqual(scrape.values("ballast_disk_health", disk=str(odd), state="ok"), [1])
         self.assertEqual(scrape.values("ballast_build_info", program="ballastd",
                                        version=self.call(BALLASTD, "--version").split()[1]), [1])
         [expiry] = scrape.values(EXPIRY, certificate="node")
         self.assertAlmostEqual((expiry - scrape.sum("process_start_time_seconds")) / 86400, 3 * 365, delta=2)
-        self.assertAlmostEqual(scrape.sum("process_open_fds"), len(list(Path(f"/proc/{self.process.pid}/fd").iterdir())),
-                               delta=30)
+        self.until(lambda own: abs(own.sum("process_open_fds") - len(os.listdir(f"/proc/{self.process.pid}/fd"))) <= 5)
         self.stop()
 
     def test_requests_are_counted_without_their_names(self):
@@ -56,7 +60,10 @@ class BallastdMetricsTest(DiskCase):
         with self.assertRaises(ClientError):
             self.get("private-missing")
         self.assertEqual(http_status(self.url, "/files/private-0"), 403)
+        self.assertEqual(http_status(self.url, "/minio/health/live"), 200)
+        # A request is counted after its response was sent.
         scrape = self.until(lambda scrape: scrape.sum(REQUESTS, operation="GetObject") == 3 and
+                            scrape.values(REQUESTS, operation="Health", code="200") == [1] and
                             scrape.sum("ballast_s3_request_duration_seconds_count", operation="GetObject") == 3 and
                             scrape.sum("ballast_s3_sent_bytes_total", operation="GetObject") >= 100_000)
         for operation, code, count in (("PutObject", "200", 3), ("GetObject", "200", 1), ("GetObject", "404", 1),

@@ -27,6 +27,9 @@ class ProgramMetricsTest(ClusterCase):
     def make_cluster(cls, folder):
         return ObservedCluster(folder, die_with_parent=True)
 
+    def members(self, kind):
+        return [f"{kind}{number}" for number in range(1, self.MASTERS + 1)]
+
     def url(self, name):
         """Waits until the latest start of the process has logged that it serves."""
         def serves():
@@ -48,7 +51,7 @@ class ProgramMetricsTest(ClusterCase):
         self.assert_exports(self.url("shardctl1"), "shardctl", CONSENSUS)
         self.assert_exports(self.url("chunkserver1"), "chunkserver", "Disks")
         leader = self.cluster.leading_master()
-        for name in self.cluster.names("master"):
+        for name in self.members("master"):
             self.assert_exports(self.url(name), "master", CONSENSUS, *[LEADER] * (name == leader),
                                 without=["ballast_shardctl_config_version"])
 
@@ -75,9 +78,23 @@ class ProgramMetricsTest(ClusterCase):
         await_scrape(url, lambda scrape: scrape.values("ballast_master_unavailable_chunks") == [0] and
                      scrape.values("ballast_master_degraded_chunks") == [0, 0, 0])
 
+    def test_shards_that_wait_for_a_group_count_as_migrating(self):
+        url = self.url(self.cluster.leading_master())
+        [address] = self.cluster.add_group(2)
+        own_url = self.url("master2.1")
+        self.cluster.ballast("group", "join", "2", address)
+        await_scrape(own_url, lambda scrape: scrape.values("ballast_master_shards", group="2") == [8] and
+                     scrape.values("ballast_master_migrating_shards") == [0, 0])
+        self.cluster.kill_process("master2.1")
+        self.cluster.ballast("group", "leave", "2", "--no-wait")
+        await_scrape(url, lambda scrape: scrape.values("ballast_master_migrating_shards", direction="in") == [8])
+        self.cluster.start_all()
+        await_scrape(url, lambda scrape: scrape.values("ballast_master_shards", group="1") == [16] and
+                     scrape.values("ballast_master_migrating_shards") == [0, 0])
+
     def test_a_member_without_a_majority_responds_and_has_no_leader(self):
         for kind in ("master", "shardctl"):
-            urls = {name: self.url(name) for name in self.cluster.names(kind)}
+            urls = {name: self.url(name) for name in self.members(kind)}
             leaders = []
 
             def has_one_leader():
