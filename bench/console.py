@@ -18,7 +18,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cmake/dev"))
 
 from cluster import TOP, new_machines  # noqa: E402
-from console_servers import start_servers  # noqa: E402
+from console_servers import simulated_servers  # noqa: E402
 from hosts import enter_namespaces  # noqa: E402
 from local_cluster import poll_until  # noqa: E402
 from machines import TIMEOUT_SECONDS, Machine  # noqa: E402
@@ -69,14 +69,13 @@ def main() -> None:
         store.retry("PUT", f"/{BUCKET}")
         Objects(store, BUCKET, OBJECT_BYTES, prefixes=1).put(range(arguments.objects))
         store.check_count(BUCKET, arguments.objects)
-        start_servers(machine.query("status"), arguments.servers)
-        disks = arguments.servers + 1
-        poll_until(lambda: all_alive(machine, disks), TIMEOUT_SECONDS, "all servers are alive")
-
-        print("| page | median ms | slowest ms |\n|---|---|---|")
-        measure(machine, arguments.rounds, f"overview, {disks:,} servers", "/overview", ".tank-fill", disks)
-        measure(machine, arguments.rounds, f"bucket, {arguments.objects:,} objects", f"/buckets/{BUCKET}?prefix=00000/",
-                "tbody tr", min(ROWS_MIN, arguments.objects))
+        with simulated_servers(machine.query("status"), arguments.servers):
+            disks = arguments.servers + 1
+            poll_until(lambda: all_alive(machine, disks), TIMEOUT_SECONDS, "all servers are alive")
+            print("| page | median ms | slowest ms |\n|---|---|---|")
+            measure(machine, arguments.rounds, f"overview, {disks:,} servers", "/overview", ".tank-fill", disks)
+            measure(machine, arguments.rounds, f"bucket, {arguments.objects:,} objects",
+                    f"/buckets/{BUCKET}?prefix=00000/", "tbody tr", min(ROWS_MIN, arguments.objects))
 
 
 if __name__ == "__main__":

@@ -1,17 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """Simulated chunk servers for ./dev bench console. They register and send heartbeats, and store nothing."""
 
+import contextlib
 import itertools
-import json
 import sys
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import Any
+from typing import Any, Callable, Iterator
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "examples/python"))
 
-from reflect import CLUSTER_ID_METADATA, Reflection  # noqa: E402
+from reflect import CLUSTER_ID_METADATA, Reflection, _message_class  # noqa: E402
 
 DISKS_PER_MACHINE, ZONES = 10, 10
 HEARTBEAT_SECONDS, CALL_SECONDS = 5, 60
@@ -25,29 +26,41 @@ def identity(number: int) -> dict[str, Any]:
             "address": f"127.1.{machine // 250}.{machine % 250 + 1}:{7600 + disk}"}
 
 
-def start_servers(status: dict[str, Any], count: int) -> None:
-    """Adds them to the open cluster with this `ballast status`. They live until the program ends."""
-    metadata = [(CLUSTER_ID_METADATA, status["cluster_id"])]
-    controller = Reflection(status["controllers"][0]["address"], CALL_SECONDS)
-    master = Reflection(status["members"][0]["address"], CALL_SECONDS)
-    controller.learn(CONTROLLER)
-    master.learn(MASTER)
-    for number in range(count):
-        request = {**identity(number), "name": f"/srv/disk{number % DISKS_PER_MACHINE + 1}"}
-        list(controller.call(CONTROLLER, "RegisterChunkServer", [json.dumps(request)], metadata))
+def remote_method(address: str, service: str, name: str, cluster_id: str) -> Callable[..., Any]:
+    """A function that takes the request's fields. It is cheaper than Reflection.call, which starts a thread."""
+    server = Reflection(address, CALL_SECONDS)
+    server.learn(service)
+    request = _message_class(server.pool, server.pool.FindMethodByName(f"{service}.{name}").input_type.full_name)
+    call = server.channel.unary_unary(f"/{service}/{name}", request.SerializeToString)
+    return lambda **fields: call(request(**fields), timeout=CALL_SECONDS, metadata=[(CLUSTER_ID_METADATA, cluster_id)])
 
-    def beat(number: int, sequence: int) -> None:
-        used_pct = 50 + number * 7 % 15
-        request = {**identity(number), "cluster_id": status["cluster_id"], "incarnation": number + 1,
-                   "sequence": sequence, "config_version": status["config_version"], "device_id": number + 1,
-                   "capacity_bytes": CAPACITY_BYTES, "used_bytes": CAPACITY_BYTES * used_pct // 100,
-                   "disk_utilization_pct": used_pct, "health": "SERVER_HEALTH_OK", "no_lists": sequence > 1}
-        list(master.call(MASTER, "SendHeartbeat", [json.dumps(request)], metadata))
+
+@contextlib.contextmanager
+def simulated_servers(status: dict[str, Any], count: int) -> Iterator[None]:
+    """Adds them to the open cluster with this `ballast status`. Raises at the end if a heartbeat failed."""
+    cluster_id = status["cluster_id"]
+    register = remote_method(status["controllers"][0]["address"], CONTROLLER, "RegisterChunkServer", cluster_id)
+    heartbeat = remote_method(status["members"][0]["address"], MASTER, "SendHeartbeat", cluster_id)
+    for number in range(count):
+        register(**identity(number), name=f"/srv/disk{number % DISKS_PER_MACHINE + 1}")
+    stop = threading.Event()
 
     def keep_beating() -> None:
         start = time.monotonic()
         for tick in itertools.count():
-            time.sleep(max(0.0, start + tick * HEARTBEAT_SECONDS / count - time.monotonic()))
-            beat(tick % count, tick // count + 1)
+            if stop.wait(start + tick * HEARTBEAT_SECONDS / count - time.monotonic()):
+                return
+            sent, number = divmod(tick, count)
+            used_pct = 60 + number * 7 % 15
+            heartbeat(**identity(number), cluster_id=cluster_id, incarnation=number + 1, sequence=sent + 1,
+                      config_version=status["config_version"], device_id=number + 1, capacity_bytes=CAPACITY_BYTES,
+                      used_bytes=CAPACITY_BYTES * used_pct // 100, disk_utilization_pct=used_pct,
+                      health="SERVER_HEALTH_OK", no_lists=sent > 0)
 
-    threading.Thread(target=keep_beating, daemon=True).start()
+    with ThreadPoolExecutor(1) as pool:
+        beating = pool.submit(keep_beating)
+        try:
+            yield
+        finally:
+            stop.set()
+            beating.result()

@@ -23,7 +23,7 @@ await withConsole(url, async (newPage) => {
     const page = await newPage();
     await page.addInitScript(watch, { selector, count: Number(count) });
     await page.goto(`/#${route}`, { waitUntil: "commit" });
-    times.push(await (await page.waitForFunction("window.appeared")).jsonValue());
+    times.push(await (await page.waitForFunction(() => window.appeared)).jsonValue());
     await page.close();
   }
   console.log(JSON.stringify(times));

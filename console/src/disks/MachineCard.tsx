@@ -50,7 +50,7 @@ export function MachineCard({ machine: { name, host, zone, node, disks }, flows,
     `${formatBytes(usedBytes)} of ${formatBytes(totalBytes)}`,
   ];
   return (
-    <Paper component="section" aria-label={name} withBorder p="md" className="machine">
+    <Paper component="section" aria-label={name} withBorder p="md">
       <Group wrap="nowrap" gap="xs" mb="md" align="flex-start">
         <IconServer size={20} color="var(--mantine-color-dimmed)" />
         <div className="wrap" style={{ flex: 1 }}>

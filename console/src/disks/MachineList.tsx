@@ -13,6 +13,7 @@ import { MachineCard } from "./MachineCard";
 
 const machinesPerPage = 12;
 const disksWithoutMapMax = 48;
+const tallTanksMax = 24;
 
 const legend = [
   { Icon: IconArrowDown, text: "receiving data" },
@@ -60,7 +61,7 @@ export function MachineList({ cluster, onRemove }: { cluster: Cluster; onRemove?
           {machines.length === 0 && <Text size="sm">No disk matches.</Text>}
         </Panel>
       )}
-      <div className="machines">
+      <div className="machines" data-dense={cluster.disks.length > tallTanksMax || undefined}>
         {machines.slice((page - 1) * machinesPerPage, page * machinesPerPage).map((machine) => (
           <MachineCard
             key={machine.key}

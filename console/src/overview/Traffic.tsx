@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { AreaChart } from "@mantine/charts";
 import { Box, ColorSwatch, Group, SegmentedControl, SimpleGrid, Text } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
-import { memo, useDeferredValue, useState } from "react";
+import { lazy, memo, Suspense, useDeferredValue, useState } from "react";
 import { apiJson } from "../api";
 import { ErrorAlert, formatBytes, Panel } from "../ui";
+
+// The chart library is in the same bundle, but is initialized only after the page has appeared.
+const AreaChart = lazy(() => import("./AreaChart"));
 
 interface Sample {
   unix_ms: number;
@@ -96,25 +98,27 @@ function ChartPanel({ chart: { title, format, roundUp, series }, samples }: { ch
         })}
       </Group>
       <Box h={chartHeight}>
-        {samples && (
-          <AreaChart
-            h={chartHeight}
-            data={samples.map((sample) => ({ ...sample, time: clock.format(sample.unix_ms) }))}
-            dataKey="time"
-            series={series}
-            valueFormatter={(value) => format(value).replace(" ", "\u00a0")}
-            curveType="monotone"
-            withDots={false}
-            connectNulls={false}
-            strokeWidth={1.75}
-            fillOpacity={0.35}
-            strokeDasharray="2 4"
-            tickLine="none"
-            xAxisProps={{ minTickGap: 48, height: 22 }}
-            yAxisProps={{ domain: [0, top], ticks: [0, top / 2, top], interval: 0, width: "auto" }}
-            areaChartProps={{ margin: { top: 8, left: 10 }, title: `${title} of this endpoint over time` }}
-          />
-        )}
+        <Suspense>
+          {samples && (
+            <AreaChart
+              h={chartHeight}
+              data={samples.map((sample) => ({ ...sample, time: clock.format(sample.unix_ms) }))}
+              dataKey="time"
+              series={series}
+              valueFormatter={(value) => format(value).replace(" ", "\u00a0")}
+              curveType="monotone"
+              withDots={false}
+              connectNulls={false}
+              strokeWidth={1.75}
+              fillOpacity={0.35}
+              strokeDasharray="2 4"
+              tickLine="none"
+              xAxisProps={{ minTickGap: 48, height: 22 }}
+              yAxisProps={{ domain: [0, top], ticks: [0, top / 2, top], interval: 0, width: "auto" }}
+              areaChartProps={{ margin: { top: 8, left: 10 }, title: `${title} of this endpoint over time` }}
+            />
+          )}
+        </Suspense>
       </Box>
     </Panel>
   );

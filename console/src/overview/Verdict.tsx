@@ -32,7 +32,7 @@ export function Verdict({ redundancy }: { redundancy: Redundancy }) {
         <h2>{headline}</h2>
         <p>{details.join(" · ")}</p>
       </div>
-      <Tolerance count={redundancy.machine_losses} noun="machine" />
+      <Tolerance count={redundancy.machine_losses} noun={headline?.includes(" zone") ? "zone" : "machine"} />
       <Tolerance count={redundancy.disk_losses} noun="disk" />
     </section>
   );
