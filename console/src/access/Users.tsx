@@ -43,7 +43,11 @@ export function Users() {
               {bucket}
             </Anchor>
           ))}
-          {user.creates_buckets && <Badge color="gray">May create</Badge>}
+          {user.creates_buckets && (
+            <Badge color="gray" miw="max-content">
+              May create
+            </Badge>
+          )}
         </Group>
       </Table.Td>
       <Table.Td miw={64}>

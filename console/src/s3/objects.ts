@@ -16,6 +16,7 @@ export interface ObjectInfo {
   metadata: [name: string, value: string][];
 }
 
+const ENCRYPTION_HEADER = "x-amz-server-side-encryption";
 const METADATA_PREFIX = "x-amz-meta-";
 
 export async function headObject(object: ObjectRef): Promise<ObjectInfo> {
@@ -27,7 +28,7 @@ export async function headObject(object: ObjectRef): Promise<ObjectInfo> {
     contentType: headers.get("x-ballast-content-type") ?? "",
     etag: headers.get("etag")?.replaceAll('"', "") ?? "",
     versionId: headers.get("x-amz-version-id") ?? undefined,
-    encryption: headers.get("x-amz-server-side-encryption") ?? undefined,
+    encryption: headers.get(ENCRYPTION_HEADER) ?? undefined,
     expiresMs: expiry ? Date.parse(expiry) : undefined,
     metadata: [...headers]
       .filter(([name]) => name.startsWith(METADATA_PREFIX))
@@ -67,5 +68,8 @@ export async function deleteObject(object: ObjectRef, bypassGovernance = false):
 /** Copies a version to its own key, so no version is lost while versioning is enabled. */
 export async function restoreVersion(version: ObjectRef): Promise<void> {
   const { bucket, key } = version;
-  await requestXml("PUT", { bucket, key }, { headers: { "x-amz-copy-source": targetOf(version) } });
+  // A copy is encrypted only if the request or the bucket says so.
+  const { encryption } = await headObject(version);
+  const headers = { "x-amz-copy-source": targetOf(version), ...(encryption && { [ENCRYPTION_HEADER]: encryption }) };
+  await requestXml("PUT", { bucket, key }, { headers });
 }

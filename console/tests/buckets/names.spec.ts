@@ -12,7 +12,7 @@ const KEYS: [key: string, ...shown: string[]][] = [
   ["../a//./b", "../", "a/", "/", "./", "b"],
   ["/rooted", "/", "rooted"],
   ["  spaces ", "␣␣spaces␣"],
-  ["two\r\nlines\u0001", "two␍␊lines␁"],
+  ["two\r\nlines\u0001", "two⟨CR⟩⟨LF⟩lines⟨U+0001⟩"],
   ["photo\u202egpj.exe\u200f", "photo⟨U+202E⟩gpj.exe⟨U+200F⟩"],
   ["marker/", "marker/", "(directory marker)"],
 ];
@@ -31,7 +31,7 @@ test("unusual names are browsed, downloaded and deleted as they are", async ({ p
   }
 
   await page.getByLabel("Select all on this page").check();
-  for (const name of ["spaces", "two␊lines␁", "rooted"]) {
+  for (const name of ["spaces", "two⟨LF⟩lines⟨U+0001⟩", "rooted"]) {
     await page.getByLabel(`Select ${name}`, { exact: true }).uncheck();
   }
   await button(page, `Delete ${KEYS.length} selected`).click();

@@ -107,3 +107,15 @@ test("canceling aborts the multipart upload", async ({ page, open, api }) => {
   await expect.poll(() => read(api, "/canceled?uploads")).not.toContain("large.bin");
   expect(await storedKeys(api, "canceled")).toEqual([]);
 });
+
+test("an upload over the quota shows the reason and leaves no parts", async ({ page, open, api, store }) => {
+  await fillBucket(api, "limited", []);
+  await store.ballast("bucket", "quota", "limited", "1");
+  // The endpoint learns of the quota within a second.
+  const probe = () => api.s3("PUT", "/limited/probe", "too much").then(() => "stored", String);
+  await expect.poll(probe).toContain("403 Forbidden");
+  await open("/buckets/limited");
+  await choose(page, button(page, "Upload files"), await makeFile("large.bin", large));
+  await expect(panel(page, "Uploads")).toContainText(/1 upload failed.*quota/i);
+  expect(await read(api, "/limited?uploads")).not.toContain("large.bin");
+});

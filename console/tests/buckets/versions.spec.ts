@@ -3,12 +3,14 @@
 import { expect, test } from "../support/fixtures";
 import { button, dialog, fillBucket, panel, read, row, rows, storedKeys } from "./helpers";
 
+const ENCRYPTED = { "x-amz-server-side-encryption": "AES256" };
 const WITH_LOCK = { "x-amz-bucket-object-lock-enabled": "true" };
 
 test("a deleted object is found, and an earlier version is viewed and restored", async ({ page, open, api }) => {
   await fillBucket(api, "history", ["a+b é?.txt.bak"], WITH_LOCK);
   const path = `/history/${encodeURIComponent("a+b é?.txt")}`;
-  for (const content of ["first", "second"]) await api.s3("PUT", path, content);
+  await api.s3("PUT", path, "first", ENCRYPTED);
+  await api.s3("PUT", path, "second");
   await api.s3("DELETE", path);
   await open("/buckets/history");
   await expect(rows(page)).toHaveText(["a+b é?.txt.bak"]);
@@ -25,6 +27,7 @@ test("a deleted object is found, and an earlier version is viewed and restored",
   await button(versions.last(), "Restore").click();
   await expect(versions).toContainText([/Current.*5 B/, "Delete marker", "6 B", "5 B"]);
   expect(await read(api, path)).toBe("first");
+  expect((await api.s3("HEAD", path)).headers()).toMatchObject(ENCRYPTED);
 });
 
 test("a legal hold and a retention keep a version until they are lifted", async ({ page, open, api }) => {

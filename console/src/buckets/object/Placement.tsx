@@ -2,11 +2,13 @@
 
 import { Box, Group, Stack, Text } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
+import { Link } from "react-router-dom";
 import { Loaded } from "../../access/forms/Loaded";
 import { runCommand } from "../../api";
 import type { ObjectRef } from "../../s3/target";
 import { formatBytes, formatCount } from "../../ui";
 import { BUCKETS } from "../queries";
+import { useDiskLabels } from "./useDiskLabels";
 
 /** A fragment is described as a chunk with one replica. */
 interface Chunk {
@@ -32,6 +34,7 @@ export function Placement({ object: { bucket, key } }: { object: ObjectRef }) {
     queryFn: async () => (await runCommand<Explanation>("explain", { arguments: [`${bucket}/${key}`] })).output[0],
     refetchInterval: 5000,
   });
+  const labels = useDiskLabels();
   return (
     <Loaded query={explanation}>
       {(data) =>
@@ -39,7 +42,7 @@ export function Placement({ object: { bucket, key } }: { object: ObjectRef }) {
           <Stack>
             <Text size="sm">{summaryOf(data)}</Text>
             {data.chunks.map((chunk, index) => (
-              <ChunkRow key={index} chunk={chunk} number={index + 1} />
+              <ChunkRow key={index} chunk={chunk} number={index + 1} labels={labels} />
             ))}
           </Stack>
         )
@@ -62,7 +65,7 @@ function summaryOf({ object, chunks }: Explanation): string {
     .join(" ");
 }
 
-function ChunkRow({ chunk, number }: { chunk: Chunk; number: number }) {
+function ChunkRow({ chunk, number, labels }: { chunk: Chunk; number: number; labels: Map<string, string> }) {
   const { fragments, data_fragments: data } = chunk;
   const layout =
     fragments.length > 0
@@ -78,17 +81,23 @@ function ChunkRow({ chunk, number }: { chunk: Chunk; number: number }) {
         <Text size="xs" c="dimmed">
           {formatBytes(chunk.length_bytes)}, {layout}
         </Text>
-        <Text size="xs" c="dimmed" ff="monospace" ml="auto">
+        <Text size="xs" c="dimmed" ff="monospace" ml="auto" visibleFrom="xs">
           {chunk.handle}
         </Text>
       </Group>
       <div className="placement-tiles">
-        {fragments.length === 0 && <Tiles label="Copy" color="blue" holder={chunk} />}
+        {fragments.length === 0 && <Tiles kind="Copy" color="blue" holder={chunk} labels={labels} />}
         {fragments.map((fragment, index) =>
           index < data ? (
-            <Tiles key={fragment.handle} label={`Data ${index + 1}`} color="sea" holder={fragment} />
+            <Tiles key={fragment.handle} kind={`Data ${index + 1}`} color="sea" holder={fragment} labels={labels} />
           ) : (
-            <Tiles key={fragment.handle} label={`Parity ${index - data + 1}`} color="grape" holder={fragment} />
+            <Tiles
+              key={fragment.handle}
+              kind={`Parity ${index - data + 1}`}
+              color="grape"
+              holder={fragment}
+              labels={labels}
+            />
           ),
         )}
       </div>
@@ -101,7 +110,14 @@ function ChunkRow({ chunk, number }: { chunk: Chunk; number: number }) {
   );
 }
 
-function Tiles({ label, color, holder }: { label: string; color: string; holder: Chunk }) {
+interface TilesProps {
+  kind: string;
+  color: string;
+  holder: Chunk;
+  labels: Map<string, string>;
+}
+
+function Tiles({ kind, color, holder, labels }: TilesProps) {
   const replicas = holder.replicas.length > 0 ? holder.replicas : [{ server_id: "", name: "", standing: "missing" }];
   return replicas.map(({ server_id, name, standing }) => {
     const healthy = /^(counts, (not )?verified|just written)/.test(standing);
@@ -110,15 +126,17 @@ function Tiles({ label, color, holder }: { label: string; color: string; holder:
       <Box
         key={server_id}
         className="placement-tile"
-        title={standing}
+        component={Link}
+        to={`/disks/${server_id}`}
+        title={`${name}: ${standing}`}
         bg={`var(--mantine-color-${shade}-light)`}
         c={`var(--mantine-color-${shade}-light-color)`}
       >
         <Text size="xs" fw={600}>
-          {label}
+          {kind}
         </Text>
         <Text size="xs" c="var(--mantine-color-text)">
-          {name}
+          {labels.get(server_id) ?? name}
         </Text>
         {!healthy && <Text size="xs">{standing}</Text>}
       </Box>

@@ -28,7 +28,7 @@ export function Preview({ object, info }: Props) {
   if (failed) return <NoPreview reason="The browser cannot display this content." />;
   if (RASTER_IMAGE.test(info.contentType)) {
     if (info.sizeBytes > IMAGE_BYTES_MAX) return <NoPreview reason="The image is too large for a preview." />;
-    return <img {...media} alt="Preview" />;
+    return <img {...media} alt="Preview" draggable={false} />;
   }
   if (/^video\//i.test(info.contentType)) return <video {...player} aria-label="Preview" />;
   if (/^audio\//i.test(info.contentType)) return <audio {...player} aria-label="Preview" />;

@@ -2,6 +2,7 @@
 
 import { Button, Stack, Text } from "@mantine/core";
 import { Dropzone, type FileWithPath } from "@mantine/dropzone";
+import { notifications } from "@mantine/notifications";
 import { IconCloudUpload, IconFolderUp, IconUpload } from "@tabler/icons-react";
 import { type ChangeEvent, useRef } from "react";
 import { Upload } from "../../s3/upload";
@@ -18,8 +19,10 @@ export function UploadControls({ bucket, directory }: { bucket: string; director
   const queue = useUploads();
   const fileInput = useRef<HTMLInputElement>(null);
   const directoryInput = useRef<HTMLInputElement>(null);
-  const upload = (files: FileWithPath[]) =>
+  const upload = (files: FileWithPath[]) => {
+    if (files.length === 0) notifications.show({ message: "There are no files to upload." });
     queue.add(files.map((file) => new Upload({ bucket, key: directory + relativePath(file) }, file)));
+  };
   const onChosen = ({ target }: ChangeEvent<HTMLInputElement>) => {
     upload([...(target.files ?? [])]);
     // Otherwise choosing the same file again is no change.
@@ -31,12 +34,17 @@ export function UploadControls({ bucket, directory }: { bucket: string; director
       <input ref={directoryInput} type="file" hidden {...{ webkitdirectory: "" }} onChange={onChosen} />
       <Button
         variant="default"
+        className="upload-button"
         leftSection={<IconFolderUp size={16} />}
         onClick={() => directoryInput.current?.click()}
       >
         Upload directory
       </Button>
-      <Button leftSection={<IconUpload size={16} />} onClick={() => fileInput.current?.click()}>
+      <Button
+        className="upload-button"
+        leftSection={<IconUpload size={16} />}
+        onClick={() => fileInput.current?.click()}
+      >
         Upload files
       </Button>
       <Dropzone.FullScreen onDrop={upload} activateOnKeyboard={false} aria-hidden>

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import { ApiError } from "../../api";
 import { Slots } from "../../s3/slots";
 import { TRANSFERS_MAX, type Upload } from "../../s3/upload";
 
@@ -92,6 +93,8 @@ export class UploadQueue {
     } catch (error) {
       job.state = "failed";
       job.error = (error as Error).message;
+      // The remaining files must not be sent with the next login.
+      if (error instanceof ApiError && error.status === 401) this.remove();
     }
     this.changed();
     if (--this.unfinished === 0) this.refresh();
