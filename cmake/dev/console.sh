@@ -16,7 +16,7 @@ lint_console() {
 test_console() {
   local isolated=(unshare --net)
   [ "$(id -u)" = 0 ] || isolated+=(--map-root-user)
-  isolated+=(sh -c 'PATH="$PATH:/usr/sbin" ip link set lo up && exec "$@"' sh)
+  isolated+=(sh -c 'ip link set lo up && exec "$@"' sh)
   if ! "${isolated[@]}" true 2>/dev/null; then
     skipped "the console's test of invitations: needs a network namespace"
     isolated=()

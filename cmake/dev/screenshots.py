@@ -63,8 +63,8 @@ def make_requests(s3: Any, rng: random.Random, stop: threading.Event) -> None:
 
 def take_pictures(machine: Machine, directory: Path, shots: dict[str, tuple[str, str, str, int]]) -> None:
     """Each shot is a route, a selector to wait for, a color scheme and a height."""
-    described = [{"path": str(directory / f"console-{name}.png"),
-                  **dict(zip(("route", "selector", "scheme", "height"), shot))} for name, shot in shots.items()]
+    described = [{"path": str(directory / f"console-{name}.png"), "route": route, "selector": selector,
+                  "scheme": scheme, "height": height} for name, (route, selector, scheme, height) in shots.items()]
     subprocess.run(["node", str(TOP / "console/tools/screenshot.mjs"), f"http://{machine.host}:9001",
                     json.dumps(described)], env={**os.environ, **KEYS}, check=True)
 
