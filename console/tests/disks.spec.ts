@@ -4,6 +4,7 @@ import { randomBytes } from "node:crypto";
 import { rename } from "node:fs/promises";
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
+import type { Server, Status } from "../src/cluster/status";
 import { Api } from "./support/api";
 import { expect, test } from "./support/fixtures";
 import { rootKey, type Store } from "./support/store";
@@ -89,4 +90,34 @@ test("an invited machine joins, and can be removed", async ({ page, startStore, 
   await page.getByRole("button", { name: "Remove machine second" }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Remove machine" }).click();
   await expect(page.getByText("1 disk on 1 machine")).toBeVisible();
+});
+
+test("a thousand disks are searchable, and rebalancing shows its time left", async ({ page, open }) => {
+  // The real status, with many copies of its first server and a rebalancing plan.
+  await page.route("**/api/command", async (route) => {
+    if (route.request().postDataJSON().command !== "status") return route.continue();
+    const json = await (await route.fetch()).json();
+    const status: Status = json.output[0];
+    status.servers = Array.from({ length: 1000 }, (_, i) => ({
+      ...(status.servers[0] as Server),
+      server_id: `id${i}`,
+      name: `/srv/disk${i % 10}`,
+      address: `host${Math.floor(i / 10)}:${7600 + (i % 10)}`,
+      liveness: i === 987 ? "dead" : "alive",
+    }));
+    const plan = { phase: "PHASE_MOVING", bytes_planned: 4 << 20, bytes_moved: 1 << 20, eta_ms: 300_000 };
+    Object.assign(status.maintenance[0]?.rebalance ?? {}, plan);
+    await route.fulfill({ json });
+  });
+  await open("/disks");
+  await expect(page.getByText("1,000 disks on 100 machines")).toBeVisible();
+  await expect(page.getByText("1.0 MiB of 4.0 MiB moved · 5 min left")).toBeVisible();
+  await expect(page.locator("[role=toolbar] button")).toHaveCount(1000);
+
+  await page.getByLabel("Find disks").fill("failed");
+  await expect(page.locator("[role=toolbar] button")).toHaveCount(1);
+  await expect(page.getByRole("link", { name: "host98:/srv/disk7: failed" })).toBeVisible();
+  await page.getByRole("button", { name: "Stop rebalancing" }).click();
+  await expect(page.getByText("Rebalancing stops.")).toBeVisible();
+  await page.unrouteAll({ behavior: "ignoreErrors" });
 });
