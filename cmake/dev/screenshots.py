@@ -29,6 +29,7 @@ KEYS = {"AWS_ACCESS_KEY_ID": "admin", "AWS_SECRET_ACCESS_KEY": "screenshots-only
 DISK_MIB = (384, 384, 512, 448)
 PHOTOS = [f"2026/lisbon/IMG_{4100 + 3 * number}.jpg" for number in range(110)]
 LOAD_SECONDS = 185  # fills the charts
+PROGRESS_SECONDS = 20  # of repair and draining before their picture
 
 
 def start_cluster(machines: list[Machine]) -> None:
@@ -82,13 +83,14 @@ def show_cluster(machines: list[Machine], directory: Path) -> None:
         time.sleep(LOAD_SECONDS)
         take_pictures(first, directory, {
             "overview": ("/overview", ".recharts-area", "light", 790),
-            "bucket": (f"/buckets/photos?prefix=2026/lisbon/&object={PHOTOS[2]}", "text=IMG_4112", "light", 800)})
+            "bucket": ("/buckets/photos?prefix=2026/lisbon/", "text=IMG_4112", "light", 650)})
         # Slow enough for the work to last until the picture is taken.
         first.output("ballast", "settings", "--repair-mbps-total", "1", "--rebalance-mbps-total", "1")
-        first.output("ballast", "drain", machines[2].disks[0])
         run("umount", "--lazy", machines[1].disks[2])
+        first.output("ballast", "drain", machines[2].disks[0])
+        time.sleep(PROGRESS_SECONDS)
         repairing = "main:has-text('Repairing'):has(.tank[data-flow=in]):not(:has-text('unknown'))"
-        take_pictures(first, directory, {"disks": ("/disks", repairing, "dark", 680)})
+        take_pictures(first, directory, {"disks": ("/disks", repairing, "dark", 650)})
     finally:
         stop.set()
         load.join()

@@ -28,7 +28,7 @@ export function machinesOf(disks: Disk[], nodes: ClusterNode[]): Machine[] {
     nodesByHost.set(host, [...(nodesByHost.get(host) ?? []), node]);
   }
   const machines = new Map<string, Machine>();
-  for (const disk of disks) {
+  for (const disk of [...disks].sort((a, b) => byName(a.name, b.name))) {
     const { zone, address } = disk.server;
     const { host } = splitAddress(address);
     const node = nodeAt(address, nodesByHost);
