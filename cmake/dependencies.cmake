@@ -21,7 +21,7 @@ pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)  # stable hashes (c
 
 if(BALLAST_GRPC)
   find_package(gRPC CONFIG REQUIRED)  # transport of every conversation
-  pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl)  # the HTTP client of `ballast import`
+  pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl)  # the HTTP client of `ballast import` and of webhooks
 endif()
 
 # Consensus core: cowsql C-Raft 0.22.1, exactly (the shim refuses any other version at compile

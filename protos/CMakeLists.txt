@@ -10,6 +10,7 @@ ballast_protos(MESSAGES ballast_protos SERVICES ballast_grpc
     maintenance.proto
     master_status.proto
     uploads.proto
+    events.proto
     versions.proto
     master_service.proto
     chunkserver_control_service.proto

@@ -54,6 +54,8 @@ class AccessKeys {
   absl::StatusOr<AccessKey> Find(absl::string_view id);
   // Encrypts the secrets that were stored in plain text, if the cluster has a sealing key.
   absl::Status SealAll();
+  // Empty if the cluster has none.
+  absl::StatusOr<std::string> SealingKey();
 
  private:
   struct Stored {
@@ -66,8 +68,6 @@ class AccessKeys {
   absl::StatusOr<std::vector<Stored>> ReadAll();
   // `generation`: the one to replace; 0: none.
   absl::Status Write(const AccessKey& key, uint64_t generation);
-  // Empty if the cluster has none.
-  absl::StatusOr<std::string> SealingKey();
 
   Client& client_;
   Clock& clock_;

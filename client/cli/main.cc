@@ -35,6 +35,7 @@ void CancelOnSignals(ballast::client::Cancellation& cancel) {
 void AddOuterVerbs(ballast::client::Verbs& verbs) {
   ballast::s3::AddBucketVerbs(verbs);
   ballast::s3::AddRewindVerb(verbs);
+  ballast::s3::AddWebhookVerbs(verbs);
   ballast::s3::AddAccessVerbs(verbs);
   ballast::s3::AddEncryptionVerbs(verbs);
   ballast::s3::AddImportVerb(verbs);

@@ -34,6 +34,7 @@ absl::StatusCode CodeOf(v1::Reason reason) {
     case v1::REASON_STALE_WRITE_EPOCH:
     case v1::REASON_OBJECT_LOCKED:
     case v1::REASON_VERSION_IMMUTABLE:
+    case v1::REASON_EVENT_QUEUE_FULL:
     case v1::REASON_LAST_GROUP:
     case v1::REASON_UNSAFE_CHANGE:
     case v1::REASON_SHARD_ARRIVED:

@@ -14,9 +14,10 @@ namespace ballast {
 //   3   object versions, locks and bucket rules
 //   4   snapshots that are checkpoints of a database
 //   5   erasure-coded chunks, and the settings for them
+//   6   bucket notifications
 using FeatureLevel = uint32_t;
 
 // The highest level that this build can apply.
-inline constexpr FeatureLevel kFeatureLevelSupported = 5;
+inline constexpr FeatureLevel kFeatureLevelSupported = 6;
 
 }  // namespace ballast

@@ -45,14 +45,17 @@ if(BALLAST_GRPC)
             api/versioning.cc api/versions.cc model/expiry_planner.cc model/quotas.cc model/rewind_planner.cc
             endpoint.cc health.cc lifecycle.cc operations.cc router.cc
     ALONE
+            api/notifications.cc model/notification_rules.cc model/webhooks.cc
+            notify/delivery_round.cc notify/event_record.cc notify/notifier.cc notify/webhook_sender.cc
+
             api/permissions.cc api/request_context.cc api/sts.cc model/stored_access.cc
 
             api/encrypted_content.cc api/encryption.cc model/key_ring_store.cc
-    DEPS s3_crypto s3_documents s3_metrics s3_request_log s3_traffic client)
+    DEPS s3_crypto s3_documents s3_metrics s3_request_log s3_traffic client PkgConfig::CURL)
   ballast_library(s3_admin
     SOURCES admin/access_verbs.cc admin/explain_access.cc
 
-            admin/bucket_verbs.cc admin/rewind_verb.cc
+            admin/bucket_verbs.cc admin/rewind_verb.cc admin/webhook_verbs.cc
 
             admin/encryption_verbs.cc
     DEPS s3_endpoint client_cli)

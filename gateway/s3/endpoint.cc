@@ -7,6 +7,7 @@
 #include "common/base/status_macros.h"
 #include "common/metrics/certificate_metrics.h"
 #include "gateway/s3/lifecycle.h"
+#include "gateway/s3/notify/notifier.h"
 #include "gateway/s3/observe/request_lines.h"
 #include "gateway/s3/observe/request_log.h"
 #include "gateway/s3/observe/request_metrics.h"
@@ -42,6 +43,7 @@ struct Endpoint::State {
   State(const EndpointOptions& options_in, client::Client& client)
       : options(options_in),
         buckets(client),
+        notifier(client, options.region),
         router(options, client, buckets),
         lifecycle(client, buckets, options.lifecycle_interval) {
     router.AddObserver(traffic);
@@ -60,6 +62,7 @@ struct Endpoint::State {
   TrafficHistory traffic;
   std::optional<RequestMetrics> request_metrics;
   Buckets buckets;
+  Notifier notifier;
   Router router;
   Lifecycle lifecycle;
   std::unique_ptr<Server> server;  // its threads use all of the above

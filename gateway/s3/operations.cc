@@ -10,6 +10,7 @@
 #include "absl/strings/str_split.h"
 #include "gateway/s3/api/encryption.h"
 #include "gateway/s3/api/handlers.h"
+#include "gateway/s3/api/notifications.h"
 #include "gateway/s3/api/sts.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/xml.h"
@@ -160,12 +161,14 @@ std::vector<Operation> BuiltOperations() {
        {}, kDocument},
       {"DeleteBucketEncryption", "DELETE", kBucket, "encryption", "s3:PutEncryptionConfiguration",
        DeleteBucketEncryption},
+      {"GetBucketNotificationConfiguration", "GET", kBucket, "notification", "s3:GetBucketNotification",
+       GetBucketNotification},
+      {"PutBucketNotificationConfiguration", "PUT", kBucket, "notification", "s3:PutBucketNotification",
+       PutBucketNotification, {&kSkipDestinationValidation}, kDocument},
 
       {"GetBucketAccelerateConfiguration", "GET", kBucket, "accelerate", "s3:GetAccelerateConfiguration",
        Unset("AccelerateConfiguration")},
       {"GetBucketLogging", "GET", kBucket, "logging", "s3:GetBucketLogging", Unset("BucketLoggingStatus")},
-      {"GetBucketNotificationConfiguration", "GET", kBucket, "notification", "s3:GetBucketNotification",
-       Unset("NotificationConfiguration")},
       {"GetBucketReplication", "GET", kBucket, "replication", "s3:GetReplicationConfiguration",
        Missing("ReplicationConfigurationNotFoundError")},
       {"GetBucketRequestPayment", "GET", kBucket, "requestPayment", "s3:GetBucketRequestPayment",
@@ -183,7 +186,7 @@ struct Unbuilt {
   absl::string_view subresources;
 };
 constexpr Unbuilt kUnbuilt[] = {
-    {Resource::kBucket, "PUT", "accelerate logging notification requestPayment"},
+    {Resource::kBucket, "PUT", "accelerate logging requestPayment"},
     {Resource::kBucket, "PUT",
      "metadataAnnotationTable metadataInventoryTable metadataJournalTable"},
     {Resource::kBucket, "PUT DELETE", "replication website"},

@@ -36,6 +36,7 @@ std::shared_ptr<DirectCall> StartDirectCall(MasterService& service, const Method
   if (name == "CommitObject") return Start(service, call, &MasterService::CommitObject);
   if (name == "UpdateMetadata") return Start(service, call, &MasterService::UpdateMetadata);
   if (name == "ListParts") return Start(service, call, &MasterService::ListParts);
+  if (name == "GetEventBacklog") return Start(service, call, &MasterService::GetEventBacklog);
   return nullptr;
 }
 

@@ -16,6 +16,7 @@
 #include "common/types/node_storage.h"
 #include "protos/master_service.grpc.pb.h"
 #include "protos/shardctl_service.pb.h"
+#include "services/master/leader/event_reservations.h"
 #include "services/master/leader/member.h"
 #include "services/master/leader/placement_view.h"
 #include "services/master/leader/proposer.h"
@@ -110,6 +111,12 @@ class MasterService final : public v1::Master::CallbackService {
                           v1::SetBucketRulesResponse* response) override;
   Reactor* GetUsage(Context* context, const v1::GetUsageRequest* request,
                     v1::GetUsageResponse* response) override;
+  Reactor* GetEventBacklog(Context* context, const v1::GetEventBacklogRequest* request,
+                           v1::GetEventBacklogResponse* response) override;
+  Reactor* FetchEvents(Context* context, const v1::FetchEventsRequest* request,
+                       v1::FetchEventsResponse* response) override;
+  Reactor* AcknowledgeEvents(Context* context, const v1::AcknowledgeEventsRequest* request,
+                             v1::AcknowledgeEventsResponse* response) override;
   Reactor* MoveReplicas(Context* context, const v1::MoveReplicasRequest* request,
                         v1::MoveReplicasResponse* response) override;
   Reactor* CheckBalance(Context* context, const v1::CheckBalanceRequest* request,
@@ -208,6 +215,7 @@ class MasterService final : public v1::Master::CallbackService {
   const std::function<bool(const absl::Status&)> on_damage_;
   absl::Status damage_;  // the first that a request has met; on the executor
   const LogRpcs rpcs_;
+  EventReservations event_reservations_;  // on the executor
 
   mutable absl::Mutex mu_;
   std::optional<v1::Settings> settings_ ABSL_GUARDED_BY(mu_);

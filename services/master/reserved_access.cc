@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/rpc/process_security.h"
+#include "common/types/events.h"
 #include "common/types/reserved_keys.h"
 
 namespace ballast::master {
@@ -49,9 +50,10 @@ absl::Status CheckOperation(const grpc::ServerContextBase& context,
 }  // namespace
 
 absl::Status CheckMayRead(const grpc::ServerContextBase& context, absl::string_view key) {
-  return absl::StartsWith(key, kAccessKeysPrefix) && IsRestricted(context)
-             ? Denied("read", kAccessKeysPrefix)
-             : absl::OkStatus();
+  for (const absl::string_view prefix : {kAccessKeysPrefix, kWebhooksPrefix}) {
+    if (absl::StartsWith(key, prefix) && IsRestricted(context)) return Denied("read", prefix);
+  }
+  return absl::OkStatus();
 }
 
 absl::Status CheckMayChange(const grpc::ServerContextBase& context, absl::string_view key) {

@@ -43,7 +43,7 @@ ONLY_IN = [
     (r"^spdlog/", r"common/base/log\.cc"),
     (r"^isa-l", r"common/base/(crc32c?|reed_solomon)\.cc"),
     (r"^(boost|openssl)/", r"gateway/s3/(http|crypto|auth|body|import)/|common/security/|tests/"),
-    (r"^curl/", r"gateway/s3/import/"),
+    (r"^curl/", r"gateway/s3/(import|notify)/"),
     (r"^rocksdb/", r"common/store/rocks_"),
     (r"^pugixml", r"gateway/s3/"),
     (r"^xxhash\.h$", r"common/routing/|gateway/s3/body/checksum\.cc"),

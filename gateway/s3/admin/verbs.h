@@ -10,6 +10,7 @@ namespace ballast::s3 {
 void AddBucketVerbs(client::Verbs& verbs);
 void AddRewindVerb(client::Verbs& verbs);
 void AddAccessVerbs(client::Verbs& verbs);
+void AddWebhookVerbs(client::Verbs& verbs);
 void AddEncryptionVerbs(client::Verbs& verbs);
 void AddImportVerb(client::Verbs& verbs);
 void AddTraceVerb(client::Verbs& verbs);

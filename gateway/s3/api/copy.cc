@@ -13,6 +13,7 @@
 #include "common/base/status_macros.h"
 #include "gateway/s3/api/encrypted_content.h"
 #include "gateway/s3/api/handlers.h"
+#include "gateway/s3/api/notifications.h"
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/permissions.h"
 #include "gateway/s3/api/uploads.h"
@@ -255,6 +256,7 @@ absl::StatusOr<v1::ObjectInfo> CopyToNewObject(Call& call, const FoundSource& so
   put.replicas = call.options.replicas;
   put.guard = GuardOfContent(call, target.key.has_value());
   ASSIGN_OR_RETURN(put.new_version, NewVersionOf(call, call.name.key));
+  AddEventOrigin(call, put.new_version, v1::EVENT_TYPE_COPY);
   v1::ObjectInfo inherited;
   for (const v1::UserMetadata& entry : object.metadata()) {
     // Renaming a private object must not publish it.

@@ -10,6 +10,7 @@
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "gateway/s3/api/handlers.h"
+#include "gateway/s3/api/notifications.h"
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/permissions.h"
 #include "gateway/s3/api/versions.h"
@@ -120,7 +121,10 @@ void DeleteAll(Call& call, std::vector<Deletion>& deletions) {
     absl::StatusOr<client::Deletion> prepared = AuthorizeEntry(call, deletion);
     if (!prepared.ok()) {
       deletion.result = prepared.status();
-    } else if (!deletion.conditions.empty()) {
+      continue;
+    }
+    AddEventOrigin(call, prepared->new_version);
+    if (!deletion.conditions.empty()) {
       deletion.result = DeleteIf(call, *std::move(prepared), deletion.conditions);
     } else {
       batch.push_back(*std::move(prepared));
@@ -138,6 +142,7 @@ absl::Status DeleteObject(Call& call) {
                                     call.arguments.Date(param::kIfMatchModified)};
   ASSIGN_OR_RETURN(client::Deletion deletion, Prepare(call, call.name.key, call.version_id()));
   ASSIGN_OR_RETURN(deletion.new_version, NewVersionOf(call, call.name.key));
+  AddEventOrigin(call, deletion.new_version);
   ASSIGN_OR_RETURN(
       const v1::DeleteObjectResponse deleted,
       conditions.empty() && !HasWriteConditions(call)

@@ -16,6 +16,7 @@
 #include "common/types/limits.h"
 #include "gateway/s3/api/encrypted_content.h"
 #include "gateway/s3/api/handlers.h"
+#include "gateway/s3/api/notifications.h"
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/uploads.h"
 #include "gateway/s3/api/versions.h"
@@ -286,6 +287,7 @@ absl::Status TryComplete(Call& call, uint64_t id, const std::vector<NamedPart>& 
   pin.ApplyTo(put);
   put.guard = GuardOfContent(call, IsEncrypted(upload.info));
   ASSIGN_OR_RETURN(put.new_version, KeptNewVersion(upload.info));
+  AddEventOrigin(call, put.new_version);
   std::vector<uint64_t> ids;
   for (const v1::PartInfo* part : parts) ids.push_back(part->part_id());
   const auto stored = call.client.uploads().Complete(call.key(), id, ids, put);

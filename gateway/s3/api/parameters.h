@@ -92,6 +92,10 @@ inline constexpr Parameter kImportedTime{"x-amz-ballast-modified-ms", kHeader, k
 // Stored with an imported version: its time and ETag in the source.
 inline constexpr Parameter kImportOrigin{"x-amz-ballast-origin", kHeader};
 
+// No test event is sent in either case, and the webhook must exist in both.
+inline constexpr Parameter kSkipDestinationValidation{"x-amz-skip-destination-validation", kHeader,
+                                                      kChoice, "true false"};
+
 // Conditions.
 inline constexpr Parameter kIfMatch{"if-match", kHeader, kEtags};
 inline constexpr Parameter kIfNoneMatch{"if-none-match", kHeader, kEtags};

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/api/handlers.h"
+#include "gateway/s3/api/notifications.h"
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/versions.h"
 #include "gateway/s3/http/uri_coding.h"
@@ -22,6 +23,8 @@ absl::StatusOr<std::string> StoreObject(Call& call, const ObjectName& name) {
   client::PutOptions put;
   ASSIGN_OR_RETURN(put.metadata, NewObjectMetadata(call));
   ASSIGN_OR_RETURN(put.new_version, NewVersionOf(call, name.key));
+  AddEventOrigin(call, put.new_version,
+                 call.file != nullptr ? v1::EVENT_TYPE_POST : v1::EVENT_TYPE_UNSPECIFIED);
   ASSIGN_OR_RETURN(const std::optional<DataKey> key, NewDataKey(call));
   ASSIGN_OR_RETURN(Content content, Content::Open(call, {key}));
   ASSIGN_OR_RETURN(const Pin pin, CheckWriteConditions(call));

@@ -16,11 +16,8 @@ namespace ballast::s3 {
 namespace {
 
 void AddConnectionKeys(const Request& request, iam::Context& context) {
-  absl::string_view address = request.peer.substr(0, request.peer.rfind(':'));
-  address = absl::StripSuffix(absl::StripPrefix(address, "["), "]");
-  if (absl::StrContains(address, '.')) absl::ConsumePrefix(&address, "::ffff:");
-  if (!address.empty())
-    context["aws:sourceip"] = {std::string(address.substr(0, address.find('%')))};
+  if (const absl::string_view address = SourceAddressOf(request); !address.empty())
+    context["aws:sourceip"] = {std::string(address)};
   context["aws:securetransport"] = {request.over_tls ? "true" : "false"};
   for (const auto& [key, header] :
        {std::pair("aws:referer", "referer"), std::pair("aws:useragent", "user-agent")}) {
@@ -41,6 +38,13 @@ void AddSignatureKeys(const Call& call, iam::Context& context) {
 }
 
 }  // namespace
+
+absl::string_view SourceAddressOf(const Request& request) {
+  absl::string_view address = request.peer.substr(0, request.peer.rfind(':'));
+  address = absl::StripSuffix(absl::StripPrefix(address, "["), "]");
+  if (absl::StrContains(address, '.')) absl::ConsumePrefix(&address, "::ffff:");
+  return address.substr(0, address.find('%'));
+}
 
 iam::Context ContextOf(const Call& call) {
   iam::Context context;

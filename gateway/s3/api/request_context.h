@@ -11,6 +11,9 @@ namespace ballast::s3 {
 // headers claim. The keys of the principal and the stored object are the evaluator's.
 iam::Context ContextOf(const Call& call);
 
+// The address of the connection's peer, without port or zone.
+absl::string_view SourceAddressOf(const Request& request);
+
 // The tags that the request gives to a new object; none if they are invalid, which its handler reports.
 Tags RequestedTags(const Call& call);
 void AddRequestTags(const Tags& tags, iam::Context& context);

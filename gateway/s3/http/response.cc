@@ -9,6 +9,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
 
@@ -43,6 +44,13 @@ void Response::AddHeader(absl::string_view name, absl::string_view value) {
     fields_ += absl::ascii_iscntrl(static_cast<unsigned char>(c)) ? ' ' : c;
   }
   fields_ += "\r\n";
+}
+
+absl::string_view Response::FindHeader(absl::string_view name) const {
+  for (absl::string_view line : absl::StrSplit(fields_, "\r\n")) {
+    if (absl::ConsumePrefix(&line, name) && absl::ConsumePrefix(&line, ": ")) return line;
+  }
+  return "";
 }
 
 void Response::RemoveHeader(absl::string_view name) {

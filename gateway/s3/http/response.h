@@ -49,6 +49,8 @@ class Response {
   Response(const Response&) = delete;
   Response& operator=(const Response&) = delete;
 
+  // What AddHeader added under exactly this name, until the headers change; empty if nothing.
+  absl::string_view FindHeader(absl::string_view name) const;
   // Stored metadata cannot forge a header or change the framing: control characters in `value`
   // become spaces, and nothing is added for an invalid name or for one of the response's own
   // (Content-Length, Transfer-Encoding, Connection, Date).

@@ -221,7 +221,10 @@ void CopyRemainingSettings(const BucketJob& job, absl::string_view objection) {
     const absl::StatusOr<std::string> document = ReadSetting(job, job.source, setting.subresource);
     NoteSettingError(job, setting.name, document.status());
     if (document.ok() && !TranslateSetting(setting.subresource, *document).text.empty()) {
-      job.report.AddNote(job.bucket, setting.name, "Ballast does not have this feature");
+      job.report.AddNote(job.bucket, setting.name,
+                         absl::string_view(setting.name) == "notifications"
+                             ? "add the webhooks with 'ballast webhook add', then set the rules"
+                             : "Ballast does not have this feature");
     }
   }
 }

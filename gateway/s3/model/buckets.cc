@@ -16,6 +16,7 @@
 #include "common/types/error.h"
 #include "common/types/reserved_keys.h"
 #include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/notification_rules.h"
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/stored_access.h"
 
@@ -67,6 +68,7 @@ json ToJson(const Bucket& bucket) {
               {"encryption", bucket.encryption},
               {"object_lock", bucket.object_lock},
               {"versioning", bucket.versioning},
+              {"notification", bucket.notification},
               {"rules_pending", bucket.rules_pending},
               {"quota_bytes", bucket.quota_bytes},
               {"owner", bucket.owner},
@@ -81,7 +83,9 @@ json ToJson(const Bucket& bucket) {
 // Whether a release that ignores the newer settings would allow what they forbid, store plaintext, or drop
 // rules from the record that the shards still have.
 bool NeedsNewRelease(const Bucket& bucket) {
-  if (!bucket.versioning.empty() || !bucket.encryption.empty()) return true;
+  if (!bucket.versioning.empty() || !bucket.encryption.empty() || !bucket.notification.empty()) {
+    return true;
+  }
   const iam::BucketAccess access = ParseAccess(bucket);
   return (bucket.public_read && access.block.ignore_acls) ||
          (access.policy != nullptr &&
@@ -93,12 +97,14 @@ std::string Encode(const Bucket& bucket) {
   json record = ToJson(bucket);
   // Such releases refuse a record in which a field has another type.
   if (NeedsNewRelease(bucket)) record["public_read"] = json::array({bucket.public_read});
+  // Those that unwrap it once would drop the notifications.
+  if (!bucket.notification.empty()) record["public_read"] = json::array({record["public_read"]});
   return record.dump(-1, ' ', false, json::error_handler_t::replace);
 }
 
 absl::StatusOr<Bucket> Decode(const std::string& name, const std::string& text) {
   json record = json::parse(text, nullptr, /*allow_exceptions=*/false);
-  if (record.contains("public_read") && record["public_read"].is_array()) {
+  while (record.contains("public_read") && record["public_read"].is_array()) {
     record["public_read"] = json(record["public_read"][0]);
   }
   json fields = ToJson(Bucket{});
@@ -120,6 +126,7 @@ absl::StatusOr<Bucket> Decode(const std::string& name, const std::string& text) 
                 .encryption = fields["encryption"],
                 .object_lock = fields["object_lock"],
                 .versioning = fields["versioning"],
+                .notification = fields["notification"],
                 .rules_pending = fields["rules_pending"],
                 .quota_bytes = fields["quota_bytes"],
                 .owner = fields["owner"],
@@ -296,7 +303,7 @@ absl::Status Buckets::Purge(const Bucket& deleted) {
       RETURN_IF_ERROR(client_.uploads().Abort(upload.upload_id()));
     }
   }
-  if (!deleted.versioning.empty()) {
+  if (!deleted.versioning.empty() || !deleted.notification.empty()) {
     v1::SetBucketRulesRequest none;
     none.set_bucket(deleted.name);
     none.set_revision(deleted.generation);
@@ -359,6 +366,10 @@ absl::StatusOr<Bucket> Buckets::SettleRules(const std::string& name) {
       v1::SetBucketRulesRequest request;
       request.set_bucket(name);
       ASSIGN_OR_RETURN(*request.mutable_rules(), RulesOf(bucket.versioning, bucket.object_lock));
+      if (!bucket.notification.empty()) {
+        ASSIGN_OR_RETURN(*request.mutable_rules()->mutable_notifications(),
+                         ParseNotifications(bucket.notification));
+      }
       request.set_revision(bucket.generation);
       request.set_write_epoch(bucket.write_epoch);
       const absl::Status status = client::Versions(client_).SetRules(request);

@@ -32,7 +32,8 @@ struct Bucket {
   std::string encryption = "";
   std::string object_lock = "";
   std::string versioning = "";  // "Enabled", "Suspended", or empty if it never was versioned
-  // Some shards may not have the current versioning and object_lock yet.
+  std::string notification = "";  // XML; empty if it never had a configuration
+  // Some shards may not have the current versioning, object_lock and notification yet.
   bool rules_pending = false;
   uint64_t quota_bytes = 0;  // 0: none
   // Change these and public_read through model/stored_access.h.
@@ -78,7 +79,7 @@ class Buckets {
   absl::Status TryChange(const std::string& name,
                          const std::function<absl::Status(Bucket&)>& change);
 
-  // The same for versioning and object_lock. Returns when every shard enforces them
+  // The same for versioning, object_lock and notification. Returns when every shard enforces them
   // (docs/protocols/versions.md#bucket-rules).
   absl::Status ChangeRules(const std::string& name,
                            const std::function<absl::Status(Bucket&)>& change);

@@ -28,6 +28,8 @@ absl::Status ToS3(const absl::Status& status) {
     case v1::REASON_NO_SPACE:
     case v1::REASON_METADATA_FULL:
       return MakeError(kStorageFull, status.message());
+    case v1::REASON_EVENT_QUEUE_FULL:
+      return MakeError(kSlowDown, status.message());
     case v1::REASON_OUT_OF_RANGE:
       return MakeError(kInvalidRange, status.message());
     case v1::REASON_INVALID_ARGUMENT:

@@ -23,6 +23,7 @@ void ExpiryPlanner::Add(const v1::ObjectInfo& entry, std::vector<client::Deletio
   client::Deletion deletion{.key = key_,
                             .if_generation_match = entry.generation(),
                             .if_modified_unix_ms = entry.modified_unix_ms()};
+  deletion.new_version.emplace().mutable_origin()->set_type(v1::EVENT_TYPE_EXPIRY);
   v1::ExpiryCondition condition;
   if (!rule_.tags.empty())
     client::AddMetadata({{kTaggingName, std::string(facts.tags)}}, condition);

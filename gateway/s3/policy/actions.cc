@@ -71,6 +71,7 @@ constexpr Action kActions[] = {
     {"s3:GetAccelerateConfiguration", kBucket},
     {"s3:GetBucketLogging", kBucket},
     {"s3:GetBucketNotification", kBucket},
+    {"s3:PutBucketNotification", kBucket},
     {"s3:GetReplicationConfiguration", kBucket},
     {"s3:GetBucketRequestPayment", kBucket},
     {"s3:GetBucketWebsite", kBucket},
@@ -90,7 +91,7 @@ constexpr absl::string_view kUnusedActions =
     "GetObjectVersionAttributes GetObjectVersionForReplication GetObjectVersionTorrent HeadBucket "
     "InitiateReplication ListTagsForResource ListenBucketNotification ListenNotification "
     "ObjectOwnerOverrideToBucketOwner PutAccelerateConfiguration PutAccountPublicAccessBlock "
-    "PutAnalyticsConfiguration PutBucketLogging PutBucketNotification PutBucketRequestPayment "
+    "PutAnalyticsConfiguration PutBucketLogging PutBucketRequestPayment "
     "PutBucketWebsite PutIntelligentTieringConfiguration PutInventoryConfiguration "
     "PutMetricsConfiguration PutReplicationConfiguration ReplicateTags "
     "ResetBucketReplicationState RestoreObject TagResource UntagResource";

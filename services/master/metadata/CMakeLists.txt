@@ -6,6 +6,8 @@ ballast_library(master_metadata
     commands.cc
     doomed_list.cc
     draft_table.cc
+    event_calls.cc
+    event_queues.cc
     heat.cc
     image_records.cc
     log_schema.cc
@@ -23,6 +25,7 @@ ballast_library(master_metadata
     results.cc
     session_table.cc
     shard.cc
+    shard_events.cc
     shard_export.cc
     shard_image.cc
     shard_moves.cc

@@ -4,12 +4,36 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
+#include "common/types/events.h"
 #include "common/types/key.h"
 #include "common/types/limits.h"
 #include "common/types/reserved_keys.h"
 #include "services/master/metadata/results.h"
 
 namespace ballast::master {
+namespace {
+
+absl::Status CheckNotifications(const mlog::Notifications& notifications) {
+  if (static_cast<size_t>(notifications.subscriptions_size()) > kSubscriptionsMax ||
+      notifications.ByteSizeLong() > kNotificationsBytesMax) {
+    return InvalidArgument("rules: at most 100 subscriptions of 16 KiB in all are allowed");
+  }
+  constexpr uint32_t kKnownTypes =
+      EventBit(mlog::EVENT_TYPE_EXPIRY_MARKER + 1) - EventBit(mlog::EVENT_TYPE_PUT);
+  for (const mlog::Subscription& one : notifications.subscriptions()) {
+    if (!IsEventTargetName(one.target()) || one.id().size() > kSubscriptionIdBytesMax ||
+        one.types() == 0 || (one.types() & ~kKnownTypes) != 0) {
+      return InvalidArgument("rules: a subscription has an invalid id, target or type");
+    }
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+bool RemovesRules(const mlog::BucketRules& rules) {
+  return rules.versioning() == mlog::VERSIONING_UNSPECIFIED && !rules.has_notifications();
+}
 
 absl::Status CheckBucketName(absl::string_view bucket) {
   if (bucket.size() > kBucketNameBytesMax || !ValidateKey(bucket).ok() ||
@@ -35,7 +59,7 @@ absl::Status CheckBucketRules(const mlog::BucketRules& rules) {
     return InvalidArgument(
         "rules: a default retention needs object_lock, a mode and a period of up to 100 years");
   }
-  return absl::OkStatus();
+  return CheckNotifications(rules.notifications());
 }
 
 }  // namespace ballast::master

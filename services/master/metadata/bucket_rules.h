@@ -11,4 +11,7 @@ namespace ballast::master {
 absl::Status CheckBucketName(absl::string_view bucket);
 absl::Status CheckBucketRules(const v1::master_log::BucketRules& rules);
 
+// Whether they say nothing, so that a shard forgets the bucket.
+bool RemovesRules(const v1::master_log::BucketRules& rules);
+
 }  // namespace ballast::master

@@ -11,6 +11,7 @@ namespace {
 std::vector<GatedField> GatedFields() {
   // clang-format off
   return {
+      {"BucketRules.notifications", 6},
       {"Command.AllocateChunks.fragment_count", 5},
       {"Command.BeginUpload.replica_source", 1},
       {"Command.BeginWrite.fragment_count", 5},
@@ -19,7 +20,9 @@ std::vector<GatedField> GatedFields() {
       {"Command.FollowDefaultReplicas.new_source", 5},
       {"Command.FollowDefaultReplicas.versions", 3},
       {"Command.SetReplication.replica_source", 1},
+      {"Command.acknowledge_events", 6},
       {"Command.convert_chunk", 5},
+      {"Command.event_origin", 6},
       {"Command.follow_default_replicas", 1},
       {"Command.if_modified_unix_ms", 1},
       {"Command.raise_write_epoch", 1},

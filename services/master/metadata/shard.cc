@@ -69,7 +69,7 @@ mlog::Result Shard::ApplyAnyway(const mlog::Command& command, uint64_t now_ms, u
   }
   SessionTable::Verdict verdict = sessions_.Admit(command.request(), now_ms);
   if (verdict.admission != SessionTable::Admission::kExecute) return std::move(verdict.result);
-  mlog::Result result = Execute(command, now_ms);
+  mlog::Result result = ExecuteWithEvents(command, now_ms);
   sessions_.Record(command.request(), result);
   return result;
 }
@@ -139,6 +139,9 @@ mlog::Result Shard::Execute(const mlog::Command& command, uint64_t now_ms) {
       return SetBucketRules(command.set_bucket_rules());
     case mlog::Command::kSetObjectLock:
       return SetObjectLock(command);
+    case mlog::Command::kAcknowledgeEvents:
+      events_.Acknowledge(command.acknowledge_events());
+      return {};
     case mlog::Command::kRaiseWriteEpoch:
       return RaiseWriteEpoch(command.raise_write_epoch());
     case mlog::Command::kFollowDefaultReplicas:

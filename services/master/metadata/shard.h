@@ -18,6 +18,7 @@
 #include "services/master/metadata/chunk_table.h"
 #include "services/master/metadata/doomed_list.h"
 #include "services/master/metadata/draft_table.h"
+#include "services/master/metadata/event_queues.h"
 #include "services/master/metadata/object_table.h"
 #include "services/master/metadata/results.h"
 #include "services/master/metadata/session_table.h"
@@ -116,6 +117,7 @@ class Shard {
   const DoomedList& doomed() const { return doomed_; }
   const SessionTable& sessions() const { return sessions_; }
   const TrimSet& trims() const { return trims_; }
+  const EventQueues& events() const { return events_; }
   // Handles for conversions in progress: the end of each run, by its first sequence.
   const std::map<uint64_t, uint64_t>& reserved() const { return reserved_; }
   // How default_replicas of the registry with this version applies here.
@@ -199,11 +201,12 @@ class Shard {
   mlog::Result SealChunks(const mlog::Command::SealChunks& op, uint64_t now_ms);
   mlog::Result Commit(const mlog::Command& command, uint64_t now_ms);
   // shard_versions.cc
-  // Null if the key's bucket has none.
+  // Null if the key's bucket was never versioned.
   const mlog::BucketRules* RulesOf(absl::string_view key) const;
   mlog::Result SetBucketRules(const mlog::BucketRules& op);
   mlog::Result SetObjectLock(const mlog::Command& command);
   mlog::Result Delete(const mlog::Command& command, uint64_t now_ms);
+  bool AddsMarker(const mlog::Command& deletion) const;
   bool MeetsExpiry(const ObjectRecord& entry, const mlog::VersionOptions& options) const;
   // The entry that a command acts on: the version that it names, or else the current one.
   const ObjectRecord* TargetOf(absl::string_view key, const mlog::VersionOptions& options) const;
@@ -217,6 +220,9 @@ class Shard {
   void RemoveEntry(const ObjectRecord& entry, uint64_t grace_ms, uint64_t now_ms);
   // Stores an entry in the table that `in_history` names, in the place of its earlier facts.
   void StoreEntry(ObjectFacts facts);
+  // shard_events.cc
+  // Execute, and queues the events of the change. EVENT_QUEUE_FULL, before anything has changed.
+  mlog::Result ExecuteWithEvents(const mlog::Command& command, uint64_t now_ms);
   // shard_updates.cc
   // The refusal if a condition that any command may carry does not hold.
   std::optional<mlog::Result> CheckCommandConditions(const mlog::Command& command);
@@ -332,6 +338,7 @@ class Shard {
   TrimSet trims_;
   std::map<uint64_t, uint64_t> reserved_;
   SessionTable sessions_;
+  EventQueues events_;
 };
 
 struct Shard::Imported {

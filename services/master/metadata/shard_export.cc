@@ -86,6 +86,12 @@ std::unique_ptr<ShardPieces> Shard::BeginPieces(const ImageStamp& stamp, bool wi
     *record.mutable_bucket_rules() = rules;
     tail.Append(record);
   }
+  for (const auto& [target, queue] : events_.queues()) {
+    for (const auto& [sequence, bytes] : queue.events) {
+      *record.mutable_event() = EventQueues::Parse(bytes);
+      tail.Append(record);
+    }
+  }
   if (!with_tables) {
     const ObjectTable none;
     return std::make_unique<ShardPieces>(std::move(head), none, none, chunks_, std::move(tail),

@@ -23,6 +23,7 @@ namespace {
 // Records come in ascending rank.
 int RankOf(int kind) {
   if (kind == mlog::ImageRecord::kVersion) return 2 * mlog::ImageRecord::kObject + 1;
+  if (kind == mlog::ImageRecord::kEvent) return 2 * mlog::ImageRecord::kReceived - 1;
   return kind == mlog::ImageRecord::kBucketRules ? 2 * mlog::ImageRecord::kSession + 1 : 2 * kind;
 }
 
@@ -159,7 +160,7 @@ bool Shard::Importer::FollowsInHistory(const mlog::Object& proto) const {
 
 bool Shard::Importer::ImportRules(const mlog::BucketRules& rules) {
   auto& all = shard_.rules_;
-  if (!CheckBucketRules(rules).ok() || rules.versioning() == mlog::VERSIONING_UNSPECIFIED ||
+  if (!CheckBucketRules(rules).ok() || RemovesRules(rules) ||
       all.size() >= kVersionedBucketsMax ||
       (!all.empty() && rules.bucket() <= all.rbegin()->first)) {
     return false;
@@ -313,6 +314,8 @@ bool Shard::Importer::ImportRecord(const mlog::ImageRecord& record) {
       return ImportObject(record.version(), /*in_history=*/true);
     case mlog::ImageRecord::kBucketRules:
       return ImportRules(record.bucket_rules());
+    case mlog::ImageRecord::kEvent:
+      return shard_.events_.Import(record.event(), shard_.last_generation_);
     case mlog::ImageRecord::kChunkPage:
       return ImportPage(record.chunk_page());
     case mlog::ImageRecord::kDraft:

@@ -140,7 +140,7 @@ absl::StatusOr<std::string> RebaseShard(absl::string_view image, const ShardHist
       keep(record.object().chunks());  // they may be intact on an absent disk
       deleted[record.object().generation()] = AsDeleted(record.object());
       markers[record.object().key()] = AsMarker(record.object());
-    } else if (record.has_bucket_rules()) {
+    } else if (record.has_bucket_rules() || record.has_event()) {
       rules.Append(record);
     } else if (!record.has_trim() && !record.has_session()) {
       body.Append(record);

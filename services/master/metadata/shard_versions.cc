@@ -31,17 +31,20 @@ mlog::Result NoSuchObject() { return Refusal(v1::REASON_OBJECT_NOT_FOUND, "no su
 
 const mlog::BucketRules* Shard::RulesOf(absl::string_view key) const {
   const auto it = rules_.find(BucketOfKey(key));
-  return it == rules_.end() ? nullptr : &it->second;
+  const bool versioned =
+      it != rules_.end() && it->second.versioning() != mlog::VERSIONING_UNSPECIFIED;
+  return versioned ? &it->second : nullptr;
 }
 
 mlog::Result Shard::SetBucketRules(const mlog::BucketRules& op) {
   if (absl::Status status = CheckBucketRules(op); !status.ok()) return Refusal(status);
   const auto known = rules_.find(op.bucket());
   if (known != rules_.end() && known->second.revision() >= op.revision()) return {};
-  if (op.versioning() == mlog::VERSIONING_UNSPECIFIED) {
+  if (RemovesRules(op)) {
     rules_.erase(op.bucket());
   } else if (known == rules_.end() && rules_.size() >= kVersionedBucketsMax) {
-    return Refusal(v1::REASON_INVALID_ARGUMENT, "at most 10000 buckets can be versioned");
+    return Refusal(v1::REASON_INVALID_ARGUMENT,
+                   "at most 10000 buckets can be versioned or have notifications");
   } else {
     rules_[op.bucket()] = op;
   }
@@ -166,15 +169,21 @@ bool Shard::MeetsExpiry(const ObjectRecord& entry, const mlog::VersionOptions& o
   });
 }
 
+// A key that has versions keeps them even if its bucket's rules are gone.
+bool Shard::AddsMarker(const mlog::Command& deletion) const {
+  if (deletion.version().has_version_id()) return false;
+  const std::string& key = deletion.delete_object().key();
+  if (RulesOf(key) != nullptr || versions_.Newest(key) != nullptr) return true;
+  const ObjectRecord* const current = objects_.Find(key);
+  return current != nullptr && current->version_id() != 0;
+}
+
 mlog::Result Shard::Delete(const mlog::Command& command, uint64_t now_ms) {
   const mlog::Command::Delete& op = command.delete_object();
   const mlog::VersionOptions& options = command.version();
   if (absl::Status status = CheckKey(op.key()); !status.ok()) return Refusal(status);
   const ObjectRecord* const target = TargetOf(op.key(), options);
-  // A key that has versions keeps them even if its bucket's rules are gone.
-  const bool adds_marker = !options.has_version_id() &&
-                           (RulesOf(op.key()) != nullptr || versions_.Newest(op.key()) != nullptr ||
-                            (target != nullptr && target->version_id() != 0));
+  const bool adds_marker = AddsMarker(command);
   if (target == nullptr && !(adds_marker && op.mark_missing())) return NoSuchObject();
   if (!Matches(op, target)) {
     return Refusal(v1::REASON_GENERATION_MISMATCH, "if_generation_match does not hold");

@@ -1,9 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/metadata/version_commands.h"
 
+#include "common/types/events.h"
 #include "services/master/metadata/results.h"
 
 namespace ballast::master {
+namespace {
+
+// The origin only describes the change, so what is invalid is left out and fails nothing.
+void CopyOrigin(const v1::EventOrigin& origin, mlog::EventOrigin& copy) {
+  if (mlog::EventType_IsValid(origin.type())) {
+    copy.set_type(static_cast<mlog::EventType>(origin.type()));
+  }
+  const auto bounded = [](const std::string& text) {
+    return text.size() <= kEventOriginBytesMax ? text : std::string();
+  };
+  copy.set_principal(bounded(origin.principal()));
+  copy.set_source_address(bounded(origin.source_address()));
+  copy.set_request_id(bounded(origin.request_id()));
+}
+
+}  // namespace
 
 absl::Status CheckLock(const v1::ObjectLock& lock) {
   return v1::RetentionMode_IsValid(lock.retention().mode()) &&
@@ -25,6 +42,7 @@ void CopyLock(const v1::ObjectLock& lock, mlog::Command& command) {
 
 void CopyNewVersion(const v1::NewVersion& version, mlog::Command& command) {
   CopyLock(version.lock(), command);
+  if (version.has_origin()) CopyOrigin(version.origin(), *command.mutable_event_origin());
   if (version.modified_unix_ms() != 0) {
     command.mutable_version()->set_modified_unix_ms(version.modified_unix_ms());
   }
@@ -55,10 +73,21 @@ mlog::BucketRules ToRules(const v1::SetBucketRulesRequest& request) {
   rules.set_object_lock(request.rules().object_lock());
   rules.set_default_mode(static_cast<mlog::RetentionMode>(request.rules().default_mode()));
   rules.set_default_retention_ms(request.rules().default_retention_ms());
+  if (!request.rules().has_notifications()) return rules;
+  mlog::Notifications& notifications = *rules.mutable_notifications();
+  for (const v1::Subscription& one : request.rules().notifications().subscriptions()) {
+    mlog::Subscription& copy = *notifications.add_subscriptions();
+    copy.set_id(one.id());
+    copy.set_target(one.target());
+    copy.set_types(one.types());
+    copy.set_prefix(one.prefix());
+    copy.set_suffix(one.suffix());
+  }
   return rules;
 }
 
 void FitVersionOptions(FeatureLevel level, mlog::Command& command) {
+  if (level < kEventsLevel) command.clear_event_origin();
   if (level >= kVersionsLevel) return;
   command.clear_wall_unix_ms();
   if (command.has_delete_object()) command.mutable_delete_object()->clear_mark_missing();

@@ -22,7 +22,8 @@ OLD_CONTENT = b"the noncurrent version"
 RETENTION = {"Mode": "GOVERNANCE", "RetainUntilDate": FUTURE.replace(year=2090)}
 DEFAULT_ENCRYPTION = {"Rules": [{"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "AES256"}}]}
 SETTINGS = ["acl", "cors", "lifecycle", "tagging", "versioning", "object-lock", "encryption", "policy",
-            "ownershipControls", "publicAccessBlock"]
+            "ownershipControls", "publicAccessBlock", "notification"]
+WEBHOOK = "arn:minio:sqs::unused:webhook"
 _COMMON_SETTINGS = {
     "cors": ("PutBucketCors", {"CORSConfiguration": {"CORSRules": [
         {"AllowedOrigins": ["https://old.example"], "AllowedMethods": ["GET"]}]}}),
@@ -33,7 +34,7 @@ _COMMON_SETTINGS = {
 
 
 class SmallS3Case(S3Case):
-    """Its endpoint has a master key for SSE-S3."""
+    """Its endpoint has a master key for SSE-S3, and the store has WEBHOOK."""
     SERVERS = 1
     SETTINGS = {**S3Case.SETTINGS, "default-replicas": 1, "min-replicas": 1}
 
@@ -46,6 +47,9 @@ class SmallS3Case(S3Case):
         cls.cluster.kill_process("s3gateway")
         cls.cluster.start_s3()
         cls.raw = RawClient(cls.s3["endpoint_url"], cls.s3["access_key"], cls.s3["secret_key"])
+        closed = cls.enterClassContext(socket.socket())  # It holds a port, and refuses connections.
+        closed.bind(("127.0.0.1", 0))
+        cls.cluster.ballast("webhook", "add", "unused", f"http://127.0.0.1:{closed.getsockname()[1]}")
 
     @classmethod
     def create_key(cls, *flags):
@@ -177,6 +181,8 @@ class BucketFixture:
         state |= {setting: self._read(f"/{self.name}", setting).body for setting in SETTINGS}
         if b"<Status>" not in state["versioning"]:
             del state["versioning"]
+        if b"<Queue>" not in state["notification"]:
+            del state["notification"]
         return state
 
     def _read(self, path, query=None):
@@ -194,7 +200,8 @@ class BucketFixture:
         """By sub-resource, the call that restores each setting other than the ACL."""
         return {**_COMMON_SETTINGS, "encryption": ("DeleteBucketEncryption", {}), "policy": ("DeleteBucketPolicy", {}),
                 "ownershipControls": ("DeleteBucketOwnershipControls", {}),
-                "publicAccessBlock": ("DeletePublicAccessBlock", {})}
+                "publicAccessBlock": ("DeletePublicAccessBlock", {}),
+                "notification": ("PutBucketNotificationConfiguration", {"NotificationConfiguration": {}})}
 
     def _delete_versions(self, bucket, key=None):
         """Of one key or all. A COMPLIANCE retention makes this fail."""

@@ -42,7 +42,7 @@ CHANGES = {
     ("DELETE", "empty bucket", ""): {"bucket matrix-empty": REMOVED},
     ("PUT", "bucket", ""): {},
     ("PUT", "bucket", "acl"): {"acl": "FULL_CONTROL", "acl k": "FULL_CONTROL"},
-    **{("PUT", "bucket", setting): {setting: "new"} for setting in ("cors", "lifecycle", "tagging")},
+    **{("PUT", "bucket", setting): {setting: "new"} for setting in ("cors", "lifecycle", "tagging", "notification")},
     **{("DELETE", "bucket", setting): {setting: REMOVED} for setting in ("cors", "lifecycle", "tagging")},
     **{("DELETE", "empty bucket", setting): {} for setting in ("cors", "lifecycle", "tagging")},
     **{("PUT", "bucket", setting): {setting: text} for setting, text in ACCESS_SETTINGS.items()},

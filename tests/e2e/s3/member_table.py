@@ -9,7 +9,7 @@ import member_probes as probes
 import version_probes as versions
 from access_probes import ALL_USERS, AUTHENTICATED, FRIEND, OWNER, STRANGER, grants, refused_acl
 from botocore_model import FUTURE
-from bucket_fixture import DEFAULT_ENCRYPTION, KEYS, OBJECTS, OLD_CONTENT, PARTS, RETENTION, policy_text
+from bucket_fixture import DEFAULT_ENCRYPTION, KEYS, OBJECTS, OLD_CONTENT, PARTS, RETENTION, WEBHOOK, policy_text
 from member_probes import (ALGORITHMS, changes, checked, etag, expires, harmless, leaves, modified, preflight, refused,
                            selects, shows, stored_header)
 from version_probes import current_id, old_id
@@ -36,7 +36,8 @@ IMPLEMENTED = {*NOT_SET, *NEED_PROTECTION, *"""
     GetObjectTagging PutObjectTagging DeleteObjectTagging ListObjects ListObjectsV2 ListObjectVersions
     CreateMultipartUpload UploadPart UploadPartCopy CompleteMultipartUpload AbortMultipartUpload ListParts
     ListMultipartUploads PutBucketVersioning PutBucketEncryption DeleteBucketEncryption PutBucketPolicy
-    PutBucketOwnershipControls PutPublicAccessBlock""".split()}
+    PutBucketOwnershipControls PutPublicAccessBlock PutBucketNotification
+    PutBucketNotificationConfiguration""".split()}
 # Only the host name tells these from ListBuckets and from a form upload.
 OTHER_HOST = {"ListDirectoryBuckets", "WriteGetObjectResponse"}
 
@@ -44,6 +45,7 @@ PAST = datetime.datetime(2001, 1, 1, tzinfo=datetime.timezone.utc)
 FUTURE_TEXT = "Fri, 01 Jan 2100 00:00:00 GMT"
 OWNER_GRANT = {"Grantee": {"Type": "CanonicalUser", "ID": OWNER}, "Permission": "FULL_CONTROL"}
 RULE = {"ID": "new", "Status": "Enabled", "Expiration": {"Date": FUTURE}}
+POSTED, DELETED = "s3:ObjectCreated:Post", "s3:ObjectRemoved:Delete"
 
 
 def policy(*grant_list):
@@ -74,6 +76,11 @@ def valid_request(fixture, operation, shape):
         "PutBucketLifecycleConfiguration": {"LifecycleConfiguration": {"Rules": [{**RULE, "Filter": {}}]}},
         "PutObjectLockConfiguration": {"ObjectLockConfiguration": {"ObjectLockEnabled": "Enabled", "Rule": {
             "DefaultRetention": {"Mode": "GOVERNANCE", "Days": 1}}}},
+        "PutBucketNotification": {"NotificationConfiguration": {"QueueConfiguration": {
+            "Id": "new", "Queue": WEBHOOK, "Events": [POSTED]}}},
+        "PutBucketNotificationConfiguration": {"NotificationConfiguration": {"QueueConfigurations": [{
+            "Id": "new", "QueueArn": WEBHOOK, "Events": [POSTED],
+            "Filter": {"Key": {"FilterRules": [{"Name": "prefix", "Value": "new/"}]}}}]}},
         "PutObjectRetention": {"Retention": {**RETENTION, "RetainUntilDate": FUTURE}},
         "PutObjectLegalHold": {"LegalHold": {"Status": "ON"}},
     }.get(operation, {})}
@@ -104,6 +111,14 @@ def with_part(number, data):
     return {number: probes.md5_etag(data) for number, data in {**PARTS, number: data}.items()}
 
 
+def subscription(name):
+    return first_rule("GetBucketNotificationConfiguration", "QueueConfigurations", name)
+
+
+def key_filter(name, value):
+    return {"Key": {"FilterRules": [{"Name": name, "Value": value}]}}
+
+
 def first_rule(operation, rules, name):
     return lambda t, result: t.call(operation).output[rules][0].get(name)
 
@@ -125,6 +140,8 @@ COMPLETE = "CompleteMultipartUpload"
 LIFECYCLE = "PutBucketLifecycle PutBucketLifecycleConfiguration"
 RULES = "LifecycleConfiguration.Rules"
 GRANTEE = "AccessControlPolicy.Grants.Grantee"
+NOTIFICATION = "NotificationConfiguration"
+KEY_FILTER = "Filter.Key.FilterRules.Name Filter.Key.FilterRules.Value"
 ENCRYPTION_RULE = "ServerSideEncryptionConfiguration.Rules"
 DEFAULT_RETENTION = "ObjectLockConfiguration.Rule.DefaultRetention"
 K_REMOVED = {"object k": "removed", "content k": "removed", "tags k": "removed", "acl k": "removed"}
@@ -334,6 +351,24 @@ ROWS = [
      preflight(["x-a"], {"Access-Control-Request-Headers": "x-a"}, "Access-Control-Allow-Headers", "x-a")),
     (ANY, "CORSConfiguration.CORSRules.ExposeHeaders", preflight(["x-b"], {}, "Access-Control-Expose-Headers", "x-b")),
     (ANY, "CORSConfiguration.CORSRules.MaxAgeSeconds", preflight(77, {}, "Access-Control-Max-Age", "77")),
+
+    # Notifications.
+    (ANY, within(NOTIFICATION, "QueueConfiguration.Id QueueConfigurations.Id"), leaves("a", subscription("Id"), "a")),
+    (ANY, within(NOTIFICATION, "QueueConfiguration.Queue QueueConfigurations.QueueArn"),
+     checked("arn:minio:sqs::missing:webhook", ["InvalidArgument"], "arn:aws:sqs:us-east-1:1:unused")),
+    (ANY, within(NOTIFICATION, "QueueConfiguration.Events QueueConfigurations.Events"),
+     leaves([DELETED], subscription("Events"), [DELETED]), refused(["s3:ObjectRestore:*"], ["InvalidArgument"])),
+    (ANY, f"{NOTIFICATION}.QueueConfiguration.Event", leaves(DELETED, subscription("Events"), [POSTED, DELETED])),
+    (ANY, f"{NOTIFICATION}.QueueConfigurations.Filter.Key.FilterRules.Name", refused("infix", ["InvalidArgument"]),
+     leaves("suffix", subscription("Filter"), key_filter("suffix", "new/"))),
+    (ANY, f"{NOTIFICATION}.QueueConfigurations.Filter.Key.FilterRules.Value", refused("*", ["InvalidArgument"]),
+     leaves(" ü", subscription("Filter"), key_filter("prefix", " ü"))),
+    *((ANY, within(f"{NOTIFICATION}.{kind}", f"Id Event Events {members}"), refused()) for kind, members in (
+        ("TopicConfiguration", "Topic"), ("TopicConfigurations", f"TopicArn {KEY_FILTER}"),
+        ("CloudFunctionConfiguration", "CloudFunction InvocationRole"),
+        ("LambdaFunctionConfigurations", f"LambdaFunctionArn {KEY_FILTER}"))),
+    (ANY, f"{NOTIFICATION}.EventBridgeConfiguration", refused({})),
+    (ANY, "SkipDestinationValidation", harmless("No test event is sent.", True)),
 
     # Lifecycle.
     (LIFECYCLE, f"{RULES}.ID", expires("name", rule="name")),

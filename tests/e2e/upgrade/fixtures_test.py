@@ -12,6 +12,7 @@ from botocore.exceptions import ClientError
 
 import level3_records
 import level5_records
+import level6_records
 from cluster_case import poll_until
 from fixture_store import BUCKET, FIXTURES, READER_KEY, FixtureStore, content_of, fixture_addresses
 from make_fixture import UPDATED_KEYS
@@ -120,6 +121,9 @@ class FixturesTest(unittest.TestCase):
         store.serve()
         for name in level5_records.NAMES:
             level5_records.check_content(self, store, name)
+
+    def test_level6_events(self):
+        level6_records.check(self, self.check("level6-events"))
 
     def test_every_fixture_has_a_test(self):
         for path in FIXTURES.glob("*.json"):

@@ -47,7 +47,7 @@ const std::string kClient = kWithoutCertificate + R"(
 const std::string kNodeAndAdministrator = kClient + R"(
   Cluster: GetSealingKey GetTrust ListNodes SetNodeState UpdateNode
   Master: CheckRemoval Explain Fsck ListCopies PlanRebalance RaiseWriteEpoch SetBucketRules
-    SetObjectLock
+    SetObjectLock AcknowledgeEvents FetchEvents GetEventBacklog
   Membership: ChangeMembers GetMembers
   ShardControl: Join SetServerState UpdateSettings
 )";

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/string_view.h"
+#include "common/types/feature_level.h"
+
+// What masters and endpoints know of bucket notifications (docs/protocols/events.md).
+
+namespace ballast {
+
+inline constexpr FeatureLevel kEventsLevel = 6;
+
+// Of one bucket. Part of what the log means.
+inline constexpr size_t kSubscriptionsMax = 100;
+inline constexpr size_t kNotificationsBytesMax = 16384;
+inline constexpr size_t kSubscriptionIdBytesMax = 255;
+
+inline constexpr size_t kEventOriginBytesMax = 128;  // of each text
+inline constexpr size_t kAcknowledgedEventsMax = 1024;
+
+// Objects below this describe the targets. Role client may not read them.
+inline constexpr absl::string_view kWebhooksPrefix = ".ballast/s3/webhooks/";
+
+// The bit of an EventType in Subscription.types.
+constexpr uint32_t EventBit(int type) { return uint32_t{1} << type; }
+
+inline bool IsEventTargetName(absl::string_view name) {
+  return !name.empty() && name.size() <= 64 && std::all_of(name.begin(), name.end(), [](char c) {
+    return absl::ascii_isalnum(c) || c == '-' || c == '_';
+  });
+}
+
+}  // namespace ballast

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/api/notifications.h"
+
+#include <string>
+#include <vector>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
+#include "common/types/events.h"
+#include "gateway/s3/api/request_context.h"
+#include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/notification_rules.h"
+#include "gateway/s3/model/webhooks.h"
+#include "gateway/s3/model/xml.h"
+
+namespace ballast::s3 {
+namespace {
+
+// An older master would accept the rules and ignore their notifications.
+absl::Status CheckEventsSupported(client::Client& client) {
+  ASSIGN_OR_RETURN(const auto groups, client.metadata().AskGroups<v1::GetGroupStatusResponse>(
+                                          v1::GetGroupStatusRequest(), {}));
+  for (const auto& [group, status] : groups) {
+    if (status.feature_level() < kEventsLevel) {
+      return MakeError(kServiceUnavailable,
+                       absl::StrCat("notifications require feature level ", kEventsLevel,
+                                    "; upgrade all masters of group ", group.value()));
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckWebhooksExist(client::Client& client, const v1::Notifications& notifications) {
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, Webhooks(client).Names());
+  for (const v1::Subscription& subscription : notifications.subscriptions()) {
+    if (!absl::c_linear_search(names, subscription.target())) {
+      return MakeError(kInvalidArgument,
+                       absl::StrCat("there is no webhook '", subscription.target(),
+                                    "'; the operator adds one with 'ballast webhook add'"));
+    }
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status GetBucketNotification(Call& call) {
+  // Clients add a rule by reading and storing the whole document, so the cached one will not do.
+  ASSIGN_OR_RETURN(const Bucket bucket, call.buckets.SettleRules(call.name.bucket));
+  if (!bucket.notification.empty()) return SendXml(call, bucket.notification);
+  pugi::xml_document document;
+  AddRoot(document, "NotificationConfiguration");
+  return SendXml(call, ToText(document));
+}
+
+absl::Status PutBucketNotification(Call& call) {
+  pugi::xml_document document;
+  ASSIGN_OR_RETURN(const std::string text, ReadXml(call, document, "NotificationConfiguration"));
+  ASSIGN_OR_RETURN(const v1::Notifications notifications, ParseNotifications(text));
+  if (notifications.subscriptions().empty()) {
+    ASSIGN_OR_RETURN(const Bucket current, call.buckets.FindCurrent(call.name.bucket));
+    if (current.notification.empty()) return call.response.Send(200);
+  } else {
+    RETURN_IF_ERROR(CheckWebhooksExist(call.client, notifications));
+    RETURN_IF_ERROR(CheckEventsSupported(call.client));
+  }
+  RETURN_IF_ERROR(call.buckets.ChangeRules(call.name.bucket, [&text](Bucket& bucket) {
+    bucket.notification = text;
+    return absl::OkStatus();
+  }));
+  return call.response.Send(200);
+}
+
+void AddEventOrigin(const Call& call, std::optional<v1::NewVersion>& version, v1::EventType type) {
+  // The cached bucket may lack a new configuration, so the type is sent in any case.
+  const bool notifies = !call.bucket.notification.empty();
+  if (!notifies && type == v1::EVENT_TYPE_UNSPECIFIED) return;
+  if (!version.has_value()) version.emplace();
+  v1::EventOrigin& origin = *version->mutable_origin();
+  origin.set_type(type);
+  if (!notifies) return;
+  origin.set_principal(call.caller.access_key_id);
+  origin.set_source_address(std::string(SourceAddressOf(call.received)));
+  origin.set_request_id(std::string(call.response.FindHeader("x-amz-request-id")));
+}
+
+}  // namespace ballast::s3

@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/model/notification_rules.h"
+
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "common/base/status_macros.h"
+#include "common/types/events.h"
+#include "common/types/key.h"
+#include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/xml.h"
+
+namespace ballast::s3 {
+namespace {
+
+constexpr size_t kEventFilterBytesMax = 1024;
+
+constexpr std::pair<v1::EventType, absl::string_view> kEventNames[] = {
+    {v1::EVENT_TYPE_PUT, "s3:ObjectCreated:Put"},
+    {v1::EVENT_TYPE_POST, "s3:ObjectCreated:Post"},
+    {v1::EVENT_TYPE_COPY, "s3:ObjectCreated:Copy"},
+    {v1::EVENT_TYPE_MULTIPART, "s3:ObjectCreated:CompleteMultipartUpload"},
+    {v1::EVENT_TYPE_DELETE, "s3:ObjectRemoved:Delete"},
+    {v1::EVENT_TYPE_DELETE_MARKER, "s3:ObjectRemoved:DeleteMarkerCreated"},
+    {v1::EVENT_TYPE_EXPIRY, "s3:LifecycleExpiration:Delete"},
+    {v1::EVENT_TYPE_EXPIRY_MARKER, "s3:LifecycleExpiration:DeleteMarkerCreated"},
+};
+
+absl::StatusOr<uint32_t> ParseEventTypes(absl::string_view text) {
+  uint32_t types = 0;
+  for (const auto& [type, name] : kEventNames) {
+    if (text == name || text == absl::StrCat(name.substr(0, name.rfind(':')), ":*")) {
+      types |= EventBit(type);
+    }
+  }
+  if (types != 0) return types;
+  return MakeError(kInvalidArgument,
+                   absl::StrCat("the event '", text.substr(0, 100),
+                                "' is not supported; use those of s3:ObjectCreated:*, "
+                                "s3:ObjectRemoved:* and s3:LifecycleExpiration:*"));
+}
+
+absl::StatusOr<std::string> ParseWebhookArn(absl::string_view arn) {
+  const std::vector<absl::string_view> parts = absl::StrSplit(arn, ':');
+  absl::string_view name;
+  if (parts.size() == 6 && parts[0] == "arn" && parts[2] == "sqs") {
+    if (parts[1] == "minio" && parts[5] == "webhook") name = parts[4];
+    if (parts[1] == "aws") name = parts[5];
+  }
+  if (IsEventTargetName(name)) return std::string(name);
+  return MakeError(kInvalidArgument,
+                   absl::StrCat("Queue must be the ARN of a webhook, ", WebhookArn("NAME")));
+}
+
+absl::Status ParseKeyFilter(pugi::xml_node filter, v1::Subscription& subscription) {
+  RETURN_IF_ERROR(CheckChildren(filter, {"S3Key/"}));
+  RETURN_IF_ERROR(CheckChildren(filter.child("S3Key"), {"*FilterRule/"}));
+  std::set<std::string> seen;
+  for (const pugi::xml_node rule : filter.child("S3Key").children("FilterRule")) {
+    RETURN_IF_ERROR(CheckChildren(rule, {"Name", "Value"}));
+    const std::string name = absl::AsciiStrToLower(TextOf(rule, "Name"));
+    if ((name != "prefix" && name != "suffix") || !seen.insert(name).second) {
+      return MakeError(kInvalidArgument, "a filter has at most one prefix and one suffix rule");
+    }
+    const std::string value = rule.child_value("Value");
+    if (value.size() > kEventFilterBytesMax || !IsValidUtf8(value) ||
+        absl::StrContains(value, '*')) {
+      return MakeError(kInvalidArgument,
+                       "a filter value is at most 1024 bytes of UTF-8, without wildcards");
+    }
+    *(name == "prefix" ? subscription.mutable_prefix() : subscription.mutable_suffix()) = value;
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<v1::Subscription> ParseSubscription(pugi::xml_node node) {
+  RETURN_IF_ERROR(CheckChildren(node, {"Id", "Queue", "*Event", "Filter/"}));
+  v1::Subscription subscription;
+  const std::string id = TextOf(node, "Id");
+  if (id.size() > kSubscriptionIdBytesMax || !IsValidUtf8(id)) {
+    return MakeError(kInvalidArgument, "an Id is at most 255 bytes of UTF-8");
+  }
+  subscription.set_id(id);
+  ASSIGN_OR_RETURN(*subscription.mutable_target(), ParseWebhookArn(TextOf(node, "Queue")));
+  for (const pugi::xml_node event : node.children("Event")) {
+    ASSIGN_OR_RETURN(const uint32_t types,
+                     ParseEventTypes(absl::StripAsciiWhitespace(event.child_value())));
+    subscription.set_types(subscription.types() | types);
+  }
+  if (subscription.types() == 0) {
+    return MakeError(kInvalidArgument, "a QueueConfiguration needs at least one Event");
+  }
+  RETURN_IF_ERROR(ParseKeyFilter(node.child("Filter"), subscription));
+  return subscription;
+}
+
+// Whether some change would reach one webhook through both.
+bool SubscriptionsOverlap(const v1::Subscription& a, const v1::Subscription& b) {
+  return a.target() == b.target() && (a.types() & b.types()) != 0 &&
+         (absl::StartsWith(a.prefix(), b.prefix()) || absl::StartsWith(b.prefix(), a.prefix())) &&
+         (absl::EndsWith(a.suffix(), b.suffix()) || absl::EndsWith(b.suffix(), a.suffix()));
+}
+
+}  // namespace
+
+absl::StatusOr<v1::Notifications> ParseNotifications(absl::string_view xml) {
+  pugi::xml_document document;
+  ASSIGN_OR_RETURN(const pugi::xml_node root,
+                   ParseRoot(document, xml, "NotificationConfiguration"));
+  for (const char* other :
+       {"TopicConfiguration", "CloudFunctionConfiguration", "EventBridgeConfiguration"}) {
+    if (root.child(other)) {
+      return MakeError(kNotImplemented,
+                       absl::StrCat(other, " is not supported; use a QueueConfiguration"));
+    }
+  }
+  RETURN_IF_ERROR(CheckChildren(root, {"*QueueConfiguration/"}));
+  v1::Notifications notifications;
+  for (const pugi::xml_node node : root.children("QueueConfiguration")) {
+    ASSIGN_OR_RETURN(v1::Subscription next, ParseSubscription(node));
+    for (const v1::Subscription& earlier : notifications.subscriptions()) {
+      if (!next.id().empty() && next.id() == earlier.id()) {
+        return MakeError(kInvalidArgument, "two configurations have the same Id");
+      }
+      if (SubscriptionsOverlap(earlier, next)) {
+        return MakeError(kInvalidArgument,
+                         absl::StrCat("two configurations for the webhook '", next.target(),
+                                      "' overlap in their events and filters"));
+      }
+    }
+    *notifications.add_subscriptions() = std::move(next);
+    if (static_cast<size_t>(notifications.subscriptions_size()) > kSubscriptionsMax ||
+        notifications.ByteSizeLong() > kNotificationsBytesMax) {
+      return MakeError(kInvalidArgument,
+                       "a bucket has at most 100 configurations, with 16 KiB of ids and filters");
+    }
+  }
+  return notifications;
+}
+
+absl::string_view EventName(v1::EventType type) {
+  for (const auto& [known, name] : kEventNames) {
+    if (known == type) return name;
+  }
+  return "";
+}
+
+std::string WebhookArn(absl::string_view name) {
+  return absl::StrCat("arn:minio:sqs::", name, ":webhook");
+}
+
+}  // namespace ballast::s3

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "protos/events.pb.h"
+
+// A bucket's NotificationConfiguration (docs/notifications.md). Pure.
+
+namespace ballast::s3 {
+
+// Does not check that the webhooks exist. MalformedXML, InvalidArgument, NotImplemented.
+absl::StatusOr<v1::Notifications> ParseNotifications(absl::string_view xml);
+
+// Such as "s3:ObjectCreated:Put"; empty for an unknown type.
+absl::string_view EventName(v1::EventType type);
+
+// The ARN by which a configuration names a webhook.
+std::string WebhookArn(absl::string_view name);
+
+}  // namespace ballast::s3

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <list>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "protos/events.pb.h"
+
+namespace ballast::s3 {
+
+// Decides which of the fetched events are sent to a webhook, and when. Pure.
+//
+// Guarantees: an event counts as delivered only after a 2xx response. An event is not sent while an
+// earlier one of its key is in flight or has failed. A receiver that rejects some events still gets the
+// others; one that is unavailable ends the round.
+class DeliveryRound {
+ public:
+  static constexpr size_t kInFlightMax = 8;
+  // Together they are shorter than a reservation at the masters.
+  static constexpr absl::Duration kStartsWithin = absl::Seconds(5);
+  static constexpr absl::Duration kRequestTimeout = absl::Seconds(10);
+
+  // `events` are by shard and sequence.
+  explicit DeliveryRound(std::vector<v1::Event> events);
+
+  // The event to send now, if any. It lives as long as the round, which is over when this returns null
+  // and nothing is in flight.
+  const v1::Event* Next(absl::Duration elapsed);
+  // `http_status` is 0 if there was no response.
+  void OnResponse(const v1::Event& event, int http_status);
+
+  size_t in_flight() const { return in_flight_; }
+  const std::vector<const v1::Event*>& delivered() const { return delivered_; }
+
+ private:
+  const std::vector<v1::Event> events_;
+  std::list<const v1::Event*> waiting_;
+  std::set<std::string> blocked_keys_;
+  std::vector<const v1::Event*> delivered_;
+  size_t in_flight_ = 0;
+  bool unavailable_ = false;
+};
+
+inline bool AcceptsEvent(int http_status) { return http_status >= 200 && http_status < 300; }
+
+// The wait after so many rounds in a row that delivered nothing. The longest outlasts a reservation, so
+// that another endpoint can try.
+absl::Duration DeliveryBackoff(int failed_rounds);
+
+}  // namespace ballast::s3

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/notify/event_record.h"
+
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "common/types/buckets.h"
+#include "gateway/s3/http/uri_coding.h"
+#include "gateway/s3/model/notification_rules.h"
+#include "gateway/s3/model/object_facts.h"
+
+namespace ballast::s3 {
+namespace {
+
+// MinIO spells them as Go spells headers: "X-Amz-Meta-Camera".
+std::string CapitalizedHeader(std::string name) {
+  for (size_t i = 0; i < name.size(); ++i) {
+    if (i == 0 || name[i - 1] == '-') name[i] = absl::ascii_toupper(name[i]);
+  }
+  return name;
+}
+
+void AddCreatedObject(const v1::Event& event, bool aws_format, nlohmann::json& object) {
+  v1::ObjectInfo version;
+  version.set_generation(event.generation());
+  version.set_size_bytes(event.size_bytes());
+  version.set_crc32c(event.crc32c());
+  *version.mutable_metadata() = event.metadata();
+  object["size"] = PlainSizeOf(version);
+  object["eTag"] = EtagOf(version);
+  if (aws_format) return;
+  const std::string type(MetadataOf(version, "content-type"));
+  object["contentType"] = type.empty() ? "binary/octet-stream" : type;
+  nlohmann::json& metadata = object["userMetadata"];
+  metadata["content-type"] = type.empty() ? "binary/octet-stream" : type;
+  for (const v1::UserMetadata& entry : event.metadata()) {
+    if (absl::StartsWith(entry.name(), "x-amz-meta-")) {
+      metadata[CapitalizedHeader(entry.name())] = entry.value();
+    }
+  }
+}
+
+}  // namespace
+
+std::string EventBody(const v1::Event& event, absl::string_view region, bool aws_format) {
+  const std::pair<std::string, std::string> path =
+      absl::StrSplit(event.key(), absl::MaxSplits('/', 1));
+  const std::string key = UriEncode(path.second, aws_format ? Slash::kKept : Slash::kEncoded);
+  nlohmann::json object;
+  object["key"] = absl::StrReplaceAll(key, {{"%20", "+"}});
+  object["sequencer"] =
+      absl::AsciiStrToUpper(absl::StrCat(absl::Hex(event.sequence(), absl::kZeroPad16)));
+  if (event.version_id() != 0) object["versionId"] = VersionIdText(event.version_id());
+  if (event.generation() != 0) AddCreatedObject(event, aws_format, object);
+
+  const std::string name(EventName(event.type()));
+  nlohmann::json record;
+  record["eventVersion"] = aws_format ? "2.1" : "2.0";
+  record["eventSource"] = aws_format ? "aws:s3" : "minio:s3";
+  record["awsRegion"] = std::string(region);
+  record["eventTime"] = XmlDate(event.unix_ms());
+  record["eventName"] = aws_format ? std::string(absl::StripPrefix(name, "s3:")) : name;
+  record["userIdentity"]["principalId"] = event.origin().principal();
+  record["requestParameters"]["sourceIPAddress"] = event.origin().source_address();
+  record["responseElements"]["x-amz-request-id"] = event.origin().request_id();
+  nlohmann::json& about = record["s3"];
+  about["s3SchemaVersion"] = "1.0";
+  about["configurationId"] = event.subscription_id();
+  about["bucket"]["name"] = path.first;
+  about["bucket"]["arn"] = "arn:aws:s3:::" + path.first;
+  about["bucket"]["ownerIdentity"]["principalId"] = "";
+  about["object"] = std::move(object);
+
+  nlohmann::json body;
+  body["Records"].push_back(std::move(record));
+  if (!aws_format) {
+    body["EventName"] = name;
+    body["Key"] = event.key();
+  }
+  return body.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+}  // namespace ballast::s3

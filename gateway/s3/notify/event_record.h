@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+
+#include "absl/strings/string_view.h"
+#include "protos/events.pb.h"
+
+namespace ballast::s3 {
+
+// The JSON body that reports one event (docs/notifications.md#the-request). Pure.
+std::string EventBody(const v1::Event& event, absl::string_view region, bool aws_format);
+
+}  // namespace ballast::s3

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "client/client.h"
+#include "gateway/s3/model/webhooks.h"
+
+namespace ballast::s3 {
+
+// Delivers the events that the shards have queued (docs/protocols/events.md). One thread polls the
+// groups, and each webhook has a thread for every group that holds events for it, so neither a dead
+// webhook nor a dead group stops the others.
+//
+// Guarantees: an event is acknowledged only after a 2xx response, or if its webhook was removed.
+// Ownership: the client outlives it.
+class Notifier {
+ public:
+  Notifier(client::Client& client, std::string region);
+  ~Notifier();
+
+ private:
+  struct Worker {
+    std::thread thread;
+    std::atomic<bool> done{false};
+  };
+
+  void Run();
+  void StartWorkers(GroupId group);
+  // Returns when the group has nothing more for this endpoint to deliver.
+  void RunWorker(GroupId group, const std::string& target);
+  absl::Status Acknowledge(GroupId group, const std::string& target,
+                           const std::vector<const v1::Event*>& events);
+
+  client::Client& client_;
+  const std::string region_;
+  const uint64_t caller_;
+  Webhooks webhooks_;
+  client::Cancellation stop_;
+  std::atomic<bool> delivered_{false};                         // since the last poll
+  std::map<std::pair<GroupId, std::string>, Worker> workers_;  // of the polling thread
+  std::thread thread_;                                         // last: it uses all of the others
+};
+
+}  // namespace ballast::s3

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/master/metadata/event_queues.h"
+
+#include <utility>
+
+#include "common/base/check.h"
+#include "common/types/events.h"
+#include "services/master/metadata/results.h"
+
+namespace ballast::master {
+
+const EventQueues::Queue* EventQueues::Find(absl::string_view target) const {
+  const auto it = queues_.find(target);
+  return it == queues_.end() ? nullptr : &it->second;
+}
+
+void EventQueues::Add(const mlog::QueuedEvent& event) {
+  Queue& queue = queues_[event.target()];
+  std::string bytes = event.SerializeAsString();
+  queue.bytes += bytes.size();
+  queue.events.emplace_hint(queue.events.end(), event.sequence(), std::move(bytes));
+}
+
+void EventQueues::Acknowledge(const mlog::AcknowledgeEvents& op) {
+  const auto it = queues_.find(op.target());
+  if (it == queues_.end()) return;
+  Queue& queue = it->second;
+  for (const uint64_t sequence : op.sequences()) {
+    if (const auto event = queue.events.extract(sequence)) queue.bytes -= event.mapped().size();
+  }
+  if (queue.events.empty()) queues_.erase(it);
+}
+
+bool EventQueues::Import(const mlog::QueuedEvent& event, uint64_t last_sequence) {
+  if (!IsEventTargetName(event.target()) || event.sequence() == 0 ||
+      event.sequence() > last_sequence || event.type() == mlog::EVENT_TYPE_UNSPECIFIED ||
+      !mlog::EventType_IsValid(event.type())) {
+    return false;
+  }
+  if (!queues_.empty()) {
+    const auto& [target, queue] = *queues_.rbegin();
+    const bool follows = event.target() == target
+                             ? !queue.full() && event.sequence() > queue.events.rbegin()->first
+                             : event.target() > target && queues_.size() < kQueuesMax;
+    if (!follows) return false;
+  }
+  Add(event);
+  return true;
+}
+
+mlog::QueuedEvent EventQueues::Parse(const std::string& bytes) {
+  mlog::QueuedEvent event;
+  CHECK(event.ParseFromString(bytes));
+  return event;
+}
+
+}  // namespace ballast::master

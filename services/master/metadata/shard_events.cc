@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/check.h"
+#include "common/types/buckets.h"
+#include "common/types/encryption_names.h"
+#include "common/types/events.h"
+#include "services/master/metadata/shard.h"
+
+// The events that a change queues (docs/protocols/events.md). All of it is part of what the log means.
+
+namespace ballast::master {
+namespace {
+
+struct NotifiedChange {
+  absl::string_view key;
+  mlog::EventType type = mlog::EVENT_TYPE_UNSPECIFIED;
+  uint64_t unix_ms = 0;
+};
+
+// Absent for commands that have no event. A deletion's type is refined by the caller.
+std::optional<NotifiedChange> ChangeOf(const mlog::Command& command) {
+  const mlog::EventType stated = command.event_origin().type();
+  const auto written = [stated](const auto& op, mlog::EventType implied) {
+    const bool applies = stated == mlog::EVENT_TYPE_POST || stated == mlog::EVENT_TYPE_COPY ||
+                         stated == mlog::EVENT_TYPE_MULTIPART;
+    return NotifiedChange{op.key(), applies ? stated : implied, op.modified_unix_ms()};
+  };
+  if (command.has_put_inline()) return written(command.put_inline(), mlog::EVENT_TYPE_PUT);
+  if (command.has_commit()) {
+    const bool has_parts = !command.commit().part_ids().empty();
+    return written(command.commit(), has_parts ? mlog::EVENT_TYPE_MULTIPART : mlog::EVENT_TYPE_PUT);
+  }
+  // Only a copy of an object onto itself changes its date.
+  if (command.update_metadata().has_modified_unix_ms()) {
+    return written(command.update_metadata(), mlog::EVENT_TYPE_COPY);
+  }
+  if (!command.has_delete_object()) return std::nullopt;
+  return NotifiedChange{command.delete_object().key(),
+                        stated == mlog::EVENT_TYPE_EXPIRY ? stated : mlog::EVENT_TYPE_DELETE,
+                        command.wall_unix_ms()};
+}
+
+// The first subscription of each target that selects the change.
+std::vector<const mlog::Subscription*> SelectSubscriptions(const mlog::BucketRules& rules,
+                                                           const NotifiedChange& change) {
+  const absl::string_view name = change.key.substr(rules.bucket().size() + 1);
+  std::vector<const mlog::Subscription*> selected;
+  for (const mlog::Subscription& one : rules.notifications().subscriptions()) {
+    const auto same_target = [&one](const auto* other) { return other->target() == one.target(); };
+    if ((one.types() & EventBit(change.type)) != 0 && absl::StartsWith(name, one.prefix()) &&
+        absl::EndsWith(name, one.suffix()) && absl::c_none_of(selected, same_target)) {
+      selected.push_back(&one);
+    }
+  }
+  return selected;
+}
+
+// Keeps what a record shows, and what its ETag and plaintext size follow from; never a wrapped key.
+void DescribeNewVersion(const ObjectRecord& version, mlog::QueuedEvent& event) {
+  event.set_generation(version.generation().value());
+  event.set_size_bytes(version.size_bytes());
+  event.set_crc32c(version.crc32c().value);
+  for (const auto& [name, value] : version.metadata()) {
+    if (name == "etag" || name == "parts" || name == "content-type" || name == kEncryptionEntry ||
+        name == "x-ballast-plain-size" || absl::StartsWith(name, "x-amz-meta-")) {
+      mlog::QueuedEvent::Entry& entry = *event.add_metadata();
+      entry.set_name(name);
+      entry.set_value(name == kEncryptionEntry ? "1" : value);
+    }
+  }
+}
+
+}  // namespace
+
+mlog::Result Shard::ExecuteWithEvents(const mlog::Command& command, uint64_t now_ms) {
+  std::optional<NotifiedChange> change = rules_.empty() ? std::nullopt : ChangeOf(command);
+  const auto rules = change.has_value() ? rules_.find(BucketOfKey(change->key)) : rules_.end();
+  if (rules == rules_.end() || rules->second.notifications().subscriptions().empty()) {
+    return Execute(command, now_ms);
+  }
+  if (command.has_delete_object() && AddsMarker(command)) {
+    change->type = change->type == mlog::EVENT_TYPE_EXPIRY ? mlog::EVENT_TYPE_EXPIRY_MARKER
+                                                           : mlog::EVENT_TYPE_DELETE_MARKER;
+  }
+  const std::vector<const mlog::Subscription*> selected =
+      SelectSubscriptions(rules->second, *change);
+  size_t queue_count = events_.queues().size();
+  for (const mlog::Subscription* subscription : selected) {
+    const EventQueues::Queue* const queue = events_.Find(subscription->target());
+    if (queue != nullptr ? queue->full() : ++queue_count > EventQueues::kQueuesMax) {
+      return Refusal(v1::REASON_EVENT_QUEUE_FULL,
+                     absl::StrCat("too many notifications are waiting for the webhook '",
+                                  subscription->target(), "'; see 'ballast webhook list'"));
+    }
+  }
+  mlog::Result result = Execute(command, now_ms);
+  if (result.code() != 0 || selected.empty()) return result;
+
+  mlog::QueuedEvent event;
+  // Generations never go back, not even in a restore, so the sequence shares their counter.
+  event.set_sequence(++last_generation_);
+  event.set_type(change->type);
+  event.set_key(std::string(change->key));
+  event.set_unix_ms(change->unix_ms);
+  event.set_version_id(result.version_id());
+  if (command.has_event_origin()) {
+    *event.mutable_origin() = command.event_origin();
+    event.mutable_origin()->clear_type();
+  }
+  if (!command.has_delete_object()) {
+    const ObjectRecord* const version = FindEntry(change->key, result.version_id());
+    CHECK(version != nullptr);
+    DescribeNewVersion(*version, event);
+  }
+  for (const mlog::Subscription* subscription : selected) {
+    event.set_target(subscription->target());
+    event.set_subscription_id(subscription->id());
+    events_.Add(event);
+  }
+  return result;
+}
+
+}  // namespace ballast::master
