@@ -109,11 +109,10 @@ absl::Status RunWebhookAdd(client::Command& command, const WebhookFlags& flags) 
 
 std::string DescribeBacklog(const WebhookUse& use) {
   if (use.events == 0) return "none";
-  return absl::StrCat(
-      use.events, ", the oldest of ", ListedDate(use.oldest_unix_ms),
-      use.full_shards == 0
-          ? ""
-          : absl::StrCat("; FULL in ", use.full_shards, " shard(s), which refuse changes"));
+  return absl::StrCat(use.events, ", the oldest of ", ListedDate(use.oldest_unix_ms),
+                      use.full_shards == 0 ? ""
+                                           : absl::StrCat("; FULL in ", use.full_shards,
+                                                          " shard(s), which refuse changes"));
 }
 
 absl::Status RunWebhookList(client::Command& command) {
@@ -195,7 +194,8 @@ void AddWebhookVerbs(client::Verbs& verbs) {
       .Add("webhook remove", "Remove a webhook that has no buckets and no backlog",
            [flags](client::Command& command) { return RunWebhookRemove(command, *flags); })
       .Positional("NAME", &flags->name, "Its name")
-      .Bool("--force", &flags->force, "Remove it even so, and discard its present and future events")
+      .Bool("--force", &flags->force,
+            "Remove it even so, and discard its present and future events")
       .Environment("")
       .Footer("Example: ballast webhook remove indexer");
 }

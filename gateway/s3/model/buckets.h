@@ -31,7 +31,7 @@ struct Bucket {
   std::string tagging;
   std::string encryption = "";
   std::string object_lock = "";
-  std::string versioning = "";  // "Enabled", "Suspended", or empty if it never was versioned
+  std::string versioning = "";    // "Enabled", "Suspended", or empty if it never was versioned
   std::string notification = "";  // XML; empty if it never had a configuration
   // Some shards may not have the current versioning, object_lock and notification yet.
   bool rules_pending = false;

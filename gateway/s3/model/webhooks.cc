@@ -63,6 +63,7 @@ absl::StatusOr<std::vector<std::string>> Webhooks::Names() {
   list.prefix = std::string(kWebhooksPrefix);
   ASSIGN_OR_RETURN(const auto page, client_.Lister(list).Next(kListPageMax));
   std::vector<std::string> names;
+  names.reserve(page.size());
   for (const v1::ObjectInfo& object : page) {
     names.push_back(object.key().substr(kWebhooksPrefix.size()));
   }

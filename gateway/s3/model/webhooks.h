@@ -13,8 +13,8 @@ namespace ballast::s3 {
 // A receiver of bucket notifications.
 struct Webhook {
   std::string name;
-  std::string origin = "";       // "https://host:443": the part of the URL that may be shown
-  bool aws_format = false;       // otherwise MinIO's variant of the record
+  std::string origin = "";        // "https://host:443": the part of the URL that may be shown
+  bool aws_format = false;        // otherwise MinIO's variant of the record
   std::string certificates = "";  // PEM of the authorities to trust; empty: the system's
   // Secrets. They are set only by Webhooks::Open.
   std::string url = "";

@@ -96,7 +96,8 @@ void Notifier::RunWorker(GroupId group, const std::string& target) {
                   {"error", status.message()},
                   {"retry_in", absl::FormatDuration(DeliveryBackoff(failed_rounds))}});
     }
-  } while (!stop_.WaitFor(failed_rounds == 0 ? absl::ZeroDuration() : DeliveryBackoff(failed_rounds)));
+  } while (
+      !stop_.WaitFor(failed_rounds == 0 ? absl::ZeroDuration() : DeliveryBackoff(failed_rounds)));
 }
 
 // Not cancellable, so that a clean stop does not repeat what was delivered.

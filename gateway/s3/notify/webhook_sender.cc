@@ -35,8 +35,9 @@ class EventPost {
     AddHeader("Expect:");
     if (!webhook.token.empty()) {
       // As in MinIO, a token with a space names its own scheme.
-      AddHeader(absl::StrCat("Authorization: ",
-                             absl::StrContains(webhook.token, ' ') ? "" : "Bearer ", webhook.token));
+      AddHeader(
+          absl::StrCat("Authorization: ", absl::StrContains(webhook.token, ' ') ? "" : "Bearer ",
+                       webhook.token));
     }
     Set(CURLOPT_URL, webhook.url.c_str());
     Set(CURLOPT_PROTOCOLS_STR, "http,https");
@@ -75,7 +76,8 @@ class EventPost {
     if (code != CURLE_OK) return absl::UnavailableError(curl_easy_strerror(code));
     return AcceptsEvent(static_cast<int>(status))
                ? absl::OkStatus()
-               : absl::UnavailableError(absl::StrCat("HTTP status ", status, " for ", event_.key()));
+               : absl::UnavailableError(
+                     absl::StrCat("HTTP status ", status, " for ", event_.key()));
   }
 
  private:

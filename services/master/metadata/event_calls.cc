@@ -70,7 +70,8 @@ void ReadEvents(const MasterMachine& machine, const std::string& target,
     for (const auto& [sequence, stored] : queue->events) {
       FillEvent(shard, EventQueues::Parse(stored), *response.add_events());
       bytes += stored.size();
-      if (++count >= kAcknowledgedEventsMax / queues.size() || bytes >= kFetchedBytesMax / queues.size()) {
+      if (++count >= kAcknowledgedEventsMax / queues.size() ||
+          bytes >= kFetchedBytesMax / queues.size()) {
         break;
       }
     }
@@ -93,7 +94,8 @@ std::vector<mlog::Command> PlanAcknowledgement(const MasterMachine& machine,
   std::vector<mlog::Command> commands;
   for (const auto& [number, sequences] : by_shard) {
     const Shard* const shard = machine.FindShard(ShardId(number));
-    if (shard == nullptr || !shard->serving() || shard->events().Find(request.target()) == nullptr) {
+    if (shard == nullptr || !shard->serving() ||
+        shard->events().Find(request.target()) == nullptr) {
       continue;
     }
     mlog::Command& command = commands.emplace_back();

@@ -160,8 +160,7 @@ bool Shard::Importer::FollowsInHistory(const mlog::Object& proto) const {
 
 bool Shard::Importer::ImportRules(const mlog::BucketRules& rules) {
   auto& all = shard_.rules_;
-  if (!CheckBucketRules(rules).ok() || RemovesRules(rules) ||
-      all.size() >= kVersionedBucketsMax ||
+  if (!CheckBucketRules(rules).ok() || RemovesRules(rules) || all.size() >= kVersionedBucketsMax ||
       (!all.empty() && rules.bucket() <= all.rbegin()->first)) {
     return false;
   }
