@@ -51,9 +51,9 @@ function ShareDialog({ object }: { object: ObjectRef }) {
               Anyone with this link can download the object until {formatTime(expires_unix_ms)}, or until your access
               key is removed.
             </Text>
-            {object.key.split("/").some((segment) => segment === "." || segment === "..") && (
+            {(object.key === "." || object.key === "..") && (
               <Text size="sm">
-                Browsers change paths that contain “.” or “..”. Use the link with curl --path-as-is.
+                Browsers drop this name from a path. Use the link with curl --path-as-is.
               </Text>
             )}
           </>
