@@ -108,6 +108,14 @@ groups:
             For s3, replace the files of --tls-certificate and --tls-key. A node certificate renews itself, so check
             that the process reaches the shard controller.
 
+      - alert: BallastEventQueueFull
+        expr: sum by (job) (ballast_master_full_event_queues) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Writes are refused, because a webhook does not accept its notifications
+          action: Run `ballast webhook list`. Repair the receiver, or replace or remove the webhook.
+
       - alert: BallastS3Errors
         expr: >
           sum by (job) (rate(ballast_s3_requests_total{operation!="Health", code=~"5..", code!="501"}[5m]))

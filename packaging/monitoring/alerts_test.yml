@@ -298,3 +298,19 @@ tests:
               summary: 10% of S3 requests fail with a server error
               action: >-
                 Run 'ballast status', and read the log of the S3 endpoint.
+
+  - name: a full event queue, until it drains
+    interval: 1m
+    input_series:
+      - series: 'ballast_master_full_event_queues{job="ballast", instance="a", group="1"}'
+        values: 0 0 2 2 2 0
+    alert_rule_test:
+      - {alertname: BallastEventQueueFull, eval_time: 2m, exp_alerts: []}
+      - alertname: BallastEventQueueFull
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: ballast}
+            exp_annotations:
+              summary: Writes are refused, because a webhook does not accept its notifications
+              action: Run `ballast webhook list`. Repair the receiver, or replace or remove the webhook.
+      - {alertname: BallastEventQueueFull, eval_time: 5m, exp_alerts: []}

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "services/master/leader/leader.h"
+#include "services/master/metadata/event_calls.h"
 
 namespace ballast::master {
 namespace {
@@ -114,6 +115,21 @@ void CollectMigrations(Leader& leader, metrics::Samples& samples) {
   }
 }
 
+void CollectEvents(Leader& leader, metrics::Samples& samples) {
+  v1::GetEventBacklogResponse response;
+  ReadEventBacklog(leader.machine(), response);
+  uint64_t events = 0;
+  uint64_t full_queues = 0;
+  for (const auto& backlog : response.backlogs()) {
+    events += backlog.events();
+    full_queues += backlog.full_shards();
+  }
+  samples.Gauge("ballast_master_queued_events", "Bucket notifications that await delivery.",
+                events);
+  samples.Gauge("ballast_master_full_event_queues",
+                "Queues of notifications that are full and refuse changes.", full_queues);
+}
+
 }  // namespace
 
 void CollectLeaderMetrics(Leader& leader, metrics::Samples& samples) {
@@ -124,6 +140,7 @@ void CollectLeaderMetrics(Leader& leader, metrics::Samples& samples) {
   CollectBacklog(leader, samples);
   CollectCopies(leader, samples);
   CollectMigrations(leader, samples);
+  CollectEvents(leader, samples);
 }
 
 }  // namespace ballast::master

@@ -7,7 +7,6 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "common/base/check.h"
 #include "common/types/buckets.h"
 #include "common/types/encryption_names.h"
 #include "common/types/events.h"
@@ -115,9 +114,9 @@ mlog::Result Shard::ExecuteWithEvents(const mlog::Command& command, uint64_t now
     event.mutable_origin()->clear_type();
   }
   if (!command.has_delete_object()) {
+    // Null if the database is damaged, which the member handles after the command.
     const ObjectRecord* const version = FindEntry(change->key, result.version_id());
-    CHECK(version != nullptr);
-    DescribeNewVersion(*version, event);
+    if (version != nullptr) DescribeNewVersion(*version, event);
   }
   for (const mlog::Subscription* subscription : selected) {
     event.set_target(subscription->target());
