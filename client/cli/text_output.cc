@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cmath>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "absl/strings/match.h"
@@ -244,6 +245,22 @@ std::vector<ServerView> JoinServers(const ClusterStatus& status, bool with_remov
   return views;
 }
 
+// Each directory of a ballastd reports its whole file system, which must count only once.
+static std::set<std::string> ServersOnRepeatedDevices(const ClusterStatus& status) {
+  std::set<std::string> repeated;
+  for (const MemberStatus& member : status.members) {
+    if (!member.status.ok()) continue;
+    std::set<uint64_t> devices;
+    for (const auto& disk : member.status->node_storage().disks()) {
+      if (disk.problem().empty() && disk.device_id() != 0 &&
+          !devices.insert(disk.device_id()).second) {
+        repeated.insert(disk.server_id());
+      }
+    }
+  }
+  return repeated;
+}
+
 std::string StatusText(const ClusterStatus& status) {
   std::string text = absl::StrCat("cluster   ", status.cluster_id, ", ", status.shard_count,
                                   " shards, configuration ", status.config_version, "\n");
@@ -285,8 +302,9 @@ std::string StatusText(const ClusterStatus& status) {
       counts.push_back(absl::StrCat(count, " ", LivenessName(liveness)));
     }
   }
+  const std::set<std::string> repeated = ServersOnRepeatedDevices(status);
   for (const ServerView& view : servers) {
-    if (view.status != nullptr) {
+    if (view.status != nullptr && !repeated.contains(view.status->server_id())) {
       used += view.status->used_bytes();
       capacity += view.status->capacity_bytes();
     }

@@ -119,6 +119,14 @@ std::shared_ptr<const iam::Policy> Rights::SessionPolicy(const std::string& text
   return policy;
 }
 
+absl::StatusOr<absl::Time> Rights::ExpiryOf(absl::string_view access_key_id) {
+  const absl::StatusOr<client::AccessKey> key = keys_.Find(access_key_id);
+  if (!key.ok()) return AsKeyError(key.status());
+  return key->expires_unix_ms == 0
+             ? absl::InfiniteFuture()
+             : absl::FromUnixMillis(static_cast<int64_t>(key->expires_unix_ms));
+}
+
 absl::StatusOr<SessionCredentials> Rights::StartSession(Session& session) {
   const absl::StatusOr<client::AccessKey> parent = keys_.Find(session.parent_id);
   if (!parent.ok()) return AsKeyError(parent.status());

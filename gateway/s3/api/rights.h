@@ -29,6 +29,8 @@ class Rights {
                                           absl::Time now);
   // NOT_FOUND.
   absl::StatusOr<iam::Principal> IdentifyUser(absl::string_view name);
+  // When the access key expires; the infinite future if it never does.
+  absl::StatusOr<absl::Time> ExpiryOf(absl::string_view access_key_id);
   // Draws the session's id, and shortens it to the lifetime of its parent key.
   absl::StatusOr<SessionCredentials> StartSession(Session& session);
 

@@ -18,7 +18,6 @@
 namespace ballast::s3::console {
 namespace {
 
-constexpr ErrorCode kWrongKey{"InvalidCredentials", 401};
 constexpr ErrorCode kTooManyAttempts{"TooManyAttempts", 429};
 constexpr size_t kTokenBytes = 32;
 // A failed lookup takes as long as the client's retries, so it is not repeated for every request.

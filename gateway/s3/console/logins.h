@@ -18,6 +18,7 @@
 namespace ballast::s3::console {
 
 inline constexpr ErrorCode kLoginRequired{"LoginRequired", 401};
+inline constexpr ErrorCode kWrongKey{"InvalidCredentials", 401};
 
 // Who sent a request to the console, with the key's present rights.
 struct Visitor {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/console/routes.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <nlohmann/json.hpp>
 #include <utility>
@@ -9,6 +10,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/cli/command_line.h"
 #include "common/env/clock.h"
@@ -22,6 +24,7 @@
 #include "gateway/s3/console/share_link.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/target.h"
+#include "gateway/s3/model/xml.h"
 #include "gateway/s3/observe/traffic_history.h"
 #include "gateway/s3/router.h"
 
@@ -49,6 +52,16 @@ bool IsLocal(const Request& request) {
                         absl::StartsWith(request.peer, "[::1]:") ||
                         absl::StartsWith(request.peer, "[::ffff:127.");
   return loopback && !request.Find("x-forwarded-for") && !request.Find("forwarded");
+}
+
+// In XML, which the client will show.
+absl::Status RefuseS3Client(absl::string_view s3_url, Response& response) {
+  pugi::xml_document document;
+  const pugi::xml_node root = document.append_child("Error");
+  AddText(root, "Code", kInvalidRequest.name);
+  AddText(root, "Message", "this is the console; S3 is at " + PrintableText(s3_url));
+  response.AddHeader("Content-Type", "application/xml");
+  return response.Send(kInvalidRequest.http_status, ToText(document));
 }
 
 void AddIsolationHeaders(Response::Headers& headers) {
@@ -117,8 +130,7 @@ absl::Status Routes::Dispatch(Exchange& exchange) {
   const Request& request = exchange.request;
   if (absl::StartsWith(exchange.target.path, "/api/")) return DispatchApi(exchange);
   if (absl::StartsWith(request.Get("authorization"), "AWS")) {
-    return MakeError(kInvalidRequest,
-                     absl::StrCat("this is the console; S3 is at ", S3Url(request)));
+    return RefuseS3Client(S3Url(request), exchange.response);
   }
   if (!IsRead(request)) return MakeError(kMethodNotAllowed, "use GET");
   if (exchange.target.path == "/metrics") return HandleMetrics(exchange);
@@ -148,14 +160,19 @@ absl::Status Routes::DispatchApi(Exchange& exchange) {
   return SendJson(nlohmann::json::object(), exchange.response);
 }
 
-// The id of a failed attempt is not logged: it may be a secret in the wrong field.
 absl::Status Routes::HandleLogin(Exchange& exchange) {
   exchange.operation = "ConsoleLogin";
   ASSIGN_OR_RETURN(const nlohmann::json body, ReadJsonObject(exchange.request));
   ASSIGN_OR_RETURN(const std::string id, StringField(body, "access_key"));
   ASSIGN_OR_RETURN(const std::string secret, StringField(body, "secret_key"));
-  ASSIGN_OR_RETURN(exchange.visitor,
-                   logins_.LogIn(id, secret, exchange.request, exchange.response));
+  const absl::StatusOr<Visitor> visitor =
+      logins_.LogIn(id, secret, exchange.request, exchange.response);
+  // An unknown id is not logged: it may be a secret in the wrong field.
+  if (ErrorOf(visitor.status()).name == kWrongKey.name &&
+      endpoint_.router().rights().ExpiryOf(id).ok()) {
+    exchange.detail = "access key " + id;
+  }
+  ASSIGN_OR_RETURN(exchange.visitor, visitor);
   return SendSession(exchange);
 }
 
@@ -228,7 +245,10 @@ absl::Status Routes::HandleShare(Exchange& exchange) {
   link.access_key_id = exchange.visitor.login.access_key_id;
   link.secret = exchange.visitor.secret;
   link.signed_at = RealClock().WallNow();
-  link.valid_for = absl::Seconds(seconds->get<int64_t>());
+  ASSIGN_OR_RETURN(const absl::Time key_expires,
+                   endpoint_.router().rights().ExpiryOf(link.access_key_id));
+  link.valid_for = std::min(absl::Seconds(seconds->get<int64_t>()),
+                            absl::Floor(key_expires - link.signed_at, absl::Seconds(1)));
   exchange.detail = absl::StrCat("valid for ", absl::FormatDuration(link.valid_for));
   return SendJson({{"url", PresignedUrl(link)},
                    {"expires_unix_ms", absl::ToUnixMillis(link.signed_at + link.valid_for)}},
@@ -259,6 +279,11 @@ absl::Status Routes::HandleCommand(Exchange& exchange) {
                    plan->needs_administrator
                        ? RunInChild(plan->command_line, options_.cluster, cancel_)
                        : RunInProcess(plan->command_line, std::move(input), client_, cancel_));
+  if (wanted.name == "key create") {
+    const auto key = nlohmann::json::parse(output.lines, nullptr, /*allow_exceptions=*/false);
+    absl::StrAppend(&exchange.detail, exchange.detail.empty() ? "" : " ", "created ",
+                    StringField(key, "id").value_or(""));
+  }
   return SendCommandOutput(output, exchange.response);
 }
 

@@ -46,7 +46,7 @@ std::string HealthText(const ServerReport& report) {
     case v1::SERVER_HEALTH_STOPPING:
       return "stopping";
     case v1::SERVER_HEALTH_FAILED:
-      return "its disk gives nothing";
+      return "its disk has failed";
     default:
       return "";
   }
@@ -127,7 +127,7 @@ absl::StatusOr<v1::ExplainResponse> MaintenanceReport::ExplainServer(absl::strin
         std::abs(off) > kBalanceThresholdPoints ? ": rebalancing is called for" : ""));
   }
   if (!status.health().empty() && status.health() != "ok") {
-    response.add_notes(absl::StrCat("it says of itself: ", status.health()));
+    response.add_notes(absl::StrCat("reported health: ", status.health()));
   }
   for (const CopyBudget budget : {CopyBudget::kRepair, CopyBudget::kRebalance}) {
     const CopyLoad& load = leader_.copies.scheduler.loads(budget).Of(index);
@@ -190,7 +190,7 @@ std::string MaintenanceReport::StandingOf(const ReplicaStatus& replica) const {
     case LivenessState::kDead: {
       const ServerReport* const report = leader_.fleet.FindReport(replica.server);
       return report != nullptr && report->health == v1::SERVER_HEALTH_FAILED
-                 ? "on a server whose disk gives nothing: does not count"
+                 ? "on a server whose disk has failed: does not count"
                  : "on a dead server: does not count";
     }
     case LivenessState::kUnknown:

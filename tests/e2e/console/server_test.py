@@ -77,8 +77,7 @@ class StartTest(ConsoleCase):
         unchanged = fetch(self.console + "/console.js", headers={"If-None-Match": plain.headers["ETag"]})
         self.assertEqual(unchanged.status, 304)
         self.assertEqual(fetch(self.console + "/../etc/passwd").status, 404)
-        misdirected = fetch(self.console + "/", headers={"Authorization": "AWS4-HMAC-SHA256 Credential=x"})
-        self.assertIn(self.url, misdirected.json["message"])
+        self.assertIn(f"S3 is at {self.url}", self.call("ballast", "trace", self.console, status=1))
 
     def test_metrics_need_a_local_client_or_the_token(self):
         self.serve()
@@ -121,6 +120,15 @@ class LoginTest(ConsoleCase):
         admin.result("key remove", "temporary")
         admin.result("key create", id="temporary")
         poll_until(lambda: page.s3("GET", "/").status == 401, 10, "the login outlives its key")
+
+    def test_the_audit_log_names_new_keys_and_known_keys_that_failed(self):
+        key = self.serve("--audit-log", "audit").result("key create")
+        for name in (key["id"], key["secret"]):
+            Page(self.console).log_in(name, "wrong")
+        self.stop()
+        lines = [json.loads(line) for line in (self.scratch / "audit").read_text().splitlines()]
+        self.assertEqual([line.get("detail") for line in lines],
+                         [None, f"created {key['id']}", f"access key {key['id']}", None])
 
     def test_requests_from_other_pages_change_nothing(self):
         page = self.serve()
@@ -187,6 +195,11 @@ class RightsTest(ConsoleCase):
             self.assertEqual((reply.status, reply.json["error"]), (400, "InvalidRequest"))
         self.assertIn("--help", admin.command("drain", "--help").json["message"])
 
+    def test_directories_on_one_file_system_count_its_capacity_once(self):
+        self.serve(disks=("a", "b", "c"))
+        total = re.search(r"^servers .* of (.*) used", self.call("ballast", "status"), re.M).group(1)
+        self.assertIn(total, self.call("ballast", "servers"))
+
     def test_a_disk_is_drained_and_returned(self):
         admin = self.serve("--replicas", "1", disks=("a", "b"))
 
@@ -233,6 +246,12 @@ class ContentTest(ConsoleCase):
         self.assertEqual(listed, sorted(ODD_KEYS))
         for seconds in (0, -1, 7 * 86400 + 1, "60"):
             self.assertEqual(page.post("/api/share", bucket="files", key="k", expires_s=seconds).status, 400)
+
+    def test_a_link_expires_no_later_than_its_key(self):
+        admin = self.serve("--buckets", "files")
+        key = admin.result("key create", expires="1h")
+        link = self.page(key["id"], key["secret"]).post("/api/share", bucket="files", key="k", expires_s=86400).json
+        self.assertIn(key["expires_unix_ms"] - link["expires_unix_ms"], range(1001))
 
     def test_traffic_counts_requests_and_bytes(self):
         page = self.serve("--buckets", "files")
