@@ -32,7 +32,7 @@ absl::Status AppendValues(const nlohmann::json& value, std::vector<std::string>&
   return absl::OkStatus();
 }
 
-std::string ToText(const nlohmann::json& body) {
+std::string DumpJson(const nlohmann::json& body) {
   return body.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
@@ -109,7 +109,7 @@ absl::StatusOr<CommandRequest> ParseCommandRequest(const nlohmann::json& object)
 absl::Status SendCommandOutput(const CommandOutput& output, Response& response) {
   const std::vector<absl::string_view> lines =
       absl::StrSplit(output.lines, '\n', absl::SkipEmpty());
-  const std::string notes = ToText(std::string(absl::StripAsciiWhitespace(output.notes)));
+  const std::string notes = DumpJson(std::string(absl::StripAsciiWhitespace(output.notes)));
   return SendJsonText(200,
                       absl::StrCat(R"({"output":[)", absl::StrJoin(lines, ","), R"(],"notes":)",
                                    notes, R"(,"failed":)", output.failed ? "true" : "false", "}"),
@@ -117,7 +117,7 @@ absl::Status SendCommandOutput(const CommandOutput& output, Response& response) 
 }
 
 absl::Status SendJson(const nlohmann::json& body, Response& response) {
-  return SendJsonText(200, ToText(body), response);
+  return SendJsonText(200, DumpJson(body), response);
 }
 
 S3Error SendJsonError(const absl::Status& status, Response& response) {
@@ -126,7 +126,7 @@ S3Error SendJsonError(const absl::Status& status, Response& response) {
   if (!response.begun()) {
     const nlohmann::json body = {{"error", error.name},
                                  {"message", PrintableText(status.message())}};
-    SendJsonText(error.http_status, ToText(body), response).IgnoreError();
+    SendJsonText(error.http_status, DumpJson(body), response).IgnoreError();
   }
   return error;
 }
