@@ -79,7 +79,10 @@ std::string ConsoleLine(const OptionalConsole& console) {
     return absl::StrCat("console      not started: ", PrintableText(console.status().message()),
                         "; choose another address with --console-address\n");
   }
-  return *console == nullptr ? "" : absl::StrCat("console      ", (*console)->url(), "\n");
+  if (*console == nullptr) return "";
+  return absl::StrCat(
+      "console      ", (*console)->url(),
+      (*console)->exposed() ? "  (also reachable from the network, without TLS)" : "", "\n");
 }
 
 // Scripts wait for the last line, the only one that contains "ballast status".

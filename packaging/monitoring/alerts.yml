@@ -8,7 +8,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} chunks cannot be read"
+          summary: "{{ $value }} chunks or fragments cannot be read"
           action: Bring back the failed servers or disks; do not remove or wipe them. 'ballast fsck' lists the chunks.
 
       - alert: BallastRedundancyReduced
@@ -75,7 +75,10 @@ groups:
   - name: ballast-service
     rules:
       - alert: BallastNoLeader
-        expr: max by (job, component, group) (ballast_raft_has_leader and ballast_raft_is_voter == 1) == 0
+        # If no voter is scraped, the learners and spares decide.
+        expr: >
+          (max by (job, component, group) (ballast_raft_has_leader and ballast_raft_is_voter == 1)
+          or max by (job, component, group) (ballast_raft_has_leader)) == 0
         for: 1m
         labels: {severity: critical}
         annotations:

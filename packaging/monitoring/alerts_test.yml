@@ -19,7 +19,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: ballast, group: "1"}
             exp_annotations:
-              summary: 3 chunks cannot be read
+              summary: 3 chunks or fragments cannot be read
               action: >-
                 Bring back the failed servers or disks; do not remove or wipe them. 'ballast fsck' lists the chunks.
 
@@ -181,7 +181,7 @@ tests:
                 recurs.
       - {alertname: BallastDiskErrors, eval_time: 70m, exp_alerts: []}
 
-  - name: no leader, but not for an election, an isolated member or a spare
+  - name: no leader, also if only a learner is left, but not for an election or an isolated member
     interval: 1m
     input_series:
       - series: 'ballast_raft_has_leader{job="ballast", instance="a", component="master", group="1"}'
@@ -197,7 +197,7 @@ tests:
       - series: 'ballast_raft_is_voter{job="ballast", instance="b", component="shardctl", group="0"}'
         values: 1x10
       - series: 'ballast_raft_has_leader{job="ballast", instance="c", component="master", group="2"}'
-        values: 0x10
+        values: 1x4 0x5
       - series: 'ballast_raft_is_voter{job="ballast", instance="c", component="master", group="2"}'
         values: 0x10
     alert_rule_test:
@@ -209,6 +209,11 @@ tests:
           - exp_labels: {severity: critical, job: ballast, component: master, group: "1"}
             exp_annotations:
               summary: master group 1 has no leader
+              action: >-
+                Start or reconnect a majority of its members. If they are lost for good, see Recovery in cluster.md.
+          - exp_labels: {severity: critical, job: ballast, component: master, group: "2"}
+            exp_annotations:
+              summary: master group 2 has no leader
               action: >-
                 Start or reconnect a majority of its members. If they are lost for good, see Recovery in cluster.md.
 

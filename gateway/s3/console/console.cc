@@ -75,6 +75,8 @@ absl::StatusOr<std::unique_ptr<Console>> Console::Start(const ConsoleFlags& flag
   };
   ASSIGN_OR_RETURN(console->server_, Server::Start(options.http, handle));
   console->url_ = own.Url(console->server_->port());
+  const std::string& host = options.http.address;
+  console->exposed_ = !options.http.tls && !absl::StartsWith(host, "127.") && host != "::1";
   return console;
 }
 

@@ -40,6 +40,8 @@ class Console {
 
   // Where this machine finds it.
   const std::string& url() const { return url_; }
+  // Whether other machines may reach it without TLS.
+  bool exposed() const { return exposed_; }
   // Lets requests in flight end for at most `grace`.
   void Stop(absl::Duration grace);
 
@@ -47,6 +49,7 @@ class Console {
   Console() = default;
 
   std::string url_;
+  bool exposed_ = false;
   std::unique_ptr<Routes> routes_;
   std::unique_ptr<Server> server_;  // last: its threads use the routes
 };

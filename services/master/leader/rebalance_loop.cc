@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/base/byte_units.h"
 #include "common/base/log.h"
 #include "common/types/error.h"
 #include "services/master/leader/leader.h"
@@ -284,7 +285,8 @@ void RebalanceLoop::Settle() {
                      episode_->progress().moves_done == 0;
   if (left == 0 || stuck || !episode_->Replan(leader_.fleet.Servers(), std::move(goal))) {
     End(left == 0 ? std::string()
-                  : absl::StrCat(left, " bytes could not be placed better; see 'blocked'"));
+                  : absl::StrCat("no further move is possible; ", FormatBytes(left),
+                                 " remain unbalanced"));
   }
 }
 

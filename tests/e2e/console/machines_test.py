@@ -24,7 +24,7 @@ class MachinesTest(machines_case.MachinesCase):
         self.machine(name).start("--join", token)
 
     def test_1_the_first_invitation_secures_the_store_and_adds_a_machine(self):
-        self.found("one")
+        self.assertIn("reachable from the network, without TLS", self.found("one").greeting())
         self.invite("one", "two")
         self.wait_for_voters(self.named(["one", "two"]))
         self.assertEqual(self.page("one").send("GET", "/metrics").status, 403)
