@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+// First, so that its request is sent first.
+import "./shell/resume";
 import "@mantine/core/styles.css";
 import "@mantine/charts/styles.css";
 import "@mantine/dropzone/styles.css";
@@ -12,7 +14,9 @@ import { QueryClient, QueryClientProvider } from "@tanstack/react-query";
 import { setNonce } from "get-nonce";
 import { createRoot } from "react-dom/client";
 import { HashRouter } from "react-router-dom";
+import { prefetchListing } from "./buckets/browse/pageQuery";
 import { App } from "./shell/App";
+import { resumedSession } from "./shell/resume";
 import { cssVariables, theme } from "./shell/theme";
 
 // The content security policy allows only style elements with this nonce. Dialogs get it through get-nonce.
@@ -24,18 +28,22 @@ const queries = new QueryClient({
   defaultOptions: { queries: { retry: false, networkMode: "always" }, mutations: { networkMode: "always" } },
 });
 
-createRoot(document.getElementById("root") as HTMLElement).render(
-  <MantineProvider
-    theme={theme}
-    cssVariablesResolver={cssVariables}
-    defaultColorScheme="auto"
-    getStyleNonce={() => nonce}
-  >
-    <QueryClientProvider client={queries}>
-      <HashRouter>
-        <Notifications />
-        <App />
-      </HashRouter>
-    </QueryClientProvider>
-  </MantineProvider>,
+prefetchListing(queries, window.location.hash.slice(1));
+
+resumedSession.then((session) =>
+  createRoot(document.getElementById("root") as HTMLElement).render(
+    <MantineProvider
+      theme={theme}
+      cssVariablesResolver={cssVariables}
+      defaultColorScheme="auto"
+      getStyleNonce={() => nonce}
+    >
+      <QueryClientProvider client={queries}>
+        <HashRouter>
+          <Notifications />
+          <App resumed={session} />
+        </HashRouter>
+      </QueryClientProvider>
+    </MantineProvider>,
+  ),
 );

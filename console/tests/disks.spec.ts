@@ -37,6 +37,7 @@ test("a lost disk with markup in its name is reported and can be removed", async
   await warning.getByRole("link", { name: "Show disk" }).click();
   const details = page.getByRole("dialog", { name: markup });
   await expect(details).toContainText("Failed");
+  await expect(details.getByRole("term").filter({ hasText: "Chunks" })).toHaveCount(0);
   await expect(page.locator("img[src=x]")).toHaveCount(0);
 
   await details.getByRole("button", { name: "Remove" }).click();
@@ -64,6 +65,13 @@ test("a disk is drained, with a reason while that cannot end", async ({ page, re
 
   // Three copies do not fit on the other two disks.
   await details.getByRole("button", { name: "Drain" }).click();
+  const question = page.getByRole("dialog", { name: /^Drain / });
+  await expect(question).toContainText("convert stored objects");
+  await page.keyboard.press("Escape");
+  await expect(question).toBeHidden();
+  expect(JSON.stringify(await store.ballast("servers"))).not.toContain('"state":"draining"');
+  await details.getByRole("button", { name: "Drain" }).click();
+  await question.getByRole("button", { name: "Drain disk" }).click();
   await expect(details).toContainText("Waiting:");
   await store.ballast("settings", "--default-replicas", "2");
   await expect(details).toContainText("It holds no more data");
@@ -81,6 +89,7 @@ test("an invited machine joins, and can be removed", async ({ page, startStore, 
   await page.getByRole("button", { name: "Add a machine" }).click();
   await page.getByRole("button", { name: "Create invitation" }).click();
   const [, , token = ""] = (await page.getByText(/^ballastd --join/).innerText()).split(" ");
+  await expect(page.getByRole("alert", { name: "This invitation works only on this machine" })).toBeVisible();
   await page.keyboard.press("Escape");
 
   await startStore({ disks: ["b"], flags: ["--join", token, "--node-name", "second"] });

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import type { Status } from "../src/cluster/status";
 import { expect, test } from "./support/fixtures";
 
 test("the overview shows redundancy, capacity and traffic", async ({ page, store, api, open }) => {
@@ -20,6 +21,33 @@ test("the overview shows redundancy, capacity and traffic", async ({ page, store
     await fetch(`${store.s3Url}/overview/file`);
     await expect(page.getByRole("region", { name: "Latency" })).toContainText(/Median[\d.,]+ ms/, { timeout: 250 });
   }).toPass({ intervals: [0] });
+});
+
+test("a draining disk is not free space, and work that cannot go on says so", async ({ page, open }) => {
+  let repair = { chunks_one_left: 2, bytes_short: 1024, copies_under_way: 0, blocked: ["no disk has room"] };
+  // The real status, with each directory on a device of its own.
+  await page.route("**/api/command", async (route) => {
+    if (route.request().postDataJSON().command !== "status") return route.continue();
+    const json = await (await route.fetch()).json();
+    const status: Status = json.output[0];
+    for (const member of status.members) member.node_storage = undefined;
+    for (const [i, server] of status.servers.entries()) {
+      Object.assign(server, { capacity_bytes: 4 << 20, used_bytes: 1 << 20, state: i === 0 ? "draining" : "active" });
+    }
+    Object.assign(status.maintenance[0]?.repair ?? {}, repair);
+    Object.assign(status.maintenance[0]?.rebalance ?? {}, {
+      note: "9 bytes could not be placed better; see 'blocked'",
+    });
+    await route.fulfill({ json });
+  });
+  await open("/overview");
+  await expect(page.getByRole("region", { name: "Capacity" })).toContainText("6.0 MiB on 2 disks");
+  const disks = page.getByRole("region", { name: "Disks" });
+  await expect(disks).toContainText("Repair of 2 chunks is blocked1.0 KiB to write · waiting");
+
+  repair = { ...repair, chunks_one_left: 0, blocked: [] };
+  await expect(disks).toContainText("no more data can move");
+  await page.unrouteAll({ behavior: "ignoreErrors" });
 });
 
 test("a hidden page stops polling", async ({ page, open }) => {

@@ -11,6 +11,7 @@ function navigation(page: Page) {
 test("a wrong secret is refused, and the right one opens the requested page", async ({ page, store }) => {
   await page.goto(`${store.url}/#/groups`);
   await expect(page.getByLabel("Access key")).toBeFocused();
+  await expect(page.getByRole("alert")).toHaveCount(0);
   await page.keyboard.type(rootKey.access_key);
   await page.keyboard.press("Tab");
   await page.keyboard.type("wrong\n");
@@ -36,6 +37,7 @@ test("a viewer has no controls, and loses the page with its key", async ({ page,
 
   await store.ballast("key", "remove", key.access_key);
   await expect(page.getByRole("button", { name: "Log in" })).toBeVisible();
+  await expect(page.getByRole("alert")).toContainText("Your session has ended");
 });
 
 test("a user sees only buckets", async ({ page, store, open }) => {
@@ -43,6 +45,13 @@ test("a user sees only buckets", async ({ page, store, open }) => {
   await open("/disks", { key: await store.createKey("--user", "session-user") });
   await expect(navigation(page)).toHaveText(["Buckets"]);
   await expect(page).toHaveURL(/#\/buckets$/);
+});
+
+test("a key that is limited to a bucket cannot create one", async ({ page, store, api, open }) => {
+  await api.s3("PUT", "/limited");
+  await open("/buckets", { key: await store.createKey("--bucket", "limited") });
+  await expect(page.getByRole("link", { name: "limited" })).toBeVisible();
+  await expect(page.getByRole("button", { name: "Create bucket" })).toHaveCount(0);
 });
 
 test("the keyboard reaches pages, disks and their details", async ({ page, open }) => {

@@ -3,7 +3,7 @@
 import { Alert, Button, Checkbox, Stack, TagsInput, TextInput } from "@mantine/core";
 import { useInputState } from "@mantine/hooks";
 import { modals } from "@mantine/modals";
-import { useState } from "react";
+import { useLayoutEffect, useState } from "react";
 import { runCommand, useSession } from "../api";
 import { AccountSelect } from "./AccountSelect";
 import { CopyField } from "./forms/CopyField";
@@ -16,9 +16,12 @@ interface NewKey {
   secret: string;
 }
 
+const modalId = "create-key";
+const labels = { "--user": "Account", "--bucket": "Limit to buckets", "--expires": "Expires" };
+
 export function openCreateKey(account: string) {
   const children = <CreateKey initialAccount={account} />;
-  modals.open({ title: "Create an access key", size: "lg", closeOnClickOutside: false, children });
+  modals.open({ modalId, title: "Create an access key", size: "lg", closeOnClickOutside: false, children });
 }
 
 function CreateKey({ initialAccount }: { initialAccount: string }) {
@@ -34,7 +37,7 @@ function CreateKey({ initialAccount }: { initialAccount: string }) {
       expires: expires.trim() || undefined,
       "read-only": readOnly || undefined,
     };
-    return (await runCommand<NewKey>("key create", { flags })).output[0];
+    return (await runCommand<NewKey>("key create", { flags, labels })).output[0];
   });
   if (create.data) return <Secret created={create.data} />;
   return (
@@ -67,6 +70,8 @@ function CreateKey({ initialAccount }: { initialAccount: string }) {
 }
 
 function Secret({ created }: { created: NewKey }) {
+  // Only "Done" closes the dialog, because the secret is then gone.
+  useLayoutEffect(() => modals.updateModal({ modalId, closeOnEscape: false, withCloseButton: false }), []);
   return (
     <Stack gap="sm">
       <Alert color="orange">Copy the secret key now. It cannot be shown again.</Alert>

@@ -23,7 +23,8 @@ function CreateUser() {
       email: email || undefined,
       "create-buckets": createsBuckets || undefined,
     };
-    await runCommand("user create", { arguments: [name.trim()], flags });
+    const labels = { NAME: "User name", "--display-name": "Display name", "--email": "Email" };
+    await runCommand("user create", { arguments: [name.trim()], flags, labels });
     modals.closeAll();
   });
   return (

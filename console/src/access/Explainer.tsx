@@ -42,7 +42,8 @@ export function Explainer() {
         context: context.length > 0 ? context : undefined,
       };
       const positional = [action.trim(), resource].filter(Boolean);
-      return (await runCommand<Decision>("explain access", { arguments: positional, flags })).output[0];
+      const labels = { "--version-id": "Version id", "--context": "Condition keys" };
+      return (await runCommand<Decision>("explain access", { arguments: positional, flags, labels })).output[0];
     },
   });
   const callers = [

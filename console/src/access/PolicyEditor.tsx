@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Button, Menu, Textarea } from "@mantine/core";
+import { Button, Menu, Text, Textarea } from "@mantine/core";
 import { IconChevronDown } from "@tabler/icons-react";
 import type { UseQueryResult } from "@tanstack/react-query";
 import { useState } from "react";
@@ -58,6 +58,11 @@ export function PolicyEditor({ stored, store, examples }: Props) {
             value={text}
             onChange={(event) => setDraft(event.target.value)}
           />
+          {/"AWS":\s*"USER"|:::BUCKET["/]/.test(text) && (
+            <Text size="sm" c="orange">
+              Replace the example's placeholder, USER or BUCKET, with a real name.
+            </Text>
+          )}
           {!read_only && (
             <SaveButton label="Save policy" changed={draft !== undefined} mutation={save}>
               <Menu position="bottom-start">

@@ -47,7 +47,7 @@ export function BucketList() {
             onChange={(event) => setFilter(event.target.value)}
           />
         )}
-        {!session.read_only && (
+        {!session.read_only && session.buckets.length === 0 && (
           <Button leftSection={<IconPlus size={16} />} onClick={openCreateBucket}>
             Create bucket
           </Button>

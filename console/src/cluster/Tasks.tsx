@@ -4,7 +4,7 @@ import { Group, Progress, Stack, Text, ThemeIcon } from "@mantine/core";
 import { IconArrowBarUp, IconBandage, IconCheck, IconScale, IconTransform } from "@tabler/icons-react";
 import { ShortList } from "../ui/ShortList";
 import type { Cluster } from "./useCluster";
-import type { Task } from "./work";
+import { rebalanceNote, type Task } from "./work";
 
 const kinds = {
   repair: { Icon: IconBandage, color: "orange" },
@@ -56,7 +56,7 @@ export function Tasks({ cluster: { tasks, status } }: { cluster: Cluster }) {
           Nothing is being repaired or moved
         </Text>
         <Text size="xs" c="dimmed">
-          {status.maintenance.find((group) => group.rebalance?.note)?.rebalance?.note}
+          {rebalanceNote(status)}
         </Text>
       </div>
     </Group>

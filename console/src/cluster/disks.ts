@@ -118,11 +118,14 @@ export function disksOf(status: Status): Disk[] {
   });
 }
 
-/** The space of the disks that work. A device with several directories counts once. */
+/** Whether the disk's space is available to the store. */
+export function inService(disk: Disk): boolean {
+  return disk.condition !== "failed" && disk.server.state !== "draining";
+}
+
+/** The space of the disks in service. A device with several directories counts once. */
 export function capacityOf(disks: Disk[]): { usedBytes: number; totalBytes: number } {
-  const devices = new Map(
-    disks.filter((disk) => disk.condition !== "failed").map((disk) => [disk.device, disk.server]),
-  );
+  const devices = new Map(disks.filter(inService).map((disk) => [disk.device, disk.server]));
   const capacity = { usedBytes: 0, totalBytes: 0 };
   for (const server of devices.values()) {
     capacity.usedBytes += server.used_bytes ?? 0;

@@ -33,9 +33,13 @@ export function useStatus() {
 
 const none: never[] = [];
 
+export function useNodeList() {
+  return useLiveCommand<{ nodes: ClusterNode[] }>("node list");
+}
+
 /** Empty for a single ballastd and for the separate programs. */
 export function useNodes(): ClusterNode[] {
-  return useLiveCommand<{ nodes: ClusterNode[] }>("node list").data?.nodes ?? none;
+  return useNodeList().data?.nodes ?? none;
 }
 
 /** The chunks that are being copied. Asks only while `busy`. */

@@ -35,13 +35,16 @@ function repairTasks(status: Status, disks: Disk[]): Task[] {
   const blocked = repairs.flatMap((repair) => repair.blocked)[0];
   const waiting = blocked !== undefined && sum(repairs, (repair) => repair.copies_under_way) === 0;
   const why = failed.length > 0 ? `${cause} failed. ` : "";
+  const left = `${formatBytes(sum(repairs, (repair) => repair.bytes_short))} to write`;
   return [
     {
       key: "repair",
       kind: "repair",
-      title: `Repairing ${formatCount(chunks, "chunk")}`,
+      title: waiting
+        ? `Repair of ${formatCount(chunks, "chunk")} is blocked`
+        : `Repairing ${formatCount(chunks, "chunk")}`,
       reason: why + (waiting ? `Waiting: ${blocked}` : "Missing copies and fragments are rebuilt from the others."),
-      amount: `${formatBytes(sum(repairs, (repair) => repair.bytes_short))} to write, at ${formatBytes(rate)}/s`,
+      amount: waiting || rate === 0 ? left : `${left}, at ${formatBytes(rate)}/s`,
       timeLeft: waiting ? "waiting" : timeLeft(repairs.map((repair) => repair.eta_ms)),
     },
   ];
@@ -81,6 +84,14 @@ function rebalanceTasks(status: Status): Task[] {
       timeLeft: timeLeft(plans.map((plan) => plan.eta_ms)),
     },
   ];
+}
+
+/** How the last rebalancing ended. The master's own note counts bytes and refers to a field of its report. */
+export function rebalanceNote(status: Status): string | undefined {
+  const note = status.maintenance.find((group) => group.rebalance?.note)?.rebalance?.note;
+  return note?.includes("could not be placed better")
+    ? "The disks are not equally full, but no more data can move. A disk's usage includes other files on its file system."
+    : note;
 }
 
 function conversionTasks(status: Status): Task[] {

@@ -6,8 +6,13 @@ import { conditions, type Disk } from "../cluster/disks";
 import { useClusterChange, useLiveCommand } from "../cluster/queries";
 import { Tasks } from "../cluster/Tasks";
 import type { Cluster } from "../cluster/useCluster";
-import { ErrorAlert, formatBytes, formatCount, formatDuration } from "../ui";
+import { confirm, ErrorAlert, formatBytes, formatCount, formatDuration } from "../ui";
 import { Facts } from "../ui/Facts";
+
+const drainEffects =
+  "Its data moves to the other disks, and its space is no longer available. With fewer disks, the store may switch " +
+  "to a narrower erasure code or to copies, and convert stored objects, which then take more space. " +
+  "You can return the disk to service at any time.";
 
 function DiskFacts({ disk, cluster }: { disk: Disk; cluster: Cluster }) {
   const { server } = disk;
@@ -29,7 +34,8 @@ function DiskFacts({ disk, cluster }: { disk: Disk; cluster: Cluster }) {
           `${formatBytes(server.used_bytes ?? 0)} of ${formatBytes(server.capacity_bytes)} (${Math.round(disk.usedPct)}%)`,
         "After rebalancing": disk.plannedPct !== undefined && `${Math.round(disk.plannedPct)}%`,
         Device: sharing > 0 && `shared with ${sharing} other ${sharing === 1 ? "directory" : "directories"}`,
-        Chunks: server.chunk_count !== undefined && formatCount(server.chunk_count),
+        // A failed disk reports no chunks, whatever was stored on it.
+        Chunks: disk.condition !== "failed" && server.chunk_count !== undefined && formatCount(server.chunk_count),
         Receiving: copies("target"),
         Sending: copies("source"),
         Metadata: disk.hasMetadata && "holds a copy",
@@ -50,6 +56,11 @@ export function DiskDetails({ disk, cluster, onRemove }: { disk: Disk; cluster: 
     (task) => task.key === disk.id || (task.kind === "repair" && disk.condition === "failed"),
   );
   const draining = disk.server.state === "draining";
+  const toggleDrain = async () => {
+    if (draining || (await confirm({ title: `Drain ${disk.name}?`, message: drainEffects, action: "Drain disk" }))) {
+      change.mutate({ command: draining ? "undrain" : "drain", arguments: [disk.id] });
+    }
+  };
   return (
     <Stack>
       {disk.problem && (
@@ -60,7 +71,7 @@ export function DiskDetails({ disk, cluster, onRemove }: { disk: Disk; cluster: 
       {disk.condition === "drained" && <Alert color="indigo">It holds no more data, and can be removed.</Alert>}
       <DiskFacts disk={disk} cluster={cluster} />
       {tasks.length > 0 && <Tasks cluster={{ ...cluster, tasks }} />}
-      {notes.length > 0 && (
+      {notes.length > 0 && disk.condition !== "failed" && (
         <div>
           <Title order={3}>Notes from the master</Title>
           <List size="sm" mt={4} className="wrap">
@@ -74,11 +85,7 @@ export function DiskDetails({ disk, cluster, onRemove }: { disk: Disk; cluster: 
       {role === "admin" && (
         <Group gap="xs">
           {(draining || disk.condition !== "failed") && (
-            <Button
-              variant="default"
-              loading={change.isPending}
-              onClick={() => change.mutate({ command: draining ? "undrain" : "drain", arguments: [disk.id] })}
-            >
+            <Button variant="default" loading={change.isPending} onClick={toggleDrain}>
               {draining ? "Return to service" : "Drain"}
             </Button>
           )}

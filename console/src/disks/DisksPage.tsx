@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { Button, Drawer, Stack } from "@mantine/core";
+import { useModals } from "@mantine/modals";
 import { notifications } from "@mantine/notifications";
 import { IconPlus, IconScale } from "@tabler/icons-react";
 import { useState } from "react";
@@ -39,6 +40,7 @@ export function DisksPage() {
   const { id } = useParams();
   const [inviting, setInviting] = useState(false);
   const [removal, setRemoval] = useState<Removal>();
+  const dialogOpen = useModals().modals.length > 0;
   const selected = cluster?.disks.find((disk) => disk.id === id);
   // Only a ballastd can be joined; the separate programs are added by starting them.
   const invitable = cluster?.status.members.some((member) => member.node_storage);
@@ -77,7 +79,7 @@ export function DisksPage() {
         opened={Boolean(selected)}
         onClose={() => navigate("/disks")}
         title={selected?.name}
-        closeOnEscape={!removal}
+        closeOnEscape={!removal && !dialogOpen}
       >
         {cluster && selected && (
           <DiskDetails

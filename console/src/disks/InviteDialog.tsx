@@ -2,7 +2,8 @@
 
 import { Alert, Button, Code, CopyButton, Group, Modal, NativeSelect, Stack, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
-import { useClusterChange } from "../cluster/queries";
+import { splitAddress } from "../cluster/disks";
+import { useClusterChange, useNodeList } from "../cluster/queries";
 import { ErrorAlert, formatTime } from "../ui";
 
 interface Invitation {
@@ -16,10 +17,31 @@ const validities = [
   { value: "168h", label: "7 days" },
 ];
 
+function isLoopback(address: string): boolean {
+  return /^(127(\.\d+){3}|localhost|\[::1\])$/.test(splitAddress(address).host);
+}
+
+/** Warns if no other machine can reach the store. */
+function LoopbackWarning() {
+  // The first invitation can change the address, so a list from before it says nothing.
+  const { data, isFetchedAfterMount } = useNodeList();
+  const addresses = data?.nodes.filter((node) => node.state === "active").map((node) => node.address) ?? [];
+  if (!isFetchedAfterMount || addresses.length === 0 || !addresses.every(isLoopback)) return null;
+  return (
+    <Alert color="orange" title="This invitation works only on this machine">
+      The store's address is {addresses[0]}, which other machines cannot reach.{" "}
+      {addresses.length === 1
+        ? "Create another invitation, and enter this machine's network address."
+        : "Restart each ballastd with a network address in --cluster-address."}
+    </Alert>
+  );
+}
+
 function JoinCommand({ invitation }: { invitation: Invitation }) {
   const command = `ballastd --join ${invitation.token} /srv/disk1`;
   return (
     <Stack gap="sm">
+      <LoopbackWarning />
       <Text size="sm">
         Run this on the new machine, with its own directories. It admits one machine until{" "}
         {formatTime(invitation.expires_unix_ms)}, so keep it secret.
@@ -51,7 +73,11 @@ export function InviteDialog({ first, onClose }: { first: boolean; onClose: () =
         <form
           onSubmit={(event) => {
             event.preventDefault();
-            change.mutate({ command: "invite", flags: { valid, address: address.trim() || undefined } });
+            change.mutate({
+              command: "invite",
+              flags: { valid, address: address.trim() || undefined },
+              labels: { "--address": "Address" },
+            });
           }}
         >
           <Stack gap="sm">

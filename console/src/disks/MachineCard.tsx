@@ -47,7 +47,7 @@ export function MachineCard({ machine: { name, host, zone, node, disks }, flows,
   const facts = [
     host !== name && host,
     zone && zone !== name && `zone ${zone}`,
-    `${formatBytes(usedBytes)} of ${formatBytes(totalBytes)}`,
+    totalBytes > 0 && `${formatBytes(usedBytes)} of ${formatBytes(totalBytes)}`,
   ];
   return (
     <Paper component="section" aria-label={name} withBorder p="md">

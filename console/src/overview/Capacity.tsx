@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { Progress, Text } from "@mantine/core";
-import { capacityOf } from "../cluster/disks";
+import { capacityOf, inService } from "../cluster/disks";
 import type { Cluster } from "../cluster/useCluster";
 import { formatBytes, formatCount, Panel } from "../ui";
 import { Facts } from "../ui/Facts";
 
 export function Capacity({ cluster: { status, disks } }: { cluster: Cluster }) {
   const { usedBytes, totalBytes } = capacityOf(disks);
+  const excluded = disks.filter((disk) => !inService(disk)).length;
   const profile = status.maintenance[0]?.protection?.profiles.find(({ bucket }) => bucket === "");
   const copies = status.settings?.default_replicas;
   const replicas = copies && (copies === 1 ? "1 copy" : `${copies} copies`);
@@ -20,7 +21,8 @@ export function Capacity({ cluster: { status, disks } }: { cluster: Cluster }) {
       <Progress value={totalBytes && (100 * usedBytes) / totalBytes} size="lg" mt={6} mb="md" aria-label="Used space" />
       <Facts
         facts={{
-          Free: `${formatBytes(totalBytes - usedBytes)} on ${formatCount(disks.filter((disk) => disk.condition !== "failed").length, "disk")}`,
+          Free: `${formatBytes(totalBytes - usedBytes)} on ${formatCount(disks.filter(inService).length, "disk")}`,
+          "Not counted": excluded > 0 && `${formatCount(excluded, "disk")} out of service`,
           "Being freed": deleted > 0 && formatBytes(deleted),
           "Large objects": profile?.parity_fragments
             ? `${profile.data_fragments}+${profile.parity_fragments} erasure coding`

@@ -2,36 +2,36 @@
 
 import { ModalsProvider } from "@mantine/modals";
 import { useQueryClient } from "@tanstack/react-query";
-import { useCallback, useEffect, useState } from "react";
+import { useEffect, useState } from "react";
 import { apiJson, setCsrfToken, setSessionEndHandler } from "../api/http";
 import { type Session, SessionContext } from "../api/session";
 import { notifyError } from "../ui";
 import { Login } from "./Login";
 import { Shell } from "./Shell";
 
-/** Shows the login page or the console. Nothing that one session loaded is kept for the next. */
-export function App() {
+/**
+ * Shows the login page or the console. Nothing that one session loaded is kept for the next.
+ * `resumed` is the session that the cookie belongs to, if any.
+ */
+export function App({ resumed }: { resumed: Session | null }) {
   const queries = useQueryClient();
-  // Undefined until the server has said whether the cookie belongs to a session.
-  const [session, setSession] = useState<Session | null>();
+  const [session, setSession] = useState(resumed);
+  const [ended, setEnded] = useState(false);
 
-  const begin = useCallback(
-    (started: Session) => {
-      queries.clear();
-      setCsrfToken(started.csrf);
-      setSession(started);
-    },
-    [queries],
-  );
+  const begin = (started: Session) => {
+    queries.clear();
+    setCsrfToken(started.csrf);
+    setSession(started);
+  };
 
   useEffect(() => {
-    const end = () => setSession(null);
-    setSessionEndHandler(end);
-    apiJson<Session>("/api/session").then(begin, end);
-  }, [begin]);
+    setSessionEndHandler(() => {
+      if (session) setEnded(true);
+      setSession(null);
+    });
+  }, [session]);
 
-  if (session === undefined) return null;
-  if (session === null) return <Login onLogin={begin} />;
+  if (session === null) return <Login ended={ended} onLogin={begin} />;
   const logout = () => apiJson("/api/logout", {}).then(() => window.location.replace("/"), notifyError);
   return (
     <SessionContext value={session}>

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Button, Center, Group, Paper, PasswordInput, Stack, Text, TextInput, Title } from "@mantine/core";
+import { Alert, Button, Center, Group, Paper, PasswordInput, Stack, Text, TextInput, Title } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { apiJson, type Session } from "../api";
 import { ErrorAlert } from "../ui";
 
-export function Login({ onLogin }: { onLogin: (session: Session) => void }) {
+/** `ended` says that the user was logged in, and did not log out. */
+export function Login({ ended, onLogin }: { ended: boolean; onLogin: (session: Session) => void }) {
   const login = useMutation({
     mutationFn: (form: FormData) =>
       apiJson<Session>("/api/login", {
@@ -28,6 +29,11 @@ export function Login({ onLogin }: { onLogin: (session: Session) => void }) {
               <img src="/favicon.svg" alt="" width={36} height={36} />
               <Title order={1}>Ballast</Title>
             </Group>
+            {ended && login.isIdle && (
+              <Alert color="orange" title="Your session has ended">
+                It timed out, the server restarted, or your access key expired or was changed or removed.
+              </Alert>
+            )}
             <TextInput
               name="access_key"
               label="Access key"

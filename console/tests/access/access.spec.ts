@@ -23,11 +23,18 @@ test("a new user gets a bucket and a key, whose secret is shown once", async ({ 
   await expect(user).toContainText("assigned");
 
   await act("Create key");
+  await page.getByLabel("Expires").fill("2001-01-01");
+  await button(page, "Create").click();
+  await expect(page.getByRole("dialog").getByRole("alert")).toContainText("Expires must be in the future");
   await page.getByLabel("Expires").fill("90d");
   await page.getByLabel("Read-only").check();
   await button(page, "Create").click();
   const value = (name: string) => page.getByRole("textbox", { name }).inputValue();
   const key = { access_key: await value("Access key"), secret_key: await value("Secret key") };
+  await expect(button(page.getByRole("dialog"), "Close")).toHaveCount(0);
+  await page.keyboard.press("Escape");
+  await page.mouse.click(5, 5);
+  expect(await value("Secret key")).toBe(key.secret_key);
   await button(page, "Done").click();
   await page.getByRole("tab", { name: "Keys" }).click();
   await expect(page.getByRole("row", { name: key.access_key })).toContainText(/uma.*Read-only/);

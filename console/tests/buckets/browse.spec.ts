@@ -56,6 +56,7 @@ test("a page takes one listing request, and a directory is searched and deleted"
   await button(page, "Previous").click();
   await expect(rows(page)).toHaveCount(100);
 
+  await expect(page.getByRole("searchbox")).toHaveAttribute("placeholder", /press Enter/);
   await page.getByRole("searchbox").fill("day-09");
   await page.keyboard.press("Enter");
   await expect(rows(page)).toHaveText(names.slice(90, 100));
@@ -67,6 +68,15 @@ test("a page takes one listing request, and a directory is searched and deleted"
   await button(dialog(page, "Delete objects"), "Delete").click();
   await expect(rows(page)).toHaveText(["logs2"]);
   expect(await storedKeys(api, "paged")).toEqual(["logs2"]);
+});
+
+test("the listing waits for neither the session nor the usage", async ({ page, open, api }) => {
+  await fillBucket(api, "prompt", ["a.txt"]);
+  const listed = page.waitForResponse(/list-type/);
+  await page.route("**/api/session", (route) => listed.then(() => route.continue()));
+  await page.route("**/api/command", () => {});
+  await open("/buckets/prompt");
+  await expect(rows(page)).toHaveText(["a.txt"]);
 });
 
 test("an object is previewed, tagged, located, downloaded and shared", async ({ page, open, api, request }) => {

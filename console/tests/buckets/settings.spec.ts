@@ -4,7 +4,7 @@ import { expect, test } from "../support/fixtures";
 import { button, dialog, fillBucket, panel, read } from "./helpers";
 
 test("quota, versioning, lock, tags and policy are saved, and errors are shown", async ({ page, open, api, store }) => {
-  await fillBucket(api, "settings", []);
+  await fillBucket(api, "settings", ["eleven.text"]);
   await open("/buckets/settings/settings");
   const save = async (title: string, label: string) => {
     await button(panel(page, title), label).click();
@@ -13,7 +13,17 @@ test("quota, versioning, lock, tags and policy are saved, and errors are shown",
 
   await page.getByRole("textbox", { name: "Quota" }).fill("plenty");
   await button(page, "Save quota").click();
-  await expect(panel(page, "Usage and quota").getByRole("alert")).toContainText("SIZE");
+  await expect(panel(page, "Usage and quota").getByRole("alert")).toContainText(/^Quota/);
+  const quota = page.getByRole("textbox", { name: "Quota" });
+  await quota.fill("0");
+  await button(page, "Save quota").click();
+  await expect(panel(page, "Usage and quota").getByRole("alert")).toContainText("Leave the field empty");
+  await quota.fill("5");
+  await save("Usage and quota", "Save quota");
+  await expect(page.getByRole("alert", { name: "The quota is used up" })).toContainText("holds 11 B");
+  await quota.fill("1.5GB");
+  await save("Usage and quota", "Save quota");
+  await expect(quota).toHaveValue("1.5 GB");
   await page.getByRole("textbox", { name: "Quota" }).fill("5 GiB");
   await save("Usage and quota", "Save quota");
   expect(await store.ballast("bucket", "quota", "settings")).toMatchObject([{ quota_bytes: 5 * 2 ** 30 }]);
@@ -35,6 +45,9 @@ test("quota, versioning, lock, tags and policy are saved, and errors are shown",
   await page.getByLabel("Policy in JSON").fill("{");
   await button(page, "Save policy").click();
   await expect(panel(page, "Bucket policy").getByRole("alert")).toContainText("JSON");
+  await button(page, "Examples").click();
+  await page.getByRole("menuitem", { name: "A user may read", exact: true }).click();
+  await expect(panel(page, "Bucket policy")).toContainText("Replace the example's placeholder");
   await button(page, "Examples").click();
   await page.getByRole("menuitem", { name: "Anyone may download" }).click();
   await save("Bucket policy", "Save policy");
@@ -73,4 +86,13 @@ test("editing lifecycle rules keeps unknown elements and others' changes", async
   await button(dialog(page, "Remove this rule?"), "Remove").click();
   await expect(lifecycle).not.toContainText("logs");
   expect((await read(api, "/rules?lifecycle")).match(/<Rule>/g)).toHaveLength(2);
+
+  await button(page, "Add rule").click();
+  await page.getByLabel("Delete objects after").fill("1");
+  await button(page, "Save rule").click();
+  await expect(page.getByText("To save this rule, type rules above.")).toBeVisible();
+  expect(await read(api, "/rules?lifecycle")).not.toContain("<Days>1</Days>");
+  await page.getByLabel("Type the bucket's name").fill("rules");
+  await button(page, "Save rule").click();
+  await expect(lifecycle).toContainText("whole bucketDeletes objects after 1 day.");
 });

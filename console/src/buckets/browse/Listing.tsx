@@ -7,16 +7,13 @@ import { type ReactNode, useState } from "react";
 import { Loaded } from "../../access/forms/Loaded";
 import { useSession } from "../../api";
 import { isDenied } from "../../s3/error";
-import { listPage } from "../../s3/listing";
 import type { Query } from "../../s3/target";
 import { formatCount } from "../../ui";
 import { openDelete } from "../DeleteDialog";
 import { Empty } from "../Empty";
 import { directoryOf } from "../paths";
-import { BUCKETS } from "../queries";
 import { ObjectTable, type Row } from "./ObjectTable";
-
-const PAGE_ROWS = 100;
+import { pageQuery } from "./pageQuery";
 
 interface Props {
   bucket: string;
@@ -34,9 +31,7 @@ export function Listing({ bucket, prefix, deleted, children }: Props) {
   const [checked, setChecked] = useState<ReadonlySet<string>>(new Set());
   const after = starts.at(-1);
   const page = useQuery({
-    queryKey: [BUCKETS, bucket, "page", prefix, deleted, after],
-    queryFn: ({ signal }) =>
-      listPage({ bucket, prefix, delimiter: "/", versions: deleted, limit: PAGE_ROWS, after, signal }),
+    ...pageQuery(bucket, prefix, deleted, after),
     placeholderData: keepPreviousData,
   });
   const { prefixes = [], entries = [], next } = page.data ?? {};

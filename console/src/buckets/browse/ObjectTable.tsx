@@ -1,14 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { ActionIcon, Badge, Checkbox, Table } from "@mantine/core";
-import { IconDownload } from "@tabler/icons-react";
-import { Link } from "react-router-dom";
+import { Checkbox, Table } from "@mantine/core";
+import { type Dispatch, type SetStateAction, useCallback } from "react";
 import type { Entry } from "../../s3/listing";
-import { downloadObject } from "../../s3/objects";
-import { formatBytes, formatTime, notifyError } from "../../ui";
-import { Name, visibleName } from "../Name";
-import { bucketPath, directoryOf, type Place } from "../paths";
-import { RowIcon } from "./RowIcon";
+import type { Place } from "../paths";
+import { ObjectRow } from "./ObjectRow";
 
 /** A directory if it has no entry. */
 export interface Row {
@@ -22,19 +18,22 @@ interface Props {
   rows: Row[];
   checked: ReadonlySet<string>;
   /** Without it, rows cannot be selected. */
-  onChecked?: (keys: ReadonlySet<string>) => void;
+  onChecked?: Dispatch<SetStateAction<ReadonlySet<string>>>;
 }
 
 export function ObjectTable({ bucket, place, rows, checked, onChecked }: Props) {
-  const directory = directoryOf(place.prefix ?? "");
   const count = rows.filter((row) => checked.has(row.key)).length;
-  const toggle = (key: string) => {
-    const next = new Set(checked);
-    if (!next.delete(key)) next.add(key);
-    onChecked?.(next);
-  };
+  const toggle = useCallback(
+    (key: string) =>
+      onChecked?.((keys) => {
+        const next = new Set(keys);
+        if (!next.delete(key)) next.add(key);
+        return next;
+      }),
+    [onChecked],
+  );
   return (
-    <Table highlightOnHover horizontalSpacing="md" verticalSpacing={6} aria-label="Objects">
+    <Table className="objects" horizontalSpacing="md" verticalSpacing={6} aria-label="Objects">
       <Table.Thead>
         <Table.Tr h={36}>
           {onChecked && (
@@ -56,56 +55,18 @@ export function ObjectTable({ bucket, place, rows, checked, onChecked }: Props) 
         </Table.Tr>
       </Table.Thead>
       <Table.Tbody>
-        {rows.map(({ key, entry }) => {
-          // Some clients store an empty object under the name of each directory.
-          const name = key.slice(directory.length) || "(directory marker)";
-          const exists = entry !== undefined && !entry.isDeleteMarker;
-          return (
-            <Table.Tr key={key} h={41} bg={checked.has(key) ? "var(--mantine-primary-color-light)" : undefined}>
-              {onChecked && (
-                <Table.Td pr={0}>
-                  <Checkbox
-                    size="xs"
-                    radius="sm"
-                    aria-label={`Select ${visibleName(name)}`}
-                    checked={checked.has(key)}
-                    onChange={() => toggle(key)}
-                  />
-                </Table.Td>
-              )}
-              <Table.Td c={entry?.isDeleteMarker ? "dimmed" : undefined}>
-                <Link className="row-link" to={bucketPath(bucket, { ...place, [entry ? "object" : "prefix"]: key })}>
-                  <RowIcon name={key} isDirectory={!entry} />
-                  <Name>{name}</Name>
-                </Link>
-              </Table.Td>
-              <Table.Td className="fit-cell" ta="right">
-                {exists && formatBytes(entry.sizeBytes)}
-                {entry?.isDeleteMarker && (
-                  <Badge color="red" miw="max-content">
-                    Deleted
-                  </Badge>
-                )}
-              </Table.Td>
-              <Table.Td className="fit-cell" c="dimmed" visibleFrom="sm">
-                {entry && formatTime(entry.modifiedMs)}
-              </Table.Td>
-              <Table.Td className="fit-cell" pl={0} visibleFrom="xs">
-                {exists && (
-                  <ActionIcon
-                    variant="subtle"
-                    color="gray"
-                    display="block"
-                    aria-label={`Download ${visibleName(name)}`}
-                    onClick={() => downloadObject({ bucket, key }).catch(notifyError)}
-                  >
-                    <IconDownload size={16} />
-                  </ActionIcon>
-                )}
-              </Table.Td>
-            </Table.Tr>
-          );
-        })}
+        {rows.map(({ key, entry }) => (
+          <ObjectRow
+            key={key}
+            bucket={bucket}
+            objectKey={key}
+            entry={entry}
+            prefix={place.prefix ?? ""}
+            deleted={place.deleted}
+            checked={checked.has(key)}
+            onToggle={onChecked && toggle}
+          />
+        ))}
       </Table.Tbody>
     </Table>
   );

@@ -18,7 +18,7 @@ export function PrefixSearch({ prefix, onChange }: { prefix: string; onChange: (
     <TextInput
       role="searchbox"
       aria-label="Search by prefix"
-      placeholder="Search by prefix"
+      placeholder="Type a prefix and press Enter"
       enterKeyHint="search"
       autoCapitalize="none"
       flex="1 1 180px"

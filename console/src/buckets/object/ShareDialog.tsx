@@ -52,9 +52,7 @@ function ShareDialog({ object }: { object: ObjectRef }) {
               key is removed.
             </Text>
             {(object.key === "." || object.key === "..") && (
-              <Text size="sm">
-                Browsers drop this name from a path. Use the link with curl --path-as-is.
-              </Text>
+              <Text size="sm">Browsers drop this name from a path. Use the link with curl --path-as-is.</Text>
             )}
           </>
         )}

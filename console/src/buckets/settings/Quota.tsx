@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Stack, TextInput } from "@mantine/core";
+import { Alert, Stack, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { Form } from "../../access/forms/Form";
 import { Loaded } from "../../access/forms/Loaded";
@@ -11,11 +11,14 @@ import { Facts } from "../../ui/Facts";
 import { type Usage, useChange, useUsage } from "../queries";
 import { QuotaBar } from "../UsageParts";
 
-/** The exact size, in the largest unit that divides it. */
+const units = Object.entries({ TiB: 2 ** 40, TB: 1e12, GiB: 2 ** 30, GB: 1e9, MiB: 2 ** 20, MB: 1e6, KiB: 2 ** 10 });
+
+/** The exact size, in the largest unit in which it has at most two decimals. */
 function sizeText(bytes: number): string {
-  const units = ["B", "KiB", "MiB", "GiB", "TiB"];
-  const power = units.findLastIndex((_, index) => bytes % 1024 ** index === 0);
-  return bytes === 0 ? "" : `${bytes / 1024 ** power}${units[power]}`;
+  if (bytes === 0) return "";
+  const exact = (size: number) => bytes >= size && Number((bytes / size).toFixed(2)) * size === bytes;
+  const [unit, size] = units.find(([, size]) => exact(size)) ?? ["B", 1];
+  return `${bytes / size} ${unit}`;
 }
 
 export function Quota({ bucket }: { bucket: string }) {
@@ -30,9 +33,12 @@ function QuotaForm({ usage }: { usage: Usage }) {
   const { role } = useSession();
   const [draft, setDraft] = useState<string>();
   const quota = draft ?? sizeText(usage.quota_bytes);
-  const save = useChange(() =>
-    runCommand("bucket quota", { arguments: [usage.name, quota.replaceAll(" ", "") || "none"] }),
-  );
+  const save = useChange(async () => {
+    const size = quota.replaceAll(" ", "") || "none";
+    if (/^[0.]+[a-z]*$/i.test(size))
+      throw new Error("A quota must be more than 0. Leave the field empty for no limit.");
+    await runCommand("bucket quota", { arguments: [usage.name, size], labels: { SIZE: "Quota" } });
+  });
   const part = (count: number, bytes: number) => `${formatCount(count)} (${formatBytes(bytes)})`;
   const limit = usage.quota_bytes > 0 ? ` of ${formatBytes(usage.quota_bytes)}` : "";
   return (
@@ -46,11 +52,17 @@ function QuotaForm({ usage }: { usage: Usage }) {
         }}
       />
       <QuotaBar usage={usage} />
+      {usage.quota_bytes > 0 && usage.used_bytes >= usage.quota_bytes && (
+        <Alert color="orange" title="The quota is used up">
+          The bucket holds {formatBytes(usage.used_bytes)}, and its quota is {formatBytes(usage.quota_bytes)}. Uploads
+          are refused until you delete objects or raise the quota.
+        </Alert>
+      )}
       {role === "admin" && (
         <Form onSubmit={() => save.mutate(undefined, { onSuccess: () => setDraft(undefined) })}>
           <TextInput
             label="Quota"
-            description="Such as 500GiB. Leave it empty for no limit."
+            description="Such as 500 GiB; a number alone is bytes. Leave it empty for no limit."
             value={quota}
             onChange={(event) => setDraft(event.target.value)}
           />

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Checkbox, Fieldset, SimpleGrid, Stack, Switch, Text, TextInput } from "@mantine/core";
+import { Alert, Checkbox, Fieldset, SimpleGrid, Stack, Switch, Text, TextInput } from "@mantine/core";
 import { modals } from "@mantine/modals";
 import { type ChangeEvent, useState } from "react";
 import { DialogButtons } from "../../access/forms/DialogButtons";
@@ -8,7 +8,7 @@ import { Form } from "../../access/forms/Form";
 import { fieldsOf, type RuleFields, replaceRule, ruleOf, unknownElements } from "../../s3/lifecycle";
 import { useChange } from "../queries";
 import { TagFields } from "../TagFields";
-import { actionsText, filterText } from "./ruleText";
+import { actionsText, expiresWholeBucket, filterText } from "./ruleText";
 
 type TextField = { [Name in keyof RuleFields]: RuleFields[Name] extends string ? Name : never }[keyof RuleFields];
 
@@ -21,7 +21,9 @@ export function RuleForm({ bucket, original }: { bucket: string; original?: Elem
     onChange: (event: ChangeEvent<HTMLInputElement>) => set({ [name]: event.target.value }),
   });
   const number = (name: TextField, min = 1) => ({ ...text(name), type: "number", min });
+  const [typed, setTyped] = useState("");
   const save = useChange(async () => {
+    if (expiresWholeBucket(fields) && typed !== bucket) throw new Error(`To save this rule, type ${bucket} above.`);
     await replaceRule(bucket, original, ruleOf(fields, original));
     modals.closeAll();
   });
@@ -70,6 +72,18 @@ export function RuleForm({ bucket, original }: { bucket: string; original?: Elem
         <Text size="xs" c="dimmed">
           These elements of the rule stay as they are: {unknown.join(", ")}.
         </Text>
+      )}
+      {expiresWholeBucket(fields) && (
+        <Alert color="orange" title="This rule deletes every object in the bucket">
+          It also applies to the objects that are there now. Without versioning, they cannot be restored.
+          <TextInput
+            mt="xs"
+            label="Type the bucket's name to confirm"
+            autoCapitalize="none"
+            value={typed}
+            onChange={(event) => setTyped(event.target.value)}
+          />
+        </Alert>
       )}
       <DialogButtons action="Save rule" mutation={save} />
     </Form>

@@ -6,14 +6,22 @@ import type { RuleFields } from "../../s3/lifecycle";
 import { formatBytes, formatCount } from "../../ui";
 import { visibleName } from "../Name";
 
-export function filterText(rule: RuleFields): string {
+function conditionsOf(rule: RuleFields): string[] {
   const conditions = [
     rule.prefix && `prefix ${visibleName(rule.prefix)}`,
     ...rule.tags.map(({ key, value }) => `tag ${key}=${value}`),
     rule.sizeAboveBytes && `larger than ${formatBytes(Number(rule.sizeAboveBytes))}`,
     rule.sizeBelowBytes && `smaller than ${formatBytes(Number(rule.sizeBelowBytes))}`,
   ];
-  return conditions.filter(Boolean).join(", ") || "whole bucket";
+  return conditions.filter(Boolean);
+}
+
+export function filterText(rule: RuleFields): string {
+  return conditionsOf(rule).join(", ") || "whole bucket";
+}
+
+export function expiresWholeBucket(rule: RuleFields): boolean {
+  return rule.enabled && Boolean(rule.expireDays || rule.expireDate) && conditionsOf(rule).length === 0;
 }
 
 export function actionsText(rule: RuleFields): string {
