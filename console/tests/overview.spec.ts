@@ -1,7 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import type { Page } from "@playwright/test";
 import type { Status } from "../src/cluster/status";
 import { expect, test } from "./support/fixtures";
+
+/** Lets `change` edit or delay each real status before the page gets it. */
+function editStatus(page: Page, change: (status: Status) => unknown) {
+  return page.route("**/api/command", async (route) => {
+    if (route.request().postDataJSON().command !== "status") return route.continue();
+    const json = await (await route.fetch()).json();
+    await change(json.output[0]);
+    await route.fulfill({ json });
+  });
+}
+
+test.afterEach(({ page }) => page.unrouteAll({ behavior: "ignoreErrors" }));
 
 test("the overview shows redundancy, capacity and traffic", async ({ page, store, api, open }) => {
   await api.s3("PUT", "/overview");
@@ -25,11 +38,8 @@ test("the overview shows redundancy, capacity and traffic", async ({ page, store
 
 test("a draining disk is not free space, and work that cannot go on says so", async ({ page, open }) => {
   let repair = { chunks_one_left: 2, bytes_short: 1024, copies_under_way: 0, blocked: ["no disk has room"] };
-  // The real status, with each directory on a device of its own.
-  await page.route("**/api/command", async (route) => {
-    if (route.request().postDataJSON().command !== "status") return route.continue();
-    const json = await (await route.fetch()).json();
-    const status: Status = json.output[0];
+  await editStatus(page, (status) => {
+    // Each directory then counts as a device of its own.
     for (const member of status.members) member.node_storage = undefined;
     for (const [i, server] of status.servers.entries()) {
       Object.assign(server, { capacity_bytes: 4 << 20, used_bytes: 1 << 20, state: i === 0 ? "draining" : "active" });
@@ -38,7 +48,6 @@ test("a draining disk is not free space, and work that cannot go on says so", as
     Object.assign(status.maintenance[0]?.rebalance ?? {}, {
       note: "9 bytes could not be placed better; see 'blocked'",
     });
-    await route.fulfill({ json });
   });
   await open("/overview");
   await expect(page.getByRole("region", { name: "Capacity" })).toContainText("6.0 MiB on 2 disks");
@@ -47,7 +56,40 @@ test("a draining disk is not free space, and work that cannot go on says so", as
 
   repair = { ...repair, chunks_one_left: 0, blocked: [] };
   await expect(disks).toContainText("no more data can move");
-  await page.unrouteAll({ behavior: "ignoreErrors" });
+});
+
+test("without a leader, the store is unavailable and the disks keep their last values", async ({ page, open }) => {
+  await open("/overview");
+  const capacity = page.getByRole("region", { name: "Capacity" });
+  await expect(capacity).toContainText("on 3 disks");
+  let respond = () => {};
+  const responded = new Promise<void>((resolve) => {
+    respond = resolve;
+  });
+  await editStatus(page, (status) => {
+    for (const member of status.members) member.is_leader = false;
+    Object.assign(status, { servers: [], maintenance: [], controller_error: { text: "no leader" } });
+    return responded;
+  });
+  await expect(page.getByRole("alert", { name: "This page may be out of date" })).toBeVisible();
+  respond();
+  await expect(page.getByRole("region", { name: "Redundancy" })).toContainText("Unavailable");
+  await expect(page.getByRole("alert", { name: "The disks do not report" })).toBeVisible();
+  await expect(capacity).toContainText("on 3 disks");
+  await page.reload();
+  await expect(capacity).toContainText("Not known");
+});
+
+test("while objects cannot be read, the advice is not to remove disks", async ({ page, open }) => {
+  await editStatus(page, ({ redundancy }) => {
+    redundancy.objects_unavailable = 5;
+    redundancy.warnings = ["d4 has failed (gone); restart its server, or give it up: ballast servers remove d4"];
+  });
+  await open("/overview");
+  await expect(page.getByRole("listitem").filter({ hasText: "d4 has failed" })).toContainText(
+    "server. Do not remove it.",
+  );
+  await expect(page.getByRole("region", { name: "Disks" })).toContainText("cannot be repaired until");
 });
 
 test("a hidden page stops polling", async ({ page, open }) => {

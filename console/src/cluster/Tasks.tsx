@@ -46,6 +46,13 @@ export function Tasks({ cluster: { tasks, status } }: { cluster: Cluster }) {
   if (status.maintenance.length === 0 || status.maintenance.some((group) => group.repair?.shards_unsettled)) {
     return <Text size="sm">Not known yet: waiting for masters and disks to report.</Text>;
   }
+  if (status.redundancy.objects_unavailable > 0) {
+    return (
+      <Text size="sm" fw={600} c="red">
+        Some data cannot be repaired until the failed disks return.
+      </Text>
+    );
+  }
   return (
     <Group wrap="nowrap" gap="sm">
       <ThemeIcon variant="light" size="lg">

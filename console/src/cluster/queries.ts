@@ -1,34 +1,60 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
-import { useRef } from "react";
+import { useIsFetching, useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
+import { useEffect, useRef, useState } from "react";
 import { type CommandOptions, runCommand } from "../api";
 import type { ClusterNode, Copy, Status } from "./status";
 
 const pollMinMs = 2000;
 const pollMaxMs = 30_000;
+const overdueMs = 4000;
 // The pause after a command is this multiple of its duration, so that an open page does not keep a large store busy.
 const pauseFactor = 5;
 
-/** The first line of a command's output, kept current while the page is visible. */
-export function useLiveCommand<T>(command: string, options: CommandOptions = {}, enabled = true) {
+/**
+ * The first line of a command's output, kept current while the page is visible.
+ * `merge` can fill in what an output lacks from the previous one.
+ */
+export function useLiveCommand<T>(
+  command: string,
+  options: CommandOptions = {},
+  enabled = true,
+  merge = (next: T, _previous?: T) => next,
+) {
   const durationMs = useRef(0);
   return useQuery({
     queryKey: ["cluster", command, options],
-    queryFn: async () => {
+    queryFn: async ({ client, queryKey }) => {
       const start = performance.now();
       const { output, notes } = await runCommand<T>(command, options);
       durationMs.current = performance.now() - start;
       if (output[0] === undefined) throw new Error(notes || `'${command}' returned nothing`);
-      return output[0];
+      return merge(output[0], client.getQueryData<T>(queryKey));
     },
     refetchInterval: () => Math.min(pollMaxMs, Math.max(pollMinMs, pauseFactor * durationMs.current)),
     enabled,
   });
 }
 
+/** A status lists no servers while no leader responds, which does not mean that they are gone. */
+function withLastKnownServers(next: Status, previous?: Status): Status {
+  const unlisted = next.servers.length === 0 && (next.controller_error || next.servers_error);
+  return unlisted && previous?.servers.length ? { ...next, servers: previous.servers, serversOutdated: true } : next;
+}
+
 export function useStatus() {
-  return useLiveCommand<Status>("status");
+  return useLiveCommand<Status>("status", {}, true, withLastKnownServers);
+}
+
+/** Whether a request for the status has had no response for an unusually long time. */
+export function useStatusOverdue(): boolean {
+  const fetching = useIsFetching({ queryKey: ["cluster", "status"] }) > 0;
+  const [overdue, setOverdue] = useState(false);
+  useEffect(() => {
+    const timer = setTimeout(() => setOverdue(fetching), fetching ? overdueMs : 0);
+    return () => clearTimeout(timer);
+  }, [fetching]);
+  return overdue;
 }
 
 const none: never[] = [];

@@ -137,6 +137,13 @@ export interface Status {
   servers_error?: Failure;
   redundancy: Redundancy;
   security: { warning: string };
+  /** Set by the console if `servers` is from an earlier status. */
+  serversOutdated?: boolean;
+}
+
+export function groupsWithoutLeader({ members }: Status): number[] {
+  const led = new Set(members.filter((member) => member.is_leader).map((member) => member.group_id));
+  return [...new Set(members.map((member) => member.group_id))].filter((group) => !led.has(group));
 }
 
 /** From `ballast node list`. */

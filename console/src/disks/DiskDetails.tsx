@@ -65,7 +65,10 @@ export function DiskDetails({ disk, cluster, onRemove }: { disk: Disk; cluster: 
     <Stack>
       {disk.problem && (
         <Alert color={conditions[disk.condition].color} title={`Problem: ${disk.problem}`} className="wrap">
-          Check the disk and its server's log. If it will not return, remove it.
+          Check the disk and its server's log.{" "}
+          {cluster.status.redundancy.objects_unavailable > 0
+            ? "Do not remove it: some objects cannot be read until failed disks return."
+            : "If it will not return, remove it."}
         </Alert>
       )}
       {disk.condition === "drained" && <Alert color="indigo">It holds no more data, and can be removed.</Alert>}

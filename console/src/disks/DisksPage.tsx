@@ -51,6 +51,7 @@ export function DisksPage() {
         title="Machines and disks"
         description={
           cluster &&
+          cluster.disks.length > 0 &&
           `${formatCount(cluster.disks.length, "disk")} on ${formatCount(cluster.machines.length, "machine")}`
         }
       >
@@ -62,7 +63,7 @@ export function DisksPage() {
         )}
       </PageHeader>
       <Stack>
-        <Pending loaded={Boolean(cluster)} error={error} />
+        <Pending status={cluster?.status} error={error} />
         {cluster && (
           <>
             <Panel title="Background work">

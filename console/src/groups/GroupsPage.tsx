@@ -49,7 +49,7 @@ export function GroupsPage() {
         description="The metadata is split into shards. Each belongs to one replicated group of masters."
       />
       <Stack>
-        <Pending loaded={Boolean(status)} error={error} />
+        <Pending status={status} error={error} />
         {status && (
           <SimpleGrid cols={{ base: 1, md: 2 }}>
             {groups.map((id) => (

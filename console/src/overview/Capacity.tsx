@@ -8,6 +8,13 @@ import { Facts } from "../ui/Facts";
 
 export function Capacity({ cluster: { status, disks } }: { cluster: Cluster }) {
   const { usedBytes, totalBytes } = capacityOf(disks);
+  if (disks.length === 0) {
+    return (
+      <Panel title="Capacity">
+        <Text size="sm">Not known: no disk has reported.</Text>
+      </Panel>
+    );
+  }
   const excluded = disks.filter((disk) => !inService(disk)).length;
   const profile = status.maintenance[0]?.protection?.profiles.find(({ bucket }) => bucket === "");
   const copies = status.settings?.default_replicas;

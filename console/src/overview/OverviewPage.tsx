@@ -23,11 +23,11 @@ export function OverviewPage() {
     <>
       <PageHeader title="Overview" description={`S3 endpoint ${s3_url}`} />
       <Stack>
-        <Pending loaded={Boolean(cluster)} error={error} />
+        <Pending status={cluster?.status} error={error} />
         {cluster && (
           <>
-            <Verdict redundancy={cluster.status.redundancy} />
-            <WarningList warnings={warningsOf(cluster.status, cluster.disks)} />
+            <Verdict status={cluster.status} />
+            <WarningList warnings={warningsOf(cluster)} />
             <div className="overview-row">
               <Capacity cluster={cluster} />
               <Panel

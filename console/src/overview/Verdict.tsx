@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import type { Redundancy } from "../cluster/status";
+import { groupsWithoutLeader, type Status } from "../cluster/status";
 
-function stateOf(redundancy: Redundancy): [tone: string, label: string] {
+function stateOf(status: Status): [tone: string, label: string] {
+  const { redundancy } = status;
+  if (groupsWithoutLeader(status).length > 0) return ["bad", "Unavailable"];
   if (redundancy.objects_unavailable > 0) return ["bad", "Data unavailable"];
   if (redundancy.degraded) return ["warn", "Degraded"];
   if (!redundancy.known) return ["unknown", "Unknown"];
@@ -19,8 +21,9 @@ function Tolerance({ count, noun }: { count: number | null; noun: string }) {
 }
 
 /** What the store survives now, in the words of `ballast status`. */
-export function Verdict({ redundancy }: { redundancy: Redundancy }) {
-  const [tone, label] = stateOf(redundancy);
+export function Verdict({ status }: { status: Status }) {
+  const { redundancy } = status;
+  const [tone, label] = stateOf(status);
   const [headline, ...details] = redundancy.summary
     .replace(/^DEGRADED: /, "")
     .replace(/^(survives the loss of any [^;]*); survives the loss of/, "$1, or")

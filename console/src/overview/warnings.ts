@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import type { Disk } from "../cluster/disks";
-import type { Status } from "../cluster/status";
+import { type Machine, nodeOfMember } from "../cluster/machines";
+import { groupsWithoutLeader, type Status } from "../cluster/status";
+import type { Cluster } from "../cluster/useCluster";
 import { formatCount } from "../ui";
 
 export interface Warning {
@@ -29,9 +31,7 @@ function fromStore(line: string): Warning {
 }
 
 function* availability(status: Status): Generator<Warning> {
-  const led = new Set(status.members.filter((member) => member.is_leader).map((member) => member.group_id));
-  for (const group of new Set(status.members.map((member) => member.group_id))) {
-    if (led.has(group)) continue;
+  for (const group of groupsWithoutLeader(status)) {
     const text = `Group ${group} has no leader, so its objects cannot be read or written. Start a majority of its masters.`;
     yield { severe: true, text, link: groupsLink };
   }
@@ -47,11 +47,28 @@ function* availability(status: Status): Generator<Warning> {
   if (status.security.warning) yield { ...fromStore(status.security.warning), severe: true };
 }
 
-function* redundancy({ redundancy }: Status, disks: Disk[]): Generator<Warning> {
+/** Names the machine instead of the process, if a ballastd runs it. */
+function silentMember(line: string, machines: Machine[]): Warning | undefined {
+  const [, address] = line.match(/^(?:master|shardctl) (\S+) does not respond/) ?? [];
+  if (!address) return undefined;
+  const node = nodeOfMember(address, machines);
+  if (!node) return { ...fromStore(line), link: groupsLink };
+  const text = `Machine ${node.name} (${node.address}) does not respond. Check the machine, and start its ballastd.`;
+  return { severe: true, text, link: groupsLink };
+}
+
+function* redundancy({ redundancy }: Status, disks: Disk[], machines: Machine[]): Generator<Warning> {
   const troubled = disks.filter((disk) => disk.problem);
   for (const line of redundancy.warnings) {
     const disk = troubled.find(({ name }) => line.startsWith(`${name} `));
-    yield { ...fromStore(line), severe: disk?.condition === "failed", link: disk ? linkToDisk(disk.id) : disksLink };
+    // Removing a disk would give up the data that cannot be read.
+    const advice =
+      redundancy.objects_unavailable > 0 ? line.replace(/, or give it up: ballast .*$/, ". Do not remove it.") : line;
+    yield silentMember(line, machines) ?? {
+      ...fromStore(advice),
+      severe: disk?.condition === "failed",
+      link: disk ? linkToDisk(disk.id) : disksLink,
+    };
   }
   if (redundancy.two_machines)
     yield { text: `${redundancy.two_machines}. Add a third machine to avoid this.`, link: disksLink };
@@ -105,8 +122,13 @@ function* space(disks: Disk[]): Generator<Warning> {
 }
 
 /** The most severe first, and each once although several groups may report it. */
-export function warningsOf(status: Status, disks: Disk[]): Warning[] {
-  const all = [...availability(status), ...redundancy(status, disks), ...maintenance(status), ...space(disks)];
+export function warningsOf({ status, disks, machines }: Cluster): Warning[] {
+  const all = [
+    ...availability(status),
+    ...redundancy(status, disks, machines),
+    ...maintenance(status),
+    ...space(disks),
+  ];
   all.sort((a, b) => Number(b.severe ?? false) - Number(a.severe ?? false));
   return [...new Map(all.map((warning) => [warning.text, warning])).values()];
 }
