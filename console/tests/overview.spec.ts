@@ -46,7 +46,7 @@ test("a draining disk is not free space, and work that cannot go on says so", as
     }
     Object.assign(status.maintenance[0]?.repair ?? {}, repair);
     Object.assign(status.maintenance[0]?.rebalance ?? {}, {
-      note: "9 bytes could not be placed better; see 'blocked'",
+      note: "no more data can move",
     });
   });
   await open("/overview");

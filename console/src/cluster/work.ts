@@ -86,12 +86,9 @@ function rebalanceTasks(status: Status): Task[] {
   ];
 }
 
-/** How the last rebalancing ended. The master's own note counts bytes and refers to a field of its report. */
+/** How the last rebalancing ended. */
 export function rebalanceNote(status: Status): string | undefined {
-  const note = status.maintenance.find((group) => group.rebalance?.note)?.rebalance?.note;
-  return note?.includes("could not be placed better")
-    ? "The disks are not equally full, but no more data can move. A disk's usage includes other files on its file system."
-    : note;
+  return status.maintenance.find((group) => group.rebalance?.note)?.rebalance?.note;
 }
 
 function conversionTasks(status: Status): Task[] {

@@ -285,8 +285,8 @@ void RebalanceLoop::Settle() {
                      episode_->progress().moves_done == 0;
   if (left == 0 || stuck || !episode_->Replan(leader_.fleet.Servers(), std::move(goal))) {
     End(left == 0 ? std::string()
-                  : absl::StrCat("no further move is possible; ", FormatBytes(left),
-                                 " remain unbalanced"));
+                  : absl::StrCat("no more data can move; ", FormatBytes(left),
+                                 " remain unbalanced, counting other files on the disks"));
   }
 }
 
