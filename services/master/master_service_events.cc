@@ -24,6 +24,7 @@ grpc::ServerUnaryReactor* MasterService::FetchEvents(Context* context,
                                                      v1::FetchEventsResponse* response) {
   return AskLeader(context, absl::OkStatus(), [this, request, response] {
     ReadEvents(machine_, request->target(), *response);
+    if (request->caller() == 0) return absl::OkStatus();
     if (response->events().empty()) {
       event_reservations_.Release(request->target(), request->caller());
     } else if (!event_reservations_.Reserve(request->target(), request->caller(),

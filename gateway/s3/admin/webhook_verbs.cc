@@ -101,7 +101,12 @@ absl::Status RunWebhookAdd(client::Command& command, const WebhookFlags& flags) 
       return absl::InvalidArgumentError("--ca-file must hold PEM certificates and no private key");
     }
   }
-  RETURN_IF_ERROR(Webhooks(*command.client).Add(webhook, flags.replace));
+  Webhooks webhooks(*command.client);
+  if (flags.replace && absl::IsNotFound(webhooks.Describe(flags.name).status())) {
+    client::Note(
+        absl::StrCat("there is no webhook '", flags.name, "' to replace; adding a new one"));
+  }
+  RETURN_IF_ERROR(webhooks.Add(webhook, flags.replace));
   const std::string arn = WebhookArn(flags.name);
   return client::PrintEither(command, DumpWebhookJson({{"name", flags.name}, {"arn", arn}}),
                              arn + "\n");
@@ -146,6 +151,35 @@ absl::Status RunWebhookList(client::Command& command) {
   return client::PrintEither(command, DumpWebhookJson({{"webhooks", list}}), text);
 }
 
+// Returns their number. Buckets may go on adding events, so it gives up after twice `expected`.
+absl::StatusOr<uint64_t> DiscardEvents(client::Command& command, const std::string& name,
+                                       uint64_t expected) {
+  client::MetadataClient& metadata = command.client->metadata();
+  v1::FetchEventsRequest fetch;
+  fetch.set_target(name);
+  uint64_t total = 0;
+  RETURN_IF_ERROR(metadata.ForEachGroup([&](GroupId group) -> absl::Status {
+    const client::Target target(group);
+    for (const uint64_t limit = total + 2 * expected; total < limit;) {
+      ASSIGN_OR_RETURN(const auto fetched,
+                       metadata.Ask<v1::FetchEventsResponse>(target, fetch, command.control()));
+      if (fetched.events().empty()) break;
+      v1::AcknowledgeEventsRequest request;
+      request.set_target(name);
+      for (const v1::Event& event : fetched.events()) {
+        v1::AcknowledgeEventsRequest::Id& id = *request.add_events();
+        id.set_shard(event.shard());
+        id.set_sequence(event.sequence());
+      }
+      RETURN_IF_ERROR(
+          metadata.Ask<v1::AcknowledgeEventsResponse>(target, request, command.control()).status());
+      total += fetched.events().size();
+    }
+    return absl::OkStatus();
+  }));
+  return total;
+}
+
 absl::Status RunWebhookRemove(client::Command& command, const WebhookFlags& flags) {
   ASSIGN_OR_RETURN(auto uses, FindWebhookUses(command));
   const WebhookUse& use = uses[flags.name];
@@ -158,9 +192,12 @@ absl::Status RunWebhookRemove(client::Command& command, const WebhookFlags& flag
   const absl::Status removed = Webhooks(*command.client).Remove(flags.name);
   // With its reason, the error would be printed as that of a missing object.
   RETURN_IF_ERROR(absl::IsNotFound(removed) ? absl::NotFoundError(removed.message()) : removed);
+  // An endpoint may have discarded some of them meanwhile.
+  ASSIGN_OR_RETURN(const uint64_t here, DiscardEvents(command, flags.name, use.events));
+  const uint64_t discarded = std::max(here, use.events);
   return client::PrintEither(
-      command, DumpWebhookJson({{"removed", flags.name}, {"discarded_events", use.events}}),
-      absl::StrCat("removed webhook ", flags.name, "; ", use.events, " event(s) discarded\n"));
+      command, DumpWebhookJson({{"removed", flags.name}, {"discarded_events", discarded}}),
+      absl::StrCat("removed webhook ", flags.name, "; ", discarded, " event(s) discarded\n"));
 }
 
 }  // namespace

@@ -65,7 +65,8 @@ absl::Status ParseKeyFilter(pugi::xml_node filter, v1::Subscription& subscriptio
     RETURN_IF_ERROR(CheckChildren(rule, {"Name", "Value"}));
     const std::string name = absl::AsciiStrToLower(TextOf(rule, "Name"));
     if ((name != "prefix" && name != "suffix") || !seen.insert(name).second) {
-      return MakeError(kInvalidArgument, "a filter has at most one prefix and one suffix rule");
+      return MakeError(kInvalidArgument,
+                       "a filter has at most one prefix and one suffix rule, and no other");
     }
     const std::string value = rule.child_value("Value");
     if (value.size() > kEventFilterBytesMax || !IsValidUtf8(value) ||

@@ -203,8 +203,9 @@ class EventsTest(EndpointsCase):
         self.assertEqual([self.listed(receiver)[name] for name in ("backlog_events", "full_shards")], [stored, 1])
         removed = self.cluster.ballast("webhook", "remove", receiver.name, "--force", "--json")
         self.assertEqual(json.loads(removed.stdout)["discarded_events"], stored)
-        poll_until(lambda: error_code(self.write, key="k") == "ok", 10, "the queue stays full")
-        self.assertIn("s3.events_discarded", "".join(map(self.cluster.log, ENDPOINTS)))
+        self.assertEqual(error_code(self.write, key="k"), "ok")
+        poll_until(lambda: "s3.events_discarded" in "".join(map(self.cluster.log, ENDPOINTS)), 60,
+                   "the later event is not discarded")
 
     def test_https_needs_a_trusted_certificate(self):
         certificate, key = self.scratch / "certificate", self.scratch / "key"
