@@ -19,7 +19,7 @@ import tempfile
 from pathlib import Path
 
 TOP = Path(__file__).resolve().parents[2]
-NAMES = ("common", "errors", "maintenance", "master_status", "protection", "uploads", "versions",
+NAMES = ("common", "errors", "events", "maintenance", "master_status", "protection", "uploads", "versions",
          "pool_service", "shardctl_service", "master_service", "chunkserver_data_service")
 
 

@@ -8,7 +8,8 @@ import unittest
 from pathlib import Path
 
 TOP = Path(__file__).resolve().parents[3]
-REPLACED = ("setup", "install_test_tools", "build", "lint_files", "watched", "tests", "run_fuzz")
+REPLACED = ("setup", "install_test_tools", "build", "lint_files", "lint_console", "watched", "tests", "test_console",
+            "run_fuzz")
 
 
 class StagesTest(unittest.TestCase):

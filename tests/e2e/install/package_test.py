@@ -50,7 +50,7 @@ class PackageTest(StoreCase):
         self.call("tar", "-xf", tarball, "--one-top-level=any place", "--strip-components=1")
         libraries = re.findall(r"(\S+) => (.*)", self.call("ldd", "any place/bin/ballastd"))
         self.assertEqual({name for name, path in libraries if "any place" not in path},
-                         {"libc.so.6", "libm.so.6", "libpthread.so.0"})  # all parts of glibc
+                         {"libc.so.6", "libm.so.6", "libpthread.so.0", "libresolv.so.2"})  # all parts of glibc
         (self.scratch / "link").symlink_to("any place/bin/ballastd")
         self.start("./link", "disk")
         self.assert_files(self.s3(secret=secret))

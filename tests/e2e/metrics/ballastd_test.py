@@ -27,7 +27,10 @@ class BallastdMetricsTest(DiskCase):
         self.metrics = metrics_url(self.log.read_text())
 
     def until(self, holds):
-        return await_scrape(self.metrics, holds)
+        try:
+            return await_scrape(self.metrics, holds)
+        except ConnectionError:
+            self.fail(f"ballastd exited with {self.process.wait(10)}: {self.log.read_text()[-4000:]}")
 
     @needs_promtool
     def test_exactly_the_documented_metrics_are_exported_and_follow_the_conventions(self):
@@ -97,7 +100,8 @@ class BallastdMetricsTest(DiskCase):
         self.ask("fsck", "--deep")
         self.until(lambda scrape: scrape.values("ballast_disk_errors_total", disk=str(second), kind="checksum") == [1])
 
-        # Nothing can replace the second.
+        # Nothing can replace the second, and it must not hold the last copy of the metadata.
+        self.until(lambda scrape: scrape.values("ballast_node_metadata_copies") == [2])
         shutil.rmtree(second)
         self.until(lambda scrape: scrape.values("ballast_master_degraded_chunks", copies="1") == [2] and
                    scrape.values("ballast_master_unavailable_chunks") == [0] and
