@@ -25,7 +25,7 @@ class StartupTest(StoreCase):
                               MINIO_ROOT_PASSWORD="p@ss/w0rd+$", MINIO_DEFAULT_BUCKETS="one, two")
         self.assertEqual(self.disks(), ["disk09", "disk10"])
         self.assertIn("http://localhost:", self.url)
-        self.assertRegex(greeting, r"\nconsole +http://127.0.0.1:\d+\n")
+        self.assertRegex(greeting, r"\nconsole +http://127.0.0.1:\d+  \(also reachable from the network")
         self.assertEqual(http_status(self.url, "/minio/health/cluster"), 200)
         s3 = self.s3("minio-admin", "p@ss/w0rd+$")
         self.assertEqual([bucket["Name"] for bucket in s3.list_buckets()["Buckets"]], ["one", "two"])
