@@ -46,7 +46,7 @@ if(BALLAST_GRPC)
             endpoint.cc health.cc lifecycle.cc operations.cc router.cc
     ALONE
             api/notifications.cc model/notification_rules.cc model/webhooks.cc
-            notify/delivery_round.cc notify/event_record.cc notify/notifier.cc notify/webhook_sender.cc
+            notify/delivery_round.cc notify/event_record.cc notify/acknowledge.cc notify/notifier.cc notify/webhook_sender.cc
 
             api/permissions.cc api/request_context.cc api/sts.cc model/stored_access.cc
 

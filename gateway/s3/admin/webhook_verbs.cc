@@ -19,6 +19,7 @@
 #include "gateway/s3/model/notification_rules.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/webhooks.h"
+#include "gateway/s3/notify/acknowledge.h"
 #include "gateway/s3/notify/webhook_sender.h"
 
 namespace ballast::s3 {
@@ -164,15 +165,9 @@ absl::StatusOr<uint64_t> DiscardEvents(client::Command& command, const std::stri
       ASSIGN_OR_RETURN(const auto fetched,
                        metadata.Ask<v1::FetchEventsResponse>(target, fetch, command.control()));
       if (fetched.events().empty()) break;
-      v1::AcknowledgeEventsRequest request;
-      request.set_target(name);
-      for (const v1::Event& event : fetched.events()) {
-        v1::AcknowledgeEventsRequest::Id& id = *request.add_events();
-        id.set_shard(event.shard());
-        id.set_sequence(event.sequence());
-      }
-      RETURN_IF_ERROR(
-          metadata.Ask<v1::AcknowledgeEventsResponse>(target, request, command.control()).status());
+      std::vector<const v1::Event*> events;
+      for (const v1::Event& event : fetched.events()) events.push_back(&event);
+      RETURN_IF_ERROR(AcknowledgeEvents(*command.client, group, name, events, command.control()));
       total += fetched.events().size();
     }
     return absl::OkStatus();

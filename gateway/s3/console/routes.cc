@@ -16,6 +16,7 @@
 #include "common/env/clock.h"
 #include "common/metrics/exposition.h"
 #include "common/security/crypto.h"
+#include "gateway/s3/api/request_context.h"
 #include "gateway/s3/console/command_runner.h"
 #include "gateway/s3/console/commands.h"
 #include "gateway/s3/console/json_messages.h"
@@ -48,9 +49,8 @@ absl::Status CheckSameOrigin(const Request& request) {
 }
 
 bool IsLocal(const Request& request) {
-  const bool loopback = absl::StartsWith(request.peer, "127.") ||
-                        absl::StartsWith(request.peer, "[::1]:") ||
-                        absl::StartsWith(request.peer, "[::ffff:127.");
+  const absl::string_view address = SourceAddressOf(request);
+  const bool loopback = absl::StartsWith(address, "127.") || address == "::1";
   return loopback && !request.Find("x-forwarded-for") && !request.Find("forwarded");
 }
 

@@ -6,6 +6,7 @@
 #include "common/base/log.h"
 #include "common/base/uuid.h"
 #include "common/types/error.h"
+#include "gateway/s3/notify/acknowledge.h"
 #include "gateway/s3/notify/delivery_round.h"
 #include "gateway/s3/notify/webhook_sender.h"
 
@@ -85,7 +86,9 @@ void Notifier::RunWorker(GroupId group, const std::string& target) {
       LogWarning("s3.events_discarded", {{"removed_webhook", target}, {"events", finished.size()}});
       status = absl::OkStatus();
     }
-    const absl::Status acknowledged = Acknowledge(group, target, finished);
+    // Not cancellable, so that a clean stop does not repeat what was delivered.
+    const absl::Status acknowledged =
+        AcknowledgeEvents(client_, group, target, finished, BriefControl(nullptr));
     status.Update(acknowledged);
     failed_rounds = finished.empty() || !acknowledged.ok() ? std::min(failed_rounds + 1, 100) : 0;
     if (failed_rounds == 0) {
@@ -98,22 +101,6 @@ void Notifier::RunWorker(GroupId group, const std::string& target) {
     }
   } while (
       !stop_.WaitFor(failed_rounds == 0 ? absl::ZeroDuration() : DeliveryBackoff(failed_rounds)));
-}
-
-// Not cancellable, so that a clean stop does not repeat what was delivered.
-absl::Status Notifier::Acknowledge(GroupId group, const std::string& target,
-                                   const std::vector<const v1::Event*>& events) {
-  if (events.empty()) return absl::OkStatus();
-  v1::AcknowledgeEventsRequest request;
-  request.set_target(target);
-  for (const v1::Event* event : events) {
-    v1::AcknowledgeEventsRequest::Id& id = *request.add_events();
-    id.set_shard(event->shard());
-    id.set_sequence(event->sequence());
-  }
-  return client_.metadata()
-      .Ask<v1::AcknowledgeEventsResponse>(client::Target(group), request, BriefControl(nullptr))
-      .status();
 }
 
 }  // namespace ballast::s3

@@ -35,8 +35,6 @@ class Notifier {
   void StartWorkers(GroupId group);
   // Returns when the group has nothing more for this endpoint to deliver.
   void RunWorker(GroupId group, const std::string& target);
-  absl::Status Acknowledge(GroupId group, const std::string& target,
-                           const std::vector<const v1::Event*>& events);
 
   client::Client& client_;
   const std::string region_;

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "client/client.h"
+#include "protos/events.pb.h"
+
+namespace ballast::s3 {
+
+// Removes fetched events from the group's queues for `target`. Makes no call if there are none.
+absl::Status AcknowledgeEvents(client::Client& client, GroupId group, const std::string& target,
+                               const std::vector<const v1::Event*>& events,
+                               const client::CallControl& control);
+
+}  // namespace ballast::s3
