@@ -219,6 +219,22 @@ def print_table(part: str, rows: Rows) -> None:
         print(f"| {' | '.join([row['case'], *(f'{row[column]:.2f}' for column in columns)])} |", flush=True)
 
 
+def run_parts(parts: dict[str, Callable[[argparse.Namespace], Rows]], arguments: argparse.Namespace) -> None:
+    """Runs the selected parts in network namespaces, and prints their tables or JSON."""
+    arguments.directory = arguments.directory.resolve()
+    if reason := enter_namespaces():
+        sys.exit(f"this benchmark needs network namespaces: {reason}")
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that the directories are removed
+    results = {}
+    for name, part in parts.items():
+        if arguments.only in (None, name):
+            results[name] = part(arguments)
+            if not arguments.json:
+                print_table(name, results[name])
+    if arguments.json:
+        print(json.dumps(results, indent=1))
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", choices=PARTS)
@@ -232,18 +248,7 @@ def main() -> None:
     arguments = parser.parse_args()
     if arguments.quick:
         arguments.rounds, arguments.fault_rounds, arguments.seconds, arguments.fault_seconds = 1, 1, 1, 2
-    arguments.directory = arguments.directory.resolve()
-    if reason := enter_namespaces():
-        sys.exit(f"this benchmark needs network namespaces: {reason}")
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that the directories are removed
-    results = {}
-    for name, part in PARTS.items():
-        if arguments.only in (None, name):
-            results[name] = part(arguments)
-            if not arguments.json:
-                print_table(name, results[name])
-    if arguments.json:
-        print(json.dumps(results, indent=1))
+    run_parts(PARTS, arguments)
 
 
 if __name__ == "__main__":

@@ -12,20 +12,16 @@ Each ballastd runs in a network namespace, on this machine's disk.
 import argparse
 import contextlib
 import http.client
-import json
 import os
-import signal
 import statistics
-import sys
 import tempfile
 import threading
 import time
 from pathlib import Path
 from typing import Callable, Iterator
 
-from cluster import FOUNDER, TOP, Rows, print_table
+from cluster import FOUNDER, TOP, Rows, run_parts
 from features import Store
-from hosts import enter_namespaces
 from machines import TIMEOUT_SECONDS, Machine
 from s3 import BINARIES
 
@@ -153,18 +149,7 @@ def main() -> None:
     arguments = parser.parse_args()
     if arguments.quick:
         arguments.objects, arguments.rounds, arguments.seconds, arguments.idle_seconds = 200, 1, 1, 3
-    arguments.directory = arguments.directory.resolve()
-    if reason := enter_namespaces():
-        sys.exit(f"this benchmark needs network namespaces: {reason}")
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that the directories are removed
-    results = {}
-    for name, part in PARTS.items():
-        if arguments.only in (None, name):
-            results[name] = part(arguments)
-            if not arguments.json:
-                print_table(name, results[name])
-    if arguments.json:
-        print(json.dumps(results, indent=1))
+    run_parts(PARTS, arguments)
 
 
 if __name__ == "__main__":
