@@ -15,9 +15,10 @@ namespace ballast {
 //   4   snapshots that are checkpoints of a database
 //   5   erasure-coded chunks, and the settings for them
 //   6   bucket notifications
+//   7   an imported modification time does not age the previous version
 using FeatureLevel = uint32_t;
 
 // The highest level that this build can apply.
-inline constexpr FeatureLevel kFeatureLevelSupported = 6;
+inline constexpr FeatureLevel kFeatureLevelSupported = 7;
 
 }  // namespace ballast

@@ -113,6 +113,7 @@ absl::StatusOr<std::optional<v1::NewVersion>> NewVersionOf(Call& call, absl::str
                        "the modification time must be after 1970 and before the year 10000");
     }
     version.set_modified_unix_ms(*modified);
+    version.set_continues_history(Authorize(call, "s3:DeleteObjectVersion", target).ok());
   }
   if (version.ByteSizeLong() == 0) return std::nullopt;
   return version;

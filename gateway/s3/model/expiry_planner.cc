@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/model/expiry_planner.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "gateway/s3/model/object_facts.h"
@@ -28,8 +29,10 @@ void ExpiryPlanner::Add(const v1::ObjectInfo& entry, std::vector<client::Deletio
   if (!rule_.tags.empty())
     client::AddMetadata({{kTaggingName, std::string(facts.tags)}}, condition);
   if (entry.noncurrent_unix_ms() != 0) {
+    // Below feature level 7, a backdated successor could set a time before the entry's own.
+    const uint64_t since = std::max(entry.noncurrent_unix_ms(), entry.modified_unix_ms());
     if (newer_noncurrent_++ < rule_.noncurrent_kept ||
-        now_ < rule_.NoncurrentExpiry(name, entry.noncurrent_unix_ms(), facts)) {
+        now_ < rule_.NoncurrentExpiry(name, since, facts)) {
       marker_.reset();
       return;
     }

@@ -42,7 +42,12 @@ std::optional<absl::Time> ParseMoment(absl::string_view text, absl::Time now, ab
 std::optional<RewindStep> RewindPlanner::Add(const v1::ObjectInfo& entry) {
   std::optional<RewindStep> step;
   if (newest_.has_value() && newest_->key() != entry.key()) step = Finish();
-  if (!newest_.has_value()) newest_ = entry;
+  if (!newest_.has_value()) {
+    newest_ = entry;
+  } else if (entry.noncurrent_unix_ms() > std::max(to_unix_ms_, successor_unix_ms_)) {
+    then_.reset();  // the newer entries claim an earlier time, but were written later
+  }
+  successor_unix_ms_ = entry.modified_unix_ms();
   if (!then_.has_value() && entry.modified_unix_ms() <= to_unix_ms_) then_ = entry;
   return step;
 }

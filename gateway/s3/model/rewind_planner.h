@@ -40,6 +40,7 @@ class RewindPlanner {
   const uint64_t to_unix_ms_;
   std::optional<v1::ObjectInfo> newest_;
   std::optional<v1::ObjectInfo> then_;  // the newest entry that is not after the time
+  uint64_t successor_unix_ms_ = 0;      // the modification time of the entry that was added last
 };
 
 // "2026-12-24T18:00:00Z" or with an offset; the same without a zone, or a date alone, in `zone`; or a

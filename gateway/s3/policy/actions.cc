@@ -102,6 +102,20 @@ bool Action::reads() const {
   return absl::StartsWith(name, "s3:Get") || absl::StartsWith(name, "s3:List");
 }
 
+absl::string_view Action::without_version() const {
+  if (!absl::StrContains(name, "ObjectVersion")) return "";
+  for (const Action& plain : kActions) {
+    if (plain.for_version == name) return plain.name;
+  }
+  return "";
+}
+
+absl::string_view Action::backdates() const {
+  return name == "s3:ReplicateObject"   ? "s3:PutObject"
+         : name == "s3:ReplicateDelete" ? "s3:DeleteObject"
+                                        : "";
+}
+
 absl::Span<const Action> Actions() { return kActions; }
 
 const Action* FindAction(absl::string_view name, bool names_version) {

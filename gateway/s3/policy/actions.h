@@ -23,6 +23,11 @@ struct Action {
   absl::string_view for_version = "";         // replaces it if the request names a version
 
   bool reads() const;
+  // The action that this one replaces if the request names a version; empty if there is none.
+  absl::string_view without_version() const;
+  // For an action that lets a client choose a modification time, the ordinary one that it
+  // accompanies; otherwise empty.
+  absl::string_view backdates() const;
 };
 
 absl::Span<const Action> Actions();

@@ -24,17 +24,35 @@ void AddPrincipalKeys(const Principal& principal, Context& context) {
                                      : absl::StrCat("arn:aws:iam:::user/", principal.account)};
 }
 
-bool Applies(const Statement& statement, const AccessRequest& request, absl::string_view arn) {
-  const auto matches = [&](const std::vector<Pattern>& patterns, absl::string_view text) {
-    return absl::c_any_of(patterns,
-                          [&](const Pattern& one) { return one.Matches(text, request.context); });
+bool MatchesAny(const std::vector<Pattern>& patterns, absl::string_view text,
+                const Context& context) {
+  return absl::c_any_of(patterns, [&](const Pattern& one) { return one.Matches(text, context); });
+}
+
+// A Deny also covers the action's form for versions. An Allow covers backdating only through a
+// pattern that singles it out, which "s3:*" does not.
+bool CoversAction(const Statement& statement, const AccessRequest& request) {
+  const Action& action = request.action;
+  const auto covers = [&](absl::string_view name) {
+    return MatchesAny(statement.actions, name, request.context) != statement.not_action;
   };
+  if (!statement.allows) {
+    const absl::string_view plain = action.without_version();
+    return covers(action.name) || (!plain.empty() && covers(plain));
+  }
+  const absl::string_view ordinary = action.backdates();
+  if (ordinary.empty()) return covers(action.name);
+  return !statement.not_action && absl::c_any_of(statement.actions, [&](const Pattern& one) {
+    return one.Matches(action.name, request.context) && !one.Matches(ordinary, request.context);
+  });
+}
+
+bool Applies(const Statement& statement, const AccessRequest& request, absl::string_view arn) {
   const bool named = absl::c_any_of(statement.principals, [&](const std::string& name) {
     return name == "*" || name == request.principal.account;
   });
-  return named != statement.not_principal &&
-         matches(statement.actions, request.action.name) != statement.not_action &&
-         matches(statement.resources, arn) != statement.not_resource &&
+  return named != statement.not_principal && CoversAction(statement, request) &&
+         MatchesAny(statement.resources, arn, request.context) != statement.not_resource &&
          absl::c_all_of(statement.conditions, [&](const Condition& condition) {
            return request.continues_upload && DescribesNewObject(condition.key())
                       ? statement.allows
@@ -71,6 +89,8 @@ Basis InherentRight(const AccessRequest& request) {
   const Principal& principal = request.principal;
   const Action& action = request.action;
   if (principal.anonymous()) return Basis::kNothing;
+  if (!action.backdates().empty() && (!principal.is_store() || !principal.buckets.empty()))
+    return Basis::kNothing;
   if (principal.is_store()) return Basis::kStore;
   if (action.scope == Action::Scope::kService) return Basis::kEveryUser;
   if (action.name == "s3:CreateBucket")

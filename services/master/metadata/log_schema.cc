@@ -36,6 +36,7 @@ std::vector<GatedField> GatedFields() {
       {"Command.wall_unix_ms", 3},
       {"Command.write_epoch", 1},
       {"SealedChunk.stripe", 5},
+      {"VersionOptions.backdating", 7},
   };
   // clang-format on
 }

@@ -19,6 +19,7 @@ void ExportObject(const ObjectRecord& record, mlog::Object& out) {
   out.mutable_inline_data()->assign(record.inline_data().data(), record.inline_data().size());
   out.set_has_version_id(record.version_id() != 0);
   out.set_is_delete_marker(record.is_delete_marker());
+  out.set_has_imported_time(record.has_imported_time());
   out.set_noncurrent_unix_ms(record.noncurrent_unix_ms());
   const VersionLock lock = record.lock();
   out.set_retention_mode(lock.mode);
@@ -61,6 +62,7 @@ absl::StatusOr<ObjectRecord> ObjectCodec::Decode(absl::string_view position, boo
   facts_.has_version_id = proto_.has_version_id();
   facts_.in_history = in_history;
   facts_.is_delete_marker = proto_.is_delete_marker();
+  facts_.has_imported_time = proto_.has_imported_time();
   facts_.noncurrent_unix_ms = proto_.noncurrent_unix_ms();
   facts_.lock = {proto_.retention_mode(), proto_.legal_hold(), proto_.retain_until_unix_ms(),
                  proto_.retain_until_clock_ms()};

@@ -48,6 +48,7 @@ ObjectRecord::ObjectRecord(const ObjectFacts& facts) {
   header.in_history = facts.in_history;
   header.is_delete_marker = facts.is_delete_marker;
   header.omits_value = facts.omits_value;
+  header.has_imported_time = facts.has_imported_time;
   header.has_trailer = facts.noncurrent_unix_ms != 0 || facts.lock != VersionLock{};
   for (const auto& [name, value] : facts.metadata) {
     header.metadata_bytes +=
@@ -143,7 +144,8 @@ ObjectFacts ObjectRecord::ToFacts() const {
           .is_delete_marker = is_delete_marker(),
           .noncurrent_unix_ms = noncurrent_unix_ms(),
           .lock = lock(),
-          .omits_value = header().omits_value};
+          .omits_value = header().omits_value,
+          .has_imported_time = has_imported_time()};
 }
 
 }  // namespace ballast::master

@@ -36,7 +36,10 @@ struct ObjectFacts {
   bool is_delete_marker = false;      // in_history, inline and empty
   uint64_t noncurrent_unix_ms = 0;    // in_history: when its successor was created
   VersionLock lock = {};
-  bool omits_value = false;  // inline, from a listing: inline_data is empty whatever the size
+  bool omits_value = false;        // inline, from a listing: inline_data is empty whatever the size
+  bool has_imported_time = false;  // a client chose modified_unix_ms
+  // Of a new entry, and not stored: when the previous one becomes noncurrent.
+  uint64_t supersedes_unix_ms = 0;
 };
 
 // Where an entry is in a version table: behind its key, and behind the key's newer entries.
@@ -79,6 +82,7 @@ class ObjectRecord {
   uint64_t version_id() const { return header().has_version_id ? header().generation : 0; }
   bool in_history() const { return header().in_history; }
   bool is_delete_marker() const { return header().is_delete_marker; }
+  bool has_imported_time() const { return header().has_imported_time; }
   uint64_t noncurrent_unix_ms() const { return trailer().noncurrent_unix_ms; }
   VersionLock lock() const { return trailer().lock; }
 
@@ -111,6 +115,7 @@ class ObjectRecord {
     bool is_delete_marker : 1;
     bool has_trailer : 1;
     bool omits_value : 1;
+    bool has_imported_time : 1;
   };
   struct Trailer {
     uint64_t noncurrent_unix_ms = 0;

@@ -31,6 +31,7 @@ bool ImportVersionFacts(const mlog::Object& proto, bool in_history, ObjectFacts&
   facts.has_version_id = proto.has_version_id();
   facts.in_history = in_history;
   facts.is_delete_marker = proto.is_delete_marker();
+  facts.has_imported_time = proto.has_imported_time();
   facts.noncurrent_unix_ms = proto.noncurrent_unix_ms();
   facts.lock = {proto.retention_mode(), proto.legal_hold(), proto.retain_until_unix_ms(),
                 proto.retain_until_clock_ms()};

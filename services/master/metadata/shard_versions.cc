@@ -27,6 +27,21 @@ absl::Status CheckLockEnabled(const mlog::BucketRules* rules) {
 
 mlog::Result NoSuchObject() { return Refusal(v1::REASON_OBJECT_NOT_FOUND, "no such object"); }
 
+// Lifecycle rules count from supersedes_unix_ms, so only the history that an import carries over may
+// move it into the past.
+void Backdate(const mlog::VersionOptions& options, const ObjectRecord* previous,
+              ObjectFacts& facts) {
+  facts.modified_unix_ms = options.modified_unix_ms();
+  facts.has_imported_time = options.backdating() != mlog::BACKDATING_UNSPECIFIED;
+  if (!facts.has_imported_time) {
+    facts.supersedes_unix_ms = facts.modified_unix_ms;
+  } else if (options.backdating() == mlog::BACKDATING_HISTORY && previous != nullptr &&
+             previous->has_imported_time() &&
+             previous->modified_unix_ms() <= facts.modified_unix_ms) {
+    facts.supersedes_unix_ms = std::min(facts.supersedes_unix_ms, facts.modified_unix_ms);
+  }
+}
+
 }  // namespace
 
 const mlog::BucketRules* Shard::RulesOf(absl::string_view key) const {
@@ -72,7 +87,8 @@ absl::Status Shard::PrepareEntry(const mlog::VersionOptions& options, ObjectFact
   if (options.modified_unix_ms() >= kUnixMsEnd) {
     return InvalidArgument("new_version.modified_unix_ms must be before the year 10000");
   }
-  if (options.modified_unix_ms() != 0) facts.modified_unix_ms = options.modified_unix_ms();
+  facts.supersedes_unix_ms = facts.modified_unix_ms;
+  if (options.modified_unix_ms() != 0) Backdate(options, FindEntry(facts.key, {}), facts);
   facts.has_version_id = rules != nullptr && rules->versioning() == mlog::VERSIONING_ENABLED;
   if (const ObjectRecord* replaced = facts.has_version_id ? nullptr : FindEntry(facts.key, 0)) {
     RETURN_IF_ERROR(CheckUnlocked(replaced->lock(), now, /*bypass_governance=*/false));
@@ -109,7 +125,7 @@ mlog::Result Shard::AddEntry(ObjectFacts facts, uint64_t grace_ms, uint64_t now_
   // After a null marker is gone, the entry before it has long been noncurrent.
   if (previous != nullptr && previous->noncurrent_unix_ms() == 0) {
     ObjectFacts older = previous->ToFacts();
-    older.noncurrent_unix_ms = std::max<uint64_t>(facts.modified_unix_ms, 1);
+    older.noncurrent_unix_ms = std::max<uint64_t>(facts.supersedes_unix_ms, 1);
     versions_.Put(std::move(older));
   }
   if (facts.is_delete_marker) objects_.Erase(facts.key);

@@ -45,6 +45,8 @@ void CopyNewVersion(const v1::NewVersion& version, mlog::Command& command) {
   if (version.has_origin()) CopyOrigin(version.origin(), *command.mutable_event_origin());
   if (version.modified_unix_ms() != 0) {
     command.mutable_version()->set_modified_unix_ms(version.modified_unix_ms());
+    command.mutable_version()->set_backdating(version.continues_history() ? mlog::BACKDATING_HISTORY
+                                                                          : mlog::BACKDATING_ENTRY);
   }
 }
 

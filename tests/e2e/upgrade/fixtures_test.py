@@ -13,6 +13,7 @@ from botocore.exceptions import ClientError
 import level3_records
 import level5_records
 import level6_records
+import level7_records
 from cluster_case import poll_until
 from fixture_store import BUCKET, FIXTURES, READER_KEY, FixtureStore, content_of, fixture_addresses
 from make_fixture import UPDATED_KEYS
@@ -124,6 +125,11 @@ class FixturesTest(unittest.TestCase):
 
     def test_level6_events(self):
         level6_records.check(self, self.check("level6-events"))
+
+    def test_level7_imports(self):
+        store = self.check("level7-imports")
+        for name in level7_records.NAMES:
+            level7_records.check(self, store, name)
 
     def test_every_fixture_has_a_test(self):
         for path in FIXTURES.glob("*.json"):

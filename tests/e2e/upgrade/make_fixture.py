@@ -9,6 +9,7 @@ import tempfile
 import level3_records
 import level5_records
 import level6_records
+import level7_records
 from cluster_case import poll_until
 from fixture_store import (ADMIN_KEY, BUCKET, FIRST_PORT, FIXTURES, HOST, PREFIX, READER_KEY, FixtureStore, content_of,
                            digest, fixture_addresses)
@@ -172,9 +173,18 @@ def write_events(store, writer):
     level6_records.write(store, level6_records.NAMES[1])
 
 
+def write_imports(store, writer):
+    start_ballastd(store, writer)
+    writer.s3_records()
+    level7_records.write(store, level7_records.NAMES[0])
+    writer.force_master_snapshot()
+    level7_records.write(store, level7_records.NAMES[1])
+
+
 def main():
     kinds = {"programs": write_programs, "groups": write_groups, "ballastd": write_ballastd, "updates": write_updates,
-             "secured": write_secured, "versions": write_versions, "erasure": write_erasure, "events": write_events}
+             "secured": write_secured, "versions": write_versions, "erasure": write_erasure, "events": write_events,
+             "imports": write_imports}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("release", help="first part of the fixture's name")
     parser.add_argument("kind", choices=kinds)

@@ -8,6 +8,7 @@ from botocore.exceptions import ClientError
 
 from cluster_case import poll_until
 from s3.endpoints_case import ENDPOINTS, error_code
+from s3.backdating import backdated
 from versions_case import CHUNKED, VersionsCase
 
 
@@ -91,17 +92,12 @@ class HistoryTest(VersionsCase):
                                               ObjectLockConfiguration={"ObjectLockEnabled": "Enabled"})
 
         long_ago = int(self.server_time().timestamp()) - 10 * 86400
-
-        def backdate(request, **_):
-            request.headers["x-amz-ballast-modified-ms"] = str(long_ago * 1000)
-
-        self.s3.meta.events.register("before-sign.s3", backdate)
-        kept = [("held", self.write(b"1", "held", ObjectLockLegalHoldStatus="ON"), False)]
-        kept.insert(0, ("held", self.s3.delete_object(Bucket=self.bucket, Key="held")["VersionId"], True))
-        self.write(CHUNKED, "old")
-        self.s3.delete_object(Bucket=self.bucket, Key="old")
-        recent = ("recent", self.write(b"1", "recent"), False)
-        self.s3.meta.events.unregister("before-sign.s3", backdate)
+        with backdated(self.s3, long_ago * 1000):
+            kept = [("held", self.write(b"1", "held", ObjectLockLegalHoldStatus="ON"), False)]
+            kept.insert(0, ("held", self.s3.delete_object(Bucket=self.bucket, Key="held")["VersionId"], True))
+            self.write(CHUNKED, "old")
+            self.s3.delete_object(Bucket=self.bucket, Key="old")
+            recent = ("recent", self.write(b"1", "recent"), False)
         kept += [("recent", self.write(b"2", "recent"), False), recent]
         self.s3.put_bucket_lifecycle_configuration(Bucket=self.bucket, LifecycleConfiguration={"Rules": [{
             "Status": "Enabled", "Filter": {}, "NoncurrentVersionExpiration": {"NoncurrentDays": 3},

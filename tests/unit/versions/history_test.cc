@@ -118,6 +118,29 @@ TEST_F(HistoryTest, OnlyTagsAndAclsChangeWithinAVersion) {
   EXPECT_EQ((*machine.FindVersion("b/k", old))->modified_unix_ms(), modified);
 }
 
+TEST_F(HistoryTest, OnlyAnImportedHistoryAgesThePreviousVersion) {
+  Enable();
+  uint64_t newest = Store("written here");
+  // Returns since when the version before the new one is noncurrent.
+  const auto backdate = [&](uint64_t unix_ms, mlog::Backdating backdating) {
+    mlog::Command command = StoreCommand("imported");
+    command.mutable_version()->set_modified_unix_ms(unix_ms);
+    command.mutable_version()->set_backdating(backdating);
+    const uint64_t previous = std::exchange(newest, Apply(command).version_id());
+    EXPECT_EQ((*machine.FindVersion("b/k", newest))->modified_unix_ms(), unix_ms);
+    const uint64_t since = (*machine.FindVersion("b/k", previous))->noncurrent_unix_ms();
+    return since == wall_ms ? "now" : absl::StrCat(since);
+  };
+  const uint64_t written = wall_ms;
+  wall_ms += 1000;
+  EXPECT_EQ(backdate(written + 1, mlog::BACKDATING_HISTORY), "now");
+  EXPECT_EQ(backdate(1000, mlog::BACKDATING_HISTORY), "now");
+  EXPECT_EQ(backdate(2000, mlog::BACKDATING_ENTRY), "now");
+  EXPECT_EQ(backdate(3000, mlog::BACKDATING_HISTORY), "3000");
+  EXPECT_EQ(backdate(9'000'000, mlog::BACKDATING_HISTORY), "now");
+  EXPECT_EQ(backdate(500, mlog::BACKDATING_UNSPECIFIED), "500");  // as earlier levels logged it
+}
+
 TEST_F(HistoryTest, AnExpiryIsCheckedAgainWhenItIsApplied) {
   Store("a");
   Enable();

@@ -70,6 +70,24 @@ TEST(ExpiryPlannerTest, ExpirationOnlyHidesTheCurrentVersion) {
   EXPECT_EQ(Expire(kOneDay, Entries({5, 1}), 7), "hide 5");
 }
 
+TEST(ExpiryPlannerTest, AVersionIsNotNoncurrentBeforeItWasWritten) {
+  const std::string rule = Noncurrent("<NoncurrentDays>2</NoncurrentDays>");
+  EXPECT_EQ(Expire(rule, Entries({1, 10}), 12), "");
+  EXPECT_EQ(Expire(rule, Entries({1, 10}), 13), "10");
+}
+
+TEST(RewindPlannerTest, UndoesABackdatedWrite) {
+  std::vector<v1::ObjectInfo> entries = Entries({2, 1, 10});
+  entries[2].set_noncurrent_unix_ms(20 * kDayMs);  // when the other two arrived
+  for (const uint64_t day : {15, 25}) {
+    RewindPlanner planner(day * kDayMs);
+    for (const v1::ObjectInfo& entry : entries) planner.Add(entry);
+    const RewindStep step = planner.Finish().value();
+    EXPECT_EQ(step.kind, day == 15 ? RewindStep::Kind::kRestore : RewindStep::Kind::kUnchanged);
+    EXPECT_EQ(step.version.version_id(), day == 15 ? 10 : 0);
+  }
+}
+
 TEST(ExpiryPlannerTest, NoncurrentDaysCountFromTheSuccessor) {
   const std::string rule = Noncurrent("<NoncurrentDays>2</NoncurrentDays>");
   EXPECT_EQ(Expire(rule, Entries({20, 10, 1}), 12), "");

@@ -64,6 +64,46 @@ TEST_F(EvaluatorTest, TheLimitsOfAKeyHoldAgainstEveryAllow) {
   EXPECT_EQ(Outcome("s3:GetObject"), "-key_buckets");
 }
 
+TEST_F(EvaluatorTest, ADenyCoversTheActionsFormForVersions) {
+  for (const Action& action : Actions()) {
+    if (action.for_version.empty()) continue;
+    SCOPED_TRACE(action.name);
+    caller_.policy = Says("Allow", "s3:*");
+    bucket_.policy = Says("Deny", action.name, "b");
+    EXPECT_EQ(Outcome(action.name, true), "-bucket_policy");
+    bucket_.policy = Says("Deny", action.for_version, "b");
+    EXPECT_EQ(Outcome(action.name), "+user_policy");
+    bucket_.policy = nullptr;
+    caller_.policy = Says("Allow", action.name);
+    EXPECT_EQ(Outcome(action.name, true), "-none");
+  }
+}
+
+TEST_F(EvaluatorTest, OnlyAnExplicitGrantOrAnUnrestrictedKeyMayBackdate) {
+  for (const char* action : {"s3:ReplicateObject", "s3:ReplicateDelete"}) {
+    SCOPED_TRACE(action);
+    caller_ = {};
+    caller_.account = "owner";
+    EXPECT_EQ(Outcome(action), "-none");
+    for (const char* broad : {"*", "s3:*", "s3:*e*"}) {
+      caller_.policy = Says("Allow", broad);
+      EXPECT_EQ(Outcome(action), "-none") << broad;
+    }
+    for (const char* narrow : {action, "s3:Replicate*"}) {
+      caller_.policy = Says("Allow", narrow);
+      EXPECT_EQ(Outcome(action), "+user_policy") << narrow;
+    }
+    caller_.policy = nullptr;
+    caller_.account = kStoreAccount;
+    EXPECT_EQ(Outcome(action), "+store_key");
+    caller_.buckets = {"b"};
+    EXPECT_EQ(Outcome(action), "-none");
+    caller_.buckets.clear();
+    caller_.session_policy = Says("Allow", "s3:*");
+    EXPECT_EQ(Outcome(action), "-session_policy");
+  }
+}
+
 TEST_F(EvaluatorTest, AnyDenyWinsButTheOwnerCanReplaceThePolicy) {
   caller_.policy = Says("Allow", "s3:*");
   EXPECT_EQ(Outcome("s3:PutObject"), "+user_policy");
