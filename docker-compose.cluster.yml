@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Three identical nodes that form a secured cluster; any one of them may fail. Each serves S3, on ports 9000 to 9002
-# of this machine. See docs/cluster.md.
+# of this machine. See docs/operations/cluster.md.
 #
 #   printf 'BALLAST_CLUSTER_SECRET=%s\nBALLAST_S3_SECRET=%s\n' $(openssl rand -hex 20) $(openssl rand -hex 20) >>.env
 #   docker-compose -f docker-compose.cluster.yml up --detach

@@ -12,7 +12,7 @@
 #
 # Works with docker-compose 1.29 and with the compose plugin. The servers know each other by these
 # service names, so clients other than those of S3 run inside: no other port is published. Flags are given by the environment, under
-# the names in docs/configuration.md; the containers format their folders when they first start.
+# the names in docs/reference/configuration.md; the containers format their folders when they first start.
 #
 # The profile `replicated` is another cluster, in which any machine may be lost: three shard controllers,
 # three masters, five chunk servers. Its client starts them:

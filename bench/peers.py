@@ -235,7 +235,7 @@ def spread(values):
 
 
 def print_table(part, rows):
-    """As docs/performance.md has them."""
+    """As docs/reference/performance.md has them."""
     first = next(iter(rows.values()))
     head = [part, *first["sides"], *(("ratio", "ratio by the network")[:len(first["ratios"])])]
     print(f"| {' | '.join(head)} |\n{'|---' * len(head)}|")

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Every external package, where it comes from and why it is needed. All are Debian packages
-# installed by `./dev setup`; docs/decisions/ has the reasons in full.
+# installed by `./dev setup`; docs/internals/decisions/ has the reasons in full.
 
 find_package(Threads REQUIRED)
 find_package(PkgConfig REQUIRED)

@@ -6,7 +6,7 @@
 #   [minio] server ARGUMENTS          the same with MinIO's command line
 #   shardctl | master | chunkserver   formats the server's folder below /data if that is not done yet,
 #                                     then runs the server; all flags come from the environment, under
-#                                     the names that `--help` shows (docs/configuration.md)
+#                                     the names that `--help` shows (docs/reference/configuration.md)
 #   anything else                     is run as it is: s3gateway, ballast ..., sh
 #
 # Safe to stop and repeat at any point: a folder counts as formatted only when it is whole.

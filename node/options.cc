@@ -139,7 +139,7 @@ absl::Status Resolve(Options& options) {
   for (const std::string& disk : options.store.disks) {
     if (HasMinioData(disk)) {
       options.notes.push_back(
-          disk + " holds MinIO data, which is not served; copy it over S3 (docs/s3.md)");
+          disk + " holds MinIO data, which is not served; copy it over S3 (docs/s3/README.md)");
     }
   }
   return absl::OkStatus();

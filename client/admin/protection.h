@@ -9,7 +9,7 @@
 #include "client/client.h"
 #include "protos/protection.pb.h"
 
-// Setting how data is protected, and following the conversion to it (docs/erasure.md).
+// Setting how data is protected, and following the conversion to it (docs/operations/erasure.md).
 namespace ballast::client {
 
 // From "auto", "off" or "K+M". Only the mode and the profile are set. INVALID_ARGUMENT otherwise.

@@ -182,7 +182,7 @@ class Assessment {
         Unknown(absl::StrCat("the leader of group ", group, " runs an older release"));
       } else if (absl::IsDataLoss(it->second.status())) {
         Degraded(absl::StrCat("group ", group, ": ", it->second.status().message(),
-                              "; copy out what is readable, and see docs/scale.md"));
+                              "; copy out what is readable, and see docs/operations/scale.md"));
       } else if (!it->second.ok()) {
         Unknown(absl::StrCat("group ", group, ": ", it->second.status().message()));
       } else {

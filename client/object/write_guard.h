@@ -10,7 +10,7 @@
 #include "common/types/error.h"
 
 // Orders a write against a change to other objects that permit it, such as the deletion of its
-// bucket. docs/decisions/0020-write-epochs.md has the protocol.
+// bucket. docs/internals/decisions/0020-write-epochs.md has the protocol.
 
 namespace ballast::client {
 

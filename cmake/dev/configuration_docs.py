@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Writes docs/configuration.md from the programs' own --help, or checks that it is in step.
+"""Writes docs/reference/configuration.md from the programs' own --help, or checks that it is in step.
 
 usage: configuration_docs.py [--check] BIN_FOLDER FILE
 """

@@ -148,9 +148,9 @@ run_demo() {
   demo_compare
 
   say "overwriting one object and removing another"
-  demo_put docs/glossary.md demo/README.md
+  demo_put docs/reference/glossary.md demo/README.md
   "$BALLAST" get demo/README.md "$DEMO/back"
-  cmp docs/glossary.md "$DEMO/back" || die "demo: the overwritten object came back different"
+  cmp docs/reference/glossary.md "$DEMO/back" || die "demo: the overwritten object came back different"
   "$BALLAST" rm demo/ARCHITECTURE.md
   "$BALLAST" status
   demo_level

@@ -84,7 +84,7 @@ run_fuzz() {
 run_docs() {
   setup
   build release
-  python3 cmake/dev/configuration_docs.py build/release/bin docs/configuration.md
+  python3 cmake/dev/configuration_docs.py build/release/bin docs/reference/configuration.md
 }
 
 run_clean() {

@@ -83,7 +83,7 @@ absl::StatusOr<std::vector<std::string>> ExpandDisks(
     } else if (absl::StrContains(argument, "://")) {
       return absl::InvalidArgumentError(
           "a disk must be a local directory, not a URL; to add machines, see --cluster-address and "
-          "docs/operations.md");
+          "docs/operations/README.md");
     } else {
       RETURN_IF_ERROR(AppendExpanded(argument, 0, disks));
     }

@@ -4,7 +4,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/string_view.h"
 
-// Names on a disk that the mirror knows (docs/formats/mirror.md).
+// Names on a disk that the mirror knows (docs/internals/formats/mirror.md).
 
 namespace ballast::mirror {
 

@@ -29,7 +29,7 @@ struct Goal {
 };
 
 // Keeps the directories of a master and a shard controller identical on several disks
-// (docs/decisions/0017-mirrored-metadata.md).
+// (docs/internals/decisions/0017-mirrored-metadata.md).
 //
 // Guarantees: any one member holds everything that was synced through file_system(). A copy is
 // overwritten only if the current ones provably contain all its acknowledged writes.

@@ -9,7 +9,7 @@
 #include "absl/strings/string_view.h"
 #include "common/env/file_system.h"
 
-// The file DISK/mirror, which orders the copies of the metadata (docs/formats/mirror.md).
+// The file DISK/mirror, which orders the copies of the metadata (docs/internals/formats/mirror.md).
 
 namespace ballast::mirror {
 

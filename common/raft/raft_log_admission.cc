@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// How a new directory enters a group whose membership can change (docs/decisions/0021).
+// How a new directory enters a group whose membership can change (docs/internals/decisions/0021).
 //
 // It may have the node id of a lost directory, whose votes and acknowledgements it has forgotten. So
 // it stays silent until a leader has committed an entry, appended after the request, while that node

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Membership changes (docs/decisions/0021): making them as a leader, and following those in the log.
+// Membership changes (docs/internals/decisions/0021): making them as a leader, and following those in the log.
 #include <algorithm>
 #include <limits>
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Room on the disk: the reserve, what is refused when it cannot be kept, and waiting when even that
-// is used up. docs/formats/raft_storage.md says what is promised.
+// is used up. docs/internals/formats/raft_storage.md says what is promised.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"

@@ -15,7 +15,7 @@ class Channel;
 class ServerContextBase;
 }  // namespace grpc
 
-// How this process secures its RPCs (docs/security.md). The setting is process-wide: it applies to
+// How this process secures its RPCs (docs/operations/security.md). The setting is process-wide: it applies to
 // every GrpcServer and every channel, existing ones included. All functions are thread-safe.
 
 namespace ballast {

@@ -8,7 +8,7 @@
 #include "absl/time/time.h"
 #include "common/base/byte_units.h"
 
-// What one RPC port accepts (docs/operations/grpc.md). Message sizes are in common/types/limits.h.
+// What one RPC port accepts (docs/reference/grpc.md). Message sizes are in common/types/limits.h.
 
 namespace ballast {
 

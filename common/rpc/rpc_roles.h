@@ -10,7 +10,7 @@
 #include "common/rpc/process_security.h"
 #include "common/security/certificates.h"
 
-// Who may call which method (docs/operations/grpc.md). Pure.
+// Who may call which method (docs/reference/grpc.md). Pure.
 
 namespace ballast {
 

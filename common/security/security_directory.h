@@ -15,7 +15,7 @@
 #include "common/security/certificates.h"
 
 // What a process keeps on disk to authenticate itself and to find its cluster
-// (docs/formats/security_directory.md).
+// (docs/internals/formats/security_directory.md).
 
 namespace ballast::security {
 

@@ -8,7 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/string_view.h"
 
-// What masters and clients know of buckets and versions (docs/protocols/versions.md).
+// What masters and clients know of buckets and versions (docs/internals/protocols/versions.md).
 
 namespace ballast {
 

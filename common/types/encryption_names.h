@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-// What code outside the S3 endpoint must know about encryption at rest (docs/encryption.md).
+// What code outside the S3 endpoint must know about encryption at rest (docs/s3/encryption.md).
 
 namespace ballast {
 

@@ -9,7 +9,7 @@
 #include "absl/strings/string_view.h"
 #include "common/types/feature_level.h"
 
-// What masters and endpoints know of bucket notifications (docs/protocols/events.md).
+// What masters and endpoints know of bucket notifications (docs/internals/protocols/events.md).
 
 namespace ballast {
 

@@ -5,7 +5,7 @@
 
 namespace ballast {
 
-// Determines which commands and fields a replicated group may log (docs/upgrading.md). Each group
+// Determines which commands and fields a replicated group may log (docs/operations/upgrading.md). Each group
 // records its level in its log and raises it when every member supports a higher one.
 //
 //   0   releases without feature levels; also a new log until its first raise

@@ -8,7 +8,7 @@
 
 namespace ballast {
 
-// What a certificate entitles its holder to (docs/security.md).
+// What a certificate entitles its holder to (docs/operations/security.md).
 enum class Role { kNone, kClient, kNode, kAdministrator };
 
 inline std::string RoleName(Role role) {

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# A project of its own that uses the installed client; see docs/install.md.
+# A project of its own that uses the installed client; see docs/start/install.md.
 cmake_minimum_required(VERSION 3.25)
 project(ballast_example LANGUAGES CXX)
 

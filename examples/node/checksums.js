@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 'use strict';
-// The two functions that a client needs and Node does not have: docs/clients.md has test vectors.
+// The two functions that a client needs and Node does not have: docs/reference/clients.md has test vectors.
 
 const TABLE = new Uint32Array(256).map((_, byte) => {
   for (let bit = 0; bit < 8; ++bit) byte = byte & 1 ? (byte >>> 1) ^ 0x82f63b78 : byte >>> 1;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 'use strict';
-// A client of Ballast from its protos alone: put, get, list, remove. docs/clients.md explains every step.
+// A client of Ballast from its protos alone: put, get, list, remove. docs/reference/clients.md explains every step.
 // Written to be read: one request and one chunk at a time.
 
 const fs = require('node:fs');

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a failed call says, and what to do about it (docs/protocols/errors.md)."""
+"""What a failed call says, and what to do about it (docs/internals/protocols/errors.md)."""
 
 import random
 import time

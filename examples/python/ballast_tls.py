@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Channels to a cluster, with the directory that `ballast credentials` writes (docs/security.md)."""
+"""Channels to a cluster, with the directory that `ballast credentials` writes (docs/operations/security.md)."""
 
 from pathlib import Path
 from typing import Any, Callable, Sequence

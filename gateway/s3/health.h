@@ -16,7 +16,7 @@
 
 namespace ballast::s3 {
 
-// The health checks below /minio/health/; docs/install.md says what each one means.
+// The health checks below /minio/health/; docs/start/install.md says what each one means.
 enum class HealthRoute { kLive, kReady, kWrite, kRead };
 
 // The check that a path-style request asks for. A signed request is never a health check, so a

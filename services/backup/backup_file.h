@@ -12,7 +12,7 @@
 #include "common/env/file_system.h"
 #include "protos/backup_log.pb.h"
 
-// The backup file (docs/formats/backup_file.md). Nothing here is thread-safe.
+// The backup file (docs/internals/formats/backup_file.md). Nothing here is thread-safe.
 
 namespace ballast::backup {
 

@@ -34,7 +34,7 @@ struct RestoreReport {
   uint64_t newer_chunks = 0;
 };
 
-// Recreates the metadata of a stopped store from a backup (docs/backup.md). Everything is verified
+// Recreates the metadata of a stopped store from a backup (docs/operations/backup.md). Everything is verified
 // before anything is changed. Durable on return; crash safety: see InstallMetadata.
 //   INVALID_ARGUMENT      the options contradict each other
 //   FAILED_PRECONDITION   see `force`; the clock is behind the backup

@@ -49,10 +49,10 @@ foreach(name python_ring python_routing python_vectors compose_file compose_repl
     COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
 endforeach()
 
-# docs/configuration.md is what the programs say.
+# docs/reference/configuration.md is what the programs say.
 ballast_add_test(configuration_doc LABEL integration
   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_SOURCE_DIR}/cmake/dev/configuration_docs.py --check
-          ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${CMAKE_SOURCE_DIR}/docs/configuration.md)
+          ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${CMAKE_SOURCE_DIR}/docs/reference/configuration.md)
 
 # SUBJECT/NAME_test.py registers itself as SUBJECT_NAME_e2e. It runs in Debian's interpreter, and can import from
 # this directory and from cmake/dev.

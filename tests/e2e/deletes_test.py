@@ -11,7 +11,7 @@ from cluster_case import TOP, ClusterCase, poll_until
 
 MB = 1_000_000
 SECONDS = 120  # for a busy machine
-CHUNK_DATA_OFFSET = 8192  # docs/formats/chunk_file.md
+CHUNK_DATA_OFFSET = 8192  # docs/internals/formats/chunk_file.md
 
 
 def vanish(path):

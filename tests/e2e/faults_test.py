@@ -13,7 +13,7 @@ from pathlib import Path
 from cluster_case import Cluster, ClusterCase, poll_until
 
 MIB = 1 << 20
-CHUNK_DATA_OFFSET = 8192  # docs/formats/chunk_file.md
+CHUNK_DATA_OFFSET = 8192  # docs/internals/formats/chunk_file.md
 
 
 class FaultCase(ClusterCase):

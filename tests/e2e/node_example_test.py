@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""examples/node on a real cluster, and by the test vectors of docs/clients.md. Skipped where Node or the
+"""examples/node on a real cluster, and by the test vectors of docs/reference/clients.md. Skipped where Node or the
 packages of its package.json are missing (`npm install` in examples/node, or NODE_PATH)."""
 
 import json
@@ -78,7 +78,7 @@ class NodeExampleTest(ClusterCase):
           }
           console.log(JSON.stringify(counts));
         """
-        done = subprocess.run(["node", "-e", script, TOP / "docs/protocols/client_vectors.tsv"],
+        done = subprocess.run(["node", "-e", script, TOP / "docs/internals/protocols/client_vectors.tsv"],
                               cwd=EXAMPLE, env=dict(os.environ), capture_output=True, text=True,
                               check=False)
         self.assertEqual(done.returncode, 0, done.stderr)

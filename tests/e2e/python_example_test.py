@@ -14,7 +14,7 @@ from cluster_case import TOP, ClusterCase, poll_until
 EXAMPLE = TOP / "examples/python"
 PYTHON = "/usr/bin/python3"  # the one that Debian's packages are for
 MIB = 1 << 20
-CHUNK_DATA_OFFSET = 8192  # docs/formats/chunk_file.md
+CHUNK_DATA_OFFSET = 8192  # docs/internals/formats/chunk_file.md
 
 
 class PythonCase(ClusterCase):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The Python example computes what docs/clients.md says, by its test vectors. Run by Debian's Python."""
+"""The Python example computes what docs/reference/clients.md says, by its test vectors. Run by Debian's Python."""
 
 import collections
 import os
@@ -20,7 +20,7 @@ class PythonVectorsTest(unittest.TestCase):
             import xxhash
             from crc32c import crc32c
         counts = collections.Counter()
-        lines = (TOP / "docs/protocols/client_vectors.tsv").read_text(encoding="utf-8").splitlines()
+        lines = (TOP / "docs/internals/protocols/client_vectors.tsv").read_text(encoding="utf-8").splitlines()
         for line in lines:
             kind, *fields = line.split("\t")
             counts[kind] += 1

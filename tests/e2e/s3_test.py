@@ -401,7 +401,7 @@ class DocumentTest(S3Case):
                     self.assertEqual(self.client.get_object(Bucket=bucket, Key="k")["Body"].read(), b"v", name)
                     continue
             answered.add(name)
-        section = (TOP / "docs/s3.md").read_text().split("## Operations")[1].split("##")[0]
+        section = (TOP / "docs/s3/README.md").read_text().split("## Operations")[1].split("##")[0]
         self.assertEqual(answered, set(re.findall(r"`(\w+)`", section)))
 
 

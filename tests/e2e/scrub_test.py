@@ -9,7 +9,7 @@ from cluster_case import ClusterCase, poll_until
 
 MIB = 1 << 20
 SECONDS = 60  # for a busy machine
-CHUNK_DATA_OFFSET = 8192  # docs/formats/chunk_file.md
+CHUNK_DATA_OFFSET = 8192  # docs/internals/formats/chunk_file.md
 
 
 class ScrubTest(ClusterCase):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs docs/tour.md: every ```sh tour block, in order, in one shell.
+"""Runs docs/start/tutorial.md: every ```sh tour block, in order, in one shell.
 
 Only what would touch the machine's own cluster is put aside: ./dev up and down and the address,
 because the test brings a cluster of its own.
@@ -16,7 +16,7 @@ SECONDS_MAX = 900
 
 
 def tour():
-    page = (TOP / "docs/tour.md").read_text()
+    page = (TOP / "docs/start/tutorial.md").read_text()
     return re.findall(r"^```sh tour\n(.*?)^```$", page, re.M | re.S)
 
 

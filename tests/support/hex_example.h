@@ -7,7 +7,7 @@
 
 namespace ballast::testing {
 
-// "00000000  42 4c ..", 16 bytes a line: the form of worked examples in docs/formats.
+// "00000000  42 4c ..", 16 bytes a line: the form of worked examples in docs/internals/formats.
 std::string HexDump(absl::string_view bytes);
 
 // The block "```hex <name>" of a document, to be compared with a dump; the path is from the top of

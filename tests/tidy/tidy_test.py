@@ -122,9 +122,9 @@ class TidyTest(unittest.TestCase):
     def test_every_reason_is_documented(self):
         reasons = set(re.findall(r"^\s+REASON_(\w+)\s*=\s*[1-9]", read("protos/errors.proto"), re.M))
         self.assertGreater(len(reasons), 20)
-        page = read("docs/protocols/errors.md")
+        page = read("docs/internals/protocols/errors.md")
         documented = set(re.findall(r"\b(?:REASON_)?([A-Z][A-Z_]+)\b", page))
-        self.assertEqual(sorted(reasons - documented), [], "not in docs/protocols/errors.md")
+        self.assertEqual(sorted(reasons - documented), [], "not in docs/internals/protocols/errors.md")
 
 
 class PlantedViolationsTest(unittest.TestCase):

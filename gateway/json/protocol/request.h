@@ -11,7 +11,7 @@
 #include "gateway/json/cluster_backend.h"
 #include "gateway/json/protocol/json_scanner.h"
 
-// The messages of docs/formats/gateway_messages.md as values: the translation from JSON text.
+// The messages of docs/reference/gateway_messages.md as values: the translation from JSON text.
 
 namespace ballast::gateway {
 

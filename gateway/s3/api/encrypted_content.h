@@ -11,7 +11,7 @@
 #include "gateway/s3/crypto/frames.h"
 #include "gateway/s3/model/object_facts.h"
 
-// Connects the bytes and digests of objects to their data keys (docs/formats/encrypted_object.md).
+// Connects the bytes and digests of objects to their data keys (docs/internals/formats/encrypted_object.md).
 
 namespace ballast::s3 {
 

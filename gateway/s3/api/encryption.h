@@ -10,7 +10,7 @@
 #include "gateway/s3/crypto/cipher.h"
 #include "gateway/s3/model/key_ring_store.h"
 
-// What a request says about encryption, and the keys that follow from it (docs/encryption.md).
+// What a request says about encryption, and the keys that follow from it (docs/s3/encryption.md).
 
 namespace ballast::s3 {
 

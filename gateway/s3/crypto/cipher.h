@@ -12,7 +12,7 @@
 
 struct evp_cipher_ctx_st;
 
-// The primitives of docs/formats/encrypted_object.md. All strings are raw bytes.
+// The primitives of docs/internals/formats/encrypted_object.md. All strings are raw bytes.
 
 namespace ballast::s3::crypto {
 

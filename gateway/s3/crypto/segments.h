@@ -15,7 +15,7 @@
 
 // Where the plaintext of an encrypted object is in its stored bytes. An object has one segment, or one
 // for each part. A segment is a series of full frames, one shorter frame, and a trailer with its
-// plaintext size (docs/formats/encrypted_object.md).
+// plaintext size (docs/internals/formats/encrypted_object.md).
 
 namespace ballast::s3::crypto {
 

@@ -56,7 +56,7 @@ struct Bucket {
 // is what `ballast ls B/` shows.
 //
 // Guarantees: Find may return a state that is a second old; all else reads the current one. Delete and the writes that
-// are guarded by Admit exclude each other on all endpoints (docs/decisions/0020-write-epochs.md).
+// are guarded by Admit exclude each other on all endpoints (docs/internals/decisions/0020-write-epochs.md).
 // Concurrency: thread-safe. Failure: NoSuchBucket, InvalidBucketName, OperationAborted, and the client's.
 class Buckets {
  public:
@@ -80,7 +80,7 @@ class Buckets {
                          const std::function<absl::Status(Bucket&)>& change);
 
   // The same for versioning, object_lock and notification. Returns when every shard enforces them
-  // (docs/protocols/versions.md#bucket-rules).
+  // (docs/internals/protocols/versions.md#bucket-rules).
   absl::Status ChangeRules(const std::string& name,
                            const std::function<absl::Status(Bucket&)>& change);
   // Finishes a ChangeRules that is in progress or was interrupted, and returns the current bucket.

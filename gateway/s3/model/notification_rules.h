@@ -7,7 +7,7 @@
 #include "absl/strings/string_view.h"
 #include "protos/events.pb.h"
 
-// A bucket's NotificationConfiguration (docs/notifications.md). Pure.
+// A bucket's NotificationConfiguration (docs/s3/notifications.md). Pure.
 
 namespace ballast::s3 {
 

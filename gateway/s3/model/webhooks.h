@@ -21,7 +21,7 @@ struct Webhook {
   std::string token = "";
 };
 
-// The cluster's webhooks: one small object each (docs/formats/event_queue.md). If the cluster has a
+// The cluster's webhooks: one small object each (docs/internals/formats/event_queue.md). If the cluster has a
 // sealing key, the secrets are encrypted with it before they leave this process.
 //
 // Concurrency: thread-safe. Failure: the client's, and DATA_LOSS for a record that cannot be read.

@@ -8,7 +8,7 @@
 
 namespace ballast::s3 {
 
-// The JSON body that reports one event (docs/notifications.md#the-request). Pure.
+// The JSON body that reports one event (docs/s3/notifications.md#the-request). Pure.
 std::string EventBody(const v1::Event& event, absl::string_view region, bool aws_format);
 
 }  // namespace ballast::s3

@@ -14,7 +14,7 @@
 
 namespace ballast::s3 {
 
-// Delivers the events that the shards have queued (docs/protocols/events.md). One thread polls the
+// Delivers the events that the shards have queued (docs/internals/protocols/events.md). One thread polls the
 // groups, and each webhook has a thread for every group that holds events for it, so neither a dead
 // webhook nor a dead group stops the others.
 //

@@ -9,7 +9,7 @@
 #include "absl/time/time.h"
 #include "gateway/s3/observe/request_record.h"
 
-// The JSON lines of the access log, the audit log and traces; docs/logging.md has their fields.
+// The JSON lines of the access log, the audit log and traces; docs/operations/logging.md has their fields.
 // Pure. Every line is valid JSON and UTF-8, has no control characters, and ends with a newline.
 
 namespace ballast::s3 {

@@ -13,7 +13,7 @@
 #include "gateway/s3/policy/grants.h"
 #include "gateway/s3/policy/policy.h"
 
-// Decides every request; docs/access.md lists the rules in the order in which they apply. Pure.
+// Decides every request; docs/s3/access.md lists the rules in the order in which they apply. Pure.
 
 namespace ballast::s3::iam {
 

@@ -14,7 +14,7 @@
 #include "common/types/limits.h"
 
 // The file that holds one chunk: a header page, a page of block checksums, the data. The bytes are
-// fixed for ever by docs/formats/chunk_file.md; this is its only implementation. Pure.
+// fixed for ever by docs/internals/formats/chunk_file.md; this is its only implementation. Pure.
 
 namespace ballast::chunkserver {
 

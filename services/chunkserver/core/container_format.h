@@ -13,7 +13,7 @@
 #include "common/types/limits.h"
 
 // The file that holds many small chunks: a header, deletion marks, records, and an index once it is
-// sealed. docs/formats/container_file.md specifies the bytes. Pure; decoders accept any input.
+// sealed. docs/internals/formats/container_file.md specifies the bytes. Pure; decoders accept any input.
 
 namespace ballast::chunkserver {
 

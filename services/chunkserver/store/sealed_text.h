@@ -8,7 +8,7 @@
 #include "absl/strings/string_view.h"
 
 // The server's small files are text that a person can read, closed by a line with its checksum
-// (docs/formats/chunk_server_folder.md).
+// (docs/internals/formats/chunk_server_folder.md).
 
 namespace ballast::chunkserver {
 

@@ -69,7 +69,7 @@ struct LivenessLimits {
 //   * With ticks on time, a silent server is dead within two ticks after its window.
 //   * At most one process holds a server id: see OnHeartbeat.
 //   * A server that has left is away after away_after of observed time, unless more than a third of
-//     those connected left within a window: see docs/protocols/healing.md, "Last copies do not
+//     those connected left within a window: see docs/internals/protocols/healing.md, "Last copies do not
 //     wait".
 //
 // Concurrency: none. Never fails; refusals are statuses.

@@ -14,7 +14,7 @@
 
 namespace ballast::master {
 
-// What a leader knows now of one replica of a chunk (docs/protocols/moves.md: "Which replicas
+// What a leader knows now of one replica of a chunk (docs/internals/protocols/moves.md: "Which replicas
 // count"). At most one of counts, expected, trimmed, damaged is true.
 struct ReplicaStatus {
   ServerIndex server;

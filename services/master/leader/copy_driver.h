@@ -19,7 +19,7 @@ namespace ballast::master {
 
 class Leader;
 
-// Makes copies and drives trims (docs/protocols/moves.md): turns what CopyScheduler and TrimPlanner
+// Makes copies and drives trims (docs/internals/protocols/moves.md): turns what CopyScheduler and TrimPlanner
 // ask for into commands and log entries, and tells whoever offered a task how it ended. One for all
 // that want copies: users, repair and rebalancing.
 //

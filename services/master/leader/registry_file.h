@@ -12,7 +12,7 @@ namespace ballast::master {
 
 // The registry of chunk servers and the cluster's settings, as shardctl last told them, in a file of
 // the master's folder: a master that starts while shardctl is away goes on with them
-// (docs/formats/master_folder.md). Blocking.
+// (docs/internals/formats/master_folder.md). Blocking.
 
 // Replaces the file; durable on return, and never torn.
 absl::Status WriteRegistryFile(FileSystem& fs, const std::string& path,

@@ -19,7 +19,7 @@ namespace ballast::master {
 class Leader;
 
 // Fetches the shards that are on their way to this group, some at a time, each by itself, so that a group
-// that does not answer holds up only its own. docs/protocols/shard_migration.md has the protocol.
+// that does not answer holds up only its own. docs/internals/protocols/shard_migration.md has the protocol.
 //
 // What is to be done follows from the shards' states: whoever leads next goes on.
 // Concurrency: the leader's executor.

@@ -22,7 +22,7 @@ namespace ballast::master {
 class Leader;
 
 // Gives the shards that are leaving this group to those who fetch them: protos/migration_service.proto
-// is the contract, docs/protocols/shard_migration.md the protocol.
+// is the contract, docs/internals/protocols/shard_migration.md the protocol.
 //
 // Guarantees: what FetchCommands calls frozen is all that was ever applied to the shard, whoever believes
 // to lead: the log has said so. Everything else is lost with the term, and the receiver begins anew.

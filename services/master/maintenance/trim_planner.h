@@ -28,7 +28,7 @@ struct TrimStep {
   uint32_t length_bytes = 0;  // kDelete: what the server holds
 };
 
-// Drives logged trims to their end (docs/protocols/moves.md, "A trim"):
+// Drives logged trims to their end (docs/internals/protocols/moves.md, "A trim"):
 //
 //   the server's replica   other replicas                              step
 //   listed                 >= keep checked                             Delete

@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 
-// The keys of the metadata database (docs/formats/metadata_database.md).
+// The keys of the metadata database (docs/internals/formats/metadata_database.md).
 
 namespace ballast::master {
 

@@ -11,7 +11,7 @@
 
 namespace ballast::master {
 
-// The undelivered events of one shard, in a queue for each target (docs/protocols/events.md).
+// The undelivered events of one shard, in a queue for each target (docs/internals/protocols/events.md).
 //
 // Invariant: no queue is empty. Concurrency: none.
 class EventQueues {

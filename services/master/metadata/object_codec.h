@@ -14,7 +14,7 @@ namespace ballast::master {
 // As in an image.
 void ExportObject(const ObjectRecord& record, mlog::Object& out);
 
-// Converts records to and from the values of the database (docs/formats/metadata_database.md). Reuses
+// Converts records to and from the values of the database (docs/internals/formats/metadata_database.md). Reuses
 // its buffers. Concurrency: none.
 class ObjectCodec {
  public:

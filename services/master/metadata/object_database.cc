@@ -19,7 +19,7 @@ constexpr size_t kCacheEntryBytes = 96;
 }  // namespace
 
 void CheckReadable(const absl::Status& status) {
-  CHECK(status.ok()) << " " << status.message() << "; see docs/scale.md, 'Damage'";
+  CHECK(status.ok()) << " " << status.message() << "; see docs/operations/scale.md, 'Damage'";
 }
 
 absl::StatusOr<std::shared_ptr<ObjectDatabase>> ObjectDatabase::Open(

@@ -12,7 +12,7 @@
 #include "common/types/events.h"
 #include "services/master/metadata/shard.h"
 
-// The events that a change queues (docs/protocols/events.md). All of it is part of what the log means.
+// The events that a change queues (docs/internals/protocols/events.md). All of it is part of what the log means.
 
 namespace ballast::master {
 namespace {

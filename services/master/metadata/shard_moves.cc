@@ -9,7 +9,7 @@
 #include "services/master/metadata/shard.h"
 #include "services/master/metadata/shard_reading.h"
 
-// A shard between two groups: docs/protocols/shard_migration.md has the table of states.
+// A shard between two groups: docs/internals/protocols/shard_migration.md has the table of states.
 
 namespace ballast::master {
 namespace {

@@ -10,7 +10,7 @@
 #include "services/master/metadata/bucket_rules.h"
 #include "services/master/metadata/shard.h"
 
-// The list of entries that each key has, and every change to it (docs/protocols/versions.md).
+// The list of entries that each key has, and every change to it (docs/internals/protocols/versions.md).
 
 namespace ballast::master {
 namespace {

@@ -7,7 +7,7 @@
 #include "absl/status/statusor.h"
 #include "protos/master_log.pb.h"
 
-// The rules of object lock (docs/protocols/versions.md#locks). Pure.
+// The rules of object lock (docs/internals/protocols/versions.md#locks). Pure.
 
 namespace ballast::master {
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Scrapes metrics, and compares them with the tables of docs/monitoring.md."""
+"""Scrapes metrics, and compares them with the tables of docs/operations/monitoring.md."""
 
 import collections
 import http.client
@@ -11,7 +11,7 @@ from urllib.parse import urlsplit
 
 from cluster_case import CALL_SECONDS, TOP, ClusterError, poll_until
 
-MANUAL = (TOP / "docs/monitoring.md").read_text()
+MANUAL = (TOP / "docs/operations/monitoring.md").read_text()
 PROMTOOL = shutil.which("promtool", path=f"{TOP}/build/deps/prometheus/usr/bin:/usr/bin")
 needs_promtool = unittest.skipUnless(PROMTOOL, "needs promtool, which ./dev test unpacks")
 Metric = collections.namedtuple("Metric", "type labels")

@@ -13,10 +13,10 @@
 namespace ballast {
 namespace {
 
-// reason -> the cells of its row in docs/protocols/errors.md.
+// reason -> the cells of its row in docs/internals/protocols/errors.md.
 std::map<std::string, std::vector<std::string>> Rows() {
   std::map<std::string, std::vector<std::string>> rows;
-  std::ifstream page("docs/protocols/errors.md");
+  std::ifstream page("docs/internals/protocols/errors.md");
   std::string line;
   while (std::getline(page, line)) {
     absl::string_view text = line;

@@ -245,7 +245,7 @@ TEST_F(EventQueueTest, TheRecordMatchesTheDocumentedExample) {
   mlog::ImageRecord record;
   *record.mutable_event() = EventQueues::Parse(shard().events().Find("t")->events.at(2));
   EXPECT_EQ(testing::HexDump(record.SerializeAsString()),
-            testing::HexExample("docs/formats/event_queue.md", "event"));
+            testing::HexExample("docs/internals/formats/event_queue.md", "event"));
 }
 
 TEST_F(EventQueueTest, ALogBelowTheLevelTakesWritesButNoSubscription) {

@@ -139,12 +139,12 @@ TEST(ChunkFormatTest, TheDocumentShowsExactlyWhatIsWritten) {
   constexpr absl::string_view kData = "Ballast keeps itself level.\n";
   const std::string file =
       EncodeChunkPrefix(HeaderOf(kData, ChunkHandle(ShardId(3), 17).value())) + std::string(kData);
-  std::ifstream in("docs/formats/chunk_file.md");
+  std::ifstream in("docs/internals/formats/chunk_file.md");
   ASSERT_TRUE(in) << "run it from the top of the tree";
   std::stringstream document;
   document << in.rdbuf();
   EXPECT_NE(document.str().find(HexDump(file)), std::string::npos)
-      << "docs/formats/chunk_file.md should contain:\n"
+      << "docs/internals/formats/chunk_file.md should contain:\n"
       << HexDump(file);
 }
 

@@ -268,8 +268,9 @@ TEST_F(ChunkStoreTest, ADamagedListOfDamageIsAnEmptyOne) {
 }
 
 TEST_F(ChunkStoreTest, TheDocumentShowsTheListOfDamage) {
-  ASSERT_OK_AND_ASSIGN(const std::string document,
-                       ReadFile(PosixFileSystem(), "docs/formats/chunk_server_folder.md"));
+  ASSERT_OK_AND_ASSIGN(
+      const std::string document,
+      ReadFile(PosixFileSystem(), "docs/internals/formats/chunk_server_folder.md"));
   EXPECT_NE(document.find(EncodeDamagedList({ChunkHandle(ShardId(1), 5)})), std::string::npos);
 }
 

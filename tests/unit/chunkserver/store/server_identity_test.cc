@@ -37,8 +37,9 @@ TEST_F(ServerIdentityTest, CountsEveryStartDurably) {
 
 TEST_F(ServerIdentityTest, TheDocumentShowsTheIdentityFile) {
   ASSERT_OK(FormatFolder(fs_, kFolder, kCluster, kServer));
-  ASSERT_OK_AND_ASSIGN(const std::string document,
-                       ReadFile(PosixFileSystem(), "docs/formats/chunk_server_folder.md"));
+  ASSERT_OK_AND_ASSIGN(
+      const std::string document,
+      ReadFile(PosixFileSystem(), "docs/internals/formats/chunk_server_folder.md"));
   EXPECT_NE(document.find(*ReadFile(fs_, "/cs/identity")), std::string::npos);
 }
 

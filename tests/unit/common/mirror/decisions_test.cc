@@ -19,7 +19,8 @@ Record ExampleRecord() {
 
 TEST(MirrorRecordTest, TheDocumentsExampleIsWhatIsWritten) {
   const std::string bytes = EncodeRecord(ExampleRecord());
-  EXPECT_EQ(testing::HexDump(bytes), testing::HexExample("docs/formats/mirror.md", "mirror"));
+  EXPECT_EQ(testing::HexDump(bytes),
+            testing::HexExample("docs/internals/formats/mirror.md", "mirror"));
   EXPECT_TRUE(DecodeRecord(bytes).value() == ExampleRecord());
 }
 

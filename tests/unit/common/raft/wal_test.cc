@@ -435,7 +435,8 @@ TEST(WalFormatTest, TheDocumentsExampleIsWhatIsWritten) {
   configuration.type = EntryType::kChange;
   AppendWalRecord(header, {.lsn = 3, .batch = 1}, Entries(1, {configuration, Entry(3, "hello")}),
                   &bytes);
-  EXPECT_EQ(testing::HexDump(bytes), testing::HexExample("docs/formats/raft_storage.md", "wal"));
+  EXPECT_EQ(testing::HexDump(bytes),
+            testing::HexExample("docs/internals/formats/raft_storage.md", "wal"));
 }
 
 }  // namespace

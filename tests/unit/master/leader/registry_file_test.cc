@@ -40,7 +40,7 @@ TEST(RegistryFileTest, HasTheFormatOfItsDocument) {
   ASSERT_OK(WriteRegistryFile(fs, kPath, Example()));
   ASSERT_OK_AND_ASSIGN(const std::string bytes, ReadFile(fs, kPath));
   EXPECT_EQ(testing::HexDump(bytes),
-            testing::HexExample("docs/formats/master_folder.md", "registry"));
+            testing::HexExample("docs/internals/formats/master_folder.md", "registry"));
 }
 
 TEST(RegistryFileTest, NoChangedBitAndNoCutIsOverlooked) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Every row of "A copy" in docs/protocols/moves.md.
+// Every row of "A copy" in docs/internals/protocols/moves.md.
 #include "services/master/maintenance/copy_scheduler.h"
 
 #include <functional>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Every row of "A trim" in docs/protocols/moves.md.
+// Every row of "A trim" in docs/internals/protocols/moves.md.
 #include "services/master/maintenance/trim_planner.h"
 
 #include <algorithm>
