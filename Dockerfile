@@ -13,15 +13,15 @@ FROM ${BASE} AS build
 ARG BINARIES=compile
 SHELL ["/bin/bash", "-euo", "pipefail", "-c"]
 WORKDIR /src
-# What ./dev setup needs comes first: the packages, those of cmake/dev/packages.txt, are a layer of their
+# What ./dev setup needs comes first: the packages, those of scripts/packages/build.txt, are a layer of their
 # own, which a change of the sources leaves alone.
 COPY dev ./
-COPY cmake/dev/ cmake/dev/
+COPY scripts/ scripts/
 COPY console/package.json console/package-lock.json console/.npmrc console/
 RUN if [ "$BINARIES" = compile ]; then ./dev setup; fi
 COPY . .
 RUN if [ "$BINARIES" = compile ]; then \
-      . cmake/dev/lib.sh; \
+      . scripts/lib.sh; \
       ./dev build release $(programs); \
       mkdir /programs; \
       for program in $(programs); do \

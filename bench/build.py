@@ -111,7 +111,7 @@ class Tree:
         self._run("setup")  # what the commit needs, not counted
 
     def _run(self, command):
-        return measure(f"set -euo pipefail; . cmake/dev/lib.sh; {command}", self.folder, self._environment, self._log)
+        return measure(f"set -euo pipefail; . scripts/lib.sh; {command}", self.folder, self._environment, self._log)
 
     def build(self, builds):
         return self._run("; ".join(f"build {one}" for one in builds))

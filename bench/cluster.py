@@ -24,7 +24,7 @@ from pathlib import Path
 from typing import Any, Callable, Iterator
 
 TOP = Path(__file__).resolve().parents[1]
-sys.path.insert(0, str(TOP / "cmake/dev"))
+sys.path.insert(0, str(TOP / "tests/harness"))
 
 from hosts import enter_namespaces  # noqa: E402
 from local_cluster import poll_until  # noqa: E402

@@ -3,7 +3,7 @@
 # ./dev bench cluster: joining, failover and the cost of TLS; see cluster.py.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-. cmake/dev/lib.sh
+. scripts/lib.sh
 
 unpack wrk wrk libluajit-5.1-2
 build release ballast ballastd shardctl master chunkserver s3gateway >&2

@@ -3,6 +3,6 @@
 # ./dev bench configurations: how soon groups and clients know a new configuration; see configurations.py.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-. cmake/dev/lib.sh
+. scripts/lib.sh
 build release shardctl master ballast configurations_bench >&2
 exec python3 bench/configurations.py "$@"

@@ -15,7 +15,7 @@ import tempfile
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cmake/dev"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests/harness"))
 
 from cluster import TOP, new_machines  # noqa: E402
 from console_servers import simulated_servers  # noqa: E402

@@ -4,8 +4,8 @@
 # BALLAST_BIN names a directory of programs to use instead of building them.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-. cmake/dev/lib.sh
-. cmake/dev/console.sh
+. scripts/lib.sh
+. scripts/console.sh
 
 install_browser >&2
 unpack wrk wrk libluajit-5.1-2

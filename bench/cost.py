@@ -26,7 +26,7 @@ BYTES = 256 * KIB
 def measure(tree, *flags):
     """Milliseconds by operation, of the programs that were built in this tree."""
     binaries = tree / "build/release/bin"
-    make_cluster = runpy.run_path(str(tree / "cmake/dev/local_cluster.py"))["Cluster"]
+    make_cluster = runpy.run_path(str(tree / "tests/harness/local_cluster.py"))["Cluster"]
     with tempfile.TemporaryDirectory(prefix="ballast-bench-", dir="/dev/shm") as folder:
         cluster = make_cluster(Path(folder) / "cluster", binaries, die_with_parent=True)
         try:

@@ -3,7 +3,7 @@
 # ./dev bench cost COMMIT: processor time of a put and a get, here and at an older commit; see cost.py.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-. cmake/dev/lib.sh
+. scripts/lib.sh
 
 commit=$(git rev-parse --verify --quiet --short "${1:-}^{commit}") || die "usage: ./dev bench cost COMMIT [--pairs N] [--json]"
 shift

@@ -4,8 +4,8 @@
 # BALLAST_BIN names a directory of programs to use instead of building them.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-. cmake/dev/lib.sh
-. cmake/dev/test.sh
+. scripts/lib.sh
+. scripts/test.sh
 
 install_from_conda minio minio minio-server minio-client >&2
 [[ " $* " != *" --plot"* ]] || install_packages <(echo python3-matplotlib) >&2

@@ -3,7 +3,7 @@
 # ./dev bench features: what versioning and encryption cost; see features.py.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-. cmake/dev/lib.sh
+. scripts/lib.sh
 
 unpack wrk wrk libluajit-5.1-2
 build release ballast ballastd >&2

@@ -3,6 +3,6 @@
 # ./dev bench gateway: how fast the gateway starts and takes heartbeats; see gateway.py.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-. cmake/dev/lib.sh
+. scripts/lib.sh
 build release gateway >&2
 exec python3 bench/gateway.py "$@"

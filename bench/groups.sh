@@ -4,7 +4,7 @@
 # etcd-server is not installed it is unpacked below build/deps: installing would start a service.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-. cmake/dev/lib.sh
+. scripts/lib.sh
 etcd=$(command -v etcd) || { unpack etcd etcd-server && etcd=build/deps/etcd/usr/bin/etcd; }
 build release shardctl master chunkserver ballast meta_bench >&2
 exec python3 bench/groups.py --etcd "$etcd" "$@"

@@ -3,6 +3,6 @@
 # ./dev bench heal: repair after a server's death; see heal.py.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-. cmake/dev/lib.sh
+. scripts/lib.sh
 build release shardctl master chunkserver ballast heal_bench >&2
 exec python3 bench/heal.py "$@"

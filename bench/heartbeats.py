@@ -22,7 +22,7 @@ import time
 from pathlib import Path
 
 TOP = Path(__file__).resolve().parents[1]
-sys.path.insert(0, str(TOP / "cmake" / "dev"))
+sys.path.insert(0, str(TOP / "tests" / "harness"))
 sys.dont_write_bytecode = True
 
 from local_cluster import Cluster  # noqa: E402

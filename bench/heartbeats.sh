@@ -3,6 +3,6 @@
 # ./dev bench heartbeats: what many chunk servers' heartbeats and large reports cost; see heartbeats.py.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-. cmake/dev/lib.sh
+. scripts/lib.sh
 build release shardctl master chunkserver ballast meta_bench heartbeats_bench replica_memory_bench >&2
 exec python3 bench/heartbeats.py "$@"

@@ -3,6 +3,6 @@
 # ./dev bench meta: small durable puts and gets; see meta.py.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-. cmake/dev/lib.sh
+. scripts/lib.sh
 build release shardctl master ballast meta_bench >&2
 exec python3 bench/meta.py "$@"

@@ -4,7 +4,7 @@
 # build/deps: installing would start services.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-. cmake/dev/lib.sh
+. scripts/lib.sh
 
 etcd=$(command -v etcd) || { unpack etcd etcd-server && etcd=build/deps/etcd/usr/bin/etcd; }
 unpack moosefs moosefs-master moosefs-chunkserver libmfsio1

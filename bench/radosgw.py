@@ -11,7 +11,7 @@ import urllib.request
 import uuid
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "cmake" / "dev"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "harness"))
 sys.dont_write_bytecode = True
 
 from local_cluster import poll_until  # noqa: E402

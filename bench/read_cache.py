@@ -26,7 +26,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent))
 TOP = Path(__file__).resolve().parents[1]
-sys.path.insert(0, str(TOP / "cmake" / "dev"))
+sys.path.insert(0, str(TOP / "tests" / "harness"))
 sys.dont_write_bytecode = True
 
 from local_cluster import Cluster  # noqa: E402

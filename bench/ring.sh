@@ -4,7 +4,7 @@
 # for this bench alone, so it is installed here and not by ./dev setup.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-. cmake/dev/lib.sh
+. scripts/lib.sh
 has_ketama() { [ -f /usr/include/libmemcached/memcached.h ]; }
 if ! has_ketama; then
   say "installing libmemcached-dev, for the comparison"

@@ -36,7 +36,7 @@ import urllib.request
 from pathlib import Path
 
 TOP = Path(__file__).resolve().parents[1]
-sys.path.insert(0, str(TOP / "cmake" / "dev"))
+sys.path.insert(0, str(TOP / "tests" / "harness"))
 sys.dont_write_bytecode = True
 
 from copy_watch import HeldMemory  # noqa: E402

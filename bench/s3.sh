@@ -4,7 +4,7 @@
 # build/deps: installing would start services.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-. cmake/dev/lib.sh
+. scripts/lib.sh
 
 # What is not installed of their libraries comes with them; other tools that they ask for do not.
 libraries=$(apt-get install --simulate --no-install-recommends radosgw ceph-osd ceph-common nginx apache2-utils wrk |

@@ -4,9 +4,9 @@
 # BALLAST_BIN and BALLAST_PREVIOUS_BIN name directories of programs to use instead of building them.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-. cmake/dev/lib.sh
-. cmake/dev/test.sh
-. cmake/dev/upgrade.sh
+. scripts/lib.sh
+. scripts/test.sh
+. scripts/upgrade.sh
 
 unpack wrk wrk libluajit-5.1-2
 install_from_conda minio minio minio-server minio-client >&2

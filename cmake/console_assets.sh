@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# console_assets.sh SOURCE OBJECT: bundles the web application into an object file for
+# console_assets.sh SOURCE OUTPUT: bundles the web application, and writes a C file that embeds it for
 # gateway/s3/console/pages.cc. Without its npm packages, the only page says how to get them.
 set -euo pipefail
-source="$1" object="$2" files="$2.files"
+source="$1" output="$2" files="$2.files"
 rm -rf "$files" && mkdir -p "$files"
 if [ -d "$source/node_modules" ]; then
   node "$source/build.mjs" "$files"
@@ -15,5 +15,10 @@ fi
 cd "$files"
 cat console.js console.css favicon.svg | sha256sum | cut -c1-32 | tr -d '\n' >etag
 gzip --keep --no-name console.js console.css
-ld -r -b binary -z noexecstack -o "$object" index.html favicon.svg console.js{,.gz} console.css{,.gz} etag
-objcopy --rename-section .data=.rodata,alloc,load,readonly,data,contents "$object"
+for name in index.html favicon.svg console.js{,.gz} console.css{,.gz} etag; do
+  symbol="_binary_${name//./_}"
+  cat <<TEXT
+__asm__(".pushsection .rodata\n.global ${symbol}_start, ${symbol}_end\n"
+        "${symbol}_start: .incbin \"$files/$name\"\n${symbol}_end:\n.popsection");
+TEXT
+done >"$output"

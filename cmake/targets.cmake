@@ -2,14 +2,14 @@
 # How targets are declared: explicit sources, one set of warnings, one test rule.
 
 set(BALLAST_WARNINGS
-  -Wall -Wextra -Werror -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual -Wcast-qual)
-set(BALLAST_C_WARNINGS -Wall -Wextra -Werror -Wshadow)
+  -Wall -Wextra -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual -Wcast-qual)
+set(BALLAST_C_WARNINGS -Wall -Wextra -Wshadow)
 
 add_library(ballast_flags INTERFACE)
 target_include_directories(ballast_flags INTERFACE ${CMAKE_SOURCE_DIR})
 target_compile_options(ballast_flags INTERFACE
   $<$<COMPILE_LANGUAGE:CXX>:${BALLAST_WARNINGS}> $<$<COMPILE_LANGUAGE:C>:${BALLAST_C_WARNINGS}>
-  -fno-omit-frame-pointer)
+  $<$<BOOL:${BALLAST_WERROR}>:-Werror> -fno-omit-frame-pointer)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   target_compile_options(ballast_flags INTERFACE
     $<$<COMPILE_LANGUAGE:CXX>:-Wthread-safety>)
@@ -27,18 +27,21 @@ if(BALLAST_SANITIZE)
     -fsanitize=${BALLAST_SANITIZE} -fno-sanitize-recover=all
     -fno-sanitize=null,object-size)  # AddressSanitizer tells of most
   target_compile_options(ballast_flags INTERFACE ${BALLAST_SANITIZER_FLAGS})
+  # Abseil's hash tables otherwise get a layout that its uninstrumented library does not expect.
+  set(BALLAST_ABI_FLAGS -DNDEBUG_SANITIZER)
+  target_compile_options(ballast_flags INTERFACE ${BALLAST_ABI_FLAGS})
   target_link_options(ballast_flags INTERFACE -fsanitize=${BALLAST_SANITIZE})
 endif()
 target_link_options(ballast_flags INTERFACE LINKER:--as-needed)  # as Debian's g++ does by itself
-find_program(BALLAST_LLD NAMES ld.lld ld.lld-14)
-if(BALLAST_LLD)
+include(CheckLinkerFlag)
+check_linker_flag(CXX -fuse-ld=lld BALLAST_HAS_LLD)
+if(BALLAST_HAS_LLD)
   target_link_options(ballast_flags INTERFACE -fuse-ld=lld)
 endif()
 
-# Presets that are built as a whole compile many sources of a target as one: a header is read and a
-# template is instantiated once, not once a source. Where people edit and build again, every source
-# stays an object of its own.
-option(BALLAST_UNITY "Compile the sources of a target together" OFF)
+# Many sources of a target are compiled as one: a header is read and a template is instantiated once,
+# not once a source.
+option(BALLAST_UNITY "Compile the sources of a target together" ON)
 set(BALLAST_UNITY_SOURCES 32)
 
 # ballast_sources(TARGET [SOURCES ...] [ALONE ...])
@@ -122,10 +125,11 @@ function(ballast_add_test name)
   if(NOT arg_TIMEOUT)
     set(arg_TIMEOUT 300)
   endif()
-  add_test(NAME ${name} COMMAND /usr/bin/python3 -B ${CMAKE_SOURCE_DIR}/tests/watchdog/watchdog.py
+  add_test(NAME ${name} COMMAND ${BALLAST_PYTHON} -B ${CMAKE_SOURCE_DIR}/tests/watchdog/watchdog.py
     ${name} ${arg_TIMEOUT} ${arg_COMMAND})
-  set_tests_properties(${name} PROPERTIES LABELS ${arg_LABEL} TIMEOUT 14400
-    ENVIRONMENT "BALLAST_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};PYTHONDONTWRITEBYTECODE=1")
+  set(environment BALLAST_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY} PYTHONDONTWRITEBYTECODE=1
+      PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/harness)
+  set_tests_properties(${name} PROPERTIES LABELS ${arg_LABEL} TIMEOUT 14400 ENVIRONMENT "${environment}")
 endfunction()
 
 # ballast_test(NAME LABEL <unit|sim|integration> SOURCES ... [ALONE ...] [DEPS ...] [TIMEOUT s] [PLAIN])

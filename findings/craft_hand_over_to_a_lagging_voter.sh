@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# C-Raft 0.22.1 (cowsql; Debian package libraft-dev of bookworm-backports), leadership handed over under load.
+# C-Raft 0.22.1 (cowsql), leadership handed over under load.
 #
 # A leader that is asked to hand over to a voter that lacks some entries is to wait until it has them all. It
 # compares what the voter has acknowledged with that same acknowledgement instead of its own log, so it tells
@@ -11,16 +11,14 @@
 # Seen: "voter 2 has 2 of 4 entries and is told to take over with 4". Whoever drives this core can hold new
 # entries back and ask for the hand-over once a voter has acknowledged all.
 #
-# Installs the package into a temporary folder, drives one leader, fails if it does something else.
+# Drives one leader, fails if it does something else.
 set -euo pipefail
 top=$(cd "$(dirname "$(readlink -f "$0")")/.." && pwd)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cd "$work"
-mkdir -p build/deps
-# shellcheck source=cmake/dev/lib.sh
-. "$top/cmake/dev/lib.sh" # only to have apt find exactly this version
-unpack_raft
+"$top/dev" build release craft_assert >&2
+raft="$top/build/release/raft"
 
 cat >ask.c <<'C'
 #include <raft.h>
@@ -102,7 +100,7 @@ int main(void) {
   return 0;
 }
 C
-gcc -std=gnu11 -Wall -Ibuild/deps/raft/include ask.c build/deps/raft/lib/libraft.a -o ask
+gcc -std=gnu11 -Wall -I"$raft/raft-0.22.1/include" ask.c "$raft/libcraft_assert.a" -o ask
 seen=$(./ask)
 echo "libraft-dev 0.22.1: $seen"
 [ "$seen" = "voter 2 has 2 of 4 entries and is told to take over with 4" ]

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# C-Raft 0.22.1 (cowsql; Debian package libraft-dev of bookworm-backports), pre-vote switched on.
+# C-Raft 0.22.1 (cowsql), pre-vote switched on.
 #
 # A voter that refuses a pre-vote because the candidate's term is too low does not say its own term: it
 # gives back the one it was asked for. The candidate's side is written to adopt a higher term from such an
@@ -10,16 +10,14 @@
 # Seen: "own term 7, asked for term 4: granted 0, answered term 4". Expected of Raft: the answer says 7.
 # Whoever drives this core can put the voter's own term into refused pre-votes before they are sent.
 #
-# Installs the package into a temporary folder, asks one voter, fails if the answer has changed.
+# Asks one voter, fails if the answer has changed.
 set -euo pipefail
 top=$(cd "$(dirname "$(readlink -f "$0")")/.." && pwd)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cd "$work"
-mkdir -p build/deps
-# shellcheck source=cmake/dev/lib.sh
-. "$top/cmake/dev/lib.sh" # only to have apt find exactly this version
-unpack_raft
+"$top/dev" build release craft_assert >&2
+raft="$top/build/release/raft"
 
 cat >ask.c <<'C'
 #include <raft.h>
@@ -87,7 +85,7 @@ int main(void) {
   return 0;
 }
 C
-gcc -std=gnu11 -Wall -Ibuild/deps/raft/include ask.c build/deps/raft/lib/libraft.a -o ask
+gcc -std=gnu11 -Wall -I"$raft/raft-0.22.1/include" ask.c "$raft/libcraft_assert.a" -o ask
 seen=$(./ask)
 echo "libraft-dev 0.22.1: $seen"
 [ "$seen" = "own term 7, asked for term 4: granted 0, answered term 4" ]

@@ -1,15 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 # What `cmake --install` installs. The target `installable` builds all of it.
 include(CMakePackageConfigHelpers)
-include(GNUInstallDirs)
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 # --- component "runtime": programs and manuals ---
 
 set(programs ballast ballastd chunkserver gateway master s3gateway shardctl)
 list(TRANSFORM programs REPLACE ".+" "${CMAKE_CURRENT_BINARY_DIR}/\\0.1" OUTPUT_VARIABLE man_pages)
 add_custom_command(OUTPUT ${man_pages}
-  COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/man_pages.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${man_pages}
+  COMMAND ${BALLAST_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/man_pages.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${man_pages}
   DEPENDS man_pages.py ${programs} COMMENT "Generating man pages" VERBATIM)
 
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME runtime)

@@ -18,9 +18,7 @@ version+=$(TZ=UTC git -C "$here" log -1 --date=format-local:%Y%m%d%H%M%S --forma
 
 install_runtime() {
   cmake --install "$build" --component runtime --strip --prefix "$1" >/dev/null
-  # The consensus library is linked statically.
-  install -D -m 644 "$here/../build/deps/raft-package/root/usr/share/doc/libraft-dev/copyright" \
-    "$1/share/doc/ballast/licenses/libraft"
+  mkdir -p "$1/share/doc/ballast/licenses"
 }
 
 make_deb() {

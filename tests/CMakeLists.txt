@@ -11,7 +11,6 @@ endif()
 if(NOT BALLAST_SANITIZE)
   add_subdirectory(lint)
   add_subdirectory(watchdog)
-  find_package(Python3 REQUIRED COMPONENTS Interpreter)
   ballast_add_test(tidy_test LABEL unit
-    COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/tidy/tidy_test.py)
+    COMMAND ${BALLAST_PYTHON} ${CMAKE_SOURCE_DIR}/tests/tidy/tidy_test.py)
 endif()

@@ -275,7 +275,7 @@ class Parser {
 
 }  // namespace
 
-std::string VersionText() { return "ballast 0.1.0"; }
+std::string VersionText() { return "ballast " BALLAST_VERSION; }
 
 // --- the program -------------------------------------------------------------------------------
 

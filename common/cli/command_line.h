@@ -128,7 +128,7 @@ bool IsBareIpv6(absl::string_view address);
 // "1m30s", in whole `unit`s; false if malformed, negative, infinite or in between.
 bool ParseTimeSpan(absl::string_view text, absl::Duration unit, absl::Duration* span);
 
-// The version that --version prints: "ballast 0.1.0".
+// What --version prints: "ballast", and the version in the top CMakeLists.txt.
 std::string VersionText();
 
 }  // namespace ballast

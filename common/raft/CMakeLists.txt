@@ -7,12 +7,12 @@ ballast_library(common_raft_folder SOURCES member_folder.cc DEPS common_types co
 # The only code that includes the consensus library's header; built once for each build of it.
 set(shim_sources craft_shim.c craft_shim_messages.c)
 ballast_library(common_raft_shim SOURCES ${shim_sources} DEPS craft)
-if(TARGET craft_assert)
+if(BALLAST_TESTS AND TARGET craft_assert)
   ballast_library(common_raft_shim_assert SOURCES ${shim_sources} DEPS craft_assert)
   target_compile_definitions(common_raft_shim_assert INTERFACE BALLAST_RAFT_ASSERTS=1)
 endif()
 
-# Everything but the core, which programs and tests choose: common_raft has the packaged build.
+# Everything but the core, which programs and tests choose: common_raft has the one without assertions.
 ballast_library(common_raft_driver
   SOURCES raft_log.cc raft_log_entry.cc raft_log_install.cc raft_log_open.cc raft_log_room.cc
           raft_log_snapshot.cc raft_log_step.cc raft_message.cc snapshot_store.cc voter_entry.cc

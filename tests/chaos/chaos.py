@@ -19,7 +19,7 @@ import time
 from pathlib import Path
 
 TOP = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(TOP / "cmake" / "dev"))
+sys.path.insert(0, str(TOP / "tests" / "harness"))
 sys.dont_write_bytecode = True
 
 from hosts import Network, enter_namespaces  # noqa: E402

@@ -7,11 +7,12 @@ import re
 import shutil
 import signal
 import subprocess
+import sys
 import unittest
 
 from cluster_case import TOP, ClusterCase
 
-PYTHON = "/usr/bin/python3"
+PYTHON = sys.executable
 
 
 class AwayTest(ClusterCase):

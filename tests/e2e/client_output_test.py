@@ -9,12 +9,13 @@ import pty
 import shutil
 import stat
 import subprocess
+import sys
 import unittest
 
 from cluster_case import TOP, ClusterCase
 
 MIB = 1 << 20
-PYTHON = ["/usr/bin/python3", "-B", str(TOP / "examples/python/ballast.py")]
+PYTHON = [sys.executable, "-B", str(TOP / "examples/python/ballast.py")]
 
 
 class ClientOutputTest(ClusterCase):

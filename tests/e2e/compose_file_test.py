@@ -148,7 +148,7 @@ class DockerfileTest(unittest.TestCase):
         build, run = re.split(r"^FROM \$\{BASE\}$", text, flags=re.M)
         self.assertIn("./dev setup", build)
         self.assertIn("$(programs)", build)
-        self.assertNotIn("apt-get", build, "./dev setup installs what cmake/dev/packages.txt lists")
+        self.assertNotIn("apt-get", build, "./dev setup installs what scripts/packages/build.txt lists")
         self.assertEqual(run.count("apt-get install"), 1)
         self.assertIn("runtime_packages.txt", run)
 
@@ -179,7 +179,7 @@ class DockerfileTest(unittest.TestCase):
 
     @staticmethod
     def programs():
-        return subprocess.run(["bash", "-euc", ". cmake/dev/lib.sh; programs"], cwd=TOP, text=True,
+        return subprocess.run(["bash", "-euc", ". scripts/lib.sh; programs"], cwd=TOP, text=True,
                               capture_output=True, check=True).stdout.split()
 
     def test_it_runs_as_a_user_without_rights_on_a_volume_of_its_own(self):

@@ -31,7 +31,7 @@ class ComposeTest(unittest.TestCase):
         cls.engine.environment.update(BALLAST_IMAGE=cls.image, COMPOSE_PROJECT_NAME=cls.project,
                                       BALLAST_S3_PORT="0")
         build = subprocess.run(
-            ["bash", "-euc", '. cmake/dev/lib.sh; . cmake/dev/image.sh; prebuilt_image "$@"', "bash",
+            ["bash", "-euc", '. scripts/lib.sh; . scripts/image.sh; prebuilt_image "$@"', "bash",
              BINARIES, "--network", "host", "--build-arg", f"BASE={cls.engine.base}"],
             cwd=TOP, env=cls.engine.environment, capture_output=True, text=True, check=False)
         if build.returncode != 0:
@@ -160,7 +160,7 @@ class ComposeTest(unittest.TestCase):
 
     @staticmethod
     def programs():
-        return subprocess.run(["bash", "-euc", ". cmake/dev/lib.sh; programs"], cwd=TOP, text=True,
+        return subprocess.run(["bash", "-euc", ". scripts/lib.sh; programs"], cwd=TOP, text=True,
                               capture_output=True, check=True).stdout.split()
 
     def test_the_gateway_speaks_through_the_client_service(self):

@@ -5,6 +5,7 @@ running servers, and then the cluster is asked to do without the copies that are
 import json
 import os
 import subprocess
+import sys
 import unittest
 
 from cluster_case import TOP, ClusterCase, poll_until
@@ -122,7 +123,7 @@ class DeletesTest(ClusterCase):
                 moves.append({"handle": int(chunk["handle"], 16), "from_server_id": self.id_of(source[0]),
                               "to_server_id": self.id_of(target)})
             answer = subprocess.run(
-                ["/usr/bin/python3", "-B", TOP / "examples/python/reflect.py", "--cluster",
+                [sys.executable, "-B", TOP / "examples/python/reflect.py", "--cluster",
                  self.cluster.shardctl, self.cluster.address("master1"),
                  "ballast.v1.Master/MoveReplicas", json.dumps({"moves": moves})],
                 capture_output=True, text=True, check=True, timeout=SECONDS)

@@ -4,12 +4,13 @@
 import json
 import os
 import subprocess
+import sys
 import unittest
 
 from cluster_case import TOP, ClusterCase
 
 KEYS = [f"user:{number}" for number in range(40)]
-PYTHON = "/usr/bin/python3"  # the one that Debian's packages are for
+PYTHON = sys.executable
 
 
 class PoolTest(ClusterCase):

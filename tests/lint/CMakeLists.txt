@@ -1,4 +1,6 @@
-# Built on demand by clang_tidy.py; needs cmake/dev/lint_packages.txt.
+# Built on demand by clang_tidy.py; needs scripts/packages/lint.txt.
 add_library(skip_system_headers MODULE EXCLUDE_FROM_ALL skip_system_headers.cc)
-target_include_directories(skip_system_headers SYSTEM PRIVATE /usr/lib/llvm-14/include)
+file(REAL_PATH ${CMAKE_CXX_COMPILER} compiler)
+cmake_path(SET llvm_headers NORMALIZE ${compiler}/../../include)
+target_include_directories(skip_system_headers SYSTEM PRIVATE ${llvm_headers})
 set_target_properties(skip_system_headers PROPERTIES CXX_STANDARD 17)

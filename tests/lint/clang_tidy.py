@@ -40,12 +40,12 @@ class ClangTidy:
         self.cache.mkdir(parents=True, exist_ok=True)
         self._make([PLUGIN, "ballast_protos_generated", "gen/bench/etcd.pb.h"])  # also refreshes the flags
         known = compile_flags(top, build)
-        default = [f"-I{top}", "-isystem", "gen", "-isystem", str(top / "build/deps/raft/include")]
+        default = [f"-I{top}", "-isystem", "gen", *(f"-isystem{path}" for path in build.glob("raft/*/include"))]
         self.flags = {file: known.get(file, default + ([] if file.suffix == ".c" else ["-std=c++20", "-xc++"]))
                       for file in files}
         self._make(sorted({Path(flag).stem for flags in self.flags.values()
                            for flag in flags if flag.endswith(".pch")}))
-        self.version = subprocess.check_output(["clang-14", "--version"])
+        self.version = subprocess.check_output(["clang", "--version"])
 
     def findings(self) -> str:
         """Empty if all files are clean. A header is checked alone only if no source here includes it."""
@@ -64,13 +64,13 @@ class ClangTidy:
     def _inputs(self, file: Path) -> list[Path]:
         """The file and everything that it includes; empty if it cannot be preprocessed."""
         flags = [flag for flag in self.flags[file] if flag != "-include-pch" and not flag.endswith(".pch")]
-        done = subprocess.run(["clang-14", *flags, "-M", file], cwd=self.build, capture_output=True, text=True)
+        done = subprocess.run(["clang", *flags, "-M", file], cwd=self.build, capture_output=True, text=True)
         names = re.findall(r"(?:\\ |[^\s\\])+", done.stdout)[1:] if done.returncode == 0 else []
         return [self.build / name.replace("\\ ", " ") for name in names]
 
     def _check(self, file: Path, inputs: list[Path]) -> str:
         reported = "|".join(re.escape(str(path)) for path in self.files if path == file or path in inputs)
-        command = ["clang-tidy-14", f"--load={self.build / PLUGIN}", f"--config-file={self.top / '.clang-tidy'}",
+        command = ["clang-tidy", f"--load={self.build / PLUGIN}", f"--config-file={self.top / '.clang-tidy'}",
                    "--quiet", "--warnings-as-errors=*", f"--header-filter=^({reported})$", str(file),
                    "--", *self.flags[file], "-w", *ANALYZER_BUDGET]
         # Without the clone's path, so that all clones share results, as they do with ccache.

@@ -15,7 +15,7 @@ from file_selection import EXEMPT, language, new_files
 
 TOP = Path(__file__).resolve().parents[2]
 BUILD = TOP / "build/release"
-PYTHON = "/usr/bin/python3"  # the interpreter that Debian's flake8 and mypy are installed for
+PYTHON = sys.executable
 
 
 def failure_of(*command: str | Path) -> str:
@@ -30,7 +30,7 @@ def mypy(files: list[Path]) -> str:
     config = BUILD / "lint/mypy.ini"
     config.parent.mkdir(parents=True, exist_ok=True)
     untyped = sorted({Path(name).stem for name in EXEMPT if name.endswith(".py")})
-    config.write_text(f"[mypy]\nmypy_path = cmake/dev\n[mypy-{','.join(untyped)}]\nfollow_imports = skip\n"
+    config.write_text(f"[mypy]\nmypy_path = tests/harness\n[mypy-{','.join(untyped)}]\nfollow_imports = skip\n"
                       "ignore_missing_imports = True\n")
     command = [PYTHON, "-m", "mypy", "--strict", "--scripts-are-modules", f"--config-file={config}",
                f"--cache-dir={config.with_name('mypy')}"]
@@ -51,7 +51,7 @@ def main(names: list[str]) -> int:
         ("shellcheck", shell, lambda paths: failure_of("shellcheck", "-x", *paths)),
         ("flake8", python, lambda paths: failure_of(PYTHON, "-m", "flake8", *paths)),
         ("mypy", [file for file in python if not file.is_relative_to(TOP / "tests")], mypy),
-        ("clang-format", cxx, lambda paths: failure_of("clang-format-14", "--dry-run", "-Werror", *paths)),
+        ("clang-format", cxx, lambda paths: failure_of("clang-format", "--dry-run", "-Werror", *paths)),
         ("clang-tidy", cxx, lambda paths: ClangTidy(TOP, BUILD, paths).findings()),
     ]
     failed = False

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// A plugin for clang-tidy 14, which otherwise spends most of its time matching declarations in system
+// A plugin for clang-tidy, which otherwise spends most of its time matching declarations in system
 // headers, only to discard the findings. Generated code is included as system headers too.
 #include <clang/AST/ASTConsumer.h>
 #include <clang/AST/ASTContext.h>

@@ -10,12 +10,14 @@ if(BALLAST_GRPC)
   file(GLOB_RECURSE web_sources CONFIGURE_DEPENDS ${web}/src/* ${web}/static/* ${web}/tools/*)
   file(GLOB web_settings CONFIGURE_DEPENDS ${web}/*.json ${web}/*.mjs
        ${web}/node_modules/.package-lock.json)
-  set(assets ${CMAKE_CURRENT_BINARY_DIR}/assets.o)
+  set(assets ${CMAKE_CURRENT_BINARY_DIR}/assets.c)
   add_custom_command(OUTPUT ${assets}
     COMMAND ${CMAKE_SOURCE_DIR}/cmake/console_assets.sh ${web} ${assets}
     DEPENDS ${CMAKE_SOURCE_DIR}/cmake/console_assets.sh ${web_sources} ${web_settings}
     COMMENT "Bundling the console")
+  add_library(s3_console_assets STATIC ${assets})
+  set_target_properties(s3_console_assets PROPERTIES C_COMPILER_LAUNCHER "")  # ccache cannot see what it embeds
   ballast_library(s3_console
-    SOURCES command_runner.cc console.cc json_messages.cc logins.cc pages.cc routes.cc ${assets}
-    DEPS client_admin common_metrics s3_admin s3_console_rules s3_endpoint_flags)
+    SOURCES command_runner.cc console.cc json_messages.cc logins.cc pages.cc routes.cc
+    DEPS client_admin common_metrics s3_admin s3_console_assets s3_console_rules s3_endpoint_flags)
 endif()

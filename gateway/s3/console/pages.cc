@@ -10,7 +10,7 @@
 #include "absl/strings/str_replace.h"
 #include "common/security/crypto.h"
 
-// The linker defines these symbols for the files that cmake/console_assets.sh embeds.
+// cmake/console_assets.sh defines these symbols for the files that it embeds.
 #define BALLAST_EMBEDDED(name, file)                              \
   extern const char name##Begin[] asm("_binary_" #file "_start"); \
   extern const char name##End[] asm("_binary_" #file "_end")

@@ -8,7 +8,7 @@ import urllib3
 
 from access_case import AccessCase, policy, statement
 from cluster_case import CALL_SECONDS
-from s3.endpoints_case import error_code
+from endpoints_case import error_code
 
 ROLE = {"RoleArn": "arn:aws:iam:::role/ignored", "RoleSessionName": "ignored"}
 

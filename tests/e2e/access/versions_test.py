@@ -6,8 +6,8 @@ import unittest
 
 from access_case import AccessCase, policy, statement
 from cluster_case import poll_until
-from s3.backdating import backdated
-from s3.endpoints_case import error_code
+from backdating import backdated
+from endpoints_case import error_code
 
 
 class VersionRightsTest(AccessCase):

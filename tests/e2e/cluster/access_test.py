@@ -5,6 +5,7 @@ import base64
 import os
 import shutil
 import subprocess
+import sys
 import unittest
 
 import machines_case
@@ -165,11 +166,11 @@ class CredentialsTest(MachinesCase):
         self.assert_refused(self.client.run(*get, env=environment))
 
     def test_the_python_example_uses_credentials(self):
-        program = ["/usr/bin/python3", "-B", TOP / "examples/python/ballast.py"]
+        program = [sys.executable, "-B", TOP / "examples/python/ballast.py"]
         self.check_example("python", [*program, "put"], [*program, "get", "python", "-"])
         self.assertIn("python\n", self.client.output(*program, "--credentials", self.scratch / "python", "ls"))
         self.assertIn("ballast.v1.ShardControl", self.client.output(
-            "/usr/bin/python3", "-B", TOP / "examples/python/reflect.py", self.node.address,
+            sys.executable, "-B", TOP / "examples/python/reflect.py", self.node.address,
             env=self.issue("reflection", "--role", "administrator")))
 
     def test_the_node_example_uses_credentials(self):

@@ -1,15 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """A store grows and shrinks through the console alone, under S3 load."""
 
-import sys
-from pathlib import Path
-
+import machines_case
 from console_case import Page
-
-sys.path.append(str(Path(__file__).resolve().parents[1] / "cluster"))
-
-import machines_case  # noqa: E402
-from s3_load import ACCESS_KEY, SECRET_KEY  # noqa: E402
+from s3_load import ACCESS_KEY, SECRET_KEY
 
 
 class MachinesTest(machines_case.MachinesCase):

@@ -11,7 +11,7 @@ from urllib.parse import quote
 
 from cluster_case import BINARIES, poll_until
 from console_case import Page, console_url, fetch
-from install.store_case import BALLASTD, StoreCase
+from store_case import BALLASTD, StoreCase
 
 ODD_KEYS = ["<img src=x onerror=alert(1)>", "a b+c%20#?&.txt", "up/../and/./down", "two//slashes", "é\n\u202e\"'"]
 

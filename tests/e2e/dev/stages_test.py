@@ -17,8 +17,8 @@ class StagesTest(unittest.TestCase):
     def summary(self, status, **functions):
         with tempfile.TemporaryDirectory() as directory:
             shutil.copy(TOP / "dev", directory)
-            shutil.copytree(TOP / "cmake/dev", Path(directory, "cmake/dev"))
-            with Path(directory, "cmake/dev/style.sh").open("a") as sourced_last:
+            shutil.copytree(TOP / "scripts", Path(directory, "scripts"))
+            with Path(directory, "scripts/style.sh").open("a") as sourced_last:
                 sourced_last.writelines(f"{name}() {{ {functions.get(name, 'true')}; }}\n" for name in REPLACED)
             done = subprocess.run([Path(directory, "dev"), "test"], capture_output=True, text=True)
         self.assertEqual(done.returncode, status, done.stderr)

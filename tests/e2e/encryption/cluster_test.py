@@ -1,15 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Encryption on the machines of a secured cluster, which clients do not reach over loopback."""
 
-import sys
-from pathlib import Path
-
+import machines_case
 from encryption_case import SSE_C, SSE_S3, content, refusal
-
-sys.path.append(str(Path(__file__).parent.parent / "cluster"))
-import machines_case  # noqa: E402
-from machines import start_s3gateway  # noqa: E402
-from s3_load import BUCKET, s3_client  # noqa: E402
+from machines import start_s3gateway
+from s3_load import BUCKET, s3_client
 
 
 class ClusterTest(machines_case.MachinesCase):

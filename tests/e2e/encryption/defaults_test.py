@@ -7,8 +7,8 @@ import unittest
 from unittest import mock
 
 from encryption_case import DEFAULT, SSE_C, SSE_S3, refusal, reported
-from s3 import paused_writes
-from s3.endpoints_case import ENDPOINTS, EndpointsCase, error_code
+import paused_writes
+from endpoints_case import ENDPOINTS, EndpointsCase, error_code
 
 
 class DefaultsTest(EndpointsCase):

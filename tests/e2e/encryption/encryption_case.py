@@ -10,7 +10,7 @@ import boto3
 from botocore.config import Config
 from botocore.exceptions import ClientError
 
-from install.store_case import BALLASTD, StoreCase
+from store_case import BALLASTD, StoreCase
 
 BUCKET = "files"
 FRAME = 64 << 10

@@ -13,7 +13,7 @@ from pathlib import Path
 from cluster_case import poll_until
 from encryption_case import (BUCKET, CUSTOMER_KEY, FRAME, MODES, OTHER_SSE_C, SSE_C, SSE_S3, EncryptionCase, content,
                              encoded, encoded_key_of, key_of, refusal, reported, source_key_of)
-from s3.paused_writes import BOUNDARY, PausedRequest
+from paused_writes import BOUNDARY, PausedRequest
 
 ENCRYPTED = {name: mode for name, mode in MODES.items() if mode}
 

@@ -6,7 +6,7 @@ import unittest
 
 from cluster_case import CALL_SECONDS, ClusterCase, poll_until
 from erasure_case import MIB, REPLICAS, content, full_only, holders, layout_of
-from python_example_test import PythonCase
+from python_case import PythonCase
 
 
 class StripesCase(ClusterCase):

@@ -4,7 +4,7 @@
 import shutil
 import unittest
 
-from disks.disk_case import empty
+from disk_case import empty
 from erasure_case import FULL, MIB, REPLICAS, ErasureCase
 
 

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from chunk_replicas import replicas
 from cluster_case import poll_until
-from disks.disk_case import KEY, SECRET, DiskCase, flip_bit
+from disk_case import KEY, SECRET, DiskCase, flip_bit
 
 MIB = 1 << 20
 BUCKET = "files"

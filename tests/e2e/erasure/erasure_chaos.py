@@ -17,8 +17,8 @@ import unittest
 
 from chunk_replicas import replicas
 from cluster_case import CALL_SECONDS
-from disks.disk_case import KEY, SECRET, empty, flip_bit
-from disks.s3_writer import Writer
+from disk_case import KEY, SECRET, empty, flip_bit
+from s3_writer import Writer
 from erasure_case import BUCKET, MIB, ErasureCase
 from local_cluster import free_ports
 

@@ -9,7 +9,7 @@ import boto3
 from botocore.config import Config
 from botocore.exceptions import ClientError
 
-from disks.disk_case import KEY, SECRET
+from disk_case import KEY, SECRET
 from erasure_case import BUCKET, MIB, REPLICAS, ErasureCase, content, full_only
 
 

@@ -4,8 +4,8 @@
 import unittest
 
 from erasure_case import BUCKET, FULL, MIB, REPLICAS, ErasureCase, content
-from install.store_case import BALLASTD
-from upgrade.fixture_store import FixtureStore, fixture_addresses
+from store_case import BALLASTD
+from fixture_store import FixtureStore, fixture_addresses
 
 
 class ProtectionTest(ErasureCase):

@@ -34,7 +34,7 @@ class PackageTest(StoreCase):
         self.call("dpkg-deb", "--raw-extract", deb, "root")
         root = self.scratch / "root"
         self.assertFalse((root / "var").exists(), "dpkg must not own the data")
-        programs = self.call("bash", "-c", 'cd "$0"; . cmake/dev/lib.sh; programs', TOP).split()
+        programs = self.call("bash", "-c", 'cd "$0"; . scripts/lib.sh; programs', TOP).split()
         self.assertCountEqual([path.name for path in root.glob("usr/bin/*")], programs)
         for program in programs:
             self.assertTrue((root / f"usr/share/man/man1/{program}.1.gz").exists())

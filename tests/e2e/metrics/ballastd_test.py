@@ -9,9 +9,9 @@ import unittest
 
 from botocore.exceptions import ClientError
 
-from console.console_case import console_url
-from disks.disk_case import KEY, SECRET, DiskCase, flip_bit
-from install.store_case import BALLASTD, FILES, http_status
+from console_case import console_url
+from disk_case import KEY, SECRET, DiskCase, flip_bit
+from store_case import BALLASTD, FILES, http_status
 from scrapes import Scrape, await_scrape, documented, metrics_url, needs_promtool, promtool
 
 EXPIRY = "ballast_certificate_expiry_timestamp_seconds"

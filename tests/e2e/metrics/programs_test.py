@@ -5,7 +5,7 @@ import subprocess
 import unittest
 
 from cluster_case import BINARIES, CALL_SECONDS, Cluster, ClusterCase, poll_until
-from install.store_case import http_status
+from store_case import http_status
 from scrapes import Scrape, await_scrape, documented, metrics_url, needs_promtool, promtool
 
 ANY_PORT = ["--metrics-address", "127.0.0.1:0"]

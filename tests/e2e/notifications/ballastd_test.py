@@ -6,7 +6,7 @@ import secrets
 import shutil
 import unittest
 
-from disks.disk_case import KEY, SECRET, DiskCase
+from disk_case import KEY, SECRET, DiskCase
 from receiver import Receiver, rule, subscribe
 
 

@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from chunk_replicas import replicas
 from cluster_case import poll_until
-from install.store_case import BALLASTD, StoreCase
+from store_case import BALLASTD, StoreCase
 
 SIZE = 16 << 10
 SECONDS = 30

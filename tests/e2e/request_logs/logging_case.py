@@ -5,8 +5,8 @@ import json
 import time
 
 from cluster_case import CALL_SECONDS
-from install.store_case import BALLASTD, StoreCase
-from s3.raw_client import RawClient
+from store_case import BALLASTD, StoreCase
+from raw_client import RawClient
 
 
 def parse_lines(data):

@@ -11,9 +11,9 @@ import boto3
 from botocore.config import Config
 from logging_case import LoggingCase, parse_lines
 
-from console.console_case import Page, console_url
-from install.store_case import BALLASTD, http_status
-from s3.raw_client import RawClient
+from console_case import Page, console_url
+from store_case import BALLASTD, http_status
+from raw_client import RawClient
 
 BOTH = ("--access-log", "access", "--audit-log", "audit")
 

@@ -13,7 +13,7 @@ from logging_case import LoggingCase, parse_lines
 
 from cluster_case import BINARIES, CALL_SECONDS
 from local_cluster import free_ports
-from s3.raw_client import RawClient
+from raw_client import RawClient
 
 PATH = "/.ballast/trace"
 

@@ -12,10 +12,10 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from cluster_case import CALL_SECONDS
-from install.store_case import http_status
-from s3_import.faulty_proxy import FaultyProxy
-from s3_import.import_case import (ODD_KEYS, SOURCE_KEY, SOURCE_SECRET, ImportCase, contents, entries, future_day,
-                                   put_in_parts, set_versioning)
+from store_case import http_status
+from faulty_proxy import FaultyProxy
+from import_case import (ODD_KEYS, SOURCE_KEY, SOURCE_SECRET, ImportCase, contents, entries, future_day,
+                         put_in_parts, set_versioning)
 
 LIFECYCLE = {"Rules": [{"ID": "old", "Status": "Enabled", "Filter": {"Prefix": "tmp/"}, "Expiration": {"Days": 3}}]}
 

@@ -8,7 +8,7 @@ import subprocess
 from botocore.exceptions import ClientError
 
 from cluster_case import CALL_SECONDS
-from install.store_case import BALLASTD, StoreCase
+from store_case import BALLASTD, StoreCase
 from local_cluster import free_ports
 
 SOURCE_KEY = "source-key"

@@ -11,11 +11,11 @@ import boto3
 from botocore.config import Config
 from botocore.handlers import add_expect_header
 
-from install.store_case import http_status
+from store_case import http_status
 from local_cluster import free_ports
-from s3_import.import_case import (ODD_KEYS, SOURCE_KEY, SOURCE_SECRET, ImportCase, entries, put_in_parts,
-                                   set_versioning)
-from tools.conda_tools import OFFLINE, find, needs
+from import_case import (ODD_KEYS, SOURCE_KEY, SOURCE_SECRET, ImportCase, entries, put_in_parts,
+                         set_versioning)
+from conda_tools import OFFLINE, find, needs
 
 PART = 5 << 20  # MinIO's smallest
 

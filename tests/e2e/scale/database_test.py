@@ -6,8 +6,8 @@ import subprocess
 import unittest
 
 from cluster_case import poll_until
-from disks.disk_case import DiskCase, flip_bit
-from install.store_case import BALLASTD
+from disk_case import DiskCase, flip_bit
+from store_case import BALLASTD
 
 SMALL_CACHE = ("--cache-bytes", "8MiB")
 VALUE_BYTES = 60_000

@@ -7,7 +7,7 @@ import unittest
 from botocore.exceptions import ClientError
 
 from cluster_case import poll_until
-from install.store_case import http_status
+from store_case import http_status
 from status_case import BALLASTD, MIB, SECONDS, StatusCase
 
 DATA = os.urandom(4 * MIB)

@@ -5,7 +5,7 @@ import json
 import subprocess
 
 from cluster_case import ClusterError, poll_until
-from install.store_case import BALLASTD, StoreCase
+from store_case import BALLASTD, StoreCase
 
 MIB = 1 << 20
 SECONDS = 20

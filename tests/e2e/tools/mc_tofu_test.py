@@ -4,8 +4,8 @@
 import json
 import unittest
 
-from install.store_case import BALLASTD, StoreCase, http_status
-from tools.conda_tools import OFFLINE, find, needs
+from store_case import BALLASTD, StoreCase, http_status
+from conda_tools import OFFLINE, find, needs
 
 CONFIGURATION = """
 terraform {

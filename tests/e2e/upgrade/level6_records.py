@@ -5,7 +5,7 @@ import contextlib
 
 from cluster_case import poll_until
 from fixture_store import HOST, S3_PORT
-from notifications.receiver import Receiver, rule, subscribe
+from receiver import Receiver, rule, subscribe
 
 NAMES = ("before-the-snapshot", "after-the-snapshot")
 ADDRESS = HOST, S3_PORT - 1

@@ -3,7 +3,7 @@
 
 import contextlib
 
-from s3.backdating import backdated
+from backdating import backdated
 
 NAMES = ("before-the-snapshot", "after-the-snapshot")
 

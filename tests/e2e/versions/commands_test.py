@@ -7,7 +7,7 @@ import time
 import unittest
 
 from cluster_case import poll_until
-from s3.endpoints_case import error_code
+from endpoints_case import error_code
 from versions_case import CHUNKED, VersionsCase
 
 EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.timezone.utc)

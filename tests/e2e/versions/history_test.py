@@ -7,8 +7,8 @@ import unittest
 from botocore.exceptions import ClientError
 
 from cluster_case import poll_until
-from s3.endpoints_case import ENDPOINTS, error_code
-from s3.backdating import backdated
+from endpoints_case import ENDPOINTS, error_code
+from backdating import backdated
 from versions_case import CHUNKED, VersionsCase
 
 

@@ -5,7 +5,7 @@ import email.utils
 import itertools
 import json
 
-from s3.endpoints_case import EndpointsCase
+from endpoints_case import EndpointsCase
 
 NUMBERS = itertools.count(1)
 CHUNKED = bytes(range(256)) * 800

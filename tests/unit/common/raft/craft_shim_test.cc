@@ -9,6 +9,10 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 
+extern "C" {
+#include <raft.h>
+}
+
 namespace ballast {
 namespace {
 
@@ -17,6 +21,15 @@ using Meta = ballast_craft_meta;
 using Update = ballast_craft_update;
 
 constexpr uint64_t kElectionMs = 1000;
+
+// Otherwise the tests and simulations would miss a violated precondition.
+TEST(CraftCoreTest, ChecksItsPreconditionsInTests) {
+#ifndef BALLAST_RAFT_ASSERTS
+  GTEST_SKIP() << "the source of the consensus library is not available";
+#endif
+  raft_configuration members{};
+  EXPECT_DEATH(raft_configuration_add(&members, /*id=*/0, "a", RAFT_VOTER), "id > 0");
+}
 
 struct Destroy {
   void operator()(ballast_craft* craft) const { ballast_craft_destroy(craft); }

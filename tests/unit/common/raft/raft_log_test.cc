@@ -118,14 +118,6 @@ class RaftLogTest : public ::testing::Test {
   MemFileSystem fs_;
 };
 
-TEST_F(RaftLogTest, SaysOnWhichCoreItRuns) {
-#ifdef BALLAST_RAFT_ASSERTS
-  RecordProperty("core", "with assertions");
-#else
-  RecordProperty("core", "packaged, without assertions");
-#endif
-}
-
 TEST_F(RaftLogTest, NeedsAFormattedFolder) {
   ASSERT_OK(fs_.CreateDir("/log"));
   EXPECT_THAT(Member(fs_, 1).opening, StatusIs(absl::StatusCode::kNotFound));

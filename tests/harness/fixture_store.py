@@ -13,7 +13,7 @@ from botocore.config import Config
 
 from cluster_case import CALL_SECONDS, Cluster, poll_until
 
-FIXTURES = Path(__file__).resolve().parent / "fixtures"
+FIXTURES = Path(__file__).resolve().parents[1] / "e2e/upgrade/fixtures"
 # A store records its addresses, so fixtures use fixed ones on a loopback address of their own.
 HOST = "127.25.0.1"
 FIRST_PORT = 17400

@@ -24,6 +24,6 @@ run_rolling_upgrade() {
     build_release a0fa220 ballast ballastd chunkserver master s3gateway shardctl
     previous=build/releases/a0fa220/build/release/bin
   fi
-  BALLAST_PREVIOUS_BIN="$previous" PYTHONPATH=tests/e2e \
-    watched rolling_upgrade 300 /usr/bin/python3 -B tests/e2e/upgrade/rolling_upgrade.py
+  BALLAST_PREVIOUS_BIN="$previous" \
+    watched rolling_upgrade 300 "$PYTHON" -B tests/e2e/upgrade/rolling_upgrade.py
 }

@@ -23,7 +23,7 @@ from hosts import enter_namespaces, run
 from local_cluster import poll_until
 from machines import TIMEOUT_SECONDS, Machine, has_designed_voters
 
-TOP = Path(__file__).resolve().parents[2]
+TOP = Path(__file__).resolve().parents[1]
 BINARIES = Path(os.environ.get("BALLAST_BIN", TOP / "build/release/bin"))
 KEYS = {"AWS_ACCESS_KEY_ID": "admin", "AWS_SECRET_ACCESS_KEY": "screenshots-only"}
 DISK_MIB = (384, 384, 512, 448)

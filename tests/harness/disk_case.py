@@ -7,7 +7,7 @@ import shutil
 import subprocess
 
 from cluster_case import CALL_SECONDS, poll_until
-from install.store_case import BALLASTD, StoreCase
+from store_case import BALLASTD, StoreCase
 
 KEY, SECRET = "operator", "a-long-secret"
 

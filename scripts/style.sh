@@ -8,9 +8,9 @@ sources() { git ls-files -z --cached --others --exclude-standard -- "$@"; }
 run_fmt() {
   setup
   case "${1:-}" in
-    "") sources '*.cc' '*.h' '*.c' | xargs -0 -P "$(nproc)" -n 20 clang-format-14 -i ;;
+    "") sources '*.cc' '*.h' '*.c' | xargs -0 -P "$(nproc)" -n 20 clang-format -i ;;
     --check)
-      sources '*.cc' '*.h' '*.c' | xargs -0 -P "$(nproc)" -n 20 clang-format-14 --dry-run -Werror ||
+      sources '*.cc' '*.h' '*.c' | xargs -0 -P "$(nproc)" -n 20 clang-format --dry-run -Werror ||
         die "some files are not formatted: ./dev fmt"
       ;;
     *) die "fmt takes nothing or --check, not '$1'" ;;
@@ -21,7 +21,7 @@ run_fmt() {
 clang_tidy() {
   [ $# -gt 0 ] || return 0
   say "clang-tidy on $# files"
-  printf '%s\0' "$@" | xargs -0 -P "$(nproc)" -n 4 clang-tidy-14 -p build/tidy --quiet \
+  printf '%s\0' "$@" | xargs -0 -P "$(nproc)" -n 4 clang-tidy -p build/tidy --quiet \
     --warnings-as-errors='*' 2>/dev/null
 }
 
@@ -29,7 +29,7 @@ clang_tidy() {
 check_headers() {
   [ -f build/release/build.ninja ] || build release
   local flags=(-std=c++20 -fsyntax-only -Wall -Wextra -I. -isystem build/release/gen
-    -isystem build/deps/raft/include -x c++)
+    -isystem build/release/raft/raft-*/include -x c++)
   sources '*.h' ':!:common/raft/craft_shim_internal.h' |
     xargs -0 -P "$(nproc)" -I{} sh -c 'g++ "$@" {} 2>&1 | grep -v "pragma once in main file" |
       grep -E "error|warning" && { echo "not self-contained: {}"; exit 1; } || exit 0' sh "${flags[@]}"
@@ -37,14 +37,14 @@ check_headers() {
 
 # lint_files [FILE...]: all linters on these files, or on all that were added after a0fa220.
 lint_files() {
-  install_packages cmake/dev/lint_packages.txt
-  /usr/bin/python3 -B tests/lint/lint.py "$@"
+  install_packages scripts/packages/lint.txt
+  "$PYTHON" -B tests/lint/lint.py "$@"
 }
 
 # Older files too. Needs a build of its own, and gives the static analyzer its full budget.
 lint_everything() {
   run_fmt --check
-  shellcheck -x --exclude=SC2034,SC2119,SC2120 dev .ci/run cmake/dev/*.sh docker/entrypoint.sh
+  shellcheck -x --exclude=SC2034,SC2119,SC2120 dev .ci/run scripts/*.sh docker/entrypoint.sh
   build tidy
   local files
   mapfile -d '' -t files < <(sources '*.cc')
@@ -55,9 +55,9 @@ run_lint() {
   case "$*" in
     "" | --all)
       setup
-      python3 tests/tidy/tidy_test.py --quiet
+      "$PYTHON" tests/tidy/tidy_test.py --quiet
       lint_files
-      . cmake/dev/console.sh
+      . scripts/console.sh
       lint_console
       [ $# = 0 ] || lint_everything
       ;;

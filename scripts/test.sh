@@ -10,7 +10,7 @@ BLOCKED_BY="" # the required stage that failed
 skipped() { printf '%s\n' "$1" >>"$BALLAST_SKIPPED"; }
 
 # watched NAME SECONDS COMMAND...: a test outside of ctest, with that limit for each of its cases.
-watched() { /usr/bin/python3 -B tests/watchdog/watchdog.py "$@"; }
+watched() { "$PYTHON" -B tests/watchdog/watchdog.py "$@"; }
 
 # stage NAME COMMAND...: runs it, notes seconds and outcome. Never call it in a condition or before
 # "||": bash would ignore errexit in the whole stage, and only its last command could fail it.
@@ -83,9 +83,9 @@ run_sanitized_simulations() {
 
 # install_s3_clients [all]: what s3_clients_test.py would otherwise pass over.
 install_s3_clients() {
-  install_packages cmake/dev/test_packages.txt
+  install_packages scripts/packages/test.txt
   if [ "${1:-}" = all ]; then
-    install_packages cmake/dev/full_test_packages.txt
+    install_packages scripts/packages/full_test.txt
     unpack docker-registry docker-registry # installed it would start a service
   fi
   local folder=build/deps/s3_clients
@@ -100,22 +100,6 @@ install_s3_clients() {
   fi
 }
 
-# install_from_conda DIRECTORY PROGRAM PACKAGE...: into build/deps/DIRECTORY, for programs that Debian 12 lacks.
-# Their tests skip themselves without them.
-install_from_conda() {
-  local prefix="$BALLAST_TOP/build/deps/$1" program="$2"
-  shift 2
-  if [ -x "$prefix/bin/$program" ]; then
-    return
-  fi
-  if ! command -v micromamba >/dev/null; then
-    say "neither $program nor micromamba is installed: skipping the tests that need $program"
-  elif ! micromamba create --yes --quiet --prefix "$prefix" --override-channels --channel conda-forge "$@"; then
-    rm -rf "$prefix"
-    say "micromamba could not install $*: skipping the tests that need $program"
-  fi
-}
-
 # For tests/e2e/cluster/helm_test.py.
 install_helm() {
   command -v helm >/dev/null || install_from_conda helm helm kubernetes-helm
@@ -123,7 +107,7 @@ install_helm() {
 
 # All before the build: installing a package invalidates the precompiled headers.
 install_test_tools() {
-  install_packages cmake/dev/lint_packages.txt
+  install_packages scripts/packages/lint.txt
   install_helm
   install_browser
   unpack prometheus prometheus # for promtool; installed, it would start a service
@@ -142,27 +126,26 @@ run_tests() {
     --full) export BALLAST_FULL=1 ;;
     *) die "test takes nothing or --full, not '$1'" ;;
   esac
-  . cmake/dev/console.sh
-  . cmake/dev/run.sh
-  . cmake/dev/style.sh
-  . cmake/dev/upgrade.sh
+  for_developers
+  . scripts/console.sh
+  . scripts/run.sh
+  . scripts/style.sh
+  . scripts/upgrade.sh
   mkdir -p build
   export BALLAST_SKIPPED="$BALLAST_TOP/build/skipped.txt"
   : >"$BALLAST_SKIPPED"
   required_stage "setup" setup
-  [ -f build/deps/raft-assert/lib/libraft.a ] ||
-    skipped "assertions of the consensus library: it could not be built from source"
   stage "test tools" install_test_tools
   required_stage "build release" build release
   stage "lint" lint_files
   stage "lint, console" lint_console
-  stage "tests, lint" watched lint_test 300 /usr/bin/python3 -B tests/lint/lint_test.py
+  stage "tests, lint" watched lint_test 300 "$PYTHON" -B tests/lint/lint_test.py
   stage "tests, release" tests release
   stage "tests, console" test_console
   required_stage "build asan-ubsan" build asan-ubsan
   stage "tests, asan-ubsan (unit)" tests asan-ubsan
   stage "fuzz" run_fuzz 15
-  full_stage "containers" watched compose_test 3600 /usr/bin/python3 -B tests/e2e/compose_test.py
+  full_stage "containers" watched compose_test 3600 "$PYTHON" -B tests/e2e/compose_test.py
   full_stage "rolling upgrade" run_rolling_upgrade
   full_stage "long simulations" watched simulations 7200 ./dev sim 1000..3000
   full_stage "simulations, asan-ubsan" run_sanitized_simulations

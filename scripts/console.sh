@@ -3,7 +3,7 @@
 # Checks and screenshots of the web console.
 
 install_browser() {
-  install_packages cmake/dev/browser_packages.txt
+  install_packages scripts/packages/browser.txt
   install_node_modules all
 }
 
@@ -28,7 +28,7 @@ run_screenshots() {
   [ $# = 0 ] || die "screenshots takes no arguments"
   setup
   install_browser
-  install_packages cmake/dev/test_packages.txt
+  install_packages scripts/packages/test.txt
   [ -n "${BALLAST_BIN:-}" ] || build release ballast ballastd
-  exec /usr/bin/python3 -B cmake/dev/screenshots.py docs/pictures
+  exec "$PYTHON" -B scripts/screenshots.py docs/pictures
 }

@@ -8,7 +8,7 @@
           self.cluster.kill_process("chunkserver1")
           self.assertEqual(self.get("key"), b"bytes")
 
-`self.cluster` (cmake/dev/local_cluster.py) starts, ends (kill -9), pauses (SIGSTOP) and restarts any
+`self.cluster` (tests/harness/local_cluster.py) starts, ends (kill -9), pauses (SIGSTOP) and restarts any
 process by name: shardctl, master1, chunkserver1, ... Waiting is polling: poll_until(condition,
 seconds, what), with the seconds that an idle machine needs at most. A failed test prints the
 processes' logs. BALLAST_BIN names the folder of the binaries, BALLAST_SCRATCH that of the scratch
@@ -23,13 +23,10 @@ import tempfile
 import unittest
 from pathlib import Path
 
+import local_cluster
+from local_cluster import Cluster, ClusterError
+
 TOP = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(TOP / "cmake" / "dev"))
-sys.dont_write_bytecode = True
-
-import local_cluster  # noqa: E402
-from local_cluster import Cluster, ClusterError  # noqa: E402,F401
-
 BINARIES = Path(os.environ.get("BALLAST_BIN", TOP / "build/release/bin"))
 
 LOG_LINES = 40

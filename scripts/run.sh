@@ -31,7 +31,7 @@ run_bench() {
 run_sim() {
   if [ "${1:-}" = --mutants ]; then
     shift
-    . cmake/dev/mutants.sh
+    . scripts/mutants.sh
     run_mutants "$@"
     return
   fi
@@ -58,12 +58,11 @@ run_chaos() {
     [[ "$which" != all || "$argument" =~ ^([^-]|--seed|--help|-h) ]] || which=cluster
   done
   setup
-  [ "$which" = cluster ] || install_packages cmake/dev/test_packages.txt
+  [ "$which" = cluster ] || install_packages scripts/packages/test.txt
   build release shardctl master chunkserver ballast ballastd
-  if [[ "$which" =~ all|cluster ]]; then python3 -B tests/chaos/chaos.py "$@" || exit; fi
-  export PYTHONPATH=tests/e2e:cmake/dev
-  if [[ "$which" =~ all|ballastd ]]; then /usr/bin/python3 -B tests/e2e/disks/store_chaos.py "$@" || exit; fi
-  if [[ "$which" =~ all|erasure ]]; then /usr/bin/python3 -B tests/e2e/erasure/erasure_chaos.py "$@" || exit; fi
+  if [[ "$which" =~ all|cluster ]]; then "$PYTHON" -B tests/chaos/chaos.py "$@" || exit; fi
+  if [[ "$which" =~ all|ballastd ]]; then "$PYTHON" -B tests/e2e/disks/store_chaos.py "$@" || exit; fi
+  if [[ "$which" =~ all|erasure ]]; then "$PYTHON" -B tests/e2e/erasure/erasure_chaos.py "$@" || exit; fi
 }
 
 # fuzz [SECONDS]: for each target; what it finds new stays in build/fuzz/corpus; a crash is kept as build/fuzz/crash-*.
@@ -84,7 +83,7 @@ run_fuzz() {
 run_docs() {
   setup
   build release
-  python3 cmake/dev/configuration_docs.py build/release/bin docs/reference/configuration.md
+  "$PYTHON" scripts/configuration_docs.py build/release/bin docs/reference/configuration.md
 }
 
 run_clean() {

@@ -32,7 +32,7 @@ demo_heal() {
 
 # "57 62" if all five servers are alive and no two are further apart than that; else fails.
 demo_span() {
-  "$BALLAST" servers --json | python3 -c '
+  "$BALLAST" servers --json | "$PYTHON" -c '
 import json, sys
 used = [s["utilization_pct"] for s in json.load(sys.stdin) if s["liveness"] == "alive"]
 if len(used) < 5 or max(used) - min(used) > 12:

@@ -1,0 +1,104 @@
+# SPDX-License-Identifier: Apache-2.0
+# The consensus core: cowsql C-Raft, at exactly this version (decision 0001). Defines `craft`, and for tests
+# `craft_assert`, the same with its assertions.
+set(raft_version 0.22.1)
+set(raft_sha256 7e45b6f24f3671c9bfd5b146814493f87cb2e560712bd469c1f5969a4b94291a)
+set(raft_sha1 b0dbe987c4db8372cab97b3c424435789e72e28e)  # its name in Debian's permanent archive
+set(raft_file raft_${raft_version}.orig.tar.gz)
+
+set(BALLAST_DOWNLOADS ${CMAKE_BINARY_DIR}/downloads CACHE PATH
+    "Where source archives are kept; put ${raft_file} there to build without a network")
+set(BALLAST_RAFT_URLS "" CACHE STRING "Addresses of ${raft_file} to try instead of the usual ones")
+option(BALLAST_SYSTEM_RAFT "Link the distribution's libraft if it has the right version" ON)
+
+# The machine's Debian mirror if it has one, the archive from which Debian never deletes, and the authors' release.
+function(ballast_raft_urls out)
+  execute_process(COMMAND apt-get indextargets --no-release-info --format "$(REPO_URI)" "Component: main"
+                  OUTPUT_VARIABLE mirrors ERROR_QUIET)
+  string(REPLACE "\n" ";" urls "${mirrors}")
+  list(FILTER urls INCLUDE REGEX "^https?:.*/debian/$")
+  list(REMOVE_DUPLICATES urls)
+  list(TRANSFORM urls APPEND pool/main/r/raft/${raft_file})
+  set(${out} ${urls} https://snapshot.debian.org/file/${raft_sha1}
+      https://github.com/cowsql/raft/archive/refs/tags/v${raft_version}.tar.gz PARENT_SCOPE)
+endfunction()
+
+# Sets OUT to what went wrong, or to nothing if ARCHIVE is there with the right checksum.
+function(ballast_raft_download out archive)
+  set(problems "")
+  if(EXISTS ${archive})
+    file(SHA256 ${archive} found)
+    if(NOT found STREQUAL raft_sha256)
+      set(problems "\n  ${archive}: wrong checksum")
+    endif()
+    set(${out} "${problems}" PARENT_SCOPE)
+    return()
+  endif()
+  set(urls ${BALLAST_RAFT_URLS})
+  if(NOT urls)
+    ballast_raft_urls(urls)
+  endif()
+  string(RANDOM suffix)
+  set(partial ${archive}.${suffix})
+  foreach(url IN LISTS urls)
+    file(DOWNLOAD ${url} ${partial} STATUS status INACTIVITY_TIMEOUT 30 TLS_VERIFY ON)
+    list(POP_FRONT status code problem)
+    if(code EQUAL 0)
+      file(SHA256 ${partial} found)
+      if(found STREQUAL raft_sha256)
+        file(RENAME ${partial} ${archive})
+        set(${out} "" PARENT_SCOPE)
+        return()
+      endif()
+      set(problem "wrong checksum")
+    endif()
+    file(REMOVE ${partial})
+    string(APPEND problems "\n  ${url}: ${problem}")
+  endforeach()
+  set(${out} "${problems}" PARENT_SCOPE)
+endfunction()
+
+# The I/O-free part of the library, which is all that we call.
+function(ballast_raft_library target source)
+  set(files byte client configuration convert election entry err heap membership message progress raft random recv
+      recv_append_entries recv_append_entries_result recv_install_snapshot recv_request_vote recv_request_vote_result
+      recv_timeout_now replication restore state timeout tracing trail)
+  list(TRANSFORM files REPLACE ".+" "${source}/src/\\0.c")
+  add_library(${target} STATIC EXCLUDE_FROM_ALL ${files})
+  set_target_properties(${target} PROPERTIES ARCHIVE_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/raft)
+  target_include_directories(${target} SYSTEM PUBLIC ${source}/include)
+  target_compile_options(${target} PRIVATE -w -O2 ${ARGN})
+endfunction()
+
+if(BALLAST_SYSTEM_RAFT)
+  pkg_check_modules(RAFT QUIET IMPORTED_TARGET GLOBAL raft=${raft_version})
+endif()
+if(TARGET PkgConfig::RAFT)
+  add_library(craft ALIAS PkgConfig::RAFT)
+  if(NOT BALLAST_TESTS)
+    return()
+  endif()
+endif()
+
+ballast_raft_download(raft_problems ${BALLAST_DOWNLOADS}/${raft_file})
+if(raft_problems)
+  string(CONCAT raft_problems "The source of C-Raft ${raft_version} is not available:${raft_problems}\n"
+         "Save it as ${BALLAST_DOWNLOADS}/${raft_file}. Its SHA-256 is ${raft_sha256}.")
+  if(NOT TARGET craft)
+    message(FATAL_ERROR "${raft_problems}")
+  endif()
+  message(WARNING "${raft_problems} Until then, tests run without the library's assertions.")
+  return()
+endif()
+
+set(raft_source ${CMAKE_BINARY_DIR}/raft/raft-${raft_version})
+if(NOT EXISTS ${raft_source}/include/raft.h)
+  file(ARCHIVE_EXTRACT INPUT ${BALLAST_DOWNLOADS}/${raft_file} DESTINATION ${CMAKE_BINARY_DIR}/raft)
+endif()
+set(enable_v0 no)
+configure_file(${raft_source}/include/raft.h.in ${raft_source}/include/raft.h @ONLY)
+ballast_raft_library(craft_assert ${raft_source} -UNDEBUG)
+if(NOT TARGET craft)
+  ballast_raft_library(craft ${raft_source} -DNDEBUG)
+  install(FILES ${raft_source}/LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR}/licenses RENAME libraft COMPONENT runtime)
+endif()

@@ -1,0 +1,131 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# Where compilers, libraries and tools come from: Debian 12 and 13 have their own, and any other
+# machine takes them from conda-forge into build/deps/conda, without root. Sourced by lib.sh.
+CONDA_ROOT="$BALLAST_TOP/build/deps/conda"
+DEBIAN_VERSION=$(
+  # shellcheck source=/dev/null
+  . "${BALLAST_OS_RELEASE:-/etc/os-release}" 2>/dev/null && [ "${ID:-}" = debian ] && echo "${VERSION_ID:-}"
+) || true
+
+debian_packages() { awk '!/^#/ && NF { print $1 }' "$@"; }
+conda_packages() { awk '!/^#/ { for (i = 2; i <= NF; ++i) if ($i != "-") print $i }' "$@"; }
+
+# missing_debian_packages LIST...
+missing_debian_packages() {
+  comm -23 <(debian_packages "$@" | sort -u) \
+    <(dpkg-query -W -f '${db:Status-Abbrev} ${Package}\n' 2>/dev/null | awk '$1=="ii"{print $2}' | sort)
+}
+
+may_become_root() {
+  [ "$(id -u)" = 0 ] ||
+    { command -v sudo >/dev/null && { sudo -n true 2>/dev/null || id -nG | grep -qw sudo; }; }
+}
+
+choose_toolchain() {
+  if [ -d "$CONDA_ROOT/conda-meta" ] || [[ ! "$DEBIAN_VERSION" =~ ^1[23]$ ]]; then
+    echo conda
+  elif [ -z "$(missing_debian_packages scripts/packages/build.txt)" ] || may_become_root; then
+    echo debian
+  else
+    echo conda
+  fi
+}
+
+TOOLCHAIN="${BALLAST_TOOLCHAIN:-$(choose_toolchain)}"
+case "$TOOLCHAIN" in
+  debian) PYTHON=/usr/bin/python3 ;; # the interpreter that Debian's modules are installed for
+  conda)
+    PYTHON="$CONDA_ROOT/bin/python3"
+    export PATH="$CONDA_ROOT/bin:$PATH" CMAKE_PREFIX_PATH="$CONDA_ROOT" PKG_CONFIG_LIBDIR="$CONDA_ROOT/lib/pkgconfig:$CONDA_ROOT/share/pkgconfig"
+    export CXXFLAGS="-isystem $CONDA_ROOT/include" LDFLAGS="-L$CONDA_ROOT/lib -Wl,-rpath,$CONDA_ROOT/lib"
+    ;;
+  *) die "BALLAST_TOOLCHAIN must be debian or conda, not '$TOOLCHAIN'" ;;
+esac
+
+# Runs apt-get as root, with sudo if need be.
+apt() {
+  if [ "$(id -u)" = 0 ]; then
+    DEBIAN_FRONTEND=noninteractive apt-get "$@"
+  else
+    sudo DEBIAN_FRONTEND=noninteractive apt-get "$@"
+  fi
+}
+
+install_debian_packages() {
+  local missing
+  mapfile -t missing < <(missing_debian_packages "$@")
+  [ "${#missing[@]}" -gt 0 ] || return 0
+  may_become_root || die "packages are missing. As root, run: apt-get install ${missing[*]}
+Or take everything from conda-forge, which needs no root: export BALLAST_TOOLCHAIN=conda"
+  say "installing Debian packages: ${missing[*]}"
+  apt update -q
+  apt install -y -q --no-install-recommends "${missing[@]}"
+}
+
+conda_program() { command -v micromamba || command -v mamba || command -v conda; }
+
+# conda_install PREFIX PACKAGE...
+conda_install() {
+  local prefix="$1" subcommand=create
+  shift
+  [ ! -d "$prefix/conda-meta" ] || subcommand=install
+  "$(conda_program)" "$subcommand" --yes --quiet --prefix "$prefix" --override-channels --channel conda-forge "$@" >&2
+}
+
+explain_conda() {
+  local lists=(scripts/packages/{build,node}.txt)
+  cat <<TEXT
+./dev takes the compiler and libraries for this machine from conda-forge, and needs micromamba, mamba or conda on PATH.
+Install one of them (no root is needed; see https://mamba.readthedocs.io), and run this command again.
+
+To use your distribution's packages instead, install its counterparts of these Debian packages, and run
+'cmake -B build && cmake --build build':
+
+$(debian_packages "${lists[@]}" | xargs | fold -s -w 116 | sed 's/^/  /')
+TEXT
+}
+
+install_conda_packages() {
+  local installed="$CONDA_ROOT/conda-meta/ballast-packages.txt" missing
+  mapfile -t missing < <(comm -23 <(conda_packages "$@" | sort -u) <(sort "$installed" 2>/dev/null))
+  [ "${#missing[@]}" -gt 0 ] || return 0
+  conda_program >/dev/null || die "$(explain_conda)"
+  say "installing from conda-forge: ${missing[*]}"
+  # The oldest C library that is supported, so that the programs run on this machine whichever it has.
+  conda_install "$CONDA_ROOT" "sysroot_linux-$(uname -m | sed s/x86_64/64/)=2.28" "${missing[@]}" ||
+    die "the packages could not be installed"
+  printf '%s\n' "${missing[@]}" >>"$installed"
+}
+
+# install_packages LIST...: what is missing of these files of scripts/packages.
+install_packages() { "install_${TOOLCHAIN}_packages" "$@"; }
+
+# install_from_conda DIRECTORY PROGRAM PACKAGE...: into build/deps/DIRECTORY, for programs that Debian lacks.
+# Their tests skip themselves without them.
+install_from_conda() {
+  local prefix="$BALLAST_TOP/build/deps/$1" program="$2"
+  shift 2
+  if [ -x "$prefix/bin/$program" ]; then
+    return
+  fi
+  if ! conda_program >/dev/null; then
+    say "neither $program nor micromamba is installed: skipping the tests that need $program"
+  elif ! conda_install "$prefix" "$@"; then
+    rm -rf "$prefix"
+    say "conda-forge's $* could not be installed: skipping the tests that need $program"
+  fi
+}
+
+# unpack DIRECTORY PACKAGE...: of Debian, to build/deps/DIRECTORY, without installing them.
+unpack() {
+  local directory="build/deps/$1"
+  shift
+  [ -d "$directory/usr" ] && return
+  [ -n "$DEBIAN_VERSION" ] || die "this needs Debian, for its packages $*"
+  say "unpacking $*"
+  rm -rf "$directory.new" && mkdir -p "$directory.new"
+  (cd "$directory.new" && apt-get -q download "$@" && for one in *.deb; do dpkg -x "$one" . || exit 1; done) >&2 ||
+    die "$* could not be downloaded"
+  mv "$directory.new" "$directory" # last: says that all is there
+}
