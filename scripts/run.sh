@@ -2,10 +2,10 @@
 # shellcheck shell=bash
 # ./dev bench, sim, chaos, fuzz, docs and clean.
 
-# Names of benchmarks: scripts bench/NAME.sh, else programs NAME_bench.
+# Names of benchmarks: functions bench_NAME of bench/benchmarks.sh, else programs NAME_bench.
 bench_names() {
   {
-    find bench -maxdepth 1 -name '*.sh' -printf '%f\n' | sed 's/\.sh$//'
+    sed -n 's/^bench_\([a-z0-9_]*\)().*/\1/p' bench/benchmarks.sh
     sed -n 's/^ *ballast_binary(\([a-z0-9_]*\)_bench.*/\1/p' bench/CMakeLists.txt
   } | sort -u
 }
@@ -21,11 +21,13 @@ run_bench() {
   bench_names | grep -qxF -e "$name" ||
     die "no benchmark '$name'; there are: $(bench_names | tr '\n' ' ')"
   setup
-  if [ -f "bench/$name.sh" ]; then
-    exec bash "bench/$name.sh" "$@"
+  . bench/benchmarks.sh
+  if declare -F "bench_$name" >/dev/null; then
+    "bench_$name" "$@"
+  else
+    build release "${name}_bench"
+    exec "build/release/bin/${name}_bench" "$@"
   fi
-  build release "${name}_bench"
-  exec "build/release/bin/${name}_bench" "$@"
 }
 
 run_sim() {

@@ -38,7 +38,7 @@ class ClangTidy:
         self.files = files
         self.cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "ballast-clang-tidy"
         self.cache.mkdir(parents=True, exist_ok=True)
-        self._make([PLUGIN, "ballast_protos_generated", "gen/bench/etcd.pb.h"])  # also refreshes the flags
+        self._make([PLUGIN, "ballast_protos_generated", "gen/bench/metadata/etcd.pb.h"])  # also refreshes the flags
         known = compile_flags(top, build)
         default = [f"-I{top}", "-isystem", "gen", *(f"-isystem{path}" for path in build.glob("raft/*/include"))]
         self.flags = {file: known.get(file, default + ([] if file.suffix == ".c" else ["-std=c++20", "-xc++"]))

@@ -30,8 +30,8 @@ def mypy(files: list[Path]) -> str:
     config = BUILD / "lint/mypy.ini"
     config.parent.mkdir(parents=True, exist_ok=True)
     untyped = sorted({Path(name).stem for name in EXEMPT if name.endswith(".py")})
-    config.write_text(f"[mypy]\nmypy_path = tests/harness\n[mypy-{','.join(untyped)}]\nfollow_imports = skip\n"
-                      "ignore_missing_imports = True\n")
+    config.write_text(f"[mypy]\nmypy_path = tests/harness:bench/common\n[mypy-{','.join(untyped)}]\n"
+                      "follow_imports = skip\nignore_missing_imports = True\n")
     command = [PYTHON, "-m", "mypy", "--strict", "--scripts-are-modules", f"--config-file={config}",
                f"--cache-dir={config.with_name('mypy')}"]
     # One run for each directory, because two of them can have modules with the same name.

@@ -1,0 +1,63 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Benchmarks on machines in network namespaces: creates the machines, runs the parts and prints their tables."""
+
+import argparse
+import contextlib
+import json
+import signal
+import sys
+import tempfile
+import time
+from pathlib import Path
+from typing import Any, Callable, Iterator
+
+from hosts import enter_namespaces
+from local_cluster import poll_until
+from machines import TIMEOUT_SECONDS, Machine, has_designed_voters
+from paths import BINARIES
+from s3_requests import ACCESS_KEY, SECRET_KEY
+
+FOUNDER = {"BALLASTD_ACCESS_KEY": ACCESS_KEY, "BALLASTD_SECRET_KEY": SECRET_KEY, "BALLASTD_BUCKETS": "bench"}
+Rows = list[dict[str, Any]]
+
+
+@contextlib.contextmanager
+def new_machines(arguments: argparse.Namespace, names: str) -> Iterator[list[Machine]]:
+    with tempfile.TemporaryDirectory(prefix="ballast-bench-", dir=arguments.directory) as directory:
+        machines = [Machine(name, Path(directory), BINARIES, in_memory=False) for name in names]
+        try:
+            yield machines
+        finally:
+            for machine in machines:
+                machine.kill()
+
+
+def wait_settled(machines: list[Machine]) -> None:
+    def settled() -> bool:
+        time.sleep(0.3)
+        return (has_designed_voters(machines[0].nodes()) and
+                machines[0].run("ballast", "status", "--check").returncode == 0)
+    poll_until(settled, TIMEOUT_SECONDS, "the cluster has its voters and copies")
+
+
+def print_table(part: str, rows: Rows) -> None:
+    columns = list(rows[0])[1:]
+    print(f"\n| {' | '.join([part, *columns])} |\n{'|---' * (len(columns) + 1)}|")
+    for row in rows:
+        print(f"| {' | '.join([row['case'], *(f'{row[column]:.2f}' for column in columns)])} |", flush=True)
+
+
+def run_parts(parts: dict[str, Callable[[argparse.Namespace], Rows]], arguments: argparse.Namespace) -> None:
+    """Runs the selected parts in network namespaces, and prints their tables or JSON."""
+    arguments.directory = arguments.directory.resolve()
+    if reason := enter_namespaces():
+        sys.exit(f"this benchmark needs network namespaces: {reason}")
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that the directories are removed
+    results = {}
+    for name, part in parts.items():
+        if arguments.only in (None, name):
+            results[name] = part(arguments)
+            if not arguments.json:
+                print_table(name, results[name])
+    if arguments.json:
+        print(json.dumps(results, indent=1))

@@ -1,0 +1,221 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The stores of ./dev bench scale, each on machines of its own. All sync before they acknowledge."""
+
+import argparse
+import contextlib
+import http.client
+import os
+import re
+import shlex
+import subprocess
+import time
+from pathlib import Path
+from typing import Iterator
+from xml.etree import ElementTree
+
+from local_cluster import poll_until
+from machines import TIMEOUT_SECONDS, Machine, Word, start_s3gateway, start_separate_programs
+from namespaces import new_machines, wait_settled
+from paths import BINARIES, TOP
+from s3_requests import presigned
+
+KEYS = ("GK" + "0123456789ab" * 2, "0123456789abcdef" * 4)  # Garage accepts only this form
+PREVIOUS_BINARIES = Path(os.environ.get("BALLAST_PREVIOUS_BIN", TOP / "build/releases/a0fa220/build/release/bin"))
+BUCKET = "bench"
+GARAGE_CONFIGURATION = """metadata_dir = "{disk}/metadata"
+data_dir = "{disk}/data"
+metadata_fsync = true
+data_fsync = true
+replication_factor = {copies}
+rpc_bind_addr = "{host}:3901"
+rpc_public_addr = "{host}:3901"
+rpc_secret = "{secret}"
+[s3_api]
+api_bind_addr = "{host}:9000"
+s3_region = "us-east-1"
+"""
+
+
+class Store:
+    """One disk on each machine. All requests go to the first machine."""
+
+    name: str
+    binaries: Path
+
+    def __init__(self, machines: list[Machine], arguments: argparse.Namespace) -> None:
+        self.machines = machines
+        self.arguments = arguments
+        self.address = f"{machines[0].host}:9000"
+        for machine in machines:
+            machine.environment["PATH"] = f"{self.binaries.resolve()}:/usr/bin:/usr/sbin"
+
+    def launch(self, machine: Machine) -> None:
+        """Starts the machine's process and does not wait for it."""
+        raise NotImplementedError
+
+    def set_up(self) -> None:
+        """Starts a new store."""
+        for machine in self.machines:
+            self.launch(machine)
+
+    def reclaim(self) -> None:
+        """Ends the grace period of deleted objects, if the store has a command for that."""
+
+    def request(self, method: str, path: str, body: bytes = b"", **query: str) -> bytes:
+        url = presigned(self.address, method, path, KEYS, **query).removeprefix(f"http://{self.address}")
+        with contextlib.closing(http.client.HTTPConnection(self.address, timeout=TIMEOUT_SECONDS)) as connection:
+            connection.request(method, url, body)
+            response = connection.getresponse()
+            content = response.read()
+        if response.status != 200:
+            raise http.client.HTTPException(f"{self.name}: {method} {path}: {response.status} {content[:500]!r}")
+        return content
+
+    def retry(self, method: str, path: str, body: bytes = b"") -> bytes:
+        """Repeats a request until the store has started."""
+        end = time.monotonic() + self.arguments.start_seconds
+        while True:
+            try:
+                return self.request(method, path, body)
+            except (OSError, http.client.HTTPException):
+                if time.monotonic() > end or any(process.poll() is not None for process in self._processes()):
+                    raise
+                time.sleep(0.005)
+
+    def count(self, bucket: str) -> int:
+        count, query = 0, {"list-type": "2"}
+        while True:
+            page = ElementTree.fromstring(self.request("GET", f"/{bucket}", b"", **query))
+            count += len(page.findall("{*}Contents"))
+            if page.findtext("{*}IsTruncated") != "true":
+                return count
+            query["continuation-token"] = page.findtext("{*}NextContinuationToken", "")
+
+    def check_count(self, bucket: str, expected: int) -> None:
+        if (count := self.count(bucket)) != expected:
+            raise RuntimeError(f"{self.name}: bucket {bucket} has {count:,} objects instead of {expected:,}")
+
+    def restart_seconds(self, path: str) -> float:
+        """From kill -9 to the first successful GET of `path`."""
+        begin = time.monotonic()
+        for machine in self.machines:
+            machine.kill()
+            self.launch(machine)
+        self.retry("GET", path)
+        return time.monotonic() - begin
+
+    def memory_bytes(self) -> int:
+        """The anonymous resident memory of all processes."""
+        statuses = "".join(Path(f"/proc/{process.pid}/status").read_text() for process in self._processes())
+        return 1024 * sum(map(int, re.findall(r"RssAnon:\s*(\d+)", statuses)))
+
+    def disk_bytes(self) -> dict[str, int]:
+        """The allocated bytes of the first disk under ".", and those of each directory in it."""
+        # du also fails if a file is deleted while it runs, so its status is ignored.
+        lines = subprocess.run(["du", "--block-size=1", "--max-depth=1"], cwd=self.machines[0].disks[0],
+                               capture_output=True, text=True).stdout.splitlines()
+        return {name.removeprefix("./"): int(size) for size, name in (line.split("\t") for line in lines)}
+
+    def _processes(self) -> list[subprocess.Popen[bytes]]:
+        return [process for machine in self.machines for process in machine.processes.values()]
+
+
+class PreviousBallast(Store):
+    name, binaries = "a0fa220", PREVIOUS_BINARIES
+
+    def launch(self, machine: Machine, *flags: Word) -> None:
+        machine.launch("--access-key", KEYS[0], "--secret-key", KEYS[1], *flags)
+
+    def reclaim(self) -> None:
+        self.machines[0].output("ballast", "free")
+
+
+class Ballast(PreviousBallast):
+    name, binaries = "ballast", BINARIES
+
+    def launch(self, machine: Machine, *flags: Word) -> None:
+        super().launch(machine, *flags, *shlex.split(self.arguments.ballastd_flags))
+
+    def set_up(self) -> None:
+        first, *others = self.machines
+        if others and self.arguments.separate_programs:
+            start_separate_programs(self.machines)
+            first.output("ballast", "key", "create", "--id", KEYS[0], "--secret", KEYS[1])
+            start_s3gateway(first)
+            return
+        self.launch(first)
+        first.wait_serving()
+        for machine in others:
+            machine.start("--join", first.invite(), *shlex.split(self.arguments.ballastd_flags))
+        if others:
+            wait_settled(self.machines)
+
+    def count(self, bucket: str) -> int:
+        """From the usage counters, because listing millions of objects takes minutes."""
+        return int(self.machines[0].query("bucket", "usage", bucket)["buckets"][0].get("objects", 0))
+
+
+class Minio(Store):
+    """On three machines it uses 2+1 erasure coding."""
+
+    name, binaries = "minio", TOP / "build/deps/minio/bin"
+
+    def launch(self, machine: Machine) -> None:
+        disks = [f"{peer.url if self.machines[1:] else ''}{peer.disks[0]}" for peer in self.machines]
+        # Without MINIO_CI_CD, a cluster refuses directories on the root file system.
+        machine.spawn("minio", "minio", "server", *disks, env={
+            "MINIO_ROOT_USER": KEYS[0], "MINIO_ROOT_PASSWORD": KEYS[1], "MINIO_UPDATE": "off", "MINIO_BROWSER": "off",
+            **({"MINIO_CI_CD": "1"} if self.machines[1:] else {})})
+
+    def set_up(self) -> None:
+        super().set_up()
+        for machine in self.machines:
+            poll_until(lambda: "API: " in machine.log("minio") + (machine.home / "minio.out").read_text(),
+                       TIMEOUT_SECONDS, f"MinIO serves on {machine}")
+
+
+class Garage(Store):
+    """With one copy on each machine, and with fsync, which is off by default."""
+
+    name, binaries = "garage", TOP / "build/deps/garage/bin"
+
+    def launch(self, machine: Machine) -> None:
+        machine.spawn("garage", "garage", "server", env={"RUST_LOG": "warn"})  # by default it logs every request
+
+    def set_up(self) -> None:
+        for machine in self.machines:
+            configuration = machine.home / "garage.toml"
+            configuration.write_text(GARAGE_CONFIGURATION.format(
+                disk=machine.disks[0], host=machine.host, copies=len(self.machines), secret=KEYS[1]))
+            machine.environment["GARAGE_CONFIG_FILE"] = str(configuration)
+        super().set_up()
+        first = self.machines[0]
+        for machine in self.machines:
+            poll_until(lambda: machine.run("garage", "status").returncode == 0, TIMEOUT_SECONDS, "Garage serves")
+            node = machine.output("garage", "node", "id", "--quiet").strip()
+            if machine is not first:
+                first.output("garage", "node", "connect", node)
+            first.output("garage", "layout", "assign", "--zone", machine.name, "--capacity", "1T", node.split("@")[0])
+        first.output("garage", "layout", "apply", "--version", "1")
+        first.output("garage", "key", "import", "--yes", *KEYS)
+        first.output("garage", "key", "allow", "--create-bucket", KEYS[0])
+
+
+STORES: dict[str, type[Store]] = {kind.name: kind for kind in (Ballast, PreviousBallast, Minio, Garage)}
+
+
+@contextlib.contextmanager
+def new_store(name: str, arguments: argparse.Namespace, hosts: int = 1) -> Iterator[Store]:
+    """A running store with the empty bucket BUCKET. After a failure, the exception has the end of its logs."""
+    with new_machines(arguments, "abc"[:hosts]) as machines:
+        store = STORES[name](machines, arguments)
+        try:
+            store.set_up()
+            store.retry("PUT", "/ready")
+            store.retry("PUT", "/ready/object", bytes(16 << 10))
+            store.request("PUT", f"/{BUCKET}")
+            yield store
+        except Exception as error:
+            for program in machines[0].processes:
+                error.add_note(machines[0].log(program)[-2000:])
+            raise

@@ -1,0 +1,163 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What versioning and encryption cost: ./dev bench features [--only PART] [--quick] [--json]
+
+One ballastd with default settings runs in a network namespace, on this machine's disk. wrk sends presigned requests
+to a bucket with the feature and to one without, in alternating order. A ratio is the median of the ratios of pairs.
+
+  versioning  PUTs that replace existing keys, in a versioned bucket and an unversioned one.
+  history     GET of one key and ListObjectsV2 of its bucket, when that key has 100,000 versions and when it has one.
+  encryption  PUT and GET in a bucket whose default is SSE-S3, and in one without encryption."""
+
+import argparse
+import contextlib
+import http.client
+import json
+import os
+import signal
+import statistics
+import subprocess
+import sys
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import Callable
+
+from hosts import enter_namespaces
+from machines import TIMEOUT_SECONDS, Machine
+from namespaces import FOUNDER, Rows, new_machines, print_table
+from paths import TOP, WRK
+from s3_requests import WRK_SCRIPT, presigned
+
+SIZES = {"1 KiB": (1 << 10, 32, 2000), "4 MiB": (4 << 20, 4, 64)}  # bytes, connections, keys
+VERSIONING = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
+ENCRYPTION = (b"<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault><SSEAlgorithm>AES256"
+              b"</SSEAlgorithm></ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>")
+WRK_PATHS = """
+local paths, sent, method, body = {}, 0
+function init(arguments)
+  method = arguments[1]
+  body = method == "PUT" and string.rep("x", tonumber(arguments[2])) or nil
+  for line in io.lines(arguments[3]) do paths[#paths + 1] = line end
+end
+function request()
+  sent = sent + 1
+  return wrk.format(method, paths[sent % #paths + 1], nil, body)
+end
+"""
+
+
+class Store:
+    def __init__(self, machine: Machine, arguments: argparse.Namespace) -> None:
+        self.machine = machine
+        self.arguments = arguments
+        (machine.home / "load.lua").write_text(WRK_SCRIPT + WRK_PATHS)
+
+    def sign(self, method: str, path: str, **query: str) -> str:
+        return str(presigned(f"{self.machine.host}:9000", method, path, **query)).removeprefix(self.machine.url)
+
+    def put(self, paths: list[str], body: bytes = b"") -> None:
+        def send(share: list[str]) -> None:
+            with contextlib.closing(http.client.HTTPConnection(self.machine.host, 9000, TIMEOUT_SECONDS)) as connection:
+                for path in share:
+                    connection.request("PUT", path, body)
+                    response = connection.getresponse()
+                    if (content := response.read()) or response.status != 200:
+                        raise RuntimeError(f"PUT {path}: {response.status} {content!r}")
+
+        with ThreadPoolExecutor(16) as pool:
+            list(pool.map(send, (paths[first::16] for first in range(16))))
+
+    def create(self, bucket: str, setting: str = "", document: bytes = b"") -> None:
+        self.put([self.sign("PUT", f"/{bucket}")])
+        if setting:
+            self.put([self.sign("PUT", f"/{bucket}", **{setting: ""})], document)
+
+    def rate(self, method: str, paths: list[str], size: int, connections: int, seconds: int) -> float:
+        home = self.machine.home
+        (home / "paths").write_text("\n".join(paths))
+        self.machine.output("ballast", "free")  # so that a turn does not pay for the deletions of earlier ones
+        os.sync()
+        output = subprocess.run(
+            [WRK / "bin/wrk", "--threads=1", f"--connections={connections}", f"--duration={seconds}s", "--timeout=60s",
+             f"--script={home}/load.lua", self.machine.url, "--", method, str(size), home / "paths"],
+            env={"LD_LIBRARY_PATH": ":".join(map(str, WRK.glob("lib/*-linux-*")))}, stdout=subprocess.PIPE, text=True,
+            check=True).stdout
+        result = json.loads(output.splitlines()[-1])
+        if result["errors"] or not result["requests"]:
+            raise RuntimeError(f"{method} of {size} bytes: {output}")
+        return float(result["requests"] / result["us"] * 1e6)
+
+    def compare(self, case: str, method: str, sides: list[list[str]], size: int, connections: int) -> Rows:
+        """`sides` has the paths without the feature, then those with it."""
+        rates: list[list[float]] = [[], []]
+        for pair in range(self.arguments.rounds):
+            for side in (0, 1) if pair % 2 == 0 else (1, 0):
+                rates[side].append(self.rate(method, sides[side], size, connections, self.arguments.seconds))
+        ratios = [with_it / without for without, with_it in zip(*rates)]
+        return [{"case": case, "without_per_s": statistics.median(rates[0]), "with_per_s": statistics.median(rates[1]),
+                 "ratio": statistics.median(ratios), "lowest": min(ratios), "highest": max(ratios)}]
+
+    def compare_buckets(self, buckets: list[str], methods: list[str]) -> Rows:
+        rows = []
+        for name, (size, connections, count) in SIZES.items():
+            paths = {method: [[self.sign(method, f"/{bucket}/{size}-{key}") for key in range(count)]
+                              for bucket in buckets] for method in ("GET", "PUT")}
+            self.put(sum(paths["PUT"], []), bytes(size))
+            for method in methods:
+                rows += self.compare(f"{method} {name}", method, paths[method], size, connections)
+        return rows
+
+
+def versioning(store: Store) -> Rows:
+    store.create("versioned", "versioning", VERSIONING)
+    return store.compare_buckets(["bench", "versioned"], ["PUT"])
+
+
+def history(store: Store) -> Rows:
+    buckets = ["short", "longs"]
+    for bucket, versions in zip(buckets, (1, store.arguments.versions)):
+        store.create(bucket, "versioning", VERSIONING)
+        store.put([store.sign("PUT", f"/{bucket}/{key:03}") for key in range(1000) if key != 500], bytes(1024))
+        store.put([store.sign("PUT", f"/{bucket}/500")] * versions, bytes(1024))
+    return (store.compare("GET", "GET", [[store.sign("GET", f"/{bucket}/500")] for bucket in buckets], 0, 32) +
+            store.compare("list 1,000 keys", "GET",
+                          [[store.sign("GET", f"/{bucket}", **{"list-type": "2"})] for bucket in buckets], 0, 4))
+
+
+def encryption(store: Store) -> Rows:
+    store.create("encrypted", "encryption", ENCRYPTION)
+    return store.compare_buckets(["bench", "encrypted"], ["GET", "PUT"])
+
+
+PARTS: dict[str, Callable[[Store], Rows]] = {"versioning": versioning, "history": history, "encryption": encryption}
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--only", choices=PARTS)
+    parser.add_argument("--rounds", type=int, default=5, help="pairs of measurements")
+    parser.add_argument("--seconds", type=int, default=2, help="of each measurement")
+    parser.add_argument("--versions", type=int, default=100_000, help="of the key in the part 'history'")
+    parser.add_argument("--directory", type=Path, default=TOP / "build", help="on the disk to use")
+    parser.add_argument("--quick", action="store_true", help="one short round, to check that it runs")
+    parser.add_argument("--json", action="store_true")
+    arguments = parser.parse_args()
+    if arguments.quick:
+        arguments.rounds, arguments.seconds, arguments.versions = 1, 1, 1000
+    arguments.directory = arguments.directory.resolve()
+    if reason := enter_namespaces():
+        sys.exit(f"this benchmark needs network namespaces: {reason}")
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that the directories are removed
+    results = {}
+    for name, part in PARTS.items():
+        if arguments.only in (None, name):
+            with new_machines(arguments, "a") as (machine,):
+                machine.start(env=FOUNDER)
+                results[name] = part(Store(machine, arguments))
+            if not arguments.json:
+                print_table(name, results[name])
+    if arguments.json:
+        print(json.dumps(results, indent=1))
+
+
+if __name__ == "__main__":
+    main()
