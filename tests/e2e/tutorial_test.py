@@ -1,0 +1,77 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs the commands that the tutorial, the README and the page on the separate programs print.
+
+A page marks a block for a test with a word after the language, as in ```sh tutorial. The tests start the servers
+themselves, on free ports, where the pages use ./dev.
+"""
+
+import os
+import re
+import shlex
+import subprocess
+import sys
+import unittest
+
+from cluster_case import BINARIES, CALL_SECONDS, TOP, ClusterCase, poll_until
+from store_case import BALLASTD, StoreCase
+
+
+def commands(page, word):
+    blocks = re.findall(rf"^```sh {word}\n(.*?)^```$", (TOP / page).read_text(), re.M | re.S)
+    assert blocks, f"{page} has no block marked {word}"
+    return "".join(blocks)
+
+
+def run_script(script, environment):
+    """Returns the standard output of a script whose every command must succeed."""
+    run = subprocess.run(["bash", "-euxo", "pipefail", "-c", script], cwd=TOP, env=environment, text=True,
+                         stdin=subprocess.DEVNULL, capture_output=True, timeout=CALL_SECONDS, check=False)
+    assert run.returncode == 0, run.stdout[-2000:] + run.stderr[-4000:]
+    return run.stdout
+
+
+class BallastdPagesTest(StoreCase):
+
+    def test_every_command_of_the_tutorial_works(self):
+        page = "docs/start/tutorial.md"
+        self.start("bash", "-c", commands(page, "serve").replace("./dev serve", "exec ballastd"))
+        environment = {**self.environment, **{f"AWS_{name}": value for name, value in self.exported.items()}}
+        environment["PATH"] = f"{BINARIES}:{os.environ['PATH']}"
+        *script, return_disk = commands(page, "tutorial").splitlines()
+
+        output = run_script("\n".join(script), environment)
+        self.assertIn("any 2 directories", output.splitlines()[0])
+        self.assertIn("\nfirst draft\n", output)
+        self.assertIn("erasure-coded as 2+2", output)
+        poll_until(lambda: re.match(r"DEGRADED.*disk2", self.call("ballast", "status")), 10, "the loss of the disk")
+
+        run_script(f"cd ~/ballast-tutorial; {return_disk}", environment)
+        poll_until(lambda: "4 alive" in self.call("ballast", "status"), 10, "the return of the disk")
+
+    def test_the_gateway_prints_what_the_readme_shows(self):
+        shown = re.search(r"^```sh gateway\n.*?^```json\n(.*?)^```$", (TOP / "README.md").read_text(), re.M | re.S)
+        environment = {**self.environment, "TMPDIR": str(self.scratch)}
+        self.assertEqual(run_script(commands("README.md", "gateway"), environment), shown[1])
+
+    def test_the_readmes_grpc_client_reads_an_s3_object(self):
+        self.start(BALLASTD, "disk", "--buckets", "photos")
+        self.s3().put_object(Bucket="photos", Key="README.md", Body=b"stored through S3")
+        script = commands("README.md", "python").replace("./dev python", f"{shlex.quote(sys.executable)} -B")
+        script = script.replace("127.0.0.1:7400", self.addresses["BALLAST_CLUSTER"])
+        environment = {**self.environment, "BALLAST_PYTHON_STUBS": str(self.scratch / "stubs"),
+                       "PATH": os.environ["PATH"]}
+        self.assertEqual(run_script(script, environment), "stored through S3")
+
+
+class SeparateProgramsPageTest(ClusterCase):
+
+    def test_every_command_for_the_local_cluster_works(self):
+        script = commands("docs/operations/separate_programs.md", "cluster")
+        script = script.replace("python3 tests/harness/local_cluster.py", shlex.join(
+            [sys.executable, "-B", "tests/harness/local_cluster.py", "--folder", str(self.cluster.folder)]))
+        output = run_script(script, {**self.cluster.environment(), "PATH": f"{BINARIES}:{os.environ['PATH']}"})
+        self.assertIn("refused\n", output)
+
+
+if __name__ == "__main__":
+    unittest.main()
