@@ -1,0 +1,15 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# ./dev site: the manual as a searchable site. mkdocs.yml has its navigation, and site_hooks.py its checks.
+
+# Builds build/site. Fails on a broken link or anchor, and on a page that is missing from the navigation.
+build_site() {
+  install_packages scripts/packages/docs.txt
+  "$PYTHON" -B -m mkdocs build --strict
+}
+
+run_site() {
+  [ $# = 0 ] || die "site takes no arguments"
+  build_site
+  say "open build/site/index.html; search needs a web server: python3 -m http.server --bind 127.0.0.1 -d build/site"
+}
