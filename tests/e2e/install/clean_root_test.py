@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Installs in a clean Debian 12: from the tarball, from the .deb, and from a clone of the last commit."""
+"""Installs in a clean Debian 12 and 13: from the tarball, from the .deb, and from a clone of the last commit."""
 
 import os
 import re
@@ -13,7 +13,8 @@ from store_case import StoreCase
 
 @unittest.skipUnless(os.environ.get("BALLAST_FULL"), "needs ./dev test --full")
 @unittest.skipUnless(os.geteuid() == 0 and shutil.which("debootstrap"), "needs root and debootstrap")
-class CleanRootTest(StoreCase):
+class Debian12Test(StoreCase):
+    VERSION = 12
     TIMEOUT_SECONDS = 3600
 
     def start_service(self, root):
@@ -27,7 +28,7 @@ class CleanRootTest(StoreCase):
         return self.s3(key, secret)
 
     def test_packages_store_files_and_removal_keeps_them(self):
-        root = DebianRoot(self.scratch / "root")
+        root = DebianRoot(self.scratch / "root", self.VERSION)
         for package in self.make_packages():
             shutil.copy(package, root.path / "tmp")
         root.run("tar -xf /tmp/*.tar.gz -C /opt")
@@ -51,7 +52,8 @@ class CleanRootTest(StoreCase):
         self.stop()
 
     def test_dev_serve_works_in_a_fresh_clone(self):
-        root = DebianRoot(self.scratch / "root", cache=output("ccache", "--get-config", "cache_dir").strip())
+        cache = output("ccache", "--get-config", "cache_dir").strip()
+        root = DebianRoot(self.scratch / "root", self.VERSION, cache)
         output("git", "clone", "--bare", "--depth=1", f"file://{TOP}", root.path / "srv/ballast.git")
         root.run("apt-get update; apt-get install -y --no-install-recommends git; "
                  "git clone file:///srv/ballast.git /opt/ballast")
@@ -66,6 +68,10 @@ class CleanRootTest(StoreCase):
         self.start(*root.command("cd /srv; exec /opt/ballast/dev serve one two", **environment))
         root.run("test -d /srv/one/chunkserver; test -d /srv/two/chunkserver")
         self.stop()
+
+
+class Debian13Test(Debian12Test):
+    VERSION = 13
 
 
 if __name__ == "__main__":

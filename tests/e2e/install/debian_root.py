@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A minimal Debian 12 in a directory, made by debootstrap from this machine's package mirror. Needs root."""
+"""A minimal Debian 12 or 13 in a directory, made by debootstrap from this machine's package mirror. Needs root."""
 
 import shutil
 import subprocess
@@ -8,7 +8,7 @@ from pathlib import Path
 
 from cluster_case import TOP
 
-ARCHIVE = TOP / "build/deps/clean-root.tar"
+CODENAMES = {12: "bookworm", 13: "trixie"}
 
 # The mounts exist only in the command's own namespace, so removing the directory cannot reach through them.
 ENTER = """
@@ -28,37 +28,41 @@ def output(*command):
     return done.stdout
 
 
-def mirrors():
-    """The URI of each Debian 12 suite in this machine's apt sources."""
+def mirrors(codename):
+    """The URI of each suite of a release: where this machine gets that suite of its own release."""
     lines = output("apt-get", "indextargets", "--format", "$(CODENAME) $(REPO_URI)", "Created-By: Packages",
                    "Origin: Debian", "Component: main").splitlines()
-    return {suite: uri for suite, uri in map(str.split, lines)
-            if suite in ("bookworm", "bookworm-updates", "bookworm-security")}
+    found = {codename + suffix: uri for suite, uri in map(str.split, lines) for suffix in ("", "-updates", "-security")
+             if suite.removesuffix(suffix) in CODENAMES.values()}
+    if codename not in found:
+        raise AssertionError("apt knows no mirror of Debian: run apt-get update")
+    return found
 
 
-def make_archive():
-    if "bookworm" not in mirrors():
-        raise AssertionError("apt knows no mirror of Debian 12: run apt-get update")
+def make_archive(codename, archive):
+    archive.parent.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="ballast-root-") as scratch:
-        output("unshare", "--mount", "debootstrap", "--variant=minbase", "--include=ca-certificates", "bookworm",
-               f"{scratch}/root", mirrors()["bookworm"])
-        output("tar", "-cf", f"{ARCHIVE}.new", "--exclude=*.deb", "-C", f"{scratch}/root", ".")
-    Path(f"{ARCHIVE}.new").rename(ARCHIVE)
+        output("unshare", "--mount", "debootstrap", "--variant=minbase", "--include=ca-certificates", codename,
+               f"{scratch}/root", mirrors(codename)[codename])
+        output("tar", "-cf", f"{archive}.new", "--exclude=*.deb", "-C", f"{scratch}/root", ".")
+    Path(f"{archive}.new").rename(archive)
 
 
 class DebianRoot:
     """Shares the machine's network, and its compiler cache if `cache` names it."""
 
-    def __init__(self, path, cache=""):
+    def __init__(self, path, version, cache=""):
         self.path, self.cache = path, cache
-        if not ARCHIVE.exists():
-            make_archive()
+        codename = CODENAMES[version]
+        archive = TOP / f"build/deps/clean-root-{codename}.tar"
+        if not archive.exists():
+            make_archive(codename, archive)
         (path / "var/cache/ccache").mkdir(parents=True)
-        output("tar", "--numeric-owner", "-xf", ARCHIVE, "-C", path)
+        output("tar", "--numeric-owner", "-xf", archive, "-C", path)
         for name in ("etc/hosts", "etc/resolv.conf"):
             shutil.copy(f"/{name}", path / name)
         (path / "etc/apt/sources.list").write_text(
-            "".join(f"deb {uri} {suite} main\n" for suite, uri in mirrors().items()))
+            "".join(f"deb {uri} {suite} main\n" for suite, uri in mirrors(codename).items()))
         (path / "etc/apt/apt.conf.d/90host").write_text(
             output("apt-config", "dump", "Acquire::http", "Acquire::Check-Date", "Acquire::Check-Valid-Until"))
         (path / "etc/dpkg/dpkg.cfg.d/no-sync").write_text("force-unsafe-io\n")
