@@ -7,7 +7,7 @@
 #   docker-compose -f docker-compose.cluster.yml exec node1 ballast status
 x-node: &node
   image: ${BALLAST_IMAGE:-ballast}
-  build: .
+  pull_policy: never  # node1 builds it
   restart: unless-stopped
   stop_grace_period: 30s
   security_opt: ["no-new-privileges:true"]
@@ -25,24 +25,28 @@ x-node: &node
     retries: 5
     start_period: 60s
 
+# /var/tmp buffers large uploads. It is a volume because overlayfs has no O_TMPFILE before Linux 6.10.
 services:
   node1:
     <<: *node
+    build: .
     hostname: node1
     ports: ["9000:9000", "127.0.0.1::9001"]  # the console gets a free port
-    volumes: ["node1:/data"]
+    volumes: ["node1:/data", /var/tmp]
 
   node2:
     <<: *node
+    depends_on: [node1]  # only for the image
     hostname: node2
     ports: ["9001:9000"]
-    volumes: ["node2:/data"]
+    volumes: ["node2:/data", /var/tmp]
 
   node3:
     <<: *node
+    depends_on: [node1]
     hostname: node3
     ports: ["9002:9000"]
-    volumes: ["node3:/data"]
+    volumes: ["node3:/data", /var/tmp]
 
 volumes:
   node1:

@@ -43,5 +43,9 @@ resources:
 nodeSelector: {}
 tolerations: []
 
-# More environment variables for ballastd, as in a container's `env`.
+# More environment variables for ballastd, as in a container's `env`. With BALLASTD_TLS_CERTIFICATE, the probes use HTTPS.
 extraEnv: []
+# More volumes, such as certificates and key files, as in a pod's `volumes` and a container's `volumeMounts`.
+# The names `data` and `tmp` are taken. docs/operations/cluster.md has an example.
+extraVolumes: []
+extraVolumeMounts: []

@@ -2,16 +2,25 @@
 """The compose file, the Helm chart and the Debian service form clusters. Their commands and environments run on
 machines in namespaces, without a container engine, Kubernetes or systemd. The first two also cover --peers."""
 
+import contextlib
+import http.client
 import os
 import re
+import shutil
+import ssl
 import unittest
+from pathlib import Path
 
+import boto3
 import yaml
+from botocore.config import Config
+from botocore.exceptions import ClientError
 
 import machines_case
 from cluster_case import TOP
-from helm_chart import needs_helm, pod_environment, render
-from machines import health, publish
+from helm_chart import documented_values, needs_helm, pod_environment, render
+from hosts import run
+from machines import TIMEOUT_SECONDS, health, publish
 from machines_case import NOBODY, MachinesCase, can_change_user, contents, full_only, wipe
 from s3_load import ACCESS_KEY, BUCKET, SECRET_KEY, s3_client
 
@@ -41,7 +50,7 @@ class ComposeTest(MachinesCase):
 
     def test_1_secrets_have_no_default_and_each_node_has_its_own_volume_and_port(self):
         for name, service in self.SERVICES.items():
-            self.assertEqual((service["hostname"], service["volumes"]), (name, [f"{name}:/data"]))
+            self.assertEqual((service["hostname"], service["volumes"]), (name, [f"{name}:/data", "/var/tmp"]))
             for variable in ("BALLASTD_CLUSTER_SECRET", "BALLASTD_SECRET_KEY"):
                 self.assertRegex(service["environment"][variable], r"^\$\{\w+:\?[^}]*\}$")
         self.assertEqual(len({service["ports"][0] for service in self.SERVICES.values()}), 3)
@@ -143,6 +152,110 @@ class HelmPodsTest(MachinesCase):
         self.assertEqual(pod.nodes()[name]["id"], node_id)
         self.wait_for_redundancy(pod)
         self.load.verify(pod)
+
+
+@full_only
+@needs_helm
+@unittest.skipUnless(can_change_user(), "needs root")
+class HelmVolumesTest(MachinesCase):
+    """The manual's example of TLS and a key file, with the chart's user, mounts and file modes."""
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.pods = [cls.machine(f"ballast-{number}") for number in range(4)]
+        publish({f"{pod}.ballast-nodes.storage.svc.cluster.local": pod.host for pod in cls.pods})
+        cls.secrets = Path("/run/kubernetes-secrets")
+        for name in ("ballast-tls", "ballast-encryption"):
+            (cls.secrets / name).mkdir(parents=True)
+        (cls.secrets / "ballast-encryption/master.key").write_text(os.urandom(32).hex() + "\n")
+        cls.certificate = str(cls.secrets / "ballast-tls/tls.crt")
+        run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj",
+            "/CN=ballast", "-addext", "subjectAltName=" + ",".join(f"IP:{pod.host}" for pod in cls.pods),
+            "-out", cls.certificate, "-keyout", cls.secrets / "ballast-tls/tls.key")
+
+    def volume_directory(self, pod, volume, group):
+        """As the kubelet makes it: owned by root and the fsGroup, with a Secret's files behind symbolic links."""
+        directory = pod.disks[0].with_name(volume["name"])
+        if not directory.exists():
+            directory.mkdir()
+            os.chown(directory, 0, group)
+            directory.chmod(0o2775)
+            if secret := volume.get("secret"):
+                for file in shutil.copytree(self.secrets / secret["secretName"], directory / "..data").iterdir():
+                    os.chown(file, 0, group)
+                    file.chmod(secret["defaultMode"])
+                    (directory / file.name).symlink_to(f"..data/{file.name}")
+        return directory
+
+    def start(self, pods, **values):
+        objects = render(**documented_values(), **values)
+        spec = objects["StatefulSet", "ballast"]["spec"]["template"]["spec"]
+        [container], context = spec["containers"], spec["securityContext"]
+        volumes = {volume["name"]: volume for volume in spec["volumes"]}
+        for pod in pods:
+            os.chown(pod.disks[0], 0, context["fsGroup"])
+            pod.disks[0].chmod(0o2775)
+            script = [f"mount --bind -o ro {path} {path}" for path in ("/tmp", "/var/tmp")]  # readOnlyRootFilesystem
+            for mount in container["volumeMounts"][1:]:
+                source = self.volume_directory(pod, volumes[mount["name"]], context["fsGroup"])
+                script.append(f"mount --bind --mkdir -o {'ro' if mount.get('readOnly') else 'rw'} {source} "
+                              f"{mount['mountPath']}")
+            script.append(f"exec setpriv --reuid={context['runAsUser']} --regid={context['runAsGroup']} "
+                          '--clear-groups --pdeathsig=KILL -- "$@"')
+            pod.spawn("ballastd", "unshare", "--mount", "sh", "-ec", "\n".join(script), "sh",
+                      *(word.replace("/data", str(pod.disks[0])) for word in container["args"]),
+                      env={**self.programs_for_all_users(), **pod_environment(objects, pod.name)})
+        for pod in pods:
+            pod.wait_serving()
+            for probe in ("startupProbe", "livenessProbe", "readinessProbe"):
+                self.wait_for(f"the {probe} of {pod} passes", lambda: self.passes(pod, container[probe]["httpGet"]))
+
+    def connect(self, pod):
+        return http.client.HTTPSConnection(pod.host, 9000, timeout=TIMEOUT_SECONDS,
+                                           context=ssl.create_default_context(cafile=self.certificate))
+
+    def passes(self, pod, probe):
+        self.assertEqual(probe["scheme"], "HTTPS")
+        with contextlib.closing(self.connect(pod)) as connection:
+            connection.request("GET", probe["path"])
+            return connection.getresponse().status == 200
+
+    def client(self, pod, secret=SECRET_KEY):
+        return boto3.client("s3", endpoint_url=f"https://{pod.host}:9000", verify=self.certificate,
+                            region_name="us-east-1", aws_access_key_id=ACCESS_KEY, aws_secret_access_key=secret,
+                            config=Config(signature_version="s3v4", proxies={}))
+
+    def test_1_pods_serve_https_and_encrypt_with_the_key_file(self):
+        self.start(self.pods[:3])
+        self.wait_for_voters(self.pods[:3])
+        self.client(self.pods[0]).put_object(Bucket=BUCKET, Key="a", Body=b"text", ServerSideEncryption="AES256")
+        self.assertEqual(self.client(self.pods[1]).get_object(Bucket=BUCKET, Key="a")["Body"].read(), b"text")
+        self.pods[0].output("ballast", "encryption", "status", "--encryption-key-file",
+                            self.secrets / "ballast-encryption/master.key")
+
+    def test_2_uploads_beyond_the_memory_budget_use_the_temporary_volume(self):
+        pod = self.pods[0]
+
+        def open_files():
+            return pod.run("ls", "-l", f"/proc/{pod.processes['ballastd'].pid}/fd").stdout
+
+        url = self.client(pod).generate_presigned_url("put_object", {"Bucket": BUCKET, "Key": "large"})
+        for _ in range(24):
+            connection = self.enterContext(contextlib.closing(self.connect(pod)))
+            connection.request("PUT", url.partition(":9000")[2], bytes(2 << 20), {"Content-Length": str(64 << 20)})
+        self.wait_for("an upload is in a file", open_files, lambda files: "/var/tmp/#" in files)
+
+    def test_3_new_secrets_apply_after_a_rolling_restart(self):
+        values = {"secretKey": "the-new-secret-key", "clusterSecret": "the new secret of this cluster"}
+        for pod in reversed(self.pods[:3]):
+            pod.stop()
+            self.start([pod], **values)
+        self.start(self.pods[3:], **values)
+        for pod in self.pods:
+            client = self.client(pod, values["secretKey"])
+            self.assertEqual(client.get_object(Bucket=BUCKET, Key="a")["Body"].read(), b"text")
+            self.assertRaisesRegex(ClientError, "SignatureDoesNotMatch", self.client(pod).list_buckets)
 
 
 @unittest.skipUnless(can_change_user(), "needs root")

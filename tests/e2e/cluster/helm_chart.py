@@ -2,6 +2,7 @@
 """Runs helm on the chart in packaging/helm."""
 
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -27,12 +28,18 @@ def helm(*arguments, **values):
                               capture_output=True)
 
 
-def render(release="ballast", **values):
+def render(release="ballast", *flags, **values):
     """The chart's objects by (kind, name)."""
-    done = helm("template", release, **values)
+    done = helm("template", release, *flags, **values)
     if done.returncode != 0:
         raise AssertionError(done.stderr)
     return {(item["kind"], item["metadata"]["name"]): item for item in yaml.safe_load_all(done.stdout) if item}
+
+
+def documented_values():
+    """The manual's example of TLS and a key file."""
+    return yaml.safe_load(re.search(r"(?s)```yaml\n(extraEnv:.*?)```",
+                                    (TOP / "docs/operations/cluster.md").read_text())[1])
 
 
 def pod_environment(objects, pod_name):

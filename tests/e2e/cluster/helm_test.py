@@ -1,11 +1,51 @@
 # SPDX-License-Identifier: Apache-2.0
 """The Helm chart as helm renders it. deployment_test.py runs its pods, without Kubernetes."""
 
+import base64
+import http.server
+import json
 import re
+import threading
 import unittest
 
 from cluster_case import TOP
-from helm_chart import helm, needs_helm, pod_environment, render
+from helm_chart import VALUES, documented_values, helm, needs_helm, pod_environment, render
+
+PROBES = ("startupProbe", "livenessProbe", "readinessProbe")
+
+
+def pod_template(*flags, **values):
+    return render("ballast", *flags, **values)["StatefulSet", "ballast"]["spec"]["template"]
+
+
+def checksum(*flags, **values):
+    return pod_template(*flags, **values)["metadata"].get("annotations", {}).get("checksum/secret")
+
+
+class KubernetesApi(http.server.BaseHTTPRequestHandler):
+    """As much of an API server as `helm template --dry-run=server` needs to look up the server's `secrets`."""
+
+    KINDS = {"v1": ["Secret", "Service"], "apps/v1": ["StatefulSet"], "policy/v1": ["PodDisruptionBudget"]}
+
+    def do_GET(self):
+        documents = {"/version": {"major": "1", "minor": "30", "gitVersion": "v1.30.0"}, "/api": {"versions": ["v1"]},
+                     "/apis": {"groups": [{"name": name, "versions": [{"groupVersion": f"{name}/v1", "version": "v1"}]}
+                                          for name in ("apps", "policy")]}}
+        for version, kinds in self.KINDS.items():
+            documents[f"/apis/{version}" if "/" in version else "/api/v1"] = {"groupVersion": version, "resources": [
+                {"name": f"{kind.lower()}s", "kind": kind, "namespaced": True, "verbs": ["get"]} for kind in kinds]}
+        for name, data in self.server.secrets.items():
+            documents[f"/api/v1/namespaces/storage/secrets/{name}"] = {
+                "apiVersion": "v1", "kind": "Secret",
+                "data": {key: base64.b64encode(value.encode()).decode() for key, value in data.items()}}
+        path = self.path.partition("?")[0]
+        self.send_response(200 if path in (*documents, "/openapi/v2") else 404)  # the latter is an empty protobuf
+        self.send_header("Content-Type", "application/json")
+        self.end_headers()
+        self.wfile.write(json.dumps(documents[path]).encode() if path in documents else b"")
+
+    def log_message(self, *_):
+        pass
 
 
 @needs_helm
@@ -19,12 +59,14 @@ class HelmTest(unittest.TestCase):
         [cls.container] = cls.pod["containers"]
 
     def test_lint_finds_nothing(self):
-        done = helm("lint", "--strict")
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        for values in ({}, documented_values(), {"existingSecret": "mine", "metrics": {"enabled": False}}):
+            done = helm("lint", "--strict", **values)
+            self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
     def test_missing_or_unsafe_values_are_refused(self):
         for name, value in (("image", ""), ("clusterSecret", ""), ("clusterSecret", "short"), ("secretKey", ""),
-                            ("secretKey", "short"), ("replicas", 2), ("antiAffinity", "none")):
+                            ("secretKey", "short"), ("replicas", 2), ("antiAffinity", "none"),
+                            ("extraVolumes", [{"name": "tmp"}]), ("extraVolumeMounts", [{"name": "tls"}])):
             done = helm("template", "ballast", **{name: value})
             self.assertNotEqual(done.returncode, 0, name)
             self.assertIn(name, done.stderr)
@@ -57,8 +99,9 @@ class HelmTest(unittest.TestCase):
         ports = {port["name"]: port["containerPort"] for port in self.container["ports"]}
         [published] = self.objects["Service", "ballast"]["spec"]["ports"]
         self.assertEqual(ports[published["targetPort"]], 9000)
-        for probe, route in (("startupProbe", "live"), ("livenessProbe", "live"), ("readinessProbe", "ready")):
-            self.assertEqual(self.container[probe]["httpGet"], {"path": f"/minio/health/{route}", "port": "s3"})
+        for probe, route in zip(PROBES, ("live", "live", "ready")):
+            self.assertEqual(self.container[probe]["httpGet"],
+                             {"path": f"/minio/health/{route}", "port": "s3", "scheme": "HTTP"})
 
     def test_prometheus_is_told_the_metrics_port_unless_metrics_are_disabled(self):
         self.assertEqual(pod_environment(self.objects, "ballast-0")["BALLASTD_METRICS_ADDRESS"], ":9740")
@@ -71,9 +114,47 @@ class HelmTest(unittest.TestCase):
         context = self.pod["securityContext"]
         self.assertEqual((context["runAsNonRoot"], context["runAsUser"], context["fsGroup"]), (True, user, user))
         self.assertEqual(self.container["securityContext"]["capabilities"], {"drop": ["ALL"]})
-        [mount], [claim] = self.container["volumeMounts"], self.stateful_set["volumeClaimTemplates"]
+        [mount, _], [claim] = self.container["volumeMounts"], self.stateful_set["volumeClaimTemplates"]
         self.assertEqual(mount["name"], claim["metadata"]["name"])
         self.assertTrue(self.container["args"][-1].startswith(mount["mountPath"] + "/"))
+
+    def test_the_temporary_directory_is_writable_and_on_disk(self):
+        self.assertNotIn("TMPDIR", pod_environment(self.objects, "ballast-0"))
+        self.assertIn({"name": "tmp", "mountPath": "/var/tmp"}, self.container["volumeMounts"])
+        self.assertEqual(self.pod["volumes"], [{"name": "tmp", "emptyDir": {}}])
+
+    def test_a_change_of_any_key_replaces_the_pods(self):
+        sums = [checksum(), *(checksum(**{name: VALUES[name] + "2"})
+                              for name in ("clusterSecret", "accessKey", "secretKey"))]
+        self.assertEqual(len(set(sums)), 4)
+        self.assertEqual(checksum(metrics={"enabled": False}), sums[0])
+
+    def test_an_existing_secret_has_a_checksum_if_helm_can_read_it(self):
+        self.assertIsNone(checksum(existingSecret="mine"))
+        server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), KubernetesApi)
+        threading.Thread(target=server.serve_forever).start()
+        self.addCleanup(server.server_close)
+        self.addCleanup(server.shutdown)
+
+        def checksum_with(**secrets):
+            server.secrets = secrets
+            return checksum("--dry-run=server", f"--kube-apiserver=http://127.0.0.1:{server.server_port}",
+                            existingSecret="mine", clusterSecret="", secretKey="")
+
+        keys = self.objects["Secret", "ballast"]["stringData"]
+        self.assertIsNone(checksum_with(other=keys))
+        self.assertEqual(checksum_with(mine={**keys, "unrelated": "key"}), checksum())
+        self.assertNotIn(checksum_with(mine={**keys, "secret-key": "another-secret"}), (None, checksum()))
+
+    def test_extra_volumes_are_mounted_and_a_certificate_switches_the_probes_to_https(self):
+        values = documented_values()
+        pod = pod_template(**values)["spec"]
+        [container] = pod["containers"]
+        self.assertEqual(pod["volumes"], self.pod["volumes"] + values["extraVolumes"])
+        self.assertEqual(container["volumeMounts"], self.container["volumeMounts"] + values["extraVolumeMounts"])
+        self.assertEqual([container[probe]["httpGet"]["scheme"] for probe in PROBES], ["HTTPS"] * 3)
+        [plain] = pod_template(extraEnv=[{"name": "BALLASTD_TLS_CERTIFICATE", "value": ""}])["spec"]["containers"]
+        self.assertEqual(plain["readinessProbe"], self.container["readinessProbe"])
 
     def test_secrets_are_only_in_the_secret(self):
         for secret in ("cluster-secret", "secret-key"):

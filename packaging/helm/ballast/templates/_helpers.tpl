@@ -27,3 +27,25 @@ labelSelector:
   matchLabels:
     {{- include "ballast.selector" . | nindent 4 }}
 {{- end -}}
+
+{{- /* HTTPS if extraEnv gives ballastd a certificate. */ -}}
+{{- define "ballast.scheme" -}}
+{{- $scheme := "HTTP" -}}
+{{- range .Values.extraEnv -}}
+{{- if and (eq .name "BALLASTD_TLS_CERTIFICATE") (or .value .valueFrom) -}}
+{{- $scheme = "HTTPS" -}}
+{{- end -}}
+{{- end -}}
+{{- $scheme -}}
+{{- end -}}
+
+{{- /* Empty if existingSecret cannot be read: it does not exist yet, or helm has no connection to the cluster. */ -}}
+{{- define "ballast.secretChecksum" -}}
+{{- if not .Values.existingSecret -}}
+{{- list .Values.clusterSecret .Values.accessKey .Values.secretKey | toJson | sha256sum -}}
+{{- else -}}
+{{- with (lookup "v1" "Secret" .Release.Namespace .Values.existingSecret).data -}}
+{{- list (get . "cluster-secret" | b64dec) (get . "access-key" | b64dec) (get . "secret-key" | b64dec) | toJson | sha256sum -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}

@@ -2,6 +2,8 @@
 {{- $name := include "ballast.name" . }}
 {{- $suffix := include "ballast.addressSuffix" . }}
 {{- $secret := .Values.existingSecret | default $name }}
+{{- $checksum := include "ballast.secretChecksum" . }}
+{{- $scheme := include "ballast.scheme" . }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -22,10 +24,16 @@ spec:
     metadata:
       labels:
         {{- include "ballast.labels" . | nindent 8 }}
-      {{- if .Values.metrics.enabled }}
+      {{- if or $checksum .Values.metrics.enabled }}
       annotations:
+        {{- with $checksum }}
+        # Pods read the Secret only when they start, so a change has to replace them.
+        checksum/secret: {{ quote . }}
+        {{- end }}
+        {{- if .Values.metrics.enabled }}
         prometheus.io/scrape: "true"
         prometheus.io/port: {{ .Values.metrics.port | quote }}
+        {{- end }}
       {{- end }}
     spec:
       automountServiceAccountToken: false
@@ -93,16 +101,16 @@ spec:
             {{- end }}
           # S3 opens once the cluster has formed, which may wait an hour for other pods.
           startupProbe:
-            httpGet: {path: /minio/health/live, port: s3}
+            httpGet: {path: /minio/health/live, port: s3, scheme: {{ $scheme }}}
             periodSeconds: 5
             failureThreshold: 720
           livenessProbe:
-            httpGet: {path: /minio/health/live, port: s3}
+            httpGet: {path: /minio/health/live, port: s3, scheme: {{ $scheme }}}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: /minio/health/ready, port: s3}
+            httpGet: {path: /minio/health/ready, port: s3, scheme: {{ $scheme }}}
             periodSeconds: 5
             timeoutSeconds: 5
           securityContext:
@@ -112,6 +120,16 @@ spec:
           resources: {{ toJson .Values.resources }}
           volumeMounts:
             - {name: data, mountPath: /data}
+            - {name: tmp, mountPath: /var/tmp}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+      volumes:
+        # Uploads beyond the memory budget are buffered here. It is on the node's disk: a tmpfs would count as memory.
+        - {name: tmp, emptyDir: {}}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data
