@@ -2,10 +2,11 @@
 # One image for every program of Ballast: ballastd, shardctl, master, chunkserver, gateway, s3gateway and ballast.
 #
 #   ./dev image --compile     compiles them in the image; the same as: docker build --tag ballast .
-#   ./dev image               takes them from build/release/bin of this machine, if it is a Debian 12
+#   ./dev image               takes them from build/release/bin on Debian 12, and compiles them in the image elsewhere
 #
-# Builds with Docker's classic builder and with BuildKit. Packages come from the sources that the base
-# image names, at build time only; at run time nothing is fetched from anywhere.
+# Builds with Docker's classic builder and with BuildKit. Packages, and the source of C-Raft (cmake/raft.cmake), come
+# from the mirror that the base image names, at build time only; at run time nothing is fetched from anywhere.
+# BASE must be a Debian 12, whose libraries docker/runtime_packages.txt lists.
 ARG BASE=debian:bookworm-slim
 
 FROM ${BASE} AS build

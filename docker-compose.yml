@@ -17,12 +17,12 @@
 # The profile `replicated` is another cluster, in which any machine may be lost: three shard controllers,
 # three masters, five chunk servers. Its client starts them:
 #
-#   docker-compose up --detach replicated
-#   docker-compose run --rm replicated ballast status
+#   docker-compose --profile replicated up --detach replicated
+#   docker-compose --profile replicated run --rm replicated ballast status
 #   docker-compose --profile replicated down
 x-ballast: &ballast
   image: ${BALLAST_IMAGE:-ballast}
-  build: .
+  pull_policy: never  # the service `image` builds it
   restart: unless-stopped
   stop_grace_period: 30s
   security_opt: ["no-new-privileges:true"]
@@ -51,6 +51,8 @@ x-shardctl-of-three: &shardctl-of-three
   healthcheck:
     <<: *health
     test: [CMD, ballast, health, "127.0.0.1:7400"]
+  depends_on: &built
+    image: {condition: service_completed_successfully}
 
 x-shardctl-voters: &shardctl-voters
   BALLAST_SHARDCTL_VOTERS: 1=shardctl-a:7400,2=shardctl-b:7400,3=shardctl-c:7400
@@ -87,6 +89,13 @@ x-chunkserver-environment: &chunkserver-environment
   BALLAST_CHUNKSERVER_SHARDCTL: shardctl-a:7400,shardctl-b:7400,shardctl-c:7400
 
 services:
+  # Builds the image if there is none, and exits. Every other service depends on it through the shard controllers.
+  image:
+    <<: *ballast
+    build: .
+    restart: "no"
+    command: ["true"]
+
   shardctl:
     <<: *ballast
     command: [shardctl]
@@ -97,6 +106,7 @@ services:
     healthcheck:
       <<: *health
       test: [CMD, ballast, health, "127.0.0.1:7400"]
+    depends_on: *built
     volumes: ["shardctl:/data"]
 
   master1:
@@ -183,6 +193,7 @@ services:
       BALLAST_S3GATEWAY_CLUSTER: shardctl:7400
       BALLAST_S3GATEWAY_METRICS_ADDRESS: 0.0.0.0:9740
     ports: ["${BALLAST_S3_PORT:-9000}:9000", "127.0.0.1::9001"]  # the console gets a free port
+    volumes: [/var/tmp]  # buffers large uploads; overlayfs has no O_TMPFILE before Linux 6.10
     depends_on:
       shardctl: {condition: service_healthy}
       master1: {condition: service_healthy}
@@ -196,7 +207,7 @@ services:
     environment:
       BALLAST_CLUSTER: shardctl:7400
     working_dir: /files
-    volumes: ["${BALLAST_FILES:-.}:/files:ro"]
+    volumes: ["${BALLAST_FILES:-.}:/files:ro", /var/tmp]
     depends_on:
       shardctl: {condition: service_healthy}
       master1: {condition: service_healthy}
@@ -287,7 +298,7 @@ services:
     environment:
       BALLAST_CLUSTER: shardctl-a:7400,shardctl-b:7400,shardctl-c:7400
     working_dir: /files
-    volumes: ["${BALLAST_FILES:-.}:/files:ro"]
+    volumes: ["${BALLAST_FILES:-.}:/files:ro", /var/tmp]
     depends_on:
       <<: *three-shardctl
       master-a: {condition: service_healthy}

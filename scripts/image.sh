@@ -11,7 +11,7 @@ prebuilt_image() {
   context=$(mktemp -d)
   mkdir "$context/prebuilt" "$context/console"
   cp console/{package.json,package-lock.json,.npmrc} "$context/console"
-  cp -r Dockerfile dev cmake docker "$context"
+  cp -r Dockerfile dev docker scripts "$context"
   for program in $(programs); do
     strip -o "$context/prebuilt/$program" "$folder/$program" || status=1
   done
@@ -21,18 +21,28 @@ prebuilt_image() {
   [ "$status" = 0 ] || die "the image could not be built"
 }
 
+has_toolchain_of_image() { [ "$TOOLCHAIN" = debian ] && [ "$DEBIAN_VERSION" = 12 ]; }
+
+# runs_in_image DIRECTORY: whether the image has the libraries of these programs, which this machine has built.
+# CMake links a shared libraft where one is installed, as from Debian 12's backports.
+runs_in_image() { has_toolchain_of_image && [[ "$(readelf --dynamic "$1/ballastd")" != *libraft.so* ]]; }
+
 # run_image [--compile] [ARGUMENTS OF docker build...]
 run_image() {
-  command -v docker >/dev/null || die "docker is not installed: apt-get install docker.io"
+  command -v docker >/dev/null || die "docker is not installed (Debian's package is docker.io)"
   if [ "${1:-}" = --compile ]; then
     shift
-    docker build --tag "$IMAGE" "$@" .
-    return
+  else
+    if has_toolchain_of_image; then
+      setup
+      # shellcheck disable=SC2046
+      build release $(programs)
+    fi
+    if runs_in_image build/release/bin; then
+      prebuilt_image build/release/bin "$@"
+      return
+    fi
+    say "this machine's libraries differ from those of the image (Debian 12): compiling in the image"
   fi
-  grep -q '^VERSION_CODENAME=bookworm' /etc/os-release ||
-    die "this machine is not Debian 12, so its programs do not run in the image: ./dev image --compile"
-  setup
-  # shellcheck disable=SC2046
-  build release $(programs)
-  prebuilt_image build/release/bin "$@"
+  docker build --tag "$IMAGE" "$@" .
 }

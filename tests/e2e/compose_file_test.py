@@ -2,6 +2,7 @@
 """Dockerfile, docker-compose.yml and the image's entry point, checked without an engine: what they name
 exists, and what the programs need is there. Run by Debian's Python, for its python3-yaml."""
 
+import os
 import re
 import shutil
 import subprocess
@@ -29,12 +30,44 @@ def help_text(*command):
                           capture_output=True, check=True).stdout
 
 
+def shell(script, *arguments, **environment):
+    """Runs it with the functions of ./dev image."""
+    return subprocess.run(["bash", "-euc", f". scripts/lib.sh; . scripts/image.sh; {script}", "bash", *arguments],
+                          cwd=TOP, env={**os.environ, **environment}, text=True, capture_output=True)
+
+
+def copied_paths():
+    return [source for line in re.findall(r"^COPY (?!--from)(.*)$", read("Dockerfile"), re.M)
+            for source in line.split()[:-1]]
+
+
+class BothComposeFilesTest(unittest.TestCase):
+    FILES = [yaml.safe_load(read(name))["services"] for name in ("docker-compose.yml", "docker-compose.cluster.yml")]
+
+    def test_one_service_builds_the_image_before_any_other_needs_it(self):
+        """Compose 1.29 ignores pull_policy, and builds or pulls in the order of the dependencies."""
+        def needed(services, name):
+            return {name}.union(*(needed(services, other) for other in services[name].get("depends_on", ())))
+
+        for services in self.FILES:
+            [builder] = [name for name, service in services.items() if "build" in service]
+            self.assertNotIn("profiles", services[builder])
+            for name, service in services.items():
+                self.assertEqual((service["image"], service["pull_policy"]), (services[builder]["image"], "never"))
+                self.assertIn(builder, needed(services, name), name)
+
+    def test_services_that_upload_have_a_volume_for_temporary_files(self):
+        services = {**self.FILES[0], **self.FILES[1]}
+        for name in ("s3gateway", "client", "replicated", *self.FILES[1]):
+            self.assertIn("/var/tmp", services[name]["volumes"], name)
+
+
 class ComposeFileTest(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
         cls.file = yaml.safe_load(read("docker-compose.yml"))
-        cls.services = cls.file["services"]
+        cls.services = {name: service for name, service in cls.file["services"].items() if name != "image"}
         cls.clients = ("client", "replicated")
         cls.servers = {n: s for n, s in cls.services.items() if n not in (*cls.clients, "s3gateway")}
         cls.clusters = [{n for n, s in cls.servers.items() if s.get("profiles") == profiles}
@@ -132,7 +165,7 @@ class ComposeFileTest(unittest.TestCase):
     def test_nothing_is_privileged_and_only_s3_is_published(self):
         self.assertEqual(self.services["s3gateway"]["ports"], ["${BALLAST_S3_PORT:-9000}:9000", "127.0.0.1::9001"])
         self.assertIn("--listen TEXT=0.0.0.0:9000", help_text("s3gateway"))
-        for name, service in self.services.items():
+        for name, service in self.file["services"].items():
             self.assertEqual(service["cap_drop"], ["ALL"], name)
             self.assertIn("no-new-privileges:true", service["security_opt"], name)
             if name != "s3gateway":
@@ -153,9 +186,11 @@ class DockerfileTest(unittest.TestCase):
         self.assertIn("runtime_packages.txt", run)
 
     def test_packages_of_the_image_are_those_that_the_programs_name(self):
+        if shell('runs_in_image "$1"', BINARIES).returncode != 0:
+            self.skipTest("the programs were not built with the libraries of Debian 12")
         listed = {line for line in read("docker/runtime_packages.txt").splitlines()
                   if line and not line.startswith("#")}
-        paths = dict(re.findall(r"^\s+(\S+) \([^)]*x86-64[^)]*\) => (\S+)$", subprocess.run(
+        paths = dict(re.findall(r"^\s+(\S+) \([^)]*64[^)]*\) => (\S+)$", subprocess.run(
             ["/sbin/ldconfig", "-p"], text=True, capture_output=True, check=True).stdout, re.M))
         libraries = set()
         for program in self.programs():
@@ -179,8 +214,7 @@ class DockerfileTest(unittest.TestCase):
 
     @staticmethod
     def programs():
-        return subprocess.run(["bash", "-euc", ". scripts/lib.sh; programs"], cwd=TOP, text=True,
-                              capture_output=True, check=True).stdout.split()
+        return shell("programs").stdout.split()
 
     def test_it_runs_as_a_user_without_rights_on_a_volume_of_its_own(self):
         run = read("Dockerfile").split("FROM ${BASE}\n")[1]
@@ -194,9 +228,38 @@ class DockerfileTest(unittest.TestCase):
         self.assertIn(".git", ignored)
 
     def test_what_is_copied_exists(self):
-        for line in re.findall(r"^COPY (?!--from)(.*)$", read("Dockerfile"), re.M):
-            for source in line.split()[:-1]:
-                self.assertTrue((TOP / source).exists(), source)
+        for source in copied_paths():
+            self.assertTrue((TOP / source).exists(), source)
+
+
+class DevImageTest(unittest.TestCase):
+    """./dev image, with shell functions in place of docker and the build."""
+
+    def run_image(self, distribution, version, toolchain, *arguments, library="libc.so.6"):
+        """The lines that the functions print: their arguments, and for a prebuilt image the files of its context."""
+        with tempfile.NamedTemporaryFile("w") as release:
+            print(f"ID={distribution}\nVERSION_ID={version}", file=release, flush=True)
+            done = shell(f"""setup() {{ :; }}; build() {{ echo build; }}; readelf() {{ echo "[{library}]"; }}
+                strip() {{ touch "$2"; }}
+                docker() {{ echo docker "$@"; [ "${{!#}}" = . ] || find "${{!#}}" -printf '%P\\n'; }}
+                run_image "$@" """, *arguments,
+                         BALLAST_OS_RELEASE=release.name, BALLAST_TOOLCHAIN=toolchain, BALLAST_IMAGE="mine")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return done.stdout.splitlines()
+
+    def test_debian_12_gives_docker_its_programs_and_all_that_the_dockerfile_copies(self):
+        built, command, *context = self.run_image("debian", 12, "debian", "--quiet")
+        self.assertEqual(built, "build")
+        self.assertRegex(command, r"^docker build --build-arg BINARIES=prebuilt --tag mine --quiet /")
+        wanted = {source.rstrip("/") for source in copied_paths() if source != "."}
+        self.assertLessEqual(wanted | {"prebuilt/ballastd", "prebuilt/ballast"}, set(context))
+
+    def test_other_libraries_mean_compiling_in_the_image(self):
+        compiled = "docker build --tag mine --quiet ."
+        for machine in (("debian", 13, "debian"), ("debian", 12, "conda"), ("fedora", 12, "conda"),
+                        ("debian", 12, "debian", "--compile")):
+            self.assertEqual(self.run_image(*machine, "--quiet"), [compiled], machine)
+        self.assertEqual(self.run_image("debian", 12, "debian", "--quiet", library="libraft.so.0"), ["build", compiled])
 
 
 class EntryPointTest(unittest.TestCase):

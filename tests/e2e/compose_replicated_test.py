@@ -74,7 +74,7 @@ class ReplicatedTest(unittest.TestCase):
     @classmethod
     def start_with_dependencies(cls, name):
         """As compose does: what is needed by others is healthy before these are started."""
-        needed = list(cls.services[name].get("depends_on", {}))
+        needed = [other for other in cls.services[name]["depends_on"] if other != "image"]
         for other in needed:
             if other not in cls.processes:
                 cls.start_with_dependencies(other)

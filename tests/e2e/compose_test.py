@@ -21,6 +21,9 @@ class ComposeTest(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
+        if subprocess.run(["bash", "-euc", '. scripts/lib.sh; . scripts/image.sh; runs_in_image "$1"', "bash",
+                           BINARIES], cwd=TOP, check=False).returncode != 0:
+            raise unittest.SkipTest("the programs were not built with the libraries of Debian 12")
         try:
             cls.engine = Engine()
             cls.enterClassContext(cls.engine)
