@@ -9,7 +9,6 @@ hooks: [scripts/site_hooks.py]
 theme:
   name: material
   font: false  # no web fonts
-  palette: {primary: blue grey}
   features: [navigation.tabs, search.highlight]
 
 plugins: [search]

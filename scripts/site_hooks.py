@@ -12,6 +12,7 @@
 import logging
 import posixpath
 import re
+from collections import Counter
 from html.parser import HTMLParser
 from pathlib import Path
 from typing import Any, Callable
@@ -30,8 +31,15 @@ FENCE_WITH_WORDS = re.compile(r"^( *```\w+) .*$", re.M)
 log = logging.getLogger("mkdocs.hooks.site")
 
 
-def github_anchor(heading: str, separator: str) -> str:
-    return re.sub(r"[^\w\- ]", "", heading.strip().lower()).replace(" ", separator)
+def github_anchors() -> Callable[[str, str], str]:
+    """Names the headings of one page. Repeated ones end in -1, -2 and so on."""
+    seen: Counter[str] = Counter()
+
+    def anchor(heading: str, separator: str) -> str:
+        name = re.sub(r"[^\w\- ]", "", heading.strip().lower()).replace(" ", separator)
+        seen[name] += 1
+        return name if seen[name] == 1 else f"{name}-{seen[name] - 1}"
+    return anchor
 
 
 def site_path(path: str) -> str:
@@ -56,10 +64,6 @@ def replace_links(page: str, markdown: str, replace: Callable[[str], str]) -> st
             target = posixpath.join(target, "README.md")
         return f"]({replace(target)}{match['anchor'] or ''})"
     return CODE_OR_LINK.sub(one, markdown)
-
-
-def on_config(config: Any) -> None:
-    config["mdx_configs"].setdefault("toc", {})["slugify"] = github_anchor
 
 
 def on_files(files: Any, config: Any) -> None:
@@ -87,7 +91,8 @@ def on_nav(nav: Any, files: Any, **_: Any) -> None:
             log.warning("docs/%s is missing from the nav of mkdocs.yml", file.src_uri)
 
 
-def on_page_markdown(markdown: str, page: Any, **_: Any) -> str:
+def on_page_markdown(markdown: str, page: Any, config: Any, **_: Any) -> str:
+    config["mdx_configs"]["toc"]["slugify"] = github_anchors()
     path = page.file.src_uri
     markdown = replace_links(path, markdown,
                              lambda target: posixpath.relpath(site_path(target), posixpath.dirname(path) or "."))
