@@ -71,7 +71,7 @@ class VersionRightsTest(AccessCase):
         self.assertEqual((len(self.versions(bucket)), len(self.versions(bucket, "user"))), (3, 2))
 
         stored = datetime.datetime(1970, 1, 1) + datetime.timedelta(milliseconds=stored_ms)
-        self.cli("rewind", f"{bucket}/k", "--to", stored.isoformat() + "Z")
+        self.cluster.ballast("rewind", f"{bucket}/k", "--to", stored.isoformat() + "Z")
         self.assertEqual(self.root.get_object(Bucket=bucket, Key="k")["Body"].read(), b"precious")
 
 
