@@ -10,7 +10,7 @@
 #   NAME is shardctl, master1, chunkserver1, chunkserver2, ...
 CLUSTER_FOLDER="$PWD/build/cluster"
 
-cluster() { "$PYTHON" "$BALLAST_TOP/cmake/dev/local_cluster.py" --folder "$CLUSTER_FOLDER" "$@"; }
+cluster() { "$PYTHON" "$BALLAST_TOP/tests/harness/local_cluster.py" --folder "$CLUSTER_FOLDER" "$@"; }
 
 start_cluster() {
   CLUSTER_FOLDER="$1"

@@ -34,14 +34,20 @@ install_node_modules() {
   fi
   cmp -s console/package-lock.json "$stamp" && return
   say "installing the console's npm packages"
-  (cd console && npm ci "${omit[@]}") >&2 || die "npm could not install the console's packages"
+  (cd console && npm ci --prefer-offline "${omit[@]}") >&2 || die "npm could not install the console's packages"
   cp console/package-lock.json "$stamp"
 }
 
+# install_toolchain [LIST...]: the compiler and the libraries, and these lists too.
+install_toolchain() {
+  local lists=(scripts/packages/build.txt "$@")
+  command -v npm >/dev/null || lists+=(scripts/packages/node.txt)
+  [ "$DEBIAN_VERSION" != 13 ] || lists+=(scripts/packages/debian13.txt)
+  install_packages "${lists[@]}"
+}
+
 setup() {
-  install_packages scripts/packages/build.txt
-  # Debian 12 has an older version, so CMake builds the library from its source there.
-  [ "$DEBIAN_VERSION" != 13 ] || install_packages <(echo libraft-dev)
+  install_toolchain
   install_node_modules
 }
 

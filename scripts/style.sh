@@ -6,7 +6,7 @@
 sources() { git ls-files -z --cached --others --exclude-standard -- "$@"; }
 
 run_fmt() {
-  setup
+  install_packages scripts/packages/lint.txt
   case "${1:-}" in
     "") sources '*.cc' '*.h' '*.c' | xargs -0 -P "$(nproc)" -n 20 clang-format -i ;;
     --check)
@@ -35,7 +35,7 @@ check_headers() {
       grep -E "error|warning" && { echo "not self-contained: {}"; exit 1; } || exit 0' sh "${flags[@]}"
 }
 
-# lint_files [FILE...]: all linters on these files, or on all that were added after a0fa220.
+# lint_files [FILE...]: all linters on these files, or on all that were added after release 0.2.
 lint_files() {
   install_packages scripts/packages/lint.txt
   "$PYTHON" -B tests/lint/lint.py "$@"
@@ -49,6 +49,22 @@ lint_everything() {
   local files
   mapfile -d '' -t files < <(sources '*.cc')
   clang_tidy "${files[@]}"
+}
+
+# Files that differ from the upstream branch, or without one from the last commit.
+changed_files() {
+  local base
+  base=$(git merge-base HEAD '@{upstream}' 2>/dev/null) || base=HEAD
+  git diff -z --name-only --diff-filter=d "$base" && git ls-files -z --others --exclude-standard
+}
+
+lint_changes() {
+  local files
+  git rev-parse HEAD >/dev/null || die "check needs a git clone to know what changed; use ./dev lint"
+  mapfile -d '' -t files < <(changed_files)
+  [ "${#files[@]}" -gt 0 ] || return 0
+  "$PYTHON" tests/lint/lint.py --changed "${files[@]}"
+  if [[ " ${files[*]}" = *" console/"* ]]; then lint_console; fi
 }
 
 run_lint() {

@@ -1,77 +1,26 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# ./dev test: stages, each timed; a failed build ends the run, failed tests let the rest run.
+# ./dev test and ./dev check.
+. scripts/console.sh
+. scripts/run.sh
+. scripts/site.sh
+. scripts/stages.sh
+. scripts/test_tools.sh
+. scripts/upgrade.sh
+. scripts/style.sh
 
-STAGES=()
-FAILED=0
-BLOCKED_BY="" # the required stage that failed
-
-# skipped TEXT: a line for the summary. The watchdog adds skipped test cases to the same file.
-skipped() { printf '%s\n' "$1" >>"$BALLAST_SKIPPED"; }
+export UBSAN_OPTIONS="${UBSAN_OPTIONS:-print_stacktrace=1}"
 
 # watched NAME SECONDS COMMAND...: a test outside of ctest, with that limit for each of its cases.
-watched() { "$PYTHON" -B tests/watchdog/watchdog.py "$@"; }
-
-# stage NAME COMMAND...: runs it, notes seconds and outcome. Never call it in a condition or before
-# "||": bash would ignore errexit in the whole stage, and only its last command could fail it.
-stage() {
-  local name="$1" begin=$SECONDS status=0
-  shift
-  if [ -n "$BLOCKED_BY" ]; then
-    skipped "stage '$name': '$BLOCKED_BY' failed"
-    return
-  fi
-  set +e
-  (
-    set -e
-    "$@"
-  )
-  status=$?
-  set -e
-  if [ "$status" = 0 ]; then
-    STAGES+=("$(printf '%6d s  %s' $((SECONDS - begin)) "$name")")
-  else
-    STAGES+=("$(printf '%6d s  %s: FAILED' $((SECONDS - begin)) "$name")")
-    FAILED=$((FAILED + 1))
-  fi
-}
-
-# A stage without which no later one can run.
-required_stage() {
-  local before=$FAILED
-  stage "$@"
-  [ "$FAILED" = "$before" ] || BLOCKED_BY="$1"
-}
-
-# A stage that runs only with --full.
-full_stage() {
-  if [ -n "$BALLAST_FULL" ]; then
-    stage "$@"
-  else
-    skipped "stage '$1': needs ./dev test --full"
-  fi
-}
-
-summary() {
-  say "summary (${SECONDS} s in all)"
-  printf '%s\n' "${STAGES[@]}" >&2
-  sed 's/^/ skipped  /' "$BALLAST_SKIPPED" >&2
-  [ "$FAILED" = 0 ] || die "$FAILED of ${#STAGES[@]} stages failed"
-  if [ -s "$BALLAST_SKIPPED" ]; then
-    printf 'all tests that ran passed; %d skipped\n' "$(wc -l <"$BALLAST_SKIPPED")" >&2
-  else
-    printf 'all tests passed\n' >&2
-  fi
-}
+watched() { "$PYTHON" tests/watchdog/watchdog.py "$@"; }
 
 # tests PRESET [CTEST ARGUMENTS...]
+# Tests on real processes mostly wait, so several share a processor.
 tests() {
   local preset="$1"
   shift
-  export UBSAN_OPTIONS="${UBSAN_OPTIONS:-print_stacktrace=1}"
-  # One more than there are processors: tests on real processes wait for timeouts half of their time.
-  ctest --test-dir "build/$preset" --parallel $(($(nproc) + 1)) --output-on-failure --no-tests=error \
-    "$@" </dev/null
+  ctest --test-dir "build/$preset" --parallel "${BALLAST_TEST_JOBS:-$((2 * $(nproc) + 1))}" --output-on-failure \
+    --no-tests=error "$@" </dev/null
 }
 
 # The fixed seeds once more, where a use after free would show.
@@ -81,76 +30,118 @@ run_sanitized_simulations() {
   watched chunk_sim_test 1800 build/asan-ubsan/tests/chunk_sim_test
 }
 
-# install_s3_clients [all]: what s3_clients_test.py would otherwise pass over.
-install_s3_clients() {
-  install_packages scripts/packages/test.txt
-  if [ "${1:-}" = all ]; then
-    install_packages scripts/packages/full_test.txt
-    unpack docker-registry docker-registry # installed it would start a service
-  fi
-  local folder=build/deps/s3_clients
-  if command -v npm >/dev/null && ! cmp -s tests/e2e/s3_clients.package.json "$folder/package.json"; then
-    rm -rf "$folder" "$folder.new" && mkdir -p "$folder.new"
-    cp tests/e2e/s3_clients.package.json "$folder.new/package.json"
-    if (cd "$folder.new" && npm install --no-audit --no-fund); then
-      mv "$folder.new" "$folder" # last: says that all is there
-    else
-      say "npm could not install its packages: skipping the S3 clients for Node"
-    fi
-  fi
+# run_sanitized_programs [CTEST ARGUMENTS...]: the end-to-end tests on programs with sanitizers. Tests kill processes
+# and expect others to fail, so reports go to files, and any file fails the stage.
+run_sanitized_programs() {
+  local reports="$BALLAST_TOP/build/asan-programs/reports" status=0
+  build asan-programs e2e_programs
+  rm -rf "$reports" && mkdir -m 1777 "$reports"
+  BALLAST_FULL="" BALLAST_TIMEOUT_FACTOR=3 BALLAST_TEST_JOBS="${BALLAST_TEST_JOBS:-$((2 * $(nproc)))}" \
+    tests asan-programs --tests-regex '_e2e$' "$@" || status=$?
+  find "$reports" -type f -exec tail -v -n 100 {} +
+  [ -z "$(ls "$reports")" ] || die "sanitizers reported errors in $reports"
+  return "$status"
 }
 
-# For tests/e2e/cluster/helm_test.py.
-install_helm() {
-  command -v helm >/dev/null || install_from_conda helm helm kubernetes-helm
-}
-
-# All before the build: installing a package invalidates the precompiled headers.
-install_test_tools() {
-  install_packages scripts/packages/lint.txt
-  install_helm
-  install_browser
-  unpack prometheus prometheus # for promtool; installed, it would start a service
-  if [ -n "$BALLAST_FULL" ]; then
-    install_s3_clients all
-    install_from_conda minio minio minio-server minio-client
-    install_from_conda opentofu tofu opentofu
-  else
-    install_s3_clients
-  fi
-}
-
-run_tests() {
-  case "${1:-}" in
-    "") export BALLAST_FULL="" ;;
-    --full) export BALLAST_FULL=1 ;;
-    *) die "test takes nothing or --full, not '$1'" ;;
-  esac
-  for_developers
-  . scripts/console.sh
-  . scripts/run.sh
-  . scripts/style.sh
-  . scripts/upgrade.sh
-  mkdir -p build
-  export BALLAST_SKIPPED="$BALLAST_TOP/build/skipped.txt"
-  : >"$BALLAST_SKIPPED"
-  required_stage "setup" setup
-  stage "test tools" install_test_tools
-  required_stage "build release" build release
+# Runs on the processor time that the tests leave.
+static_checks() {
+  renice -n 19 -p "$BASHPID" >/dev/null
   stage "lint" lint_files
   stage "lint, console" lint_console
-  stage "tests, lint" watched lint_test 300 "$PYTHON" -B tests/lint/lint_test.py
-  stage "tests, release" tests release
-  stage "tests, console" test_console
+  stage "tests, lint" watched lint_test 1800 "$PYTHON" tests/lint/lint_test.py
+  stage "site" build_site
+}
+
+run_all_tests() {
+  required_stage "packages" install_test_packages
+  in_background stage "test tools" download_test_tools
   required_stage "build asan-ubsan" build asan-ubsan
   stage "tests, asan-ubsan (unit)" tests asan-ubsan
-  stage "fuzz" run_fuzz 15
-  full_stage "containers" watched compose_test 3600 "$PYTHON" -B tests/e2e/compose_test.py
+  finish_background
+  required_stage "build release" build release
+  in_background static_checks
+  stage "tests, release" tests release
+  finish_background
+  full_stage "fuzz" run_fuzz 15
+  full_stage "tests, asan-programs" run_sanitized_programs
+  full_stage "containers" watched compose_test 3600 "$PYTHON" tests/e2e/compose_test.py
   full_stage "rolling upgrade" run_rolling_upgrade
   full_stage "long simulations" watched simulations 7200 ./dev sim 1000..3000
   full_stage "simulations, asan-ubsan" run_sanitized_simulations
   full_stage "benches" build release benches
   full_stage "lint of older files" lint_everything
   full_stage "headers alone" check_headers
+}
+
+# run_selected PRESET NAME...: builds and runs what scripts/select_tests.py finds there.
+run_selected() {
+  local preset="$1" selection targets part entries
+  shift
+  selection=$("$PYTHON" scripts/select_tests.py "build/$preset" "$@")
+  [ -n "$selection" ] || return 0
+  FOUND_TESTS=1
+  mapfile -t targets < <(awk '$2 != "-" { print $2 }' <<<"$selection" | sort -u)
+  if [[ " ${targets[*]} " = *" e2e_programs "* ]]; then stage "test tools" download_test_tools; fi
+  [ "${#targets[@]}" = 0 ] || required_stage "build $preset" build "$preset" "${targets[@]}"
+  for part in whole cases; do
+    entries=$(awk -v part="$part" '$3 == part { print $1 }' <<<"$selection" | paste -sd '|')
+    if [ "$part" = cases ]; then local -x BALLAST_CASES="$*"; fi
+    [ -z "$entries" ] || stage "tests, $preset" tests "$preset" --tests-regex "^($entries)\$"
+  done
+}
+
+run_matching_tests() {
+  local preset FOUND_TESTS=""
+  install_test_packages
+  for preset in asan-ubsan release; do
+    build "$preset" build.ninja >/dev/null # updates the list of tests
+    run_selected "$preset" "$@"
+  done
+  [ -n "$FOUND_TESTS" ] || die "no test matches '$*'; ./dev test --list names them"
+}
+
+list_tests() {
+  local preset
+  install_test_packages >&2
+  for preset in asan-ubsan release; do
+    build "$preset" build.ninja >/dev/null
+    "$PYTHON" scripts/select_tests.py "build/$preset" ""
+  done | cut -d ' ' -f 1 | sort
+}
+
+run_tests() {
+  local argument names=()
+  export BALLAST_FULL=""
+  for_developers
+  for argument in "$@"; do
+    case "$argument" in
+      --full) BALLAST_FULL=1 ;;
+      --list) list_tests; return ;;
+      -* | "") die "test takes names of tests, --full or --list, not '$argument'" ;;
+      *) names+=("$argument") ;;
+    esac
+  done
+  begin_stages
+  if [ "${#names[@]}" = 0 ]; then run_all_tests; else run_matching_tests "${names[@]}"; fi
+  summary
+}
+
+check_programs() {
+  required_stage "build ballastd" build release ballastd ballast
+  stage "S3 smoke test" tests release --tests-regex '^s3_smoke_e2e$'
+  stage "format and lint" lint_changes
+}
+
+run_check() {
+  [ $# = 0 ] || die "check takes no arguments"
+  export BALLAST_FULL=""
+  for_developers
+  begin_stages
+  install_test_packages
+  install_node_modules all
+  in_background check_programs
+  required_stage "build asan-ubsan" build asan-ubsan
+  stage "unit tests" tests asan-ubsan
+  finish_background
   summary
 }

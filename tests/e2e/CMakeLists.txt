@@ -14,6 +14,16 @@ ballast_add_test(chaos_e2e LABEL integration TIMEOUT 600
 ballast_add_test(chaos_ballastd_e2e LABEL integration
   COMMAND ${BALLAST_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/disks/store_chaos.py 0.4 --seed 7 --disks 2)
 
+ballast_add_test(console_browser_e2e LABEL integration TIMEOUT 1800
+  COMMAND bash -ec "cd \"$0\" && . scripts/lib.sh && . scripts/console.sh && test_console" ${CMAKE_SOURCE_DIR})
+
+# What the tests of this directory run.
+add_custom_target(e2e_programs)
+add_dependencies(e2e_programs installable check_history record_history)
+if(NOT BALLAST_SANITIZE)
+  add_dependencies(e2e_programs watchdog_sample)
+endif()
+
 # docs/reference/configuration.md is what the programs say.
 ballast_add_test(configuration_doc LABEL integration
   COMMAND ${BALLAST_PYTHON} ${CMAKE_SOURCE_DIR}/scripts/configuration_docs.py --check

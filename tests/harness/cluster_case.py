@@ -34,7 +34,7 @@ BUSY_FACTOR = 10      # how much longer a machine may take that does other work 
 CALL_SECONDS = 900    # ends a command that hangs
 
 
-def poll_until(done, seconds, what, pause_seconds=local_cluster.POLL_SECONDS):
+def poll_until(done, seconds, what, pause_seconds=None):
     """Until done() is true; `seconds` is what an idle machine needs at most."""
     local_cluster.poll_until(done, seconds * BUSY_FACTOR, what, pause_seconds)
 

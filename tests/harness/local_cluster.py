@@ -31,6 +31,7 @@ from pathlib import Path
 TOP = Path(__file__).resolve().parents[2]
 DEFAULT_PORTS = {"shardctl": 7400, "master": 7500, "chunkserver": 7600, "s3gateway": 9000}
 POLL_SECONDS = 0.02
+POLL_SECONDS_MAX = 0.5
 
 
 class ClusterError(Exception):
@@ -67,26 +68,43 @@ def _port_is_free(port, address="127.0.0.1"):
     return True
 
 
+_RESERVATIONS = []
+
+
+def _reserve(port):
+    """Keeps the port from all later callers, in any process, for as long as this one lives."""
+    lock = socket.socket(socket.AF_UNIX)
+    try:
+        lock.bind(f"\0ballast-test-port-{port}")
+    except OSError:
+        lock.close()
+        return False
+    _RESERVATIONS.append(lock.detach())
+    return True
+
+
 def free_ports(count, address="127.0.0.1"):
-    """So many in a row that are free now, below the range that the kernel gives to outgoing connections, so that
-    nobody takes one while its process is down."""
+    """So many in a row that are free now and reserved, below the range that the kernel gives to outgoing
+    connections, so that nobody takes one while its process is down."""
     tries = 10_000 // count
     offset = random.randrange(tries)
     for step in range(tries):
         first = 20_000 + (offset + step) % tries * count
         ports = range(first, first + count)
-        if all(_port_is_free(port, address) for port in ports):
+        if all(_port_is_free(port, address) and _reserve(port) for port in ports):
             return ports
     raise ClusterError(f"no {count} free ports in a row at {address}")
 
 
-def poll_until(done, seconds, what, pause_seconds=POLL_SECONDS):
-    """Calls done() until it is true; raises when `seconds` have passed."""
-    end = time.monotonic() + seconds
+def poll_until(done, seconds, what, pause_seconds=None):
+    """Calls done() until it is true; raises when `seconds` have passed. Unless the caller chooses the pause, it grows
+    with the time waited, because most conditions start a program."""
+    begin = time.monotonic()
     while not done():
-        if time.monotonic() > end:
+        waited = time.monotonic() - begin
+        if waited > seconds:
             raise ClusterError(f"{what}: still not so after {seconds} s")
-        time.sleep(pause_seconds)
+        time.sleep(pause_seconds or min(max(POLL_SECONDS, waited / 3), POLL_SECONDS_MAX))
 
 
 class Cluster:
@@ -387,15 +405,7 @@ class Cluster:
                 raise ClusterError(f"{name} has ended: {''.join(last)}")
 
     def _free_ports(self, default_ports):
-        """Ports that are free now. Those not default lie below the range that the kernel gives to
-        outgoing connections, so that nobody takes one while its process is down."""
-        def ports():
-            offset = random.Random(os.getpid()).randrange(10_000)
-            for step in range(10_000):
-                port = 20_000 + (offset + step) % 10_000
-                if _port_is_free(port):
-                    yield port
-        other = ports()
+        """A function that returns the next port for a kind of process."""
         defaults = {kind: iter(range(first, first + 100)) for kind, first in DEFAULT_PORTS.items()}
 
         def take(kind):
@@ -403,7 +413,7 @@ class Cluster:
                 for port in defaults[kind]:
                     if _port_is_free(port):
                         return port
-            return next(other)
+            return free_ports(1)[0]
         return take
 
     def _next_address(self, kind):

@@ -6,8 +6,10 @@ import json
 import os
 import re
 import shlex
+import shutil
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field
 from pathlib import Path
 
 PLUGIN = "tests/lint/libskip_system_headers.so"
@@ -16,21 +18,28 @@ PLUGIN = "tests/lint/libskip_system_headers.so"
 ANALYZER_BUDGET = ["-Xclang", "-analyzer-config", "-Xclang", "max-nodes=10000"]
 
 
-def compile_flags(top: Path, build: Path) -> dict[Path, list[str]]:
-    """The flags of each source; for one that is part of a unity file, those of that file."""
-    flags = {}
+@dataclass
+class Unit:
+    """Files that are checked in one run, which parses their headers only once."""
+    files: list[Path]
+    flags: list[str]
+    main: Path = field(default_factory=Path)
+    inputs: list[Path] = field(default_factory=list)
+
+
+def compiled_units(top: Path, build: Path) -> list[Unit]:
+    units = []
     for entry in json.loads((build / "compile_commands.json").read_text()):
         words = shlex.split(entry["command"])
         sources = [Path(entry["file"])]
         if re.search(r"_unit_\d+\.cc$", entry["file"]):
             sources = [top / name for name in re.findall(r'#include "(.*)"', sources[0].read_text())]
-        for source in sources:
-            flags[source] = words[1:words.index("-o")]
-    return flags
+        units.append(Unit(sources, [word for word in words[1:words.index("-o")] if word != "-Werror"]))
+    return units
 
 
 class ClangTidy:
-    """Checks `files` (absolute paths). Findings in any other header are not reported."""
+    """Checks `files` (absolute paths). Findings in any other file are not reported."""
 
     def __init__(self, top: Path, build: Path, files: list[Path]) -> None:
         self.top = top
@@ -38,52 +47,73 @@ class ClangTidy:
         self.files = files
         self.cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "ballast-clang-tidy"
         self.cache.mkdir(parents=True, exist_ok=True)
-        self._make([PLUGIN, "ballast_protos_generated", "gen/bench/metadata/etcd.pb.h"])  # also refreshes the flags
-        known = compile_flags(top, build)
-        default = [f"-I{top}", "-isystem", "gen", *(f"-isystem{path}" for path in build.glob("raft/*/include"))]
-        self.flags = {file: known.get(file, default + ([] if file.suffix == ".c" else ["-std=c++20", "-xc++"]))
-                      for file in files}
-        self._make(sorted({Path(flag).stem for flags in self.flags.values()
-                           for flag in flags if flag.endswith(".pch")}))
-        self.version = subprocess.check_output(["clang", "--version"])
+        # Without LLVM's headers there is no plugin, and the same checks take longer.
+        llvm = Path(shutil.which("clang") or "clang").resolve().parents[1]
+        self.plugins = [PLUGIN] if (llvm / "include/clang/AST/ASTConsumer.h").exists() else []
+        self._make([*self.plugins, "ballast_protos_generated", "gen/bench/metadata/etcd.pb.h"])  # refreshes the flags
+        self.units = self._units_of({file for file in files if file.suffix != ".h"})
+        self._make(sorted({Path(flag).stem for unit in self.units for flag in unit.flags
+                           if flag.endswith(".pch")}))
+        self.version = subprocess.check_output(["clang-tidy", "--version"]).partition(b"Host CPU")[0]
 
     def findings(self) -> str:
         """Empty if all files are clean. A header is checked alone only if no source here includes it."""
-        sources = [file for file in self.files if file.suffix != ".h"]
         jobs = int(os.environ.get("CMAKE_BUILD_PARALLEL_LEVEL") or len(os.sched_getaffinity(0)))
         with ThreadPoolExecutor(jobs) as pool:
-            inputs = dict(zip(sources, pool.map(self._inputs, sources)))
-            headers = sorted(set(self.files).difference(sources, *inputs.values()))
-            inputs.update(zip(headers, pool.map(self._inputs, headers)))
-            return "".join(pool.map(self._check, inputs.keys(), inputs.values()))
+            units = list(pool.map(self._prepare, self.units))
+            headers = {file for file in self.files if file.suffix == ".h"}.difference(*(u.inputs for u in units))
+            units += pool.map(self._prepare, map(self._alone, sorted(headers)))
+            return "".join(pool.map(self._check, sorted(units, key=lambda unit: -len(unit.files))))
 
     def _make(self, targets: list[str]) -> None:
         if targets:
             subprocess.run([self.top / "dev", "build", self.build.name, *targets], check=True)
 
-    def _inputs(self, file: Path) -> list[Path]:
-        """The file and everything that it includes; empty if it cannot be preprocessed."""
-        flags = [flag for flag in self.flags[file] if flag != "-include-pch" and not flag.endswith(".pch")]
-        done = subprocess.run(["clang", *flags, "-M", file], cwd=self.build, capture_output=True, text=True)
-        names = re.findall(r"(?:\\ |[^\s\\])+", done.stdout)[1:] if done.returncode == 0 else []
-        return [self.build / name.replace("\\ ", " ") for name in names]
+    def _units_of(self, sources: set[Path]) -> list[Unit]:
+        """Sources that the build compiles together are checked together."""
+        units = []
+        for compiled in compiled_units(self.top, self.build):
+            if files := [file for file in compiled.files if file in sources]:
+                units.append(Unit(files, compiled.flags))
+                sources = sources.difference(files)
+        return units + [self._alone(file) for file in sorted(sources)]
 
-    def _check(self, file: Path, inputs: list[Path]) -> str:
-        reported = "|".join(re.escape(str(path)) for path in self.files if path == file or path in inputs)
-        command = ["clang-tidy", f"--load={self.build / PLUGIN}", f"--config-file={self.top / '.clang-tidy'}",
-                   "--quiet", "--warnings-as-errors=*", f"--header-filter=^({reported})$", str(file),
-                   "--", *self.flags[file], "-w", *ANALYZER_BUDGET]
+    def _alone(self, file: Path) -> Unit:
+        flags = [f"-I{self.top}", "-isystem", "gen", *(f"-isystem{path}" for path in self.build.glob("raft/*/include"))]
+        return Unit([file], flags + ([] if file.suffix == ".c" else ["-std=c++20", "-xc++"]))
+
+    def _prepare(self, unit: Unit) -> Unit:
+        """Finds everything that the unit includes; nothing if it cannot be preprocessed."""
+        unit.main = unit.files[0]
+        if len(unit.files) > 1:
+            text = "".join(f'#include "{file.relative_to(self.top)}"  // NOLINT\n' for file in unit.files)
+            # Only in a file with this name does the analyzer look at included sources.
+            unit.main = self.build / f"lint/UnifiedSource-{hashlib.sha256(text.encode()).hexdigest()[:16]}.cc"
+            unit.main.parent.mkdir(exist_ok=True)
+            unit.main.write_text(text)
+        flags = [flag for flag in unit.flags if flag != "-include-pch" and not flag.endswith(".pch")]
+        done = subprocess.run(["clang", *flags, "-M", unit.main], cwd=self.build, capture_output=True, text=True)
+        names = re.findall(r"(?:\\ |[^\s\\])+", done.stdout)[1:] if done.returncode == 0 else []
+        unit.inputs = [self.build / name.replace("\\ ", " ") for name in names]
+        return unit
+
+    def _check(self, unit: Unit) -> str:
+        involved = {*unit.files, *unit.inputs}
+        reported = "|".join(re.escape(str(path)) for path in self.files if path in involved)
+        command = ["clang-tidy", *(f"--load={self.build / plugin}" for plugin in self.plugins),
+                   f"--config-file={self.top / '.clang-tidy'}", "--quiet", "--warnings-as-errors=*",
+                   f"--header-filter=^({reported})$", str(unit.main), "--", *unit.flags, "-w", *ANALYZER_BUDGET]
         # Without the clone's path, so that all clones share results, as they do with ccache.
         portable = "\0".join(command).replace(re.escape(str(self.top)), "").replace(str(self.top), "")
         key = hashlib.sha256(self.version + portable.encode())
-        for path in [self.top / ".clang-tidy", self.top / "tests/lint/skip_system_headers.cc", *inputs]:
+        for path in [self.top / ".clang-tidy", self.top / "tests/lint/skip_system_headers.cc", *unit.inputs]:
             key.update(path.read_bytes())
         clean = self.cache / key.hexdigest()
         if clean.exists():
             return ""
         done = subprocess.run(command, cwd=self.build, capture_output=True, text=True, errors="replace")
         if done.returncode != 0:
-            return done.stdout or f"{file}: clang-tidy exited with {done.returncode}\n{done.stderr}"
-        if inputs:
+            return done.stdout or f"{unit.files[0]}: clang-tidy exited with {done.returncode}\n{done.stderr}"
+        if unit.inputs:
             clean.touch()
         return ""

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Usage: lint.py [FILE...], normally through ./dev lint.
+"""Usage: lint.py [--changed] [FILE...], normally through ./dev lint.
 
 Runs clang-format, clang-tidy, shellcheck, flake8 and mypy on the given files, or on all files that
-exempt.txt does not list. Exits with 1 if there are findings.
+exempt.txt does not list. With --changed, given files that it lists are checked only for their format. Exits with 1
+if there are findings.
 """
 
 import subprocess
@@ -40,7 +41,14 @@ def mypy(files: list[Path]) -> str:
 
 
 def main(names: list[str]) -> int:
-    files = [(TOP / name).resolve() for name in names or new_files(TOP)]
+    only_formatted = []
+    if names[:1] == ["--changed"]:
+        changed = [name for name in names[1:] if (TOP / name).is_file() and language(TOP / name)]
+        names = [name for name in changed if name not in EXEMPT]
+        only_formatted = [TOP / name for name in changed if name in EXEMPT and language(TOP / name) == "c++"]
+    elif not names:
+        names = new_files(TOP)
+    files = [(TOP / name).resolve() for name in names]
     for file in files:
         if not file.is_file():
             sys.exit(f"lint: {file}: no such file")
@@ -51,7 +59,8 @@ def main(names: list[str]) -> int:
         ("shellcheck", shell, lambda paths: failure_of("shellcheck", "-x", *paths)),
         ("flake8", python, lambda paths: failure_of(PYTHON, "-m", "flake8", *paths)),
         ("mypy", [file for file in python if not file.is_relative_to(TOP / "tests")], mypy),
-        ("clang-format", cxx, lambda paths: failure_of("clang-format", "--dry-run", "-Werror", *paths)),
+        ("clang-format", cxx + only_formatted,
+         lambda paths: failure_of("clang-format", "--dry-run", "-Werror", *paths)),
         ("clang-tidy", cxx, lambda paths: ClangTidy(TOP, BUILD, paths).findings()),
     ]
     failed = False

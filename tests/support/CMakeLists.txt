@@ -12,7 +12,7 @@ ballast_library(linearizability
     linearizability/linearizability.cc linearizability/operation.cc
     linearizability/record_steps.cc linearizability/register_steps.cc
   DEPS common_base)
-if(NOT BALLAST_SANITIZE)
+if(BALLAST_GRPC OR NOT BALLAST_SANITIZE)
   ballast_binary(check_history
     SOURCES check_history.cc
     DEPS linearizability common_cli)
@@ -23,4 +23,12 @@ if(NOT BALLAST_SANITIZE)
       DEPS client common_cli)
     set_target_properties(record_history PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
   endif()
+endif()
+
+if(BALLAST_SANITIZE AND BALLAST_GRPC)
+  add_library(sanitizer_options OBJECT sanitizer_options.c)
+  target_compile_definitions(sanitizer_options PRIVATE BALLAST_REPORTS="${CMAKE_BINARY_DIR}/reports")
+  foreach(program ballast ballastd chunkserver gateway master s3gateway shardctl)
+    target_link_libraries(${program} PRIVATE sanitizer_options)
+  endforeach()
 endif()

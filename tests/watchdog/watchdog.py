@@ -9,7 +9,9 @@ The program's output is passed on, and these lines in it are understood:
 
 GoogleTest prints them itself, and hooks/sitecustomize.py makes unittest print them. A program that
 prints none counts as one case. Skipped cases are appended to the file $BALLAST_SKIPPED.
-$BALLAST_TIMEOUT_FACTOR multiplies all limits.
+The program's seconds, its CPU seconds and its slowest case are appended to the file $BALLAST_TIMES.
+$BALLAST_TIMEOUT_FACTOR multiplies all limits. If $BALLAST_CASES is set, only the cases with one of its words in
+their name run.
 """
 
 import argparse
@@ -35,14 +37,19 @@ class Progress:
         self.started = now
         self.limit = self._default_limit = default_limit
         self.skipped: list[str] = []
+        self.durations: list[tuple[float, str]] = []
         self._partial = b""
         self._previous = ""
         self._reason = ""
+
+    def end_case(self, now: float) -> None:
+        self.durations.append((now - self.started, self.case))
 
     def feed(self, output: bytes, now: float) -> None:
         *lines, self._partial = (self._partial[-4096:] + output).split(b"\n")
         for line in (raw.decode(errors="replace") for raw in lines):
             if match := re.search(r"\[ RUN      \] (.*?)(?: \(limit (\d+) s\))?$", line):
+                self.end_case(now)
                 self.case, self.started, self.limit = match[1], now, float(match[2] or self._default_limit)
                 self._reason = ""
             elif match := re.search(r"\[  SKIPPED \] (.*) \(\d+ ms\)$", line):
@@ -78,6 +85,8 @@ def watch(command: list[str], progress: Progress, factor: float) -> int:
     path = [str(Path(__file__).resolve().with_name("hooks")), os.environ.get("PYTHONPATH", "")]
     environment = {**os.environ, "PYTHONPATH": ":".join(filter(None, path)), "GTEST_COLOR": "no", "GTEST_BRIEF": "0",
                    "BALLAST_WATCHED_SCRIPT": next((word for word in command if word.endswith(".py")), "none")}
+    if words := os.environ.get("BALLAST_CASES", "").split():
+        environment["GTEST_FILTER"] = ":".join(f"*{word}*" for word in words)
     process_tree.adopt_orphans()
     pipe, write_end = os.pipe()  # our write end stays open, so a read never sees the end of the file
     child = subprocess.Popen(command, stdout=write_end, stderr=write_end, env=environment)
@@ -99,6 +108,18 @@ def watch(command: list[str], progress: Progress, factor: float) -> int:
     return os.WEXITSTATUS(status)
 
 
+def append(variable: str, lines: list[str]) -> None:
+    with open(os.environ.get(variable) or os.devnull, "a", encoding="utf-8") as file:
+        file.writelines(f"{line}\n" for line in lines)
+
+
+def timing(name: str, progress: Progress) -> str:
+    used = os.times()
+    slowest, case = max(progress.durations)
+    return (f"{sum(seconds for seconds, _ in progress.durations):6.0f} s "
+            f"{used.children_user + used.children_system:4.0f} s CPU  {name} ({slowest:.0f} s in {case})")
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("name", help="the test's name in the list of skipped cases")
@@ -109,8 +130,10 @@ def main() -> int:
     progress = Progress(options.seconds, time.monotonic())
     factor = float(os.environ.get("BALLAST_TIMEOUT_FACTOR") or 1)
     status = watch([options.program, *options.arguments], progress, factor)
-    with open(os.environ.get("BALLAST_SKIPPED") or os.devnull, "a", encoding="utf-8") as file:
-        file.writelines(f"{options.name}: {case}\n" for case in progress.skipped)
+    progress.end_case(time.monotonic())
+    append("BALLAST_SKIPPED", [f"{options.name}: {case}" for case in progress.skipped])
+    append("BALLAST_TIMES", [timing(options.name, progress)])
+    append("BALLAST_CASE_TIMES", [f"{s:.1f} {options.name} {c}" for s, c in progress.durations])
     return status
 
 

@@ -13,7 +13,7 @@ function isFree(port: number): Promise<boolean> {
 /** The first of `count` consecutive free ports, below the range that the kernel uses for outgoing connections. */
 export async function freePorts(count: number): Promise<number> {
   for (let attempt = 0; attempt < 100; attempt++) {
-    const first = randomInt(20_000, 30_000);
+    const first = randomInt(30_000, 32_700); // the Python tests take 20,000 to 29,999
     const free = await Promise.all(Array.from({ length: count }, (_, i) => isFree(first + i)));
     if (free.every(Boolean)) return first;
   }

@@ -8,8 +8,8 @@ import unittest
 from pathlib import Path
 
 TOP = Path(__file__).resolve().parents[3]
-REPLACED = ("setup", "install_test_tools", "build", "lint_files", "lint_console", "watched", "tests", "test_console",
-            "run_fuzz")
+REPLACED = ("install_test_packages", "download_test_tools", "build", "lint_files", "lint_console", "watched", "tests",
+            "build_site")
 
 
 class StagesTest(unittest.TestCase):
@@ -18,7 +18,7 @@ class StagesTest(unittest.TestCase):
         with tempfile.TemporaryDirectory() as directory:
             shutil.copy(TOP / "dev", directory)
             shutil.copytree(TOP / "scripts", Path(directory, "scripts"))
-            with Path(directory, "scripts/style.sh").open("a") as sourced_last:
+            with Path(directory, "scripts/test.sh").open("a") as sourced_last:
                 sourced_last.writelines(f"{name}() {{ {functions.get(name, 'true')}; }}\n" for name in REPLACED)
             done = subprocess.run([Path(directory, "dev"), "test"], capture_output=True, text=True)
         self.assertEqual(done.returncode, status, done.stderr)
@@ -30,15 +30,20 @@ class StagesTest(unittest.TestCase):
         self.assertIn("skipped  stage 'containers': needs ./dev test --full", summary)
         self.assertNotIn("all tests passed", summary)
 
+    def test_unit_tests_come_first_and_the_slowest_tests_are_named(self):
+        summary = self.summary(0, tests='echo "${#1} s $1" >>"$BALLAST_TIMES"')
+        self.assertLess(summary.index("tests, asan-ubsan (unit)"), summary.index("build release"))
+        self.assertRegex(summary, r"slowest tests.*\n10 s asan-ubsan\n7 s release\n")
+
     def test_any_command_fails_its_stage_and_later_stages_run(self):
         summary = self.summary(1, lint_files="false; true")
         self.assertIn(" s  lint: FAILED\n", summary)
-        self.assertIn(" s  fuzz\n", summary)
+        self.assertIn(" s  site\n", summary)
 
     def test_a_failed_build_skips_the_remaining_stages(self):
-        summary = self.summary(1, build="false")
+        summary = self.summary(1, build='[ "$1" != release ]')
         self.assertIn("skipped  stage 'tests, release': 'build release' failed", summary)
-        self.assertNotIn(" s  fuzz", summary)
+        self.assertNotIn(" s  site", summary)
 
 
 if __name__ == "__main__":

@@ -31,6 +31,8 @@ def report_unittest_progress():
             super().addSkip(test, reason)
             os.write(1, f"\n[  OMITTED ] {test.id().replace('__main__.', '')}: {reason}\n".encode())
 
+    if words := os.environ.pop("BALLAST_CASES", "").split():
+        unittest.TestLoader.testNamePatterns = [f"*{word}*" for word in words]
     unittest.TestLoader.suiteClass = Suite
     unittest.TextTestRunner.resultclass = Result
 

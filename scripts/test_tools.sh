@@ -1,0 +1,38 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# Installs what only the tests need.
+
+# Before any build: installing a package invalidates the precompiled headers.
+install_test_packages() {
+  local lists=(scripts/packages/{lint,test,browser,docs}.txt)
+  [ -z "$BALLAST_FULL" ] || lists+=(scripts/packages/full_test.txt)
+  install_toolchain "${lists[@]}"
+}
+
+# What tests/e2e/s3_clients_test.py would otherwise skip.
+install_node_clients() {
+  local directory=build/deps/s3_clients
+  cmp -s tests/e2e/s3_clients.package.json "$directory/package.json" && return
+  rm -rf "$directory" "$directory.new" && mkdir -p "$directory.new"
+  cp tests/e2e/s3_clients.package.json "$directory.new/package.json"
+  if (cd "$directory.new" && npm install --no-audit --no-fund --prefer-offline); then
+    mv "$directory.new" "$directory" # last: says that all is there
+  else
+    say "npm could not install its packages: skipping the S3 clients for Node"
+  fi
+}
+
+# All of this stays in the clone, so it can run beside a build.
+download_test_tools() {
+  install_node_modules all
+  install_node_clients
+  command -v helm >/dev/null || install_from_conda helm helm kubernetes-helm
+  if [ "$TOOLCHAIN" = debian ]; then # installed, these would start services
+    unpack prometheus prometheus
+    [ -z "$BALLAST_FULL" ] || unpack docker-registry docker-registry
+  fi
+  if [ -n "$BALLAST_FULL" ]; then
+    install_from_conda minio minio minio-server minio-client
+    install_from_conda opentofu tofu opentofu
+  fi
+}
