@@ -14,6 +14,7 @@
 #include "common/base/byte_units.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
+#include "common/env/system_authorities.h"
 
 namespace ballast::s3::importer {
 namespace {
@@ -120,6 +121,8 @@ class HttpClient::Transfer final : public HttpResponse {
     if (!client_.options_.ca_file.empty()) {
       Set(CURLOPT_CAINFO, client_.options_.ca_file.c_str());
       Set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));
+    } else if (static const std::string kFile = SystemAuthoritiesFile(); !kFile.empty()) {
+      Set(CURLOPT_CAINFO, kFile.c_str());
     }
     if (request_.at_most_once) {
       Enable(CURLOPT_FRESH_CONNECT);

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/env/clock.h"
+#include "common/env/system_authorities.h"
 #include "gateway/s3/notify/event_record.h"
 
 namespace ballast::s3 {
@@ -55,6 +56,8 @@ class EventPost {
       Set(CURLOPT_CAINFO_BLOB, &blob);
       Set(CURLOPT_CAINFO, static_cast<const char*>(nullptr));
       Set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));
+    } else if (static const std::string kFile = SystemAuthoritiesFile(); !kFile.empty()) {
+      Set(CURLOPT_CAINFO, kFile.c_str());
     }
     CHECK(curl_multi_add_handle(multi_, easy_) == CURLM_OK);
   }
