@@ -2,6 +2,7 @@
 #include "services/chunkserver/store/chunk_verification.h"
 
 #include <fcntl.h>
+#include <unistd.h>
 
 #include <algorithm>
 
@@ -62,9 +63,12 @@ absl::StatusOr<bool> ChunkVerification::Step(uint64_t bytes_max) {
 void ChunkVerification::DropCached(uint64_t begin, uint64_t bytes) const {
   const int descriptor = chunk_->file->descriptor();
   if (cold_ && descriptor >= 0) {
-    // A hint; pages that are not written back yet stay.
-    posix_fadvise(descriptor, static_cast<off_t>(kChunkPrefixBytes + begin),
-                  static_cast<off_t>(bytes), POSIX_FADV_DONTNEED);
+    // A hint; pages that are not written back yet stay, and so do those that are covered in part.
+    // With pages larger than the prefix, the previous step has ended inside this one's first page.
+    const uint64_t offset = kChunkPrefixBytes + begin;
+    const uint64_t before = offset % static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
+    posix_fadvise(descriptor, static_cast<off_t>(offset - before),
+                  static_cast<off_t>(before + bytes), POSIX_FADV_DONTNEED);
   }
 }
 
