@@ -14,3 +14,11 @@ if(NOT BALLAST_SANITIZE)
   ballast_add_test(tidy_test LABEL unit
     COMMAND ${BALLAST_PYTHON} ${CMAKE_SOURCE_DIR}/tests/tidy/tidy_test.py)
 endif()
+
+# What tests/e2e/install/emulated_unit_test.py runs of a build for another architecture.
+if(CMAKE_CROSSCOMPILING)
+  get_property(emulated GLOBAL PROPERTY BALLAST_EMULATED_TESTS)
+  add_custom_target(emulated_tests)
+  add_dependencies(emulated_tests ${emulated})
+  file(GENERATE OUTPUT ${CMAKE_BINARY_DIR}/emulated_tests.txt CONTENT "$<JOIN:${emulated},\n>\n")
+endif()
