@@ -5,10 +5,14 @@ include(CMakePackageConfigHelpers)
 # --- component "runtime": programs and manuals ---
 
 set(programs ballast ballastd chunkserver gateway master s3gateway shardctl)
-list(TRANSFORM programs REPLACE ".+" "${CMAKE_CURRENT_BINARY_DIR}/\\0.1" OUTPUT_VARIABLE man_pages)
-add_custom_command(OUTPUT ${man_pages}
-  COMMAND ${BALLAST_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/man_pages.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${man_pages}
-  DEPENDS man_pages.py ${programs} COMMENT "Generating man pages" VERBATIM)
+if(BALLAST_NATIVE_BUILD)  # the pages come from running the programs, which a cross build cannot do
+  list(TRANSFORM programs REPLACE ".+" "${BALLAST_NATIVE_BUILD}/packaging/\\0.1" OUTPUT_VARIABLE man_pages)
+else()
+  list(TRANSFORM programs REPLACE ".+" "${CMAKE_CURRENT_BINARY_DIR}/\\0.1" OUTPUT_VARIABLE man_pages)
+  add_custom_command(OUTPUT ${man_pages}
+    COMMAND ${BALLAST_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/man_pages.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${man_pages}
+    DEPENDS man_pages.py ${programs} COMMENT "Generating man pages" VERBATIM)
+endif()
 
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME runtime)
 install(TARGETS ${programs})
@@ -52,4 +56,15 @@ install(EXPORT BallastTargets NAMESPACE Ballast:: DESTINATION ${package})
 write_basic_package_version_file(BallastConfigVersion.cmake COMPATIBILITY SameMajorVersion)
 install(FILES BallastConfig.cmake ${CMAKE_CURRENT_BINARY_DIR}/BallastConfigVersion.cmake DESTINATION ${package})
 
-add_custom_target(installable ALL DEPENDS ${man_pages} ballast_client)
+add_custom_target(installable ALL DEPENDS ${man_pages} ${programs} ballast_client)
+
+# --- not installed: what make_bundle.sh puts in the place of each program ---
+
+check_linker_flag(C -static BALLAST_HAS_STATIC_LIBC)
+if(BALLAST_HAS_STATIC_LIBC)
+  add_executable(launcher launcher.c)
+  target_compile_options(launcher PRIVATE ${BALLAST_C_WARNINGS})
+  target_link_options(launcher PRIVATE -static -s)
+  set_target_properties(launcher PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})
+  add_dependencies(installable launcher)
+endif()

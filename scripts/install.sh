@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# ./dev serve and ./dev package.
+# ./dev serve.
 
 # run_serve CALLERS_DIRECTORY [ARGUMENTS OF ballastd...]
 run_serve() {
@@ -15,13 +15,4 @@ run_serve() {
   [ $# -gt 0 ] || say "storing data in $BALLASTD_DISKS"
   say "Ctrl-C stops the store; the ballast command is in $BALLAST_TOP/build/release/bin"
   exec "$BALLAST_TOP/build/release/bin/ballastd" "$@"
-}
-
-run_package() {
-  [ $# = 0 ] || die "package takes no arguments"
-  setup
-  build release installable
-  say "packaging"
-  rm -rf build/packages
-  packaging/make_packages.sh build/release build/packages
 }

@@ -92,5 +92,7 @@ class StoreCase(unittest.TestCase):
 
     def make_packages(self):
         """The .deb and the tarball."""
-        self.call(TOP / "packaging/make_packages.sh", BINARIES.parent, "packages")
+        if "/deps/conda/" in self.call("ldd", BALLASTD):
+            self.skipTest("packages need a build with Debian's libraries")
+        self.call(TOP / "packaging/make_packages.sh", BINARIES.parent, "packages", BALLAST_GZIP_LEVEL="1")
         return next(self.scratch.glob("packages/*.deb")), next(self.scratch.glob("packages/*.tar.gz"))

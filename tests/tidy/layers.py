@@ -100,6 +100,7 @@ RULES = [
     (r"gateway/json/", [r"common/", r"client/", r"services/", MESSAGES, STUBS, r"gateway/json/"]),
     (r"client/", [r"common/", MESSAGES, STUBS, r"client/"]),
     (r"cmake/precompiled/", [MESSAGES, STUBS]),
+    (r"packaging/", []),
     (r"examples/", [ANY]),
     (r"bench/", [ANY]),
     (r"tests/", [ANY]),

@@ -2,9 +2,12 @@
 """cmake --install, the .deb and the tarball, without changing this machine. See also clean_root_test.py."""
 
 import re
+import shutil
 import unittest
+from pathlib import Path
 
 from cluster_case import BINARIES, TOP
+from console_case import Page, console_url
 from store_case import FILES, StoreCase
 
 
@@ -30,7 +33,7 @@ class PackageTest(StoreCase):
 
     def test_the_deb_stores_files_and_the_tarball_reads_them(self):
         deb, tarball = self.make_packages()
-        self.assertIn("libgrpc++", self.call("dpkg-deb", "--field", deb, "Depends"))
+        self.assertEqual(self.call("dpkg-deb", "--field", deb, "Depends"), "adduser\n")
         self.call("dpkg-deb", "--raw-extract", deb, "root")
         root = self.scratch / "root"
         self.assertFalse((root / "var").exists(), "dpkg must not own the data")
@@ -47,13 +50,31 @@ class PackageTest(StoreCase):
         self.store_files(self.s3())
         self.stop()
 
-        self.call("tar", "-xf", tarball, "--one-top-level=any place", "--strip-components=1")
-        libraries = re.findall(r"(\S+) => (.*)", self.call("ldd", "any place/bin/ballastd"))
-        self.assertEqual({name for name, path in libraries if "any place" not in path},
-                         {"libc.so.6", "libm.so.6", "libpthread.so.0", "libresolv.so.2"})  # all parts of glibc
-        (self.scratch / "link").symlink_to("any place/bin/ballastd")
-        self.start("./link", "disk")
+        prefix = self.scratch / "any place: $LIB"
+        prefix.mkdir()
+        self.call("tar", "-xf", tarball, "-C", prefix, "--strip-components=1")
+        (self.scratch / "link").symlink_to(prefix / "bin/ballastd")
+        greeting = self.start("link", "disk", "--console-address=127.0.0.1:0", PATH=str(self.scratch))
         self.assert_files(self.s3(secret=secret))
+        process = Path(f"/proc/{self.process.pid}")
+        self.assertEqual((process / "comm").read_text(), "ballastd\n")
+        libraries = re.findall(r"/.*\.so\b.*", (process / "maps").read_text())
+        self.assertEqual({Path(library).parent for library in libraries}, {prefix / "lib/ballast"})
+        page = Page(console_url(greeting))
+        page.log_in(self.exported["ACCESS_KEY_ID"], secret)
+        self.assertEqual(page.command("rebalance stop").status, 200, "the console must find `ballast`")
+        for program in programs:
+            self.assertIn(f"\nUsage: {program} ", self.call(prefix / "bin" / program, "--help"))
+        shutil.copy(prefix / "bin/ballast", self.scratch / "alone")
+        self.assertRegex(self.call("./alone", status=127), "^alone: cannot run .*/lib/ballast/")
+
+        documents = prefix / "share/doc/ballast"
+        sources = dict(re.findall(r"^([^#\s]+) (\S+=\S+)$", (documents / "SOURCES.txt").read_text(), re.M))
+        self.assertEqual(sources["libc6"], "glibc=" + self.call("dpkg-query", "-Wf", "${source:Version}", "libc-bin"))
+        for package in ("libgnutls30", "librocksdb", "libboost"):
+            self.assertTrue(any(name.startswith(package) for name in sources), package)
+        for name in (*sources, "common-licenses/LGPL-2.1"):
+            self.assertTrue((documents / "licenses" / name).stat().st_size, name)
 
     def test_man_pages_render_and_name_every_flag(self):
         for command in (["ballastd"], ["ballast", "key", "create"], ["master", "run"]):
