@@ -132,6 +132,7 @@ nav:
           - internals/decisions/0029-erasure-coding.md
           - internals/decisions/0030-events-in-the-log.md
           - internals/decisions/0031-console.md
+          - internals/decisions/0032-release-files.md
   - Development:
       - source/CONTRIBUTING.md
       - source/STYLE.md
