@@ -33,7 +33,7 @@ function(ballast_precompiled_layers out optimisation)
         set(sum_below ${CMAKE_BINARY_DIR}/precompiled/${below}.pch.sum)
       endif()
       add_custom_command(OUTPUT ${CMAKE_BINARY_DIR}/${pch} ${CMAKE_BINARY_DIR}/${pch}.sum
-        COMMAND ${CMAKE_CXX_COMPILER} ${flags} ${on_top} -fpch-instantiate-templates ${header} -o ${pch}
+        COMMAND ${CMAKE_CXX_COMPILER} ${flags} ${on_top} -fpch-instantiate-templates -c ${header} -o ${pch}
                 -MD -MF ${pch}.d
         COMMAND ${CMAKE_CXX_COMPILER} ${flags} -E -P -dD ${header} | cat - ${sum_below} | sha256sum > ${pch}.sum
         DEPENDS ${header} ${packages} ${sum_below} DEPFILE ${CMAKE_BINARY_DIR}/${pch}.d

@@ -4,10 +4,10 @@
 # ballast_generated(TARGET STEMS...)
 # With BALLAST_UNITY the generated sources of a target, protos/STEM.cc, are one for the compiler: most of what
 # each costs are the library's headers. protoc gives two tables the same names in every file, so here each gets
-# its own.
+# its own. Later versions of protoc have other such names, and their sources stay apart.
 function(ballast_generated target)
   add_library(${target} STATIC)
-  if(NOT BALLAST_UNITY)
+  if(NOT BALLAST_UNITY OR Protobuf_VERSION VERSION_GREATER_EQUAL 3.22)
     set(files ${ARGN})
     list(TRANSFORM files PREPEND ${CMAKE_BINARY_DIR}/gen/protos/)
     list(TRANSFORM files APPEND .cc OUTPUT_VARIABLE sources)

@@ -14,6 +14,10 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   target_compile_options(ballast_flags INTERFACE
     $<$<COMPILE_LANGUAGE:CXX>:-Wthread-safety>)
 endif()
+if(absl_VERSION VERSION_GREATER_EQUAL 20240722)
+  # What replaces the deprecated functions, such as MutexLock(Mutex&), is missing from the oldest supported Abseil.
+  target_compile_options(ballast_flags INTERFACE -Wno-deprecated-declarations)
+endif()
 if(CMAKE_BUILD_TYPE STREQUAL "Debug")
   target_compile_definitions(ballast_flags INTERFACE _GLIBCXX_ASSERTIONS)
 endif()

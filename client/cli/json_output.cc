@@ -79,12 +79,12 @@ Json OfMessage(const google::protobuf::Message& message) {
   for (int i = 0; i < type.field_count(); ++i) {
     const google::protobuf::FieldDescriptor& field = *type.field(i);
     if (field.is_repeated()) {
-      Json& values = json[field.name()] = Json::array();
+      Json& values = json[std::string(field.name())] = Json::array();
       for (int n = 0; n < from.FieldSize(message, &field); ++n) {
         values.push_back(OfField(message, field, n));
       }
     } else if (!field.has_presence() || from.HasField(message, &field)) {
-      json[field.name()] = OfField(message, field, 0);
+      json[std::string(field.name())] = OfField(message, field, 0);
     }
   }
   return json;

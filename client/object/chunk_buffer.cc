@@ -23,6 +23,16 @@ const char* TemporaryFolder() {
   return folder != nullptr ? folder : "/var/tmp";
 }
 
+// Some file systems lack O_TMPFILE, such as NFS and the overlayfs of older kernels.
+OwnedDescriptor OpenTemporaryFile() {
+  OwnedDescriptor file(open(TemporaryFolder(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600));
+  if (file.get() >= 0) return file;
+  std::string path = absl::StrCat(TemporaryFolder(), "/ballast-upload-XXXXXX");
+  file = OwnedDescriptor(mkostemp(path.data(), O_CLOEXEC));
+  if (file.get() >= 0) unlink(path.c_str());
+  return file;
+}
+
 absl::Status BufferFileError(int error) {
   return absl::UnavailableError(absl::StrCat("a temporary file in ", TemporaryFolder(), ": ",
                                              std::strerror(error),
@@ -34,7 +44,7 @@ absl::Status BufferFileError(int error) {
 ChunkBuffer::ChunkBuffer(uint64_t capacity_bytes, uint64_t memory_bytes_max)
     : capacity_bytes_(capacity_bytes) {
   if (capacity_bytes > kUncountedBytesMax && !counted_.TryTake(capacity_bytes, memory_bytes_max)) {
-    file_ = OwnedDescriptor(open(TemporaryFolder(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600));
+    file_ = OpenTemporaryFile();
     if (posix_fallocate(file_.get(), 0, static_cast<off_t>(capacity_bytes)) != 0) {
       file_ = OwnedDescriptor();
     }

@@ -10,4 +10,8 @@ if(BALLAST_GRPC)
             trust_agent.cc unary_call.cc
     DEPS common_env common_retry common_security common_types ballast_grpc gRPC::grpc++)
   target_link_libraries(common_rpc PRIVATE gRPC::grpc gRPC::grpc++_reflection)
+  target_compile_definitions(common_rpc PRIVATE BALLAST_GRPC_MINOR=${gRPC_VERSION_MINOR})
+  if(gRPC_VERSION_MINOR GREATER_EQUAL 65)
+    target_link_libraries(common_rpc PRIVATE absl::log_globals absl::log_internal_globals absl::log_sink_registry)
+  endif()
 endif()

@@ -234,33 +234,42 @@ class Gate {
   std::optional<security::Credentials> served_;  // gRPC serializes FetchCertificate
 };
 
+grpc_server_credentials* NewCredentials(Transport transport, std::shared_ptr<Budgets> budgets) {
+  auto* const gate = new Gate(transport, std::move(budgets));
+  grpc_server_credentials* const credentials =
+      transport != Transport::kTls
+          ? grpc_insecure_server_credentials_create()
+          : grpc_ssl_server_credentials_create_with_options(
+                grpc_ssl_server_credentials_create_options_using_config_fetcher(
+                    GRPC_SSL_REQUEST_CLIENT_CERTIFICATE_AND_VERIFY, &Gate::FetchCertificate, gate));
+  grpc_server_credentials_set_auth_metadata_processor(
+      credentials, {.process = &Gate::Process,
+                    .destroy = [](void* state) { delete static_cast<Gate*>(state); },
+                    .state = gate});
+  return credentials;
+}
+
 class GatedCredentials final : public grpc::ServerCredentials {
  public:
-  GatedCredentials(Transport transport, std::shared_ptr<Budgets> budgets) {
-    auto* const gate = new Gate(transport, std::move(budgets));
-    credentials_ = transport != Transport::kTls
-                       ? grpc_insecure_server_credentials_create()
-                       : grpc_ssl_server_credentials_create_with_options(
-                             grpc_ssl_server_credentials_create_options_using_config_fetcher(
-                                 GRPC_SSL_REQUEST_CLIENT_CERTIFICATE_AND_VERIFY,
-                                 &Gate::FetchCertificate, gate));
-    grpc_server_credentials_set_auth_metadata_processor(
-        credentials_, {.process = &Gate::Process,
-                       .destroy = [](void* state) { delete static_cast<Gate*>(state); },
-                       .state = gate});
-  }
-  ~GatedCredentials() override { grpc_server_credentials_release(credentials_); }
-
   void SetAuthMetadataProcessor(const std::shared_ptr<grpc::AuthMetadataProcessor>&) override {
     CHECK(false) << "the gate is the processor";
   }
+
+#if BALLAST_GRPC_MINOR >= 63
+  GatedCredentials(Transport transport, std::shared_ptr<Budgets> budgets)
+      : ServerCredentials(NewCredentials(transport, std::move(budgets))) {}
+#else
+  GatedCredentials(Transport transport, std::shared_ptr<Budgets> budgets)
+      : credentials_(NewCredentials(transport, std::move(budgets))) {}
+  ~GatedCredentials() override { grpc_server_credentials_release(credentials_); }
 
  private:
   int AddPortToServer(const std::string& address, grpc_server* server) override {
     return grpc_server_add_http2_port(server, address.c_str(), credentials_);
   }
 
-  grpc_server_credentials* credentials_;
+  grpc_server_credentials* const credentials_;
+#endif
 };
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <rocksdb/listener.h>
 #include <rocksdb/perf_context.h>
 #include <rocksdb/snapshot.h>
+#include <rocksdb/version.h>
 
 #include <algorithm>
 #include <atomic>
@@ -195,6 +196,25 @@ class RocksCursor final : public Cursor {
 
 // A checkpoint is exact because only this class starts flushes, and it starts none between
 // BeginCheckpoint and the capture: the tables then hold the writes before that call and no others.
+rocksdb::Status OpenDatabase(const rocksdb::Options& options, std::unique_ptr<rocksdb::DB>& db) {
+#if ROCKSDB_MAJOR >= 10
+  return rocksdb::DB::Open(options, kRocksDirectory, &db);
+#else
+  rocksdb::DB* opened = nullptr;
+  rocksdb::Status status = rocksdb::DB::Open(options, kRocksDirectory, &opened);
+  db.reset(opened);
+  return status;
+#endif
+}
+
+rocksdb::Status EnableFileDeletions(rocksdb::DB& db) {
+#if ROCKSDB_MAJOR >= 9
+  return db.EnableFileDeletions();
+#else
+  return db.EnableFileDeletions(/*force=*/false);
+#endif
+}
+
 class RocksStore final : public OrderedStore, public std::enable_shared_from_this<RocksStore> {
  public:
   RocksStore(const std::shared_ptr<TableDirectory>& directory, uint64_t buffer_bytes)
@@ -212,13 +232,11 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
     options.env = env_.get();
     options.create_if_missing = catalog.empty();
     options.listeners.push_back(listener_);
-    rocksdb::DB* db = nullptr;
-    rocksdb::Status status = rocksdb::DB::Open(options, kRocksDirectory, &db);
+    rocksdb::Status status = OpenDatabase(options, db_);
     for (int repairs = 0; !status.ok() && repairs < kRepairsMax; ++repairs) {
       RETURN_IF_ERROR(Recover(*files_, status));
-      status = rocksdb::DB::Open(options, kRocksDirectory, &db);
+      status = OpenDatabase(options, db_);
     }
-    db_.reset(db);
     return FromRocks(status);
   }
 
@@ -348,9 +366,7 @@ class RocksStore final : public OrderedStore, public std::enable_shared_from_thi
     RETURN_IF_ERROR(AwaitFlushes());
     if (reclaim) Reclaim();
     RETURN_IF_ERROR(FromRocks(db_->DisableFileDeletions()));
-    const absl::Cleanup enable = [this] {
-      db_->EnableFileDeletions(/*force=*/false).PermitUncheckedError();
-    };
+    const absl::Cleanup enable = [this] { EnableFileDeletions(*db_).PermitUncheckedError(); };
     std::vector<std::string> names;
     uint64_t manifest_bytes = 0;
     RETURN_IF_ERROR(FromRocks(db_->GetLiveFiles(names, &manifest_bytes, /*flush_memtable=*/false)));

@@ -69,7 +69,7 @@ bool ConsumeValue(const FieldDescriptor& field, uint32_t tag, absl::string_view 
 CommandSchema::CommandSchema(const google::protobuf::Descriptor& root,
                              const std::vector<GatedField>& gated,
                              const std::vector<EmbeddedMessage>& embedded)
-    : prefix_(root.file()->package() + "."), root_(Add(root)) {
+    : prefix_(absl::StrCat(root.file()->package(), ".")), root_(Add(root)) {
   for (const EmbeddedMessage& one : embedded) {
     const auto* type = root.file()->pool()->FindMessageTypeByName(prefix_ + one.type);
     CHECK(type != nullptr) << " no message " << one.type;
@@ -81,7 +81,7 @@ CommandSchema::CommandSchema(const google::protobuf::Descriptor& root,
 }
 
 const CommandSchema::Message& CommandSchema::Add(const google::protobuf::Descriptor& type) {
-  Message& message = messages_[type.full_name()];
+  Message& message = messages_[std::string(type.full_name())];
   if (!message.name.empty()) {
     return message;
   }
@@ -141,7 +141,7 @@ std::map<std::string, FeatureLevel> CommandSchema::Levels() const {
   for (const auto& [name, message] : messages_) {
     for (const Field& field : message.fields) {
       if (field.descriptor != nullptr) {
-        levels[field.descriptor->full_name().substr(prefix_.size())] = field.level;
+        levels[std::string(field.descriptor->full_name()).substr(prefix_.size())] = field.level;
       }
     }
   }

@@ -52,6 +52,19 @@ std::string ReadMemoryFile(int file) {
   return text;
 }
 
+void CloseOtherDescriptors(posix_spawn_file_actions_t& files) {
+#if __GLIBC_PREREQ(2, 34)
+  posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
+#else
+  // One that is opened after this listing has to be close-on-exec.
+  std::error_code ignored;
+  for (const auto& entry : std::filesystem::directory_iterator("/proc/self/fd", ignored)) {
+    const int descriptor = std::stoi(entry.path().filename());
+    if (descriptor > STDERR_FILENO) posix_spawn_file_actions_addclose(&files, descriptor);
+  }
+#endif
+}
+
 // The child has no environment, no blocked signal and no other descriptor.
 absl::StatusOr<pid_t> Spawn(std::vector<std::string> words, int output, int errors) {
   std::vector<char*> arguments;
@@ -63,7 +76,7 @@ absl::StatusOr<pid_t> Spawn(std::vector<std::string> words, int output, int erro
   posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
   posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO);
   posix_spawn_file_actions_adddup2(&files, errors, STDERR_FILENO);
-  posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
+  CloseOtherDescriptors(files);
   sigset_t none;
   sigemptyset(&none);
   posix_spawnattr_t attributes;

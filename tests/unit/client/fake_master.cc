@@ -179,7 +179,7 @@ FakeMaster::FakeMaster() {
 
 absl::Status FakeMaster::Run(const std::string& address, const CallContext&,
                              const MethodCall& call) {
-  const std::string& method = call.method.name();
+  const std::string method(call.method.name());
   std::function<void()> action;
   {
     absl::MutexLock lock(&mu_);

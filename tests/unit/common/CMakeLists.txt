@@ -9,7 +9,7 @@ ballast_test(types_test LABEL unit
   DEPS common_types common_routing test_support)
 ballast_test(env_test LABEL unit
   SOURCES env/device_id_test.cc env/disk_reserve_test.cc env/executor_test.cc env/file_system_contract_test.cc env/local_socket_test.cc env/posix_file_system_test.cc
-          env/peer_user_test.cc env/system_authorities_test.cc env/usable_memory_test.cc
+          env/peer_user_test.cc env/semaphore_test.cc env/system_authorities_test.cc env/usable_memory_test.cc
   DEPS common_env test_support)
 ballast_test(metrics_test LABEL unit SOURCES metrics/source_test.cc DEPS common_metrics)
 ballast_test(cli_test LABEL unit SOURCES cli/command_line_test.cc cli/config_file_test.cc cli/descriptors_test.cc
@@ -20,9 +20,8 @@ if(BALLAST_GRPC)
             rpc/retry_policy_test.cc rpc/status_bridge_test.cc rpc/connection_table_test.cc rpc/peer_silence_test.cc
     DEPS common_rpc test_support)
   ballast_test(controller_discovery_test LABEL unit SOURCES rpc/controller_discovery_test.cc DEPS common_rpc)
-  # A program of its own: it puts itself between gRPC and Abseil.
+  # A program of its own: it replaces the C library's clock.
   ballast_test(grpc_timers_test LABEL unit SOURCES rpc/grpc_timers_test.cc DEPS common_rpc)
-  target_link_libraries(grpc_timers_test PRIVATE ${CMAKE_DL_LIBS})
   set_target_properties(grpc_timers_test PROPERTIES ENABLE_EXPORTS ON)
 endif()
 ballast_test(member_folder_test LABEL unit SOURCES raft/member_folder_test.cc

@@ -16,11 +16,11 @@ namespace {
 void CollectUngated(const google::protobuf::Descriptor& type,
                     const std::map<std::string, FeatureLevel>& levels,
                     std::set<std::string>& lines) {
-  std::string line = type.full_name();
+  std::string line(type.full_name());
   for (int i = 0; i < type.field_count(); ++i) {
     const auto& field = *type.field(i);
     const FeatureLevel level =
-        levels.at(field.full_name().substr(type.file()->package().size() + 1));
+        levels.at(std::string(field.full_name()).substr(type.file()->package().size() + 1));
     if (level == 0) {
       absl::StrAppend(&line, " ", field.number());
       if (field.message_type() != nullptr) CollectUngated(*field.message_type(), levels, lines);

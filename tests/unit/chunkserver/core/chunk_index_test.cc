@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/chunkserver/core/chunk_index.h"
 
-#include <malloc.h>
-
 #include <iostream>
 #include <map>
 #include <utility>
@@ -10,6 +8,7 @@
 #include "common/base/rng.h"
 #include "gtest/gtest.h"
 #include "services/chunkserver/core/container_format.h"
+#include "tests/support/heap_bytes.h"
 
 namespace ballast::chunkserver {
 namespace {
@@ -53,14 +52,14 @@ TEST(ChunkIndexTest, AgreesWithAMapUnderRandomChanges) {
 
 TEST(ChunkIndexTest, TakesAtMost22BytesPerChunk) {
   constexpr uint64_t kChunks = 500'000;
-  const size_t before = mallinfo2().uordblks;
+  const size_t before = HeapBytes();
   Rng rng(1);
   ChunkIndex index;
   while (index.size() < kChunks) {
     index.Insert(ChunkHandle(ShardId(rng.Below(256)), rng.Between(1, 1'000'000)),
                  {.length_bytes = 16384, .crc32c = {}}, {.container = 1});
   }
-  const size_t bytes = mallinfo2().uordblks - before;
+  const size_t bytes = HeapBytes() - before;
   if (bytes == 0) GTEST_SKIP() << "this allocator does not report its use";
   std::cout << static_cast<double>(bytes) / kChunks << " bytes per chunk\n";
   EXPECT_LE(bytes, 22 * kChunks);

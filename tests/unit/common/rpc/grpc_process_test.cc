@@ -3,6 +3,7 @@
 
 #include <grpcpp/client_context.h>
 #include <grpcpp/generic/generic_stub.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <filesystem>
@@ -27,6 +28,8 @@ struct OwnCall {
   grpc::ByteBuffer response;
 };
 
+pid_t ThreadId() { return static_cast<pid_t>(syscall(SYS_gettid)); }
+
 // Makes a call on `channel` that fails, and waits until its callback has destroyed the channel.
 // Returns the id of the thread on which that happened.
 pid_t EndChannelInItsCallback(std::shared_ptr<grpc::Channel> channel) {
@@ -34,7 +37,7 @@ pid_t EndChannelInItsCallback(std::shared_ptr<grpc::Channel> channel) {
   absl::Notification callback_is_last;
   absl::Notification ended;
   std::shared_ptr<OwnCall> call(new OwnCall, [&](OwnCall* last) {
-    thread = gettid();
+    thread = ThreadId();
     delete last;
     ended.Notify();
   });
@@ -60,7 +63,7 @@ TEST(GrpcProcessTest, TheLastChannelMayEndInItsOwnCallback) {
     threads.insert(EndChannelInItsCallback(bulk.TakeNew("127.0.0.1:1").channel()));
   }
   for (const pid_t thread : threads) {
-    EXPECT_NE(thread, gettid());
+    EXPECT_NE(thread, ThreadId());
     EXPECT_TRUE(std::filesystem::exists(absl::StrCat("/proc/self/task/", thread)))
         << "the thread has ended, or has come to grief, with its channel";
   }

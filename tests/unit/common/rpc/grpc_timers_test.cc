@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <dlfcn.h>
 #include <grpcpp/client_context.h>
 #include <grpcpp/generic/generic_stub.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
+#include <time.h>
 #include <unistd.h>
 
 #include <atomic>
@@ -15,16 +16,17 @@
 #include "common/rpc/channel_pool.h"
 #include "gtest/gtest.h"
 
-// In this program gRPC's libraries find this function in the place of Abseil's. It waits as
-// Abseil's does when the wall clock is set back by an hour in the meantime. A wait whose end has passed has no meantime.
-static std::atomic<int> waits_by_the_wall_clock{0};
+// In this program the libraries read a wall clock that is an hour ahead of the kernel's. So a wait until
+// a time of that clock lasts as long as if the clock had been set back by an hour in the meantime.
+static std::atomic<int> reads_of_the_wall_clock{0};
 
-bool absl::CondVar::WaitWithDeadline(Mutex* mu, Time deadline) {
-  using Function = bool (*)(CondVar*, Mutex*, Time);
-  static const auto wait = reinterpret_cast<Function>(
-      dlsym(RTLD_NEXT, "_ZN4absl7debian37CondVar16WaitWithDeadlineEPNS0_5MutexENS0_4TimeE"));
-  ++waits_by_the_wall_clock;
-  return wait(this, mu, deadline <= Now() ? deadline : deadline + Hours(1));
+extern "C" int clock_gettime(clockid_t clock, timespec* time) noexcept {
+  const long result = syscall(SYS_clock_gettime, clock, time);
+  if (clock == CLOCK_REALTIME) {
+    ++reads_of_the_wall_clock;
+    time->tv_sec += 3600;
+  }
+  return static_cast<int>(result);
 }
 
 namespace ballast {
@@ -57,7 +59,7 @@ TEST(GrpcTimersTest, DeadlinesComeAlthoughTheWallClockWasSetBack) {
   done.WaitForNotification();
   EXPECT_EQ(status.error_code(), grpc::StatusCode::DEADLINE_EXCEEDED);
   ::close(silent);
-  EXPECT_GT(waits_by_the_wall_clock, 0) << "gRPC does not wait as this test believes";
+  EXPECT_GT(reads_of_the_wall_clock, 0) << "gRPC does not read the clock as this test believes";
 }
 
 }  // namespace

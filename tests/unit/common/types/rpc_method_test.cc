@@ -36,8 +36,8 @@ TEST(RpcMethodTest, EveryMethodHasMessagesOfItsName) {
     const google::protobuf::ServiceDescriptor& service = *of_file->file()->service(0);
     for (int i = 0; i < service.method_count(); ++i, ++methods) {
       const google::protobuf::MethodDescriptor& method = *service.method(i);
-      EXPECT_EQ(method.input_type()->name(), method.name() + "Request");
-      EXPECT_EQ(method.output_type()->name(), method.name() + "Response");
+      EXPECT_EQ(method.input_type()->name(), std::string(method.name()) + "Request");
+      EXPECT_EQ(method.output_type()->name(), std::string(method.name()) + "Response");
       EXPECT_EQ(&FindMethod(*of_file->file(), *method.input_type()), &method);
     }
   }

@@ -29,7 +29,7 @@ TEST(GrowthTest, OnlyNewValuesWritesAndChunksGrow) {
       command.mutable_update_metadata()->add_metadata();
     }
     if (Grows(command)) {
-      growing.push_back(operations->field(i)->name());
+      growing.emplace_back(operations->field(i)->name());
     }
   }
   EXPECT_THAT(growing,

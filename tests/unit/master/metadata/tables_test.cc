@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <malloc.h>
 
 #include <limits>
 #include <map>
@@ -12,6 +11,7 @@
 #include "services/master/metadata/chunk_table.h"
 #include "services/master/metadata/object_table.h"
 #include "services/master/metadata/runs.h"
+#include "tests/support/heap_bytes.h"
 
 namespace ballast::master {
 namespace {
@@ -208,11 +208,11 @@ TEST(ChunkTableTest, AChunkCostsAtMost32BytesOfMemory) {
   constexpr uint64_t kChunks = 1'000'000;
   ChunkTable table;
   const ServerList servers = {ServerIndex(1), ServerIndex(2), ServerIndex(3)};
-  const size_t before = mallinfo2().uordblks + mallinfo2().hblkhd;
+  const size_t before = HeapBytes();
   for (uint64_t sequence = 1; sequence <= kChunks; ++sequence) {
     table.Insert(sequence, kFacts, servers).SetLiveFlags(ServerIndex(9), ChunkRecord::kLive);
   }
-  const size_t used = mallinfo2().uordblks + mallinfo2().hblkhd - before;
+  const size_t used = HeapBytes() - before;
   RecordProperty("bytes_per_chunk_allocated", static_cast<int>(used / kChunks));
   EXPECT_LE(table.memory_bytes(), 32 * kChunks);
   EXPECT_LE(used, 32 * kChunks);
@@ -224,11 +224,11 @@ TEST(ObjectTableTest, AnObjectCostsLittleMoreThanItsBytes) {
   constexpr int kObjects = 100'000;
   ObjectTable table;
   const std::string value(100, 'v');
-  const size_t before = mallinfo2().uordblks + mallinfo2().hblkhd;
+  const size_t before = HeapBytes();
   for (int i = 0; i < kObjects; ++i) {
     table.Put(ObjectRecord(Inline(absl::StrCat("object/", 1'000'000 + i), value)));
   }
-  const size_t used = mallinfo2().uordblks + mallinfo2().hblkhd - before;
+  const size_t used = HeapBytes() - before;
   RecordProperty("bytes_per_object_allocated", static_cast<int>(used / kObjects));
   EXPECT_LE(used, kObjects * (114 + 80u));
 }
