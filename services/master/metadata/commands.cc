@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "common/base/check.h"
 #include "common/base/crc32c.h"
 #include "common/base/status_macros.h"
 #include "common/routing/shard_router.h"
@@ -26,7 +27,7 @@ mlog::Command Begin(ShardId shard, const v1::RequestId& id, mlog::Command::OpCas
   request.set_sequence(id.sequence());
   request.set_first_incomplete(id.first_incomplete());
   std::string bytes(1, static_cast<char>(kind));
-  operation.AppendToString(&bytes);
+  CHECK(operation.AppendToString(&bytes));
   request.set_fingerprint(ComputeCrc32c(bytes).value);
   return command;
 }

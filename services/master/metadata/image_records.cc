@@ -28,7 +28,8 @@ void ImageWriter::AppendFrame(const v1::master_log::ImageRecord& record) {
   CHECK_LE(length, kImageRecordBytesMax);
   bytes_.resize(bytes_.size() + kFrameBytes + length);
   char* const body = bytes_.data() + bytes_.size() - length;
-  record.SerializeWithCachedSizesToArray(reinterpret_cast<uint8_t*>(body));
+  auto* const out = reinterpret_cast<uint8_t*>(body);
+  CHECK(record.SerializeWithCachedSizesToArray(out) == out + length);
   WriteU32(body - kFrameBytes, static_cast<uint32_t>(length));
   WriteU32(body - kFrameBytes + 4, ComputeCrc32c({body, length}).value);
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/metadata/object_codec.h"
 
+#include "common/base/check.h"
 #include "services/master/metadata/commands.h"
 
 namespace ballast::master {
@@ -36,9 +37,9 @@ void ExportObject(const ObjectRecord& record, mlog::Object& out) {
 const ObjectCodec::Values& ObjectCodec::Encode(const ObjectRecord& record) {
   ExportObject(record, proto_);
   proto_.clear_key();
-  proto_.SerializeToString(&values_.record);
+  CHECK(proto_.SerializeToString(&values_.record));
   proto_.clear_inline_data();
-  proto_.SerializeToString(&values_.listing);
+  CHECK(proto_.SerializeToString(&values_.listing));
   return values_;
 }
 

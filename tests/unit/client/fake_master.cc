@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "client/master/request_identity.h"
+#include "common/base/check.h"
 #include "common/base/crc32c.h"
 #include "common/routing/shard_router.h"
 #include "common/types/error.h"
@@ -258,7 +259,7 @@ absl::Status FakeMaster::Execute(const Message& request, Message* response) {
   }
   const RequestKey key(id.session_id(), id.sequence());
   if (const auto it = replies_.find(key); it != replies_.end()) {
-    response->ParseFromString(it->second.second);
+    CHECK(response->ParseFromString(it->second.second));
     return it->second.first;
   }
   ++executions_[std::string(absl::StripSuffix(type.name(), "Request"))];

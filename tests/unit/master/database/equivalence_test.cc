@@ -39,7 +39,7 @@ class EquivalenceTest : public ::testing::TestWithParam<bool> {
     const std::string expected = memory_.Apply(RaftIndex(++index_), command);
     EXPECT_EQ(stored_.Apply(RaftIndex(index_), command), expected) << entry.ShortDebugString();
     mlog::EntryResult result;
-    result.ParseFromString(expected);
+    EXPECT_TRUE(result.ParseFromString(expected));
     return result;
   }
   mlog::Result Apply(const mlog::Command& command) {
