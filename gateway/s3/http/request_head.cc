@@ -3,6 +3,7 @@
 
 #include <boost/beast/http/basic_parser.hpp>
 #include <boost/beast/http/error.hpp>
+#include <boost/version.hpp>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
@@ -49,6 +50,9 @@ class RequestHead::Parser : public http::basic_parser<true> {
   void on_chunk_header_impl(uint64_t, string_view, Error&) override {}
   size_t on_chunk_body_impl(uint64_t, string_view, Error&) override { return 0; }
   void on_finish_impl(Error&) override {}
+#if BOOST_VERSION >= 109000
+  void on_trailer_field_impl(http::field, string_view, string_view, Error&) override {}
+#endif
 
   RequestHead& head_;
 };
