@@ -284,7 +284,7 @@ absl::Status RunServersRemove(Command& command) {
     v1::SetServerStateRequest request;
     request.set_server_id(server.server_id());
     request.set_state(v1::SERVER_STATE_REMOVED);
-    ASSIGN_OR_RETURN(const auto response, command.client->controller().SetServerState(request));
+    RETURN_IF_ERROR(command.client->controller().SetServerState(request).status());
     RETURN_IF_ERROR(PrintEither(
         command, check,
         absl::StrCat(
