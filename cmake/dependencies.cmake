@@ -6,6 +6,12 @@ find_package(Threads REQUIRED)
 find_package(PkgConfig REQUIRED)
 
 find_package(absl REQUIRED)           # status, strings, time, containers, mutex
+if(absl_VERSION VERSION_GREATER_EQUAL 20230125)
+  # Where absl::string_view is a class of its own, as in Debian 13, argument-dependent lookup finds Abseil's
+  # ComputeCrc32c beside ours. We never call that one, so it is declared under another name.
+  file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/gen/absl/crc/crc32c.h CONTENT
+       "#define ComputeCrc32c UnusedComputeCrc32c\n#include_next <absl/crc/crc32c.h>\n#undef ComputeCrc32c\n")
+endif()
 find_package(Protobuf CONFIG QUIET)   # wire and durable messages; from version 22, only its own file knows what it needs
 if(NOT Protobuf_FOUND)
   find_package(Protobuf MODULE REQUIRED)

@@ -28,7 +28,7 @@ TEST(CraftCoreTest, ChecksItsPreconditionsInTests) {
   GTEST_SKIP() << "the source of the consensus library is not available";
 #endif
   raft_configuration members{};
-  EXPECT_DEATH(raft_configuration_add(&members, /*id=*/0, "a", RAFT_VOTER), "id > 0");
+  EXPECT_DEATH(raft_configuration_add(&members, /*id=*/0, "a", RAFT_VOTER), "id != 0");
 }
 
 struct Destroy {
