@@ -25,7 +25,7 @@ x-node: &node
     retries: 5
     start_period: 60s
 
-# /var/tmp buffers large uploads. It is a volume because overlayfs has no O_TMPFILE before Linux 6.10.
+# /var/tmp buffers large uploads.
 services:
   node1:
     <<: *node

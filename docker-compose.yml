@@ -193,7 +193,7 @@ services:
       BALLAST_S3GATEWAY_CLUSTER: shardctl:7400
       BALLAST_S3GATEWAY_METRICS_ADDRESS: 0.0.0.0:9740
     ports: ["${BALLAST_S3_PORT:-9000}:9000", "127.0.0.1::9001"]  # the console gets a free port
-    volumes: [/var/tmp]  # buffers large uploads; overlayfs has no O_TMPFILE before Linux 6.10
+    volumes: [/var/tmp]  # buffers large uploads
     depends_on:
       shardctl: {condition: service_healthy}
       master1: {condition: service_healthy}

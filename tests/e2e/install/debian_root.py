@@ -9,6 +9,7 @@ from pathlib import Path
 from cluster_case import TOP
 
 CODENAMES = {12: "bookworm", 13: "trixie"}
+LOCAL_AUTHORITIES = "usr/local/share/ca-certificates"
 
 # The mounts exist only in the command's own namespace, so removing the directory cannot reach through them.
 ENTER = """
@@ -66,6 +67,9 @@ class DebianRoot:
         (path / "etc/apt/apt.conf.d/90host").write_text(
             output("apt-config", "dump", "Acquire::http", "Acquire::Check-Date", "Acquire::Check-Valid-Until"))
         (path / "etc/dpkg/dpkg.cfg.d/no-sync").write_text("force-unsafe-io\n")
+        if any(Path("/", LOCAL_AUTHORITIES).glob("*")):  # a proxy may need them
+            shutil.copytree(Path("/", LOCAL_AUTHORITIES), path / LOCAL_AUTHORITIES, dirs_exist_ok=True)
+            self.run("update-ca-certificates")
 
     def command(self, script, **environment):
         """The command line that runs a shell script inside. Killing it kills everything that it started."""
