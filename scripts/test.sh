@@ -2,6 +2,7 @@
 # shellcheck shell=bash
 # ./dev test and ./dev check.
 . scripts/console.sh
+. scripts/release_tests.sh
 . scripts/run.sh
 . scripts/site.sh
 . scripts/stages.sh
@@ -66,6 +67,7 @@ run_all_tests() {
   full_stage "tests, asan-programs" run_sanitized_programs
   full_stage "containers" watched compose_test 3600 "$PYTHON" tests/e2e/compose_test.py
   full_stage "rolling upgrade" run_rolling_upgrade
+  full_stage "release files" run_release_tests
   full_stage "long simulations" watched simulations 7200 ./dev sim 1000..3000
   full_stage "simulations, asan-ubsan" run_sanitized_simulations
   full_stage "benches" build release benches
@@ -126,6 +128,17 @@ run_tests() {
   summary
 }
 
+# The programs that were linked since all unit tests last passed; all of them if a file that they read has changed.
+run_changed_unit_tests() {
+  local passed=build/asan-ubsan/passed names=".*"
+  touch "$passed.new"
+  if [ -f "$passed" ] && [ -z "$(find docs tests/{fuzz,scripts,unit} -type f -newer "$passed" ! -name '*.cc' ! -name '*.h')" ]; then
+    names=$(find build/asan-ubsan/tests -maxdepth 1 -type f -executable -newer "$passed" -printf '%f\n' | paste -sd '|')
+  fi
+  if [ -n "$names" ]; then tests asan-ubsan --tests-regex "^($names)\$"; else say "no unit test is affected"; fi
+  mv "$passed.new" "$passed"
+}
+
 check_programs() {
   required_stage "build ballastd" build release ballastd ballast
   stage "S3 smoke test" tests release --tests-regex '^s3_smoke_e2e$'
@@ -141,7 +154,7 @@ run_check() {
   install_node_modules all
   in_background check_programs
   required_stage "build asan-ubsan" build asan-ubsan
-  stage "unit tests" tests asan-ubsan
+  stage "unit tests" run_changed_unit_tests
   finish_background
   summary
 }

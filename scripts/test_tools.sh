@@ -5,7 +5,7 @@
 # Before any build: installing a package invalidates the precompiled headers.
 install_test_packages() {
   local lists=(scripts/packages/{lint,test,browser,docs}.txt)
-  [ -z "$BALLAST_FULL" ] || lists+=(scripts/packages/full_test.txt)
+  [ -z "$BALLAST_FULL" ] || lists+=(scripts/packages/{full_test,release}.txt)
   install_toolchain "${lists[@]}"
 }
 

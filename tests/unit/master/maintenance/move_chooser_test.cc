@@ -7,6 +7,7 @@
 #include "common/base/byte_units.h"
 #include "gtest/gtest.h"
 #include "services/master/metadata/heat.h"
+#include "tests/harness/scaled.h"
 #include "tests/unit/master/maintenance/planner_cluster.h"
 
 namespace ballast::master {
@@ -78,7 +79,7 @@ TEST(MoveChooserTest, RandomClustersEndInTheBandWithFewBytesAndNoRuleBroken) {
   constexpr uint64_t kChunk = MiB(64);
   double worst = 1;
   int blocked_clusters = 0;
-  for (uint64_t seed = 1; seed <= 60; ++seed) {
+  for (uint64_t seed = 1; seed <= testing::Scaled(15, 60); ++seed) {
     SCOPED_TRACE(seed);
     Rng rng(seed);
     const auto count =

@@ -8,6 +8,7 @@
 #include "common/base/rng.h"
 #include "gtest/gtest.h"
 #include "services/master/metadata/image_records.h"
+#include "tests/harness/scaled.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/master/metadata/machine_fixture.h"
 #include "tests/unit/master/metadata/random_entries.h"
@@ -57,7 +58,7 @@ struct History {
 
 TEST(ReplayTest, TwoMachinesWithTheSameLogHaveTheSameBytes) {
   int meaningful = 0;
-  for (uint64_t seed = 1; seed <= 10; ++seed) {
+  for (uint64_t seed = 1; seed <= testing::Scaled(4, 10); ++seed) {
     SCOPED_TRACE(::testing::Message() << "seed " << seed);
     const History history(seed);
     MasterMachine again(GroupId(1), kShards);
@@ -81,7 +82,7 @@ TEST(ReplayTest, PiecesAreOfTheMomentWhenTheirImageWasBegun) {
     std::string name;
   };
   int whole = 0;
-  for (uint64_t seed = 1; seed <= 20; ++seed) {
+  for (uint64_t seed = 1; seed <= testing::Scaled(8, 20); ++seed) {
     SCOPED_TRACE(::testing::Message() << "seed " << seed);
     const History history(seed);
     Rng rng(seed * 1000);
@@ -109,11 +110,11 @@ TEST(ReplayTest, PiecesAreOfTheMomentWhenTheirImageWasBegun) {
       EXPECT_EQ(one.read, one.wanted) << one.name;
     }
   }
-  EXPECT_GT(whole, 500);
+  EXPECT_GT(whole, testing::Scaled(200, 500));
 }
 
 TEST(ReplayTest, ImagesOfDifferentIndexesReplayToTheSameBytes) {
-  for (uint64_t seed = 1; seed <= 40; ++seed) {
+  for (uint64_t seed = 1; seed <= testing::Scaled(10, 40); ++seed) {
     SCOPED_TRACE(::testing::Message() << "seed " << seed);
     const History history(seed);
     Rng rng(seed * 1000);

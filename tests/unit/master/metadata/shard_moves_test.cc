@@ -6,6 +6,7 @@
 #include "common/base/rng.h"
 #include "gtest/gtest.h"
 #include "services/master/metadata/image_records.h"
+#include "tests/harness/scaled.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/master/metadata/machine_fixture.h"
 #include "tests/unit/master/metadata/random_entries.h"
@@ -288,7 +289,7 @@ TEST(ShardMovesTest, TimesAreShiftedToTheNewGroup) {
 
 // Random work on the sender all the while; the receiver restarts from images now and then.
 TEST(ShardMovesTest, TheReceiverArrivesAtTheSameStateWhateverHappensMeanwhile) {
-  for (uint64_t seed = 1; seed <= 60; ++seed) {
+  for (uint64_t seed = 1; seed <= testing::Scaled(20, 60); ++seed) {
     SCOPED_TRACE(::testing::Message() << "seed " << seed);
     Rng rng(seed);
     TestMachine from(1);

@@ -11,6 +11,7 @@
 #include "services/master/metadata/chunk_table.h"
 #include "services/master/metadata/object_table.h"
 #include "services/master/metadata/runs.h"
+#include "tests/harness/scaled.h"
 #include "tests/support/heap_bytes.h"
 
 namespace ballast::master {
@@ -205,7 +206,7 @@ TEST(ChunkTableTest, AgreesWithAMapUnderRandomChange) {
 }
 
 TEST(ChunkTableTest, AChunkCostsAtMost32BytesOfMemory) {
-  constexpr uint64_t kChunks = 1'000'000;
+  const uint64_t kChunks = testing::Scaled(100'000, 1'000'000);
   ChunkTable table;
   const ServerList servers = {ServerIndex(1), ServerIndex(2), ServerIndex(3)};
   const size_t before = HeapBytes();

@@ -15,6 +15,7 @@
 #include "common/base/rng.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/harness/scaled.h"
 
 namespace ballast::shardctl {
 namespace {
@@ -161,7 +162,7 @@ TEST(AssignmentTest, SharesOutByWeightWithTheFewestMovesThereAre) {
 TEST(AssignmentTest, RandomJoinsLeavesAndMovesStayOnTheLowerBound) {
   constexpr uint64_t kSeed = 20240607;
   Rng rng(kSeed);
-  for (int sequence = 0; sequence < 10'000; ++sequence) {
+  for (uint64_t sequence = 0; sequence < testing::Scaled(1000, 10'000); ++sequence) {
     SCOPED_TRACE(absl::StrCat("seed ", kSeed, " sequence ", sequence));
     Owners owners(rng.Between(1, 48));
     Owners groups;
