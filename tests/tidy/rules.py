@@ -13,24 +13,29 @@ LONG_FILES = {}  # path: reason
 SPDX = "SPDX-License-Identifier: Apache-2.0"
 MAINS = r"(.*/)?main\.cc$|client/cli/|bench/|common/cli/command_line\.cc$|tests/"
 
-# (what, pattern on code without comments and literals, files that may)
+# (what, words of which every match contains one, pattern on code without comments and literals, files that may)
 BANNED = [
-    ("waiting by sleeping", r"\b(sleep_for|sleep_until|SleepFor|usleep|nanosleep)\b|(?<![\w.>])sleep\s*\(",
+    ("waiting by sleeping", "leep",
+     r"\b(sleep_for|sleep_until|SleepFor|usleep|nanosleep)\b|(?<![\w.>])sleep\s*\(",
      r"bench/|gateway/s3/api/encryption\.cc$"),  # there, the passing of a cache's lifetime is what is awaited
-    ("the wall clock", r"\bsystem_clock\s*::\s*now\b|\bgettimeofday\b|\btime\s*\(\s*(nullptr|NULL|0)\s*\)",
+    ("the wall clock", "system_clock gettimeofday time",
+     r"\bsystem_clock\s*::\s*now\b|\bgettimeofday\b|\btime\s*\(\s*(nullptr|NULL|0)\s*\)",
      r"$^"),
-    ("a clock behind common/env/clock.h's back", r"\bsteady_clock\s*::\s*now\b|\bclock_gettime\b",
+    ("a clock behind common/env/clock.h's back", "steady_clock clock_gettime",
+     r"\bsteady_clock\s*::\s*now\b|\bclock_gettime\b",
      r"common/env/(clock\.cc|semaphore\.h)$|bench/"),
-    ("absl::Now(); deadlines are made by common/rpc/deadline.h", r"\babsl::Now\s*\(",
+    ("absl::Now(); deadlines are made by common/rpc/deadline.h", "absl::Now", r"\babsl::Now\s*\(",
      r"common/env/clock\.cc$|bench/|tests/"),
-    ("a wait that ends by the wall clock; use common/env/steady_condition.h",
+    ("a wait that ends by the wall clock; use common/env/steady_condition.h", "WithTimeout WithDeadline GPR_ Chrono system_clock",
      r"\b(Await|Wait|WaitForNotification|LockWhen|ReaderLockWhen)With(Timeout|Deadline)\s*\(|"
      r"\bGPR_CLOCK_REALTIME\b|\b(To|From)Chrono(Time)?\b|\bsystem_clock\b", r"bench/|tests/"),
-    ("unseeded chance", r"\b(random_device|BitGen|mt19937\w*)\b|(?<![\w.>:])s?rand\s*\(", r"$^"),
-    ("printing outside a main", r"\bstd::(cout|cerr|clog)\b|(?<!\w)(printf|puts|fprintf)\s*\(",
+    ("unseeded chance", "rand BitGen mt19937",
+     r"\b(random_device|BitGen|mt19937\w*)\b|(?<![\w.>:])s?rand\s*\(", r"$^"),
+    ("printing outside a main", "std::co std::ce std::cl printf puts",
+     r"\bstd::(cout|cerr|clog)\b|(?<!\w)(printf|puts|fprintf)\s*\(",
      rf"{MAINS}|common/base/check\.cc$"),
-    ("assert(), which release drops", r"(?<!\w)assert\s*\(", r"$^"),
-    ("a disabled test", r"\bDISABLED_\w+", r"$^"),
+    ("assert(), which release drops", "assert", r"(?<!\w)assert\s*\(", r"$^"),
+    ("a disabled test", "DISABLED_", r"\bDISABLED_\w+", r"$^"),
 ]
 
 
@@ -91,10 +96,11 @@ def match_code(path, text, what, pattern):
 
 def banned_calls(path, text):
     found = []
-    for what, pattern, users in BANNED:
-        if not re.match(users, path):
+    code = code_only(text)
+    for what, words, pattern, users in BANNED:
+        if any(word in code for word in words.split()) and not re.match(users, path):
             found += match_code(path, text, what, pattern)
-    if not path.endswith(".c") and not path.endswith("craft_shim.h"):
+    if "NULL" in code and not path.endswith(".c") and not path.endswith("craft_shim.h"):
         found += match_code(path, text, "NULL; say nullptr", r"\bNULL\b")
     return found
 
@@ -126,6 +132,8 @@ def named_tests(path, text, defined):
 def unfinished(path, text):
     """Marks of unfinished work in any text."""
     marks = r"\b(TO" + r"DO|FIX" + r"ME|X" + r"XX)\b"
+    if not any(word in text for word in ("TO" + "DO", "FIX" + "ME", "X" + "XX")):
+        return []
     return [
         f"{path}:{text.count(chr(10), 0, m.start()) + 1}: {m.group()}"
         for m in re.finditer(marks, text)
@@ -136,6 +144,9 @@ def foreign_places(path, text):
     """Paths of one machine, and addresses that belong into its package manager's settings."""
     places = (r"(?<![\w.])/(?:work|root|home/\w+)/|/tmp/wt\b|\b(?:deb\.debian|security\.debian|pypi)"
               r"\.org\b|registry\.npmjs|files\.pythonhosted|crates\.io|proxy\.golang")
+    if not any(word in text for word in ("/work/", "/root/", "/home/", "/tmp/wt", ".org", "npmjs", "pythonhosted",
+                                         "crates", "golang")):
+        return []
     return [
         f"{path}:{text.count(chr(10), 0, m.start()) + 1}: {m.group()}"
         for m in re.finditer(places, text)
@@ -217,7 +228,7 @@ def links(path, text, exists, read):
 def mentioned_documents(path, text, exists):
     """docs/... named in code or prose exists."""
     found = []
-    for match in re.finditer(r"(?<![\w/.-])docs/[\w/-]+\.md\b", text):
+    for match in re.finditer(r"docs/(?<![\w/.-]docs/)[\w/-]+\.md\b", text):
         if not exists(match.group()):
             line = text.count("\n", 0, match.start()) + 1
             found.append(f"{path}:{line}: {match.group()} does not exist")

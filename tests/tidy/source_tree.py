@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The tree as the tidy test sees it: its files and their text."""
 
+import functools
 import os
 import re
 import subprocess
@@ -26,16 +27,19 @@ def list_files():
     return sorted(n for n in set(names) if os.path.isfile(os.path.join(TOP, n)))
 
 
+@functools.cache
 def read(path):
     with open(os.path.join(TOP, path), encoding="utf-8", errors="replace") as f:
         return f.read()
 
 
 _TOKEN = re.compile(
+    r"""(?=[/R"'])(?:"""  # rejects most positions at once
     r'//[^\n]*|/\*.*?\*/|R"(?P<d>[^(\s]{0,16})\(.*?\)(?P=d)"|"(?:\\.|[^"\\\n])*"|'
-    r"(?<![0-9a-fA-F'])'(?:\\.|[^'\\\n])+'", re.S)
+    r"(?<![0-9a-fA-F'])'(?:\\.|[^'\\\n])+')", re.S)
 
 
+@functools.cache
 def code_only(text):
     """C++ with comments and literals blanked; lines keep their numbers."""
 
@@ -50,7 +54,7 @@ def includes(text):
     """(line number, header, quoted) of each #include."""
     found = []
     for number, line in enumerate(text.split("\n"), 1):
-        match = re.match(r'\s*#\s*include\s*([<"])([^>"]+)[>"]', line)
+        match = "#" in line and re.match(r'\s*#\s*include\s*([<"])([^>"]+)[>"]', line)
         if match:
             found.append((number, match.group(2), match.group(1) == '"'))
     return found
