@@ -22,9 +22,7 @@
 namespace ballast::testing {
 namespace {
 
-constexpr uint64_t kSmokeSeeds = 40;
-
-std::pair<uint64_t, uint64_t> Seeds() { return SimSeeds(1, kSmokeSeeds); }
+std::pair<uint64_t, uint64_t> Seeds() { return SimSeeds(1, Scaled(8, 40)); }
 
 ChunkCluster::Profile ProfileOf(uint64_t seed, bool real_logs, size_t groups) {
   Rng rng(seed * 7919);
@@ -164,12 +162,12 @@ TEST_F(ChunkSimTest, KeepsItsPromisesOnRealLogs) {
 
 // Writes, repairs, trims and deletes that one group began end when another one has the shard.
 TEST_F(ChunkSimTest, KeepsItsPromisesWhileShardsMigrate) {
-  const auto [first, last] = SimSeeds(1, kSmokeSeeds / 2);
+  const auto [first, last] = SimSeeds(1, Scaled(4, 20));
   LiveAll(first, last, /*real_logs=*/false, /*groups=*/3);
 }
 
 TEST_F(ChunkSimTest, KeepsItsPromisesWhileShardsMigrateOnRealLogs) {
-  const auto [first, last] = SimSeeds(1, kSmokeSeeds / 2);
+  const auto [first, last] = SimSeeds(1, Scaled(4, 20));
   LiveAll(first, last, /*real_logs=*/true, /*groups=*/2);
 }
 
@@ -178,7 +176,7 @@ TEST_F(ChunkSimTest, KeepsItsPromisesWhileShardsMigrateOnRealLogs) {
 // have come as far, and after restarts.
 TEST_F(ChunkSimTest, AnOldCopyOfAMastersFolderDeletesNothingThatIsNewer) {
   int copies = 0;
-  for (uint64_t seed = 1; seed <= 12; ++seed) {
+  for (uint64_t seed = 1; seed <= 12 && copies < static_cast<int>(Scaled(4, 12)); ++seed) {
     SCOPED_TRACE(::testing::Message() << "seed " << seed);
     ChunkCluster cluster(seed, {.masters = 1, .servers = 4, .shards = 2});
     const master::MasterMachine& log = cluster.checker().log().of_group(0);

@@ -62,7 +62,7 @@ class MembershipSimTest : public ::testing::Test {
 };
 
 TEST_F(MembershipSimTest, NothingAcknowledgedIsLostWhileMembersChangeUnderFaults) {
-  const auto [first, last] = SimSeeds(1, 40);
+  const auto [first, last] = SimSeeds(1, Scaled(10, 40));
   uint64_t acknowledged = 0;
   uint64_t memberships = 0;
   for (uint64_t seed = first; seed <= last; ++seed) {

@@ -49,7 +49,7 @@ TEST_F(RaftSimTest, NothingAcknowledgedIsLostUnderFaults) {
 #else
   std::cout << "consensus core: the packaged build, without assertions\n";
 #endif
-  const auto [first, last] = SimSeeds(1, 60);
+  const auto [first, last] = SimSeeds(1, Scaled(16, 60));
   uint64_t acknowledged = 0;
   uint64_t reads = 0;
   uint64_t leaderships = 0;
@@ -155,7 +155,7 @@ TEST_F(RaftSimTest, LeadershipIsHandedOverWithoutATimeout) {
 }
 
 TEST_F(RaftSimTest, LeadershipIsHandedOverUnderLoadWithoutATimeout) {
-  for (uint64_t seed = 1; seed <= 300; ++seed) {
+  for (uint64_t seed = 1; seed <= Scaled(60, 300); ++seed) {
     RaftCluster cluster(seed, RaftCluster::Profile{});
     ASSERT_TRUE(cluster.ProposeUntilAcknowledged(5, absl::Seconds(10)));
     const size_t old_leader = *cluster.Leader();

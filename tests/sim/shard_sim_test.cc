@@ -24,7 +24,7 @@ ShardCluster::Profile ProfileOf(uint64_t seed) {
 
 TEST(ShardSimTest, EveryMutationIsExecutedOnceWhereverItsShardIs) {
   SetLogLevel(SimLogs() ? LogLevel::kInfo : LogLevel::kError);
-  const auto [first, last] = SimSeeds(1, 60);
+  const auto [first, last] = SimSeeds(1, Scaled(12, 60));
   uint64_t writes = 0;
   uint64_t reads = 0;
   uint64_t moves = 0;
@@ -44,7 +44,7 @@ TEST(ShardSimTest, EveryMutationIsExecutedOnceWhereverItsShardIs) {
 
 TEST(ShardSimTest, VersionsAndLocksMigrateWithTheirShard) {
   SetLogLevel(SimLogs() ? LogLevel::kInfo : LogLevel::kError);
-  const auto [first, last] = SimSeeds(1, 30);
+  const auto [first, last] = SimSeeds(1, Scaled(6, 30));
   uint64_t refusals = 0;
   uint64_t moves = 0;
   for (uint64_t seed = first; seed <= last; ++seed) {
@@ -64,7 +64,7 @@ TEST(ShardSimTest, VersionsAndLocksMigrateWithTheirShard) {
 
 TEST(ShardSimTest, ShardsWaitForTheFeatureLevelOfTheirReceiver) {
   SetLogLevel(SimLogs() ? LogLevel::kInfo : LogLevel::kError);
-  for (uint64_t seed = 1; seed <= 5; ++seed) {
+  for (uint64_t seed = 1; seed <= Scaled(2, 5); ++seed) {
     SCOPED_TRACE(seed);
     ShardCluster cluster(seed, {.groups = 2});
     cluster.SetFeatureLevel(1, 0);

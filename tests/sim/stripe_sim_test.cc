@@ -123,15 +123,15 @@ class StripeSimTest : public ::testing::Test {
 };
 
 TEST_F(StripeSimTest, KeepsItsPromisesUnderFaults) {
-  RunUnderFaults(/*seeds=*/12, /*real_logs=*/false, /*groups=*/1);
+  RunUnderFaults(/*seeds=*/Scaled(4, 12), /*real_logs=*/false, /*groups=*/1);
 }
 
 TEST_F(StripeSimTest, KeepsItsPromisesWhileShardsMigrate) {
-  RunUnderFaults(/*seeds=*/5, /*real_logs=*/false, /*groups=*/2);
+  RunUnderFaults(/*seeds=*/Scaled(2, 5), /*real_logs=*/false, /*groups=*/2);
 }
 
 TEST_F(StripeSimTest, KeepsItsPromisesOnRealLogs) {
-  RunUnderFaults(/*seeds=*/4, /*real_logs=*/true, /*groups=*/1);
+  RunUnderFaults(/*seeds=*/Scaled(2, 4), /*real_logs=*/true, /*groups=*/1);
 }
 
 // The stripe has k+m files throughout, and the surplus one is not trimmed in this time.

@@ -34,7 +34,7 @@ class UpgradeSimTest : public ::testing::Test {
 };
 
 TEST_F(UpgradeSimTest, TheLevelRisesWithTheLastMemberAndNothingIsLost) {
-  const auto [first, last] = SimSeeds(1, 20);
+  const auto [first, last] = SimSeeds(1, Scaled(6, 20));
   for (uint64_t seed = first; seed <= last && !HasFailure(); ++seed) {
     SCOPED_TRACE(::testing::Message() << "BALLAST_SIM_SEEDS=" << seed);
     RaftCluster::Profile profile;

@@ -24,13 +24,17 @@ namespace ballast::chunkserver {
 inline constexpr char kCluster[] = "6f1c0c52-7b0e-4d0a-9a53-0d2b1f7c8e11";
 
 inline std::string RandomBytes(size_t bytes, uint64_t seed) {
-  Rng rng(seed);
-  std::string out(bytes, '\0');
-  for (size_t at = 0; at < bytes; at += 8) {
-    const uint64_t word = rng.Next();
-    out.replace(at, std::min<size_t>(8, bytes - at), reinterpret_cast<const char*>(&word),
-                std::min<size_t>(8, bytes - at));
+  uint64_t word = Rng(seed).Next() | 1;
+  std::string out(bytes + sizeof(word), '\0');
+  char* const data = out.data();
+  for (size_t at = 0; at < bytes; at += sizeof(word)) {
+    // Xorshift without calls, because tests are compiled without optimization.
+    word ^= word << 13;
+    word ^= word >> 7;
+    word ^= word << 17;
+    __builtin_memcpy(data + at, &word, sizeof(word));
   }
+  out.resize(bytes);
   return out;
 }
 

@@ -15,6 +15,7 @@
 #include "gateway/json/embedded/scratch_folder.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/integration/poll_until.h"
 #include "tests/support/status_matchers.h"
 
 namespace ballast::gateway::testing {
@@ -78,11 +79,7 @@ class EmbeddedTest : public ::testing::Test {
   }
   // True as soon as `condition` holds; false after kPatience.
   static bool Eventually(const std::function<bool()>& condition) {
-    const absl::Time end = absl::Now() + kPatience;
-    while (!condition()) {
-      if (absl::Now() > end) return false;
-    }
-    return true;
+    return ::ballast::testing::PollUntil(condition, kPatience);
   }
 
   std::unique_ptr<ScratchFolder> parent_;

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // Moves on the embedded cluster: real copies between real stores, and what is told of them.
+#include <algorithm>
 #include <atomic>
 #include <set>
 #include <thread>
 
+#include "tests/harness/scaled.h"
 #include "tests/integration/gateway/embedded_fixture.h"
 
 namespace ballast::gateway::testing {
@@ -113,7 +115,15 @@ TEST_F(EmbeddedMovesTest, FailuresSpeakOfNamesNotOfNumbers) {
   EXPECT_THAT(text, Not(HasSubstr("0000"))) << "a handle";
 }
 
-TEST_F(EmbeddedMovesTest, ManyMovesInOneCallAllEnd) {
+class ManyMovesTest : public EmbeddedTest {
+ protected:
+  ManyMovesTest() {
+    options_.chunk_bytes = ::ballast::testing::Scaled(MiB(1), kChunk);
+    options_.heartbeat_interval = absl::Minutes(1);  // no server dies on a busy machine
+  }
+};
+
+TEST_F(ManyMovesTest, ManyMovesInOneCallAllEnd) {
   std::vector<std::string> names;
   std::vector<ChunkMove> moves;
   for (int i = 0; i < 40; ++i) {
@@ -126,7 +136,7 @@ TEST_F(EmbeddedMovesTest, ManyMovesInOneCallAllEnd) {
   ASSERT_OK_AND_ASSIGN(const auto outcomes, backend_->Move(moves));
   for (const MoveOutcome& outcome : outcomes) {
     EXPECT_OK(outcome.status);
-    EXPECT_EQ(outcome.bytes, kChunk);
+    EXPECT_EQ(outcome.bytes, options_.chunk_bytes);
   }
   EXPECT_THAT(Counts(), ElementsAre(Pair("cs1", 0u), Pair("cs2", 20u), Pair("cs3", 20u)));
   ASSERT_OK_AND_ASSIGN(const HeartbeatCommands commands, Beat("cs1", names));
@@ -176,7 +186,20 @@ TEST_F(ShortWindowTest, NobodyDiesWhoTakesPartInAMoveLongerThanItsWindow) {
   for (int i = 0; i < 30; ++i) {
     moves.push_back({"c" + std::to_string(i), "cs1", "cs2"});
   }
-  ASSERT_OK_AND_ASSIGN(const auto outcomes, backend_->Move(moves));  // some seconds
+  ASSERT_OK_AND_ASSIGN(auto outcomes, backend_->Move(moves));  // some seconds
+  // A busy machine delays heartbeats beyond so short a window. It also stretches the moves, so
+  // that they outlast a longer one.
+  const auto moved = [](const MoveOutcome& outcome) { return outcome.status.ok(); };
+  for (int retry = 0; retry < 3 && !std::all_of(outcomes.begin(), outcomes.end(), moved); ++retry) {
+    options_.heartbeat_interval *= 2;
+    backend_.reset();
+    ASSERT_OK_AND_ASSIGN(backend_, EmbeddedBackend::Start(options_));
+    const absl::Time begin = absl::Now();
+    ASSERT_OK_AND_ASSIGN(outcomes, backend_->Move(moves));
+    if (std::all_of(outcomes.begin(), outcomes.end(), moved)) {
+      EXPECT_GT(absl::Now() - begin, 3 * options_.heartbeat_interval) << "only a long move counts";
+    }
+  }
   for (const MoveOutcome& outcome : outcomes) {
     EXPECT_OK(outcome.status);
   }

@@ -18,6 +18,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "services/chunkserver/server.h"
+#include "tests/integration/poll_until.h"
 #include "tests/support/status_matchers.h"
 
 namespace ballast::gateway {
@@ -90,11 +91,7 @@ class RemoteTest : public ::testing::Test {
     return v1::SERVER_STATE_UNSPECIFIED;
   }
   static bool Eventually(const std::function<bool()>& condition) {
-    const absl::Time end = absl::Now() + kPatience;
-    while (!condition()) {
-      if (absl::Now() > end) return false;
-    }
-    return true;
+    return ::ballast::testing::PollUntil(condition, kPatience);
   }
 
   std::unique_ptr<ScratchFolder> scratch_;
@@ -237,8 +234,7 @@ TEST_F(RemoteTest, MovesNameChunksByHandleAndServersByNameOrId) {
            std::any_of(status->servers->begin(), status->servers->end(),
                        [](const v1::ServerStatus& server) { return server.chunk_count() > 0; });
   };
-  while (!reported()) {
-  }
+  ASSERT_TRUE(Eventually(reported));
   ASSERT_OK_AND_ASSIGN(const auto found, client_->metadata().GetObject("k", client::CallControl()));
   const std::string chunk = ChunkHandle(found.chunks(0).handle()).ToString();
   const std::string from = found.chunks(0).replicas(0).server_id();

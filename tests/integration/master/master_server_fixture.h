@@ -25,6 +25,7 @@
 #include "protos/master_service.grpc.pb.h"
 #include "services/master/server.h"
 #include "services/shardctl/server.h"
+#include "tests/integration/poll_until.h"
 #include "tests/support/mem_file_system.h"
 #include "tests/support/status_matchers.h"
 
@@ -255,13 +256,8 @@ class MasterServerTest : public ::testing::Test {
     return *server;
   }
 
-  // Tries until it is true; the test's own calls take the time between.
   static bool Until(const std::function<bool()>& condition) {
-    const absl::Time end = absl::Now() + kPatience;
-    while (!condition()) {
-      if (absl::Now() > end) return false;
-    }
-    return true;
+    return ::ballast::testing::PollUntil(condition, kPatience);
   }
 
   template <typename Method, typename Request, typename Response>
@@ -289,14 +285,24 @@ class MasterServerTest : public ::testing::Test {
     session_ = opened.session_ids(0);
     request_ = 0;
 
+    // The holders must live by then, however long this thread was kept waiting since their beats.
+    const auto while_they_live = [&](auto call) {
+      return Until([&] {
+        for (uint32_t s : servers) EXPECT_OK(servers_[s]->Beat());
+        return call();
+      });
+    };
     v1::BeginWriteRequest begin;
-    SetRequest(begin);
     begin.set_key(key);
     begin.set_wanted_replicas(2);
     begin.set_chunk_count(1);
     begin.set_chunk_bytes(1000);
     v1::BeginWriteResponse begun;
-    EXPECT_OK(Call(&v1::Master::Stub::BeginWrite, begin, &begun));
+    const auto begins = [&] {
+      SetRequest(begin);
+      return Call(&v1::Master::Stub::BeginWrite, begin, &begun).ok();
+    };
+    EXPECT_TRUE(begins() || while_they_live(begins));
     EXPECT_EQ(begun.chunks(0).servers_size(), 2);
     const ChunkHandle handle(begun.chunks(0).handle());
 
@@ -311,13 +317,6 @@ class MasterServerTest : public ::testing::Test {
       EXPECT_OK(servers_[s]->Beat());
       chunk->add_server_indexes(StatusOf(s).server_index());
     }
-    // The holders must live by then, however long this thread was kept waiting since their beats.
-    const auto while_they_live = [&](auto call) {
-      return Until([&] {
-        for (uint32_t s : servers) EXPECT_OK(servers_[s]->Beat());
-        return call();
-      });
-    };
     EXPECT_TRUE(while_they_live([&] {
       SetRequest(seal);
       v1::SealChunksResponse sealed;

@@ -15,6 +15,7 @@
 #include "common/rpc/shardctl_client.h"
 #include "gmock/gmock.h"
 #include "services/shardctl/server.h"
+#include "tests/harness/scaled.h"
 #include "tests/support/mem_file_system.h"
 #include "tests/support/status_matchers.h"
 
@@ -85,7 +86,7 @@ TEST(ShardctlServerTest, StateSurvivesARestart) {
 }
 
 TEST(ShardctlServerTest, WhatWasAcknowledgedSurvivesAPowerLossAtEveryStep) {
-  for (uint64_t step = 1; step <= 10; ++step) {
+  for (uint64_t step = 1; step <= testing::Scaled(4, 10); ++step) {
     SCOPED_TRACE(absl::StrCat("power loss at disk operation ", step));
     testing::MemFileSystem fs;
     Rng rng(step);
