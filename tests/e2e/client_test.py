@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The ballast command on a real cluster: every size and way in and out, what it prints, how it ends."""
 
-import hashlib
 import json
 import os
 import re
@@ -11,11 +10,12 @@ import time
 import unittest
 from pathlib import Path
 
-from cluster_case import ClusterCase, poll_until
+from cluster_case import ClusterCase, poll_until, scaled
 
 KIB = 1 << 10
 MIB = 1 << 20
 CHUNK = 64 * MIB
+FEW_COPIES = scaled(("--replicas", "1"), ())  # for large objects, where the client is what is tested
 
 
 class ClientTest(ClusterCase):
@@ -64,7 +64,7 @@ class ClientTest(ClusterCase):
         data = self.random_bytes(CHUNK + 1, 1)
         for size in (0, 1, 4096, 4097, 64 * KIB - 1, 64 * KIB, 64 * KIB + 1, CHUNK - 1, CHUNK,
                      CHUNK + 1):
-            self.put("sizes/k", data[:size])
+            self.put("sizes/k", data[:size], *(FEW_COPIES if size > MIB else ()))
             self.assert_same(self.get("sizes/k"), data[:size], f"{size} bytes")
             facts = json.loads(self.done("stat", "sizes/k", "--json"))
             self.assertEqual(facts["size_bytes"], size)
@@ -73,28 +73,25 @@ class ClientTest(ClusterCase):
 
     def test_a_large_file_goes_in_and_out_by_file_and_pipe(self):
         source = self.scratch / "large"
-        digest = hashlib.sha256()
-        with open(source, "wb") as out:
-            for seed in range(200):
-                block = self.random_bytes(MIB, seed)
-                digest.update(block)
-                out.write(block)
+        mib, chunks, chunks_of_pipe = scaled((66, 2, 5), (200, 4, 13))
+        data = self.random_bytes(mib * MIB, 8)
+        source.write_bytes(data)
         self.done("put", source, "large/file")
         with open(source, "rb") as stdin:
             # Through a real pipe, whose length nobody knows.
             with subprocess.Popen(["cat"], stdin=stdin, stdout=subprocess.PIPE) as cat:
-                self.done("put", "-", "large/pipe", stdin=cat.stdout)
+                self.done("put", "-", "large/pipe", *FEW_COPIES, stdin=cat.stdout)
         with open(source, "rb") as stdin:
-            self.done("put", "-", "large/redirected", stdin=stdin)
+            self.done("put", "-", "large/redirected", *FEW_COPIES, stdin=stdin)
         crcs = set()
         for key in ("large/file", "large/pipe", "large/redirected"):
             target = self.scratch / "back"
             self.done("get", key, target)
-            self.assertEqual(hashlib.sha256(target.read_bytes()).digest(), digest.digest(), key)
-            self.assertEqual(hashlib.sha256(self.done("get", key, "-")).digest(), digest.digest(), key)
+            self.assert_same(target.read_bytes(), data, key)
+            self.assert_same(self.done("get", key, "-"), data, key)
             facts = json.loads(self.done("stat", key, "--json"))
             crcs.add(facts["crc32c"])
-            self.assertEqual(facts["chunk_count"], 13 if key == "large/pipe" else 4)
+            self.assertEqual(facts["chunk_count"], chunks_of_pipe if key == "large/pipe" else chunks)
         self.assertEqual(len(crcs), 1)
         self.done("rm", "large/file", "large/pipe", "large/redirected")
 
@@ -122,12 +119,13 @@ class ClientTest(ClusterCase):
         self.done("rm", "cp/from", "cp/to", "cp/new")
 
     def test_cp_needs_little_memory(self):
-        self.put("cp/large", self.random_bytes(300 * MIB, 3))
+        self.put("cp/large", self.random_bytes(300 * MIB, 3), *FEW_COPIES)
         with subprocess.Popen([self.cluster.binaries / "ballast", "cp", "cp/large", "cp/again"],
                               env=self.cluster.environment()) as copy:
             peak = 0
             while copy.poll() is None:
                 peak = max(peak, self.high_water(copy.pid))
+                time.sleep(0.01)
         self.assertEqual(copy.returncode, 0)
         self.assertGreater(peak, MIB, "it was seen at work")
         self.assertLess(peak, 192 * MIB)
@@ -180,14 +178,7 @@ class ClientTest(ClusterCase):
     def test_list_is_ordered_and_can_be_walked(self):
         keys = sorted([f"list/{n:04}" for n in range(205)] + ["list/é", "list/ü x"],
                       key=lambda key: key.encode())
-        source = self.scratch / "tiny"
-        source.write_bytes(b"x")
-        stream = "\n".join(keys)
-        run = subprocess.run(["xargs", "-d", "\n", "-P", "8", "-I", "{}",
-                              self.cluster.binaries / "ballast", "put", source, "{}"],
-                             input=stream.encode(), env=self.cluster.environment(), check=False,
-                             capture_output=True, timeout=300)
-        self.assertEqual(run.returncode, 0, run.stderr.decode())
+        self.put_all(dict.fromkeys(keys, b"x"))
         self.assertEqual(self.done("ls", "list/").decode().splitlines(), keys)
         first = self.done("ls", "list/", "--limit", 100).decode().splitlines()
         rest = self.done("ls", "list/", "--start-after", first[-1]).decode().splitlines()
@@ -325,13 +316,13 @@ class ClientTest(ClusterCase):
     # --- limits --------------------------------------------------------------------------------
 
     def test_memory_does_not_grow_with_the_object(self):
-        size = 512 * MIB
+        size = scaled(192, 512) * MIB
         limit = 64 * MIB
         source = self.scratch / "sparse"
         with open(source, "wb") as out:
             out.truncate(size)
         commands = (("put", source, "memory/k", "--replicas", "2"), ("get", "memory/k", "-"),
-                    ("get", "memory/k", self.scratch / "copy"), ("put", "-", "memory/p"))
+                    ("get", "memory/k", self.scratch / "copy"), ("put", "-", "memory/p", *FEW_COPIES))
         for command in commands:
             with subprocess.Popen([self.cluster.binaries / "ballast", *map(str, command)],
                                   env=self.cluster.environment(), stdin=subprocess.PIPE,

@@ -2,6 +2,7 @@
 """Dockerfile, docker-compose.yml and the image's entry point, checked without an engine: what they name
 exists, and what the programs need is there. Run by Debian's Python, for its python3-yaml."""
 
+import functools
 import os
 import re
 import shutil
@@ -25,6 +26,7 @@ def kind(service):
     return re.sub(r"\d+$|-[a-z]$", "", service)
 
 
+@functools.cache
 def help_text(*command):
     return subprocess.run([BINARIES / command[0], *command[1:], "--help"], text=True, timeout=30,
                           capture_output=True, check=True).stdout

@@ -2,6 +2,7 @@
 """Nothing is deleted on the strength of a remembered check: chunk files vanish or rot on the disks of
 running servers, and then the cluster is asked to do without the copies that are left."""
 
+import functools
 import json
 import os
 import subprocess
@@ -48,11 +49,9 @@ class DeletesTest(ClusterCase):
 
     def store(self, prefix, replicas, count=4):
         """Objects of one chunk each, reported and verified; key -> (bytes, chunk)."""
-        objects = {}
-        for number in range(count):
-            data = os.urandom(MB + number)
-            self.put(f"{prefix}/{number}", data, "--replicas", str(replicas))
-            objects[f"{prefix}/{number}"] = (data, self.chunk_of(f"{prefix}/{number}"))
+        contents = {f"{prefix}/{number}": os.urandom(MB + number) for number in range(count)}
+        self.put_all(contents, "--replicas", replicas)
+        objects = {key: (data, self.chunk_of(key)) for key, data in contents.items()}
         self.wait_clean("reports of what was written")
         return objects
 
@@ -65,9 +64,9 @@ class DeletesTest(ClusterCase):
         poll_until(all_done, SECONDS, what)
 
     def compare(self, objects):
-        for key, (data, _) in objects.items():
-            self.assert_same(self.get(key), data, key)
+        self.assert_stored({key: data for key, (data, _) in objects.items()})
 
+    @functools.cache
     def id_of(self, name):
         address = self.cluster.address(name)
         return next(s["server_id"] for s in json.loads(self.cluster.ballast("servers", "--json").stdout)

@@ -38,8 +38,7 @@ class DiskTest(ClusterCase):
 
     def store(self, prefix, count=8):
         objects = {f"{prefix}/{i}": os.urandom(MIB + i) for i in range(count)}
-        for key, value in objects.items():
-            self.put(key, value)
+        self.put_all(objects)
         self.wait_clean("reports of what was written")
         return objects
 
@@ -55,8 +54,7 @@ class DiskTest(ClusterCase):
         (self.cluster.path("chunkserver1") / "chunks").mkdir()
         self.wait_copies(objects)
         self.wait_clean("nothing left to do")
-        for key, value in objects.items():
-            self.assert_same(self.get(key), value, key)
+        self.assert_stored(objects)
         self.assertEqual(self.server("chunkserver1")["liveness"], "alive")
 
     def test_a_folder_that_vanishes_and_returns(self):
@@ -70,8 +68,7 @@ class DiskTest(ClusterCase):
         finally:
             away.rename(folder)
         self.wait_scan("chunkserver2")
-        for key, value in objects.items():
-            self.assert_same(self.get(key), value, key)
+        self.assert_stored(objects)
 
     def wait_health(self, name, words):
         poll_until(lambda: any("disk_watch.changed" in line and words in line
@@ -107,8 +104,7 @@ class DiskTest(ClusterCase):
             self.assertEqual(list(folder.iterdir()), [], "nothing is written to the mount point")
             self.assertEqual(mount().returncode, 0)
             self.wait_scan(name)
-            for key, value in objects.items():
-                self.assert_same(self.get(key), value, key)
+            self.assert_stored(objects)
         finally:
             self.cluster.stop_process(name)
             subprocess.run(["umount", "-l", folder], capture_output=True)

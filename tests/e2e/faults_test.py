@@ -10,7 +10,7 @@ import threading
 import unittest
 from pathlib import Path
 
-from cluster_case import Cluster, ClusterCase, poll_until
+from cluster_case import Cluster, ClusterCase, poll_until, scaled
 
 MIB = 1 << 20
 CHUNK_DATA_OFFSET = 8192  # docs/internals/formats/chunk_file.md
@@ -145,9 +145,9 @@ class CrashTest(FaultCase):
     SERVERS = 4
 
     def test_a_chunk_server_dies_in_mid_write(self):
-        data = self.random_bytes(150 * MIB, seed=7)
+        data = self.random_bytes(scaled(60, 150) * MIB, seed=7)
         put = self.begin_put("mid-write")
-        half = 100 * MIB
+        half = scaled(40, 100) * MIB
         put.stdin.write(data[:half])
         put.stdin.flush()
         self.cluster.kill_process("chunkserver2")
@@ -156,8 +156,8 @@ class CrashTest(FaultCase):
         self.assert_same(self.get("mid-write"), data)
 
     def test_a_chunk_server_dies_in_mid_read(self):
-        data = self.random_bytes(400 * MIB, seed=8)
-        self.put("mid-read", data)
+        data = self.random_bytes(scaled(100, 400) * MIB, seed=8)
+        self.put("mid-read", data, "--chunk-size", scaled("16MiB", "64MiB"))
         for victim in ("chunkserver1", "chunkserver2"):
             get = self.begin_get("mid-read")
             got = get.stdout.read(10 * MIB)
@@ -184,22 +184,22 @@ class CrashTest(FaultCase):
             number += 1
 
     def test_control_processes_die_under_load(self):
+        writes = scaled(4, 10)
         for victim in ("master1", "shardctl", "master1"):
             stop, written, errors = threading.Event(), {}, []
             load = threading.Thread(target=self.load, args=(f"load-{victim}", stop, written,
                                                             errors))
             load.start()
             try:
-                poll_until(lambda: len(written) > 10, 60, "nothing is written")
+                poll_until(lambda: len(written) > writes, 60, "nothing is written")
                 self.cluster.restart_process(victim, kill=True)
                 before = len(written)
-                poll_until(lambda: len(written) > before + 10, 60, "nothing is written any more")
+                poll_until(lambda: len(written) > before + writes, 60, "nothing is written any more")
             finally:
                 stop.set()
                 load.join()
             self.assertEqual(errors, [], f"{victim} came back within the clients' patience")
-            for key, data in written.items():
-                self.assert_same(self.get(key), data, key)
+            self.assert_stored(written)
 
     def test_reads_and_writes_go_on_without_shardctl(self):
         self.put("before", b"1")
@@ -208,10 +208,11 @@ class CrashTest(FaultCase):
         put.stdin.flush()
         poll_until(lambda: self.cluster.pid("shardctl"), 10, "shardctl runs")
         self.cluster.kill_process("shardctl")
-        out, err = put.communicate(b"y" * (80 * MIB), timeout=900)
+        rest = b"y" * (scaled(36, 80) * MIB)
+        out, err = put.communicate(rest, timeout=900)
         self.assertEqual(put.returncode, 0, err)
         self.cluster.start_process("shardctl")
-        self.assert_same(self.get("during"), b"x" * MIB + b"y" * (80 * MIB))
+        self.assert_same(self.get("during"), b"x" * MIB + rest)
 
     def test_one_flipped_byte_is_never_returned(self):
         data = self.random_bytes(2 * MIB, seed=9)

@@ -6,8 +6,10 @@ import json
 import os
 import shutil
 import subprocess
+import tempfile
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 from cluster_case import ClusterCase, poll_until
 
@@ -66,12 +68,22 @@ class FullMetadataCase(ClusterCase):
     def value(key):
         return (key.encode() * VALUE_BYTES)[:VALUE_BYTES]
 
+    def put_in_bulk(self, prefix, most):
+        """Stores many values with each command, until one fails. Returns the keys that were taken."""
+        for first in range(0, most, 100):
+            with tempfile.TemporaryDirectory(dir=self.scratch) as source:
+                for number in range(first, first + 100):
+                    Path(source, str(number)).write_bytes(self.value(f"{prefix}/{number}"))
+                if self.run_ballast("--timeout", "60s", "put", "-r", source, prefix).returncode != 0:
+                    break
+        return self.cluster.ballast("ls", f"{prefix}/", "--limit", most).stdout.split()
+
     def put_until_refused(self, prefix, most):
         """Keys that were taken, and the first refusal."""
-        taken = []
+        taken = self.put_in_bulk(prefix, most)
         with ThreadPoolExecutor(4) as pool:
-            for first in range(0, most, 16):
-                keys = [f"{prefix}{number}" for number in range(first, first + 16)]
+            for first in range(len(taken), most, 4):
+                keys = [f"{prefix}{number}" for number in range(first, first + 4)]
                 refusals = list(pool.map(self.put_value, keys))
                 taken += [key for key, why in zip(keys, refusals) if why is None]
                 if any(refusals):
@@ -124,9 +136,8 @@ class ForeignFileTest(FullMetadataCase):
         names = ("master1", "shardctl", self.cluster.add_chunkserver(1, start=False))
         mount = self.small_disk(*names)
         self.cluster.wait_ready()
-        keys = [f"f{number}" for number in range(64)]
-        with ThreadPoolExecutor(4) as pool:
-            self.assertEqual(set(pool.map(self.put_value, keys)), {None})
+        keys = [f"f/{number}" for number in range(64)]
+        self.put_all({key: self.value(key) for key in keys})
         self.fill_disk(mount)
         self.assertTrue(self.put_until_refused("more", 1600)[1])
         for name in names:

@@ -6,16 +6,17 @@ import subprocess
 import threading
 import unittest
 
-from cluster_case import ClusterCase, poll_until
+from cluster_case import ClusterCase, poll_until, scaled
 
 MIB = 1 << 20
+PAUSE_SECONDS = scaled(0.5, 0)
 
 
 class Clients:
     """Put, overwrite and get objects of both kinds, each client its own, until stopped. What was
     acknowledged is compared at once, and every call must succeed."""
 
-    def __init__(self, case, count=3):
+    def __init__(self, case, count=scaled(2, 3)):
         self.case = case
         self.failures = []
         self.calls = 0
@@ -45,9 +46,9 @@ class Clients:
 
     def _work(self, client):
         turn = 0
-        while not self._stopped.is_set():
+        while not self._stopped.wait(turn and PAUSE_SECONDS):
             turn += 1
-            key = f"client{client}/{turn % 5}"
+            key = f"clients/{client}-{turn % 5}"
             data = self.case.random_bytes(100 if turn % 2 else MIB, client * 1000 + turn)
             self.run("put", "--quiet", "-", key, data=data)
             self.last[key] = data
@@ -67,8 +68,7 @@ class GroupsTest(ClusterCase):
 
     def check(self, clients):
         self.assertEqual(clients.failures, [])
-        for key, data in clients.last.items():
-            self.assert_same(self.get(key), data, key)
+        self.assert_stored(clients.last)
 
     def torment(self, *faults):
         """Each fault takes the leading master away while clients work; it comes back after the next
@@ -119,10 +119,10 @@ class GroupsTest(ClusterCase):
             self.cluster.kill_process(name)
         source = self.scratch / "new"
         source.write_bytes(b"after")
-        done = self.cluster.ballast("put", source, "kept", "--timeout", "5s", check=False)
+        done = self.cluster.ballast("put", source, "kept", "--timeout", "3s", check=False)
         self.assertEqual(done.returncode, 1)
         self.assertIn("leader", done.stderr)
-        done = self.cluster.ballast("get", "kept", "-", "--timeout", "5s", check=False)
+        done = self.cluster.ballast("get", "kept", "-", "--timeout", "3s", check=False)
         self.assertEqual(done.returncode, 1, "it may be an old value")
         self.cluster.start_process(others[0])
         self.assertIn(self.get("kept"), (b"before", b"after"))
@@ -130,8 +130,7 @@ class GroupsTest(ClusterCase):
     def test_a_master_whose_disk_is_lost(self):
         objects = {f"disk/{number}": self.random_bytes(MIB if number % 4 == 0 else 50, number)
                    for number in range(12)}
-        for key, data in objects.items():
-            self.put(key, data)
+        self.put_all(objects)
         for lost in self.cluster.names("master"):
             self.cluster.kill_process(lost)
             self.cluster.replace_folder(lost)
@@ -140,8 +139,7 @@ class GroupsTest(ClusterCase):
                        f"{lost} does not come back")
         # None of the folders of the beginning is left.
         self.cluster.kill_process(self.leader())
-        for key, data in objects.items():
-            self.assert_same(self.get(key), data, key)
+        self.assert_stored(objects)
 
     def test_all_at_once(self):
         self.put("all", b"here")
@@ -155,20 +153,17 @@ class GrowthTest(ClusterCase):
     SERVERS = 3
 
     def test_one_master_becomes_three(self):
-        objects = {f"object{number}": self.random_bytes(MIB if number % 4 == 0 else 50, number)
+        objects = {f"objects/{number}": self.random_bytes(MIB if number % 4 == 0 else 50, number)
                    for number in range(12)}
-        for key, data in objects.items():
-            self.put(key, data)
+        self.put_all(objects)
         self.cluster.grow(3)
         for name in (*self.cluster.names("shardctl"), *self.cluster.names("master")):
             poll_until(lambda: "raft.caught_up" in self.cluster.log(name), 30, name)
-        for key, data in objects.items():
-            self.assert_same(self.get(key), data, key)
+        self.assert_stored(objects)
         for name in ("shardctl", "master1"):  # who had everything
             self.cluster.kill_process(name)
         self.put("after", b"it")
-        for key, data in objects.items():
-            self.assert_same(self.get(key), data, key)
+        self.assert_stored(objects)
 
 
 if __name__ == "__main__":

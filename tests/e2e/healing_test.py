@@ -5,7 +5,7 @@ import json
 import os
 import unittest
 
-from cluster_case import ClusterCase, poll_until
+from cluster_case import ClusterCase, poll_until, scaled
 
 MIB = 1 << 20
 SECONDS = 60  # for a busy machine
@@ -26,13 +26,11 @@ class HealingCase(ClusterCase):
         poll_until(self.fsck_is_clean, SECONDS, what)
 
     def store(self, prefix, count):
-        self.objects = {f"{prefix}/{i}": os.urandom(3 * MIB + i) for i in range(count)}
-        for key, value in self.objects.items():
-            self.put(key, value)
+        self.objects = {f"{prefix}/{i}": os.urandom(scaled(1, 3) * MIB + i) for i in range(count)}
+        self.put_all(self.objects)
 
     def compare(self):
-        for key, value in self.objects.items():
-            self.assertEqual(self.get(key), value)
+        self.assert_stored(self.objects)
 
     def id_of(self, name):
         address = self.cluster.address(name)

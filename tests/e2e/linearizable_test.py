@@ -31,14 +31,12 @@ class LinearizableTest(HistoryCase):
 
         def disturb():
             time.sleep(rng.uniform(0.2, 1.5))
+            self.cluster.restart_process(self.leader(1), kill=True)
+            self.await_progress()
             leader = self.leader(1)
-            if rng.random() < 0.5:
-                self.cluster.kill_process(leader)
-                self.cluster.start_process(leader)
-            else:
-                self.cluster.pause_process(leader)
-                time.sleep(rng.uniform(0.5, 2))
-                self.cluster.resume_process(leader)
+            self.cluster.pause_process(leader)
+            time.sleep(rng.uniform(0.5, 2))
+            self.cluster.resume_process(leader)
         self.record(disturb)
 
     def test_while_shards_move(self):

@@ -24,6 +24,7 @@ REGISTRY = (shutil.which("docker-registry") or
 class ClientsTest(S3Case):
     SERVERS = 4
     MASTERS = 3
+    CONTROLLERS = 1
 
     def setUp(self):
         super().setUp()
@@ -53,7 +54,7 @@ class ClientsTest(S3Case):
     def kill_when_bytes_arrive(self, master, before):
         """The first server that stores a new chunk, so one that the client is at work with."""
         known = set().union(*before.values())
-        while not self.ended.wait(0.005):
+        while not self.ended.wait(0.02):
             for server, files in self.chunk_files().items():
                 if files - known:
                     self.cluster.kill_process(server)

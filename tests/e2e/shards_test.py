@@ -4,10 +4,11 @@
 import json
 import unittest
 
-from cluster_case import ClusterCase, poll_until
+from cluster_case import ClusterCase, poll_until, scaled
 from groups_test import Clients
 
 MIB = 1 << 20
+CALLS = scaled(6, 20)  # that show that the clients go on
 
 
 class ShardsTest(ClusterCase):
@@ -27,9 +28,9 @@ class ShardsTest(ClusterCase):
 
     def check(self, objects):
         listed = self.cluster.ballast("ls", "--limit", "100000").stdout.splitlines()
-        for key, data in objects.items():
+        for key in objects:
             self.assertIn(key, listed)
-            self.assert_same(self.get(key), data, key)
+        self.assert_stored(objects)
         self.assertEqual(len(listed), len(set(listed)))
         folders = sorted({key.partition("/")[0] + "/" if "/" in key else key for key in listed})
         self.assertEqual(self.cluster.ballast("ls", "--delimiter", "/").stdout.splitlines(), folders)
@@ -37,8 +38,7 @@ class ShardsTest(ClusterCase):
     def test_groups_join_and_leave_under_clients(self):
         objects = {f"{number % 7}/object{number:03}": self.random_bytes(MIB if number % 8 == 0 else 50, number)
                    for number in range(60)}
-        for key, data in objects.items():
-            self.put(key, data)
+        self.put_all(objects)
         with Clients(self) as clients:
             for group in (2, 3):
                 self.cluster.ballast("group", "join", group, *self.cluster.add_group(group))
@@ -51,7 +51,7 @@ class ShardsTest(ClusterCase):
                        "the first group does not leave")
             self.cluster.stop_process("master1")
             clients.calls = 0
-            poll_until(lambda: clients.calls > 20, 30, "clients do nothing")
+            poll_until(lambda: clients.calls > CALLS, 30, "clients do nothing")
         self.assertEqual(clients.failures, [])
         self.check({**objects, **clients.last})
         self.assertEqual(self.cluster.ballast("fsck").returncode, 0)
@@ -60,12 +60,13 @@ class ShardsTest(ClusterCase):
 class ShardFaultsTest(ClusterCase):
     SERVERS = 3
     MASTERS = 3
+    CONTROLLERS = 1
     SHARDS = 32
 
     def test_masters_die_on_both_sides(self):
         with Clients(self) as clients:
             addresses = self.cluster.add_group(2, masters=3)
-            for round_ in range(3):
+            for round_ in range(scaled(1, 3)):
                 self.cluster.ballast("group", "join", 2, *addresses, "--no-wait")
                 for group in (1, 2):
                     leader = []
@@ -77,8 +78,7 @@ class ShardFaultsTest(ClusterCase):
                 self.cluster.ballast("group", "leave", 2)
                 poll_until(lambda: self.shards().get(1) == 32, 60, "no end")
         self.assertEqual(clients.failures, [])
-        for key, data in clients.last.items():
-            self.assert_same(self.get(key), data, key)
+        self.assert_stored(clients.last)
 
     shards = ShardsTest.shards
 
@@ -104,7 +104,7 @@ class ShardCyclesTest(ClusterCase):
         for number in range(200):
             if len(by_shard) == self.SHARDS:
                 break
-            key = f"object{number}"
+            key = f"objects/{number}"
             objects[key] = self.random_bytes(MIB, number)
             self.put(key, objects[key])
             chunk = json.loads(self.cluster.ballast("explain", key, "--json").stdout)["chunks"][0]["handle"]
@@ -134,8 +134,7 @@ class ShardCyclesTest(ClusterCase):
             self.cluster.start_process("master3.1")
             poll_until(lambda: self.owners().get(waiting) == 1, 60, "the shard does not arrive")
         self.assertEqual(clients.failures, [])
-        for key, data in {**objects, **clients.last}.items():
-            self.assert_same(self.get(key), data, key)
+        self.assert_stored({**objects, **clients.last})
 
 
 class CancelTest(ClusterCase):
@@ -150,9 +149,8 @@ class CancelTest(ClusterCase):
         return self.cluster.ballast("explain", "--shard", shard, timeout=900).stdout
 
     def test_moves_to_a_group_that_is_down_are_cancelled_and_writes_go_on(self):
-        objects = {f"object{number}": self.random_bytes(50, number) for number in range(40)}
-        for key, data in objects.items():
-            self.put(key, data)
+        objects = {f"objects/{number}": self.random_bytes(50, number) for number in range(40)}
+        self.put_all(objects)
         addresses = self.cluster.add_group(2)
         down = "master2.1"
         self.cluster.kill_process(down)
@@ -167,24 +165,22 @@ class CancelTest(ClusterCase):
         self.assertIn("belongs to group 2", explained)
         self.assertIn("served by group 1", explained)
         self.assertIn("does not answer", explained)
-        for key, data in objects.items():  # by a client that knows the new configuration alone
-            self.assert_same(self.get(key), data, key)
+        self.assert_stored(objects)  # by a client that knows the new configuration alone
         self.assertEqual(self.cluster.ballast("ls", "object").stdout.split(), sorted(objects))
         with Clients(self) as clients:
             for shard in moving:
                 self.cluster.ballast("shard", "cancel", shard)
             clients.calls = 0
-            poll_until(lambda: clients.calls > 20, 30, "clients do nothing")
+            poll_until(lambda: clients.calls > CALLS, 30, "clients do nothing")
             self.cluster.ballast("group", "leave", 2)
             # The group is back, and has heard nothing of all that.
             self.cluster.start_process(down)
             clients.calls = 0
-            poll_until(lambda: clients.calls > 20, 30, "clients do nothing")
+            poll_until(lambda: clients.calls > CALLS, 30, "clients do nothing")
             self.cluster.ballast("group", "join", 2, *addresses)
             self.assertEqual(self.moving(), [])
         self.assertEqual(clients.failures, [])
-        for key, data in {**objects, **clients.last}.items():
-            self.assert_same(self.get(key), data, key)
+        self.assert_stored({**objects, **clients.last})
         listed = json.loads(self.cluster.ballast("shards", "--json").stdout)["shards"]
         arrived = next(shard["shard"] for shard in listed if shard["group_id"] == 2)
         done = self.cluster.ballast("shard", "cancel", arrived, check=False)

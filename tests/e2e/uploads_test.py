@@ -28,6 +28,7 @@ CHUNK = 1 << 20
 class UploadsTest(ClusterCase):
     SERVERS = 3
     MASTERS = 3
+    CONTROLLERS = 1
 
     def setUp(self):
         super().setUp()

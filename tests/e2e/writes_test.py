@@ -10,7 +10,7 @@ import tempfile
 import unittest
 from unittest import mock
 
-from cluster_case import CALL_SECONDS, TOP, ClusterCase, poll_until
+from cluster_case import CALL_SECONDS, TOP, ClusterCase, poll_until, scaled
 
 sys.path.insert(0, str(TOP / "examples/python"))
 STUBS = tempfile.mkdtemp(prefix="ballast-stubs-")
@@ -101,8 +101,8 @@ class WritesTest(ClusterCase):
         self.assertEqual(caught.exception.reason, errors_pb2.REASON_CHAIN_FAILED, caught.exception)
         self.assertEqual(caught.exception.detail.server_id, silent.server_id)
 
-        data = self.random_bytes(200 * MIB, 4)
-        self.put("elsewhere", data)
+        data = self.random_bytes(scaled(25, 200) * MIB, 4)
+        self.put("elsewhere", data, "--chunk-size", scaled("8MiB", "64MiB"))
         self.assert_same(self.get("elsewhere"), data, "while a server stands still")
 
 

@@ -32,6 +32,14 @@ BINARIES = Path(os.environ.get("BALLAST_BIN", TOP / "build/release/bin"))
 LOG_LINES = 40
 BUSY_FACTOR = 10      # how much longer a machine may take that does other work beside the tests
 CALL_SECONDS = 900    # ends a command that hangs
+FULL = bool(os.environ.get("BALLAST_FULL"))
+
+full_only = unittest.skipUnless(FULL, "needs ./dev test --full")
+
+
+def scaled(usual, full):
+    """A size, a count or a duration that differs in ./dev test --full."""
+    return full if FULL else usual
 
 
 def poll_until(done, seconds, what, pause_seconds=None):
@@ -43,7 +51,8 @@ class ClusterCase(unittest.TestCase):
     """One cluster for all tests of the class, on free ports in a scratch folder."""
 
     SERVERS = 4
-    MASTERS = 1  # and as many shard controllers
+    MASTERS = 1
+    CONTROLLERS = None  # as many as masters
     SHARDS = 16
     # Cluster settings, so that what takes long in production takes less here. Three missed heartbeats
     # mean death, which must still be long for a machine that is busy with other tests.
@@ -58,7 +67,7 @@ class ClusterCase(unittest.TestCase):
         cls.addClassCleanup(cls.cluster.stop)
         try:
             cls.cluster.start(servers=cls.SERVERS, shards=cls.SHARDS, settings=cls.SETTINGS,
-                              timeout=30 * BUSY_FACTOR, masters=cls.MASTERS)
+                              timeout=30 * BUSY_FACTOR, masters=cls.MASTERS, controllers=cls.CONTROLLERS)
         except ClusterError:
             cls.print_logs()
             raise
@@ -109,6 +118,23 @@ class ClusterCase(unittest.TestCase):
         target.unlink(missing_ok=True)
         self.cluster.ballast("get", key, target, *flags, timeout=CALL_SECONDS)
         return target.read_bytes()
+
+    def put_all(self, objects, *flags):
+        """Stores {key: bytes} with one command for each top-level directory. Every key contains a slash."""
+        with tempfile.TemporaryDirectory(dir=self.scratch) as source:
+            for key, data in objects.items():
+                Path(source, key).parent.mkdir(parents=True, exist_ok=True)
+                Path(source, key).write_bytes(data)
+            for directory in Path(source).iterdir():
+                self.cluster.ballast("put", "-r", directory, directory.name, *flags, timeout=CALL_SECONDS)
+
+    def assert_stored(self, objects):
+        """Reads and compares what put_all() takes. Other objects of the same directories are read too."""
+        with tempfile.TemporaryDirectory(dir=self.scratch) as target:
+            for directory in {os.path.dirname(key) for key in objects}:
+                self.cluster.ballast("get", "-r", directory, Path(target, directory), timeout=CALL_SECONDS)
+            for key, data in objects.items():
+                self.assert_same(Path(target, key).read_bytes(), data, key)
 
     def assert_same(self, got, wanted, what=""):
         """assertEqual without printing megabytes."""

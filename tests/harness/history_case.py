@@ -9,7 +9,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from cluster_case import BINARIES, BUSY_FACTOR, ClusterCase, poll_until
+from cluster_case import BINARIES, BUSY_FACTOR, ClusterCase, poll_until, scaled
 
 TOOLS = Path(os.environ.get("BALLAST_TESTS", BINARIES.parent / "tests"))
 
@@ -17,8 +17,9 @@ TOOLS = Path(os.environ.get("BALLAST_TESTS", BINARIES.parent / "tests"))
 class HistoryCase(ClusterCase):
     SERVERS = 0  # values are inline
     MASTERS = 3
+    CONTROLLERS = 1
     SHARDS = 8
-    SECONDS = 15
+    SECONDS = scaled(0, 15)
 
     def await_progress(self):
         """Until the clients have read and written successfully, in calls that began after this one."""
@@ -35,7 +36,7 @@ class HistoryCase(ClusterCase):
             poll_until(enough, 20, "the clients' reads and writes do not succeed")
 
     def record(self, disturb):
-        """Clients work before, during and after each call of disturb(), which is repeated for SECONDS;
+        """Clients work before, during and after each call of disturb(), which is repeated until SECONDS have passed;
         the history must be linearizable."""
         history, stop = self.scratch / "history", self.scratch / "stop"
         history.write_bytes(b"")

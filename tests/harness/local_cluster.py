@@ -28,14 +28,10 @@ import sys
 import time
 from pathlib import Path
 
+from polling import ClusterError, poll_until
+
 TOP = Path(__file__).resolve().parents[2]
 DEFAULT_PORTS = {"shardctl": 7400, "master": 7500, "chunkserver": 7600, "s3gateway": 9000}
-POLL_SECONDS = 0.02
-POLL_SECONDS_MAX = 0.5
-
-
-class ClusterError(Exception):
-    """Something that the caller is to read, in one line."""
 
 
 def _start_time(pid):
@@ -91,20 +87,9 @@ def free_ports(count, address="127.0.0.1"):
     for step in range(tries):
         first = 20_000 + (offset + step) % tries * count
         ports = range(first, first + count)
-        if all(_port_is_free(port, address) and _reserve(port) for port in ports):
+        if all(_reserve(port) and _port_is_free(port, address) for port in ports):
             return ports
     raise ClusterError(f"no {count} free ports in a row at {address}")
-
-
-def poll_until(done, seconds, what, pause_seconds=None):
-    """Calls done() until it is true; raises when `seconds` have passed. Unless the caller chooses the pause, it grows
-    with the time waited, because most conditions start a program."""
-    begin = time.monotonic()
-    while not done():
-        waited = time.monotonic() - begin
-        if waited > seconds:
-            raise ClusterError(f"{what}: still not so after {seconds} s")
-        time.sleep(pause_seconds or min(max(POLL_SECONDS, waited / 3), POLL_SECONDS_MAX))
 
 
 class Cluster:
@@ -183,11 +168,11 @@ class Cluster:
     # --- making, starting and ending ---------------------------------------------------------
 
     def start(self, servers=4, shards=256, settings=None, default_ports=False, timeout=120,
-              capacity="", masters=1):
+              capacity="", masters=1, controllers=None):
         """Formats, starts and joins a new cluster, and returns when it can be used. `settings` are
         flags of `ballast settings`, such as {"grace": "1s"}; `capacity` is that of each chunk
-        server, of later ones too, else the disk's; `masters` is the number of masters and that of
-        shard controllers. If anything fails, everything is ended again."""
+        server, of later ones too, else the disk's; `masters` is the number of masters and by default of
+        shard `controllers`. If anything fails, everything is ended again."""
         self._check_binaries()
         if self.exists():
             raise ClusterError(f"there is a cluster in {self.folder} already")
@@ -197,7 +182,7 @@ class Cluster:
         self._ports = self._free_ports(default_ports)
         self.state["capacity"] = str(capacity)
         try:
-            self._make_shardctl(shards, masters)
+            self._make_shardctl(shards, controllers or masters)
             self._make_masters(1, shards, masters)
             for number in range(1, servers + 1):
                 self.add_chunkserver(number, start=False)

@@ -43,7 +43,8 @@ class Machine:
     """Its processes are killed when the thread that started them ends. `directory` gets its logs, its home
     directory and its disks; with `in_memory`, each disk is a tmpfs and thus a device of its own."""
 
-    def __init__(self, name: str, directory: Path, binaries: Path, disk_count: int = 1, in_memory: bool = True):
+    def __init__(self, name: str, directory: Path, binaries: Path, disk_count: int = 1, in_memory: bool = True,
+                 disk_size: str = "4G"):
         self.name = name
         self.home = directory / name
         self.home.mkdir(parents=True)
@@ -63,7 +64,7 @@ class Machine:
         for disk in self.disks:
             disk.mkdir()
             if in_memory:
-                run("mount", "-t", "tmpfs", "-o", "size=4G,mode=755", "none", disk)
+                run("mount", "-t", "tmpfs", "-o", f"size={disk_size},mode=755", "none", disk)
 
     def __repr__(self) -> str:
         return self.name

@@ -9,17 +9,14 @@ import time
 import unittest
 from pathlib import Path
 
-from cluster_case import BINARIES, LOG_LINES
+from cluster_case import BINARIES, LOG_LINES, scaled
 from hosts import INSIDE, enter_namespaces
 from machines import TIMEOUT_SECONDS, Machine, has_designed_voters
 from s3_load import ACCESS_KEY, BUCKET, SECRET_KEY, Load
 
 FOUNDER = {"BALLASTD_ACCESS_KEY": ACCESS_KEY, "BALLASTD_SECRET_KEY": SECRET_KEY, "BALLASTD_BUCKETS": BUCKET}
 NOBODY = 65534
-POLL_SECONDS = 0.3  # each poll starts a program
-FULL = bool(os.environ.get("BALLAST_FULL"))
-
-full_only = unittest.skipUnless(FULL, "needs ./dev test --full")
+POLL_SECONDS_MIN, POLL_SECONDS_MAX = 0.3, 1  # each poll starts a program
 
 
 def can_change_user():
@@ -49,6 +46,7 @@ class MachinesCase(unittest.TestCase):
 
     STEPS = True
     TIMEOUT_SECONDS = 600
+    DISK_SIZE = scaled("256M", "4G")  # every start reads the log's segments, which are smaller on a small disk
     without_namespaces = "the file is not run as a program"
 
     @classmethod
@@ -89,7 +87,7 @@ class MachinesCase(unittest.TestCase):
 
     @classmethod
     def machine(cls, name, **options):
-        cls.machines[name] = Machine(name, cls.scratch, BINARIES, **options)
+        cls.machines[name] = Machine(name, cls.scratch, BINARIES, disk_size=cls.DISK_SIZE, **options)
         return cls.machines[name]
 
     def named(self, names):
@@ -128,11 +126,12 @@ class MachinesCase(unittest.TestCase):
 
     def wait_for(self, what, observe, accept=bool):
         """Polls until accept(observe()), and returns that observation. A failure of the load ends the wait."""
-        end = time.monotonic() + TIMEOUT_SECONDS
+        begin = time.monotonic()
         while not accept(seen := observe()):
             self.load.check()
-            self.assertLess(time.monotonic(), end, f"timeout waiting until {what}; last seen: {seen}")
-            time.sleep(POLL_SECONDS)
+            waited = time.monotonic() - begin
+            self.assertLess(waited, TIMEOUT_SECONDS, f"timeout waiting until {what}; last seen: {seen}")
+            time.sleep(min(POLL_SECONDS_MIN + waited / 5, POLL_SECONDS_MAX))
         return seen
 
     def wait_for_voters(self, machines):

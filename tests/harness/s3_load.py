@@ -8,12 +8,13 @@ import threading
 import boto3
 from botocore.config import Config
 
-from cluster_case import poll_until
+from cluster_case import poll_until, scaled
 
 ACCESS_KEY, SECRET_KEY, BUCKET = "tester", "secret-of-the-tester", "files"
 SIZES = (0, 100, 4000, 5000, 30_000, 70_000, 200_000)
 PART_BYTES = 5 << 20
-PAUSE_SECONDS = 0.05
+PAUSE_SECONDS = scaled(0.25, 0.05)
+PAUSE_SECONDS_WHILE_AWAITED = 0.02
 
 
 def s3_client(machine, key=ACCESS_KEY, secret=SECRET_KEY):
@@ -59,9 +60,10 @@ class Client(threading.Thread):
         self.released = threading.Event()  # its machine is no longer required to respond
         self.finishing = threading.Event()
         self.requests = 0
+        self.goal = 0  # of requests
 
     def run(self):
-        while not self.finishing.wait(PAUSE_SECONDS):
+        while not self.finishing.wait(PAUSE_SECONDS_WHILE_AWAITED if self.requests < self.goal else PAUSE_SECONDS):
             entry = self.load.choose(self.rng)
             if not entry.lock.acquire(blocking=False):
                 continue
@@ -150,8 +152,10 @@ class Load:
 
     def advance(self, requests=10):
         """Waits until every machine has served so many more requests."""
-        goals = {client: client.requests + requests for client in self._clients.values()}
-        poll_until(lambda: self.check() or all(client.requests >= goal for client, goal in goals.items()), 20,
+        clients = list(self._clients.values())
+        for client in clients:
+            client.goal = client.requests + requests
+        poll_until(lambda: self.check() or all(client.requests >= client.goal for client in clients), 20,
                    "every machine serves requests")
 
     def verify(self, machine):

@@ -37,7 +37,7 @@ class StoreCase(unittest.TestCase):
         self.scratch = Path(tempfile.mkdtemp(prefix="ballast-e2e-", dir=os.environ.get("BALLAST_SCRATCH")))
         self.addCleanup(shutil.rmtree, self.scratch, ignore_errors=True)
         self.log = self.scratch / "log"
-        cluster = f"127.0.0.1:{free_ports(8)[0]}"
+        cluster = f"127.0.0.1:{free_ports(16)[0]}"
         self.addresses = {"BALLASTD_LISTEN": "127.0.0.1:0", "BALLASTD_CLUSTER_ADDRESS": cluster,
                           "BALLAST_CLUSTER": cluster}
         self.environment = {**self.addresses, "HOME": str(self.scratch), "PATH": f"{BINARIES}:/usr/bin:/usr/sbin"}

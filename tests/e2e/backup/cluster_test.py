@@ -19,9 +19,8 @@ class ClusterTest(ClusterCase):
         return {(path, handle) for path in self.cluster.folder.glob("chunkserver*") for handle in replicas(path)}
 
     def write(self, prefix):
-        objects = {f"{prefix}{number}": self.random_bytes(20_000, f"{prefix}{number}") for number in range(12)}
-        for key, data in objects.items():
-            self.put(key, data)
+        objects = {f"{prefix}/{number}": self.random_bytes(20_000, f"{prefix}{number}") for number in range(12)}
+        self.put_all(objects)
         return objects
 
     def delete(self, keys, remaining):
@@ -38,7 +37,7 @@ class ClusterTest(ClusterCase):
 
         cluster.kill_process("master2.1")
         cluster.ballast("group", "leave", "2", "--no-wait")
-        refused = cluster.ballast("backup", file, "--timeout", "5s", check=False)
+        refused = cluster.ballast("backup", file, "--timeout", "3s", check=False)
         self.assertIn("shards are migrating", refused.stderr)
         self.assertEqual((refused.returncode, file.read_bytes()), (1, saved))
         cluster.start_all()
@@ -62,8 +61,7 @@ class ClusterTest(ClusterCase):
         objects.update(self.write("new"))
         cluster.ballast("group", "weight", "2", "3")  # a restored shard migrates
         cluster.kill_process("master1")
-        for key, data in objects.items():
-            self.assert_same(self.get(key), data, key)
+        self.assert_stored(objects)
         self.delete(objects, set())
 
 

@@ -16,6 +16,7 @@ def tables(machine):
 
 
 class DatabaseTest(MachinesCase):
+    DISK_SIZE = "4G"
 
     def assert_values(self, machine, directory):
         machine.output("ballast", "get", "-r", "many/", self.scratch / directory)

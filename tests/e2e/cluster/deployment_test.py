@@ -17,11 +17,11 @@ from botocore.config import Config
 from botocore.exceptions import ClientError
 
 import machines_case
-from cluster_case import TOP
+from cluster_case import TOP, full_only
 from helm_chart import documented_values, needs_helm, pod_environment, render
 from hosts import run
 from machines import TIMEOUT_SECONDS, health, publish
-from machines_case import NOBODY, MachinesCase, can_change_user, contents, full_only, wipe
+from machines_case import NOBODY, MachinesCase, can_change_user, contents, wipe
 from s3_load import ACCESS_KEY, BUCKET, SECRET_KEY, s3_client
 
 ENTRY_POINT = TOP / "docker/entrypoint.sh"

@@ -8,10 +8,11 @@ Without --full, only the leader is unplugged and only the first machine is repla
 import shutil
 
 import machines_case
-from machines_case import FULL, MachinesCase, full_only
+from cluster_case import FULL, full_only
+from machines_case import MachinesCase
 from s3_load import BUCKET, s3_client
 
-EARLY = {f"early/{number}": bytes([number]) * 100_000 for number in range(8)}
+EARLY = {f"early/{number}": bytes([number]) * 100_000 for number in range(8 if FULL else 3)}
 
 
 class GrowthTest(MachinesCase):

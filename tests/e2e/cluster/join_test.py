@@ -9,7 +9,8 @@ import subprocess
 import time
 
 import machines_case
-from machines_case import MachinesCase, contents, full_only, wipe
+from cluster_case import full_only
+from machines_case import MachinesCase, contents, wipe
 
 STEPS = ("checked", "key", "enrolled", "credentials", "formatted", "started")
 # libfaketime cannot be used: it deadlocks with jemalloc.

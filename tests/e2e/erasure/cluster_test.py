@@ -4,8 +4,8 @@
 import json
 import unittest
 
-from cluster_case import CALL_SECONDS, ClusterCase, poll_until
-from erasure_case import MIB, REPLICAS, content, full_only, holders, layout_of
+from cluster_case import CALL_SECONDS, ClusterCase, full_only, poll_until
+from erasure_case import MIB, REPLICAS, content, holders, layout_of
 from python_case import PythonCase
 
 
@@ -25,7 +25,7 @@ class StripesCase(ClusterCase):
         return [names[holder.split()[-1]] for index in indexes for holder in holders(fragments[index])]
 
     def wait_until(self, done, what):
-        poll_until(done, 12, what, pause_seconds=0.1)
+        poll_until(done, 12, what)
 
     def await_clean_fsck(self):
         self.wait_until(lambda: self.cluster.ballast("fsck", "--deep", check=False).returncode == 0, "fsck passes")

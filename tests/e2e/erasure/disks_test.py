@@ -1,11 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Stripes on disks that are replaced, damaged, missing, added and drained."""
 
+import re
 import shutil
+import subprocess
 import unittest
 
+from cluster_case import CALL_SECONDS, FULL
 from disk_case import empty
-from erasure_case import FULL, MIB, REPLICAS, ErasureCase
+from erasure_case import MIB, REPLICAS, ErasureCase
 
 
 class DisksTest(ErasureCase):
@@ -20,6 +23,22 @@ class DisksTest(ErasureCase):
         for disk in disks:
             empty(disk)
         self.run_on(*self.disks)
+
+    def damage_and_check(self, fragments):
+        """The output of a deep fsck that fails. The scrub after a start may repair the damage before it."""
+        def all_repaired():
+            return self.files(*self.disks) == intact
+        intact = self.files(*self.disks)
+        for _ in range(3):
+            for fragment in fragments:
+                self.damage(fragment)
+            done = subprocess.run(["ballast", "--quiet", "fsck", "--deep"], env=self.environment, text=True,
+                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=CALL_SECONDS)
+            if all(re.search(f"{fragment.handle} +corrupt", done.stdout) for fragment in fragments):
+                break
+            self.wait_until(all_repaired, "the damage that fsck did not report is repaired")
+        self.assertEqual(done.returncode, 1, done.stdout)
+        return done.stdout
 
     def test_two_replaced_disks_get_the_same_fragments_again(self):
         self.create_with_objects(6)
@@ -48,9 +67,7 @@ class DisksTest(ErasureCase):
         for key, indexes in (("0", [2]), ("1", [5]), ("2", [0, 4])):
             with self.subTest(indexes=indexes):
                 damaged = [self.fragments(key)[index] for index in indexes]
-                for fragment in damaged:
-                    self.damage(fragment)
-                found = self.ballast("fsck", "--deep", status=1)
+                found = self.damage_and_check(damaged)
                 for fragment in damaged:
                     self.assertRegex(found, f"{fragment.handle} +corrupt +on {fragment.disks[0]}")
                 self.assertNotIn("lost", found)

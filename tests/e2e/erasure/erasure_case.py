@@ -2,9 +2,7 @@
 """A ballastd with erasure-coded objects, and the places of their fragments."""
 
 import json
-import os
 import random
-import unittest
 from pathlib import Path
 from typing import NamedTuple
 
@@ -15,9 +13,6 @@ from disk_case import KEY, SECRET, DiskCase, flip_bit
 MIB = 1 << 20
 BUCKET = "files"
 REPLICAS = "replicas"
-FULL = bool(os.environ.get("BALLAST_FULL"))
-
-full_only = unittest.skipUnless(FULL, "needs ./dev test --full")
 
 
 class Fragment(NamedTuple):
@@ -39,7 +34,7 @@ def holders(chunk):
 
 
 class ErasureCase(DiskCase):
-    POLL_SECONDS = 0.1  # each poll starts a program
+    POLL_SECONDS = None  # as poll_until() chooses
 
     def create_store(self, disk_count, *flags):
         """A running store with an empty bucket."""

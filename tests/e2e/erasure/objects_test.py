@@ -9,8 +9,9 @@ import boto3
 from botocore.config import Config
 from botocore.exceptions import ClientError
 
+from cluster_case import full_only
 from disk_case import KEY, SECRET
-from erasure_case import BUCKET, MIB, REPLICAS, ErasureCase, content, full_only
+from erasure_case import BUCKET, MIB, REPLICAS, ErasureCase, content
 
 
 class ObjectsTest(ErasureCase):

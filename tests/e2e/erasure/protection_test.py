@@ -3,7 +3,8 @@
 
 import unittest
 
-from erasure_case import BUCKET, FULL, MIB, REPLICAS, ErasureCase, content
+from cluster_case import FULL
+from erasure_case import BUCKET, MIB, REPLICAS, ErasureCase, content
 from store_case import BALLASTD
 from fixture_store import FixtureStore, fixture_addresses
 

@@ -7,7 +7,7 @@ import threading
 import time
 import unittest
 
-from cluster_case import poll_until
+from cluster_case import poll_until, scaled
 from hosts import HostCluster, Network, enter_namespaces, run
 from s3_case import S3Case
 
@@ -80,7 +80,7 @@ class MachineLossTest(S3Case):
 
         def repeat(kind):
             try:
-                while not stop.wait(0.02):
+                while not stop.wait(scaled(0.15, 0.02)):
                     begin = time.monotonic()
                     requests[kind](done[kind])
                     slowest[kind] = max(slowest[kind], time.monotonic() - begin)

@@ -6,7 +6,7 @@ import subprocess
 import threading
 import unittest
 
-from cluster_case import ClusterCase, poll_until
+from cluster_case import ClusterCase, poll_until, scaled
 
 GROUPS = {"shardctl": 0, "master": 1}
 
@@ -46,6 +46,7 @@ class MembersTest(ClusterCase):
                 errors.append(done.stderr)
                 return
             written[key] = data
+            stop.wait(scaled(0.2, 0))
 
     def replace_the_first_members(self):
         cluster = self.cluster

@@ -85,7 +85,7 @@ def await_scrape(url, holds):
         latest = Scrape(url)
         return holds(latest)
     try:
-        poll_until(check, 15, "the expected metrics", pause_seconds=0.1)
+        poll_until(check, 15, "the expected metrics")
     except ClusterError as error:
         raise AssertionError(re.sub(r"^#.*\n", "", latest.text, flags=re.M)) from error
     return latest

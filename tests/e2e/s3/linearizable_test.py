@@ -18,12 +18,13 @@ import unittest
 
 from bucket_client import CHUNKED_BYTES, INLINE_BYTES, BucketClient
 from bucket_model import KEYS, LINEARIZABLE, NOT_LINEARIZABLE, OK, UNKNOWN, judge
-from cluster_case import poll_until
+from cluster_case import poll_until, scaled
 from endpoints_case import ENDPOINTS, EndpointsCase
 
 CLIENTS = 6
 ROUNDS_MAX = 100
-SUCCESSES_MIN = 15
+SUCCESSES_MIN = scaled(5, 15)
+WRITES_AROUND_FAULT = scaled(4, 10)
 KINDS = ("put inline", "put chunked", "put if_match", "put if_none_match", "get", "delete", "delete if_match", "copy",
          "copy_onto_itself", "put_tags", "get_tags", "delete_tags", "create_upload", "upload_part", "complete", "abort",
          "list_uploads", "create_bucket", "delete_bucket", "head_bucket", "list_buckets", "list_objects")
@@ -65,6 +66,7 @@ def with_reappearing_object(calls):
 
 class LinearizableTest(EndpointsCase):
     MASTERS = 3
+    CONTROLLERS = 1
 
     def assert_verdict(self, wanted, calls):
         verdict, text = judge(calls, self.scratch / "history")
@@ -120,7 +122,7 @@ class LinearizableTest(EndpointsCase):
                                           if call.kind == "put" and call.outcome == OK)
             return all(writers[name] >= count for name in ENDPOINTS)
         try:
-            poll_until(enough, 20, "the clients' writes do not succeed")
+            poll_until(enough, 20, "the clients' writes do not succeed", 0.05)
         except Exception:
             print(*self.calls[-40:], sep="\n", file=sys.stderr)
             raise
@@ -138,9 +140,9 @@ class LinearizableTest(EndpointsCase):
         with concurrent.futures.ThreadPoolExecutor(CLIENTS) as pool:
             self.workers = [pool.submit(work, client) for client in clients]
             try:
-                self.await_writes(10)
+                self.await_writes(WRITES_AROUND_FAULT)
                 fault()
-                self.await_writes(10)
+                self.await_writes(WRITES_AROUND_FAULT)
             except BaseException:
                 self.cluster.stop()  # ends the calls that hang
                 raise

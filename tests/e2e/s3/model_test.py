@@ -25,6 +25,7 @@ def implemented_members(model):
 
 
 class ModelTest(SmallS3Case):
+    TIMEOUT_SECONDS = 900  # one case walks all members
 
     @classmethod
     def setUpClass(cls):

@@ -11,11 +11,12 @@ import threading
 import unittest
 
 import paused_writes
-from cluster_case import poll_until
+from cluster_case import poll_until, scaled
 from endpoints_case import ENDPOINTS, EndpointsCase, error_code
 from paused_writes import KEY, LARGE_BYTES, SMALL_BYTES
 
 CHUNKED_BYTES = 200_000
+PROMPTLY = 0.005  # seconds between polls for a state that soon passes
 NUMBERS = itertools.count(1)
 
 
@@ -174,7 +175,8 @@ class BucketLifetimeTest(EndpointsCase):
             cached.head_bucket(Bucket=bucket)
             with concurrent.futures.ThreadPoolExecutor(1) as pool, self.subTest(call.__name__):
                 deletion = pool.submit(other.delete_bucket, Bucket=bucket)
-                poll_until(lambda: error_code(other.head_bucket, Bucket=bucket) == "404", 5, "the bucket stays")
+                poll_until(lambda: error_code(other.head_bucket, Bucket=bucket) == "404", 5, "the bucket stays",
+                           PROMPTLY)
                 self.assertIn(error_code(call, **upload, **arguments), ("NoSuchBucket", "NoSuchUpload"))
                 deletion.result()
 
@@ -194,7 +196,7 @@ class MetadataUpdateTest(EndpointsCase):
     """A metadata update cannot be paused from outside, so each race is repeated, and its result must be
     that of one of the serial orders."""
 
-    REPEATS = 30
+    REPEATS = scaled(8, 30)
 
     def setUp(self):
         super().setUp()
@@ -242,7 +244,7 @@ class MetadataUpdateTest(EndpointsCase):
                 clock = s3.head_object(Bucket=self.object["Bucket"], Key="clock")
                 return clock["LastModified"] > before["LastModified"]
             poll_until(date_is_later, 5, "the date does not advance")
-            for repeat in range(5):
+            for repeat in range(scaled(2, 5)):
                 labels = [f"{repeat}-{number}" for number in range(8)]
                 results = together(*(lambda client=client, label=label: self.tag(client, label)
                                      for client, label in zip(itertools.cycle(self.clients), labels)))
@@ -308,8 +310,12 @@ class LifecycleTest(EndpointsCase):
         s3.put_bucket_lifecycle_configuration(Bucket=bucket, LifecycleConfiguration={"Rules": [rule]})
 
     def fill(self, bucket, count):
-        with concurrent.futures.ThreadPoolExecutor(4) as pool:
-            list(pool.map(lambda number: self.s3.put_object(Bucket=bucket, Key=f"{number:05}", Body=b""), range(count)))
+        """The first object comes through S3, and the others from one command, which is much faster."""
+        self.s3.put_object(Bucket=bucket, Key="00000", Body=b"")
+        self.put_all({f"{bucket}/{number:05}": b"" for number in range(1, count)}, "--parallel", 16)
+
+    def count(self, bucket):
+        return len(self.cluster.ballast("ls", f"{bucket}/").stdout.splitlines())
 
     def await_end_of_sweep(self):
         """An object that expires in a bucket created after another one was swept shows that a new sweep
@@ -322,22 +328,23 @@ class LifecycleTest(EndpointsCase):
 
     def check_change_during_sweep(self, change, pause):
         """If the sweep ends before the change, the attempt shows nothing and is repeated with more objects."""
-        for count in (300, 1000, 3000, 10_000):
+        for count in (2500, 10_000, 30_000):
             self.cluster.stop_process(self.SWEEPER)
             bucket = new_bucket(self.s3, "swept")
             self.fill(bucket, count)
             self.set_rule(self.s3, bucket)
-            self.cluster.start_s3(self.SWEEPER)
+            self.cluster.start_process(self.SWEEPER)
             poll_until(lambda: error_code(self.s3.head_object, Bucket=bucket, Key="00000") == "404", 5,
-                       "the sweep does not begin")
+                       "the sweep does not begin", PROMPTLY)
+            self.cluster.start_s3(self.SWEEPER)  # waits until it listens
             if pause:
                 self.cluster.pause_process(self.SWEEPER)
             change(bucket)
-            left = keys(self.s3, bucket)
+            left = self.count(bucket)
             self.cluster.resume_process(self.SWEEPER)
             if left:
                 self.await_end_of_sweep()
-                self.assertEqual(len(keys(self.s3, bucket)), len(left), "objects expired by a rule that is gone")
+                self.assertEqual(self.count(bucket), left, "objects expired by a rule that is gone")
                 return
         self.fail("every sweep ended before the rule was changed")
 

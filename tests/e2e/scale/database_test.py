@@ -3,9 +3,11 @@
 
 import os
 import subprocess
+import tempfile
 import unittest
+from pathlib import Path
 
-from cluster_case import poll_until
+from cluster_case import poll_until, scaled
 from disk_case import DiskCase, flip_bit
 from store_case import BALLASTD
 
@@ -15,6 +17,23 @@ VALUES = 1200  # more than two checkpoints, and more than a start verifies
 
 
 class DatabaseTest(DiskCase):
+    image = None  # of a loaded disk, with its values and addresses
+
+    def load_one_disk(self):
+        """As load(1). Only the first test stores the values; the others start on a copy of its disk."""
+        (disk,) = self.paths(1)
+        if self.image is None:
+            self.load(1)
+            self.kill()
+            directory = self.enterClassContext(tempfile.TemporaryDirectory(dir=self.scratch.parent))
+            self.call("cp", "-a", disk, directory)
+            type(self).image = Path(directory, disk.name), self.values, self.addresses
+        else:
+            self.call("cp", "-a", self.image[0], disk)
+        self.values = dict(self.image[1])
+        self.environment.update(self.image[2])
+        self.run_on(disk, *SMALL_CACHE)
+        return disk
 
     def load(self, disk_count):
         disks = self.create(self.paths(disk_count), *SMALL_CACHE)
@@ -39,11 +58,16 @@ class DatabaseTest(DiskCase):
         return [path for path in sorted(directory.glob("table-*")) if path.name.encode() in manifest]
 
     def assert_values(self):
-        for name, value in self.values.items():
-            self.assertTrue(self.get(f"many/{name}") == value, name)
+        """All of them with one command, and some through S3."""
+        with tempfile.TemporaryDirectory(dir=self.scratch) as target:
+            self.call("ballast", "get", "-r", "files/many/", target)
+            for name, value in self.values.items():
+                self.assertTrue(Path(target, name).read_bytes() == value, name)
+        for name in list(self.values)[::scaled(50, 1)]:
+            self.assertTrue(self.get(f"many/{name}") == self.values[name], name)
 
     def test_values_and_listings_survive_kills(self):
-        (disk,) = self.load(1)
+        disk = self.load_one_disk()
         for name in [name for name in self.values if name.startswith("3-")]:
             self.client.delete_object(Bucket="files", Key=f"many/{name}")
             del self.values[name]
@@ -78,7 +102,7 @@ class DatabaseTest(DiskCase):
         self.assert_values()
 
     def test_a_new_disk_gets_the_database(self):
-        (first,) = self.load(1)
+        first = self.load_one_disk()
         self.stop()
         second = self.paths(2)[1]
         self.run_on(first, second, "--replicas", "2", *SMALL_CACHE)
@@ -87,7 +111,7 @@ class DatabaseTest(DiskCase):
         self.assert_values()
 
     def test_damage_without_a_copy_fails_only_its_keys(self):
-        (disk,) = self.load(1)
+        disk = self.load_one_disk()
         self.stop()
         table = self.named_tables(disk)[-1]
         intact = table.read_bytes()
@@ -105,7 +129,7 @@ class DatabaseTest(DiskCase):
         self.assert_values()
 
     def test_a_listing_fails_on_damage_and_the_store_keeps_running(self):
-        (disk,) = self.load(1)
+        disk = self.load_one_disk()
         self.stop()
         self.run_on(disk, *SMALL_CACHE)
         intact = {table: table.read_bytes() for table in self.named_tables(disk)}

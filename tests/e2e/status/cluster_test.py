@@ -19,8 +19,7 @@ class ClusterRedundancyTest(ClusterCase):
         poll_until(matches, 20, str(expected))
 
     def test_voters_groups_and_chunk_servers_all_count(self):
-        for number in range(12):
-            self.put(f"key{number}", self.random_bytes(10_000, number))
+        self.put_all({f"keys/{number}": self.random_bytes(10_000, number) for number in range(12)})
         self.await_check(0, directory_losses=1, disk_losses=0)
 
         self.cluster.kill_process("master1")

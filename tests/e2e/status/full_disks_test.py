@@ -6,7 +6,7 @@ import unittest
 
 from botocore.exceptions import ClientError
 
-from cluster_case import poll_until
+from cluster_case import poll_until, scaled
 from store_case import http_status
 from status_case import BALLASTD, MIB, SECONDS, StatusCase
 
@@ -68,7 +68,7 @@ class FullDisksTest(StatusCase):
         space = os.statvfs(disk)
         for key in range((space.f_bavail * space.f_frsize - 80 * MIB) // len(DATA)):
             s3.put_object(Bucket="files", Key=str(key), Body=DATA)
-        for _ in range(12):  # the first measurement of the disk races with the scan
+        for _ in range(scaled(3, 12)):  # the first measurement of the disk races with the scan
             self.stop()
             self.assertNotIn("is full", self.start(BALLASTD, disk))
 
