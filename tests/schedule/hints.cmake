@@ -1,0 +1,22 @@
+# SPDX-License-Identifier: Apache-2.0
+# Makes ctest start long entries first, also in a new clone, where it has no times of an earlier run.
+# COST is roughly the seconds that an entry takes beside others. Names that a preset lacks are ignored.
+
+set_tests_properties(console_browser_e2e PROPERTIES COST 200)
+set_tests_properties(cluster_growth_e2e mirror_crash_test upgrade_fixtures_e2e s3_clients_e2e PROPERTIES COST 120)
+set_tests_properties(
+  chaos_e2e cluster_deployment_e2e cluster_recovery_e2e cluster_secure_e2e faults_e2e python_example_e2e
+  s3_matrix_e2e s3_model_e2e s3_races_e2e shards_e2e
+  PROPERTIES COST 80)
+set_tests_properties(
+  backup_ballastd_e2e chaos_ballastd_e2e chunk_sim_test client_away_e2e client_e2e cluster_access_e2e cluster_join_e2e
+  compose_replicated_e2e deletes_e2e disks_loss_e2e erasure_disks_e2e erasure_objects_e2e erasure_protection_e2e
+  groups_e2e scale_database_e2e
+  PROPERTIES COST 50)
+set_tests_properties(
+  console_machines_e2e console_server_e2e disk_e2e erasure_cluster_e2e failover_machine_loss_e2e group_status_e2e
+  healing_e2e s3_import_ballastd_e2e servers_e2e standalone_e2e status_disks_e2e status_full_disks_e2e writes_e2e
+  PROPERTIES COST 30)
+
+# Their clients never pause, so they keep more than one processor busy.
+set_tests_properties(linearizable_e2e partition_e2e s3_linearizable_e2e PROPERTIES COST 30 PROCESSORS 2)
