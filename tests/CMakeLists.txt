@@ -22,4 +22,5 @@ if(CMAKE_CROSSCOMPILING)
   add_dependencies(emulated_tests ${emulated})
   file(GENERATE OUTPUT ${CMAKE_BINARY_DIR}/emulated_tests.txt CONTENT "$<JOIN:${emulated},\n>\n")
 endif()
+
 add_subdirectory(schedule)  # last

@@ -9,7 +9,7 @@ import subprocess
 import time
 
 import machines_case
-from cluster_case import full_only
+from cluster_case import FULL, full_only
 from machines_case import MachinesCase, contents, wipe
 
 STEPS = ("checked", "key", "enrolled", "credentials", "formatted", "started")
@@ -119,7 +119,11 @@ class JoinTest(MachinesCase):
             self.load.add(machine)
             self.load.advance(3)
             self.load.release(machine)
-            members.append(machine)
+            if FULL or step in (STEPS[0], STEPS[-1]):
+                members.append(machine)
+            else:  # eight machines need more than a processor
+                self.wait_for_voters([*members, machine])
+                members[0].output("ballast", "node", "remove", step)
         self.wait_for_voters(members)
         self.wait_for_redundancy(members[0])
 
