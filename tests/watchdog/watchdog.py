@@ -133,7 +133,6 @@ def main() -> int:
     progress.end_case(time.monotonic())
     append("BALLAST_SKIPPED", [f"{options.name}: {case}" for case in progress.skipped])
     append("BALLAST_TIMES", [timing(options.name, progress)])
-    append("BALLAST_CASE_TIMES", [f"{s:.1f} {options.name} {c}" for s, c in progress.durations])
     return status
 
 
