@@ -89,7 +89,9 @@ absl::Status MakeError(v1::Reason reason, absl::string_view text) {
 
 absl::Status MakeError(const v1::ErrorDetail& detail, absl::string_view text) {
   absl::Status status(CodeOf(detail.reason()), text);
-  status.SetPayload(kTypeUrl, absl::Cord(detail.SerializeAsString()));
+  // Not a temporary: clang 18 and GCC give Cord's constructor for those different symbols.
+  const std::string payload = detail.SerializeAsString();
+  status.SetPayload(kTypeUrl, absl::Cord(payload));
   return status;
 }
 

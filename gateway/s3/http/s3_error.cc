@@ -30,7 +30,8 @@ absl::StatusCode CodeOf(int http_status) {
 
 absl::Status MakeError(const ErrorCode& code, absl::string_view text) {
   absl::Status status(CodeOf(code.http_status), text);
-  status.SetPayload(kPayloadUrl, absl::Cord(absl::StrCat(code.http_status, " ", code.name)));
+  const std::string payload = absl::StrCat(code.http_status, " ", code.name);
+  status.SetPayload(kPayloadUrl, absl::Cord(payload));
   return status;
 }
 
