@@ -37,7 +37,7 @@ def cases(source: Path) -> list[str]:
     """As SUITE.CASE."""
     text = source.read_text()
     if source.suffix != ".py":
-        return [f"{suite}.{case}" for suite, case in re.findall(r"^(?:TYPED_)?TEST(?:_[FP])?\((\w+),\s*(\w+)", text, re.M)]
+        return [".".join(names) for names in re.findall(r"^(?:TYPED_)?TEST(?:_[FP])?\((\w+),\s*(\w+)", text, re.M)]
     return [f"{suite}.{case}" for suite, body in re.findall(r"^class (\w+)(.*?)(?=^\S|\Z)", text, re.M | re.S)
             for case in re.findall(r"def (test\w+)", body)]
 

@@ -33,6 +33,7 @@ choose_toolchain() {
 }
 
 TOOLCHAIN="${BALLAST_TOOLCHAIN:-$(choose_toolchain)}"
+# shellcheck disable=SC2034 # PYTHON is for the other scripts
 case "$TOOLCHAIN" in
   debian) PYTHON=/usr/bin/python3 ;; # the interpreter that Debian's modules are installed for
   conda)

@@ -291,6 +291,7 @@ PortListener::Handler InstallCallGate(grpc::ServerBuilder& builder, PortListener
   return [acceptors](Transport transport, int socket) {
     Acceptor::NewConnectionParameters connection;
     connection.fd = socket;
+    connection.listener_fd = socket;  // unused, but recent gRPC drops a connection without one
     acceptors.at(transport)->HandleNewConnection(&connection);
   };
 }

@@ -4,6 +4,7 @@
 
 #include "absl/algorithm/container.h"
 #include "gtest/gtest.h"
+#include "tests/harness/scaled.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/common/mirror/mirrored_store.h"
 
@@ -12,9 +13,17 @@ namespace {
 
 using Action = std::function<void(MirroredStore&)>;
 
+// Without --full, a loop takes every fifth operation, and each loop begins at another one.
+const uint64_t kStride = ballast::testing::Scaled(5, 1);
+
+uint64_t FirstPoint() {
+  static uint64_t loops = 0;
+  return 1 + loops++ % kStride;
+}
+
 // Interrupts `work` at each of its operations, by a power loss and by a kill.
 void ForEveryCrash(const Action& prepare, const Action& work, const Action& check) {
-  for (uint64_t point = 1; !::testing::Test::HasFailure(); ++point) {
+  for (uint64_t point = FirstPoint(); !::testing::Test::HasFailure(); point += kStride) {
     for (const bool power_loss : {true, false}) {
       SCOPED_TRACE(absl::StrCat(power_loss ? "power loss" : "kill", " at operation ", point));
       MirroredStore store;
@@ -164,7 +173,7 @@ bool SurvivesDiskFailure(const std::string& victim, uint64_t point, int kind) {
 TEST(MirrorCrashTest, NoWriteFailsOrIsLostWhenADiskFailsAtAnyStep) {
   for (const char* victim : {"/a", "/b", "/c"}) {
     for (int kind = 0; kind < 3; ++kind) {
-      for (uint64_t point = 1; !HasFailure(); ++point) {
+      for (uint64_t point = FirstPoint(); !HasFailure(); point += kStride) {
         SCOPED_TRACE(absl::StrCat(victim, ", fault ", kind, " at operation ", point));
         if (!SurvivesDiskFailure(victim, point, kind)) break;
       }
