@@ -45,14 +45,20 @@ class ArchitecturesTest(ReleaseCase):
         found = (replicas(self.scratch / disk / "chunkserver").get(handle) for disk in DISKS)
         return [replica for replica in found if replica]
 
-    def write_checkpoint(self):
-        self.ballast("settings", "--inline-bytes", "64KiB")
+    def set_inline_bytes(self, processor, size):
+        """Restarts the store, because its endpoint caches the settings."""
+        self.ballast("settings", "--inline-bytes", size)
+        self.stop()
+        self.serve(processor)
+
+    def write_checkpoint(self, processor):
+        self.set_inline_bytes(processor, "64KiB")
         for number in range(VALUES):
             self.put(f"many/{number}", VALUE_BYTES)
-        self.ballast("settings", "--inline-bytes", "4KiB")
         poll_until(lambda: any(b"table-" in manifest.read_bytes()
                                for manifest in self.scratch.glob("disk*/master/log/snapshot/manifest-*[0-9a-f]")),
                    30, "no checkpoint")
+        self.set_inline_bytes(processor, "4KiB")
 
     def write_each_kind(self, prefix):
         """Returns the files of the coded object's data fragments."""
@@ -84,7 +90,7 @@ class ArchitecturesTest(ReleaseCase):
         self.programs = {processor: self.runnable(processor) for processor in (first, second)}
         self.sizes = {}
         self.serve(first)
-        self.write_checkpoint()
+        self.write_checkpoint(first)
         fragments = self.write_each_kind("first/")
         self.kill()
         self.lose(fragments)
