@@ -241,9 +241,9 @@ std::vector<std::string> MissingDisks(const Survey& survey, v1::ServerState stat
   }
   std::vector<std::string> missing;
   for (const auto& [path, server] : newest) {
-    const auto stands_for_it = [server = server](const SurveyedDisk& disk) {
-      return disk.server_id == server->server_id() ||
-             (disk.path == server->name() &&
+    const auto stands_for_it = [wanted = server](const SurveyedDisk& disk) {
+      return disk.server_id == wanted->server_id() ||
+             (disk.path == wanted->name() &&
               (disk.content == Content::kUsed || disk.content == Content::kReplacement));
     };
     if (server->state() == state && absl::c_none_of(survey.disks, stands_for_it)) {
