@@ -31,19 +31,22 @@ class Arm64Test(ReleaseCase):
         self.assertIn("crc32cx", used, "CRC32C of blocks")
         self.assertIn("tbl", used, "multiplication in GF(256) with NEON")
 
-    def serve_with_pages(self, page_bytes):
+    def start_with_pages(self, page_bytes):
+        """The allocator checks the page size at the start. Serving is left out: with this option, qemu fails system
+        calls on valid memory, even those of the dynamic loader."""
         if int(re.search(r"version (\d+)", self.call(QEMU, "--version")).group(1)) >= 9:
             self.skipTest("this qemu has no option for the page size")
         programs = self.runnable("aarch64", "-p", page_bytes)
-        self.assertRegex(self.call(programs / "ballastd", "--version", LD_SHOW_AUXV="1"), rf"AT_PAGESZ: +{page_bytes}")
-        self.round_trip(programs)
-        self.stop()
+        printed = self.call(programs / "ballastd", "--version", LD_SHOW_AUXV="1")
+        self.assertRegex(printed, rf"AT_PAGESZ: +{page_bytes}")
+        self.assertRegex(printed, r"(?m)^ballast \d")
+        self.assertNotIn("<jemalloc>", printed)
 
-    def test_serves_with_16_kib_pages(self):
-        self.serve_with_pages(16384)
+    def test_starts_with_16_kib_pages(self):
+        self.start_with_pages(16384)
 
-    def test_serves_with_64_kib_pages(self):
-        self.serve_with_pages(65536)
+    def test_starts_with_64_kib_pages(self):
+        self.start_with_pages(65536)
 
     def test_the_allocator_and_all_files_are_built_for_64_kib_pages(self):
         """jemalloc accepts pages up to the size it was built for."""
