@@ -144,9 +144,6 @@ def foreign_places(path, text):
     """Paths of one machine, and addresses that belong into its package manager's settings."""
     places = (r"(?<![\w.])/(?:work|root|home/\w+)/|/tmp/wt\b|\b(?:deb\.debian|security\.debian|pypi)"
               r"\.org\b|registry\.npmjs|files\.pythonhosted|crates\.io|proxy\.golang")
-    if not any(word in text for word in ("/work/", "/root/", "/home/", "/tmp/wt", ".org", "npmjs", "pythonhosted",
-                                         "crates", "golang")):
-        return []
     return [
         f"{path}:{text.count(chr(10), 0, m.start()) + 1}: {m.group()}"
         for m in re.finditer(places, text)
