@@ -13,6 +13,9 @@ target_compile_options(ballast_flags INTERFACE
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   target_compile_options(ballast_flags INTERFACE
     $<$<COMPILE_LANGUAGE:CXX>:-Wthread-safety>)
+else()
+  # GCC also reports a lambda's variable that hides one it does not capture, as in a nested RETURN_IF_ERROR.
+  target_compile_options(ballast_flags INTERFACE $<$<COMPILE_LANGUAGE:CXX>:-Wno-shadow>)
 endif()
 if(absl_VERSION VERSION_GREATER_EQUAL 20240722)
   # What replaces the deprecated functions, such as MutexLock(Mutex&), is missing from the oldest supported Abseil.
