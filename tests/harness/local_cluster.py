@@ -212,12 +212,7 @@ class Cluster:
                                               "--listen", address])
         if not self.pid(name):
             self.start_process(name)
-        port = int(self.address(name).rsplit(":", 1)[1])
-
-        def serves():
-            self._check_alive()
-            return not _port_is_free(port)
-        poll_until(serves, 120, "the S3 endpoint does not listen")
+        self._await_listening(name)
         return {**self.state["s3"], "endpoint_url": f"http://{self.address(name)}"}
 
     def start_all(self):
@@ -314,6 +309,8 @@ class Cluster:
             else:
                 self.stop_process(name)
         self.start_process(name)
+        if name.startswith("s3gateway"):  # clients of the other programs retry, but S3 clients in tests do not
+            self._await_listening(name)
 
     def replace_folder(self, name):
         """The disk of a master or shard controller that is not running is lost, and a new folder is
@@ -383,11 +380,20 @@ class Cluster:
             if not (self.binaries / binary).exists():
                 raise ClusterError(f"{self.binaries / binary} is not built: run ./dev build")
 
-    def _check_alive(self):
-        for name in self.names():
+    def _check_alive(self, names=None):
+        for name in names or self.names():
             if self._process(name)["pid"] and not self.pid(name):
                 last = self.log(name).strip().splitlines()[-1:]
                 raise ClusterError(f"{name} has ended: {''.join(last)}")
+
+    def _await_listening(self, name):
+        host, port = self.address(name).rsplit(":", 1)
+
+        def listens():
+            self._check_alive([name])
+            with socket.socket() as probe:
+                return probe.connect_ex((host, int(port))) == 0
+        poll_until(listens, 120, f"{name} does not listen")
 
     def _free_ports(self, default_ports):
         """A function that returns the next port for a kind of process."""
