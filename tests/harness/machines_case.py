@@ -46,7 +46,7 @@ class MachinesCase(unittest.TestCase):
 
     STEPS = True
     TIMEOUT_SECONDS = 600
-    DISK_SIZE = scaled("256M", "4G")  # every start reads the log's segments, which are smaller on a small disk
+    DISK_SIZE = scaled("256M", "4G")
     without_namespaces = "the file is not run as a program"
 
     @classmethod

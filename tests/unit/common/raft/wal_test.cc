@@ -284,6 +284,25 @@ TEST_F(WalTest, OpensOnAFullDiskAndCutsNothing) {
 }
 
 // A chunk server on the same disk leaves less than a whole segment.
+TEST_F(WalTest, SegmentsGrowToTheFullSizeAfterEveryStart) {
+  options_.segment_bytes = MiB(12);
+  Create();
+  uint64_t index = 2;
+  for (int start = 0; start < 2; ++start) {
+    const auto wal = Open();
+    ASSERT_OK(wal);
+    EXPECT_EQ(fs_.FileSize(Segments().back()).value_or(0), MiB(2));
+    for (const uint64_t expected : {MiB(8), MiB(12)}) {
+      for (const size_t count = Segments().size(); Segments().size() == count; ++index) {
+        ASSERT_OK((*wal)->Write({Entries(index, {Entry(1, std::string(MiB(1), 'x'))})}));
+      }
+      EXPECT_EQ(fs_.FileSize(Segments().back()).value_or(0), expected);
+    }
+  }
+  ASSERT_OK(Open());
+  EXPECT_EQ(replay_.log().last_index(), index - 1);
+}
+
 TEST_F(WalTest, MakesDoWithSmallerSegments) {
   Create();
   options_.segment_bytes = MiB(8);
