@@ -38,4 +38,8 @@ if(BALLAST_GRPC)
     DEPS client client_cli)
 
   ballast_binary(ballast SOURCES cli/commands.cc cli/main.cc DEPS backup_cli s3_admin s3_import s3_trace_verb client client_admin client_cli)
+  # Scripts start it once for each object. The servers keep the shared libraries, and so the system's updates of them.
+  if(BALLAST_HAS_LLD AND NOT BALLAST_SANITIZE)
+    set_target_properties(ballast PROPERTIES CXX_LINKER_LAUNCHER ${CMAKE_SOURCE_DIR}/cmake/link_archives.sh)
+  endif()
 endif()
