@@ -189,8 +189,12 @@ TEST_F(CompactionTest, ReadsWritesDeletesAndAuditsRunDuringIt) {
     threads.emplace_back([&, writer] {
       for (uint64_t i = 0; i < 403; ++i) {
         const uint64_t sequence = 1000 * writer + i;
-        if (i < 400) EXPECT_OK(WriteChunk(*store, Handle(sequence), RandomBytes(9000, i)));
-        if (i >= 3) EXPECT_OK(store->Delete(Handle(sequence - 3), 9000));
+        if (i < 400) {
+          EXPECT_OK(WriteChunk(*store, Handle(sequence), RandomBytes(9000, i)));
+        }
+        if (i >= 3) {
+          EXPECT_OK(store->Delete(Handle(sequence - 3), 9000));
+        }
       }
       --writers;
     });
