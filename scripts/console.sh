@@ -14,7 +14,7 @@ lint_console() {
 
 # In a network namespace if possible: the test of invitations opens ports, and skips itself outside of one.
 test_console() {
-  if ! command -v chromium >/dev/null; then
+  if ! command -v chromium-headless-shell chromium >/dev/null; then
     echo "[  OMITTED ] all cases: chromium is not installed"
     return
   fi
