@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# The rolling upgrade test, and the programs of the release that it starts from.
+# The rolling upgrade tests, and the programs of the releases that they start from.
 
 # build_release COMMIT PROGRAM...: builds them from the git history into build/releases/COMMIT/build/release/bin.
 build_release() {
@@ -8,7 +8,7 @@ build_release() {
   shift
   if [ ! -d "$tree" ]; then
     git cat-file -e "$commit^{commit}" 2>/dev/null ||
-      die "commit $commit is not in this clone: run 'git fetch --unshallow', or set BALLAST_PREVIOUS_BIN"
+      die "commit $commit is not in this clone: run 'git fetch --unshallow'"
     rm -rf "$tree.new"
     mkdir -p "$tree.new/build"
     git archive "$commit" | tar -x -C "$tree.new"
@@ -18,12 +18,18 @@ build_release() {
   "$tree/dev" build release "$@"
 }
 
-run_rolling_upgrade() {
-  local previous="${BALLAST_PREVIOUS_BIN:-}"
+# upgrade_from COMMIT DIRECTORY CLASS...: DIRECTORY has the programs of that release; if it is empty, they are built.
+upgrade_from() {
+  local commit="$1" previous="$2"
+  shift 2
   if [ -z "$previous" ]; then
-    build_release a0fa220 ballast ballastd chunkserver master s3gateway shardctl
-    previous=build/releases/a0fa220/build/release/bin
+    build_release "$commit" ballast ballastd chunkserver master s3gateway shardctl
+    previous="build/releases/$commit/build/release/bin"
   fi
-  BALLAST_PREVIOUS_BIN="$previous" \
-    watched rolling_upgrade 300 "$PYTHON" -B tests/e2e/upgrade/rolling_upgrade.py
+  BALLAST_PREVIOUS_BIN="$previous" watched rolling_upgrade 300 "$PYTHON" -B tests/e2e/upgrade/rolling_upgrade.py "$@"
+}
+
+run_rolling_upgrade() {
+  upgrade_from a0fa220 "${BALLAST_PREVIOUS_BIN:-}" From02Test BallastdBackTo02Test
+  upgrade_from bc812f6 "${BALLAST_RELEASE_03_BIN:-}" From03Test
 }

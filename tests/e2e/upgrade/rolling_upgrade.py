@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Upgrades from the programs of a0fa220, which BALLAST_PREVIOUS_BIN names. Part of ./dev test --full."""
+"""Upgrades from the programs in BALLAST_PREVIOUS_BIN; the arguments name the classes for their release.
+
+Part of ./dev test --full.
+"""
 
 import hashlib
 import os
@@ -21,7 +24,7 @@ def file_digests(*directories):
             for directory in directories for path in directory.rglob("*") if path.is_file()}
 
 
-class RollingUpgradeTest(S3Case):
+class RollingUpgradeCase(S3Case):
     MASTERS = 3
     SHARDS = 8
     SETTINGS = {"heartbeat-interval": "2s"}
@@ -31,30 +34,18 @@ class RollingUpgradeTest(S3Case):
     def make_cluster(cls, folder):
         return MixedCluster(folder, PREVIOUS)
 
-    def test_no_request_fails_and_nothing_is_lost(self):
+    def setUp(self):
+        super().setUp()
         cluster = self.cluster
-        first, controllers = cluster.names("master"), cluster.names("shardctl")
+        self.first, self.controllers = cluster.names("master"), cluster.names("shardctl")
         cluster.ballast("group", "join", 2, *cluster.add_group(2, masters=3))
-        second = cluster.names("master2.")
+        self.second = cluster.names("master2.")
         for shard, group in ((0, 1), (1, 2)):
             cluster.ballast("shard", "move", shard, group)
         self.start_load()
 
-        self.upgrade_group(controllers)
-        self.upgrade_group(first)
-        cluster.ballast("shard", "move", 1, 1)  # from the old release to the new one
-        cluster.ballast("shard", "move", 0, 2, "--no-wait")
-        poll_until(lambda: "requires feature level" in cluster.ballast("migrations").stdout, 10,
-                   "the move to the old group is not refused")
-        self.upgrade_group(second)
-        poll_until(lambda: "no shards" in cluster.ballast("migrations").stdout, 20, "the move does not resume")
-        for name in cluster.names("chunkserver") + ["s3gateway"]:
-            self.switch(name, BINARIES)
-        self.assertNotIn("\nupgrade ", status_of(cluster))
-
-        for name in (controllers[0], first[0]):
-            self.check_old_release_refuses_directory(name)
-            self.check_old_release_cannot_join(name)
+    def check_result(self):
+        cluster = self.cluster
         poll_until(lambda: all_upgraded(cluster), 20, "a member is not upgraded")
         for load in self.loads:
             load.finish()
@@ -96,19 +87,47 @@ class RollingUpgradeTest(S3Case):
         for name in others:
             self.switch(name, BINARIES)
         self.switch(last, PREVIOUS)  # an upgraded member now leads
-        self.assertEqual(self.levels(names), [0, 0, 0])
+        self.assertEqual(self.levels(names), [self.PREVIOUS_LEVEL] * 3)
         poll_until(lambda: f"{self.cluster.address(last)} (older release)" in status_of(self.cluster), 10,
                    "status does not name the old member")
         self.switch(others[0], PREVIOUS)  # a rollback is still possible
         self.switch(others[0], BINARIES)
         self.switch(last, BINARIES)
-        poll_until(lambda: all(self.levels(names)), 20, "the feature level is not raised")
+        poll_until(lambda: min(self.levels(names)) > self.PREVIOUS_LEVEL, 20, "the feature level is not raised")
 
     def run_old_release_until_it_exits(self, name):
         logged = len(self.cluster.log(name))
         self.cluster.switch(name, PREVIOUS)
         poll_until(lambda: not self.cluster.pid(name), 20, f"the old {name} keeps running")
         return self.cluster.log(name)[logged:]
+
+    def replicas_agree(self):
+        masters = [member for member in members_of(self.cluster).values() if "object_count" in member]
+        fields = ("group_id", "applied_index", "shard_count", "object_count", "chunk_count", "doomed_count")
+        return len(masters) == 6 and len({tuple(member[field] for field in fields) for member in masters}) == 2
+
+
+class From02Test(RollingUpgradeCase):
+    PREVIOUS_LEVEL = 0
+
+    def test_no_request_fails_and_nothing_is_lost(self):
+        cluster = self.cluster
+        self.upgrade_group(self.controllers)
+        self.upgrade_group(self.first)
+        cluster.ballast("shard", "move", 1, 1)  # from the old release to the new one
+        cluster.ballast("shard", "move", 0, 2, "--no-wait")
+        poll_until(lambda: "requires feature level" in cluster.ballast("migrations").stdout, 10,
+                   "the move to the old group is not refused")
+        self.upgrade_group(self.second)
+        poll_until(lambda: "no shards" in cluster.ballast("migrations").stdout, 20, "the move does not resume")
+        for name in cluster.names("chunkserver") + ["s3gateway"]:
+            self.switch(name, BINARIES)
+        self.assertNotIn("\nupgrade ", status_of(cluster))
+
+        for name in (self.controllers[0], self.first[0]):
+            self.check_old_release_refuses_directory(name)
+            self.check_old_release_cannot_join(name)
+        self.check_result()
 
     def check_old_release_refuses_directory(self, name):
         self.cluster.stop_process(name)
@@ -123,13 +142,28 @@ class RollingUpgradeTest(S3Case):
                          "is not a master_log.Entry|unreadable command|0-feature-level")
         self.switch(name, BINARIES)
 
-    def replicas_agree(self):
-        masters = [member for member in members_of(self.cluster).values() if "object_count" in member]
-        fields = ("group_id", "applied_index", "shard_count", "object_count", "chunk_count", "doomed_count")
-        return len(masters) == 6 and len({tuple(member[field] for field in fields) for member in masters}) == 2
+
+class From03Test(RollingUpgradeCase):
+    PREVIOUS_LEVEL = 6
+
+    def test_no_request_fails_and_nothing_is_lost(self):
+        cluster = self.cluster
+        self.upgrade_group(self.controllers)
+        self.upgrade_group(self.first)
+        cluster.ballast("shard", "move", 1, 1)  # from the old release to the new one
+        cluster.ballast("shard", "move", 0, 2, "--no-wait")  # at the latest when that group is upgraded
+        self.upgrade_group(self.second)
+        poll_until(lambda: "no shards" in cluster.ballast("migrations").stdout, 20, "the move does not end")
+        for name in cluster.names("chunkserver") + ["s3gateway"]:
+            self.switch(name, BINARIES)
+        self.assertNotIn("\nupgrade ", status_of(cluster))
+        for name in (self.controllers[0], self.first[0]):
+            self.assertIn("feature level", self.run_old_release_until_it_exits(name))
+            self.switch(name, BINARIES)
+        self.check_result()
 
 
-class BallastdDowngradeTest(unittest.TestCase):
+class BallastdBackTo02Test(unittest.TestCase):
     def test_the_old_release_refuses_upgraded_disks_and_changes_nothing(self):
         self.enterContext(fixture_addresses())
         store = FixtureStore(self.enterContext(tempfile.TemporaryDirectory()))
