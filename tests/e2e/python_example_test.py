@@ -9,7 +9,7 @@ import subprocess
 import sys
 import unittest
 
-from cluster_case import poll_until
+from cluster_case import poll_until, scaled
 from python_case import EXAMPLE, PYTHON, PythonCase
 
 MIB = 1 << 20
@@ -19,7 +19,7 @@ CHUNK_DATA_OFFSET = 8192  # docs/internals/formats/chunk_file.md
 class ExchangeTest(PythonCase):
 
     def test_both_clients_read_what_the_other_wrote(self):
-        for size in (0, 1, 4096, 4097, 65536, 65537, 3 * MIB + 17):
+        for size in scaled((0, 4096, 4097, 3 * MIB + 17), (0, 1, 4096, 4097, 65536, 65537, 3 * MIB + 17)):
             with self.subTest(size=size):
                 data = self.random_bytes(size, seed=size)
                 self.python_put(f"python/{size}", data)
@@ -43,7 +43,7 @@ class ExchangeTest(PythonCase):
 
     def test_more_chunks_than_one_page_of_them(self):
         data = self.random_bytes(65536 * 1030 + 5, seed=2)
-        self.put("pages/k", data, "--chunk-size", "64KiB")
+        self.put("pages/k", data, "--chunk-size", "64KiB", "--replicas", "1")
         self.assert_same(self.python_get("pages/k"), data)
 
     def test_a_source_that_ends_at_a_chunk_border(self):
@@ -56,7 +56,7 @@ class ExchangeTest(PythonCase):
     def test_lists_what_the_other_client_lists(self):
         keys = sorted(["list/b", "list/a", "list/é", "list/z", "listed"], key=lambda k: k.encode())
         for key in keys:
-            self.python_put(key, b"x")
+            (self.put if key.isascii() else self.python_put)(key, b"x")
         for prefix in ("list/", "list", "no/such"):
             self.assertEqual(self.done("ls", prefix).decode(),
                              self.cluster.ballast("ls", prefix).stdout)

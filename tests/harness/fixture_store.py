@@ -6,6 +6,7 @@ import hashlib
 import json
 import socket
 import subprocess
+import tempfile
 from pathlib import Path
 
 import boto3
@@ -104,7 +105,10 @@ class FixtureStore(Cluster):
     def describe(self):
         """What clients see, as JSON values."""
         keys = self.ballast("ls", PREFIX).stdout.splitlines()
-        content = {"objects": [{**self.query("stat", key), "sha256": digest(self.read(key))} for key in keys],
+        with tempfile.TemporaryDirectory(dir=self.folder) as files:
+            self.ballast("get", "-r", PREFIX, files, timeout=CALL_SECONDS)
+            digests = {key: digest(Path(files, key.removeprefix(PREFIX)).read_bytes()) for key in keys}
+        content = {"objects": [{**self.query("stat", key), "sha256": digests[key]} for key in keys],
                    "settings": self.query("settings"), "pool": self.query("pool", "show", "caches"),
                    "servers": sorted(server["server_id"] for server in self.query("servers"))}
         if self.has_s3():

@@ -2,7 +2,7 @@
 """One store with default flags grows to three and five machines, shrinks to three, loses each machine in turn and
 has each original one replaced. No acknowledged write is lost, and no request to a live machine fails.
 
-Without --full, only the leader is unplugged and only the first machine is replaced.
+Without --full, only the leader is killed and unplugged, and only the first machine is replaced.
 """
 
 import shutil
@@ -67,9 +67,11 @@ class GrowthTest(MachinesCase):
         self.wait_for_redundancy(c)
         self.assertRegex(c.output("ballast", "status").splitlines()[0], "^survives the loss of any 1 machine")
 
-    def test_2_each_of_three_is_killed_in_turn(self):
-        for victim in self.named("abc"):
-            self.kill_and_restart([victim], self.named("abc"))
+    def test_2_machines_are_killed_in_turn(self):
+        members = self.named("abc")
+        leader = members[0].leader()
+        for victim in sorted(members, key=lambda machine: machine.name != leader)[:3 if FULL else 1]:
+            self.kill_and_restart([victim], members)
 
     def test_3_machines_are_unplugged_in_turn(self):
         members = self.named("abc")

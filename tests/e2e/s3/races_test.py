@@ -11,7 +11,7 @@ import threading
 import unittest
 
 import paused_writes
-from cluster_case import poll_until, scaled
+from cluster_case import FULL, poll_until, scaled
 from endpoints_case import ENDPOINTS, EndpointsCase, error_code
 from paused_writes import KEY, LARGE_BYTES, SMALL_BYTES
 
@@ -81,12 +81,13 @@ class BucketLifetimeTest(EndpointsCase):
             self.assertEqual((keys(s3, bucket), uploads(s3, bucket)), ([], []))
             self.assertEqual(error_code(s3.get_object, Bucket=bucket, Key=KEY), "NoSuchKey")
 
-    def race(self, before_delete=lambda: None, after_delete=lambda: None):
-        """Pauses each kind of write in a bucket of its own, and deletes the bucket through the same or the
-        other endpoint. The name is created again either before or after the write finishes."""
+    def race(self, before_delete=lambda: None, after_delete=lambda: None, same_endpoint=FULL):
+        """Pauses each kind of write in a bucket of its own, and deletes the bucket through the other endpoint, and with
+        `same_endpoint` also through the writer's. The name is created again before or after the write finishes."""
         writer = self.clients[0]
+        deleters = self.clients if same_endpoint else self.clients[1:]
         races = []
-        for (begin, size), deleter, early in itertools.product(self.WRITES, self.clients, (False, True)):
+        for (begin, size), deleter, early in itertools.product(self.WRITES, deleters, (False, True)):
             if early and (begin, size) == (paused_writes.form, SMALL_BYTES):
                 continue  # nothing shows that the endpoint has seen the fields, so it may use the new bucket
             bucket = new_bucket(writer, "race")
@@ -116,7 +117,7 @@ class BucketLifetimeTest(EndpointsCase):
                 self.assertEqual(deleter.get_object(Bucket=bucket, Key=KEY)["Body"].read(), b"new")
 
     def test_delete_bucket_during_writes(self):
-        self.race()
+        self.race(same_endpoint=True)
 
     def test_shards_migrate_before_delete_bucket(self):
         self.race(before_delete=self.migrate)

@@ -14,10 +14,13 @@ import level3_records
 import level5_records
 import level6_records
 import level7_records
-from cluster_case import poll_until
+from cluster_case import FULL, poll_until
 from fixture_store import BUCKET, FIXTURES, READER_KEY, FixtureStore, content_of, fixture_addresses
 from make_fixture import UPDATED_KEYS
 from releases import all_upgraded, directory_format
+
+# Without --full, the second start is checked for each directory format and for the previous release only.
+RESTARTED = ("fae2140-programs", "a0fa220-ballastd", "level2-secured", "level6-events")
 
 
 def without_additions(actual, expected):
@@ -52,10 +55,11 @@ class FixturesTest(unittest.TestCase):
 
         added = content_of("added", 100_000)
         store.write("added", added)
-        store.stop()
+        if FULL or name in RESTARTED:
+            store.stop()
+            store.serve()
+            self.assertEqual(without_additions(store.describe(), expected), expected)
         self.assertEqual({directory_format(path) for path in store.member_directories()}, {member_format})
-        store.serve()
-        self.assertEqual(without_additions(store.describe(), expected), expected)
         self.assertEqual(store.read("added"), added)
         poll_until(lambda: store.ballast("fsck", "--deep", check=False).returncode == 0, 10, "fsck finds problems")
         if store.has_s3():

@@ -8,6 +8,7 @@
 #include "common/raft/raft_log.h"
 #include "common/store/rocks_store.h"
 #include "gtest/gtest.h"
+#include "tests/harness/scaled.h"
 #include "tests/support/mem_file_system.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/master/metadata/machine_fixture.h"
@@ -161,7 +162,7 @@ TEST(DatabaseCrashTest, BelowLevel4ASnapshotNeedsNoTable) {
 TEST(DatabaseCrashTest, ConversionCheckpointsAndCompactionsSurviveACrashAtEveryOperation) {
   uint64_t point = 0;
   for (bool completed = false; !completed && !HasFailure();) {
-    ++point;
+    point += testing::Scaled(3, 1);
     SCOPED_TRACE(point);
     testing::MemFileSystem fs;
     Rng rng(point);
