@@ -19,6 +19,7 @@ option(BALLAST_TESTS "Build the tests and benchmarks" ON)
 option(BALLAST_WERROR "Treat compiler warnings as errors" OFF)
 option(BALLAST_GRPC "Build what needs gRPC: adapters, binaries, integration tests" ON)
 option(BALLAST_FUZZ "Build the fuzz targets (clang)" OFF)
+option(BALLAST_CHECKED_HEAP "Link the unit tests with the heap of AddressSanitizer" OFF)
 set(BALLAST_SANITIZE "" CACHE STRING "Value for -fsanitize=, or empty")
 
 include(GNUInstallDirs)

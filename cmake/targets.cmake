@@ -14,8 +14,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   target_compile_options(ballast_flags INTERFACE
     $<$<COMPILE_LANGUAGE:CXX>:-Wthread-safety>)
 else()
-  # GCC also reports a lambda's variable that hides one it does not capture, as in a nested RETURN_IF_ERROR.
-  target_compile_options(ballast_flags INTERFACE $<$<COMPILE_LANGUAGE:CXX>:-Wno-shadow>)
+  # False positives of GCC: a nested RETURN_IF_ERROR, and std::optional::value_or.
+  target_compile_options(ballast_flags INTERFACE $<$<COMPILE_LANGUAGE:CXX>:-Wno-shadow -Wno-maybe-uninitialized>)
 endif()
 if(absl_VERSION VERSION_GREATER_EQUAL 20240722)
   # What replaces the deprecated functions, such as MutexLock(Mutex&), is missing from the oldest supported Abseil.
@@ -107,8 +107,9 @@ function(ballast_binary name)
   endif()
 endfunction()
 
-# No test is compiled and run twice by ./dev test: a preset names the rings it is for (decision 0010).
+# A preset names the rings that it is for (decision 0010).
 set(BALLAST_RINGS unit sim integration CACHE STRING "Rings of tests to build and run by default")
+add_custom_target(unit_tests)
 
 # ballast_all_libraries(OUT LIBRARIES...): these, and those that they need.
 function(ballast_all_libraries out)
@@ -163,6 +164,9 @@ function(ballast_test name)
   ballast_all_libraries(libraries ${arg_DEPS})
   if(arg_LABEL STREQUAL "unit" AND NOT "gRPC::grpc++" IN_LIST libraries AND NOT arg_PLAIN)
     set_property(GLOBAL APPEND PROPERTY BALLAST_EMULATED_TESTS ${name})
+    if(BALLAST_CHECKED_HEAP)  # needs no second compilation; see decision 0010
+      target_link_options(${name} PRIVATE -fsanitize=address)
+    endif()
   endif()
   if(NOT arg_LABEL IN_LIST BALLAST_RINGS AND NOT "gRPC::grpc++" IN_LIST libraries AND NOT arg_PLAIN)
     set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
@@ -170,4 +174,7 @@ function(ballast_test name)
   endif()
   ballast_add_test(${name} LABEL ${arg_LABEL} TIMEOUT ${arg_TIMEOUT} COMMAND $<TARGET_FILE:${name}>)
   set_tests_properties(${name} PROPERTIES WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+  if(arg_LABEL STREQUAL "unit")
+    add_dependencies(unit_tests ${name})
+  endif()
 endfunction()

@@ -10,6 +10,7 @@
 . scripts/upgrade.sh
 . scripts/style.sh
 
+UNIT_TESTS_PASSED=build/release/unit_tests_passed
 export UBSAN_OPTIONS="${UBSAN_OPTIONS:-print_stacktrace=1}"
 
 # watched NAME SECONDS COMMAND...: a test outside of ctest, with that limit for each of its cases.
@@ -24,6 +25,18 @@ tests() {
     --no-tests=error "$@" </dev/null
 }
 
+# run_unit_tests [CTEST ARGUMENTS...]: notes when they passed, so that ./dev check can leave out what is unchanged.
+run_unit_tests() {
+  touch "$UNIT_TESTS_PASSED.new"
+  tests release --label-regex unit "$@"
+  mv "$UNIT_TESTS_PASSED.new" "$UNIT_TESTS_PASSED"
+}
+
+run_sanitized_unit_tests() {
+  build asan-ubsan
+  BALLAST_FULL="" tests asan-ubsan
+}
+
 # The fixed seeds once more, where a use after free would show.
 run_sanitized_simulations() {
   build asan-ubsan raft_sim_test chunk_sim_test
@@ -31,14 +44,14 @@ run_sanitized_simulations() {
   watched chunk_sim_test 1800 build/asan-ubsan/tests/chunk_sim_test
 }
 
-# run_sanitized_programs [CTEST ARGUMENTS...]: the end-to-end tests on programs with sanitizers. Tests kill processes
-# and expect others to fail, so reports go to files, and any file fails the stage.
+# The end-to-end tests on programs with sanitizers. Tests kill processes and expect others to fail, so reports go to
+# files, and any file fails the stage.
 run_sanitized_programs() {
   local reports="$BALLAST_TOP/build/asan-programs/reports" status=0
   build asan-programs e2e_programs
   rm -rf "$reports" && mkdir -m 1777 "$reports"
   BALLAST_FULL="" BALLAST_TIMEOUT_FACTOR=3 BALLAST_TEST_JOBS="${BALLAST_TEST_JOBS:-$((2 * $(nproc)))}" \
-    tests asan-programs --tests-regex '_e2e$' "$@" || status=$?
+    tests asan-programs --tests-regex '_e2e$' || status=$?
   find "$reports" -type f -exec tail -v -n 100 {} +
   [ -z "$(ls "$reports")" ] || die "sanitizers reported errors in $reports"
   return "$status"
@@ -56,14 +69,14 @@ static_checks() {
 run_all_tests() {
   required_stage "packages" install_test_packages
   in_background stage "test tools" download_test_tools
-  required_stage "build asan-ubsan" build asan-ubsan
-  stage "tests, asan-ubsan (unit)" tests asan-ubsan
+  required_stage "build" build release
   finish_background
-  required_stage "build release" build release
   in_background static_checks
-  stage "tests, release" tests release
+  stage "unit tests" run_unit_tests
+  stage "other tests" tests release --label-exclude unit
   finish_background
   full_stage "fuzz" run_fuzz 15
+  full_stage "tests, asan-ubsan" run_sanitized_unit_tests
   full_stage "tests, asan-programs" run_sanitized_programs
   full_stage "containers" watched compose_test 3600 "$PYTHON" tests/e2e/compose_test.py
   full_stage "rolling upgrade" run_rolling_upgrade
@@ -75,40 +88,25 @@ run_all_tests() {
   full_stage "headers alone" check_headers
 }
 
-# run_selected PRESET NAME...: builds and runs what scripts/select_tests.py finds there.
-run_selected() {
-  local preset="$1" selection targets part entries
-  shift
-  selection=$("$PYTHON" scripts/select_tests.py "build/$preset" "$@")
-  [ -n "$selection" ] || return 0
-  FOUND_TESTS=1
-  mapfile -t targets < <(awk '$2 != "-" { print $2 }' <<<"$selection" | sort -u)
-  if [[ " ${targets[*]} " = *" e2e_programs "* ]]; then stage "test tools" download_test_tools; fi
-  [ "${#targets[@]}" = 0 ] || required_stage "build $preset" build "$preset" "${targets[@]}"
-  for part in whole cases; do
-    entries=$(awk -v part="$part" '$3 == part { print $1 }' <<<"$selection" | paste -sd '|')
-    if [ "$part" = cases ]; then local -x BALLAST_CASES="$*"; fi
-    [ -z "$entries" ] || stage "tests, $preset" tests "$preset" --tests-regex "^($entries)\$"
-  done
+# select_tests NAME...: see scripts/select_tests.py.
+select_tests() {
+  build release build.ninja >/dev/null # updates the list of tests
+  "$PYTHON" scripts/select_tests.py build/release "$@"
 }
 
 run_matching_tests() {
-  local preset FOUND_TESTS=""
+  local selection targets part entries
   install_test_packages
-  for preset in asan-ubsan release; do
-    build "$preset" build.ninja >/dev/null # updates the list of tests
-    run_selected "$preset" "$@"
+  selection=$(select_tests "$@")
+  [ -n "$selection" ] || die "no test matches '$*'; ./dev test --list names them"
+  mapfile -t targets < <(awk '$2 != "-" { print $2 }' <<<"$selection" | sort -u)
+  if [[ " ${targets[*]} " = *" e2e_programs "* ]]; then stage "test tools" download_test_tools; fi
+  [ "${#targets[@]}" = 0 ] || required_stage "build" build release "${targets[@]}"
+  for part in whole cases; do
+    entries=$(awk -v part="$part" '$3 == part { print $1 }' <<<"$selection" | paste -sd '|')
+    if [ "$part" = cases ]; then local -x BALLAST_CASES="$*"; fi
+    [ -z "$entries" ] || stage "tests" tests release --tests-regex "^($entries)\$"
   done
-  [ -n "$FOUND_TESTS" ] || die "no test matches '$*'; ./dev test --list names them"
-}
-
-list_tests() {
-  local preset
-  install_test_packages >&2
-  for preset in asan-ubsan release; do
-    build "$preset" build.ninja >/dev/null
-    "$PYTHON" scripts/select_tests.py "build/$preset" ""
-  done | cut -d ' ' -f 1 | sort
 }
 
 run_tests() {
@@ -118,7 +116,7 @@ run_tests() {
   for argument in "$@"; do
     case "$argument" in
       --full) BALLAST_FULL=1 ;;
-      --list) list_tests; return ;;
+      --list) install_test_packages >&2; select_tests "" | cut -d ' ' -f 1 | sort; return ;;
       -* | "") die "test takes names of tests, --full or --list, not '$argument'" ;;
       *) names+=("$argument") ;;
     esac
@@ -130,17 +128,15 @@ run_tests() {
 
 # The programs that were linked since all unit tests last passed; all of them if a file that they read has changed.
 run_changed_unit_tests() {
-  local passed=build/asan-ubsan/passed names=".*"
-  touch "$passed.new"
-  if [ -f "$passed" ] && [ -z "$(find docs tests/{fuzz,scripts,unit} -type f -newer "$passed" ! -name '*.cc' ! -name '*.h')" ]; then
-    names=$(find build/asan-ubsan/tests -maxdepth 1 -type f -executable -newer "$passed" -printf '%f\n' | paste -sd '|')
+  local names=".*"
+  if [ -f "$UNIT_TESTS_PASSED" ] &&
+    [ -z "$(find docs tests/{fuzz,scripts,unit} -type f -newer "$UNIT_TESTS_PASSED" ! -name '*.cc' ! -name '*.h')" ]; then
+    names=tidy_test$(find build/release/tests -maxdepth 1 -type f -executable -newer "$UNIT_TESTS_PASSED" -printf '|%f')
   fi
-  if [ -n "$names" ]; then tests asan-ubsan --tests-regex "^($names)\$"; else say "no unit test is affected"; fi
-  mv "$passed.new" "$passed"
+  run_unit_tests --tests-regex "^($names)\$"
 }
 
-check_programs() {
-  required_stage "build ballastd" build release ballastd ballast
+quick_checks() {
   stage "S3 smoke test" tests release --tests-regex '^s3_smoke_e2e$'
   stage "format and lint" lint_changes
 }
@@ -152,8 +148,8 @@ run_check() {
   begin_stages
   install_test_packages
   install_node_modules all
-  in_background check_programs
-  required_stage "build asan-ubsan" build asan-ubsan
+  required_stage "build" build release unit_tests ballastd ballast
+  in_background quick_checks
   stage "unit tests" run_changed_unit_tests
   finish_background
   summary

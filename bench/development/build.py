@@ -32,7 +32,7 @@ from paths import TOP
 
 PARTS = ("demo", "test", "loop")
 DEMO = ["release shardctl master chunkserver ballast"]
-TEST = ["release", "asan-ubsan", "fuzz $(basename -s .cc tests/fuzz/*_fuzz.cc)"]
+TEST = ["release"]
 EDITED = "placement.cc"  # of the master, in whichever folder a commit has it
 ROUNDS = 3
 

@@ -18,6 +18,7 @@ class StagesTest(unittest.TestCase):
         with tempfile.TemporaryDirectory() as directory:
             shutil.copy(TOP / "dev", directory)
             shutil.copytree(TOP / "scripts", Path(directory, "scripts"))
+            Path(directory, "build/release").mkdir(parents=True)
             with Path(directory, "scripts/test.sh").open("a") as sourced_last:
                 sourced_last.writelines(f"{name}() {{ {functions.get(name, 'true')}; }}\n" for name in REPLACED)
             done = subprocess.run([Path(directory, "dev"), "test"], capture_output=True, text=True)
@@ -31,9 +32,9 @@ class StagesTest(unittest.TestCase):
         self.assertNotIn("all tests passed", summary)
 
     def test_unit_tests_come_first_and_the_slowest_tests_are_named(self):
-        summary = self.summary(0, tests='echo "${#1} s $1" >>"$BALLAST_TIMES"')
-        self.assertLess(summary.index("tests, asan-ubsan (unit)"), summary.index("build release"))
-        self.assertRegex(summary, r"slowest tests.*\n10 s asan-ubsan\n7 s release\n")
+        summary = self.summary(0, tests='echo "${#2} s $2" >>"$BALLAST_TIMES"')
+        self.assertLess(summary.index(" s  unit tests"), summary.index(" s  other tests"))
+        self.assertRegex(summary, r"slowest tests.*\n15 s --label-exclude\n13 s --label-regex\n")
 
     def test_any_command_fails_its_stage_and_later_stages_run(self):
         summary = self.summary(1, lint_files="false; true")
@@ -42,7 +43,7 @@ class StagesTest(unittest.TestCase):
 
     def test_a_failed_build_skips_the_remaining_stages(self):
         summary = self.summary(1, build='[ "$1" != release ]')
-        self.assertIn("skipped  stage 'tests, release': 'build release' failed", summary)
+        self.assertIn("skipped  stage 'unit tests': 'build' failed", summary)
         self.assertNotIn(" s  site", summary)
 
 
