@@ -60,7 +60,7 @@ TEST(ChunkIndexTest, TakesAtMost22BytesPerChunk) {
                  {.length_bytes = 16384, .crc32c = {}}, {.container = 1});
   }
   const size_t bytes = HeapBytes() - before;
-  if (bytes == 0) GTEST_SKIP() << "this allocator does not report its use";
+  EXPECT_GT(bytes, kChunks);
   std::cout << static_cast<double>(bytes) / kChunks << " bytes per chunk\n";
   EXPECT_LE(bytes, 22 * kChunks);
 }
