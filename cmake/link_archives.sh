@@ -8,7 +8,7 @@ for word in "$@"; do
   case "${word##*/}" in
     libabsl_*.so* | libaddress_sorting.so* | libgpr.so* | libgrpc*.so* | libprotobuf.so* | libre2.so* | libupb*.so* | \
       libutf8_*.so*) word="${word%.so*}.a" ;;
-    -lre2) word=-l:libre2.a ;;
+    -labsl_* | -lre2 | -lutf8_*) word="-l:lib${word#-l}.a" ;;
   esac
   command+=("$word")
 done
