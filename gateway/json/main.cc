@@ -33,8 +33,8 @@ int main(int argc, char** argv) {
   }
   ballast::SetLogLevel(options.verbose ? ballast::LogLevel::kInfo : ballast::LogLevel::kWarning);
   // Lives as long as the process: the thread that waits for signals is never joined.
-  auto* const stop = new gateway::StopEvent;
-  std::thread([stop] {
+  static auto* const stop = new gateway::StopEvent;
+  std::thread([] {
     ballast::WaitForStop();
     stop->Set();
   }).detach();
