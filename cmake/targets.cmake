@@ -139,7 +139,7 @@ function(ballast_add_test name)
   add_test(NAME ${name} COMMAND ${BALLAST_PYTHON} -B ${CMAKE_SOURCE_DIR}/tests/watchdog/watchdog.py
     ${name} ${arg_TIMEOUT} ${arg_COMMAND})
   set(environment BALLAST_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY} PYTHONDONTWRITEBYTECODE=1
-      PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/harness)
+      PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/harness BALLAST_SANITIZE=${BALLAST_SANITIZE})
   set_tests_properties(${name} PROPERTIES LABELS ${arg_LABEL} TIMEOUT 14400 ENVIRONMENT "${environment}")
 endfunction()
 

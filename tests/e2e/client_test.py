@@ -10,7 +10,7 @@ import time
 import unittest
 from pathlib import Path
 
-from cluster_case import ClusterCase, poll_until, scaled
+from cluster_case import ClusterCase, poll_until, scaled, without_sanitizers
 
 KIB = 1 << 10
 MIB = 1 << 20
@@ -118,6 +118,7 @@ class ClientTest(ClusterCase):
         self.assertEqual(json.loads(self.done("stat", "cp/new", "--json"))["wanted_replicas"], 2)
         self.done("rm", "cp/from", "cp/to", "cp/new")
 
+    @without_sanitizers
     def test_cp_needs_little_memory(self):
         self.put("cp/large", self.random_bytes(300 * MIB, 3), *FEW_COPIES)
         with subprocess.Popen([self.cluster.binaries / "ballast", "cp", "cp/large", "cp/again"],
@@ -315,6 +316,7 @@ class ClientTest(ClusterCase):
 
     # --- limits --------------------------------------------------------------------------------
 
+    @without_sanitizers
     def test_memory_does_not_grow_with_the_object(self):
         size = scaled(192, 512) * MIB
         limit = 64 * MIB

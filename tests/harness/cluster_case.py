@@ -33,8 +33,10 @@ LOG_LINES = 40
 BUSY_FACTOR = 10      # how much longer a machine may take that does other work beside the tests
 CALL_SECONDS = 900    # ends a command that hangs
 FULL = bool(os.environ.get("BALLAST_FULL"))
+SANITIZED = bool(os.environ.get("BALLAST_SANITIZE"))  # the programs then need many times their usual memory
 
 full_only = unittest.skipUnless(FULL, "needs ./dev test --full")
+without_sanitizers = unittest.skipIf(SANITIZED, "needs programs without sanitizers")
 
 
 def scaled(usual, full):

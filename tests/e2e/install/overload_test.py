@@ -11,7 +11,7 @@ from urllib.parse import urlsplit
 
 import grpc
 
-from cluster_case import CALL_SECONDS, poll_until
+from cluster_case import CALL_SECONDS, SANITIZED, poll_until
 from store_case import BALLASTD, StoreCase, http_status
 
 MIB = 1 << 20
@@ -92,7 +92,8 @@ class OverloadTest(StoreCase):
             self.skipTest("needs 4096 file descriptors")
         resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
         # RLIMIT_DATA counts whole stacks, used or not.
-        self.start("prlimit", f"--data={MEMORY_CAP}", f"--stack={MIB}", BALLASTD, "disk")
+        cap = () if SANITIZED else ("prlimit", f"--data={MEMORY_CAP}", f"--stack={MIB}")
+        self.start(*cap, BALLASTD, "disk")
         self.controller = self.addresses["BALLAST_CLUSTER"]
         self.open = self.enterContext(contextlib.ExitStack())
 

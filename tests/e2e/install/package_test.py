@@ -6,11 +6,12 @@ import shutil
 import unittest
 from pathlib import Path
 
-from cluster_case import BINARIES, TOP
+from cluster_case import BINARIES, TOP, without_sanitizers
 from console_case import Page, console_url
 from store_case import FILES, StoreCase
 
 
+@without_sanitizers
 class PackageTest(StoreCase):
     TIMEOUT_SECONDS = 900
 
