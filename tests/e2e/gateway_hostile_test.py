@@ -15,10 +15,12 @@ import threading
 import unittest
 from pathlib import Path
 
+from cluster_case import SANITIZED
+
 TOP = Path(__file__).resolve().parents[2]
 GATEWAY = Path(os.environ.get("BALLAST_BIN", TOP / "build/release/bin")) / "gateway"
 MIB = 1 << 20
-PEAK_MAX = 256 * MIB
+PEAK_MAX = (2048 if SANITIZED else 256) * MIB
 
 
 def message(kind, msg_id, **fields):
