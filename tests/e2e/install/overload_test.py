@@ -11,7 +11,7 @@ from urllib.parse import urlsplit
 
 import grpc
 
-from cluster_case import CALL_SECONDS, SANITIZED, poll_until
+from cluster_case import CALL_SECONDS, poll_until, without_sanitizers
 from store_case import BALLASTD, StoreCase, http_status
 
 MIB = 1 << 20
@@ -83,6 +83,7 @@ def readable(connections):
     return [connection for connection in connections if connection.fileno() in ready]
 
 
+@without_sanitizers
 class OverloadTest(StoreCase):
 
     def setUp(self):
@@ -92,8 +93,7 @@ class OverloadTest(StoreCase):
             self.skipTest("needs 4096 file descriptors")
         resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
         # RLIMIT_DATA counts whole stacks, used or not.
-        cap = () if SANITIZED else ("prlimit", f"--data={MEMORY_CAP}", f"--stack={MIB}")
-        self.start(*cap, BALLASTD, "disk")
+        self.start("prlimit", f"--data={MEMORY_CAP}", f"--stack={MIB}", BALLASTD, "disk")
         self.controller = self.addresses["BALLAST_CLUSTER"]
         self.open = self.enterContext(contextlib.ExitStack())
 
