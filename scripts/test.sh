@@ -69,8 +69,9 @@ static_checks() {
 run_all_tests() {
   required_stage "packages" install_test_packages
   in_background stage "test tools" download_test_tools
+  required_stage "build unit tests" build release unit_tests
+  finish_background # the programs embed the console, which needs its npm packages
   required_stage "build" build release
-  finish_background
   in_background static_checks
   stage "unit tests" run_unit_tests
   stage "other tests" tests release --label-exclude unit

@@ -43,7 +43,7 @@ class StagesTest(unittest.TestCase):
 
     def test_a_failed_build_skips_the_remaining_stages(self):
         summary = self.summary(1, build='[ "$1" != release ]')
-        self.assertIn("skipped  stage 'unit tests': 'build' failed", summary)
+        self.assertIn("skipped  stage 'unit tests': 'build unit tests' failed", summary)
         self.assertNotIn(" s  site", summary)
 
 
