@@ -15,6 +15,11 @@ from s3_load import BUCKET, s3_client
 EARLY = {f"early/{number}": bytes([number]) * 100_000 for number in range(8 if FULL else 3)}
 
 
+def leader_first(members):
+    leader = members[0].leader()
+    return sorted(members, key=lambda machine: machine.name != leader)
+
+
 class GrowthTest(MachinesCase):
 
     def assert_early_objects_on(self, machines):
@@ -69,14 +74,12 @@ class GrowthTest(MachinesCase):
 
     def test_2_machines_are_killed_in_turn(self):
         members = self.named("abc")
-        leader = members[0].leader()
-        for victim in sorted(members, key=lambda machine: machine.name != leader)[:3 if FULL else 1]:
+        for victim in leader_first(members)[:3 if FULL else 1]:
             self.kill_and_restart([victim], members)
 
     def test_3_machines_are_unplugged_in_turn(self):
         members = self.named("abc")
-        leader = members[0].leader()
-        for victim in sorted(members, key=lambda machine: machine.name != leader)[:3 if FULL else 1]:
+        for victim in leader_first(members)[:3 if FULL else 1]:
             self.unplug_and_reconnect(victim, members)
 
     def test_4_three_grow_to_five_and_survive_the_loss_of_a_leader(self):
@@ -93,8 +96,7 @@ class GrowthTest(MachinesCase):
         for victim in members:
             self.kill_and_restart([victim], members)
             self.unplug_and_reconnect(victim, members)
-        leader = members[0].leader()
-        self.kill_and_restart(sorted(members, key=lambda machine: machine.name != leader)[:2], members)
+        self.kill_and_restart(leader_first(members)[:2], members)
 
     def test_6_five_shrink_to_three_and_the_removed_ones_are_locked_out(self):
         a, d, e = self.named("ade")
