@@ -157,9 +157,10 @@ TEST(WritesTest, AChunkThatIsOnTooFewServersIsRefusedForGood) {
 
 TEST(WritesTest, ACommitThatDoesNotAddUpLeavesTheDraftAlive) {
   TestMachine m;
-  const auto [draft, chunks] = m.Write("k", {100, 7});
-  const auto refused = [&m, draft = draft, chunks = chunks](auto change) {
-    mlog::Command commit = m.CommitCommand("k", draft, chunks);
+  const auto written = m.Write("k", {100, 7});
+  const auto valid_commit = [&] { return m.CommitCommand("k", written.first, written.second); };
+  const auto refused = [&](auto change) {
+    mlog::Command commit = valid_commit();
     change(*commit.mutable_commit());
     EXPECT_THAT(m.Apply(commit), RefusedFor(v1::REASON_INVALID_ARGUMENT));
   };
@@ -168,7 +169,7 @@ TEST(WritesTest, ACommitThatDoesNotAddUpLeavesTheDraftAlive) {
   refused([](mlog::Command::Commit& op) { op.set_crc32c(op.crc32c() + 1); });
   refused([](mlog::Command::Commit& op) { op.set_chunk_count(1); });
   refused([](mlog::Command::Commit& op) { op.set_chunk_count(3); });
-  EXPECT_THAT(m.Apply(m.CommitCommand("k", draft, chunks)), Succeeded());
+  EXPECT_THAT(m.Apply(valid_commit()), Succeeded());
 }
 
 TEST(WritesTest, ChunksMayHaveAnyLengthsAndAreFoundByPositionAndByByte) {
