@@ -13,6 +13,8 @@ import sys
 from dataclasses import dataclass
 from pathlib import Path
 
+from compile_commands import compile_commands
+
 TOP = Path(__file__).resolve().parents[1]
 PROGRAMS = "e2e_programs"
 
@@ -44,12 +46,8 @@ def cases(source: Path) -> list[str]:
 
 def sources_of_targets(build: Path) -> dict[str, list[Path]]:
     sources: dict[str, list[Path]] = {}
-    for unit in json.loads((build / "compile_commands.json").read_text()):
-        path = Path(unit["file"])
-        files = [path]
-        if re.search(r"_unit_\d+\.cc$", path.name):
-            files = [TOP / name for name in re.findall(r'#include "(.*)"', path.read_text())]
-        sources.setdefault(re.findall(r"CMakeFiles/(\w+)\.dir/", unit["command"])[0], []).extend(files)
+    for command, files in compile_commands(TOP, build):
+        sources.setdefault(re.findall(r"CMakeFiles/(\w+)\.dir/", command)[0], []).extend(files)
     return sources
 
 

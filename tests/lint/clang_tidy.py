@@ -2,7 +2,6 @@
 """Runs clang-tidy with the flags and precompiled headers of the release build, and caches clean results."""
 
 import hashlib
-import json
 import os
 import re
 import shlex
@@ -11,6 +10,8 @@ import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
+
+from compile_commands import compile_commands
 
 PLUGIN = "tests/lint/libskip_system_headers.so"
 # Paths that the static analyzer explores in one function. With the default of 225,000, which
@@ -29,11 +30,8 @@ class Unit:
 
 def compiled_units(top: Path, build: Path) -> list[Unit]:
     units = []
-    for entry in json.loads((build / "compile_commands.json").read_text()):
-        words = shlex.split(entry["command"])
-        sources = [Path(entry["file"])]
-        if re.search(r"_unit_\d+\.cc$", entry["file"]):
-            sources = [top / name for name in re.findall(r'#include "(.*)"', sources[0].read_text())]
+    for command, sources in compile_commands(top, build):
+        words = shlex.split(command)
         units.append(Unit(sources, [word for word in words[1:words.index("-o")] if word != "-Werror"]))
     return units
 
