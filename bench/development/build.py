@@ -33,6 +33,7 @@ from paths import TOP
 PARTS = ("demo", "test", "loop")
 DEMO = ["release shardctl master chunkserver ballast"]
 TEST = ["release"]
+TEST_UP_TO_0_3 = [*TEST, "asan-ubsan", "fuzz $(basename -s .cc tests/fuzz/*_fuzz.cc)"]
 EDITED = "placement.cc"  # of the master, in whichever folder a commit has it
 ROUNDS = 3
 
@@ -109,10 +110,11 @@ class Tree:
         (self.folder / "build").mkdir()
         (TOP / "build/deps").mkdir(parents=True, exist_ok=True)
         (self.folder / "build/deps").symlink_to((TOP / "build/deps").resolve())
+        self._up_to_0_3 = not (self.folder / "scripts/lib.sh").exists()
         self._run("setup")  # what the commit needs, not counted
 
     def _run(self, command):
-        library = "scripts/lib.sh" if (self.folder / "scripts/lib.sh").exists() else "cmake/dev/lib.sh"  # up to 0.3
+        library = "cmake/dev/lib.sh" if self._up_to_0_3 else "scripts/lib.sh"
         return measure(f"set -euo pipefail; . {library}; {command}", self.folder, self._environment, self._log)
 
     def build(self, builds):
@@ -138,7 +140,7 @@ class Tree:
         if "demo" in parts:
             found["demo"] = self.build(DEMO)
         if "test" in parts:
-            found["test"] = self.build(TEST)
+            found["test"] = self.build(TEST_UP_TO_0_3 if self._up_to_0_3 else TEST)
             if "demo" in found:
                 found["test"] = together(found["demo"], found["test"])
             failed = self.folder / "build/failed"
