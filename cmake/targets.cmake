@@ -143,11 +143,12 @@ function(ballast_add_test name)
   set_tests_properties(${name} PROPERTIES LABELS ${arg_LABEL} TIMEOUT 14400 ENVIRONMENT "${environment}")
 endfunction()
 
-# ballast_test(NAME LABEL <unit|sim|integration> SOURCES ... [ALONE ...] [DEPS ...] [TIMEOUT s] [PLAIN])
+# ballast_test(NAME LABEL <unit|sim|integration> SOURCES ... [ALONE ...] [DEPS ...] [TIMEOUT s] [PLAIN] [FAST_HEAP])
 # One GoogleTest program, one ctest entry, labelled with its ring. Outside of BALLAST_RINGS it is built
 # only when asked for by name, unless the build with sanitizers cannot have it: it uses gRPC, or is PLAIN.
+# FAST_HEAP exempts a program that allocates much from BALLAST_CHECKED_HEAP.
 function(ballast_test name)
-  cmake_parse_arguments(arg "PLAIN" "LABEL;TIMEOUT" "SOURCES;ALONE;DEPS" ${ARGN})
+  cmake_parse_arguments(arg "PLAIN;FAST_HEAP" "LABEL;TIMEOUT" "SOURCES;ALONE;DEPS" ${ARGN})
   if(NOT arg_LABEL)
     message(FATAL_ERROR "ballast_test(${name}) needs a LABEL")
   endif()
@@ -164,7 +165,7 @@ function(ballast_test name)
   ballast_all_libraries(libraries ${arg_DEPS})
   if(arg_LABEL STREQUAL "unit" AND NOT "gRPC::grpc++" IN_LIST libraries AND NOT arg_PLAIN)
     set_property(GLOBAL APPEND PROPERTY BALLAST_EMULATED_TESTS ${name})
-    if(BALLAST_CHECKED_HEAP)  # needs no second compilation; see decision 0010
+    if(BALLAST_CHECKED_HEAP AND NOT arg_FAST_HEAP)  # needs no second compilation; see decision 0010
       target_link_options(${name} PRIVATE -fsanitize=address)
     endif()
   endif()

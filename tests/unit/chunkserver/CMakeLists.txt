@@ -1,5 +1,5 @@
 # Tests of this folder.
-ballast_test(chunkserver_unit_test LABEL unit
+ballast_test(chunkserver_unit_test LABEL unit FAST_HEAP
   SOURCES control/chunk_copier_test.cc control/disk_watch_test.cc control/heartbeater_test.cc
           control/derivation_test.cc control/neighbors_test.cc control/range_fetch_test.cc
           control/scrubber_test.cc control/traffic_control_test.cc core/bandwidth_limiter_test.cc
@@ -8,7 +8,7 @@ ballast_test(chunkserver_unit_test LABEL unit
           store/identity_on_full_disk_test.cc store/recovery_test.cc store/server_identity_test.cc
   ALONE control/copy_crash_test.cc core/command_queue_test.cc store/chunk_store_test.cc
   DEPS chunkserver_control test_support)
-ballast_test(chunk_packing_test LABEL unit
+ballast_test(chunk_packing_test LABEL unit FAST_HEAP
   SOURCES core/chunk_index_test.cc core/container_format_test.cc store/compaction_test.cc
           store/packed_store_test.cc
   DEPS chunkserver_control test_support)

@@ -15,7 +15,7 @@ ballast_test(master_fleet_test LABEL unit
 ballast_test(list_sync_test LABEL unit
   SOURCES fleet/list_sync_test.cc
   DEPS master_fleet chunkserver_core test_support)
-ballast_test(master_maintenance_test LABEL unit
+ballast_test(master_maintenance_test LABEL unit FAST_HEAP
   SOURCES
     maintenance/balance_goal_test.cc maintenance/utilisation_test.cc
     maintenance/copy_lanes_test.cc maintenance/copy_scheduler_random_test.cc
@@ -34,7 +34,7 @@ ballast_test(master_stripes_test LABEL unit
     maintenance/conversion_test.cc maintenance/fragment_repair_test.cc metadata/stripes_test.cc
     redundancy/stripe_census_test.cc
   DEPS master_leader test_support)
-ballast_test(master_leader_test LABEL unit
+ballast_test(master_leader_test LABEL unit FAST_HEAP
   SOURCES
     leader/batch_call_test.cc leader/copy_driver_test.cc leader/expiry_loop_test.cc
     leader/frozen_shard_test.cc leader/healing_liveness_test.cc leader/healing_races_test.cc
