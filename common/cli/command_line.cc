@@ -15,7 +15,6 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
-#include "absl/synchronization/mutex.h"
 #include "common/base/byte_units.h"
 #include "common/base/check.h"
 #include "common/base/printable.h"
@@ -369,10 +368,6 @@ CommandLine::Outcome CommandLine::Parse(const std::vector<std::string>& argument
 
 std::string CommandLine::ParseOrExit(int argc, char** argv) {
   HoldStandardDescriptors();
-#ifdef NDEBUG
-  // Debian's Abseil looks for deadlocks at every lock, also in release builds.
-  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
-#endif
   const Outcome outcome = Parse(std::vector<std::string>(argv + 1, argv + argc));
   if (!outcome.proceed) {
     ::signal(SIGPIPE, SIG_IGN);  // whoever reads the help may go away in the middle
