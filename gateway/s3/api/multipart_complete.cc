@@ -51,11 +51,12 @@ absl::StatusOr<StoredUpload> LoadUpload(Call& call, uint64_t id) {
   }
 }
 
-// Under SSE-C the key is needed only if there are checksums to verify or combine.
-absl::Status OpenChecksums(Call& call, StoredUpload& upload) {
-  const bool sealed = absl::c_any_of(upload.parts, [](const auto& entry) {
-    return !MetadataOf(entry.second, kSealedChecksumsName).empty();
-  });
+// Under SSE-C the key is needed only if there are checksums to verify or combine. Current SDKs give each part
+// one that nothing uses.
+absl::Status OpenChecksums(Call& call, bool used, StoredUpload& upload) {
+  const bool sealed = used && absl::c_any_of(upload.parts, [](const auto& entry) {
+                        return !MetadataOf(entry.second, kSealedChecksumsName).empty();
+                      });
   ASSIGN_OR_RETURN(upload.key, OpenDataKey(call, MetadataOf(upload.info, kEncryptionName),
                                            sealed ? KeyUse::kMetadata : KeyUse::kIfGiven));
   for (auto& [number, part] : upload.parts) RETURN_IF_ERROR(RevealChecksums(upload.key, part));
@@ -278,7 +279,12 @@ absl::Status SendCompleted(Call& call, const v1::ObjectInfo& object) {
 absl::Status TryComplete(Call& call, uint64_t id, const std::vector<NamedPart>& named) {
   ASSIGN_OR_RETURN(StoredUpload upload, LoadUpload(call, id));
   RETURN_IF_ERROR(CheckUploadEncryption(call, upload.info));
-  RETURN_IF_ERROR(OpenChecksums(call, upload));
+  const bool uses_checksums =
+      UploadChecksum(upload.info).has_value() ||
+      absl::c_any_of(named, [](const NamedPart& part) { return !part.checksums.empty(); }) ||
+      absl::c_any_of(call.request.headers,
+                     [](const HeaderField& claim) { return IsChecksumName(claim.name); });
+  RETURN_IF_ERROR(OpenChecksums(call, uses_checksums, upload));
   ASSIGN_OR_RETURN(const ChosenParts parts, ChooseParts(named, upload));
   client::PutOptions put;
   ASSIGN_OR_RETURN(client::MetadataPairs metadata, MetadataOfParts(call, upload.info, parts));

@@ -93,7 +93,7 @@ class ObjectsTest(EncryptionCase):
     def test_a_part_sent_again_replaces_the_first_and_keeps_its_etag(self):
         at = {"Bucket": BUCKET, "Key": "k"}
         at["UploadId"] = self.client.create_multipart_upload(**at, **SSE_C)["UploadId"]
-        etags = [self.client.upload_part(**at, PartNumber=1, Body=body, **SSE_C)["ETag"]
+        etags = [self.client.upload_part(**at, PartNumber=1, Body=body, ChecksumAlgorithm="CRC32", **SSE_C)["ETag"]
                  for body in (b"right", b"wrong and longer", b"right")]
         self.assertEqual([(part["Size"], part["ETag"]) for part in self.client.list_parts(**at)["Parts"]],
                          [(5, etags[0])])
