@@ -16,8 +16,8 @@ import time
 from pathlib import Path
 from typing import Any
 
-import boto3  # type: ignore[import]
-from botocore.config import Config  # type: ignore[import]
+import boto3
+from botocore.config import Config
 
 from hosts import enter_namespaces, run
 from local_cluster import poll_until

@@ -11,7 +11,7 @@ BLUE, GREY = "#0b5cad", "#666666"
 
 def plot(report: Report, path: Path) -> None:
     """A bar for the ratio of the medians of each rate, and a line for the range of the rounds' ratios."""
-    from matplotlib import figure, rcParams  # type: ignore[import]
+    from matplotlib import figure, rcParams
 
     rcParams["svg.fonttype"] = "none"
     rows = [row for row in report.rows if row.endswith("/s")]

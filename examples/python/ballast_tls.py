@@ -4,7 +4,7 @@
 from pathlib import Path
 from typing import Any, Callable, Sequence
 
-import grpc  # type: ignore[import]
+import grpc
 
 SERVER_NAME = "ballast-node"  # in every server's certificate, whatever its address
 

@@ -77,8 +77,8 @@ HealthChecks::Observation HealthChecks::Recent() {
   uint32_t min_replicas = 0;
   {
     absl::MutexLock lock(&mu_);
-    mu_.Await(absl::Condition(
-        +[](bool* probing) { return !*probing; }, &probing_));
+    const auto idle = +[](bool* probing) { return !*probing; };
+    mu_.Await(absl::Condition(idle, &probing_));
     if (expires_.has_value() && RealClock().SteadyNow() < *expires_) {
       return last_;
     }

@@ -388,7 +388,7 @@ class DocumentTest(S3Case):
         for method, name in self.client.meta.method_to_api_mapping.items():
             shape = self.client.meta.service_model.operation_model(name).input_shape
             arguments = least(shape) if shape else {}
-            if "RequestRoute" in arguments:  # goes to another host
+            if name in ("ListDirectoryBuckets", "WriteGetObjectResponse"):  # only their host names tell them apart
                 continue
             bucket = name.lower()
             self.client.create_bucket(Bucket=bucket)

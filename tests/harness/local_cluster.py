@@ -47,6 +47,8 @@ def _start_time(pid):
 
 
 _LIBC = ctypes.CDLL(None)
+# No child uses its parent's gRPC, whose handlers for fork can wait forever in a test that has a channel open.
+os.environ["GRPC_ENABLE_FORK_SUPPORT"] = "0"
 
 
 def _die_with_parent():

@@ -27,10 +27,11 @@ def failure_of(*command: str | Path) -> str:
 
 
 def mypy(files: list[Path]) -> str:
-    """Exempt modules have no annotations, so everything imported from them has the type Any."""
+    """Exempt modules and some libraries have no annotations, so everything imported from them has the type Any."""
     config = BUILD / "lint/mypy.ini"
     config.parent.mkdir(parents=True, exist_ok=True)
     untyped = sorted({Path(name).stem for name in EXEMPT if name.endswith(".py")})
+    untyped += [f"{library}.*" for library in ("boto3", "botocore", "grpc", "matplotlib")]
     config.write_text(f"[mypy]\nmypy_path = tests/harness:bench/common\n[mypy-{','.join(untyped)}]\n"
                       "follow_imports = skip\nignore_missing_imports = True\n")
     command = [PYTHON, "-m", "mypy", "--strict", "--scripts-are-modules", f"--config-file={config}",

@@ -28,9 +28,9 @@ class CredentialsTest(AccessCase):
             for name, expected in (("in/k", ("ok", 200, 204)), ("out/k", ("AccessDenied", 403, 403))):
                 url = s3.generate_presigned_url("get_object", {"Bucket": bucket, "Key": name})
                 form = s3.generate_presigned_post(bucket, name)
+                fields = {**form["fields"], "file": ("f", b"x")}
                 self.assertEqual((error_code(s3.put_object, Bucket=bucket, Key=name), http.request("GET", url).status,
-                                  http.request("POST", form["url"], {**form["fields"], "file": ("f", b"x")}).status),
-                                 expected)
+                                  http.request("POST", form["url"], fields=fields).status), expected)
 
     def test_a_session_keeps_the_limits_of_its_key_and_needs_its_own_token(self):
         bucket = self.new_bucket("k")

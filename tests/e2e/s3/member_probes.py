@@ -149,7 +149,8 @@ class Trial:
 
 
 def _describe(request, result):
-    return f"{ {**request, 'body': request['body'][:400]} } -> {result.status} {result.body[:400]}"
+    shortened = {**request, "body": request["body"][:400]}
+    return f"{shortened} -> {result.status} {result.body[:400]}"
 
 
 # Values that depend on the fixture.

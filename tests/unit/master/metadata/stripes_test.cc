@@ -144,13 +144,11 @@ TEST_F(ShardStripesTest, ABadStripeIsRefusedTogetherWithTheOtherChunksOfItsComma
   Begin("other", 1, 6);
   const mlog::SealedChunk sound = SealedSample(SampleAt(1, 0), 3, {4, 2});
   const mlog::SealedChunk second = SealedSample(SampleAt(2, 1), 9, {4, 2});
+  static constexpr ErasureProfile kMostlyParity{2, 4};
   using Spoil = void (*)(mlog::SealedChunk&, mlog::SealedStripe&);
   const std::pair<const char*, Spoil> cases[] = {
       {"unknown codec", [](auto&, auto& s) { s.mutable_layout()->set_codec(1); }},
-      {"bad profile",
-       [](auto&, auto& s) {
-         ErasureProfile{2, 4}.CopyTo(*s.mutable_layout());
-       }},
+      {"bad profile", [](auto&, auto& s) { kMostlyParity.CopyTo(*s.mutable_layout()); }},
       {"no parity", [](auto&, auto& s) { s = SampleStripe(9, {}); }},
       {"too short", [](auto& c, auto&) { c.set_length_bytes(MiB(1) - 1); }},
       {"a checksum is missing", [](auto&, auto& s) { s.mutable_crc32c()->RemoveLast(); }},
@@ -314,7 +312,8 @@ TEST_F(ShardStripesTest, AConversionThatDoesNotFitItsChunkIsRefused) {
       {[](auto& op) { op.mutable_stripe()->mutable_layout()->set_codec(1); }, kInvalid},
       {[](auto& op) { op.mutable_stripe()->mutable_layout()->set_first_fragment(6); }, kInvalid},
       {[](auto& op) {
-         *op.mutable_stripe() = SampleStripe(5, {4, 3});
+         const mlog::SealedStripe wider = SampleStripe(5, {4, 3});
+         *op.mutable_stripe() = wider;
        },
        kInvalid}};
   for (const auto& [spoil, reason] : cases) {
@@ -437,7 +436,8 @@ TEST_F(ShardStripesTest, AnImageWithAnInconsistentStripeOrAnUnknownCodecIsRefuse
       {"no such fragments", [](auto&, auto& l) { l.set_first_fragment(1000); }},
       {"a coded fragment",
        [](auto&, auto& l) {
-         l = ToLogged({1, {}});
+         const auto coded = ToLogged({1, {}});
+         l = coded;
        }},
       {"fragments of nothing", [](auto& p, auto&) { p.mutable_coded()->RemoveLast(); }},
       {"no such chunk", [](auto& p, auto&) { p.mutable_coded(1)->set_sequence(9); }},

@@ -49,8 +49,8 @@ TEST_F(CopyCensusTest, NoncurrentVersionsCountAndAreNotForgottenByARemoval) {
   const ShardReports reports{&leader().fleet.replicas.KnownServers(ShardId(0)),
                              &machine_.FindShard(ShardId(0))->trims()};
   RemovalCheck check(ServerIndex(3));
-  while (check.Step(
-      machine_, leader().fleet.Servers(), [&](ShardId) { return &reports; }, 1)) {
+  const auto reports_of = [&](ShardId) { return &reports; };
+  while (check.Step(machine_, leader().fleet.Servers(), reports_of, 1)) {
   }
   EXPECT_THAT(check.result().keys_lost(), ElementsAre(key));
 }

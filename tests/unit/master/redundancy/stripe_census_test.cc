@@ -36,8 +36,8 @@ class StripeCensusTest : public StripeWorld {
     const ShardReports reports{&leader().fleet.replicas.KnownServers(ShardId(0)), &shard.trims(),
                                &shard.chunks()};
     RemovalCheck check{ServerIndex(removed)};
-    while (check.Step(
-        machine_, leader().fleet.Servers(), [&](ShardId) { return &reports; }, 10)) {
+    const auto reports_of = [&](ShardId) { return &reports; };
+    while (check.Step(machine_, leader().fleet.Servers(), reports_of, 10)) {
     }
     return check.result().keys_lost_size();
   }
