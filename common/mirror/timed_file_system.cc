@@ -18,7 +18,7 @@ class TimedCaller {
 
   // Invokes the function with copies of the arguments, because the call may be abandoned.
   template <typename Function, typename... Arguments>
-  auto Call(size_t disk, Function function, const Arguments&... arguments) {
+  auto Call(size_t disk, const Function& function, const Arguments&... arguments) {
     using Result = std::invoke_result_t<Function, const Arguments&...>;
     const auto result = std::make_shared<Result>();
     if (timeouts_[disk].ok() || !disks_.busy(disk)) {

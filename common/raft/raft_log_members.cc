@@ -21,6 +21,7 @@ constexpr absl::Duration kChangeAgainAfter = absl::Milliseconds(50);
 
 std::vector<ballast_craft_member> CoreMembersOf(const Membership& membership) {
   std::vector<ballast_craft_member> members;
+  members.reserve(membership.members.size());
   for (const auto& [node, member] : membership.members) {
     members.push_back({.id = node.value(), .voter = member.role == Membership::Role::kVoter});
   }

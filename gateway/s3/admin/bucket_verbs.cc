@@ -45,6 +45,7 @@ absl::StatusOr<std::vector<BucketRow>> ReadBucketRows(client::Command& command,
   ASSIGN_OR_RETURN(const auto usage,
                    client::Versions(*command.client, &command.cancel).Usage(names));
   std::vector<BucketRow> rows;
+  rows.reserve(buckets.size());
   for (size_t i = 0; i < buckets.size(); ++i) rows.push_back({buckets[i], usage[i]});
   return rows;
 }

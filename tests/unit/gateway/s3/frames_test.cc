@@ -135,8 +135,8 @@ TEST(FramesTest, ReadsEveryRangeBetweenBoundaries) {
 }
 
 TEST(FramesTest, FindsTenThousandIrregularPartsByTheirTrailers) {
-  std::vector<uint64_t> sizes;
-  for (uint64_t i = 0; i < 10'000; ++i) sizes.push_back(i % 997 == 0 ? kFrame + i : i * 7 % 31);
+  std::vector<uint64_t> sizes(10'000);
+  for (uint64_t i = 0; i < sizes.size(); ++i) sizes[i] = i % 997 == 0 ? kFrame + i : i * 7 % 31;
   Parts object(sizes);
   ASSERT_TRUE(object.Read(object.Grouped(), 0, object.plain.size()).ok());
   EXPECT_TRUE(object.written == object.plain);
