@@ -16,7 +16,6 @@ was started (the kernel's start time is compared).
 
 import argparse
 import contextlib
-import ctypes
 import json
 import os
 import random
@@ -46,14 +45,8 @@ def _start_time(pid):
     return None if fields[0] in "ZX" and threads <= 1 else fields[19]
 
 
-_LIBC = ctypes.CDLL(None)
-# No child uses its parent's gRPC, whose handlers for fork can wait forever in a test that has a channel open.
-os.environ["GRPC_ENABLE_FORK_SUPPORT"] = "0"
-
-
-def _die_with_parent():
-    pr_set_pdeathsig = 1
-    _LIBC.prctl(pr_set_pdeathsig, signal.SIGKILL)
+# Not preexec_fn: that runs the handlers for fork, and gRPC's can wait forever in a test that has used a channel.
+_DIE_WITH_PARENT = ["setpriv", "--pdeathsig", "KILL", "--"] if shutil.which("setpriv") else []
 
 
 def _port_is_free(port, address="127.0.0.1"):
@@ -280,9 +273,8 @@ class Cluster:
         process = self._process(name)
         with open(self.folder / f"{name}.log", "ab") as log:
             child = subprocess.Popen(
-                self._command(name), stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                start_new_session=True,
-                preexec_fn=_die_with_parent if self._die_with_parent else None)
+                [*(_DIE_WITH_PARENT if self._die_with_parent else []), *self._command(name)],
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
         process["pid"] = child.pid
         process["started"] = _start_time(child.pid)
         self._children[child.pid] = child
