@@ -32,10 +32,12 @@ nav:
       - s3/access.md
       - s3/encryption.md
       - s3/notifications.md
+      - s3/websites.md
   - Operations:
       - operations/README.md
       - operations/cluster.md
       - operations/console.md
+      - operations/proxy.md
       - operations/security.md
       - operations/backup.md
       - operations/upgrading.md

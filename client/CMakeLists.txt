@@ -14,7 +14,7 @@ ballast_library(client_logic
 # The command line: what its verbs do, print and take.
 ballast_library(client_cli
   SOURCES cli/check_verbs.cc cli/cli_options.cc cli/cluster_verbs.cc cli/command.cc cli/folder_transfer.cc cli/group_text.cc
-          cli/group_verbs.cc cli/json_output.cc cli/key_verbs.cc cli/object_verbs.cc
+          cli/group_verbs.cc cli/json_output.cc cli/key_verbs.cc cli/object_verbs.cc cli/s3_names.cc
           cli/pool_verbs.cc cli/progress_bar.cc cli/protection_text.cc cli/protection_verb.cc
           cli/purge_all.cc cli/rebalance_verbs.cc cli/server_names.cc cli/server_verbs.cc
           cli/server_lookup.cc cli/text_output.cc

@@ -87,9 +87,9 @@ std::string ConsoleLine(const OptionalConsole& console) {
 
 // Scripts wait for the last line, the only one that contains "ballast status".
 std::string Greeting(const Store& store, const Options& options, int port,
-                     const std::string& console_line, const ProvisionedKey& key) {
+                     const std::string& other_addresses, const ProvisionedKey& key) {
   const std::string url = options.s3.Url(port);
-  std::string text = absl::StrCat("S3 endpoint  ", url, "\n", console_line);
+  std::string text = absl::StrCat("S3 endpoint  ", url, "\n", other_addresses);
   if (!key.id.empty()) {
     absl::StrAppend(&text, "access key   ", key.id, "\n");
   }
@@ -148,7 +148,10 @@ absl::StatusOr<int> Serve(Store& store, const Options& options, const s3::Endpoi
   }
   const OptionalConsole console = s3::console::Console::Start(
       options.console, options.s3, *endpoint, store.client(), store.ClientAddresses());
-  std::cout << Greeting(store, options, endpoint->port(), ConsoleLine(console), key) << std::flush;
+  std::string addresses = ConsoleLine(console);
+  if (const std::string url = options.s3.WebsiteUrl(*endpoint); !url.empty())
+    absl::StrAppend(&addresses, "websites     ", url, "\n");
+  std::cout << Greeting(store, options, endpoint->port(), addresses, key) << std::flush;
   const int exit_code = WaitForStop();
   if (console.ok() && *console != nullptr) (*console)->Stop(kStopGrace);
   endpoint->Stop(kStopGrace);

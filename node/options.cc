@@ -71,6 +71,13 @@ absl::Status ResolveKey(bool minio_form, client::AccessKey& key) {
   return client::ValidateAccessKey(key);
 }
 
+bool HasMinioCredentials(bool minio_form) {
+  const auto is_set = [](const std::string& name) {
+    return !Variable(name).empty() || !Variable(name + "_FILE").empty();
+  };
+  return is_set("MINIO_ROOT_USER") || (minio_form && is_set("MINIO_ACCESS_KEY"));
+}
+
 absl::Status ResolveDisks(bool minio_form, std::vector<std::string>& disks) {
   if (minio_form) {
     disks.erase(disks.begin());
@@ -212,6 +219,8 @@ Options ParseOptionsOrExit(int argc, char** argv) {
           "new one.\n"
           "MinIO syntax is also accepted: ballastd server --address :9000 /srv/disk{1...4}");
   AddMetricsAddressFlag(flags, &options.metrics_address);
+  // MinIO accepts version 2, with which boto3 presigns by default.
+  options.s3.allow_v2 = HasMinioCredentials(argc > 1 && absl::string_view(argv[1]) == "server");
   command_line.ParseOrExit(argc, argv);
   if (const absl::Status status = Resolve(options); !status.ok()) {
     WriteAll(STDERR_FILENO, absl::StrCat("ballastd: ", PrintableText(status.message()), "\n"));

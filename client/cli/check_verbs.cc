@@ -257,7 +257,9 @@ void AddCheckVerbs(Verbs& verbs) {
       .String("--purge", &options.purge,
               "Delete this quarantined chunk (16 hexadecimal digits) from --server; 'all' deletes "
               "every quarantined chunk")
+      .Environment("")
       .Texts("--server", &options.servers, "Server to purge the chunk from")
+      .Environment("")
       .Footer("Example: ballast fsck --purge 0003000000000012 --server 10.0.0.5:7600");
   const auto shard = std::make_shared<FlagText>();
   verbs

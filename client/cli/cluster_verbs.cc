@@ -159,7 +159,7 @@ void AddSettingsVerb(Verbs& verbs) {
           .Positional("ACTION", action.get(), "show or set (optional)", false)
           .Footer("Example for a cluster with one chunk server: ballast settings --min-replicas 1");
   for (size_t i = 0; i < texts->size(); ++i) {
-    flags.String(kSettings[i].flag, &(*texts)[i], kSettings[i].help);
+    flags.String(kSettings[i].flag, &(*texts)[i], kSettings[i].help).Environment("");
   }
 }
 

@@ -8,6 +8,7 @@
 #include "client/admin/health_check.h"
 #include "client/cli/command.h"
 #include "client/cli/json_output.h"
+#include "client/cli/s3_names.h"
 #include "client/cli/text_output.h"
 #include "client/master/cluster_memory.h"
 #include "common/base/printable.h"
@@ -56,22 +57,23 @@ std::string Subject(const CliOptions& options) {
 }
 
 // Without a cluster only `health` and offline subcommands can do something.
-absl::Status Run(const CliParse& parse, Command& command) {
+absl::Status Run(const CliParse& parse, CliOptions& options, Command& command) {
   if (parse.options.offline || !parse.options.address.empty()) {
     return parse.run(command);
   }
   ASSIGN_OR_RETURN(command.client,
                    Client::Connect(MakeClientOptions(command.options), &command.cancel));
   const Cancellation::Hook hook(&command.cancel, [&] { command.client->controller().Shutdown(); });
+  RETURN_IF_ERROR(ResolveS3Urls(command, options));
   return parse.run(command);
 }
 
 }  // namespace
 
 int RunCommand(const CliParse& parse, Cancellation& cancel) {
-  const CliOptions& options = parse.options;
+  CliOptions options = parse.options;
   Command command{options, cancel, nullptr, CheckHealth, LacksRoom};
-  absl::Status status = Run(parse, command);
+  absl::Status status = Run(parse, options, command);
   if (!options.offline && options.address.empty() && command.client == nullptr &&
       status.code() == absl::StatusCode::kUnavailable) {
     status = absl::UnavailableError(

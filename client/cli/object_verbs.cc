@@ -14,6 +14,7 @@
 #include "client/cli/folder_transfer.h"
 #include "client/cli/json_output.h"
 #include "client/cli/progress_bar.h"
+#include "client/cli/s3_names.h"
 #include "client/cli/text_output.h"
 #include "client/cli/verbs.h"
 #include "client/cli/version_list.h"
@@ -65,7 +66,9 @@ auto Transfer(Command& command, const std::string& key, bool with_bar, Options& 
 absl::Status RunPut(Command& command) {
   const CliOptions& options = command.options;
   if (options.recursive) {
-    return PutFolder(command);
+    RETURN_IF_ERROR(PutFolder(command));
+    WarnIfOutsideBuckets(command, options.key + "/");
+    return absl::OkStatus();
   }
   std::unique_ptr<Source> source;
   if (options.file == "-") {
@@ -79,6 +82,7 @@ absl::Status RunPut(Command& command) {
                      return command.client->Put(options.key, *source, put);
                    }));
   NoteStored(command, "stored", options.key, result, took);
+  WarnIfOutsideBuckets(command, options.key);
   return PrintEither(command, PutJson(options.key, result, took), "");
 }
 
@@ -119,6 +123,7 @@ absl::Status RunCp(Command& command) {
                      return command.client->Copy(options.key, options.target_key, copy);
                    }));
   NoteStored(command, "copied to", options.target_key, result.put, took);
+  WarnIfOutsideBuckets(command, options.target_key);
   return PrintEither(command, CopyJson(options.key, options.target_key, result, took), "");
 }
 

@@ -7,12 +7,12 @@
 #include "client/admin/protection.h"
 #include "client/cli/command.h"
 #include "client/cli/protection_text.h"
+#include "client/cli/s3_names.h"
 #include "client/cli/verbs.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/rpc/shardctl_client.h"
 #include "common/types/erasure_profile.h"
-#include "common/types/reserved_keys.h"
 
 namespace ballast::client {
 namespace {
@@ -83,24 +83,24 @@ absl::Status ChangeProtection(Command& command, const ProtectionFlags& flags) {
 }
 
 // Only a warning: the rule also covers keys "NAME/..." that are written without S3.
-void WarnOfMissingBucket(Command& command, const std::string& bucket) {
-  const std::string record = absl::StrCat(kReservedPrefix, "s3/buckets/", bucket);
-  if (!absl::IsNotFound(command.client->Stat(record, &command.cancel).status())) return;
-  Note(absl::StrCat("warning: there is no bucket '", bucket,
-                    "'; the rule applies once it is created. To remove the rule, run: ballast "
-                    "protection ",
-                    ShellWord(bucket), " --inherit"));
+void WarnOfMissingBucket(Command& command, const ProtectionFlags& flags) {
+  if (flags.bucket.empty() || flags.inherit || !IsMissingBucket(command, flags.bucket)) return;
+  Note(absl::StrCat("warning: there is no bucket '", flags.bucket, "'",
+                    flags.sets() ? absl::StrCat("; the rule applies once it is created. To remove "
+                                                "the rule, run: ballast protection ",
+                                                ShellWord(flags.bucket), " --inherit")
+                                 : ""));
 }
 
 absl::Status RunProtection(Command& command, const ProtectionFlags& flags) {
   if (flags.sets() || flags.inherit) {
     RETURN_IF_ERROR(ChangeProtection(command, flags));
-    if (flags.sets() && !flags.bucket.empty()) WarnOfMissingBucket(command, flags.bucket);
     if (!command.options.quiet && !command.options.json) {
       if (flags.survive == "0") Note("with --survive 0, data is lost with any disk");
       Note("earlier metadata backups cannot read converted data: take a new one afterwards");
     }
   }
+  WarnOfMissingBucket(command, flags);
   // Objects whose number of replicas is still changing show up as work a moment later.
   constexpr int kIdlePollsNeeded = 3;
   for (int polls = 0, idle = 0;; ++polls) {
@@ -131,9 +131,12 @@ void AddProtectionVerb(Verbs& verbs) {
       .Positional("BUCKET", &flags->bucket, "Change this bucket instead of the default", false)
       .String("--survive", &flags->survive,
               "Lost disks or machines to survive, 0 to 4; implies --erasure auto")
+      .Environment("")
       .String("--erasure", &flags->erasure,
               "auto (choose the profile from the disks), off (replicas), or K+M such as 4+2")
+      .Environment("")
       .Bool("--inherit", &flags->inherit, "Let the bucket follow the default again")
+      .Environment("")
       .Bool("--wait", &flags->wait, "Wait until stored data has been converted")
       .Footer(
           "Stored data is converted in the background. Chunks under 1 MiB, and objects with a "

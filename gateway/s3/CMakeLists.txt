@@ -7,7 +7,7 @@ ballast_library(s3_http
           body/aws_chunks.cc body/background_hasher.cc body/checksum.cc body/crc64.cc body/form_upload.cc
           body/payload.cc
           http/body_reader.cc http/chunked_reader.cc http/client_stream.cc http/connection.cc
-          http/connection_table.cc http/message_body.cc http/request_head.cc http/response.cc
+          http/connection_table.cc http/forwarded.cc http/message_body.cc http/request_head.cc http/response.cc
           http/s3_error.cc http/server.cc http/tls_context.cc http/transport.cc http/uri_coding.cc
           model/target.cc
   DEPS common_base common_env common_types Boost::headers OpenSSL::SSL PkgConfig::XXHASH)
@@ -20,12 +20,13 @@ ballast_library(s3_crypto
 # Policies, grants and the evaluator. Pure.
 ballast_library(s3_policy
   SOURCES policy/actions.cc policy/condition.cc policy/context.cc policy/evaluator.cc policy/grants.cc
-          policy/pattern.cc policy/policy.cc
+          policy/pattern.cc policy/policy.cc policy/principal_names.cc policy/statement_defects.cc
   DEPS common_base)
 
 # The XML documents of S3. Pure.
 ballast_library(s3_documents
-  SOURCES model/acl.cc model/cors.cc model/lifecycle_rules.cc model/object_lock.cc model/tags.cc model/xml.cc
+  SOURCES model/acl.cc model/cors.cc model/lifecycle_rules.cc model/object_lock.cc model/tags.cc
+          model/website.cc model/xml.cc
   DEPS s3_http s3_policy common_types pugixml::pugixml)
 
 ballast_library(s3_traffic SOURCES observe/traffic_history.cc DEPS common_base)
@@ -44,6 +45,7 @@ if(BALLAST_GRPC)
             api/tagging.cc api/uploads.cc model/buckets.cc model/errors.cc model/object_facts.cc
             api/versioning.cc api/versions.cc model/expiry_planner.cc model/quotas.cc model/rewind_planner.cc
             endpoint.cc health.cc lifecycle.cc operations.cc router.cc
+            api/purge.cc error_response.cc model/policy_warnings.cc website_pages.cc
     ALONE
             api/notifications.cc model/notification_rules.cc model/webhooks.cc
             notify/delivery_round.cc notify/event_record.cc notify/acknowledge.cc notify/notifier.cc notify/webhook_sender.cc

@@ -6,6 +6,7 @@
 
 #include "common/base/status_macros.h"
 #include "common/metrics/certificate_metrics.h"
+#include "gateway/s3/api/sts.h"
 #include "gateway/s3/lifecycle.h"
 #include "gateway/s3/notify/notifier.h"
 #include "gateway/s3/observe/request_lines.h"
@@ -19,7 +20,8 @@ namespace ballast::s3 {
 namespace {
 
 std::vector<absl::string_view> OperationNames() {
-  std::vector<absl::string_view> names = {"Health", "Preflight", kTraceOperation};
+  std::vector<absl::string_view> names = {"Health", "Preflight", kGetCallerIdentity,
+                                          kTraceOperation, kWebsiteOperation};
   for (const Operation& operation : Operations()) names.push_back(operation.name);
   return names;
 }
@@ -66,6 +68,7 @@ struct Endpoint::State {
   Router router;
   Lifecycle lifecycle;
   std::unique_ptr<Server> server;  // its threads use all of the above
+  std::unique_ptr<Server> website_server;
   std::optional<metrics::Source> certificate_metrics;
 };
 
@@ -81,6 +84,12 @@ absl::StatusOr<std::unique_ptr<Endpoint>> Endpoint::Start(const EndpointOptions&
       Server::Start(options.http, [raw = state.get()](const Request& request, Response& response) {
         raw->router.Handle(request, response);
       }));
+  if (options.website_http.has_value()) {
+    const auto handle = [raw = state.get()](const Request& request, Response& response) {
+      raw->router.HandleWebsite(request, response);
+    };
+    ASSIGN_OR_RETURN(state->website_server, Server::Start(*options.website_http, handle));
+  }
   state->certificate_metrics.emplace([server = state->server.get()](metrics::Samples& samples) {
     if (const auto expiry = server->CertificateExpiry())
       AddCertificateExpiry(samples, "s3", *expiry);
@@ -92,11 +101,15 @@ Endpoint::Endpoint(std::unique_ptr<State> state) : state_(std::move(state)) {}
 Endpoint::~Endpoint() { Stop(absl::ZeroDuration()); }
 
 int Endpoint::port() const { return state_->server->port(); }
+int Endpoint::website_port() const {
+  return state_->website_server == nullptr ? 0 : state_->website_server->port();
+}
 Router& Endpoint::router() { return state_->router; }
 TrafficHistory& Endpoint::traffic() { return state_->traffic; }
 
 void Endpoint::Stop(absl::Duration grace) {
   state_->router.tracer().Stop();
+  if (state_->website_server != nullptr) state_->website_server->Stop(grace);
   state_->server->Stop(grace);
 }
 

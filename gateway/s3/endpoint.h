@@ -28,6 +28,7 @@ class Endpoint {
   ~Endpoint();
 
   int port() const;
+  int website_port() const;  // 0: there is none
   // For the console.
   Router& router();
   TrafficHistory& traffic();

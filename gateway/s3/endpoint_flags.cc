@@ -5,10 +5,12 @@
 
 #include <algorithm>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 
@@ -17,7 +19,7 @@ namespace {
 
 // The numeric address to listen on. IPv4 is preferred, because containers often resolve localhost
 // to ::1 although they have no IPv6.
-absl::StatusOr<std::string> ResolveListenHost(const std::string& host) {
+absl::StatusOr<std::string> ResolveListenHost(absl::string_view flag, const std::string& host) {
   if (host.empty()) {
     return "0.0.0.0";
   }
@@ -37,9 +39,40 @@ absl::StatusOr<std::string> ResolveListenHost(const std::string& host) {
   if (error != 0) {
     return absl::Status(
         error == EAI_AGAIN ? absl::StatusCode::kUnavailable : absl::StatusCode::kInvalidArgument,
-        absl::StrCat("--listen: cannot resolve '", host, "': ", gai_strerror(error)));
+        absl::StrCat(flag, ": cannot resolve '", host, "': ", gai_strerror(error)));
   }
   return numeric;
+}
+
+absl::Status ParseListenAddress(absl::string_view flag, const std::string& text,
+                                ServerOptions& http) {
+  const size_t colon = text.rfind(':');
+  http.address = text.substr(0, colon);
+  if (absl::StartsWith(http.address, "[")) {  // of an IPv6 address
+    http.address = http.address.substr(1, http.address.size() - 2);
+  }
+  if (colon == std::string::npos || !absl::SimpleAtoi(text.substr(colon + 1), &http.port) ||
+      http.port < 0 || http.port > 65535) {
+    return InvalidArgument(absl::StrCat(flag, ": '", text, "' is not HOST:PORT"));
+  }
+  ASSIGN_OR_RETURN(http.address, ResolveListenHost(flag, http.address));
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::vector<IpNetwork>> ParseProxies(const std::vector<std::string>& lists) {
+  std::vector<IpNetwork> networks;
+  for (const std::string& list : lists) {
+    for (const absl::string_view text :
+         absl::StrSplit(list, absl::ByAnyChar(", "), absl::SkipEmpty())) {
+      const std::optional<IpNetwork> network = IpNetwork::Parse(text);
+      if (!network.has_value()) {
+        return InvalidArgument(absl::StrCat("--trusted-proxies: '", text,
+                                            "' is not an address, or a network like 10.0.0.0/8"));
+      }
+      networks.push_back(*network);
+    }
+  }
+  return networks;
 }
 
 }  // namespace
@@ -56,8 +89,18 @@ void EndpointFlags::AddTo(FlagSet& flags) {
               "PEM file with the private key; both files are reloaded when they change")
       .Texts("--domain", &domains,
              "Domain for virtual-host addressing, as in BUCKET.DOMAIN; may be repeated")
+      .Texts("--trusted-proxies", &trusted_proxies,
+             "Addresses or networks, separated by commas, whose X-Forwarded-For and "
+             "X-Forwarded-Proto are believed")
+      .Address("--website-address", &website_address,
+               "HOST:PORT or :PORT that serves only static websites; the host name of a request "
+               "selects the bucket")
+      .Texts("--website-domain", &website_domains,
+             "Serve a bucket's website as BUCKET.DOMAIN, also on the S3 port; may be repeated")
       .String("--region", &region, "Region reported to clients")
-      .Bool("--allow-v2", &allow_v2, "Also accept signature version 2, which older tools use")
+      .Bool("--allow-v2", &allow_v2,
+            "Also accept signature version 2, which older tools use; ballastd does so by default "
+            "if MINIO_ROOT_USER is set")
       .Bool("--no-request-metrics", &no_request_metrics,
             "Leave S3 requests out of the Prometheus metrics")
       .Duration("--send-timeout", &send_timeout,
@@ -77,17 +120,8 @@ void EndpointFlags::AddTo(FlagSet& flags) {
 
 absl::StatusOr<EndpointOptions> EndpointFlags::ToOptions() const {
   EndpointOptions options;
-  const size_t colon = listen.rfind(':');
-  options.http.address = listen.substr(0, colon);
-  if (absl::StartsWith(options.http.address, "[")) {  // of an IPv6 address
-    options.http.address = options.http.address.substr(1, options.http.address.size() - 2);
-  }
-  if (colon == std::string::npos ||
-      !absl::SimpleAtoi(listen.substr(colon + 1), &options.http.port) || options.http.port < 0 ||
-      options.http.port > 65535) {
-    return InvalidArgument(absl::StrCat("--listen: '", listen, "' is not HOST:PORT"));
-  }
-  ASSIGN_OR_RETURN(options.http.address, ResolveListenHost(options.http.address));
+  RETURN_IF_ERROR(ParseListenAddress("--listen", listen, options.http));
+  ASSIGN_OR_RETURN(options.http.trusted_proxies, ParseProxies(trusted_proxies));
   if (tls_certificate.empty() != tls_key.empty()) {
     return InvalidArgument("--tls-certificate and --tls-key must be given together");
   }
@@ -110,6 +144,16 @@ absl::StatusOr<EndpointOptions> EndpointFlags::ToOptions() const {
   options.region = region;
   options.allow_v2 = allow_v2;
   options.request_metrics = !no_request_metrics;
+  for (const std::string& domain : website_domains) {
+    options.website_domains.push_back(absl::AsciiStrToLower(domain));
+    if (absl::c_linear_search(options.domains, options.website_domains.back())) {
+      return InvalidArgument("--website-domain must differ from --domain");
+    }
+  }
+  if (!website_address.empty()) {
+    RETURN_IF_ERROR(ParseListenAddress("--website-address", website_address,
+                                       options.website_http.emplace(options.http)));
+  }
   return options;
 }
 
@@ -119,6 +163,13 @@ std::string EndpointFlags::Url(int port) const {
     host = "127.0.0.1";
   }
   return absl::StrCat(tls_key.empty() ? "http://" : "https://", host, ":", port);
+}
+
+std::string EndpointFlags::WebsiteUrl(const Endpoint& endpoint) const {
+  if (website_address.empty() && website_domains.empty()) return "";
+  return absl::StrCat(tls_key.empty() ? "http://" : "https://", "BUCKET",
+                      website_domains.empty() ? "" : "." + website_domains.front(), ":",
+                      website_address.empty() ? endpoint.port() : endpoint.website_port());
 }
 
 }  // namespace ballast::s3

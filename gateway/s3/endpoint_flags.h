@@ -25,12 +25,17 @@ struct EndpointFlags {
   std::string access_log;
   std::string audit_log;
   bool no_request_metrics = false;
+  std::vector<std::string> trusted_proxies = {};
+  std::string website_address = "";
+  std::vector<std::string> website_domains = {};
 
   void AddTo(FlagSet& flags);
   // INVALID_ARGUMENT with one line that names the flag.
   absl::StatusOr<EndpointOptions> ToOptions() const;
   // Where this machine finds it: "https://127.0.0.1:9000".
   std::string Url(int port) const;
+  // The same for websites, with BUCKET in the host name. Empty if none are served.
+  std::string WebsiteUrl(const Endpoint& endpoint) const;
 };
 
 }  // namespace ballast::s3

@@ -11,6 +11,7 @@
 #include "common/types/limits.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/expiry_planner.h"
+#include "gateway/s3/model/policy_warnings.h"
 
 namespace ballast::s3 {
 namespace {
@@ -32,10 +33,13 @@ bool IsSuperseded(const absl::Status& status) {
 }  // namespace
 
 void Lifecycle::Run() {
+  bool policies_checked = false;
   do {
     if (const absl::Status status = Sweep(RealClock().WallNow());
         !status.ok() && !stop_.cancelled()) {
       LogWarning("s3.lifecycle", {{"error", status.ToString()}});
+    } else if (!policies_checked && !stop_.cancelled()) {
+      policies_checked = WarnOfIneffectiveDenies(client_, buckets_).ok();
     }
   } while (!stop_.WaitFor(interval_));
 }

@@ -66,6 +66,8 @@ absl::StatusOr<int> Run(const EndpointFlags& flags, const console::ConsoleFlags&
                {{"error", web.status().message()}, {"fix", "choose another --console-address"}});
   }
   LogInfo("s3gateway.serving", {{"url", flags.Url(endpoint->port())}});
+  if (const std::string url = flags.WebsiteUrl(*endpoint); !url.empty())
+    LogInfo("s3gateway.websites", {{"url", url}});
   const bool has_console = web.ok() && *web != nullptr;
   if (has_console) LogInfo("s3gateway.console", {{"url", (*web)->url()}});
   const int exit_code = WaitForStop();

@@ -55,7 +55,7 @@ std::vector<Operation> BuiltOperations() {
   const Parameters conditions = {&kIfMatch, &kIfNoneMatch, &kIfModifiedSince, &kIfUnmodifiedSince};
   const Parameters read =
       version + conditions +
-      Parameters{&kRange, &kIfRange, &kPartNumber, &kChecksumMode, &kResponseHeaders};
+      Parameters{&kRange, &kIfRange, &kPartNumber, &kChecksumMode, &kResponseHeaders, &kExtract};
   const Parameters attributes =
       version + conditions + Parameters{&kAttributes, &kAttributesMaxParts, &kAttributesPartMarker};
   const Parameters source = {&kCopySource,     &kCopyIfMatch,      &kCopyIfNoneMatch,
@@ -63,17 +63,19 @@ std::vector<Operation> BuiltOperations() {
   const Parameters form = {&kFormBucket, &kFormKey,      &kFormTagging,
                            &kFormStatus, &kFormRedirect, &kFormOldRedirect};
   const Parameters part = {&kUploadId, &kPartNumber};
-  const Parameters list = {&kPrefix, &kDelimiter, &kEncodingType};
+  const Parameters list = {&kPrefix, &kDelimiter, &kEncodingType, &kExtract, &kAllowUnordered};
   // clang-format off
   return {
       {"GetObject", "GET", kObject, "", "s3:GetObject", GetObject, read},
       {"HeadObject", "HEAD", kObject, "", "s3:GetObject", HeadObject, read},
-      {"PutObject", "PUT", kObject, "", "s3:PutObject", PutObject, new_object + conditions, kContent},
+      {"PutObject", "PUT", kObject, "", "s3:PutObject", PutObject,
+       new_object + conditions + Parameters{&kSnowball}, kContent},
       {"CopyObject", "PUT", kObject, "", "s3:PutObject", CopyObject,
        new_object + conditions + source + Parameters{&kMetadataDirective, &kTaggingDirective}, kNone, kCopy},
       {"PostObject", "POST", kBucket, "", "s3:PutObject", PostObject, new_object + form, kForm},
       {"DeleteObject", "DELETE", kObject, "", "s3:DeleteObject", DeleteObject,
-       version + conditions + Parameters{&kIfMatchSize, &kIfMatchModified, &kBypassGovernance, &kImportedTime}},
+       version + conditions +
+           Parameters{&kIfMatchSize, &kIfMatchModified, &kBypassGovernance, &kImportedTime, &kForceDelete}},
       {"DeleteObjects", "POST", kBucket, "delete", "s3:DeleteObject", DeleteObjects, {&kBypassGovernance}, kDocument},
       {"GetObjectAttributes", "GET", kObject, "attributes", "s3:GetObject", GetObjectAttributes, attributes},
       {"GetObjectAcl", "GET", kObject, "acl", "s3:GetObjectAcl", GetObjectAcl, version},
@@ -143,7 +145,7 @@ std::vector<Operation> BuiltOperations() {
       {"GetBucketLifecycleConfiguration", "GET", kBucket, "lifecycle", "s3:GetLifecycleConfiguration",
        GetBucketLifecycle},
       {"PutBucketLifecycleConfiguration", "PUT", kBucket, "lifecycle", "s3:PutLifecycleConfiguration",
-       PutBucketLifecycle, {}, kDocument},
+       PutBucketLifecycle, {&kTransitionMinimum}, kDocument},
       {"DeleteBucketLifecycle", "DELETE", kBucket, "lifecycle", "s3:PutLifecycleConfiguration",
        DeleteBucketLifecycle},
       {"GetBucketTagging", "GET", kBucket, "tagging", "s3:GetBucketTagging", GetBucketTagging},
@@ -165,6 +167,9 @@ std::vector<Operation> BuiltOperations() {
        GetBucketNotification},
       {"PutBucketNotificationConfiguration", "PUT", kBucket, "notification", "s3:PutBucketNotification",
        PutBucketNotification, {&kSkipDestinationValidation}, kDocument},
+      {"GetBucketWebsite", "GET", kBucket, "website", "s3:GetBucketWebsite", GetBucketWebsite},
+      {"PutBucketWebsite", "PUT", kBucket, "website", "s3:PutBucketWebsite", PutBucketWebsite, {}, kDocument},
+      {"DeleteBucketWebsite", "DELETE", kBucket, "website", "s3:DeleteBucketWebsite", DeleteBucketWebsite},
 
       {"GetBucketAccelerateConfiguration", "GET", kBucket, "accelerate", "s3:GetAccelerateConfiguration",
        Unset("AccelerateConfiguration")},
@@ -173,8 +178,6 @@ std::vector<Operation> BuiltOperations() {
        Missing("ReplicationConfigurationNotFoundError")},
       {"GetBucketRequestPayment", "GET", kBucket, "requestPayment", "s3:GetBucketRequestPayment",
        Unset("RequestPaymentConfiguration", "Payer", "BucketOwner")},
-      {"GetBucketWebsite", "GET", kBucket, "website", "s3:GetBucketWebsite",
-       Missing("NoSuchWebsiteConfiguration")},
   };
   // clang-format on
 }
@@ -189,11 +192,12 @@ constexpr Unbuilt kUnbuilt[] = {
     {Resource::kBucket, "PUT", "accelerate logging requestPayment"},
     {Resource::kBucket, "PUT",
      "metadataAnnotationTable metadataInventoryTable metadataJournalTable"},
-    {Resource::kBucket, "PUT DELETE", "replication website"},
+    {Resource::kBucket, "PUT DELETE", "replication"},
     {Resource::kBucket, "GET PUT DELETE", "analytics intelligent-tiering inventory metrics"},
     {Resource::kBucket, "GET POST DELETE", "metadataConfiguration metadataTable"},
     {Resource::kBucket, "GET PUT", "abac"},
-    {Resource::kBucket, "GET", "session"},
+    {Resource::kBucket, "GET", "events session"},
+    {Resource::kService, "GET", "events"},
     {Resource::kObject, "GET PUT DELETE", "annotation"},
     {Resource::kObject, "GET", "torrent"},
     {Resource::kObject, "PUT", "encryption renameObject"},

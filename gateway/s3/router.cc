@@ -11,7 +11,6 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
 #include "common/base/check.h"
-#include "common/base/log.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
@@ -23,51 +22,18 @@
 #include "gateway/s3/api/sts.h"
 #include "gateway/s3/body/form_upload.h"
 #include "gateway/s3/body/payload.h"
+#include "gateway/s3/error_response.h"
 #include "gateway/s3/http/counting_reader.h"
 #include "gateway/s3/model/cors.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
-#include "gateway/s3/model/xml.h"
 #include "gateway/s3/observe/request_lines.h"
+#include "gateway/s3/website_pages.h"
 
 namespace ballast::s3 {
 namespace {
 
 constexpr size_t kDiscardedBytesMax = KiB(64);
-
-void SendError(const Request& request, const absl::Status& status, const std::string& request_id,
-               bool of_sts, Response& response) {
-  const absl::Status shown = ToS3(status);
-  const S3Error error = ErrorOf(shown);
-  // Without the query, which may hold a signature.
-  const absl::string_view path = SplitTarget(request.target).path;
-  // A client that goes away is not a failure of the store.
-  // Nor is a refusal under load, which would flood the log.
-  if (error.http_status >= 500 && !response.failed() && error.name != kSlowDown.name) {
-    LogWarning("s3.failed", {{"method", request.method},
-                             {"target", path.substr(0, 200)},
-                             {"request_id", request_id},
-                             {"error", status.ToString()}});
-  }
-  if (response.begun()) return;
-  if (error.http_status == kNotModified.http_status)
-    return response.Send(error.http_status).IgnoreError();
-  if (error.http_status == kServiceUnavailable.http_status) response.AddHeader("Retry-After", "1");
-  response.AddHeader("Content-Type", "application/xml");
-  if (of_sts) {
-    const std::string text = StsErrorDocument(error, PrintableText(shown.message()), request_id);
-    return response.Send(error.http_status, text).IgnoreError();
-  }
-  pugi::xml_document document;
-  const pugi::xml_node root = document.append_child("Error");
-  AddText(root, "Code", error.name);
-  AddText(root, "Message", PrintableText(shown.message()));
-  for (const auto& [name, text] : ElementsOf(shown))
-    AddText(root, name.c_str(), PrintableText(text));
-  AddText(root, "Resource", PrintableText(path));
-  AddText(root, "RequestId", request_id);
-  response.Send(error.http_status, ToText(document)).IgnoreError();
-}
 
 absl::Status CheckObjectName(const ObjectName& name) {
   if (name.key.empty()) return absl::OkStatus();
@@ -117,7 +83,7 @@ struct Router::Exchange {
   absl::string_view operation = "Unknown";
   ObjectName name = {};
   Query query = {};
-  bool of_sts = false;
+  ErrorFormat format = ErrorFormat::kS3;
   // Set by Admit.
   std::string access_key_id = "";
   iam::Principal principal = {};
@@ -141,14 +107,22 @@ Router::Router(const EndpointOptions& options, client::Client& client, Buckets& 
       health_(client),
       next_request_id_(absl::ToUnixNanos(RealClock().WallNow())) {}
 
-void Router::Handle(const Request& request, Response& response) { Run(request, nullptr, response); }
+void Router::Handle(const Request& request, Response& response) {
+  Run(request, nullptr, !BucketOfHost(request.Get("host"), options_.website_domains).empty(),
+      response);
+}
+
+void Router::HandleWebsite(const Request& request, Response& response) {
+  Run(request, nullptr, /*of_website=*/true, response);
+}
 
 void Router::HandleAs(const std::string& access_key_id, const Request& request,
                       Response& response) {
   Caller caller;
   caller.access_key_id = access_key_id;
   caller.region = options_.region;
-  Run(request, &caller, response);
+  caller.signed_at = RealClock().WallNow();
+  Run(request, &caller, /*of_website=*/false, response);
 }
 
 std::string Router::NextRequestId() {
@@ -159,18 +133,21 @@ void Router::Observe(const RequestRecord& record) {
   for (RequestObserver* const observer : observers_) observer->OnRequest(record);
 }
 
-void Router::Run(const Request& received, const Caller* console_caller, Response& response) {
+void Router::Run(const Request& received, const Caller* console_caller, bool of_website,
+                 Response& response) {
   const SteadyTime started = RealClock().SteadyNow();
   const std::string id = NextRequestId();
   response.AddHeader("Server", "Ballast");
   response.AddHeader("x-amz-request-id", id);
+  response.AddHeader("x-amz-id-2", id);
   CountingReader body(received.body);
   Request request = received;
   request.body = &body;
   Exchange exchange{request, response, RealClock().WallNow(), console_caller};
   std::string error;
-  if (const absl::Status status = Dispatch(exchange); !status.ok()) {
-    SendError(request, status, id, exchange.of_sts, response);
+  if (const absl::Status status = of_website ? DispatchWebsite(exchange) : Dispatch(exchange);
+      !status.ok()) {
+    SendError(request, status, id, exchange.format, response);
     if (response.status() != kNotModified.http_status) error = ErrorOf(ToS3(status)).name;
   }
   using Origin = RequestRecord::Origin;
@@ -225,6 +202,35 @@ uint64_t Router::RequestsInFlightMax() const {
                   std::max(kRequestsMin, UsableMemoryBytes() / kBytesPerRequest));
 }
 
+// The caller decrements the count, also after a failure.
+absl::Status Router::CountRequest() {
+  return ++requests_in_flight_ > requests_max_
+             ? MakeError(kSlowDown, "too many requests in flight; retry later")
+             : absl::OkStatus();
+}
+
+absl::Status Router::DispatchWebsite(Exchange& exchange) {
+  exchange.operation = kWebsiteOperation;
+  exchange.format = ErrorFormat::kWebsite;
+  const Request& request = exchange.request;
+  ASSIGN_OR_RETURN(exchange.name, ParseWebsiteName(request, options_));
+  const absl::Cleanup done = [this] { --requests_in_flight_; };
+  RETURN_IF_ERROR(CountRequest());
+  const absl::Status cors = AddCorsHeaders(exchange);
+  if (request.method == "OPTIONS") return cors.ok() ? exchange.response.Send(200) : cors;
+  ASSIGN_OR_RETURN(const Bucket bucket, buckets_.Find(exchange.name.bucket));
+  const auto read = [&](const Request& inner, const std::string& key,
+                        Response& response) -> absl::Status {
+    Exchange one{inner, response, exchange.begun, nullptr};
+    one.name = {bucket.name, key};
+    RETURN_IF_ERROR(CheckObjectName(one.name));
+    ASSIGN_OR_RETURN(const Operation* const operation, Route(inner, one.name, one.query));
+    return Serve(one, *operation, Caller());
+  };
+  return ServeWebsitePage(request, bucket, exchange.name.key, OriginOf(request), read,
+                          exchange.response);
+}
+
 absl::Status Router::Dispatch(Exchange& exchange) {
   const Request& request = exchange.request;
   const RawTarget target = SplitTarget(request.target);
@@ -244,9 +250,7 @@ absl::Status Router::Dispatch(Exchange& exchange) {
                      "`ballast policy` and `ballast bucket quota`");
   }
   const absl::Cleanup done = [this] { --requests_in_flight_; };
-  if (++requests_in_flight_ > requests_max_) {
-    return MakeError(kSlowDown, "too many requests in flight; retry later");
-  }
+  RETURN_IF_ERROR(CountRequest());
   if (!of_console && IsTraceRequest(request, exchange.name)) {
     exchange.operation = kTraceOperation;
     exchange.name = {};
@@ -337,7 +341,7 @@ absl::Status Router::Serve(Exchange& exchange, const Operation& operation, const
 }
 
 absl::Status Router::ServeSts(Exchange& exchange, const Operation& operation) {
-  exchange.of_sts = true;
+  exchange.format = ErrorFormat::kSts;
   const Request& request = exchange.request;
   ASSIGN_OR_RETURN(const std::string body, ReadAll(*request.body, kStsBodyBytesMax));
   ASSIGN_OR_RETURN(const Caller caller,
@@ -345,6 +349,10 @@ absl::Status Router::ServeSts(Exchange& exchange, const Operation& operation) {
   ASSIGN_OR_RETURN(exchange.query,
                    ParseQuery(absl::StrCat(SplitTarget(request.target).query, "&", body)));
   RETURN_IF_ERROR(Admit(exchange, operation, caller));
+  if (exchange.query.Get("Action") == kGetCallerIdentity) {
+    exchange.operation = kGetCallerIdentity;
+    return GetCallerIdentity(exchange.principal, exchange.response);
+  }
   return Invoke(exchange, operation, FormCaller{caller}, Arguments(), nullptr);
 }
 
@@ -396,7 +404,7 @@ absl::Status Router::Invoke(Exchange& exchange, const Operation& operation,
             .options = options_,
             .file = file,
             .file_limits = {caller.file_bytes_min, caller.file_bytes_max},
-            .sts_parameters = exchange.of_sts ? &exchange.query : nullptr};
+            .sts_parameters = exchange.format == ErrorFormat::kSts ? &exchange.query : nullptr};
   // Policies can depend on what the bodies of these operations say.
   const bool by_body = operation.subresource == "delete" ||
                        (operation.method == "PUT" && (operation.subresource == "retention" ||

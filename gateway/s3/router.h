@@ -19,6 +19,8 @@
 
 namespace ballast::s3 {
 
+inline constexpr absl::string_view kWebsiteOperation = "Website";
+
 // Takes each request through the same steps: find its operation, authenticate, authorize, parse the
 // parameters, call the handler, and report any failure as an S3 error.
 //
@@ -28,6 +30,8 @@ class Router {
   Router(const EndpointOptions& options, client::Client& client, Buckets& buckets);
 
   void Handle(const Request& request, Response& response);
+  // For the port that serves only websites.
+  void HandleWebsite(const Request& request, Response& response);
   // For the console, which has authenticated the key itself. The request is path-style.
   void HandleAs(const std::string& access_key_id, const Request& request, Response& response);
 
@@ -42,7 +46,10 @@ class Router {
   struct Exchange;
 
   uint64_t RequestsInFlightMax() const;
-  void Run(const Request& received, const Caller* console_caller, Response& response);
+  void Run(const Request& received, const Caller* console_caller, bool of_website,
+           Response& response);
+  absl::Status CountRequest();
+  absl::Status DispatchWebsite(Exchange& exchange);
   absl::Status Dispatch(Exchange& exchange);
   absl::Status AdmitTrace(Exchange& exchange);
   void StreamTrace(Exchange& exchange);

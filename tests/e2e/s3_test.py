@@ -231,9 +231,8 @@ class RequestsTest(S3Case):
     def test_what_is_not_built_is_refused_and_harms_nothing(self):
         self.client.create_bucket(Bucket="safe")
         # Without the name in its query each of these would be the end of the bucket.
-        for what in ("website", "replication"):
-            self.assert_refused("NotImplemented", getattr(self.client, f"delete_bucket_{what}"),
-                                Bucket="safe")
+        self.client.delete_bucket_website(Bucket="safe")
+        self.assert_refused("NotImplemented", self.client.delete_bucket_replication, Bucket="safe")
         for what in ("analytics", "inventory", "metrics"):
             call = getattr(self.client, f"delete_bucket_{what}_configuration")
             self.assert_refused("NotImplemented", call, Bucket="safe", Id="x")

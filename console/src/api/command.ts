@@ -30,7 +30,7 @@ export async function runCommand<T>(
   { labels = {}, ...options }: CommandOptions = {},
 ): Promise<CommandResult<T>> {
   try {
-    return await apiJson("/api/command", { command, ...options });
+    return await apiJson("api/command", { command, ...options });
   } catch (error) {
     if (error instanceof ApiError) error.message = withLabels(error.message, labels);
     throw error;

@@ -67,7 +67,7 @@ const charts: Chart[] = [
 ];
 
 async function fetchRates(): Promise<Sample[]> {
-  const { interval_s, samples } = await apiJson<{ interval_s: number; samples: Sample[] }>("/api/traffic");
+  const { interval_s, samples } = await apiJson<{ interval_s: number; samples: Sample[] }>("api/traffic");
   return samples.map((sample) => ({
     ...sample,
     requests: sample.requests / interval_s,

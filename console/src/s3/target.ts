@@ -26,5 +26,5 @@ export function targetOf({ bucket, key, versionId }: Resource, query: Query = {}
 }
 
 export function urlOf(resource: Resource, query?: Query): string {
-  return `/api/s3?target=${encodeURIComponent(targetOf(resource, query))}`;
+  return `api/s3?target=${encodeURIComponent(targetOf(resource, query))}`;
 }

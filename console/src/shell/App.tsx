@@ -32,7 +32,7 @@ export function App({ resumed }: { resumed: Session | null }) {
   }, [session]);
 
   if (session === null) return <Login ended={ended} onLogin={begin} />;
-  const logout = () => apiJson("/api/logout", {}).then(() => window.location.replace("/"), notifyError);
+  const logout = () => apiJson("api/logout", {}).then(() => window.location.replace("./"), notifyError);
   return (
     <SessionContext value={session}>
       <ModalsProvider>

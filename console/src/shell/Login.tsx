@@ -9,7 +9,7 @@ import { ErrorAlert } from "../ui";
 export function Login({ ended, onLogin }: { ended: boolean; onLogin: (session: Session) => void }) {
   const login = useMutation({
     mutationFn: (form: FormData) =>
-      apiJson<Session>("/api/login", {
+      apiJson<Session>("api/login", {
         access_key: String(form.get("access_key")).trim(),
         secret_key: form.get("secret_key"),
       }),
@@ -26,7 +26,7 @@ export function Login({ ended, onLogin }: { ended: boolean; onLogin: (session: S
         >
           <Stack>
             <Group gap="sm">
-              <img src="/favicon.svg" alt="" width={36} height={36} />
+              <img src="favicon.svg" alt="" width={36} height={36} />
               <Title order={1}>Ballast</Title>
             </Group>
             {ended && login.isIdle && (

@@ -25,7 +25,7 @@ export function Shell({ onLogout }: { onLogout: () => void }) {
       </button>
       <header className="sidebar">
         <div className="brand">
-          <img src="/favicon.svg" alt="" width={32} height={32} /> Ballast
+          <img src="favicon.svg" alt="" width={32} height={32} /> Ballast
           <Burger
             opened={menuOpen}
             onClick={menu.toggle}

@@ -98,6 +98,11 @@ struct PolicyHolder {
   std::string file;
 };
 
+void NotePolicyWarnings(const PolicyHolder& holder, const std::string& text) {
+  for (const std::string& warning : iam::PolicyWarnings(text, holder.bucket))
+    client::Note(absl::StrCat("warning: ", warning));
+}
+
 // An empty text removes the policy.
 absl::Status StorePolicy(client::Command& command, const PolicyHolder& holder,
                          const std::string& text) {
@@ -109,6 +114,7 @@ absl::Status StorePolicy(client::Command& command, const PolicyHolder& holder,
     if (!text.empty()) RETURN_IF_ERROR(iam::ParsePolicy(text).status());
     RETURN_IF_ERROR(client::Users(*command.client).SetPolicy(holder.user, text));
   }
+  NotePolicyWarnings(holder, text);
   const nlohmann::json json = {
       {holder.user.empty() ? "bucket" : "user", holder.user + holder.bucket},
       {"has_policy", !text.empty()}};
@@ -137,6 +143,7 @@ absl::Status RunPolicyGet(client::Command& command, const PolicyHolder& holder) 
   }
   if (text.empty())
     return absl::NotFoundError(absl::StrCat("'", holder.user, holder.bucket, "' has no policy"));
+  NotePolicyWarnings(holder, text);
   const auto json = nlohmann::ordered_json::parse(text, nullptr, /*allow_exceptions=*/false);
   return PrintEither(command, json.is_discarded() ? text : json.dump(),
                      absl::EndsWith(text, "\n") ? text : text + "\n");

@@ -93,6 +93,8 @@ absl::Status PutObjectAcl(Call& call) {
     RETURN_IF_ERROR(AuthorizeChange(call, object));
     const absl::string_view owner = OwnerOf(bucket, object);
     ASSIGN_OR_RETURN(const iam::Grants grants, AcceptAcls(call, acls, bucket, owner));
+    if (iam::GrantsToOthers(grants, owner, bucket.owner))
+      RETURN_IF_ERROR(AuthorizeSharing(call, object));
     client::MetadataUpdate update;
     update.metadata = GrantEntries(bucket, owner, grants);
     std::erase_if(update.metadata,

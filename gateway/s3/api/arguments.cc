@@ -39,14 +39,15 @@ constexpr absl::string_view kHarmlessHeaders[] = {
     "x-amz-user-agent",
     // They pay for, confirm or bypass something that does not apply.
     "x-amz-bypass-governance-retention", "x-amz-mfa", "x-amz-object-annotation-directive",
-    "x-amz-request-payer", "x-amz-transition-default-minimum-object-size",
+    "x-amz-request-payer",
     // They describe a new object. Clients repeat them on every request of an upload.
     "x-amz-acl", "x-amz-checksum-algorithm", "x-amz-checksum-type", "x-amz-grant-", "x-amz-meta-",
     "x-amz-metadata-directive", "x-amz-sdk-checksum-algorithm", "x-amz-storage-class",
     "x-amz-tagging", "x-amz-tagging-directive", "x-amz-website-redirect-location",
     // They belong to responses. Some clients send back the headers of an object that they copy.
     "x-amz-bucket-region", "x-amz-checksum-mode", "x-amz-expiration", "x-amz-id-2",
-    "x-amz-mp-parts-count", "x-amz-request-id", "x-amz-tagging-count", "x-amz-version-id",
+    "x-amz-mp-parts-count", "x-amz-request-id", "x-amz-restore", "x-amz-tagging-count",
+    "x-amz-version-id",
 };
 // clang-format on
 
@@ -56,7 +57,9 @@ constexpr absl::string_view kRestrictingHeaders[] = {"content-range",       "if-
                                                      "if-unmodified-since", "range"};
 
 // Ignored in the query of a write. Reads ignore every unknown parameter, such as "?v=12".
-constexpr absl::string_view kHarmlessQuery[] = {"AWSAccessKeyId", "Expires", "Signature", "x-id"};
+// Bun signs response-content-type into the URLs of uploads.
+constexpr absl::string_view kHarmlessQuery[] = {"AWSAccessKeyId", "Expires", "Signature",
+                                                "response-", "x-id"};
 
 // A listing that ignored another listing's cursor would repeat its first page forever.
 constexpr const Parameter* kCursors[] = {&param::kMarker, &param::kStartAfter,
@@ -174,7 +177,9 @@ absl::StatusOr<Arguments> Arguments::Parse(const Parameters& understood, const R
       }
       RETURN_IF_ERROR(arguments.AddHeader(understood, header, given.value, writes));
     } else if (writes && given.name != subresource &&
-               !absl::c_linear_search(kHarmlessQuery, given.name)) {
+               absl::c_none_of(kHarmlessQuery, [&](absl::string_view pattern) {
+                 return Names(pattern, given.name);
+               })) {
       // An unknown name may be a sub-resource that S3 has gained.
       const bool known =
           given.name == param::kPartNumber.name || given.name == param::kVersionId.name;

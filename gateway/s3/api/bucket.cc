@@ -12,6 +12,7 @@
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/stored_access.h"
 #include "gateway/s3/model/tags.h"
+#include "gateway/s3/model/website.h"
 #include "gateway/s3/model/xml.h"
 
 namespace ballast::s3 {
@@ -31,9 +32,18 @@ absl::StatusOr<std::string> ReadBucketConfiguration(Call& call) {
   return tags.empty() ? "" : TaggingDocument(tags);
 }
 
+// It affects only transitions, which never happen, but OpenTofu waits until it reads the value back.
+void AddTransitionMinimum(Call& call, absl::string_view given) {
+  call.response.AddHeader(param::kTransitionMinimum.name,
+                          given.empty() ? "all_storage_classes_128K" : given);
+}
+
 // A sweep that has read the old rules must delete nothing after the response.
 absl::Status StoreLifecycle(Call& call, const std::string& text, int status) {
-  RETURN_IF_ERROR(StoreSetting(call, &Bucket::lifecycle, text));
+  RETURN_IF_ERROR(call.buckets.Change(call.name.bucket, [&](Bucket& bucket) {
+    bucket.lifecycle = text;
+    bucket.transition_minimum = std::string(call.arguments.Text(param::kTransitionMinimum));
+  }));
   RETURN_IF_ERROR(call.buckets.InvalidateReads());
   return call.response.Send(status);
 }
@@ -56,6 +66,7 @@ absl::Status CreateBucket(Call& call) {
     fresh.versioning = kVersioningEnabled;
     fresh.object_lock = LockEnabledDocument();
   }
+  RETURN_IF_ERROR(AuthorizeBucketSettings(call, fresh));
   fresh.created_unix_ms = NowUnixMs();
   ASSIGN_OR_RETURN(const Bucket bucket, call.buckets.FindOrCreate(fresh));
   if (!IsCallersBucket(call, bucket)) {
@@ -81,6 +92,7 @@ absl::Status DeleteBucket(Call& call) {
 }
 
 absl::Status HeadBucket(Call& call) {
+  RETURN_IF_ERROR(CheckNotDenied(call, "s3:HeadBucket", {call.bucket, ""}));
   call.response.AddHeader("x-amz-bucket-region", call.options.region);
   return call.response.Send(200);
 }
@@ -104,21 +116,41 @@ absl::Status PutBucketCors(Call& call) {
 }
 
 absl::Status DeleteBucketCors(Call& call) {
+  RETURN_IF_ERROR(CheckNotDenied(call, "s3:DeleteBucketCors", {call.bucket, ""}));
   RETURN_IF_ERROR(StoreSetting(call, &Bucket::cors, ""));
   return call.response.Send(204);
 }
 
 absl::Status GetBucketLifecycle(Call& call) {
+  if (!call.bucket.lifecycle.empty()) AddTransitionMinimum(call, call.bucket.transition_minimum);
   return SendSetting(call, &Bucket::lifecycle, kNoSuchLifecycle);
 }
 
 absl::Status PutBucketLifecycle(Call& call) {
   pugi::xml_document document;
   ASSIGN_OR_RETURN(const std::string text, ReadXml(call, document, "LifecycleConfiguration"));
-  RETURN_IF_ERROR(CheckLifecycle(document.document_element()));
+  RETURN_IF_ERROR(CheckLifecycle(document.document_element(), call.bucket.lifecycle));
+  AddTransitionMinimum(call, call.arguments.Text(param::kTransitionMinimum));
   return StoreLifecycle(call, text, 200);
 }
 
 absl::Status DeleteBucketLifecycle(Call& call) { return StoreLifecycle(call, "", 204); }
+
+absl::Status GetBucketWebsite(Call& call) {
+  return SendSetting(call, &Bucket::website, kNoSuchWebsite);
+}
+
+absl::Status PutBucketWebsite(Call& call) {
+  pugi::xml_document document;
+  ASSIGN_OR_RETURN(const std::string text, ReadXml(call, document, "WebsiteConfiguration"));
+  RETURN_IF_ERROR(ParseWebsite(text).status());
+  RETURN_IF_ERROR(StoreSetting(call, &Bucket::website, text));
+  return call.response.Send(200);
+}
+
+absl::Status DeleteBucketWebsite(Call& call) {
+  RETURN_IF_ERROR(StoreSetting(call, &Bucket::website, ""));
+  return call.response.Send(204);
+}
 
 }  // namespace ballast::s3

@@ -22,9 +22,11 @@
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/object_lock.h"
+#include "gateway/s3/model/stored_access.h"
 #include "gateway/s3/model/xml.h"
 
-// Chunk servers copy the bytes. The endpoint reads them only to compute a checksum, or the MD5 of a short copy.
+// Chunk servers copy the bytes. The endpoint reads them only to compute a checksum, or the MD5 of a short copy or
+// of one of the source's parts.
 // If the copy has another data key than its source, the endpoint decrypts and encrypts them instead.
 
 namespace ballast::s3 {
@@ -119,10 +121,21 @@ absl::StatusOr<client::MetadataPairs> HashRange(Call& call, const FoundSource& s
   return digests;
 }
 
+// Copying an object along its parts must give its ETag again, which needs the MD5 of each.
+bool IsPartOf(const v1::ObjectInfo& object, uint64_t offset, uint64_t length) {
+  uint64_t begin = 0;
+  for (const uint64_t size : PartSizesOf(object)) {
+    if (begin == offset && size == length) return true;
+    begin += size;
+  }
+  return false;
+}
+
 // The ETag, first, and the checksums of a copy. Without `kind` it keeps the source's, if they apply.
 absl::StatusOr<client::MetadataPairs> DigestsOfCopy(Call& call, const FoundSource& source,
                                                     const client::ByteRange& range,
-                                                    std::optional<ChecksumKind> kind) {
+                                                    std::optional<ChecksumKind> kind,
+                                                    bool to_part = false) {
   const v1::ObjectInfo& object = source.object;
   const uint64_t length = range.length_bytes.value_or(PlainSizeOf(object));
   const bool whole = length == PlainSizeOf(object);
@@ -138,7 +151,8 @@ absl::StatusOr<client::MetadataPairs> DigestsOfCopy(Call& call, const FoundSourc
     if (known.empty()) return HashRange(call, source, range, kind);
   }
   std::string etag = EtagOf(object);
-  if (!(whole && IsMd5Etag(etag)) && length <= kHashedCopyBytesMax) {
+  if (!(whole && IsMd5Etag(etag)) && (length <= kHashedCopyBytesMax ||
+                                      (to_part && IsPartOf(object, range.offset_bytes, length)))) {
     ASSIGN_OR_RETURN(const auto digests, HashRange(call, source, range, std::nullopt));
     etag = digests.front().second;
   } else if (!whole) {
@@ -184,6 +198,9 @@ absl::StatusOr<v1::ObjectInfo> CopyOntoItself(Call& call, const FoundSource& sou
   v1::ObjectInfo object = source.object;
   RETURN_IF_ERROR(CheckConditions(call.request, object, /*is_read=*/false));
   update.touch = true;
+  // Like any other copy, it has only the owner, grants and class that the request gives it.
+  update.remove_prefixes.insert(update.remove_prefixes.end(),
+                                {kObjectOwnerName, kObjectGrantsName, kStorageClassName});
   update.if_generation_match = object.generation();
   if (call.arguments.Has(param::kIfUnmodifiedSince) ||
       call.arguments.Has(param::kCopyIfUnmodified)) {
@@ -229,7 +246,7 @@ absl::Status CopyStoredBytes(Call& call, const FoundSource& source, const client
   Quotas::Claim claim(call.quotas, call.bucket);
   RETURN_IF_ERROR(claim.GrowTo(range.length_bytes.value_or(source.object.size_bytes())));
   ASSIGN_OR_RETURN(client::MetadataPairs digests,
-                   DigestsOfCopy(call, source, range, target.checksum));
+                   DigestsOfCopy(call, source, range, target.checksum, target.part_number != 0));
   if (target.part_number != 0 && !target.checksum.has_value()) digests.resize(1);
   absl::c_move(digests, std::back_inserter(put.metadata));
   if (source.key.has_value()) {
@@ -288,7 +305,10 @@ absl::StatusOr<client::ByteRange> CopyRange(absl::string_view header, uint64_t s
   if (!range.has_value() ||
       header != absl::StrCat("bytes=", range->offset_bytes, "-",
                              range->offset_bytes + *range->length_bytes - 1)) {
-    return MakeError(kInvalidArgument, "the range must be bytes=FIRST-LAST, within the source");
+    const bool beyond = range.has_value() && range->offset_bytes + *range->length_bytes == size &&
+                        !absl::EndsWith(header, "-") && !absl::StartsWith(header, "bytes=-");
+    return MakeError(beyond ? ErrorCode{kInvalidRange.name, 400} : kInvalidArgument,
+                     "the range must be bytes=FIRST-LAST, within the source");
   }
   return *range;
 }
@@ -308,14 +328,20 @@ absl::Status CopyObject(Call& call) {
   const bool onto_itself = from.key() == call.key() && !locks &&
                            call.bucket.versioning != kVersioningEnabled &&
                            (!from.version_id.has_value() || (unversioned && *from.version_id == 0));
+  ASSIGN_OR_RETURN(const std::optional<RequestedAcl> acl, ParseAclHeaders(call.request));
+  const bool names_acl = acl.has_value();
   // rclone asks for the storage class that the object has.
   if (onto_itself && unversioned && changes.remove_prefixes.empty() && changes.metadata.empty() &&
       !kind.has_value() && !key.has_value() && !call.arguments.Has(param::kSseSourceKey) &&
-      !call.arguments.Has(param::kAcl) && !call.arguments.Has(param::kStorageClass)) {
+      !names_acl && !call.arguments.Has(param::kStorageClass)) {
     return MakeError(kInvalidRequest, "a copy of an object onto itself must change its metadata");
   }
   return AgainIfReplaced(call, [&]() -> absl::Status {
     ASSIGN_OR_RETURN(const FoundSource source, FindSource(call, from));
+    if (call.arguments.Text(param::kTaggingDirective) != "REPLACE") {
+      RETURN_IF_ERROR(
+          AuthorizeCopiedTags(call, {from.bucket, from.name, from.version_id, &source.object}));
+    }
     const bool in_place = onto_itself && KeepsStoredBytes(source, key);
     absl::StatusOr<v1::ObjectInfo> copy;
     if (in_place) copy = CopyOntoItself(call, source, changes, kind);

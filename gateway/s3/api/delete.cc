@@ -13,6 +13,7 @@
 #include "gateway/s3/api/notifications.h"
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/permissions.h"
+#include "gateway/s3/api/purge.h"
 #include "gateway/s3/api/versions.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
@@ -57,8 +58,19 @@ absl::StatusOr<client::Deletion> Prepare(Call& call, absl::string_view key,
   return deletion;
 }
 
+bool ComparesAttributes(const Call& call, const DeleteConditions& conditions) {
+  return ComparesAttributes(call) || (!conditions.etag.empty() && conditions.etag != "*") ||
+         conditions.size.has_value() || conditions.modified.has_value();
+}
+
 absl::Status CheckDeleteConditions(Call& call, const v1::ObjectInfo& object,
+                                   std::optional<uint64_t> version_id,
                                    const DeleteConditions& conditions) {
+  if (ComparesAttributes(call, conditions)) {
+    const absl::string_view key =
+        absl::string_view(object.key()).substr(call.name.bucket.size() + 1);
+    RETURN_IF_ERROR(AuthorizeComparison(call, {call.bucket, key, version_id, &object}));
+  }
   RETURN_IF_ERROR(CheckConditions(call.request, object, /*is_read=*/false));
   if (!conditions.etag.empty() && !NamesEtag(conditions.etag, EtagOf(object)))
     return ConditionFailed("If-Match");
@@ -78,11 +90,13 @@ Deleted DeleteIf(Call& call, client::Deletion deletion, const DeleteConditions& 
   Deleted deleted;
   const absl::Status status = AgainIfReplaced(call, [&]() -> absl::Status {
     const auto object = versions.Stat(deletion.key, deletion.version_id);
-    if (client::DeleteMarkerOf(object.status()).has_value()) {
+    const bool if_exists =
+        !deletion.version_id.has_value() && !ComparesAttributes(call, conditions);
+    if (client::DeleteMarkerOf(object.status()).has_value() && !if_exists) {
       return MakeError(kPreconditionFailed, "a delete marker satisfies no condition");
     }
     RETURN_IF_ERROR(object.status());
-    RETURN_IF_ERROR(CheckDeleteConditions(call, *object, conditions));
+    RETURN_IF_ERROR(CheckDeleteConditions(call, *object, deletion.version_id, conditions));
     Pin{object->generation(), object->modified_unix_ms()}.ApplyTo(deletion);
     deleted = versions.Delete(deletion, GuardOf(call));
     return deleted.status();
@@ -140,6 +154,13 @@ void DeleteAll(Call& call, std::vector<Deletion>& deletions) {
 absl::Status DeleteObject(Call& call) {
   const DeleteConditions conditions{"", call.arguments.Number(param::kIfMatchSize),
                                     call.arguments.Date(param::kIfMatchModified)};
+  if (call.arguments.Text(param::kForceDelete) == "true") {
+    const bool restricted = !conditions.empty() || HasWriteConditions(call) ||
+                            call.version_id().has_value() ||
+                            call.arguments.Has(param::kImportedTime);
+    return restricted ? MakeError(kInvalidRequest, "a purge takes no version, condition or time")
+                      : PurgePrefix(call);
+  }
   ASSIGN_OR_RETURN(client::Deletion deletion, Prepare(call, call.name.key, call.version_id()));
   ASSIGN_OR_RETURN(deletion.new_version, NewVersionOf(call, call.name.key));
   AddEventOrigin(call, deletion.new_version);

@@ -125,6 +125,11 @@ class ObjectResponse {
     const bool checksums =
         absl::EqualsIgnoreCase(call_.arguments.Text(param::kChecksumMode), "ENABLED");
     DescribeObject(object_, checksums && !range_.has_value(), overridden, response);
+    const ObjectTarget target{call_.bucket, call_.name.key, call_.version_id(), &object_};
+    if (!MetadataOf(object_, kTaggingName).empty() &&
+        !Authorize(call_, "s3:GetObjectTagging", target).ok()) {
+      response.RemoveHeader("x-amz-tagging-count");
+    }
     DescribeVersion(call_, object_);
     DescribeEncryption(call_, MetadataOf(object_, kEncryptionName));
     AddExpiration(call_, call_.name.key, object_);
@@ -218,6 +223,8 @@ absl::Status GetObjectAttributes(Call& call) {
                                                     absl::StrJoin(known, ", ")));
   }
   ASSIGN_OR_RETURN(v1::ObjectInfo object, StatTarget(call));
+  RETURN_IF_ERROR(CheckNotDenied(call, "s3:GetObjectAttributes",
+                                 {call.bucket, call.name.key, call.version_id(), &object}));
   RETURN_IF_ERROR(AdmitRead(call, object, KeyUse::kMetadata).status());
   pugi::xml_document document;
   pugi::xml_node root = AddRoot(document, "GetObjectAttributesResponse");
@@ -227,7 +234,7 @@ absl::Status GetObjectAttributes(Call& call) {
     AddChecksums(root.append_child("Checksum"), ChecksumsOf(object), type);
   }
   if (wanted.contains("ObjectParts")) AddObjectParts(call, object, root);
-  if (wanted.contains("StorageClass")) AddText(root, "StorageClass", "STANDARD");
+  if (wanted.contains("StorageClass")) AddText(root, "StorageClass", StorageClassOf(object));
   if (wanted.contains("ObjectSize")) AddNumber(root, "ObjectSize", PlainSizeOf(object));
   call.response.AddHeader("Last-Modified", HttpDate(object.modified_unix_ms()));
   AddVersionId(call, object.version_id());

@@ -53,6 +53,9 @@ absl::Status DeleteBucketCors(Call& call);
 absl::Status GetBucketLifecycle(Call& call);
 absl::Status PutBucketLifecycle(Call& call);
 absl::Status DeleteBucketLifecycle(Call& call);
+absl::Status GetBucketWebsite(Call& call);
+absl::Status PutBucketWebsite(Call& call);
+absl::Status DeleteBucketWebsite(Call& call);
 
 // tagging.cc
 absl::Status GetObjectTagging(Call& call);

@@ -90,6 +90,9 @@ class ObjectListing : public Listing {
 
   // Reads the page and returns the root of its document.
   absl::StatusOr<pugi::xml_node> Read(absl::string_view marker, const char* root_name) {
+    if (call_.arguments.Text(param::kAllowUnordered) == "true" && !delimiter().empty()) {
+      return MakeError(kInvalidArgument, "allow-unordered cannot be combined with a delimiter");
+    }
     if (!IsEmpty()) {
       const client::ListOptions list{.prefix = prefix(),
                                      .start_after = KeyOfMarker(marker),
@@ -130,7 +133,7 @@ class ObjectListing : public Listing {
       AddText(one, "ETag", Quoted(EtagOf(object)));
       AddChecksumKinds(one, object);
       AddNumber(one, "Size", PlainSizeOf(object));
-      AddText(one, "StorageClass", "STANDARD");
+      AddText(one, "StorageClass", StorageClassOf(object));
     }
     for (const v1::ObjectInfo& object : page_.objects) {
       if (object.is_folder()) AddCommonPrefix(root, object.key());

@@ -72,6 +72,8 @@ absl::StatusOr<client::MetadataPairs> NewObjectMetadata(Call& call) {
   Request request;
   request.headers = headers;
   ASSIGN_OR_RETURN(client::MetadataPairs metadata, MetadataOf(request));
+  if (const absl::string_view name = call.arguments.Text(param::kStorageClass); name != "STANDARD")
+    SetEntry(metadata, kStorageClassName, name);
   RETURN_IF_ERROR(AddObjectAccess(call, metadata));
   return metadata;
 }
@@ -167,6 +169,15 @@ bool HasWriteConditions(const Call& call) {
          given.Has(param::kIfModifiedSince) || given.Has(param::kIfUnmodifiedSince);
 }
 
+bool ComparesAttributes(const Call& call) {
+  const Arguments& given = call.arguments;
+  const auto names_etag = [&](const Parameter& condition) {
+    return given.Has(condition) && given.Text(condition) != "*";
+  };
+  return names_etag(param::kIfMatch) || names_etag(param::kIfNoneMatch) ||
+         given.Has(param::kIfModifiedSince) || given.Has(param::kIfUnmodifiedSince);
+}
+
 absl::StatusOr<Pin> CheckWriteConditions(Call& call) {
   if (!HasWriteConditions(call)) return Pin{};
   const auto object = call.client.Stat(call.key());
@@ -175,6 +186,9 @@ absl::StatusOr<Pin> CheckWriteConditions(Call& call) {
     return Pin{0, std::nullopt};
   }
   RETURN_IF_ERROR(object.status());
+  if (ComparesAttributes(call))
+    RETURN_IF_ERROR(
+        AuthorizeComparison(call, {call.bucket, call.name.key, std::nullopt, &*object}));
   RETURN_IF_ERROR(CheckConditions(call.request, *object, /*is_read=*/false));
   // The ETag is fixed within a generation; the date is not.
   const bool by_date = call.arguments.Has(param::kIfUnmodifiedSince);

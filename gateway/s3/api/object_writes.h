@@ -81,6 +81,8 @@ struct Pin {
 };
 // Whether the request has If-Match or one of its kin.
 bool HasWriteConditions(const Call& call);
+// Whether they depend on more than the existence of the object.
+bool ComparesAttributes(const Call& call);
 // Evaluates them on the object as it is now. PreconditionFailed; NoSuchKey for If-Match.
 absl::StatusOr<Pin> CheckWriteConditions(Call& call);
 // The status of a write that cannot be repeated. If its Pin no longer held: the condition that fails now, or

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -20,6 +21,9 @@ struct EndpointOptions {
   std::string access_log = "";           // a path; "-": standard output; empty: none
   std::string audit_log = "";
   bool request_metrics = true;
+  std::vector<std::string> website_domains =
+      {};  // BUCKET.DOMAIN serves the bucket's website; lower case
+  std::optional<ServerOptions> website_http = std::nullopt;  // of a port that serves only websites
 };
 
 }  // namespace ballast::s3

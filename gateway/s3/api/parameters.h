@@ -92,6 +92,12 @@ inline constexpr Parameter kImportedTime{"x-amz-ballast-modified-ms", kHeader, k
 // Stored with an imported version: its time and ETag in the source.
 inline constexpr Parameter kImportOrigin{"x-amz-ballast-origin", kHeader};
 
+// MinIO's.
+inline constexpr Parameter kForceDelete{"x-minio-force-delete", kHeader, kChoice, "true false"};
+inline constexpr Parameter kExtract{"x-minio-extract", kHeader, kChoice, "false", kNotImplemented};
+inline constexpr Parameter kSnowball{"x-amz-meta-snowball-auto-extract", kHeader, kChoice, "false",
+                                     kNotImplemented};
+
 // No test event is sent in either case, and the webhook must exist in both.
 inline constexpr Parameter kSkipDestinationValidation{"x-amz-skip-destination-validation", kHeader,
                                                       kChoice, "true false"};
@@ -139,6 +145,8 @@ inline constexpr Parameter kListType{"list-type", kQuery, kChoice, "1 2"};
 inline constexpr Parameter kPrefix{"prefix", kQuery};
 inline constexpr Parameter kDelimiter{"delimiter", kQuery};
 inline constexpr Parameter kEncodingType{"encoding-type", kQuery, kChoice, "url"};
+// Ceph's. The order of keys is as good as any other.
+inline constexpr Parameter kAllowUnordered{"allow-unordered", kQuery, kChoice, "true false"};
 inline constexpr Parameter kFetchOwner{"fetch-owner", kQuery, kChoice, "true false"};
 inline constexpr Parameter kMaxKeys{"max-keys", kQuery, kNumber};
 inline constexpr Parameter kMaxUploads{"max-uploads", kQuery, kNumber};
@@ -156,6 +164,9 @@ inline constexpr Parameter kBucketNamespace{"x-amz-bucket-namespace", kHeader, k
                                             kNotImplemented};
 inline constexpr Parameter kOwnership{"x-amz-object-ownership", kHeader, kChoice,
                                       "BucketOwnerEnforced BucketOwnerPreferred ObjectWriter"};
+inline constexpr Parameter kTransitionMinimum{"x-amz-transition-default-minimum-object-size",
+                                              kHeader, kChoice,
+                                              "all_storage_classes_128K varies_by_storage_class"};
 inline constexpr Parameter kRemoveSelfAccess{"x-amz-confirm-remove-self-bucket-access", kHeader,
                                              kChoice, "true false"};
 

@@ -43,16 +43,28 @@ iam::AccessRequest Question(const Call& call, const iam::Action& action,
   return request;
 }
 
-absl::Status Check(const Call& call, const iam::Action& action, const ObjectTarget& target,
-                   const Tags& new_tags = {}) {
+iam::Decision Decide(const Call& call, const iam::Action& action, const ObjectTarget& target,
+                     const Tags& new_tags = {}, bool as_writer = false) {
   iam::AccessRequest request = Question(call, action, target);
   AddRequestTags(new_tags, request.context);
+  request.creates_object = as_writer;
   iam::ObjectAccess object;
   if (target.object != nullptr && iam::DependsOnObject(call.principal, action, request.access)) {
     object = AccessOf(request.access, *target.object);
     request.object = &object;
   }
-  return DenialOf(call.principal, iam::Evaluate(std::move(request)));
+  return iam::Evaluate(std::move(request));
+}
+
+absl::Status Check(const Call& call, const iam::Action& action, const ObjectTarget& target,
+                   const Tags& new_tags = {}) {
+  return DenialOf(call.principal, Decide(call, action, target, new_tags));
+}
+
+absl::Status CheckMayList(const Call& call, const ObjectTarget& target) {
+  iam::AccessRequest list = Question(call, *iam::FindAction("s3:ListBucket"), target);
+  list.context["s3:prefix"] = {std::string(target.key)};
+  return DenialOf(call.principal, iam::Evaluate(std::move(list)));
 }
 
 // For an error about an object on which the action has not been checked. Only those who may list a key
@@ -62,27 +74,13 @@ absl::Status CheckMayLearn(const Call& call, const iam::Action& action, const Ob
   const iam::Decision decision = iam::Evaluate(Question(call, action, target));
   if (decision.forbidden() || (decision.allowed && !missing))
     return DenialOf(call.principal, decision);
-  iam::AccessRequest list = Question(call, *iam::FindAction("s3:ListBucket"), target);
-  list.context["s3:prefix"] = {std::string(target.key)};
-  return DenialOf(call.principal, iam::Evaluate(std::move(list)));
+  return CheckMayList(call, target);
 }
 
-// For the ACL or the tags of a new object.
-absl::Status CheckSetting(const Call& call, absl::string_view action, absl::string_view owner) {
-  iam::AccessRequest request =
-      Question(call, *iam::FindAction(action), {call.bucket, RequestedKey(call)});
-  iam::ObjectAccess object;
-  object.owner = std::string(owner);
-  request.object = &object;
-  request.creates_object = true;
-  return DenialOf(call.principal, iam::Evaluate(std::move(request)));
-}
-
-// Such a copy updates the object's entries, so defaults must replace them explicitly.
-bool CopiesOntoItself(const Call& call) {
-  std::optional<uint64_t> version_id;
-  const auto source = ParseCopySource(call.arguments.Text(param::kCopySource), &version_id);
-  return source.ok() && source->bucket == call.name.bucket && source->key == call.name.key;
+// For the ACL or the tags of a new object. `inherited` are tags that the request does not name.
+absl::Status CheckSetting(const Call& call, absl::string_view action, const Tags& inherited = {}) {
+  return DenialOf(call.principal, Decide(call, *iam::FindAction(action),
+                                         {call.bucket, RequestedKey(call)}, inherited, true));
 }
 
 absl::Status AddRequestedAcl(Call& call, const RequestedAcl& acl, client::MetadataPairs& metadata) {
@@ -98,13 +96,12 @@ absl::Status AddRequestedAcl(Call& call, const RequestedAcl& acl, client::Metada
   ASSIGN_OR_RETURN(const iam::Grants grants, call.rights.Resolve(acl, owner, bucket.owner));
   RETURN_IF_ERROR(CheckPublicGrants(bucket, grants));
   if (iam::GrantsToOthers(grants, owner, bucket.owner))
-    RETURN_IF_ERROR(CheckSetting(call, "s3:PutObjectAcl", owner));
+    RETURN_IF_ERROR(CheckSetting(call, "s3:PutObjectAcl"));
   client::MetadataPairs entries = GrantEntries(bucket, owner, grants);
   const bool has_grants = entries.front().second != kDefaultAccess;
   entries.emplace_back(kObjectOwnerName, owner == bucket.owner ? kDefaultAccess : owner);
-  const bool replaces = CopiesOntoItself(call);
   for (const auto& [name, value] : entries) {
-    if (replaces || value != kDefaultAccess) SetEntry(metadata, name, value);
+    if (value != kDefaultAccess) SetEntry(metadata, name, value);
   }
   size_t bytes = 0;
   for (const auto& [name, value] : metadata) bytes += name.size() + value.size();
@@ -140,6 +137,21 @@ absl::Status Authorize(Call& call, absl::string_view name, const ObjectTarget& t
   RETURN_IF_ERROR(object.status());
   return Check(call, *action,
                {target.bucket, target.key, target.version_id, &*object, target.lock});
+}
+
+absl::Status CheckNotDenied(const Call& call, absl::string_view action,
+                            const ObjectTarget& target) {
+  if (!iam::InvolvesPolicy(call.principal, SettingsOf(target.bucket))) return absl::OkStatus();
+  const iam::Decision decision =
+      Decide(call, *iam::FindAction(action, target.version_id.has_value()), target);
+  return decision.statement != nullptr && !decision.statement->allows
+             ? DenialOf(call.principal, decision)
+             : absl::OkStatus();
+}
+
+absl::Status AuthorizeComparison(Call& call, const ObjectTarget& target) {
+  absl::Status reads = Authorize(call, "s3:GetObject", target);
+  return reads.ok() || CheckMayList(call, target).ok() ? absl::OkStatus() : reads;
 }
 
 absl::Status AuthorizeRead(Call& call, const v1::ObjectInfo& object) {
@@ -180,11 +192,49 @@ absl::Status AddObjectAccess(Call& call, client::MetadataPairs& metadata) {
   const absl::string_view owner = iam::OwnerOfNewObject(call.principal, bucket, false);
   if ((call.arguments.Has(param::kTagging) || call.arguments.Has(param::kFormTagging)) &&
       !RequestedTags(call).empty()) {
-    RETURN_IF_ERROR(CheckSetting(call, "s3:PutObjectTagging", owner));
+    RETURN_IF_ERROR(CheckSetting(call, "s3:PutObjectTagging"));
   }
   ASSIGN_OR_RETURN(const std::optional<RequestedAcl> acl, ParseAclHeaders(call.request));
   if (acl.has_value()) return AddRequestedAcl(call, *acl, metadata);
   if (owner != bucket.owner) SetEntry(metadata, kObjectOwnerName, owner);
+  return absl::OkStatus();
+}
+
+absl::Status AuthorizeCopiedTags(Call& call, const ObjectTarget& source) {
+  const Tags tags = DecodeTags(MetadataOf(*source.object, kTaggingName));
+  if (tags.empty()) return absl::OkStatus();
+  RETURN_IF_ERROR(Authorize(call, "s3:GetObjectTagging", source));
+  RETURN_IF_ERROR(CheckSetting(call, "s3:PutObjectTagging", tags));
+  return Check(call, call.action, {call.bucket, call.name.key}, tags);
+}
+
+absl::Status AuthorizeSharing(const Call& call, const v1::ObjectInfo& object) {
+  if (call.principal.account != OwnerOf(*call.bucket.access, object)) return absl::OkStatus();
+  const ObjectTarget target{call.bucket, call.name.key, call.version_id(), &object};
+  return DenialOf(call.principal, Decide(call, call.action, target, {}, /*as_writer=*/true));
+}
+
+absl::Status AuthorizeBucketSettings(Call& call, Bucket fresh) {
+  fresh.access = std::make_shared<iam::BucketAccess>(ParseAccess(fresh));
+  const std::pair<bool, absl::string_view> settings[] = {
+      {iam::GrantsToOthers(fresh.access->grants, fresh.access->owner), "s3:PutBucketAcl"},
+      {!fresh.ownership.empty(), "s3:PutBucketOwnershipControls"},
+      {!fresh.tagging.empty(), "s3:PutBucketTagging"},
+      {!fresh.versioning.empty(), "s3:PutBucketVersioning"},
+      {!fresh.object_lock.empty(), "s3:PutBucketObjectLockConfiguration"}};
+  for (const auto& [given, action] : settings) {
+    if (given) RETURN_IF_ERROR(Authorize(call, action, {fresh, ""}));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status AuthorizeSessionTags(const Call& call, const Tags& tags) {
+  for (const absl::string_view action : {"sts:AssumeRole", "sts:TagSession"}) {
+    iam::AccessRequest request = Question(call, *iam::FindAction(action), {call.bucket, ""});
+    iam::AddTagKeys(iam::kSessionTagPrefix, tags, request.context);
+    for (const auto& [name, value] : tags) request.context["aws:tagkeys"].push_back(name);
+    RETURN_IF_ERROR(DenialOf(call.principal, iam::Evaluate(std::move(request))));
+  }
   return absl::OkStatus();
 }
 

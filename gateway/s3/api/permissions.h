@@ -27,6 +27,13 @@ struct ObjectTarget {
 // ask again with the object before using it.
 absl::Status Authorize(Call& call, absl::string_view action, const ObjectTarget& target);
 
+// AccessDenied only if a Deny matches, for an action that Amazon or MinIO require and Ballast does not.
+absl::Status CheckNotDenied(const Call& call, absl::string_view action, const ObjectTarget& target);
+
+// For a condition of a write on the ETag, size or date of the object, whose outcome reveals them. The caller
+// must be allowed to read or list the object.
+absl::Status AuthorizeComparison(Call& call, const ObjectTarget& target);
+
 // Checks the operation's action on the stored object, with the tags that the request would give it.
 // The handler of an action with Scope::kObject must call this before it reveals or changes anything.
 absl::Status AuthorizeRead(Call& call, const v1::ObjectInfo& object);
@@ -35,6 +42,14 @@ absl::Status AuthorizeChange(Call& call, const v1::ObjectInfo& object, const Tag
 // Adds the entries that record the owner and the ACL of a new object, and checks that the caller may
 // set its ACL and tags.
 absl::Status AddObjectAccess(Call& call, client::MetadataPairs& metadata);
+
+// The same for the tags that a copy takes from its source, which the caller must also be allowed to read.
+absl::Status AuthorizeCopiedTags(Call& call, const ObjectTarget& source);
+// For an ACL that opens a stored object to third parties. Its owner needs the same right as for an upload.
+absl::Status AuthorizeSharing(const Call& call, const v1::ObjectInfo& object);
+// Checks that the caller may change each setting that a new bucket is created with.
+absl::Status AuthorizeBucketSettings(Call& call, Bucket fresh);
+absl::Status AuthorizeSessionTags(const Call& call, const Tags& tags);
 
 // AccessDenied if the bucket blocks public ACLs and these grants are one.
 absl::Status CheckPublicGrants(const iam::BucketAccess& bucket, const iam::Grants& grants);

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/api/request_context.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/strip.h"
+#include "common/base/ip_network.h"
 #include "gateway/s3/api/versions.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/object_lock.h"
@@ -19,6 +19,7 @@ void AddConnectionKeys(const Request& request, iam::Context& context) {
   if (const absl::string_view address = SourceAddressOf(request); !address.empty())
     context["aws:sourceip"] = {std::string(address)};
   context["aws:securetransport"] = {request.over_tls ? "true" : "false"};
+  if (!request.tls_version.empty()) context["s3:tlsversion"] = {std::string(request.tls_version)};
   for (const auto& [key, header] :
        {std::pair("aws:referer", "referer"), std::pair("aws:useragent", "user-agent")}) {
     if (const auto value = request.Find(header)) context[key] = {std::string(*value)};
@@ -32,6 +33,9 @@ void AddSignatureKeys(const Call& call, iam::Context& context) {
                             : in_header          ? "REST-HEADER"
                                                  : "REST-QUERY-STRING"};
   context["s3:signatureversion"] = {call.caller.signature_v2 ? "AWS" : "AWS4-HMAC-SHA256"};
+  const int64_t age_ms =
+      static_cast<int64_t>(call.begun_unix_ms) - absl::ToUnixMillis(call.caller.signed_at);
+  context["s3:signatureage"] = {absl::StrCat(std::max<int64_t>(age_ms, 0))};
   const absl::string_view hash = call.received.Get(param::kContentSha256.name);
   context["s3:x-amz-content-sha256"] = {call.caller.chunks.has_value() ? std::string(hash)
                                                                        : "UNSIGNED-PAYLOAD"};
@@ -39,12 +43,7 @@ void AddSignatureKeys(const Call& call, iam::Context& context) {
 
 }  // namespace
 
-absl::string_view SourceAddressOf(const Request& request) {
-  absl::string_view address = request.peer.substr(0, request.peer.rfind(':'));
-  address = absl::StripSuffix(absl::StripPrefix(address, "["), "]");
-  if (absl::StrContains(address, '.')) absl::ConsumePrefix(&address, "::ffff:");
-  return address.substr(0, address.find('%'));
-}
+absl::string_view SourceAddressOf(const Request& request) { return AddressOfPeer(request.peer); }
 
 iam::Context ContextOf(const Call& call) {
   iam::Context context;
@@ -99,10 +98,8 @@ void AddLockKeys(const v1::ObjectLock& lock, uint64_t now_unix_ms, iam::Context&
 }
 
 void AddRequestTags(const Tags& tags, iam::Context& context) {
-  for (const auto& [name, value] : tags) {
-    context[iam::kRequestTagPrefix + name] = {value};
-    context["s3:requestobjecttagkeys"].push_back(name);
-  }
+  iam::AddTagKeys(iam::kRequestTagPrefix, tags, context);
+  for (const auto& [name, value] : tags) context["s3:requestobjecttagkeys"].push_back(name);
 }
 
 }  // namespace ballast::s3

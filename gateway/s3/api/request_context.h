@@ -7,11 +7,11 @@
 
 namespace ballast::s3 {
 
-// The condition keys that a request supplies. The address and TLS are those of the connection, whatever
-// headers claim. The keys of the principal and the stored object are the evaluator's.
+// The condition keys that a request supplies. The address and TLS are those of the connection, or what a
+// trusted proxy says. The keys of the principal and the stored object are the evaluator's.
 iam::Context ContextOf(const Call& call);
 
-// The address of the connection's peer, without port or zone.
+// The address of the request's peer, without port or zone.
 absl::string_view SourceAddressOf(const Request& request);
 
 // The tags that the request gives to a new object; none if they are invalid, which its handler reports.

@@ -13,6 +13,7 @@
 #include "common/env/clock.h"
 #include "common/security/crypto.h"
 #include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/tags.h"
 
 namespace ballast::s3 {
 namespace {
@@ -66,6 +67,8 @@ absl::StatusOr<iam::Principal> Rights::Identify(absl::string_view id, absl::stri
     return MakeError(kExpiredToken, "the session has expired");
   ASSIGN_OR_RETURN(iam::Principal principal, IdentifyKey(std::move(opened->parent), now));
   principal.in_session = true;
+  principal.session_id = opened->session.id;
+  principal.session_tags = DecodeTags(opened->session.tags);
   principal.session_policy = SessionPolicy(opened->session.policy);
   return principal;
 }

@@ -1,14 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/api/sts.h"
 
+#include <set>
+
 #include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
+#include "gateway/s3/api/permissions.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/model/tags.h"
 #include "gateway/s3/model/xml.h"
+#include "gateway/s3/policy/principal_names.h"
 
 namespace ballast::s3 {
 namespace {
@@ -19,6 +25,8 @@ constexpr ErrorCode kMalformedSessionPolicy{"MalformedPolicyDocument", 400};
 constexpr ErrorCode kSessionPolicyTooLarge{"PackedPolicyTooLarge", 400};
 
 constexpr size_t kSessionPolicyBytesMax = 2048;
+constexpr size_t kSessionTagsBytesMax = 2048;
+constexpr size_t kSessionTagsMax = 50;
 constexpr uint64_t kSessionSecondsMin = 900;
 constexpr uint64_t kSessionSecondsDefault = 3600;
 constexpr uint64_t kSessionSecondsMax = 7 * 24 * 3600;
@@ -34,11 +42,39 @@ pugi::xml_node AddStsRoot(pugi::xml_document& document, const char* name) {
   return root;
 }
 
-absl::Status CheckStsParameters(const Query& given) {
+std::string TagParameter(size_t number, absl::string_view part) {
+  return absl::StrCat("Tags.member.", number, ".", part);
+}
+
+absl::StatusOr<Tags> ParseSessionTags(const Query& given) {
+  Tags tags;
+  std::set<std::string> names;
+  for (size_t number = 1; given.Has(TagParameter(number, "Key")); ++number) {
+    const absl::string_view name = given.Get(TagParameter(number, "Key"));
+    if (name.empty() || !names.insert(absl::AsciiStrToLower(name)).second)
+      return MakeError(kInvalidParameter, "each tag needs a key of its own, whatever the case");
+    tags.emplace(name, given.Get(TagParameter(number, "Value")));
+    if (tags.size() > kSessionTagsMax || EncodeTags(tags).size() > kSessionTagsBytesMax)
+      return MakeError(kSessionPolicyTooLarge,
+                       "a session has at most 50 tags of 2048 bytes in all");
+  }
+  return tags;
+}
+
+// No session can start another, so transitive tags are like any other.
+bool IsStsParameter(absl::string_view name, size_t tag_count) {
+  for (size_t number = 1; number <= tag_count; ++number) {
+    if (name == TagParameter(number, "Key") || name == TagParameter(number, "Value")) return true;
+  }
+  return absl::c_linear_search(kStsParameters, name) || name == "Tags" ||
+         absl::StartsWith(name, "TransitiveTagKeys");
+}
+
+absl::Status CheckStsParameters(const Query& given, size_t tag_count) {
   if (given.Get("Action") != "AssumeRole")
-    return MakeError(kInvalidAction, "the only supported action is AssumeRole");
+    return MakeError(kInvalidAction, "the supported actions are AssumeRole and GetCallerIdentity");
   for (const QueryParameter& parameter : given.parameters()) {
-    if (!absl::c_linear_search(kStsParameters, parameter.name))
+    if (!IsStsParameter(parameter.name, tag_count))
       return MakeError(kInvalidParameter, absl::StrCat("'", parameter.name, "' is not supported"));
     if (parameter.value != given.Get(parameter.name))
       return MakeError(kInvalidParameter, absl::StrCat(parameter.name, " is given twice"));
@@ -63,7 +99,9 @@ absl::Status AssumeRole(Call& call) {
     return MakeError(kAccessDenied, "access denied: a session cannot start another session");
   if (call.sts_parameters == nullptr) return absl::InternalError("the form was not read");
   const Query& given = *call.sts_parameters;
-  RETURN_IF_ERROR(CheckStsParameters(given));
+  ASSIGN_OR_RETURN(const Tags tags, ParseSessionTags(given));
+  RETURN_IF_ERROR(CheckStsParameters(given, tags.size()));
+  if (!tags.empty()) RETURN_IF_ERROR(AuthorizeSessionTags(call, tags));
   uint64_t seconds = kSessionSecondsDefault;
   if (given.Has("DurationSeconds") &&
       (!absl::SimpleAtoi(given.Get("DurationSeconds"), &seconds) || seconds < kSessionSecondsMin ||
@@ -71,7 +109,7 @@ absl::Status AssumeRole(Call& call) {
     return MakeError(kInvalidParameter, "DurationSeconds must be 900 to 604800");
   }
   Session session{"", call.caller.access_key_id, (call.begun_unix_ms / 1000 + seconds) * 1000,
-                  std::string(given.Get("Policy"))};
+                  std::string(given.Get("Policy")), EncodeTags(tags)};
   ASSIGN_OR_RETURN(const SessionCredentials issued, call.rights.StartSession(session));
   pugi::xml_document document;
   pugi::xml_node result =
@@ -83,9 +121,24 @@ absl::Status AssumeRole(Call& call) {
   AddText(credentials, "Expiration", XmlDate(session.expires_unix_ms));
   const pugi::xml_node user = result.append_child("AssumedRoleUser");
   const std::string& account = call.principal.account;
-  AddText(user, "Arn", absl::StrCat("arn:aws:sts:::assumed-role/", account, "/", session.id));
+  AddText(user, "Arn", iam::ArnOfSession(account, session.id));
   AddText(user, "AssumedRoleId", absl::StrCat(account, ":", session.id));
   return SendXml(call, ToText(document));
+}
+
+absl::Status GetCallerIdentity(const iam::Principal& principal, Response& response) {
+  const std::string& account = principal.account;
+  pugi::xml_document document;
+  const pugi::xml_node result =
+      AddStsRoot(document, "GetCallerIdentityResponse").append_child("GetCallerIdentityResult");
+  AddText(result, "Arn",
+          principal.in_session ? iam::ArnOfSession(account, principal.session_id)
+                               : iam::ArnOfAccount(account));
+  AddText(result, "UserId",
+          principal.in_session ? absl::StrCat(account, ":", principal.session_id) : account);
+  AddText(result, "Account", account);
+  response.AddHeader("Content-Type", "application/xml");
+  return response.Send(200, ToText(document));
 }
 
 std::string StsErrorDocument(const S3Error& error, absl::string_view message,

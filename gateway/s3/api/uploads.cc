@@ -41,7 +41,7 @@ void DescribeUpload(const Call& call, const v1::UploadInfo& upload, pugi::xml_no
   const absl::string_view owner = OwnerOf(*call.bucket.access, upload);
   AddOwner(call, node, owner, "Initiator");
   AddOwner(call, node, owner);
-  AddText(node, "StorageClass", "STANDARD");
+  AddText(node, "StorageClass", StorageClassOf(upload));
 }
 
 absl::StatusOr<v1::UploadInfo> FindUpload(Call& call) {

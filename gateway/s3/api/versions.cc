@@ -26,7 +26,10 @@ absl::Status ExplainMissing(Call& call, const absl::Status& status) {
     call.response.AddHeader("x-amz-delete-marker", "true");
     call.response.AddHeader(kVersionIdHeader, VersionIdText(*marker));
   }
-  if (!call.version_id().has_value()) return status;
+  if (!call.version_id().has_value()) {
+    if (!marker.has_value()) call.response.AddHeader("x-amz-delete-marker", "false");
+    return status;
+  }
   if (marker.has_value()) {
     call.response.AddHeader("Allow", "DELETE");
     return MakeError(kMethodNotAllowed, "the version is a delete marker");

@@ -27,6 +27,11 @@ absl::string_view ValueOf(absl::Span<const FormField> fields, absl::string_view 
   return "";
 }
 
+absl::Status V2Disabled() {
+  return MakeError(kAccessDenied,
+                   "signature version 2 is disabled; use version 4, or start with --allow-v2");
+}
+
 constexpr absl::string_view kTokenName = "x-amz-security-token";
 
 std::string TokenOf(const Request& request, const Query& query) {
@@ -73,8 +78,12 @@ absl::StatusOr<Caller> Authenticator::Authenticate(const Request& request, absl:
     std::string token = TokenOf(request, query);
     ASSIGN_OR_RETURN(const std::string key, SigningKey(claimed.credential, token));
     RETURN_IF_ERROR(VerifyV4(request, claimed, key));
-    return Caller{claimed.credential.access_key_id, claimed.credential.region, std::nullopt,
-                  std::move(token)};
+    return Caller{claimed.credential.access_key_id,
+                  claimed.credential.region,
+                  std::nullopt,
+                  std::move(token),
+                  false,
+                  claimed.signed_at};
   }
   if (absl::StrContains(request.target, "AWSAccessKeyId=")) {
     ASSIGN_OR_RETURN(const Query query, ParseQuery(SplitTarget(request.target).query));
@@ -104,16 +113,18 @@ absl::StatusOr<Caller> Authenticator::AuthenticateV4(const Request& request,
   ASSIGN_OR_RETURN(std::string key, SigningKey(claimed.credential, token));
   RETURN_IF_ERROR(VerifyV4(request, claimed, key));
   return Caller{
-      claimed.credential.access_key_id, claimed.credential.region,
+      claimed.credential.access_key_id,
+      claimed.credential.region,
       ChunkSigning{std::move(key), claimed.time, claimed.credential.Scope(), claimed.signature},
-      std::string(token)};
+      std::string(token),
+      false,
+      claimed.signed_at};
 }
 
 absl::StatusOr<Caller> Authenticator::AuthenticateV2(const Request& request,
                                                      const SignatureV2& claimed, absl::Time now) {
   if (!options_.allow_v2) {
-    return MakeError(kAccessDenied,
-                     "signature version 2 is disabled; use version 4, or start with --allow-v2");
+    return V2Disabled();
   }
   if (!claimed.presigned) {
     RETURN_IF_ERROR(CheckSkew(claimed.time, now));
@@ -124,7 +135,8 @@ absl::StatusOr<Caller> Authenticator::AuthenticateV2(const Request& request,
   std::string token = TokenOf(request, query);
   ASSIGN_OR_RETURN(const std::string secret, Secret(claimed.access_key_id, token));
   RETURN_IF_ERROR(VerifyV2(request, query, options_.domains, claimed, secret));
-  return Caller{claimed.access_key_id, "", std::nullopt, std::move(token), true};
+  return Caller{claimed.access_key_id, "",   std::nullopt,
+                std::move(token),      true, claimed.presigned ? absl::UnixEpoch() : claimed.time};
 }
 
 absl::StatusOr<FormCaller> Authenticator::AuthenticateForm(absl::Span<const FormField> fields,
@@ -144,12 +156,17 @@ absl::StatusOr<FormCaller> Authenticator::AuthenticateForm(absl::Span<const Form
       return MakeError(kSignatureDoesNotMatch, "the policy was not signed with this key's secret");
     }
     caller.caller = {credential.access_key_id, credential.region, std::nullopt, token};
+    if (absl::Time time;
+        absl::ParseTime("%E4Y%m%dT%H%M%SZ", ValueOf(fields, "x-amz-date"), &time, nullptr) &&
+        time <= now + options_.skew_max) {
+      caller.caller.signed_at = time;
+    }
   } else {
     if (ValueOf(fields, "signature").empty()) {
       return MakeError(kInvalidArgument, "the form has a policy but no signature");
     }
     if (!options_.allow_v2) {
-      return MakeError(kAccessDenied, "the policy has no signature of version 4");
+      return V2Disabled();
     }
     const std::string access_key_id(ValueOf(fields, "awsaccesskeyid"));
     ASSIGN_OR_RETURN(const std::string secret, Secret(access_key_id, token));

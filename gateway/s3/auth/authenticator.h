@@ -37,6 +37,7 @@ struct Caller {
   std::optional<ChunkSigning> chunks;
   std::string session_token = "";  // as sent; it counts only with the id of a session
   bool signature_v2 = false;
+  absl::Time signed_at = absl::UnixEpoch();  // as the signer says; URLs and forms of V2 do not
 
   bool anonymous() const { return access_key_id.empty(); }
 };

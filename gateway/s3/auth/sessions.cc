@@ -11,7 +11,8 @@
 #include "absl/strings/str_split.h"
 #include "gateway/s3/auth/digest.h"
 
-// A token is BASE64(ID "\n" PARENT_ID "\n" EXPIRES_UNIX_MS "\n" POLICY) "." BASE64(TAG).
+// A token is BASE64(ID "\n" PARENT_ID "\n" EXPIRES_UNIX_MS [" " TAGS] "\n" POLICY) "." BASE64(TAG).
+// Releases that know no session tags refuse a token that has some.
 
 namespace ballast::s3 {
 namespace {
@@ -36,8 +37,9 @@ std::string MakeSessionId(absl::string_view random_bytes) {
 }
 
 SessionCredentials IssueSession(const Session& session, const SessionParent& parent) {
-  const std::string claims = absl::StrCat(session.id, "\n", session.parent_id, "\n",
-                                          session.expires_unix_ms, "\n", session.policy);
+  const std::string claims =
+      absl::StrCat(session.id, "\n", session.parent_id, "\n", session.expires_unix_ms,
+                   session.tags.empty() ? "" : " ", session.tags, "\n", session.policy);
   // The prefix keeps this key apart from those that sign requests.
   const std::string key =
       HmacSha256(absl::StrCat("STS ", parent.secret), absl::StrCat(parent.created_unix_ms));
@@ -52,11 +54,11 @@ absl::StatusOr<Session> ReadSessionToken(absl::string_view token) {
   if (!absl::WebSafeBase64Unescape(token.substr(0, token.find('.')), &claims))
     return InvalidSessionToken();
   const std::vector<std::string> fields = absl::StrSplit(claims, absl::MaxSplits('\n', 3));
+  if (fields.size() != 4 || fields[1].size() > kParentIdBytesMax) return InvalidSessionToken();
+  const std::pair<std::string, std::string> terms = absl::StrSplit(fields[2], ' ');
   uint64_t expires_unix_ms = 0;
-  if (fields.size() != 4 || fields[1].size() > kParentIdBytesMax ||
-      !absl::SimpleAtoi(fields[2], &expires_unix_ms))
-    return InvalidSessionToken();
-  return Session{fields[0], fields[1], expires_unix_ms, fields[3]};
+  if (!absl::SimpleAtoi(terms.first, &expires_unix_ms)) return InvalidSessionToken();
+  return Session{fields[0], fields[1], expires_unix_ms, fields[3], terms.second};
 }
 
 absl::StatusOr<std::string> VerifySessionToken(absl::string_view token, const Session& claimed,

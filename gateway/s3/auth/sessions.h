@@ -20,7 +20,8 @@ struct Session {
   std::string id;         // its access key id
   std::string parent_id;  // of the access key that created it
   uint64_t expires_unix_ms = 0;
-  std::string policy;  // empty: none
+  std::string policy;     // empty: none
+  std::string tags = "";  // URL-encoded, as an object's
 };
 
 // What a session's credentials are derived from.

@@ -78,8 +78,10 @@ void AppendHeaders(const Request& request, const std::vector<std::string>& names
 }
 
 template <typename Text>
-std::string SortedQuery(std::vector<std::pair<Text, Text>> parameters) {
-  std::sort(parameters.begin(), parameters.end());
+std::string SortedQuery(std::vector<std::pair<Text, Text>> parameters, bool by_value = true) {
+  std::stable_sort(parameters.begin(), parameters.end(), [by_value](const auto& a, const auto& b) {
+    return by_value ? a < b : a.first < b.first;
+  });
   return absl::StrJoin(parameters, "&", absl::PairFormatter("="));
 }
 
@@ -93,7 +95,7 @@ std::string QueryAsSent(absl::string_view raw_query) {
   return SortedQuery(std::move(parameters));
 }
 
-absl::StatusOr<std::string> QueryEncodedAgain(absl::string_view raw_query) {
+absl::StatusOr<std::string> QueryEncodedAgain(absl::string_view raw_query, bool by_value) {
   ASSIGN_OR_RETURN(const Query query, ParseQuery(raw_query));
   std::vector<std::pair<std::string, std::string>> parameters;
   for (const QueryParameter& parameter : query.parameters()) {
@@ -102,7 +104,7 @@ absl::StatusOr<std::string> QueryEncodedAgain(absl::string_view raw_query) {
                               UriEncode(parameter.value, Slash::kEncoded));
     }
   }
-  return SortedQuery(std::move(parameters));
+  return SortedQuery(std::move(parameters), by_value);
 }
 
 // Whoever holds a presigned URL must not be able to make another request of it.
@@ -175,7 +177,8 @@ absl::StatusOr<SignatureV4> ParseQueryV4(const Request& request, const Query& qu
   RETURN_IF_ERROR(ReadTime(query.Get("X-Amz-Date"), kAuthorizationQueryError, signature));
   int64_t seconds = 0;
   if (!absl::SimpleAtoi(query.Get("X-Amz-Expires"), &seconds) || seconds > kValidSecondsMax) {
-    return MakeError(kAuthorizationQueryError, "X-Amz-Expires must be 1 to 604800 seconds");
+    return MakeError(seconds > kValidSecondsMax ? kAccessDenied : kAuthorizationQueryError,
+                     "X-Amz-Expires must be 1 to 604800 seconds");
   }
   signature.valid_for = absl::Seconds(seconds);
   signature.payload_hash = absl::c_linear_search(signature.signed_headers, "x-amz-content-sha256")
@@ -213,9 +216,12 @@ absl::Status VerifyV4(const Request& request, const SignatureV4& claimed, absl::
   }
   // Decoded as target.h does it: what was signed must be what is done.
   ASSIGN_OR_RETURN(const std::string path, UriDecode(target.path, Plus::kIsSpace));
-  ASSIGN_OR_RETURN(const std::string query, QueryEncodedAgain(target.query));
-  if (fits(UriEncode(path, Slash::kKept), query)) {
-    return absl::OkStatus();
+  // MinIO's Go client keeps the order of a repeated parameter's values.
+  for (const bool by_value : {true, false}) {
+    ASSIGN_OR_RETURN(const std::string query, QueryEncodedAgain(target.query, by_value));
+    if (fits(UriEncode(path, Slash::kKept), query)) {
+      return absl::OkStatus();
+    }
   }
   return MakeError(kSignatureDoesNotMatch, "the signature does not match; check the secret key");
 }

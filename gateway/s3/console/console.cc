@@ -32,8 +32,8 @@ void ConsoleFlags::AddTo(FlagSet& flags) {
       .String("--public-url", &public_url,
               "URL of S3 for links that the console makes, if it is behind a proxy or port mapping")
       .Secret("--metrics-token", &metrics_token,
-              "Bearer token for /metrics on the console's port (default: only loopback clients may "
-              "read it)");
+              "Bearer token for /metrics on the console's port (default: only root, the server's "
+              "user and prometheus may read it, on this machine)");
 }
 
 absl::Status ConsoleFlags::Validate() const {

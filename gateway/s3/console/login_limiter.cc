@@ -7,7 +7,7 @@
 #include <array>
 
 #include "absl/strings/match.h"
-#include "absl/strings/strip.h"
+#include "common/base/ip_network.h"
 
 namespace ballast::s3::console {
 namespace {
@@ -15,9 +15,7 @@ namespace {
 constexpr char kSharedLimit[] = "";
 
 std::string NetworkOf(absl::string_view peer) {
-  absl::string_view host = peer.substr(0, peer.rfind(':'));
-  host = absl::StripSuffix(absl::StripPrefix(host, "["), "]");
-  std::string address(host.substr(0, host.find('%')));
+  std::string address(AddressOfPeer(peer));
   std::array<char, sizeof(in6_addr)> bytes = {};
   if (absl::StrContains(address, '.') || inet_pton(AF_INET6, address.c_str(), bytes.data()) != 1) {
     return address;

@@ -42,10 +42,10 @@ std::string CookieHash(const Request& request) {
 
 void SetCookie(const Request& request, absl::string_view value, Response& response) {
   const bool tls = request.over_tls || request.Get("x-forwarded-proto") == "https";
-  response.AddHeader(
-      "Set-Cookie",
-      absl::StrCat(CookieName(request), "=", value, "; Path=/api; HttpOnly; SameSite=Strict",
-                   tls ? "; Secure" : "", value.empty() ? "; Max-Age=0" : ""));
+  // Without a Path it is valid for the API's directory, under whatever path a proxy serves that.
+  response.AddHeader("Set-Cookie",
+                     absl::StrCat(CookieName(request), "=", value, "; HttpOnly; SameSite=Strict",
+                                  tls ? "; Secure" : "", value.empty() ? "; Max-Age=0" : ""));
 }
 
 absl::Status LoginEnded() { return MakeError(kLoginRequired, "log in with an access key"); }

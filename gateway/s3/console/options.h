@@ -13,7 +13,7 @@ struct ConsoleOptions {
   std::string region;
   int s3_port = 0;
   std::string public_url;     // of S3, for links; empty: the console's host name with `s3_port`
-  std::string metrics_token;  // empty: /metrics is served only to loopback addresses
+  std::string metrics_token;  // empty: /metrics is served only if IsLocalScraper
 };
 
 }  // namespace ballast::s3::console

@@ -16,10 +16,10 @@
 #include "common/env/clock.h"
 #include "common/metrics/exposition.h"
 #include "common/security/crypto.h"
-#include "gateway/s3/api/request_context.h"
 #include "gateway/s3/console/command_runner.h"
 #include "gateway/s3/console/commands.h"
 #include "gateway/s3/console/json_messages.h"
+#include "gateway/s3/console/local_clients.h"
 #include "gateway/s3/console/object_headers.h"
 #include "gateway/s3/console/pages.h"
 #include "gateway/s3/console/share_link.h"
@@ -46,12 +46,6 @@ absl::Status CheckSameOrigin(const Request& request) {
     return MakeError(kAccessDenied, "the request does not come from the console's page");
   }
   return absl::OkStatus();
-}
-
-bool IsLocal(const Request& request) {
-  const absl::string_view address = SourceAddressOf(request);
-  const bool loopback = absl::StartsWith(address, "127.") || address == "::1";
-  return loopback && !request.Find("x-forwarded-for") && !request.Find("forwarded");
 }
 
 // In XML, which the client will show.
@@ -307,11 +301,13 @@ absl::Status Routes::HandleTraffic(Exchange& exchange) {
 
 absl::Status Routes::HandleMetrics(Exchange& exchange) const {
   const std::string& token = options_.metrics_token;
-  const bool allowed = token.empty() ? IsLocal(exchange.request)
+  const bool allowed = token.empty() ? IsLocalScraper(exchange.request)
                                      : security::SecretsEqual(exchange.request.Get("authorization"),
                                                               "Bearer " + token);
   if (!allowed) {
-    return MakeError(kAccessDenied, "send the value of --metrics-token as a bearer token");
+    return MakeError(
+        kAccessDenied,
+        "send the value of --metrics-token as a bearer token, or use --metrics-address");
   }
   exchange.response.AddHeader("Content-Type", "text/plain; version=0.0.4; charset=utf-8");
   return exchange.response.Send(200, metrics::RenderText());

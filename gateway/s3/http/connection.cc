@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/log.h"
 #include "common/env/clock.h"
+#include "gateway/s3/http/forwarded.h"
 
 namespace ballast::s3 {
 namespace {
@@ -110,13 +111,23 @@ void Connection::WaitForMore() {
 bool Connection::Serve() {
   MessageBody body(*head_, stream_, [this] { return Write({"HTTP/1.1 100 Continue\r\n\r\n"}); });
   body_ = &body;
-  const Request request{head_->method(),
-                        head_->target(),
-                        head_->headers(),
-                        peer_,
-                        context_.options.tls.has_value(),
-                        head_->content_length(),
-                        &body};
+  Request request{head_->method(),
+                  head_->target(),
+                  head_->headers(),
+                  peer_,
+                  context_.options.tls.has_value(),
+                  head_->content_length(),
+                  &body};
+  request.http10 = head_->http10();
+  request.socket = stream_.transport().socket().native_handle();
+  const auto forwarded = ForwardedClientOf(request, context_.options.trusted_proxies);
+  if (forwarded.has_value()) {
+    request.peer = forwarded->peer;
+    request.over_tls = forwarded->over_tls;
+    request.from_trusted_proxy = true;
+  } else {
+    request.tls_version = stream_.transport().TlsVersion();
+  }
   Response response(*this, {head_->method() == "HEAD", head_->http10(), DateNow()});
   context_.handler(request, response);
   stream_.set_interruptible(false);

@@ -28,6 +28,11 @@ struct Request {
   // The body without HTTP's framing. A client that waits for "100 Continue" gets it when this is
   // first read, so refuse a request before. Payload (payload.h) reads what the client means.
   BufferedReader* body = nullptr;
+  absl::string_view tls_version =
+      "";                           // "1.2" or "1.3"; empty without TLS, and behind a trusted proxy
+  bool from_trusted_proxy = false;  // `peer` and `over_tls` are then what the proxy says
+  bool http10 = false;
+  int socket = -1;
 
   // The first header called `name` (lower case); absent if there is none.
   std::optional<absl::string_view> Find(absl::string_view name) const {

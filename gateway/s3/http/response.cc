@@ -103,10 +103,10 @@ void Response::ApplyFilter() {
 void Response::MakeHead(int status, absl::string_view length_line) {
   CHECK(!begun_);
   if (filter_) ApplyFilter();
-  status_ = status;
+  status_ = status == 200 ? ok_status_ : status;
   begun_ = true;
   closes_ = closes_ || !sink_.KeepsAlive();
-  head_ = absl::StrCat(absl::StrCat("HTTP/1.1 ", status, " ", Reason(status), "\r\n"),
+  head_ = absl::StrCat(absl::StrCat("HTTP/1.1 ", status_, " ", Reason(status_), "\r\n"),
                        absl::StrCat("Date: ", form_.date, "\r\n"), length_line,
                        closes_        ? "Connection: close\r\n"
                        : form_.http10 ? "Connection: keep-alive\r\n"

@@ -60,6 +60,8 @@ class Response {
   // `filter` is called once, just before the head is made, and may change the added headers.
   using Headers = std::vector<std::pair<std::string, std::string>>;
   void FilterHeaders(std::function<void(Headers&)> filter) { filter_ = std::move(filter); }
+  // For an error page that is sent like any other content.
+  void ReplaceOkWith(int status) { ok_status_ = status; }
 
   // A whole answer: one write to the connection.
   absl::Status Send(int status, absl::string_view body = "");
@@ -93,6 +95,7 @@ class Response {
   std::string head_;    // made and not yet written
   std::function<void(Headers&)> filter_;
   int status_ = 0;
+  int ok_status_ = 200;
   uint64_t sent_body_bytes_ = 0;
   bool begun_ = false;
   bool failed_ = false;

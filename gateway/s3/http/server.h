@@ -6,10 +6,12 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "common/base/byte_units.h"
+#include "common/base/ip_network.h"
 #include "gateway/s3/http/request.h"
 #include "gateway/s3/http/response.h"
 
@@ -36,6 +38,7 @@ struct ServerOptions {
   absl::Duration progress_timeout = absl::Seconds(20);  // within a body, in both directions
   // Instead of progress_timeout while a response is sent.
   std::optional<absl::Duration> send_timeout = std::nullopt;
+  std::vector<IpNetwork> trusted_proxies = {};  // see forwarded.h
 };
 
 // HTTP/1.1 for handlers that block. A connection costs a thread only while its request is handled.

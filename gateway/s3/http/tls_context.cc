@@ -29,6 +29,10 @@ absl::StatusOr<std::shared_ptr<ssl::context>> MakeContext(const std::string& cer
   boost::system::error_code error;
   auto context = std::make_shared<ssl::context>(ssl::context::tls_server);
   context->set_options(ssl::context::no_tlsv1 | ssl::context::no_tlsv1_1, error);
+  // For TLS 1.2; all suites of 1.3 have forward secrecy and AEAD.
+  if (SSL_CTX_set_cipher_list(context->native_handle(), "ECDHE+AESGCM:ECDHE+CHACHA20") != 1) {
+    return absl::InternalError("OpenSSL has no cipher suite with ECDHE and AEAD");
+  }
   SSL_CTX_set_mode(context->native_handle(), SSL_MODE_RELEASE_BUFFERS);  // idle ones are many
   context->use_certificate_chain(boost::asio::buffer(certificate), error);
   if (error) {

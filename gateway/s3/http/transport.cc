@@ -64,6 +64,9 @@ class TlsTransport : public StreamTransport<asio::ssl::stream<Transport::Socket>
   void StartGoodbye(absl::AnyInvocable<void()> done) override {
     stream_.async_shutdown([done = std::move(done)](const Error&) mutable { done(); });
   }
+  absl::string_view TlsVersion() override {
+    return SSL_version(stream_.native_handle()) == TLS1_2_VERSION ? "1.2" : "1.3";
+  }
   // Each piece would be a record of its own, so small ones are put together.
   size_t Write(Pieces pieces) override {
     constexpr size_t kRecordBytes = KiB(16);

@@ -30,6 +30,8 @@ class Transport {
   virtual size_t Write(absl::Span<const boost::asio::const_buffer> pieces) = 0;
   // Tells the client that nothing follows.
   virtual void StartGoodbye(absl::AnyInvocable<void()> done) = 0;
+  // As Request::tls_version, after the handshake.
+  virtual absl::string_view TlsVersion() { return ""; }
 };
 
 std::unique_ptr<Transport> MakePlainTransport(Transport::Socket socket);

@@ -25,6 +25,7 @@ constexpr Setting kEncryptionSetting = {"encryption", "default encryption"};
 constexpr Setting kLateSettings[] = {
     {"tagging", "tags"},
     {"cors", "CORS"},
+    {"website", "website"},
     {"object-lock", "default retention"},
     {"publicAccessBlock", "public access block"},
     {"policy", "policy", true},
@@ -33,7 +34,6 @@ constexpr Setting kLateSettings[] = {
 };
 constexpr Setting kUnsupportedSettings[] = {{"notification", "notifications"},
                                             {"replication", "replication"},
-                                            {"website", "website"},
                                             {"logging", "access logging"}};
 
 // Empty if the bucket or the store has no such setting.

@@ -62,7 +62,6 @@ void TranslateLifecycle(pugi::xml_node root, std::vector<std::string>& dropped) 
                              "AllVersionsExpiration"}) {
       drop(rule, name);
     }
-    drop(rule.child("Expiration"), "ExpiredObjectAllVersions");
     if (CheckChildren(rule, {"ID", "Status", "Filter/", "Prefix"}).ok()) root.remove_child(rule);
     rule = next;
   }

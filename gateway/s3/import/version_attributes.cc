@@ -153,7 +153,7 @@ absl::StatusOr<NewAttributes> ReadAttributes(const BucketJob& job, const std::st
   }
   if (const std::string name = HeaderOf(described, "x-amz-storage-class");
       !name.empty() && name != "STANDARD") {
-    job.report.AddNote(job.bucket, "storage classes", "Ballast has only STANDARD");
+    job.report.AddNote(job.bucket, "storage classes", "imported objects are STANDARD");
   }
   if (const std::string kind = HeaderOf(described, "x-amz-server-side-encryption"); !kind.empty()) {
     headers["x-amz-server-side-encryption"] = "AES256";

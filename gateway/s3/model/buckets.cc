@@ -10,6 +10,7 @@
 #include "client/object/versions.h"
 #include "client/sink.h"
 #include "client/source.h"
+#include "common/base/ip_network.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
@@ -45,6 +46,16 @@ absl::Status CheckName(absl::string_view name) {
   return absl::OkStatus();
 }
 
+// Such names cannot be part of a host name. Buckets that have them stay usable.
+absl::Status CheckNewName(absl::string_view name) {
+  const bool malformed = absl::StrContains(name, "..") || absl::StrContains(name, ".-") ||
+                         absl::StrContains(name, "-.") || IpNetwork::Parse(name).has_value();
+  return malformed ? MakeError(kInvalidBucketName,
+                               "a bucket name must not be an IP address, or have a dot next to "
+                               "another dot or a hyphen")
+                   : absl::OkStatus();
+}
+
 absl::Status NoSuchBucket(const std::string& name) {
   return WithElement(
       MakeError(kNoSuchBucket, absl::StrCat("the bucket '", name, "' does not exist")),
@@ -76,6 +87,8 @@ json ToJson(const Bucket& bucket) {
               {"policy", bucket.policy},
               {"ownership", bucket.ownership},
               {"public_access_block", bucket.public_access_block},
+              {"website", bucket.website},
+              {"transition_minimum", bucket.transition_minimum},
               {"closing", bucket.state == Bucket::State::kClosing},
               {"deleted", bucket.state == Bucket::State::kDeleted}};
 }
@@ -136,7 +149,9 @@ absl::StatusOr<Bucket> Decode(const std::string& name, const std::string& text) 
                 .public_access_block = fields["public_access_block"],
                 .state = fields["deleted"]   ? Bucket::State::kDeleted
                          : fields["closing"] ? Bucket::State::kClosing
-                                             : Bucket::State::kOpen};
+                                             : Bucket::State::kOpen,
+                .website = fields["website"],
+                .transition_minimum = fields["transition_minimum"]};
 }
 
 }  // namespace
@@ -236,6 +251,7 @@ absl::StatusOr<Bucket> Buckets::FindOrCreate(const Bucket& fresh) {
     } else if (!IsNoSuchBucket(found.status())) {
       return found.ok() && found->rules_pending ? SettleRules(fresh.name) : found;
     }
+    RETURN_IF_ERROR(CheckNewName(fresh.name));
     // A user must not gain the objects that gRPC clients have stored under this name.
     if (const absl::Status empty = fresh.owner.empty() ? absl::OkStatus() : CheckEmpty(fresh.name);
         !empty.ok()) {

@@ -50,6 +50,10 @@ struct Bucket {
   uint64_t write_epoch = 0;  // known before the record was read
   std::shared_ptr<const std::vector<LifecycleRule>> rules = nullptr;  // of `lifecycle`
   std::shared_ptr<const iam::BucketAccess> access = nullptr;
+
+  // Stored settings, like the first group.
+  std::string website = "";             // XML
+  std::string transition_minimum = "";  // given with `lifecycle`; empty: the default
 };
 
 // Buckets: one small object each, below kReservedPrefix, as JSON. The objects of bucket B are called B/KEY, which

@@ -1,15 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/model/errors.h"
 
-#include "absl/strings/str_cat.h"
 #include "common/types/error.h"
 
 namespace ballast::s3 {
+namespace {
+
+// Amazon's words, by which s3fs recognizes the error.
+constexpr absl::string_view kConditionFailedText =
+    "At least one of the pre-conditions you specified did not hold";
+
+}  // namespace
 
 absl::Status ConditionFailed(absl::string_view condition) {
-  return WithElement(
-      MakeError(kPreconditionFailed, absl::StrCat("precondition failed: ", condition)), "Condition",
-      condition);
+  return WithElement(MakeError(kPreconditionFailed, kConditionFailedText), "Condition", condition);
 }
 
 absl::Status ToS3(const absl::Status& status) {
@@ -20,7 +24,7 @@ absl::Status ToS3(const absl::Status& status) {
     case v1::REASON_OBJECT_NOT_FOUND:
       return MakeError(kNoSuchKey, "the object does not exist");
     case v1::REASON_GENERATION_MISMATCH:
-      return MakeError(kPreconditionFailed, "precondition failed");
+      return MakeError(kPreconditionFailed, kConditionFailedText);
     case v1::REASON_OBJECT_LOCKED:
       return MakeError(kAccessDenied, status.message());
     case v1::REASON_DRAFT_ENDED:

@@ -37,6 +37,7 @@ inline constexpr ErrorCode kNoSuchPublicAccessBlock{"NoSuchPublicAccessBlockConf
 inline constexpr ErrorCode kNoSuchTags{"NoSuchTagSet", 404};
 inline constexpr ErrorCode kNoSuchUpload{"NoSuchUpload", 404};
 inline constexpr ErrorCode kNoSuchVersion{"NoSuchVersion", 404};
+inline constexpr ErrorCode kNoSuchWebsite{"NoSuchWebsiteConfiguration", 404};
 inline constexpr ErrorCode kNotImplemented{"NotImplemented", 501};
 inline constexpr ErrorCode kNotModified{"NotModified", 304};
 inline constexpr ErrorCode kOperationAborted{"OperationAborted", 409};

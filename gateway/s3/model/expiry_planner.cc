@@ -26,6 +26,16 @@ void ExpiryPlanner::Add(const v1::ObjectInfo& entry, std::vector<client::Deletio
                             .if_modified_unix_ms = entry.modified_unix_ms()};
   deletion.new_version.emplace().mutable_origin()->set_type(v1::EVENT_TYPE_EXPIRY);
   v1::ExpiryCondition condition;
+  if (!object_.empty()) {
+    // An entry's own times count, so that a backdated object cannot take younger versions with it.
+    const uint64_t since = std::max(entry.noncurrent_unix_ms(), entry.modified_unix_ms());
+    if (now_ >= absl::FromUnixMillis(static_cast<int64_t>(since)) + rule_.object_age) {
+      deletion.version_id = entry.version_id();
+      deletion.expiry.emplace().set_noncurrent_unix_ms(entry.noncurrent_unix_ms());
+      deletions.push_back(std::move(deletion));
+      return;
+    }
+  }
   if (!rule_.tags.empty())
     client::AddMetadata({{kTaggingName, std::string(facts.tags)}}, condition);
   if (entry.noncurrent_unix_ms() != 0) {
@@ -50,6 +60,10 @@ void ExpiryPlanner::Add(const v1::ObjectInfo& entry, std::vector<client::Deletio
   if (condition.ByteSizeLong() > 0) deletion.expiry = condition;
   if (condition.sole_entry()) {
     marker_ = std::move(deletion);
+  } else if (rule_.expires_all_versions && entry.noncurrent_unix_ms() == 0) {
+    object_ = {deletion, deletion};
+    object_.front().version_id = entry.version_id();
+    object_.front().expiry.emplace(condition).set_sole_entry(true);
   } else {
     deletions.push_back(std::move(deletion));
   }
@@ -57,6 +71,7 @@ void ExpiryPlanner::Add(const v1::ObjectInfo& entry, std::vector<client::Deletio
 
 void ExpiryPlanner::Finish(std::vector<client::Deletion>& deletions) {
   if (marker_.has_value()) deletions.push_back(*std::exchange(marker_, std::nullopt));
+  for (client::Deletion& one : std::exchange(object_, {})) deletions.push_back(std::move(one));
 }
 
 }  // namespace ballast::s3

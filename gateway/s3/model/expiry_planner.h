@@ -33,6 +33,9 @@ class ExpiryPlanner {
   uint32_t newer_noncurrent_ = 0;
   // The key's current marker, if it is due and no older entry has been kept.
   std::optional<client::Deletion> marker_;
+  // The key's object, if it expires with all versions: its deletion by id, and then the ordinary one,
+  // which takes effect only if some entry has stayed.
+  std::vector<client::Deletion> object_;
 };
 
 }  // namespace ballast::s3

@@ -5,6 +5,7 @@
 #include <optional>
 #include <set>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -113,7 +114,7 @@ absl::Status CheckDays(pugi::xml_node action, const char* name) {
 }
 
 absl::Status CheckExpiration(pugi::xml_node expiration) {
-  // ExpiredObjectAllVersions is MinIO's. It is accepted, and noncurrent versions stay.
+  // ExpiredObjectAllVersions is MinIO's.
   RETURN_IF_ERROR(CheckChildren(
       expiration, {"Days", "Date", "ExpiredObjectDeleteMarker", "ExpiredObjectAllVersions"}));
   const std::string marker = TextOf(expiration, "ExpiredObjectDeleteMarker");
@@ -123,13 +124,20 @@ absl::Status CheckExpiration(pugi::xml_node expiration) {
     return MakeError(kMalformedXml,
                      "Expiration needs exactly one of Days, Date and ExpiredObjectDeleteMarker");
   }
+  if (TextOf(expiration, "ExpiredObjectAllVersions") == "true" && !expiration.child("Days")) {
+    return MakeError(kMalformedXml, "ExpiredObjectAllVersions needs Days");
+  }
   if (expiration.child("Date") && DateOf(expiration) == absl::InfiniteFuture()) {
     return MakeError(kMalformedXml, "Date must have the form 2030-01-01T00:00:00Z");
   }
   return expiration.child("Days") ? CheckDays(expiration, "Days") : absl::OkStatus();
 }
 
-absl::Status CheckLifecycleRule(pugi::xml_node rule) {
+bool TransitionsNoncurrent(pugi::xml_node rule) {
+  return TextOf(rule, "Status") == "Enabled" && rule.child("NoncurrentVersionTransition");
+}
+
+absl::Status CheckLifecycleRule(pugi::xml_node rule, pugi::xml_node stored) {
   RETURN_IF_ERROR(CheckChildren(
       rule, {"ID", "Status", "Filter/", "Prefix", "Expiration/", "AbortIncompleteMultipartUpload/",
              "*Transition/", "NoncurrentVersionExpiration/", "*NoncurrentVersionTransition/"}));
@@ -160,8 +168,12 @@ absl::Status CheckLifecycleRule(pugi::xml_node rule) {
     return MakeError(kInvalidRequest,
                      "AbortIncompleteMultipartUpload cannot be combined with a tag or size filter");
   }
-  return rule.child("Transition")
-             ? MakeError(kNotImplemented, "there is one storage class, so rules cannot change it")
+  const bool is_stored = absl::c_any_of(stored.children("Rule"), [&](pugi::xml_node old) {
+    return TransitionsNoncurrent(old) && TextOf(old, "ID") == TextOf(rule, "ID");
+  });
+  return rule.child("Transition") || (TransitionsNoncurrent(rule) && !is_stored)
+             ? MakeError(kNotImplemented,
+                         "all objects are stored alike, so there are no transitions")
              : absl::OkStatus();
 }
 
@@ -217,13 +229,18 @@ Expiry UploadExpiry(absl::Span<const LifecycleRule> rules, absl::string_view key
                   [&](const LifecycleRule& rule) { return rule.UploadExpiry(key, begun_unix_ms); });
 }
 
-absl::Status CheckLifecycle(pugi::xml_node rules) {
+absl::Status CheckLifecycle(pugi::xml_node rules) { return CheckLifecycle(rules, ""); }
+
+absl::Status CheckLifecycle(pugi::xml_node rules, absl::string_view stored) {
+  pugi::xml_document document;
+  const pugi::xml_node stored_rules =
+      ParseRoot(document, stored, "LifecycleConfiguration").value_or(pugi::xml_node());
   // MinIO's clients send ExpiryUpdatedAt, a note for its replication.
   RETURN_IF_ERROR(CheckChildren(rules, {"*Rule/", "ExpiryUpdatedAt"}));
   std::set<std::string> ids;
   size_t count = 0;
   for (const pugi::xml_node rule : rules.children("Rule")) {
-    RETURN_IF_ERROR(CheckLifecycleRule(rule));
+    RETURN_IF_ERROR(CheckLifecycleRule(rule, stored_rules));
     const std::string id = TextOf(rule, "ID");
     if (id.size() > kRuleIdBytesMax || (!id.empty() && !ids.insert(id).second)) {
       return MakeError(kInvalidArgument, "a rule's ID must be unique and at most 255 bytes long");
@@ -249,6 +266,8 @@ std::vector<LifecycleRule> ParseLifecycle(absl::string_view rules) {
     one->object_age = DaysOf(expiration, "Days");
     one->object_date = DateOf(expiration);
     one->removes_sole_markers = TextOf(expiration, "ExpiredObjectDeleteMarker") == "true";
+    one->expires_all_versions = TextOf(expiration, "ExpiredObjectAllVersions") == "true" &&
+                                one->object_age != absl::InfiniteDuration();
     if (FiltersByPrefixOnly(*one)) {
       one->upload_age = DaysOf(rule.child("AbortIncompleteMultipartUpload"), "DaysAfterInitiation");
     }

@@ -34,6 +34,7 @@ struct LifecycleRule {
   absl::Duration noncurrent_age = absl::InfiniteDuration();  // since the successor was created
   uint32_t noncurrent_kept = 0;       // the newest noncurrent entries stay, whatever their age
   bool removes_sole_markers = false;  // at once; otherwise object_age and object_date apply to them
+  bool expires_all_versions = false;  // an expired object takes its key's older entries with it
 
   bool Selects(absl::string_view key, const FilterFacts& facts) const;
 
@@ -59,6 +60,9 @@ Expiry UploadExpiry(absl::Span<const LifecycleRule> rules, absl::string_view key
 // OK if the rules are valid and each enabled one can be carried out as written.
 // MalformedXML, InvalidArgument, InvalidRequest, NotImplemented.
 absl::Status CheckLifecycle(pugi::xml_node rules);
+// The same for rules that replace `stored`. Clients send back the rules that they do not change, so
+// a NoncurrentVersionTransition is accepted in a rule that already has one.
+absl::Status CheckLifecycle(pugi::xml_node rules, absl::string_view stored);
 
 // The rules that are in force. Pure.
 std::vector<LifecycleRule> ParseLifecycle(absl::string_view rules);

@@ -172,6 +172,11 @@ void DescribeObject(const v1::ObjectInfo& object, bool checksums,
     if (entry.name() == kTaggingName) {
       const auto count = 1 + std::count(entry.value().begin(), entry.value().end(), '&');
       response.AddHeader("x-amz-tagging-count", absl::StrCat(count));
+    } else if (entry.name() == kStorageClassName) {
+      response.AddHeader("x-amz-storage-class", entry.value());
+      // Clients do not download an archived object unless it is restored.
+      if (entry.value() == "GLACIER" || entry.value() == "DEEP_ARCHIVE")
+        response.AddHeader("x-amz-restore", "ongoing-request=\"false\"");
     } else if (IsChecksumName(entry.name())) {
       if (checksums) response.AddHeader(entry.name(), entry.value());
     } else if (!IsInternalName(entry.name())) {

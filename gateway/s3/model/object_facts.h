@@ -42,6 +42,7 @@ inline constexpr char kChecksumAlgorithmName[] = "x-amz-checksum-algorithm";  //
 inline constexpr char kChecksumTypeName[] = "x-amz-checksum-type";
 // Further entries that the endpoint keeps for itself. A copy does not inherit them.
 inline constexpr char kInternalPrefix[] = "x-ballast-";
+inline constexpr char kStorageClassName[] = "x-ballast-storage-class";  // absent for STANDARD
 // Those of an encrypted object (docs/internals/formats/encrypted_object.md). Every one has the first.
 inline constexpr const char* kEncryptionName = kEncryptionEntry;
 inline constexpr char kPlainSizeName[] = "x-ballast-plain-size";
@@ -65,6 +66,13 @@ absl::string_view MetadataOf(const Facts& facts, absl::string_view name) {
 template <typename Facts>
 bool IsPrivate(const Facts& facts) {
   return MetadataOf(facts, kAclName) == kPrivate;
+}
+
+// Of an object or upload: the name that it was given. All classes are stored alike.
+template <typename Facts>
+absl::string_view StorageClassOf(const Facts& facts) {
+  const absl::string_view name = MetadataOf(facts, kStorageClassName);
+  return name.empty() ? "STANDARD" : name;
 }
 
 // Whether the stored bytes of an object, upload or part are ciphertext.

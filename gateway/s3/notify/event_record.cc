@@ -66,9 +66,21 @@ std::string EventBody(const v1::Event& event, absl::string_view region, bool aws
   record["awsRegion"] = std::string(region);
   record["eventTime"] = XmlDate(event.unix_ms());
   record["eventName"] = aws_format ? std::string(absl::StripPrefix(name, "s3:")) : name;
-  record["userIdentity"]["principalId"] = event.origin().principal();
-  record["requestParameters"]["sourceIPAddress"] = event.origin().source_address();
-  record["responseElements"]["x-amz-request-id"] = event.origin().request_id();
+  // Amazon names itself where no client made the change, and parsers accept no other text.
+  const auto or_service = [&](const std::string& text) {
+    return text.empty() && aws_format ? "s3.amazonaws.com" : text;
+  };
+  const v1::EventOrigin& origin = event.origin();
+  record["userIdentity"]["principalId"] =
+      origin.request_id().empty() ? or_service(origin.principal()) : origin.principal();
+  record["requestParameters"]["sourceIPAddress"] = or_service(origin.source_address());
+  record["responseElements"]["x-amz-request-id"] = origin.request_id();
+  record["responseElements"]["x-amz-id-2"] = origin.request_id();
+  if (!aws_format) {
+    record["requestParameters"]["principalId"] = origin.principal();
+    record["requestParameters"]["region"] = std::string(region);
+    record["source"] = {{"host", origin.source_address()}, {"port", ""}, {"userAgent", ""}};
+  }
   nlohmann::json& about = record["s3"];
   about["s3SchemaVersion"] = "1.0";
   about["configurationId"] = event.subscription_id();

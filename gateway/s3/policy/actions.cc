@@ -18,7 +18,7 @@ constexpr Action kActions[] = {
     {"s3:GetObject", kObject, kRead, "s3:GetObjectVersion"},
     {"s3:PutObject", kKey, kWrite},
     {"s3:DeleteObject", kKey, kWrite, "s3:DeleteObjectVersion"},
-    {"s3:ListBucket", kBucket, kRead},
+    {"s3:ListBucket", kBucket, kRead, "s3:ListBucketVersions"},
     {"s3:GetObjectVersion", kObject, kRead},
     {"s3:DeleteObjectVersion", kKey, kWrite},
     {"s3:GetObjectAcl", kObject, kReadAcp, "s3:GetObjectVersionAcl"},
@@ -75,35 +75,43 @@ constexpr Action kActions[] = {
     {"s3:GetReplicationConfiguration", kBucket},
     {"s3:GetBucketRequestPayment", kBucket},
     {"s3:GetBucketWebsite", kBucket},
+    {"s3:PutBucketWebsite", kBucket},
+    {"s3:DeleteBucketWebsite", kBucket},
+    // Their operations require another action, but a Deny of these holds too.
+    {"s3:GetObjectAttributes", kObject, kRead, "s3:GetObjectVersionAttributes"},
+    {"s3:GetObjectVersionAttributes", kObject, kRead},
+    {"s3:HeadBucket", kBucket, kRead},
+    {"s3:DeleteBucketCors", kBucket},
     // They stand for the reads and writes that are not implemented.
     {"s3:Get*", kBucket},
     {"s3:*", kBucket},
 
     {"s3:ListAllMyBuckets", kService},
     {"sts:AssumeRole", kService},
+    {"sts:TagSession", kService},
 };
 
 // No operation requires these, but policies that were written for Amazon or MinIO name them.
 constexpr absl::string_view kUnusedActions =
-    "DeleteBucketCors DeleteBucketWebsite ForceDeleteBucket GetAccountPublicAccessBlock "
-    "GetAnalyticsConfiguration GetBucketCors GetIntelligentTieringConfiguration "
-    "GetInventoryConfiguration GetMetricsConfiguration GetObjectAttributes GetObjectTorrent "
-    "GetObjectVersionAttributes GetObjectVersionForReplication GetObjectVersionTorrent HeadBucket "
+    "ForceDeleteBucket GetAccountPublicAccessBlock GetAnalyticsConfiguration "
+    "GetIntelligentTieringConfiguration GetInventoryConfiguration GetMetricsConfiguration "
+    "GetObjectTorrent GetObjectVersionForReplication GetObjectVersionTorrent "
     "InitiateReplication ListTagsForResource ListenBucketNotification ListenNotification "
     "ObjectOwnerOverrideToBucketOwner PutAccelerateConfiguration PutAccountPublicAccessBlock "
     "PutAnalyticsConfiguration PutBucketLogging PutBucketRequestPayment "
-    "PutBucketWebsite PutIntelligentTieringConfiguration PutInventoryConfiguration "
+    "PutIntelligentTieringConfiguration PutInventoryConfiguration "
     "PutMetricsConfiguration PutReplicationConfiguration ReplicateTags "
     "ResetBucketReplicationState RestoreObject TagResource UntagResource";
 
 }  // namespace
 
 bool Action::reads() const {
-  return absl::StartsWith(name, "s3:Get") || absl::StartsWith(name, "s3:List");
+  return absl::StartsWith(name, "s3:Get") || absl::StartsWith(name, "s3:List") ||
+         name == "s3:HeadBucket";
 }
 
 absl::string_view Action::without_version() const {
-  if (!absl::StrContains(name, "ObjectVersion")) return "";
+  if (!absl::StrContains(name, "Version")) return "";
   for (const Action& plain : kActions) {
     if (plain.for_version == name) return plain.name;
   }

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/policy/condition.h"
 
-#include <arpa/inet.h>
-
 #include <cmath>
 #include <optional>
 #include <utility>
@@ -15,6 +13,7 @@
 #include "absl/strings/strip.h"
 #include "absl/time/time.h"
 #include "common/base/status_macros.h"
+#include "gateway/s3/policy/principal_names.h"
 
 namespace ballast::s3::iam {
 
@@ -62,8 +61,6 @@ constexpr Op kOperators[] = {
     {"Null", Op::kNull},
 };
 
-constexpr int kMappedPrefixBits = 96;
-
 std::optional<double> ParseQuantity(Op::Type type, absl::string_view text) {
   if (double number = 0; absl::SimpleAtod(text, &number) && std::isfinite(number)) return number;
   if (type != Op::kDate) return std::nullopt;
@@ -75,39 +72,32 @@ std::optional<double> ParseQuantity(Op::Type type, absl::string_view text) {
   return std::nullopt;
 }
 
-std::optional<Network> ParseNetwork(absl::string_view text) {
-  const size_t slash = text.find('/');
-  std::string address(text.substr(0, slash));
-  const bool v4 = !absl::StrContains(address, ':');
-  if (v4) address.insert(0, "::ffff:");
-  Network network;
-  if (absl::StrContains(address, '\0') ||
-      ::inet_pton(AF_INET6, address.c_str(), network.address.data()) != 1) {
-    return std::nullopt;
+bool IsPrivateNetwork(const Network& network) {
+  for (const char* range : {"10.0.0.0/8", "100.64.0.0/10", "127.0.0.0/8", "169.254.0.0/16",
+                            "172.16.0.0/12", "192.168.0.0/16", "::1", "fc00::/7", "fe80::/10"}) {
+    if (Network::Parse(range).value_or(Network()).Contains(network)) return true;
   }
-  if (slash == text.npos) return network;
-  uint32_t bits = 0;
-  if (!absl::SimpleAtoi(text.substr(slash + 1), &bits) || bits > (v4 ? 32u : 128u))
-    return std::nullopt;
-  network.prefix_bits = static_cast<int>(bits) + (v4 ? kMappedPrefixBits : 0);
-  return network;
-}
-
-bool IsIpv4(const Network& network) {
-  constexpr std::array<uint8_t, 12> kMapped = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xFF, 0xFF};
-  return network.prefix_bits >= kMappedPrefixBits &&
-         std::equal(kMapped.begin(), kMapped.end(), network.address.begin());
-}
-
-bool Contains(const Network& network, const Network& host) {
-  if (IsIpv4(network) != IsIpv4(host)) return false;
-  for (int bit = 0; bit < network.prefix_bits; ++bit) {
-    if (((network.address[bit / 8] ^ host.address[bit / 8]) & (0x80 >> bit % 8)) != 0) return false;
-  }
-  return true;
+  return false;
 }
 
 }  // namespace
+
+bool IsPublicRange(std::vector<Network> networks) {
+  std::erase_if(networks, IsPrivateNetwork);
+  absl::c_sort(networks,
+               [](const Network& a, const Network& b) { return a.prefix_bits < b.prefix_bits; });
+  std::vector<Network> disjoint;
+  double v4_share = 0;
+  double v6_share = 0;
+  for (const Network& network : networks) {
+    if (absl::c_any_of(disjoint, [&](const Network& wider) { return wider.Contains(network); }))
+      continue;
+    disjoint.push_back(network);
+    const int narrow_bits = network.IsIpv4() ? Network::kMappedPrefixBits + 8 : 32;
+    (network.IsIpv4() ? v4_share : v6_share) += std::ldexp(1.0, narrow_bits - network.prefix_bits);
+  }
+  return v4_share > 1 || v6_share > 1;
+}
 
 absl::StatusOr<Condition> Condition::Parse(absl::string_view operator_name, absl::string_view key,
                                            const std::vector<std::string>& values, bool variables) {
@@ -126,7 +116,11 @@ absl::StatusOr<Condition> Condition::Parse(absl::string_view operator_name, absl
         absl::StrCat("unknown condition operator '", operator_name, "'"));
   }
   ASSIGN_OR_RETURN(condition.key_, ParseKey(key));
-  for (const std::string& value : values) RETURN_IF_ERROR(condition.AddValue(value, variables));
+  const bool names_principal = condition.key_ == "aws:principalarn";
+  for (const std::string& value : values) {
+    RETURN_IF_ERROR(
+        condition.AddValue(names_principal ? NormalizedPrincipalArn(value) : value, variables));
+  }
   return condition;
 }
 
@@ -139,7 +133,7 @@ absl::Status Condition::AddValue(const std::string& value, bool variables) {
     if (!number.has_value()) return invalid;
     numbers_.push_back(*number);
   } else if (type == Op::kAddress) {
-    const std::optional<Network> network = ParseNetwork(value);
+    const std::optional<Network> network = Network::Parse(value);
     if (!network.has_value()) return invalid;
     networks_.push_back(*network);
   } else if (type == Op::kBool || type == Op::kNull) {
@@ -169,19 +163,27 @@ bool Condition::MatchesOne(const std::string& given, const Context& context) con
            });
   }
   if (!networks_.empty()) {
-    const std::optional<Network> host = ParseNetwork(given);
+    const std::optional<Network> host = Network::Parse(given);
     return host.has_value() &&
-           absl::c_any_of(networks_, [&](const Network& one) { return Contains(one, *host); });
+           absl::c_any_of(networks_, [&](const Network& one) { return one.Contains(*host); });
   }
   return absl::c_any_of(patterns_, [&](const Pattern& one) { return one.Matches(given, context); });
 }
 
-bool Condition::Holds(const Context& context) const {
+bool Condition::Holds(const Context& context) const { return HoldsFor(quantifier_, context); }
+
+bool Condition::Holds(const Context& context, bool allows) const {
+  const bool of_tag =
+      quantifier_ == Quantifier::kNone && absl::StrContains(key_, '/') && context.contains(key_);
+  return HoldsFor(!of_tag ? quantifier_ : allows ? Quantifier::kAll : Quantifier::kAny, context);
+}
+
+bool Condition::HoldsFor(Quantifier quantifier, const Context& context) const {
   const auto found = context.find(key_);
   const bool missing = found == context.end();
   if (operator_->type == Op::kNull) return MatchesOne(missing ? "true" : "false", context);
   const bool needs_all =
-      quantifier_ == Quantifier::kAll || (quantifier_ == Quantifier::kNone && operator_->negated);
+      quantifier == Quantifier::kAll || (quantifier == Quantifier::kNone && operator_->negated);
   if (missing) return if_exists_ || needs_all;
   const auto holds = [&](const std::string& given) {
     return MatchesOne(given, context) != operator_->negated;
@@ -190,13 +192,11 @@ bool Condition::Holds(const Context& context) const {
 }
 
 bool Condition::RestrictsCaller() const {
-  // Amazon counts wider networks than these as public.
-  const auto narrow = [](const Network& network) {
-    return network.prefix_bits >= (IsIpv4(network) ? kMappedPrefixBits + 8 : 32);
-  };
+  const Context anonymous = {{"aws:principalaccount", {"anonymous"}},
+                             {"aws:userid", {"anonymous"}}};
   return IdentifiesCaller(key_) && !operator_->negated && !if_exists_ &&
          quantifier_ != Quantifier::kAll && operator_->type != Op::kNull && numbers_.empty() &&
-         absl::c_all_of(networks_, narrow) &&
+         !Holds(anonymous) && !IsPublicRange(networks_) &&
          absl::c_all_of(patterns_, [](const Pattern& one) { return one.IsFixed(); });
 }
 

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <array>
-#include <cstdint>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "common/base/ip_network.h"
 #include "gateway/s3/policy/context.h"
 #include "gateway/s3/policy/pattern.h"
 
@@ -15,11 +14,10 @@ namespace ballast::s3::iam {
 
 struct ConditionOperator;
 
-// An IPv6 network. IPv4 is mapped into ::ffff:0:0/96.
-struct Network {
-  std::array<uint8_t, 16> address = {};
-  int prefix_bits = 128;
-};
+using Network = IpNetwork;
+
+// Whether the public addresses in these networks are more than those of one /8 (IPv6: /32).
+bool IsPublicRange(std::vector<Network> networks);
 
 // One operator applied to one key, as in {"StringLike": {"s3:prefix": ["a/*", "b/*"]}}. Pure.
 //
@@ -32,14 +30,19 @@ class Condition {
                                          const std::vector<std::string>& values, bool variables);
 
   bool Holds(const Context& context) const;
+  // The same in a statement with this effect. Tags that differ only in case cannot outvote each other:
+  // an Allow needs all of them to fit, and a Deny one.
+  bool Holds(const Context& context, bool allows) const;
   // Whether only particular callers or networks can satisfy it.
   bool RestrictsCaller() const;
   const std::string& key() const { return key_; }
+  const std::vector<Network>& networks() const { return networks_; }
 
  private:
   enum class Quantifier { kNone, kAny, kAll };
 
   absl::Status AddValue(const std::string& value, bool variables);
+  bool HoldsFor(Quantifier quantifier, const Context& context) const;
   bool MatchesOne(const std::string& given, const Context& context) const;
 
   const ConditionOperator* operator_ = nullptr;

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/policy/context.h"
 
-#include <algorithm>
-
+#include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "gateway/s3/policy/pattern.h"
 
 namespace ballast::s3::iam {
 namespace {
@@ -15,50 +16,67 @@ enum KeyTrait { kFromHeader = 1, kOfNewObject = 2, kOfCaller = 4 };
 struct KnownKey {
   absl::string_view name;  // ends with "/": followed by the name of a tag
   int traits = 0;
+  absl::string_view actions = "*";  // patterns of those that can have it
 };
+
+constexpr absl::string_view kWriteActions = "s3:PutObject* s3:ReplicateObject";
+constexpr absl::string_view kAclActions =
+    "s3:PutObject* s3:ReplicateObject s3:PutBucketAcl s3:CreateBucket";
+constexpr absl::string_view kConditionalActions =
+    "s3:PutObject* s3:DeleteObject s3:DeleteObjectVersion s3:GetObject s3:GetObjectVersion "
+    "s3:GetObject*Attributes s3:Replicate*";
 
 constexpr KnownKey kKnownKeys[] = {
     {"aws:currenttime"},
     {"aws:epochtime"},
+    {"aws:principalaccount", kOfCaller},
     {"aws:principalarn", kOfCaller},
+    {kPrincipalTagPrefix},
     {"aws:principaltype"},
     {"aws:referer"},
+    {kSessionTagPrefix, 0, "sts:*"},
+    {"aws:resourceaccount"},
     {"aws:securetransport"},
     {"aws:sourceip", kOfCaller},
+    {"aws:tagkeys", 0, "sts:*"},
     {"aws:useragent"},
     {"aws:userid", kOfCaller},
     {"aws:username", kOfCaller},
     {"s3:authtype"},
-    {"s3:delimiter"},
-    {"s3:max-keys"},
-    {"s3:objectcreationoperation"},
-    {"s3:prefix"},
+    {"s3:delimiter", 0, "s3:ListBucket*"},
+    {"s3:max-keys", 0, "s3:ListBucket s3:ListBucketVersions"},
+    {"s3:objectcreationoperation", 0, kWriteActions},
+    {"s3:prefix", 0, "s3:ListBucket* s3:ListAllMyBuckets"},
+    {"s3:resourceaccount"},
+    {"s3:signatureage"},
     {"s3:signatureversion"},
-    {"s3:versionid"},
-    {"s3:x-amz-copy-source"},
+    {"s3:tlsversion"},
+    {"s3:versionid", 0, "s3:*ObjectVersion* s3:*Retention s3:*LegalHold"},
+    {"s3:x-amz-copy-source", 0, "s3:PutObject* s3:ReplicateObject s3:GetObject*"},
     {kExistingTagPrefix},
-    {kRequestTagPrefix, kOfNewObject},
-    {"s3:requestobjecttagkeys", kOfNewObject},
-    {"s3:object-lock-legal-hold", kOfNewObject},
-    {"s3:object-lock-mode", kOfNewObject},
-    {"s3:object-lock-remaining-retention-days", kOfNewObject},
-    {"s3:object-lock-retain-until-date", kOfNewObject},
-    {"s3:if-match", kFromHeader},
-    {"s3:if-none-match", kFromHeader},
+    {kRequestTagPrefix, kOfNewObject, kWriteActions},
+    {"s3:requestobjecttagkeys", kOfNewObject, kWriteActions},
+    {"s3:object-lock-legal-hold", kOfNewObject, kWriteActions},
+    {"s3:object-lock-mode", kOfNewObject, kWriteActions},
+    {"s3:object-lock-remaining-retention-days", kOfNewObject, kWriteActions},
+    {"s3:object-lock-retain-until-date", kOfNewObject, kWriteActions},
+    {"s3:if-match", kFromHeader, kConditionalActions},
+    {"s3:if-none-match", kFromHeader, kConditionalActions},
     {"s3:x-amz-content-sha256"},
-    {"s3:x-amz-object-ownership", kFromHeader},
-    {"s3:x-amz-acl", kFromHeader | kOfNewObject},
-    {"s3:x-amz-grant-full-control", kFromHeader | kOfNewObject},
-    {"s3:x-amz-grant-read", kFromHeader | kOfNewObject},
-    {"s3:x-amz-grant-read-acp", kFromHeader | kOfNewObject},
-    {"s3:x-amz-grant-write", kFromHeader | kOfNewObject},
-    {"s3:x-amz-grant-write-acp", kFromHeader | kOfNewObject},
-    {"s3:x-amz-metadata-directive", kFromHeader | kOfNewObject},
-    {"s3:x-amz-server-side-encryption", kFromHeader | kOfNewObject},
-    {"s3:x-amz-server-side-encryption-aws-kms-key-id", kFromHeader | kOfNewObject},
-    {"s3:x-amz-server-side-encryption-customer-algorithm", kFromHeader | kOfNewObject},
-    {"s3:x-amz-storage-class", kFromHeader | kOfNewObject},
-    {"s3:x-amz-website-redirect-location", kFromHeader | kOfNewObject},
+    {"s3:x-amz-object-ownership", kFromHeader, "s3:CreateBucket"},
+    {"s3:x-amz-acl", kFromHeader | kOfNewObject, kAclActions},
+    {"s3:x-amz-grant-full-control", kFromHeader | kOfNewObject, kAclActions},
+    {"s3:x-amz-grant-read", kFromHeader | kOfNewObject, kAclActions},
+    {"s3:x-amz-grant-read-acp", kFromHeader | kOfNewObject, kAclActions},
+    {"s3:x-amz-grant-write", kFromHeader | kOfNewObject, kAclActions},
+    {"s3:x-amz-grant-write-acp", kFromHeader | kOfNewObject, kAclActions},
+    {"s3:x-amz-metadata-directive", kFromHeader | kOfNewObject, kWriteActions},
+    {"s3:x-amz-server-side-encryption", kFromHeader | kOfNewObject, kWriteActions},
+    {"s3:x-amz-server-side-encryption-aws-kms-key-id", kFromHeader | kOfNewObject, kWriteActions},
+    {"s3:x-amz-server-side-encryption-customer-algorithm", kFromHeader | kOfNewObject,
+     "s3:PutObject* s3:ReplicateObject s3:GetObject* s3:ListMultipartUploadParts"},
+    {"s3:x-amz-storage-class", kFromHeader | kOfNewObject, kWriteActions},
+    {"s3:x-amz-website-redirect-location", kFromHeader | kOfNewObject, kWriteActions},
     // They describe Amazon's own services and networks, so no request has them.
     {"aws:principalorgid", kOfCaller},
     {"aws:sourceaccount", kOfCaller},
@@ -86,8 +104,7 @@ bool HasTrait(absl::string_view key, KeyTrait trait) {
 }  // namespace
 
 absl::StatusOr<std::string> ParseKey(absl::string_view name) {
-  const size_t slash = std::min(name.find('/'), name.size());
-  std::string key = absl::StrCat(absl::AsciiStrToLower(name.substr(0, slash)), name.substr(slash));
+  std::string key = absl::AsciiStrToLower(name);
   if (FindKey(key) != nullptr) return key;
   return absl::InvalidArgumentError(absl::StrCat("unsupported condition key '", name, "'"));
 }
@@ -95,6 +112,22 @@ absl::StatusOr<std::string> ParseKey(absl::string_view name) {
 bool IsHeaderKey(absl::string_view key) { return HasTrait(key, kFromHeader); }
 bool DescribesNewObject(absl::string_view key) { return HasTrait(key, kOfNewObject); }
 bool IdentifiesCaller(absl::string_view key) { return HasTrait(key, kOfCaller); }
+
+bool CanHaveKey(const Action& action, absl::string_view key) {
+  if (absl::StartsWith(key, kExistingTagPrefix)) return action.scope == Action::Scope::kObject;
+  const KnownKey* const known = FindKey(key);
+  if (known == nullptr) return false;
+  const std::vector<absl::string_view> patterns = absl::StrSplit(known->actions, ' ');
+  return absl::c_any_of(patterns, [&](absl::string_view pattern) {
+    return Pattern::Plain(pattern, {.wildcards = true}).Matches(action.name, {});
+  });
+}
+
+void AddTagKeys(absl::string_view prefix, const std::map<std::string, std::string>& tags,
+                Context& context) {
+  for (const auto& [name, value] : tags)
+    context[absl::StrCat(prefix, absl::AsciiStrToLower(name))].push_back(value);
+}
 
 void AddTimeKeys(absl::Time now, Context& context) {
   context["aws:currenttime"] = {absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", now, absl::UTCTimeZone())};

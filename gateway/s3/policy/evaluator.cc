@@ -5,6 +5,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "gateway/s3/policy/principal_names.h"
 
 namespace ballast::s3::iam {
 namespace {
@@ -17,11 +18,16 @@ void AddPrincipalKeys(const Principal& principal, Context& context) {
                                   : principal.is_store() ? "Account"
                                                          : "User"};
   context["aws:userid"] = {principal.anonymous() ? "anonymous" : principal.account};
+  context["aws:principalaccount"] = context["aws:userid"];
   if (principal.anonymous()) return;
   context["aws:username"] = {principal.account};
-  context["aws:principalarn"] = {principal.is_store()
-                                     ? absl::StrCat("arn:aws:iam::", kStoreAccount, ":root")
-                                     : absl::StrCat("arn:aws:iam:::user/", principal.account)};
+  context["aws:principalarn"] = {ArnOfAccount(principal.account)};
+  AddTagKeys(kPrincipalTagPrefix, principal.session_tags, context);
+}
+
+bool NamesPrincipal(const std::string& name, const Principal& principal) {
+  return name == "*" || name == principal.account ||
+         (principal.in_session && name == ArnOfSession(principal.account, principal.session_id));
 }
 
 bool MatchesAny(const std::vector<Pattern>& patterns, absl::string_view text,
@@ -49,14 +55,14 @@ bool CoversAction(const Statement& statement, const AccessRequest& request) {
 
 bool Applies(const Statement& statement, const AccessRequest& request, absl::string_view arn) {
   const bool named = absl::c_any_of(statement.principals, [&](const std::string& name) {
-    return name == "*" || name == request.principal.account;
+    return NamesPrincipal(name, request.principal);
   });
   return named != statement.not_principal && CoversAction(statement, request) &&
          MatchesAny(statement.resources, arn, request.context) != statement.not_resource &&
          absl::c_all_of(statement.conditions, [&](const Condition& condition) {
            return request.continues_upload && DescribesNewObject(condition.key())
                       ? statement.allows
-                      : condition.Holds(request.context);
+                      : condition.Holds(request.context, statement.allows);
          });
 }
 
@@ -85,6 +91,15 @@ bool RepairsPolicy(const AccessRequest& request) {
           action == "s3:DeleteBucketPolicy");
 }
 
+// Owning an object is no right to tag it: tags decide the bucket's policy and lifecycle rules.
+bool ActsAsWriter(const AccessRequest& request) {
+  const Action& action = request.action;
+  return request.creates_object ||
+         (action.scope == Action::Scope::kObject && action.permission == Permission::kNone &&
+          !action.reads() && request.object != nullptr &&
+          request.object->owner == request.principal.account);
+}
+
 Basis InherentRight(const AccessRequest& request) {
   const Principal& principal = request.principal;
   const Action& action = request.action;
@@ -92,13 +107,16 @@ Basis InherentRight(const AccessRequest& request) {
   if (!action.backdates().empty() && (!principal.is_store() || !principal.buckets.empty()))
     return Basis::kNothing;
   if (principal.is_store()) return Basis::kStore;
+  // Tags can satisfy conditions that the user does not.
+  if (action.name == "sts:TagSession") return Basis::kNothing;
   if (action.scope == Action::Scope::kService) return Basis::kEveryUser;
   if (action.name == "s3:CreateBucket")
     return principal.creates_buckets ? Basis::kCreatesBuckets : Basis::kNothing;
-  if (action.scope == Action::Scope::kObject && request.object != nullptr) {
+  if (action.scope == Action::Scope::kObject && request.object != nullptr &&
+      !ActsAsWriter(request)) {
     if (principal.account == request.object->owner) return Basis::kObjectOwner;
     // The content and the ACL of another account's object are closed to the bucket's owner.
-    if (action.permission != Permission::kNone && !request.creates_object) return Basis::kNothing;
+    if (action.permission != Permission::kNone) return Basis::kNothing;
   }
   return principal.account == request.access.owner ? Basis::kBucketOwner : Basis::kNothing;
 }
@@ -114,8 +132,9 @@ bool IsWithheld(const Grant& grant, const AccessRequest& request) {
 }
 
 Decision JudgeGrants(const AccessRequest& request) {
-  const bool on_object = request.action.scope == Action::Scope::kObject && !request.creates_object;
-  const Permission needed = request.creates_object ? Permission::kWrite : request.action.permission;
+  const bool as_writer = ActsAsWriter(request);
+  const bool on_object = request.action.scope == Action::Scope::kObject && !as_writer;
+  const Permission needed = as_writer ? Permission::kWrite : request.action.permission;
   Decision decision;
   if (needed == Permission::kNone || (on_object && request.object == nullptr) ||
       request.access.ownership == Ownership::kBucketOwnerEnforced) {
@@ -195,10 +214,12 @@ Decision Evaluate(AccessRequest request) {
   if (const auto denial = CheckKeyLimits(principal, request.action, request.bucket)) return *denial;
   if (InvolvesPolicy(principal, access)) {
     AddPrincipalKeys(principal, request.context);
-    if (request.object != nullptr) {
-      for (const auto& [name, value] : request.object->tags)
-        request.context[kExistingTagPrefix + name] = {value};
+    if (!access.owner.empty()) {
+      request.context["s3:resourceaccount"] = {access.owner};
+      request.context["aws:resourceaccount"] = {access.owner};
     }
+    if (request.object != nullptr)
+      AddTagKeys(kExistingTagPrefix, request.object->tags, request.context);
   }
   const Verdict user = Judge(principal.policy.get(), request);
   const Verdict session = Judge(principal.session_policy.get(), request);

@@ -29,6 +29,8 @@ struct Principal {
   // Of temporary credentials.
   bool in_session = false;
   std::shared_ptr<const Policy> session_policy;
+  std::string session_id = "";
+  std::map<std::string, std::string> session_tags = {};
 
   bool anonymous() const { return account.empty(); }
   bool is_store() const { return account == kStoreAccount; }
@@ -68,7 +70,8 @@ struct AccessRequest {
   absl::string_view key = "";
   // For an action on a stored object. Null: an object of the bucket's owner without grants or tags.
   const ObjectAccess* object = nullptr;
-  // The action sets the ACL or the tags of the object that the request creates.
+  // The action sets the ACL or the tags of the object that the request creates, or shares an object as its
+  // owner. The right to that comes from the bucket, not from the object.
   bool creates_object = false;
   // The request continues an upload, whose start satisfied the conditions on the new object.
   bool continues_upload = false;

@@ -9,10 +9,11 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/policy/actions.h"
+#include "gateway/s3/policy/principal_names.h"
+#include "gateway/s3/policy/statement_defects.h"
 
 namespace ballast::s3::iam {
 namespace {
@@ -95,24 +96,6 @@ absl::StatusOr<const Json*> EitherMember(const Json& json, const std::string& na
   return &json[negated ? "Not" + name : name];
 }
 
-// Roles keep their ARN, which is nobody's name.
-absl::StatusOr<std::string> AccountOf(const std::string& principal) {
-  if (principal == "*") return principal;
-  if (principal.empty() || principal.find_first_of("*?") != principal.npos)
-    return Malformed("invalid principal '", principal, "'");
-  if (!absl::StrContains(principal, ':')) return principal;
-  const std::vector<absl::string_view> parts = absl::StrSplit(principal, ':');
-  if (parts.size() == 6 && parts[0] == "arn" && (parts[2] == "iam" || parts[2] == "sts")) {
-    if (parts[5] == "root" && !parts[4].empty()) return std::string(parts[4]);
-    const size_t slash = parts[5].rfind('/');
-    if (slash != parts[5].npos && slash + 1 < parts[5].size()) {
-      return absl::StartsWith(parts[5], "user/") ? std::string(parts[5].substr(slash + 1))
-                                                 : principal;
-    }
-  }
-  return Malformed("invalid principal '", principal, "'");
-}
-
 class StatementParser {
  public:
   StatementParser(absl::string_view bucket, bool variables)
@@ -156,7 +139,9 @@ class StatementParser {
       // No request comes from a service or an identity provider.
       if (member.key() == "Service" || member.key() == "Federated") continue;
       for (const std::string& name : names) {
-        ASSIGN_OR_RETURN(statement.principals.emplace_back(), AccountOf(name));
+        const std::optional<std::string> account = AccountOfPrincipal(name);
+        if (!account.has_value()) return Malformed("invalid principal '", name, "'");
+        statement.principals.push_back(*account);
       }
     }
     return absl::OkStatus();
@@ -213,14 +198,29 @@ class StatementParser {
   const bool variables_;
 };
 
-}  // namespace
-
-bool Statement::IsPublic() const {
-  return allows && absl::c_linear_search(principals, "*") &&
-         absl::c_none_of(conditions, [](const Condition& one) { return one.RestrictsCaller(); });
+bool AreTogetherPublic(const std::vector<Statement>& statements) {
+  std::vector<Network> networks;
+  for (const Statement& statement : statements) {
+    if (statement.IsPublic()) return true;
+    if (!statement.allows || !absl::c_linear_search(statement.principals, "*")) continue;
+    // A condition that names the callers has no networks, and is the better restriction.
+    const Condition* limit = nullptr;
+    for (const Condition& one : statement.conditions) {
+      if (one.RestrictsCaller() && (limit == nullptr || one.networks().empty())) limit = &one;
+    }
+    if (limit != nullptr) absl::c_copy(limit->networks(), std::back_inserter(networks));
+  }
+  return IsPublicRange(std::move(networks));
 }
 
-absl::StatusOr<Policy> ParsePolicy(absl::string_view text, absl::string_view bucket) {
+struct Defect {
+  bool allows = false;
+  std::string text;
+};
+
+// Looks for defects only if `defects` is not null.
+absl::StatusOr<Policy> ParseDocument(absl::string_view text, absl::string_view bucket,
+                                     std::vector<Defect>* defects) {
   if (text.size() > kPolicyBytesMax)
     return Malformed("a policy has at most ", kPolicyBytesMax, " bytes");
   ASSIGN_OR_RETURN(const Json json, ParseJson(text));
@@ -238,14 +238,46 @@ absl::StatusOr<Policy> ParsePolicy(absl::string_view text, absl::string_view buc
     statement.number = policy.statements.size();
     if (const absl::Status status = parser.Parse(*item, statement); !status.ok())
       return Malformed("statement ", statement.number, ": ", status.message());
-    policy.is_public |= !bucket.empty() && statement.IsPublic();
+    if (defects == nullptr || statement.not_action) continue;
+    ASSIGN_OR_RETURN(const auto actions, Strings((*item)["Action"], "Action"));
+    ASSIGN_OR_RETURN(const auto resources, Strings(item->value("Resource", Json("*")), "Resource"));
+    if (const std::string why = FindDefect(statement, actions, resources); !why.empty()) {
+      defects->push_back(
+          {statement.allows, absl::StrCat("statement ", statement.number, ": ", why)});
+    }
+  }
+  policy.is_public = !bucket.empty() && AreTogetherPublic(policy.statements);
+  return policy;
+}
+
+}  // namespace
+
+bool Statement::IsPublic() const {
+  return allows && absl::c_linear_search(principals, "*") &&
+         absl::c_none_of(conditions, [](const Condition& one) { return one.RestrictsCaller(); });
+}
+
+absl::StatusOr<Policy> ParsePolicy(absl::string_view text, absl::string_view bucket) {
+  std::vector<Defect> defects;
+  ASSIGN_OR_RETURN(Policy policy, ParseDocument(text, bucket, &defects));
+  for (const Defect& defect : defects) {
+    if (!defect.allows) return Malformed(defect.text);
   }
   return policy;
 }
 
+std::vector<std::string> PolicyWarnings(absl::string_view text, absl::string_view bucket) {
+  std::vector<Defect> defects;
+  ParseDocument(text, bucket, &defects).IgnoreError();
+  std::vector<std::string> warnings;
+  warnings.reserve(defects.size());
+  for (Defect& defect : defects) warnings.push_back(std::move(defect.text));
+  return warnings;
+}
+
 std::shared_ptr<const Policy> LoadPolicy(absl::string_view text, absl::string_view bucket) {
   if (text.empty()) return nullptr;
-  absl::StatusOr<Policy> parsed = ParsePolicy(text, bucket);
+  absl::StatusOr<Policy> parsed = ParseDocument(text, bucket, nullptr);
   if (parsed.ok()) return std::make_shared<Policy>(*std::move(parsed));
   auto policy = std::make_shared<Policy>();
   Statement& denial = policy->statements.emplace_back();

@@ -36,14 +36,19 @@ struct Statement {
 
 struct Policy {
   std::vector<Statement> statements;
-  bool is_public = false;  // some statement IsPublic()
+  bool is_public = false;  // some statement IsPublic(), or their networks together are
 };
 
 // The policy of `bucket`, whose statements name principals, or without one that of a user or session.
-// INVALID_ARGUMENT, with the statement's number, for anything that is not understood.
+// INVALID_ARGUMENT, with the statement's number, for anything that is not understood, and for a Deny
+// with an action that it can never match.
 absl::StatusOr<Policy> ParsePolicy(absl::string_view text, absl::string_view bucket = "");
 
-// The same for a stored text. Null if it is empty. A text that cannot be parsed denies everything.
+// The same for a stored text, which may have such a Deny. Null if it is empty. A text that cannot be parsed
+// denies everything.
 std::shared_ptr<const Policy> LoadPolicy(absl::string_view text, absl::string_view bucket = "");
+
+// A sentence for each statement with an action that it can never match.
+std::vector<std::string> PolicyWarnings(absl::string_view text, absl::string_view bucket = "");
 
 }  // namespace ballast::s3::iam

@@ -6,6 +6,9 @@ import stat
 import subprocess
 import unittest
 
+from botocore.auth import HmacV1QueryAuth
+from botocore.awsrequest import AWSRequest
+from botocore.credentials import Credentials
 from botocore.exceptions import ClientError
 
 from cluster_case import TOP
@@ -30,6 +33,9 @@ class StartupTest(StoreCase):
         s3 = self.s3("minio-admin", "p@ss/w0rd+$")
         self.assertEqual([bucket["Name"] for bucket in s3.list_buckets()["Buckets"]], ["one", "two"])
         self.store_files(s3)
+        v2 = HmacV1QueryAuth(Credentials("minio-admin", "p@ss/w0rd+$"))
+        v2.add_auth(presigned := AWSRequest("GET", f"{self.url}/files/small"))
+        self.assertEqual(http_status(self.url, presigned.url.removeprefix(self.url)), 200)
         self.stop()
 
         (self.scratch / "password").write_bytes(b"from-a-file\r\n")

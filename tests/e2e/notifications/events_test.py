@@ -63,8 +63,11 @@ class EventsTest(EndpointsCase):
         self.assertEqual(receiver.bodies[0], {"EventName": PUT, "Key": f"{self.bucket}/a b/c+d", "Records": [{
             "eventVersion": "2.0", "eventSource": "minio:s3", "awsRegion": "us-east-1", "eventName": PUT,
             "userIdentity": {"principalId": self.cluster.start_s3()["access_key"]},
-            "requestParameters": {"sourceIPAddress": "127.0.0.1"},
-            "responseElements": {"x-amz-request-id": put["ResponseMetadata"]["RequestId"]},
+            "requestParameters": {"sourceIPAddress": "127.0.0.1", "region": "us-east-1",
+                                  "principalId": self.cluster.start_s3()["access_key"]},
+            "responseElements": {"x-amz-request-id": put["ResponseMetadata"]["RequestId"],
+                                 "x-amz-id-2": put["ResponseMetadata"]["HostId"]},
+            "source": {"host": "127.0.0.1", "port": "", "userAgent": ""},
             "s3": {"s3SchemaVersion": "1.0", "configurationId": "all",
                    "bucket": {"name": self.bucket, "arn": f"arn:aws:s3:::{self.bucket}",
                               "ownerIdentity": {"principalId": ""}},

@@ -22,7 +22,7 @@ OLD_CONTENT = b"the noncurrent version"
 RETENTION = {"Mode": "GOVERNANCE", "RetainUntilDate": FUTURE.replace(year=2090)}
 DEFAULT_ENCRYPTION = {"Rules": [{"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "AES256"}}]}
 SETTINGS = ["acl", "cors", "lifecycle", "tagging", "versioning", "object-lock", "encryption", "policy",
-            "ownershipControls", "publicAccessBlock", "notification"]
+            "ownershipControls", "publicAccessBlock", "notification", "website"]
 WEBHOOK = "arn:minio:sqs::unused:webhook"
 _COMMON_SETTINGS = {
     "cors": ("PutBucketCors", {"CORSConfiguration": {"CORSRules": [
@@ -30,6 +30,7 @@ _COMMON_SETTINGS = {
     "lifecycle": ("PutBucketLifecycleConfiguration", {"LifecycleConfiguration": {"Rules": [
         {"ID": "old", "Status": "Enabled", "Filter": {"Prefix": "old/"}, "Expiration": {"Days": 9}}]}}),
     "tagging": ("PutBucketTagging", {"Tagging": {"TagSet": [{"Key": "of", "Value": "bucket"}]}}),
+    "website": ("PutBucketWebsite", {"WebsiteConfiguration": {"IndexDocument": {"Suffix": "old.html"}}}),
 }
 
 

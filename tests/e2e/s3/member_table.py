@@ -20,7 +20,7 @@ NOT_SET = {
     "GetBucketNotificationConfiguration": None, "GetBucketRequestPayment": None,
     "GetBucketVersioning": None, "GetBucketEncryption": "ServerSideEncryptionConfigurationNotFoundError",
     "GetBucketOwnershipControls": "OwnershipControlsNotFoundError", "GetBucketPolicy": "NoSuchBucketPolicy",
-    "GetBucketReplication": "ReplicationConfigurationNotFoundError", "GetBucketWebsite": "NoSuchWebsiteConfiguration",
+    "GetBucketReplication": "ReplicationConfigurationNotFoundError",
     "GetObjectLockConfiguration": "ObjectLockConfigurationNotFoundError",
     "GetPublicAccessBlock": "NoSuchPublicAccessBlockConfiguration",
 }
@@ -37,7 +37,7 @@ IMPLEMENTED = {*NOT_SET, *NEED_PROTECTION, *"""
     CreateMultipartUpload UploadPart UploadPartCopy CompleteMultipartUpload AbortMultipartUpload ListParts
     ListMultipartUploads PutBucketVersioning PutBucketEncryption DeleteBucketEncryption PutBucketPolicy
     PutBucketOwnershipControls PutPublicAccessBlock PutBucketNotification
-    PutBucketNotificationConfiguration""".split()}
+    PutBucketNotificationConfiguration GetBucketWebsite PutBucketWebsite DeleteBucketWebsite""".split()}
 # Only the host name tells these from ListBuckets and from a form upload.
 OTHER_HOST = {"ListDirectoryBuckets", "WriteGetObjectResponse"}
 
@@ -45,6 +45,7 @@ PAST = datetime.datetime(2001, 1, 1, tzinfo=datetime.timezone.utc)
 FUTURE_TEXT = "Fri, 01 Jan 2100 00:00:00 GMT"
 OWNER_GRANT = {"Grantee": {"Type": "CanonicalUser", "ID": OWNER}, "Permission": "FULL_CONTROL"}
 RULE = {"ID": "new", "Status": "Enabled", "Expiration": {"Date": FUTURE}}
+ROUTED_SITE = {"IndexDocument": {"Suffix": "new.html"}, "RoutingRules": [{"Redirect": {"HostName": "a.test"}}]}
 POSTED, DELETED = "s3:ObjectCreated:Post", "s3:ObjectRemoved:Delete"
 
 
@@ -63,6 +64,7 @@ def valid_request(fixture, operation, shape):
         "Policy": policy_text("new", "s3:GetObject", f"{fixture.name}/new/*"),
         "OwnershipControls": {"Rules": [{"ObjectOwnership": "BucketOwnerPreferred"}]},
         "PublicAccessBlockConfiguration": {"BlockPublicAcls": True},
+        "WebsiteConfiguration": {"IndexDocument": {"Suffix": "new.html"}},
     }
     return {**{name: required[name] for name in shape.required_members if name in required}, **{
         "CreateBucket": {"Bucket": fixture.missing},
@@ -113,6 +115,11 @@ def with_part(number, data):
 
 def subscription(name):
     return first_rule("GetBucketNotificationConfiguration", "QueueConfigurations", name)
+
+
+def website(value, **others):
+    return leaves(value, lambda t, result: f">{value}</{t.member.split('.')[-1]}>".encode() in t.state()["website"],
+                  True, **others)
 
 
 def key_filter(name, value):
@@ -183,7 +190,7 @@ ROWS = [
     (ANY, "Token", harmless("Object lock can be enabled without a token.")),
     (ANY, "ConfirmRemoveSelfBucketAccess", refused(True), harmless("The owner keeps access to the policy.", False)),
     (ANY, "OptionalObjectAttributes", harmless("No object is archived, so none has a restore status.")),
-    (CREATES, "StorageClass", harmless("All objects are stored alike.", "STANDARD_IA"), refused("COLD", [400])),
+    (CREATES, "StorageClass", stored_header("x-amz-storage-class", "STANDARD_IA"), refused("COLD", [400])),
     (CREATES, "BucketKeyEnabled", harmless("It is only a cache of KMS keys.", ServerSideEncryption="AES256"),
      leaves(False, encryption.algorithm, None)),
     (CREATES, "SSEKMSKeyId SSEKMSEncryptionContext", refused(ServerSideEncryption="aws:kms"), refused(outcomes=[400]),
@@ -392,9 +399,23 @@ ROWS = [
     (LIFECYCLE, within(RULES, "Transition.StorageClass Transitions.StorageClass"), refused(siblings={"Days": 30})),
     (LIFECYCLE, f"{RULES}.Expiration.ExpiredObjectDeleteMarker", expires(True, {}, keys=[]), refused(True, [400])),
     *((LIFECYCLE, within(f"{RULES}.{name}", "NoncurrentDays NewerNoncurrentVersions StorageClass"),
-       harmless("All versions are stored alike.", siblings={"NoncurrentDays": 30, "StorageClass": "GLACIER"}))
+       refused(siblings={"NoncurrentDays": 30, "StorageClass": "GLACIER"}))
       for name in ("NoncurrentVersionTransition", "NoncurrentVersionTransitions")),
-    (LIFECYCLE, "TransitionDefaultMinimumObjectSize", harmless("It applies only to transitions, which are refused.")),
+    (LIFECYCLE, "TransitionDefaultMinimumObjectSize", refused("small", [400]),
+     shows("varies_by_storage_class", header("x-amz-transition-default-minimum-object-size"),
+           "varies_by_storage_class")),
+
+    # Websites. website_test.py shows what the stored members do.
+    (ANY, "WebsiteConfiguration.IndexDocument.Suffix", website("a.html"), refused("a/b", [400])),
+    (ANY, "WebsiteConfiguration.ErrorDocument.Key", website("a/error.html"), refused("", [400])),
+    *((ANY, f"WebsiteConfiguration.RedirectAllRequestsTo.{name}", refused(value, [400]),
+       website(value, WebsiteConfiguration={"RedirectAllRequestsTo": {"HostName": "a.test"}}))
+      for name, value in (("HostName", "b.test"), ("Protocol", "https"))),
+    *((ANY, f"WebsiteConfiguration.RoutingRules.{name}", website(value, WebsiteConfiguration=ROUTED_SITE))
+      for name, value in (("Condition.HttpErrorCodeReturnedEquals", "404"), ("Condition.KeyPrefixEquals", "a/"),
+                          ("Redirect.HostName", "b.test"), ("Redirect.HttpRedirectCode", "302"),
+                          ("Redirect.Protocol", "https"), ("Redirect.ReplaceKeyPrefixWith", "b/"),
+                          ("Redirect.ReplaceKeyWith", "b"))),
 ]
 
 # The same for a ProtectedFixture. These probes run in addition to those above.

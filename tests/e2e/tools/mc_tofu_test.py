@@ -94,6 +94,18 @@ class McTest(ToolCase):
         self.mc("anonymous", "set", "none", "b/files/public")
         self.assertEqual(http_status(self.url, "/files/public/note"), 403)
 
+    def test_purge(self):
+        self.mc("version", "enable", "b/files")
+        for key in ("dir/a", "dir/a", "other"):
+            self.put(f"b/files/{key}", "text")
+        self.mc("rm", "--force", "--purge", "b/files/dir")
+        self.assertEqual([one["Key"] for one in self.client.list_object_versions(Bucket="files")["Versions"]],
+                         ["other"])
+
+    def test_an_alias_with_a_wrong_secret_is_refused(self):
+        self.assertIn("signature", self.mc("alias", "set", "wrong", self.url, self.exported["ACCESS_KEY_ID"],
+                                           "a-wrong-secret", status=1))
+
     def test_encrypt(self):
         self.mc("encrypt", "set", "sse-s3", "b/files")
         self.assertIn("sse-s3", self.mc("encrypt", "info", "b/files"))

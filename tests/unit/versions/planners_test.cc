@@ -70,6 +70,16 @@ TEST(ExpiryPlannerTest, ExpirationOnlyHidesTheCurrentVersion) {
   EXPECT_EQ(Expire(kOneDay, Entries({5, 1}), 7), "hide 5");
 }
 
+TEST(ExpiryPlannerTest, AllVersionsExpireWithTheirObjectButNoneEarly) {
+  const std::string rule =
+      "<Expiration><Days>1</Days><ExpiredObjectAllVersions>true</ExpiredObjectAllVersions>"
+      "</Expiration>";
+  EXPECT_EQ(Expire(rule, Entries({5, -3, 1}), 6), "");
+  EXPECT_EQ(Expire(rule, Entries({5, -3, 1}), 7), "3 1 5 if sole hide 5");
+  EXPECT_EQ(Expire(rule, Entries({-5, 1}), 7), "");
+  EXPECT_EQ(Expire(rule, Entries({1, 10}), 10), "1 if sole hide 1");  // backdated
+}
+
 TEST(ExpiryPlannerTest, AVersionIsNotNoncurrentBeforeItWasWritten) {
   const std::string rule = Noncurrent("<NoncurrentDays>2</NoncurrentDays>");
   EXPECT_EQ(Expire(rule, Entries({1, 10}), 12), "");

@@ -30,7 +30,7 @@ function ShareDialog({ object }: { object: ObjectRef }) {
       // Signing succeeds even if the key may not read the object, and the link would not work.
       await headObject(object);
       const body = { bucket: object.bucket, key: object.key, version_id: object.versionId, expires_s: Number(seconds) };
-      return apiJson<{ url: string; expires_unix_ms: number }>("/api/share", body);
+      return apiJson<{ url: string; expires_unix_ms: number }>("api/share", body);
     },
     gcTime: 0,
     staleTime: Number.POSITIVE_INFINITY,

@@ -47,8 +47,11 @@ class EvaluatorTest : public ::testing::Test {
 };
 
 TEST_F(EvaluatorTest, AUserWithoutPoliciesHasNoRightToAnothersBucket) {
-  for (const Action& action : Actions())
-    EXPECT_EQ(Decide(action.name).allowed, action.scope == Action::Scope::kService) << action.name;
+  for (const Action& action : Actions()) {
+    EXPECT_EQ(Decide(action.name).allowed,
+              action.name == "s3:ListAllMyBuckets" || action.name == "sts:AssumeRole")
+        << action.name;
+  }
   caller_.account = "";
   for (const Action& action : Actions()) EXPECT_FALSE(Decide(action.name).allowed) << action.name;
 }
@@ -165,6 +168,17 @@ TEST_F(EvaluatorTest, AWriteGrantDestroysNoVersion) {
   EXPECT_EQ(Outcome("s3:DeleteObject", true), "-none");
   EXPECT_EQ(Outcome("s3:GetObject"), "-none");
   EXPECT_EQ(Outcome("s3:PutBucketVersioning"), "-none");
+}
+
+TEST_F(EvaluatorTest, AnObjectsOwnerTagsItOnlyAsAWriterOfTheBucket) {
+  object_.owner = "alice";
+  EXPECT_EQ(Outcome("s3:GetObjectTagging"), "+object_owner");
+  EXPECT_EQ(Outcome("s3:PutObjectTagging"), "-none");
+  EXPECT_EQ(Outcome("s3:DeleteObjectTagging", true), "-none");
+  bucket_.grants = {{"alice", Permission::kWrite}};
+  EXPECT_EQ(Outcome("s3:PutObjectTagging"), "+bucket_acl");
+  object_.owner = "bob";
+  EXPECT_EQ(Outcome("s3:PutObjectTagging"), "-none");
 }
 
 TEST_F(EvaluatorTest, TheBlockDisablesPublicGrantsAndPolicies) {

@@ -142,6 +142,97 @@ TEST(PolicyTest, IsPublicUnlessAConditionFixesTheCaller) {
   EXPECT_TRUE(is_public(R"({"NotIpAddress": {"aws:SourceIp": "10.0.0.0/8"}})"));
   EXPECT_FALSE(is_public(R"({"IpAddress": {"aws:SourceIp": "10.0.0.0/8"}})"));
   EXPECT_FALSE(is_public(R"({"StringEquals": {"aws:username": "a"}})"));
+  EXPECT_TRUE(is_public(R"({"StringEquals": {"aws:userid": ["a", "anonymous"]}})"));
+  EXPECT_TRUE(is_public(R"({"StringEqualsIgnoreCase": {"aws:PrincipalAccount": "Anonymous"}})"));
+  EXPECT_TRUE(is_public(R"({"IpAddress": {"aws:SourceIp": ["1.0.0.0/8", "2.0.0.0/9"]}})"));
+  EXPECT_TRUE(is_public(R"({"IpAddress": {"aws:SourceIp": ["2001:db8::/32", "2001:db9::/32"]}})"));
+  EXPECT_FALSE(is_public(
+      R"({"IpAddress": {"aws:SourceIp": ["1.2.0.0/16", "1.0.0.0/8", "10.0.0.0/8", "fc00::/7"]}})"));
+}
+
+TEST(PolicyTest, TheNetworksOfAllStatementsCountTogether) {
+  const auto is_public = [](absl::string_view first, absl::string_view second) {
+    const auto from = [](absl::string_view network) {
+      return absl::StrCat(R"({"Effect": "Allow", "Principal": "*", "Action": "*", "Resource": "*",
+          "Condition": {"IpAddress": {"aws:SourceIp": ")",
+                          network, "\"}}}");
+    };
+    return ParsePolicy(absl::StrCat(R"({"Statement": [)", from(first), ",", from(second), "]}"),
+                       "b")
+        .value()
+        .is_public;
+  };
+  EXPECT_TRUE(is_public("1.0.0.0/8", "2.0.0.0/8"));
+  EXPECT_FALSE(is_public("1.0.0.0/8", "1.0.0.0/8"));
+}
+
+TEST(PolicyTest, ADenyThatCanNeverMatchIsRefusedButStaysLoadable) {
+  const auto text = [](absl::string_view effect, absl::string_view actions,
+                       absl::string_view resource, absl::string_view condition) {
+    return absl::StrCat(R"({"Version": "2012-10-17", "Statement": {"Effect": ")", effect,
+                        R"(", "Action": [)", actions, R"(], "Resource": "arn:aws:s3:::)", resource,
+                        R"(", "Condition": {)", condition, "}}}");
+  };
+  const struct {
+    const char* actions;
+    const char* resource;
+    const char* condition;
+    const char* defect;
+  } cases[] = {
+      {R"("s3:DeleteObject")", "b", "", "like arn:aws:s3:::BUCKET/*"},
+      {R"("s3:DeleteObject")", "b/", "", "none of the resources"},
+      {R"("s3:DeleteBucket", "s3:Delete*Version")", "b", "", "s3:Delete*Version applies to none"},
+      {R"("s3:ListBucket")", "b/*", "", "none of the resources"},
+      {R"("s3:ListAllMyBuckets")", "b", "", "like arn:aws:s3:::*"},
+      {R"("s3:DeleteObject")", "*", R"("StringEquals": {"s3:ExistingObjectTag/a": "1"})",
+       "never has the condition key s3:existingobjecttag/a"},
+      {R"("s3:GetObject")", "*", R"("StringLike": {"s3:prefix": "a*"})", "never has"},
+      {R"("s3:*")", "b/*", R"("StringLike": {"s3:delimiter": "/"})", "never has"},
+      {R"("s3:*")", "b", "", ""},
+      {R"("s3:DeleteObject", "s3:DeleteBucket")", "b*", "", ""},
+      {R"("s3:DeleteObject")", "${aws:username}", "", ""},
+      {R"("s3:RestoreObject")", "b", "", ""},
+      {R"("s3:DeleteObject")", "*", R"("Null": {"s3:VersionId": "false"})", ""},
+      {R"("s3:GetObject")", "*", R"("StringNotLike": {"s3:prefix": "a*"})", ""},
+  };
+  for (const auto& one : cases) {
+    const std::string deny = text("Deny", one.actions, one.resource, one.condition);
+    SCOPED_TRACE(deny);
+    const bool defective = *one.defect != '\0';
+    EXPECT_EQ(ParsePolicy(deny).ok(), !defective);
+    EXPECT_THAT(Refusal(deny, ""), HasSubstr(one.defect));
+    EXPECT_EQ(PolicyWarnings(deny).size(), defective ? 1u : 0u);
+    EXPECT_EQ(LoadPolicy(deny)->statements.front().number, 1u);
+    EXPECT_TRUE(ParsePolicy(text("Allow", one.actions, one.resource, one.condition)).ok());
+  }
+}
+
+TEST(ConditionTest, APrincipalsArnMatchesInEveryFormThatPrincipalAccepts) {
+  const auto names_alice = [](const std::string& arn) {
+    return Condition::Parse("ArnLike", "aws:PrincipalArn", {arn}, true)
+        .value()
+        .Holds({{"aws:principalarn", {"arn:aws:iam:::user/alice"}}});
+  };
+  for (const char* arn :
+       {"arn:aws:iam:::user/alice", "arn:aws:iam::123456789012:user/alice",
+        "arn:aws:iam::alice:root", "arn:aws:iam::1:user/staff/alice", "arn:aws:iam::1:user/al*"}) {
+    EXPECT_TRUE(names_alice(arn)) << arn;
+  }
+  for (const char* arn : {"arn:aws:iam::alice:user/bob", "arn:aws:iam::1:role/alice",
+                          "arn:aws:iam::1:user/staff/*", "arn:aws:iam::*:root"}) {
+    EXPECT_FALSE(names_alice(arn)) << arn;
+  }
+}
+
+TEST(ConditionTest, TagsThatDifferInCaseCannotOutvoteEachOther) {
+  Context context;
+  AddTagKeys(kRequestTagPrefix, {{"Class", "public"}, {"class", "secret"}}, context);
+  for (const char* name : {"StringEquals", "StringNotEquals"}) {
+    const Condition condition =
+        Condition::Parse(name, "s3:RequestObjectTag/CLASS", {"secret"}, true).value();
+    EXPECT_TRUE(condition.Holds(context, /*allows=*/false)) << name;
+    EXPECT_FALSE(condition.Holds(context, /*allows=*/true)) << name;
+  }
 }
 
 }  // namespace
