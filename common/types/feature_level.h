@@ -15,7 +15,7 @@ namespace ballast {
 //   4   snapshots that are checkpoints of a database
 //   5   erasure-coded chunks, and the settings for them
 //   6   bucket notifications
-//   7   an imported modification time does not age the previous version
+//   7   an imported modification time does not age the previous version; version ids are unique across keys
 using FeatureLevel = uint32_t;
 
 // The highest level that this build can apply.

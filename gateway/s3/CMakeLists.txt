@@ -49,6 +49,7 @@ if(BALLAST_GRPC)
     ALONE
             api/notifications.cc model/notification_rules.cc model/webhooks.cc
             notify/delivery_round.cc notify/event_record.cc notify/acknowledge.cc notify/notifier.cc notify/webhook_sender.cc
+            notify/listener.cc
 
             api/permissions.cc api/request_context.cc api/sts.cc model/stored_access.cc
 

@@ -14,6 +14,7 @@
 #include "gateway/s3/api/sts.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/xml.h"
+#include "gateway/s3/notify/listener.h"
 
 namespace ballast::s3 {
 namespace {
@@ -167,6 +168,10 @@ std::vector<Operation> BuiltOperations() {
        GetBucketNotification},
       {"PutBucketNotificationConfiguration", "PUT", kBucket, "notification", "s3:PutBucketNotification",
        PutBucketNotification, {&kSkipDestinationValidation}, kDocument},
+      {"ListenBucketNotification", "GET", kBucket, "events", "s3:ListenBucketNotification", ListenForEvents,
+       {&kEvents, &kPrefix, &kSuffix}},
+      {"ListenNotification", "GET", kService, "events", "s3:ListenNotification", ListenForEvents,
+       {&kEvents, &kPrefix, &kSuffix}},
       {"GetBucketWebsite", "GET", kBucket, "website", "s3:GetBucketWebsite", GetBucketWebsite},
       {"PutBucketWebsite", "PUT", kBucket, "website", "s3:PutBucketWebsite", PutBucketWebsite, {}, kDocument},
       {"DeleteBucketWebsite", "DELETE", kBucket, "website", "s3:DeleteBucketWebsite", DeleteBucketWebsite},
@@ -196,8 +201,7 @@ constexpr Unbuilt kUnbuilt[] = {
     {Resource::kBucket, "GET PUT DELETE", "analytics intelligent-tiering inventory metrics"},
     {Resource::kBucket, "GET POST DELETE", "metadataConfiguration metadataTable"},
     {Resource::kBucket, "GET PUT", "abac"},
-    {Resource::kBucket, "GET", "events session"},
-    {Resource::kService, "GET", "events"},
+    {Resource::kBucket, "GET", "session"},
     {Resource::kObject, "GET PUT DELETE", "annotation"},
     {Resource::kObject, "GET", "torrent"},
     {Resource::kObject, "PUT", "encryption renameObject"},

@@ -23,6 +23,8 @@ grpc::ServerUnaryReactor* MasterService::FetchEvents(Context* context,
                                                      const v1::FetchEventsRequest* request,
                                                      v1::FetchEventsResponse* response) {
   return AskLeader(context, absl::OkStatus(), [this, request, response] {
+    if (request->has_watch())
+      return leader().change_feed.Fetch(*request, clock_.SteadyNow(), *response);
     ReadEvents(machine_, request->target(), *response);
     if (request->caller() == 0) return absl::OkStatus();
     if (response->events().empty()) {

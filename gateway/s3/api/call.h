@@ -56,6 +56,14 @@ struct Call {
   bool object_checked = false;
   std::vector<EntryOutcome> entries = {};  // set by DeleteObjects, for the logs
 
+  // The same request under newer rights, for one that lasts long.
+  Call Renewed(const iam::Principal& new_principal, const Bucket& new_bucket,
+               uint64_t now_unix_ms) const {
+    return {request, arguments, received,      subresource, action,      response,
+            name,    caller,    new_principal, new_bucket,  now_unix_ms, origin,
+            client,  buckets,   rights,        quotas,      encryption,  options};
+  }
+
   std::string key() const { return name.bucket + "/" + name.key; }  // the object's in the cluster
   // The version that the request names, if any.
   std::optional<uint64_t> version_id() const {

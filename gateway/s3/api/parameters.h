@@ -97,6 +97,8 @@ inline constexpr Parameter kForceDelete{"x-minio-force-delete", kHeader, kChoice
 inline constexpr Parameter kExtract{"x-minio-extract", kHeader, kChoice, "false", kNotImplemented};
 inline constexpr Parameter kSnowball{"x-amz-meta-snowball-auto-extract", kHeader, kChoice, "false",
                                      kNotImplemented};
+inline constexpr Parameter kEvents{"events", kQuery, kList};
+inline constexpr Parameter kSuffix{"suffix", kQuery};
 
 // No test event is sent in either case, and the webhook must exist in both.
 inline constexpr Parameter kSkipDestinationValidation{"x-amz-skip-destination-validation", kHeader,

@@ -61,12 +61,6 @@ absl::Status Check(const Call& call, const iam::Action& action, const ObjectTarg
   return DenialOf(call.principal, Decide(call, action, target, new_tags));
 }
 
-absl::Status CheckMayList(const Call& call, const ObjectTarget& target) {
-  iam::AccessRequest list = Question(call, *iam::FindAction("s3:ListBucket"), target);
-  list.context["s3:prefix"] = {std::string(target.key)};
-  return DenialOf(call.principal, iam::Evaluate(std::move(list)));
-}
-
 // For an error about an object on which the action has not been checked. Only those who may list a key
 // learn that it is missing.
 absl::Status CheckMayLearn(const Call& call, const iam::Action& action, const ObjectTarget& target,
@@ -74,7 +68,7 @@ absl::Status CheckMayLearn(const Call& call, const iam::Action& action, const Ob
   const iam::Decision decision = iam::Evaluate(Question(call, action, target));
   if (decision.forbidden() || (decision.allowed && !missing))
     return DenialOf(call.principal, decision);
-  return CheckMayList(call, target);
+  return AuthorizeListing(call, target);
 }
 
 // For the ACL or the tags of a new object. `inherited` are tags that the request does not name.
@@ -149,9 +143,15 @@ absl::Status CheckNotDenied(const Call& call, absl::string_view action,
              : absl::OkStatus();
 }
 
+absl::Status AuthorizeListing(const Call& call, const ObjectTarget& target) {
+  iam::AccessRequest list = Question(call, *iam::FindAction("s3:ListBucket"), target);
+  list.context["s3:prefix"] = {std::string(target.key)};
+  return DenialOf(call.principal, iam::Evaluate(std::move(list)));
+}
+
 absl::Status AuthorizeComparison(Call& call, const ObjectTarget& target) {
   absl::Status reads = Authorize(call, "s3:GetObject", target);
-  return reads.ok() || CheckMayList(call, target).ok() ? absl::OkStatus() : reads;
+  return reads.ok() || AuthorizeListing(call, target).ok() ? absl::OkStatus() : reads;
 }
 
 absl::Status AuthorizeRead(Call& call, const v1::ObjectInfo& object) {

@@ -30,6 +30,9 @@ absl::Status Authorize(Call& call, absl::string_view action, const ObjectTarget&
 // AccessDenied only if a Deny matches, for an action that Amazon or MinIO require and Ballast does not.
 absl::Status CheckNotDenied(const Call& call, absl::string_view action, const ObjectTarget& target);
 
+// AccessDenied unless the caller may list the bucket with this key as the prefix.
+absl::Status AuthorizeListing(const Call& call, const ObjectTarget& target);
+
 // For a condition of a write on the ETag, size or date of the object, whose outcome reveals them. The caller
 // must be allowed to read or list the object.
 absl::Status AuthorizeComparison(Call& call, const ObjectTarget& target);

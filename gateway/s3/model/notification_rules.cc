@@ -32,12 +32,7 @@ constexpr std::pair<v1::EventType, absl::string_view> kEventNames[] = {
 };
 
 absl::StatusOr<uint32_t> ParseEventTypes(absl::string_view text) {
-  uint32_t types = 0;
-  for (const auto& [type, name] : kEventNames) {
-    if (text == name || text == absl::StrCat(name.substr(0, name.rfind(':')), ":*")) {
-      types |= EventBit(type);
-    }
-  }
+  const uint32_t types = EventTypesNamed(text);
   if (types != 0) return types;
   return MakeError(kInvalidArgument,
                    absl::StrCat("the event '", text.substr(0, 100),
@@ -142,6 +137,16 @@ absl::StatusOr<v1::Notifications> ParseNotifications(absl::string_view xml) {
     }
   }
   return notifications;
+}
+
+uint32_t EventTypesNamed(absl::string_view text) {
+  uint32_t types = 0;
+  for (const auto& [type, name] : kEventNames) {
+    if (text == name || text == absl::StrCat(name.substr(0, name.rfind(':')), ":*")) {
+      types |= EventBit(type);
+    }
+  }
+  return types;
 }
 
 absl::string_view EventName(v1::EventType type) {

@@ -14,6 +14,9 @@ namespace ballast::s3 {
 // Does not check that the webhooks exist. MalformedXML, InvalidArgument, NotImplemented.
 absl::StatusOr<v1::Notifications> ParseNotifications(absl::string_view xml);
 
+// As Subscription.types, for a text such as "s3:ObjectCreated:*"; 0 if it names no supported event.
+uint32_t EventTypesNamed(absl::string_view text);
+
 // Such as "s3:ObjectCreated:Put"; empty for an unknown type.
 absl::string_view EventName(v1::EventType type);
 

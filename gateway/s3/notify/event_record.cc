@@ -48,6 +48,12 @@ void AddCreatedObject(const v1::Event& event, bool aws_format, nlohmann::json& o
 
 }  // namespace
 
+void HideDescription(v1::Event& event) {
+  for (int i = event.metadata_size() - 1; i >= 0; --i) {
+    if (!IsInternalName(event.metadata(i).name())) event.mutable_metadata()->DeleteSubrange(i, 1);
+  }
+}
+
 std::string EventBody(const v1::Event& event, absl::string_view region, bool aws_format) {
   const std::pair<std::string, std::string> path =
       absl::StrSplit(event.key(), absl::MaxSplits('/', 1));

@@ -72,6 +72,7 @@ constexpr Action kActions[] = {
     {"s3:GetBucketLogging", kBucket},
     {"s3:GetBucketNotification", kBucket},
     {"s3:PutBucketNotification", kBucket},
+    {"s3:ListenBucketNotification", kBucket},
     {"s3:GetReplicationConfiguration", kBucket},
     {"s3:GetBucketRequestPayment", kBucket},
     {"s3:GetBucketWebsite", kBucket},
@@ -87,6 +88,7 @@ constexpr Action kActions[] = {
     {"s3:*", kBucket},
 
     {"s3:ListAllMyBuckets", kService},
+    {"s3:ListenNotification", kService},
     {"sts:AssumeRole", kService},
     {"sts:TagSession", kService},
 };
@@ -96,7 +98,7 @@ constexpr absl::string_view kUnusedActions =
     "ForceDeleteBucket GetAccountPublicAccessBlock GetAnalyticsConfiguration "
     "GetIntelligentTieringConfiguration GetInventoryConfiguration GetMetricsConfiguration "
     "GetObjectTorrent GetObjectVersionForReplication GetObjectVersionTorrent "
-    "InitiateReplication ListTagsForResource ListenBucketNotification ListenNotification "
+    "InitiateReplication ListTagsForResource "
     "ObjectOwnerOverrideToBucketOwner PutAccelerateConfiguration PutAccountPublicAccessBlock "
     "PutAnalyticsConfiguration PutBucketLogging PutBucketRequestPayment "
     "PutIntelligentTieringConfiguration PutInventoryConfiguration "

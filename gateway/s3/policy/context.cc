@@ -46,7 +46,7 @@ constexpr KnownKey kKnownKeys[] = {
     {"s3:delimiter", 0, "s3:ListBucket*"},
     {"s3:max-keys", 0, "s3:ListBucket s3:ListBucketVersions"},
     {"s3:objectcreationoperation", 0, kWriteActions},
-    {"s3:prefix", 0, "s3:ListBucket* s3:ListAllMyBuckets"},
+    {"s3:prefix", 0, "s3:ListBucket* s3:ListAllMyBuckets s3:Listen*"},
     {"s3:resourceaccount"},
     {"s3:signatureage"},
     {"s3:signatureversion"},

@@ -3,6 +3,7 @@ ballast_library(master_leader
   SOURCES
     batch_call.cc
     census_queue.cc
+    change_feed.cc
     command_sender.cc
     conversion_loop.cc
     policy_tracker.cc

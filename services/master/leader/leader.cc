@@ -17,6 +17,7 @@
 #include "services/master/fleet/stripe_placement.h"
 #include "services/master/leader/propose_all.h"
 #include "services/master/leader/stripe_info.h"
+#include "services/master/metadata/event_calls.h"
 #include "services/master/metadata/heat.h"
 
 namespace ballast::master {
@@ -282,6 +283,12 @@ void Leader::OnShardReplaced(ShardId shard) {
   copies.trims.NoteShard(shard);
   conversions.OnShardReplaced(shard);
   receiver.StepSoon();
+}
+
+void Leader::OnKeyChanged(ShardId shard, const mlog::QueuedEvent& change) {
+  v1::Event event;
+  FillEvent(shard, change, event);
+  change_feed.Add(event);
 }
 
 void Leader::OnObjectChanged(ShardId shard, absl::string_view key, Generation generation) {

@@ -12,6 +12,7 @@
 #include "common/env/later.h"
 #include "services/master/fleet/fleet.h"
 #include "services/master/leader/census_queue.h"
+#include "services/master/leader/change_feed.h"
 #include "services/master/leader/command_sender.h"
 #include "services/master/leader/conversion_loop.h"
 #include "services/master/leader/copy_driver.h"
@@ -109,6 +110,8 @@ class Leader final : public ChunkObserver {
   void OnChunkRemoved(ChunkHandle handle, const ChunkRecord& record) override;
   void OnShardReplaced(ShardId shard) override;
   void OnObjectChanged(ShardId shard, absl::string_view key, Generation generation) override;
+  bool WatchesKey(absl::string_view key) const override { return change_feed.Wants(key); }
+  void OnKeyChanged(ShardId shard, const mlog::QueuedEvent& change) override;
 
  private:
   const LeaderContext context_;
@@ -136,6 +139,7 @@ class Leader final : public ChunkObserver {
   ExpiryLoop expiry;
   ShardSender sender;
   ShardReceiver receiver;
+  ChangeFeed change_feed;
 
  private:
   struct Complaint {

@@ -19,6 +19,10 @@
 #include "common/types/ids.h"
 #include "common/types/limits.h"
 
+namespace ballast::v1::master_log {
+class QueuedEvent;
+}  // namespace ballast::v1::master_log
+
 namespace ballast::master {
 
 class ChunkCut;
@@ -348,6 +352,9 @@ class ChunkObserver {
   // An object with chunks was stored, or its wanted replicas were set.
   virtual void OnObjectChanged(ShardId /*shard*/, absl::string_view /*key*/,
                                Generation /*generation*/) {}
+  // A command has changed a key for which WatchesKey is true.
+  virtual bool WatchesKey(absl::string_view /*key*/) const { return false; }
+  virtual void OnKeyChanged(ShardId /*shard*/, const v1::master_log::QueuedEvent& /*event*/) {}
 };
 
 }  // namespace ballast::master

@@ -14,6 +14,8 @@ namespace {
 
 constexpr size_t kFetchedBytesMax = MiB(1);
 
+}  // namespace
+
 void FillEvent(ShardId shard, const mlog::QueuedEvent& queued, v1::Event& event) {
   event.set_shard(shard.value());
   event.set_sequence(queued.sequence());
@@ -35,8 +37,6 @@ void FillEvent(ShardId shard, const mlog::QueuedEvent& queued, v1::Event& event)
   origin.set_source_address(queued.origin().source_address());
   origin.set_request_id(queued.origin().request_id());
 }
-
-}  // namespace
 
 void ReadEventBacklog(const MasterMachine& machine, v1::GetEventBacklogResponse& response) {
   std::map<std::string, v1::GetEventBacklogResponse::Backlog> backlogs;

@@ -11,6 +11,8 @@
 
 namespace ballast::master {
 
+void FillEvent(ShardId shard, const mlog::QueuedEvent& queued, v1::Event& event);
+
 void ReadEventBacklog(const MasterMachine& machine, v1::GetEventBacklogResponse& response);
 
 // The oldest events of each shard, in equal shares: at most 1024, and about 1 MiB.

@@ -37,6 +37,7 @@ std::vector<GatedField> GatedFields() {
       {"Command.write_epoch", 1},
       {"SealedChunk.stripe", 5},
       {"VersionOptions.backdating", 7},
+      {"VersionOptions.unique_id", 7},
   };
   // clang-format on
 }

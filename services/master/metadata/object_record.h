@@ -40,6 +40,7 @@ struct ObjectFacts {
   bool has_imported_time = false;  // a client chose modified_unix_ms
   // Of a new entry, and not stored: when the previous one becomes noncurrent.
   uint64_t supersedes_unix_ms = 0;
+  bool needs_unique_id = false;  // likewise
 };
 
 // Where an entry is in a version table: behind its key, and behind the key's newer entries.

@@ -79,17 +79,21 @@ void DescribeNewVersion(const ObjectRecord& version, mlog::QueuedEvent& event) {
 }  // namespace
 
 mlog::Result Shard::ExecuteWithEvents(const mlog::Command& command, uint64_t now_ms) {
-  std::optional<NotifiedChange> change = rules_.empty() ? std::nullopt : ChangeOf(command);
-  const auto rules = change.has_value() ? rules_.find(BucketOfKey(change->key)) : rules_.end();
-  if (rules == rules_.end() || rules->second.notifications().subscriptions().empty()) {
-    return Execute(command, now_ms);
-  }
+  std::optional<NotifiedChange> change = ChangeOf(command);
+  if (!change.has_value()) return Execute(command, now_ms);
+  const auto rules = rules_.find(BucketOfKey(change->key));
+  const bool subscribed =
+      rules != rules_.end() && !rules->second.notifications().subscriptions().empty();
+  // Only a leader has watchers, so they must not affect the state.
+  const bool watched = observer_ != nullptr && serving() && observer_->WatchesKey(change->key);
+  if (!subscribed && !watched) return Execute(command, now_ms);
   if (command.has_delete_object() && AddsMarker(command)) {
     change->type = change->type == mlog::EVENT_TYPE_EXPIRY ? mlog::EVENT_TYPE_EXPIRY_MARKER
                                                            : mlog::EVENT_TYPE_DELETE_MARKER;
   }
   const std::vector<const mlog::Subscription*> selected =
-      SelectSubscriptions(rules->second, *change);
+      subscribed ? SelectSubscriptions(rules->second, *change)
+                 : std::vector<const mlog::Subscription*>();
   size_t queue_count = events_.queues().size();
   for (const mlog::Subscription* subscription : selected) {
     const EventQueues::Queue* const queue = events_.Find(subscription->target());
@@ -100,11 +104,11 @@ mlog::Result Shard::ExecuteWithEvents(const mlog::Command& command, uint64_t now
     }
   }
   mlog::Result result = Execute(command, now_ms);
-  if (result.code() != 0 || selected.empty()) return result;
+  if (result.code() != 0 || (selected.empty() && !watched)) return result;
 
   mlog::QueuedEvent event;
   // Generations never go back, not even in a restore, so the sequence shares their counter.
-  event.set_sequence(++last_generation_);
+  event.set_sequence(selected.empty() ? last_generation_ : ++last_generation_);
   event.set_type(change->type);
   event.set_key(std::string(change->key));
   event.set_unix_ms(change->unix_ms);
@@ -118,6 +122,7 @@ mlog::Result Shard::ExecuteWithEvents(const mlog::Command& command, uint64_t now
     const ObjectRecord* const version = FindEntry(change->key, result.version_id());
     if (version != nullptr) DescribeNewVersion(*version, event);
   }
+  if (watched) observer_->OnKeyChanged(id_, event);
   for (const mlog::Subscription* subscription : selected) {
     event.set_target(subscription->target());
     event.set_subscription_id(subscription->id());

@@ -27,6 +27,12 @@ absl::Status CheckLockEnabled(const mlog::BucketRules* rules) {
 
 mlog::Result NoSuchObject() { return Refusal(v1::REASON_OBJECT_NOT_FOUND, "no such object"); }
 
+// The first id from `generation` on that belongs to this shard. The floor is above the ids of earlier levels.
+uint64_t UniqueIdFrom(uint64_t generation, ShardId shard, uint64_t shard_count) {
+  const uint64_t first = std::max(generation, uint64_t{1} << 32);
+  return first + (shard.value() + shard_count - first % shard_count) % shard_count;
+}
+
 // Lifecycle rules count from supersedes_unix_ms, so only the history that an import carries over may
 // move it into the past.
 void Backdate(const mlog::VersionOptions& options, const ObjectRecord* previous,
@@ -90,6 +96,7 @@ absl::Status Shard::PrepareEntry(const mlog::VersionOptions& options, ObjectFact
   facts.supersedes_unix_ms = facts.modified_unix_ms;
   if (options.modified_unix_ms() != 0) Backdate(options, FindEntry(facts.key, {}), facts);
   facts.has_version_id = rules != nullptr && rules->versioning() == mlog::VERSIONING_ENABLED;
+  facts.needs_unique_id = facts.has_version_id && options.unique_id();
   if (const ObjectRecord* replaced = facts.has_version_id ? nullptr : FindEntry(facts.key, 0)) {
     RETURN_IF_ERROR(CheckUnlocked(replaced->lock(), now, /*bypass_governance=*/false));
   }
@@ -115,7 +122,9 @@ void Shard::StoreEntry(ObjectFacts facts) {
 }
 
 mlog::Result Shard::AddEntry(ObjectFacts facts, uint64_t grace_ms, uint64_t now_ms) {
-  facts.generation = Generation(++last_generation_);
+  ++last_generation_;
+  if (facts.needs_unique_id) last_generation_ = UniqueIdFrom(last_generation_, id_, shard_count_);
+  facts.generation = Generation(last_generation_);
   facts.in_history = facts.is_delete_marker;
   const ObjectRecord* const null_entry = facts.has_version_id ? nullptr : FindEntry(facts.key, 0);
   if (null_entry != nullptr) Doom(*null_entry, grace_ms, now_ms);

@@ -89,6 +89,11 @@ mlog::BucketRules ToRules(const v1::SetBucketRulesRequest& request) {
 }
 
 void FitVersionOptions(FeatureLevel level, mlog::Command& command) {
+  constexpr FeatureLevel kUniqueIdsLevel = 7;
+  if (level >= kUniqueIdsLevel &&
+      (command.has_put_inline() || command.has_commit() || command.has_delete_object())) {
+    command.mutable_version()->set_unique_id(true);
+  }
   if (level < kEventsLevel) command.clear_event_origin();
   if (level >= kVersionsLevel) return;
   command.clear_wall_unix_ms();

@@ -23,7 +23,8 @@ void CopyVersionOptions(const v1::DeleteObjectRequest& request, v1::master_log::
 
 v1::master_log::BucketRules ToRules(const v1::SetBucketRulesRequest& request);
 
-// Removes what has no effect in a log below kVersionsLevel, where every object is a null version.
+// Removes what has no effect in a log below kVersionsLevel, where every object is a null version. Asks for
+// unique ids where the level has them.
 void FitVersionOptions(FeatureLevel level, v1::master_log::Command& command);
 
 void FillVersionInfo(const ObjectRecord& object, v1::ObjectInfo& info);

@@ -44,6 +44,16 @@ class VersionRightsTest(AccessCase):
                 self.assertEqual([error["Code"] for error in batch["Errors"]], ["AccessDenied"])
         self.assertEqual(self.versions(bucket), ids)
 
+    def test_the_id_of_one_keys_version_names_nothing_under_another_key(self):
+        bucket = self.versioned_bucket()
+        ids = [self.root.put_object(Bucket=bucket, Key=str(number))["VersionId"] for number in range(20)]
+        ids += [self.root.delete_object(Bucket=bucket, Key=f"marker{number}")["VersionId"] for number in range(20)]
+        self.assertEqual(len(set(ids)), len(ids))
+        for other in ids[1:]:
+            self.assertEqual(error_code(self.root.get_object, Bucket=bucket, Key="0", VersionId=other), "NoSuchVersion")
+            self.root.delete_object(Bucket=bucket, Key="0", VersionId=other)
+        self.assertEqual(self.versions(bucket, "0"), ids[:1])
+
     def test_a_wildcard_does_not_allow_backdating(self):
         bucket = self.versioned_bucket()
         _, _, user = self.new_user(statement("Allow", "s3:*", "*"))

@@ -21,8 +21,8 @@ from raw_client import RawClient
 
 SOURCE = (TOP / "gateway/s3/policy/actions.cc").read_text()
 ACTIONS = set(re.findall(r'\{"s3:(\w+)", k', SOURCE))
-# versions_test.py covers the markers of imports. The other is GetObjectAttributes with a version id.
-WITHOUT_OWN_EFFECT = {"ReplicateDelete", "GetObjectVersionAttributes"}
+# Requests outside of the model are in access/versions_test.py and notifications/watch_test.py.
+OUTSIDE_OF_MODEL = {"ReplicateDelete", "ListenBucketNotification", "ListenNotification"}
 BACKDATED = {"x-amz-ballast-modified-ms": "1000"}
 
 
@@ -112,7 +112,7 @@ class DenialsTest(SmallS3Case):
                 for denied in sorted(ACTIONS if FULL and actions else () if ordinary else actions):
                     with self.subTest(operation, members=members, denied=denied):
                         self.assertNotIn(denied, self.effects(denied, operation, number, headers))
-        self.assertEqual(exercised ^ ACTIONS, WITHOUT_OWN_EFFECT)
+        self.assertEqual(exercised ^ ACTIONS, OUTSIDE_OF_MODEL)
 
 
 if __name__ == "__main__":

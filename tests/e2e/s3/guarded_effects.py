@@ -48,6 +48,8 @@ def shown(request, result, old_id):
         actions.add("GetObjectAcl" if request["path"].count("/") > 1 else "GetBucketAcl")
         if old_id in text:
             actions.add("GetObjectVersionAcl")
+    if "GetObjectAttributes" in actions and old_id in text:
+        actions |= {"GetObjectVersion", "GetObjectVersionAttributes"}
     return actions
 
 

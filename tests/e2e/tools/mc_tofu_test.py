@@ -2,8 +2,10 @@
 """MinIO's client and OpenTofu use versioning, object lock, policies and encryption of a ballastd."""
 
 import json
+import subprocess
 import unittest
 
+from cluster_case import poll_until
 from store_case import BALLASTD, StoreCase, http_status
 from conda_tools import OFFLINE, find, needs
 
@@ -40,9 +42,38 @@ class ToolCase(StoreCase):
 @needs("mc")
 class McTest(ToolCase):
 
+    def setUp(self):
+        super().setUp()
+        self.environment["MC_HOST_b"] = self.url.replace(
+            "//", f"//{self.exported['ACCESS_KEY_ID']}:{self.exported['SECRET_ACCESS_KEY']}@")
+
     def mc(self, *arguments, status=0):
-        alias = self.url.replace("//", f"//{self.exported['ACCESS_KEY_ID']}:{self.exported['SECRET_ACCESS_KEY']}@")
-        return self.call(find("mc"), "--config-dir", "mc", "--quiet", *arguments, status=status, MC_HOST_b=alias)
+        return self.call(find("mc"), "--config-dir", "mc", "--quiet", *arguments, status=status)
+
+    def background_mc(self, *arguments):
+        """Returns the file of its output."""
+        output = self.scratch / f"{arguments[0]}.txt"
+        with open(output, "wb") as file:
+            process = subprocess.Popen([find("mc"), "--config-dir", "mc", "--json", *arguments], cwd=self.scratch,
+                                       env=self.environment, stdout=file, stderr=file)
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        return output
+
+    def test_watch_and_mirror_follow_changes(self):
+        self.mc("mb", "b/copy")
+        watched = self.background_mc("watch", "b/files")
+        self.background_mc("mirror", "--watch", "--remove", "b/files", "b/copy")
+
+        def write_is_seen():
+            self.client.put_object(Bucket="files", Key="a b", Body=b"text")
+            return "s3:ObjectCreated:Put" in watched.read_text()
+
+        poll_until(write_is_seen, 10, "mc watch shows nothing", pause_seconds=0.5)
+        self.client.put_object(Bucket="files", Key="later", Body=b"text")
+        poll_until(lambda: "later" in self.mc("ls", "b/copy"), 10, "the new object is not mirrored")
+        self.client.delete_object(Bucket="files", Key="later")
+        poll_until(lambda: "later" not in self.mc("ls", "b/copy"), 10, "the deletion is not mirrored")
 
     def put(self, target, text):
         (self.scratch / "file").write_text(text)

@@ -26,6 +26,22 @@ TEST_F(HistoryTest, EarlierObjectsBecomeNullVersions) {
   EXPECT_THAT(Remove(c), RefusedFor(v1::REASON_OBJECT_NOT_FOUND));
 }
 
+TEST_F(HistoryTest, UniqueIdsFollowEarlierOnesAndSurviveAnImage) {
+  Enable();
+  const uint64_t old_id = Store("a");
+  uint64_t previous = UINT32_MAX;
+  for (const char* value : {"b", "c"}) {
+    mlog::Command command = StoreCommand(value);
+    FitVersionOptions(kFeatureLevelSupported, command);
+    const uint64_t id = Apply(command).version_id();
+    EXPECT_GT(id, previous);
+    previous = id;
+    Reload();
+  }
+  EXPECT_EQ(History(), "c* b a");
+  EXPECT_EQ((*machine.FindVersion("b/k", old_id))->inline_data(), "a");
+}
+
 TEST_F(HistoryTest, SuspendedDeletesLeaveOneNullMarker) {
   Store("a");
   Enable();

@@ -49,7 +49,7 @@ class EvaluatorTest : public ::testing::Test {
 TEST_F(EvaluatorTest, AUserWithoutPoliciesHasNoRightToAnothersBucket) {
   for (const Action& action : Actions()) {
     EXPECT_EQ(Decide(action.name).allowed,
-              action.name == "s3:ListAllMyBuckets" || action.name == "sts:AssumeRole")
+              action.scope == Action::Scope::kService && action.name != "sts:TagSession")
         << action.name;
   }
   caller_.account = "";
