@@ -154,5 +154,6 @@ nav:
           - gateway/json: source/gateway/json/README.md
           - node: source/node/README.md
           - console: source/console/README.md
+          - bench: source/bench/README.md
           - tests: source/tests/README.md
           - tests/e2e/upgrade/fixtures: source/tests/e2e/upgrade/fixtures/README.md

@@ -2,10 +2,10 @@
 # shellcheck shell=bash
 # ./dev site: the manual as a searchable site. mkdocs.yml has its navigation, and site_hooks.py its checks.
 
-# Builds build/site. Fails on a broken link or anchor, and on a page that is missing from the navigation.
+# Builds build/site. Fails on a broken link or anchor, and on a page of docs/ that is missing from the navigation.
 build_site() {
   install_packages scripts/packages/docs.txt
-  "$PYTHON" -B -m mkdocs build --strict
+  NO_MKDOCS_2_WARNING=1 "$PYTHON" -B -m mkdocs build --strict
 }
 
 run_site() {

@@ -327,7 +327,7 @@ class Assessment {
       const std::string remove = absl::StrCat("ballast servers remove ", ShellWord(disk.name));
       if (disk.kind == Kind::kFailed) {
         Warn(disk.name, " has failed (", disk.problem,
-             "); repair or replace it and restart its server",
+             "); mount, repair or replace it",
              disk.server_id.empty() ? "" : ", or give it up: " + remove);
       } else if (disk.kind == Kind::kReplaced) {
         Warn(disk.name, " was replaced; to forget the old disk: ", remove);

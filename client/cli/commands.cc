@@ -78,8 +78,8 @@ int RunCommand(const CliParse& parse, Cancellation& cancel) {
       status.code() == absl::StatusCode::kUnavailable) {
     status = absl::UnavailableError(
         absl::StrCat(status.message(),
-                     "; is the cluster running? Start a local one with ./dev up, or select another "
-                     "with --cluster or BALLAST_CLUSTER"));
+                     "; is the store running? Start it with ballastd or ./dev serve, or select "
+                     "another with --cluster or BALLAST_CLUSTER"));
   }
   if (IsReaderGone(status)) {
     status = absl::OkStatus();  // it has had what it wanted: `ballast ls | head -1`

@@ -110,7 +110,12 @@ absl::Status RetireNodeAt(ClusterRecord& record, const std::string& address) {
   leave.set_node_id(old->node_id());
   leave.set_state(v1::NODE_STATE_LEAVING);
   leave.set_revoke(true);
-  RETURN_IF_ERROR(SetNodeState(record, leave));
+  if (const absl::Status status = SetNodeState(record, leave); !status.ok()) {
+    return absl::Status(status.code(),
+                        absl::StrCat(address, " is taken: ", status.message(),
+                                     "; join from another machine, or choose another address with "
+                                     "--cluster-address"));
+  }
   old->set_name(absl::StrCat(old->name(), ".replaced-", old->node_id()));
   return absl::OkStatus();
 }
