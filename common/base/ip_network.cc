@@ -16,6 +16,7 @@ std::optional<IpNetwork> IpNetwork::Parse(absl::string_view text) {
   const size_t slash = text.find('/');
   std::string host(text.substr(0, slash));
   const bool v4 = !absl::StrContains(host, ':');
+  if (v4 && !absl::StrContains(host, '.')) return std::nullopt;
   if (v4) host.insert(0, "::ffff:");
   IpNetwork network;
   if (absl::StrContains(host, '\0') ||

@@ -133,7 +133,9 @@ absl::Status Condition::AddValue(const std::string& value, bool variables) {
     if (!number.has_value()) return invalid;
     numbers_.push_back(*number);
   } else if (type == Op::kAddress) {
-    const std::optional<Network> network = Network::Parse(value);
+    // Version 0.3 stored values such as "10", which it took for the end of an IPv6 address.
+    const bool is_word = value.find_first_of(".:") == value.npos;
+    const std::optional<Network> network = Network::Parse(is_word ? "::ffff:" + value : value);
     if (!network.has_value()) return invalid;
     networks_.push_back(*network);
   } else if (type == Op::kBool || type == Op::kNull) {

@@ -29,10 +29,12 @@ class WatchTest(EndpointsCase):
         self.assertEqual(response.status, 200)
 
         def events():
-            while line := response.readline():
-                body = json.loads(line)
-                if body["Records"]:
-                    yield body["EventName"], body["Key"], body["Records"][0]["s3"]["object"]
+            rest = b""
+            while received := response.read1():  # unlike readline, it reports a body that was cut off
+                *lines, rest = (rest + received).split(b"\n")
+                for body in map(json.loads, lines):
+                    if body["Records"]:
+                        yield body["EventName"], body["Key"], body["Records"][0]["s3"]["object"]
 
         return events()
 

@@ -73,6 +73,7 @@ class ExpectationsTest(RequestCase):
     def test_a_new_bucket_needs_a_name_that_fits_into_a_host_name(self):
         for name in ("10.0.0.1", "a..b", "a.-b", "a-.b"):
             self.assert_error(self.raw.send("PUT", f"/{name}"), 400, "InvalidBucketName")
+        self.assert_ok(self.raw.send("PUT", "/cafe"))
         self.put(".ballast/s3/buckets/a..b", self.get(f".ballast/s3/buckets/{self.bucket}"))
         self.assert_ok(self.raw.send("PUT", "/a..b"))
         self.assert_ok(self.raw.send("PUT", "/a..b/k"))

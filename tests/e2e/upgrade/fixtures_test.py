@@ -135,6 +135,12 @@ class FixturesTest(unittest.TestCase):
         for name in level7_records.NAMES:
             level7_records.check(self, store, name)
 
+    def test_level7_ids(self):
+        store = self.check("level7ids-imports")
+        for name in level7_records.NAMES:
+            self.assertGreaterEqual(store.query("stat", f"{name}/k")["generation"], 1 << 32)
+            level7_records.check(self, store, name)
+
     def test_every_fixture_has_a_test(self):
         for path in FIXTURES.glob("*.json"):
             self.assertIn("test_" + path.stem.replace("-", "_"), dir(self))
