@@ -2,6 +2,7 @@
 #include <grpcpp/client_context.h>
 #include <grpcpp/generic/generic_stub.h>
 #include <netinet/in.h>
+#include <stdlib.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <time.h>
@@ -34,6 +35,8 @@ namespace {
 
 // To a server that never says a word: the call ends by its deadline, or when this test is given up.
 TEST(GrpcTimersTest, DeadlinesComeAlthoughTheWallClockWasSetBack) {
+  // The backup poller waits for no time at all, which this program's clock would make an hour.
+  ::setenv("GRPC_CLIENT_CHANNEL_BACKUP_POLL_INTERVAL_MS", "0", /*overwrite=*/1);
   const int silent = ::socket(AF_INET, SOCK_STREAM, 0);
   sockaddr_in address = {};
   address.sin_family = AF_INET;
