@@ -326,8 +326,7 @@ class Assessment {
       if (!disk.lost() && disk.kind != Kind::kStarting) AddDirectory(disk.device_id, disk.name);
       const std::string remove = absl::StrCat("ballast servers remove ", ShellWord(disk.name));
       if (disk.kind == Kind::kFailed) {
-        Warn(disk.name, " has failed (", disk.problem,
-             "); mount, repair or replace it",
+        Warn(disk.name, " has failed (", disk.problem, "); mount, repair or replace it",
              disk.server_id.empty() ? "" : ", or give it up: " + remove);
       } else if (disk.kind == Kind::kReplaced) {
         Warn(disk.name, " was replaced; to forget the old disk: ", remove);

@@ -51,7 +51,8 @@ std::vector<Operation> BuiltOperations() {
                                                  &kRedirectLocation,  &kStorageClass,
                                                  &kChecksumAlgorithm, &kLockMode,
                                                  &kLockUntil,         &kLegalHold,
-                                                 &kImportedTime,      &kImportOrigin};
+                                                 &kImportedTime,      &kImportOrigin,
+                                                 &kSnowball};
   const Parameters version = {&kAnyVersionId};
   const Parameters conditions = {&kIfMatch, &kIfNoneMatch, &kIfModifiedSince, &kIfUnmodifiedSince};
   const Parameters read =
@@ -69,15 +70,15 @@ std::vector<Operation> BuiltOperations() {
   return {
       {"GetObject", "GET", kObject, "", "s3:GetObject", GetObject, read},
       {"HeadObject", "HEAD", kObject, "", "s3:GetObject", HeadObject, read},
-      {"PutObject", "PUT", kObject, "", "s3:PutObject", PutObject,
-       new_object + conditions + Parameters{&kSnowball}, kContent},
+      {"PutObject", "PUT", kObject, "", "s3:PutObject", PutObject, new_object + conditions, kContent},
       {"CopyObject", "PUT", kObject, "", "s3:PutObject", CopyObject,
        new_object + conditions + source + Parameters{&kMetadataDirective, &kTaggingDirective}, kNone, kCopy},
       {"PostObject", "POST", kBucket, "", "s3:PutObject", PostObject, new_object + form, kForm},
       {"DeleteObject", "DELETE", kObject, "", "s3:DeleteObject", DeleteObject,
        version + conditions +
            Parameters{&kIfMatchSize, &kIfMatchModified, &kBypassGovernance, &kImportedTime, &kForceDelete}},
-      {"DeleteObjects", "POST", kBucket, "delete", "s3:DeleteObject", DeleteObjects, {&kBypassGovernance}, kDocument},
+      {"DeleteObjects", "POST", kBucket, "delete", "s3:DeleteObject", DeleteObjects,
+       {&kBypassGovernance, &kForceDelete}, kDocument},
       {"GetObjectAttributes", "GET", kObject, "attributes", "s3:GetObject", GetObjectAttributes, attributes},
       {"GetObjectAcl", "GET", kObject, "acl", "s3:GetObjectAcl", GetObjectAcl, version},
       {"PutObjectAcl", "PUT", kObject, "acl", "s3:PutObjectAcl", PutObjectAcl, version + acl, kDocument},

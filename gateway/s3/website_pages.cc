@@ -89,8 +89,8 @@ absl::StatusOr<ObjectName> ParseWebsiteName(const Request& request,
                                             const EndpointOptions& options) {
   const absl::string_view host = request.Get("host");
   const absl::string_view bucket = BucketOfHost(host, options.website_domains);
-  ObjectName name{absl::AsciiStrToLower(bucket.empty() ? host.substr(0, host.find(':')) : bucket),
-                  ""};
+  const absl::string_view host_name = absl::StripSuffix(host.substr(0, host.find(':')), ".");
+  ObjectName name{absl::AsciiStrToLower(bucket.empty() ? host_name : bucket), ""};
   ASSIGN_OR_RETURN(
       name.key, UriDecode(absl::StripPrefix(SplitTarget(request.target).path, "/"), Plus::kIsPlus));
   return name;

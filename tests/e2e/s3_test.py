@@ -125,7 +125,7 @@ class RequestsTest(S3Case):
         self.client.copy_object(Bucket="copies", Key="b", CopySource="copies/a")
         upload = {"Bucket": "copies", "Key": "b"}
         upload["UploadId"] = self.client.create_multipart_upload(**upload)["UploadId"]
-        self.assert_refused("InvalidArgument", self.client.upload_part_copy, **upload, PartNumber=1,
+        self.assert_refused("InvalidRange", self.client.upload_part_copy, **upload, PartNumber=1,
                             CopySource="copies/b", CopySourceRange=f"bytes=0-{len(body)}")
         part = self.client.upload_part_copy(**upload, PartNumber=1, CopySource="copies/b",
                                             CopySourceRange="bytes=7-8999999")["CopyPartResult"]

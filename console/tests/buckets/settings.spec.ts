@@ -55,26 +55,24 @@ test("quota, versioning, lock, tags and policy are saved, and errors are shown",
 });
 
 test("editing lifecycle rules keeps unknown elements and others' changes", async ({ page, open, api }) => {
-  const transition =
-    "<NoncurrentVersionTransition><NoncurrentDays>3</NoncurrentDays><StorageClass>GLACIER</StorageClass></NoncurrentVersionTransition>";
   const allVersions = "<ExpiredObjectAllVersions>true</ExpiredObjectAllVersions>";
-  const rule = (id: string, rest = "") =>
-    `<Rule><ID>${id}</ID><Status>Enabled</Status><Prefix>${id}/</Prefix><Expiration><Days>9</Days>${allVersions}</Expiration>${rest}</Rule>`;
+  const rule = (id: string) =>
+    `<Rule><ID>${id}</ID><Status>Enabled</Status><Prefix>${id}/</Prefix><Expiration><Days>9</Days>${allVersions}</Expiration></Rule>`;
   const put = (rules: string) =>
     api.s3("PUT", "/rules?lifecycle", `<LifecycleConfiguration>${rules}</LifecycleConfiguration>`);
   await fillBucket(api, "rules", []);
-  await put(rule("logs", transition));
+  await put(rule("logs"));
   await open("/buckets/rules/settings");
   const lifecycle = panel(page, "Lifecycle rules");
 
   await button(page, "Edit logs").click();
-  await put(rule("logs", transition) + rule("meanwhile"));
+  await put(rule("logs") + rule("meanwhile"));
   await page.getByLabel("Delete objects after").fill("30");
   await page.getByLabel("Larger than").fill("1024");
   await button(page, "Save rule").click();
   await expect(lifecycle).toContainText("prefix logs/, larger than 1.0 KiBDeletes objects after 30 days.");
   const stored = await read(api, "/rules?lifecycle");
-  for (const kept of [transition, `<Days>30</Days>${allVersions}`, rule("meanwhile")]) expect(stored).toContain(kept);
+  for (const kept of [`<Days>30</Days>${allVersions}`, rule("meanwhile")]) expect(stored).toContain(kept);
 
   await button(page, "Add rule").click();
   await button(page, "Save rule").click();

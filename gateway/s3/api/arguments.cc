@@ -125,6 +125,8 @@ absl::StatusOr<std::optional<absl::string_view>> CheckValue(const Parameter& par
       for (const absl::string_view choice : absl::StrSplit(parameter.choices, ' ')) {
         if (absl::EqualsIgnoreCase(choice, text)) return choice;
       }
+      if (parameter.choices == "false")
+        return InvalidValue(name, "is not supported", parameter.error);
       return InvalidValue(name, absl::StrCat("must be one of: ", parameter.choices),
                           parameter.error);
     case Parameter::kVersion:

@@ -179,6 +179,8 @@ absl::Status DeleteObject(Call& call) {
 }
 
 absl::Status DeleteObjects(Call& call) {
+  if (call.arguments.Text(param::kForceDelete) == "true")
+    return MakeError(kNotImplemented, "x-minio-force-delete applies only to DeleteObject");
   pugi::xml_document request;
   RETURN_IF_ERROR(ReadXml(call, request, "Delete").status());
   const pugi::xml_node root = request.document_element();

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
 #include "client/object/versions.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/api/permissions.h"
@@ -110,7 +111,13 @@ absl::StatusOr<std::optional<v1::NewVersion>> NewVersionOf(Call& call, absl::str
   if (version.has_lock()) RETURN_IF_ERROR(CheckLockEnabled(call));
   if (const std::optional<uint64_t> modified = given.Number(param::kImportedTime)) {
     const bool deletes = call.request.method == "DELETE";
-    RETURN_IF_ERROR(Authorize(call, deletes ? "s3:ReplicateDelete" : "s3:ReplicateObject", target));
+    const char* const action = deletes ? "s3:ReplicateDelete" : "s3:ReplicateObject";
+    const absl::Status allowed = Authorize(call, action, target);
+    if (!allowed.ok() && ErrorOf(ToS3(allowed)).http_status == 403) {
+      return MakeError(kAccessDenied, absl::StrCat(allowed.message(), "; setting the time needs ",
+                                                   action, ", granted by name"));
+    }
+    RETURN_IF_ERROR(allowed);
     if (*modified == 0 || *modified >= kUnixMsEnd) {
       return MakeError(kInvalidArgument,
                        "the modification time must be after 1970 and before the year 10000");

@@ -147,6 +147,10 @@ absl::StatusOr<NewAttributes> ReadAttributes(const BucketJob& job, const std::st
       headers[name] = value;
     }
   }
+  if (headers.erase("x-amz-meta-snowball-auto-extract") != 0) {
+    job.report.AddNote(job.bucket, absl::StrCat("metadata of ", key),
+                       "snowball-auto-extract is a request to extract, and was left out");
+  }
   if (described.contains("x-amz-missing-meta")) {
     job.report.AddNote(job.bucket, absl::StrCat("metadata of ", key),
                        "the source cannot send some of it as headers");

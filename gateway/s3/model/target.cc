@@ -60,7 +60,7 @@ absl::string_view BucketOfHost(absl::string_view host, absl::Span<const std::str
   if (absl::StartsWith(host, "[")) {
     return "";  // IPv6
   }
-  host = host.substr(0, host.find(':'));
+  host = absl::StripSuffix(host.substr(0, host.find(':')), ".");
   absl::string_view bucket;  // the shortest, since one domain may be part of another
   for (const std::string& domain : domains) {
     if (absl::EqualsIgnoreCase(host, domain)) {

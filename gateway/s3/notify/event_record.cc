@@ -26,7 +26,7 @@ std::string CapitalizedHeader(std::string name) {
   return name;
 }
 
-void AddCreatedObject(const v1::Event& event, bool aws_format, nlohmann::json& object) {
+void AddCreatedObject(const v1::Event& event, bool with_metadata, nlohmann::json& object) {
   v1::ObjectInfo version;
   version.set_generation(event.generation());
   version.set_size_bytes(event.size_bytes());
@@ -34,7 +34,7 @@ void AddCreatedObject(const v1::Event& event, bool aws_format, nlohmann::json& o
   *version.mutable_metadata() = event.metadata();
   object["size"] = PlainSizeOf(version);
   object["eTag"] = EtagOf(version);
-  if (aws_format) return;
+  if (!with_metadata) return;
   const std::string type(MetadataOf(version, "content-type"));
   object["contentType"] = type.empty() ? "binary/octet-stream" : type;
   nlohmann::json& metadata = object["userMetadata"];
@@ -46,15 +46,8 @@ void AddCreatedObject(const v1::Event& event, bool aws_format, nlohmann::json& o
   }
 }
 
-}  // namespace
-
-void HideDescription(v1::Event& event) {
-  for (int i = event.metadata_size() - 1; i >= 0; --i) {
-    if (!IsInternalName(event.metadata(i).name())) event.mutable_metadata()->DeleteSubrange(i, 1);
-  }
-}
-
-std::string EventBody(const v1::Event& event, absl::string_view region, bool aws_format) {
+std::string FormatEvent(const v1::Event& event, absl::string_view region, bool aws_format,
+                        bool with_metadata) {
   const std::pair<std::string, std::string> path =
       absl::StrSplit(event.key(), absl::MaxSplits('/', 1));
   const std::string key = UriEncode(path.second, aws_format ? Slash::kKept : Slash::kEncoded);
@@ -63,7 +56,7 @@ std::string EventBody(const v1::Event& event, absl::string_view region, bool aws
   object["sequencer"] =
       absl::AsciiStrToUpper(absl::StrCat(absl::Hex(event.sequence(), absl::kZeroPad16)));
   if (event.version_id() != 0) object["versionId"] = VersionIdText(event.version_id());
-  if (event.generation() != 0) AddCreatedObject(event, aws_format, object);
+  if (event.generation() != 0) AddCreatedObject(event, with_metadata, object);
 
   const std::string name(EventName(event.type()));
   nlohmann::json record;
@@ -102,6 +95,16 @@ std::string EventBody(const v1::Event& event, absl::string_view region, bool aws
     body["Key"] = event.key();
   }
   return body.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+}  // namespace
+
+std::string EventBody(const v1::Event& event, absl::string_view region, bool aws_format) {
+  return FormatEvent(event, region, aws_format, /*with_metadata=*/!aws_format);
+}
+
+std::string EventBodyWithoutMetadata(const v1::Event& event, absl::string_view region) {
+  return FormatEvent(event, region, /*aws_format=*/false, /*with_metadata=*/false);
 }
 
 }  // namespace ballast::s3

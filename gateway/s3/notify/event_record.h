@@ -11,7 +11,7 @@ namespace ballast::s3 {
 // The JSON body that reports one event (docs/s3/notifications.md#the-request). Pure.
 std::string EventBody(const v1::Event& event, absl::string_view region, bool aws_format);
 
-// Removes what a listing would not show of the new version: its content type and user metadata.
-void HideDescription(v1::Event& event);
+// The same in MinIO's format, without what a listing would not show: content type and user metadata.
+std::string EventBodyWithoutMetadata(const v1::Event& event, absl::string_view region);
 
 }  // namespace ballast::s3

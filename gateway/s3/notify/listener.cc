@@ -85,7 +85,7 @@ bool MayReadCreated(Call& call, ObjectTarget target, const v1::Event& event) {
 }
 
 // The line for an event, with no more than the caller may list and read. Empty if that is nothing.
-std::string EventLine(Call& call, v1::Event event) {
+std::string EventLine(Call& call, const v1::Event& event) {
   const std::string name(BucketOfKey(event.key()));
   if (name.empty() || IsReservedKey(event.key())) return "";
   const std::string key = event.key().substr(name.size() + 1);
@@ -99,7 +99,7 @@ std::string EventLine(Call& call, v1::Event event) {
     return "";
   }
   if (event.generation() != 0 && !MayReadCreated(call, {*bucket, key}, event))
-    HideDescription(event);
+    return EventBodyWithoutMetadata(event, call.options.region) + "\n";
   return EventBody(event, call.options.region, /*aws_format=*/false) + "\n";
 }
 

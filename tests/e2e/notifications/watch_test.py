@@ -68,7 +68,7 @@ class WatchTest(EndpointsCase):
         for bucket, name in (("closed", "mine/k"), ("open", "other/k"), ("open", "mine/k")):
             root.put_object(Bucket=bucket, Key=name, Metadata={"secret": "1"})
         _, name, described = next(events)
-        self.assertEqual((name, "X-Amz-Meta-Secret" in described["userMetadata"]), ("open/mine/k", False))
+        self.assertEqual((name, described.keys() & {"contentType", "userMetadata"}), ("open/mine/k", set()))
         ballast("key", "remove", created["id"])
         self.assertRaises((http.client.IncompleteRead, ConnectionError), list, events)
 

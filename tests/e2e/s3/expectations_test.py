@@ -33,9 +33,14 @@ class ExpectationsTest(RequestCase):
         self.ok("PUT", None, "lifecycle", body=rules.replace("<Days>9", "<Days>10"))
 
     def test_extensions_of_minio_that_are_not_carried_out_are_refused(self):
-        self.assert_error(self.send("PUT", "k.tar", headers={"X-Amz-Meta-Snowball-Auto-Extract": "true"}), 501)
+        extract = {"X-Amz-Meta-Snowball-Auto-Extract": "true"}
+        for write in self.writers().values():
+            self.assert_error(write("k.tar", extract), 501)
+        self.assert_error(self.form("k.tar", fields=extract), 501)
         self.assert_error(self.send("GET", None, headers={"x-minio-extract": "true"}), 501)
-        self.assertEqual(self.keys(), [])
+        self.assert_error(self.send("POST", None, "delete", {"x-minio-force-delete": "true"},
+                                    b"<Delete><Object><Key>source</Key></Object></Delete>"), 501)
+        self.assertEqual(self.keys(), ["source"])
 
     def test_a_storage_class_is_returned_as_given(self):
         for way, write in self.writers().items():

@@ -43,8 +43,9 @@ CHANGES = {
     ("PUT", "bucket", ""): {},
     ("PUT", "bucket", "acl"): {"acl": "FULL_CONTROL", "acl k": "FULL_CONTROL"},
     **{("PUT", "bucket", setting): {setting: "new"} for setting in ("cors", "lifecycle", "tagging", "notification")},
-    **{("DELETE", "bucket", setting): {setting: REMOVED} for setting in ("cors", "lifecycle", "tagging")},
-    **{("DELETE", "empty bucket", setting): {} for setting in ("cors", "lifecycle", "tagging")},
+    ("PUT", "bucket", "website"): {"website": "new"},
+    **{("DELETE", "bucket", setting): {setting: REMOVED} for setting in ("cors", "lifecycle", "tagging", "website")},
+    **{("DELETE", "empty bucket", setting): {} for setting in ("cors", "lifecycle", "tagging", "website")},
     **{("PUT", "bucket", setting): {setting: text} for setting, text in ACCESS_SETTINGS.items()},
     **{("DELETE", bucket, setting): {} for bucket in ("bucket", "empty bucket")
        for setting in (*ACCESS_SETTINGS, "encryption")},

@@ -39,6 +39,8 @@ class WebsiteTest(StoreCase):
             {"Condition": {"KeyPrefixEquals": "app/", "HttpErrorCodeReturnedEquals": "404"},
              "Redirect": {"HostName": "other.test", "Protocol": "https", "ReplaceKeyPrefixWith": "#!/",
                           "HttpRedirectCode": "307"}}])
+        for host in ("site.web.test.", "Site.:80"):
+            self.assertEqual(self.get("/", host=host), (200, "index.html"))
         self.client.put_object(Bucket="site", Key="moved", WebsiteRedirectLocation="/docs/")
         for path, expected in {
                 "/": (200, "index.html"), "/docs/?acl": (200, "docs/index.html"), "/a+b.html": (200, "a+b.html"),

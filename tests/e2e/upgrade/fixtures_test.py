@@ -135,7 +135,7 @@ class FixturesTest(unittest.TestCase):
         for name in level7_records.NAMES:
             level7_records.check(self, store, name)
 
-    def test_level7_ids(self):
+    def test_level7ids_imports(self):
         store = self.check("level7ids-imports")
         for name in level7_records.NAMES:
             self.assertGreaterEqual(store.query("stat", f"{name}/k")["generation"], 1 << 32)
