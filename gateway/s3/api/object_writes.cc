@@ -186,9 +186,10 @@ absl::StatusOr<Pin> CheckWriteConditions(Call& call) {
     return Pin{0, std::nullopt};
   }
   RETURN_IF_ERROR(object.status());
-  if (ComparesAttributes(call))
+  if (ComparesAttributes(call)) {
     RETURN_IF_ERROR(
         AuthorizeComparison(call, {call.bucket, call.name.key, std::nullopt, &*object}));
+  }
   RETURN_IF_ERROR(CheckConditions(call.request, *object, /*is_read=*/false));
   // The ETag is fixed within a generation; the date is not.
   const bool by_date = call.arguments.Has(param::kIfUnmodifiedSince);

@@ -54,9 +54,10 @@ absl::StatusOr<Tags> ParseSessionTags(const Query& given) {
     if (name.empty() || !names.insert(absl::AsciiStrToLower(name)).second)
       return MakeError(kInvalidParameter, "each tag needs a key of its own, whatever the case");
     tags.emplace(name, given.Get(TagParameter(number, "Value")));
-    if (tags.size() > kSessionTagsMax || EncodeTags(tags).size() > kSessionTagsBytesMax)
+    if (tags.size() > kSessionTagsMax || EncodeTags(tags).size() > kSessionTagsBytesMax) {
       return MakeError(kSessionPolicyTooLarge,
                        "a session has at most 50 tags of 2048 bytes in all");
+    }
   }
   return tags;
 }
