@@ -62,7 +62,8 @@ absl::string_view BucketOfHost(absl::string_view host, absl::Span<const std::str
   }
   host = absl::StripSuffix(host.substr(0, host.find(':')), ".");
   absl::string_view bucket;  // the shortest, since one domain may be part of another
-  for (const std::string& domain : domains) {
+  for (const std::string& given : domains) {
+    const absl::string_view domain = absl::StripSuffix(given, ".");
     if (absl::EqualsIgnoreCase(host, domain)) {
       return "";
     }

@@ -15,6 +15,13 @@ std::string Name(absl::string_view path, absl::string_view host = "127.0.0.1:900
   return name.ok() ? name->bucket + "|" + name->key : ErrorOf(name.status()).name;
 }
 
+TEST(TargetTest, AHostOrADomainMayEndWithADot) {
+  for (const std::string domain : {"s3.test", "s3.test."}) {
+    for (const char* host : {"b.s3.test", "b.s3.test.", "b.s3.test.:9000"})
+      EXPECT_EQ(BucketOfHost(host, {&domain, 1}), "b") << host << " in " << domain;
+  }
+}
+
 TEST(TargetTest, SplitsOffTheBucketBeforeItDecodes) {
   EXPECT_EQ(Name("/"), "|");
   EXPECT_EQ(Name("/b"), "b|");
