@@ -14,6 +14,7 @@
 #include "client/chunk/local_io.h"
 #include "client/chunk/own_write.h"
 #include "client/chunk/range_receiver.h"
+#include "client/chunk/server_error.h"
 #include "client/chunk/small_writes.h"
 #include "client/chunk/split_write.h"
 #include "common/base/check.h"
@@ -44,14 +45,6 @@ constexpr size_t kBuffersKept = 16;
 absl::Status AsSilence(absl::Status status) {
   status.SetPayload(kSilencePayload, absl::Cord());
   return status;
-}
-
-std::vector<std::string> WatchedAddresses(const ChunkWriteRequest& request) {
-  std::vector<std::string> addresses;
-  for (size_t i = 0; request.leave_if_silent && i < request.chain.size(); ++i) {
-    addresses.push_back(request.chain[i].address());
-  }
-  return addresses;
 }
 
 // One streaming call on the calling thread, which does the connection's work while it waits.
@@ -109,18 +102,22 @@ class BlockingCall {
           absl::StrCat("no progress for ", absl::FormatDuration(stall_timeout_)));
     }
     if (silent_.has_value() && !status.ok()) {
-      return AsSilence(absl::DeadlineExceededError("no response"));
+      return disk_stalled_ ? DiskStalled() : AsSilence(absl::DeadlineExceededError("no response"));
     }
     return FromGrpc(status);
   }
-  // The position of the watched server that was silent.
+  // The position of the watched server that was silent, or whose disk has stalled.
   std::optional<size_t> silent() const { return silent_; }
 
  private:
   bool Wait() {
-    const PeerWatch watch(watched_, [this](size_t position) {
+    const auto leave = [this](size_t position) {
       silent_ = position;
       context_.TryCancel();
+    };
+    const PeerWatch watch(watched_, leave, [this, &leave](size_t position) {
+      disk_stalled_ = true;
+      leave(position);
     });
     void* tag = nullptr;
     bool ok = false;
@@ -143,6 +140,7 @@ class BlockingCall {
   const absl::Duration stall_timeout_;
   const absl::Span<const std::string> watched_;
   std::optional<size_t> silent_;  // written by another thread, but only during Wait
+  bool disk_stalled_ = false;     // likewise
   grpc::ClientContext context_;
   grpc::CompletionQueue queue_;
   grpc::TemplatedGenericStub<grpc::ByteBuffer, grpc::ByteBuffer> stub_;
@@ -325,6 +323,7 @@ absl::StatusOr<ChunkWriteResult> ChunkIo::Impl::WriteSmall(const ChunkWriteReque
   result.crc32c = ComputeCrc32c(data);
   const SmallWrites::Result sent =
       small.Write(request, data, result.crc32c, WatchedAddresses(request));
+  if (sent.stalled.has_value()) return FailedAt(request, *sent.stalled, DiskStalled());
   if (sent.silent.has_value()) {
     return AsSilence(FailedAt(request, *sent.silent, absl::DeadlineExceededError("no response")));
   }
@@ -365,7 +364,9 @@ absl::StatusOr<ChunkWriteResult> ChunkIo::Impl::WriteChain(const ChunkWriteReque
     begun.call->Read(&answer);
   }
   if (const absl::Status status = begun.call->Finish(); !status.ok()) {
-    return IsSilence(status) ? AsSilence(FailedAt(request, *begun.call->silent(), status)) : status;
+    if (!begun.call->silent().has_value()) return status;
+    const absl::Status named = FailedAt(request, *begun.call->silent(), status);
+    return IsSilence(status) ? AsSilence(named) : named;
   }
   v1::WriteChunkResponse response;
   if (!ParseMessage(answer, &response)) {

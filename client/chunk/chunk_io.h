@@ -65,7 +65,7 @@ struct ChunkWriteRequest {
   // the source; if it has fewer, those are stored, which the result shows.
   uint64_t length_hint_bytes = 0;
   absl::Duration timeout = absl::Minutes(2);
-  // Fail as soon as a server of the chain is found silent; see IsSilence.
+  // Fail as soon as a server of the chain is found silent (see IsSilence), or its disk has stalled.
   bool leave_if_silent = false;
   // A chunk whose length hint is at most kBlockBytes may go to each server directly, in one call with
   // other such chunks, and one with `data` directly to a server on this machine. After an error some

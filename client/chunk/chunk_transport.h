@@ -10,6 +10,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "client/chunk/chunk_io.h"
+#include "client/chunk/verified_decodes.h"
 #include "common/env/clock.h"
 
 namespace ballast::client {
@@ -48,6 +49,8 @@ class ServerHealth {
   // ago get another chance, since they may have been restarted.
   void OnStoredOnOneHost(const std::string& address, SteadyTime now);
 
+  VerifiedDecodes& decodes() { return decodes_; }
+
  private:
   struct Failure {
     SteadyTime when;
@@ -58,6 +61,7 @@ class ServerHealth {
   bool IsStillSilent(const Failure& failure, SteadyTime now) const;
 
   const absl::Duration memory_;
+  VerifiedDecodes decodes_;
   mutable absl::Mutex mu_;
   std::map<std::string, Failure> failed_ ABSL_GUARDED_BY(mu_);  // bounded by kServerIndexMax
 };

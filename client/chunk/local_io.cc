@@ -10,10 +10,12 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/chunk/server_error.h"
 #include "client/outcome.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "common/rpc/peer_watch.h"
 #include "common/types/blocks.h"
 #include "common/types/error.h"
 #include "protos/chunkserver_local.pb.h"
@@ -253,9 +255,17 @@ std::optional<absl::StatusOr<ChunkWriteResult>> LocalIo::Write(const ChunkWriteR
     buffer = SharedBuffer::Make();
   }
   std::optional<absl::StatusOr<ChunkWriteResult>> result;
+  std::optional<size_t> stalled;
   if (buffer != nullptr) {
+    const std::vector<std::string> watched = WatchedAddresses(request);
+    const PeerWatch watch(watched, nullptr, [&](size_t position) {
+      stalled = position;
+      servers[position]->Shutdown();
+    });
     result = WriteTo(servers, *buffer, request, source);
   }
+  if (stalled.has_value())
+    return result->ok() ? *result : FailedAt(request, *stalled, DiskStalled());
   if (!result.has_value() || result->ok()) {  // otherwise some may still be at work
     for (size_t i = 0; i < servers.size(); ++i) {
       Return(request.chain[i].address(), std::move(servers[i]));

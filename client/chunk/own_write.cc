@@ -4,7 +4,9 @@
 #include <memory>
 
 #include "client/chunk/local_io.h"
+#include "client/chunk/server_error.h"
 #include "common/env/semaphore.h"
+#include "common/rpc/peer_watch.h"
 #include "common/types/blocks.h"
 
 namespace ballast::client {
@@ -31,8 +33,16 @@ std::optional<absl::StatusOr<ChunkWriteResult>> WriteInProcess(const WriteOwnChu
     outcome->ready.Post();
   });
   if (!started) return std::nullopt;
-  if (!outcome->ready.WaitFor(kDiskTimeout))
-    return absl::DeadlineExceededError("the disk does not respond");
+  bool stalled = false;
+  {
+    const std::vector<std::string> watched = WatchedAddresses(request);
+    const PeerWatch watch(watched, nullptr, [&](size_t) {
+      stalled = true;
+      outcome->ready.Post();
+    });
+    if (!outcome->ready.WaitFor(kDiskTimeout)) return DiskStalled();
+  }
+  if (stalled) return DiskStalled();
   if (!outcome->status.ok()) return FailedAt(request, 0, outcome->status);
   return ChunkWriteResult{chunk.length_bytes, chunk.crc32c, {server_id}};
 }

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <string>
+#include <vector>
+
 #include "absl/status/status.h"
 #include "absl/strings/cord.h"
 #include "client/chunk/chunk_io.h"
@@ -18,6 +21,20 @@ inline absl::Status NamingServer(const absl::Status& status, const v1::ReplicaLo
   absl::Status named = MakeError(detail, status.message());
   if (IsSilence(status)) named.SetPayload(kSilencePayload, absl::Cord());
   return named;
+}
+
+// The servers whose silence or stalled disk ends the write.
+inline std::vector<std::string> WatchedAddresses(const ChunkWriteRequest& request) {
+  std::vector<std::string> addresses;
+  for (size_t i = 0; request.leave_if_silent && i < request.chain.size(); ++i) {
+    addresses.push_back(request.chain[i].address());
+  }
+  return addresses;
+}
+
+// Unlike silence, this says nothing about the other servers of the machine.
+inline absl::Status DiskStalled() {
+  return absl::DeadlineExceededError("the disk does not respond");
 }
 
 }  // namespace ballast::client

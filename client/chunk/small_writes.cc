@@ -98,10 +98,13 @@ SmallWrites::Result SmallWrites::Write(const ChunkWriteRequest& request, absl::s
   Result result;
   const absl::Duration timeout = std::min(request.timeout, options_.stall_timeout);
   {
-    const PeerWatch watch(watched, [&](size_t position) {
-      result.silent = position;
-      write->woken.Post();
-    });
+    const auto noting = [&write](std::optional<size_t>& server) {
+      return [&write, &server](size_t position) {
+        server = position;
+        write->woken.Post();
+      };
+    };
+    const PeerWatch watch(watched, noting(result.silent), noting(result.stalled));
     write->woken.WaitFor(timeout);
   }
   absl::MutexLock lock(&mu_);

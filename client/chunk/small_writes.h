@@ -41,6 +41,7 @@ class SmallWrites {
     // For each server of the chain. UNIMPLEMENTED: nothing was stored there, and WriteChunk would work.
     std::vector<absl::Status> outcomes;
     std::optional<size_t> silent;  // the position of a watched server that ended the wait
+    std::optional<size_t> stalled = std::nullopt;  // likewise, if its disk has stalled
   };
   // `watched`: the addresses of the chain, or none.
   Result Write(const ChunkWriteRequest& request, absl::string_view data, Crc32c crc32c,

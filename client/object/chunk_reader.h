@@ -38,7 +38,8 @@ struct Piece {
 // its start. Replicas are tried as the master ordered them, by `choice` one drawn by lot before the
 // others, those that failed lately last; after all failed, their list is fetched anew, with growing
 // waits. Bad ones are reported once a piece. Of a stripe it reads the data fragments, and decodes the
-// range of one that fails from k others, with at most 5 MiB of memory.
+// range of one that fails from k others, with at most 5 MiB of memory. Nothing decoded is delivered before
+// the whole fragment has been decoded from the same k and has its checksum.
 // Concurrency: thread-safe. Ownership: everything given must outlive it.
 class ChunkReader {
  public:

@@ -10,6 +10,7 @@
 #include "client/object/chunk_reader.h"
 #include "common/base/reed_solomon.h"
 #include "common/env/clock.h"
+#include "common/types/decode_sets.h"
 #include "common/types/error.h"
 #include "common/types/stripe.h"
 
@@ -19,7 +20,12 @@ namespace ballast::client {
 class ChunkReader::StripeRead {
  public:
   StripeRead(ChunkReader& reader, const v1::Stripe& stripe, Leave leave, Rng& rng)
-      : reader_(reader), stripe_(stripe), geometry_(GeometryOf(stripe)), leave_(leave), rng_(rng) {
+      : reader_(reader),
+        stripe_(stripe),
+        geometry_(GeometryOf(stripe)),
+        leave_(leave),
+        rng_(rng),
+        sets_(geometry_.profile.data) {
     for (uint32_t i = 0; i < geometry_.profile.fragments(); ++i) {
       if (!Replicas(i).empty()) usable_.push_back(i);
     }
@@ -144,50 +150,86 @@ class ChunkReader::StripeRead {
     return candidates;
   }
 
-  // Reads the same range of k other fragments into the buffers, and returns their indexes; fewer on failure.
-  std::vector<uint32_t> FetchInputs(const StripeGeometry::Extent& missing, absl::Status& fatal) {
-    std::vector<uint32_t> candidates = Candidates();
-    std::erase(candidates, missing.index);
-    std::vector<uint32_t> indexes;
-    for (const uint32_t index : candidates) {
-      if (indexes.size() == geometry_.profile.data) break;
-      char* const input = Buffer(indexes.size());
+  // Decodes at most one step of a missing fragment. False if one of the inputs failed.
+  bool DecodeStep(const StripeGeometry::Extent& missing, const std::vector<uint32_t>& inputs,
+                  char* out, absl::Status& fatal) {
+    std::vector<const char*> buffers;
+    for (const uint32_t index : inputs) {
+      char* const input = Buffer(buffers.size());
       const uint64_t stored = geometry_.StoredBytes(index, missing.offset, missing.bytes);
       std::memset(input + stored, 0, missing.bytes - stored);
-      if (stored == 0 || FetchInto({index, missing.offset, stored}, input, fatal))
-        indexes.push_back(index);
-      if (!fatal.ok()) break;
+      if (stored > 0 && !FetchInto({index, missing.offset, stored}, input, fatal)) return false;
+      buffers.push_back(input);
     }
-    return indexes;
+    ReedSolomon(inputs, {missing.index}).Apply(buffers, {out}, missing.bytes);
+    return true;
+  }
+
+  // Whether the whole fragment, decoded from `inputs`, has its checksum. The rest of the piece is left in its
+  // destination, if it has one.
+  bool Verify(uint32_t index, const std::vector<uint32_t>& inputs, const Piece& piece,
+              Attempt& attempt) {
+    char* const out = Buffer(inputs.size());
+    const uint64_t length = geometry_.FragmentBytes(index);
+    Crc32c crc32c;
+    for (uint64_t offset = 0; offset < length; offset += StepBytes()) {
+      const uint64_t bytes = std::min(StepBytes(), length - offset);
+      if (!DecodeStep({index, offset, bytes}, inputs, out, attempt.fatal)) return false;
+      crc32c = ExtendCrc32c(crc32c, {out, bytes});
+      const uint64_t from = std::max(offset, piece.begin + attempt.delivered);
+      const uint64_t to = std::min(offset + bytes, piece.end);
+      if (piece.destination != nullptr && from < to) {
+        std::memcpy(piece.destination + (from - piece.begin), out + (from - offset), to - from);
+      }
+    }
+    if (crc32c.value == piece.chunk.crc32c()) return true;
+    sets_.MarkWrong(inputs);
+    last_ =
+        MakeError(v1::REASON_CHECKSUM_MISMATCH, "a decoded fragment does not have its checksum");
+    const uint32_t parity = *absl::c_max_element(inputs);
+    Attempt unreported;
+    reader_.Report(PieceOf({parity, 0, 0}, nullptr), Replicas(parity)[0].server_id(), last_,
+                   unreported);
+    return false;
+  }
+
+  static void DeliverNext(absl::string_view bytes, Deliver deliver, Attempt& attempt) {
+    attempt.fatal = deliver(attempt.delivered, bytes);
+    attempt.crc32c = ExtendCrc32c(attempt.crc32c, bytes);
+    attempt.delivered += bytes.size();
+  }
+
+  // Ends early if an input fails, or the inputs prove to be wrong.
+  void DecodeFrom(uint32_t index, const std::vector<uint32_t>& inputs, const Piece& piece,
+                  Deliver deliver, Attempt& attempt) {
+    VerifiedDecodes& verified = reader_.health_.decodes();
+    if (!verified.Contains(piece.chunk.handle(), sets_.ParityOf(inputs))) {
+      if (!Verify(index, inputs, piece, attempt)) return;
+      verified.Add(piece.chunk.handle(), sets_.ParityOf(inputs));
+      if (piece.destination != nullptr) {
+        DeliverNext({piece.destination + attempt.delivered, piece.length() - attempt.delivered},
+                    deliver, attempt);
+      }
+    }
+    while (attempt.fatal.ok() && attempt.delivered < piece.length()) {
+      const uint64_t offset = piece.begin + attempt.delivered;
+      const uint64_t bytes = std::min(StepBytes() - offset % StepBytes(), piece.end - offset);
+      char* const out = piece.destination != nullptr ? piece.destination + attempt.delivered
+                                                     : Buffer(inputs.size());
+      if (!DecodeStep({index, offset, bytes}, inputs, out, attempt.fatal)) return;
+      DeliverNext({out, bytes}, deliver, attempt);
+    }
+    attempt.complete = attempt.fatal.ok();
   }
 
   void Decode(uint32_t index, const Piece& piece, Deliver deliver, Attempt& attempt) {
-    const uint32_t count = geometry_.profile.data;
-    if (!geometry_.profile.coded()) return;
-    while (attempt.delivered < piece.length()) {
-      const uint64_t offset = piece.begin + attempt.delivered;
-      const uint64_t bytes = std::min(StepBytes() - offset % StepBytes(), piece.end - offset);
-      const std::vector<uint32_t> indexes = FetchInputs({index, offset, bytes}, attempt.fatal);
-      if (indexes.size() < count) return;
-      std::vector<const char*> inputs(count);
-      for (uint32_t i = 0; i < count; ++i) inputs[i] = Buffer(i);
-      char* const out =
-          piece.destination != nullptr ? piece.destination + attempt.delivered : Buffer(count);
-      ReedSolomon(indexes, {index}).Apply(inputs, {out}, bytes);
-      const Crc32c crc32c = ExtendCrc32c(attempt.crc32c, {out, bytes});
-      if (piece.IsWholeChunk() && offset + bytes == piece.end &&
-          crc32c.value != piece.chunk.crc32c()) {
-        last_ = MakeError(v1::REASON_CHECKSUM_MISMATCH,
-                          "a decoded fragment does not have its checksum");
-        attempt = {};
-        return;
-      }
-      attempt.fatal = deliver(attempt.delivered, {out, bytes});
-      if (!attempt.fatal.ok()) return;
-      attempt.crc32c = crc32c;
-      attempt.delivered += bytes;
+    while (geometry_.profile.coded() && !Ended(attempt)) {
+      std::vector<uint32_t> candidates = Candidates();
+      std::erase(candidates, index);
+      const std::vector<uint32_t> inputs = sets_.Next(candidates);
+      if (inputs.empty()) return;
+      DecodeFrom(index, inputs, piece, deliver, attempt);
     }
-    attempt.complete = true;
   }
 
   uint64_t StepBytes() const { return geometry_.profile.data <= 4 ? MiB(1) : KiB(512); }
@@ -203,6 +245,7 @@ class ChunkReader::StripeRead {
   const StripeGeometry geometry_;
   const Leave leave_;
   Rng& rng_;
+  DecodeSets sets_;
   std::vector<uint32_t> usable_;  // fragments that have a replica and have not failed
   bool all_wrong_ = false;        // enough were listed, and each failure was a wrong checksum
   absl::Status last_;

@@ -231,7 +231,7 @@ void DraftWriter::TouchDraft() {
 // --- one chunk -------------------------------------------------------------------------------
 
 absl::Status DraftWriter::StoreChunk(Job& job) {
-  RetryLoop loop(metadata_.environment(), options_.chunk_write_retry, &stop_);
+  std::optional<RetryLoop> loop;  // from the first failure on, however long that try took
   std::vector<std::string> failed_here;
   std::set<std::string> full;
   while (true) {
@@ -265,8 +265,8 @@ absl::Status DraftWriter::StoreChunk(Job& job) {
       }
       absl::Status source_status;
       // A server that is chosen again although it failed has no substitute, and is waited for.
-      const bool leave_if_silent =
-          loop.tries() < kImpatientTries && !NamesAny(*placement, failed_here);
+      const bool leave_if_silent = (!loop.has_value() || loop->tries() < kImpatientTries) &&
+                                   !NamesAny(*placement, failed_here);
       const auto result =
           placement->has_stripe()
               ? TryStripe(job, *placement->mutable_stripe(), leave_if_silent, &source_status)
@@ -305,11 +305,13 @@ absl::Status DraftWriter::StoreChunk(Job& job) {
     } else {
       return placement.status();
     }
-    if (!loop.AgainUnsent(failed)) {
+    if (!loop.has_value())
+      loop.emplace(metadata_.environment(), options_.chunk_write_retry, &stop_);
+    if (!loop->AgainUnsent(failed)) {
       if (!placement.ok()) {
         return placement.status();
       }
-      return loop.Explain(failed);
+      return loop->Explain(failed);
     }
   }
 }

@@ -81,9 +81,10 @@ enum class OpenMode {
 };
 
 struct SpaceInfo {
-  uint64_t capacity_bytes = 0;  // of the whole file system
-  uint64_t free_bytes = 0;      // free to this user
-  uint64_t device = 0;          // another one: another file system is mounted there
+  uint64_t capacity_bytes = 0;       // of the whole file system
+  uint64_t free_bytes = 0;           // free to this user
+  uint64_t device = 0;               // another one: another file system is mounted there
+  uint64_t free_files = UINT64_MAX;  // inodes that are free to this user; UINT64_MAX: no limit
 };
 
 // Thread-safe.

@@ -6,6 +6,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
+#include "common/env/clock.h"
 #include "common/env/steady_condition.h"
 #include "common/mirror/lineage.h"
 
@@ -57,7 +58,10 @@ DiskSet::DiskSet(FileSystem& fs, std::vector<DiskState> disks, Record record, ui
     Lane& lane = *lanes_.emplace_back(std::make_unique<Lane>());
     lane.path = disk.path;
     lane.mount = MountPointOf(fs, disk.path);
-    if (timeout.has_value()) lane.threads = std::make_unique<ThreadPool>("mirror", kThreadsPerDisk);
+    if (!timeout.has_value()) continue;
+    lane.threads = std::make_unique<ThreadPool>("mirror", kThreadsPerDisk);
+    absl::MutexLock lock(&lane.mu);
+    lane.lag.emplace(*timeout);
   }
   if (record_.history.empty()) {
     record_.epoch = rng_.Next() | 1;
@@ -104,11 +108,22 @@ std::vector<absl::Status> DiskSet::Dispatch(const std::vector<size_t>& disks, co
   batch->job = job;
   batch->results.resize(disks.size());
   batch->running = disks.size();
+  absl::Duration timeout = awaits_success ? absl::ZeroDuration() : *timeout_;
+  const SteadyTime begin = RealClock().SteadyNow();
   for (size_t i = 0; i < disks.size(); ++i) {
     Lane& lane = *lanes_[disks[i]];
     ++lane.jobs;
-    lane.threads->Post([batch, i, disk = disks[i], &lane] {
+    {
+      absl::MutexLock lock(&lane.mu);
+      timeout = std::max(timeout, lane.lag->Get());
+    }
+    lane.threads->Post([batch, i, disk = disks[i], &lane, begin] {
       absl::Status result = batch->job(disk);
+      {
+        const SteadyTime end = RealClock().SteadyNow();
+        absl::MutexLock lock(&lane.mu);
+        lane.lag->Record(end - begin, end);
+      }
       --lane.jobs;
       absl::ReleasableMutexLock lock(&batch->mu);
       batch->succeeded |= result.ok() || absl::IsNotFound(result);
@@ -121,7 +136,7 @@ std::vector<absl::Status> DiskSet::Dispatch(const std::vector<size_t>& disks, co
   absl::MutexLock lock(&batch->mu);
   for (int slices = 0; slices < kTimeoutSlices && batch->running > 0;) {
     if (!awaits_success || batch->succeeded) ++slices;
-    batch->finished.WaitFor(batch->mu, *timeout_ / kTimeoutSlices,
+    batch->finished.WaitFor(batch->mu, timeout / kTimeoutSlices,
                             [&] { return batch->running == 0; });
   }
   for (const auto& result : batch->results) {

@@ -11,6 +11,7 @@
 
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "common/base/disk_timeout.h"
 #include "common/base/rng.h"
 #include "common/env/executor.h"
 #include "common/mirror/record.h"
@@ -88,10 +89,12 @@ class DiskSet {
     std::string path;
     std::string mount;
     std::atomic<int> jobs{0};
+    absl::Mutex mu;
+    std::optional<DiskTimeout> lag ABSL_GUARDED_BY(mu);  // set if there is a timeout
     std::unique_ptr<ThreadPool> threads;
   };
 
-  // `awaits_success`: the timeout begins when the first job has succeeded.
+  // `awaits_success`: the timeout begins when the first job has succeeded, and is the disks' DiskTimeout.
   std::vector<absl::Status> Dispatch(const std::vector<size_t>& disks, const Job& job,
                                      bool awaits_success);
   absl::Status RunAndJudge(const std::vector<size_t>& disks, const Job& job, Agreement agreement);

@@ -113,6 +113,12 @@ void GrpcServer::SetServing(bool serving) {
   }
 }
 
+void GrpcServer::SetDiskResponds(bool responds) {
+  if (auto* health = server_->GetHealthCheckService()) {
+    health->SetServingStatus(kDiskHealth, responds);
+  }
+}
+
 void GrpcServer::SetHasRoom(bool has_room) {
   if (auto* health = server_->GetHealthCheckService()) {
     health->SetServingStatus(kRoomHealth, has_room);

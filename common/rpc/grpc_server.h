@@ -21,6 +21,8 @@ inline constexpr char kClusterIdMetadata[] = "ballast-cluster-id";
 
 // Name under which the health service says whether there is room: see GrpcServer::SetHasRoom.
 inline constexpr char kRoomHealth[] = "ballast.room";
+// Name under which a chunk server's health service says whether its disk completes operations.
+inline constexpr char kDiskHealth[] = "ballast.disk";
 
 // OK if the call names `cluster_id`; otherwise FAILED_PRECONDITION / WRONG_CLUSTER. A call that
 // names none is refused too.
@@ -61,6 +63,8 @@ class GrpcServer {
   // Shown by the health service under the name kRoomHealth: false while the disk is full, so that
   // the server refuses what makes its state grow and does everything else.
   void SetHasRoom(bool has_room);
+  // Shown under the name kDiskHealth, which is unknown until the first call.
+  void SetDiskResponds(bool responds);
 
   // Stops accepting, waits up to `grace` for running calls, cancels the rest and waits for them.
   // Services must answer or finish cancelled calls. Idempotent.

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/rpc/peer_watch.h"
 
+#include <google/protobuf/wrappers.pb.h>
 #include <grpcpp/completion_queue.h>
 #include <grpcpp/generic/generic_stub.h>
+#include <grpcpp/impl/codegen/proto_utils.h>
 
 #include <algorithm>
 #include <map>
@@ -17,12 +19,16 @@
 #include "common/env/clock.h"
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/deadline.h"
+#include "common/rpc/grpc_server.h"
 #include "common/rpc/peer_silence.h"
 
 namespace ballast {
 namespace {
 
 constexpr char kProbeMethod[] = "/grpc.health.v1.Health/Check";
+constexpr int kNotServing = 2;  // grpc.health.v1.HealthCheckResponse.NOT_SERVING
+// A report of a stalled disk counts until the next probe should have ended.
+constexpr absl::Duration kStallReportLifetime = absl::Milliseconds(500);
 constexpr absl::Duration kProbeTimeout = absl::Seconds(3);
 constexpr absl::Duration kProberTick = absl::Milliseconds(50);
 constexpr absl::Duration kProbeAfter = absl::Milliseconds(100);
@@ -54,12 +60,16 @@ class PeerWatch::Prober {
   }
 
  private:
+  // On the wire the same as the messages of the health service (health_check.cc).
+  using ProbeRequest = google::protobuf::StringValue;
+  using ProbeResponse = google::protobuf::Int32Value;
+
   struct Probe {
     std::string address;
     grpc::ClientContext context;
-    grpc::ByteBuffer response;
+    ProbeResponse response;
     grpc::Status status;
-    std::unique_ptr<grpc::ClientAsyncResponseReader<grpc::ByteBuffer>> call;
+    std::unique_ptr<grpc::ClientAsyncResponseReader<ProbeResponse>> call;
   };
 
   Prober() : thread_([this] { Run(); }) {}
@@ -78,6 +88,7 @@ class PeerWatch::Prober {
       while (FireOne()) {
       }
       silence_.Expire(now_);
+      std::erase_if(stalled_until_, [this](const auto& entry) { return entry.second <= now_; });
       std::erase_if(channels_, [this](const auto& entry) { return !silence_.Knows(entry.first); });
     }
   }
@@ -103,9 +114,10 @@ class PeerWatch::Prober {
     auto probe = std::make_unique<Probe>();
     probe->address = address;
     PrepareContext(probe->context, "", kProbeTimeout);
-    const grpc::Slice nothing;
-    probe->call = grpc::GenericStub(channel).PrepareUnaryCall(
-        &probe->context, kProbeMethod, grpc::ByteBuffer(&nothing, 1), &queue_);
+    ProbeRequest request;
+    request.set_value(kDiskHealth);
+    probe->call = grpc::TemplatedGenericStub<ProbeRequest, ProbeResponse>(channel).PrepareUnaryCall(
+        &probe->context, kProbeMethod, request, &queue_);
     probe->call->StartCall();
     Probe* const tag = probe.release();  // until it comes out of the queue
     tag->call->Finish(&tag->response, &tag->status, tag);
@@ -122,6 +134,11 @@ class PeerWatch::Prober {
       const bool responded = probe->status.error_code() != grpc::StatusCode::UNAVAILABLE &&
                              probe->status.error_code() != grpc::StatusCode::DEADLINE_EXCEEDED;
       silence_.OnProbeEnded(probe->address, responded, now_);
+      if (probe->status.ok() && probe->response.value() == kNotServing) {
+        stalled_until_[probe->address] = now_ + kStallReportLifetime;
+      } else {
+        stalled_until_.erase(probe->address);
+      }
       if (!responded) {
         channels_.erase(probe->address);  // a new connection notices the server's return sooner
       }
@@ -130,22 +147,28 @@ class PeerWatch::Prober {
     now_ += std::min(RealClock().SteadyNow() - begin, 2 * kProberTick);
   }
 
-  // False if no watch has a silent server.
+  // The callback that is due, which is taken from the watch, and the position of its server.
+  std::function<void(size_t)> TakeDue(PeerWatch& watch, size_t& position) const {
+    if (now_ - watch.since_ < kGiveUpAfter) return nullptr;
+    for (position = 0; position < watch.addresses_.size(); ++position) {
+      const std::string& address = watch.addresses_[position];
+      if (watch.on_silent_ && silence_.IsSilent(address, now_)) return std::move(watch.on_silent_);
+      if (watch.on_disk_stalled_ && stalled_until_.contains(address)) {
+        return std::move(watch.on_disk_stalled_);
+      }
+    }
+    return nullptr;
+  }
+
+  // False if no watch has a server to leave.
   bool FireOne() {
-    std::function<void(size_t)> on_silent;
+    std::function<void(size_t)> callback;
     size_t position = 0;
     {
       absl::MutexLock lock(&mu_);
       for (PeerWatch* const watch : watches_) {
-        if (now_ - watch->since_ < kGiveUpAfter) {
-          continue;
-        }
-        const auto silent = std::find_if(
-            watch->addresses_.begin(), watch->addresses_.end(),
-            [this](const std::string& address) { return silence_.IsSilent(address, now_); });
-        if (silent != watch->addresses_.end()) {
-          position = static_cast<size_t>(silent - watch->addresses_.begin());
-          on_silent = std::move(watch->on_silent_);
+        callback = TakeDue(*watch, position);
+        if (callback) {
           firing_ = watch;
           break;
         }
@@ -155,7 +178,7 @@ class PeerWatch::Prober {
       }
       watches_.erase(firing_);
     }
-    on_silent(position);
+    callback(position);
     absl::MutexLock lock(&mu_);
     firing_ = nullptr;
     return true;
@@ -168,6 +191,7 @@ class PeerWatch::Prober {
   // Of the thread alone.
   absl::Duration now_;
   PeerSilence silence_;
+  std::map<std::string, absl::Duration> stalled_until_;
   std::map<std::string, RedialingChannel> channels_;
   grpc::CompletionQueue queue_;
 
@@ -176,7 +200,14 @@ class PeerWatch::Prober {
 
 PeerWatch::PeerWatch(absl::Span<const std::string> addresses, std::function<void(size_t)> on_silent,
                      absl::Duration probe_interval)
-    : addresses_(addresses), probe_interval_(probe_interval), on_silent_(std::move(on_silent)) {
+    : PeerWatch(addresses, std::move(on_silent), nullptr, probe_interval) {}
+
+PeerWatch::PeerWatch(absl::Span<const std::string> addresses, std::function<void(size_t)> on_silent,
+                     std::function<void(size_t)> on_disk_stalled, absl::Duration probe_interval)
+    : addresses_(addresses),
+      probe_interval_(probe_interval),
+      on_silent_(std::move(on_silent)),
+      on_disk_stalled_(std::move(on_disk_stalled)) {
   if (!addresses_.empty()) {
     Prober::Get().Add(this);
   }

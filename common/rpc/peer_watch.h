@@ -16,7 +16,9 @@ namespace ballast {
 // Once a watch is 100 ms old, its servers are probed with gRPC's health check, on connections that
 // the whole process shares; PeerSilence judges the results. A shorter one costs no traffic.
 //
-// Concurrency: `on_silent` runs at most once, on the process's probing thread, and must not block.
+// The same probes show whether a chunk server's disk has stalled (kDiskHealth).
+//
+// Concurrency: at most one callback runs, once, on the process's probing thread, and must not block.
 // The destructor waits for it, unless it is called from there.
 // Lifetime: `addresses` must outlive the watch.
 class PeerWatch {
@@ -25,6 +27,10 @@ class PeerWatch {
 
   // `on_silent` gets the position of the silent server in `addresses`.
   PeerWatch(absl::Span<const std::string> addresses, std::function<void(size_t)> on_silent,
+            absl::Duration probe_interval = kProbeInterval);
+  // Either callback may be null.
+  PeerWatch(absl::Span<const std::string> addresses, std::function<void(size_t)> on_silent,
+            std::function<void(size_t)> on_disk_stalled,
             absl::Duration probe_interval = kProbeInterval);
   ~PeerWatch();
   PeerWatch(const PeerWatch&) = delete;
@@ -37,6 +43,7 @@ class PeerWatch {
   const absl::Duration probe_interval_;
   // The rest is guarded by the prober's mutex.
   std::function<void(size_t)> on_silent_;
+  std::function<void(size_t)> on_disk_stalled_;
   absl::Duration since_ = absl::InfiniteDuration();  // when the prober first saw it
 };
 

@@ -27,6 +27,9 @@ struct NodeDisk {
 struct NodeStorage {
   std::vector<NodeDisk> disks;
   uint32_t metadata_copies_wanted = 1;
+  std::string backup_problem = {};  // why the last automatic backup failed
+  std::vector<std::string> unreachable =
+      {};  // host:port of servers that the node cannot connect to
 };
 
 // Thread-safe; never waits for a disk.

@@ -35,6 +35,7 @@
 #include "services/chunkserver/disk_metrics.h"
 #include "services/chunkserver/local_service.h"
 #include "services/chunkserver/store/recovery.h"
+#include "services/chunkserver/store/stall_monitor.h"
 #include "services/chunkserver/stripe_finder.h"
 
 namespace ballast::chunkserver {
@@ -106,6 +107,7 @@ struct Server::State {
   void Register();
   void Relocate(const std::string& address, const std::string& zone);
   void Scan();
+  void CheckStallLater();
   void Fail(const absl::Status& status);
   // Runs the task on the heartbeats' executor and waits for it.
   void OnControl(Task task);
@@ -122,6 +124,9 @@ struct Server::State {
   std::shared_ptr<PostGate> pacer_gate_;  // leads to pacer_
   std::unique_ptr<TrafficControl> traffic_;
   BulkChannelPool channels_{kIdleConnections, kConnectTimeout};
+  std::shared_ptr<StallMonitor> stalls_;
+  std::unique_ptr<FileSystem> watched_fs_;
+  bool stalled_ = false;  // on pacer_
   std::unique_ptr<ChunkStore> store_;
   StoreDirectory directory_;  // of one
   const size_t scan_helpers_;
@@ -172,7 +177,12 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
       });
     }
   };
-  server->store_ = std::make_unique<ChunkStore>(fs, std::move(store));
+  server->stalls_ =
+      std::make_shared<StallMonitor>([gate = server->pacer_gate_, raw = server.get()] {
+        gate->Post([raw] { raw->CheckStallLater(); });
+      });
+  server->watched_fs_ = server->stalls_->Watch(fs);
+  server->store_ = std::make_unique<ChunkStore>(*server->watched_fs_, std::move(store));
   server->network_ =
       std::make_unique<GrpcChunkSources>(server->channels_, server->identity_->cluster_id());
   server->neighbors_ =
@@ -353,6 +363,16 @@ void Server::State::Scan() {
   if (!report.ok() && !stopping_) {
     Fail(report.status());
   }
+}
+
+// Masters are not told: callers that have no other server to turn to must be able to wait.
+void Server::State::CheckStallLater() {
+  pacer_->RunAfter(StallMonitor::kTick, [this] {
+    const StallMonitor::State state = stalls_->Tick(RealClock().SteadyNow());
+    const bool stalled = state == StallMonitor::State::kStalled;
+    if (std::exchange(stalled_, stalled) != stalled) port_->SetDiskResponds(!stalled);
+    if (state != StallMonitor::State::kIdle) CheckStallLater();
+  });
 }
 
 std::optional<LocalChunk> Server::FindOpen(const std::string& server_id, ChunkHandle handle) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "common/base/printable.h"
+#include "common/env/clock.h"
 #include "common/env/device_id.h"
 #include "common/types/key.h"
 #include "services/master/leader/batch_call.h"
@@ -263,6 +264,8 @@ v1::NodeStorageStatus MasterService::DescribeNodeStorage() const {
   const NodeStorage storage = node_storage_();
   v1::NodeStorageStatus status;
   status.set_metadata_copies_wanted(storage.metadata_copies_wanted);
+  status.set_backup_problem(PrintableText(storage.backup_problem));
+  status.mutable_unreachable()->Assign(storage.unreachable.begin(), storage.unreachable.end());
   for (const NodeDisk& disk : storage.disks) {
     Disk& out = *status.add_disks();
     out.set_path(IsValidUtf8(disk.path) ? disk.path : PrintableText(disk.path));
@@ -287,6 +290,7 @@ grpc::ServerUnaryReactor* MasterService::GetGroupStatus(Context* context,
                          return;
                        }
                        response->set_group_id(machine_.group().value());
+                       response->set_unix_ms(absl::ToUnixMillis(RealClock().WallNow()));
                        response->set_is_leader(proposer_.leading());
                        response->set_config_version(machine_.config_version().value());
                        const MasterMachine::Counts counts = machine_.Count();

@@ -13,6 +13,7 @@ CommandRunner::CommandRunner(ChunkStore& store, ServerIdentity& identity, FenceT
                              PostBlocking post_blocking, ChunkCopier& copier,
                              TrafficControl* traffic, OnResult on_result)
     : store_(store),
+      labels_(std::make_shared<LabelStore>(store)),
       identity_(identity),
       clock_(clock),
       gate_(std::move(gate)),
@@ -50,6 +51,8 @@ void CommandRunner::Advance() {
       on_result_(next->queued, *std::move(next->refused));
     } else if (next->queued.command.has_replicate()) {
       RunCopy(std::move(next->queued));
+    } else if (next->queued.command.has_label()) {
+      RunLabel(std::move(next->queued));
     } else {
       Run(std::move(next->queued));
     }
@@ -101,6 +104,26 @@ void CommandRunner::Run(QueuedCommand queued) {
   });
 }
 
+void CommandRunner::RunLabel(QueuedCommand queued) {
+  post_blocking_([this, gate = gate_, labels = labels_, queued = std::move(queued)] {
+    const v1::Command& command = queued.command;
+    const ChunkHandle handle(command.handle());
+    v1::CommandResult result;
+    if (command.label().has_label()) {
+      result = MakeCommandResult(command, labels->Put(handle, command.label().label()));
+    } else {
+      const absl::StatusOr<std::optional<v1::StripeLabel>> stored = labels->Get(handle);
+      result = MakeCommandResult(command, stored.status());
+      if (stored.ok() && stored->has_value()) *result.mutable_label() = **stored;
+    }
+    gate->Post([this, queued, result] {
+      queue_.Finish(queued);
+      on_result_(queued, result);
+      Advance();
+    });
+  });
+}
+
 void CommandRunner::RunCopy(QueuedCommand queued) {
   const v1::Command::Replicate& replicate = queued.command.replicate();
   CopyOrder order;
@@ -114,9 +137,15 @@ void CommandRunner::RunCopy(QueuedCommand queued) {
     order.gate = traffic_->GateForCopy(replicate.traffic(), replicate.total_share_ppm());
   }
   order.sources.assign(replicate.sources().begin(), replicate.sources().end());
-  copier_.Copy(std::move(order), [this, gate = gate_, queued](const CopyResult& result) {
-    gate->Post([this, queued, result] { OnDone(queued, result.status, result.bytes); });
-  });
+  copier_.Copy(
+      std::move(order), [this, gate = gate_, labels = labels_, queued](const CopyResult& result) {
+        const v1::Command& command = queued.command;
+        if (result.status.ok() && command.replicate().has_label()) {
+          // The copy counts without it: the other fragments have the same label, and the scrub stores it again.
+          labels->Put(ChunkHandle(command.handle()), command.replicate().label()).IgnoreError();
+        }
+        gate->Post([this, queued, result] { OnDone(queued, result.status, result.bytes); });
+      });
 }
 
 void CommandRunner::OnDone(const QueuedCommand& queued, const absl::Status& status,

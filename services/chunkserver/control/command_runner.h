@@ -15,6 +15,7 @@
 #include "services/chunkserver/control/traffic_control.h"
 #include "services/chunkserver/core/command_queue.h"
 #include "services/chunkserver/store/chunk_store.h"
+#include "services/chunkserver/store/label_store.h"
 #include "services/chunkserver/store/server_identity.h"
 
 namespace ballast::chunkserver {
@@ -54,11 +55,13 @@ class CommandRunner {
   void OnFencesStored(uint64_t version, const absl::Status& status);
   void Run(QueuedCommand queued);
   void RunCopy(QueuedCommand queued);
+  void RunLabel(QueuedCommand queued);
   void OnDone(const QueuedCommand& queued, const absl::Status& status, uint64_t bytes);
   static absl::Status Execute(ChunkStore& store, const v1::Command& command);
   static absl::Status Delete(ChunkStore& store, const v1::Command& command);
 
   ChunkStore& store_;
+  const std::shared_ptr<LabelStore> labels_;  // shared with tasks on the pool
   ServerIdentity& identity_;
   Clock& clock_;
   const std::shared_ptr<PostGate> gate_;

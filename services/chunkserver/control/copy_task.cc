@@ -346,7 +346,12 @@ std::shared_ptr<SourceStream> CopyTask::OpenStream(const SourcePlan::Try& next,
   if (order_.derivation.has_value()) {
     // Shorter than the stall timeout, so that one silent server leaves time for another.
     const absl::Duration timeout = copier_.options_.stall_timeout / 2;
-    return StreamFragment(copier_.Assemble(order_.derivation->source(), {order_.traffic, timeout}),
+    const bool is_new = order_.derivation->is_new();
+    const StripeAssembler::Options options = {.traffic = order_.traffic,
+                                              .timeout = timeout,
+                                              .verifies = is_new || verifies_inputs_,
+                                              .recomputes_parity = is_new};
+    return StreamFragment(copier_.Assemble(order_.derivation->source(), options),
                           ErasureProfile::Of(*order_.derivation), order_.derivation->index(),
                           message_bytes, copier_.post_blocking_, std::move(events));
   }
@@ -423,7 +428,12 @@ void CopyTask::CloseSource() {
     EndWith(OwnFailure(fatal_), 0);
     return;
   }
-  plan_.OnFailed(failure);
+  if (!order_.derivation.has_value() || ReasonOf(failure.status) != v1::REASON_CHECKSUM_MISMATCH) {
+    plan_.OnFailed(failure);
+  } else if (order_.derivation->check_only() || std::exchange(verifies_inputs_, true)) {
+    EndWith(failure.status, 0);
+    return;
+  }
   absl::MutexLock lock(&mu_);
   if (cancelled_) {
     result_.status = absl::CancelledError("the copy was cancelled");

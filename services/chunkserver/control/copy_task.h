@@ -77,6 +77,7 @@ class CopyTask final : public std::enable_shared_from_this<CopyTask> {
   std::unique_ptr<ChunkWriter> writer_;  // null in a trial run, which only computes the checksum
   Crc32c written_crc_;                   // of what writer_ has got
   absl::Status fatal_;                   // no other source would do better
+  bool verifies_inputs_ = false;         // a derivation from the first choice of inputs was wrong
   CopyResult result_;
 
   absl::Mutex mu_;

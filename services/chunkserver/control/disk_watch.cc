@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <deque>
 #include <utility>
 
 #include "common/base/log.h"
@@ -14,6 +15,7 @@ namespace ballast::chunkserver {
 namespace {
 
 constexpr uint32_t kTriedMost = 8;  // files a look
+constexpr size_t kRetriesMax = 4096;
 constexpr size_t kScanHelpers = 4;
 // An audit takes at most this part of one disk thread's time.
 constexpr int kAuditShare = 20;
@@ -33,8 +35,8 @@ class DiskWatch::Looker {
   Looker(Clock& clock, ChunkStore& store, ServerIdentity& identity)
       : clock_(clock), store_(store), identity_(identity), audit_(store) {}
 
-  // `suspended`: the store does not serve because of its disk.
-  Seen Look(bool suspended) {
+  // `suspended`: the store does not serve because of its disk. `probes`: the disk is not good.
+  Seen Look(bool suspended, bool probes) {
     Seen seen;
     seen.usage = store_.Usage();
     if (!store_.serving() && !suspended) {
@@ -49,15 +51,20 @@ class DiskWatch::Looker {
       return seen;
     }
     // A disk may hang for writes only; then this look hangs too.
-    if (store_.HasSlowWrite() || !store_.healthy()) {
+    if (store_.HasSlowWrite() || !store_.healthy() || probes) {
       const absl::Status written = store_.TryWriting();
       seen.look.writable = written.ok();
     }
     const SteadyTime now = clock_.SteadyNow();
     const bool audit = !suspended && now >= next_audit_;
-    if (suspended || audit || !seen.look.unreadable.empty() || now >= next_try_) {
+    if (suspended || probes || audit || !seen.look.unreadable.empty() || now >= next_try_) {
       next_try_ = now + kTryInterval;
-      TryFiles(suspended, seen.look);
+      TryFiles(suspended || probes, seen.look);
+    }
+    seen.look.probed = probes;
+    if (!suspended && seen.look.tried_unreadable == 0 && seen.look.unreadable.empty()) RetryOne();
+    for (const ChunkHandle handle : seen.look.unreadable) {
+      if (to_retry_.size() < kRetriesMax) to_retry_.push_back(handle);
     }
     if (audit && seen.look.tried_unreadable == 0) {  // a dead disk has no names to compare
       audit_.Run(stop);
@@ -98,7 +105,18 @@ class DiskWatch::Looker {
     return ours.ok() && theirs.ok() && ours->device == theirs->device;
   }
 
-  void TryFiles(bool suspended, DiskLook& look) {
+  // A chunk that the disk did not give counts as damaged. The error may have passed, and it may be the only copy.
+  void RetryOne() {
+    while (!to_retry_.empty()) {
+      const ChunkHandle handle = to_retry_.front();
+      to_retry_.pop_front();
+      if (!store_.TryReading(handle).ok()) continue;
+      store_.Verify(handle).status().IgnoreError();
+      return;
+    }
+  }
+
+  void TryFiles(bool thoroughly, DiskLook& look) {
     const std::vector<ChunkHandle>& sample = audit_.sample();
     std::vector<ChunkHandle> refused;
     for (size_t i = 0; i < sample.size() && look.tried < kTriedMost; ++i) {
@@ -115,7 +133,7 @@ class DiskWatch::Looker {
       if (!read.ok()) {
         ++look.tried_unreadable;
         refused.push_back(handle);
-      } else if (!suspended && look.unreadable.empty()) {
+      } else if (!thoroughly && look.unreadable.empty()) {
         break;  // one is enough while nothing seems to be wrong
       }
     }
@@ -131,6 +149,7 @@ class DiskWatch::Looker {
   ServerIdentity& identity_;
   FolderAudit audit_;
   size_t next_sample_ = 0;
+  std::deque<ChunkHandle> to_retry_;
   SteadyTime next_try_;
   SteadyTime next_audit_;
 };
@@ -190,8 +209,9 @@ void DiskWatch::Tick() {
   }
   looking_ = true;
   waited_ = absl::ZeroDuration();
-  post_blocking_([this, gate = gate_, looker = looker_, suspended = suspended_] {
-    Seen seen = looker->Look(suspended);
+  post_blocking_([this, gate = gate_, looker = looker_, suspended = suspended_,
+                  probes = health_.state() != DiskState::kGood] {
+    Seen seen = looker->Look(suspended, probes);
     gate->Post([this, seen = std::move(seen)] { OnSeen(seen); });
   });
 }

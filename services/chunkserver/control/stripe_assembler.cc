@@ -44,12 +44,15 @@ std::unique_ptr<char[]> Uninitialized(uint64_t bytes) {
 
 }  // namespace
 
-struct StripeAssembler::Decoding {
-  Extent wanted;
-  char* out = nullptr;
-  Done done;
-  uint32_t next = 0;                            // fragments below it have been tried
-  std::vector<std::unique_ptr<char[]>> inputs;  // by fragment; null: not read
+struct StripeAssembler::Trial {
+  static constexpr uint64_t kStepBytes = KiB(512);
+
+  uint32_t index = 0;
+  Inputs inputs;
+  Done done;  // its status means nothing
+  uint64_t offset = 0;
+  Crc32c crc32c = {};
+  std::unique_ptr<char[]> out = Uninitialized(kStepBytes);
 };
 
 StripeAssembler::StripeAssembler(v1::Stripe stripe, const Options& options, ChunkSources& sources,
@@ -58,7 +61,8 @@ StripeAssembler::StripeAssembler(v1::Stripe stripe, const Options& options, Chun
       geometry_(GeometryOf(stripe_)),
       options_(options),
       sources_(sources),
-      post_blocking_(std::move(post_blocking)) {}
+      post_blocking_(std::move(post_blocking)),
+      sets_(geometry_.profile.data) {}
 
 void StripeAssembler::Cancel() {
   std::vector<std::weak_ptr<RangeFetch>> fetches;
@@ -79,8 +83,9 @@ void StripeAssembler::Complete(Done done, const absl::Status& status) {
 void StripeAssembler::Read(ErasureProfile profile, uint32_t index, uint64_t offset, uint64_t bytes,
                            char* out, Done done) {
   const StripeGeometry target{profile, geometry_.chunk_bytes};
-  if (profile == geometry_.profile)
+  if (profile == geometry_.profile && !(options_.recomputes_parity && index >= profile.data)) {
     return ReadFragment({index, offset, bytes}, out, std::move(done));
+  }
   if (index >= profile.data) return Encode(target, {index, offset, bytes}, out, std::move(done));
   ReadChunk(index * target.piece_bytes() + offset, bytes, out, std::move(done));
 }
@@ -125,52 +130,81 @@ void StripeAssembler::ReadFragment(const Extent& extent, char* out, Done done) {
         [self = shared_from_this(), extent, out,
          done = std::move(done)](const absl::Status& status) mutable {
           if (status.ok()) return done(status);
-          const auto decoding =
-              std::make_shared<Decoding>(Decoding{extent, out, std::move(done), 0, {}});
-          decoding->inputs.resize(self->geometry_.profile.fragments());
-          self->Decode(decoding);
+          self->Decode(extent, out, std::move(done));
         });
 }
 
-void StripeAssembler::Decode(const std::shared_ptr<Decoding>& decoding) {
-  const ErasureProfile profile = geometry_.profile;
-  const Extent& wanted = decoding->wanted;
-  std::vector<uint32_t> indexes;
-  std::vector<const char*> inputs;
-  for (uint32_t i = 0; i < decoding->next; ++i) {
-    if (decoding->inputs[i] == nullptr) continue;
-    indexes.push_back(i);
-    inputs.push_back(decoding->inputs[i].get());
+absl::StatusOr<StripeAssembler::Inputs> StripeAssembler::ChooseInputs(uint32_t missing) {
+  std::vector<uint32_t> candidates;
+  for (uint32_t i = 0; i < geometry_.profile.fragments() && !cancelled_; ++i) {
+    const int replicas = stripe_.fragments(static_cast<int>(i)).replicas_size();
+    if (i != missing && replicas > 0 && !failed_.contains({i, replicas - 1})) {
+      candidates.push_back(i);
+    }
   }
-  if (indexes.size() == profile.data) {
-    ReedSolomon(indexes, {wanted.index}).Apply(inputs, {decoding->out}, wanted.bytes);
-    return decoding->done(absl::OkStatus());
+  if (Inputs inputs = sets_.Next(candidates); !inputs.empty()) return inputs;
+  if (candidates.size() >= geometry_.profile.data) {
+    return MakeError(v1::REASON_CHECKSUM_MISMATCH, "the stripe's parity does not match its data");
   }
-  std::vector<uint32_t> more;
-  for (; indexes.size() + more.size() < profile.data && decoding->next < profile.fragments();
-       ++decoding->next) {
-    if (decoding->next != wanted.index) more.push_back(decoding->next);
+  return MakeError(v1::REASON_CHUNK_UNAVAILABLE,
+                   absl::StrCat("fewer than ", geometry_.profile.data, " fragments can be read",
+                                last_failure_.ok() ? "" : ": ", last_failure_.message()));
+}
+
+void StripeAssembler::Decode(const Extent& extent, char* out, Done done) {
+  absl::ReleasableMutexLock lock(&mu_);
+  const absl::StatusOr<Inputs> inputs = ChooseInputs(extent.index);
+  const bool trusted = !options_.verifies || (inputs.ok() && verified_[extent.index] == *inputs);
+  lock.Release();
+  if (!inputs.ok()) return done(inputs.status());
+  Done next = [self = shared_from_this(), extent, out, trusted,
+               done = std::move(done)](const absl::Status& status) mutable {
+    if (trusted && status.ok()) return done(status);
+    self->Decode(extent, out, std::move(done));
+  };
+  if (trusted) return DecodeFrom(*inputs, extent, out, std::move(next));
+  Continue(std::make_shared<Trial>(Trial{extent.index, *inputs, std::move(next)}));
+}
+
+void StripeAssembler::Continue(const std::shared_ptr<Trial>& trial) {
+  const uint64_t bytes =
+      std::min(Trial::kStepBytes, geometry_.FragmentBytes(trial->index) - trial->offset);
+  if (bytes == 0) {
+    {
+      absl::MutexLock lock(&mu_);
+      if (trial->crc32c.value == stripe_.fragments(static_cast<int>(trial->index)).crc32c()) {
+        verified_[trial->index] = trial->inputs;
+      } else {
+        sets_.MarkWrong(trial->inputs);
+      }
+    }
+    return trial->done(absl::OkStatus());
   }
-  if (indexes.size() + more.size() < profile.data) {
-    absl::ReleasableMutexLock lock(&mu_);
-    const absl::Status why = last_failure_;
-    lock.Release();
-    return decoding->done(
-        MakeError(v1::REASON_CHUNK_UNAVAILABLE,
-                  absl::StrCat("fewer than ", profile.data, " fragments can be read",
-                               why.ok() ? "" : ": ", why.message())));
-  }
-  std::vector<Done> parts = SplitDone(
-      more.size(),
-      [self = shared_from_this(), decoding](const absl::Status&) { self->Decode(decoding); });
-  for (size_t i = 0; i < more.size(); ++i) {
-    std::unique_ptr<char[]>& input = decoding->inputs[more[i]];
-    input = Uninitialized(wanted.bytes);
-    Fetch({more[i], wanted.offset, wanted.bytes}, input.get(),
-          [&input, part = std::move(parts[i])](const absl::Status& status) mutable {
-            if (!status.ok()) input.reset();
-            part(status);
-          });
+  DecodeFrom(trial->inputs, {trial->index, trial->offset, bytes}, trial->out.get(),
+             [self = shared_from_this(), trial, bytes](const absl::Status& status) {
+               if (!status.ok()) return trial->done(status);
+               trial->crc32c = ExtendCrc32c(trial->crc32c, {trial->out.get(), bytes});
+               trial->offset += bytes;
+               self->Continue(trial);
+             });
+}
+
+void StripeAssembler::DecodeFrom(const Inputs& inputs, const Extent& extent, char* out, Done done) {
+  std::unique_ptr<char[]> data = Uninitialized(inputs.size() * extent.bytes);
+  char* const first = data.get();
+  std::vector<Done> parts =
+      SplitDone(inputs.size(), [data = std::move(data), inputs, extent, out,
+                                done = std::move(done)](const absl::Status& status) mutable {
+        if (status.ok()) {
+          std::vector<const char*> buffers(inputs.size());
+          for (size_t i = 0; i < inputs.size(); ++i) buffers[i] = data.get() + i * extent.bytes;
+          ReedSolomon(inputs, {extent.index}).Apply(buffers, {out}, extent.bytes);
+        }
+        data.reset();
+        done(status);
+      });
+  for (size_t i = 0; i < inputs.size(); ++i) {
+    Fetch({inputs[i], extent.offset, extent.bytes}, first + i * extent.bytes, std::move(parts[i]));
   }
 }
 

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <map>
 #include <memory>
 #include <set>
 #include <utility>
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
+#include "common/base/crc32c.h"
+#include "common/types/decode_sets.h"
 #include "common/types/stripe.h"
 #include "services/chunkserver/control/range_fetch.h"
 
@@ -14,7 +17,8 @@ namespace ballast::chunkserver {
 
 // Produces ranges of a chunk, or of any fragment of any profile, from the fragments that the chunk has
 // now. A fragment that cannot be read or fails a checksum is decoded from k others. A replica that has
-// failed is not asked again.
+// failed is not asked again. Before any range of a fragment is decoded, the whole fragment is, and other sets
+// of k are tried until it has its checksum; if none gives that, the read fails with CHECKSUM_MISMATCH.
 //
 // One read may run at a time, of at most 1 MiB, and takes up to k times that in memory, or k * k times
 // for parity from a degraded stripe. Its `done` runs once, on the blocking pool, when nothing uses `out`
@@ -26,7 +30,9 @@ class StripeAssembler final : public std::enable_shared_from_this<StripeAssemble
 
   struct Options {
     v1::TrafficClass traffic = v1::TRAFFIC_CLASS_UNSPECIFIED;
-    absl::Duration timeout;  // of one range from one replica
+    absl::Duration timeout;          // of one range from one replica
+    bool verifies = true;            // false: the caller checks the checksum of the whole result
+    bool recomputes_parity = false;  // also where the chunk has that very fragment
   };
 
   // Requires: a valid stripe.
@@ -44,14 +50,20 @@ class StripeAssembler final : public std::enable_shared_from_this<StripeAssemble
 
  private:
   using Extent = StripeGeometry::Extent;
-  struct Decoding;
+  using Inputs = std::vector<uint32_t>;  // indexes of k fragments
+  struct Trial;
 
   // These treat what lies beyond the end as zeros.
   void ReadChunk(uint64_t offset, uint64_t bytes, char* out, Done done);
   void ReadFragment(const Extent& extent, char* out, Done done);
   void Fetch(const Extent& extent, char* out, Done done) ABSL_LOCKS_EXCLUDED(mu_);
 
-  void Decode(const std::shared_ptr<Decoding>& decoding);
+  // Decodes from the best inputs, and from others for as long as these fail.
+  void Decode(const Extent& extent, char* out, Done done) ABSL_LOCKS_EXCLUDED(mu_);
+  void DecodeFrom(const Inputs& inputs, const Extent& extent, char* out, Done done);
+  // Decodes the rest of a whole fragment, and records whether its inputs are right.
+  void Continue(const std::shared_ptr<Trial>& trial) ABSL_LOCKS_EXCLUDED(mu_);
+  absl::StatusOr<Inputs> ChooseInputs(uint32_t missing) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Encode(const StripeGeometry& target, const Extent& parity, char* out, Done done);
   void Complete(Done done, const absl::Status& status);
 
@@ -64,6 +76,8 @@ class StripeAssembler final : public std::enable_shared_from_this<StripeAssemble
   absl::Mutex mu_;
   bool cancelled_ ABSL_GUARDED_BY(mu_) = false;
   std::set<std::pair<uint32_t, int>> failed_ ABSL_GUARDED_BY(mu_);  // fragment and replica
+  DecodeSets sets_ ABSL_GUARDED_BY(mu_);
+  std::map<uint32_t, Inputs> verified_ ABSL_GUARDED_BY(mu_);  // by the decoded fragment
   absl::Status last_failure_ ABSL_GUARDED_BY(mu_);
   std::vector<std::weak_ptr<RangeFetch>> fetches_ ABSL_GUARDED_BY(mu_);
 };

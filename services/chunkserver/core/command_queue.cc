@@ -13,6 +13,7 @@
 #include "common/types/limits.h"
 #include "common/types/shard_config.h"
 #include "common/types/stripe.h"
+#include "services/chunkserver/core/label_format.h"
 
 namespace ballast::chunkserver {
 namespace {
@@ -92,7 +93,14 @@ absl::Status Validate(const v1::Command& command) {
     case v1::Command::kVerify:
     case v1::Command::kKeep:
       return absl::OkStatus();
+    case v1::Command::kLabel:
+      return command.label().has_label()
+                 ? ValidateLabel(ChunkHandle(command.handle()), command.label().label())
+                 : absl::OkStatus();
     case v1::Command::kReplicate:
+      if (command.replicate().has_label()) {
+        RETURN_IF_ERROR(ValidateLabel(ChunkHandle(command.handle()), command.replicate().label()));
+      }
       return ValidateReplicate(command.replicate());
     case v1::Command::ORDER_NOT_SET:
       break;

@@ -27,6 +27,9 @@ void DiskHealth::Remember(const DiskLook& look, SteadyTime now) {
 
 void DiskHealth::OnLook(const DiskLook& look, SteadyTime now) {
   Remember(look, now);
+  const bool flawless = look.folder.ok() && look.writable && look.unreadable.empty() &&
+                        look.write_errors == 0 && look.tried_unreadable == 0;
+  passed_probe_ = flawless && (passed_probe_ || look.probed);
   const bool dead = look.tried >= kTriedMin && look.tried_unreadable == look.tried;
   const bool still_dead = state_ == DiskState::kFailed && look.tried_unreadable > look.tried / 2;
   if (!look.folder.ok()) {
@@ -36,10 +39,10 @@ void DiskHealth::OnLook(const DiskLook& look, SteadyTime now) {
     state_ = DiskState::kFailed;
     why_ = absl::StrCat("the disk cannot read its files: ", look.tried_unreadable, " of ",
                         look.tried, " tried just now");
-  } else if (!look.writable || write_errors_.size() >= kFilesMax) {
+  } else if (!look.writable || (write_errors_.size() >= kFilesMax && !passed_probe_)) {
     state_ = DiskState::kDegraded;
     why_ = look.writable ? "disk writes have failed repeatedly" : "the disk does not accept writes";
-  } else if (unreadable_.size() >= kFilesMax) {
+  } else if (unreadable_.size() >= kFilesMax && !passed_probe_) {
     state_ = DiskState::kDegraded;
     why_ = "the disk could not read several files";
   } else {

@@ -33,6 +33,7 @@ struct DiskLook {
   std::vector<ChunkHandle> unreadable;
   uint32_t write_errors = 0;  // since the look before
   bool writable = true;       // the last thing written was taken
+  bool probed = false;  // files were tried, as far as there are any, and something was written
 };
 
 // Judges a disk by looks at it, so that one bad sector retires one replica, and a dead disk all.
@@ -40,7 +41,8 @@ struct DiskLook {
 //   failed     the folder is gone or another's; or kTriedMin files and more were tried, and none
 //              could be read. Over once the folder is there and most files tried can be read
 //   degraded   not writable; or kFilesMax different files unreadable within kMemory; or as many
-//              write errors. Over by itself when these are that old
+//              write errors. Over when these are that old, or when a later look has probed the
+//              disk without an error; until they are that old, one more error is then enough
 //
 // Concurrency: none; its owner serialises. Pure.
 class DiskHealth {
@@ -60,6 +62,7 @@ class DiskHealth {
 
   DiskState state_ = DiskState::kGood;
   std::string why_;
+  bool passed_probe_ = false;                                  // since the last error
   std::deque<std::pair<SteadyTime, ChunkHandle>> unreadable_;  // of late, each chunk once
   std::deque<SteadyTime> write_errors_;                        // of late, the last kFilesMax
 };

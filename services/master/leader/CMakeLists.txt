@@ -7,7 +7,9 @@ ballast_library(master_leader
     command_sender.cc
     conversion_loop.cc
     policy_tracker.cc
+    stripe_adoption.cc
     stripe_info.cc
+    stripe_scrub.cc
     copy_driver.cc
     deep_check.cc
     default_replicas_loop.cc

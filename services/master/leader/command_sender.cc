@@ -18,6 +18,7 @@ constexpr size_t kCommandsPerReply = 1024;
 constexpr size_t kReplicatesMax = 64;  // under way at one server; CopyLimits has the usual one
 constexpr size_t kDeletesMax = 2000;
 constexpr size_t kKeepsMax = 1000;
+constexpr size_t kLabelsMax = 1000;
 
 }  // namespace
 
@@ -56,6 +57,15 @@ uint64_t CommandSender::Keep(ServerIndex server, ChunkHandle handle) {
   command.mutable_keep();
   return Send(server, handle, std::move(command), CommandKind::kKeep, kKeepsMax,
               /*is_long=*/false);
+}
+
+uint64_t CommandSender::Label(ServerIndex server, ChunkHandle handle,
+                              std::optional<v1::StripeLabel> label) {
+  v1::Command command;
+  command.mutable_label();
+  if (label.has_value()) *command.mutable_label()->mutable_label() = *std::move(label);
+  return Send(server, handle, std::move(command), CommandKind::kLabel, kLabelsMax,
+              /*is_long=*/true);
 }
 
 uint64_t CommandSender::Send(ServerIndex server, ChunkHandle handle, v1::Command command,

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -48,6 +49,8 @@ class CommandSender {
                   v1::Command::Delete::Cause cause);
   // The server is to forget deletes of the chunk; those that have not left yet are taken back.
   uint64_t Keep(ServerIndex server, ChunkHandle handle);
+  // Stores the label of a fragment; without one, asks for the stored label.
+  uint64_t Label(ServerIndex server, ChunkHandle handle, std::optional<v1::StripeLabel> label);
   // Sends what waits to servers with a stream.
   void Flush();
 

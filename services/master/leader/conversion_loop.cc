@@ -19,6 +19,7 @@ namespace {
 constexpr size_t kConversionVisitsMax = 512;
 constexpr absl::Duration kScanPause = absl::Milliseconds(5);
 constexpr size_t kQueuedEnough = 64;
+constexpr size_t kRecodesMax = 4096;
 constexpr int kRetryIntervals = 2;
 // A conversion that needs more space leaves this part of each disk free, unless it restores redundancy.
 constexpr uint64_t kKeptFreeOneIn = 10;
@@ -27,18 +28,19 @@ double Overhead(ErasureProfile profile, uint32_t replicas) {
   return profile.coded() ? 1.0 * profile.fragments() / profile.data : replicas;
 }
 
-// The new stripe without as many data fragments as it has parity.
-v1::Stripe TrialStripe(const Conversion& conversion, const Fleet& fleet) {
+// Requires: its fragments are stored.
+v1::Stripe NewStripe(const Conversion& conversion, const Fleet& fleet) {
   const ConversionTask& task = conversion.task();
   v1::Stripe stripe;
   task.profile.CopyTo(stripe);
   stripe.set_length_bytes(task.facts.length_bytes);
+  stripe.set_crc32c(task.facts.crc32c.value);
+  const std::vector<uint32_t> checksums = conversion.Checksums();
   for (uint32_t i = 0; i < task.profile.fragments(); ++i) {
     v1::Stripe::Fragment& fragment = *stripe.add_fragments();
     fragment.set_handle(conversion.HandleOf(i).value());
-    if (i >= task.profile.parity) {
-      *fragment.add_replicas() = fleet.LocationOf(*fleet.directory().Find(task.servers[i]));
-    }
+    fragment.set_crc32c(checksums[i]);
+    *fragment.add_replicas() = fleet.LocationOf(*fleet.directory().Find(task.servers[i]));
   }
   return stripe;
 }
@@ -70,6 +72,7 @@ void ConversionLoop::Tick() {
     for (const ShardId shard : std::exchange(to_retry_, {})) planner_.Scan(shard);
     retry_at_ = leader_.Now() + leader_.fleet.liveness.limits().interval * kRetryIntervals;
   }
+  BeginRecodes();
   Step();
   ReleaseAbandoned();
 }
@@ -95,6 +98,16 @@ void ConversionLoop::OnCommandResult(ServerIndex server, uint64_t command_id,
 void ConversionLoop::OnSessionEnded(ServerIndex server) {
   for (auto& [chunk, attempt] : attempts_) {
     if (attempt.conversion.has_value()) attempt.conversion->OnSessionEnded(server);
+  }
+}
+
+void ConversionLoop::Recode(ChunkHandle chunk) {
+  const ChunkTable* const table = TableOf(chunk);
+  const auto stripe =
+      table == nullptr ? std::nullopt : table->FindChunk(chunk.sequence())->stripe();
+  if (!stripe.has_value() || !stripe->profile.coded() || to_recode_.size() >= kRecodesMax) return;
+  if (to_recode_.try_emplace(chunk, stripe->first).second) {
+    LogError("master.wrong_parity", {{"chunk", chunk.ToString()}});
   }
 }
 
@@ -149,6 +162,28 @@ size_t ConversionLoop::AttemptsMax() const {
 const ChunkTable* ConversionLoop::TableOf(ChunkHandle chunk) const {
   const ChunkTable* const table = leader_.catalog().chunks(chunk.shard());
   return table != nullptr && table->FindChunk(chunk.sequence()) != nullptr ? table : nullptr;
+}
+
+// This is repair, so it does not wait for other repairs, which may be failing because of the same parity.
+void ConversionLoop::BeginRecodes() {
+  if (!may_make_stripes() || leader_.Now() < recode_at_) return;
+  for (auto it = to_recode_.begin(); it != to_recode_.end() && attempts_.size() < AttemptsMax();) {
+    const auto [chunk, first_fragment] = *it;
+    const ChunkTable* const table = TableOf(chunk);
+    const ChunkRecord* const record =
+        table == nullptr ? nullptr : table->FindChunk(chunk.sequence());
+    if (record == nullptr || record->stripe().value_or(StripeLayout()).first != first_fragment) {
+      it = to_recode_.erase(it);
+      continue;
+    }
+    ++it;
+    if (attempts_.contains(chunk)) continue;
+    recode_at_ = leader_.Now() + leader_.fleet.liveness.limits().interval;
+    auto task = Plan({chunk, record->stripe()->profile, record->wanted_replicas()}, *table);
+    if (!task.ok()) continue;
+    task->urgent = true;
+    Begin(*std::move(task));
+  }
 }
 
 void ConversionLoop::BeginSome() {
@@ -272,21 +307,27 @@ uint64_t ConversionLoop::Send(const Conversion& conversion, const Conversion::Or
   using Kind = Conversion::Order::Kind;
   if (order.kind == Kind::kVerify) return leader_.commands.Verify(order.server, order.handle);
   const ConversionTask& task = conversion.task();
-  const bool decodes = order.kind == Kind::kDecode;
-  const StripeGeometry output{decodes ? ErasureProfile() : task.profile, task.facts.length_bytes};
+  if (order.kind == Kind::kLabel) {
+    return leader_.commands.Label(order.server, order.handle,
+                                  LabelOf(task.chunk, NewStripe(conversion, leader_.fleet)));
+  }
+  const v1::TrafficClass traffic =
+      task.urgent ? v1::TRAFFIC_CLASS_REPAIR : v1::TRAFFIC_CLASS_REBALANCE;
   v1::Command::Replicate replicate;
-  replicate.set_length_bytes(static_cast<uint32_t>(output.FragmentBytes(order.index)));
-  replicate.set_crc32c(task.facts.crc32c.value);
-  replicate.set_traffic(task.urgent ? v1::TRAFFIC_CLASS_REPAIR : v1::TRAFFIC_CLASS_REBALANCE);
+  if (order.kind == Kind::kDecode) {
+    replicate = ParityCheck(NewStripe(conversion, leader_.fleet), traffic);
+  } else {
+    replicate.set_length_bytes(static_cast<uint32_t>(task.geometry().FragmentBytes(order.index)));
+    replicate.set_crc32c(task.facts.crc32c.value);
+    replicate.set_traffic(traffic);
+    v1::Command::Derivation& derivation = *replicate.mutable_derivation();
+    *derivation.mutable_source() = leader_.DescribeStripe(task.chunk);
+    task.profile.CopyTo(derivation);
+    derivation.set_index(order.index);
+    derivation.set_is_new(task.profile.coded());
+  }
   replicate.set_total_share_ppm(
       static_cast<uint32_t>(1'000'000 / (AttemptsMax() * task.servers.size())));
-  v1::Command::Derivation& derivation = *replicate.mutable_derivation();
-  *derivation.mutable_source() =
-      decodes ? TrialStripe(conversion, leader_.fleet) : leader_.DescribeStripe(task.chunk);
-  output.profile.CopyTo(derivation);
-  derivation.set_index(order.index);
-  derivation.set_is_new(output.profile.coded());
-  derivation.set_check_only(decodes);
   return leader_.commands.Replicate(order.server, order.handle, std::move(replicate));
 }
 

@@ -36,6 +36,8 @@ class ConversionLoop {
   void OnCommandResult(ServerIndex server, uint64_t command_id, const absl::Status& status);
   void OnSessionEnded(ServerIndex server);
   void OnReport();
+  // The chunk's parity does not match its data: it gets a new stripe of the same profile.
+  void Recode(ChunkHandle chunk);
 
   bool IsConverting(ChunkHandle chunk) const { return attempts_.contains(chunk); }
   v1::ProtectionState State() const;
@@ -50,6 +52,7 @@ class ConversionLoop {
 
   void Step();
   void Find();
+  void BeginRecodes();
   void BeginSome();
   std::string WhyNotBegin() const;
   absl::StatusOr<ConversionTask> Plan(const MisstoredChunk& chunk, const ChunkTable& table);
@@ -70,6 +73,8 @@ class ConversionLoop {
   std::map<ChunkHandle, Attempt> attempts_;
   std::set<ShardId> to_retry_;  // scanned again at retry_at_
   SteadyTime retry_at_;
+  std::map<ChunkHandle, uint64_t> to_recode_;  // with the first fragment of the wrong stripe
+  SteadyTime recode_at_;
   bool blocked_ = false;    // until the next tick
   size_t proposed_ = 0;     // commands other than an attempt's that have no outcome yet
   std::string last_error_;  // since the last success

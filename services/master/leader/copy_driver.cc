@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/leader/copy_driver.h"
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -8,6 +9,7 @@
 #include "common/types/error.h"
 #include "services/master/leader/leader.h"
 #include "services/master/leader/propose_all.h"
+#include "services/master/leader/stripe_info.h"
 #include "services/master/metadata/results.h"
 
 namespace ballast::master {
@@ -65,6 +67,23 @@ class LeaderCopyView final : public CopyView {
   }
   bool IsListComplete(ServerIndex server, ShardId shard) const override {
     return fleet_.replicas.IsComplete(server, shard);
+  }
+  bool KeepsSpread(ChunkHandle handle, ServerIndex from, ServerIndex to) const override {
+    const std::optional<ChunkStatus> chunk = fleet_.FindSettledChunk(handle);
+    const ClusterView& view = fleet_.Servers();
+    const int source = view.PositionOf(from);
+    const int target = view.PositionOf(to);
+    if (!chunk.has_value() || source < 0 || target < 0) return true;
+    if (chunk->stripe.has_value()) {
+      return chunk->stripe->FitsAt(view, target) || !chunk->stripe->FitsAt(view, source);
+    }
+    const auto is_shared = [&](int position) {
+      return chunk->Count([&](const ReplicaStatus& other) {
+        return other.counts && other.server != from &&
+               view.ZoneAt(other.position) == view.ZoneAt(position);
+      }) > 0;
+    };
+    return !is_shared(target) || is_shared(source);
   }
   bool IsSettled(ShardId shard) const override { return fleet_.IsSettled(shard); }
   bool IsUnderWay(ServerIndex server, CommandKind kind, ChunkHandle handle) const override {
@@ -191,6 +210,11 @@ void CopyDriver::OnCommandResult(ServerIndex server, const v1::CommandResult& re
       trims.OnUnsound(server, command->handle);
     }
     leader_.checks.OnChecked(server, command->handle, status);
+  } else if (command.has_value() && command->kind == CommandKind::kReplicate) {
+    leader_.scrub.OnDerived(command->handle, status);
+    leader_.checks.OnChecked(server, command->handle, status, /*of_parity=*/true);
+  } else if (command.has_value() && command->kind == CommandKind::kLabel) {
+    leader_.adoption.OnLabel(result);
   } else if (command.has_value() && command->kind == CommandKind::kKeep && status.ok()) {
     trims.OnKept(server, command->handle);
     leader_.commands.ledger.Cancel(server, CommandKind::kDelete, command->handle);
@@ -255,6 +279,11 @@ void CopyDriver::SendReplicate(const CopyEffects::Replicate& order) {
       *replicate.add_sources() = leader_.fleet.LocationOf(*leader_.fleet.directory().Find(source));
     }
   }
+  const ChunkTable& table = *leader_.catalog().chunks(task.handle.shard());
+  if (const std::optional<uint64_t> sequence = table.ChunkOfFragment(task.handle.sequence())) {
+    const ChunkHandle chunk(task.handle.shard(), *sequence);
+    *replicate.mutable_label() = LabelOf(chunk, leader_.DescribeStripe(chunk));
+  }
   if (order.is_first) {
     leader_.fleet.Promise(task.target, order.length_bytes, leader_.Now());
   }
@@ -275,9 +304,11 @@ void CopyDriver::ProposeLocation(const CopyEffects::Log& log) {
   }
   if (log.trim != ServerIndex(0)) {
     commands.push_back(TrimCommand(log.handle, log.trim, log.keep));
+    beginning_.insert(log.handle);
   }
   ProposeAll(leader_.proposer(), std::move(commands),
-             life_.Guard([this, copy = log.copy](const ProposedResults& results) {
+             life_.Guard([this, log, copy = log.copy](const ProposedResults& results) {
+               if (log.trim != ServerIndex(0)) beginning_.erase(beginning_.find(log.handle));
                absl::Status status;
                for (const auto& result : results) {
                  status.Update(result.status());
@@ -295,9 +326,28 @@ void CopyDriver::ProposeLocation(const CopyEffects::Log& log) {
 
 // --- trims ---------------------------------------------------------------------------------------
 
+void CopyDriver::ProposeTrim(ChunkHandle handle, ServerIndex server, uint32_t keep,
+                             absl::AnyInvocable<void()> done) {
+  beginning_.insert(handle);
+  leader_.proposer().Propose(TrimCommand(handle, server, keep),
+                             life_.Guard([this, handle, done = std::move(done)](
+                                             const absl::StatusOr<mlog::Result>&) mutable {
+                               beginning_.erase(beginning_.find(handle));
+                               done();
+                               step_.Soon();
+                             }));
+}
+
+bool CopyDriver::IsLoggingTrim(ChunkHandle handle) const {
+  const auto ending = ending_.lower_bound({handle, ServerIndex(0)});
+  return beginning_.contains(handle) || (ending != ending_.end() && ending->first == handle);
+}
+
 uint64_t CopyDriver::CarryOut(const TrimStep& step) {
   switch (step.kind) {
     case TrimStep::Kind::kDelete:
+      // The entry in flight may end this trim, or take away a replica that was checked for it.
+      if (IsLoggingTrim(step.handle)) return 0;
       return leader_.commands.Delete(step.server, step.handle, step.length_bytes,
                                      v1::Command::Delete::CAUSE_TRIM);
     case TrimStep::Kind::kVerify:

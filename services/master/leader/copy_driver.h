@@ -63,6 +63,12 @@ class CopyDriver {
   CopyScheduler scheduler;
   TrimPlanner trims;
 
+  // `done` runs when the proposal has ended, however.
+  void ProposeTrim(ChunkHandle handle, ServerIndex server, uint32_t keep,
+                   absl::AnyInvocable<void()> done);
+  // The beginning or the end of a trim of this chunk is proposed, and not applied yet.
+  bool IsLoggingTrim(ChunkHandle handle) const;
+
  private:
   using TrimKey = std::pair<ChunkHandle, ServerIndex>;
 
@@ -75,7 +81,8 @@ class CopyDriver {
 
   Leader& leader_;
   std::map<CopyId, Done> waiting_;
-  std::set<TrimKey> ending_;  // trims whose end is proposed
+  std::multiset<ChunkHandle> beginning_;  // chunks of which a trim is proposed
+  std::set<TrimKey> ending_;              // trims whose end is proposed
   LaterRun step_;
   Lifetime life_;
 };

@@ -42,10 +42,11 @@ void DeepCheck::Run(std::vector<CheckedReplica> replicas, Done done) {
   step_.Soon();
 }
 
-void DeepCheck::OnChecked(ServerIndex server, ChunkHandle handle, const absl::Status& status) {
+void DeepCheck::OnChecked(ServerIndex server, ChunkHandle handle, const absl::Status& status,
+                          bool of_parity) {
   for (const std::unique_ptr<Call>& call : calls_) {
     const auto open = call->open.find({server, handle});
-    if (open != call->open.end()) {
+    if (open != call->open.end() && call->results[open->second].of_parity == of_parity) {
       CheckedReplica& result = call->results[open->second];
       result.outcome = OutcomeOf(status);
       result.text = std::string(status.message());
@@ -61,10 +62,12 @@ void DeepCheck::DropSilent(Call& call) {
   const bool late = now - call.heard >= kSilenceMax || now - call.began >= kTimeMax;
   for (auto it = call.open.begin(); it != call.open.end();) {
     const bool dead = leader_.fleet.liveness.state(it->first.first) == LivenessState::kDead;
+    CheckedReplica& result = call.results[it->second];
     if (dead || late) {
-      call.results[it->second].text = dead ? "its server is dead" : "its server gave no answer";
+      result.text = dead ? "its server is dead" : "its server gave no answer";
     }
-    it = dead || late ? call.open.erase(it) : std::next(it);
+    const bool moot = result.of_parity && leader_.scrub.CheckerOf(result.handle) != result.server;
+    it = dead || late || moot ? call.open.erase(it) : std::next(it);
   }
 }
 
@@ -73,8 +76,13 @@ void DeepCheck::Step() {
   for (auto it = calls_.begin(); it != calls_.end();) {
     Call& call = **it;
     DropSilent(call);
+    size_t parity_checks = 0;
     for (const auto& [key, place] : call.open) {
-      leader_.commands.Verify(key.first, key.second, kUnderWayMax);
+      if (!call.results[place].of_parity) {
+        leader_.commands.Verify(key.first, key.second, kUnderWayMax);
+      } else if (++parity_checks <= kUnderWayMax) {
+        leader_.scrub.Check(key.second, v1::TRAFFIC_CLASS_REPAIR);
+      }
     }
     if (call.open.empty()) {
       ended.push_back(std::move(*it));

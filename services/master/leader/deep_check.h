@@ -31,6 +31,8 @@ struct CheckedReplica {
   uint32_t length_bytes = 0;
   Outcome outcome = Outcome::kUnanswered;
   std::string text = {};  // why it is unanswered
+  // `handle` is a coded chunk, and `server` checks its parity. kDamaged: that does not match the data.
+  bool of_parity = false;
 };
 
 // Has chunk servers read replicas from their disks now, and says what that shows: for `ballast fsck
@@ -53,7 +55,8 @@ class DeepCheck {
   void Run(std::vector<CheckedReplica> replicas, Done done);
 
   // The server has read the replica, or could not.
-  void OnChecked(ServerIndex server, ChunkHandle handle, const absl::Status& status);
+  void OnChecked(ServerIndex server, ChunkHandle handle, const absl::Status& status,
+                 bool of_parity = false);
 
  private:
   using Key = std::pair<ServerIndex, ChunkHandle>;

@@ -97,8 +97,7 @@ void Fsck::ExamineStrays(ChunkHandle from, ChunkHandle to, v1::FsckResponse& res
       AddFinding(special.handle, special.server, Finding::KIND_QUARANTINED,
                  absl::StrCat(special.handle.sequence() > marks.quarantined_below
                                   ? "the metadata never gave this handle out; "
-                                  : "kept, not lost: an old copy of the metadata was brought back, "
-                                    "and cannot tell what this is; ",
+                                  : "not in the restored metadata; kept; ",
                               FormatBytes(special.facts.length_bytes)),
                  response);
     }
@@ -177,6 +176,13 @@ Fsck::ToRead Fsck::ChooseToRead(ChunkHandle after) {
                                      .length_bytes = chunk.length_bytes});
         }
       }
+      if (chunk.stripe.has_value() && chunk.stripe->index == 0) {
+        if (const std::optional<ServerIndex> checker =
+                leader_.scrub.CheckerOf(chunk.stripe->chunk)) {
+          chosen.replicas.push_back(
+              {.handle = chunk.stripe->chunk, .server = *checker, .of_parity = true});
+        }
+      }
       chosen.until = chunk.handle;
       ++chunks;
     }
@@ -191,8 +197,28 @@ void Fsck::AddChecks(const std::vector<CheckedReplica>& checked, v1::FsckRespons
     const auto last = std::find_if(first, checked.end(), [&](const CheckedReplica& replica) {
       return replica.handle != first->handle;
     });
+    const ChunkTable* const table = leader_.catalog().chunks(first->handle.shard());
+    // It may have been collected or converted while its replicas were being read.
+    const bool exists =
+        table != nullptr && (first->of_parity ? table->FindChunk(first->handle.sequence())
+                                              : table->Find(first->handle.sequence())) != nullptr;
+    if (exists && first->of_parity && first->outcome == Check::kDamaged) {
+      AddFinding(first->handle, kNoServer, Finding::KIND_CORRUPT,
+                 "its parity does not match its data, and is being computed again", response);
+    }
+    if (!exists || first->of_parity) {
+      first = last;
+      continue;
+    }
+    const std::optional<ChunkStatus> chunk = leader_.fleet.FindChunk(first->handle);
     bool lost = true;
     for (auto it = first; it != last; ++it) {
+      const ReplicaStatus* const replica = chunk->Find(it->server);
+      if (it->outcome == Check::kMissing && (replica == nullptr || replica->trimmed) &&
+          chunk->at_hand() >= static_cast<int>(chunk->wanted_replicas)) {
+        lost = false;  // it has moved meanwhile
+        continue;
+      }
       lost = lost && (it->outcome == Check::kDamaged || it->outcome == Check::kMissing);
       if (it->outcome == Check::kSound || it->outcome == Check::kDamaged) {
         response.set_replicas_read(response.replicas_read() + 1);
@@ -208,8 +234,7 @@ void Fsck::AddChecks(const std::vector<CheckedReplica>& checked, v1::FsckRespons
       }
     }
     // Whether a stripe is lost follows from its servers' reports.
-    const std::optional<ChunkStatus> chunk = leader_.fleet.FindChunk(first->handle);
-    if (lost && chunk.has_value() && !chunk->stripe.has_value()) {
+    if (lost && !chunk->stripe.has_value()) {
       AddFinding(first->handle, kNoServer, Finding::KIND_LOST, "no replica can be read", response);
     }
     first = last;
@@ -271,6 +296,11 @@ absl::Status Fsck::PurgeQuarantined(ChunkHandle handle, absl::string_view server
   if (leader_.catalog().StandingOf(handle) != HandleStanding::kUnaccounted) {
     return MakeError(v1::REASON_REPLICA_EXISTS,
                      "it is not quarantined: the metadata accounts for this handle");
+  }
+  if (leader_.adoption.MayBeNeeded(handle.shard(), facts->length_bytes)) {
+    return MakeError(v1::REASON_UNSAFE_CHANGE,
+                     "it may hold data of an object that cannot be read now; start all disks, and "
+                     "then restore or delete the objects that 'ballast fsck' reports as lost");
   }
   leader_.commands.Delete(server, handle, facts->length_bytes, v1::Command::Delete::CAUSE_PURGE);
   leader_.commands.Flush();

@@ -30,6 +30,8 @@ constexpr size_t kLocationsExaminedMax = 2048;
 constexpr size_t kLocationChangesMax = 512;
 // Proposed at once.
 constexpr size_t kSkipsMax = 512;
+// Chunk servers probe their leader, and so find its successor at once.
+constexpr absl::Duration kFirstHeartbeatsWithin = absl::Seconds(2);
 
 }  // namespace
 
@@ -50,6 +52,7 @@ mlog::Command TrimCommand(ChunkHandle handle, ServerIndex server, uint32_t keep)
 Leader::Leader(const LeaderContext& context, RaftTerm term)
     : context_(context),
       term_(term),
+      elected_(Now()),
       catalog_(context_.machine),
       rng_(context_.seed + term.value()),
       fleet(catalog_, context_.directory, Now()),
@@ -59,6 +62,8 @@ Leader::Leader(const LeaderContext& context, RaftTerm term)
       repair(*this, context_.repair),
       rebalance(*this),
       conversions(*this),
+      scrub(*this),
+      adoption(*this),
       checks(*this),
       report(*this),
       fsck(*this),
@@ -127,11 +132,14 @@ void Leader::Tick() {
   DeleteGarbage();
   for (const Complaint& complaint : std::exchange(complaints_, {})) {
     commands.Verify(complaint.server, complaint.handle);
+    scrub.Suspect(complaint.handle);
   }
   copies.Step();
   repair.Tick();
   rebalance.Tick();
   conversions.Tick();
+  scrub.Tick();
+  adoption.Tick();
   commands.Flush();
   CorrectLocations();
   default_replicas.Tick();
@@ -403,6 +411,10 @@ PlacementView::Standing Leader::StandingOf(ServerIndex server) const {
       break;
   }
   return PlacementView::Standing::kGone;
+}
+
+bool Leader::AwaitsFirstHeartbeats() const {
+  return !fleet.directory().known() || Now() - elected_ < kFirstHeartbeatsWithin;
 }
 
 void Leader::ReportBadReplica(ChunkHandle handle, absl::string_view server_id) {

@@ -30,6 +30,8 @@
 #include "services/master/leader/shard_receiver.h"
 #include "services/master/leader/shard_sender.h"
 #include "services/master/leader/space_reclaimer.h"
+#include "services/master/leader/stripe_adoption.h"
+#include "services/master/leader/stripe_scrub.h"
 #include "services/master/maintenance/garbage_planner.h"
 #include "services/master/maintenance/location_planner.h"
 #include "services/master/metadata/machine_catalog.h"
@@ -75,6 +77,7 @@ class Leader final : public ChunkObserver {
 
   RaftTerm term() const { return term_; }
   SteadyTime Now() const { return context_.clock.SteadyNow(); }
+  absl::Time WallNow() const { return context_.clock.WallNow(); }
   Executor& executor() const { return context_.executor; }
   MasterMachine& machine() const { return context_.machine; }
   Proposer& proposer() const { return context_.proposer; }
@@ -101,6 +104,7 @@ class Leader final : public ChunkObserver {
   // Requires: the machine has this chunk.
   v1::Stripe DescribeStripe(ChunkHandle chunk);
   PlacementView::Standing StandingOf(ServerIndex server) const;
+  bool AwaitsFirstHeartbeats() const;
   void ReportBadReplica(ChunkHandle handle, absl::string_view server_id);
 
   // --- ChunkObserver ---
@@ -116,6 +120,7 @@ class Leader final : public ChunkObserver {
  private:
   const LeaderContext context_;
   const RaftTerm term_;
+  const SteadyTime elected_;
   MachineCatalog catalog_;
   Rng rng_;
 
@@ -130,6 +135,8 @@ class Leader final : public ChunkObserver {
   RepairLoop repair;
   RebalanceLoop rebalance;
   ConversionLoop conversions;
+  StripeScrub scrub;
+  StripeAdoption adoption;
   DeepCheck checks;
   MaintenanceReport report;
   Fsck fsck;

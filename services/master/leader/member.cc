@@ -160,6 +160,10 @@ absl::StatusOr<v1::Stripe> Member::FindStripe(ChunkHandle chunk) {
   return leader_->DescribeStripe(chunk);
 }
 
+bool Member::AwaitsFirstHeartbeats() const {
+  return leader_ == nullptr || leader_->AwaitsFirstHeartbeats();
+}
+
 PlacementView::Standing Member::StandingOf(ServerIndex server) const {
   return leader_ == nullptr ? Standing::kUnheard : leader_->StandingOf(server);
 }

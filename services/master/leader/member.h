@@ -86,6 +86,7 @@ class Member final : public PlacementView {
                                       ErasureProfile profile) override;
   const ProtectionPolicy& policy() const override;
   Standing StandingOf(ServerIndex server) const override;
+  bool AwaitsFirstHeartbeats() const override;
   void ReportBadReplica(ChunkHandle handle, absl::string_view server_id) override;
 
  private:

@@ -66,6 +66,8 @@ class PlacementView {
     kGone,     // dead, removed, or its disk gives nothing: what it holds does not count now
   };
   virtual Standing StandingOf(ServerIndex server) const = 0;
+  // False once servers that are running have had the time to find this leader.
+  virtual bool AwaitsFirstHeartbeats() const { return true; }
 
   // A write that began with no_placement: its caller alone knows where the chunks lie, so nobody asks
   // how their servers stand. Forgotten with the process; then they are asked after like any other.

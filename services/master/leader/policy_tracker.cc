@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "common/types/server_place.h"
 #include "common/types/stripe.h"
 
@@ -13,6 +14,8 @@ FailureDomains PolicyTracker::Survey(Fleet& fleet, SteadyTime now) {
   const ClusterView& view = fleet.Servers();
   const absl::Duration outage_max = fleet.liveness.limits().window() * kOutageWindows;
   FailureDomains domains(view.size());
+  const bool drains =
+      absl::c_any_of(view.servers(), [](const ServerView& s) { return s.draining; });
   double capacity_sum = 0;
   double reported = 0;
   for (size_t i = 0; i < view.size(); ++i) {
@@ -23,8 +26,9 @@ FailureDomains PolicyTracker::Survey(Fleet& fleet, SteadyTime now) {
       continue;
     }
     Disk& disk = disks_.try_emplace(server.server, Disk{0, now}).first->second;
-    if (fleet.liveness.state(server.server) != LivenessState::kDead) disk.last_seen = now;
-    if (server.accepts && server.capacity_bytes > 0) disk.capacity_bytes = server.capacity_bytes;
+    const bool dead = fleet.liveness.state(server.server) == LivenessState::kDead;
+    if (!dead) disk.last_seen = now;
+    if (server.live && server.capacity_bytes > 0) disk.capacity_bytes = server.capacity_bytes;
     const ServerReport* const report = fleet.FindReport(server.server);
     if (server.live && report != nullptr && !report->supports_stripes) {
       why_no_stripes_ = "a chunk server runs an older release";
@@ -33,7 +37,8 @@ FailureDomains PolicyTracker::Survey(Fleet& fleet, SteadyTime now) {
     domains[view.DomainAt(i)].push_back(disk.capacity_bytes);
     capacity_sum += static_cast<double>(disk.capacity_bytes);
     reported += disk.capacity_bytes > 0 ? 1 : 0;
-    provisional_ |= disk.capacity_bytes == 0;
+    // A drain may need a shorter profile, and does not wait for a dead disk.
+    provisional_ |= disk.capacity_bytes == 0 && !(dead && drains);
   }
   std::erase_if(domains, [](const auto& disks) { return disks.empty(); });
   const uint64_t mean = reported == 0 ? 1 : static_cast<uint64_t>(capacity_sum / reported);

@@ -408,7 +408,7 @@ RepairQueue::Verdict RepairLoop::TrimDamaged(const ChunkStatus& chunk, uint32_t 
 // were not verified lately are verified first, so that what is kept is known to be sound.
 RepairQueue::Verdict RepairLoop::Trim(ChunkHandle handle, ServerIndex victim, uint32_t keep) {
   const std::optional<ChunkStatus> chunk = leader_.fleet.FindChunk(handle);
-  if (victim == ServerIndex(0) || !chunk.has_value() ||
+  if (victim == ServerIndex(0) || !chunk.has_value() || leader_.copies.IsLoggingTrim(handle) ||
       chunk->Count([](const ReplicaStatus& r) { return r.trimmed; }) > 0) {  // one at a time
     return RepairQueue::Verdict::kTaken;
   }
@@ -431,9 +431,7 @@ RepairQueue::Verdict RepairLoop::Trim(ChunkHandle handle, ServerIndex victim, ui
     return RepairQueue::Verdict::kBusy;
   }
   ++trims_proposed_;
-  leader_.proposer().Propose(
-      TrimCommand(handle, victim, keep),
-      life_.Guard([this](const absl::StatusOr<mlog::Result>&) { --trims_proposed_; }));
+  leader_.copies.ProposeTrim(handle, victim, keep, [this] { --trims_proposed_; });
   return RepairQueue::Verdict::kTaken;
 }
 

@@ -19,12 +19,17 @@ absl::Status Unheard() {
                        absl::Milliseconds(200));
 }
 
+// A writer that seals a chunk still has its bytes, and stores them again sooner than a server is declared dead.
+bool IsOverdue(const PlacementView& view, Standing standing) {
+  return standing == Standing::kUnheard && !view.AwaitsFirstHeartbeats();
+}
+
 // A stripe is sealed whole or not at all.
 absl::Status CheckStripeServers(const PlacementView& view, mlog::SealedStripe& stripe) {
   bool unheard = false;
   for (const uint32_t index : stripe.server_indexes()) {
     const Standing standing = view.StandingOf(ServerIndex(index));
-    if (standing == Standing::kGone) {
+    if (standing == Standing::kGone || IsOverdue(view, standing)) {
       stripe.clear_server_indexes();
       return absl::OkStatus();
     }
@@ -56,7 +61,10 @@ absl::Status CheckSeal(const Shard& shard, const PlacementView& view,
       if (standing != Standing::kGone) left.push_back(index);
       there += standing == Standing::kThere ? 1 : 0;
     }
-    if (there < required && static_cast<int>(left.size()) >= required) return Unheard();
+    if (there < required && static_cast<int>(left.size()) >= required) {
+      if (view.AwaitsFirstHeartbeats()) return Unheard();
+      left.clear();
+    }
     chunk.mutable_server_indexes()->Assign(left.begin(), left.end());
   }
   return absl::OkStatus();
@@ -95,9 +103,9 @@ absl::Status CheckSealed(const Shard& shard, const PlacementView& view,
       there = std::min(there, there_before + 1);  // a fragment counts once
       perhaps = there > there_before ? perhaps_before : std::min(perhaps, perhaps_before + 1);
     });
-    // A stripe must survive as many losses as the required replicas would.
-    const uint32_t needed =
-        profile.coded() ? profile.data + std::min(required - 1, profile.parity) : required;
+    // A stripe was sealed whole, and is in the same state as those of objects that were committed earlier.
+    // Waiting for more would never end where the remaining disks cannot take another fragment.
+    const uint32_t needed = profile.coded() ? profile.data : required;
     if (there >= needed) return;
     const bool may_be = there + perhaps >= needed;
     unheard |= may_be;
@@ -113,7 +121,7 @@ absl::Status CheckSealed(const Shard& shard, const PlacementView& view,
   if (short_of > 0) {
     return MakeError(v1::REASON_CHUNK_UNAVAILABLE,
                      absl::StrCat("for ", short_of, " chunks of the object, fewer than ", required,
-                                  " replicas are on live chunk servers"));
+                                  " replicas, or too few fragments, are on live chunk servers"));
   }
   return unheard ? Unheard() : absl::OkStatus();
 }

@@ -32,4 +32,31 @@ uint32_t CountReadableFragments(const v1::Stripe& stripe) {
   return count;
 }
 
+v1::StripeLabel LabelOf(ChunkHandle chunk, const v1::Stripe& stripe) {
+  v1::StripeLabel label;
+  label.set_chunk_handle(chunk.value());
+  label.set_length_bytes(stripe.length_bytes());
+  label.set_first_fragment(stripe.fragments(0).handle());
+  ErasureProfile::Of(stripe).CopyTo(label);
+  for (const v1::Stripe::Fragment& fragment : stripe.fragments()) {
+    label.add_crc32c(fragment.crc32c());
+  }
+  return label;
+}
+
+v1::Command::Replicate ParityCheck(v1::Stripe stripe, v1::TrafficClass traffic) {
+  for (int i = 0; i < static_cast<int>(stripe.parity_fragments()); ++i) {
+    stripe.mutable_fragments(i)->clear_replicas();
+  }
+  v1::Command::Replicate check;
+  check.set_length_bytes(stripe.length_bytes());
+  check.set_crc32c(stripe.crc32c());
+  check.set_traffic(traffic);
+  v1::Command::Derivation& derivation = *check.mutable_derivation();
+  *derivation.mutable_source() = std::move(stripe);
+  ErasureProfile().CopyTo(derivation);
+  derivation.set_check_only(true);
+  return check;
+}
+
 }  // namespace ballast::master

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "protos/chunkserver_control_service.pb.h"
 #include "protos/common.pb.h"
 #include "services/master/metadata/chunk_table.h"
 
@@ -17,5 +18,11 @@ using ReadableReplicasOf =
 v1::Stripe DescribeStripe(const ChunkTable& table, ChunkHandle chunk, ReadableReplicasOf readable);
 
 uint32_t CountReadableFragments(const v1::Stripe& stripe);
+
+v1::StripeLabel LabelOf(ChunkHandle chunk, const v1::Stripe& stripe);
+
+// The order to decode a chunk with every parity fragment of its stripe, and to compare the result with the
+// chunk's checksum. It stores nothing.
+v1::Command::Replicate ParityCheck(v1::Stripe stripe, v1::TrafficClass traffic);
 
 }  // namespace ballast::master

@@ -18,6 +18,7 @@ ballast_library(master_maintenance
     removal_check.cc
     repair_planner.cc
     repair_queue.cc
+    stripe_search.cc
     trim_planner.cc
     utilisation.cc
   ALONE location_planner.cc

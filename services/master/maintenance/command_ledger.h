@@ -13,8 +13,8 @@
 
 namespace ballast::master {
 
-enum class CommandKind { kDelete, kVerify, kReplicate, kKeep };
-inline constexpr size_t kCommandKinds = 4;
+enum class CommandKind { kDelete, kVerify, kReplicate, kKeep, kLabel };
+inline constexpr size_t kCommandKinds = 5;
 
 // Which orders are under way at which chunk server, so that what is derived anew at every tick is
 // not sent anew at every tick, and no server has more than its limit.

@@ -29,6 +29,7 @@ Conversion::Conversion(ConversionTask task, uint64_t first_fragment, SteadyTime 
     Piece& piece = pieces_.emplace_back();
     piece.derive.order = {Order::Kind::kDerive, server, HandleOf(index), index};
     piece.verify.order = {Order::Kind::kVerify, server, HandleOf(index), index};
+    piece.label.order = {Order::Kind::kLabel, server, HandleOf(index), index};
   }
   decode_.order = {Order::Kind::kDecode, task_.servers.back(), HandleOf(task_.profile.fragments()),
                    0};
@@ -40,12 +41,14 @@ bool Conversion::OnResult(ServerIndex server, uint64_t command_id, const absl::S
     if (command_id == 0 || action.command_id != command_id || action.order.server != server) {
       return false;
     }
-    action.done = status.ok();
-    failure_.Update(status);
+    // Servers of older releases keep no labels.
+    action.done = status.ok() || (action.order.kind == Order::Kind::kLabel &&
+                                  ReasonOf(status) == v1::REASON_INVALID_ARGUMENT);
+    if (!action.done) failure_.Update(status);
     return true;
   };
   return take(decode_) || std::any_of(pieces_.begin(), pieces_.end(), [&](Piece& piece) {
-           return take(piece.derive) || take(piece.verify);
+           return take(piece.derive) || take(piece.verify) || take(piece.label);
          });
 }
 
@@ -95,7 +98,10 @@ absl::StatusOr<bool> Conversion::Step(const World& world) {
   if (CombineFragments(task_.geometry(), Checksums()) != task_.facts.crc32c.value) {
     return ConversionFailed("the new data fragments do not have the chunk's checksum");
   }
-  return Advance(decode_, world);
+  if (!Advance(decode_, world)) return false;
+  bool labelled = true;
+  for (Piece& piece : pieces_) labelled &= Advance(piece.label, world);
+  return labelled;
 }
 
 std::vector<uint32_t> Conversion::Checksums() const {

@@ -29,14 +29,15 @@ struct ConversionTask {
 // One attempt to store a chunk in another layout (docs/internals/protocols/stripes.md):
 //
 //   each server derives its fragment -> reads it back from disk -> reports it
-//   one server decodes the chunk with every parity fragment and compares its checksum -> ready to log
+//   one server decodes the chunk with every parity fragment and compares its checksum
+//   each server stores the stripe's label -> ready to log
 //
 // The old layout is not touched until Command() is applied. Any failure ends the attempt, and the next
 // one takes new handles. Pure; time is an argument. Not thread-safe.
 class Conversion {
  public:
   struct Order {
-    enum class Kind { kDerive, kVerify, kDecode };
+    enum class Kind { kDerive, kVerify, kDecode, kLabel };
     Kind kind = Kind::kDerive;
     ServerIndex server;
     ChunkHandle handle;
@@ -64,6 +65,8 @@ class Conversion {
   ChunkHandle HandleOf(uint32_t index) const {
     return ChunkHandle(task_.chunk.shard(), first_fragment_ + index);
   }
+  // Requires: the fragments are stored, as they are when a kDecode or kLabel is sent.
+  std::vector<uint32_t> Checksums() const;
   // Requires: Step has returned true.
   v1::master_log::Command Command() const;
 
@@ -77,12 +80,12 @@ class Conversion {
   struct Piece {
     Action derive;
     Action verify;
+    Action label;
     std::optional<uint32_t> crc32c;  // as reported
   };
 
   static bool Advance(Action& action, const World& world);
   absl::StatusOr<bool> AdvancePiece(Piece& piece, const World& world) const;
-  std::vector<uint32_t> Checksums() const;
 
   ConversionTask task_;
   uint64_t first_fragment_;

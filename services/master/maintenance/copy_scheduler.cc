@@ -397,6 +397,11 @@ absl::Status CopyScheduler::JudgeStart(const Copy& copy, const CopyView& view,
       return Wait("another fragment of the stripe is being copied");
     }
   }
+  if (task.purpose == CopyPurpose::kRequested &&
+      !view.KeepsSpread(task.handle, task.trim_from, task.target)) {
+    return MakeError(v1::REASON_UNSAFE_CHANGE,
+                     "the target's machine or zone already holds its share of the chunk");
+  }
   if (!target.takes_replicas) {
     return MakeError(v1::REASON_NO_SPACE, "the target does not accept new replicas");
   }

@@ -16,6 +16,7 @@ std::vector<GatedField> GatedFields() {
       {"Command.BeginUpload.replica_source", 1},
       {"Command.BeginWrite.fragment_count", 5},
       {"Command.BeginWrite.replica_source", 1},
+      {"Command.ConvertChunk.adopts", 8},
       {"Command.Delete.mark_missing", 3},
       {"Command.FollowDefaultReplicas.new_source", 5},
       {"Command.FollowDefaultReplicas.versions", 3},

@@ -46,6 +46,8 @@ class Shard {
  public:
   // By SkipHandles. Part of what the log means: never to be changed.
   static constexpr uint64_t kSkippedHandles = uint64_t{1} << 32;
+  // Keeps the header within one record. Runs beyond it stay quarantined.
+  static constexpr int kExemptRunsMax = 16384;
 
   // A new shard, not served. Without a database its objects are in memory.
   Shard(ShardId id, uint32_t shard_count, std::shared_ptr<ObjectDatabase> database = nullptr);
@@ -232,6 +234,8 @@ class Shard {
   bool IsReserved(uint64_t sequence) const;
   mlog::Result ReserveHandles(const mlog::Command::ReserveHandles& op);
   mlog::Result ConvertChunk(const mlog::Command::ConvertChunk& op);
+  // False, and nothing changes, unless all of the run is quarantined and unused.
+  bool TakeFromQuarantine(Run run);
   // For a chunk that the draft has not sealed yet. Adds the fragments' handles to `handles`.
   absl::Status CheckSealedStripe(const Draft& draft, const mlog::SealedChunk& chunk,
                                  std::set<uint64_t>& handles) const;

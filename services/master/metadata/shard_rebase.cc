@@ -21,8 +21,6 @@ constexpr uint64_t kCountsPerMs = 64;
 
 constexpr uint64_t kSkip = Shard::kSkippedHandles;
 constexpr uint64_t kCounterMax = ChunkHandle::kSequenceMax - 256 * kSkip;
-// Keeps the header within one record. Runs beyond it stay quarantined.
-constexpr int kExemptRunsMax = 16384;
 
 uint64_t AdvanceCounter(uint64_t known, absl::Time now) {
   const auto ms = static_cast<uint64_t>(
@@ -40,7 +38,7 @@ void SetExemptions(mlog::ShardHeader& header, const std::map<uint64_t, uint64_t>
       {header.quarantined_below() + 1, header.allocated_mark() - header.quarantined_below()});
   header.clear_quarantine_exempt();
   const auto exempt = [&header](uint64_t first, uint64_t end) {
-    if (first >= end || header.quarantine_exempt_size() == kExemptRunsMax) return;
+    if (first >= end || header.quarantine_exempt_size() == Shard::kExemptRunsMax) return;
     mlog::Run& run = *header.add_quarantine_exempt();
     run.set_first_sequence(first);
     run.set_count(end - first);

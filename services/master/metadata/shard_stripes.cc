@@ -14,7 +14,7 @@ namespace {
 
 // The layout, if the stripe can be that of a chunk with this length and checksum.
 absl::StatusOr<StripeLayout> CheckStripe(const mlog::SealedStripe& stripe, uint32_t length_bytes,
-                                         uint32_t crc32c) {
+                                         uint32_t crc32c, bool adopts = false) {
   const std::optional<StripeLayout> layout = ParseLayout(stripe.layout(), length_bytes);
   if (!layout.has_value() ||
       static_cast<uint32_t>(stripe.crc32c_size()) != layout->profile.fragments()) {
@@ -22,9 +22,11 @@ absl::StatusOr<StripeLayout> CheckStripe(const mlog::SealedStripe& stripe, uint3
   }
   const std::set<uint32_t> servers(stripe.server_indexes().begin(), stripe.server_indexes().end());
   const size_t count = servers.size();
-  if (count == 0 || count != static_cast<size_t>(stripe.server_indexes_size()) ||
-      *servers.begin() == 0 || *servers.rbegin() > kServerIndexMax ||
-      (layout->profile.coded() ? count != layout->profile.fragments() : count > kReplicasMax)) {
+  const auto listed = static_cast<size_t>(stripe.server_indexes_size());
+  if (count == 0 || (!adopts && (count != listed || *servers.begin() == 0)) ||
+      *servers.rbegin() > kServerIndexMax ||
+      (layout->profile.coded() || adopts ? listed != layout->profile.fragments()
+                                         : count > kReplicasMax)) {
     return InvalidArgument("stripe: each fragment needs a server of its own");
   }
   if (CombineFragments({layout->profile, length_bytes}, stripe.crc32c()) != crc32c) {
@@ -55,6 +57,27 @@ mlog::Result Shard::ReserveHandles(const mlog::Command::ReserveHandles& op) {
   return result;
 }
 
+bool Shard::TakeFromQuarantine(Run run) {
+  for (uint64_t sequence = run.first; sequence < run.end(); ++sequence) {
+    if (!IsQuarantined(sequence) || IsReserved(sequence) ||
+        chunks_.FindChunk(sequence) != nullptr || drafts_.Owns(sequence)) {
+      return false;
+    }
+  }
+  // The exemption lets them be collected with their object. Successive conversions are one unused handle apart.
+  const auto after =
+      std::partition_point(quarantine_exempt_.begin(), quarantine_exempt_.end(),
+                           [&](const Run& other) { return other.first < run.first; });
+  if (after != quarantine_exempt_.begin() && std::prev(after)->end() + 1 >= run.first) {
+    std::prev(after)->count = run.end() - std::prev(after)->first;
+  } else if (after != quarantine_exempt_.end() && run.end() + 1 >= after->first) {
+    *after = {run.first, after->end() - run.first};
+  } else if (quarantine_exempt_.size() < kExemptRunsMax) {
+    quarantine_exempt_.insert(after, run);
+  }
+  return true;
+}
+
 mlog::Result Shard::ConvertChunk(const mlog::Command::ConvertChunk& op) {
   const ChunkHandle handle(op.handle());
   const uint64_t sequence = handle.sequence();
@@ -64,13 +87,20 @@ mlog::Result Shard::ConvertChunk(const mlog::Command::ConvertChunk& op) {
       chunk->wanted_replicas() != op.if_wanted_replicas()) {
     return Refusal(v1::REASON_CHUNK_NOT_FOUND, "the chunk was removed or has changed");
   }
-  const auto layout = CheckStripe(op.stripe(), chunk->length_bytes(), chunk->crc32c().value);
+  const auto layout =
+      CheckStripe(op.stripe(), chunk->length_bytes(), chunk->crc32c().value, op.adopts());
   if (!layout.ok()) return Refusal(layout.status());
-  const auto reservation = reserved_.find(layout->first);
-  if (reservation == reserved_.end() || reservation->second < layout->end()) {
-    return Refusal(v1::REASON_INVALID_ARGUMENT, "the fragments' handles are not reserved");
+  if (op.adopts()) {
+    if (!TakeFromQuarantine({layout->first, layout->profile.fragments()})) {
+      return Refusal(v1::REASON_INVALID_ARGUMENT, "the fragments' handles are not quarantined");
+    }
+  } else {
+    const auto reservation = reserved_.find(layout->first);
+    if (reservation == reserved_.end() || reservation->second < layout->end()) {
+      return Refusal(v1::REASON_INVALID_ARGUMENT, "the fragments' handles are not reserved");
+    }
+    reserved_.erase(reservation);
   }
-  reserved_.erase(reservation);
   if (chunk->stripe().has_value()) {
     EraseFragments(sequence);
   } else if (observer_ != nullptr) {
@@ -107,7 +137,8 @@ void Shard::AddFragments(uint64_t sequence, const mlog::SealedStripe& stripe) {
     const ChunkFacts facts{static_cast<uint32_t>(geometry.FragmentBytes(i)),
                            Crc32c{stripe.crc32c(static_cast<int>(i))},
                            coded ? 1 : chunk.wanted_replicas};
-    const ServerList holders(servers.begin() + i, coded ? servers.begin() + i + 1 : servers.end());
+    ServerList holders(servers.begin() + i, coded ? servers.begin() + i + 1 : servers.end());
+    if (holders.front() == ServerIndex(0)) holders.clear();
     ChunkRecord& record = chunks_.Insert(layout.first + i, facts, holders);
     if (observer_ != nullptr) observer_->OnChunkAdded(ChunkHandle(id_, layout.first + i), record);
   }

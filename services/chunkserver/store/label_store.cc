@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/chunkserver/store/label_store.h"
+
+#include "absl/strings/str_format.h"
+#include "common/base/status_macros.h"
+#include "common/types/error.h"
+#include "services/chunkserver/core/label_format.h"
+
+namespace ballast::chunkserver {
+namespace {
+
+// Deleted fragments are looked for whenever a file has grown by this many records.
+constexpr size_t kRecordsPerCleanUp = 32;
+
+std::optional<v1::StripeLabel> FindLabel(absl::string_view records, ChunkHandle fragment) {
+  for (size_t end = records.size(); end > 0; end -= kLabelRecordBytes) {
+    const absl::string_view record = records.substr(end - kLabelRecordBytes, kLabelRecordBytes);
+    if (FragmentOfLabelRecord(record) != fragment) continue;
+    if (auto label = DecodeLabel(record)) return label;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+LabelStore::LabelStore(ChunkStore& store)
+    : store_(store), directory_(JoinPath(ParentPath(store.layout().ChunksFolder()), "labels")) {}
+
+std::string LabelStore::PathOf(ShardId shard) const {
+  return JoinPath(directory_, absl::StrFormat("%04x", shard.value()));
+}
+
+absl::StatusOr<std::string> LabelStore::Load(ChunkHandle fragment) {
+  RETURN_IF_ERROR(store_.Stat(fragment).status());
+  RETURN_IF_ERROR(store_.CheckChunksFolder());
+  absl::StatusOr<std::string> records = ReadFile(store_.file_system(), PathOf(fragment.shard()));
+  if (absl::IsNotFound(records.status())) return "";
+  if (records.ok()) records->resize(records->size() - records->size() % kLabelRecordBytes);
+  return records;
+}
+
+absl::StatusOr<std::string> LabelStore::WithoutDeleted(const std::string& records) {
+  std::string kept;
+  for (size_t at = 0; at < records.size(); at += kLabelRecordBytes) {
+    const absl::string_view record = absl::string_view(records).substr(at, kLabelRecordBytes);
+    const absl::Status held = store_.Stat(FragmentOfLabelRecord(record)).status();
+    if (ReasonOf(held) == v1::REASON_CHUNK_NOT_FOUND) continue;
+    RETURN_IF_ERROR(held);
+    kept.append(record.data(), record.size());
+  }
+  return kept;
+}
+
+absl::Status LabelStore::Put(ChunkHandle fragment, const v1::StripeLabel& label) {
+  absl::MutexLock lock(&mu_);
+  FileSystem& fs = store_.file_system();
+  const std::string path = PathOf(fragment.shard());
+  const std::string record = EncodeLabel(fragment, label);
+  ASSIGN_OR_RETURN(const std::string records, Load(fragment));
+  if (const auto stored = FindLabel(records, fragment);
+      stored.has_value() && EncodeLabel(fragment, *stored) == record) {
+    return absl::OkStatus();
+  }
+  if (records.size() % (kRecordsPerCleanUp * kLabelRecordBytes) == 0) {
+    ASSIGN_OR_RETURN(const std::string kept, WithoutDeleted(records));
+    if (2 * kept.size() <= records.size()) {
+      RETURN_IF_ERROR(fs.CreateDir(directory_));
+      RETURN_IF_ERROR(fs.SyncDir(ParentPath(directory_)));
+      return WriteFileAtomically(fs, path, kept + record);
+    }
+  }
+  ASSIGN_OR_RETURN(const std::unique_ptr<File> file, fs.Open(path, OpenMode::kReadWrite));
+  RETURN_IF_ERROR(file->WriteAt(records.size(), record));
+  return file->Sync();
+}
+
+absl::StatusOr<std::optional<v1::StripeLabel>> LabelStore::Get(ChunkHandle fragment) {
+  absl::MutexLock lock(&mu_);
+  ASSIGN_OR_RETURN(const std::string records, Load(fragment));
+  return FindLabel(records, fragment);
+}
+
+}  // namespace ballast::chunkserver

@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/master/leader/stripe_adoption.h"
+
+#include "common/base/log.h"
+#include "common/types/stripe.h"
+#include "services/master/leader/leader.h"
+#include "services/master/leader/propose_all.h"
+#include "services/master/leader/stripe_info.h"
+
+namespace ballast::master {
+namespace {
+
+// The last of eight data fragments is shorter than the others.
+constexpr uint32_t kFragmentBytesMin = kCodedChunkBytesMin / kDataFragmentsMax / 2;
+constexpr absl::Duration kLabelTimeout = absl::Seconds(30);
+constexpr size_t kAdoptionsPerSearchMax = 512;
+
+}  // namespace
+
+StripeAdoption::StripeAdoption(Leader& leader)
+    : leader_(leader), step_(leader.executor(), [this] { Step(); }) {}
+
+void StripeAdoption::Tick() {
+  if (!search_.has_value() && !next_.has_value()) {
+    uint64_t quarantined = 0;
+    for (const ServerView& server : leader_.fleet.Servers().servers()) {
+      quarantined += leader_.garbage.QuarantinedCount(server.server);
+    }
+    const std::pair round(leader_.fleet.liveness.transition_count(), quarantined);
+    if (quarantined == 0 || round_ == round || leader_.fleet.CountUnsettled() > 0 ||
+        leader_.proposer().feature_level() < kStripeAdoptionLevel) {
+      return;
+    }
+    round_ = round;
+    next_ = ShardId(0);
+  }
+  Step();
+}
+
+std::map<uint64_t, LostChunk> StripeAdoption::FindLost(ShardId shard) {
+  std::map<uint64_t, LostChunk> lost;
+  const ChunkTable* const table = leader_.catalog().chunks(shard);
+  if (table == nullptr) return lost;
+  table->ForEachChunk(0, ChunkHandle::kSequenceMax, [&](uint64_t at, const ChunkRecord& record) {
+    if (record.length_bytes() < kCodedChunkBytesMin || table->ChunkOfFragment(at).has_value())
+      return;
+    const StripeLayout layout = record.stripe().value_or(StripeLayout());
+    if (CountReadableFragments(leader_.DescribeStripe(ChunkHandle(shard, at))) <
+        layout.profile.data) {
+      lost[at] = {record.facts(), layout.first};
+    }
+  });
+  return lost;
+}
+
+bool StripeAdoption::MayBeNeeded(ShardId shard, uint32_t length_bytes) {
+  if (length_bytes < kFragmentBytesMin) return false;
+  if (!leader_.fleet.IsSettled(shard)) return true;
+  const Version version(leader_.fleet.liveness.transition_count(),
+                        leader_.catalog().chunks(shard)->size());
+  const auto [known, is_new] = has_lost_.try_emplace(shard);
+  if (is_new || known->second.first != version || known->second.second) {
+    known->second = {version, !FindLost(shard).empty()};
+  }
+  return known->second.second;
+}
+
+bool StripeAdoption::BeginNext() {
+  std::optional<Search> search;
+  leader_.fleet.replicas.ForEachSpecial(
+      ChunkHandle(*next_, 0), ServerIndex(0), [&](const ReplicaMap::Special& special) {
+        if (search.has_value() && special.handle.shard() != search->shard) return false;
+        if (special.facts.corrupt || special.facts.length_bytes < kFragmentBytesMin ||
+            leader_.fleet.liveness.state(special.server) != LivenessState::kAlive ||
+            leader_.catalog().StandingOf(special.handle) != HandleStanding::kUnaccounted) {
+          return true;
+        }
+        if (!search.has_value()) search = Search{special.handle.shard(), {}, {}, leader_.Now()};
+        Stray& stray = search->strays[special.handle.sequence()];
+        stray.length_bytes = special.facts.length_bytes;
+        stray.crc32c = special.facts.crc32c;
+        stray.servers.push_back(special.server);
+        search->unanswered[special.handle.sequence()] = false;
+        return true;
+      });
+  next_.reset();
+  if (!search.has_value()) return false;
+  if (search->shard.value() + 1 < leader_.machine().shard_count()) {
+    next_ = ShardId(search->shard.value() + 1);
+  }
+  if (!FindLost(search->shard).empty()) search_ = std::move(search);
+  return true;
+}
+
+void StripeAdoption::Step() {
+  if (!search_.has_value() && next_.has_value() && BeginNext() && !search_.has_value()) {
+    return step_.Soon();
+  }
+  if (!search_.has_value() || search_->logging) return;
+  if (search_->unanswered.empty() || leader_.Now() - search_->heard > kLabelTimeout)
+    return Finish();
+  for (auto& [sequence, asked] : search_->unanswered) {
+    if (asked) continue;
+    asked = leader_.commands.Label(search_->strays[sequence].servers.front(),
+                                   ChunkHandle(search_->shard, sequence), std::nullopt) != 0;
+    if (!asked) break;  // continued after the next response
+  }
+  leader_.commands.Flush();
+}
+
+void StripeAdoption::OnLabel(const v1::CommandResult& result) {
+  const ChunkHandle handle(result.handle());
+  if (!search_.has_value() || search_->shard != handle.shard() ||
+      search_->unanswered.erase(handle.sequence()) == 0) {
+    return;
+  }
+  if (result.has_label()) search_->strays[handle.sequence()].label = result.label();
+  search_->heard = leader_.Now();
+  step_.Soon();
+}
+
+void StripeAdoption::Finish() {
+  const ShardId shard = search_->shard;
+  std::vector<mlog::Command> commands = PlanAdoptions(shard, FindLost(shard), search_->strays);
+  if (!search_->unanswered.empty()) round_.reset();
+  if (commands.size() > kAdoptionsPerSearchMax) {
+    commands.resize(kAdoptionsPerSearchMax);
+    next_ = shard;
+  }
+  if (commands.empty()) {
+    search_.reset();
+    return step_.Soon();
+  }
+  search_->logging = true;
+  ProposeAll(leader_.proposer(), std::move(commands),
+             life_.Guard([this, shard](const ProposedResults& results) {
+               size_t adopted = 0;
+               for (const absl::StatusOr<mlog::Result>& result : results) {
+                 adopted += result.ok() && result->code() == 0 ? 1 : 0;
+                 if (!result.ok()) round_.reset();
+               }
+               if (adopted == 0 && next_ == shard) next_.reset();
+               LogInfo("master.stripes_adopted", {{"shard", shard.value()}, {"chunks", adopted}});
+               search_.reset();
+               step_.Soon();
+             }));
+}
+
+}  // namespace ballast::master

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <utility>
+
+#include "common/env/later.h"
+#include "services/master/maintenance/stripe_search.h"
+
+namespace ballast::master {
+
+class Leader;
+
+// Carries out stripe_search.h, one shard at a time: collects the quarantined replicas and the lost chunks,
+// asks the servers for labels, and logs what was found. A shard is searched again when servers or their
+// quarantined replicas change. Without quarantined replicas it costs nothing.
+//
+// Concurrency: everything on the executor.
+class StripeAdoption {
+ public:
+  explicit StripeAdoption(Leader& leader);
+
+  void Tick();
+  // The response to a Label command.
+  void OnLabel(const v1::CommandResult& result);
+
+  // True if a quarantined replica of this length in the shard could hold data of a chunk that is lost now.
+  bool MayBeNeeded(ShardId shard, uint32_t length_bytes);
+
+ private:
+  struct Search {
+    ShardId shard;
+    std::map<uint64_t, Stray> strays;
+    std::map<uint64_t, bool> unanswered;  // by sequence: whether its label was asked for
+    SteadyTime heard;
+    bool logging = false;
+  };
+  // What a shard's lost chunks follow from: liveness transitions, and the size of its chunk table.
+  using Version = std::pair<uint64_t, uint64_t>;
+
+  void Step();
+  // False if there is no further shard in this round.
+  bool BeginNext();
+  std::map<uint64_t, LostChunk> FindLost(ShardId shard);
+  void Finish();
+
+  Leader& leader_;
+  std::optional<Search> search_;
+  std::optional<ShardId> next_;  // where the round goes on; none: it has ended
+  // The liveness transitions and quarantined replicas at the start of the round.
+  std::optional<std::pair<uint64_t, uint64_t>> round_;
+  std::map<ShardId, std::pair<Version, bool>> has_lost_;  // a cache for MayBeNeeded
+  LaterRun step_;
+  Lifetime life_;
+};
+
+}  // namespace ballast::master

@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/master/leader/stripe_scrub.h"
+
+#include <utility>
+
+#include "common/types/error.h"
+#include "common/types/limits.h"
+#include "services/master/leader/leader.h"
+#include "services/master/leader/stripe_info.h"
+
+namespace ballast::master {
+namespace {
+
+constexpr size_t kSuspectsMax = 1024;
+constexpr size_t kScrubVisitsMax = 1024;  // of chunks without parity, in one step
+constexpr absl::Duration kParityCheckTimeout = absl::Minutes(2);
+
+}  // namespace
+
+void StripeScrub::Tick() {
+  Schedule();
+  Step();
+}
+
+void StripeScrub::Schedule() {
+  const uint32_t days = leader_.fleet.directory().settings().scrub_days();
+  const uint32_t shards = leader_.machine().shard_count();
+  const absl::Duration period = absl::Hours(24) * (days == 0 ? kScrubDaysDefault : days);
+  const auto turn =
+      static_cast<uint64_t>((leader_.WallNow() - absl::UnixEpoch()) / (period / shards));
+  if (std::exchange(turn_, turn).value_or(turn) != turn) {
+    due_.insert(ShardId(static_cast<uint32_t>(turn % shards)));
+  }
+}
+
+ChunkHandle StripeScrub::ChunkOf(ChunkHandle handle) const {
+  const ChunkTable* const table = leader_.catalog().chunks(handle.shard());
+  const auto chunk = table == nullptr ? std::nullopt : table->ChunkOfFragment(handle.sequence());
+  return chunk.has_value() ? ChunkHandle(handle.shard(), *chunk) : handle;
+}
+
+void StripeScrub::Suspect(ChunkHandle fragment) {
+  const std::optional<ChunkStatus> status = leader_.fleet.FindChunk(fragment);
+  if (status.has_value() && status->stripe.has_value() &&
+      status->stripe->index >= status->stripe->layout.profile.data &&
+      suspects_.size() < kSuspectsMax) {
+    suspects_.insert(status->stripe->chunk);
+  }
+}
+
+std::optional<ServerIndex> StripeScrub::CheckerOf(ChunkHandle chunk) const {
+  const ChunkTable* const table = leader_.catalog().chunks(chunk.shard());
+  if (table == nullptr || table->FindChunk(chunk.sequence()) == nullptr) return std::nullopt;
+  const v1::Stripe stripe = leader_.DescribeStripe(chunk);
+  const ErasureProfile profile = ErasureProfile::Of(stripe);
+  if (!profile.coded() || CountReadableFragments(stripe) < profile.fragments()) return std::nullopt;
+  return ServerIndex(stripe.fragments().rbegin()->replicas(0).server_index());
+}
+
+uint64_t StripeScrub::Check(ChunkHandle chunk, v1::TrafficClass traffic) {
+  const std::optional<ServerIndex> checker = CheckerOf(chunk);
+  if (!checker.has_value()) return 0;
+  const v1::Stripe stripe = leader_.DescribeStripe(chunk);
+  const uint64_t id = leader_.commands.Replicate(*checker, chunk, ParityCheck(stripe, traffic));
+  if (id == 0) return 0;
+  for (const v1::Stripe::Fragment& fragment : stripe.fragments()) {
+    leader_.commands.Label(ServerIndex(fragment.replicas(0).server_index()),
+                           ChunkHandle(fragment.handle()), LabelOf(chunk, stripe));
+  }
+  return id;
+}
+
+std::optional<ChunkHandle> StripeScrub::Next() {
+  for (const ChunkHandle suspect : suspects_) {
+    if (CheckerOf(suspect).has_value()) return suspects_.extract(suspect).value();
+  }
+  std::erase_if(suspects_, [this](ChunkHandle chunk) {
+    const ChunkTable* const table = leader_.catalog().chunks(chunk.shard());
+    return table == nullptr || table->FindChunk(chunk.sequence()) == nullptr;
+  });
+  for (size_t visits = 0; visits < kScrubVisitsMax && !due_.empty(); ++visits) {
+    if (!due_.contains(position_.shard())) position_ = ChunkHandle(*due_.begin(), 0);
+    const ShardId shard = position_.shard();
+    const ChunkTable* const table = leader_.catalog().chunks(shard);
+    const auto next = table == nullptr ? std::nullopt : table->FirstFrom(position_.sequence());
+    position_ = ChunkHandle(shard, next.has_value() ? *next + 1 : 0);
+    if (!next.has_value()) {
+      due_.erase(shard);
+      continue;
+    }
+    const ChunkHandle chunk = ChunkOf(ChunkHandle(shard, *next));
+    const std::optional<StripeLayout> stripe = table->FindChunk(chunk.sequence())->stripe();
+    if (stripe.has_value() && stripe->first == *next && CheckerOf(chunk).has_value()) return chunk;
+  }
+  return std::nullopt;
+}
+
+void StripeScrub::Step() {
+  if ((running_.has_value() && leader_.Now() < running_until_) ||
+      leader_.copies.scheduler.loads(CopyBudget::kRepair).under_way() > 0) {
+    return;
+  }
+  running_ = Next();
+  running_until_ = leader_.Now() + kParityCheckTimeout;
+  if (running_.has_value() && Check(*running_, v1::TRAFFIC_CLASS_REBALANCE) == 0) running_.reset();
+}
+
+void StripeScrub::OnDerived(ChunkHandle handle, const absl::Status& status) {
+  if (ReasonOf(status) == v1::REASON_CHECKSUM_MISMATCH) leader_.conversions.Recode(ChunkOf(handle));
+  if (running_ != handle) return;
+  running_.reset();
+  Step();
+}
+
+}  // namespace ballast::master

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+
+#include "absl/status/status.h"
+#include "common/base/steady_time.h"
+#include "common/types/ids.h"
+#include "protos/common.pb.h"
+
+namespace ballast::master {
+
+class Leader;
+
+// The part of the scrub that a single chunk server cannot do: it checks that the parity of each stripe
+// matches its data, has a stripe that fails coded again, and stores missing labels.
+//
+// One stripe is checked at a time, after repair and within the rate limit of rebalancing. Each shard has its
+// turn at a fixed time of the scrub period, so a new leader needs no record of the position.
+//
+// Concurrency: everything on the executor.
+class StripeScrub {
+ public:
+  explicit StripeScrub(Leader& leader) : leader_(leader) {}
+
+  void Tick();
+  // Checks the stripe of this fragment before others, once all its fragments can be read.
+  void Suspect(ChunkHandle fragment);
+  // The server that can check the chunk's stripe; none unless it has parity and all fragments can be read.
+  std::optional<ServerIndex> CheckerOf(ChunkHandle chunk) const;
+  // Sends the check, whose handle is the chunk's, and the labels. Returns the command's id; 0: none was sent.
+  uint64_t Check(ChunkHandle chunk, v1::TrafficClass traffic);
+  // The outcome of any Replicate command.
+  void OnDerived(ChunkHandle handle, const absl::Status& status);
+
+ private:
+  void Schedule();
+  std::optional<ChunkHandle> Next();
+  // The chunk of which this is a fragment, or else the handle itself.
+  ChunkHandle ChunkOf(ChunkHandle handle) const;
+  void Step();
+
+  Leader& leader_;
+  std::optional<uint64_t> turn_;  // of the wall clock, when it was last read
+  std::set<ShardId> due_;
+  ChunkHandle position_;  // the next to examine, if its shard is due
+  std::set<ChunkHandle> suspects_;
+  std::optional<ChunkHandle> running_;
+  SteadyTime running_until_;
+};
+
+}  // namespace ballast::master
