@@ -39,6 +39,7 @@ nav:
       - operations/console.md
       - operations/proxy.md
       - operations/security.md
+      - operations/host.md
       - operations/backup.md
       - operations/upgrading.md
       - Storage:

@@ -18,6 +18,7 @@
 #include "common/env/clock.h"
 #include "common/rpc/controller_route.h"
 #include "common/rpc/direct_call.h"
+#include "common/rpc/health_check.h"
 #include "common/rpc/process_security.h"
 #include "common/rpc/retry_policy.h"
 #include "common/types/error.h"
@@ -125,6 +126,17 @@ absl::StatusOr<v1::GetClusterResponse> AskRemembered(const v1::GetClusterRespons
       .GetCluster(kControllerWait);
 }
 
+// Whether anything accepts a call at the address of a master. A slow one counts.
+bool AnyMasterListens(const v1::Configuration& configuration) {
+  for (const auto& group : configuration.groups()) {
+    for (const auto& master : group.masters()) {
+      if (!absl::IsUnavailable(AskHealth(master.address(), "", kControllerWait).status()))
+        return true;
+    }
+  }
+  return false;
+}
+
 // The cluster's facts from its shard controller or, if that does not answer and they are
 // remembered, from there: then with a configuration.
 absl::StatusOr<KnownCluster> FindCluster(ShardctlClient& controller, const ClientOptions& options) {
@@ -143,8 +155,10 @@ absl::StatusOr<KnownCluster> FindCluster(ShardctlClient& controller, const Clien
       if (auto facts = AskRemembered(known->facts, options); facts.ok()) {
         return KnownCluster{.facts = *std::move(facts), .configuration = {}};
       }
-      say("; continuing with the last known masters");
-      return *known;
+      if (AnyMasterListens(known->configuration)) {
+        say("; continuing with the last known masters");
+        return *known;
+      }
     }
     if (options.connect_timeout > kControllerWait) {
       say(" (trying again)");

@@ -9,6 +9,7 @@
 #include "client/admin/cluster_nodes.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
+#include "common/rpc/channel_pool.h"
 #include "common/rpc/process_security.h"
 #include "common/rpc/retry_policy.h"
 #include "common/rpc/server_call.h"
@@ -90,7 +91,8 @@ absl::StatusOr<bool> NodeKeeper::Step() {
 // These calls are an administrator's, which this process is in plain text on its own machine.
 absl::StatusOr<bool> NodeKeeper::OpenToPeers() {
   const std::string cluster_id = controller_.identity().cluster_id;
-  const auto local = grpc::CreateChannel(self_.address, grpc::InsecureChannelCredentials());
+  const auto local = grpc::CreateCustomChannel(self_.address, grpc::InsecureChannelCredentials(),
+                                               ControlChannelArguments());
   if (const uint32_t applied = trust_.store().Get().mode; applied < v1::SECURITY_MODE_ENFORCED) {
     v1::SetSecurityModeRequest request;
     request.set_mode(static_cast<v1::SecurityMode>(applied + 1));

@@ -22,7 +22,12 @@ std::optional<absl::StatusOr<ChunkWriteResult>> WriteSplit(ChunkIo& io,
 
   const absl::string_view data(request.data.get(), request.length_hint_bytes);
   absl::StatusOr<ChunkWriteResult> local;
-  std::thread thread([&] { local = io.WriteChunk(here, StringChunkSource(data)); });
+  std::thread thread;
+  try {
+    thread = std::thread([&] { local = io.WriteChunk(here, StringChunkSource(data)); });
+  } catch (const std::system_error&) {  // out of threads: the caller writes one chain
+    return std::nullopt;
+  }
   absl::StatusOr<ChunkWriteResult> remote = io.WriteChunk(elsewhere, StringChunkSource(data));
   thread.join();
   if (!remote.ok()) return NamingServer(remote.status(), elsewhere.chain.front());

@@ -11,6 +11,7 @@
 #include "client/cli/cli_options.h"
 #include "client/cli/commands.h"
 #include "common/cli/descriptors.h"
+#include "common/cli/inherited_state.h"
 #include "gateway/s3/admin/verbs.h"
 #include "services/backup/verbs.h"
 
@@ -50,6 +51,7 @@ void AddOuterVerbs(ballast::client::Verbs& verbs) {
 
 int main(int argc, char** argv) {
   ballast::HoldStandardDescriptors();
+  ballast::ResetInheritedState();
   ::signal(SIGPIPE, SIG_IGN);  // a closed pipe is a failed write
   const ballast::client::CliParse parse =
       ballast::client::ParseCliWith(std::vector<std::string>(argv + 1, argv + argc), AddOuterVerbs);

@@ -20,6 +20,7 @@
 #include "common/base/printable.h"
 #include "common/cli/config_file.h"
 #include "common/cli/descriptors.h"
+#include "common/cli/inherited_state.h"
 #include "common/cli/verb.h"
 
 namespace ballast {
@@ -368,6 +369,8 @@ CommandLine::Outcome CommandLine::Parse(const std::vector<std::string>& argument
 
 std::string CommandLine::ParseOrExit(int argc, char** argv) {
   HoldStandardDescriptors();
+  ResetInheritedState();
+  AllowLargeFiles();
   const Outcome outcome = Parse(std::vector<std::string>(argv + 1, argv + argc));
   if (!outcome.proceed) {
     ::signal(SIGPIPE, SIG_IGN);  // whoever reads the help may go away in the middle

@@ -51,6 +51,15 @@ void DiskReserve::Fill(uint64_t wanted, uint64_t left_free) {
 
 bool DiskReserve::GiveBack(uint64_t bytes) {
   absl::MutexLock lock(&mu_);
+  // Without a free inode, bytes do not help: the file itself is given back, until the next Fill.
+  if (file_ != nullptr && bytes > 0) {
+    const auto space = fs_.Space(ParentPath(path_));
+    if (space.ok() && space->free_files == 0 && Record(fs_.Remove(path_))) {
+      file_.reset();
+      bytes_ = 0;
+      return true;
+    }
+  }
   return Shrink(bytes);
 }
 

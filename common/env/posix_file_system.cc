@@ -16,6 +16,7 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
+#include "absl/synchronization/mutex.h"
 #include "common/env/file_system.h"
 
 namespace ballast {
@@ -31,9 +32,11 @@ absl::Status ErrnoStatus(int error, absl::string_view verb, absl::string_view pa
       return absl::AlreadyExistsError(text);
     case ENOSPC:
     case EDQUOT:
+    case EFBIG:
       return absl::ResourceExhaustedError(text);
     case EMFILE:
     case ENFILE:
+    case ENOMEM:
       return absl::UnavailableError(text);
     case EACCES:
     case EPERM:
@@ -46,6 +49,22 @@ absl::Status ErrnoStatus(int error, absl::string_view verb, absl::string_view pa
     default:
       return absl::InternalError(text);
   }
+}
+
+// Assumed for a file system that reports no size, such as ramfs and FUSE without statfs.
+constexpr uint64_t kUnreportedCapacityBytes = uint64_t{1} << 40;
+
+bool IsUnsupported(int error) { return error == EINVAL || error == ENOSYS || error == EOPNOTSUPP; }
+
+// Exclusive only among this process's callers; a server's directory is locked against other
+// processes. Unlike link and unlink, it needs no hard links and no crash leaves both names.
+absl::Status RenameIfAbsent(const std::string& from, const std::string& to) {
+  static auto* const mu = new absl::Mutex[64];
+  absl::MutexLock lock(&mu[std::hash<std::string>()(to) % 64]);
+  struct stat info;
+  if (lstat(to.c_str(), &info) == 0) return ErrnoStatus(EEXIST, "rename to", to);
+  if (errno == ENOENT && rename(from.c_str(), to.c_str()) == 0) return absl::OkStatus();
+  return ErrnoStatus(errno, "rename to", to);
 }
 
 class PosixFile final : public File {
@@ -174,7 +193,7 @@ class PosixFs final : public FileSystem {
         0) {
       return absl::OkStatus();
     }
-    return ErrnoStatus(errno, "rename to", to);
+    return IsUnsupported(errno) ? RenameIfAbsent(from, to) : ErrnoStatus(errno, "rename to", to);
   }
 
   absl::Status Remove(const std::string& path) override {
@@ -239,7 +258,9 @@ class PosixFs final : public FileSystem {
       return ErrnoStatus(errno, "open directory", path);
     }
     const absl::Cleanup close_fd = [fd] { close(fd); };
-    return fsync(fd) == 0 ? absl::OkStatus() : ErrnoStatus(errno, "fsync directory", path);
+    // A file system without this call, such as CIFS, offers no other way to make names durable.
+    if (fsync(fd) == 0 || IsUnsupported(errno)) return absl::OkStatus();
+    return ErrnoStatus(errno, "fsync directory", path);
   }
 
   absl::StatusOr<std::unique_ptr<FileLock>> Lock(const std::string& path) override {
@@ -253,6 +274,11 @@ class PosixFs final : public FileSystem {
       if (error == EWOULDBLOCK) {
         return absl::FailedPreconditionError(
             absl::StrCat(path, " is locked: another process is using this directory"));
+      }
+      if (error == ENOLCK || IsUnsupported(error)) {
+        return absl::InternalError(absl::StrCat(
+            "lock ", path,
+            ": the file system does not support flock; enable locks in its mount options"));
       }
       return ErrnoStatus(error, "lock", path);
     }
@@ -268,9 +294,13 @@ class PosixFs final : public FileSystem {
     if (stat(path.c_str(), &folder) != 0) {
       return ErrnoStatus(errno, "stat", path);
     }
-    return SpaceInfo{.capacity_bytes = uint64_t{info.f_blocks} * info.f_frsize,
-                     .free_bytes = uint64_t{info.f_bavail} * info.f_frsize,
-                     .device = folder.st_dev};
+    SpaceInfo space{.capacity_bytes = uint64_t{info.f_blocks} * info.f_frsize,
+                    .free_bytes = uint64_t{info.f_bavail} * info.f_frsize,
+                    .device = folder.st_dev};
+    if (space.capacity_bytes == 0)
+      space.capacity_bytes = space.free_bytes = kUnreportedCapacityBytes;
+    if (info.f_files > 0) space.free_files = info.f_favail;  // btrfs has no limit and reports 0
+    return space;
   }
 };
 

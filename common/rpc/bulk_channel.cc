@@ -44,6 +44,7 @@ std::shared_ptr<grpc::Channel> MakeBulkChannel(const std::string& address,
                                                absl::Duration connect_timeout) {
   PrepareGrpcProcess();
   grpc::ChannelArguments args;
+  args.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   for (const auto& [name, value] : kBothSides) {
     args.SetInt(name, value);
   }

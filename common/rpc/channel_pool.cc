@@ -16,6 +16,7 @@ grpc::ChannelArguments ControlChannelArguments(absl::Duration silence_max) {
   PrepareGrpcProcess();
   CaptureGrpcLog();
   grpc::ChannelArguments args;
+  args.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   args.SetMaxReceiveMessageSize(static_cast<int>(kMessageBytesMax));
   args.SetMaxSendMessageSize(static_cast<int>(kMessageBytesMax));
   const int third_ms = static_cast<int>(absl::ToInt64Milliseconds(silence_max / 3));

@@ -11,6 +11,7 @@
 
 #include "absl/time/time.h"
 #include "common/env/semaphore.h"
+#include "common/security/wrong_clock.h"
 
 void grpc_kick_poller() __attribute__((weak));  // src/core/lib/iomgr/timer.h
 
@@ -71,10 +72,11 @@ void PrepareGrpcProcess() {
   std::call_once(once, [] {
     // While no call is under way nobody but the library's backup poller drives a channel's
     // connection attempt. Its default of 5 s is how long a client would go on failing after its
-    // server came back. An operator's own value wins.
+    // server came back. The value of a program that links the client wins.
     setenv("GRPC_CLIENT_CHANNEL_BACKUP_POLL_INTERVAL_MS", "100", /*overwrite=*/0);
     // The default resolver waits seconds for a DNS server even if /etc/hosts has the name.
     setenv("GRPC_DNS_RESOLVER", "native", /*overwrite=*/0);
+    security::AcceptCertificatesFromWrongClocks();
     CallNobody();
     std::thread(RunWakeUps).detach();
   });

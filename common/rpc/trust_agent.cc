@@ -27,6 +27,7 @@ using security::StoredSecurity;
 constexpr absl::Duration kTrustPollInterval = absl::Seconds(1);
 constexpr absl::Duration kTrustCallTimeout = absl::Seconds(3);
 constexpr absl::Duration kRenewalAgeMax = absl::Hours(24 * 30);
+constexpr absl::Duration kEarlyRenewalInterval = absl::Minutes(10);
 // An open cluster has a sealing key only if it grew out of a single-machine store.
 constexpr uint64_t kPollsPerOpenKeySearch = 10;
 
@@ -241,12 +242,16 @@ absl::Status TrustAgent::RenewIfDue() {
   ASSIGN_OR_RETURN(const security::CertificateInfo info,
                    security::ReadCertificate(stored.credentials.certificate));
   const absl::Duration age = RealClock().WallNow() - info.issued;
+  // The issuer's clock was ahead, or this one is behind; then a new certificate is no better.
+  const bool postdated =
+      age < -security::kBackdating && RealClock().SteadyNow() >= next_early_renewal_;
   if (info.holder.role != Role::kNode || stored.mode < v1::SECURITY_MODE_ENCRYPTING ||
-      age < std::min(kRenewalAgeMax, (info.expires - info.issued) / 3)) {
+      (!postdated && age < std::min(kRenewalAgeMax, (info.expires - info.issued) / 3))) {
     return absl::OkStatus();
   }
   ASSIGN_OR_RETURN(const auto renewed,
                    controller_->Call<v1::RenewCertificateResponse>(v1::RenewCertificateRequest()));
+  if (postdated) next_early_renewal_ = RealClock().SteadyNow() + kEarlyRenewalInterval;
   LogInfo("trust.renewed", {{"principal", info.holder.id}});
   return StoreCertificates(*store_, cluster_.id, renewed.certificates());
 }

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "common/base/steady_time.h"
 #include "common/env/executor.h"
 #include "common/env/file_system.h"
 #include "common/security/security_directory.h"
@@ -85,6 +86,7 @@ class TrustAgent {
   std::unique_ptr<ShardctlClient> controller_;
   std::unique_ptr<ChannelPool> channels_;
   uint64_t polls_ = 0;
+  SteadyTime next_early_renewal_;
   std::string reported_;  // the last error that was logged
 
   absl::Mutex mu_;

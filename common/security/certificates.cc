@@ -18,6 +18,7 @@
 #include "absl/strings/str_split.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
+#include "common/security/wrong_clock.h"
 #include "common/types/error.h"
 
 namespace ballast::security {
@@ -150,7 +151,8 @@ absl::StatusOr<std::string> NormalizePublicKey(const std::string& public_key) {
 absl::StatusOr<std::string> MakeAuthority(const std::string& key, const std::string& cluster_id,
                                           absl::Time now) {
   ASSIGN_OR_RETURN(const Key parsed, ParseKey(key));
-  return Sign(absl::StrCat("Ballast ", cluster_id), parsed, now, now + kAuthorityLifetime,
+  return Sign(absl::StrCat("Ballast ", cluster_id), parsed, absl::UnixEpoch() + kBackdating,
+              LifetimeStart(now) + kAuthorityLifetime,
               {{NID_basic_constraints, "critical,CA:TRUE,pathlen:0"},
                {NID_key_usage, "critical,keyCertSign"},
                {NID_subject_key_identifier, "hash"}},

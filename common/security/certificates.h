@@ -47,7 +47,7 @@ absl::StatusOr<std::string> PublicKeyOf(const std::string& key);
 // The canonical form of a public key from elsewhere.
 absl::StatusOr<std::string> NormalizePublicKey(const std::string& public_key);
 
-// A self-signed certificate that is valid for 50 years.
+// A self-signed certificate that is valid from 1970 until 50 years from now.
 absl::StatusOr<std::string> MakeAuthority(const std::string& key, const std::string& cluster_id,
                                           absl::Time now);
 absl::StatusOr<std::string> IssueCertificate(const std::string& authority,

@@ -21,7 +21,7 @@ namespace {
 // to ::1 although they have no IPv6.
 absl::StatusOr<std::string> ResolveListenHost(absl::string_view flag, const std::string& host) {
   if (host.empty()) {
-    return "0.0.0.0";
+    return host;  // all interfaces
   }
   addrinfo* found = nullptr;
   const addrinfo any_family = {};
@@ -79,9 +79,8 @@ absl::StatusOr<std::vector<IpNetwork>> ParseProxies(const std::vector<std::strin
 
 void EndpointFlags::AddTo(FlagSet& flags) {
   flags
-      .Address(
-          "--listen", &listen,
-          "HOST:PORT for S3, or :PORT for all IPv4 interfaces; port 0 picks one. Also --address")
+      .Address("--listen", &listen,
+               "HOST:PORT for S3, or :PORT for all interfaces; port 0 picks one. Also --address")
       .Alias("--address")
       .String("--tls-certificate", &tls_certificate,
               "PEM file with the certificate chain; enables HTTPS")

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/lifecycle.h"
 
+#include <algorithm>
 #include <string>
 
+#include "absl/algorithm/container.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
@@ -10,11 +13,16 @@
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/expiry_clock.h"
 #include "gateway/s3/model/expiry_planner.h"
 #include "gateway/s3/model/policy_warnings.h"
 
 namespace ballast::s3 {
 namespace {
+
+// Holds the time of a recent round, as decimal seconds since 1970.
+constexpr char kClockKey[] = ".ballast/s3/lifecycle_clock";
+constexpr absl::Duration kClockRecordStep = absl::Minutes(10);
 
 // Ends the sweep of a bucket that was deleted or has other rules now. Returns its write epoch.
 absl::StatusOr<uint64_t> CheckSameRules(const Bucket& swept, const absl::StatusOr<Bucket>& now) {
@@ -44,8 +52,44 @@ void Lifecycle::Run() {
   } while (!stop_.WaitFor(interval_));
 }
 
+absl::StatusOr<absl::Time> Lifecycle::ExpiryTime(absl::Time wall) {
+  std::string text;
+  const absl::Status read = client_.Get(kClockKey, *client::MakeStringSink(&text, 64), {}).status();
+  if (ReasonOf(read) != v1::REASON_OBJECT_NOT_FOUND) RETURN_IF_ERROR(read);
+  int64_t seconds = 0;
+  const bool recorded = absl::SimpleAtoi(text, &seconds);
+  const absl::Time stored = absl::FromUnixSeconds(seconds);
+  absl::Time time = wall;
+  {
+    absl::MutexLock lock(&mu_);
+    const SteadyTime round = RealClock().SteadyNow();
+    if (recorded) {
+      time = ChooseExpiryTime(std::max(stored, AdvanceExpiryTime(last_time_, round - last_round_)),
+                              wall);
+    }
+    last_time_ = time;
+    last_round_ = round;
+  }
+  if (time != wall) {
+    LogWarning(
+        "s3.lifecycle_delayed",
+        {{"by", absl::FormatDuration(absl::Trunc(wall - time, absl::Hours(1)))},
+         {"why", "the clock jumped forward, or the store was stopped for that long"},
+         {"fix", absl::StrCat("if the clock is and was correct, run: ballast rm ", kClockKey)}});
+  }
+  if (!recorded || absl::AbsDuration(time - stored) >= kClockRecordStep) {
+    text = absl::StrCat(absl::ToUnixSeconds(time));
+    // A full store must still expire objects; the next round tries again.
+    client_.Put(kClockKey, *client::MakeStringSource(text), {}).status().IgnoreError();
+  }
+  return time;
+}
+
 absl::Status Lifecycle::Sweep(absl::Time now) {
   ASSIGN_OR_RETURN(const auto buckets, buckets_.List());
+  if (absl::c_any_of(buckets, [](const Bucket& bucket) { return !bucket.lifecycle.empty(); })) {
+    ASSIGN_OR_RETURN(now, ExpiryTime(now));
+  }
   absl::Status first;
   for (const Bucket& bucket : buckets) {
     if (bucket.rules_pending) first.Update(buckets_.SettleRules(bucket.name).status());

@@ -92,7 +92,11 @@ void LocalService::Accept() {
       if (socket.ok() && connections_.size() < kConnectionsMax) {
         Connection& connection = connections_.emplace_back();
         connection.socket = *std::move(socket);
-        connection.thread = std::thread([this, &connection] { Serve(connection); });
+        try {
+          connection.thread = std::thread([this, &connection] { Serve(connection); });
+        } catch (const std::system_error&) {  // out of threads: the caller falls back to gRPC
+          connections_.pop_back();
+        }
       }
     }
     for (Connection& connection : ended) {

@@ -11,6 +11,7 @@
 #include "common/rpc/process_security.h"
 #include "common/security/crypto.h"
 #include "common/security/join_token.h"
+#include "common/security/wrong_clock.h"
 
 namespace ballast::shardctl {
 namespace {
@@ -80,7 +81,8 @@ absl::StatusOr<v1::Certificates> ClusterService::Certify(const ClusterRecord& re
         "the leading controller's security/sealing.key is not this cluster's");
   }
   const uint64_t expires_ms =
-      now_ms + (valid_ms == 0 ? record.certificate_lifetime_ms() : valid_ms);
+      static_cast<uint64_t>(absl::ToUnixMillis(security::LifetimeStart(FromMs(now_ms)))) +
+      (valid_ms == 0 ? record.certificate_lifetime_ms() : valid_ms);
   principal.set_expires_unix_ms(std::max(principal.expires_unix_ms(), expires_ms));
   const auto issue = [&](Role role) {
     return security::IssueCertificate(record.authority(), *key, principal.public_key(),

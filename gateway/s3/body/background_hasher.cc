@@ -36,7 +36,11 @@ class BackgroundHasher : public Hasher {
     seen_ += bytes.size();
     if (!thread_.joinable() && seen_ > kSliceBytes && TakeHashingThread()) {
       ring_ = std::make_unique_for_overwrite<char[]>(kRingBytes);
-      thread_ = std::thread([this] { Run(); });
+      try {
+        thread_ = std::thread([this] { Run(); });
+      } catch (const std::system_error&) {  // out of threads: the caller hashes
+        ++FreeHashingThreads();
+      }
     }
     if (!thread_.joinable()) return hasher_->Add(bytes);
     while (!bytes.empty()) bytes.remove_prefix(Enqueue(bytes));

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/log.h"
 #include "common/env/clock.h"
+#include "common/env/tcp_socket.h"
 #include "gateway/s3/http/forwarded.h"
 
 namespace ballast::s3 {
@@ -16,15 +17,10 @@ namespace {
 
 using Error = boost::system::error_code;
 
+// An IPv4 client of an IPv6 socket has its IPv4 address.
 std::string PeerOf(Transport::Socket& socket) {
-  Error error;
-  const auto endpoint = socket.remote_endpoint(error);
-  if (error) {
-    return "";
-  }
-  const std::string address = endpoint.address().to_string();
-  return endpoint.address().is_v6() ? absl::StrCat("[", address, "]:", endpoint.port())
-                                    : absl::StrCat(address, ":", endpoint.port());
+  const std::optional<TcpEndpoint> peer = PeerEndpointOf(socket.native_handle());
+  return peer.has_value() ? peer->ToString() : "";
 }
 
 // The Date header's value. Made once a second.

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/ip/v6_only.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <chrono>
 #include <system_error>
@@ -22,6 +23,7 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/env/steady_condition.h"
+#include "common/env/tcp_socket.h"
 #include "gateway/s3/http/connection.h"
 #include "gateway/s3/http/connection_table.h"
 #include "gateway/s3/http/tls_context.h"
@@ -68,12 +70,16 @@ absl::Status Server::State::Listen() {
                                                options.port, ": ", error.message()));
   };
   Error error;
-  const auto address = boost::asio::ip::make_address(options.address, error);
-  if (error) {
-    return failed(error);
+  Tcp::endpoint endpoint(Tcp::v6(), static_cast<uint16_t>(options.port));
+  if (!options.address.empty()) {
+    endpoint.address(boost::asio::ip::make_address(options.address, error));
+    if (error || acceptor.open(endpoint.protocol(), error)) return failed(error);
+  } else if (acceptor.open(Tcp::v6(), error)) {  // a kernel without IPv6
+    endpoint.address(boost::asio::ip::address_v4::any());
+    if (acceptor.open(Tcp::v4(), error)) return failed(error);
+  } else {
+    acceptor.set_option(boost::asio::ip::v6_only(false), error);
   }
-  const Tcp::endpoint endpoint(address, static_cast<uint16_t>(options.port));
-  acceptor.open(endpoint.protocol(), error);
   acceptor.set_option(Tcp::acceptor::reuse_address(true), error);
   if (acceptor.bind(endpoint, error) || acceptor.listen(SOMAXCONN, error)) {
     return failed(error);
@@ -105,7 +111,8 @@ void Server::State::Take(Tcp::socket socket) {
   }
   Error ignored;
   socket.set_option(Tcp::no_delay(true), ignored);
-  if (socket.remote_endpoint(ignored).address().is_loopback()) {
+  if (const auto peer = PeerEndpointOf(socket.native_handle());
+      peer.has_value() && peer->IsLoopback()) {
     // What waits here is sent on the time of a reader on this machine. Over a network it bridges our pauses instead.
     const int unsent_bytes_max = 128 << 10;
     setsockopt(socket.native_handle(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent_bytes_max,

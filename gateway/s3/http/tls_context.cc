@@ -1,27 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/http/tls_context.h"
 
-#include <fstream>
-#include <iterator>
 #include <utility>
 
 #include "absl/memory/memory.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
+#include "common/env/file_system.h"
 
 namespace ballast::s3 {
 namespace {
 
 namespace ssl = boost::asio::ssl;
 
-absl::StatusOr<std::string> ReadFile(const std::string& path) {
-  std::ifstream in(path, std::ios::binary);
-  std::string content{std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>()};
-  if (!in || content.empty()) {
-    return absl::NotFoundError(absl::StrCat("cannot read ", path));
-  }
-  return content;
+absl::StatusOr<std::string> ReadPemFile(absl::string_view flag, const std::string& path) {
+  absl::StatusOr<std::string> content = ReadFile(PosixFileSystem(), path, uint64_t{1} << 20);
+  if (content.ok() && !content->empty()) return content;
+  return absl::NotFoundError(
+      absl::StrCat(flag, ": cannot read ", path, ": ",
+                   content.ok() ? "the file is empty" : content.status().message()));
 }
 
 absl::StatusOr<std::shared_ptr<ssl::context>> MakeContext(const std::string& certificate,
@@ -37,6 +36,12 @@ absl::StatusOr<std::shared_ptr<ssl::context>> MakeContext(const std::string& cer
   context->use_certificate_chain(boost::asio::buffer(certificate), error);
   if (error) {
     return absl::InvalidArgumentError(absl::StrCat("no certificate: ", error.message()));
+  }
+  // OpenSSL would prompt for the passphrase. These are the markers of PKCS #8 and of the older form.
+  if (absl::StrContains(key, "BEGIN ENCRYPTED") || absl::StrContains(key, "4,ENCRYPTED")) {
+    return absl::InvalidArgumentError(
+        "--tls-key: the key is protected by a passphrase; remove it with 'openssl pkey -in KEY "
+        "-out NEW_KEY'");
   }
   context->use_private_key(boost::asio::buffer(key), ssl::context::pem, error);
   if (error || SSL_CTX_check_private_key(context->native_handle()) != 1) {
@@ -75,8 +80,9 @@ void TlsContext::Refresh() {
 }
 
 absl::Status TlsContext::ReadAgain() {
-  ASSIGN_OR_RETURN(const std::string certificate, ReadFile(files_.certificate));
-  ASSIGN_OR_RETURN(const std::string key, ReadFile(files_.key));
+  ASSIGN_OR_RETURN(const std::string certificate,
+                   ReadPemFile("--tls-certificate", files_.certificate));
+  ASSIGN_OR_RETURN(const std::string key, ReadPemFile("--tls-key", files_.key));
   const std::string content = absl::StrCat(certificate, key);
   {
     absl::MutexLock lock(&mu_);

@@ -57,10 +57,14 @@ void Notifier::StartWorkers(GroupId group) {
   for (const auto& backlog : response->backlogs()) {
     Worker& worker = workers_[{group, backlog.target()}];
     if (worker.thread.joinable()) continue;
-    worker.thread = std::thread([this, &worker, group, target = backlog.target()] {
-      RunWorker(group, target);
-      worker.done = true;
-    });
+    try {
+      worker.thread = std::thread([this, &worker, group, target = backlog.target()] {
+        RunWorker(group, target);
+        worker.done = true;
+      });
+    } catch (const std::system_error&) {  // out of threads: the events wait for the next round
+      workers_.erase({group, backlog.target()});
+    }
   }
 }
 

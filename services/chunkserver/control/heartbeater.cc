@@ -7,6 +7,7 @@
 
 #include "common/base/log.h"
 #include "common/base/printable.h"
+#include "services/chunkserver/store/inode_reserve.h"
 
 namespace ballast::chunkserver {
 namespace {
@@ -220,6 +221,11 @@ v1::ServerHealth Heartbeater::Health(std::string* why) const {
   }
   if (disk == DiskState::kDegraded || !store_.healthy()) {
     *why = disk == DiskState::kDegraded ? disk_.why() : "a disk write failed";
+    return v1::SERVER_HEALTH_DEGRADED;
+  }
+  if (const auto& usage = disk_.usage();
+      usage.has_value() && usage->space.has_value() && IsOutOfInodes(*usage->space)) {
+    *why = kOutOfInodesText;
     return v1::SERVER_HEALTH_DEGRADED;
   }
   return v1::SERVER_HEALTH_OK;

@@ -12,6 +12,7 @@
 #include "common/types/error.h"
 #include "services/chunkserver/store/chunk_verification.h"
 #include "services/chunkserver/store/container_set.h"
+#include "services/chunkserver/store/inode_reserve.h"
 
 namespace ballast::chunkserver {
 namespace {
@@ -72,6 +73,7 @@ absl::Status ChunkStore::Reserve(uint64_t more_bytes, Backing backing) {
   const absl::StatusOr<SpaceInfo> found = fs_.Space(options_.folder);
   RETURN_IF_ERROR(DiskError(found.status()));
   const SpaceInfo& space = *found;
+  if (IsOutOfInodes(space)) return MakeError(v1::REASON_NO_SPACE, kOutOfInodesText);
   absl::MutexLock lock(&mu_);
   const uint64_t taken = index_.bytes_on_disk() + containers_->bytes() + reserved_bytes_;
   const uint64_t disk_bytes = backing == Backing::kDisk ? more_bytes : 0;
@@ -386,6 +388,8 @@ StoreUsage ChunkStore::UsageLocked(const std::optional<SpaceInfo>& space) const 
     const uint64_t ours = usage.chunk_bytes + space->free_bytes;
     usage.chunk_bytes_max =
         std::min(usage.capacity_bytes, ours - std::min(ours, BytesLeftFree(*space)));
+    if (IsOutOfInodes(*space))
+      usage.chunk_bytes_max = std::min(usage.chunk_bytes_max, usage.chunk_bytes);
   }
   usage.incoming_bytes = reserved_bytes_;
   usage.chunk_count = index_.size();

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "common/cli/inherited_state.h"
+
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <csignal>
+#include <cstdlib>
+#include <string>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/string_view.h"
+
+namespace ballast {
+namespace {
+
+// http_proxy and https_proxy stay for `ballast import`; channels ignore them.
+bool IsForOtherPrograms(absl::string_view name) {
+  if (name == "GRPC_TRACE" || name == "GRPC_VERBOSITY") return false;  // they only log
+  return absl::StartsWithIgnoreCase(name, "GRPC_") || name == "OPENSSL_CONF";
+}
+
+}  // namespace
+
+void ResetInheritedState() {
+  std::vector<std::string> names;
+  for (char** entry = environ; *entry != nullptr; ++entry) {
+    const absl::string_view text = *entry;
+    names.emplace_back(text.substr(0, text.find('=')));
+  }
+  for (const std::string& name : names) {
+    if (IsForOtherPrograms(name)) ::unsetenv(name.c_str());
+  }
+  ::umask(::umask(0) & (S_IRWXG | S_IRWXO));
+  (void)std::signal(SIGCHLD, SIG_DFL);  // if ignored, the exit status of a child is lost
+  (void)std::signal(SIGXFSZ, SIG_IGN);  // the write fails with EFBIG instead
+}
+
+void AllowLargeFiles() {
+  rlimit limit = {};
+  if (::getrlimit(RLIMIT_FSIZE, &limit) != 0) return;
+  limit.rlim_cur = limit.rlim_max;
+  ::setrlimit(RLIMIT_FSIZE, &limit);
+}
+
+}  // namespace ballast

@@ -1,0 +1,105 @@
+# SPDX-License-Identifier: Apache-2.0
+"""ballastd on file systems that lack features, and on one that runs out of inodes."""
+
+import contextlib
+import itertools
+import os
+import shutil
+import subprocess
+import unittest
+
+from cluster_case import poll_until
+from disk_case import DiskCase
+from hosts import enter_namespaces, run
+
+NO_NAMESPACES = enter_namespaces()
+FULL = unittest.skipUnless(os.environ.get("BALLAST_FULL"), "needs --full")
+
+
+@unittest.skipIf(NO_NAMESPACES, f"needs a mount namespace: {NO_NAMESPACES}")
+class FileSystemsTest(DiskCase):
+
+    def setUp(self):
+        super().setUp()
+        run("ip", "link", "set", "lo", "up")
+        self.disk, self.below = self.paths(2)
+        self.disk.mkdir()
+        self.below.mkdir()
+
+    def prepare(self, *command):
+        if not shutil.which(command[0]):
+            self.skipTest(f"{command[0]} is not installed")
+        done = subprocess.run(command, capture_output=True, text=True, check=False)
+        if done.returncode != 0:
+            self.skipTest(f"{command[0]} failed: {done.stderr.strip()}")
+
+    def mount(self, *command):
+        self.prepare(*command, self.disk)
+        self.addCleanup(run, "umount", "--lazy", self.disk)
+
+    def chunk_files(self):
+        return list(self.disk.glob("**/chunks/*/*"))
+
+    def assert_reads_and_deletes_after_a_restart(self):
+        self.call("ballast", "settings", "--grace", "1s")
+        self.kill()
+        self.run_on(self.disk)
+        self.assert_files(self.client)
+        self.assertTrue(self.chunk_files())
+        self.client.delete_object(Bucket="files", Key="large")
+        poll_until(lambda: not self.chunk_files(), 60, "the deletion of the chunks")
+
+    def check(self, *mount):
+        self.mount(*mount)
+        self.create([self.disk])
+        self.assert_reads_and_deletes_after_a_restart()
+
+    def check_image(self, kind):
+        image = self.below / "image"
+        with open(image, "wb") as file:
+            file.truncate(1 << 30)
+        self.prepare(f"mkfs.{kind}", "-q", image)
+        self.check("mount", "-o", "loop", image)
+
+    def test_fuse_without_exclusive_rename_fallocate_or_chmod(self):
+        self.check("bindfs", "--chmod-deny", self.below)
+
+    def test_ramfs_which_reports_no_size(self):
+        self.check("mount", "-t", "ramfs", "none")
+
+    @FULL
+    def test_ext4(self):
+        self.check_image("ext4")
+
+    @FULL
+    def test_xfs(self):
+        self.check_image("xfs")
+
+    @FULL
+    def test_btrfs(self):
+        self.check_image("btrfs")
+
+    @FULL
+    def test_overlayfs(self):
+        for name in ("lower", "upper", "work"):
+            (self.below / name).mkdir()
+        self.check("mount", "-t", "overlay", "none", "-o",
+                   f"lowerdir={self.below}/lower,upperdir={self.below}/upper,workdir={self.below}/work")
+
+    def test_the_only_disk_runs_out_of_inodes(self):
+        self.mount("mount", "-t", "tmpfs", "-o", "size=300m,nr_inodes=500", "none")
+        self.disk /= "store"
+        self.create([self.disk])
+        with contextlib.suppress(OSError):
+            for number in itertools.count():
+                (self.disk.parent / f"filler{number}").touch()
+        poll_until(lambda: "out of inodes" in self.ask("servers", "--json"), 30, "the cause")
+        self.assert_reads_and_deletes_after_a_restart()
+        for filler in self.disk.parent.glob("filler*"):
+            filler.unlink()
+        self.await_healthy()
+        self.put("late", os.urandom(100_000))
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
