@@ -6,6 +6,7 @@ if(BALLAST_GRPC)
     DEPS chunkserver_server client common_mirror master_server node_plan shardctl_server)
   ballast_binary(ballastd SOURCES disk_entries.cc disk_keeper.cc disk_survey.cc main.cc metadata_format.cc options.cc provisioning.cc store.cc
     node_metrics.cc
+    former_member.cc metadata_repair.cc peer_monitor.cc restart.cc
     DEPS chunkserver_server client common_disk_arguments common_mirror master_server node_cluster s3_console s3_endpoint_flags shardctl_server
          common_metrics_exporter ballast_allocator)
 endif()

@@ -131,7 +131,11 @@ class MemberPlanner {
 
   Step FixAddress() const {
     for (const Seat& seat : seats_) {
-      if (seat.active() && seat.member->address() != AddressOf(*seat.node)) {
+      // Its own seat has the address if nothing is to do; another's has to move first.
+      const auto has_address = [&](const Seat& other) {
+        return other.member->address() == AddressOf(*seat.node);
+      };
+      if (seat.active() && absl::c_none_of(seats_, has_address)) {
         return Make(Request::CHANGE_SET_ADDRESS, *seat.node);
       }
     }

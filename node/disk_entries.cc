@@ -39,7 +39,8 @@ bool IsExistingDisk(const std::string& directory) {
 }
 
 bool HasMetadata(const std::string& directory) {
-  return HasEntry(directory, "shardctl/identity") || HasEntry(directory, "mirror");
+  return HasEntry(directory, "shardctl/identity") || HasEntry(directory, kResetRequestName) ||
+         HasEntry(directory, "mirror");
 }
 
 std::vector<std::string> SecurityDirectories(const std::vector<std::string>& disks) {

@@ -11,6 +11,10 @@
 
 namespace ballast::standalone {
 
+// On a disk: metadata that is being replaced, and the request to replace it (metadata_repair.h).
+inline constexpr char kDamagedMetadataName[] = "damaged-metadata";
+inline constexpr char kResetRequestName[] = "damaged-metadata/pending";
+
 // True if a store has used the directory.
 bool IsExistingDisk(const std::string& directory);
 

@@ -112,9 +112,17 @@ class Joiner {
 
   absl::Status WithPeers(const JoinOptions& join) {
     options_.controllers = join.peers;
-    options_.standing_secret = security::StretchSecret(join.cluster_secret);
     RETURN_IF_ERROR(ReadDisks());
-    if (options_.address.empty()) options_.address = stored_.address;
+    if (!join.cluster_secret.empty()) {
+      options_.standing_secret = security::StretchSecret(join.cluster_secret);
+    } else if (!IsCurrentNode() && !stored_.locked_out) {
+      return InvalidArgument(kClusterSecretNeededText);
+    }
+    // A node that has moved finds its new address in the list.
+    const bool moved = !stored_.address.empty() &&
+                       !absl::c_linear_search(join.peers, stored_.address) &&
+                       !IsOwnHost(stored_.address) && absl::c_any_of(join.peers, IsOwnHost);
+    if (options_.address.empty() && !moved) options_.address = stored_.address;
     RETURN_IF_ERROR(RetryFor(absl::InfiniteDuration(),
                              [&] { return FindOwnPeer(join.peers, options_.address); }));
     if (options_.name.empty()) options_.name = NameOfPeer(options_.address);
@@ -183,6 +191,23 @@ class Joiner {
                                     .controllers = controllers});
   }
 
+  // Has the cluster connect to every port that this node is going to use.
+  absl::Status ProbePorts(const Enrollment& enrollment, v1::EnrollRequest request,
+                          const std::string& key) {
+    request.set_probe_ports(static_cast<uint32_t>(kFirstDiskPortOffset + options_.disks.size()));
+    std::vector<std::unique_ptr<GrpcServer>> ports(request.probe_ports());
+    for (size_t i = 1; i < ports.size(); ++i) {
+      ASSIGN_OR_RETURN(ports[i],
+                       GrpcServer::Start(PortBehind(ListenAddress(options_.address), i), {}));
+    }
+    absl::Status status = RetryFor(kTokenJoinLimit, [&] { return enrollment.Check(request, key); });
+    // Peers wait for each other, for example until their names are published.
+    if (absl::IsFailedPrecondition(status) && !options_.standing_secret.empty()) {
+      return absl::UnavailableError(status.message());
+    }
+    return status;
+  }
+
   absl::Status Attempt(const v1::JoinToken& token) {
     ASSIGN_OR_RETURN(const Enrollment enrollment, Enrollment::Begin(token));
     for (const std::string& disk : used_) {
@@ -205,6 +230,7 @@ class Joiner {
     const std::string key = has_key ? stored_.credentials.key : security::GenerateKey();
     RETURN_IF_ERROR(enrollment.Check(request, key));
     RETURN_IF_ERROR(HoldPort({enrollment.controller()}));
+    RETURN_IF_ERROR(ProbePorts(enrollment, request, key));
     CrashIfTested("checked");
 
     RETURN_IF_ERROR(SurveyDisks(fs_, options_.disks, /*degraded=*/true, "").status());

@@ -11,10 +11,13 @@
 namespace ballast::standalone {
 
 inline constexpr size_t kClusterSecretBytesMin = 16;
+inline constexpr char kClusterSecretNeededText[] =
+    "--peers needs a --cluster-secret of at least 16 characters, such as the output of "
+    "'openssl rand -hex 16'";
 
 struct JoinOptions {
   std::string token;
-  std::vector<std::string> peers;  // excludes `token`, and requires `cluster_secret`
+  std::vector<std::string> peers;  // excludes `token`, and requires `cluster_secret` to join
   std::string cluster_secret;
   std::string s3_address;  // HOST:PORT or :PORT; checked before the token is spent
 };

@@ -17,6 +17,7 @@
 #include "node/disk_entries.h"
 #include "node/options.h"
 #include "node/provisioning.h"
+#include "node/restart.h"
 #include "node/store.h"
 
 // Read by jemalloc: threads keep the buffers of objects of a block or two, and an idle process
@@ -184,6 +185,7 @@ int main(int argc, char** argv) {
   ballast::TuneBulkMemory();
   const absl::StatusOr<int> ended = ballast::standalone::Run(options);
   if (ended.ok()) {
+    if (*ended == ballast::standalone::kRestartExitCode) ballast::standalone::RestartProcess();
     return *ended;
   }
   if (absl::IsCancelled(ended.status())) {

@@ -116,10 +116,8 @@ absl::Status ResolveCluster(Options& options) {
   if (!join.token.empty()) return InvalidArgument("--join and --peers exclude each other");
   for (const std::string& peer : join.peers) RETURN_IF_ERROR(ValidateAddress(peer));
   RETURN_IF_ERROR(FillFromVariable("BALLASTD_CLUSTER_SECRET", join.cluster_secret));
-  if (join.cluster_secret.size() < kClusterSecretBytesMin) {
-    return InvalidArgument(
-        "--peers needs a --cluster-secret of at least 16 characters, such as the output of "
-        "'openssl rand -hex 16'");
+  if (!join.cluster_secret.empty() && join.cluster_secret.size() < kClusterSecretBytesMin) {
+    return InvalidArgument(kClusterSecretNeededText);
   }
   return absl::OkStatus();
 }

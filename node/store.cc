@@ -12,7 +12,6 @@
 #include "client/cancellation.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
-#include "common/mirror/copy_check.h"
 #include "common/raft/member_folder.h"
 #include "common/raft/membership.h"
 #include "common/rpc/own_address.h"
@@ -25,6 +24,7 @@
 #include "node/addresses.h"
 #include "node/disk_entries.h"
 #include "node/enrollment.h"
+#include "node/former_member.h"
 #include "node/join.h"
 #include "node/metadata_format.h"
 #include "node/recovery.h"
@@ -97,10 +97,17 @@ absl::StatusOr<std::unique_ptr<Store>> Store::Start(FileSystem& fs, const StoreO
   auto store = std::unique_ptr<Store>(new Store());
   RETURN_IF_ERROR(store->OpenDisks(fs, options, survey));
   store->keeper_ = std::make_unique<DiskKeeper>(fs, survey, *store->mirror_);
-  const absl::Status started = store->StartMetadata(options, on_failure);
-  RETURN_IF_ERROR(absl::IsDataLoss(started) ? mirror::WithRemedy(started) : started);
+  RETURN_IF_ERROR(store->repair_->Start(*store->mirror_));
+  const absl::Status started = store->StartMetadata(
+      options, [repair = store->repair_.get(), on_failure](const absl::Status& status) {
+        repair->OnLogFailure(status);
+        on_failure(status);
+      });
+  RETURN_IF_ERROR(
+      store->repair_->OnStartFailure(store->shardctl_ == nullptr ? "shardctl" : "master", started));
   RETURN_IF_ERROR(
       store->NoteFailure(store->StartServing(options, ReplicasAtFirst(survey.disks.size()))));
+  store->repair_->OnServing();
   if (!store->formatted_as_spare_) {
     const std::vector<std::string> notes = NotesOn(survey, store->replicas_);
     store->notes_.insert(store->notes_.end(), notes.begin(), notes.end());
@@ -119,6 +126,12 @@ absl::Status Store::OpenDisks(FileSystem& fs, const StoreOptions& options, const
   RETURN_IF_ERROR(trust_->AskWhetherRevoked());
   if (!options.recover.empty()) RETURN_IF_ERROR(CheckRecoveryConfirmed(options.recover, survey));
 
+  if (!survey.first_disk.empty() && !stored.has_certificate() && options.controllers.empty()) {
+    RETURN_IF_ERROR(CheckNotFormerMember(usable, options.address));
+  }
+  repair_ = std::make_unique<MetadataRepair>(fs, usable, trust_->store(), options.controllers);
+  RETURN_IF_ERROR(repair_->ResetIfRequested());
+
   // A join that kept the chunks of a removed node has new credentials and no metadata.
   std::string home = survey.first_disk;
   if (home.empty() && stored.formats_pending && absl::c_none_of(usable, HasMetadata)) {
@@ -131,7 +144,9 @@ absl::Status Store::OpenDisks(FileSystem& fs, const StoreOptions& options, const
   }
   formatted_as_spare_ = stored.formats_pending;
   if (formatted_as_spare_) notes_.push_back(absl::StrCat("joined the cluster as ", stored.name));
-  ASSIGN_OR_RETURN(mirror_, OpenMirror(fs, survey));
+  auto opened = OpenMirror(fs, survey);
+  RETURN_IF_ERROR(repair_->OnStartFailure(nullptr, opened.status()));
+  mirror_ = *std::move(opened);
   if (!home.empty()) {  // cheaper before the logs allocate their segments
     const uint32_t at_first = ReplicasAtFirst(survey.disks.size());
     mirror_->Maintain(
@@ -210,6 +225,13 @@ Store::~Store() {
     return;
   }
   if (client_ != nullptr) client_->controller().Shutdown();
+  repair_->Stop();
+  std::unique_ptr<PeerMonitor> monitor;
+  {
+    absl::MutexLock lock(&monitor_mu_);
+    monitor.swap(monitor_);
+  }
+  monitor.reset();
   node_keeper_.reset();
   trust_->Stop();
   keeper_->StopMaintenance();
@@ -277,10 +299,12 @@ absl::Status Store::StartMetadata(const StoreOptions& options, const OnFailure& 
   shardctl.security = &trust_->store();
   master::Options master;
   master.folder = JoinPath(mirror_->root(), "master");
-  master.node_storage = [this] { return keeper_->Describe(); };
+  master.node_storage = [this] { return DescribeStorage(); };
   master.cache_bytes = options.cache_bytes;
   master.repair_table = [this](const std::string& path, const store::TableFile& table) {
-    return mirror_->RepairTable(path, table);
+    absl::Status repaired = mirror_->RepairTable(path, table);
+    if (absl::IsDataLoss(repaired)) repair_->OnDamagedTable();
+    return repaired;
   };
   RETURN_IF_ERROR(ChooseAddress(options.address, shardctl, master));
   const bool local_only = IsLoopbackAddress(address_) || !options.standing_secret.empty();
@@ -314,7 +338,24 @@ absl::Status Store::StartMetadata(const StoreOptions& options, const OnFailure& 
                  .on_locked_out = on_failure});
   master.shardctl = controllers_;
   ASSIGN_OR_RETURN(master_, master::Server::Start(fs, master, on_failure));
+  PeerMonitor::Options peers{
+      .disks = {}, .controllers = controllers_, .given = options.controllers};
+  for (const mirror::DiskState& disk : mirror_->states()) peers.disks.push_back(disk.path);
+  absl::MutexLock lock(&monitor_mu_);
+  monitor_ = std::make_unique<PeerMonitor>(std::move(peers), trust_->store(), *shardctl_, *master_);
   return absl::OkStatus();
+}
+
+NodeStorage Store::DescribeStorage() {
+  NodeStorage storage = keeper_->Describe();
+  for (NodeDisk& disk : storage.disks) {
+    if (disk.metadata == NodeDisk::Metadata::kCurrent && repair_->damaged()) {
+      disk.metadata = NodeDisk::Metadata::kSyncing;
+    }
+  }
+  absl::MutexLock lock(&monitor_mu_);
+  if (monitor_ != nullptr) storage.unreachable = monitor_->unreachable();
+  return storage;
 }
 
 absl::Status Store::Connect() {

@@ -15,7 +15,9 @@
 #include "common/env/file_system.h"
 #include "common/types/erasure_profile.h"
 #include "node/disk_keeper.h"
+#include "node/metadata_repair.h"
 #include "node/node_keeper.h"
+#include "node/peer_monitor.h"
 #include "services/chunkserver/server.h"
 #include "services/master/server.h"
 #include "services/shardctl/server.h"
@@ -98,6 +100,7 @@ class Store {
   absl::Status StartMetadata(const StoreOptions& options, const OnFailure& on_failure);
   // Client, chunk servers and background work.
   absl::Status StartServing(const StoreOptions& options, uint32_t replicas_at_first);
+  NodeStorage DescribeStorage();
   absl::Status Connect();
   absl::Status AwaitMajority();
   absl::Status ApplySettings(const StoreOptions& options, uint32_t replicas_at_first);
@@ -114,11 +117,14 @@ class Store {
   bool formatted_as_spare_ = false;  // this start completes a join
   std::unique_ptr<TrustAgent> trust_;
   std::unique_ptr<mirror::Mirror> mirror_;
+  std::unique_ptr<MetadataRepair> repair_;
   std::unique_ptr<DiskKeeper> keeper_;
   std::unique_ptr<shardctl::Server> shardctl_;
   std::unique_ptr<master::Server> master_;
   std::unique_ptr<client::Client> client_;
   std::unique_ptr<NodeKeeper> node_keeper_;
+  absl::Mutex monitor_mu_;
+  std::unique_ptr<PeerMonitor> monitor_ ABSL_GUARDED_BY(monitor_mu_);
 };
 
 }  // namespace ballast::standalone

@@ -31,6 +31,13 @@ absl::StatusOr<bool> Supervisor::Step(const std::string& own_address) {
   ASSIGN_OR_RETURN(const auto current, controller.Query(v1::QueryRequest(), kSupervisorCallLimit));
   std::vector<std::string> addresses = client::NodeGroupAddresses(current.configuration());
   addresses.insert(addresses.begin(), WithPortOffset(own_address, kMasterPortOffset));
+  // After a change of all addresses, only the nodes' entries lead to the masters.
+  ASSIGN_OR_RETURN(const auto listed, controller.Call<v1::ListNodesResponse>(v1::ListNodesRequest(),
+                                                                             kSupervisorCallLimit));
+  for (const v1::Node& node : listed.nodes()) {
+    if (node.state() != v1::NODE_STATE_ACTIVE) continue;
+    addresses.push_back(WithPortOffset(node.address(), kMasterPortOffset));
+  }
   ASSIGN_OR_RETURN(const auto masters, masters_.Members(addresses));
   // Fails while the configuration has only a previous address, which a change below corrects.
   const auto servers = client_.metadata().AskAnyGroup<v1::ListServersResponse>(

@@ -47,6 +47,11 @@ class Mirror {
   // Paths of file_system() begin with this.
   const std::string& root() const { return files_.root(); }
   std::vector<DiskState> states() const;
+  // What the last verification found wrong with every copy.
+  absl::Status damage() const {
+    absl::MutexLock lock(&mu_);
+    return damage_;
+  }
 
   // Probes the disks, takes back those that work again, and adds and removes copies until the goal
   // is met as far as it can be. To be called periodically: retries back off by the number of calls.

@@ -29,6 +29,6 @@ ballast_library(common_raft_backup SOURCES log_import.cc state_export.cc DEPS co
 if(BALLAST_GRPC)
   ballast_library(common_raft_backup_service SOURCES backup_service.cc DEPS common_raft_backup common_rpc ballast_grpc)
   ballast_library(common_raft_grpc SOURCES grpc_raft_transport.cc member_growth.cc member_log.cc
-    membership_service.cc stored_members.cc
+    membership_service.cc snapshot_replacement.cc stored_members.cc
     DEPS common_raft_driver common_raft_folder common_routing common_rpc ballast_grpc)
 endif()

@@ -48,6 +48,8 @@ class GrpcRaftTransport final : public RaftTransport {
   void Send(NodeId to, std::string envelope) override;
   void SetReceiver(Receiver receiver) override;
   void SetRoutes(const RaftRoutes& routes) override;
+  // Sends to `peer` at this address, until its messages or the routes name another.
+  void Introduce(NodeId peer, const std::string& address) { announced_[peer] = address; }
 
  private:
   class Link;

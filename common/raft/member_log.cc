@@ -4,6 +4,8 @@
 #include <memory>
 
 #include "absl/synchronization/notification.h"
+#include "common/rpc/grpc_server.h"
+#include "common/rpc/health_check.h"
 
 namespace ballast {
 namespace {
@@ -25,6 +27,11 @@ void LookAgain(Executor& executor, RaftLog& log, absl::Duration patience,
 }
 
 }  // namespace
+
+bool HasRoomAt(const std::string& address) {
+  const absl::StatusOr<bool> has_room = AskHealth(address, kRoomHealth, absl::Seconds(1));
+  return has_room.value_or(absl::IsNotFound(has_room.status()));  // it has never been full
+}
 
 void HandOver(Executor& executor, RaftLog& log, absl::Duration patience) {
   const auto done = std::make_shared<absl::Notification>();

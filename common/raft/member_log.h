@@ -52,6 +52,9 @@ inline GrpcRaftTransportOptions TransportOptionsOf(const MemberIdentity& identit
   return options;
 }
 
+// For RaftLogOptions::has_room_at. Blocks for up to a second.
+bool HasRoomAt(const std::string& address);
+
 // Before a planned stop: returns when another voter leads, or after `patience` if none can; immediately
 // if there is no other voter. Not on the log's executor.
 void HandOver(Executor& executor, RaftLog& log, absl::Duration patience);

@@ -74,6 +74,45 @@ grpc::ServerUnaryReactor* MembershipService::ChangeMembers(grpc::CallbackServerC
       });
 }
 
+grpc::ServerUnaryReactor* MembershipService::ReadSnapshot(grpc::CallbackServerContext* context,
+                                                          const v1::ReadSnapshotRequest* request,
+                                                          v1::ReadSnapshotResponse* response) {
+  return rpcs_.Start(
+      context, absl::OkStatus(), rpcs_.NotServing(), [this, request, response](UnaryAnswer call) {
+        if (log_ == nullptr || request->index() != 0) {
+          ReadPage(*request, response, std::move(call));
+          return;
+        }
+        // If that fails, the previous snapshot may do.
+        log_->TakeSnapshot(
+            [this, request, response, call = std::move(call)](const absl::Status&) mutable {
+              ReadPage(*request, response, std::move(call));
+            });
+      });
+}
+
+void MembershipService::ReadPage(const v1::ReadSnapshotRequest& request,
+                                 v1::ReadSnapshotResponse* response, UnaryAnswer call) {
+  if (log_ == nullptr) {
+    call.Finish(rpcs_.NotServing());
+    return;
+  }
+  log_->ReadSnapshot({.request = 0,
+                      .snapshot = {.index = request.index(), .term = request.term()},
+                      .name = request.name(),
+                      .offset = request.offset()},
+                     [response, call = std::move(call)](
+                         SnapshotId id, absl::StatusOr<SnapshotStore::Page> page) mutable {
+                       if (page.ok()) {
+                         response->set_index(id.index);
+                         response->set_term(id.term);
+                         response->set_file_bytes(page->file_bytes);
+                         response->set_data(std::move(page->data));
+                       }
+                       call.Finish(page.status());
+                     });
+}
+
 void MembershipService::Change(const v1::ChangeMembersRequest& request,
                                v1::ChangeMembersResponse* response, UnaryAnswer call) {
   log_->ChangeMembers(request, [this, response, call = std::move(call)](

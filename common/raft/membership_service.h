@@ -37,8 +37,13 @@ class MembershipService final : public v1::Membership::CallbackService {
   grpc::ServerUnaryReactor* ChangeMembers(grpc::CallbackServerContext* context,
                                           const v1::ChangeMembersRequest* request,
                                           v1::ChangeMembersResponse* response) override;
+  grpc::ServerUnaryReactor* ReadSnapshot(grpc::CallbackServerContext* context,
+                                         const v1::ReadSnapshotRequest* request,
+                                         v1::ReadSnapshotResponse* response) override;
 
  private:
+  void ReadPage(const v1::ReadSnapshotRequest& request, v1::ReadSnapshotResponse* response,
+                UnaryAnswer call);
   void Refresh();
   void Change(const v1::ChangeMembersRequest& request, v1::ChangeMembersResponse* response,
               UnaryAnswer call);

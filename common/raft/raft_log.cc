@@ -77,7 +77,7 @@ void RaftLog::Propose(std::string command, ProposeCallback done) {
   } else if (!LeadsReady()) {
     refused = NotLeader();
   } else if (stalled_) {
-    refused = room_.growth;
+    refused = room().growth;
   } else if (queued_.size() + waiting_.size() >= options_.proposals_max ||
              client_bytes_ + command.size() > options_.proposal_bytes_max) {
     refused = Overloaded();

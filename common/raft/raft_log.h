@@ -84,6 +84,9 @@ struct RaftLogOptions {
   std::function<void(const absl::Status&)> on_failure;
   // Called on the executor when growth is refused for want of room (false), and when no longer.
   std::function<void(bool)> on_room;
+  // Whether the member at an address has disk space; may block. A leader without any hands over to
+  // such a voter. Null: it stays the leader.
+  std::function<bool(const std::string&)> has_room_at;
 
   // The highest feature level that the machine can apply; 0: it does not report any. A higher level
   // or an unknown command in the log is a failure (on_failure).
@@ -146,10 +149,14 @@ class RaftLog final : public ReplicatedLog {
   void Propose(std::string command, ProposeCallback done) override;
   void ReadBarrier(ReadCallback done) override;
   State state() const override;
-  Room room() const override { return room_; }
+  Room room() const override;
   void SetRoleObserver(RoleObserver observer) override;
   // Also UNAVAILABLE if the log failed, ABORTED if a leader's snapshot came in between.
   void TakeSnapshot(absl::AnyInvocable<void(absl::Status)> done) override;
+
+  // A page of a snapshot, which is then kept for a while. Index 0 means the newest.
+  using PageCallback = absl::AnyInvocable<void(SnapshotId, absl::StatusOr<SnapshotStore::Page>)>;
+  void ReadSnapshot(FetchRequest request, PageCallback done);
 
   // Asks another voter, the best one if none is named, to take over, for planned stops. Nothing
   // happens if this node does not lead, or one is waited for already. Proposals wait until a voter has the
@@ -429,6 +436,7 @@ class RaftLog final : public ReplicatedLog {
   void CheckRoom();
   void SawRoom(const DiskRoom& room);
   void TellRoom(bool has_room);
+  void HandOverIfFull();
   bool Compacting() const;
   // Nothing could be written, so nothing is lost: `again` tries it once more after a while.
   void WaitForRoom(const absl::Status& status, absl::AnyInvocable<void()> again);
@@ -546,8 +554,10 @@ class RaftLog final : public ReplicatedLog {
   uint64_t bytes_since_check_ = 0;  // applied
   bool stalled_ = false;            // a write waits for room
   bool told_room_ = true;
-  uint64_t trim_write_ = 0;  // batch with the newest TRIM record, while it is not written
-  int removing_ = 0;         // removals of old snapshots that are under way
+  bool seeking_room_ = false;
+  bool others_full_ = false;  // no other voter had space at the last look
+  uint64_t trim_write_ = 0;   // batch with the newest TRIM record, while it is not written
+  int removing_ = 0;          // removals of old snapshots that are under way
 };
 
 template <typename Result>

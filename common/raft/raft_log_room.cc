@@ -100,6 +100,42 @@ void RaftLog::SawRoom(const DiskRoom& room) {
     TellRoom(growth_.verdict() != GrowthRule::Verdict::kRefused);
   }
   MaybeSnapshot();
+  HandOverIfFull();
+}
+
+// While another voter may take over, clients wait instead of failing.
+ReplicatedLog::Room RaftLog::room() const {
+  Room room = room_;
+  if (!told_room_ && options_.has_room_at && Leads() && !IsLone() && !others_full_) {
+    room.growth = NotReadyError("the leader's disk is full; another member takes over",
+                                absl::Milliseconds(kProposeAgainAfterMs));
+  }
+  return room;
+}
+
+void RaftLog::HandOverIfFull() {
+  if (told_room_ || !options_.has_room_at || !Leads() || IsLone()) {
+    others_full_ = false;
+    return;
+  }
+  // A new leader does not know yet who responds.
+  if (NowMs() - elected_ms_ < ElectionMs() || std::exchange(seeking_room_, true)) return;
+  std::map<NodeId, std::string> voters = members().VoterAddresses();
+  std::erase_if(voters, [this, progress = Progress()](const auto& voter) {
+    return voter.first == options_.self || !progress.responding.contains(voter.first);
+  });
+  OnSnapshots<NodeId>(
+      [voters, has_room_at = options_.has_room_at](RaftDisk&) {
+        for (const auto& [node, address] : voters) {
+          if (has_room_at(address)) return node;
+        }
+        return NodeId();
+      },
+      [this](NodeId successor) {
+        seeking_room_ = false;
+        others_full_ = successor == NodeId();
+        if (!others_full_) TransferLeadership(successor);
+      });
 }
 
 void RaftLog::TellRoom(bool has_room) {

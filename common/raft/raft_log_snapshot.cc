@@ -319,28 +319,35 @@ void RaftLog::RemoveFiles(absl::AnyInvocable<absl::Status(RaftDisk&)> remove) {
   });
 }
 
-void RaftLog::OnFetchRequest(NodeId from, const FetchRequest& request) {
-  if (fetches_served_ >= kFetchesServedMax) {
-    return;
-  }
-  ++fetches_served_;
+void RaftLog::ReadSnapshot(FetchRequest request, PageCallback done) {
+  if (request.snapshot.index == 0) request.snapshot = snapshot_;
   leases_[request.snapshot] = clock_.SteadyNow() + options_.fetch_lease;
   OnSnapshots<absl::StatusOr<SnapshotStore::Page>>(
       [request, bytes = options_.fetch_page_bytes](RaftDisk& disk) {
         return disk.snapshots.ReadPage(request.snapshot, request.name, request.offset, bytes);
       },
-      [this, from, request](absl::StatusOr<SnapshotStore::Page> read) {
-        --fetches_served_;
-        FetchPage page{.request = request.request, .gone = true, .file_bytes = 0, .data = {}};
-        if (read.ok()) {
-          page.gone = false;
-          page.file_bytes = read->file_bytes;
-          page.data = std::move(read->data);
-        } else {
-          leases_.erase(request.snapshot);
-        }
-        Send(from, RaftMessage::Of(std::move(page)));
+      [this, id = request.snapshot,
+       done = std::move(done)](absl::StatusOr<SnapshotStore::Page> read) mutable {
+        if (!read.ok()) leases_.erase(id);
+        done(id, std::move(read));
       });
+}
+
+void RaftLog::OnFetchRequest(NodeId from, const FetchRequest& request) {
+  if (fetches_served_ >= kFetchesServedMax) {
+    return;
+  }
+  ++fetches_served_;
+  ReadSnapshot(request, [this, from, number = request.request](
+                            SnapshotId, absl::StatusOr<SnapshotStore::Page> read) {
+    --fetches_served_;
+    FetchPage page{.request = number, .gone = !read.ok(), .file_bytes = 0, .data = {}};
+    if (read.ok()) {
+      page.file_bytes = read->file_bytes;
+      page.data = std::move(read->data);
+    }
+    Send(from, RaftMessage::Of(std::move(page)));
+  });
 }
 
 }  // namespace ballast

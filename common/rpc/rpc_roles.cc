@@ -95,6 +95,7 @@ constexpr MethodRule kRules[] = {
     {"/ballast.v1.Master/FreeDoomed", kAdministrators},
     {"/ballast.v1.Master/PurgeQuarantined", kAdministrators},
 
+    {"/ballast.v1.Membership/ReadSnapshot", kNodes},
     {"/ballast.v1.Membership/GetMembers", kOperations},
     {"/ballast.v1.Membership/ChangeMembers", kOperations},
 

@@ -203,6 +203,10 @@ const std::string& Server::address() const { return state_->port_->address(); }
 const MemberIdentity& Server::identity() const { return state_->identity(); }
 v1::GetMembersResponse Server::members() const { return state_->membership_.members(); }
 
+void Server::Introduce(NodeId member, const std::string& address) {
+  RunAndWait(*state_->executor_, [&] { state_->transport_->Introduce(member, address); });
+}
+
 std::shared_ptr<DirectCall> Server::StartDirectCall(const std::string& address,
                                                     const MethodCall& call) {
   return state_->membership_.IsOwnAddress(address)
@@ -245,6 +249,7 @@ absl::Status Server::State::OpenLog(const Options& own,
   options.on_failure = std::move(on_failure);
   options.snapshot_log_bytes = kCheckpointLogBytes;
   options.repair_table = own.repair_table;
+  options.has_room_at = HasRoomAt;
   options.on_room = [this](bool has_room) { port_->SetHasRoom(has_room); };
   ASSIGN_OR_RETURN(log_, RaftLog::Open(std::move(options), RealClock(), *executor_, *disk_,
                                        *snapshots_, fs_, *transport_, machine_));

@@ -57,6 +57,8 @@ class Server {
   const MemberIdentity& identity() const;
   // As GetMembers would respond, from memory. The progress is up to an election timeout old.
   v1::GetMembersResponse members() const;
+  // Tells the log where a member is now, for a group that cannot commit a change of address.
+  void Introduce(NodeId member, const std::string& address);
 
   // For clients in this process (ClientOptions::direct_call): a call without gRPC, if it is to this master and one that
   // can be made so; else null. The calls must have ended before the server does.

@@ -155,7 +155,10 @@ grpc::ServerUnaryReactor* ClusterService::Enroll(grpc::CallbackServerContext* co
                                  .new_principal_id = MakeUuid(),
                                  .node_id_min = FirstUnusedNodeId(),
                                  .now_ms = now_ms}));
-    if (request->check_only()) return absl::OkStatus();
+    if (request->check_only()) {
+      return request->probe_ports() == 0 ? absl::OkStatus()
+                                         : probes_.Poll(request->address(), request->probe_ports());
+    }
     ASSIGN_OR_RETURN(*response->mutable_certificates(),
                      Certify(record, *FindPrincipal(record, node->principal_id()), 0, now_ms));
     *response->mutable_node() = ToWire(*node);

@@ -11,6 +11,7 @@
 #include "services/shardctl/core/cluster_rules.h"
 #include "services/shardctl/core/config_machine.h"
 #include "services/shardctl/log_calls.h"
+#include "services/shardctl/port_probe.h"
 
 namespace ballast::shardctl {
 
@@ -84,6 +85,7 @@ class ClusterService final : public v1::Cluster::CallbackService {
   const ConfigMachine& machine_;
   security::SecurityStore* const security_;
   const std::function<v1::GetMembersResponse()> members_;
+  JoinProbes probes_;
 };
 
 }  // namespace ballast::shardctl

@@ -154,12 +154,17 @@ const std::string& Server::address() const { return state_->port_->address(); }
 const MemberIdentity& Server::identity() const { return state_->identity(); }
 v1::GetMembersResponse Server::members() const { return state_->membership_.members(); }
 
+void Server::Introduce(NodeId member, const std::string& address) {
+  RunAndWait(*state_->executor_, [&] { state_->transport_->Introduce(member, address); });
+}
+
 absl::Status Server::State::OpenLog(FileSystem& fs, const Options& own,
                                     std::function<void(const absl::Status&)> on_failure) {
   RaftLogOptions options = LogOptionsOf(identity(), folder_->log_folder());
   SetElectionTimeout(options, own.election_timeout);
   options.advertise = own.advertise;
   options.on_failure = std::move(on_failure);
+  options.has_room_at = HasRoomAt;
   options.on_room = [this](bool has_room) { port_->SetHasRoom(has_room); };
   ASSIGN_OR_RETURN(log_, RaftLog::Open(std::move(options), RealClock(), *executor_, *disk_,
                                        *snapshots_, fs, *transport_, watched_));

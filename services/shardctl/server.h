@@ -51,6 +51,8 @@ class Server {
   const MemberIdentity& identity() const;
   // As GetMembers would respond, from memory. The progress is up to an election timeout old.
   v1::GetMembersResponse members() const;
+  // Tells the log where a member is now, for a group that cannot commit a change of address.
+  void Introduce(NodeId member, const std::string& address);
 
  private:
   struct State;  // keeps gRPC and the services out of this header, which many include

@@ -141,6 +141,13 @@ class Machine:
     def set_link(self, up: bool) -> None:
         network().set_link(self.host, up)
 
+    def move_to(self, host: str) -> None:
+        """Gives the machine another IP address. `host` stays the name of its namespace."""
+        run("ip", "-n", self.host, "addr", "flush", "dev", "eth0")
+        run("ip", "-n", self.host, "addr", "add", f"{host}/24", "dev", "eth0")
+        run("ip", "-n", self.host, "route", "replace", "default", "via", Network.CLIENTS)
+        self.address, self.url = f"{host}:7400", f"http://{host}:9000"
+
     def invite(self, *flags: Word) -> str:
         """A token, taken from the line that `ballast invite` prints."""
         line = self.output("ballast", "invite", *flags)

@@ -16,9 +16,14 @@ constexpr uint64_t kDatabaseImageFormat = 1;
 constexpr size_t kRecordCacheBytes = MiB(2);
 constexpr size_t kCacheEntryBytes = 96;
 
+void (*unreadable_handler)(const absl::Status&) = nullptr;
+
 }  // namespace
 
+void SetUnreadableHandler(void (*handler)(const absl::Status&)) { unreadable_handler = handler; }
+
 void CheckReadable(const absl::Status& status) {
+  if (absl::IsDataLoss(status) && unreadable_handler != nullptr) unreadable_handler(status);
   CHECK(status.ok()) << " " << status.message() << "; see docs/operations/scale.md, 'Damage'";
 }
 

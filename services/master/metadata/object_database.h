@@ -28,6 +28,9 @@ using Prefetch = absl::AnyInvocable<absl::Status()>;
 
 // Ends the process unless `status` is OK: a member that cannot read its state cannot apply a command.
 void CheckReadable(const absl::Status& status);
+// `handler` runs before that for DATA_LOSS, on the same thread, and need not return. Set it before
+// any master starts.
+void SetUnreadableHandler(void (*handler)(const absl::Status&));
 
 // What a checkpoint records of a shard's table.
 struct StoredTable {

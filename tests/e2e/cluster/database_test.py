@@ -39,7 +39,7 @@ class DatabaseTest(MachinesCase):
         for machine in machines:
             self.assertGreater(sum(table.stat().st_size for table in tables(machine)), 10_000_000, machine)
 
-    def test_2_two_damaged_members_hand_over_to_the_third(self):
+    def test_2_two_damaged_members_serve_through_the_third_and_are_repaired(self):
         machines = self.named("abc")
         leader = self.machines[machines[0].leader()]
         damaged = [leader, machines[(machines.index(leader) + 1) % 3]]
@@ -50,8 +50,10 @@ class DatabaseTest(MachinesCase):
                         file.seek(offset)
                         file.write(b"damaged")
         self.assert_values(leader, "out")
-        self.assertIn("master.database_damaged", leader.log())
-        self.assertNotIn(leader.leader(), [machine.name for machine in damaged])
+        self.wait_for("the leader is repaired", leader.log, lambda log: "ballastd.metadata_repaired" in log)
+        self.wait_for("it responds again", lambda: leader.run("ballast", "status").returncode == 0)
+        self.wait_for_voters(machines)
+        self.assert_values(leader, "again")
         for machine in machines:
             self.assertIsNone(machine.processes["ballastd"].poll(), machine)
 

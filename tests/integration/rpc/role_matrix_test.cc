@@ -54,6 +54,7 @@ const std::string kNodeAndAdministrator = kClient + R"(
 const std::string kNode = kNodeAndAdministrator + R"(
   ChunkServerControl: HeartbeatStream SendHeartbeat FindStripe
   Cluster: RenewCertificate
+  Membership: ReadSnapshot
   Migration: FetchCommands FetchShard ReleaseShard
   NodeGroups: EnterGroup SetGroupShards
   RaftTransport: Exchange

@@ -1,0 +1,263 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/metadata_repair.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "client/master/group_leader.h"
+#include "common/base/log.h"
+#include "common/base/status_macros.h"
+#include "common/cli/stop_signal.h"
+#include "common/mirror/copy_check.h"
+#include "common/mirror/layout.h"
+#include "common/mirror/tree_copy.h"
+#include "common/raft/snapshot_replacement.h"
+#include "common/rpc/server_call.h"
+#include "node/addresses.h"
+#include "node/disk_entries.h"
+#include "node/metadata_format.h"
+#include "node/restart.h"
+#include "node/start_wait.h"
+#include "services/master/metadata/object_database.h"
+
+namespace ballast::standalone {
+namespace {
+
+constexpr absl::Duration kRepairInterval = absl::Seconds(1);
+constexpr absl::Duration kRepairRetryInterval = absl::Seconds(10);
+constexpr absl::Duration kRepairCallTimeout = absl::Seconds(2);
+
+std::atomic<MetadataRepair*> running_repair{nullptr};
+
+absl::Status RemoveWhole(const std::string& path) {
+  std::error_code error;
+  std::filesystem::remove_all(path, error);
+  if (!error) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat("cannot remove ", path, ": ", error.message()));
+}
+
+[[noreturn]] void RestartToRepair(const absl::Status& damage) {
+  LogError("ballastd.metadata_damaged",
+           {{"error", damage.message()}, {"action", "restarting to take another node's copy"}});
+  RestartProcess();
+}
+
+}  // namespace
+
+MetadataRepair::MetadataRepair(FileSystem& fs, std::vector<std::string> disks,
+                               const security::SecurityStore& security,
+                               std::vector<std::string> controllers)
+    : fs_(fs),
+      disks_(std::move(disks)),
+      security_(security),
+      controllers_(std::move(controllers)) {}
+
+MetadataRepair::~MetadataRepair() { Stop(); }
+
+void MetadataRepair::Stop() {
+  running_repair = nullptr;
+  {
+    absl::MutexLock lock(&mu_);
+    stop_ = true;
+  }
+  executor_.reset();
+}
+
+std::vector<std::string> MetadataRepair::Peers(const std::string& service) const {
+  security::StoredSecurity stored = security_.Get();
+  std::vector<std::string> peers;
+  if (!stored.has_certificate() || stored.node_id == 0 || stored.controllers.size() < 2)
+    return peers;
+  stored.controllers.insert(stored.controllers.end(), controllers_.begin(), controllers_.end());
+  for (const std::string& controller : stored.controllers) {
+    std::string peer = PortBehind(controller, service == "master" ? kMasterPortOffset : 0);
+    if (controller != stored.address && !absl::c_linear_search(peers, peer)) {
+      peers.push_back(std::move(peer));
+    }
+  }
+  return peers;
+}
+
+std::string MetadataRepair::Directory(const std::string& service) const {
+  return JoinPath(mirror_->root(), service);
+}
+
+absl::Status MetadataRepair::CheckOthers(bool caught_up) const {
+  const security::StoredSecurity stored = security_.Get();
+  ChannelPool channels;
+  for (const char* service : mirror::kServices) {
+    std::vector<std::string> addresses = Peers(service);
+    const v1::GetMembersResponse group = client::GroupLeader(channels, stored.cluster_id)
+                                             .Members(addresses)
+                                             .value_or(v1::GetMembersResponse());
+    int margin = 0;
+    bool behind = false;
+    for (const v1::GroupMember& member : group.members()) {
+      const bool own = member.node_id() == stored.node_id;
+      if (member.voter()) margin += member.responds() && !own ? 1 : -1;
+      behind |= own && !member.caught_up();
+    }
+    if (caught_up ? group.members().empty() || behind : margin <= 0) {
+      return absl::UnavailableError(
+          "this node's metadata is damaged, and is replaced once the other voters have a majority "
+          "without it; start them, or if they cannot have one, use --recover on another node");
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status MetadataRepair::SetAside(const std::string& disk) {
+  const std::string aside = JoinPath(disk, kDamagedMetadataName);
+  RETURN_IF_ERROR(mirror::EnsureDirectory(fs_, aside));
+  for (const char* name : {mirror::kRecordName, "shardctl", "master"}) {
+    if (!fs_.Exists(JoinPath(disk, name)).value_or(true)) continue;
+    // What is there already is from before an earlier attempt, and more complete.
+    ASSIGN_OR_RETURN(const bool kept, fs_.Exists(JoinPath(aside, name)));
+    RETURN_IF_ERROR(kept ? RemoveWhole(JoinPath(disk, name))
+                         : fs_.Rename(JoinPath(disk, name), JoinPath(aside, name)));
+  }
+  RETURN_IF_ERROR(fs_.SyncDir(aside));
+  return fs_.SyncDir(disk);
+}
+
+absl::Status MetadataRepair::ResetIfRequested() {
+  const auto requests = [this](const std::string& disk) {
+    return fs_.Exists(JoinPath(disk, kResetRequestName)).value_or(false);
+  };
+  const auto home = absl::c_find_if(disks_, requests);
+  if (home == disks_.end() || Peers("shardctl").empty()) return absl::OkStatus();
+  security::StoredSecurity stored = security_.Get();
+  RETURN_IF_ERROR(RetryFor(absl::InfiniteDuration(), [&] {
+    RETURN_IF_ERROR(CheckOthers(/*caught_up=*/false));
+    for (const std::string& peer : Peers("shardctl")) {
+      const auto cluster = CallServer<v1::GetClusterResponse>(
+          *MakeChannel(peer), stored.cluster_id, v1::GetClusterRequest(), kRepairCallTimeout);
+      if (!cluster.ok() || cluster->cluster_id() != stored.cluster_id) continue;
+      stored.shard_count = cluster->shard_count();
+      return absl::OkStatus();
+    }
+    return absl::UnavailableError("no other node responds");
+  }));
+  for (const std::string& disk : disks_) {
+    if (IsExistingDisk(disk)) RETURN_IF_ERROR(SetAside(disk));
+  }
+  RETURN_IF_ERROR(FormatMetadata(fs_, *home, stored.address, stored));
+  for (const std::string& disk : disks_) {
+    if (!requests(disk)) continue;
+    RETURN_IF_ERROR(fs_.Remove(JoinPath(disk, kResetRequestName)));
+    RETURN_IF_ERROR(fs_.SyncDir(JoinPath(disk, kDamagedMetadataName)));
+  }
+  was_reset_ = true;
+  LogWarning("ballastd.metadata_reset", {{"action", "taking the leaders' copy"}});
+  return absl::OkStatus();
+}
+
+absl::Status MetadataRepair::ReplaceSnapshot(const std::string& service) {
+  FileSystem& fs = mirror_->file_system();
+  const std::string directory = Directory(service);
+  absl::Status status = InstallDownloadedSnapshot(fs, directory);
+  if (!status.ok()) {
+    if (!RequiresNewSnapshot(fs, directory) || Peers(service).empty()) return absl::OkStatus();
+    status = RetryFor(absl::InfiniteDuration(), [&] {
+      RETURN_IF_ERROR(DownloadSnapshot(fs, directory, Peers(service), stop_));
+      return InstallDownloadedSnapshot(fs, directory);
+    });
+  }
+  replaced_.push_back(service);
+  if (status.ok()) LogWarning("ballastd.metadata_repaired", {{"service", service}});
+  return status;
+}
+
+absl::Status MetadataRepair::Start(mirror::Mirror& mirror) {
+  mirror_ = &mirror;
+  for (const char* service : mirror::kServices) {
+    RETURN_IF_ERROR(OnStartFailure(service, ReplaceSnapshot(service)));
+  }
+  keeps_old_files_ = absl::c_any_of(disks_, [this](const std::string& disk) {
+    return fs_.Exists(JoinPath(disk, kDamagedMetadataName)).value_or(false);
+  });
+  running_repair = this;
+  master::SetUnreadableHandler(OnUnreadable);
+  executor_ = MakeThreadExecutor("metadata-repair");
+  executor_->RunAfter(kRepairInterval, [this] { Tick(); });
+  return absl::OkStatus();
+}
+
+absl::Status MetadataRepair::OnStartFailure(const char* service, const absl::Status& status) {
+  // Only an outdated copy is left; a store that is alone would have to restore a backup over it.
+  const bool outdated = absl::StrContains(status.message(), "'ballast restore --force'");
+  if (!absl::IsDataLoss(status) && !outdated) return status;
+  if (Peers("shardctl").empty()) return service == nullptr ? status : mirror::WithRemedy(status);
+  // Without the advice for a store that is alone.
+  const absl::string_view text = status.message();
+  absl::Status damage = absl::DataLossError(
+      text.substr(0, std::min(text.find("; add a disk with"), text.find(". Mount and specify"))));
+  if (was_reset_) return damage;
+  if (service != nullptr && !absl::c_linear_search(replaced_, service) &&
+      CheckLogIntact(mirror_->file_system(), Directory(service)).ok()) {
+    RETURN_IF_ERROR(RequireNewSnapshot(mirror_->file_system(), Directory(service)));
+    RestartToRepair(damage);
+  }
+  for (const std::string& disk : disks_) {
+    if (IsExistingDisk(disk) &&
+        mirror::EnsureDirectory(fs_, JoinPath(disk, kDamagedMetadataName)).ok() &&
+        WriteFileAtomically(fs_, JoinPath(disk, kResetRequestName), "").ok()) {
+      RestartToRepair(damage);
+    }
+  }
+  return damage;
+}
+
+void MetadataRepair::OnUnreadable(const absl::Status& status) {
+  MetadataRepair* const self = running_repair;
+  if (self != nullptr && !self->Peers("master").empty() &&
+      RequireNewSnapshot(self->mirror_->file_system(), self->Directory("master")).ok()) {
+    RestartToRepair(status);
+  }
+}
+
+void MetadataRepair::OnLogFailure(const absl::Status& status) {
+  if (stop_ || !absl::IsDataLoss(status)) return;
+  for (const char* service : mirror::kServices) {
+    if (AwaitsAdmission(mirror_->file_system(), Directory(service))) RestartToRepair(status);
+  }
+}
+
+// The node goes on serving what it can until a restart is sure to help.
+absl::Status MetadataRepair::Repair() {
+  const absl::Status found = mirror_->damage();
+  if ((!table_damaged_ && found.ok()) || Peers("master").empty()) return absl::OkStatus();
+  if (!table_damaged_ && !absl::StrContains(found.message(), "/log/snapshot")) {
+    RETURN_IF_ERROR(CheckOthers(/*caught_up=*/false));
+  } else {
+    const bool controller = !table_damaged_ && absl::StrContains(found.message(), "/shardctl/log/");
+    const char* const service = controller ? "shardctl" : "master";
+    RETURN_IF_ERROR(
+        DownloadSnapshot(mirror_->file_system(), Directory(service), Peers(service), stop_));
+  }
+  LogError("ballastd.metadata_damaged", {{"action", "restarting to take another node's copy"}});
+  if (stop_.exchange(true)) return absl::OkStatus();
+  if (!serving_) RestartProcess();
+  RequestStop(kRestartExitCode);
+  return absl::OkStatus();
+}
+
+void MetadataRepair::Tick() {
+  absl::Status status = Repair();
+  if (keeps_old_files_ && CheckOthers(/*caught_up=*/true).ok()) {
+    keeps_old_files_ = false;
+    for (const std::string& disk : disks_) {
+      status.Update(RemoveWhole(JoinPath(disk, kDamagedMetadataName)));
+    }
+  }
+  if (!status.ok()) LogWarning("ballastd.metadata_not_repaired", {{"error", status.message()}});
+  absl::MutexLock lock(&mu_);
+  if (stop_) return;
+  executor_->RunAfter(status.ok() ? kRepairInterval : kRepairRetryInterval, [this] { Tick(); });
+}
+
+}  // namespace ballast::standalone

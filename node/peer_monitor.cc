@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/peer_monitor.h"
+
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "common/env/clock.h"
+#include "common/rpc/server_call.h"
+#include "node/addresses.h"
+#include "node/former_member.h"
+#include "protos/cluster_service.pb.h"
+#include "services/shardctl/port_probe.h"
+
+namespace ballast::standalone {
+namespace {
+
+constexpr absl::Duration kMonitorInterval = absl::Milliseconds(200);
+constexpr absl::Duration kPortTestInterval = absl::Seconds(5);
+constexpr absl::Duration kMonitorTimeout = absl::Seconds(2);
+
+ShardctlClientOptions MonitorClientOptions(const std::vector<std::string>& controllers,
+                                           const std::string& cluster_id) {
+  ShardctlClientOptions options;
+  options.addresses = controllers;
+  options.cluster_id = cluster_id;
+  options.total_timeout = kMonitorTimeout;
+  return options;
+}
+
+}  // namespace
+
+PeerMonitor::PeerMonitor(Options options, const security::SecurityStore& security,
+                         shardctl::Server& controller, master::Server& master)
+    : options_(std::move(options)),
+      security_(security),
+      controller_(controller),
+      master_(master),
+      cluster_(MonitorClientOptions(options_.controllers, controller.identity().cluster_id)),
+      executor_(MakeThreadExecutor("peers")) {
+  executor_->Post([this] { Tick(); });
+}
+
+PeerMonitor::~PeerMonitor() {
+  {
+    absl::MutexLock lock(&mu_);
+    stopping_ = true;
+  }
+  cluster_.Shutdown();
+  executor_.reset();
+  if (security_.Get().locked_out) RememberMembership(options_.disks, false);
+}
+
+std::vector<std::string> PeerMonitor::unreachable() const {
+  absl::MutexLock lock(&mu_);
+  return unreachable_;
+}
+
+void PeerMonitor::Tick() {
+  const bool secured = security_.Get().has_certificate();
+  if (secured) {
+    const bool led = !controller_.members().leader_address().empty();
+    if (!led || master_.members().leader_address().empty()) IntroduceMembers();
+    if (controller_.members().members_size() > 1) RememberMembership(options_.disks, true);
+    if (RealClock().SteadyNow() >= next_test_) {
+      if (led) RefreshPorts();
+      std::vector<std::string> closed = shardctl::FindUnreachable(ports_, kMonitorTimeout);
+      next_test_ = RealClock().SteadyNow() + kPortTestInterval;
+      absl::MutexLock lock(&mu_);
+      unreachable_ = std::move(closed);
+    }
+    std::vector<std::string> missing = unreachable();
+    std::erase_if(missing,
+                  [this](const std::string& port) { return !absl::c_linear_search(nodes_, port); });
+    if (shardctl::FindUnreachable(missing, kMonitorInterval, kMemberCall) != missing) {
+      next_test_ = SteadyTime();
+    }
+  }
+  absl::MutexLock lock(&mu_);
+  if (stopping_) return;
+  executor_->RunAfter(secured ? kMonitorInterval : kMonitorTimeout, [this] { Tick(); });
+}
+
+// The certificate proves that it is a node of this cluster. A wrong id only loses messages, since
+// each names its receiver.
+void PeerMonitor::IntroduceMembers() {
+  const std::vector<std::string> known = security_.Get().controllers;
+  const v1::GetMembersResponse masters = master_.members();
+  for (const std::string& address : options_.given) {
+    const std::string master = PortBehind(address, kMasterPortOffset);
+    const auto is_there = [&](const v1::GroupMember& member) { return member.address() == master; };
+    if (absl::c_linear_search(known, address) && absl::c_any_of(masters.members(), is_there))
+      continue;
+    const auto peer =
+        CallServer<v1::GetMembersResponse>(*MakeChannel(address), controller_.identity().cluster_id,
+                                           v1::GetMembersRequest(), kMonitorTimeout);
+    if (!peer.ok() || peer->node_id() == masters.node_id()) continue;
+    controller_.Introduce(NodeId(peer->node_id()), address);
+    master_.Introduce(NodeId(peer->node_id()), master);
+  }
+}
+
+void PeerMonitor::RefreshPorts() {
+  const auto cluster = cluster_.Call<v1::ListNodesResponse>(v1::ListNodesRequest());
+  if (!cluster.ok()) return;
+  const auto known = cluster_.Watch(v1::WatchRequest());
+  if (!known.ok()) return;
+  nodes_.clear();
+  ports_.clear();
+  for (const v1::Node& node : cluster->nodes()) {
+    if (node.state() != v1::NODE_STATE_ACTIVE ||
+        node.node_id() == controller_.identity().node.value()) {
+      continue;
+    }
+    nodes_.push_back(node.address());
+    ports_.push_back(node.address());
+    ports_.push_back(PortBehind(node.address(), kMasterPortOffset));
+    for (const v1::RegisteredServer& server : known->registry().servers()) {
+      if (server.state() == v1::SERVER_STATE_ACTIVE &&
+          absl::c_linear_search(node.server_ids(), server.server_id()) &&
+          !absl::c_linear_search(ports_, server.address())) {
+        ports_.push_back(server.address());
+      }
+    }
+  }
+  if (nodes_.empty() && controller_.members().members_size() == 1) {
+    RememberMembership(options_.disks, false);
+  }
+}
+
+}  // namespace ballast::standalone

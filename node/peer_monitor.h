@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/synchronization/mutex.h"
+#include "common/env/executor.h"
+#include "common/rpc/shardctl_client.h"
+#include "common/security/security_directory.h"
+#include "services/master/server.h"
+#include "services/shardctl/server.h"
+
+namespace ballast::standalone {
+
+// A node's contact with the others, on a thread of its own. While a group has no leader, it finds
+// out which members are at the addresses that the operator gave. It tests the ports of the other
+// nodes, and calls those that are missing (former_member.h).
+//
+// Thread-safe. The references outlive it.
+class PeerMonitor {
+ public:
+  struct Options {
+    std::vector<std::string> disks;
+    std::vector<std::string> controllers;
+    std::vector<std::string> given;  // by --peers or --join
+  };
+
+  PeerMonitor(Options options, const security::SecurityStore& security,
+              shardctl::Server& controller, master::Server& master);
+  ~PeerMonitor();
+
+  // host:port of other nodes' servers that accepted no connection at the last test.
+  std::vector<std::string> unreachable() const;
+
+ private:
+  void Tick();
+  void IntroduceMembers();
+  void RefreshPorts();
+
+  const Options options_;
+  const security::SecurityStore& security_;
+  shardctl::Server& controller_;
+  master::Server& master_;
+  ShardctlClient cluster_;
+  SteadyTime next_test_;
+  std::vector<std::string> nodes_;  // the addresses of the other active ones
+  std::vector<std::string> ports_;  // of all their servers
+
+  mutable absl::Mutex mu_;
+  std::vector<std::string> unreachable_ ABSL_GUARDED_BY(mu_);
+  bool stopping_ ABSL_GUARDED_BY(mu_) = false;
+  std::unique_ptr<Executor> executor_;
+};
+
+}  // namespace ballast::standalone

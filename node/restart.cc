@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/restart.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+#include <string>
+#include <vector>
+
+namespace ballast::standalone {
+
+void RestartProcess() {
+  std::vector<std::string> words;
+  std::ifstream command_line("/proc/self/cmdline");
+  for (std::string word; std::getline(command_line, word, '\0');) {
+    if (word == "--recover") {
+      std::getline(command_line, word, '\0');
+    } else if (!word.starts_with("--recover=")) {
+      words.push_back(word);
+    }
+  }
+  std::vector<char*> arguments(words.size() + 1);
+  for (size_t i = 0; i < words.size(); ++i) arguments[i] = words[i].data();
+  std::error_code error;
+  for (const auto& entry : std::filesystem::directory_iterator("/proc/self/fd", error)) {
+    const int fd = std::atoi(entry.path().filename().c_str());
+    if (fd > STDERR_FILENO) fcntl(fd, F_SETFD, FD_CLOEXEC);
+  }
+  // By its path, which keeps the name of the process, unless an upgrade has replaced the file.
+  execv(std::filesystem::read_symlink("/proc/self/exe", error).c_str(), arguments.data());
+  execv("/proc/self/exe", arguments.data());
+  _exit(1);
+}
+
+}  // namespace ballast::standalone

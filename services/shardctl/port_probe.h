@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
+#include "common/env/executor.h"
+
+namespace ballast::shardctl {
+
+// Those of `addresses` (host:port) that accept no TCP connection within `timeout`. Tries all at once,
+// and sends `greeting` to the others. Blocks.
+std::vector<std::string> FindUnreachable(const std::vector<std::string>& addresses,
+                                         absl::Duration timeout, const std::string& greeting = "");
+
+// Tests the ports of joining machines on a thread of its own. Thread-safe.
+class JoinProbes {
+ public:
+  // Never blocks: NOT_READY until the test has ended, then its result, once.
+  absl::Status Poll(const std::string& address, uint32_t ports);
+
+ private:
+  absl::Mutex mu_;
+  std::map<std::string, std::optional<absl::Status>> results_ ABSL_GUARDED_BY(mu_);
+  std::unique_ptr<Executor> executor_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace ballast::shardctl

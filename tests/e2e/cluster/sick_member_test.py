@@ -1,0 +1,113 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Three machines, of which one is firewalled, damaged, full, rolled back or emptied; then all of them move."""
+
+import shutil
+
+import machines_case
+from machine_faults import damage_files, fill, unfill
+from machines_case import FOUNDER, MachinesCase, wipe
+from s3_load import BUCKET, s3_client
+
+
+class SickMemberTest(MachinesCase):
+
+    def serve(self, *machines):
+        for machine in machines:
+            machine.wait_serving()
+        self.load.add(*machines)
+        self.load.advance(3)
+
+    def test_1_a_join_names_the_ports_that_the_cluster_cannot_reach(self):
+        a = self.found("a")
+        self.join("b", a)
+        c, token = self.machine("c"), a.invite()
+        if shutil.which("nft"):
+            c.output("nft", "-f", "-", stdin="table ip t { chain in { type filter hook input priority 0; "
+                                             "iifname eth0 tcp dport 7402 reject; }; }")
+            self.assert_one_line(c.run("ballastd", "--join", token, *c.disks), f"cannot connect to {c.host}:7402;")
+            self.assertEqual(set(a.nodes()), {"a", "b"})
+            c.output("nft", "flush", "ruleset")
+        else:
+            print("[  OMITTED ] a firewalled join: nft is not installed")
+        c.launch("--join", token)
+        self.serve(c)
+        self.wait_for_voters(self.named("abc"))
+
+    def test_2_a_damaged_snapshot_is_replaced_while_another_machine_is_down(self):
+        a, b, c = self.named("abc")
+        self.kill(a, b, c)
+        self.assertGreater(damage_files(b, "master/log/snapshot/image-*", 5), 0)
+        self.assertGreater(damage_files(b, "shardctl/log/snapshot/image-*", 5), 0)
+        a.launch()
+        b.launch()
+        self.serve(a, b)
+        self.assertEqual(b.log().count("ballastd.metadata_repaired"), 2)
+        self.assertNotIn("ballastd.metadata_reset", b.log())
+        c.launch()
+        self.serve(c)
+
+    def test_3_a_damaged_log_is_discarded_only_when_the_others_have_a_majority(self):
+        a, b, c = self.named("abc")
+        self.kill(a, b, c)
+        self.assertGreater(damage_files(a, "master/log/wal/*", 20), 0)
+        a.launch()
+        b.launch()
+        self.wait_for("a waits", a.log, lambda log: "once the other voters have a majority" in log)
+        self.assertFalse((a.disks[0] / "damaged-metadata/master").exists())
+        c.launch()
+        self.serve(a, b, c)
+        self.wait_for("the old files are gone", lambda: not (a.disks[0] / "damaged-metadata").exists())
+        self.wait_for_voters([a, b, c])
+        self.assertIn("ballastd.metadata_reset", a.log())
+        self.assertNotIn("restore", a.log())
+
+    def test_4_a_leader_with_full_disks_hands_over(self):
+        full = self.machines[self.machines["a"].leader()]
+        s3 = s3_client(full)
+
+        def leader_after_writes():
+            """A log notices a full disk when its reserve has to grow."""
+            fill(full)
+            for number in range(100):
+                s3.put_object(Bucket=BUCKET, Key=f"inline/{number}", Body=bytes(4000))
+            return full.leader()
+        self.wait_for("another machine leads", leader_after_writes, lambda leader: leader not in (None, full.name))
+        self.assertIn("raft.disk_full", full.log())
+        self.load.advance(5)
+        unfill(full)
+
+    def test_5_an_emptied_machine_starts_no_second_store(self):
+        a, b, c = self.named("abc")
+        self.kill(c)
+        wipe(c)
+        self.assert_one_line(c.run("ballastd", *c.disks, env=FOUNDER), "was a node of a cluster.*--join")
+        self.wait_for("the others miss it", a.nodes, lambda nodes: not nodes["c"]["alive"])
+        shutil.rmtree(c.home / ".local")
+        self.assert_one_line(c.run("ballastd", *c.disks, env=FOUNDER), "is a node of the cluster of 10.77.0.*--join")
+        self.assertEqual(list(c.disks[0].iterdir()), [])
+        c.launch("--join", a.invite())
+        self.serve(c)
+        self.wait_for_voters([a, b, c])
+
+    def test_6_all_addresses_change_while_the_cluster_is_off(self):
+        machines = self.named("abc")
+        self.load.finish()
+        self.kill(*machines)
+        for number, machine in enumerate(machines):
+            machine.move_to(f"10.77.0.{101 + number}")
+        for machine in machines:
+            machine.launch("--peers", ",".join(other.address for other in machines))
+        self.serve(*machines)
+        nodes = self.wait_for_voters(machines)
+        self.assertEqual([nodes[name]["address"] for name in "abc"], [machine.address for machine in machines])
+        self.wait_for_redundancy(machines[0])
+        self.load.finish()
+        self.kill(*machines)
+        for machine in machines[1:]:
+            machine.launch()
+        self.serve(*machines[1:])
+        self.load.verify(machines[1])
+
+
+if __name__ == "__main__":
+    machines_case.main()

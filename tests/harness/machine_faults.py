@@ -1,0 +1,37 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Faults of the disks of a Machine."""
+
+import os
+import shutil
+from pathlib import Path
+
+
+def flip_bit(path: Path, offset: int) -> None:
+    with open(path, "r+b") as file:
+        file.seek(offset)
+        byte = file.read(1)
+        file.seek(offset)
+        file.write(bytes([byte[0] ^ 4]))
+
+
+def damage_files(machine, pattern: str, offset: int) -> int:
+    """Flips one bit in every copy of the matching files, and returns their number."""
+    paths = [path for disk in machine.disks for path in disk.glob(pattern) if path.stat().st_size > offset]
+    for path in paths:
+        flip_bit(path, offset)
+    return len(paths)
+
+
+def fill(machine) -> None:
+    """Takes all free space of its disks. Repeat it to take what the store has released since."""
+    for disk in machine.disks:
+        with open(disk / "filler", "ab") as file:
+            try:
+                os.posix_fallocate(file.fileno(), file.tell(), shutil.disk_usage(disk).free)
+            except OSError:
+                pass  # it is full already, or the store was faster
+
+
+def unfill(machine) -> None:
+    for disk in machine.disks:
+        (disk / "filler").unlink()
