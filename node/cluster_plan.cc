@@ -212,11 +212,6 @@ class MemberPlanner {
 
 }  // namespace
 
-size_t VotersFor(size_t machines) {
-  if (machines >= kVotersPlannedMax) return kVotersPlannedMax;
-  return machines >= 3 ? 3 : 1;
-}
-
 std::optional<v1::ChangeMembersRequest> PlanMemberChange(const GroupView& view) {
   if (view.group.change_in_flight() || !view.group.is_leader()) return std::nullopt;
   std::vector<Seat> seats;

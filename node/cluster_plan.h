@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "client/admin/cluster_nodes.h"
 #include "protos/cluster_service.pb.h"
 #include "protos/master_service.pb.h"
 #include "protos/membership_service.pb.h"
@@ -20,7 +21,7 @@ namespace ballast::standalone {
 inline constexpr uint64_t kReplaceSilentAfterMs = 5 * 60 * 1000;
 
 // 1, 3 or 5.
-size_t VotersFor(size_t machines);
+using client::VotersFor;
 
 struct GroupView {
   const v1::ListNodesResponse& cluster;

@@ -3,6 +3,7 @@ ballast_protos(MESSAGES ballast_protos SERVICES ballast_grpc
     common.proto
     errors.proto
     protection.proto
+    findings.proto
     pool_service.proto
     shardctl_service.proto
     cluster_service.proto

@@ -19,6 +19,12 @@ namespace ballast::client {
 // The group whose masters run in ballastd.
 inline constexpr uint32_t kNodeGroup = 1;
 
+// How many voters each group of a cluster of ballastd should have.
+inline size_t VotersFor(size_t machines) {
+  if (machines >= 5) return 5;
+  return machines >= 3 ? 3 : 1;
+}
+
 inline std::vector<std::string> GroupAddresses(const v1::Configuration& configuration,
                                                uint32_t group_id) {
   std::vector<std::string> addresses;

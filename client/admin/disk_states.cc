@@ -16,6 +16,7 @@ using NodeDiskStatus = v1::NodeStorageStatus::Disk;
 void ApplyLeaderView(const v1::ServerStatus& server, bool draining, DiskState& disk) {
   using Kind = DiskState::Kind;
   disk.device_id = server.device_id();
+  disk.used_pct = server.utilization_pct();
   const bool complains = !server.health().empty() && server.health() != "ok" && !server.loading();
   if (server.liveness() == v1::LIVENESS_DEAD) {
     disk.kind = Kind::kFailed;
@@ -47,13 +48,27 @@ const NodeDiskStatus* FindNodeDisk(const ClusterStatus& status,
 
 }  // namespace
 
-bool IsDiskFull(const v1::ServerStatus& server) {
+std::string StartingText(const std::vector<DiskState>& disks) {
+  size_t count = 0;
+  std::string name;
+  for (const DiskState& disk : disks) {
+    if (disk.kind != DiskState::Kind::kStarting) continue;
+    ++count;
+    name = disk.name;
+  }
+  if (count == 0) return "";
+  return "starting: waiting for " + (count == 1 ? name : std::to_string(count) + " disks");
+}
+
+uint64_t AvailableBytes(const v1::ServerStatus& server) {
   const uint64_t capacity = server.capacity_bytes();
   // Older servers do not report how much of their free space they would use.
-  const uint64_t available = server.has_available_bytes()
-                                 ? server.available_bytes()
-                                 : capacity - std::min(capacity, server.used_bytes());
-  return available < std::min<uint64_t>(kChunkBytesMax, capacity / 10);
+  return server.has_available_bytes() ? server.available_bytes()
+                                      : capacity - std::min(capacity, server.used_bytes());
+}
+
+bool IsDiskFull(const v1::ServerStatus& server) {
+  return AvailableBytes(server) < std::min<uint64_t>(kChunkBytesMax, server.capacity_bytes() / 10);
 }
 
 std::vector<DiskState> DiskStates(const ClusterStatus& status) {

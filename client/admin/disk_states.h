@@ -31,16 +31,23 @@ struct DiskState {
   Kind kind = Kind::kStarting;
   std::string problem;  // kUnhealthy and kFailed
   std::string zone = {};
+  double used_pct = 0;
 
   bool lost() const {
     return kind == Kind::kFailed || kind == Kind::kReplaced || kind == Kind::kRetired;
   }
 };
 
-inline constexpr absl::string_view kServerIsSilent = "its chunk server does not respond";
+inline constexpr absl::string_view kServerIsSilent = "it does not respond";
 
 // Every chunk server that stores data and is not removed, then failed disks without one.
 std::vector<DiskState> DiskStates(const ClusterStatus& status);
+
+// "starting: waiting for 6 disks"; empty if all have reported.
+std::string StartingText(const std::vector<DiskState>& disks);
+
+// The free space that the server would use.
+uint64_t AvailableBytes(const v1::ServerStatus& server);
 
 // No space for a whole chunk. Small disks are full below a tenth of their capacity instead.
 bool IsDiskFull(const v1::ServerStatus& server);

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "client/admin/disk_states.h"
+#include "client/admin/findings.h"
 #include "client/admin/machines.h"
 #include "client/admin/redundancy_rules.h"
 
@@ -20,7 +21,7 @@ struct MachineLosses {
   bool has_room_to_spread = false;  // at least two zones accept writes
   std::string headline;             // empty without `losses`
   std::string two_machines;         // what the loss of each means, if only one of two has voters
-  std::vector<std::string> warnings;
+  Findings findings;
 };
 
 // The least of what the objects and each group's voters survive. Pure.

@@ -5,8 +5,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/admin/disk_states.h"
+#include "client/admin/findings.h"
 #include "client/admin/redundancy_rules.h"
 #include "common/base/printable.h"
+#include "common/types/metadata_disks.h"
 
 namespace ballast::client {
 namespace {
@@ -23,10 +25,37 @@ Redundancy GetRedundancy(Client& client, Cancellation* cancel) {
   if (status.ok()) return GetRedundancy(client, *status, cancel);
   Redundancy unknown;
   unknown.text = absl::StrCat("redundancy unknown: ", PrintableText(status.status().message()));
+  unknown.headline = unknown.text;
+  unknown.findings.push_back(MakeFinding(v1::Finding::CODE_REDUNDANCY_UNKNOWN,
+                                         v1::Finding::SEVERITY_UNKNOWN, {}, unknown.text));
   return unknown;
 }
 
 Redundancy GetRedundancy(Client& client, const ClusterStatus& status, Cancellation* cancel) {
+  return GetRedundancy(client, status, GetMaintenance(client, status, cancel), cancel);
+}
+
+std::vector<MaintenanceClient::OfGroup> GetMaintenance(Client& client, const ClusterStatus& status,
+                                                       Cancellation* cancel) {
+  for (const absl::Span<const MemberStatus> members : ByGroup(status.members)) {
+    if (LeaderOf(members) == nullptr) return {};
+  }
+  auto groups = client.maintenance().State(0, {cancel, RetryLimits{.total = kFindLeaderTimeout}});
+  if (!groups.ok()) return {};
+  // A leader knows only the disks of its own process.
+  for (MaintenanceClient::OfGroup& group : *groups) {
+    for (const MemberStatus& member : status.members) {
+      if (member.status.ok()) {
+        HoldDrainsForMetadata(member.status->node_storage(), group.maintenance);
+      }
+    }
+  }
+  return *std::move(groups);
+}
+
+Redundancy GetRedundancy(Client& client, const ClusterStatus& status,
+                         const std::vector<MaintenanceClient::OfGroup>& groups,
+                         Cancellation* cancel) {
   v1::CountCopiesRequest request;
   for (const DiskState& disk : DiskStates(status)) {
     if (disk.lost() && !disk.server_id.empty()) request.add_failed_server_ids(disk.server_id);
@@ -49,7 +78,7 @@ Redundancy GetRedundancy(Client& client, const ClusterStatus& status, Cancellati
         group, request,
         {cancel, RetryLimits{.total = timeout, .tries_max = kCountTriesMax}, timeout});
   }
-  return AssessRedundancy(status, copies);
+  return AssessRedundancy(status, copies, groups);
 }
 
 }  // namespace ballast::client

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "client/client.h"
+#include "protos/findings.pb.h"
 
 namespace ballast::client {
 
@@ -30,11 +31,26 @@ struct Redundancy {
   uint64_t objects_on_one_machine = 0;  // counted only if there are several
   std::string two_machines = {};        // with two machines: what the loss of each means
   std::string security_warning = {};    // empty if there is none; never makes the store degraded
+  // Most severe first. `known`, `degraded`, `warnings` and `security_warning` follow from them.
+  std::vector<v1::Finding> findings = {};
+  // The parts of `text`.
+  std::string headline = {};
+  std::vector<std::string> details = {};
+  std::string failure_domain = {};  // "machine" or "zone": what machine_losses counts
+  v1::Capacity capacity = {};
 };
 
 // Asks the cluster; may take seconds with millions of objects. A failure gives !known.
 Redundancy GetRedundancy(Client& client, Cancellation* cancel = nullptr);
 // The same with a result of Client::Status that the caller already has.
 Redundancy GetRedundancy(Client& client, const ClusterStatus& status, Cancellation* cancel);
+// The same with the result of GetMaintenance too.
+Redundancy GetRedundancy(Client& client, const ClusterStatus& status,
+                         const std::vector<MaintenanceClient::OfGroup>& groups,
+                         Cancellation* cancel);
+
+// The background work of each group; empty unless all respond within two seconds.
+std::vector<MaintenanceClient::OfGroup> GetMaintenance(Client& client, const ClusterStatus& status,
+                                                       Cancellation* cancel);
 
 }  // namespace ballast::client

@@ -10,7 +10,11 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "client/admin/capacity.h"
 #include "client/admin/disk_states.h"
+#include "client/admin/findings.h"
+#include "client/admin/maintenance_findings.h"
+#include "client/admin/node_findings.h"
 #include "client/admin/machine_losses.h"
 #include "client/admin/machines.h"
 #include "common/base/printable.h"
@@ -19,7 +23,11 @@
 namespace ballast::client {
 namespace {
 
+using v1::Finding;
+using Groups = std::vector<MaintenanceClient::OfGroup>;
+
 constexpr size_t kNamesListedMax = 3;
+constexpr int kNearlyFullPct = 85;
 constexpr size_t kNoLimit = std::numeric_limits<uint32_t>::max();
 
 // The fewest losses that make something unavailable; 0: it is unavailable now.
@@ -51,10 +59,6 @@ size_t LowestBucket(const google::protobuf::RepeatedField<uint64_t>& histogram) 
   return it == histogram.end() ? kNoLimit : static_cast<size_t>(it - histogram.begin());
 }
 
-std::string Quantity(uint64_t count, absl::string_view one, absl::string_view many) {
-  return absl::StrCat(count, " ", count == 1 ? one : many);
-}
-
 // "a is", "a and b are", "7 directories are".
 std::string ListSubject(const std::vector<std::string>& names, absl::string_view one,
                         absl::string_view many) {
@@ -64,18 +68,28 @@ std::string ListSubject(const std::vector<std::string>& names, absl::string_view
                       " ", many);
 }
 
-std::string SecurityWarning(const ClusterStatus& status) {
-  if (status.security_mode == v1::SECURITY_MODE_ENROLLING ||
-      status.security_mode == v1::SECURITY_MODE_ENCRYPTING) {
-    return absl::StrCat(
-        "the conversion to a secured cluster is unfinished",
-        status.accepts_anyone ? ", and anyone who reaches its ports has full access" : "",
-        "; to finish it, run: ballast secure");
+std::optional<Finding> AssessSecurity(const ClusterStatus& status) {
+  const bool unfinished = status.security_mode == v1::SECURITY_MODE_ENROLLING ||
+                          status.security_mode == v1::SECURITY_MODE_ENCRYPTING;
+  if (!unfinished && !status.accepts_anyone) return std::nullopt;
+  const std::string text =
+      unfinished
+          ? absl::StrCat(
+                "the conversion to a secured cluster is unfinished",
+                status.accepts_anyone ? ", and anyone who reaches its ports has full access" : "")
+          : "the cluster is not secured: anyone who reaches its ports can read and delete everything";
+  return MakeFinding(Finding::CODE_NOT_SECURED, Finding::SEVERITY_WARNING, {}, text,
+                     {unfinished ? "to finish it, run" : "run", "ballast secure"});
+}
+
+// Whether all objects were examined, and each can be read.
+bool AreAllReadable(const ClusterStatus& status, const GroupCopies& copies) {
+  uint64_t shards = 0;
+  for (const auto& [group, counts] : copies) {
+    if (!counts.ok() || LowestBucket(counts->objects_by_copies()) == 0) return false;
+    shards += counts->shards_counted();
   }
-  return status.accepts_anyone
-             ? "the cluster is not secured: anyone who reaches its ports can read "
-               "and delete everything; run: ballast secure"
-             : "";
+  return !copies.empty() && shards >= status.shard_count;
 }
 
 // Collects the findings of one AssessRedundancy call.
@@ -84,41 +98,97 @@ class Assessment {
   explicit Assessment(const ClusterStatus& status)
       : status_(status), machines_(status), disks_(DiskStates(status)) {}
 
-  Redundancy Run(const GroupCopies& copies) && {
+  Redundancy Run(const GroupCopies& copies, const Groups& groups) && {
+    all_readable_ = AreAllReadable(status_, copies);
     FindSilentNodes();
     AssessObjects(copies);
     AssessNewObjects();
     AssessMetadata();
+    for (const Finding& finding : AssessNodes(status_, machines_, silent_nodes_)) {
+      if (finding.severity() >= Finding::SEVERITY_DEGRADED) details_.push_back(finding.text());
+      Add(finding);
+    }
     AssessDisks();
     NoteSharedDevices();
     const MachineLosses machine_losses = AssessMachines(copies);
-    result_.security_warning = SecurityWarning(status_);
+    for (const Finding& finding : AssessMaintenance(status_, disks_, groups, all_readable_)) {
+      Add(finding);
+    }
+    if (const std::optional<Finding> security = AssessSecurity(status_)) Add(*security);
     result_.known = unknown_.empty();
+    result_.degraded = WorstSeverity(result_.findings) >= Finding::SEVERITY_DEGRADED;
     if (result_.known) {
       result_.disk_losses = std::max<size_t>(fatal_.disks, 1) - 1;
       result_.directory_losses = std::max<size_t>(fatal_.directories, 1) - 1;
       result_.machine_losses = machine_losses.losses;
       result_.two_machines = PrintableText(machine_losses.two_machines);
+      NoteConfiguredLimits();
+    } else {
+      Add(MakeFinding(Finding::CODE_REDUNDANCY_UNKNOWN, Finding::SEVERITY_UNKNOWN, {},
+                      Headline("")));
     }
-    details_.insert(details_.begin(), Headline(machine_losses.headline));
-    result_.text = PrintableText(
-        absl::StrCat(result_.degraded ? "DEGRADED: " : "", absl::StrJoin(details_, "; ")));
+    result_.capacity = MeasureCapacity(status_, groups);
+    result_.failure_domain = machines_.noun();
+    Render(Headline(machine_losses.headline));
     return std::move(result_);
   }
 
  private:
   using Kind = DiskState::Kind;
 
+  void Render(const std::string& headline) {
+    absl::c_stable_sort(result_.findings, [](const Finding& a, const Finding& b) {
+      return a.severity() > b.severity();
+    });
+    for (const Finding& finding : result_.findings) {
+      if (finding.code() == Finding::CODE_NOT_SECURED) {
+        result_.security_warning = FindingLine(finding);
+      } else if (finding.has_remedy() && finding.severity() >= Finding::SEVERITY_WARNING) {
+        result_.warnings.push_back(FindingLine(finding));
+      }
+    }
+    result_.headline = PrintableText(headline);
+    result_.text = absl::StrCat(result_.degraded ? "DEGRADED: " : "", result_.headline);
+    for (const std::string& detail : details_) {
+      absl::StrAppend(&result_.text, "; ", result_.details.emplace_back(PrintableText(detail)));
+    }
+  }
+
   void Unknown(std::string why) {
     if (unknown_.empty()) unknown_ = std::move(why);
   }
-  void Degraded(std::string detail) {
-    result_.degraded = true;
-    details_.push_back(std::move(detail));
+  // The master and the controller of a machine often have the same problem.
+  void Add(const Finding& finding) {
+    if (texts_.insert(finding.text()).second) result_.findings.push_back(finding);
   }
-  template <typename... Parts>
-  void Warn(const Parts&... parts) {
-    result_.warnings.push_back(PrintableText(absl::StrCat(parts...)));
+  // A finding that is also part of the first line.
+  void Summarize(const Finding& finding) {
+    details_.push_back(finding.text());
+    Add(finding);
+  }
+  void Degraded(Finding::Code code, const std::string& text) {
+    Summarize(MakeFinding(code, Finding::SEVERITY_DEGRADED, {}, text));
+  }
+  // What seems lost may hold the only copies of objects that cannot be read.
+  Remedy GiveUp(const std::string& first, const std::string& lead_in, std::string command) const {
+    const std::string before = first.empty() ? "" : first + "; ";
+    if (all_readable_) return {before + lead_in, std::move(command), true};
+    return {before + "do not remove or erase it until every object is readable"};
+  }
+  // Objects that follow the settings are no fault, but their owner should know.
+  void NoteConfiguredLimits() {
+    if (!result_.two_machines.empty()) {
+      Add(MakeFinding(Finding::CODE_TWO_MACHINES, Finding::SEVERITY_NOTICE, {},
+                      result_.two_machines, {"add a third machine to avoid this"}));
+    } else if (result_.disk_losses == 0u && !result_.degraded) {
+      const bool shared = result_.directory_losses > 0u;
+      Add(MakeFinding(Finding::CODE_NOT_REDUNDANT, Finding::SEVERITY_NOTICE, {},
+                      absl::StrCat(shared ? "copies share a device, so " : "",
+                                   "one disk failure can lose data"),
+                      shared ? Remedy{"put each directory on a disk of its own"}
+                             : Remedy{"use at least two disks, and then run",
+                                      "ballast protection --survive 1"}));
+    }
   }
   // Sharing a device matters only among directories with the same `role`: they hold copies of
   // the same thing.
@@ -146,13 +216,14 @@ class Assessment {
     std::erase_if(silent_nodes_,
                   [&](const v1::Node* node) { return node == nullptr || heard.contains(node); });
     for (const v1::Node* const node : silent_nodes_) {
-      Degraded(absl::StrCat("machine ", node->name(), " does not respond"));
-      if (node->state() == v1::NODE_STATE_LEAVING) {
-        Warn("machine ", node->name(), " does not respond and is being removed");
-        continue;
-      }
-      Warn("machine ", node->name(),
-           " does not respond; start it, or give it up: ballast node remove ", node->name());
+      Summarize(MakeFinding(
+          Finding::CODE_MACHINE_DOWN, Finding::SEVERITY_DEGRADED,
+          {Finding::Subject::KIND_MACHINE, node->name(), "", node->address()},
+          absl::StrCat("machine ", node->name(), " does not respond"),
+          node->state() == v1::NODE_STATE_LEAVING
+              ? Remedy{"it is being removed"}
+              : GiveUp("start it or check its network", "if it is permanently lost",
+                       "ballast node remove " + ShellWord(node->name()))));
     }
   }
 
@@ -161,12 +232,13 @@ class Assessment {
     result_.objects_on_one_machine = losses.objects_in_one_zone;
     if (losses.objects_in_one_zone > result_.objects_with_one_copy) {
       const uint64_t count = losses.objects_in_one_zone - result_.objects_with_one_copy;
-      result_.degraded |= losses.has_room_to_spread;
-      details_.push_back(
+      Summarize(MakeFinding(
+          Finding::CODE_OBJECTS_ON_ONE_MACHINE,
+          losses.has_room_to_spread ? Finding::SEVERITY_DEGRADED : Finding::SEVERITY_NOTICE, {},
           absl::StrCat(Quantity(count, "object has", "objects have"), " all copies ",
-                       machines_.noun() == "zone" ? "in one zone" : "on one machine"));
+                       machines_.noun() == "zone" ? "in one zone" : "on one machine")));
     }
-    for (const std::string& warning : losses.warnings) Warn(warning);
+    for (const Finding& finding : losses.findings) Add(finding);
     return losses;
   }
 
@@ -178,11 +250,18 @@ class Assessment {
       const auto it = copies.find(group);
       if (it == copies.end()) {
         Unknown(absl::StrCat("group ", group, " has no leader"));
+        Add(MakeFinding(Finding::CODE_NO_LEADER, Finding::SEVERITY_CRITICAL,
+                        {Finding::Subject::KIND_GROUP, absl::StrCat("group ", group)},
+                        absl::StrCat("group ", group,
+                                     " has no leader, so its objects cannot be read or written"),
+                        {"start or reconnect a majority of its machines"}));
       } else if (absl::IsUnimplemented(it->second.status())) {
         Unknown(absl::StrCat("the leader of group ", group, " runs an older release"));
       } else if (absl::IsDataLoss(it->second.status())) {
-        Degraded(absl::StrCat("group ", group, ": ", it->second.status().message(),
-                              "; copy out what is readable, and see docs/operations/scale.md"));
+        Summarize(MakeFinding(Finding::CODE_METADATA_DAMAGED, Finding::SEVERITY_CRITICAL,
+                              {Finding::Subject::KIND_GROUP, absl::StrCat("group ", group)},
+                              absl::StrCat("group ", group, ": ", it->second.status().message()),
+                              {"copy out what is readable, and see docs/operations/scale.md"}));
       } else if (!it->second.ok()) {
         Unknown(absl::StrCat("group ", group, ": ", it->second.status().message()));
       } else {
@@ -195,41 +274,53 @@ class Assessment {
       }
     }
     if (shards < status_.shard_count) {
-      Unknown(Quantity(status_.shard_count - shards, "shard is", "shards are") +
-              " migrating or waiting for chunk servers to report");
+      const std::string starting = StartingText(disks_);
+      Unknown(starting.empty() ? "waiting for disks to report, or for shards to migrate" : starting);
     }
     if (const uint64_t count = result_.objects_unavailable; count > 0) {
-      Degraded(Quantity(count, "object has", "objects have") + " no readable copy");
+      Summarize(MakeFinding(Finding::CODE_OBJECTS_UNREADABLE, Finding::SEVERITY_CRITICAL, {},
+                            Quantity(count, "object has", "objects have") + " no readable copy",
+                            {"bring back missing disks and machines; to list the objects",
+                             "ballast fsck"}));
     }
     if (const uint64_t count = result_.objects_with_one_copy; count > 0) {
       details_.push_back(Quantity(count, "object has", "objects have") + " one copy");
     }
     const uint64_t below = result_.objects_below_wanted;
-    result_.degraded |= below > 0;
+    const std::string lacking =
+        Quantity(below, "object has", "objects have") + " fewer copies than configured";
+    if (below > 0) {
+      Add(MakeFinding(Finding::CODE_OBJECTS_LACK_COPIES, Finding::SEVERITY_DEGRADED, {}, lacking));
+    }
     if (below > result_.objects_unavailable &&
         below != result_.objects_unavailable + result_.objects_with_one_copy) {
-      details_.push_back(Quantity(below, "object has", "objects have") +
-                         " fewer copies than configured");
+      details_.push_back(lacking);
     }
   }
 
   // Requires: fatal_ covers the objects only.
   void AssessNewObjects() {
-    if (!status_.servers.ok()) return Unknown("no master has listed the chunk servers");
+    if (!status_.controller.ok()) {
+      Add(MakeFinding(Finding::CODE_NO_LEADER, Finding::SEVERITY_CRITICAL,
+                      {Finding::Subject::KIND_GROUP, "shard controllers"},
+                      "the shard controllers have no leader, so disks and settings cannot change",
+                      {"start or reconnect a majority of their machines"}));
+    }
+    if (!status_.servers.ok()) return Unknown("no master has listed the disks");
     if (!status_.controller.ok()) return Unknown("the shard controllers are unavailable");
     const v1::Settings& settings = status_.registry.settings();
     std::map<uint64_t, size_t> writable;  // directories by device
     size_t copies = 0;
     for (const DiskState& disk : disks_) {
-      if (disk.kind == Kind::kStarting) return Unknown(disk.name + " has not reported yet");
+      if (disk.kind == Kind::kStarting) return Unknown(StartingText(disks_));
       if (disk.kind != Kind::kWritable) continue;
       ++writable[disk.device_id];
       copies = std::min<size_t>(copies + 1, settings.default_replicas());
     }
     if (copies < settings.min_replicas()) {
-      Degraded("too few disks can take new objects");
+      Degraded(Finding::CODE_NEW_OBJECTS_LACK_COPIES, "too few disks can take new objects");
     } else if (copies < settings.default_replicas()) {
-      Degraded(
+      Degraded(Finding::CODE_NEW_OBJECTS_LACK_COPIES,
           absl::StrCat("new objects get ", copies, " of ", settings.default_replicas(), " copies"));
     }
     if (fatal_.directories != kNoLimit || copies == 0) return;
@@ -245,11 +336,13 @@ class Assessment {
 
   void AssessMetadata() {
     for (const absl::Span<const MemberStatus> members : ByGroup(status_.members)) {
-      const auto spares = absl::c_count_if(
-          members, [](const MemberStatus& member) { return member.role == MemberRole::kSpare; });
+      const auto holders = absl::c_count_if(members, [&](const MemberStatus& member) {
+        return member.role == MemberRole::kVoter ||
+               (member.role == MemberRole::kLearner && FollowsItsGroup(members, member));
+      });
       for (const MemberStatus& member : members) {
         if (member.status.ok() && member.status->has_node_storage()) {
-          AssessNode(member, members.size() - static_cast<size_t>(spares));
+          AssessNode(member, static_cast<size_t>(holders));
         }
       }
       fatal_.LimitTo(AssessVoters(members, "master",
@@ -272,13 +365,14 @@ class Assessment {
         if (member.role != MemberRole::kSpare) result_.metadata_disks.push_back(name);
       } else if (disk.problem().empty() &&
                  disk.metadata() == v1::NodeStorageStatus::Disk::METADATA_SYNCING) {
-        Warn("the metadata is still being copied to ", name);
+        Add(MakeFinding(Finding::CODE_METADATA_SYNCING, Finding::SEVERITY_WARNING,
+ {Finding::Subject::KIND_DISK, name, disk.server_id()}, "the metadata is still being copied to " + name, {"leave the disk in place"}));
       }
     }
     if (member.role != MemberRole::kVoter) return;
     const uint32_t wanted = master.node_storage().metadata_copies_wanted();
     if (const size_t count = copies.size() + members - 1; count < wanted) {
-      Degraded(absl::StrCat("the metadata has ", count, " of ", wanted, " copies"));
+      Degraded(Finding::CODE_METADATA_LACKS_COPIES, absl::StrCat("the metadata has ", count, " of ", wanted, " copies"));
       mirror_short_ = true;
     }
   }
@@ -293,14 +387,19 @@ class Assessment {
       has_learner |= member.role == MemberRole::kLearner && member.status.ok();
       if (member.role != MemberRole::kVoter) continue;
       const std::string name = absl::StrCat(program, " ", member.address);
+      const Subject subject = SubjectOfMember(machines_, program, member.address);
       LogCopies& copies = voters.emplace_back();
       if (!member.status.ok()) {
         if (!silent_nodes_.contains(machines_.NodeOfMember(member.address))) {
-          Warn(name, " does not respond; start it");
+          const bool of_node = subject.kind == Finding::Subject::KIND_MACHINE;
+          Add(MakeFinding(Finding::CODE_VOTER_DOWN, Finding::SEVERITY_DEGRADED, subject,
+            absl::StrCat(Describe(subject), " does not respond", of_node ? " at " + member.address : ""),
+            {of_node ? "start it or check its firewall" : "start it"}));
         }
         ++absent;
       } else if (!FollowsItsGroup(members, member)) {
-        Warn(name, " has not caught up with its group; if that lasts, check its network");
+        Add(MakeFinding(Finding::CODE_VOTER_BEHIND, Finding::SEVERITY_DEGRADED, subject,
+ Describe(subject) + " has not caught up with its group", {"if that lasts, check its network"}));
         ++absent;
       } else if (const auto it = mirrors_.find(member.status->process_id()); it != mirrors_.end()) {
         copies = it->second;
@@ -310,12 +409,43 @@ class Assessment {
       }
     }
     if (absent > 0) {
-      Degraded(absl::StrCat(absent, " of ", voters.size(), " ", group, absent == 1 ? " is" : " are",
+      details_.push_back(absl::StrCat(absent, " of ", voters.size(), " ", group, absent == 1 ? " is" : " are",
                             " unavailable"));
     }
     single_metadata_copy_ |=
         voters.size() == 1 && voters.front().size() == 1 && !mirror_short_ && !has_learner;
     return LossesOfVoters(voters, (voters.size() + 1) / 2, {});
+  }
+
+  void AssessDisk(const DiskState& disk) {
+    const auto add = [&](Finding::Code code, Finding::Severity severity, const std::string& text,
+                         const Remedy& remedy) {
+      result_.findings.push_back(MakeFinding(code, severity,
+          {Finding::Subject::KIND_DISK, disk.name, disk.server_id}, disk.name + text, remedy));
+    };
+    const std::string remove = "ballast servers remove " + ShellWord(disk.name);
+    if (disk.kind == Kind::kFailed) {
+      const std::string repair = "mount, repair or replace it";
+      add(Finding::CODE_DISK_FAILED, Finding::SEVERITY_DEGRADED, " has failed (" + disk.problem + ")",
+          disk.server_id.empty() ? Remedy{repair}
+                                 : GiveUp(all_readable_ ? repair : "mount or repair it", "if it is permanently lost", remove));
+    } else if (disk.kind == Kind::kReplaced) {
+      add(Finding::CODE_DISK_GONE, Finding::SEVERITY_WARNING, " was replaced",
+          GiveUp(all_readable_ ? "" : "bring back the old disk", "to forget the old disk", remove));
+    } else if (disk.kind == Kind::kRetired) {
+      add(Finding::CODE_DISK_GONE, Finding::SEVERITY_WARNING, " was draining and is gone",
+          GiveUp("", "to forget it", remove));
+    } else if (disk.kind == Kind::kUnhealthy) {
+      add(Finding::CODE_DISK_UNHEALTHY, Finding::SEVERITY_DEGRADED,
+          " is unhealthy (" + disk.problem + ")", {"check the disk and its server's log"});
+    } else if (disk.kind == Kind::kFull) {
+      add(Finding::CODE_DISK_FULL, Finding::SEVERITY_WARNING, " is full",
+          {"add a disk or delete objects"});
+    } else if (disk.kind == Kind::kWritable && disk.used_pct >= kNearlyFullPct) {
+      add(Finding::CODE_DISK_NEARLY_FULL, Finding::SEVERITY_NOTICE,
+          absl::StrCat(" is at least ", kNearlyFullPct, "% full"),
+          {"add a disk, rebalance, or delete objects"});
+    }
   }
 
   void AssessDisks() {
@@ -324,25 +454,13 @@ class Assessment {
       if (silent_nodes_.contains(machines_.NodeOfServer(disk.server_id))) continue;
       names[disk.kind].push_back(disk.name);
       if (!disk.lost() && disk.kind != Kind::kStarting) AddDirectory(disk.device_id, disk.name);
-      const std::string remove = absl::StrCat("ballast servers remove ", ShellWord(disk.name));
-      if (disk.kind == Kind::kFailed) {
-        Warn(disk.name, " has failed (", disk.problem, "); mount, repair or replace it",
-             disk.server_id.empty() ? "" : ", or give it up: " + remove);
-      } else if (disk.kind == Kind::kReplaced) {
-        Warn(disk.name, " was replaced; to forget the old disk: ", remove);
-      } else if (disk.kind == Kind::kRetired) {
-        Warn(disk.name, " was draining and is gone; to forget it: ", remove);
-      } else if (disk.kind == Kind::kUnhealthy) {
-        Warn(disk.name, " is unhealthy (", disk.problem, "); check the disk and its server's log");
-      } else if (disk.kind == Kind::kFull) {
-        Warn(disk.name, " is full; add a disk or delete objects");
-      }
+      AssessDisk(disk);
     }
     if (names.contains(Kind::kFailed)) {
-      Degraded(ListSubject(names[Kind::kFailed], "has failed", "have failed"));
+      details_.push_back(ListSubject(names[Kind::kFailed], "has failed", "have failed"));
     }
     if (names.contains(Kind::kUnhealthy)) {
-      Degraded(ListSubject(names[Kind::kUnhealthy], "is unhealthy", "are unhealthy"));
+      details_.push_back(ListSubject(names[Kind::kUnhealthy], "is unhealthy", "are unhealthy"));
     }
     if (names.contains(Kind::kFull)) {
       details_.push_back(ListSubject(names[Kind::kFull], "is full", "are full"));
@@ -389,6 +507,8 @@ class Assessment {
   std::map<uint64_t, std::vector<std::string>> by_device_;
   std::set<std::pair<uint64_t, std::string>> roles_;  // device, role
   std::set<uint64_t> shared_devices_;
+  std::set<std::string> texts_;  // of the findings
+  bool all_readable_ = false;
   bool mirror_short_ = false;
   bool single_metadata_copy_ = false;
 };
@@ -396,7 +516,11 @@ class Assessment {
 }  // namespace
 
 Redundancy AssessRedundancy(const ClusterStatus& status, const GroupCopies& copies) {
-  return Assessment(status).Run(copies);
+  return AssessRedundancy(status, copies, {});
+}
+
+Redundancy AssessRedundancy(const ClusterStatus& status, const GroupCopies& copies, const Groups& groups) {
+  return Assessment(status).Run(copies, groups);
 }
 
 }  // namespace ballast::client

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "client/admin/redundancy.h"
@@ -16,5 +17,8 @@ using GroupCopies = std::map<uint32_t, absl::StatusOr<v1::CountCopiesResponse>>;
 // shard controllers survive. A group needs a majority of its voters, and a voter one current copy
 // of its log. While no object has chunks, the copies that the next one would get stand in. Pure.
 Redundancy AssessRedundancy(const ClusterStatus& status, const GroupCopies& copies);
+// The same with the findings about background work, and the usable space of an erasure-coded store.
+Redundancy AssessRedundancy(const ClusterStatus& status, const GroupCopies& copies,
+ const std::vector<MaintenanceClient::OfGroup>& groups);
 
 }  // namespace ballast::client

@@ -9,7 +9,10 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "client/admin/findings.h"
+#include "client/cli/check_text.h"
 #include "client/cli/command.h"
+#include "client/cli/json_output.h"
 #include "client/cli/group_text.h"
 #include "client/cli/purge_all.h"
 #include "client/cli/server_lookup.h"
@@ -17,7 +20,6 @@
 #include "client/cli/text_output.h"
 #include "client/cli/verbs.h"
 #include "common/base/byte_units.h"
-#include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/types/ids.h"
 #include "common/types/limits.h"
@@ -38,17 +40,6 @@ std::string FsckProgressText(uint64_t looked_at, uint64_t total, uint64_t bytes_
                       " of ", total, " chunks, ", FormatBytes(bytes_read), " read");
 }
 
-std::string FindingText(const v1::FsckResponse::Finding& finding, const ServerNames& names) {
-  static const char* const kKinds[] = {"?",       "lost",      "short",   "corrupt",  "quarantined",
-                                       "surplus", "misplaced", "missing", "unchecked"};
-  const int kind = finding.kind();
-  return absl::StrCat(
-      ChunkHandle(finding.handle()).ToString(), "  ", kind > 0 && kind < 9 ? kKinds[kind] : "?",
-      finding.server_id().empty() ? std::string()
-                                  : absl::StrCat("  on ", names(finding.server_id())),
-      "  ", finding.text(), "\n");
-}
-
 absl::Status RunFsck(Command& command) {
   ASSIGN_OR_RETURN(const v1::Registry registry, command.client->Registry(&command.cancel));
   const ServerNames names = NamesOf(registry);
@@ -63,8 +54,7 @@ absl::Status RunFsck(Command& command) {
     }
     ASSIGN_OR_RETURN(const v1::RegisteredServer server,
                      LookUpServer(command, registry, command.options.servers.front()));
-    RETURN_IF_ERROR(command.client->maintenance().PurgeQuarantined(handle, server.server_id(),
-                                                                   command.control()));
+    RETURN_IF_ERROR(ExplainRefusedPurge(command.client->maintenance().PurgeQuarantined(handle, server.server_id(), command.control())));
     return PrintEither(command, "{}", "ordered to be deleted\n");
   }
   uint64_t findings = 0;
@@ -90,7 +80,7 @@ absl::Status RunFsck(Command& command) {
             }
             for (const v1::FsckResponse::Finding& finding : page.findings()) {
               ++findings;
-              printed.Update(PrintEither(command, finding, FindingText(finding, names)));
+              printed.Update(PrintEither(command, finding, FsckFindingText(finding, names)));
             }
             if (shows_progress && page.more()) {
               std::fputs(FsckProgressText(looked_at, page.chunks_total(), bytes_read).c_str(),
@@ -102,82 +92,18 @@ absl::Status RunFsck(Command& command) {
   if (unsettled > 0) {
     // Of these nothing is known, and that must not look like nothing being wrong.
     return absl::UnavailableError(
-        absl::StrCat(unsettled,
-                     " shards could not be examined: servers have not reported them yet; check "
-                     "'ballast servers' for unresponsive servers and try again"));
+        "some objects could not be examined, because disks have not reported yet; 'ballast status' names them");
   }
   command.failed |= findings > 0;
   if (command.options.json) {
     return absl::OkStatus();
   }
   return Print(absl::StrCat(
-      examined, " chunks, ",
+      Quantity(examined, "chunk", "chunks"), ", ",
       command.options.deep
           ? absl::StrCat(replicas_read, " copies read (", FormatBytes(bytes_read), "), ")
           : std::string(),
-      findings == 0 ? std::string("nothing wrong") : absl::StrCat(findings, " findings"), "\n"));
-}
-
-// `indent` is empty for a chunk, and not for the fragments of one.
-std::string ChunkText(const v1::ChunkExplanation& chunk, const std::string& indent) {
-  std::string text = absl::StrCat(indent, indent.empty() ? "chunk " : "",
-                                  ChunkHandle(chunk.handle()).ToString(), ": ", chunk.standing());
-  if (!chunk.fragments().empty()) {
-    absl::StrAppend(&text, "; ", FormatBytes(chunk.length_bytes()), ", erasure-coded as ",
-                    chunk.data_fragments(), "+", chunk.parity_fragments());
-  } else if (!indent.empty()) {
-    absl::StrAppend(&text, "; ", FormatBytes(chunk.length_bytes()));
-  } else if (chunk.length_bytes() > 0) {
-    absl::StrAppendFormat(&text, "; %s, %d replicas wanted, heat %.1f",
-                          FormatBytes(chunk.length_bytes()), chunk.wanted_replicas(), chunk.heat());
-  }
-  text += "\n";
-  for (const auto& replica : chunk.replicas()) {
-    absl::StrAppend(&text, indent, "  on ", replica.name(), ": ", replica.standing(), "\n");
-  }
-  if (!chunk.need().empty()) {
-    absl::StrAppend(&text, indent, "  ", chunk.need(), "\n");
-  }
-  for (const std::string& line : chunk.history()) {
-    absl::StrAppend(&text, indent, "  ", line, "\n");
-  }
-  for (const v1::ChunkExplanation& fragment : chunk.fragments()) text += ChunkText(fragment, "  ");
-  return text;
-}
-
-std::string ExplanationText(const v1::ExplainResponse& explanation) {
-  std::string text;
-  if (explanation.has_object()) {
-    const v1::ObjectInfo& object = explanation.object();
-    const bool coded =
-        std::any_of(explanation.chunks().begin(), explanation.chunks().end(),
-                    [](const v1::ChunkExplanation& chunk) { return chunk.parity_fragments() > 0; });
-    const std::string wanted =
-        coded ? "erasure-coded" : absl::StrCat(object.wanted_replicas(), " replicas wanted");
-    absl::StrAppend(&text, PrintableKey(object.key()), ": generation ", object.generation(), ", ",
-                    FormatBytes(object.size_bytes()),
-                    object.is_inline()
-                        ? std::string(", kept with the metadata in the group's log")
-                        : absl::StrCat(" in ", object.chunk_count(), " chunks, ", wanted),
-                    "\n");
-  }
-  if (explanation.has_server()) {
-    const v1::ServerStatus& server = explanation.server();
-    absl::StrAppend(&text, NameOr(server.name(), server.server_id()), " at ", server.address(),
-                    ": ", LivenessName(server.liveness()), ", ", server.chunk_count(), " chunks, ",
-                    FormatBytes(server.used_bytes()), " of ", FormatBytes(server.capacity_bytes()),
-                    server.quarantined_count() > 0
-                        ? absl::StrCat(", ", server.quarantined_count(), " quarantined")
-                        : std::string(),
-                    "\n");
-  }
-  for (const std::string& note : explanation.notes()) {
-    absl::StrAppend(&text, "  ", note, "\n");
-  }
-  for (const v1::ChunkExplanation& chunk : explanation.chunks()) {
-    text += ChunkText(chunk, "");
-  }
-  return text;
+      findings == 0 ? std::string("nothing wrong") : Quantity(findings, "finding", "findings"), "\n"));
 }
 
 // What the controller knows is said also if no group answers.
@@ -245,7 +171,7 @@ absl::Status RunExplain(Command& command) {
   }
   ASSIGN_OR_RETURN(const auto explanation,
                    command.client->maintenance().Explain(request, command.control()));
-  return PrintEither(command, explanation, ExplanationText(explanation));
+  return PrintEither(command, ExplanationJson(explanation), ExplanationText(explanation, NamesOf(registry)));
 }
 
 }  // namespace

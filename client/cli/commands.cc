@@ -78,7 +78,7 @@ int RunCommand(const CliParse& parse, Cancellation& cancel) {
       status.code() == absl::StatusCode::kUnavailable) {
     status = absl::UnavailableError(
         absl::StrCat(status.message(),
-                     "; is the store running? Start it with ballastd or ./dev serve, or select "
+                     "; is the store running? Start it with ballastd, or select "
                      "another with --cluster or BALLAST_CLUSTER"));
   }
   if (IsReaderGone(status)) {

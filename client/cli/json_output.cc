@@ -10,6 +10,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/strip.h"
+#include "client/cli/check_text.h"
 #include "client/cli/text_output.h"
 #include "common/types/buckets.h"
 #include "common/types/error.h"
@@ -183,6 +184,15 @@ Json Stored(const std::string& key, const PutResult& result, absl::Duration took
   return json;
 }
 
+void AddCopyStates(Json& chunk) {
+  for (Json& replica : chunk["replicas"]) {
+    const CopyState state = StateOfCopy(replica["standing"].get<std::string>());
+    replica["healthy"] = state.healthy;
+    replica["text"] = state.text;
+  }
+  for (Json& fragment : chunk["fragments"]) AddCopyStates(fragment);
+}
+
 Json KeyWithoutSecret(const AccessKey& key) {
   Json json = {{"id", key.id},
                {"read_only", key.read_only},
@@ -198,6 +208,18 @@ Json KeyWithoutSecret(const AccessKey& key) {
 std::string ObjectJson(const v1::ObjectInfo& object) {
   return Dump(object.is_folder() ? Json({{"key", object.key()}, {"folder", true}})
                                  : Object(object));
+}
+
+std::string ObjectJson(const v1::ObjectInfo& object, const std::set<std::string>& layouts) {
+  Json json = Object(object);
+  if (!layouts.empty()) json["layouts"] = layouts;
+  return Dump(json);
+}
+
+std::string ExplanationJson(const v1::ExplainResponse& explanation) {
+  Json json = OfMessage(explanation);
+  for (Json& chunk : json["chunks"]) AddCopyStates(chunk);
+  return Dump(json);
 }
 
 std::string PutJson(const std::string& key, const PutResult& result, absl::Duration took) {
@@ -300,7 +322,13 @@ std::string StatusJson(const ClusterStatus& status,
                         {"warnings", redundancy.warnings},
                         {"machine_losses", or_null(redundancy.machine_losses)},
                         {"objects_on_one_machine", redundancy.objects_on_one_machine},
-                        {"two_machines", redundancy.two_machines}};
+                        {"two_machines", redundancy.two_machines},
+                        {"headline", redundancy.headline},
+                        {"details", redundancy.details},
+                        {"failure_domain", redundancy.failure_domain}};
+  json["findings"] = Json::array();
+  for (const v1::Finding& finding : redundancy.findings) json["findings"].push_back(OfMessage(finding));
+  json["capacity"] = OfMessage(redundancy.capacity);
   json["security"] = {{"mode", absl::AsciiStrToLower(absl::StripPrefix(
                                    v1::SecurityMode_Name(status.security_mode), "SECURITY_MODE_"))},
                       {"accepts_anyone", status.accepts_anyone},

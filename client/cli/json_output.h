@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,10 @@ namespace ballast::client {
 // so they are text, 16 hexadecimal digits as `ballast explain` takes them; a CRC32C is 8 of them.
 
 std::string ObjectJson(const v1::ObjectInfo& object);
+// With the field "layouts", as for ObjectText, unless it is empty.
+std::string ObjectJson(const v1::ObjectInfo& object, const std::set<std::string>& layouts);
+// As MessageJson; each replica also has "healthy" and "text".
+std::string ExplanationJson(const v1::ExplainResponse& explanation);
 std::string PutJson(const std::string& key, const PutResult& result, absl::Duration took);
 std::string CopyJson(const std::string& source, const std::string& target, const CopyResult& result,
                      absl::Duration took);

@@ -22,6 +22,7 @@
 #include "client/object/versions.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
+#include "common/types/erasure_profile.h"
 #include "common/types/buckets.h"
 #include "common/types/encryption_names.h"
 #include "common/types/error.h"
@@ -202,7 +203,19 @@ absl::Status RunStat(Command& command) {
   ASSIGN_OR_RETURN(const v1::ObjectInfo object,
                    Versions(*command.client, &command.cancel)
                        .Stat(command.options.key, command.options.version_id));
-  return PrintEither(command, ObjectJson(object), ObjectText(object));
+  // The first page of chunks stands for a larger object. Without it, the rest is still shown.
+  std::set<std::string> layouts;
+  if (object.chunk_count() > 0) {
+    const auto located = command.client->metadata().GetVersion(
+        command.options.key, command.options.version_id, command.control(), 0);
+    if (located.ok() && located->object().generation() == object.generation()) {
+      for (const v1::ChunkInfo& chunk : located->chunks()) {
+        const ErasureProfile profile = ErasureProfile::Of(chunk.stripe());
+        layouts.insert(chunk.has_stripe() && profile.coded() ? profile.ToString() : kReplicasLayout);
+      }
+    }
+  }
+  return PrintEither(command, ObjectJson(object, layouts), ObjectText(object, layouts));
 }
 
 // Says of each key what happened: a failure does not keep the others from being removed.

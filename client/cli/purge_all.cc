@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/cli/check_text.h"
 #include "client/cli/server_lookup.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
@@ -44,7 +45,7 @@ absl::StatusOr<PurgeRound> RunPurgeRound(Command& command, const std::set<std::s
   };
   RETURN_IF_ERROR(
       maintenance.Fsck(MaintenanceClient::FsckDepth::kMetadata, purge, command.control()).status());
-  RETURN_IF_ERROR(failure);
+  RETURN_IF_ERROR(ExplainRefusedPurge(failure));
   return round;
 }
 
@@ -65,8 +66,8 @@ absl::Status PurgeAllQuarantined(Command& command, const v1::Registry& registry)
     if (command.cancel.WaitFor(kPurgePause)) return absl::CancelledError("cancelled");
   }
   return absl::UnavailableError(absl::StrCat(
-      previous.replicas, " quarantined replicas remain and ", previous.shards_unsettled,
-      " shards could not be examined; 'ballast servers' shows which servers do not respond"));
+      "the purge is unfinished, with ", previous.replicas,
+      " left in quarantine; 'ballast status' shows which disks do not respond"));
 }
 
 }  // namespace ballast::client

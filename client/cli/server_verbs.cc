@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -10,6 +11,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "client/admin/disk_states.h"
+#include "client/admin/findings.h"
 #include "client/admin/machines.h"
 #include "client/admin/redundancy.h"
 #include "client/cli/command.h"
@@ -22,7 +24,9 @@
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
+#include "common/types/buckets.h"
 #include "common/types/metadata_disks.h"
+#include "common/types/reserved_keys.h"
 
 // status, servers, free, drain, undrain.
 
@@ -34,11 +38,11 @@ std::string DrainsText(const std::vector<v1::DrainState>& drains) {
   for (const v1::DrainState& drain : drains) {
     const std::string name = NameOr(drain.name(), drain.server_id());
     if (drain.done()) {
-      absl::StrAppend(&text, "drain      ", name, ": done, it can be taken away\n");
+      absl::StrAppend(&text, "drain     ", name, ": done, it can be taken away\n");
     } else {
       absl::StrAppendFormat(
-          &text, "drain      %s: %.0f %%, %d chunks, %s left, %s\n", name, drain.progress_pct(),
-          drain.chunks_left(), FormatBytes(drain.bytes_left()),
+          &text, "drain     %s: %.0f %%, %s, %s left, %s\n", name, drain.progress_pct(),
+          Quantity(drain.chunks_left(), "chunk", "chunks"), FormatBytes(drain.bytes_left()),
           drain.blocked().empty() ? EtaText(drain.eta_ms())
                                   : absl::StrCat("cannot end now: ", drain.blocked()));
     }
@@ -52,51 +56,40 @@ std::string MaintenanceText(const v1::GetMaintenanceResponse& state) {
   const uint64_t short_chunks =
       repair.chunks_one_left() + repair.chunks_two_left() + repair.chunks_more_left();
   if (repair.chunks_lost() > 0) {
-    absl::StrAppend(&text, "lost       ", repair.chunks_lost(),
-                    state.has_protection()
-                        ? " fragments or replicated chunks cannot be rebuilt; 'ballast fsck' names "
-                          "their chunks\n"
-                        : " chunks have no live replica; 'ballast fsck' names them\n");
+    absl::StrAppend(&text, "lost      ", Quantity(repair.chunks_lost(), "piece", "pieces"),
+                    " of data cannot be read or rebuilt now; 'ballast fsck' names the objects\n");
   }
   if (short_chunks > 0 || repair.copies_under_way() > 0) {
     absl::StrAppendFormat(
-        &text, "repair     %d chunks lack replicas (%d have one left), %s to copy, %s/s, %s\n",
-        short_chunks, repair.chunks_one_left(), FormatBytes(repair.bytes_short()),
+        &text, "repair    %s copies (%d with one left), %s to copy, %s/s, %s\n",
+        Quantity(short_chunks, "chunk lacks", "chunks lack"), repair.chunks_one_left(), FormatBytes(repair.bytes_short()),
         FormatBytes(repair.bytes_per_second()), EtaText(repair.eta_ms()));
   } else if (repair.shards_unsettled() == 0) {
-    absl::StrAppend(&text, "repair     nothing to do\n");
+    absl::StrAppend(&text, "repair    nothing to do\n");
   } else {
-    absl::StrAppend(&text, "repair     not known yet\n");
+    absl::StrAppend(&text, "repair    waiting for disks to report\n");
   }
   if (repair.chunks_damaged() > 0) {
-    absl::StrAppend(&text, "           ", repair.chunks_damaged(),
-                    " chunks have enough replicas and a damaged one that is to go\n");
+    absl::StrAppend(&text, "          ", Quantity(repair.chunks_damaged(), "damaged copy is", "damaged copies are"),
+                    " no longer needed and will be deleted\n");
   }
   if (repair.chunks_misplaced() > 0) {
-    absl::StrAppend(&text, "           ", repair.chunks_misplaced(),
-                    " chunks have two replicas in one zone and move to another\n");
+    absl::StrAppend(&text, "          ", Quantity(repair.chunks_misplaced(), "chunk is", "chunks are"),
+                    " being spread over more machines\n");
   }
   if (repair.only_last_copies()) {
-    absl::StrAppend(&text,
-                    "           many servers fell silent together: only last copies are repaired "
+    absl::StrAppend(&text, "          many disks stopped responding at once: only last copies are repaired "
                     "('ballast repair all' ends that)\n");
   }
   for (const std::string& blocked : repair.blocked()) {
-    absl::StrAppend(&text, "           ", blocked, "\n");
+    absl::StrAppend(&text, "          ", blocked, "\n");
   }
-  if (!repair.quarantined().empty()) {
-    absl::StrAppend(&text, "           ", repair.quarantined(), "\n");
-  }
-  if (repair.shards_unsettled() > 0) {
-    absl::StrAppend(&text, "           ", repair.shards_unsettled(),
-                    " shards are not judged yet: servers have not reported them\n");
-  }
-  absl::StrAppend(&text, "balance    ", RebalanceProgressText(state.rebalance()), "\n");
+  absl::StrAppend(&text, "balance   ", RebalanceProgressText(state.rebalance()), "\n");
   if (const std::string conversion = ConversionText(state.protection()); !conversion.empty()) {
-    absl::StrAppend(&text, "protection ", conversion, "\n");
+    absl::StrAppend(&text, "erasure   ", conversion, "\n");
   }
   if (state.doomed_bytes() > 0) {
-    absl::StrAppend(&text, "deleted    ", FormatBytes(state.doomed_bytes()), " become free in ",
+    absl::StrAppend(&text, "deleted   ", FormatBytes(state.doomed_bytes()), " become free in ",
                     WaitText(state.doomed_first_ms()), " to ", WaitText(state.doomed_last_ms()),
                     "; 'ballast free' frees them now\n");
   }
@@ -118,6 +111,13 @@ std::string RedundancyText(const Redundancy& redundancy) {
   if (!redundancy.security_warning.empty()) {
     absl::StrAppend(&text, "security  ", redundancy.security_warning, "\n");
   }
+  if (const v1::Capacity& capacity = redundancy.capacity; capacity.has_usable_bytes()) {
+    const uint32_t parity = capacity.parity_fragments();
+    absl::StrAppend(&text, "usable    ", FormatBytes(capacity.usable_bytes()), " for new objects, with ",
+                    capacity.data_fragments() > 1
+                        ? absl::StrCat(capacity.data_fragments(), "+", parity, " erasure coding")
+                        : Quantity(parity + 1, "copy", "copies"), "\n");
+  }
   if (!redundancy.metadata_disks.empty()) {
     absl::StrAppend(&text, "metadata  on ",
                     PrintableText(absl::StrJoin(redundancy.metadata_disks, ", ")), "\n");
@@ -125,22 +125,32 @@ std::string RedundancyText(const Redundancy& redundancy) {
   return text;
 }
 
-absl::Status RunStatus(Command& command) {
-  ASSIGN_OR_RETURN(const ClusterStatus status, command.client->Status(&command.cancel));
-  // A master that cannot be asked is told of by the cluster's state already.
-  const auto asked = command.client->maintenance().State(
-      0, {&command.cancel, RetryLimits{.total = absl::Seconds(2)}});
-  std::vector<MaintenanceClient::OfGroup> groups =
-      asked.ok() ? *asked : std::vector<MaintenanceClient::OfGroup>();
-  // A leader knows only the disks of its own process.
-  for (MaintenanceClient::OfGroup& group : groups) {
-    for (const MemberStatus& member : status.members) {
-      if (member.status.ok())
-        HoldDrainsForMetadata(member.status->node_storage(), group.maintenance);
+// Buckets, users and access keys are stored as objects. Older masters cannot count them.
+void DiscountOwnRecords(Command& command, ClusterStatus& status) {
+  v1::GetUsageRequest request;
+  request.add_buckets(std::string(BucketOfKey(kReservedPrefix)));
+  std::map<uint32_t, uint64_t> records;
+  for (const absl::Span<const MemberStatus> group : ByGroup(status.members)) {
+    if (LeaderOf(group) == nullptr) continue;
+    const auto response = command.client->metadata().Ask<v1::GetUsageResponse>(
+        GroupId(group.front().group), request, {&command.cancel, RetryLimits{.total = absl::Seconds(2)}});
+    if (response.ok() && response->usage_size() == 1) {
+      records[group.front().group] = response->usage(0).objects();
     }
   }
-  const Redundancy redundancy = GetRedundancy(*command.client, status, &command.cancel);
-  command.failed = command.options.check && (redundancy.degraded || !redundancy.known);
+  for (MemberStatus& member : status.members) {
+    if (!member.status.ok()) continue;
+    const uint64_t all = member.status->object_count();
+    member.status->set_object_count(all - std::min(all, records[member.group]));
+  }
+}
+
+absl::Status RunStatus(Command& command) {
+  ASSIGN_OR_RETURN(ClusterStatus status, command.client->Status(&command.cancel));
+  DiscountOwnRecords(command, status);
+  std::vector<MaintenanceClient::OfGroup> groups = GetMaintenance(*command.client, status, &command.cancel);
+  const Redundancy redundancy = GetRedundancy(*command.client, status, groups, &command.cancel);
+  command.failed = command.options.check && WorstSeverity(redundancy.findings) >= v1::Finding::SEVERITY_UNKNOWN;
   if (command.options.json) {
     RETURN_IF_ERROR(Print(StatusJson(status, groups, redundancy) + "\n"));
     return CheckServing(status);
@@ -182,13 +192,12 @@ std::string LostKeysText(const v1::CheckRemovalResponse& check) {
 std::string WhyNotRemove(const std::string& name, const v1::CheckRemovalResponse& check,
                          bool lives) {
   if (check.chunks_lost() > 0) {
-    return absl::StrCat(name, " holds the last copy of ", check.chunks_lost(), " chunks of ",
-                        check.objects_lost(), " objects (", LostKeysText(check),
+    return absl::StrCat(name, " holds the last copy of ", Quantity(check.chunks_lost(), "chunk", "chunks"), " of ",
+                        Quantity(check.objects_lost(), "object", "objects"), " (", LostKeysText(check),
                         "): start it, or use --force to accept their loss");
   }
   if (check.shards_unsettled() > 0) {
-    return absl::StrCat("the contents of ", name, " are not known yet: servers have not reported ",
-                        check.shards_unsettled(), " shards; try again soon");
+    return absl::StrCat("the contents of ", name, " are not known yet: some disks have not reported; try again soon");
   }
   if (lives && check.chunks_short() > 0) {
     return absl::StrCat(name, " is alive, and ", check.chunks_short(),
@@ -292,8 +301,8 @@ absl::Status RunServersRemove(Command& command) {
             "' takes it back with what it holds\n",
             check.chunks_lost() == 0
                 ? std::string()
-                : absl::StrCat("given up: ", check.chunks_lost(), " chunks of ",
-                               check.objects_lost(), " objects: ", LostKeysText(check), "\n"))));
+                : absl::StrCat("given up: ", Quantity(check.chunks_lost(), "chunk", "chunks"), " of ",
+                               Quantity(check.objects_lost(), "object", "objects"), ": ", LostKeysText(check), "\n"))));
   }
   return absl::OkStatus();
 }

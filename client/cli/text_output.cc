@@ -4,13 +4,15 @@
 #include <algorithm>
 #include <cmath>
 #include <map>
-#include <set>
 #include <utility>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "client/admin/capacity.h"
+#include "client/admin/disk_states.h"
+#include "client/admin/findings.h"
 #include "client/admin/machines.h"
 #include "client/cli/server_names.h"
 #include "client/cli/upgrade_text.h"
@@ -84,9 +86,9 @@ std::string GroupText(absl::Span<const MemberStatus> group) {
   } else {
     const v1::GetGroupStatusResponse& s = *leader->status;
     absl::StrAppend(&line, "leader ", leader->address, " (term ", s.term(), "), ", s.shard_count(),
-                    " shards, ", s.object_count(), " objects, ", s.chunk_count(), " chunks");
+                    " shards, ", Quantity(s.object_count(), "object", "objects"), ", ", Quantity(s.chunk_count(), "chunk", "chunks"));
     if (s.draft_count() > 0) {
-      absl::StrAppend(&line, ", ", s.draft_count(), " unfinished writes");
+      absl::StrAppend(&line, ", ", Quantity(s.draft_count(), "unfinished write", "unfinished writes"));
     }
   }
   return absl::StrCat(line, "\n", TroublesText(group));
@@ -124,7 +126,7 @@ std::string Advice(const absl::Status& status) {
     case v1::REASON_DRAFT_ENDED:
       return "nothing was stored; try again";
     case v1::REASON_CHUNK_UNAVAILABLE:
-      return "'ballast servers' shows which chunk servers are missing";
+      return "'ballast servers' shows which disks are missing";
     case v1::REASON_WRONG_CLUSTER:
       return "check --cluster or BALLAST_CLUSTER";
     default:
@@ -155,20 +157,27 @@ std::string Table::ToString() const {
   return text;
 }
 
-std::string ObjectText(const v1::ObjectInfo& object) {
+std::string ObjectText(const v1::ObjectInfo& object) { return ObjectText(object, {}); }
+
+std::string ObjectText(const v1::ObjectInfo& object, const std::set<std::string>& layouts) {
   Table table({kLeft, kLeft});
   table.Row({"key", PrintableKey(object.key())});
   table.Row({"size",
              absl::StrCat(FormatBytes(object.size_bytes()), " (", object.size_bytes(), " bytes)")});
   table.Row({"generation", absl::StrCat(object.generation())});
   table.Row({"crc32c", absl::StrFormat("%08x", object.crc32c())});
+  std::vector<std::string> ways;
+  for (const std::string& layout : layouts) {
+    if (layout != kReplicasLayout) ways.push_back("erasure-coded as " + layout);
+  }
+  if (ways.empty() || layouts.contains(kReplicasLayout)) {
+    ways.push_back(Quantity(object.wanted_replicas(), "copy wanted", "copies wanted"));
+  }
   table.Row({"stored",
              object.is_inline()
                  ? "inline, with the metadata"
-                 : absl::StrCat(
-                       object.chunk_count(), object.chunk_count() == 1 ? " chunk, " : " chunks, ",
-                       object.wanted_replicas(), " copies wanted",
-                       object.follows_default_replicas() ? " (the store's setting)" : "")});
+                 : absl::StrCat(Quantity(object.chunk_count(), "chunk", "chunks"), ", ", absl::StrJoin(ways, " or "),
+                       object.follows_default_replicas() && layouts.size() == layouts.count(kReplicasLayout) ? " (the store's setting)" : "")});
   table.Row({"modified", TimeText(object.modified_unix_ms())});
   if (object.version_id() != 0) table.Row({"version", VersionIdText(object.version_id())});
   if (object.noncurrent_unix_ms() != 0)
@@ -245,22 +254,6 @@ std::vector<ServerView> JoinServers(const ClusterStatus& status, bool with_remov
   return views;
 }
 
-// Each directory of a ballastd reports its whole file system, which must count only once.
-static std::set<std::string> ServersOnRepeatedDevices(const ClusterStatus& status) {
-  std::set<std::string> repeated;
-  for (const MemberStatus& member : status.members) {
-    if (!member.status.ok()) continue;
-    std::set<uint64_t> devices;
-    for (const auto& disk : member.status->node_storage().disks()) {
-      if (disk.problem().empty() && disk.device_id() != 0 &&
-          !devices.insert(disk.device_id()).second) {
-        repeated.insert(disk.server_id());
-      }
-    }
-  }
-  return repeated;
-}
-
 std::string StatusText(const ClusterStatus& status) {
   std::string text = absl::StrCat("cluster   ", status.cluster_id, ", ", status.shard_count,
                                   " shards, configuration ", status.config_version, "\n");
@@ -285,8 +278,6 @@ std::string StatusText(const ClusterStatus& status) {
     absl::StrAppend(&text, GroupText(group));
   }
 
-  uint64_t used = 0;
-  uint64_t capacity = 0;
   std::vector<std::string> counts;
   // Servers that somebody else speaks for hold nothing of this cluster.
   std::vector<ServerView> servers = JoinServers(status);
@@ -302,30 +293,24 @@ std::string StatusText(const ClusterStatus& status) {
       counts.push_back(absl::StrCat(count, " ", LivenessName(liveness)));
     }
   }
-  const std::set<std::string> repeated = ServersOnRepeatedDevices(status);
-  for (const ServerView& view : servers) {
-    if (view.status != nullptr && !repeated.contains(view.status->server_id())) {
-      used += view.status->used_bytes();
-      capacity += view.status->capacity_bytes();
-    }
-  }
+  const v1::Capacity capacity = MeasureCapacity(status, {});
   absl::StrAppend(&text, "servers   ", counts.empty() ? "none" : absl::StrJoin(counts, ", "));
-  if (capacity > 0) {
-    absl::StrAppend(&text, "; ", FormatBytes(used), " of ", FormatBytes(capacity), " used");
+  if (capacity.total_bytes() > 0) {
+    absl::StrAppend(&text, "; ", FormatBytes(capacity.used_bytes()), " of ", FormatBytes(capacity.total_bytes()), " used");
   }
   if (!status.servers.ok()) {
     absl::StrAppend(&text, " (", PrintableText(status.servers.status().message()), ")");
   }
   std::vector<std::string> chunks;
   if (below_wanted > 0 || without_replica > 0) {
-    chunks.push_back(absl::StrCat(below_wanted, " have fewer copies than wanted, ", without_replica,
-                                  " have no live copy"));
+    chunks.push_back(absl::StrCat(Quantity(below_wanted, "has", "have"), " fewer copies than wanted, ",
+                                  Quantity(without_replica, "has", "have"), " no live copy"));
   }
   if (!has_leader) {
     chunks.push_back("not known: no leader answers");
   } else if (unsettled > 0) {
-    chunks.push_back(
-        absl::StrCat("not known yet of ", unsettled, " shards: servers have not reported them"));
+    const std::string starting = StartingText(DiskStates(status));
+    chunks.push_back(starting.empty() ? "waiting for disks to report" : starting);
   } else if (chunks.empty()) {
     chunks.push_back("all have the copies they want");
   }

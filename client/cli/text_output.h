@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -27,6 +28,9 @@ class Table {
 };
 
 std::string ObjectText(const v1::ObjectInfo& object);
+// `layouts`: how its chunks are stored, each "K+M" or kReplicasLayout.
+inline constexpr char kReplicasLayout[] = "replicas";
+std::string ObjectText(const v1::ObjectInfo& object, const std::set<std::string>& layouts);
 // For ls --long; `name`: the key as it is to be shown.
 std::string ObjectLine(const v1::ObjectInfo& object, const std::string& name);
 // For ls --versions.

@@ -168,13 +168,13 @@ std::string CensusText(const ServerCensus& census) {
 absl::Status TooFewServers(size_t usable, const ServerCensus& census,
                            const ChunksToPlace& request) {
   const std::string facts =
-      absl::StrCat("a chunk needs ", request.required_replicas, " chunk servers and ", usable,
+      absl::StrCat("a chunk needs ", request.required_replicas, " disks and ", usable,
                    " can take one now (", CensusText(census), ")");
   // A suspect is alive again or dead within three heartbeats.
   if (usable + census.pending + census.suspect >= request.required_replicas) {
     return NotReadyError(absl::StrCat(facts, "; waiting for their heartbeats"), kHeartbeatsRetry);
   }
-  std::string advice = "; start more chunk servers";
+  std::string advice = "; bring back or add disks";
   if (usable > 0) {
     absl::StrAppend(&advice, ", or accept fewer copies: ballast settings --min-replicas ", usable,
                     " (now ", census.min_replicas, ")");
@@ -186,8 +186,8 @@ absl::Status NoSpace(size_t roomy, size_t usable, const ChunksToPlace& request) 
   return MakeError(
       v1::REASON_NO_SPACE,
       absl::StrCat("a chunk of ", FormatBytes(request.chunk_bytes), " needs space on ",
-                   request.required_replicas, " chunk servers, and ", roomy, " of the ", usable,
-                   " usable ones have it; delete objects or add chunk servers"));
+                   request.required_replicas, " disks, and ", roomy, " of the ", usable,
+                   " usable ones have it; delete objects or add disks"));
 }
 
 }  // namespace

@@ -4,13 +4,13 @@
 #include <algorithm>
 
 #include "common/types/buckets.h"
+#include "common/types/usable_bytes.h"
 #include "services/master/fleet/cluster_view.h"
 
 namespace ballast::master {
 namespace {
 
 constexpr double kNarrowerMustGain = 1.1;
-constexpr int kBisections = 40;
 
 std::vector<uint32_t> DiskCounts(const FailureDomains& domains) {
   std::vector<uint32_t> counts;
@@ -22,28 +22,6 @@ uint32_t SumOf(const std::vector<uint32_t>& counts) {
   uint32_t sum = 0;
   for (const uint32_t count : counts) sum += count;
   return sum;
-}
-
-// The bytes of objects that fit. If each position of the stripes adds up to `row` bytes, a disk can
-// hold at most one row and a domain `per_domain` rows.
-double UsableBytes(const FailureDomains& domains, ErasureProfile profile, uint32_t per_domain) {
-  double fits = 0;
-  double too_much = 0;
-  for (const auto& disks : domains) {
-    for (const uint64_t capacity : disks) too_much += static_cast<double>(capacity);
-  }
-  for (int i = 0; i < kBisections; ++i) {
-    const double row = (fits + too_much) / 2;
-    double rows = 0;
-    for (const auto& disks : domains) {
-      double held = 0;
-      for (const uint64_t capacity : disks)
-        held += std::min(static_cast<double>(capacity) / row, 1.0);
-      rows += std::min<double>(held, per_domain);
-    }
-    (rows >= profile.fragments() ? fits : too_much) = row;
-  }
-  return fits * profile.data;
 }
 
 }  // namespace

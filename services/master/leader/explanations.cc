@@ -57,11 +57,11 @@ std::string HandleStandingText(HandleStanding standing) {
     case HandleStanding::kNotOurs:
       return "of a shard that this group does not serve";
     case HandleStanding::kReferenced:
-      return "referenced by an object, a draft or a replaced object in its grace period";
+      return "in use";
     case HandleStanding::kGarbage:
       return "garbage: nothing refers to it any more; its replicas are being deleted";
     case HandleStanding::kUnaccounted:
-      return "unaccounted: this metadata cannot tell what it is; its replicas are quarantined";
+      return "quarantined: not in the metadata; kept";
   }
   return "";
 }
@@ -208,10 +208,9 @@ std::string MaintenanceReport::NeedOf(const ChunkStatus& chunk) {
       return "";
     case ChunkNeed::kLost:
       if (chunk.stripe.has_value()) {
-        return "is missing, and too few other fragments are left to rebuild it: wait for their "
-               "servers";
+        return "is missing, and too few other fragments are left to rebuild it: bring back their disks";
       }
-      return "no replica can be read: wait for one of its servers to come back";
+      return "no copy can be read: bring back one of its disks";
     case ChunkNeed::kCopy:
       need = chunk.stripe.has_value() ? "is missing, and can be rebuilt from the other fragments"
                                       : absl::StrCat("has ", chunk.at_hand(), " of ",
@@ -219,7 +218,7 @@ std::string MaintenanceReport::NeedOf(const ChunkStatus& chunk) {
       break;
     case ChunkNeed::kDrain:
     case ChunkNeed::kLeave:
-      need = "has replicas on a server that is being drained";
+      need = "has a copy on a disk that is being drained";
       break;
     case ChunkNeed::kSpread:
       need = chunk.stripe.has_value()
@@ -244,7 +243,7 @@ std::string MaintenanceReport::NeedOf(const ChunkStatus& chunk) {
   if (assessment.need == ChunkNeed::kCopy && assessment.urgency > 1 &&
       leader_.repair.breaker().open()) {
     return need +
-           "; waits, since many servers fell silent together and may come back "
+           "; waits, since many disks stopped responding at once and may come back "
            "('ballast repair all' ends that)";
   }
   return assessment.need == ChunkNeed::kTrim ? need : need + "; waits for its turn";
@@ -323,7 +322,7 @@ absl::StatusOr<v1::ChunkExplanation> MaintenanceReport::ExplainChunk(ChunkHandle
   const std::optional<ChunkStatus> judged = leader_.fleet.FindSettledChunk(handle);
   explanation.set_need(
       judged.has_value() ? NeedOf(DiscountMissing(*judged))
-                         : "not judged yet: not all servers have reported since this leader began");
+                         : "starting: waiting for disks to report");
   leader_.copies.scheduler.history().ForEach(handle, [&](const CopyHistory::Entry& entry) {
     explanation.add_history(HistoryLine(entry));
   });

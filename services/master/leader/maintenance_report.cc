@@ -111,7 +111,7 @@ std::string MaintenanceReport::Quarantined() {
              : absl::StrCat(
                    "older metadata was restored: ", replicas,
                    " replicas that it cannot account for are kept so that no chunk is lost "
-                   "('ballast fsck' names them, '--purge all' deletes them)");
+                   "('ballast fsck' names them)");
 }
 
 // --- drains --------------------------------------------------------------------------------------
@@ -165,11 +165,10 @@ v1::DrainState MaintenanceReport::DrainOf(const v1::RegisteredServer& server) {
 std::string MaintenanceReport::WhyNotDrained(ServerIndex server) {
   const RepairLoop& repair = leader_.repair;
   if (leader_.fleet.liveness.state(server) == LivenessState::kDead) {
-    return "it is dead: what it held is copied from the others, and 'ballast servers remove' takes "
-           "it out when that is done";
+    return "it does not respond: what it held is rebuilt from the other disks";
   }
   if (repair.breaker().open()) {
-    return "many servers fell silent together and may come back ('ballast repair all' ends the "
+    return "many disks stopped responding at once and may come back ('ballast repair all' ends the "
            "wait)";
   }
   if (std::string held = repair.WhyNotTrim(); !held.empty()) {

@@ -182,9 +182,9 @@ absl::StatusOr<PlannedCopy> PlanCopy(const ClusterView& view, const CopyLoads& l
                        "remove one, and the stripe is converted to a shorter one");
     }
     return targets.any_may
-               ? MakeError(v1::REASON_NO_SPACE, "no eligible server has enough space")
+               ? MakeError(v1::REASON_NO_SPACE, "no eligible disk has enough space")
                : MakeError(v1::REASON_TOO_FEW_SERVERS,
-                           "every server that accepts replicas already has one: add chunk servers");
+                           "every disk that accepts data already has a copy: add disks");
   }
   const SourceList sources = RankSources(chunk, ServerIndex(0), loads, slots);
   if (sources.empty() || !slots.MaySend(loads.Of(sources.front()))) {

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/admin/capacity.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <tuple>
+
+#include "client/admin/disk_states.h"
+#include "common/types/usable_bytes.h"
+
+namespace ballast::client {
+namespace {
+
+struct DiskInService {
+  const v1::ServerStatus* server;
+  std::string domain;
+  bool accepts;
+};
+
+// By device and size for the directories of a ballastd, each of which reports its whole file
+// system; otherwise by server id.
+using FileSystems = std::map<std::tuple<uint64_t, uint64_t, std::string>, std::vector<DiskInService>>;
+
+FileSystems FileSystemsInService(const ClusterStatus& status, bool& starting) {
+  std::set<std::string> of_nodes;
+  for (const v1::Node& node : status.nodes) {
+    of_nodes.insert(node.server_ids().begin(), node.server_ids().end());
+  }
+  for (const MemberStatus& member : status.members) {
+    if (!member.status.ok()) continue;
+    for (const auto& disk : member.status->node_storage().disks()) of_nodes.insert(disk.server_id());
+  }
+  std::map<std::string, const v1::ServerStatus*> reported;
+  for (const v1::ServerStatus& server : *status.servers) reported[server.server_id()] = &server;
+  FileSystems file_systems;
+  for (const DiskState& disk : DiskStates(status)) {
+    using Kind = DiskState::Kind;
+    starting |= disk.kind == Kind::kStarting;
+    const v1::ServerStatus* const server = reported[disk.server_id];
+    if (server == nullptr || disk.lost() || disk.kind == Kind::kDraining) continue;
+    const bool shares = server->device_id() != 0 && of_nodes.contains(disk.server_id);
+    file_systems[{server->device_id(), server->capacity_bytes(), shares ? "" : disk.server_id}]
+        .push_back({server,
+                    disk.zone.empty() ? std::string(HostOfAddress(server->address())) : disk.zone,
+                    disk.kind == Kind::kWritable || disk.kind == Kind::kFull});
+  }
+  return file_systems;
+}
+
+// Replicas as 1 + m. None if the store has protections and no leader said what they mean.
+std::optional<ErasureProfile> ProfileOfNewObjects(
+    const v1::Settings& settings, const std::vector<MaintenanceClient::OfGroup>& groups,
+    size_t disks) {
+  if (!settings.protections().empty() && groups.empty()) return std::nullopt;
+  for (const MaintenanceClient::OfGroup& group : groups) {
+    for (const v1::ProtectionState::Profile& rule : group.maintenance.protection().profiles()) {
+      const ErasureProfile profile = ErasureProfile::Of(rule);
+      if (rule.bucket().empty() && profile.coded() && profile.fragments() <= disks) return profile;
+    }
+  }
+  const size_t copies =
+      std::max<size_t>(std::min<size_t>(disks, settings.default_replicas()), settings.min_replicas());
+  return ErasureProfile{1, static_cast<uint32_t>(std::max<size_t>(copies, 1) - 1)};
+}
+
+}  // namespace
+
+v1::Capacity MeasureCapacity(const ClusterStatus& status,
+                             const std::vector<MaintenanceClient::OfGroup>& groups) {
+  v1::Capacity capacity;
+  if (!status.servers.ok()) return capacity;
+  bool starting = false;
+  size_t accepting = 0;
+  std::map<std::string, std::vector<uint64_t>> free_by_domain;
+  for (const auto& [key, disks] : FileSystemsInService(status, starting)) {
+    const v1::ServerStatus& server = *disks.front().server;
+    capacity.set_total_bytes(capacity.total_bytes() + server.capacity_bytes());
+    capacity.set_used_bytes(capacity.used_bytes() + server.used_bytes());
+    for (const DiskInService& disk : disks) {
+      if (!disk.accepts) continue;
+      free_by_domain[disk.domain].push_back(AvailableBytes(*disk.server) / disks.size());
+      ++accepting;
+    }
+  }
+  const std::optional<ErasureProfile> profile =
+      ProfileOfNewObjects(status.registry.settings(), groups, accepting);
+  if (starting || !status.controller.ok() || !profile.has_value()) return capacity;
+
+  FailureDomains free;
+  FailureDomains places;  // one byte on each disk
+  for (const auto& [domain, disks] : free_by_domain) {
+    free.push_back(disks);
+    places.emplace_back(disks.size(), 1);
+  }
+  // Placement spreads a chunk as evenly as the number of disks in each domain allows.
+  uint32_t per_domain = 1;
+  while (per_domain < profile->fragments() && UsableBytes(places, *profile, per_domain) == 0) {
+    ++per_domain;
+  }
+  capacity.set_usable_bytes(static_cast<uint64_t>(UsableBytes(free, *profile, per_domain) + 0.5));
+  capacity.set_data_fragments(profile->data);
+  capacity.set_parity_fragments(profile->parity);
+  return capacity;
+}
+
+}  // namespace ballast::client

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <vector>
+
+#include "client/client.h"
+#include "protos/findings.pb.h"
+
+namespace ballast::client {
+
+// The space of the disks in service, and what still fits on them. The erasure profile comes from
+// `groups`; without it the usable space of a store that has protections is not known. Pure.
+v1::Capacity MeasureCapacity(const ClusterStatus& status,
+                             const std::vector<MaintenanceClient::OfGroup>& groups);
+
+}  // namespace ballast::client
