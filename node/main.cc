@@ -15,6 +15,7 @@
 #include "gateway/s3/console/console.h"
 #include "gateway/s3/endpoint.h"
 #include "node/disk_entries.h"
+#include "node/health_metrics.h"
 #include "node/options.h"
 #include "node/provisioning.h"
 #include "node/restart.h"
@@ -153,6 +154,7 @@ absl::StatusOr<int> Serve(Store& store, const Options& options, const s3::Endpoi
   if (const std::string url = options.s3.WebsiteUrl(*endpoint); !url.empty())
     absl::StrAppend(&addresses, "websites     ", url, "\n");
   std::cout << Greeting(store, options, endpoint->port(), addresses, key) << std::flush;
+  const HealthMetrics health_metrics(store.client());
   const int exit_code = WaitForStop();
   if (console.ok() && *console != nullptr) (*console)->Stop(kStopGrace);
   endpoint->Stop(kStopGrace);

@@ -3,15 +3,12 @@
 #include <string>
 #include <vector>
 
-#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
 #include "client/admin/access_keys.h"
 #include "client/admin/users.h"
 #include "client/cli/command.h"
 #include "client/cli/json_output.h"
-#include "client/cli/text_output.h"
 #include "client/cli/verbs.h"
 #include "common/base/status_macros.h"
 
@@ -41,13 +38,6 @@ absl::StatusOr<uint64_t> ParseKeyExpiry(absl::string_view text, absl::Time now) 
   return static_cast<uint64_t>(absl::ToUnixMillis(time));
 }
 
-std::string KeyExpiryText(const AccessKey& key) {
-  if (key.expires_unix_ms == 0) return "never";
-  const absl::Time time = absl::FromUnixMillis(static_cast<int64_t>(key.expires_unix_ms));
-  return absl::StrCat(absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", time, absl::UTCTimeZone()),
-                      time <= RealClock().WallNow() ? " (expired)" : "");
-}
-
 absl::Status RunKeyCreate(Command& command, const AccessKey& wanted) {
   if (!wanted.user.empty()) RETURN_IF_ERROR(Users(*command.client).Find(wanted.user).status());
   ASSIGN_OR_RETURN(AccessKey key, AccessKeys(*command.client).Create(wanted));
@@ -62,25 +52,6 @@ absl::Status RunKeyCreate(Command& command, const AccessKey& wanted) {
     Note("the secret is not shown again");
   }
   return absl::OkStatus();
-}
-
-absl::Status RunKeyList(Command& command) {
-  ASSIGN_OR_RETURN(const std::vector<AccessKey> keys, AccessKeys(*command.client).List());
-  const bool scoped = absl::c_any_of(
-      keys, [](const AccessKey& key) { return !key.user.empty() || key.expires_unix_ms != 0; });
-  const size_t columns = scoped ? 5 : 3;
-  Table table(std::vector(columns, Table::Align::kLeft));
-  const auto add_row = [&](std::vector<std::string> cells) {
-    cells.resize(columns);
-    table.Row(std::move(cells));
-  };
-  add_row({"access key", "may", "buckets", "user", "expires"});
-  for (const AccessKey& key : keys) {
-    add_row({key.id, key.read_only ? "read" : "read and write",
-             key.buckets.empty() ? "all" : absl::StrJoin(key.buckets, " "),
-             key.user.empty() ? "-" : key.user, KeyExpiryText(key)});
-  }
-  return PrintEither(command, AccessKeysJson(keys), table.ToString());
 }
 
 }  // namespace
@@ -120,8 +91,6 @@ void AddKeyVerbs(Verbs& verbs) {
       .Secret("--secret", &wanted->secret,
               "8 to 128 printable characters without spaces; never printed (default: generated)")
       .Footer("Example: ballast key create --read-only --bucket films");
-  verbs.Add("key list", "List the access keys, without their secrets", RunKeyList)
-      .Footer("Example: ballast key list");
   const auto id = std::make_shared<std::string>();
   verbs
       .Add("key remove", "Remove an access key; takes effect within a second",

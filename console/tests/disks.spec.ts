@@ -95,15 +95,8 @@ test("an invited machine joins, and can be removed", async ({ page, startStore, 
   await startStore({ disks: ["b"], flags: ["--join", token, "--node-name", "second"] });
   await expect(page.getByRole("region", { name: "second" }).getByRole("link", { name: /b: healthy/ })).toBeVisible();
 
-  await page.route("**/api/command", async (route) => {
-    if (route.request().postDataJSON().command !== "status") return route.continue();
-    const json = await (await route.fetch()).json();
-    json.output[0].redundancy.warnings = [`shardctl ${store.cluster} does not respond; start it`];
-    await route.fulfill({ json });
-  });
   await page.getByRole("link", { name: "Overview" }).click();
-  await expect(page.getByText(`Machine first (${store.cluster}) does not respond`)).toBeVisible();
-  await page.unrouteAll({ behavior: "ignoreErrors" });
+  await expect(page.getByRole("region", { name: "Redundancy" })).toContainText("machine");
   await page.getByRole("link", { name: "Manage" }).click();
 
   await store.ballast("settings", "--default-replicas", "1", "--min-replicas", "1");

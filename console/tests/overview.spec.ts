@@ -23,6 +23,8 @@ test("the overview shows redundancy, capacity and traffic", async ({ page, store
   await expect(page.getByRole("region", { name: "Redundancy" })).toContainText("only of any 2 directories");
   await expect(page.getByRole("region", { name: "Needs attention" })).toContainText("Put each directory on a disk");
 
+  await expect(page.getByRole("region", { name: "Capacity" })).toContainText(/Usable[\d.]+ .iB for new objects/);
+
   // The three directories are on one device, whose space counts once.
   const [servers] = await store.ballast<{ capacity_bytes: number }[]>("servers");
   const capacity = page.getByRole("region", { name: "Capacity" });
@@ -80,15 +82,23 @@ test("without a leader, the store is unavailable and the disks keep their last v
   await expect(capacity).toContainText("Not known");
 });
 
-test("while objects cannot be read, the advice is not to remove disks", async ({ page, open }) => {
-  await editStatus(page, ({ redundancy }) => {
-    redundancy.objects_unavailable = 5;
-    redundancy.warnings = ["d4 has failed (gone); restart its server, or give it up: ballast servers remove d4"];
+test("a finding shows its remedy and links to its subject", async ({ page, open }) => {
+  await editStatus(page, (status) => {
+    status.redundancy.objects_unavailable = 5;
+    status.findings = [
+      {
+        code: "CODE_DISK_FAILED",
+        severity: "SEVERITY_DEGRADED",
+        subject: { kind: "KIND_DISK", server_id: "id4" },
+        text: "d4 has failed (gone)",
+        remedy: { text: "do not remove it; see", command: "ballast fsck" },
+      },
+    ];
   });
   await open("/overview");
-  await expect(page.getByRole("listitem").filter({ hasText: "d4 has failed" })).toContainText(
-    "server. Do not remove it.",
-  );
+  const row = page.getByRole("listitem").filter({ hasText: "d4 has failed" });
+  await expect(row).toContainText("(gone). Do not remove it; see: ballast fsck");
+  await expect(row.getByRole("link")).toHaveAttribute("href", /disks\/id4$/);
   await expect(page.getByRole("region", { name: "Disks" })).toContainText("cannot be repaired until");
 });
 

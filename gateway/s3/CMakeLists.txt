@@ -56,7 +56,7 @@ if(BALLAST_GRPC)
             api/encrypted_content.cc api/encryption.cc model/key_ring_store.cc
     DEPS s3_crypto s3_documents s3_metrics s3_request_log s3_traffic client PkgConfig::CURL)
   ballast_library(s3_admin
-    SOURCES admin/access_verbs.cc admin/explain_access.cc
+    SOURCES admin/access_verbs.cc admin/effective_rights.cc admin/explain_access.cc
 
             admin/bucket_verbs.cc admin/rewind_verb.cc admin/webhook_verbs.cc
 

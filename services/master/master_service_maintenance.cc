@@ -8,6 +8,8 @@
 #include "services/master/leader/object_reads.h"
 #include "services/master/leader/shorten_grace.h"
 #include "services/master/master_service.h"
+#include "common/base/printable.h"
+#include "services/master/leader/chunk_owners.h"
 #include "services/master/master_service_calls.h"
 #include "services/master/metadata/requests.h"
 
@@ -140,6 +142,11 @@ MasterService::Reactor* MasterService::Explain(Context* context, const v1::Expla
       }
       handles.clear();
       for (const v1::ChunkInfo& chunk : chunks.chunks()) handles.push_back(chunk.handle());
+    }
+    if (request->what_case() == v1::ExplainRequest::kHandle) {
+      for (const auto& [handle, owner] : FindChunkOwners(machine_, {ChunkHandle(request->handle())})) {
+        response->add_notes("belongs to " + PrintableKey(owner.key));
+      }
     }
     for (const uint64_t handle : handles) {
       auto explained = leader().report.ExplainChunk(ChunkHandle(handle));

@@ -64,7 +64,7 @@ class ScrubTest(ClusterCase):
         poll_until(lambda: len(self.holders(handle).keys() - {rotten}) == 2, SECONDS, "the repair")
         poll_until(lambda: rotten not in self.holders(handle), SECONDS, "the end of the rotten copy")
         self.wait_clean("nothing left to do")
-        self.assertEqual(self.explain("rot").count("counts, verified"), 2)
+        self.assertEqual(self.explain("rot").count("ok, verified"), 2)
 
         # The new copy is good: it is all that is left.
         self.cluster.kill_process(good)
@@ -82,7 +82,7 @@ class ScrubTest(ClusterCase):
 
         lines = self.rot(rotten, before[rotten])
         poll_until(lambda: self.corrupt_line(rotten, handle, lines), SECONDS, "the finding")
-        poll_until(lambda: self.explain("everywhere").count("counts, verified") == 4, SECONDS,
+        poll_until(lambda: self.explain("everywhere").count("ok, verified") == 4, SECONDS,
                    "the repair")
         for name in others:
             self.cluster.kill_process(name)

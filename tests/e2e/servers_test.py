@@ -47,7 +47,7 @@ class TwoServersTest(ServersCase):
         first = self.id_of("chunkserver1")
         self.ballast("drain", first)
         poll_until(lambda: "cannot end now" in self.ballast("status"), SECONDS, "the reason")
-        self.assertIn("add chunk servers", self.ballast("status"))
+        self.assertIn("add disks", self.ballast("status"))
         self.assertNotIn("taken away", self.ballast("status"))
         self.assertIn("is alive", self.refusal("servers", "remove", first))
         self.cluster.kill_process("chunkserver1")

@@ -4,7 +4,7 @@ import { Grid, NavLink, Paper, Text } from "@mantine/core";
 import { IconBucket, IconUser } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { Link, useSearchParams } from "react-router-dom";
-import { runCommand } from "../api";
+import { ApiError, runCommand } from "../api";
 import { getBucketPolicy, putBucketPolicy } from "../s3/buckets";
 import { ErrorAlert, Panel } from "../ui";
 import { PolicyEditor } from "./PolicyEditor";
@@ -71,7 +71,7 @@ async function getUserPolicy(user: string): Promise<string> {
   try {
     return JSON.stringify((await runCommand("policy get", { flags: { user } })).output[0]);
   } catch (error) {
-    if (error instanceof Error && error.message.includes("has no policy")) return "";
+    if (error instanceof ApiError && error.code === "NotFound") return "";
     throw error;
   }
 }

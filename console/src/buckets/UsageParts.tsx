@@ -6,6 +6,7 @@ import type { Usage } from "./queries";
 export function FeatureBadges({ usage }: { usage: Usage }) {
   return (
     <>
+      {usage.public && <Badge color="red">Public</Badge>}
       {usage.versioning === "enabled" && <Badge>Versioned</Badge>}
       {usage.versioning === "suspended" && <Badge color="gray">Versioning suspended</Badge>}
       {usage.object_lock && <Badge color="grape">Object lock</Badge>}

@@ -13,6 +13,8 @@ export interface Usage {
   versioning: "off" | "enabled" | "suspended";
   object_lock: boolean;
   default_encryption: boolean;
+  /** Anonymous clients may do something in it. */
+  public: boolean;
   /** 0 if there is no quota. */
   quota_bytes: number;
   used_bytes: number;

@@ -21,12 +21,6 @@ function nodeAt(address: string, nodesByHost: Map<string, ClusterNode[]>): Clust
   return nodesByHost.get(host)?.findLast((node) => splitAddress(node.address).port < port);
 }
 
-/** The ballastd that runs the shard controller or master at `address`: on its own port, and on the next. */
-export function nodeOfMember(address: string, machines: Machine[]): ClusterNode | undefined {
-  const { host, port } = splitAddress(address);
-  return machines.find(({ node }) => node?.address === address || node?.address === `${host}:${port - 1}`)?.node;
-}
-
 export function machinesOf(disks: Disk[], nodes: ClusterNode[]): Machine[] {
   const nodesByHost = new Map<string, ClusterNode[]>();
   for (const node of [...nodes].sort((a, b) => byName(a.address, b.address))) {

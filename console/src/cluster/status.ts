@@ -113,15 +113,24 @@ export interface Maintenance {
 }
 
 export interface Redundancy {
-  summary: string;
+  headline: string;
+  details: string[];
+  failure_domain: "machine" | "zone";
   known: boolean;
   degraded: boolean;
   disk_losses: number | null;
   directory_losses: number | null;
   machine_losses: number | null;
   objects_unavailable: number;
-  two_machines: string;
-  warnings: string[];
+}
+
+/** See protos/findings.proto. */
+export interface Finding {
+  code: string;
+  severity: "SEVERITY_NOTICE" | "SEVERITY_WARNING" | "SEVERITY_UNKNOWN" | "SEVERITY_DEGRADED" | "SEVERITY_CRITICAL";
+  subject: { kind: "KIND_STORE" | "KIND_MACHINE" | "KIND_DISK" | "KIND_GROUP" | "KIND_MEMBER"; server_id: string };
+  remedy?: { text: string; command: string };
+  text: string;
 }
 
 export interface Status {
@@ -136,7 +145,8 @@ export interface Status {
   controller_error?: Failure;
   servers_error?: Failure;
   redundancy: Redundancy;
-  security: { warning: string };
+  findings: Finding[];
+  capacity: { usable_bytes?: number };
   /** Set by the console if `servers` is from an earlier status. */
   serversOutdated?: boolean;
 }

@@ -19,6 +19,7 @@ export function Capacity({ cluster: { status, disks } }: { cluster: Cluster }) {
   const profile = status.maintenance[0]?.protection?.profiles.find(({ bucket }) => bucket === "");
   const copies = status.settings?.default_replicas;
   const replicas = copies && (copies === 1 ? "1 copy" : `${copies} copies`);
+  const usable = status.capacity.usable_bytes;
   const deleted = status.maintenance.reduce((total, group) => total + group.doomed_bytes, 0);
   return (
     <Panel title="Capacity">
@@ -28,7 +29,8 @@ export function Capacity({ cluster: { status, disks } }: { cluster: Cluster }) {
       <Progress value={totalBytes && (100 * usedBytes) / totalBytes} size="lg" mt={6} mb="md" aria-label="Used space" />
       <Facts
         facts={{
-          Free: `${formatBytes(totalBytes - usedBytes)} on ${formatCount(disks.filter(inService).length, "disk")}`,
+          Usable: usable !== undefined && `${formatBytes(usable)} for new objects`,
+          "Free on disks": `${formatBytes(totalBytes - usedBytes)} on ${formatCount(disks.filter(inService).length, "disk")}`,
           "Not counted": excluded > 0 && `${formatCount(excluded, "disk")} out of service`,
           "Being freed": deleted > 0 && formatBytes(deleted),
           "Large objects": profile?.parity_fragments

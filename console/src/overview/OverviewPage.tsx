@@ -27,7 +27,7 @@ export function OverviewPage() {
         {cluster && (
           <>
             <Verdict status={cluster.status} />
-            <WarningList warnings={warningsOf(cluster)} />
+            <WarningList warnings={warningsOf(cluster.status)} />
             <div className="overview-row">
               <Capacity cluster={cluster} />
               <Panel

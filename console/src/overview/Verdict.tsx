@@ -24,10 +24,7 @@ function Tolerance({ count, noun }: { count: number | null; noun: string }) {
 export function Verdict({ status }: { status: Status }) {
   const { redundancy } = status;
   const [tone, label] = stateOf(status);
-  const [headline, ...details] = redundancy.summary
-    .replace(/^DEGRADED: /, "")
-    .replace(/^(survives the loss of any [^;]*); survives the loss of/, "$1, or")
-    .split("; ");
+  const { headline, details } = redundancy;
   return (
     <section className="verdict" data-tone={tone} aria-label="Redundancy">
       <div className="verdict-text wrap" aria-live="polite">
@@ -35,7 +32,7 @@ export function Verdict({ status }: { status: Status }) {
         <h2>{headline}</h2>
         <p>{details.join(" · ")}</p>
       </div>
-      <Tolerance count={redundancy.machine_losses} noun={headline?.includes(" zone") ? "zone" : "machine"} />
+      <Tolerance count={redundancy.machine_losses} noun={redundancy.failure_domain} />
       <Tolerance count={redundancy.disk_losses} noun="disk" />
     </section>
   );

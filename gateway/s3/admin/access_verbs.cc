@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
@@ -9,15 +10,19 @@
 #include "absl/strings/str_join.h"
 #include "client/admin/users.h"
 #include "client/cli/command.h"
+#include "client/cli/json_output.h"
 #include "client/cli/text_output.h"
 #include "common/base/status_macros.h"
 #include "common/cli/text_file.h"
+#include "common/env/clock.h"
+#include "gateway/s3/admin/effective_rights.h"
 #include "gateway/s3/admin/explain_access.h"
+#include "gateway/s3/api/rights.h"
 #include "gateway/s3/admin/verbs.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/stored_access.h"
 
-// `ballast user` and `ballast policy`.
+// `ballast user`, `ballast policy` and `ballast key list`.
 
 namespace ballast::s3 {
 namespace {
@@ -45,18 +50,59 @@ absl::Status RunUserCreate(client::Command& command, const client::User& wanted)
                      absl::StrCat("created user ", user.name, "\n"));
 }
 
+std::string KeyExpiryText(const client::AccessKey& key) {
+  if (key.expires_unix_ms == 0) return "never";
+  const absl::Time time = absl::FromUnixMillis(static_cast<int64_t>(key.expires_unix_ms));
+  return absl::StrCat(absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", time, absl::UTCTimeZone()),
+                      time <= RealClock().WallNow() ? " (expired)" : "");
+}
+
+absl::Status RunKeyList(client::Command& command) {
+  ASSIGN_OR_RETURN(const auto keys, client::AccessKeys(*command.client).List());
+  ASSIGN_OR_RETURN(const std::vector<client::User> users, client::Users(*command.client).List());
+  ASSIGN_OR_RETURN(const std::vector<Bucket> buckets, Buckets(*command.client).List());
+  std::map<std::string, std::string> policies;
+  for (const client::User& user : users) policies[user.name] = user.policy;
+  Rights accounts(*command.client);
+  const absl::Time now = RealClock().WallNow();
+  client::Table table(std::vector(5, client::Table::Align::kLeft));
+  table.Row({"access key", "user", "expires", "limits", "may"});
+  auto json = nlohmann::ordered_json::parse(client::AccessKeysJson(keys));
+  for (size_t i = 0; i < keys.size(); ++i) {
+    const client::AccessKey& key = keys[i];
+    const absl::StatusOr<iam::Principal> principal = accounts.IdentifyKey(key, now);
+    // An expired key, or one of a removed user, may do nothing.
+    if (!principal.ok() && ErrorOf(principal.status()).http_status >= 500) return principal.status();
+    std::vector<BucketRights> rights;
+    if (principal.ok()) rights = EffectiveRights(*principal, policies[key.user], buckets, now);
+    json[i]["rights"] = RightsJson(rights);
+    std::vector<std::string> limits;
+    if (key.read_only) limits.emplace_back("read-only");
+    if (!key.buckets.empty()) limits.push_back("only " + absl::StrJoin(key.buckets, " "));
+    table.Row({key.id, key.user.empty() ? "-" : key.user, KeyExpiryText(key),
+               limits.empty() ? "-" : absl::StrJoin(limits, ", "), RightsText(rights, buckets.size())});
+  }
+  return PrintEither(command, json.dump(), table.ToString());
+}
+
 absl::Status RunUserList(client::Command& command) {
   ASSIGN_OR_RETURN(const std::vector<client::User> users, client::Users(*command.client).List());
   ASSIGN_OR_RETURN(const std::vector<Bucket> buckets, Buckets(*command.client).List());
-  client::Table table(std::vector(6, client::Table::Align::kLeft));
-  table.Row({"user", "display name", "email", "policy", "creates buckets", "owns"});
+  client::Table table(std::vector(7, client::Table::Align::kLeft));
+  table.Row({"user", "display name", "email", "policy", "creates buckets", "owns", "may"});
+  Rights accounts(*command.client);
   auto json = nlohmann::ordered_json::array();
   for (const client::User& user : users) {
     const std::vector<std::string> owned = BucketsOf(buckets, user.name);
+    const absl::StatusOr<iam::Principal> principal = accounts.IdentifyUser(user.name);
+    if (absl::IsNotFound(principal.status())) continue;  // removed meanwhile
+    RETURN_IF_ERROR(principal.status());
+    const auto rights = EffectiveRights(*principal, user.policy, buckets, RealClock().WallNow());
     json.emplace_back(UserJson(user))["buckets"] = owned;
+    json.back()["rights"] = RightsJson(rights);
     table.Row({user.name, user.display_name, user.email.empty() ? "-" : user.email,
                user.policy.empty() ? "no" : "yes", user.creates_buckets ? "yes" : "no",
-               owned.empty() ? "-" : absl::StrJoin(owned, " ")});
+               owned.empty() ? "-" : absl::StrJoin(owned, " "), RightsText(rights, buckets.size())});
   }
   return PrintEither(command, json.dump(), table.ToString());
 }
@@ -215,6 +261,8 @@ void AddPolicyVerbs(client::Verbs& verbs) {
 }  // namespace
 
 void AddAccessVerbs(client::Verbs& verbs) {
+  verbs.Add("key list", "List the access keys, without their secrets", RunKeyList)
+      .Footer("Example: ballast key list");
   AddUserVerbs(verbs);
   AddPolicyVerbs(verbs);
   AddExplainAccessVerb(verbs);

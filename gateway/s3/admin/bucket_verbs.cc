@@ -10,6 +10,8 @@
 #include "client/cli/text_output.h"
 #include "client/object/versions.h"
 #include "common/base/status_macros.h"
+#include "common/env/clock.h"
+#include "gateway/s3/admin/effective_rights.h"
 #include "gateway/s3/admin/verbs.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/object_lock.h"
@@ -75,6 +77,7 @@ nlohmann::json BucketJson(const BucketRow& row) {
           {"versioning", VersioningText(bucket)},
           {"object_lock", !bucket.object_lock.empty()},
           {"default_encryption", !bucket.encryption.empty()},
+          {"public", IsPublicBucket(bucket, RealClock().WallNow())},
           {"quota_bytes", bucket.quota_bytes},
           {"used_bytes", UsedBytes(usage)},
           {"objects", usage.objects()},

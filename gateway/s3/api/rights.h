@@ -27,6 +27,8 @@ class Rights {
   // InvalidToken, ExpiredToken.
   absl::StatusOr<iam::Principal> Identify(absl::string_view access_key_id, absl::string_view token,
                                           absl::Time now);
+  // The same for a key that has been read.
+  absl::StatusOr<iam::Principal> IdentifyKey(client::AccessKey key, absl::Time now);
   // NOT_FOUND.
   absl::StatusOr<iam::Principal> IdentifyUser(absl::string_view name);
   // When the access key expires; the infinite future if it never does.
@@ -55,7 +57,6 @@ class Rights {
   // Null if there is none.
   absl::StatusOr<std::shared_ptr<const KnownUser>> FindUser(absl::string_view name);
   absl::StatusOr<OpenedSession> OpenSession(absl::string_view id, absl::string_view token);
-  absl::StatusOr<iam::Principal> IdentifyKey(client::AccessKey key, absl::Time now);
   std::shared_ptr<const iam::Policy> SessionPolicy(const std::string& text);
 
   client::AccessKeys keys_;

@@ -15,6 +15,7 @@ ballast_library(master_leader
     default_replicas_loop.cc
     expiry_loop.cc
     explanations.cc
+    chunk_owners.cc
     fsck.cc
     heartbeat_handler.cc
     leader.cc

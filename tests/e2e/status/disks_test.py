@@ -30,7 +30,12 @@ class DisksTest(StatusCase):
             self.call("find", f"{disk}/chunkserver", "-regex", r".*/\(chunks\|containers\)/.*", "-type", "f", "-delete")
             self.assertRegex(self.start(BALLASTD, "d1", "d2"), f"redundancy +DEGRADED.*{summary}")
             self.assertIn(summary, self.ballast("status", "--check", status=1))
-            self.assertIn(f"{disk}: missing", self.ballast("explain", "files/large"))
+            self.assertIn(f"{disk}  missing", self.ballast("explain", "files/large"))
+            self.assertRegex(self.ballast("fsck", status=1), r"(short|lost)  files/large ")
+        handle = self.query("explain", "files/large")["chunks"][0]["handle"]
+        self.assertIn("belongs to files/large", self.ballast("explain", handle))
+        finding = self.query("status")["findings"][0]
+        self.assertEqual((finding["code"], finding["severity"]), ("CODE_OBJECTS_UNREADABLE", "SEVERITY_CRITICAL"))
 
     def test_directories_on_one_device_are_not_called_disks(self):
         self.store_files(self.serve("d1", "d2"))

@@ -15,7 +15,7 @@ interface Chunk {
   handle: string;
   length_bytes: number;
   wanted_replicas: number;
-  replicas: { server_id: string; name: string; standing: string }[];
+  replicas: { server_id: string; name: string; healthy: boolean; text: string }[];
   need: string;
   data_fragments: number;
   parity_fragments: number;
@@ -118,9 +118,8 @@ interface TilesProps {
 }
 
 function Tiles({ kind, color, holder, labels }: TilesProps) {
-  const replicas = holder.replicas.length > 0 ? holder.replicas : [{ server_id: "", name: "", standing: "missing" }];
-  return replicas.map(({ server_id, name, standing }) => {
-    const healthy = /^(counts, (not )?verified|just written)/.test(standing);
+  const replicas = holder.replicas.length > 0 ? holder.replicas : [{ server_id: "", name: "", healthy: false, text: "missing" }];
+  return replicas.map(({ server_id, name, healthy, text }) => {
     const shade = healthy ? color : "red";
     return (
       <Box
@@ -128,7 +127,7 @@ function Tiles({ kind, color, holder, labels }: TilesProps) {
         className="placement-tile"
         component={Link}
         to={`/disks/${server_id}`}
-        title={`${name}: ${standing}`}
+        title={`${name}: ${text}`}
         bg={`var(--mantine-color-${shade}-light)`}
         c={`var(--mantine-color-${shade}-light-color)`}
       >
@@ -138,7 +137,7 @@ function Tiles({ kind, color, holder, labels }: TilesProps) {
         <Text size="xs" c="var(--mantine-color-text)">
           {labels.get(server_id) ?? name}
         </Text>
-        {!healthy && <Text size="xs">{standing}</Text>}
+        {!healthy && <Text size="xs">{text}</Text>}
       </Box>
     );
   });

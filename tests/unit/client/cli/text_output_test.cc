@@ -107,14 +107,14 @@ TEST(TextOutputTest, StatusNamesSilentMastersAndUnknownServers) {
   EXPECT_THAT(text, HasSubstr("all have the copies they want"));
 }
 
-TEST(TextOutputTest, StatusSaysOfHowManyShardsItIsNotKnownWhatChunksLack) {
+TEST(TextOutputTest, StatusSaysThatItWaitsForDisks) {
   ClusterStatus status = TwoServers();
   status.members[0].status->set_shards_unsettled(7);
-  EXPECT_THAT(StatusText(status), HasSubstr("chunks    not known yet of 7 shards"));
+  EXPECT_THAT(StatusText(status), HasSubstr("chunks    starting: waiting for "));
   EXPECT_THAT(StatusText(status), Not(HasSubstr("all have")));
   status.members[0].status->set_chunks_below_wanted(3);
   EXPECT_THAT(StatusText(status), HasSubstr("3 have fewer copies than wanted"));
-  EXPECT_THAT(StatusText(status), HasSubstr("not known yet of 7 shards"));
+  EXPECT_THAT(StatusText(status), HasSubstr("starting: waiting for "));
 }
 
 TEST(TextOutputTest, MembersAreNamedOnlyWhereSomethingIsNotAsItShouldBe) {

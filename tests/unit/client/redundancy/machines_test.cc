@@ -86,6 +86,7 @@ class MachinesStatusTest : public ::testing::Test {
 
 TEST_F(MachinesStatusTest, ThreeVotersSurviveOneMachineAndLearnersAndSparesAreNoFault) {
   Start("vvvls", 3);
+  status_.nodes[4].set_state(v1::NODE_STATE_LEAVING);
   EXPECT_EQ(Assess().text, "survives the loss of any 1 machine; survives the loss of any 1 disk");
   EXPECT_THAT(Assess().warnings, IsEmpty());
   EXPECT_THAT(Assess().metadata_disks, ElementsAre("n1:/d", "n2:/d", "n3:/d", "n4:/d"));
@@ -128,6 +129,42 @@ TEST_F(MachinesStatusTest, AMachineThatIsDownIsOneWarning) {
   EXPECT_TRUE(Assess().degraded);
   EXPECT_EQ(Assess().machine_losses, 0u);
   EXPECT_THAT(Assess().warnings, ElementsAre(HasSubstr("ballast node remove n3")));
+}
+
+TEST_F(MachinesStatusTest, AThirdMachineThatDoesNotVoteIsDegradedAndItsClosedPortIsNamed) {
+  Start("vls", 2);
+  EXPECT_TRUE(Assess().degraded);
+  EXPECT_THAT(Assess().text, HasSubstr("machine n3 does not vote yet, so the cluster has 1 of 3 voters"));
+  status_.members[0].status->mutable_node_storage()->add_unreachable("host3:7401");
+  const v1::Finding finding = Assess().findings.front();
+  EXPECT_EQ(finding.code(), v1::Finding::CODE_PORT_UNREACHABLE);
+  EXPECT_EQ(finding.subject().name(), "n3");
+  EXPECT_EQ(finding.text(), "port 7401 of machine n3 (host3:7401) cannot be reached from n1");
+}
+
+TEST_F(MachinesStatusTest, AVoterInTroubleIsDegradedAndOneFinding) {
+  Start("vvv", 3);
+  status_.members[1].status->set_trouble("master 2: disk full");
+  status_.controllers[1].status->set_trouble("shardctl 2: disk full");
+  EXPECT_TRUE(Assess().degraded);
+  EXPECT_THAT(Assess().warnings, ElementsAre(StartsWith("machine n2 reports: master 2: disk full")));
+}
+
+TEST_F(MachinesStatusTest, AWrongClockAndAFailedBackupAreWarnings) {
+  Start("vvv", 3);
+  status_.members[0].status->set_unix_ms(1'600'000);
+  status_.members[1].status->set_unix_ms(1'000'000);
+  status_.members[2].status->set_unix_ms(1'002'000);
+  status_.members[2].status->mutable_node_storage()->set_backup_problem("no space");
+  EXPECT_FALSE(Assess().degraded);
+  EXPECT_THAT(Assess().warnings, ElementsAre(StartsWith("the clock of machine n1 is 10 minutes ahead"),
+                                             HasSubstr("failed on machine n3 (no space)")));
+}
+
+TEST_F(MachinesStatusTest, UsableSpaceKeepsCopiesOnDifferentMachines) {
+  Start("vvl", 2);
+  status_.registry.mutable_servers(1)->set_zone("n1");
+  EXPECT_EQ(Assess().capacity.usable_bytes(), 1000u) << "not half of 3000";
 }
 
 TEST_F(MachinesStatusTest, AnOpenClusterIsNotDegraded) {

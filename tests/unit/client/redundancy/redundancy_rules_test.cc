@@ -11,6 +11,7 @@ namespace {
 
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
+using ::testing::Not;
 using Disk = v1::NodeStorageStatus::Disk;
 using Numbers = std::vector<uint64_t>;
 
@@ -220,7 +221,7 @@ TEST_F(RedundancyRulesTest, WhatIsNotReportedIsNotGuessed) {
   status_.servers->at(0).clear_device_id();
   EXPECT_THAT(Assess().text, HasSubstr("unknown: /d1 does not report its device"));
   copies_[1]->set_shards_counted(0);
-  EXPECT_THAT(Assess().text, HasSubstr("unknown: 1 shard is migrating"));
+  EXPECT_THAT(Assess().text, HasSubstr("unknown: waiting for disks to report"));
   copies_[1] = absl::UnimplementedError("");
   EXPECT_EQ(Assess().text, "redundancy unknown: the leader of group 1 runs an older release");
   copies_.clear();
@@ -228,6 +229,50 @@ TEST_F(RedundancyRulesTest, WhatIsNotReportedIsNotGuessed) {
   EXPECT_FALSE(Assess().known);
   EXPECT_EQ(Assess().disk_losses, std::nullopt);
   EXPECT_FALSE(AssessRedundancy({}, {}).known);
+}
+
+TEST_F(RedundancyRulesTest, NothingDestructiveIsOfferedUnlessEveryObjectIsKnownToBeReadable) {
+  Standalone({1, 2, 3}, 2);
+  node().mutable_disks(2)->set_problem("gone");
+  std::vector<MaintenanceClient::OfGroup> groups(1);
+  groups[0].maintenance.mutable_repair()->set_quarantined("'--purge all' deletes them");
+  const auto offered = [&] {
+    std::vector<std::string> commands;
+    for (const v1::Finding& finding : AssessRedundancy(status_, copies_, groups).findings) {
+      if (finding.remedy().destructive()) commands.push_back(finding.remedy().command());
+    }
+    return commands;
+  };
+  EXPECT_THAT(offered(), ElementsAre("ballast servers remove /d3", "ballast fsck --purge all"));
+  SetObjects({1}, {1}, 1);
+  EXPECT_THAT(offered(), ElementsAre());
+  EXPECT_THAT(AssessRedundancy(status_, copies_, groups).warnings, ::testing::Each(Not(HasSubstr("purge"))));
+  SetObjects({}, {}, 0);
+  copies_[1]->set_shards_counted(0);
+  EXPECT_THAT(offered(), ElementsAre());
+}
+
+TEST_F(RedundancyRulesTest, UsableSpaceIsLimitedByTheSmallestDisksThatAChunkNeeds) {
+  Standalone({1, 2, 3}, 2);
+  status_.servers->at(0).set_available_bytes(330);
+  status_.servers->at(1).set_available_bytes(450);
+  status_.servers->at(2).set_available_bytes(1600);
+  EXPECT_EQ(Assess().capacity.usable_bytes(), 780u);
+  status_.registry.mutable_settings()->add_protections();
+  EXPECT_FALSE(Assess().capacity.has_usable_bytes()) << "the profile is not known";
+  std::vector<MaintenanceClient::OfGroup> groups(1);
+  auto& profile = *groups[0].maintenance.mutable_protection()->add_profiles();
+  profile.set_data_fragments(2);
+  profile.set_parity_fragments(1);
+  EXPECT_EQ(AssessRedundancy(status_, copies_, groups).capacity.usable_bytes(), 660u);
+}
+
+TEST_F(RedundancyRulesTest, AFileSystemCountsOnceAlsoWhileOneOfItsDirectoriesHasFailed) {
+  Standalone({1, 1, 1}, 2);
+  EXPECT_EQ(Assess().capacity.total_bytes(), 1000u);
+  node().mutable_disks(0)->set_problem("gone");
+  EXPECT_EQ(Assess().capacity.total_bytes(), 1000u);
+  EXPECT_EQ(Assess().capacity.usable_bytes(), 250u);
 }
 
 TEST_F(RedundancyRulesTest, ADrainIsNotDoneWhileTheDiskHoldsMetadata) {

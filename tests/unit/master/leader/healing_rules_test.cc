@@ -60,7 +60,7 @@ TEST_F(HealingRulesTest, AServerWithLastCopiesIsNeverDrained) {
   EXPECT_FALSE(Drain(1).done());
   EXPECT_EQ(Drain(1).chunks_left(), 1u);
   EXPECT_EQ(Drain(1).eta_ms(), -1);
-  EXPECT_THAT(Drain(1).blocked(), HasSubstr("add chunk servers"));
+  EXPECT_THAT(Drain(1).blocked(), HasSubstr("add disks"));
 }
 
 TEST_F(HealingRulesTest, ADrainEndsWhenTheServersListsAreEmptyAndNotBefore) {

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/health_metrics.h"
+
+#include <algorithm>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/strip.h"
+#include "client/admin/findings.h"
+
+namespace ballast::standalone {
+namespace {
+
+constexpr absl::Duration kPauseMin = absl::Seconds(2);
+// The pause is this multiple of an assessment's duration, which bounds the load on a large store.
+constexpr int kPauseFactor = 50;
+
+void AddSamples(const client::Redundancy& redundancy, metrics::Samples& samples) {
+  samples.Gauge("ballast_health_check_ok", "1 if 'ballast status --check' passes.",
+                client::WorstSeverity(redundancy.findings) < v1::Finding::SEVERITY_UNKNOWN);
+  std::map<int, int> counts;
+  for (const v1::Finding& finding : redundancy.findings) ++counts[finding.code()];
+  for (int code = 1; code <= v1::Finding::Code_MAX; ++code) {
+    const std::string name = v1::Finding::Code_Name(static_cast<v1::Finding::Code>(code));
+    samples.Gauge("ballast_health_findings", "Findings of 'ballast status', by code.", counts[code],
+                  {{"code", absl::AsciiStrToLower(absl::StripPrefix(name, "CODE_"))}});
+  }
+  if (redundancy.capacity.has_usable_bytes()) {
+    samples.Gauge("ballast_health_usable_bytes",
+                  "Size of the large objects that still fit with full redundancy.",
+                  redundancy.capacity.usable_bytes());
+  }
+}
+
+}  // namespace
+
+HealthMetrics::HealthMetrics(client::Client& client)
+    : client_(client), due_(RealClock().SteadyNow()), executor_(MakeThreadExecutor("health")) {
+  source_.emplace([this](metrics::Samples& samples) { Collect(samples); });
+}
+
+HealthMetrics::~HealthMetrics() {
+  source_.reset();
+  cancel_.Cancel();
+  executor_.reset();
+}
+
+void HealthMetrics::Collect(metrics::Samples& samples) {
+  const absl::MutexLock lock(&mu_);
+  if (latest_.has_value()) AddSamples(*latest_, samples);
+  if (due_.has_value() && !(RealClock().SteadyNow() < *due_)) {
+    due_.reset();
+    executor_->Post([this] { Assess(); });
+  }
+}
+
+void HealthMetrics::Assess() {
+  const SteadyTime begin = RealClock().SteadyNow();
+  client::Redundancy redundancy = client::GetRedundancy(client_, &cancel_);
+  const SteadyTime end = RealClock().SteadyNow();
+  // Timeouts of members that are down take time too, and must not hide the recovery for long.
+  const absl::Duration pause = std::clamp((end - begin) * kPauseFactor, kPauseMin,
+                                          std::max(absl::Minutes(1), (end - begin) * 10));
+  const absl::MutexLock lock(&mu_);
+  latest_ = std::move(redundancy);
+  due_ = end + pause;
+}
+
+}  // namespace ballast::standalone
