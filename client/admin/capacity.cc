@@ -22,7 +22,8 @@ struct DiskInService {
 
 // By device and size for the directories of a ballastd, each of which reports its whole file
 // system; otherwise by server id.
-using FileSystems = std::map<std::tuple<uint64_t, uint64_t, std::string>, std::vector<DiskInService>>;
+using FileSystems =
+    std::map<std::tuple<uint64_t, uint64_t, std::string>, std::vector<DiskInService>>;
 
 FileSystems FileSystemsInService(const ClusterStatus& status, bool& starting) {
   std::set<std::string> of_nodes;
@@ -31,7 +32,8 @@ FileSystems FileSystemsInService(const ClusterStatus& status, bool& starting) {
   }
   for (const MemberStatus& member : status.members) {
     if (!member.status.ok()) continue;
-    for (const auto& disk : member.status->node_storage().disks()) of_nodes.insert(disk.server_id());
+    for (const auto& disk : member.status->node_storage().disks())
+      of_nodes.insert(disk.server_id());
   }
   std::map<std::string, const v1::ServerStatus*> reported;
   for (const v1::ServerStatus& server : *status.servers) reported[server.server_id()] = &server;
@@ -61,8 +63,8 @@ std::optional<ErasureProfile> ProfileOfNewObjects(
       if (rule.bucket().empty() && profile.coded() && profile.fragments() <= disks) return profile;
     }
   }
-  const size_t copies =
-      std::max<size_t>(std::min<size_t>(disks, settings.default_replicas()), settings.min_replicas());
+  const size_t copies = std::max<size_t>(std::min<size_t>(disks, settings.default_replicas()),
+                                         settings.min_replicas());
   return ErasureProfile{1, static_cast<uint32_t>(std::max<size_t>(copies, 1) - 1)};
 }
 

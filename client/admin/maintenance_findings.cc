@@ -39,8 +39,8 @@ void AssessRepair(const Groups& groups, bool all_readable, Findings& findings) {
         Finding::CODE_DATA_QUARANTINED, Finding::SEVERITY_WARNING, {},
         "the disks hold data that is not in the restored metadata, and it is kept",
         all_readable
-            ? Remedy{"if there is no newer backup to restore, delete it", "ballast fsck --purge all",
-                     true}
+            ? Remedy{"if there is no newer backup to restore, delete it",
+                     "ballast fsck --purge all", true}
             : Remedy{"keep it until every object is readable, because it may be their only copy"}));
   }
 }

@@ -126,19 +126,20 @@ void AssessClocks(const ClusterStatus& status, const Machines& machines, Finding
         member->status->is_leader());
   };
   const MemberStatus* const reference = *absl::c_max_element(
-      members, [&](const MemberStatus* a, const MemberStatus* b) { return support(a) < support(b); });
+      members,
+      [&](const MemberStatus* a, const MemberStatus* b) { return support(a) < support(b); });
   for (const MemberStatus* const member : members) {
     if (agree(member, reference)) continue;
     const int64_t skew_ms = ahead_ms(member, reference);
     const Subject subject = SubjectOfMember(machines, "master", member->address);
     const auto minutes = static_cast<uint64_t>(std::abs(skew_ms / 1000) + 30) / 60;
-    findings.push_back(MakeFinding(
-        Finding::CODE_CLOCK_SKEW, Finding::SEVERITY_WARNING, subject,
-        absl::StrCat("the clock of ", Describe(subject), " is ",
-                     Quantity(minutes, "minute", "minutes"),
-                     skew_ms > 0 ? " ahead of" : " behind", " that of ",
-                     Describe(SubjectOfMember(machines, "master", reference->address))),
-        {"synchronize the clocks, for example with NTP"}));
+    findings.push_back(
+        MakeFinding(Finding::CODE_CLOCK_SKEW, Finding::SEVERITY_WARNING, subject,
+                    absl::StrCat("the clock of ", Describe(subject), " is ",
+                                 Quantity(minutes, "minute", "minutes"),
+                                 skew_ms > 0 ? " ahead of" : " behind", " that of ",
+                                 Describe(SubjectOfMember(machines, "master", reference->address))),
+                    {"synchronize the clocks, for example with NTP"}));
   }
 }
 
@@ -147,12 +148,12 @@ void AssessBackups(const ClusterStatus& status, const Machines& machines, Findin
     if (!member.status.ok() || member.status->node_storage().backup_problem().empty()) continue;
     const bool alone = status.nodes.empty() && status.members.size() == 1;
     const Subject subject = alone ? Subject() : SubjectOfMember(machines, "master", member.address);
-    findings.push_back(MakeFinding(
-        Finding::CODE_BACKUP_FAILED, Finding::SEVERITY_WARNING, subject,
-        absl::StrCat("the automatic backup of the metadata failed",
-                     alone ? "" : " on " + Describe(subject), " (",
-                     member.status->node_storage().backup_problem(), ")"),
-        {"correct the cause, and it is tried again"}));
+    findings.push_back(
+        MakeFinding(Finding::CODE_BACKUP_FAILED, Finding::SEVERITY_WARNING, subject,
+                    absl::StrCat("the automatic backup of the metadata failed",
+                                 alone ? "" : " on " + Describe(subject), " (",
+                                 member.status->node_storage().backup_problem(), ")"),
+                    {"correct the cause, and it is tried again"}));
   }
 }
 

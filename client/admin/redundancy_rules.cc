@@ -13,10 +13,10 @@
 #include "client/admin/capacity.h"
 #include "client/admin/disk_states.h"
 #include "client/admin/findings.h"
-#include "client/admin/maintenance_findings.h"
-#include "client/admin/node_findings.h"
 #include "client/admin/machine_losses.h"
 #include "client/admin/machines.h"
+#include "client/admin/maintenance_findings.h"
+#include "client/admin/node_findings.h"
 #include "common/base/printable.h"
 #include "common/types/metadata_disks.h"
 
@@ -77,7 +77,8 @@ std::optional<Finding> AssessSecurity(const ClusterStatus& status) {
           ? absl::StrCat(
                 "the conversion to a secured cluster is unfinished",
                 status.accepts_anyone ? ", and anyone who reaches its ports has full access" : "")
-          : "the cluster is not secured: anyone who reaches its ports can read and delete everything";
+          : "the cluster is not secured: anyone who reaches its ports can read and delete "
+            "everything";
   return MakeFinding(Finding::CODE_NOT_SECURED, Finding::SEVERITY_WARNING, {}, text,
                      {unfinished ? "to finish it, run" : "run", "ballast secure"});
 }
@@ -216,14 +217,14 @@ class Assessment {
     std::erase_if(silent_nodes_,
                   [&](const v1::Node* node) { return node == nullptr || heard.contains(node); });
     for (const v1::Node* const node : silent_nodes_) {
-      Summarize(MakeFinding(
-          Finding::CODE_MACHINE_DOWN, Finding::SEVERITY_DEGRADED,
-          {Finding::Subject::KIND_MACHINE, node->name(), "", node->address()},
-          absl::StrCat("machine ", node->name(), " does not respond"),
-          node->state() == v1::NODE_STATE_LEAVING
-              ? Remedy{"it is being removed"}
-              : GiveUp("start it or check its network", "if it is permanently lost",
-                       "ballast node remove " + ShellWord(node->name()))));
+      Summarize(
+          MakeFinding(Finding::CODE_MACHINE_DOWN, Finding::SEVERITY_DEGRADED,
+                      {Finding::Subject::KIND_MACHINE, node->name(), "", node->address()},
+                      absl::StrCat("machine ", node->name(), " does not respond"),
+                      node->state() == v1::NODE_STATE_LEAVING
+                          ? Remedy{"it is being removed"}
+                          : GiveUp("start it or check its network", "if it is permanently lost",
+                                   "ballast node remove " + ShellWord(node->name()))));
     }
   }
 
@@ -275,13 +276,14 @@ class Assessment {
     }
     if (shards < status_.shard_count) {
       const std::string starting = StartingText(disks_);
-      Unknown(starting.empty() ? "waiting for disks to report, or for shards to migrate" : starting);
+      Unknown(starting.empty() ? "waiting for disks to report, or for shards to migrate"
+                               : starting);
     }
     if (const uint64_t count = result_.objects_unavailable; count > 0) {
-      Summarize(MakeFinding(Finding::CODE_OBJECTS_UNREADABLE, Finding::SEVERITY_CRITICAL, {},
-                            Quantity(count, "object has", "objects have") + " no readable copy",
-                            {"bring back missing disks and machines; to list the objects",
-                             "ballast fsck"}));
+      Summarize(MakeFinding(
+          Finding::CODE_OBJECTS_UNREADABLE, Finding::SEVERITY_CRITICAL, {},
+          Quantity(count, "object has", "objects have") + " no readable copy",
+          {"bring back missing disks and machines; to list the objects", "ballast fsck"}));
     }
     if (const uint64_t count = result_.objects_with_one_copy; count > 0) {
       details_.push_back(Quantity(count, "object has", "objects have") + " one copy");
@@ -320,7 +322,8 @@ class Assessment {
     if (copies < settings.min_replicas()) {
       Degraded(Finding::CODE_NEW_OBJECTS_LACK_COPIES, "too few disks can take new objects");
     } else if (copies < settings.default_replicas()) {
-      Degraded(Finding::CODE_NEW_OBJECTS_LACK_COPIES,
+      Degraded(
+          Finding::CODE_NEW_OBJECTS_LACK_COPIES,
           absl::StrCat("new objects get ", copies, " of ", settings.default_replicas(), " copies"));
     }
     if (fatal_.directories != kNoLimit || copies == 0) return;
@@ -366,13 +369,16 @@ class Assessment {
       } else if (disk.problem().empty() &&
                  disk.metadata() == v1::NodeStorageStatus::Disk::METADATA_SYNCING) {
         Add(MakeFinding(Finding::CODE_METADATA_SYNCING, Finding::SEVERITY_WARNING,
- {Finding::Subject::KIND_DISK, name, disk.server_id()}, "the metadata is still being copied to " + name, {"leave the disk in place"}));
+                        {Finding::Subject::KIND_DISK, name, disk.server_id()},
+                        "the metadata is still being copied to " + name,
+                        {"leave the disk in place"}));
       }
     }
     if (member.role != MemberRole::kVoter) return;
     const uint32_t wanted = master.node_storage().metadata_copies_wanted();
     if (const size_t count = copies.size() + members - 1; count < wanted) {
-      Degraded(Finding::CODE_METADATA_LACKS_COPIES, absl::StrCat("the metadata has ", count, " of ", wanted, " copies"));
+      Degraded(Finding::CODE_METADATA_LACKS_COPIES,
+               absl::StrCat("the metadata has ", count, " of ", wanted, " copies"));
       mirror_short_ = true;
     }
   }
@@ -393,13 +399,15 @@ class Assessment {
         if (!silent_nodes_.contains(machines_.NodeOfMember(member.address))) {
           const bool of_node = subject.kind == Finding::Subject::KIND_MACHINE;
           Add(MakeFinding(Finding::CODE_VOTER_DOWN, Finding::SEVERITY_DEGRADED, subject,
-            absl::StrCat(Describe(subject), " does not respond", of_node ? " at " + member.address : ""),
-            {of_node ? "start it or check its firewall" : "start it"}));
+                          absl::StrCat(Describe(subject), " does not respond",
+                                       of_node ? " at " + member.address : ""),
+                          {of_node ? "start it or check its firewall" : "start it"}));
         }
         ++absent;
       } else if (!FollowsItsGroup(members, member)) {
         Add(MakeFinding(Finding::CODE_VOTER_BEHIND, Finding::SEVERITY_DEGRADED, subject,
- Describe(subject) + " has not caught up with its group", {"if that lasts, check its network"}));
+                        Describe(subject) + " has not caught up with its group",
+                        {"if that lasts, check its network"}));
         ++absent;
       } else if (const auto it = mirrors_.find(member.status->process_id()); it != mirrors_.end()) {
         copies = it->second;
@@ -409,8 +417,8 @@ class Assessment {
       }
     }
     if (absent > 0) {
-      details_.push_back(absl::StrCat(absent, " of ", voters.size(), " ", group, absent == 1 ? " is" : " are",
-                            " unavailable"));
+      details_.push_back(absl::StrCat(absent, " of ", voters.size(), " ", group,
+                                      absent == 1 ? " is" : " are", " unavailable"));
     }
     single_metadata_copy_ |=
         voters.size() == 1 && voters.front().size() == 1 && !mirror_short_ && !has_learner;
@@ -420,15 +428,18 @@ class Assessment {
   void AssessDisk(const DiskState& disk) {
     const auto add = [&](Finding::Code code, Finding::Severity severity, const std::string& text,
                          const Remedy& remedy) {
-      result_.findings.push_back(MakeFinding(code, severity,
-          {Finding::Subject::KIND_DISK, disk.name, disk.server_id}, disk.name + text, remedy));
+      result_.findings.push_back(
+          MakeFinding(code, severity, {Finding::Subject::KIND_DISK, disk.name, disk.server_id},
+                      disk.name + text, remedy));
     };
     const std::string remove = "ballast servers remove " + ShellWord(disk.name);
     if (disk.kind == Kind::kFailed) {
       const std::string repair = "mount, repair or replace it";
-      add(Finding::CODE_DISK_FAILED, Finding::SEVERITY_DEGRADED, " has failed (" + disk.problem + ")",
+      add(Finding::CODE_DISK_FAILED, Finding::SEVERITY_DEGRADED,
+          " has failed (" + disk.problem + ")",
           disk.server_id.empty() ? Remedy{repair}
-                                 : GiveUp(all_readable_ ? repair : "mount or repair it", "if it is permanently lost", remove));
+                                 : GiveUp(all_readable_ ? repair : "mount or repair it",
+                                          "if it is permanently lost", remove));
     } else if (disk.kind == Kind::kReplaced) {
       add(Finding::CODE_DISK_GONE, Finding::SEVERITY_WARNING, " was replaced",
           GiveUp(all_readable_ ? "" : "bring back the old disk", "to forget the old disk", remove));
@@ -519,7 +530,8 @@ Redundancy AssessRedundancy(const ClusterStatus& status, const GroupCopies& copi
   return AssessRedundancy(status, copies, {});
 }
 
-Redundancy AssessRedundancy(const ClusterStatus& status, const GroupCopies& copies, const Groups& groups) {
+Redundancy AssessRedundancy(const ClusterStatus& status, const GroupCopies& copies,
+                            const Groups& groups) {
   return Assessment(status).Run(copies, groups);
 }
 

@@ -19,6 +19,6 @@ using GroupCopies = std::map<uint32_t, absl::StatusOr<v1::CountCopiesResponse>>;
 Redundancy AssessRedundancy(const ClusterStatus& status, const GroupCopies& copies);
 // The same with the findings about background work, and the usable space of an erasure-coded store.
 Redundancy AssessRedundancy(const ClusterStatus& status, const GroupCopies& copies,
- const std::vector<MaintenanceClient::OfGroup>& groups);
+                            const std::vector<MaintenanceClient::OfGroup>& groups);
 
 }  // namespace ballast::client

@@ -78,8 +78,9 @@ CopyState StateOfCopy(const std::string& standing) {
 }
 
 std::string FsckFindingText(const v1::FsckResponse::Finding& finding, const ServerNames& names) {
-  static constexpr std::array kKinds = {"?",       "lost",      "short",   "corrupt",  "quarantined",
-                                        "surplus", "misplaced", "missing", "unchecked"};
+  static constexpr std::array kKinds = {"?",         "lost",        "short",
+                                        "corrupt",   "quarantined", "surplus",
+                                        "misplaced", "missing",     "unchecked"};
   const auto kind = static_cast<size_t>(finding.kind());
   std::string text = absl::StrCat(ChunkHandle(finding.handle()).ToString(), "  ",
                                   kKinds[kind < kKinds.size() ? kind : 0]);
@@ -125,7 +126,8 @@ std::string ExplanationText(const v1::ExplainResponse& explanation, const Server
   for (const std::string& note : explanation.notes()) {
     absl::StrAppend(&text, explanation.has_server() ? "  " : "", note, "\n");
   }
-  for (const v1::ChunkExplanation& chunk : explanation.chunks()) text += ChunkText(chunk, "", names);
+  for (const v1::ChunkExplanation& chunk : explanation.chunks())
+    text += ChunkText(chunk, "", names);
   return text;
 }
 

@@ -12,8 +12,8 @@
 #include "client/admin/findings.h"
 #include "client/cli/check_text.h"
 #include "client/cli/command.h"
-#include "client/cli/json_output.h"
 #include "client/cli/group_text.h"
+#include "client/cli/json_output.h"
 #include "client/cli/purge_all.h"
 #include "client/cli/server_lookup.h"
 #include "client/cli/server_names.h"
@@ -54,7 +54,8 @@ absl::Status RunFsck(Command& command) {
     }
     ASSIGN_OR_RETURN(const v1::RegisteredServer server,
                      LookUpServer(command, registry, command.options.servers.front()));
-    RETURN_IF_ERROR(ExplainRefusedPurge(command.client->maintenance().PurgeQuarantined(handle, server.server_id(), command.control())));
+    RETURN_IF_ERROR(ExplainRefusedPurge(command.client->maintenance().PurgeQuarantined(
+        handle, server.server_id(), command.control())));
     return PrintEither(command, "{}", "ordered to be deleted\n");
   }
   uint64_t findings = 0;
@@ -92,7 +93,8 @@ absl::Status RunFsck(Command& command) {
   if (unsettled > 0) {
     // Of these nothing is known, and that must not look like nothing being wrong.
     return absl::UnavailableError(
-        "some objects could not be examined, because disks have not reported yet; 'ballast status' names them");
+        "some objects could not be examined, because disks have not reported yet; 'ballast status' "
+        "names them");
   }
   command.failed |= findings > 0;
   if (command.options.json) {
@@ -103,7 +105,8 @@ absl::Status RunFsck(Command& command) {
       command.options.deep
           ? absl::StrCat(replicas_read, " copies read (", FormatBytes(bytes_read), "), ")
           : std::string(),
-      findings == 0 ? std::string("nothing wrong") : Quantity(findings, "finding", "findings"), "\n"));
+      findings == 0 ? std::string("nothing wrong") : Quantity(findings, "finding", "findings"),
+      "\n"));
 }
 
 // What the controller knows is said also if no group answers.
@@ -171,7 +174,8 @@ absl::Status RunExplain(Command& command) {
   }
   ASSIGN_OR_RETURN(const auto explanation,
                    command.client->maintenance().Explain(request, command.control()));
-  return PrintEither(command, ExplanationJson(explanation), ExplanationText(explanation, NamesOf(registry)));
+  return PrintEither(command, ExplanationJson(explanation),
+                     ExplanationText(explanation, NamesOf(registry)));
 }
 
 }  // namespace

@@ -327,7 +327,8 @@ std::string StatusJson(const ClusterStatus& status,
                         {"details", redundancy.details},
                         {"failure_domain", redundancy.failure_domain}};
   json["findings"] = Json::array();
-  for (const v1::Finding& finding : redundancy.findings) json["findings"].push_back(OfMessage(finding));
+  for (const v1::Finding& finding : redundancy.findings)
+    json["findings"].push_back(OfMessage(finding));
   json["capacity"] = OfMessage(redundancy.capacity);
   json["security"] = {{"mode", absl::AsciiStrToLower(absl::StripPrefix(
                                    v1::SecurityMode_Name(status.security_mode), "SECURITY_MODE_"))},

@@ -22,9 +22,9 @@
 #include "client/object/versions.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
-#include "common/types/erasure_profile.h"
 #include "common/types/buckets.h"
 #include "common/types/encryption_names.h"
+#include "common/types/erasure_profile.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "common/types/reserved_keys.h"
@@ -211,7 +211,8 @@ absl::Status RunStat(Command& command) {
     if (located.ok() && located->object().generation() == object.generation()) {
       for (const v1::ChunkInfo& chunk : located->chunks()) {
         const ErasureProfile profile = ErasureProfile::Of(chunk.stripe());
-        layouts.insert(chunk.has_stripe() && profile.coded() ? profile.ToString() : kReplicasLayout);
+        layouts.insert(chunk.has_stripe() && profile.coded() ? profile.ToString()
+                                                             : kReplicasLayout);
       }
     }
   }

@@ -65,9 +65,9 @@ absl::Status PurgeAllQuarantined(Command& command, const v1::Registry& registry)
     idle = std::exchange(previous, round) == round ? idle + 1 : 0;
     if (command.cancel.WaitFor(kPurgePause)) return absl::CancelledError("cancelled");
   }
-  return absl::UnavailableError(absl::StrCat(
-      "the purge is unfinished, with ", previous.replicas,
-      " left in quarantine; 'ballast status' shows which disks do not respond"));
+  return absl::UnavailableError(
+      absl::StrCat("the purge is unfinished, with ", previous.replicas,
+                   " left in quarantine; 'ballast status' shows which disks do not respond"));
 }
 
 }  // namespace ballast::client

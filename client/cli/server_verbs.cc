@@ -60,26 +60,30 @@ std::string MaintenanceText(const v1::GetMaintenanceResponse& state) {
                     " of data cannot be read or rebuilt now; 'ballast fsck' names the objects\n");
   }
   if (short_chunks > 0 || repair.copies_under_way() > 0) {
-    absl::StrAppendFormat(
-        &text, "repair    %s copies (%d with one left), %s to copy, %s/s, %s\n",
-        Quantity(short_chunks, "chunk lacks", "chunks lack"), repair.chunks_one_left(), FormatBytes(repair.bytes_short()),
-        FormatBytes(repair.bytes_per_second()), EtaText(repair.eta_ms()));
+    absl::StrAppendFormat(&text, "repair    %s copies (%d with one left), %s to copy, %s/s, %s\n",
+                          Quantity(short_chunks, "chunk lacks", "chunks lack"),
+                          repair.chunks_one_left(), FormatBytes(repair.bytes_short()),
+                          FormatBytes(repair.bytes_per_second()), EtaText(repair.eta_ms()));
   } else if (repair.shards_unsettled() == 0) {
     absl::StrAppend(&text, "repair    nothing to do\n");
   } else {
     absl::StrAppend(&text, "repair    waiting for disks to report\n");
   }
   if (repair.chunks_damaged() > 0) {
-    absl::StrAppend(&text, "          ", Quantity(repair.chunks_damaged(), "damaged copy is", "damaged copies are"),
+    absl::StrAppend(&text, "          ",
+                    Quantity(repair.chunks_damaged(), "damaged copy is", "damaged copies are"),
                     " no longer needed and will be deleted\n");
   }
   if (repair.chunks_misplaced() > 0) {
-    absl::StrAppend(&text, "          ", Quantity(repair.chunks_misplaced(), "chunk is", "chunks are"),
+    absl::StrAppend(&text, "          ",
+                    Quantity(repair.chunks_misplaced(), "chunk is", "chunks are"),
                     " being spread over more machines\n");
   }
   if (repair.only_last_copies()) {
-    absl::StrAppend(&text, "          many disks stopped responding at once: only last copies are repaired "
-                    "('ballast repair all' ends that)\n");
+    absl::StrAppend(
+        &text,
+        "          many disks stopped responding at once: only last copies are repaired "
+        "('ballast repair all' ends that)\n");
   }
   for (const std::string& blocked : repair.blocked()) {
     absl::StrAppend(&text, "          ", blocked, "\n");
@@ -113,10 +117,12 @@ std::string RedundancyText(const Redundancy& redundancy) {
   }
   if (const v1::Capacity& capacity = redundancy.capacity; capacity.has_usable_bytes()) {
     const uint32_t parity = capacity.parity_fragments();
-    absl::StrAppend(&text, "usable    ", FormatBytes(capacity.usable_bytes()), " for new objects, with ",
+    absl::StrAppend(&text, "usable    ", FormatBytes(capacity.usable_bytes()),
+                    " for new objects, with ",
                     capacity.data_fragments() > 1
                         ? absl::StrCat(capacity.data_fragments(), "+", parity, " erasure coding")
-                        : Quantity(parity + 1, "copy", "copies"), "\n");
+                        : Quantity(parity + 1, "copy", "copies"),
+                    "\n");
   }
   if (!redundancy.metadata_disks.empty()) {
     absl::StrAppend(&text, "metadata  on ",
@@ -133,7 +139,8 @@ void DiscountOwnRecords(Command& command, ClusterStatus& status) {
   for (const absl::Span<const MemberStatus> group : ByGroup(status.members)) {
     if (LeaderOf(group) == nullptr) continue;
     const auto response = command.client->metadata().Ask<v1::GetUsageResponse>(
-        GroupId(group.front().group), request, {&command.cancel, RetryLimits{.total = absl::Seconds(2)}});
+        GroupId(group.front().group), request,
+        {&command.cancel, RetryLimits{.total = absl::Seconds(2)}});
     if (response.ok() && response->usage_size() == 1) {
       records[group.front().group] = response->usage(0).objects();
     }
@@ -148,9 +155,11 @@ void DiscountOwnRecords(Command& command, ClusterStatus& status) {
 absl::Status RunStatus(Command& command) {
   ASSIGN_OR_RETURN(ClusterStatus status, command.client->Status(&command.cancel));
   DiscountOwnRecords(command, status);
-  std::vector<MaintenanceClient::OfGroup> groups = GetMaintenance(*command.client, status, &command.cancel);
+  std::vector<MaintenanceClient::OfGroup> groups =
+      GetMaintenance(*command.client, status, &command.cancel);
   const Redundancy redundancy = GetRedundancy(*command.client, status, groups, &command.cancel);
-  command.failed = command.options.check && WorstSeverity(redundancy.findings) >= v1::Finding::SEVERITY_UNKNOWN;
+  command.failed =
+      command.options.check && WorstSeverity(redundancy.findings) >= v1::Finding::SEVERITY_UNKNOWN;
   if (command.options.json) {
     RETURN_IF_ERROR(Print(StatusJson(status, groups, redundancy) + "\n"));
     return CheckServing(status);
@@ -192,12 +201,14 @@ std::string LostKeysText(const v1::CheckRemovalResponse& check) {
 std::string WhyNotRemove(const std::string& name, const v1::CheckRemovalResponse& check,
                          bool lives) {
   if (check.chunks_lost() > 0) {
-    return absl::StrCat(name, " holds the last copy of ", Quantity(check.chunks_lost(), "chunk", "chunks"), " of ",
-                        Quantity(check.objects_lost(), "object", "objects"), " (", LostKeysText(check),
-                        "): start it, or use --force to accept their loss");
+    return absl::StrCat(name, " holds the last copy of ",
+                        Quantity(check.chunks_lost(), "chunk", "chunks"), " of ",
+                        Quantity(check.objects_lost(), "object", "objects"), " (",
+                        LostKeysText(check), "): start it, or use --force to accept their loss");
   }
   if (check.shards_unsettled() > 0) {
-    return absl::StrCat("the contents of ", name, " are not known yet: some disks have not reported; try again soon");
+    return absl::StrCat("the contents of ", name,
+                        " are not known yet: some disks have not reported; try again soon");
   }
   if (lives && check.chunks_short() > 0) {
     return absl::StrCat(name, " is alive, and ", check.chunks_short(),
@@ -301,8 +312,9 @@ absl::Status RunServersRemove(Command& command) {
             "' takes it back with what it holds\n",
             check.chunks_lost() == 0
                 ? std::string()
-                : absl::StrCat("given up: ", Quantity(check.chunks_lost(), "chunk", "chunks"), " of ",
-                               Quantity(check.objects_lost(), "object", "objects"), ": ", LostKeysText(check), "\n"))));
+                : absl::StrCat("given up: ", Quantity(check.chunks_lost(), "chunk", "chunks"),
+                               " of ", Quantity(check.objects_lost(), "object", "objects"), ": ",
+                               LostKeysText(check), "\n"))));
   }
   return absl::OkStatus();
 }

@@ -86,9 +86,11 @@ std::string GroupText(absl::Span<const MemberStatus> group) {
   } else {
     const v1::GetGroupStatusResponse& s = *leader->status;
     absl::StrAppend(&line, "leader ", leader->address, " (term ", s.term(), "), ", s.shard_count(),
-                    " shards, ", Quantity(s.object_count(), "object", "objects"), ", ", Quantity(s.chunk_count(), "chunk", "chunks"));
+                    " shards, ", Quantity(s.object_count(), "object", "objects"), ", ",
+                    Quantity(s.chunk_count(), "chunk", "chunks"));
     if (s.draft_count() > 0) {
-      absl::StrAppend(&line, ", ", Quantity(s.draft_count(), "unfinished write", "unfinished writes"));
+      absl::StrAppend(&line, ", ",
+                      Quantity(s.draft_count(), "unfinished write", "unfinished writes"));
     }
   }
   return absl::StrCat(line, "\n", TroublesText(group));
@@ -173,11 +175,14 @@ std::string ObjectText(const v1::ObjectInfo& object, const std::set<std::string>
   if (ways.empty() || layouts.contains(kReplicasLayout)) {
     ways.push_back(Quantity(object.wanted_replicas(), "copy wanted", "copies wanted"));
   }
-  table.Row({"stored",
-             object.is_inline()
-                 ? "inline, with the metadata"
-                 : absl::StrCat(Quantity(object.chunk_count(), "chunk", "chunks"), ", ", absl::StrJoin(ways, " or "),
-                       object.follows_default_replicas() && layouts.size() == layouts.count(kReplicasLayout) ? " (the store's setting)" : "")});
+  table.Row({"stored", object.is_inline()
+                           ? "inline, with the metadata"
+                           : absl::StrCat(Quantity(object.chunk_count(), "chunk", "chunks"), ", ",
+                                          absl::StrJoin(ways, " or "),
+                                          object.follows_default_replicas() &&
+                                                  layouts.size() == layouts.count(kReplicasLayout)
+                                              ? " (the store's setting)"
+                                              : "")});
   table.Row({"modified", TimeText(object.modified_unix_ms())});
   if (object.version_id() != 0) table.Row({"version", VersionIdText(object.version_id())});
   if (object.noncurrent_unix_ms() != 0)
@@ -296,14 +301,16 @@ std::string StatusText(const ClusterStatus& status) {
   const v1::Capacity capacity = MeasureCapacity(status, {});
   absl::StrAppend(&text, "servers   ", counts.empty() ? "none" : absl::StrJoin(counts, ", "));
   if (capacity.total_bytes() > 0) {
-    absl::StrAppend(&text, "; ", FormatBytes(capacity.used_bytes()), " of ", FormatBytes(capacity.total_bytes()), " used");
+    absl::StrAppend(&text, "; ", FormatBytes(capacity.used_bytes()), " of ",
+                    FormatBytes(capacity.total_bytes()), " used");
   }
   if (!status.servers.ok()) {
     absl::StrAppend(&text, " (", PrintableText(status.servers.status().message()), ")");
   }
   std::vector<std::string> chunks;
   if (below_wanted > 0 || without_replica > 0) {
-    chunks.push_back(absl::StrCat(Quantity(below_wanted, "has", "have"), " fewer copies than wanted, ",
+    chunks.push_back(absl::StrCat(Quantity(below_wanted, "has", "have"),
+                                  " fewer copies than wanted, ",
                                   Quantity(without_replica, "has", "have"), " no live copy"));
   }
   if (!has_leader) {

@@ -260,8 +260,7 @@ absl::Status DraftWriter::StoreChunk(Job& job) {
           chain.begin(), chain.end(),
           [&](const v1::ReplicaLocation& s) { return !full.contains(s.server_id()); });
       if (!full.empty() && static_cast<uint32_t>(roomy) < required_replicas_) {
-        return MakeError(v1::REASON_NO_SPACE,
-                         "the disks are full; add disks or delete objects");
+        return MakeError(v1::REASON_NO_SPACE, "the disks are full; add disks or delete objects");
       }
       absl::Status source_status;
       // A server that is chosen again although it failed has no substitute, and is waited for.

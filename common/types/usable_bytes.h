@@ -14,7 +14,8 @@ using FailureDomains = std::vector<std::vector<uint64_t>>;
 
 // The bytes of objects that fit; 1+m stands for replicas. If each position of the stripes adds up to
 // `row` bytes, a disk can hold at most one row and a domain `per_domain` rows.
-inline double UsableBytes(const FailureDomains& domains, ErasureProfile profile, uint32_t per_domain) {
+inline double UsableBytes(const FailureDomains& domains, ErasureProfile profile,
+                          uint32_t per_domain) {
   constexpr int kBisections = 40;
   double fits = 0;
   double too_much = 0;

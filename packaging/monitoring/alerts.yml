@@ -9,7 +9,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} chunks or fragments cannot be read"
-          action: Bring back the failed servers or disks; do not remove or wipe them. 'ballast fsck' lists the chunks.
+          action: Bring back the failed servers or disks; do not remove or wipe them. 'ballast fsck' lists the objects.
 
       - alert: BallastRedundancyReduced
         expr: sum by (job, group) (ballast_master_degraded_chunks) > 0
@@ -18,6 +18,14 @@ groups:
         annotations:
           summary: "{{ $value }} chunks have less redundancy than wanted"
           action: Take nothing else offline. 'ballast status' shows what is missing and how long the repair will take.
+
+      - alert: BallastCheckFails
+        expr: min by (job) (ballast_health_check_ok) == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The store survives less than it is set to, or its redundancy is unknown
+          action: Run 'ballast status', which names each problem and what to do.
 
       - alert: BallastRepairStuck
         expr: >

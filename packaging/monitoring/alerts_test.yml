@@ -21,7 +21,7 @@ tests:
             exp_annotations:
               summary: 3 chunks or fragments cannot be read
               action: >-
-                Bring back the failed servers or disks; do not remove or wipe them. 'ballast fsck' lists the chunks.
+                Bring back the failed servers or disks; do not remove or wipe them. 'ballast fsck' lists the objects.
 
   - name: reduced redundancy outlasts a change of leader, and ends with the repair
     interval: 1m
@@ -319,3 +319,18 @@ tests:
               summary: Writes are refused, because a webhook does not accept its notifications
               action: Run `ballast webhook list`. Repair the receiver, or replace or remove the webhook.
       - {alertname: BallastEventQueueFull, eval_time: 5m, exp_alerts: []}
+
+  - name: a check that keeps failing
+    interval: 1m
+    input_series:
+      - series: 'ballast_health_check_ok{job="ballast", instance="a"}'
+        values: 1 0x20
+    alert_rule_test:
+      - {alertname: BallastCheckFails, eval_time: 10m, exp_alerts: []}
+      - alertname: BallastCheckFails
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ballast}
+            exp_annotations:
+              summary: The store survives less than it is set to, or its redundancy is unknown
+              action: Run 'ballast status', which names each problem and what to do.

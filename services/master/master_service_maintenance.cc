@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
 
+#include "common/base/printable.h"
 #include "common/types/error.h"
 #include "common/types/key.h"
 #include "common/types/metadata_disks.h"
+#include "services/master/leader/chunk_owners.h"
 #include "services/master/leader/move_call.h"
 #include "services/master/leader/object_reads.h"
 #include "services/master/leader/shorten_grace.h"
 #include "services/master/master_service.h"
-#include "common/base/printable.h"
-#include "services/master/leader/chunk_owners.h"
 #include "services/master/master_service_calls.h"
 #include "services/master/metadata/requests.h"
 
@@ -144,7 +144,8 @@ MasterService::Reactor* MasterService::Explain(Context* context, const v1::Expla
       for (const v1::ChunkInfo& chunk : chunks.chunks()) handles.push_back(chunk.handle());
     }
     if (request->what_case() == v1::ExplainRequest::kHandle) {
-      for (const auto& [handle, owner] : FindChunkOwners(machine_, {ChunkHandle(request->handle())})) {
+      for (const auto& [handle, owner] :
+           FindChunkOwners(machine_, {ChunkHandle(request->handle())})) {
         response->add_notes("belongs to " + PrintableKey(owner.key));
       }
     }

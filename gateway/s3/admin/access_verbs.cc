@@ -17,8 +17,8 @@
 #include "common/env/clock.h"
 #include "gateway/s3/admin/effective_rights.h"
 #include "gateway/s3/admin/explain_access.h"
-#include "gateway/s3/api/rights.h"
 #include "gateway/s3/admin/verbs.h"
+#include "gateway/s3/api/rights.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/stored_access.h"
 
@@ -72,7 +72,8 @@ absl::Status RunKeyList(client::Command& command) {
     const client::AccessKey& key = keys[i];
     const absl::StatusOr<iam::Principal> principal = accounts.IdentifyKey(key, now);
     // An expired key, or one of a removed user, may do nothing.
-    if (!principal.ok() && ErrorOf(principal.status()).http_status >= 500) return principal.status();
+    if (!principal.ok() && ErrorOf(principal.status()).http_status >= 500)
+      return principal.status();
     std::vector<BucketRights> rights;
     if (principal.ok()) rights = EffectiveRights(*principal, policies[key.user], buckets, now);
     json[i]["rights"] = RightsJson(rights);
@@ -80,7 +81,8 @@ absl::Status RunKeyList(client::Command& command) {
     if (key.read_only) limits.emplace_back("read-only");
     if (!key.buckets.empty()) limits.push_back("only " + absl::StrJoin(key.buckets, " "));
     table.Row({key.id, key.user.empty() ? "-" : key.user, KeyExpiryText(key),
-               limits.empty() ? "-" : absl::StrJoin(limits, ", "), RightsText(rights, buckets.size())});
+               limits.empty() ? "-" : absl::StrJoin(limits, ", "),
+               RightsText(rights, buckets.size())});
   }
   return PrintEither(command, json.dump(), table.ToString());
 }
@@ -102,7 +104,8 @@ absl::Status RunUserList(client::Command& command) {
     json.back()["rights"] = RightsJson(rights);
     table.Row({user.name, user.display_name, user.email.empty() ? "-" : user.email,
                user.policy.empty() ? "no" : "yes", user.creates_buckets ? "yes" : "no",
-               owned.empty() ? "-" : absl::StrJoin(owned, " "), RightsText(rights, buckets.size())});
+               owned.empty() ? "-" : absl::StrJoin(owned, " "),
+               RightsText(rights, buckets.size())});
   }
   return PrintEither(command, json.dump(), table.ToString());
 }

@@ -60,7 +60,8 @@ BucketRights RightsIn(const iam::Principal& principal, const Bucket& bucket,
       if (action.scope == iam::Action::Scope::kObject) request.object = &object;
       allowed += iam::Evaluate(std::move(request)).allowed ? 1 : 0;
     }
-    if (allowed > 0) (allowed == keys.size() ? rights.everywhere : rights.in_part).emplace_back(word);
+    if (allowed > 0)
+      (allowed == keys.size() ? rights.everywhere : rights.in_part).emplace_back(word);
   }
   return rights;
 }
@@ -109,7 +110,8 @@ std::string RightsText(const std::vector<BucketRights>& rights, size_t all_bucke
 nlohmann::ordered_json RightsJson(const std::vector<BucketRights>& rights) {
   auto json = nlohmann::ordered_json::array();
   for (const BucketRights& one : rights) {
-    json.push_back({{"bucket", one.bucket}, {"all_keys", one.everywhere}, {"some_keys", one.in_part}});
+    json.push_back(
+        {{"bucket", one.bucket}, {"all_keys", one.everywhere}, {"some_keys", one.in_part}});
   }
   return json;
 }

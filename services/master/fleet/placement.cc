@@ -167,9 +167,8 @@ std::string CensusText(const ServerCensus& census) {
 
 absl::Status TooFewServers(size_t usable, const ServerCensus& census,
                            const ChunksToPlace& request) {
-  const std::string facts =
-      absl::StrCat("a chunk needs ", request.required_replicas, " disks and ", usable,
-                   " can take one now (", CensusText(census), ")");
+  const std::string facts = absl::StrCat("a chunk needs ", request.required_replicas, " disks and ",
+                                         usable, " can take one now (", CensusText(census), ")");
   // A suspect is alive again or dead within three heartbeats.
   if (usable + census.pending + census.suspect >= request.required_replicas) {
     return NotReadyError(absl::StrCat(facts, "; waiting for their heartbeats"), kHeartbeatsRetry);
@@ -183,11 +182,10 @@ absl::Status TooFewServers(size_t usable, const ServerCensus& census,
 }
 
 absl::Status NoSpace(size_t roomy, size_t usable, const ChunksToPlace& request) {
-  return MakeError(
-      v1::REASON_NO_SPACE,
-      absl::StrCat("a chunk of ", FormatBytes(request.chunk_bytes), " needs space on ",
-                   request.required_replicas, " disks, and ", roomy, " of the ", usable,
-                   " usable ones have it; delete objects or add disks"));
+  return MakeError(v1::REASON_NO_SPACE,
+                   absl::StrCat("a chunk of ", FormatBytes(request.chunk_bytes), " needs space on ",
+                                request.required_replicas, " disks, and ", roomy, " of the ",
+                                usable, " usable ones have it; delete objects or add disks"));
 }
 
 }  // namespace

@@ -208,7 +208,8 @@ std::string MaintenanceReport::NeedOf(const ChunkStatus& chunk) {
       return "";
     case ChunkNeed::kLost:
       if (chunk.stripe.has_value()) {
-        return "is missing, and too few other fragments are left to rebuild it: bring back their disks";
+        return "is missing, and too few other fragments are left to rebuild it: bring back their "
+               "disks";
       }
       return "no copy can be read: bring back one of its disks";
     case ChunkNeed::kCopy:
@@ -320,9 +321,8 @@ absl::StatusOr<v1::ChunkExplanation> MaintenanceReport::ExplainChunk(ChunkHandle
     row.set_standing(StandingOf(replica));
   }
   const std::optional<ChunkStatus> judged = leader_.fleet.FindSettledChunk(handle);
-  explanation.set_need(
-      judged.has_value() ? NeedOf(DiscountMissing(*judged))
-                         : "starting: waiting for disks to report");
+  explanation.set_need(judged.has_value() ? NeedOf(DiscountMissing(*judged))
+                                          : "starting: waiting for disks to report");
   leader_.copies.scheduler.history().ForEach(handle, [&](const CopyHistory::Entry& entry) {
     explanation.add_history(HistoryLine(entry));
   });

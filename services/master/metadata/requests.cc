@@ -13,6 +13,7 @@
 #include "common/types/error.h"
 #include "common/types/key.h"
 #include "common/types/limits.h"
+#include "common/types/reserved_keys.h"
 #include "common/types/stripe.h"
 #include "services/master/metadata/bucket_rules.h"
 #include "services/master/metadata/commands.h"
@@ -245,7 +246,9 @@ absl::Status Check(const v1::GetUsageRequest& request) {
   if (request.buckets().empty() || static_cast<size_t>(request.buckets_size()) > kUsageBucketsMax) {
     return InvalidArgument("buckets: 1 to 100 are needed");
   }
-  for (const std::string& bucket : request.buckets()) RETURN_IF_ERROR(CheckBucketName(bucket));
+  for (const std::string& bucket : request.buckets()) {
+    if (bucket + "/" != kReservedPrefix) RETURN_IF_ERROR(CheckBucketName(bucket));
+  }
   return absl::OkStatus();
 }
 

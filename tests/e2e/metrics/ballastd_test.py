@@ -38,10 +38,11 @@ class BallastdMetricsTest(DiskCase):
         self.serve([self.scratch / "plain", odd])
         self.store_files(self.client)
         self.call("ballast", "secure")
-        scrape = self.until(lambda scrape: scrape.values(EXPIRY) and
+        scrape = self.until(lambda scrape: scrape.values(EXPIRY) and scrape.values("ballast_health_usable_bytes") and
                             set(scrape.values("ballast_collector_success")) == {1})
         self.maxDiff = None
         self.assertEqual(scrape.metrics(), documented())
+        self.assertEqual(scrape.values("ballast_health_findings", code="disk_failed"), [0])
         promtool("check", "metrics", stdin=scrape.text)
         await_scrape(f"{self.console}/metrics", lambda own: own.metrics() == {
             name: metric for name, metric in documented().items() if not name.startswith("exposer_")})

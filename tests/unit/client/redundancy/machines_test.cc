@@ -134,7 +134,8 @@ TEST_F(MachinesStatusTest, AMachineThatIsDownIsOneWarning) {
 TEST_F(MachinesStatusTest, AThirdMachineThatDoesNotVoteIsDegradedAndItsClosedPortIsNamed) {
   Start("vls", 2);
   EXPECT_TRUE(Assess().degraded);
-  EXPECT_THAT(Assess().text, HasSubstr("machine n3 does not vote yet, so the cluster has 1 of 3 voters"));
+  EXPECT_THAT(Assess().text,
+              HasSubstr("machine n3 does not vote yet, so the cluster has 1 of 3 voters"));
   status_.members[0].status->mutable_node_storage()->add_unreachable("host3:7401");
   const v1::Finding finding = Assess().findings.front();
   EXPECT_EQ(finding.code(), v1::Finding::CODE_PORT_UNREACHABLE);
@@ -147,7 +148,8 @@ TEST_F(MachinesStatusTest, AVoterInTroubleIsDegradedAndOneFinding) {
   status_.members[1].status->set_trouble("master 2: disk full");
   status_.controllers[1].status->set_trouble("shardctl 2: disk full");
   EXPECT_TRUE(Assess().degraded);
-  EXPECT_THAT(Assess().warnings, ElementsAre(StartsWith("machine n2 reports: master 2: disk full")));
+  EXPECT_THAT(Assess().warnings,
+              ElementsAre(StartsWith("machine n2 reports: master 2: disk full")));
 }
 
 TEST_F(MachinesStatusTest, AWrongClockAndAFailedBackupAreWarnings) {
@@ -157,8 +159,9 @@ TEST_F(MachinesStatusTest, AWrongClockAndAFailedBackupAreWarnings) {
   status_.members[2].status->set_unix_ms(1'002'000);
   status_.members[2].status->mutable_node_storage()->set_backup_problem("no space");
   EXPECT_FALSE(Assess().degraded);
-  EXPECT_THAT(Assess().warnings, ElementsAre(StartsWith("the clock of machine n1 is 10 minutes ahead"),
-                                             HasSubstr("failed on machine n3 (no space)")));
+  EXPECT_THAT(Assess().warnings,
+              ElementsAre(StartsWith("the clock of machine n1 is 10 minutes ahead"),
+                          HasSubstr("failed on machine n3 (no space)")));
 }
 
 TEST_F(MachinesStatusTest, UsableSpaceKeepsCopiesOnDifferentMachines) {

@@ -246,7 +246,8 @@ TEST_F(RedundancyRulesTest, NothingDestructiveIsOfferedUnlessEveryObjectIsKnownT
   EXPECT_THAT(offered(), ElementsAre("ballast servers remove /d3", "ballast fsck --purge all"));
   SetObjects({1}, {1}, 1);
   EXPECT_THAT(offered(), ElementsAre());
-  EXPECT_THAT(AssessRedundancy(status_, copies_, groups).warnings, ::testing::Each(Not(HasSubstr("purge"))));
+  EXPECT_THAT(AssessRedundancy(status_, copies_, groups).warnings,
+              ::testing::Each(Not(HasSubstr("purge"))));
   SetObjects({}, {}, 0);
   copies_[1]->set_shards_counted(0);
   EXPECT_THAT(offered(), ElementsAre());

@@ -411,7 +411,8 @@ TEST_F(LeaderTest, WhatAnOldCopyOfTheMetadataDoesNotKnowOutlivesNewWritesAndLead
     EXPECT_TRUE(server(1).Holds(unfinished.handle));
     EXPECT_TRUE(server(2).Holds(unfinished.handle));
     EXPECT_THAT(leader().report.Repair().quarantined(), HasSubstr("no chunk is lost"));
-    EXPECT_THAT(leader().fsck.Page(ChunkHandle()).findings(0).text(), HasSubstr("not in the restored metadata; kept"));
+    EXPECT_THAT(leader().fsck.Page(ChunkHandle()).findings(0).text(),
+                HasSubstr("not in the restored metadata; kept"));
     LeadAnew();
     for (uint32_t s : {1u, 2u}) {
       server(s).Connect();
