@@ -98,18 +98,28 @@ class Surveyor {
     }
     if (!degraded) RETURN_IF_ERROR(CheckLoneSurvivor());
     for (SurveyedDisk& disk : survey_.disks) {
-      if (disk.content == Content::kAbsent) disk.problem = mirror::EnsureDirectory(fs_, disk.path);
-      // An unusable directory that the store never had is more likely a mistake than a failure.
-      if (!(degraded && store_exists_) && !mounts_.contains(disk.path) &&
-          FindServer(survey_.registry, disk) == nullptr) {
-        RETURN_IF_ERROR(disk.problem);
+      const bool is_new =
+          !mounts_.contains(disk.path) && FindServer(survey_.registry, disk) == nullptr;
+      if (disk.content == Content::kAbsent) {
+        // The parent of a known disk is missing because something is not mounted.
+        disk.problem =
+            is_new ? CreateWithParents(disk.path) : mirror::EnsureDirectory(fs_, disk.path);
       }
+      // An unusable directory that the store never had is more likely a mistake than a failure.
+      if (!(degraded && store_exists_) && is_new) RETURN_IF_ERROR(disk.problem);
     }
     if (!store_exists_) survey_.first_disk = begun_on_.empty() ? survey_.disks[0].path : begun_on_;
     return std::move(survey_);
   }
 
  private:
+  absl::Status CreateWithParents(const std::string& path) {
+    if (const std::string parent = ParentPath(path); !fs_.Exists(parent).value_or(true)) {
+      RETURN_IF_ERROR(CreateWithParents(parent));
+    }
+    return mirror::EnsureDirectory(fs_, path);
+  }
+
   absl::Status ReadDisk(SurveyedDisk& disk) {
     const std::string chunks = JoinPath(disk.path, "chunkserver");
     if (absl::IsFailedPrecondition(fs_.Lock(JoinPath(chunks, "lock")).status())) {

@@ -14,11 +14,14 @@
 #include "common/rpc/bulk_channel.h"
 #include "gateway/s3/console/console.h"
 #include "gateway/s3/endpoint.h"
+#include "gateway/s3/waiting_endpoint.h"
+#include "node/disk_access.h"
 #include "node/disk_entries.h"
 #include "node/health_metrics.h"
 #include "node/options.h"
 #include "node/provisioning.h"
 #include "node/restart.h"
+#include "node/start_wait.h"
 #include "node/store.h"
 
 // Read by jemalloc: threads keep the buffers of objects of a block or two, and an idle process
@@ -162,16 +165,24 @@ absl::StatusOr<int> Serve(Store& store, const Options& options, const s3::Endpoi
 }
 
 absl::StatusOr<int> Run(Options options) {
-  // First, so that its address is logged at any level.
+  for (const std::string& disk : options.store.disks) RETURN_IF_ERROR(CheckNotForeign(disk));
+  ASSIGN_OR_RETURN(const std::string ownership, AssumeOwnership(options.store.disks));
+  if (!ownership.empty()) options.notes.push_back(ownership);
+  auto stop_guard = std::make_unique<StartStopGuard>();
+  // Early, so that its address is logged at any level.
   RETURN_IF_ERROR(metrics::StartExporter("ballastd", options.metrics_address));
   SetLogLevel(options.verbose ? LogLevel::kInfo : LogLevel::kWarning);
   ASSIGN_OR_RETURN(const s3::EndpointOptions s3, options.s3.ToOptions());
   RETURN_IF_ERROR(PrepareJoin(PosixFileSystem(), options.join, options.store));
+  auto waiting = std::make_unique<s3::WaitingEndpoint>(s3);
+  options.store.on_waiting = [&waiting] { waiting->Show(); };
   ASSIGN_OR_RETURN(const std::unique_ptr<Store> store,
                    Store::Start(PosixFileSystem(), options.store, [](const absl::Status& status) {
                      LogError("ballastd.failed", {{"error", status.message()}});
                      RequestStop(absl::IsInvalidArgument(status) ? 2 : 1);
                    }));
+  waiting.reset();
+  stop_guard.reset();
   const absl::StatusOr<int> exit_code = Serve(*store, options, s3);
   if (!exit_code.ok()) return store->NoteFailure(exit_code.status());
   return exit_code;

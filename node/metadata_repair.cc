@@ -2,6 +2,8 @@
 #include "node/metadata_repair.h"
 
 #include <algorithm>
+#include <cerrno>
+#include <cstring>
 #include <filesystem>
 #include <utility>
 
@@ -191,6 +193,7 @@ absl::Status MetadataRepair::OnStartFailure(const char* service, const absl::Sta
   // Only an outdated copy is left; a store that is alone would have to restore a backup over it.
   const bool outdated = absl::StrContains(status.message(), "'ballast restore --force'");
   if (!absl::IsDataLoss(status) && !outdated) return status;
+  if (absl::StrContains(status.message(), std::strerror(EACCES))) return status;  // not damage
   if (Peers("shardctl").empty()) return service == nullptr ? status : mirror::WithRemedy(status);
   // Without the advice for a store that is alone.
   const absl::string_view text = status.message();

@@ -131,6 +131,7 @@ absl::Status Resolve(Options& options) {
   if (options.store.pack_bytes > chunkserver::kPackedChunkBytesMax) {
     return InvalidArgument("--pack-bytes must be at most 64 KiB");
   }
+  if (options.store.backups.keep == 0) return InvalidArgument("--backup-keep must be at least 1");
   options.buckets = SplitBuckets(options.buckets);
   if (options.s3.listen == kListenNotGiven) {
     const std::string address = minio_form ? Variable("MINIO_ADDRESS") : "";
@@ -184,6 +185,11 @@ Options ParseOptionsOrExit(int argc, char** argv) {
       .Bytes("--pack-bytes", &options.store.pack_bytes,
              "Pack chunks up to this size, at most 64 KiB, into container files; 0: none")
       .Bytes("--cache-bytes", &options.store.cache_bytes, master::kCacheBytesHelp)
+      .Duration("--backup-interval", &options.store.backups.interval,
+                "Time between automatic backups of the metadata; 0: none")
+      .Uint("--backup-keep", &options.store.backups.keep, "Number of automatic backups to keep")
+      .String("--backup-dir", &options.store.backups.directory,
+              "Directory for automatic backups (default: metadata-backups on each disk in turn)")
       .Secret("--join", &options.join.token,
               "Join the cluster that printed this token with 'ballast invite'; ignored once joined")
       .Addresses(

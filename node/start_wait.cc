@@ -2,9 +2,11 @@
 #include "node/start_wait.h"
 
 #include <csignal>
+#include <cstdlib>
 
 #include "client/cancellation.h"
 #include "common/base/log.h"
+#include "common/cli/stop_signal.h"
 #include "common/rpc/retry_policy.h"
 
 namespace ballast::standalone {
@@ -20,6 +22,20 @@ bool StopIsPending() {
 }
 
 }  // namespace
+
+StartStopGuard::StartStopGuard()
+    : thread_([this] {
+        // The first look gives the start a chance to end in order. A failure has its own exit code.
+        for (bool pending = false; !started_.WaitForNotificationWithTimeout(absl::Seconds(1));) {
+          if (pending && !IsStopRequested()) std::_Exit(0);
+          pending = StopIsPending();
+        }
+      }) {}
+
+StartStopGuard::~StartStopGuard() {
+  started_.Notify();
+  thread_.join();
+}
 
 absl::Status RetryFor(absl::Duration limit, absl::FunctionRef<absl::Status()> attempt) {
   client::Pacer& pacer = client::RealPacer();

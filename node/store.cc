@@ -8,6 +8,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "client/admin/cluster_nodes.h"
 #include "client/admin/protection.h"
 #include "client/cancellation.h"
 #include "common/base/log.h"
@@ -108,6 +109,7 @@ absl::StatusOr<std::unique_ptr<Store>> Store::Start(FileSystem& fs, const StoreO
   RETURN_IF_ERROR(
       store->NoteFailure(store->StartServing(options, ReplicasAtFirst(survey.disks.size()))));
   store->repair_->OnServing();
+  store->StartBackups(fs, options.backups);
   if (!store->formatted_as_spare_) {
     const std::vector<std::string> notes = NotesOn(survey, store->replicas_);
     store->notes_.insert(store->notes_.end(), notes.begin(), notes.end());
@@ -164,7 +166,7 @@ absl::Status Store::StartServing(const StoreOptions& options, uint32_t replicas_
   const std::string name = NodeNameOf(options);
   RETURN_IF_ERROR(Connect());
   CrashIfTested("started");
-  if (stored.has_certificate()) RETURN_IF_ERROR(AwaitMajority());
+  if (stored.has_certificate()) RETURN_IF_ERROR(AwaitMajority(options));
   if (formatted_as_spare_) {  // or its previous entry, if that is still leaving, drains them
     v1::UpdateNodeRequest request;
     request.set_node_id(stored.node_id);
@@ -202,14 +204,16 @@ absl::Status Store::StartServing(const StoreOptions& options, uint32_t replicas_
   return absl::OkStatus();
 }
 
-absl::Status Store::AwaitMajority() {
-  return RetryFor(absl::InfiniteDuration(), [this] {
+absl::Status Store::AwaitMajority(const StoreOptions& options) {
+  return RetryFor(absl::InfiniteDuration(), [&] {
     absl::Status status = trust_->NoteFailure(
         client_->controller().Query(v1::QueryRequest(), kAwaitMajorityStep).status());
     if (!IsRetryable(status)) return status;
+    const std::string why = absl::StrCat("no majority of the voters responds among ",
+                                         absl::StrJoin(controllers_, ", "));
+    if (options.on_waiting) options.on_waiting();
     return absl::UnavailableError(absl::StrCat(
-        "no majority of the voters responds among ", absl::StrJoin(controllers_, ", "),
-        "; start them, or use --recover if they are lost for good (", status.message(), ")"));
+        why, "; start them, or use --recover if they are lost for good (", status.message(), ")"));
   });
 }
 
@@ -227,10 +231,13 @@ Store::~Store() {
   if (client_ != nullptr) client_->controller().Shutdown();
   repair_->Stop();
   std::unique_ptr<PeerMonitor> monitor;
+  std::unique_ptr<BackupKeeper> backups;
   {
     absl::MutexLock lock(&monitor_mu_);
     monitor.swap(monitor_);
+    backups.swap(backups_);
   }
+  backups.reset();
   monitor.reset();
   node_keeper_.reset();
   trust_->Stop();
@@ -346,6 +353,22 @@ absl::Status Store::StartMetadata(const StoreOptions& options, const OnFailure& 
   return absl::OkStatus();
 }
 
+// Only voters take backups, so their number does not grow with the cluster.
+void Store::StartBackups(FileSystem& fs, const BackupOptions& options) {
+  const auto disks = [this] {
+    const v1::GetMembersResponse group = shardctl_->members();
+    const v1::GroupMember* const own = client::FindMember(group, group.node_id());
+    std::vector<std::string> paths;
+    for (const NodeDisk& disk : keeper_->Describe().disks) {
+      if (own != nullptr && own->voter() && disk.problem.empty()) paths.push_back(disk.path);
+    }
+    return paths;
+  };
+  absl::MutexLock lock(&monitor_mu_);
+  backups_ = std::make_unique<BackupKeeper>(
+      fs, options, BackupKeeper::Source{shardctl_->identity().cluster_id, controllers_, disks});
+}
+
 NodeStorage Store::DescribeStorage() {
   NodeStorage storage = keeper_->Describe();
   for (NodeDisk& disk : storage.disks) {
@@ -354,6 +377,7 @@ NodeStorage Store::DescribeStorage() {
     }
   }
   absl::MutexLock lock(&monitor_mu_);
+  if (backups_ != nullptr) storage.backup_problem = backups_->problem();
   if (monitor_ != nullptr) storage.unreachable = monitor_->unreachable();
   return storage;
 }

@@ -14,6 +14,7 @@
 #include "client/client.h"
 #include "common/env/file_system.h"
 #include "common/types/erasure_profile.h"
+#include "node/backup_keeper.h"
 #include "node/disk_keeper.h"
 #include "node/metadata_repair.h"
 #include "node/node_keeper.h"
@@ -25,7 +26,7 @@
 namespace ballast::standalone {
 
 struct StoreOptions {
-  std::vector<std::string> disks;  // folders, at least one; made if their parents exist
+  std::vector<std::string> disks;  // folders, at least one; made if they are missing
   // host:port of the shard controller; the master and the chunk servers take the ports behind it, and
   // others reach all of them there. Empty: as it was; at first 127.0.0.1:7400.
   std::string address;
@@ -38,6 +39,9 @@ struct StoreOptions {
   std::string zone;     // empty: as it was; in a secured cluster at first the node's name
   std::string recover;  // the cluster id, to confirm RecoverNode; empty: a normal start
   uint64_t cache_bytes = master::kCacheBytesDefault;
+  BackupOptions backups;
+  // Called now and then, on the starting thread, while no majority of the voters responds.
+  std::function<void()> on_waiting;
   // Set by PrepareJoin.
   std::vector<std::string> controllers;  // tried in addition to the remembered ones
   std::string standing_secret;           // with it, the node secures its cluster and admits peers
@@ -102,13 +106,14 @@ class Store {
   absl::Status StartServing(const StoreOptions& options, uint32_t replicas_at_first);
   NodeStorage DescribeStorage();
   absl::Status Connect();
-  absl::Status AwaitMajority();
+  absl::Status AwaitMajority(const StoreOptions& options);
   absl::Status ApplySettings(const StoreOptions& options, uint32_t replicas_at_first);
   absl::Status ApplyErasure(const std::string& erasure);
   std::set<std::string> WorkingServers() const;
   // Has the masters' group own the shards, at its present address.
   absl::Status JoinMasters();
   void AwaitDisks();
+  void StartBackups(FileSystem& fs, const BackupOptions& options);
 
   std::string address_;  // of the shard controller here
   std::vector<std::string> controllers_;
@@ -125,6 +130,7 @@ class Store {
   std::unique_ptr<NodeKeeper> node_keeper_;
   absl::Mutex monitor_mu_;
   std::unique_ptr<PeerMonitor> monitor_ ABSL_GUARDED_BY(monitor_mu_);
+  std::unique_ptr<BackupKeeper> backups_ ABSL_GUARDED_BY(monitor_mu_);
 };
 
 }  // namespace ballast::standalone

@@ -29,6 +29,7 @@ void BlockStopSignals() {
   const sigset_t signals = StopSignals();
   CHECK_EQ(pthread_sigmask(SIG_BLOCK, &signals, nullptr), 0);
   signal(SIGPIPE, SIG_IGN);
+  signal(SIGHUP, SIG_IGN);  // it asks for a reload, and certificates are reloaded when they change
 }
 
 int WaitForStop() {
@@ -40,6 +41,8 @@ int WaitForStop() {
   CHECK_EQ(pthread_sigmask(SIG_UNBLOCK, &signals, nullptr), 0);
   return requested.load();
 }
+
+bool IsStopRequested() { return requested.load() != 0; }
 
 void RequestStop(int exit_code) {
   int none = 0;

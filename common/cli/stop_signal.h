@@ -6,8 +6,8 @@
 
 namespace ballast {
 
-// From now on the signals wait for WaitForStop instead of ending the process, and SIGPIPE is
-// ignored. Call it first in main, before there are threads: they inherit it.
+// From now on the signals wait for WaitForStop instead of ending the process, and SIGPIPE and
+// SIGHUP are ignored. Call it first in main, before there are threads: they inherit it.
 void BlockStopSignals();
 
 // Blocks until a stop signal or RequestStop. Returns the exit code: 0 for a signal. Afterwards the
@@ -16,5 +16,7 @@ int WaitForStop();
 
 // Makes WaitForStop return `exit_code` (the first request's, if there are several). Thread-safe.
 void RequestStop(int exit_code);
+// True after RequestStop with a code other than 0.
+bool IsStopRequested();
 
 }  // namespace ballast

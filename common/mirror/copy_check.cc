@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/mirror/copy_check.h"
 
+#include <cerrno>
+#include <cstring>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -77,7 +79,12 @@ bool LacksFiles(FileSystem& fs, const std::string& directory) {
 }
 
 absl::Status WithRemedy(const absl::Status& status) {
-  if (status.ok() || absl::IsFailedPrecondition(status)) return status;
+  // Only damage is a reason to restore; a lack of permissions or resources is not.
+  if (status.ok() || absl::IsFailedPrecondition(status) || absl::IsPermissionDenied(status) ||
+      absl::IsResourceExhausted(status) || absl::IsUnavailable(status) ||
+      absl::StrContains(status.message(), std::strerror(EACCES))) {
+    return status;
+  }
   return absl::DataLossError(
       absl::StrCat("no disk has an intact copy of the metadata (", status.message(),
                    "); add a disk with another copy, or use 'ballast restore --force'"));

@@ -24,6 +24,10 @@ class ChunkInventory {
     return static_cast<uint64_t>(After(shard, last) - After(shard, after));
   }
 
+  std::vector<ChunkHandle> OfShard(ShardId shard) const {
+    return {After(shard, 0), After(shard, ChunkHandle::kSequenceMax)};
+  }
+
   // 0 if the shard has no chunk.
   uint64_t HighestSequence(ShardId shard) const {
     return Count(shard, 0) == 0 ? 0

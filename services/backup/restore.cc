@@ -12,6 +12,7 @@
 #include "common/security/security_directory.h"
 #include "common/types/node_addresses.h"
 #include "common/types/reserved_keys.h"
+#include "services/backup/converted_chunks.h"
 #include "services/backup/disk_survey.h"
 #include "services/backup/install.h"
 #include "services/backup/shard_rebase.h"
@@ -27,18 +28,36 @@ constexpr absl::Duration kClockSkewMax = absl::Minutes(5);
 // Introduced the image fields that RebaseShard sets.
 constexpr FeatureLevel kRebasedLevel = 1;
 
-// `chunks` is null if the disks say nothing about the chunks.
-void ReportShard(const master::Shard& shard, const ChunkInventory* chunks, RestoreReport& report) {
+// The chunks that cannot be read from the disks in any layout.
+std::set<uint64_t> MissingChunks(FileSystem& fs, const DiskSurvey& survey,
+                                 const master::Shard& shard) {
+  std::map<uint64_t, master::LostChunk> lost;
+  shard.chunks().ForEachChunk(
+      1, ChunkHandle::kSequenceMax, [&](uint64_t sequence, const master::ChunkRecord& chunk) {
+        const master::StripeLayout stripe =
+            chunk.stripe().value_or(master::StripeLayout{sequence, {}});
+        if (!shard.chunks().ChunkOfFragment(sequence).has_value() &&
+            survey.chunks.Count(shard.id(), stripe.first - 1, stripe.end() - 1) <
+                stripe.profile.data) {
+          lost[sequence] = {chunk.facts(), chunk.stripe().has_value() ? stripe.first : 0};
+        }
+      });
+  const std::set<uint64_t> converted = FindConvertedChunks(fs, survey, shard, lost);
+  std::set<uint64_t> missing;
+  for (const auto& [sequence, chunk] : lost) {
+    if (!converted.contains(sequence)) missing.insert(sequence);
+  }
+  return missing;
+}
+
+// `survey` is null if the disks say nothing about the chunks.
+void ReportShard(FileSystem& fs, const master::Shard& shard, const DiskSurvey* survey,
+                 RestoreReport& report) {
+  const ChunkInventory* const chunks = survey == nullptr ? nullptr : &survey->chunks;
+  const std::set<uint64_t> missing =
+      survey == nullptr ? std::set<uint64_t>() : MissingChunks(fs, *survey, shard);
   const auto present = [&](const master::Run& run) {
-    bool all = true;
-    shard.chunks().ForEachChunk(
-        run.first, run.end(), [&](uint64_t sequence, const master::ChunkRecord& chunk) {
-          const master::StripeLayout stripe =
-              chunk.stripe().value_or(master::StripeLayout{sequence, {}});
-          all &= chunks == nullptr || chunks->Count(shard.id(), stripe.first - 1,
-                                                    stripe.end() - 1) >= stripe.profile.data;
-        });
-    return all;
+    return missing.lower_bound(run.first) == missing.lower_bound(run.end());
   };
   shard.objects().Scan("", "", [&](const master::ObjectRecord& object) {
     if (!IsReservedKey(object.key())) ++report.objects;
@@ -190,7 +209,7 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
   const bool compare = !options.separate && !options.disks.empty();
   RestoreReport report;
   const auto visit = [&](const master::Shard& shard) {
-    ReportShard(shard, compare ? &survey.chunks : nullptr, report);
+    ReportShard(fs, shard, compare ? &survey : nullptr, report);
   };
   ASSIGN_OR_RETURN(const BackupContents contents, VerifyBackup(backup, visit));
   report.header = contents.header;

@@ -108,6 +108,11 @@ absl::StatusOr<std::vector<NamedPart>> ReadParts(Call& call) {
   std::vector<NamedPart> parts;
   for (const pugi::xml_node node : document.document_element().children("Part")) {
     ASSIGN_OR_RETURN(NamedPart part, ParsePart(node));
+    // A client that has uploaded a part again may list both uploads. The last must be the stored one.
+    if (!parts.empty() && part.number == parts.back().number && !part.etag.empty() &&
+        part.etag != parts.back().etag) {
+      parts.pop_back();
+    }
     if (!parts.empty() && part.number <= parts.back().number) {
       return MakeError(kInvalidPartOrder, "parts must be listed once, in ascending order");
     }

@@ -23,17 +23,18 @@ std::optional<v1::StripeLabel> FindLabel(absl::string_view records, ChunkHandle 
 
 }  // namespace
 
-LabelStore::LabelStore(ChunkStore& store)
-    : store_(store), directory_(JoinPath(ParentPath(store.layout().ChunksFolder()), "labels")) {}
-
-std::string LabelStore::PathOf(ShardId shard) const {
-  return JoinPath(directory_, absl::StrFormat("%04x", shard.value()));
+std::string LabelFile(const std::string& directory, ShardId shard) {
+  return JoinPath(directory, absl::StrFormat("labels/%04x", shard.value()));
 }
+
+LabelStore::LabelStore(ChunkStore& store)
+    : store_(store), directory_(ParentPath(store.layout().ChunksFolder())) {}
 
 absl::StatusOr<std::string> LabelStore::Load(ChunkHandle fragment) {
   RETURN_IF_ERROR(store_.Stat(fragment).status());
   RETURN_IF_ERROR(store_.CheckChunksFolder());
-  absl::StatusOr<std::string> records = ReadFile(store_.file_system(), PathOf(fragment.shard()));
+  absl::StatusOr<std::string> records =
+      ReadFile(store_.file_system(), LabelFile(directory_, fragment.shard()));
   if (absl::IsNotFound(records.status())) return "";
   if (records.ok()) records->resize(records->size() - records->size() % kLabelRecordBytes);
   return records;
@@ -54,7 +55,7 @@ absl::StatusOr<std::string> LabelStore::WithoutDeleted(const std::string& record
 absl::Status LabelStore::Put(ChunkHandle fragment, const v1::StripeLabel& label) {
   absl::MutexLock lock(&mu_);
   FileSystem& fs = store_.file_system();
-  const std::string path = PathOf(fragment.shard());
+  const std::string path = LabelFile(directory_, fragment.shard());
   const std::string record = EncodeLabel(fragment, label);
   ASSIGN_OR_RETURN(const std::string records, Load(fragment));
   if (const auto stored = FindLabel(records, fragment);
@@ -64,8 +65,8 @@ absl::Status LabelStore::Put(ChunkHandle fragment, const v1::StripeLabel& label)
   if (records.size() % (kRecordsPerCleanUp * kLabelRecordBytes) == 0) {
     ASSIGN_OR_RETURN(const std::string kept, WithoutDeleted(records));
     if (2 * kept.size() <= records.size()) {
-      RETURN_IF_ERROR(fs.CreateDir(directory_));
-      RETURN_IF_ERROR(fs.SyncDir(ParentPath(directory_)));
+      RETURN_IF_ERROR(fs.CreateDir(ParentPath(path)));
+      RETURN_IF_ERROR(fs.SyncDir(directory_));
       return WriteFileAtomically(fs, path, kept + record);
     }
   }

@@ -11,6 +11,9 @@
 
 namespace ballast::chunkserver {
 
+// `directory`: the chunk server's.
+std::string LabelFile(const std::string& directory, ShardId shard);
+
 // The labels of a store's fragments: one file of records for each shard, beside the chunk files. A damaged
 // record costs only its own label. Records of deleted fragments are dropped once they are the majority.
 //
@@ -26,7 +29,6 @@ class LabelStore {
   absl::StatusOr<std::optional<v1::StripeLabel>> Get(ChunkHandle fragment) ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
-  std::string PathOf(ShardId shard) const;
   // The whole records of the fragment's shard.
   absl::StatusOr<std::string> Load(ChunkHandle fragment);
   absl::StatusOr<std::string> WithoutDeleted(const std::string& records);

@@ -46,8 +46,7 @@ class StartupTest(StoreCase):
         self.assert_files(self.s3("minio-admin", "from-a-file"))
 
     def test_the_container_serves_its_volume_by_default(self):
-        (self.scratch / "volume/.minio.sys").mkdir(parents=True)
-        self.assertIn("holds MinIO data", self.start(ENTRY_POINT, "ballastd", BALLAST_DATA="volume"))
+        self.start(ENTRY_POINT, "ballastd", BALLAST_DATA="volume")
         self.assertEqual(self.disks(), ["volume"])
         self.store_files(self.s3())
 

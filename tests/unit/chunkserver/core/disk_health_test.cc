@@ -47,6 +47,19 @@ TEST_F(DiskHealthTest, ADiskThatReadsNothingHasFailedUntilItReadsMostOfItAgain) 
   EXPECT_EQ(After(Tried(8, 4)), DiskState::kGood);
 }
 
+TEST_F(DiskHealthTest, ADegradedDiskIsGoodOnceItPassesAProbeAndUntilItsNextError) {
+  After(Unreadable(1));
+  After(Unreadable(2));
+  EXPECT_EQ(After(Unreadable(3)), DiskState::kDegraded);
+  DiskLook probe = Tried(8, 1);
+  probe.probed = true;
+  EXPECT_EQ(After(probe), DiskState::kDegraded);
+  probe.tried_unreadable = 0;
+  EXPECT_EQ(After(probe), DiskState::kGood);
+  EXPECT_EQ(After(DiskLook()), DiskState::kGood);
+  EXPECT_EQ(After(Unreadable(4)), DiskState::kDegraded);
+}
+
 TEST_F(DiskHealthTest, OneBadSectorIsNoBadDiskHoweverOftenItIsRead) {
   for (int i = 0; i < 20; ++i) {
     EXPECT_EQ(After(Unreadable(1)), DiskState::kGood);

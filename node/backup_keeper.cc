@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/backup_keeper.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/strings/strip.h"
+#include "client/master/grpc_master_api.h"
+#include "common/base/log.h"
+#include "common/base/status_macros.h"
+#include "common/env/clock.h"
+#include "common/mirror/tree_copy.h"
+#include "services/backup/save.h"
+
+namespace ballast::standalone {
+namespace {
+
+// Also the delay after a start, so that a process that keeps restarting does not rotate all backups away.
+constexpr absl::Duration kBackupCheckInterval = absl::Minutes(10);
+constexpr absl::Duration kBackupRetryLimit = absl::Minutes(1);
+constexpr uint64_t kBackupLeavesOneIn = 20;  // of the disk free
+
+// Paths by number.
+std::multimap<uint64_t, std::string> FindBackups(FileSystem& fs,
+                                                 const std::vector<std::string>& directories) {
+  std::multimap<uint64_t, std::string> found;
+  for (const std::string& directory : directories) {
+    for (const std::string& name : fs.List(directory).value_or(std::vector<std::string>())) {
+      absl::string_view digits = name;
+      uint64_t number = 0;
+      if (absl::ConsumePrefix(&digits, "ballast-") && absl::ConsumeSuffix(&digits, ".backup") &&
+          absl::SimpleAtoi(digits, &number)) {
+        found.emplace(number, JoinPath(directory, name));
+      }
+    }
+  }
+  return found;
+}
+
+// A time in the future counts as an age too.
+absl::Duration AgeOf(const std::string& path) {
+  struct stat info = {};
+  if (stat(path.c_str(), &info) != 0) return absl::InfiniteDuration();
+  return absl::AbsDuration(RealClock().WallNow() - absl::TimeFromTimespec(info.st_mtim));
+}
+
+}  // namespace
+
+BackupKeeper::BackupKeeper(FileSystem& fs, BackupOptions options, Source source)
+    : fs_(fs), options_(std::move(options)), source_(std::move(source)) {
+  if (options_.interval == absl::ZeroDuration()) return;
+  executor_ = MakeThreadExecutor("backup");
+  executor_->RunAfter(std::min(options_.interval, kBackupCheckInterval), [this] { Tick(); });
+}
+
+BackupKeeper::~BackupKeeper() {
+  {
+    absl::MutexLock lock(&mu_);
+    stopping_ = true;
+  }
+  cancel_.Cancel();
+  executor_.reset();
+}
+
+std::string BackupKeeper::problem() const {
+  absl::MutexLock lock(&mu_);
+  return problem_;
+}
+
+void BackupKeeper::Tick() {
+  const std::string problem(TakeIfDue().message());
+  absl::MutexLock lock(&mu_);
+  if (stopping_) return;
+  if (std::exchange(problem_, problem) != problem && !problem.empty()) {
+    LogWarning("ballastd.backup_failed", {{"error", problem}});
+  }
+  executor_->RunAfter(std::min(options_.interval, kBackupCheckInterval), [this] { Tick(); });
+}
+
+absl::Status BackupKeeper::TakeIfDue() {
+  std::vector<std::string> directories = source_.disks();
+  if (directories.empty()) return absl::OkStatus();
+  for (std::string& disk : directories) disk = JoinPath(disk, kBackupDirectoryName);
+  if (!options_.directory.empty()) directories = {options_.directory};
+  std::multimap<uint64_t, std::string> backups = FindBackups(fs_, directories);
+  if (!backups.empty() && AgeOf(backups.rbegin()->second) < options_.interval) {
+    return absl::OkStatus();
+  }
+  const uint64_t number = backups.empty() ? 1 : backups.rbegin()->first + 1;
+  const uint64_t expected_bytes =
+      backups.empty() ? 0 : fs_.FileSize(backups.rbegin()->second).value_or(0);
+  const auto has_space = [&](const std::string& directory) {
+    RETURN_IF_ERROR(mirror::EnsureDirectory(fs_, directory));
+    ASSIGN_OR_RETURN(const SpaceInfo space, fs_.Space(directory));
+    return space.free_bytes >= expected_bytes + space.capacity_bytes / kBackupLeavesOneIn
+               ? absl::OkStatus()
+               : absl::ResourceExhaustedError(
+                     absl::StrCat(directory, " has too little free space"));
+  };
+  backup::SaveOptions save;
+  absl::Status usable;
+  for (size_t i = 0; i < directories.size() && save.path.empty(); ++i) {
+    const std::string& directory = directories[(number + i) % directories.size()];
+    usable = has_space(directory);
+    if (usable.ok())
+      save.path = JoinPath(directory, absl::StrFormat("ballast-%06d.backup", number));
+  }
+  RETURN_IF_ERROR(usable);
+  save.controllers = source_.controllers;
+  save.timeout = kBackupRetryLimit;
+  save.cancel = &cancel_;
+  RETURN_IF_ERROR(
+      backup::SaveBackup(fs_, *client::MakeGrpcMasterApi(source_.cluster_id), save).status());
+  LogInfo("ballastd.backup_taken", {{"path", save.path}});
+  for (; backups.size() >= options_.keep; backups.erase(backups.begin())) {
+    RETURN_IF_ERROR(RemoveInSteps(fs_, backups.begin()->second));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace ballast::standalone

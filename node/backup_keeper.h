@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/synchronization/mutex.h"
+#include "client/cancellation.h"
+#include "common/env/executor.h"
+#include "common/env/file_system.h"
+
+namespace ballast::standalone {
+
+inline constexpr char kBackupDirectoryName[] = "metadata-backups";
+
+struct BackupOptions {
+  absl::Duration interval = absl::Hours(24);  // 0: none are taken
+  uint32_t keep = 7;
+  std::string directory;  // empty: kBackupDirectoryName on each working disk in turn
+};
+
+// Takes metadata backups on a thread of its own, and removes the oldest. The files are numbered, so a wrong
+// clock cannot make it remove the newest. Thread-safe.
+class BackupKeeper {
+ public:
+  struct Source {
+    std::string cluster_id;
+    std::vector<std::string> controllers;
+    // The working disks; none while this node is not to take backups. Called on the keeper's thread.
+    std::function<std::vector<std::string>()> disks;
+  };
+
+  BackupKeeper(FileSystem& fs, BackupOptions options, Source source);
+  ~BackupKeeper();
+
+  // Why the last attempt failed; empty if it did not.
+  std::string problem() const;
+
+ private:
+  void Tick();
+  absl::Status TakeIfDue();
+
+  FileSystem& fs_;
+  const BackupOptions options_;
+  const Source source_;
+  client::Cancellation cancel_;
+  mutable absl::Mutex mu_;
+  std::string problem_ ABSL_GUARDED_BY(mu_);
+  bool stopping_ ABSL_GUARDED_BY(mu_) = false;
+  std::unique_ptr<Executor> executor_;
+};
+
+}  // namespace ballast::standalone

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/disk_access.h"
+
+#include <sys/fsuid.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+#include <map>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "common/env/file_system.h"
+#include "common/raft/member_folder.h"
+#include "node/disk_entries.h"
+
+namespace ballast::standalone {
+namespace {
+
+constexpr std::array kOwnDirectories = {"chunkserver", "master", "shardctl", "security"};
+
+std::vector<std::string> EntriesOf(const std::string& directory) {
+  return PosixFileSystem().List(directory).value_or(std::vector<std::string>());
+}
+
+bool HasType(const std::string& path, mode_t type) {
+  struct stat info = {};
+  return stat(path.c_str(), &info) == 0 && (info.st_mode & S_IFMT) == type;
+}
+
+// Any one of these shows that a directory is Ballast's, also if it is damaged or half made.
+bool IsOwnEntry(const std::string& directory, const std::string& name) {
+  const std::array<absl::string_view, 11> files = {
+      "identity", "lock",   "registry",    "fences",        "state",        "key.pem",
+      "cert.pem", "ca.pem", "sealing.key", kMirroredMarker, kDetachedMarker};
+  const std::string path = JoinPath(directory, name);
+  if (name == "log") return HasType(JoinPath(path, "wal"), S_IFDIR) || EntriesOf(path).empty();
+  if (name == "chunks" || name == "staging") return absl::EndsWith(directory, "/chunkserver");
+  return (absl::c_linear_search(files, name) || absl::EndsWith(name, ".tmp")) &&
+         !HasType(path, S_IFDIR);
+}
+
+struct Owners {
+  std::map<uid_t, gid_t> users;
+  std::string denied;  // the first entry of another user that this process cannot use
+  uid_t denied_owner = 0;
+
+  // Chunk files are too many to visit, and come with changes of their directories.
+  void Visit(const std::string& path, int depth) {
+    struct stat info = {};
+    if (lstat(path.c_str(), &info) != 0) return;
+    users.emplace(info.st_uid, info.st_gid);
+    if (denied.empty() && info.st_uid != geteuid() && access(path.c_str(), R_OK | W_OK) != 0 &&
+        errno == EACCES) {
+      denied = path;
+      denied_owner = info.st_uid;
+    }
+    if (!S_ISDIR(info.st_mode) || depth == 0) return;
+    for (const std::string& name : EntriesOf(path)) Visit(JoinPath(path, name), depth - 1);
+  }
+};
+
+}  // namespace
+
+absl::Status CheckNotForeign(const std::string& disk) {
+  if (HasMinioData(disk) && !HasType(JoinPath(disk, "chunkserver/identity"), S_IFREG)) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        disk,
+        " holds MinIO data, which Ballast cannot read, and was left unchanged; start with an "
+        "empty directory, and copy the data with 'ballast import'"));
+  }
+  std::string foreign = HasType(JoinPath(disk, "mirror"), S_IFDIR) ? "mirror" : "";
+  for (const char* name : kOwnDirectories) {
+    const std::string directory = JoinPath(disk, name);
+    const std::vector<std::string> entries = EntriesOf(directory);
+    const auto is_own = [&](const std::string& entry) { return IsOwnEntry(directory, entry); };
+    if (!entries.empty() && absl::c_none_of(entries, is_own)) foreign = name;
+  }
+  if (foreign.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat(JoinPath(disk, foreign),
+                   " was not created by Ballast, which needs that name; move it, or use an empty "
+                   "directory"));
+}
+
+absl::StatusOr<std::string> AssumeOwnership(const std::vector<std::string>& disks) {
+  constexpr int kDepth = 3;
+  Owners owners;
+  for (const std::string& disk : disks) {
+    owners.Visit(JoinPath(disk, "mirror"), 0);
+    for (const absl::string_view name : kOwnDirectories) {
+      owners.Visit(JoinPath(disk, name), name == "chunkserver" ? kDepth - 1 : kDepth);
+    }
+    if (!owners.denied.empty()) {
+      return absl::FailedPreconditionError(
+          absl::StrCat("permission denied: ", owners.denied, " belongs to user ",
+                       owners.denied_owner, ", and ballastd runs as user ", geteuid(),
+                       "; nothing is damaged. Start it as the owner, ", "or run as root: chown -R ",
+                       geteuid(), " ", disk));
+    }
+  }
+  if (geteuid() != 0 || owners.users.size() != 1 || owners.users.contains(0)) return "";
+  const auto [user, group] = *owners.users.begin();
+  setfsgid(group);
+  setfsuid(user);
+  return absl::StrCat("started as root; files are accessed as their owner, user ", user);
+}
+
+}  // namespace ballast::standalone

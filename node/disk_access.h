@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+
+// What ballastd checks before it changes anything in the directories that it is given.
+
+namespace ballast::standalone {
+
+// FAILED_PRECONDITION if the directory is a volume of MinIO, or if something that Ballast did not create has
+// one of the names that Ballast uses.
+absl::Status CheckNotForeign(const std::string& disk);
+
+// Makes sure that this process can use the store's files, and leaves none that their owner cannot use. Root
+// accesses files as the owner from now on, so no thread may exist yet. Returns a note for the operator, or "".
+//   FAILED_PRECONDITION   a file belongs to another user, and this one may not use it
+absl::StatusOr<std::string> AssumeOwnership(const std::vector<std::string>& disks);
+
+}  // namespace ballast::standalone
