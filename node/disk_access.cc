@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/disk_access.h"
 
-#include <sys/fsuid.h>
+#include <grp.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -103,9 +103,10 @@ absl::StatusOr<std::string> AssumeOwnership(const std::vector<std::string>& disk
   }
   if (geteuid() != 0 || owners.users.size() != 1 || owners.users.contains(0)) return "";
   const auto [user, group] = *owners.users.begin();
-  setfsgid(group);
-  setfsuid(user);
-  return absl::StrCat("started as root; files are accessed as their owner, user ", user);
+  if (setgroups(0, nullptr) != 0 || setgid(group) != 0 || setuid(user) != 0) {
+    return absl::StrCat("the store belongs to user ", user, ", but new files will belong to root");
+  }
+  return absl::StrCat("started as root, and switched to the owner of the store, user ", user);
 }
 
 }  // namespace ballast::standalone

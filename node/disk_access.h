@@ -15,7 +15,7 @@ namespace ballast::standalone {
 absl::Status CheckNotForeign(const std::string& disk);
 
 // Makes sure that this process can use the store's files, and leaves none that their owner cannot use. Root
-// accesses files as the owner from now on, so no thread may exist yet. Returns a note for the operator, or "".
+// switches to the owner, if all files have the same. Returns a note for the operator, or "".
 //   FAILED_PRECONDITION   a file belongs to another user, and this one may not use it
 absl::StatusOr<std::string> AssumeOwnership(const std::vector<std::string>& disks);
 

@@ -5,7 +5,6 @@
 #include "common/types/stripe.h"
 #include "services/master/leader/leader.h"
 #include "services/master/leader/propose_all.h"
-#include "services/master/leader/stripe_info.h"
 
 namespace ballast::master {
 namespace {
@@ -44,10 +43,15 @@ std::map<uint64_t, LostChunk> StripeAdoption::FindLost(ShardId shard) {
   table->ForEachChunk(0, ChunkHandle::kSequenceMax, [&](uint64_t at, const ChunkRecord& record) {
     if (record.length_bytes() < kCodedChunkBytesMin || table->ChunkOfFragment(at).has_value())
       return;
-    const StripeLayout layout = record.stripe().value_or(StripeLayout());
-    if (CountReadableFragments(leader_.DescribeStripe(ChunkHandle(shard, at))) <
-        layout.profile.data) {
-      lost[at] = {record.facts(), layout.first};
+    const StripeLayout layout = record.stripe().value_or(StripeLayout{at, {}});
+    uint32_t readable = 0;  // by reports: the log still names the servers of the backup's time
+    for (uint64_t sequence = layout.first; sequence < layout.end(); ++sequence) {
+      const std::optional<ChunkStatus> piece = leader_.fleet.FindChunk(ChunkHandle(shard, sequence));
+      const auto counts = [](const ReplicaStatus& replica) { return replica.counts; };
+      readable += piece.has_value() && piece->Count(counts) > 0 ? 1 : 0;
+    }
+    if (readable < layout.profile.data) {
+      lost[at] = {record.facts(), record.stripe().has_value() ? layout.first : 0};
     }
   });
   return lost;

@@ -36,7 +36,7 @@ class DirectoriesTest(StoreCase):
         self.stop()
         self.call("cp", BALLASTD, "ballastd")
         self.call("chown", "-R", f"{NOBODY}:{NOBODY}", "disk")
-        self.assertIn("accessed as their owner", self.start(BALLASTD, "disk"))
+        self.assertIn("switched to the owner", self.start(BALLASTD, "disk"))
         self.store_files(self.s3("tester", "test-secret"))
         self.stop()
         self.assertEqual({path.stat().st_uid for path in (self.scratch / "disk").rglob("*")}, {NOBODY})

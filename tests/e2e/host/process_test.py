@@ -61,7 +61,7 @@ class ProcessTest(DiskCase):
     def test_a_directory_is_refused_in_place_of_a_file(self):
         self.assertRegex(self.refusal("disk", "--tls-certificate", ".", "--tls-key", "."),
                          "--tls-certificate: .*Is a directory")
-        self.assertIn("Is a directory", self.refusal("disk", "--access-log", "."))
+        self.assertIn("Is a directory", self.call(BALLASTD, "disk", "--access-log", ".", status=2))
         self.assertIn("directory", self.call(BALLASTD, "disk", "--config", ".", status=2))
 
     @unittest.skipUnless(shutil.which("openssl"), "needs openssl")
