@@ -118,7 +118,8 @@ interface TilesProps {
 }
 
 function Tiles({ kind, color, holder, labels }: TilesProps) {
-  const replicas = holder.replicas.length > 0 ? holder.replicas : [{ server_id: "", name: "", healthy: false, text: "missing" }];
+  const replicas =
+    holder.replicas.length > 0 ? holder.replicas : [{ server_id: "", name: "", healthy: false, text: "missing" }];
   return replicas.map(({ server_id, name, healthy, text }) => {
     const shade = healthy ? color : "red";
     return (
