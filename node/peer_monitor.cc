@@ -69,6 +69,14 @@ void PeerMonitor::Tick() {
       unreachable_ = std::move(closed);
     }
     std::vector<std::string> missing = unreachable();
+    // The leader notices a silent node sooner than the next test of the ports.
+    const v1::GetMembersResponse group = controller_.members();
+    for (const v1::GroupMember& member : group.members()) {
+      if (group.is_leader() && !member.responds() &&
+          !absl::c_linear_search(missing, member.address())) {
+        missing.push_back(member.address());
+      }
+    }
     std::erase_if(missing,
                   [this](const std::string& port) { return !absl::c_linear_search(nodes_, port); });
     if (shardctl::FindUnreachable(missing, kMonitorInterval, kMemberCall) != missing) {

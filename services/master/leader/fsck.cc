@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -10,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
 #include "common/types/error.h"
+#include "services/master/leader/chunk_owners.h"
 #include "services/master/leader/leader.h"
 
 namespace ballast::master {
@@ -67,7 +69,7 @@ void Fsck::ExamineChunk(const ChunkStatus& chunk, v1::FsckResponse& response) {
     find(Finding::KIND_MISPLACED,
          "too close to other fragments of its stripe, and there is space elsewhere");
   } else if (need == ChunkNeed::kLost) {
-    find(Finding::KIND_LOST, "no live replica");
+    find(Finding::KIND_LOST, "no readable copy");
   } else if (need == ChunkNeed::kCopy) {
     find(Finding::KIND_SHORT,
          absl::StrCat(chunk.at_hand(), " of ", chunk.wanted_replicas, " replicas"));
@@ -79,8 +81,8 @@ void Fsck::ExamineChunk(const ChunkStatus& chunk, v1::FsckResponse& response) {
   }
   for (const ReplicaStatus& replica : chunk.replicas) {
     if (replica.damaged) {
-      AddFinding(chunk.handle, replica.server, Finding::KIND_CORRUPT,
-                 "its bytes do not fit their checksums", response);
+      AddFinding(chunk.handle, replica.server, Finding::KIND_CORRUPT, "checksum mismatch",
+                 response);
     } else if (replica.missing) {
       AddFinding(chunk.handle, replica.server, Finding::KIND_MISSING, "its file is gone", response);
     }
@@ -96,7 +98,7 @@ void Fsck::ExamineStrays(ChunkHandle from, ChunkHandle to, v1::FsckResponse& res
       const HandleMarks marks = leader_.catalog().marks(special.handle.shard());
       AddFinding(special.handle, special.server, Finding::KIND_QUARANTINED,
                  absl::StrCat(special.handle.sequence() > marks.quarantined_below
-                                  ? "the metadata never gave this handle out; "
+                                  ? "not in the metadata; kept; "
                                   : "not in the restored metadata; kept; ",
                               FormatBytes(special.facts.length_bytes)),
                  response);
@@ -108,6 +110,7 @@ void Fsck::ExamineStrays(ChunkHandle from, ChunkHandle to, v1::FsckResponse& res
 v1::FsckResponse Fsck::Examine(ChunkHandle after, ChunkHandle until) {
   v1::FsckResponse response;
   size_t examined = 0;
+  size_t to_scan = 0;  // objects that NameObjects will visit
   for (const ShardId shard : leader_.catalog().owned_shards()) {
     if (shard < after.shard() || shard > until.shard()) {
       continue;
@@ -115,6 +118,7 @@ v1::FsckResponse Fsck::Examine(ChunkHandle after, ChunkHandle until) {
     const uint64_t end =
         shard == until.shard() ? until.sequence() : uint64_t{ChunkHandle::kSequenceMax};
     uint64_t begin = shard == after.shard() ? after.sequence() + 1 : 0;
+    const int findings_before = response.findings_size();
     const ChunkTable& table = *leader_.catalog().chunks(shard);
     const bool settled = leader_.fleet.ReportsOf(shard) != nullptr;
     response.set_shards_unsettled(response.shards_unsettled() + (settled ? 0 : 1));
@@ -136,7 +140,11 @@ v1::FsckResponse Fsck::Examine(ChunkHandle after, ChunkHandle until) {
       }
       ExamineStrays(ChunkHandle(shard, begin), ChunkHandle(shard, last), response);
       begin = last + 1;
-      if (examined >= kExaminedMax || response.findings_size() >= kFindingsMax) {
+      if (begin > end && response.findings_size() > findings_before) {
+        to_scan += leader_.machine().FindShard(shard)->objects().size();
+      }
+      if (examined >= kExaminedMax || to_scan >= kExaminedMax ||
+          response.findings_size() >= kFindingsMax) {
         response.set_chunks_examined(examined);
         response.set_more(true);
         response.set_next_after(ChunkHandle(shard, last).value());
@@ -145,6 +153,26 @@ v1::FsckResponse Fsck::Examine(ChunkHandle after, ChunkHandle until) {
     }
   }
   response.set_chunks_examined(examined);
+  return response;
+}
+
+void Fsck::NameObjects(v1::FsckResponse& response) const {
+  std::set<ChunkHandle> handles;
+  for (const Finding& finding : response.findings()) {
+    if (finding.kind() != Finding::KIND_QUARANTINED) handles.insert(ChunkHandle(finding.handle()));
+  }
+  const std::map<ChunkHandle, ChunkOwner> owners = FindChunkOwners(leader_.machine(), handles);
+  for (Finding& finding : *response.mutable_findings()) {
+    if (const auto owner = owners.find(ChunkHandle(finding.handle())); owner != owners.end()) {
+      finding.set_key(owner->second.key);
+      finding.set_version_id(owner->second.version_id);
+    }
+  }
+}
+
+v1::FsckResponse Fsck::Page(ChunkHandle after) {
+  v1::FsckResponse response = Examine(after, ChunkHandle(~uint64_t{0}));
+  NameObjects(response);
   return response;
 }
 
@@ -225,8 +253,7 @@ void Fsck::AddChecks(const std::vector<CheckedReplica>& checked, v1::FsckRespons
         response.set_bytes_read(response.bytes_read() + it->length_bytes);
       }
       if (it->outcome == Check::kDamaged) {
-        AddFinding(it->handle, it->server, Finding::KIND_CORRUPT,
-                   "its bytes do not fit their checksums", response);
+        AddFinding(it->handle, it->server, Finding::KIND_CORRUPT, "checksum mismatch", response);
       } else if (it->outcome == Check::kMissing) {
         AddFinding(it->handle, it->server, Finding::KIND_MISSING, "its file is gone", response);
       } else if (it->outcome == Check::kUnanswered) {
@@ -248,6 +275,7 @@ void Fsck::DeepPage(ChunkHandle after, absl::AnyInvocable<void(v1::FsckResponse)
                                                       std::vector<CheckedReplica> checked) mutable {
     v1::FsckResponse response = Examine(after, until);
     AddChecks(checked, response);
+    NameObjects(response);
     if (!response.more() && until != ChunkHandle(~uint64_t{0})) {
       response.set_more(true);
       response.set_next_after(until.value());

@@ -29,7 +29,7 @@ class Fsck {
   explicit Fsck(Leader& leader) : leader_(leader) {}
 
   // A page: the chunks after `after`, as many as one call takes.
-  v1::FsckResponse Page(ChunkHandle after) { return Examine(after, ChunkHandle(~uint64_t{0})); }
+  v1::FsckResponse Page(ChunkHandle after);
   // The same after servers have read what they hold of these chunks.
   void DeepPage(ChunkHandle after, absl::AnyInvocable<void(v1::FsckResponse)> done);
 
@@ -52,6 +52,7 @@ class Fsck {
   void ExamineStrays(ChunkHandle from, ChunkHandle to, v1::FsckResponse& response);
   void AddFinding(ChunkHandle handle, ServerIndex server, v1::FsckResponse::Finding::Kind kind,
                   std::string text, v1::FsckResponse& response) const;
+  void NameObjects(v1::FsckResponse& response) const;
   ToRead ChooseToRead(ChunkHandle after);
   void AddChecks(const std::vector<CheckedReplica>& checked, v1::FsckResponse& response) const;
   // A slice; the next one in a turn of its own.

@@ -46,7 +46,8 @@ std::map<uint64_t, LostChunk> StripeAdoption::FindLost(ShardId shard) {
     const StripeLayout layout = record.stripe().value_or(StripeLayout{at, {}});
     uint32_t readable = 0;  // by reports: the log still names the servers of the backup's time
     for (uint64_t sequence = layout.first; sequence < layout.end(); ++sequence) {
-      const std::optional<ChunkStatus> piece = leader_.fleet.FindChunk(ChunkHandle(shard, sequence));
+      const std::optional<ChunkStatus> piece =
+          leader_.fleet.FindChunk(ChunkHandle(shard, sequence));
       const auto counts = [](const ReplicaStatus& replica) { return replica.counts; };
       readable += piece.has_value() && piece->Count(counts) > 0 ? 1 : 0;
     }

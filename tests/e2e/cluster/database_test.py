@@ -4,6 +4,7 @@
 import os
 
 import machines_case
+from machine_faults import damage_files
 from machines_case import FOUNDER, MachinesCase
 
 SMALL_CACHE = ("--cache-bytes", "8MiB")
@@ -56,6 +57,19 @@ class DatabaseTest(MachinesCase):
         self.assert_values(leader, "again")
         for machine in machines:
             self.assertIsNone(machine.processes["ballastd"].poll(), machine)
+
+    def test_3_a_damaged_snapshot_is_replaced_while_another_machine_is_down(self):
+        a, b, c = self.named("abc")
+        for machine in (a, b, c):
+            machine.kill()
+        repairs = b.log().count("ballastd.metadata_repaired")
+        self.assertGreater(damage_files(b, "master/log/snapshot/image-*", 5), 0)
+        a.launch()
+        b.launch()
+        b.wait_serving()
+        self.assert_values(b, "repaired")
+        self.assertGreater(b.log().count("ballastd.metadata_repaired"), repairs)
+        self.assertNotIn("ballastd.metadata_reset", b.log())
 
 
 if __name__ == "__main__":

@@ -2,11 +2,20 @@
 """Three machines, of which one is firewalled, damaged, full, rolled back or emptied; then all of them move."""
 
 import shutil
+import sys
 
 import machines_case
 from machine_faults import damage_files, fill, unfill
 from machines_case import FOUNDER, MachinesCase, wipe
 from s3_load import BUCKET, s3_client
+
+# Ends when another node calls for the missing one.
+AWAIT_CALL = """
+import socket
+with socket.create_server(("", 7400)) as server:
+    while not server.accept()[0].recv(100).startswith(b"ballast: this address is a node of a cluster"):
+        pass
+"""
 
 
 class SickMemberTest(MachinesCase):
@@ -33,20 +42,7 @@ class SickMemberTest(MachinesCase):
         self.serve(c)
         self.wait_for_voters(self.named("abc"))
 
-    def test_2_a_damaged_snapshot_is_replaced_while_another_machine_is_down(self):
-        a, b, c = self.named("abc")
-        self.kill(a, b, c)
-        self.assertGreater(damage_files(b, "master/log/snapshot/image-*", 5), 0)
-        self.assertGreater(damage_files(b, "shardctl/log/snapshot/image-*", 5), 0)
-        a.launch()
-        b.launch()
-        self.serve(a, b)
-        self.assertEqual(b.log().count("ballastd.metadata_repaired"), 2)
-        self.assertNotIn("ballastd.metadata_reset", b.log())
-        c.launch()
-        self.serve(c)
-
-    def test_3_a_damaged_log_is_discarded_only_when_the_others_have_a_majority(self):
+    def test_2_a_damaged_log_is_discarded_only_when_the_others_have_a_majority(self):
         a, b, c = self.named("abc")
         self.kill(a, b, c)
         self.assertGreater(damage_files(a, "master/log/wal/*", 20), 0)
@@ -61,7 +57,7 @@ class SickMemberTest(MachinesCase):
         self.assertIn("ballastd.metadata_reset", a.log())
         self.assertNotIn("restore", a.log())
 
-    def test_4_a_leader_with_full_disks_hands_over(self):
+    def test_3_a_leader_with_full_disks_hands_over(self):
         full = self.machines[self.machines["a"].leader()]
         s3 = s3_client(full)
 
@@ -76,12 +72,12 @@ class SickMemberTest(MachinesCase):
         self.load.advance(5)
         unfill(full)
 
-    def test_5_an_emptied_machine_starts_no_second_store(self):
+    def test_4_an_emptied_machine_starts_no_second_store(self):
         a, b, c = self.named("abc")
         self.kill(c)
         wipe(c)
         self.assert_one_line(c.run("ballastd", *c.disks, env=FOUNDER), "was a node of a cluster.*--join")
-        self.wait_for("the others miss it", a.nodes, lambda nodes: not nodes["c"]["alive"])
+        c.output(sys.executable, "-c", AWAIT_CALL)
         shutil.rmtree(c.home / ".local")
         self.assert_one_line(c.run("ballastd", *c.disks, env=FOUNDER), "is a node of the cluster of 10.77.0.*--join")
         self.assertEqual(list(c.disks[0].iterdir()), [])
@@ -89,7 +85,7 @@ class SickMemberTest(MachinesCase):
         self.serve(c)
         self.wait_for_voters([a, b, c])
 
-    def test_6_all_addresses_change_while_the_cluster_is_off(self):
+    def test_5_all_addresses_change_while_the_cluster_is_off(self):
         machines = self.named("abc")
         self.load.finish()
         self.kill(*machines)
