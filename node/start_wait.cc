@@ -26,14 +26,14 @@ bool StopIsPending() {
 StartStopGuard::StartStopGuard()
     : thread_([this] {
         // The first look gives the start a chance to end in order. A failure has its own exit code.
-        for (bool pending = false; !started_.WaitForNotificationWithTimeout(absl::Seconds(1));) {
+        for (bool pending = false; !started_.WaitFor(absl::Seconds(1));) {
           if (pending && !IsStopRequested()) std::_Exit(0);
           pending = StopIsPending();
         }
       }) {}
 
 StartStopGuard::~StartStopGuard() {
-  started_.Notify();
+  started_.Post();
   thread_.join();
 }
 

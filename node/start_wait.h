@@ -5,8 +5,8 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
-#include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
+#include "common/env/semaphore.h"
 
 namespace ballast::standalone {
 
@@ -22,7 +22,7 @@ class StartStopGuard {
   ~StartStopGuard();
 
  private:
-  absl::Notification started_;
+  Semaphore started_{0};
   std::thread thread_;
 };
 

@@ -29,6 +29,7 @@
 #include "node/join.h"
 #include "node/metadata_format.h"
 #include "node/recovery.h"
+#include "node/start_settings.h"
 #include "node/start_wait.h"
 
 namespace ballast::standalone {
@@ -184,7 +185,8 @@ absl::Status Store::StartServing(const StoreOptions& options, uint32_t replicas_
     RETURN_IF_ERROR(trust_->store().Update(
         [](security::StoredSecurity& next) { next.formats_pending = false; }));
   }
-  RETURN_IF_ERROR(ApplySettings(options, replicas_at_first));
+  ASSIGN_OR_RETURN(replicas_, ApplySettings(*client_, {options.replicas, options.erasure},
+                                            replicas_at_first, notes_));
   if (!options.recover.empty()) {
     v1::UpdateSettingsRequest request;
     request.set_min_replicas(1);
@@ -200,8 +202,23 @@ absl::Status Store::StartServing(const StoreOptions& options, uint32_t replicas_
                                                     .adapts_replicas = options.replicas == 0,
                                                     .standing_secret = options.standing_secret},
                                    *trust_, *shardctl_, *client_, *keeper_);
+  if (stored.has_certificate()) RETURN_IF_ERROR(AwaitMasters(options));
   AwaitDisks();
   return absl::OkStatus();
+}
+
+// They can take longer than the controllers, for example while their new addresses are being recorded.
+absl::Status Store::AwaitMasters(const StoreOptions& options) {
+  const client::CallControl control{nullptr, client::RetryLimits{.total = kAwaitMajorityStep}};
+  return RetryFor(absl::InfiniteDuration(), [&] {
+    const absl::Status status =
+        client_->metadata()
+            .AskAnyGroup<v1::ListServersResponse>(v1::ListServersRequest(), control)
+            .status();
+    if (!absl::IsUnavailable(status) && !absl::IsDeadlineExceeded(status)) return absl::OkStatus();
+    if (options.on_waiting) options.on_waiting();
+    return absl::UnavailableError(status.message());
+  });
 }
 
 absl::Status Store::AwaitMajority(const StoreOptions& options) {
@@ -402,44 +419,6 @@ absl::Status Store::Connect() {
   };
   ASSIGN_OR_RETURN(client_, client::Client::Connect(connect));
   return absl::OkStatus();
-}
-
-absl::Status Store::ApplySettings(const StoreOptions& options, uint32_t replicas_at_first) {
-  ShardctlClient& controller = client_->controller();
-  ASSIGN_OR_RETURN(const v1::QueryResponse cluster, controller.Query(v1::QueryRequest()));
-  const bool adapts = options.replicas == 0 && cluster.configuration().version() == 0;
-  if (const uint32_t replicas = adapts ? replicas_at_first : options.replicas; replicas != 0) {
-    ASSIGN_OR_RETURN(const v1::WatchResponse before, controller.Watch(v1::WatchRequest()));
-    const uint32_t stored = before.registry().settings().default_replicas();
-    if (cluster.configuration().version() != 0 && stored != replicas) {
-      notes_.push_back(absl::StrCat("--replicas ", replicas, " replaces the stored setting of ",
-                                    stored, "; without the flag, 'ballast protection' decides"));
-    }
-    v1::UpdateSettingsRequest request;
-    request.set_default_replicas(replicas);
-    request.set_min_replicas(std::max(replicas, 2u) - 1);  // one disk may fail, and writing goes on
-    RETURN_IF_ERROR(controller.UpdateSettings(request).status());
-  }
-  if (adapts || !options.erasure.empty()) {
-    RETURN_IF_ERROR(ApplyErasure(options.erasure.empty() ? "auto" : options.erasure));
-  }
-  ASSIGN_OR_RETURN(const v1::WatchResponse known, controller.Watch(v1::WatchRequest()));
-  replicas_ = known.registry().settings().default_replicas();
-  return absl::OkStatus();
-}
-
-absl::Status Store::ApplyErasure(const std::string& erasure) {
-  ASSIGN_OR_RETURN(const v1::Protection protection, client::ParseErasure(erasure));
-  ASSIGN_OR_RETURN(const auto known, client_->controller().Watch(v1::WatchRequest()));
-  ASSIGN_OR_RETURN(const v1::UpdateSettingsRequest request,
-                   client::PlanProtection(known.registry().settings(), protection, std::nullopt));
-  // A controller that has just started raises its feature level a moment later.
-  absl::Status status = client::UpdateProtection(*client_, request);
-  for (int tries = 0; tries < 100 && ReasonOf(status) == v1::REASON_NOT_SUPPORTED_YET; ++tries) {
-    client::RealPacer().Wait(absl::Milliseconds(50), nullptr);
-    status = client::UpdateProtection(*client_, request);
-  }
-  return status;
 }
 
 ErasureProfile Store::Profile() const {

@@ -107,11 +107,10 @@ class Store {
   NodeStorage DescribeStorage();
   absl::Status Connect();
   absl::Status AwaitMajority(const StoreOptions& options);
-  absl::Status ApplySettings(const StoreOptions& options, uint32_t replicas_at_first);
-  absl::Status ApplyErasure(const std::string& erasure);
   std::set<std::string> WorkingServers() const;
   // Has the masters' group own the shards, at its present address.
   absl::Status JoinMasters();
+  absl::Status AwaitMasters(const StoreOptions& options);
   void AwaitDisks();
   void StartBackups(FileSystem& fs, const BackupOptions& options);
 

@@ -117,7 +117,11 @@ class Assessment {
     }
     if (const std::optional<Finding> security = AssessSecurity(status_)) Add(*security);
     result_.known = unknown_.empty();
-    result_.degraded = WorstSeverity(result_.findings) >= Finding::SEVERITY_DEGRADED;
+    // Without a leader, redundancy is unknown rather than reduced.
+    result_.degraded = absl::c_any_of(result_.findings, [](const Finding& finding) {
+      return finding.severity() >= Finding::SEVERITY_DEGRADED &&
+             finding.code() != Finding::CODE_NO_LEADER;
+    });
     if (result_.known) {
       result_.disk_losses = std::max<size_t>(fatal_.disks, 1) - 1;
       result_.directory_losses = std::max<size_t>(fatal_.directories, 1) - 1;

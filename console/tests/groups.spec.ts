@@ -6,12 +6,12 @@ import type { Key, Store } from "./support/store";
 
 /** A key that stays valid without group 2. Keys are stored as objects, in a shard that depends on their random id. */
 async function createKeyInGroup1(store: Store): Promise<Key> {
-  const objects = async () =>
-    (await store.ballast<{ members: { object_count: number }[] }>("status"))[0]?.members[0]?.object_count;
-  const before = await objects();
+  const logOfGroup2 = async () =>
+    (await store.ballast<{ members: { applied_index: number }[] }>("status"))[0]?.members[1]?.applied_index;
   for (;;) {
+    const before = await logOfGroup2();
     const key = await store.createKey();
-    if ((await objects()) !== before) return key;
+    if ((await logOfGroup2()) === before) return key;
   }
 }
 

@@ -96,7 +96,7 @@ class HealingTest(HealingCase):
         key = next(iter(self.objects))
         text = self.ballast("explain", key)
         self.assertIn("2 replicas wanted", text)
-        self.assertEqual(text.count("  on "), 2, text)
+        self.assertEqual(text.count("  ok"), 2, text)
         explained = json.loads(self.ballast("explain", key, "--json"))
         handle = explained["chunks"][0]["handle"]
         self.assertIn(f"chunk {handle}", self.ballast("explain", handle))

@@ -8,6 +8,7 @@ import machines_case
 from machine_faults import damage_files, fill, unfill
 from machines_case import FOUNDER, MachinesCase, wipe
 from s3_load import BUCKET, s3_client
+from store_case import http_status
 
 # Ends when another node calls for the missing one.
 AWAIT_CALL = """
@@ -50,6 +51,9 @@ class SickMemberTest(MachinesCase):
         b.launch()
         self.wait_for("a waits", a.log, lambda log: "once the other voters have a majority" in log)
         self.assertFalse((a.disks[0] / "damaged-metadata/master").exists())
+        self.wait_for("b waits", b.log, lambda log: "no majority of the voters responds" in log)
+        self.assertEqual([http_status(f"http://{b.host}:9000", f"/minio/health/{check}")
+                          for check in ("live", "ready")], [200, 503])
         c.launch()
         self.serve(a, b, c)
         self.wait_for("the old files are gone", lambda: not (a.disks[0] / "damaged-metadata").exists())

@@ -69,7 +69,7 @@ class DisksTest(ErasureCase):
                 damaged = [self.fragments(key)[index] for index in indexes]
                 found = self.damage_and_check(damaged)
                 for fragment in damaged:
-                    self.assertRegex(found, f"{fragment.handle} +corrupt +on {fragment.disks[0]}")
+                    self.assertRegex(found, rf"{fragment.handle} +corrupt +files/\d +on {fragment.disks[0]}")
                 self.assertNotIn("lost", found)
                 self.await_clean_fsck()
                 self.assertTrue(self.files(*self.disks) == before)

@@ -67,6 +67,19 @@ class ExpectationsTest(RequestCase):
                   for number, begin in ((1, 0), (2, size))]
         self.assertEqual(parse(self.complete("copy", upload, copied)).findtext("ETag"), expected)
 
+    def test_a_part_that_was_uploaded_again_may_be_listed_twice(self):
+        upload = self.begin("twice")
+        first, second = (self.part("twice", upload, 1, data) for data in (b"first", b"second"))
+
+        def complete(*etags):
+            parts = "".join(f"<Part><PartNumber>1</PartNumber><ETag>{etag}</ETag></Part>" for etag in etags)
+            return self.send("POST", "twice", upload,
+                             body=f"<CompleteMultipartUpload>{parts}</CompleteMultipartUpload>")
+        self.assertEqual(parse(complete(second, second)).findtext("Code"), "InvalidPartOrder")
+        self.assertEqual(parse(complete(second, first)).findtext("Code"), "InvalidPart")
+        self.assertEqual(parse(complete(first, second)).findtext("Key"), "twice")
+        self.assertEqual(self.ok("HEAD", "twice").headers["content-length"], "6")
+
     def test_errors_have_what_clients_recognize_them_by(self):
         self.store("k")
         error = parse(self.send("PUT", "k", headers={"If-None-Match": "*"}))

@@ -138,14 +138,17 @@ TEST_F(StripeReaderTest, ADegradedChunkInOnePieceSurvivesAnInputThatFails) {
   }
 }
 
-TEST_F(StripeReaderTest, ADegradedRangeFetchesOnlyThatRangeOfKFragments) {
+TEST_F(StripeReaderTest, ADegradedRangeFetchesOnlyThatRangeOnceItsFragmentWasVerified) {
   Unlist(1);
   GetOptions get;
   get.offset_bytes = kPiece + 5000;
   get.length_bytes = 100;
   EXPECT_THAT(Get("k", get), ::ballast::testing::IsOkAndHolds(bytes_.substr(kPiece + 5000, 100)));
-  EXPECT_EQ(chunks_.reads().size(), 4u);
-  for (const ChunkReadRequest& read : chunks_.reads()) {
+  EXPECT_THAT(Get("k", get), ::ballast::testing::IsOkAndHolds(bytes_.substr(kPiece + 5000, 100)));
+  const std::vector<ChunkReadRequest> reads = chunks_.reads();
+  ASSERT_GE(reads.size(), 8u);
+  EXPECT_EQ(reads.front().length_bytes, kPiece);
+  for (const ChunkReadRequest& read : absl::MakeConstSpan(reads).subspan(4)) {
     EXPECT_EQ(read.offset_bytes, 5000u);
     EXPECT_EQ(read.length_bytes, 100u);
   }

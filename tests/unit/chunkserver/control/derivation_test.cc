@@ -188,11 +188,18 @@ TEST_F(DerivationTest, TheNextReplicaOfAReplicatedSourceReplacesOneThatFails) {
   EXPECT_TRUE(IsStored());
 }
 
+TEST_F(DerivationTest, OtherParityIsUsedIfTheFirstIsWrong) {
+  Serve({4, 2}, 0b000001);
+  Holder(4).data[KiB(200)] ^= 1;  // with block checksums to fit
+  ASSERT_OK(Derive(OrderOf({4, 2}, 0)).status);
+  EXPECT_TRUE(IsStored());
+}
+
 TEST_F(DerivationTest, AWrongResultIsNeverPublished) {
   for (const uint32_t index : {0, 5}) {
     Serve({4, 2}, 1u << index);
     Holder(2).data[KiB(200)] ^= 1;  // with block checksums to fit
-    EXPECT_THAT(Derive(OrderOf({4, 2}, index)).status, HasReason(v1::REASON_COPY_FAILED));
+    EXPECT_THAT(Derive(OrderOf({4, 2}, index)).status, HasReason(v1::REASON_CHECKSUM_MISMATCH));
     EXPECT_TRUE(IsAbsent());
   }
 }
@@ -213,7 +220,7 @@ TEST_F(DerivationTest, ADamagedFragmentIsReplacedOnlyAfterAGoodTrialRun) {
   const CopyOrder order = OrderOf({4, 2}, 1);
   StoreDamaged();
   Holder(0).data[7] ^= 1;
-  EXPECT_THAT(Derive(order).status, HasReason(v1::REASON_COPY_FAILED));
+  EXPECT_THAT(Derive(order).status, HasReason(v1::REASON_CHECKSUM_MISMATCH));
   EXPECT_TRUE(IsDamaged()) << "the result was wrong";
   Holder(0).data.clear();
   Holder(5).data.clear();

@@ -95,7 +95,7 @@ TEST_F(HealingRulesTest, AServerThatDiesInTheMiddleOfItsDrainIsNotDrained) {
   sim_.RunFor(absl::Seconds(40));
   EXPECT_FALSE(Drain(1).done());
   EXPECT_LT(Drain(1).progress_pct(), 100);
-  EXPECT_THAT(Drain(1).blocked(), HasSubstr("dead"));
+  EXPECT_THAT(Drain(1).blocked(), HasSubstr("does not respond"));
 }
 
 TEST_F(HealingRulesTest, ADrainTakesSurplusReplicasToo) {

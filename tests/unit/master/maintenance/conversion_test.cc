@@ -58,7 +58,8 @@ class ConversionTest : public ::testing::Test {
     return count;
   }
   void CompleteAll() {
-    for (const Kind kind : {Kind::kDerive, Kind::kVerify, Kind::kDecode}) Complete(kind);
+    for (const Kind kind : {Kind::kDerive, Kind::kVerify, Kind::kDecode, Kind::kLabel})
+      Complete(kind);
   }
 
   std::optional<Conversion> conversion_;
@@ -77,6 +78,7 @@ TEST_F(ConversionTest, IsLoggedOnlyAfterEveryFragmentWasReadBackAndATrialDecodeA
   reported_[3] = late.mapped();
   EXPECT_EQ(Complete(Kind::kDecode), 1);
   EXPECT_EQ(sent_.back().handle, TestMachine::Handle(13)) << "no fragment's";
+  EXPECT_EQ(Complete(Kind::kLabel), 3);
   ASSERT_THAT(Step(), IsOkAndHolds(true));
   const mlog::Command::ConvertChunk op = conversion_->Command().convert_chunk();
   EXPECT_EQ(op.handle(), 1u);
@@ -88,6 +90,7 @@ TEST_F(ConversionTest, ReplicasShareOneHandleAndNeedNoTrialDecode) {
   Start({});
   EXPECT_EQ(Complete(Kind::kDerive), 2);
   EXPECT_EQ(Complete(Kind::kVerify), 2);
+  EXPECT_EQ(Complete(Kind::kLabel, InvalidArgument("unknown command kind")), 2) << "older servers";
   ASSERT_THAT(Step(), IsOkAndHolds(true));
   for (const Conversion::Order& order : sent_) EXPECT_EQ(order.handle, TestMachine::Handle(10));
   EXPECT_EQ(conversion_->Command().convert_chunk().stripe().DebugString(),
@@ -96,9 +99,9 @@ TEST_F(ConversionTest, ReplicasShareOneHandleAndNeedNoTrialDecode) {
 
 TEST_F(ConversionTest, AFailedCommandOfAnyKindEndsTheAttempt) {
   const absl::Status failure = MakeError(v1::REASON_NO_SPACE, "full");
-  for (const Kind failing : {Kind::kDerive, Kind::kVerify, Kind::kDecode}) {
+  for (const Kind failing : {Kind::kDerive, Kind::kVerify, Kind::kDecode, Kind::kLabel}) {
     Start({2, 1});
-    for (const Kind kind : {Kind::kDerive, Kind::kVerify, Kind::kDecode}) {
+    for (const Kind kind : {Kind::kDerive, Kind::kVerify, Kind::kDecode, Kind::kLabel}) {
       if (kind <= failing) Complete(kind, kind == failing ? failure : absl::OkStatus());
     }
     EXPECT_EQ(Step().status(), failure);
@@ -137,7 +140,7 @@ TEST_F(ConversionTest, OtherServersAndCommandsAreIgnoredAndABusyServerIsAskedLat
   conversion_->OnSessionEnded(ServerIndex(9));
   CompleteAll();
   EXPECT_THAT(Step(), IsOkAndHolds(true));
-  EXPECT_EQ(sent_.size(), 7u);
+  EXPECT_EQ(sent_.size(), 10u);
 }
 
 TEST_F(ConversionTest, AMissingResultOrReportIsNotAwaitedForever) {
