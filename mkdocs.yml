@@ -136,6 +136,7 @@ nav:
           - internals/decisions/0030-events-in-the-log.md
           - internals/decisions/0031-console.md
           - internals/decisions/0032-release-files.md
+          - internals/decisions/0033-stripe-labels.md
   - Development:
       - source/CONTRIBUTING.md
       - source/STYLE.md

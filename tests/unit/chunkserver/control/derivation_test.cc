@@ -42,6 +42,7 @@ class DerivationTest : public ::testing::Test {
     for (std::string& bytes : FragmentsOf(chunk_, profile)) {
       v1::Stripe::Fragment& fragment = *stripe_.add_fragments();
       fragment.set_handle(1000 + index);
+      fragment.set_crc32c(ComputeCrc32c(bytes).value);
       if ((unlisted >> index & 1) == 0) AddReplica(fragment, index);
       Holder(index) = {};
       Holder(index++).data = std::move(bytes);
