@@ -2,6 +2,7 @@
 #include "client/admin/capacity.h"
 
 #include <algorithm>
+#include <cmath>
 #include <map>
 #include <optional>
 #include <set>
@@ -102,7 +103,8 @@ v1::Capacity MeasureCapacity(const ClusterStatus& status,
   while (per_domain < profile->fragments() && UsableBytes(places, *profile, per_domain) == 0) {
     ++per_domain;
   }
-  capacity.set_usable_bytes(static_cast<uint64_t>(UsableBytes(free, *profile, per_domain) + 0.5));
+  capacity.set_usable_bytes(
+      static_cast<uint64_t>(std::llround(UsableBytes(free, *profile, per_domain))));
   capacity.set_data_fragments(profile->data);
   capacity.set_parity_fragments(profile->parity);
   return capacity;

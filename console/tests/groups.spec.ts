@@ -36,5 +36,5 @@ test("shards are shown by group, and a stuck migration says why", async ({ page,
   await expect(migrations).toContainText(`Shard ${shard}: group 1 to group 2`);
   await expect(migrations).toContainText("Waiting for group 2");
   await page.getByRole("link", { name: "Overview" }).click();
-  await expect(page.getByRole("region", { name: "Needs attention" })).toContainText("Start a majority of its masters");
+  await expect(page.getByRole("region", { name: "Needs attention" })).toContainText("Group 2 has no leader");
 });
