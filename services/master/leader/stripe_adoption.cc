@@ -30,6 +30,11 @@ void StripeAdoption::Tick() {
         leader_.proposer().feature_level() < kStripeAdoptionLevel) {
       return;
     }
+    // Disks that were added after the backup are not in its registry, so a settled shard says nothing of them.
+    if (!first_search_.has_value()) {
+      first_search_ = leader_.Now() + 2 * leader_.fleet.liveness.limits().interval;
+    }
+    if (leader_.Now() < *first_search_) return;
     round_ = round;
     next_ = ShardId(0);
   }

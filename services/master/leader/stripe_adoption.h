@@ -47,6 +47,7 @@ class StripeAdoption {
   void Finish();
 
   Leader& leader_;
+  std::optional<SteadyTime> first_search_;  // not before
   std::optional<Search> search_;
   std::optional<ShardId> next_;  // where the round goes on; none: it has ended
   // The liveness transitions and quarantined replicas at the start of the round.
