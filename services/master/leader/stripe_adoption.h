@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "common/base/steady_time.h"
 #include "common/env/later.h"
 #include "services/master/maintenance/stripe_search.h"
 
