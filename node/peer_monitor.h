@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
+#include "common/base/steady_time.h"
 #include "common/env/executor.h"
 #include "common/rpc/shardctl_client.h"
 #include "common/security/security_directory.h"
