@@ -21,6 +21,7 @@ constexpr uint64_t kLifetimeMaxMs = kMsPerDay * 3653;
 constexpr uint64_t kValidityMinMs = 1000;
 constexpr uint64_t kInvitationValidityMaxMs = kMsPerDay * 7;
 constexpr uint64_t kExpiredKeptMs = kMsPerDay * 2;
+constexpr uint64_t kClockSkewMaxMs = 3'600'000;
 constexpr size_t kPrincipalNameBytesMax = 256;
 
 template <typename Items, typename Predicate>
@@ -124,14 +125,20 @@ absl::Status RetireNodeAt(ClusterRecord& record, const std::string& address) {
 
 void PruneExpired(ClusterRecord& record, uint64_t now_ms) {
   EraseItems(*record.mutable_invitations(), [&](const auto& invitation) {
-    return invitation.expires_unix_ms() != 0 &&
-           invitation.expires_unix_ms() + kExpiredKeptMs < now_ms;
+    const uint64_t expires_ms = invitation.expires_unix_ms();
+    // Only a clock that was ahead can have given it a later date.
+    const uint64_t latest_ms = now_ms + kInvitationValidityMaxMs + kClockSkewMaxMs;
+    return expires_ms != 0 && (expires_ms + kExpiredKeptMs < now_ms || expires_ms > latest_ms);
   });
-  // A node with an expired certificate can still enroll again.
-  EraseItems(*record.mutable_principals(), [&](const auto& principal) {
-    return principal.expires_unix_ms() + kExpiredKeptMs < now_ms &&
-           (principal.revoked() || principal.role() != RoleName(Role::kNode));
-  });
+  if (record.principals_size() < kPrincipalsMax) return;
+  // A node can renew an expired certificate, so it must stay known, and so must its revocation.
+  const auto end_ms = [&](const ClusterRecord::Principal& principal) {
+    return principal.role() == RoleName(Role::kNode) ? now_ms : principal.expires_unix_ms();
+  };
+  auto& principals = *record.mutable_principals();
+  const auto oldest = absl::c_min_element(
+      principals, [&](const auto& a, const auto& b) { return end_ms(a) < end_ms(b); });
+  if (end_ms(*oldest) + kExpiredKeptMs < now_ms) principals.erase(oldest);
 }
 
 absl::Status AdvanceMode(ClusterRecord& record, const v1::SetSecurityModeRequest& request) {
@@ -247,7 +254,7 @@ absl::StatusOr<ClusterRecord::Node*> EnrollNode(ClusterRecord& record,
   ClusterRecord::Node* node = known == nullptr ? nullptr : NodeOfPrincipal(record, known->id());
   if (known != nullptr && (node == nullptr || known->revoked())) {
     return absl::PermissionDeniedError(
-        "this node was removed from the cluster; empty its directories before it joins again");
+        absl::StrCat(kNodeRemovedText, "; empty its directories before it joins again"));
   }
   if (node == nullptr) {
     RETURN_IF_ERROR(RetireNodeAt(record, request.address()));
@@ -366,6 +373,14 @@ v1::GetTrustResponse TrustOf(const ClusterRecord& record) {
   trust.set_certificate_lifetime_ms(record.certificate_lifetime_ms());
   for (const ClusterRecord::Principal& principal : record.principals()) {
     if (principal.revoked()) trust.add_revoked(principal.id());
+  }
+  // Earlier releases dropped the principal of a removed node when it had expired.
+  for (const ClusterRecord::Node& node : record.nodes()) {
+    if (node.state() == v1::NODE_STATE_REMOVED && !node.principal_id().empty() &&
+        absl::c_none_of(record.principals(),
+                        [&](const auto& one) { return one.id() == node.principal_id(); })) {
+      trust.add_revoked(node.principal_id());
+    }
   }
   return trust;
 }

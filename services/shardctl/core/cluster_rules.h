@@ -24,7 +24,12 @@ inline constexpr size_t kClusterRecordBytesMax = 1000 << 10;
 inline constexpr uint64_t kMsPerDay = uint64_t{24} * 3600 * 1000;
 inline constexpr uint64_t kCertificateLifetimeDefaultMs = kMsPerDay * 365 * 3;
 
-// Drops what has expired for long enough that nobody asks about it. Applied before every change.
+// Part of the protocol: why EnrollNode refuses a key.
+inline constexpr char kNodeRemovedText[] = "this node was removed from the cluster";
+
+// Drops the invitations that are useless, and one expired principal if there is no room for another.
+// Principals stay that long because `now_ms` may be wrong, and one that is dropped can no longer be
+// revoked. Applied before every change.
 void PruneExpired(ClusterRecord& record, uint64_t now_ms);
 
 // Requires: the record has an authority, unless the mode is to stay OPEN.

@@ -62,6 +62,46 @@ TEST_F(ClusterRulesTest, AnInvitationExpires) {
   EXPECT_EQ(record_.invitations_size(), 0);
 }
 
+TEST_F(ClusterRulesTest, AnInvitationFromAClockThatWasAheadIsDropped) {
+  ASSERT_OK(AddInvitation(record_, "ahead", 60'000, now_ms_ + 400 * kMsPerDay));
+  ASSERT_OK(AddInvitation(record_, "week", 7 * kMsPerDay, now_ms_));
+  PruneExpired(record_, now_ms_);
+  EXPECT_THAT(Enroll("a", "ahead"), StatusIs(absl::StatusCode::kPermissionDenied));
+  EXPECT_OK(Enroll("a", "week"));
+}
+
+TEST_F(ClusterRulesTest, OnlyAFullRecordDropsAnExpiredPrincipalAndNeverANodes) {
+  const auto add = [&](const std::string& id, const char* role, uint64_t expires_ms) {
+    ClusterRecord::Principal& principal = *record_.add_principals();
+    principal.set_id(id);
+    principal.set_role(role);
+    principal.set_expires_unix_ms(expires_ms);
+  };
+  add("node", "node", 1);
+  add("later", "client", 3);
+  add("first", "client", 2);
+  ASSERT_OK(RevokePrincipal(record_, "node"));
+  ASSERT_OK(RevokePrincipal(record_, "first"));
+  const uint64_t ahead_ms = 4000 * kMsPerDay;
+  PruneExpired(record_, ahead_ms);
+  ASSERT_OK(RevokePrincipal(record_, "later"));
+  while (record_.principals_size() < kPrincipalsMax) add("other", "client", 4);
+  PruneExpired(record_, now_ms_);
+  EXPECT_THAT(TrustOf(record_).revoked(), ElementsAre("node", "later", "first"));
+  PruneExpired(record_, ahead_ms);
+  PruneExpired(record_, ahead_ms);
+  EXPECT_THAT(TrustOf(record_).revoked(), ElementsAre("node", "later"));
+}
+
+TEST_F(ClusterRulesTest, ARemovedNodeWhosePrincipalWasDroppedStaysRevoked) {
+  ASSERT_OK(AddInvitation(record_, "s", 0, now_ms_));
+  ASSERT_OK(Enroll("a", "s"));
+  ASSERT_OK(Enroll("b", "s"));
+  ASSERT_OK(SetState(2, v1::NODE_STATE_REMOVED));
+  record_.mutable_principals()->DeleteSubrange(0, 1);
+  EXPECT_THAT(TrustOf(record_).revoked(), ElementsAre("id-a"));
+}
+
 TEST_F(ClusterRulesTest, MachinesWithOneHostNameGetDifferentNamesAndZones) {
   ASSERT_OK(AddInvitation(record_, "s", 0, now_ms_));
   EXPECT_EQ(Enroll("a", "s")->zone(), "host");
