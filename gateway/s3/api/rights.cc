@@ -63,8 +63,7 @@ absl::StatusOr<iam::Principal> Rights::Identify(absl::string_view id, absl::stri
   }
   absl::StatusOr<OpenedSession> opened = OpenSession(id, token);
   if (!opened.ok()) return AsKeyError(opened.status());
-  if (HasPassed(opened->session.expires_unix_ms, now))
-    return MakeError(kExpiredToken, "the session has expired");
+  RETURN_IF_ERROR(CheckSessionTime(opened->session, absl::ToUnixMillis(now)));
   ASSIGN_OR_RETURN(iam::Principal principal, IdentifyKey(std::move(opened->parent), now));
   principal.in_session = true;
   principal.session_id = opened->session.id;

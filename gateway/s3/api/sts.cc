@@ -29,7 +29,6 @@ constexpr size_t kSessionTagsBytesMax = 2048;
 constexpr size_t kSessionTagsMax = 50;
 constexpr uint64_t kSessionSecondsMin = 900;
 constexpr uint64_t kSessionSecondsDefault = 3600;
-constexpr uint64_t kSessionSecondsMax = 7 * 24 * 3600;
 
 // There are no roles, but SDKs require a role and a session name. Anything else, such as PolicyArns,
 // is refused, because it could be meant to narrow the session.

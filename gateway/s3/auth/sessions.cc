@@ -61,6 +61,16 @@ absl::StatusOr<Session> ReadSessionToken(absl::string_view token) {
   return Session{fields[0], fields[1], expires_unix_ms, fields[3], terms.second};
 }
 
+absl::Status CheckSessionTime(const Session& session, uint64_t now_unix_ms) {
+  constexpr uint64_t kSkewSeconds = 3600;
+  if (now_unix_ms >= session.expires_unix_ms) {
+    return MakeError(kExpiredToken, "the session has expired");
+  }
+  return session.expires_unix_ms - now_unix_ms > (kSessionSecondsMax + kSkewSeconds) * 1000
+             ? MakeError(kExpiredToken, "the session was issued in the future")
+             : absl::OkStatus();
+}
+
 absl::StatusOr<std::string> VerifySessionToken(absl::string_view token, const Session& claimed,
                                                const SessionParent& parent) {
   const SessionCredentials issued = IssueSession(claimed, parent);

@@ -16,6 +16,8 @@ namespace ballast::s3 {
 inline constexpr ErrorCode kExpiredToken{"ExpiredToken", 400};
 inline constexpr ErrorCode kInvalidToken{"InvalidToken", 400};
 
+inline constexpr uint64_t kSessionSecondsMax = 7 * 24 * 3600;
+
 struct Session {
   std::string id;         // its access key id
   std::string parent_id;  // of the access key that created it
@@ -42,6 +44,8 @@ std::string MakeSessionId(absl::string_view random_bytes);
 SessionCredentials IssueSession(const Session& session, const SessionParent& parent);
 // What the token claims, not yet verified. InvalidToken.
 absl::StatusOr<Session> ReadSessionToken(absl::string_view token);
+// ExpiredToken if it has ended, or ends so late that only a clock that was ahead can have issued it.
+absl::Status CheckSessionTime(const Session& session, uint64_t now_unix_ms);
 // The session's secret. InvalidToken unless `parent` issued the token.
 absl::StatusOr<std::string> VerifySessionToken(absl::string_view token, const Session& claimed,
                                                const SessionParent& parent);

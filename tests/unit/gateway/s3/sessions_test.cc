@@ -35,5 +35,15 @@ TEST(SessionsTest, ATokenIsInvalidOnceItOrItsParentChanges) {
   EXPECT_EQ(OpenToken(""), "InvalidToken");
 }
 
+TEST(SessionTimeTest, ASessionFromAClockThatWasAheadDoesNotOutlastTheLongestOne) {
+  constexpr uint64_t kNowMs = 1'000'000;
+  const auto ending_in = [](uint64_t seconds) {
+    return CheckSessionTime({"id", "parent", kNowMs + seconds * 1000, ""}, kNowMs);
+  };
+  EXPECT_FALSE(ending_in(0).ok());
+  EXPECT_TRUE(ending_in(kSessionSecondsMax + 60).ok());
+  EXPECT_FALSE(ending_in(2 * kSessionSecondsMax).ok());
+}
+
 }  // namespace
 }  // namespace ballast::s3
