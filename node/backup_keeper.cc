@@ -84,6 +84,9 @@ void BackupKeeper::Tick() {
 }
 
 absl::Status BackupKeeper::TakeIfDue() {
+  // If the clock jumps, or differs from that of the file system, the files' times say "due" at every
+  // check, which would rotate all older backups away.
+  if (RealClock().SteadyNow() < next_backup_) return absl::OkStatus();
   std::vector<std::string> directories = source_.disks();
   if (directories.empty()) return absl::OkStatus();
   for (std::string& disk : directories) disk = JoinPath(disk, kBackupDirectoryName);
@@ -117,6 +120,7 @@ absl::Status BackupKeeper::TakeIfDue() {
   save.cancel = &cancel_;
   RETURN_IF_ERROR(
       backup::SaveBackup(fs_, *client::MakeGrpcMasterApi(source_.cluster_id), save).status());
+  next_backup_ = RealClock().SteadyNow() + options_.interval;
   LogInfo("ballastd.backup_taken", {{"path", save.path}});
   for (; backups.size() >= options_.keep; backups.erase(backups.begin())) {
     RETURN_IF_ERROR(RemoveInSteps(fs_, backups.begin()->second));

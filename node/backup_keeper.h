@@ -10,6 +10,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "client/cancellation.h"
+#include "common/base/steady_time.h"
 #include "common/env/executor.h"
 #include "common/env/file_system.h"
 
@@ -48,6 +49,7 @@ class BackupKeeper {
   const BackupOptions options_;
   const Source source_;
   client::Cancellation cancel_;
+  SteadyTime next_backup_;  // the earliest; used on the executor
   mutable absl::Mutex mu_;
   std::string problem_ ABSL_GUARDED_BY(mu_);
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
