@@ -21,6 +21,7 @@
 #include "node/enrollment.h"
 #include "node/start_wait.h"
 #include "services/chunkserver/store/server_identity.h"
+#include "services/shardctl/core/cluster_rules.h"
 
 namespace ballast::standalone {
 namespace {
@@ -92,7 +93,7 @@ class Joiner {
             token.authority_sha256()) {
       return OtherCluster(Disks().front());
     }
-    if (IsCurrentNode()) {
+    if (IsCurrentNode() && !HasExpired()) {
       // It may have been removed while it was down.
       ASSIGN_OR_RETURN(const auto trust, TrustAgent::Open(fs_, Directories(), /*local_only=*/true));
       if (trust->AskWhetherRevoked().ok()) return absl::OkStatus();
@@ -105,6 +106,9 @@ class Joiner {
     }
     absl::Status status = RetryFor(kTokenJoinLimit, [&] { return Attempt(token); });
     // The token of its first join may still be in its configuration.
+    if (IsCurrentNode() && !absl::StrContains(status.message(), shardctl::kNodeRemovedText)) {
+      return absl::OkStatus();
+    }
     if (stored_.locked_out && absl::IsPermissionDenied(status))
       return InvalidArgument(kLockedOutText);
     return status;
@@ -169,10 +173,14 @@ class Joiner {
            absl::c_none_of(used_, HasMetadata);
   }
 
+  // Its certificate may have expired: it renews that when it runs.
   bool IsCurrentNode() const {
+    return stored_.has_certificate() && !stored_.locked_out && !HasLostMetadata();
+  }
+
+  bool HasExpired() const {
     const auto certificate = security::ReadCertificate(stored_.credentials.certificate);
-    return certificate.ok() && certificate->expires > RealClock().WallNow() &&
-           !stored_.locked_out && !HasLostMetadata();
+    return !certificate.ok() || certificate->expires <= RealClock().WallNow();
   }
 
   // Proves that the ports are free and the address leads here, and shows peers a node without a cluster.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/rpc/rpc_roles.h"
 
+#include "absl/algorithm/container.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -132,6 +133,14 @@ constexpr MethodRule kRules[] = {
     {"/ballast.v1.ShardControl/CancelMove", kAdministrators},
 };
 
+// What a node needs to renew an expired certificate, also if the controllers' own have expired.
+constexpr absl::string_view kRenewalMethods[] = {
+    "/ballast.v1.Cluster/GetTrust",       "/ballast.v1.Cluster/RenewCertificate",
+    "/ballast.v1.Membership/GetMembers",  "/ballast.v1.Membership/ReadSnapshot",
+    "/ballast.v1.RaftTransport/Exchange", "/ballast.v1.ShardControl/GetCluster",
+    "/ballast.v1.ShardControl/Query",     "/ballast.v1.ShardControl/Watch",
+};
+
 // Part of the protocol: a refusal by the transport cannot carry an error detail.
 constexpr char kRevokedText[] = "the caller's certificate was revoked";
 
@@ -186,7 +195,9 @@ absl::Status Authenticate(const Peer& peer, const ProcessSecurity& security, abs
   }
   if (!peer.certificate.has_value()) return NeedsCredentials("this call requires a certificate");
   if (security.revoked.contains(peer.certificate->holder.id)) return NeedsCredentials(kRevokedText);
-  if (now > peer.certificate->expires) return NeedsCredentials("the caller's certificate expired");
+  if (now > peer.certificate->expires && peer.certificate->holder.role != Role::kNode) {
+    return NeedsCredentials("the caller's certificate expired");
+  }
   return absl::OkStatus();
 }
 
@@ -207,6 +218,10 @@ absl::Status Authorize(const MethodRule* rule, const Peer& peer, const ProcessSe
         absl::StrCat("role ", RoleName(peer.certificate->holder.role), " may not call ",
                      rule->path.substr(1), "; use credentials with role ",
                      RoleName(rule->audience == kNodes ? Role::kNode : Role::kAdministrator)));
+  }
+  if (peer.certificate.has_value() && now > peer.certificate->expires &&
+      !absl::c_linear_search(kRenewalMethods, rule->path)) {
+    return absl::UnavailableError("the caller's certificate expired, and has yet to be renewed");
   }
   return absl::OkStatus();
 }

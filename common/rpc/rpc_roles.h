@@ -45,12 +45,14 @@ struct Peer {
   std::optional<security::CertificateInfo> certificate;  // only if the authority signed it
 };
 
-// OK if the peer may call anything that is not public.
-//   UNAUTHENTICATED   plain text is refused, or the certificate is absent, expired or revoked
+// OK if the peer may call some method that is not public.
+//   UNAUTHENTICATED   plain text is refused, or the certificate is absent, revoked, or expired and
+//                     not a node's
 absl::Status Authenticate(const Peer& peer, const ProcessSecurity& security, absl::Time now);
 
 // OK if the peer may call the method; `rule` is null for an unknown one. Errors of Authenticate, and:
 //   PERMISSION_DENIED   the method is not for this caller
+//   UNAVAILABLE         the node's certificate has expired, and the method does not serve its renewal
 //   UNIMPLEMENTED       the method is unknown
 absl::Status Authorize(const MethodRule* rule, const Peer& peer, const ProcessSecurity& security,
                        absl::Time now);

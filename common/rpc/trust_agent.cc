@@ -15,6 +15,7 @@
 #include "common/rpc/server_call.h"
 #include "common/rpc/shardctl_client.h"
 #include "common/security/crypto.h"
+#include "common/security/wrong_clock.h"
 #include "common/types/error.h"
 #include "common/types/shard_config.h"
 #include "protos/cluster_service.pb.h"
@@ -64,7 +65,7 @@ absl::StatusOr<std::unique_ptr<TrustAgent>> TrustAgent::Open(FileSystem& fs,
   const StoredSecurity stored = store->Get();
   if (stored.locked_out) return absl::InvalidArgumentError(kLockedOutText);
   if (stored.has_certificate()) {
-    // Not fatal: the clock may be about to be corrected.
+    // Not fatal: it is renewed, or the clock may be about to be corrected.
     const absl::Status current =
         security::CheckCurrent(stored.credentials.certificate, RealClock().WallNow());
     if (!current.ok()) LogError("trust.certificate_unusable", {{"error", current.message()}});
@@ -106,6 +107,7 @@ void TrustAgent::Apply() {
   security.dials_tls = stored.has_certificate() && stored.mode >= v1::SECURITY_MODE_ENCRYPTING;
   security.accepts_anyone = !local_only_ && stored.mode < v1::SECURITY_MODE_ENFORCED;
   security.revoked = stored.revoked;
+  if (stored.has_certificate()) security::AcceptExpiredNodesExcept(stored.revoked);
   if (security != GetProcessSecurity()) SetProcessSecurity(std::move(security));
 }
 
@@ -252,6 +254,12 @@ absl::Status TrustAgent::RenewIfDue() {
   ASSIGN_OR_RETURN(const auto renewed,
                    controller_->Call<v1::RenewCertificateResponse>(v1::RenewCertificateRequest()));
   if (postdated) next_early_renewal_ = RealClock().SteadyNow() + kEarlyRenewalInterval;
+  ASSIGN_OR_RETURN(const security::CertificateInfo fresh,
+                   security::ReadCertificate(renewed.certificates().own()));
+  if (fresh.expires <= std::min(info.expires, RealClock().WallNow())) {
+    return absl::FailedPreconditionError(
+        "the renewed certificate has already expired; check the clock of the leading controller");
+  }
   LogInfo("trust.renewed", {{"principal", info.holder.id}});
   return StoreCertificates(*store_, cluster_.id, renewed.certificates());
 }

@@ -195,8 +195,7 @@ absl::Status CheckCurrent(const std::string& certificate, absl::Time now) {
       expired ? "the certificate expired at " : "the certificate was issued at ",
       absl::FormatTime(expired ? info.expires : info.issued, absl::UTCTimeZone()),
       "; check this machine's clock",
-      expired ? ", or get a new one with 'ballast credentials' (for a ballastd: 'ballast invite')"
-              : ""));
+      expired ? ", or get a new one with 'ballast credentials' (a server renews its own)" : ""));
 }
 
 absl::StatusOr<std::string> FingerprintOf(const std::string& certificate) {

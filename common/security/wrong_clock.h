@@ -2,6 +2,8 @@
 #pragma once
 
 #include <algorithm>
+#include <set>
+#include <string>
 
 #include "absl/time/time.h"
 
@@ -19,5 +21,10 @@ inline absl::Time LifetimeStart(absl::Time now) { return std::max(now, kEarliest
 // expiry of the peer's certificate. Other authorities are not affected. gRPC has no option for this.
 // Idempotent, thread-safe.
 void AcceptCertificatesFromWrongClocks();
+
+// For servers: from now on, that date is not checked either for a node whose principal is not in
+// `revoked`. Nodes whose certificates have all expired can then elect a leader, which renews them.
+// Thread-safe; replaces the previous set.
+void AcceptExpiredNodesExcept(std::set<std::string> revoked);
 
 }  // namespace ballast::security

@@ -49,16 +49,20 @@ absl::StatusOr<int> Run(const EndpointFlags& flags, const console::ConsoleFlags&
   if (trust == nullptr && !GetProcessSecurity().dials_tls) {
     ASSIGN_OR_RETURN(trust, TrustAgent::OpenForServer(PosixFileSystem(), "", ""));
   }
-  ASSIGN_OR_RETURN(const std::unique_ptr<Endpoint> endpoint, Endpoint::Start(options, *client));
-  if (trust != nullptr) {
+  const auto start_trust = [&](const std::string& name) {
     trust->Start({.id = client->cluster().cluster_id(),
                   .controllers = cluster,
-                  .name = "s3gateway " + flags.Url(endpoint->port()),
+                  .name = name,
                   .on_locked_out = [](const absl::Status& status) {
                     LogError("s3gateway.failed", {{"error", status.message()}});
                     RequestStop(2);
                   }});
-  }
+  };
+  // The endpoint cannot start before an expired certificate is renewed. Only a first one needs the port.
+  if (!credentials.empty()) start_trust("s3gateway");
+  ASSIGN_OR_RETURN(const std::unique_ptr<Endpoint> endpoint, Endpoint::Start(options, *client));
+  if (credentials.empty() && trust != nullptr)
+    start_trust("s3gateway " + flags.Url(endpoint->port()));
   const auto web = console::Console::Start(console_flags, flags, *endpoint, *client,
                                            absl::StrJoin(cluster, ","));
   if (!web.ok()) {

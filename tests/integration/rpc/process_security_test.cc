@@ -177,11 +177,22 @@ TEST_F(ProcessSecurityTest, ACertificateThatExpiresLosesItsStreams) {
   EXPECT_TRUE(absl::IsUnavailable(stream.AwaitEnd()));
 }
 
-TEST_F(ProcessSecurityTest, ExpiryIsCheckedForEachCall) {
-  const Peer peer = {Transport::kTls, security::ReadCertificate(node_.certificate).value()};
-  EXPECT_TRUE(Authorize(FindMethodRule(kRead), peer, Enforced(), absl::Now()).ok());
-  EXPECT_TRUE(absl::IsUnauthenticated(
-      Authorize(FindMethodRule(kRead), peer, Enforced(), absl::Now() + absl::Hours(2))));
+TEST_F(ProcessSecurityTest, ExpiryIsCheckedForEachCallAndLeavesANodeOnlyItsRenewal) {
+  Peer peer = {Transport::kTls, security::ReadCertificate(node_.certificate).value()};
+  ProcessSecurity security = Enforced();
+  const auto expired = [&](absl::string_view method) {
+    return Authorize(FindMethodRule(method), peer, security, absl::Now() + absl::Hours(2));
+  };
+  constexpr char kRenew[] = "/ballast.v1.Cluster/RenewCertificate";
+  EXPECT_TRUE(Authorize(FindMethodRule(kRead), peer, security, absl::Now()).ok());
+  EXPECT_TRUE(absl::IsUnavailable(expired(kRead)));
+  EXPECT_TRUE(absl::IsUnavailable(expired("/ballast.v1.Cluster/GetSealingKey")));
+  EXPECT_TRUE(expired(kRenew).ok());
+  peer.certificate->holder.role = Role::kAdministrator;
+  EXPECT_TRUE(absl::IsUnauthenticated(expired("/ballast.v1.Cluster/GetTrust")));
+  peer.certificate->holder.role = Role::kNode;
+  security.revoked = {peer.certificate->holder.id};
+  EXPECT_TRUE(IsRevokedError(expired(kRenew)));
 }
 
 TEST_F(ProcessSecurityTest, EnforcingEndsTheStreamsOfOtherUsers) {

@@ -21,14 +21,15 @@ std::shared_ptr<X509> ParsePem(const std::string& pem) {
 }
 
 // OpenSSL's result for a certificate that was issued `offset` from now, for one day.
-int VerifyIssuedAt(const std::string& cluster_id, absl::Duration offset, bool forged = false) {
+int VerifyIssuedAt(const std::string& cluster_id, absl::Duration offset, bool forged = false,
+                   Role role = Role::kClient) {
   AcceptCertificatesFromWrongClocks();
   const absl::Time issued = absl::Now() + offset;
   const std::string key = GenerateKey();
   const std::string authority = *MakeAuthority(key, cluster_id, issued);
   const auto peer = ParsePem(*IssueCertificate(authority, forged ? GenerateKey() : key,
                                                *PublicKeyOf(GenerateKey()),
-                                               {.holder = {.role = Role::kNode, .id = "a"},
+                                               {.holder = {.role = role, .id = "a"},
                                                 .issued = issued,
                                                 .expires = issued + absl::Hours(24)}));
   const std::shared_ptr<X509_STORE> store(X509_STORE_new(), X509_STORE_free);
@@ -45,6 +46,18 @@ TEST(WrongClockTest, OnlyTheStartDateOfAClustersCertificateIsIgnored) {
   EXPECT_EQ(VerifyIssuedAt(MakeUuid(), -kYear), X509_V_ERR_CERT_HAS_EXPIRED);
   EXPECT_EQ(VerifyIssuedAt(MakeUuid(), kYear, /*forged=*/true), X509_V_ERR_CERT_SIGNATURE_FAILURE);
   EXPECT_EQ(VerifyIssuedAt("Shipping Inc.", kYear), X509_V_ERR_CERT_NOT_YET_VALID);
+}
+
+TEST(WrongClockTest, AServerAcceptsAnExpiredCertificateOnlyOfANodeThatIsNotRevoked) {
+  const auto verify = [](Role role, bool forged = false) {
+    return VerifyIssuedAt(MakeUuid(), -absl::Hours(48), forged, role);
+  };
+  AcceptExpiredNodesExcept({"other"});
+  EXPECT_EQ(verify(Role::kNode), X509_V_OK);
+  EXPECT_EQ(verify(Role::kNode, /*forged=*/true), X509_V_ERR_CERT_SIGNATURE_FAILURE);
+  EXPECT_EQ(verify(Role::kAdministrator), X509_V_ERR_CERT_HAS_EXPIRED);
+  AcceptExpiredNodesExcept({"a"});
+  EXPECT_EQ(verify(Role::kNode), X509_V_ERR_CERT_HAS_EXPIRED);
 }
 
 }  // namespace
