@@ -45,7 +45,7 @@ if(BALLAST_GRPC)
             api/tagging.cc api/uploads.cc model/buckets.cc model/errors.cc model/object_facts.cc
             api/versioning.cc api/versions.cc model/expiry_planner.cc model/quotas.cc model/rewind_planner.cc
             endpoint.cc health.cc lifecycle.cc operations.cc router.cc
-            api/purge.cc error_response.cc model/policy_warnings.cc waiting_endpoint.cc website_pages.cc
+            api/purge.cc error_response.cc model/expiry_clock.cc model/policy_warnings.cc waiting_endpoint.cc website_pages.cc
     ALONE
             api/notifications.cc model/notification_rules.cc model/webhooks.cc
             notify/delivery_round.cc notify/event_record.cc notify/acknowledge.cc notify/notifier.cc notify/webhook_sender.cc

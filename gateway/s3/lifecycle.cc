@@ -2,10 +2,11 @@
 #include "gateway/s3/lifecycle.h"
 
 #include <algorithm>
+#include <optional>
 #include <string>
+#include <utility>
 
 #include "absl/algorithm/container.h"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
@@ -13,16 +14,16 @@
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "gateway/s3/model/errors.h"
-#include "gateway/s3/model/expiry_clock.h"
 #include "gateway/s3/model/expiry_planner.h"
 #include "gateway/s3/model/policy_warnings.h"
 
 namespace ballast::s3 {
 namespace {
 
-// Holds the time of a recent round, as decimal seconds since 1970.
-constexpr char kClockKey[] = ".ballast/s3/lifecycle_clock";
-constexpr absl::Duration kClockRecordStep = absl::Minutes(10);
+constexpr absl::Duration kClockWatchInterval = absl::Seconds(1);
+constexpr absl::Duration kClockHistoryInterval = absl::Hours(1);
+constexpr uint64_t kClockHistoryBytesMax = 64 << 10;
+constexpr int kClockHistoryTriesMax = 3;
 
 // Ends the sweep of a bucket that was deleted or has other rules now. Returns its write epoch.
 absl::StatusOr<uint64_t> CheckSameRules(const Bucket& swept, const absl::StatusOr<Bucket>& now) {
@@ -42,59 +43,105 @@ bool IsSuperseded(const absl::Status& status) {
 
 void Lifecycle::Run() {
   bool policies_checked = false;
+  SteadyTime next_sweep = RealClock().SteadyNow();
+  SteadyTime next_round = next_sweep;
   do {
-    if (const absl::Status status = Sweep(RealClock().WallNow());
-        !status.ok() && !stop_.cancelled()) {
+    if (!WatchClock() && RealClock().SteadyNow() < next_round) continue;
+    const bool sweeps = std::exchange(stepped_, false) || RealClock().SteadyNow() >= next_sweep;
+    if (const absl::Status status = RunRound(sweeps); !status.ok() && !stop_.cancelled()) {
       LogWarning("s3.lifecycle", {{"error", status.ToString()}});
     } else if (!policies_checked && !stop_.cancelled()) {
       policies_checked = WarnOfIneffectiveDenies(client_, buckets_).ok();
     }
-  } while (!stop_.WaitFor(interval_));
+    if (sweeps) next_sweep = RealClock().SteadyNow() + interval_;
+    next_round = std::min(next_sweep, RealClock().SteadyNow() + kClockHistoryInterval);
+  } while (!stop_.WaitFor(std::min(interval_, kClockWatchInterval)));
 }
 
-absl::StatusOr<absl::Time> Lifecycle::ExpiryTime(absl::Time wall) {
-  std::string text;
-  const absl::Status read = client_.Get(kClockKey, *client::MakeStringSink(&text, 64), {}).status();
-  if (ReasonOf(read) != v1::REASON_OBJECT_NOT_FOUND) RETURN_IF_ERROR(read);
-  int64_t seconds = 0;
-  const bool recorded = absl::SimpleAtoi(text, &seconds);
-  const absl::Time stored = absl::FromUnixSeconds(seconds);
-  absl::Time time = wall;
-  {
-    absl::MutexLock lock(&mu_);
-    const SteadyTime round = RealClock().SteadyNow();
-    if (recorded) {
-      time = ChooseExpiryTime(std::max(stored, AdvanceExpiryTime(last_time_, round - last_round_)),
-                              wall);
-    }
-    last_time_ = time;
-    last_round_ = round;
+bool Lifecycle::WatchClock() {
+  last_reading_ = RealClock().WallNow();
+  if (watch_.Observe(last_reading_, RealClock().SteadyNow())) {
+    stepped_ = true;
+    warned_ = false;
   }
-  if (time != wall) {
-    LogWarning(
-        "s3.lifecycle_delayed",
-        {{"by", absl::FormatDuration(absl::Trunc(wall - time, absl::Hours(1)))},
-         {"why", "the clock jumped forward, or the store was stopped for that long"},
-         {"fix", absl::StrCat("if the clock is and was correct, run: ballast rm ", kClockKey)}});
-  }
-  if (!recorded || absl::AbsDuration(time - stored) >= kClockRecordStep) {
-    text = absl::StrCat(absl::ToUnixSeconds(time));
+  return stepped_;
+}
+
+// The history is also kept while no bucket has rules: they may be added when the clock is wrong.
+absl::Status Lifecycle::RunRound(bool sweeps) {
+  ASSIGN_OR_RETURN(const auto buckets, buckets_.List());
+  if (buckets.empty()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(ClockHistory clocks, UpdateClockHistory());
+  if (!sweeps) return absl::OkStatus();
+  const Round round{.now = last_reading_, .clocks = std::move(clocks), .watched = true};
+  WarnIfDelayed(buckets, round);
+  return SweepBuckets(buckets, round);
+}
+
+absl::StatusOr<ClockHistory> Lifecycle::UpdateClockHistory() {
+  for (int tries = 1;; ++tries) {
+    std::string text;
+    client::GetOptions get;
+    get.cancel = &stop_;
+    const auto read =
+        client_.Get(kClockHistoryKey, *client::MakeStringSink(&text, kClockHistoryBytesMax), get);
+    if (ReasonOf(read.status()) != v1::REASON_OBJECT_NOT_FOUND) RETURN_IF_ERROR(read.status());
+    WatchClock();
+    const ClockWatch::Merged merged = watch_.Merge(read.ok() ? std::optional(text) : std::nullopt);
+    if (!merged.worth_storing) return merged.history;
+    client::PutOptions put;
+    put.if_generation_match = read.ok() ? read->object.generation() : 0;
+    put.cancel = &stop_;
+    text = merged.history.Serialize();
+    const absl::Status stored =
+        client_.Put(kClockHistoryKey, *client::MakeStringSource(text), put).status();
+    if (stored.ok()) watch_.OnStored();
     // A full store must still expire objects; the next round tries again.
-    client_.Put(kClockKey, *client::MakeStringSource(text), {}).status().IgnoreError();
+    if (ReasonOf(stored) != v1::REASON_GENERATION_MISMATCH || tries == kClockHistoryTriesMax) {
+      return merged.history;
+    }
   }
-  return time;
+}
+
+void Lifecycle::WarnIfDelayed(const std::vector<Bucket>& buckets, const Round& round) {
+  const auto is_longer = [&](absl::Duration age) {
+    if (round.now - age <= absl::UnixEpoch()) return false;
+    const auto due_ms = static_cast<uint64_t>(absl::ToUnixMillis(round.now - age));
+    return round.clocks.AgeStart(due_ms, round.now) != due_ms;
+  };
+  const auto is_delayed = [&](const LifecycleRule& rule) {
+    return is_longer(rule.object_age) || is_longer(rule.noncurrent_age) ||
+           is_longer(rule.upload_age) ||
+           (rule.object_date <= round.now && !round.clocks.HasReached(rule.object_date, round.now));
+  };
+  const auto has_delayed_rule = [&](const Bucket& bucket) {
+    return bucket.rules != nullptr && absl::c_any_of(*bucket.rules, is_delayed);
+  };
+  if (warned_ || absl::c_none_of(buckets, has_delayed_rule)) return;
+  warned_ = true;
+  LogWarning("s3.lifecycle_delayed",
+             {{"why", "the clock has made a step, or the store was stopped for more than a day"},
+              {"fix", absl::StrCat("if the clock is and was correct, run: ballast rm ",
+                                   kClockHistoryKey)}});
+}
+
+// What was listed after a step may have a time that the round's history does not explain.
+absl::Status Lifecycle::CheckNoStep(const Round& round) {
+  return round.watched && WatchClock() ? MakeError(kOperationAborted, "the clock has made a step")
+                                       : absl::OkStatus();
 }
 
 absl::Status Lifecycle::Sweep(absl::Time now) {
   ASSIGN_OR_RETURN(const auto buckets, buckets_.List());
-  if (absl::c_any_of(buckets, [](const Bucket& bucket) { return !bucket.lifecycle.empty(); })) {
-    ASSIGN_OR_RETURN(now, ExpiryTime(now));
-  }
+  return SweepBuckets(buckets, {.now = now, .clocks = {}});
+}
+
+absl::Status Lifecycle::SweepBuckets(const std::vector<Bucket>& buckets, const Round& round) {
   absl::Status first;
   for (const Bucket& bucket : buckets) {
     if (bucket.rules_pending) first.Update(buckets_.SettleRules(bucket.name).status());
     if (bucket.lifecycle.empty() || stop_.cancelled()) continue;
-    if (const absl::Status status = SweepBucket(bucket.name, now);
+    if (const absl::Status status = SweepBucket(bucket.name, round);
         !status.ok() && !IsSuperseded(status)) {
       first.Update(client::Annotate(status, absl::StrCat("bucket ", bucket.name, ": ")));
     }
@@ -102,21 +149,21 @@ absl::Status Lifecycle::Sweep(absl::Time now) {
   return first;
 }
 
-absl::Status Lifecycle::SweepBucket(const std::string& name, absl::Time now) {
+absl::Status Lifecycle::SweepBucket(const std::string& name, const Round& round) {
   ASSIGN_OR_RETURN(const Bucket bucket, buckets_.FindCurrent(name));
   absl::Status first;
   for (const LifecycleRule& rule : *bucket.rules) {
     if (name.size() + 1 + rule.prefix.size() > kKeyBytesMax) continue;  // no key is so long
-    first.Update(ExpireObjects(bucket, rule, now));
-    first.Update(ExpireUploads(bucket, rule, now));
+    first.Update(ExpireObjects(bucket, rule, round));
+    first.Update(ExpireUploads(bucket, rule, round));
     if (IsSuperseded(first) || stop_.cancelled()) break;
   }
   return first;
 }
 
 absl::Status Lifecycle::ExpireObjects(const Bucket& bucket, const LifecycleRule& rule,
-                                      absl::Time now) {
-  ExpiryPlanner planner(rule, now);
+                                      const Round& round) {
+  ExpiryPlanner planner(rule, round.now, round.clocks);
   if (!planner.HasWork()) return absl::OkStatus();
   client::Versions versions(client_, &stop_);
   const auto guard = [&](uint64_t epoch_min) {
@@ -136,6 +183,7 @@ absl::Status Lifecycle::ExpireObjects(const Bucket& bucket, const LifecycleRule&
   };
   RETURN_IF_ERROR(
       versions.ForEachPage(absl::StrCat(bucket.name, "/", rule.prefix), [&](const auto& page) {
+        RETURN_IF_ERROR(CheckNoStep(round));
         for (const v1::ObjectInfo& entry : page) planner.Add(entry, due);
         return delete_due();
       }));
@@ -144,7 +192,7 @@ absl::Status Lifecycle::ExpireObjects(const Bucket& bucket, const LifecycleRule&
 }
 
 absl::Status Lifecycle::ExpireUploads(const Bucket& bucket, const LifecycleRule& rule,
-                                      absl::Time now) {
+                                      const Round& round) {
   if (rule.upload_age == absl::InfiniteDuration()) return absl::OkStatus();
   const std::string prefix = absl::StrCat(bucket.name, "/", rule.prefix);
   std::string after;
@@ -152,11 +200,12 @@ absl::Status Lifecycle::ExpireUploads(const Bucket& bucket, const LifecycleRule&
   while (true) {
     ASSIGN_OR_RETURN(const client::UploadPage page,
                      client_.uploads().List(prefix, after, after_id, kListPageMax, &stop_));
+    RETURN_IF_ERROR(CheckNoStep(round));
     for (const v1::UploadInfo& upload : page.uploads) {
       after = upload.key();
       after_id = upload.upload_id();
-      if (now < rule.UploadExpiry(after.substr(bucket.name.size() + 1), upload.begun_unix_ms()))
-        continue;
+      const uint64_t since = round.clocks.AgeStart(upload.begun_unix_ms(), round.now);
+      if (round.now < rule.UploadExpiry(after.substr(bucket.name.size() + 1), since)) continue;
       RETURN_IF_ERROR(CheckSameRules(bucket, buckets_.FindCurrent(bucket.name)).status());
       RETURN_IF_ERROR(client_.uploads().Abort(upload.upload_id(), &stop_));
     }

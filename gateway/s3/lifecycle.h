@@ -1,22 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <string>
 #include <thread>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "client/client.h"
-#include "common/base/steady_time.h"
 #include "gateway/s3/model/buckets.h"
+#include "gateway/s3/model/expiry_clock.h"
 #include "gateway/s3/model/lifecycle_rules.h"
 
 namespace ballast::s3 {
 
 // Applies the rules of all buckets, at the start and then after each interval, on a thread of its own. Several of
 // these in one cluster do the same work, which does no harm. Only a bucket's current rules delete anything,
-// and a bucket that fails does not affect the others.
+// and a bucket that fails does not affect the others. The thread also watches the wall clock, so that
+// a step of it makes nothing expire early (model/expiry_clock.h).
 class Lifecycle {
  public:
   Lifecycle(client::Client& client, Buckets& buckets, absl::Duration interval = absl::Hours(1))
@@ -26,24 +28,38 @@ class Lifecycle {
     thread_.join();
   }
 
-  // One round, as of `now` if that is plausible (model/expiry_clock.h). Returns the first failure.
+  // One round, as of `now`, which is trusted. Returns the first failure.
   absl::Status Sweep(absl::Time now);
 
  private:
+  struct Round {
+    absl::Time now;
+    ClockHistory clocks;
+    bool watched = false;  // it runs on the thread, and ends if the clock makes a step
+  };
+
   void Run();
-  // Compares `wall` with the time of earlier rounds, which is stored in the cluster.
-  absl::StatusOr<absl::Time> ExpiryTime(absl::Time wall) ABSL_LOCKS_EXCLUDED(mu_);
-  absl::Status SweepBucket(const std::string& name, absl::Time now);
-  absl::Status ExpireObjects(const Bucket& bucket, const LifecycleRule& rule, absl::Time now);
-  absl::Status ExpireUploads(const Bucket& bucket, const LifecycleRule& rule, absl::Time now);
+  // True from a step of the clock until the next round.
+  bool WatchClock();
+  absl::Status RunRound(bool sweeps);
+  absl::StatusOr<ClockHistory> UpdateClockHistory();
+  void WarnIfDelayed(const std::vector<Bucket>& buckets, const Round& round);
+  absl::Status CheckNoStep(const Round& round);
+  absl::Status SweepBuckets(const std::vector<Bucket>& buckets, const Round& round);
+  absl::Status SweepBucket(const std::string& name, const Round& round);
+  absl::Status ExpireObjects(const Bucket& bucket, const LifecycleRule& rule, const Round& round);
+  absl::Status ExpireUploads(const Bucket& bucket, const LifecycleRule& rule, const Round& round);
 
   client::Client& client_;
   Buckets& buckets_;
   const absl::Duration interval_;
   client::Cancellation stop_;
-  absl::Mutex mu_;
-  absl::Time last_time_ ABSL_GUARDED_BY(mu_) = absl::InfinitePast();
-  SteadyTime last_round_ ABSL_GUARDED_BY(mu_);
+  // Used on the thread.
+  ClockWatch watch_;
+  absl::Time last_reading_;
+  bool stepped_ = false;
+  bool warned_ = false;
+
   std::thread thread_;  // last: it uses all of the others
 };
 

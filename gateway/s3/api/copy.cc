@@ -20,6 +20,7 @@
 #include "gateway/s3/api/versions.h"
 #include "gateway/s3/body/background_hasher.h"
 #include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/expiry_clock.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/stored_access.h"
@@ -342,7 +343,10 @@ absl::Status CopyObject(Call& call) {
       RETURN_IF_ERROR(
           AuthorizeCopiedTags(call, {from.bucket, from.name, from.version_id, &source.object}));
     }
-    const bool in_place = onto_itself && KeepsStoredBytes(source, key);
+    // A change in place never lowers the time, so it would keep that of a clock that was ahead.
+    const bool postdated =
+        source.object.modified_unix_ms() > NowUnixMs() + absl::ToInt64Milliseconds(kClockTolerance);
+    const bool in_place = onto_itself && !postdated && KeepsStoredBytes(source, key);
     absl::StatusOr<v1::ObjectInfo> copy;
     if (in_place) copy = CopyOntoItself(call, source, changes, kind);
     if (!in_place || ReasonOf(copy.status()) == v1::REASON_VERSION_IMMUTABLE) {

@@ -17,6 +17,7 @@
 #include "common/types/error.h"
 #include "common/types/reserved_keys.h"
 #include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/expiry_clock.h"
 #include "gateway/s3/model/notification_rules.h"
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/stored_access.h"
@@ -154,6 +155,14 @@ absl::StatusOr<Bucket> Decode(const std::string& name, const std::string& text) 
                 .transition_minimum = fields["transition_minimum"]};
 }
 
+// The first objects must not be older than the history. After a failure, Lifecycle begins it.
+void BeginClockHistory(client::Client& client) {
+  client::PutOptions put;
+  put.if_generation_match = 0;
+  const std::string text = ClockHistory(RealClock().WallNow()).Serialize();
+  client.Put(kClockHistoryKey, *client::MakeStringSource(text), put).status().IgnoreError();
+}
+
 }  // namespace
 
 absl::StatusOr<Bucket> Buckets::Load(const std::string& name) {
@@ -264,7 +273,9 @@ absl::StatusOr<Bucket> Buckets::FindOrCreate(const Bucket& fresh) {
     created.rules_pending = !fresh.versioning.empty();
     if (created.rules_pending) RETURN_IF_ERROR(CheckRulesSupported(fresh.name));
     ASSIGN_OR_RETURN(const bool stored, Store(created));
-    if (stored) return created.rules_pending ? SettleRules(fresh.name) : created;
+    if (!stored) continue;
+    BeginClockHistory(client_);
+    return created.rules_pending ? SettleRules(fresh.name) : created;
   }
   return Contended();
 }

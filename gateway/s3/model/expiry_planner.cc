@@ -8,6 +8,11 @@
 
 namespace ballast::s3 {
 
+ExpiryPlanner::ExpiryPlanner(LifecycleRule rule, absl::Time now, ClockHistory clocks)
+    : rule_(std::move(rule)), now_(now), clocks_(std::move(clocks)) {
+  if (!clocks_.HasReached(rule_.object_date, now_)) rule_.object_date = absl::InfiniteFuture();
+}
+
 bool ExpiryPlanner::HasWork() const {
   return rule_.object_age != absl::InfiniteDuration() || now_ >= rule_.object_date ||
          rule_.noncurrent_age != absl::InfiniteDuration() || rule_.removes_sole_markers;
@@ -26,9 +31,13 @@ void ExpiryPlanner::Add(const v1::ObjectInfo& entry, std::vector<client::Deletio
                             .if_modified_unix_ms = entry.modified_unix_ms()};
   deletion.new_version.emplace().mutable_origin()->set_type(v1::EVENT_TYPE_EXPIRY);
   v1::ExpiryCondition condition;
+  // An entry's own times count, so that a backdated object cannot take younger versions with it. Below
+  // feature level 7, a backdated successor could also set a time before the entry's own.
+  uint64_t since = clocks_.AgeStart(entry.modified_unix_ms(), now_);
+  if (entry.noncurrent_unix_ms() != 0) {
+    since = std::max(since, clocks_.AgeStart(entry.noncurrent_unix_ms(), now_));
+  }
   if (!object_.empty()) {
-    // An entry's own times count, so that a backdated object cannot take younger versions with it.
-    const uint64_t since = std::max(entry.noncurrent_unix_ms(), entry.modified_unix_ms());
     if (now_ >= absl::FromUnixMillis(static_cast<int64_t>(since)) + rule_.object_age) {
       deletion.version_id = entry.version_id();
       deletion.expiry.emplace().set_noncurrent_unix_ms(entry.noncurrent_unix_ms());
@@ -39,8 +48,6 @@ void ExpiryPlanner::Add(const v1::ObjectInfo& entry, std::vector<client::Deletio
   if (!rule_.tags.empty())
     client::AddMetadata({{kTaggingName, std::string(facts.tags)}}, condition);
   if (entry.noncurrent_unix_ms() != 0) {
-    // Below feature level 7, a backdated successor could set a time before the entry's own.
-    const uint64_t since = std::max(entry.noncurrent_unix_ms(), entry.modified_unix_ms());
     if (newer_noncurrent_++ < rule_.noncurrent_kept ||
         now_ < rule_.NoncurrentExpiry(name, since, facts)) {
       marker_.reset();
@@ -49,7 +56,7 @@ void ExpiryPlanner::Add(const v1::ObjectInfo& entry, std::vector<client::Deletio
     condition.set_noncurrent_unix_ms(entry.noncurrent_unix_ms());
     condition.set_newer_noncurrent_min(rule_.noncurrent_kept);
     deletion.version_id = entry.version_id();
-  } else if (now_ < rule_.ObjectExpiry(name, entry.modified_unix_ms(), facts) &&
+  } else if (now_ < rule_.ObjectExpiry(name, since, facts) &&
              !(entry.is_delete_marker() && rule_.removes_sole_markers &&
                rule_.Selects(name, facts))) {
     return;

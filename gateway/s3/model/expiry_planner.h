@@ -8,16 +8,17 @@
 
 #include "absl/time/time.h"
 #include "client/object/versions.h"
+#include "gateway/s3/model/expiry_clock.h"
 #include "gateway/s3/model/lifecycle_rules.h"
 
 namespace ballast::s3 {
 
 // Decides what one lifecycle rule deletes, from a bucket's entries in the order of ListVersions. Each
 // deletion carries the conditions on which it was decided, so that the master checks them again. Memory does
-// not depend on the number of versions. Pure; the rule outlives it.
+// not depend on the number of versions. Pure.
 class ExpiryPlanner {
  public:
-  ExpiryPlanner(const LifecycleRule& rule, absl::Time now) : rule_(rule), now_(now) {}
+  ExpiryPlanner(LifecycleRule rule, absl::Time now, ClockHistory clocks = {});
 
   // False if the rule can delete no entry at this time.
   bool HasWork() const;
@@ -27,8 +28,9 @@ class ExpiryPlanner {
   void Finish(std::vector<client::Deletion>& deletions);
 
  private:
-  const LifecycleRule& rule_;
+  LifecycleRule rule_;
   const absl::Time now_;
+  const ClockHistory clocks_;
   std::string key_;
   uint32_t newer_noncurrent_ = 0;
   // The key's current marker, if it is due and no older entry has been kept.

@@ -1,23 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """ballastd under a wall clock that is years off, and after its correction."""
 
-import glob
 import unittest
 
+from backdating import backdated
 from cluster_case import poll_until
 from disk_case import KEY, SECRET, DiskCase
 from store_case import BALLASTD
+from wrong_clock import LIBRARIES, shifted
 
-LIBRARIES = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
 SWEEPS = ("--lifecycle-interval", "200ms")
 RECORD = ".ballast/s3/lifecycle_clock"
-
-
-def shifted(offset):
-    # The system's allocator comes before jemalloc, whose start deadlocks with that of libfaketime.
-    preload = f"{LIBRARIES[0]} libc.so.6 libstdc++.so.6"
-    return {"LD_PRELOAD": preload, "FAKETIME": offset, "FAKETIME_DONT_FAKE_MONOTONIC": "1",
-            "FAKETIME_FORCE_MONOTONIC_FIX": "0", "ASAN_OPTIONS": "verify_asan_link_order=0"}
 
 
 @unittest.skipUnless(LIBRARIES, "needs libfaketime")
@@ -37,17 +30,27 @@ class ClockTest(DiskCase):
     def test_a_store_secured_in_the_past_serves_after_the_correction(self):
         self.check_secured_at("-20y")
 
-    def test_a_clock_that_is_ahead_expires_nothing_until_it_is_confirmed(self):
-        self.create(["disk"], *SWEEPS)
+    def test_a_clock_that_is_ahead_in_the_first_run_expires_nothing_until_it_is_confirmed(self):
+        self.create(["disk"])
+        with backdated(self.client, 1000):
+            self.put("~old")  # last in the listing
         self.client.put_bucket_lifecycle_configuration(Bucket="files", LifecycleConfiguration={
             "Rules": [{"Status": "Enabled", "Filter": {}, "Expiration": {"Days": 30}}]})
-        poll_until(lambda: self.ask("stat", RECORD), 30, "the record of the time")
         self.stop()
         self.start(BALLASTD, "disk", *SWEEPS, **shifted("+2y"))
-        poll_until(lambda: self.log.read_text().count("s3.lifecycle_delayed") > 1, 30, "a whole round")
+        poll_until(lambda: "~old" not in self.call("ballast", "ls", "files/"), 30, "a whole round")
         self.assertIn("files/large", self.ask("ls", "files/"))
+        self.assertIn("s3.lifecycle_delayed", self.log.read_text())
         self.call("ballast", "rm", RECORD)
         poll_until(lambda: self.call("ballast", "ls", "files/") == "", 30, "the expiry")
+
+    def test_a_copy_onto_itself_replaces_a_time_in_the_future(self):
+        self.create(["disk"])
+        with backdated(self.client, 4_102_444_800_000):  # the year 2100
+            self.put("key")
+        self.client.copy_object(Bucket="files", Key="key", CopySource="files/key", MetadataDirective="REPLACE")
+        self.assertLess(self.client.head_object(Bucket="files", Key="key")["LastModified"].year, 2100)
+        self.assertEqual(self.get("key"), b"value")
 
 
 if __name__ == "__main__":
