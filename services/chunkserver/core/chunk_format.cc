@@ -7,6 +7,7 @@
 #include "common/base/check.h"
 #include "common/base/uuid.h"
 #include "common/types/error.h"
+#include "services/chunkserver/core/little_endian.h"
 
 namespace ballast::chunkserver {
 namespace {
@@ -28,21 +29,8 @@ constexpr size_t kFlagsAt = 88;
 constexpr size_t kReservedAt = 92;  // zero up to the header's checksum
 constexpr size_t kHeaderCrcAt = kChunkHeaderBytes - 4;
 
-template <typename T>
-void Put(std::string& out, size_t at, T value) {
-  for (size_t i = 0; i < sizeof(T); ++i) {
-    out[at + i] = static_cast<char>(value >> (8 * i));
-  }
-}
-
-template <typename T>
-T Get(absl::string_view in, size_t at) {
-  T value = 0;
-  for (size_t i = 0; i < sizeof(T); ++i) {
-    value |= static_cast<T>(static_cast<unsigned char>(in[at + i])) << (8 * i);
-  }
-  return value;
-}
+using little_endian::Get;
+using little_endian::Put;
 
 absl::Status Damaged(absl::string_view text) {
   return MakeError(v1::REASON_CHECKSUM_MISMATCH, absl::StrCat("chunk file: ", text));

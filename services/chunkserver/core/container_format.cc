@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "common/base/check.h"
+#include "services/chunkserver/core/little_endian.h"
 
 namespace ballast::chunkserver {
 namespace {
@@ -17,18 +18,11 @@ constexpr absl::string_view kIndexMagic = "BLSTINDX";
 constexpr uint32_t kContainerVersion = 1;
 constexpr size_t kContainerCrcAt = 56;
 
+using little_endian::Get;
+
 template <typename T>
 void AppendInteger(std::string& out, T value) {
   for (size_t i = 0; i < sizeof(T); ++i) out.push_back(static_cast<char>(value >> (8 * i)));
-}
-
-template <typename T>
-T IntegerAt(absl::string_view in, size_t at) {
-  T value = 0;
-  for (size_t i = 0; i < sizeof(T); ++i) {
-    value |= static_cast<T>(static_cast<unsigned char>(in[at + i])) << (8 * i);
-  }
-  return value;
 }
 
 std::string IdBytes(const ContainerKey& key) {
@@ -49,10 +43,10 @@ void AppendEntry(std::string& out, const ContainerRecord& record) {
 }
 
 ContainerRecord EntryAt(absl::string_view in, size_t at) {
-  return {.handle = ChunkHandle(IntegerAt<uint64_t>(in, at)),
-          .offset_bytes = IntegerAt<uint32_t>(in, at + 8),
-          .length_bytes = IntegerAt<uint32_t>(in, at + 12),
-          .crc32c = Crc32c{IntegerAt<uint32_t>(in, at + 16)}};
+  return {.handle = ChunkHandle(Get<uint64_t>(in, at)),
+          .offset_bytes = Get<uint32_t>(in, at + 8),
+          .length_bytes = Get<uint32_t>(in, at + 12),
+          .crc32c = Crc32c{Get<uint32_t>(in, at + 16)}};
 }
 
 bool IsInRange(const ContainerRecord& record) {
@@ -97,11 +91,11 @@ std::string EncodeContainerPrefix(const ContainerKey& key) {
 
 ContainerHeader CheckContainerHeader(const ContainerKey& key, absl::string_view prefix) {
   if (prefix.size() < kContainerCrcAt + 4 || !absl::StartsWith(prefix, kContainerMagic) ||
-      IntegerAt<uint32_t>(prefix, kContainerCrcAt) !=
+      Get<uint32_t>(prefix, kContainerCrcAt) !=
           ComputeCrc32c(prefix.substr(0, kContainerCrcAt)).value) {
     return ContainerHeader::kDamaged;
   }
-  if (IntegerAt<uint32_t>(prefix, kContainerMagic.size()) != kContainerVersion) {
+  if (Get<uint32_t>(prefix, kContainerMagic.size()) != kContainerVersion) {
     return ContainerHeader::kNewer;
   }
   return absl::EndsWith(prefix.substr(0, kContainerCrcAt),
@@ -147,7 +141,7 @@ std::string EncodeMark(const ContainerKey& key, const ContainerRecord& record) {
 bool IsMarkedDeleted(const ContainerKey& key, const ContainerRecord& record,
                      absl::string_view prefix) {
   const uint64_t at = MarkOffset(record);
-  return at + kMarkBytes <= prefix.size() && IntegerAt<uint32_t>(prefix, at) != 0 &&
+  return at + kMarkBytes <= prefix.size() && Get<uint32_t>(prefix, at) != 0 &&
          prefix.substr(at, kMarkBytes) == EncodeMark(key, record);
 }
 
@@ -165,7 +159,7 @@ std::optional<uint64_t> IndexBytes(absl::string_view trailer) {
   if (trailer.size() != kIndexTrailerBytes || !absl::StartsWith(trailer, kIndexMagic)) {
     return std::nullopt;
   }
-  const uint64_t count = IntegerAt<uint32_t>(trailer, kIndexMagic.size());
+  const uint64_t count = Get<uint32_t>(trailer, kIndexMagic.size());
   if (count > kContainerBytesMax / kRecordBytesMin) return std::nullopt;
   return count * kIndexEntryBytes + kIndexTrailerBytes;
 }
@@ -176,7 +170,7 @@ std::optional<std::vector<ContainerRecord>> DecodeContainerIndex(const Container
   const size_t trailer_at = index.size() - kIndexTrailerBytes;
   const size_t crc_at = index.size() - 4;
   if (IndexBytes(index.substr(trailer_at)) != index.size() ||
-      IntegerAt<uint32_t>(index, crc_at) != KeyedCrc(key, index.substr(0, crc_at))) {
+      Get<uint32_t>(index, crc_at) != KeyedCrc(key, index.substr(0, crc_at))) {
     return std::nullopt;
   }
   std::vector<ContainerRecord> records;

@@ -2,12 +2,11 @@
 #include "services/chunkserver/core/label_format.h"
 
 #include <algorithm>
-#include <bit>
-#include <cstring>
 
 #include "common/base/crc32c.h"
 #include "common/types/erasure_profile.h"
 #include "common/types/error.h"
+#include "services/chunkserver/core/little_endian.h"
 
 namespace ballast::chunkserver {
 namespace {
@@ -22,19 +21,9 @@ constexpr size_t kLabelParityAt = 30;
 constexpr size_t kLabelChecksumsAt = 32;
 constexpr size_t kLabelCrcAt = kLabelRecordBytes - 4;
 static_assert(kLabelChecksumsAt + size_t{4} * kFragmentsMax <= kLabelCrcAt);
-static_assert(std::endian::native == std::endian::little);
 
-template <typename T>
-void StoreField(T value, char* out) {
-  std::memcpy(out, &value, sizeof value);
-}
-
-template <typename T>
-T LoadField(const char* in) {
-  T value = 0;
-  std::memcpy(&value, in, sizeof value);
-  return value;
-}
+using little_endian::Get;
+using little_endian::Put;
 
 }  // namespace
 
@@ -49,41 +38,40 @@ absl::Status ValidateLabel(ChunkHandle fragment, const v1::StripeLabel& label) {
 
 std::string EncodeLabel(ChunkHandle fragment, const v1::StripeLabel& label) {
   std::string record(kLabelRecordBytes, '\0');
-  StoreField<uint64_t>(fragment.value(), record.data());
-  StoreField<uint64_t>(label.chunk_handle(), &record[kLabelChunkAt]);
-  StoreField<uint64_t>(label.first_fragment(), &record[kLabelFirstAt]);
-  StoreField<uint32_t>(label.length_bytes(), &record[kLabelLengthAt]);
+  Put<uint64_t>(record, 0, fragment.value());
+  Put<uint64_t>(record, kLabelChunkAt, label.chunk_handle());
+  Put<uint64_t>(record, kLabelFirstAt, label.first_fragment());
+  Put<uint32_t>(record, kLabelLengthAt, label.length_bytes());
   record[kLabelVersionAt] = kLabelVersion;
   record[kLabelDataAt] = static_cast<char>(label.data_fragments());
   record[kLabelParityAt] = static_cast<char>(label.parity_fragments());
   size_t at = kLabelChecksumsAt;
   for (const uint32_t crc32c : label.crc32c()) {
-    StoreField<uint32_t>(crc32c, &record[at]);
+    Put<uint32_t>(record, at, crc32c);
     at += 4;
   }
-  StoreField<uint32_t>(ComputeCrc32c({record.data(), kLabelCrcAt}).value, &record[kLabelCrcAt]);
+  Put<uint32_t>(record, kLabelCrcAt, ComputeCrc32c({record.data(), kLabelCrcAt}).value);
   return record;
 }
 
 ChunkHandle FragmentOfLabelRecord(absl::string_view record) {
-  return ChunkHandle(LoadField<uint64_t>(record.data()));
+  return ChunkHandle(Get<uint64_t>(record, 0));
 }
 
 std::optional<v1::StripeLabel> DecodeLabel(absl::string_view record) {
   if (record.size() != kLabelRecordBytes || record[kLabelVersionAt] != kLabelVersion ||
-      LoadField<uint32_t>(&record[kLabelCrcAt]) !=
-          ComputeCrc32c(record.substr(0, kLabelCrcAt)).value) {
+      Get<uint32_t>(record, kLabelCrcAt) != ComputeCrc32c(record.substr(0, kLabelCrcAt)).value) {
     return std::nullopt;
   }
   v1::StripeLabel label;
-  label.set_chunk_handle(LoadField<uint64_t>(&record[kLabelChunkAt]));
-  label.set_first_fragment(LoadField<uint64_t>(&record[kLabelFirstAt]));
-  label.set_length_bytes(LoadField<uint32_t>(&record[kLabelLengthAt]));
+  label.set_chunk_handle(Get<uint64_t>(record, kLabelChunkAt));
+  label.set_first_fragment(Get<uint64_t>(record, kLabelFirstAt));
+  label.set_length_bytes(Get<uint32_t>(record, kLabelLengthAt));
   label.set_data_fragments(static_cast<uint8_t>(record[kLabelDataAt]));
   label.set_parity_fragments(static_cast<uint8_t>(record[kLabelParityAt]));
   const size_t count = std::min<size_t>(ErasureProfile::Of(label).fragments(), kFragmentsMax);
   for (size_t i = 0; i < count; ++i)
-    label.add_crc32c(LoadField<uint32_t>(&record[kLabelChecksumsAt + 4 * i]));
+    label.add_crc32c(Get<uint32_t>(record, kLabelChecksumsAt + 4 * i));
   if (!ValidateLabel(FragmentOfLabelRecord(record), label).ok()) return std::nullopt;
   return label;
 }
