@@ -108,7 +108,7 @@ MasterService::Reactor* MasterService::ReleaseLossBreaker(Context* context,
 
 MasterService::Reactor* MasterService::Explain(Context* context, const v1::ExplainRequest* request,
                                                v1::ExplainResponse* response) {
-  return ReadAsLeader(context, Check(*request), [this, request, response]() -> absl::Status {
+  const auto read = [this, request, response]() -> absl::Status {
     if (request->what_case() == v1::ExplainRequest::kServerId) {
       const auto explained = leader().report.ExplainServer(request->server_id());
       if (explained.ok()) *response = *explained;
@@ -143,35 +143,43 @@ MasterService::Reactor* MasterService::Explain(Context* context, const v1::Expla
       handles.clear();
       for (const v1::ChunkInfo& chunk : chunks.chunks()) handles.push_back(chunk.handle());
     }
-    if (request->what_case() == v1::ExplainRequest::kHandle) {
-      for (const auto& [handle, owner] :
-           FindChunkOwners(machine_, {ChunkHandle(request->handle())})) {
-        response->add_notes("belongs to " + PrintableKey(owner.key));
-      }
-    }
     for (const uint64_t handle : handles) {
       auto explained = leader().report.ExplainChunk(ChunkHandle(handle));
       if (!explained.ok()) return explained.status();
       *response->add_chunks() = *std::move(explained);
     }
     return absl::OkStatus();
+  };
+  return AsLeader(context, Check(*request), [this, request, response, read](UnaryAnswer answer) {
+    if (request->what_case() != v1::ExplainRequest::kHandle) {
+      return ReadBehindBarrier(std::move(answer), read);
+    }
+    leader().fsck.FindOwners(
+        ChunkOwnerSearch({ChunkHandle(request->handle())}),
+        [this, response, read, answer = std::move(answer)](const ChunkOwners& owners) mutable {
+          for (const auto& [handle, owner] : owners) {
+            response->add_notes("belongs to " + PrintableKey(owner.key));
+          }
+          ReadBehindBarrier(std::move(answer), read);
+        });
   });
 }
 
 MasterService::Reactor* MasterService::Fsck(Context* context, const v1::FsckRequest* request,
                                             v1::FsckResponse* response) {
-  if (request->deep()) {
-    return AsLeader(context, absl::OkStatus(), [this, request, response](UnaryAnswer answer) {
-      leader().fsck.DeepPage(ChunkHandle(request->after_handle()),
-                             [response, answer = std::move(answer)](v1::FsckResponse page) mutable {
-                               *response = std::move(page);
-                               answer.Finish(absl::OkStatus());
-                             });
+  return AsLeader(context, absl::OkStatus(), [this, request, response](UnaryAnswer answer) {
+    const ChunkHandle after(request->after_handle());
+    const auto respond = [response](UnaryAnswer to) {
+      return [response, to = std::move(to)](v1::FsckResponse page) mutable {
+        *response = std::move(page);
+        to.Finish(absl::OkStatus());
+      };
+    };
+    if (request->deep()) return leader().fsck.DeepPage(after, respond(std::move(answer)));
+    rpcs_.BehindBarrier(std::move(answer), [this, after, respond](UnaryAnswer behind) {
+      if (const absl::Status leading = CheckLeading(); !leading.ok()) return behind.Finish(leading);
+      leader().fsck.NameObjects(leader().fsck.Page(after), respond(std::move(behind)));
     });
-  }
-  return ReadAsLeader(context, absl::OkStatus(), [this, request, response] {
-    *response = leader().fsck.Page(ChunkHandle(request->after_handle()));
-    return absl::OkStatus();
   });
 }
 

@@ -16,10 +16,30 @@ struct ChunkOwner {
   uint64_t version_id = 0;  // 0: the null version
 };
 
-// The objects that these chunks or fragments belong to. There is no index, so it scans their shards,
-// and gives up after a bounded number of records. Chunks of unfinished uploads and of deleted objects
-// have no owner.
-std::map<ChunkHandle, ChunkOwner> FindChunkOwners(const MasterMachine& machine,
-                                                  const std::set<ChunkHandle>& handles);
+using ChunkOwners = std::map<ChunkHandle, ChunkOwner>;
+
+// Finds the objects that chunks or fragments belong to. There is no index, so it scans their shards in
+// slices, and gives up after a bounded number of records. Chunks of unfinished uploads and of deleted
+// objects have no owner, and an object that changes between two slices may be missed.
+//
+// Concurrency: none.
+class ChunkOwnerSearch {
+ public:
+  explicit ChunkOwnerSearch(const std::set<ChunkHandle>& handles);
+
+  // Visits about `visits_max` objects and chunks. False: the search has ended.
+  bool Step(const MasterMachine& machine, uint64_t visits_max);
+
+  const ChunkOwners& owners() const { return owners_; }
+
+ private:
+  void Visit(const Shard& shard, const ObjectRecord& object);
+
+  std::map<ShardId, std::set<uint64_t>> wanted_;  // the first is being scanned
+  bool in_versions_ = false;
+  std::string after_;  // the last position visited in that table
+  uint64_t visits_ = 0;
+  ChunkOwners owners_;
+};
 
 }  // namespace ballast::master

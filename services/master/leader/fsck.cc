@@ -11,7 +11,6 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
 #include "common/types/error.h"
-#include "services/master/leader/chunk_owners.h"
 #include "services/master/leader/leader.h"
 
 namespace ballast::master {
@@ -156,25 +155,32 @@ v1::FsckResponse Fsck::Examine(ChunkHandle after, ChunkHandle until) {
   return response;
 }
 
-void Fsck::NameObjects(v1::FsckResponse& response) const {
-  std::set<ChunkHandle> handles;
-  for (const Finding& finding : response.findings()) {
-    if (finding.kind() != Finding::KIND_QUARANTINED) handles.insert(ChunkHandle(finding.handle()));
-  }
-  const std::map<ChunkHandle, ChunkOwner> owners = FindChunkOwners(leader_.machine(), handles);
-  for (Finding& finding : *response.mutable_findings()) {
-    if (const auto owner = owners.find(ChunkHandle(finding.handle())); owner != owners.end()) {
-      finding.set_key(owner->second.key);
-      finding.set_version_id(owner->second.version_id);
-    }
-  }
+void Fsck::FindOwners(ChunkOwnerSearch search, OwnersDone done) {
+  if (!search.Step(leader_.machine(), kExaminedMax)) return done(search.owners());
+  leader_.executor().Post(
+      life_.Guard([this, search = std::move(search), done = std::move(done)]() mutable {
+        FindOwners(std::move(search), std::move(done));
+      }));
 }
 
-v1::FsckResponse Fsck::Page(ChunkHandle after) {
-  v1::FsckResponse response = Examine(after, ChunkHandle(~uint64_t{0}));
-  NameObjects(response);
-  return response;
+void Fsck::NameObjects(v1::FsckResponse page, absl::AnyInvocable<void(v1::FsckResponse)> done) {
+  std::set<ChunkHandle> handles;
+  for (const Finding& finding : page.findings()) {
+    if (finding.kind() != Finding::KIND_QUARANTINED) handles.insert(ChunkHandle(finding.handle()));
+  }
+  auto name = [page = std::move(page), done = std::move(done)](const ChunkOwners& owners) mutable {
+    for (Finding& finding : *page.mutable_findings()) {
+      if (const auto owner = owners.find(ChunkHandle(finding.handle())); owner != owners.end()) {
+        finding.set_key(owner->second.key);
+        finding.set_version_id(owner->second.version_id);
+      }
+    }
+    done(std::move(page));
+  };
+  FindOwners(ChunkOwnerSearch(handles), std::move(name));
 }
+
+v1::FsckResponse Fsck::Page(ChunkHandle after) { return Examine(after, ChunkHandle(~uint64_t{0})); }
 
 // --- replicas read from their disks --------------------------------------------------------------
 
@@ -275,7 +281,6 @@ void Fsck::DeepPage(ChunkHandle after, absl::AnyInvocable<void(v1::FsckResponse)
                                                       std::vector<CheckedReplica> checked) mutable {
     v1::FsckResponse response = Examine(after, until);
     AddChecks(checked, response);
-    NameObjects(response);
     if (!response.more() && until != ChunkHandle(~uint64_t{0})) {
       response.set_more(true);
       response.set_next_after(until.value());
@@ -284,7 +289,7 @@ void Fsck::DeepPage(ChunkHandle after, absl::AnyInvocable<void(v1::FsckResponse)
       response.set_chunks_total(response.chunks_total() +
                                 leader_.catalog().chunks(shard)->stored_count());
     }
-    done(std::move(response));
+    NameObjects(std::move(response), std::move(done));
   });
 }
 

@@ -13,6 +13,7 @@
 #include "common/types/ids.h"
 #include "protos/master_service.pb.h"
 #include "services/master/fleet/replica_status.h"
+#include "services/master/leader/chunk_owners.h"
 #include "services/master/leader/deep_check.h"
 #include "services/master/maintenance/removal_check.h"
 
@@ -30,8 +31,14 @@ class Fsck {
 
   // A page: the chunks after `after`, as many as one call takes.
   v1::FsckResponse Page(ChunkHandle after);
-  // The same after servers have read what they hold of these chunks.
+  // Adds the keys of the objects to the findings of a page.
+  void NameObjects(v1::FsckResponse page, absl::AnyInvocable<void(v1::FsckResponse)> done);
+  // Both, after servers have read what they hold of these chunks.
   void DeepPage(ChunkHandle after, absl::AnyInvocable<void(v1::FsckResponse)> done);
+
+  using OwnersDone = absl::AnyInvocable<void(const ChunkOwners&)>;
+  // Runs the search with each slice in a turn of its own.
+  void FindOwners(ChunkOwnerSearch search, OwnersDone done);
 
   using RemovalDone = absl::AnyInvocable<void(absl::StatusOr<v1::CheckRemovalResponse>)>;
   void CheckRemoval(absl::string_view server_id, RemovalDone done);
@@ -52,7 +59,6 @@ class Fsck {
   void ExamineStrays(ChunkHandle from, ChunkHandle to, v1::FsckResponse& response);
   void AddFinding(ChunkHandle handle, ServerIndex server, v1::FsckResponse::Finding::Kind kind,
                   std::string text, v1::FsckResponse& response) const;
-  void NameObjects(v1::FsckResponse& response) const;
   ToRead ChooseToRead(ChunkHandle after);
   void AddChecks(const std::vector<CheckedReplica>& checked, v1::FsckResponse& response) const;
   // A slice; the next one in a turn of its own.
