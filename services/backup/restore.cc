@@ -31,16 +31,9 @@ constexpr FeatureLevel kRebasedLevel = 1;
 // The chunks that cannot be read from the disks in any layout.
 std::set<uint64_t> MissingChunks(FileSystem& fs, const DiskSurvey& survey,
                                  const master::Shard& shard) {
-  std::map<uint64_t, master::LostChunk> lost;
-  shard.chunks().ForEachChunk(
-      1, ChunkHandle::kSequenceMax, [&](uint64_t sequence, const master::ChunkRecord& chunk) {
-        const master::StripeLayout stripe =
-            chunk.stripe().value_or(master::StripeLayout{sequence, {}});
-        if (!shard.chunks().ChunkOfFragment(sequence).has_value() &&
-            survey.chunks.Count(shard.id(), stripe.first - 1, stripe.end() - 1) <
-                stripe.profile.data) {
-          lost[sequence] = {chunk.facts(), chunk.stripe().has_value() ? stripe.first : 0};
-        }
+  const std::map<uint64_t, master::LostChunk> lost =
+      master::FindLostChunks(shard.chunks(), 1, ChunkHandle::kSequenceMax, [&](uint64_t sequence) {
+        return survey.chunks.Count(shard.id(), sequence - 1, sequence) > 0;
       });
   const std::set<uint64_t> converted = FindConvertedChunks(fs, survey, shard, lost);
   std::set<uint64_t> missing;

@@ -21,10 +21,7 @@ StripeAdoption::StripeAdoption(Leader& leader)
 
 void StripeAdoption::Tick() {
   if (!search_.has_value() && !next_.has_value()) {
-    uint64_t quarantined = 0;
-    for (const ServerView& server : leader_.fleet.Servers().servers()) {
-      quarantined += leader_.garbage.QuarantinedCount(server.server);
-    }
+    const uint64_t quarantined = leader_.garbage.quarantine_digest();
     const std::pair round(leader_.fleet.liveness.transition_count(), quarantined);
     if (quarantined == 0 || round_ == round || leader_.fleet.CountUnsettled() > 0 ||
         leader_.proposer().feature_level() < kStripeAdoptionLevel) {
@@ -41,24 +38,18 @@ void StripeAdoption::Tick() {
   Step();
 }
 
-std::map<uint64_t, LostChunk> StripeAdoption::FindLost(ShardId shard) {
-  std::map<uint64_t, LostChunk> lost;
+std::map<uint64_t, LostChunk> StripeAdoption::FindLost(ShardId shard, uint64_t begin,
+                                                       uint64_t end) {
   const ChunkTable* const table = leader_.catalog().chunks(shard);
-  if (table == nullptr) return lost;
-  table->ForEachChunk(0, ChunkHandle::kSequenceMax, [&](uint64_t at, const ChunkRecord& record) {
-    if (record.length_bytes() < kCodedChunkBytesMin || table->ChunkOfFragment(at).has_value())
-      return;
-    const StripeLayout layout = record.stripe().value_or(StripeLayout{at, {}});
-    uint32_t readable = 0;  // by reports: the log still names the servers of the backup's time
-    for (uint64_t sequence = layout.first; sequence < layout.end(); ++sequence) {
-      const std::optional<ChunkStatus> piece =
-          leader_.fleet.FindChunk(ChunkHandle(shard, sequence));
-      const auto counts = [](const ReplicaStatus& replica) { return replica.counts; };
-      readable += piece.has_value() && piece->Count(counts) > 0 ? 1 : 0;
-    }
-    if (readable < layout.profile.data) {
-      lost[at] = {record.facts(), record.stripe().has_value() ? layout.first : 0};
-    }
+  if (table == nullptr) return {};
+  // By reports, because the log still names the servers of the backup's time. Small chunks are skipped.
+  std::map<uint64_t, LostChunk> lost = FindLostChunks(*table, begin, end, [&](uint64_t sequence) {
+    if (table->Find(sequence)->length_bytes() < kFragmentBytesMin) return true;
+    const std::optional<ChunkStatus> piece = leader_.fleet.FindChunk(ChunkHandle(shard, sequence));
+    return piece.has_value() && piece->counting() > 0;
+  });
+  std::erase_if(lost, [](const auto& chunk) {
+    return chunk.second.facts.length_bytes < kCodedChunkBytesMin;
   });
   return lost;
 }
@@ -66,13 +57,19 @@ std::map<uint64_t, LostChunk> StripeAdoption::FindLost(ShardId shard) {
 bool StripeAdoption::MayBeNeeded(ShardId shard, uint32_t length_bytes) {
   if (length_bytes < kFragmentBytesMin) return false;
   if (!leader_.fleet.IsSettled(shard)) return true;
-  const Version version(leader_.fleet.liveness.transition_count(),
-                        leader_.catalog().chunks(shard)->size());
-  const auto [known, is_new] = has_lost_.try_emplace(shard);
-  if (is_new || known->second.first != version || known->second.second) {
-    known->second = {version, !FindLost(shard).empty()};
+  const uint64_t transitions = leader_.fleet.liveness.transition_count();
+  if (const auto known = scans_.find(shard); known != scans_.end()) {
+    const Scan& scan = known->second;
+    if (scan.lost.has_value()) {
+      if (!FindLost(shard, *scan.lost, *scan.lost + 1).empty()) return true;
+    } else if (scan.transitions == transitions && leader_.Now() < scan.valid_until) {
+      return false;
+    }
   }
-  return known->second.second;
+  const std::map<uint64_t, LostChunk> lost = FindLost(shard);
+  scans_[shard] = {lost.empty() ? std::nullopt : std::optional(lost.begin()->first),
+                   leader_.Now() + leader_.fleet.liveness.limits().interval, transitions};
+  return !lost.empty();
 }
 
 bool StripeAdoption::BeginNext() {
@@ -80,7 +77,7 @@ bool StripeAdoption::BeginNext() {
   leader_.fleet.replicas.ForEachSpecial(
       ChunkHandle(*next_, 0), ServerIndex(0), [&](const ReplicaMap::Special& special) {
         if (search.has_value() && special.handle.shard() != search->shard) return false;
-        if (special.facts.corrupt || special.facts.length_bytes < kFragmentBytesMin ||
+        if (special.facts.corrupt ||
             leader_.fleet.liveness.state(special.server) != LivenessState::kAlive ||
             leader_.catalog().StandingOf(special.handle) != HandleStanding::kUnaccounted) {
           return true;
@@ -90,7 +87,9 @@ bool StripeAdoption::BeginNext() {
         stray.length_bytes = special.facts.length_bytes;
         stray.crc32c = special.facts.crc32c;
         stray.servers.push_back(special.server);
-        search->unanswered[special.handle.sequence()] = false;
+        if (stray.length_bytes >= kFragmentBytesMin) {
+          search->unanswered[special.handle.sequence()] = false;
+        }
         return true;
       });
   next_.reset();
@@ -98,7 +97,7 @@ bool StripeAdoption::BeginNext() {
   if (search->shard.value() + 1 < leader_.machine().shard_count()) {
     next_ = ShardId(search->shard.value() + 1);
   }
-  if (!FindLost(search->shard).empty()) search_ = std::move(search);
+  if (!search->unanswered.empty() && !FindLost(search->shard).empty()) search_ = std::move(search);
   return true;
 }
 

@@ -38,22 +38,29 @@ class StripeAdoption {
     SteadyTime heard;
     bool logging = false;
   };
-  // What a shard's lost chunks follow from: liveness transitions, and the size of its chunk table.
-  using Version = std::pair<uint64_t, uint64_t>;
+  // The result of scanning a shard for lost chunks.
+  struct Scan {
+    std::optional<uint64_t> lost;  // the sequence of one of them
+    // Without one, the result holds until this time, and while the count of liveness transitions is the same.
+    SteadyTime valid_until;
+    uint64_t transitions = 0;
+  };
 
   void Step();
   // False if there is no further shard in this round.
   bool BeginNext();
-  std::map<uint64_t, LostChunk> FindLost(ShardId shard);
+  // Of the chunks that are long enough to have been converted, with sequences in [begin, end).
+  std::map<uint64_t, LostChunk> FindLost(ShardId shard, uint64_t begin = 0,
+                                         uint64_t end = ChunkHandle::kSequenceMax);
   void Finish();
 
   Leader& leader_;
   std::optional<SteadyTime> first_search_;  // not before
   std::optional<Search> search_;
   std::optional<ShardId> next_;  // where the round goes on; none: it has ended
-  // The liveness transitions and quarantined replicas at the start of the round.
+  // The liveness transitions and the digest of quarantined replicas at the start of the round.
   std::optional<std::pair<uint64_t, uint64_t>> round_;
-  std::map<ShardId, std::pair<Version, bool>> has_lost_;  // a cache for MayBeNeeded
+  std::map<ShardId, Scan> scans_;  // a cache for MayBeNeeded
   LaterRun step_;
   Lifetime life_;
 };

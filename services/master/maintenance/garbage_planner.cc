@@ -28,6 +28,7 @@ void GarbagePlanner::Step(ReplicaMap& replicas, const ChunkCatalog& catalog, con
         break;
       case HandleStanding::kUnaccounted:
         ++counting_[special.server];
+        digesting_.Add(special.handle, special.facts);
         break;
       case HandleStanding::kReferenced:
       case HandleStanding::kNotOurs:
@@ -40,6 +41,7 @@ void GarbagePlanner::Step(ReplicaMap& replicas, const ChunkCatalog& catalog, con
     next_server_ = ServerIndex();
     ++rounds_;
     quarantined_ = std::exchange(counting_, {});
+    digest_ = std::exchange(digesting_, {});
   }
 }
 

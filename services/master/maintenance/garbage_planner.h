@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "common/routing/replica_digest.h"
 #include "common/types/ids.h"
 #include "services/master/fleet/replica_map.h"
 #include "services/master/metadata/chunk_catalog.h"
@@ -50,6 +51,8 @@ class GarbagePlanner {
 
   // Handles on that server that this group cannot account for, as of the last full round.
   uint64_t QuarantinedCount(ServerIndex server) const;
+  // Of those handles on all servers; 0 if there are none.
+  uint64_t quarantine_digest() const { return digest_.value(); }
   // Full rounds that have ended.
   uint64_t rounds() const { return rounds_; }
 
@@ -59,6 +62,8 @@ class GarbagePlanner {
   uint64_t rounds_ = 0;
   std::map<ServerIndex, uint64_t> counting_;     // of the round under way
   std::map<ServerIndex, uint64_t> quarantined_;  // of the last one
+  ReplicaDigest digesting_;                      // of the round under way
+  ReplicaDigest digest_;                         // of the last one
 };
 
 }  // namespace ballast::master

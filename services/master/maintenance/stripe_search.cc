@@ -74,8 +74,8 @@ class StripeSearch {
       found.layout.profile.parity += i < data ? 0 : 1;
     }
     const StripeGeometry geometry{found.layout.profile, length};
-    if (found.checksums.size() < data || length > kChunkBytesMax || !geometry.valid() ||
-        geometry.FragmentBytes(0) != piece) {
+    if (found.checksums.size() < data || length < kCodedChunkBytesMin || !geometry.valid() ||
+        geometry.FragmentBytes(0) != piece || Find(found.layout.end()) != nullptr) {
       return std::nullopt;
     }
     const Content content(length, CombineFragments(geometry, found.checksums));
@@ -154,6 +154,23 @@ class StripeSearch {
 };
 
 }  // namespace
+
+std::map<uint64_t, LostChunk> FindLostChunks(const ChunkTable& table, uint64_t begin, uint64_t end,
+                                             absl::FunctionRef<bool(uint64_t)> is_stored) {
+  std::map<uint64_t, LostChunk> lost;
+  table.ForEachChunk(begin, end, [&](uint64_t at, const ChunkRecord& record) {
+    if (table.ChunkOfFragment(at).has_value()) return;
+    const StripeLayout layout = record.stripe().value_or(StripeLayout{at, {}});
+    uint32_t stored = 0;
+    for (uint64_t sequence = layout.first; sequence < layout.end(); ++sequence) {
+      stored += is_stored(sequence) ? 1 : 0;
+    }
+    if (stored < layout.profile.data) {
+      lost[at] = {record.facts(), record.stripe().has_value() ? layout.first : 0};
+    }
+  });
+  return lost;
+}
 
 std::vector<v1::master_log::Command> PlanAdoptions(ShardId shard,
                                                    const std::map<uint64_t, LostChunk>& lost,

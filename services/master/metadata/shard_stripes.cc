@@ -64,13 +64,15 @@ bool Shard::TakeFromQuarantine(Run run) {
       return false;
     }
   }
-  // The exemption lets them be collected with their object. Successive conversions are one unused handle apart.
+  // The next handle was the conversion's too. It is unused, or a parity fragment that the adopter has not seen.
+  if (IsQuarantined(run.end())) ++run.count;
+  // The exemption lets them be collected once no chunk refers to them.
   const auto after =
       std::partition_point(quarantine_exempt_.begin(), quarantine_exempt_.end(),
                            [&](const Run& other) { return other.first < run.first; });
-  if (after != quarantine_exempt_.begin() && std::prev(after)->end() + 1 >= run.first) {
-    std::prev(after)->count = run.end() - std::prev(after)->first;
-  } else if (after != quarantine_exempt_.end() && run.end() + 1 >= after->first) {
+  if (after != quarantine_exempt_.begin() && std::prev(after)->end() == run.first) {
+    std::prev(after)->count += run.count;
+  } else if (after != quarantine_exempt_.end() && run.end() == after->first) {
     *after = {run.first, after->end() - run.first};
   } else if (quarantine_exempt_.size() < kExemptRunsMax) {
     quarantine_exempt_.insert(after, run);

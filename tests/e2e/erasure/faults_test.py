@@ -111,12 +111,9 @@ class EarlierBackupTest(ErasureCase):
         for disk in self.disks:
             shutil.rmtree(disk / "chunkserver/labels")
         self.restore()
-
-        def labelled():
-            """The parity of a disk that reported late stays quarantined, so fsck may have findings."""
-            self.ask("fsck", "--deep")
-            return all(any(disk.glob("chunkserver/labels/*")) for disk in self.disks)
-        self.wait_until(labelled, "the fragments have labels")
+        self.await_clean_fsck()
+        self.wait_until(lambda: all(any(disk.glob("chunkserver/labels/*")) for disk in self.disks),
+                        "the fragments have labels")
 
     def test_automatic_backups_rotate_over_the_disks_and_can_be_restored(self):
         def backups():

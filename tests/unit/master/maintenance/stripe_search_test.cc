@@ -49,6 +49,13 @@ TEST_F(StripeSearchTest, OneStripeForTwoChunksWithOneChecksumGoesToNeither) {
   EXPECT_EQ(FirstFragmentsByChunk().size(), 2U);
 }
 
+TEST_F(StripeSearchTest, FragmentsThatAnotherStrayFollowsAreNotFromAConversion) {
+  Lose(1, 100);
+  Store(10, 100);
+  strays_[13] = {1000, 7, {ServerIndex(1)}};
+  EXPECT_TRUE(FirstFragmentsByChunk().empty());
+}
+
 TEST_F(StripeSearchTest, AMatchThatCouldBeChanceIsNotUsed) {
   Lose(1, 100);
   Store(1000, 100);
