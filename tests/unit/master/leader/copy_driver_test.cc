@@ -174,6 +174,35 @@ TEST_F(CopyDriverTest, TheOutcomesOfOneCallAreItsMovesOwn) {
   EXPECT_THAT(Logged(two), ElementsAre(1, 4));
 }
 
+TEST_F(CopyDriverTest, AMoveIntoTheZoneOfAnotherReplicaIsRefused) {
+  zones_ = {{1, "a"}, {2, "b"}, {3, "c"}, {4, "b"}, {5, "a"}};
+  StartServers(5);
+  const ChunkHandle spread = StoreAndReport({1, 2, 3});
+  EXPECT_THAT(Move(spread, 1, 4), HasReason(v1::REASON_UNSAFE_CHANGE));
+  EXPECT_THAT(server(4).commands, IsEmpty());
+  EXPECT_EQ(Move(spread, 1, 5), absl::OkStatus()) << "within the source's zone";
+  EXPECT_EQ(Move(StoreAndReport({1, 2, 5}), 1, 4), absl::OkStatus())
+      << "it is no worse than before";
+}
+
+TEST_F(CopyDriverTest, NoReplicaIsDeletedWhileAnotherTrimOfItsChunkIsBeingLogged) {
+  StartServers(3);
+  const ChunkHandle handle = StoreAndReport({1, 2, 3});
+  for (uint32_t s : {1, 2, 3}) muted_[s] = true;
+  leader().copies.ProposeTrim(handle, ServerIndex(1), 2, [] {});
+  sim_.RunFor(absl::Milliseconds(1));
+  ASSERT_THAT(Ordered(2, &v1::Command::has_verify), SizeIs(1));
+  ASSERT_THAT(Ordered(3, &v1::Command::has_verify), SizeIs(1));
+
+  leader().copies.ProposeTrim(handle, ServerIndex(2), 1, [] {});
+  for (uint32_t s : {2, 3}) server(s).Beat(kShards);  // both are sound
+  leader().copies.Step();
+  ASSERT_FALSE(IsTrimmed(handle, 2));
+  EXPECT_THAT(Ordered(1, &v1::Command::has_delete_replica), IsEmpty());
+  sim_.RunFor(absl::Milliseconds(1));
+  EXPECT_FALSE(leader().copies.IsLoggingTrim(handle));
+}
+
 TEST_F(CopyDriverTest, ATrimIsRevokedWhenTheTargetIsLost) {
   StartServers(4);
   const ChunkHandle handle = StoreAndReport({1, 2, 3});

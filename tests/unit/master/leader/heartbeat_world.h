@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -79,6 +80,7 @@ class FakeChunkServer final : public HeartbeatSink {
     heartbeat.set_disk_utilization_pct(
         std::min(100.0, 100.0 * static_cast<double>(used) / static_cast<double>(capacity_bytes)));
     heartbeat.set_health(health);
+    heartbeat.set_supports_stripes(supports_stripes);
     heartbeat.set_address(absl::StrCat("127.0.0.1:", 7600 + index_));
     for (uint32_t shard = 0; shard < shard_count; ++shard) {
       v1::ShardReport report = MakeReport(ShardId(shard));
@@ -136,6 +138,9 @@ class FakeChunkServer final : public HeartbeatSink {
   uint64_t capacity_bytes = uint64_t{1} << 40;
   bool is_small = false;      // so that what it holds shows in its used bytes
   bool no_placement = false;  // as registered
+  bool supports_stripes = false;
+  // Carries a command out in place of this class, and fills its result. False: it did not.
+  std::function<bool(const v1::Command&, v1::CommandResult&)> intercept;
   int answers = 0;
   v1::HeartbeatReply last_answer;
   int resends = 0;  // times a full list was asked for
@@ -189,6 +194,7 @@ class FakeChunkServer final : public HeartbeatSink {
     v1::CommandResult result;
     result.set_command_id(command.command_id());
     result.set_handle(command.handle());
+    if (intercept && intercept(command, result)) return result;
     const bool fails = refusals.contains(command.order_case());
     const bool needs_it = command.has_keep() || command.has_verify();
     const bool is_damaged =

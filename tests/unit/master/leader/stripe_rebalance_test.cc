@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Rebalancing of fragments onto new disks.
 #include <algorithm>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -75,6 +76,21 @@ TEST_F(StripeRebalanceTest, ANewZoneOfSeveralDisksNeverHoldsTwoFragmentsOfAStrip
   leader().rebalance.Start();
   EXPECT_EQ(RunUntilBalanced(), 1);
   EXPECT_EQ(AllOnNewDisks(), 20);
+}
+
+TEST_F(StripeRebalanceTest, ARequestedMoveIntoTheZoneOfAnotherFragmentIsRefused) {
+  zones_ = {{7, "zone2"}};
+  StartWithNewDisks(1);
+  const auto move_to_new_disk = [&](uint32_t index) {
+    std::optional<absl::Status> status;
+    leader().copies.Move(TestMachine::Handle(stripes_[index] + index), server(index + 1).id(),
+                         server(7).id(),
+                         [&](absl::StatusOr<CopyOutcome> outcome) { status = outcome->status; });
+    sim_.RunUntilTrue([&] { return status.has_value(); }, absl::Minutes(1));
+    return status.value();
+  };
+  EXPECT_EQ(ReasonOf(move_to_new_disk(0)), v1::REASON_UNSAFE_CHANGE);
+  EXPECT_EQ(move_to_new_disk(1), absl::OkStatus()) << "within the source's zone";
 }
 
 TEST_F(StripeRebalanceTest, AMoveIsJudgedAfterASiblingsCopyHasEnded) {
