@@ -80,21 +80,23 @@ class LogCalls {
   grpc::ServerUnaryReactor* Mutate(grpc::CallbackServerContext* context, const Request& request,
                                    Fill fill) {
     const auto command = CommandOf(request);
-    return rpcs_.Start(context, command.status(),
-                       MakeError(v1::REASON_OUTCOME_UNKNOWN, "shardctl is stopping"),
-                       [this, bytes = command.ok() ? command->SerializeAsString() : std::string(),
-                        grows = command.ok() && Grows(*command),
-                        fill = std::move(fill)](UnaryAnswer answer) mutable {
-                         if (log_ == nullptr) {
-                           answer.Finish(rpcs_.NotServing());
-                           return;
-                         }
-                         if (const absl::Status room = log_->room().growth; grows && !room.ok()) {
-                           answer.Finish(room);
-                           return;
-                         }
-                         Submit(std::move(answer), std::move(bytes), std::move(fill));
-                       });
+    return rpcs_.Start(
+        context, command.status(), MakeError(v1::REASON_OUTCOME_UNKNOWN, "shardctl is stopping"),
+        [this, bytes = command.ok() ? command->SerializeAsString() : std::string(),
+         grows = command.ok() && Grows(*command),
+         fill = std::move(fill)](UnaryAnswer answer) mutable {
+          if (log_ == nullptr) {
+            answer.Finish(rpcs_.NotServing());
+            return;
+          }
+          // A follower names the leader instead, whose disk may have space.
+          const bool leads = log_->state().role == ReplicatedLog::Role::kLeader;
+          if (const absl::Status room = log_->room().growth; leads && grows && !room.ok()) {
+            answer.Finish(room);
+            return;
+          }
+          Submit(std::move(answer), std::move(bytes), std::move(fill));
+        });
   }
 
   // `fill()` makes the response, or says why there is none.

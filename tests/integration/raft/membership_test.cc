@@ -6,9 +6,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "common/raft/member_log.h"
 #include "common/raft/stored_members.h"
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/known_controllers.h"
+#include "common/rpc/shardctl_client.h"
 #include "common/rpc/status_bridge.h"
 #include "gtest/gtest.h"
 #include "protos/membership_service.grpc.pb.h"
@@ -33,18 +35,34 @@ class MembershipServerTest : public ::testing::Test {
     return options;
   }
 
+  testing::MemFileSystem& DiskOf(uint32_t node) { return node <= 2 ? fs_ : own_disks_[node]; }
+
   // The formatted address is never the real one, so the membership has to supply that.
   void Format(uint32_t node) {
     shardctl::Options options = OptionsOf(node);
     options.voters = {absl::StrCat(node, "=127.0.0.1:", node)};
     options.cluster_id = cluster_id_;
     options.join = node > 1;
-    ASSERT_OK_AND_ASSIGN(cluster_id_, shardctl::Format(fs_, options));
+    ASSERT_OK_AND_ASSIGN(cluster_id_, shardctl::Format(DiskOf(node), options));
   }
 
   void Start(uint32_t node) {
-    ASSERT_OK_AND_ASSIGN(servers_[node],
-                         shardctl::Server::Start(fs_, OptionsOf(node), [](const absl::Status&) {}));
+    ASSERT_OK_AND_ASSIGN(servers_[node], shardctl::Server::Start(DiskOf(node), OptionsOf(node),
+                                                                 [](const absl::Status&) {}));
+  }
+
+  // Its log gets a reserve, but not the margin that growth needs beside it.
+  void StartOnFullDisk(uint32_t node) {
+    testing::MemFileSystem& fs = DiskOf(node);
+    fs.SetSpace(MiB(16));
+    Format(node);
+    const uint64_t filler_bytes = fs.Space("/")->free_bytes - KiB(384);
+    ASSERT_OK(WriteFileAtomically(fs, "/filler", std::string(filler_bytes, 'f')));
+    Start(node);
+    for (const absl::Time end = absl::Now() + absl::Minutes(1); absl::Now() < end;) {
+      if (!HasRoomAt(servers_[node]->address())) return;
+    }
+    FAIL() << "node " << node << " does not report its full disk";
   }
 
   // Tries all servers until one gives a definite response.
@@ -67,7 +85,8 @@ class MembershipServerTest : public ::testing::Test {
     return status;
   }
 
-  testing::MemFileSystem fs_;
+  testing::MemFileSystem fs_;  // of the nodes 1 and 2
+  std::map<uint32_t, testing::MemFileSystem> own_disks_;
   std::string cluster_id_;
   ChannelPool channels_;
   std::map<uint32_t, std::unique_ptr<shardctl::Server>> servers_;
@@ -112,6 +131,34 @@ TEST_F(MembershipServerTest, ASpareTakesOverTheGroupAndTheFormerLeaderIsRecovere
   Start(1);
   ASSERT_OK(Change(Request::CHANGE_PROMOTE, 1));
   EXPECT_EQ(servers_[1]->members().members_size(), 1);
+}
+
+TEST_F(MembershipServerTest, AControllerWithAFullDiskHandsOverToAVoterWithSpace) {
+  ASSERT_NO_FATAL_FAILURE(StartOnFullDisk(1));
+  v1::JoinRequest join;
+  join.mutable_group()->set_group_id(1);
+  join.mutable_group()->add_masters()->set_node_id(1);
+  join.mutable_group()->mutable_masters(0)->set_address("127.0.0.1:4");
+  ASSERT_OK(Change(Request::CHANGE_SET_ADDRESS, 1, servers_[1]->address()));
+  ShardctlClient client({.addresses = {servers_[1]->address()},
+                         .cluster_id = cluster_id_,
+                         .total_timeout = absl::Minutes(1)});
+  EXPECT_THAT(client.Join(join), testing::HasReason(v1::REASON_METADATA_FULL));
+
+  ASSERT_NO_FATAL_FAILURE(StartOnFullDisk(3));
+  Format(4);
+  Start(4);
+  for (const uint32_t node : {3, 4}) {
+    ASSERT_OK(Change(Request::CHANGE_ADD_LEARNER, node, servers_[node]->address()));
+    ASSERT_OK(Change(Request::CHANGE_PROMOTE, node));
+  }
+  absl::Status joined;
+  for (const absl::Time end = absl::Now() + absl::Minutes(1); absl::Now() < end;) {
+    joined = client.Join(join).status();  // refused until the leader has looked at the new voter
+    if (ReasonOf(joined) != v1::REASON_METADATA_FULL) break;
+  }
+  ASSERT_OK(joined);
+  EXPECT_TRUE(servers_[4]->members().is_leader());
 }
 
 // `roles`: one letter for each node from 1, 'v' for a voter and 'l' for a learner. Node 1 leads.
