@@ -14,6 +14,7 @@ import level3_records
 import level5_records
 import level6_records
 import level7_records
+import level8_records
 from cluster_case import FULL, poll_until
 from fixture_store import BUCKET, FIXTURES, READER_KEY, FixtureStore, content_of, fixture_addresses
 from make_fixture import UPDATED_KEYS
@@ -41,10 +42,14 @@ def in_whole_seconds(s3):
 class FixturesTest(unittest.TestCase):
     maxDiff = None
 
-    def check(self, name, member_format=3):
+    def new_store(self):
         self.enterContext(fixture_addresses())
         store = FixtureStore(self.enterContext(tempfile.TemporaryDirectory(dir=os.environ.get("BALLAST_SCRATCH"))))
         self.addCleanup(store.stop)
+        return store
+
+    def check(self, name, member_format=3):
+        store = self.new_store()
         expected = store.unpack(name)
         expected["pool"]["version"] = int(expected["pool"]["version"])  # fae2140 printed it as a string
         if "s3" in expected:
@@ -140,6 +145,16 @@ class FixturesTest(unittest.TestCase):
         for name in level7_records.NAMES:
             self.assertGreaterEqual(store.query("stat", f"{name}/k")["generation"], 1 << 32)
             level7_records.check(self, store, name)
+
+    def test_level8_labels(self):
+        level8_records.check(self, self.check("level8-labels"))
+
+    def test_level8_labels_lead_an_earlier_backup_to_converted_chunks(self):
+        store = self.new_store()
+        store.unpack("level8-labels")  # not started first, since a parity check would store the labels anew
+        self.assertEqual(level8_records.remove_first_data_fragments(store), len(level8_records.KEYS))
+        self.assertEqual(level8_records.restore(store)["missing_objects"], [])
+        level8_records.check(self, store)
 
     def test_every_fixture_has_a_test(self):
         for path in FIXTURES.glob("*.json"):

@@ -10,6 +10,7 @@ import level3_records
 import level5_records
 import level6_records
 import level7_records
+import level8_records
 from cluster_case import poll_until
 from fixture_store import (ADMIN_KEY, BUCKET, FIRST_PORT, FIXTURES, HOST, PREFIX, READER_KEY, FixtureStore, content_of,
                            digest, fixture_addresses)
@@ -181,10 +182,16 @@ def write_imports(store, writer):
     level7_records.write(store, level7_records.NAMES[1])
 
 
+def write_labels(store, writer):
+    start_ballastd(store, writer, disk_count=4)
+    writer.s3_records()
+    level8_records.write(store)
+
+
 def main():
     kinds = {"programs": write_programs, "groups": write_groups, "ballastd": write_ballastd, "updates": write_updates,
              "secured": write_secured, "versions": write_versions, "erasure": write_erasure, "events": write_events,
-             "imports": write_imports}
+             "imports": write_imports, "labels": write_labels}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("release", help="first part of the fixture's name")
     parser.add_argument("kind", choices=kinds)
