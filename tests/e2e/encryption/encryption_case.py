@@ -111,4 +111,9 @@ class EncryptionCase(StoreCase):
 
     def files_with(self, text):
         """The files of the store and its log that contain these bytes."""
-        return [path for path in self.scratch.rglob("*") if path.is_file() and text in path.read_bytes()]
+        def contains(path):
+            try:
+                return path.is_file() and text in path.read_bytes()
+            except FileNotFoundError:  # the store has deleted it meanwhile
+                return False
+        return list(filter(contains, self.scratch.rglob("*")))

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A ballastd with erasure-coded objects, and the places of their fragments."""
 
+import contextlib
 import json
 import random
 from pathlib import Path
@@ -111,8 +112,13 @@ class ErasureCase(DiskCase):
 
     def files(self, *disks):
         """The content of the chunk files on these disks, without their headers, by handle."""
-        return {handle: replica.path.read_bytes()[replica.offset:]
-                for disk in disks for handle, replica in replicas(disk / "chunkserver").items() if not replica.packed}
+        found = {}
+        for disk in disks:
+            for handle, replica in replicas(disk / "chunkserver").items():
+                with contextlib.suppress(FileNotFoundError):  # the store may delete it meanwhile
+                    if not replica.packed:
+                        found[handle] = replica.path.read_bytes()[replica.offset:]
+        return found
 
     def disk_bytes(self):
         """The size of all chunk files, with their headers."""
