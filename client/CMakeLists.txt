@@ -35,8 +35,8 @@ if(BALLAST_GRPC)
     DEPS client_logic client_chunk_io common_rpc)
 
   ballast_library(client_admin
-    SOURCES admin/member_verbs.cc admin/node_verbs.cc admin/secure.cc admin/security_verbs.cc
-    DEPS client client_cli)
+    SOURCES admin/disk_verbs.cc admin/member_verbs.cc admin/node_verbs.cc admin/secure.cc admin/security_verbs.cc
+    DEPS client client_cli common_disk_arguments)
 
   ballast_binary(ballast SOURCES cli/commands.cc cli/main.cc DEPS backup_cli s3_admin s3_import s3_trace_verb client client_admin client_cli)
   # Scripts start it once for each object. The servers keep the shared libraries, and so the system's updates of them.

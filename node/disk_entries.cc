@@ -10,6 +10,7 @@
 #include "common/env/file_system.h"
 #include "common/env/private_files.h"
 #include "common/security/security_directory.h"
+#include "node/added_disks.h"
 #include "node/backup_keeper.h"
 
 namespace ballast::standalone {
@@ -80,7 +81,8 @@ void MakeDiskPrivate(const std::string& directory) {
   bool dedicated = true;
   for (const std::string& name : *names) {
     if (name == "chunkserver" || name == "shardctl" || name == "master" || name == "mirror" ||
-        name == kBackupDirectoryName || name == security::kSecurityDirectoryName) {
+        name == kAddedDisksName || name == kBackupDirectoryName ||
+        name == security::kSecurityDirectoryName) {
       MakeTreePrivate(JoinPath(directory, name));
     } else if (name != "lost+found") {
       dedicated = false;

@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
@@ -29,15 +30,22 @@ v1::ServerState StateOf(const v1::Registry& registry, const SurveyedDisk& disk) 
 
 }  // namespace
 
-DiskKeeper::DiskKeeper(FileSystem& fs, Survey survey, mirror::Mirror& mirror)
+DiskKeeper::DiskKeeper(FileSystem& fs, Survey survey, const std::vector<std::string>& unnamed,
+                       mirror::Mirror& mirror, security::SecurityStore& security)
     : fs_(fs),
       mirror_(mirror),
+      security_(security),
       neighbors_(std::make_shared<chunkserver::Neighbors>()),
       survey_(std::move(survey)),
       running_(survey_.disks.size()) {
+  std::vector<std::string> named;
   for (size_t i = 0; i < running_.size(); ++i) {
-    running_[i].device = fs.Space(survey_.disks[i].path).value_or(SpaceInfo()).device;
+    const std::string& path = survey_.disks[i].path;
+    running_[i].device = fs.Space(path).value_or(SpaceInfo()).device;
+    running_[i].named = !absl::c_linear_search(unnamed, path);
+    if (running_[i].named) named.push_back(path);
   }
+  absent_ = ReadAddedDisks(fs, named);
   metrics_.emplace([this](metrics::Samples& samples) { CollectNodeMetrics(Describe(), samples); });
 }
 
@@ -56,6 +64,8 @@ absl::Status DiskKeeper::StartServers(const Cluster& cluster, ShardctlClient& co
   }
   ASSIGN_OR_RETURN(const v1::WatchResponse known, controller.Watch(v1::WatchRequest()));
   absl::ReleasableMutexLock lock(&mu_);
+  cluster_ = cluster;
+  survey_.cluster_id = cluster.id;
   survey_.SetRegistry(known.registry());
   RETURN_IF_ERROR(CheckRequiredDisks(survey_));
   const std::vector<SurveyedDisk> disks = survey_.disks;
@@ -64,7 +74,7 @@ absl::Status DiskKeeper::StartServers(const Cluster& cluster, ShardctlClient& co
   bool any_works = false;
   for (size_t i = 0; i < disks.size(); ++i) {
     absl::Status started = disks[i].problem;
-    if (started.ok()) started = StartServer(i, disks[i], cluster, known.registry());
+    if (started.ok()) started = StartServer(i, disks[i]);
     any_works |= started.ok();
     if (started.ok()) continue;
     absl::Status named(started.code(), absl::StrCat(disks[i].path, ": ", started.message()));
@@ -75,20 +85,28 @@ absl::Status DiskKeeper::StartServers(const Cluster& cluster, ShardctlClient& co
   return any_works ? absl::OkStatus() : first_failure;
 }
 
-absl::Status DiskKeeper::StartServer(size_t index, const SurveyedDisk& disk, const Cluster& cluster,
-                                     const v1::Registry& registry) {
+chunkserver::Options DiskKeeper::ServerOptions(size_t index, const std::string& path) const {
+  absl::ReaderMutexLock lock(&mu_);
   chunkserver::Options options;
-  options.folder = JoinPath(disk.path, "chunkserver");
-  options.cluster_id = cluster.id;
-  options.shardctl = cluster.controllers;
-  options.advertise = PortBehind(cluster.address, kFirstDiskPortOffset + index);
+  options.folder = JoinPath(path, "chunkserver");
+  options.cluster_id = cluster_.id;
+  options.shardctl = cluster_.controllers;
+  options.advertise = PortBehind(cluster_.address, kFirstDiskPortOffset + index);
   options.listen = ListenAddress(options.advertise);
-  options.name = disk.path;
-  options.zone = cluster.zone;
+  options.name = path;
+  options.zone = cluster_.zone;
   options.address_remedy = "correct --cluster-address";
-  options.pack_bytes = cluster.pack_bytes;
+  options.pack_bytes = cluster_.pack_bytes;
   options.neighbors = neighbors_;
+  return options;
+}
+
+absl::Status DiskKeeper::StartServer(size_t index, const SurveyedDisk& disk) {
+  const chunkserver::Options options = ServerOptions(index, disk.path);
   ASSIGN_OR_RETURN(const bool formatted, fs_.Exists(JoinPath(options.folder, "identity")));
+  absl::ReleasableMutexLock reading(&mu_);
+  const v1::Registry registry = survey_.registry;
+  reading.Release();
   const v1::RegisteredServer* const known = FindServer(registry, disk);
   if (!formatted) {
     RETURN_IF_ERROR(chunkserver::Format(fs_, options).status());
@@ -120,12 +138,15 @@ void DiskKeeper::OnFailure(size_t index, const absl::Status& status) {
 void DiskKeeper::StartMaintenance(client::Client& client) {
   maintenance_ = MakeThreadExecutor("disks");
   Tick(client);
+  absl::MutexLock lock(&mu_);
+  maintaining_ = true;
 }
 
 void DiskKeeper::StopMaintenance() {
   {
     absl::MutexLock lock(&mu_);
     stopping_ = true;
+    maintaining_ = false;
   }
   mirror_.Interrupt();
   maintenance_.reset();
@@ -165,6 +186,8 @@ void DiskKeeper::Tick(client::Client& client) {
   ReportChanges();
   FailUnwritableDisk(client);
   StopServersIf(/*only_failed=*/true);
+  RestartReturnedServers();
+  StoreAddedDisks().IgnoreError();  // repeated at the next tick
   if (++ticks_ >= scrubbed_at_ + kTicksPerScrub + scrub_rest_ticks_) {
     const SteadyTime begun = RealClock().SteadyNow();
     mirror_.Scrub();
@@ -238,11 +261,18 @@ void DiskKeeper::ReportChanges() {
 void DiskKeeper::Relocate(const std::string& address, const std::string& zone) {
   absl::MutexLock lock(&mu_);
   survey_.node_address = address;
+  cluster_.address = address;
+  cluster_.zone = zone;
   for (size_t i = 0; i < running_.size(); ++i) {
     if (running_[i].server != nullptr) {
       running_[i].server->Relocate(PortBehind(address, kFirstDiskPortOffset + i), zone);
     }
   }
+}
+
+std::string DiskKeeper::cluster_id() const {
+  absl::ReaderMutexLock lock(&mu_);
+  return cluster_.id;
 }
 
 std::set<std::string> DiskKeeper::ServerIds() const {

@@ -7,14 +7,18 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/any_invocable.h"
 #include "absl/synchronization/mutex.h"
 #include "client/client.h"
 #include "common/env/executor.h"
 #include "common/metrics/source.h"
 #include "common/mirror/mirror.h"
 #include "common/rpc/shardctl_client.h"
+#include "common/security/security_directory.h"
 #include "common/types/node_storage.h"
+#include "node/added_disks.h"
 #include "node/disk_survey.h"
+#include "protos/node_service.pb.h"
 #include "services/chunkserver/server.h"
 
 namespace ballast::standalone {
@@ -22,7 +26,7 @@ namespace ballast::standalone {
 // Runs a chunk server on each disk, keeps the metadata where the registry wants it, and knows which
 // disks have failed. The failure of a disk never ends the process.
 //
-// Thread-safe, except for Start and the Stop methods. The mirror outlives it.
+// Thread-safe, except for Start and the Stop methods. The mirror and the credentials outlive it.
 class DiskKeeper {
  public:
   struct Cluster {
@@ -35,7 +39,11 @@ class DiskKeeper {
     uint64_t pack_bytes = 0;   // as in chunkserver::Options
   };
 
-  DiskKeeper(FileSystem& fs, Survey survey, mirror::Mirror& mirror);
+  using OnAdded = absl::AnyInvocable<void(const absl::StatusOr<v1::AddDiskResponse>&)>;
+
+  // `unnamed`: the surveyed disks that came from FindAddedDisks.
+  DiskKeeper(FileSystem& fs, Survey survey, const std::vector<std::string>& unnamed,
+             mirror::Mirror& mirror, security::SecurityStore& security);
   ~DiskKeeper();
 
   // Formats new disks and starts the chunk servers. Fails if a required disk is missing, a port is
@@ -46,9 +54,14 @@ class DiskKeeper {
   void StopMaintenance();
   void StopServers();
 
+  // As NodeDisks.AddDisk, in the background. `named`: the next start is given this directory. `done` is
+  // dropped uncalled if the keeper stops first.
+  void AddDisk(const std::string& directory, bool named, OnAdded done);
+
   // Registers the running chunk servers under the node's new address or zone.
   void Relocate(const std::string& address, const std::string& zone);
 
+  std::string cluster_id() const;  // empty before StartServers
   std::set<std::string> ServerIds() const;
   NodeStorage Describe() const;
   std::optional<LocalChunk> FindOpen(const std::string& server_id, ChunkHandle handle) const;
@@ -61,10 +74,19 @@ class DiskKeeper {
   struct Running {
     std::unique_ptr<chunkserver::Server> server;
     uint64_t device = 0;
+    bool named = true;  // the next start is given its path
   };
 
-  absl::Status StartServer(size_t index, const SurveyedDisk& disk, const Cluster& cluster,
-                           const v1::Registry& registry);
+  chunkserver::Options ServerOptions(size_t index, const std::string& path) const;
+  absl::Status StartServer(size_t index, const SurveyedDisk& disk);
+  // These are in disk_keeper_add.cc, and run on `maintenance_`.
+  absl::StatusOr<v1::AddDiskResponse> Add(const std::string& directory, bool named);
+  absl::StatusOr<v1::AddDiskResponse::Outcome> TakeIn(const std::string& path, bool named);
+  absl::Status StartAdded(size_t index, SurveyedDisk disk, bool named);
+  AddedDisks ListAddedDisks() const;
+  absl::Status StoreAddedDisks();
+  void RestartReturnedServers();
+
   void OnFailure(size_t index, const absl::Status& status);
   void RefreshRegistry(ShardctlClient& controller);
   void Tick(client::Client& client);
@@ -75,12 +97,17 @@ class DiskKeeper {
 
   FileSystem& fs_;
   mirror::Mirror& mirror_;
+  security::SecurityStore& security_;
   const std::shared_ptr<chunkserver::Neighbors> neighbors_;
   mutable absl::Mutex mu_;
   Survey survey_ ABSL_GUARDED_BY(mu_);                 // kept up to date
   std::vector<Running> running_ ABSL_GUARDED_BY(mu_);  // parallel to survey_.disks
+  Cluster cluster_ ABSL_GUARDED_BY(mu_);
+  bool maintaining_ ABSL_GUARDED_BY(mu_) = false;  // `maintenance_` accepts tasks
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
-  // Used by Tick only.
+  // Used by Tick and Add only.
+  AddedDisks absent_;  // the list as it was at the start; only disks that were not found matter
+  std::map<std::string, AddedDisks> stored_added_;  // by the disk that has this list
   std::map<std::string, std::string> logged_problems_;
   uint64_t config_version_ = 0;
   uint64_t ticks_ = 0;

@@ -17,7 +17,9 @@
 #include "common/raft/member_folder.h"
 #include "common/types/error.h"
 #include "node/addresses.h"
+#include "node/backup_keeper.h"
 #include "node/cluster_plan.h"
+#include "node/disk_entries.h"
 #include "services/chunkserver/store/server_identity.h"
 #include "services/master/leader/registry_file.h"
 
@@ -26,24 +28,17 @@ namespace {
 
 using Content = SurveyedDisk::Content;
 
-absl::StatusOr<std::string> AbsolutePath(const std::string& directory) {
-  std::error_code error;
-  const std::filesystem::path absolute = std::filesystem::absolute(directory, error);
-  if (error || directory.empty()) {
-    return InvalidArgument(absl::StrCat("'", directory, "' is not a directory"));
+// Ballast deletes from these directories what it does not know.
+absl::Status CheckNotNested(const std::string& path, const Survey& survey) {
+  for (const SurveyedDisk& disk : survey.disks) {
+    for (const char* name : {"chunkserver", "master", "shardctl", "security", kBackupDirectoryName,
+                             kDamagedMetadataName}) {
+      if (absl::StartsWith(path + "/", JoinPath(disk.path, name) + "/")) {
+        return InvalidArgument(absl::StrCat(path, " is inside the data of the disk ", disk.path));
+      }
+    }
   }
-  // One component at a time: a link to a failed or unmounted disk must give the same path as before.
-  std::filesystem::path resolved;
-  for (const std::filesystem::path& name : absolute) {
-    resolved /= name;
-    const std::filesystem::path target = std::filesystem::read_symlink(resolved, error);
-    if (!error) resolved = resolved.parent_path() / target;
-    const std::filesystem::path canonical = std::filesystem::weakly_canonical(resolved, error);
-    resolved = error ? resolved.lexically_normal() : canonical;
-  }
-  std::string path = resolved.string();
-  if (path.size() > 1 && path.back() == '/') path.pop_back();
-  return path;
+  return absl::OkStatus();
 }
 
 absl::Status DiskMissing(const std::string& path) {
@@ -88,7 +83,10 @@ class Surveyor {
     survey_.cluster_id = cluster_id_;
     survey_.node_address = node_address;
     survey_.SetRegistry(survey_.registry);
-    for (SurveyedDisk& disk : survey_.disks) CompareMount(disk);
+    for (SurveyedDisk& disk : survey_.disks) {
+      RETURN_IF_ERROR(CheckNotNested(disk.path, survey_));
+      CompareMount(disk);
+    }
     for (const std::string& path : MissingDisks(survey_, v1::SERVER_STATE_ACTIVE)) {
       if (degraded) break;
       // Opening the logs would make a missing copy stale, so that refusal cannot wait for them.
@@ -110,6 +108,47 @@ class Surveyor {
     }
     if (!store_exists_) survey_.first_disk = begun_on_.empty() ? survey_.disks[0].path : begun_on_;
     return std::move(survey_);
+  }
+
+  // After one call of Add.
+  absl::StatusOr<SurveyedDisk> FinishAdded(const Survey& store,
+                                           const std::vector<mirror::Place>& places) {
+    SurveyedDisk& disk = survey_.disks.front();
+    const auto refusal = [&disk](absl::string_view why) {
+      return absl::FailedPreconditionError(absl::StrCat(disk.path, " ", why));
+    };
+    RETURN_IF_ERROR(CheckNotNested(disk.path, store));
+    if (!cluster_id_.empty() && cluster_id_ != store.cluster_id) {
+      return refusal("belongs to a different store");
+    }
+    for (const SurveyedDisk& other : store.disks) {
+      if (!disk.server_id.empty() && other.server_id == disk.server_id && other.path != disk.path) {
+        return refusal(absl::StrCat("holds the same data as the disk ", other.path));
+      }
+    }
+    const v1::RegisteredServer* const known = FindServer(store.registry, disk);
+    if (known == nullptr && (HasMetadata(disk.path) || !begun_on_.empty())) {
+      return refusal("is a disk of another machine or store");
+    }
+    if (!disk.server_id.empty() && known != nullptr && known->state() == v1::SERVER_STATE_REMOVED) {
+      return refusal(absl::StrCat("was removed; empty it, or first run 'ballast undrain ",
+                                  disk.server_id, "' to keep its data"));
+    }
+    mounts_.clear();
+    for (const mirror::Place& place : places) mounts_[place.path] = place.mount;
+    // The place of a removed disk is free for anything.
+    const bool is_expected = known != nullptr && known->state() != v1::SERVER_STATE_REMOVED;
+    if (is_expected) CompareMount(disk);
+    if (disk.content == Content::kUnmounted) {
+      return refusal(absl::StrCat("is not used: ", disk.problem.message()));
+    }
+    if (disk.content == Content::kAbsent && is_expected) {
+      return refusal("does not exist; mount the disk, or create the directory on its replacement");
+    }
+    if (disk.content == Content::kAbsent) disk.problem = CreateWithParents(disk.path);
+    RETURN_IF_ERROR(disk.problem);
+    if (disk.content != Content::kUsed && known != nullptr) disk.content = Content::kReplacement;
+    return disk;
   }
 
  private:
@@ -205,6 +244,26 @@ class Surveyor {
 
 }  // namespace
 
+absl::StatusOr<std::string> AbsolutePath(const std::string& directory) {
+  std::error_code error;
+  const std::filesystem::path absolute = std::filesystem::absolute(directory, error);
+  if (error || directory.empty()) {
+    return InvalidArgument(absl::StrCat("'", directory, "' is not a directory"));
+  }
+  // One component at a time: a link to a failed or unmounted disk must give the same path as before.
+  std::filesystem::path resolved;
+  for (const std::filesystem::path& name : absolute) {
+    resolved /= name;
+    const std::filesystem::path target = std::filesystem::read_symlink(resolved, error);
+    if (!error) resolved = resolved.parent_path() / target;
+    const std::filesystem::path canonical = std::filesystem::weakly_canonical(resolved, error);
+    resolved = error ? resolved.lexically_normal() : canonical;
+  }
+  std::string path = resolved.string();
+  if (path.size() > 1 && path.back() == '/') path.pop_back();
+  return path;
+}
+
 bool Survey::Has(const std::string& path) const {
   return absl::c_any_of(disks, [&](const SurveyedDisk& disk) { return disk.path == path; });
 }
@@ -226,6 +285,33 @@ void Survey::SetRegistry(v1::Registry whole) {
   registry = OwnServers(std::move(whole), node_address, ServerIds());
 }
 
+std::vector<std::string> NotesOn(const Survey& survey, uint32_t replicas) {
+  if (!survey.first_disk.empty()) return {"created a new, empty store"};
+  std::vector<std::string> notes;
+  for (const SurveyedDisk& disk : survey.disks) {
+    if (!disk.problem.ok()) {
+      notes.push_back(absl::StrCat(disk.path, " is not used: ", disk.problem.message()));
+    } else if (disk.content != SurveyedDisk::Content::kUsed) {
+      notes.push_back(absl::StrCat(
+          disk.path, " was empty and is treated as a new disk",
+          replicas == 1 ? "; objects still have one copy: see 'ballast protection --survive'"
+                        : ""));
+    }
+  }
+  return notes;
+}
+
+absl::Status CheckCredentialsFit(const security::StoredSecurity& stored, const Survey& survey) {
+  const bool foreign = !stored.cluster_id.empty() && !survey.cluster_id.empty() &&
+                       stored.cluster_id != survey.cluster_id;
+  const bool orphaned =
+      !survey.first_disk.empty() && stored.has_certificate() && !stored.formats_pending;
+  if (!foreign && !orphaned) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat("the directory 'security' on these disks belongs to cluster ", stored.cluster_id,
+                   ", whose data is not here; mount the right disks, or remove that directory"));
+}
+
 absl::Status CheckRequiredDisks(const Survey& survey) {
   for (const std::string& path : MissingDisks(survey, v1::SERVER_STATE_ACTIVE)) {
     if (absl::c_linear_search(survey.required, path)) return DiskMissing(path);
@@ -239,6 +325,14 @@ absl::StatusOr<Survey> SurveyDisks(FileSystem& fs, const std::vector<std::string
   Surveyor surveyor(fs);
   for (const std::string& directory : directories) RETURN_IF_ERROR(surveyor.Add(directory));
   return surveyor.Finish(degraded, node_address);
+}
+
+absl::StatusOr<SurveyedDisk> SurveyAddedDisk(FileSystem& fs, const Survey& store,
+                                             const std::vector<mirror::Place>& places,
+                                             const std::string& path) {
+  Surveyor surveyor(fs);
+  RETURN_IF_ERROR(surveyor.Add(path));
+  return surveyor.FinishAdded(store, places);
 }
 
 std::vector<std::string> MissingDisks(const Survey& survey, v1::ServerState state) {

@@ -7,6 +7,8 @@
 
 #include "absl/status/statusor.h"
 #include "common/env/file_system.h"
+#include "common/mirror/record.h"
+#include "common/security/security_directory.h"
 #include "protos/shardctl_service.pb.h"
 
 // What ballastd finds in the directories that it is given, before it changes any of them.
@@ -53,6 +55,22 @@ struct Survey {
 //                         is missing and `degraded` is not set
 absl::StatusOr<Survey> SurveyDisks(FileSystem& fs, const std::vector<std::string>& directories,
                                    bool degraded, const std::string& node_address = "");
+
+// INVALID_ARGUMENT if it is empty. Links are resolved.
+absl::StatusOr<std::string> AbsolutePath(const std::string& directory);
+
+// Surveys one directory for a store that is running, and creates it if it is new. `places` are those of the
+// mirror. Errors as SurveyDisks; FAILED_PRECONDITION also for an unmounted disk, a disk of another
+// machine, and a copy of one in `store`.
+absl::StatusOr<SurveyedDisk> SurveyAddedDisk(FileSystem& fs, const Survey& store,
+                                             const std::vector<mirror::Place>& places,
+                                             const std::string& path);
+
+// What a start does with the disks, for the operator.
+std::vector<std::string> NotesOn(const Survey& survey, uint32_t replicas);
+
+// Credentials can outlive their store, when only its other directories are deleted.
+absl::Status CheckCredentialsFit(const security::StoredSecurity& stored, const Survey& survey);
 
 // For a survey with the controller's registry: FAILED_PRECONDITION if a required disk is missing.
 absl::Status CheckRequiredDisks(const Survey& survey);

@@ -15,6 +15,7 @@
 #include "gateway/s3/console/console.h"
 #include "gateway/s3/endpoint.h"
 #include "gateway/s3/waiting_endpoint.h"
+#include "node/added_disks.h"
 #include "node/disk_access.h"
 #include "node/disk_entries.h"
 #include "node/health_metrics.h"
@@ -134,6 +135,15 @@ absl::StatusOr<ProvisionedKey> ProvisionOwnKey(Store& store, const Options& opti
   return key.ok() ? key : ProvisionKey(store.client(), wanted);  // a peer was faster
 }
 
+void Reload(Store& store, const Options& options) {
+  const absl::StatusOr<std::vector<std::string>> disks = ReadDisksAgain(options);
+  if (disks.ok()) {
+    store.ReloadDisks(*disks);
+  } else {
+    LogError("ballastd.reload_failed", {{"error", disks.status().message()}});
+  }
+}
+
 absl::StatusOr<int> Serve(Store& store, const Options& options, const s3::EndpointOptions& s3) {
   for (const std::string& disk : options.store.disks) {
     MakeDiskPrivate(disk);
@@ -158,13 +168,21 @@ absl::StatusOr<int> Serve(Store& store, const Options& options, const s3::Endpoi
     absl::StrAppend(&addresses, "websites     ", url, "\n");
   std::cout << Greeting(store, options, endpoint->port(), addresses, key) << std::flush;
   const HealthMetrics health_metrics(store.client());
-  const int exit_code = WaitForStop();
+  const int exit_code = WaitForStop([&] { Reload(store, options); });
   if (console.ok() && *console != nullptr) (*console)->Stop(kStopGrace);
   endpoint->Stop(kStopGrace);
   return exit_code;
 }
 
 absl::StatusOr<int> Run(Options options) {
+  options.store.unnamed = FindAddedDisks(PosixFileSystem(), options.store.disks);
+  for (const std::string& disk : options.store.unnamed) {
+    options.store.disks.push_back(disk);
+    options.notes.push_back(absl::StrCat(
+        disk,
+        " was added with 'ballast disk add'; name it at the start too, so that it is found "
+        "if the other disks are lost"));
+  }
   for (const std::string& disk : options.store.disks) RETURN_IF_ERROR(CheckNotForeign(disk));
   ASSIGN_OR_RETURN(const std::string ownership, AssumeOwnership(options.store.disks));
   if (!ownership.empty()) options.notes.push_back(ownership);

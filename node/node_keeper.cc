@@ -73,7 +73,7 @@ absl::StatusOr<bool> NodeKeeper::Step() {
   if (!stored.has_certificate() || stored.mode < v1::SECURITY_MODE_ENCRYPTING) return false;
 
   const uint64_t version = trust_.version();
-  if (!announced_) {
+  if (!announced_ || disks_.ServerIds() != announced_servers_) {
     RETURN_IF_ERROR(Announce());
     announced_ = true;
   } else if (version != followed_version_) {
@@ -122,9 +122,11 @@ absl::Status NodeKeeper::Announce() {
   request.set_address(self_.address);
   request.set_zone(self_.zone);
   request.set_principal_id(certificate.holder.id);
-  for (const std::string& id : disks_.ServerIds()) request.add_server_ids(id);
+  std::set<std::string> servers = disks_.ServerIds();
+  for (const std::string& id : servers) request.add_server_ids(id);
   ASSIGN_OR_RETURN(const auto response,
                    client_.controller().Call<v1::UpdateNodeResponse>(request, kKeeperCallLimit));
+  announced_servers_ = std::move(servers);
   return Follow(response.node());
 }
 

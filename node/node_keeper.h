@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -56,6 +57,7 @@ class NodeKeeper {
   client::AccessKeys keys_;
 
   bool announced_ = false;
+  std::set<std::string> announced_servers_;
   bool open_to_peers_ = false;
   uint64_t followed_version_ = 0;
   SteadyTime next_sealing_;

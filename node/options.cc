@@ -122,9 +122,13 @@ absl::Status ResolveCluster(Options& options) {
   return absl::OkStatus();
 }
 
+bool IsMinioForm(const Options& options) {
+  return options.store.disks.front() == "server" && !IsExistingDisk("server");
+}
+
 // Adds what MinIO's command line and environment mean to the parsed flags.
 absl::Status Resolve(Options& options) {
-  const bool minio_form = options.store.disks.front() == "server" && !IsExistingDisk("server");
+  const bool minio_form = IsMinioForm(options);
   RETURN_IF_ERROR(ResolveKey(minio_form, options.first_key));
   RETURN_IF_ERROR(ResolveDisks(minio_form, options.store.disks));
   RETURN_IF_ERROR(ResolveCluster(options));
@@ -151,14 +155,10 @@ absl::Status Resolve(Options& options) {
   return absl::OkStatus();
 }
 
-}  // namespace
+constexpr char kDescription[] =
+    "Run a store with an S3 endpoint in one process, alone or as a node of a cluster.";
 
-Options ParseOptionsOrExit(int argc, char** argv) {
-  Options options;
-  CommandLine command_line(
-      "ballastd",
-      "Run a store with an S3 endpoint in one process, alone or as a node of a cluster.",
-      "BALLASTD");
+void DeclareFlags(CommandLine& command_line, Options& options) {
   FlagSet& flags = command_line.global();
   flags
       .Positionals("DISK", &options.store.disks,
@@ -219,10 +219,31 @@ Options ParseOptionsOrExit(int argc, char** argv) {
             "Log informational messages as well as warnings and errors")
       .Footer(
           "Example: ballastd /srv/disk1 /srv/disk2\n"
+          "To add a disk while it runs: ballast disk add /srv/disk3\n"
           "To add a machine, run 'ballast invite' on a node, and the line that it prints on the "
           "new one.\n"
           "MinIO syntax is also accepted: ballastd server --address :9000 /srv/disk{1...4}");
   AddMetricsAddressFlag(flags, &options.metrics_address);
+}
+
+}  // namespace
+
+absl::StatusOr<std::vector<std::string>> ReadDisksAgain(const Options& options) {
+  Options now;
+  CommandLine command_line("ballastd", kDescription, "BALLASTD");
+  DeclareFlags(command_line, now);
+  if (const CommandLine::Outcome parsed = command_line.Parse(options.arguments); !parsed.proceed) {
+    return InvalidArgument(absl::StripAsciiWhitespace(parsed.text));
+  }
+  RETURN_IF_ERROR(ResolveDisks(IsMinioForm(now), now.store.disks));
+  return now.store.disks;
+}
+
+Options ParseOptionsOrExit(int argc, char** argv) {
+  Options options;
+  options.arguments.assign(argv + 1, argv + argc);
+  CommandLine command_line("ballastd", kDescription, "BALLASTD");
+  DeclareFlags(command_line, options);
   // MinIO accepts version 2, with which boto3 presigns by default.
   options.s3.allow_v2 = HasMinioCredentials(argc > 1 && absl::string_view(argv[1]) == "server");
   command_line.ParseOrExit(argc, argv);

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/statusor.h"
 #include "client/admin/access_keys.h"
 #include "gateway/s3/console/console.h"
 #include "gateway/s3/endpoint_flags.h"
@@ -14,6 +15,7 @@ namespace ballast::standalone {
 
 // What ballastd was told. Values are validated where they are used.
 struct Options {
+  std::vector<std::string> arguments;  // without the program's name
   StoreOptions store;
   JoinOptions join;
   s3::EndpointFlags s3;
@@ -27,5 +29,8 @@ struct Options {
 
 // Prints and exits where the command line asks for it or is wrong (exit code 2).
 Options ParseOptionsOrExit(int argc, char** argv);
+
+// The disks that the same arguments name now, with the config file as it is now.
+absl::StatusOr<std::vector<std::string>> ReadDisksAgain(const Options& options);
 
 }  // namespace ballast::standalone

@@ -44,34 +44,6 @@ constexpr absl::Duration kAwaitMajorityStep = absl::Seconds(5);
 constexpr absl::Duration kAwaitDisks = absl::Seconds(10);
 constexpr absl::Duration kLookAgainAfter = absl::Milliseconds(5);
 
-std::vector<std::string> NotesOn(const Survey& survey, uint32_t replicas) {
-  if (!survey.first_disk.empty()) return {"created a new, empty store"};
-  std::vector<std::string> notes;
-  for (const SurveyedDisk& disk : survey.disks) {
-    if (!disk.problem.ok()) {
-      notes.push_back(absl::StrCat(disk.path, " is not used: ", disk.problem.message()));
-    } else if (disk.content != SurveyedDisk::Content::kUsed) {
-      notes.push_back(absl::StrCat(
-          disk.path, " was empty and is treated as a new disk",
-          replicas == 1 ? "; objects still have one copy: see 'ballast protection --survive'"
-                        : ""));
-    }
-  }
-  return notes;
-}
-
-// Credentials can outlive their store, when only its other directories are deleted.
-absl::Status CheckCredentialsFit(const security::StoredSecurity& stored, const Survey& survey) {
-  const bool foreign = !stored.cluster_id.empty() && !survey.cluster_id.empty() &&
-                       stored.cluster_id != survey.cluster_id;
-  const bool orphaned =
-      !survey.first_disk.empty() && stored.has_certificate() && !stored.formats_pending;
-  if (!foreign && !orphaned) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      absl::StrCat("the directory 'security' on these disks belongs to cluster ", stored.cluster_id,
-                   ", whose data is not here; mount the right disks, or remove that directory"));
-}
-
 uint32_t ReplicasAtFirst(size_t disks) {
   return static_cast<uint32_t>(std::min<size_t>(disks, kReplicasAtFirstMax));
 }
@@ -98,7 +70,9 @@ absl::StatusOr<std::unique_ptr<Store>> Store::Start(FileSystem& fs, const StoreO
                                                     peeked.ok() ? (*peeked)->Get().address : ""));
   auto store = std::unique_ptr<Store>(new Store());
   RETURN_IF_ERROR(store->OpenDisks(fs, options, survey));
-  store->keeper_ = std::make_unique<DiskKeeper>(fs, survey, *store->mirror_);
+  store->keeper_ = std::make_unique<DiskKeeper>(fs, survey, options.unnamed, *store->mirror_,
+                                                store->trust_->store());
+  store->disk_service_ = std::make_unique<DiskService>(*store->keeper_);
   RETURN_IF_ERROR(store->repair_->Start(*store->mirror_));
   const absl::Status started = store->StartMetadata(
       options, [repair = store->repair_.get(), on_failure](const absl::Status& status) {
@@ -266,6 +240,16 @@ Store::~Store() {
   mirror_->Seal();
 }
 
+void Store::ReloadDisks(const std::vector<std::string>& directories) {
+  for (const std::string& directory : directories) {
+    keeper_->AddDisk(directory, /*named=*/true, [directory](const auto& added) {
+      if (added.ok()) return;
+      LogError("ballastd.disk_not_added",
+               {{"disk", directory}, {"error", added.status().message()}});
+    });
+  }
+}
+
 std::set<std::string> Store::WorkingServers() const {
   std::set<std::string> ids;
   for (const NodeDisk& disk : keeper_->Describe().disks) {
@@ -321,6 +305,7 @@ absl::Status Store::StartMetadata(const StoreOptions& options, const OnFailure& 
   shardctl::Options shardctl;
   shardctl.folder = JoinPath(mirror_->root(), "shardctl");
   shardctl.security = &trust_->store();
+  shardctl.node_services = {disk_service_.get()};
   master::Options master;
   master.folder = JoinPath(mirror_->root(), "master");
   master.node_storage = [this] { return DescribeStorage(); };

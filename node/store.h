@@ -16,6 +16,7 @@
 #include "common/types/erasure_profile.h"
 #include "node/backup_keeper.h"
 #include "node/disk_keeper.h"
+#include "node/disk_service.h"
 #include "node/metadata_repair.h"
 #include "node/node_keeper.h"
 #include "node/peer_monitor.h"
@@ -26,7 +27,8 @@
 namespace ballast::standalone {
 
 struct StoreOptions {
-  std::vector<std::string> disks;  // folders, at least one; made if they are missing
+  std::vector<std::string> disks;    // folders, at least one; made if they are missing
+  std::vector<std::string> unnamed;  // those of `disks` that came from FindAddedDisks
   // host:port of the shard controller; the master and the chunk servers take the ports behind it, and
   // others reach all of them there. Empty: as it was; at first 127.0.0.1:7400.
   std::string address;
@@ -83,6 +85,9 @@ class Store {
   // For a failure of client(): see TrustAgent::NoteFailure.
   absl::Status NoteFailure(const absl::Status& status) { return trust_->NoteFailure(status); }
   size_t disks() const { return WorkingServers().size(); }
+  // For the directories that the next start is given: adds those that are new or were replaced, in the
+  // background, and logs what fails.
+  void ReloadDisks(const std::vector<std::string>& directories);
   uint32_t replicas() const { return replicas_; }  // of objects that name no number
   // Of large new objects; 1+0 if they are replicated, or if that is not known.
   ErasureProfile Profile() const;
@@ -123,6 +128,7 @@ class Store {
   std::unique_ptr<mirror::Mirror> mirror_;
   std::unique_ptr<MetadataRepair> repair_;
   std::unique_ptr<DiskKeeper> keeper_;
+  std::unique_ptr<DiskService> disk_service_;
   std::unique_ptr<shardctl::Server> shardctl_;
   std::unique_ptr<master::Server> master_;
   std::unique_ptr<client::Client> client_;

@@ -8,6 +8,7 @@ ballast_protos(MESSAGES ballast_protos SERVICES ballast_grpc
     shardctl_service.proto
     cluster_service.proto
     membership_service.proto
+    node_service.proto
     maintenance.proto
     master_status.proto
     uploads.proto

@@ -11,6 +11,7 @@
 namespace ballast::client {
 
 void AddNodeVerbs(Verbs& verbs);      // invite, node
+void AddDiskVerbs(Verbs& verbs);      // disk
 void AddMemberVerbs(Verbs& verbs);    // member
 void AddSecurityVerbs(Verbs& verbs);  // secure, credentials
 

@@ -41,6 +41,7 @@ void AddOuterVerbs(ballast::client::Verbs& verbs) {
   ballast::s3::AddEncryptionVerbs(verbs);
   ballast::s3::AddImportVerb(verbs);
   ballast::s3::AddTraceVerb(verbs);
+  ballast::client::AddDiskVerbs(verbs);
   ballast::client::AddNodeVerbs(verbs);
   ballast::client::AddMemberVerbs(verbs);
   ballast::client::AddSecurityVerbs(verbs);

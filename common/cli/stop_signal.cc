@@ -23,19 +23,33 @@ sigset_t StopSignals() {
   return signals;
 }
 
+sigset_t AwaitedSignals() {
+  sigset_t signals = StopSignals();
+  sigaddset(&signals, SIGHUP);
+  return signals;
+}
+
 }  // namespace
 
 void BlockStopSignals() {
-  const sigset_t signals = StopSignals();
+  const sigset_t signals = AwaitedSignals();
   CHECK_EQ(pthread_sigmask(SIG_BLOCK, &signals, nullptr), 0);
   signal(SIGPIPE, SIG_IGN);
-  signal(SIGHUP, SIG_IGN);  // it asks for a reload, and certificates are reloaded when they change
 }
 
 int WaitForStop() {
+  return WaitForStop([] {});
+}
+
+int WaitForStop(const std::function<void()>& reload) {
+  const sigset_t awaited = AwaitedSignals();
+  while (true) {
+    int signal_number = 0;
+    CHECK_EQ(sigwait(&awaited, &signal_number), 0);
+    if (signal_number != SIGHUP) break;
+    reload();
+  }
   const sigset_t signals = StopSignals();
-  int signal_number = 0;
-  CHECK_EQ(sigwait(&signals, &signal_number), 0);
   stopping = true;
   // Only this thread: a second signal to the process then finds a thread that takes it.
   CHECK_EQ(pthread_sigmask(SIG_UNBLOCK, &signals, nullptr), 0);

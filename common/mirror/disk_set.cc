@@ -15,6 +15,7 @@ namespace {
 
 // A write to a log must not queue behind a snapshot or a copy.
 constexpr int kThreadsPerDisk = 4;
+constexpr size_t kAddedDisksMax = 1024;
 // Waiting is counted in slices, so that a pause of the process does not count against a disk.
 constexpr int kTimeoutSlices = 30;
 constexpr absl::Duration kDescriptorPause = absl::Milliseconds(20);
@@ -54,15 +55,8 @@ std::vector<uint64_t> EpochsOf(const std::vector<DiskState>& disks) {
 DiskSet::DiskSet(FileSystem& fs, std::vector<DiskState> disks, Record record, uint64_t seed,
                  std::optional<absl::Duration> timeout)
     : fs_(fs), timeout_(timeout), disks_(std::move(disks)), record_(std::move(record)), rng_(seed) {
-  for (const DiskState& disk : disks_) {
-    Lane& lane = *lanes_.emplace_back(std::make_unique<Lane>());
-    lane.path = disk.path;
-    lane.mount = MountPointOf(fs, disk.path);
-    if (!timeout.has_value()) continue;
-    lane.threads = std::make_unique<ThreadPool>("mirror", kThreadsPerDisk);
-    absl::MutexLock lock(&lane.mu);
-    lane.lag.emplace(*timeout);
-  }
+  lanes_.resize(disks_.size() + kAddedDisksMax);
+  for (const DiskState& disk : disks_) lanes_[size_++] = MakeLane(disk.path);
   if (record_.history.empty()) {
     record_.epoch = rng_.Next() | 1;
     record_.history.push_back({.id = record_.epoch});
@@ -70,7 +64,35 @@ DiskSet::DiskSet(FileSystem& fs, std::vector<DiskState> disks, Record record, ui
 }
 
 DiskSet::~DiskSet() {
-  for (const auto& lane : lanes_) lane->threads.reset();
+  for (size_t disk = 0; disk < size_; ++disk) lanes_[disk]->threads.reset();
+}
+
+std::unique_ptr<DiskSet::Lane> DiskSet::MakeLane(const std::string& path) const {
+  auto lane = std::make_unique<Lane>();
+  lane->path = path;
+  lane->mount = MountPointOf(fs_, path);
+  if (!timeout_.has_value()) return lane;
+  lane->threads = std::make_unique<ThreadPool>("mirror", kThreadsPerDisk);
+  absl::MutexLock lock(&lane->mu);
+  lane->lag.emplace(*timeout_);
+  return lane;
+}
+
+absl::StatusOr<size_t> DiskSet::Add(const std::string& path) {
+  if (size_ == lanes_.size()) {
+    return absl::ResourceExhaustedError("too many disks were added since the start");
+  }
+  lanes_[size_] = MakeLane(path);
+  absl::MutexLock lock(&mu_);
+  disks_.emplace_back().path = path;
+  return size_++;
+}
+
+void DiskSet::Reset(size_t disk) {
+  std::string mount = MountPointOf(fs_, path(disk));
+  absl::MutexLock lock(&mu_);
+  lanes_[disk]->mount = std::move(mount);
+  disks_[disk].problem = absl::OkStatus();
 }
 
 std::vector<DiskState> DiskSet::states() const {

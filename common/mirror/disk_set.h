@@ -53,7 +53,7 @@ class DiskSet {
   ~DiskSet();
 
   FileSystem& fs() const { return fs_; }
-  size_t size() const { return lanes_.size(); }
+  size_t size() const { return size_; }
   const std::string& path(size_t disk) const { return lanes_[disk]->path; }
   // A job is still running there.
   bool busy(size_t disk) const { return lanes_[disk]->jobs > 0; }
@@ -66,6 +66,11 @@ class DiskSet {
   std::vector<absl::Status> Run(const std::vector<size_t>& disks, const Job& job) {
     return Dispatch(disks, job, /*awaits_success=*/false);
   }
+
+  // Appends a disk that is out, and returns its index. One thread at a time.
+  absl::StatusOr<size_t> Add(const std::string& path);
+  // For a disk that is out: another file system may be at its path now.
+  void Reset(size_t disk);
 
   // Takes the disk out, unless it is the last member; an OK `problem` means that this is planned.
   void Drop(size_t disk, const absl::Status& problem);
@@ -87,13 +92,14 @@ class DiskSet {
  private:
   struct Lane {
     std::string path;
-    std::string mount;
+    std::string mount;  // guarded by DiskSet::mu_
     std::atomic<int> jobs{0};
     absl::Mutex mu;
     std::optional<DiskTimeout> lag ABSL_GUARDED_BY(mu);  // set if there is a timeout
     std::unique_ptr<ThreadPool> threads;
   };
 
+  std::unique_ptr<Lane> MakeLane(const std::string& path) const;
   // `awaits_success`: the timeout begins when the first job has succeeded, and is the disks' DiskTimeout.
   std::vector<absl::Status> Dispatch(const std::vector<size_t>& disks, const Job& job,
                                      bool awaits_success);
@@ -115,7 +121,9 @@ class DiskSet {
   uint64_t changes_ ABSL_GUARDED_BY(mu_) = 1;  // every start begins an epoch
   uint64_t prepared_changes_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t committed_changes_ ABSL_GUARDED_BY(mu_) = 0;
+  // Never resized, so that the first `size_` can be read without a lock.
   std::vector<std::unique_ptr<Lane>> lanes_;
+  std::atomic<size_t> size_{0};
 };
 
 // The problem of a disk whose files are no longer at its path.

@@ -26,6 +26,19 @@ constexpr int kPassesMax = 8;
 // For what is too expensive to do in every round.
 constexpr uint64_t kRoundsPerRefresh = 60;
 
+absl::Status CheckReplaceable(const Record& current, const Finding& found) {
+  if (!found.record.has_value() || Covers(current, found)) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "its metadata has diverged from the store's and was left unchanged; empty the disk to use "
+      "it again");
+}
+
+absl::Status UnknownAge() {
+  return absl::DataLossError(
+      "it holds metadata of unknown age, because its file 'mirror' is missing or damaged; move "
+      "'master' and 'shardctl' out of it");
+}
+
 }  // namespace
 
 Mirror::Mirror(FileSystem& fs, const MirrorOptions& options, std::vector<DiskState> states,
@@ -86,6 +99,36 @@ void Mirror::Maintain(const Goal& goal) {
     if (!done.ok() && !stop_) disks_.Drop(step->disk, done);
     Probe();
   }
+}
+
+absl::Status Mirror::CheckAddable(const std::string& path) const {
+  ASSIGN_OR_RETURN(const Finding found, InspectDisk(disks_.fs(), path));
+  if (!found.record.has_value() && found.has_metadata) return UnknownAge();
+  return CheckReplaceable(disks_.record(), found);
+}
+
+absl::Status Mirror::AddDisk(const std::string& path) {
+  Probe();  // a disk that has just been replaced may still count as a member
+  size_t disk = 0;
+  while (disk < disks_.size() && disks_.path(disk) != path) ++disk;
+  if (disk == disks_.size()) {
+    RETURN_IF_ERROR(disks_.Add(path).status());
+    care_.emplace_back();
+  }
+  if (const DiskState state = disks_.states()[disk]; state.role != Role::kOut) return state.problem;
+  if (disks_.busy(disk)) {
+    return absl::UnavailableError("an operation on the previous disk has not returned yet");
+  }
+  care_[disk] = Care();
+  disks_.Reset(disk);
+  const absl::StatusOr<Finding> found = InspectDisk(*timed_, path);
+  care_[disk].unrecorded = found.ok() && !found->has_metadata;
+  if (absl::Status admitted = Admit(disk); !admitted.ok()) {
+    care_[disk].unrecorded = false;
+    disks_.Drop(disk, admitted);
+    return admitted;
+  }
+  return disks_.Commit();
 }
 
 void Mirror::Probe() {
@@ -155,16 +198,9 @@ absl::Status Mirror::Admit(size_t disk) {
   const absl::Cleanup unlock = [&care] { care.locks.clear(); };
   RETURN_IF_ERROR(LockCopy(*timed_, path, care.locks));
   ASSIGN_OR_RETURN(const Finding found, InspectDisk(*timed_, path));
-  if (found.record.has_value() && !Covers(disks_.record(), found)) {
-    return absl::FailedPreconditionError(
-        "its metadata has diverged from the store's and was left unchanged; empty the disk to use "
-        "it again");
-  }
+  RETURN_IF_ERROR(CheckReplaceable(disks_.record(), found));
   if (!found.record.has_value() && !care.unrecorded) {
-    return found.has_metadata ? absl::DataLossError(
-                                    "it holds metadata of unknown age, because its file 'mirror' "
-                                    "is missing or damaged; move 'master' and 'shardctl' out of it")
-                              : DiskGone();
+    return found.has_metadata ? UnknownAge() : DiskGone();
   }
   if (found.has_metadata && !Verify()) {
     return absl::UnavailableError("its stale metadata is kept until the current copy is verified");

@@ -33,7 +33,7 @@ struct Goal {
 //
 // Guarantees: any one member holds everything that was synced through file_system(). A copy is
 // overwritten only if the current ones provably contain all its acknowledged writes.
-// Concurrency: Maintain, Scrub and Seal block, and are called by one thread at a time while the file
+// Concurrency: Maintain, AddDisk, Scrub and Seal block, and are called by one thread at a time while the file
 // system is in use; the other methods are thread-safe and never wait for a disk.
 class Mirror {
  public:
@@ -56,6 +56,14 @@ class Mirror {
   // Probes the disks, takes back those that work again, and adds and removes copies until the goal
   // is met as far as it can be. To be called periodically: retries back off by the number of calls.
   void Maintain(const Goal& goal);
+  // Takes in a directory that is new, or that has replaced or repaired a failed disk, as a witness.
+  // A disk that is in use stays as it is. Other metadata than a stale copy is left unchanged, and is
+  // an error.
+  absl::Status AddDisk(const std::string& path);
+  // Whether AddDisk would accept the metadata in this directory, if there is any. Changes nothing.
+  absl::Status CheckAddable(const std::string& path) const;
+  // Where the store's disks were last seen, also those that it was opened without.
+  std::vector<Place> places() const { return disks_.record().places; }
   // Reads all copies from their devices and repairs them from each other.
   void Scrub();
   // Repairs the copies of a table from each other, or drops the disks where that fails. `path` is one

@@ -2,6 +2,7 @@
 #include "common/mirror/timed_file_system.h"
 
 #include <functional>
+#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -14,7 +15,7 @@ namespace {
 
 class TimedCaller {
  public:
-  explicit TimedCaller(DiskSet& disks) : disks_(disks), timeouts_(disks.size()) {}
+  explicit TimedCaller(DiskSet& disks) : disks_(disks) {}
 
   // Invokes the function with copies of the arguments, because the call may be abandoned.
   template <typename Function, typename... Arguments>
@@ -35,7 +36,7 @@ class TimedCaller {
 
  private:
   DiskSet& disks_;
-  std::vector<absl::Status> timeouts_;
+  std::map<size_t, absl::Status> timeouts_;  // by disk
 };
 
 class TimedFile final : public File {

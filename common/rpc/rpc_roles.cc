@@ -104,6 +104,8 @@ constexpr MethodRule kRules[] = {
     {"/ballast.v1.Migration/FetchCommands", kNodes},
     {"/ballast.v1.Migration/ReleaseShard", kNodes},
 
+    {"/ballast.v1.NodeDisks/AddDisk", kLocalUser},
+
     {"/ballast.v1.NodeGroups/EnterGroup", kNodes},
     {"/ballast.v1.NodeGroups/SetGroupShards", kNodes},
 

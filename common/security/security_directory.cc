@@ -244,6 +244,29 @@ absl::Status SecurityStore::Update(const Change& change) { return Write(change, 
 
 absl::Status SecurityStore::UpdateAnyway(const Change& change) { return Write(change, true); }
 
+absl::Status SecurityStore::CheckDirectoryIsFree(const std::string& directory) const {
+  // Damaged files are replaced, as at a start.
+  const StoredSecurity found = ReadCopy(fs_, directory).value_or(StoredCopy()).value;
+  std::string sealing_key;
+  ReadSealingKey(fs_, directory, sealing_key).IgnoreError();
+  const StoredSecurity own = Get();
+  const auto differs = [](const std::string& theirs, const std::string& ours) {
+    return !theirs.empty() && theirs != ours;
+  };
+  if (differs(found.credentials.key, own.credentials.key) ||
+      differs(sealing_key, own.sealing_key)) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(directory, " holds the keys of another store or machine"));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status SecurityStore::AddDirectory(const std::string& directory) {
+  absl::MutexLock write_lock(&write_mu_);
+  if (!absl::c_linear_search(directories_, directory)) directories_.push_back(directory);
+  return WriteCopy(fs_, directory, Get(), sequence_);
+}
+
 absl::StatusOr<std::string> SecurityStore::EnsureKey() {
   RETURN_IF_ERROR(Update([](StoredSecurity& stored) {
     if (stored.credentials.key.empty()) stored.credentials.key = GenerateKey();

@@ -69,6 +69,11 @@ class SecurityStore {
   // The same, but the change holds in memory even if no directory can be written.
   absl::Status UpdateAnyway(const Change& change);
 
+  // FAILED_PRECONDITION if the directory has the credentials or the sealing key of someone else.
+  absl::Status CheckDirectoryIsFree(const std::string& directory) const;
+  // Keeps a copy in this directory too, from now on.
+  absl::Status AddDirectory(const std::string& directory);
+
   // Stores a new key unless there is one, and returns its public key. Errors: as Update.
   absl::StatusOr<std::string> EnsureKey();
 
@@ -78,8 +83,8 @@ class SecurityStore {
   absl::Status Write(const Change& change, bool anyway);
 
   FileSystem& fs_;
-  const std::vector<std::string> directories_;
   absl::Mutex write_mu_;  // held during I/O, so that readers need not wait
+  std::vector<std::string> directories_ ABSL_GUARDED_BY(write_mu_);
   uint64_t sequence_ ABSL_GUARDED_BY(write_mu_) = 0;
   bool copies_current_ ABSL_GUARDED_BY(write_mu_) = false;
   mutable absl::Mutex mu_;

@@ -9,6 +9,10 @@
 #include "common/raft/election.h"
 #include "common/types/limits.h"
 
+namespace grpc {
+class Service;
+}  // namespace grpc
+
 namespace ballast::security {
 class SecurityStore;
 }  // namespace ballast::security
@@ -37,6 +41,7 @@ struct Options {
   std::string credentials;  // a directory; empty: the default
   // The process's credentials; outlives the server. Null: the cluster cannot be secured.
   security::SecurityStore* security = nullptr;
+  std::vector<grpc::Service*> node_services;  // of ballastd, on the same port; outlive the server
   absl::Duration election_timeout = kElectionTimeoutDefault;
   std::string metrics_address;  // for the program's exporter; empty: none
 };

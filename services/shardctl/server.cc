@@ -138,11 +138,12 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
   ASSIGN_OR_RETURN(const std::string address,
                    OwnAddressOf(fs, options.folder, folder->identity(), options.advertise));
   auto server = std::make_unique<State>(fs, options, std::move(folder));
-  ASSIGN_OR_RETURN(
-      server->port_,
-      GrpcServer::Start(options.listen.empty() ? address : options.listen,
-                        {&server->service_, &server->pools_, &server->backup_, &server->membership_,
-                         &server->cluster_, server->transport_->service()}));
+  std::vector<grpc::Service*> services = options.node_services;
+  services.insert(services.end(),
+                  {&server->service_, &server->pools_, &server->backup_, &server->membership_,
+                   &server->cluster_, server->transport_->service()});
+  ASSIGN_OR_RETURN(server->port_,
+                   GrpcServer::Start(options.listen.empty() ? address : options.listen, services));
   RETURN_IF_ERROR(server->OpenLog(fs, options, std::move(on_failure)));
   return absl::WrapUnique(new Server(std::move(server)));
 }

@@ -68,6 +68,7 @@ class JoinedChaos:
     def __init__(self, scratch, seed):
         self.rng = random.Random(seed)
         self.load = Load()
+        self.moves = 0
         self.machines = [Machine(name, scratch, BINARIES, disk_count=2, in_memory=False) for name in "abc"]
         self.disks = {machine: [LoopDisk(path, Path("/run", f"{machine}-{path.name}.img")) for path in machine.disks]
                       for machine in self.machines}
@@ -101,9 +102,9 @@ class JoinedChaos:
         for machine in machines:
             machine.kill()
 
-    def restart(self, *machines):
+    def restart(self, *machines, flags=()):
         for machine in machines:
-            machine.launch()
+            machine.launch(*flags)
         for machine in machines:
             machine.wait_serving()
         self.load.add(*machines)
@@ -173,6 +174,21 @@ class JoinedChaos:
         disk.format()
         self.restart(machine)
 
+    def fault_disk_replaced_while_running(self, machine):
+        disk = self.rng.choice(self.disks[machine])
+        disk.cut_power()
+        run("umount", "--lazy", disk.path)
+        self.hold()
+        disk.format()
+        machine.output("ballast", "disk", "add", disk.path)
+
+    def fault_new_addresses(self, _):
+        self.stop(*self.machines)
+        self.moves += 1
+        for number, machine in enumerate(self.machines):
+            machine.move_to(f"10.77.0.{100 + 10 * (self.moves % 10) + number}")
+        self.restart(*self.machines, flags=["--peers", ",".join(machine.address for machine in self.machines)])
+
     def run(self, faults, minutes):
         self.form()
         before = [usage(machine) for machine in self.machines]
@@ -190,6 +206,7 @@ class JoinedChaos:
             self.heal()
             for machine in self.machines:
                 used = usage(machine)
+                print(f"  {machine}:", *(f"{name} {value}" for name, value in used.items()), flush=True)
                 assert all(used[name] <= limits[name] for name in used), f"{machine} uses {used}; limits: {limits}"
         self.load.verify(self.machines[0])
 

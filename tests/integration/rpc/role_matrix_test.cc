@@ -68,7 +68,7 @@ const std::string kAdministrator = kNodeAndAdministrator + R"(
   ShardControl: CancelMove Leave Move SetGroupWeight
 )";
 const std::string kAnyPlainText = kNode + kAdministrator;
-const std::string kLocalUser = kAnyPlainText + "Cluster: GetLocalCredentials";
+const std::string kLocalUser = kAnyPlainText + "Cluster: GetLocalCredentials NodeDisks: AddDisk";
 
 constexpr char kReflection[] = "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo";
 constexpr char kUnlisted[] = "/ballast.v1.Master/NotInTheTable";

@@ -6,6 +6,7 @@
 #include "absl/synchronization/notification.h"
 #include "common/mirror/segment_merge.h"
 #include "common/mirror/timed_file_system.h"
+#include "common/mirror/tree_copy.h"
 #include "common/raft/wire_bytes.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -316,6 +317,41 @@ TEST_F(MirrorTest, DropsADiskThatHangs) {
   EXPECT_THAT(disks.members(), ElementsAre(1));
   EXPECT_NE(ReadRecord(fs, "/b")->record.epoch, record.epoch);
   released.Notify();
+}
+
+TEST_F(MirrorTest, ADiskThatIsAddedWhileItRunsGetsACopy) {
+  ASSERT_OK(mirror->AddDisk("/c"));
+  ASSERT_OK(mirror->AddDisk("/c"));
+  Maintain(3);
+  EXPECT_THAT(Members(), ElementsAre("/a", "/b", "/c"));
+  ASSERT_TRUE(Write(3));
+  EXPECT_OK(Start({"/c"}));
+}
+
+TEST_F(MirrorTest, AnEmptiedMemberIsUsedAgainOnlyWhenItIsAdded) {
+  ASSERT_OK(RemoveCopy(fs, "/b"));
+  ASSERT_OK(fs.Remove("/b/mirror"));
+  for (int round = 0; round < 10; ++round) Maintain(2);
+  EXPECT_THAT(Members(), ElementsAre("/a"));
+  ASSERT_OK(mirror->AddDisk("/b"));
+  Maintain(2);
+  EXPECT_EQ(Members(), both_);
+  ASSERT_TRUE(Write(3));
+  EXPECT_OK(Start({"/b"}));
+}
+
+TEST_F(MirrorTest, ADivergedDiskIsNotAddedAndStaysAsItIs) {
+  const std::vector<uint64_t> common = acknowledged;
+  ASSERT_OK(Start({"/b"}));
+  ASSERT_TRUE(Write(2));
+  acknowledged = common;
+  ASSERT_OK(Start({"/a"}));
+  ASSERT_TRUE(Write(2));
+  const Image before = Save("/b");
+  EXPECT_THAT(mirror->CheckAddable("/b").ToString(), HasSubstr("diverged"));
+  EXPECT_THAT(mirror->AddDisk("/b").ToString(), HasSubstr("diverged"));
+  Maintain(2);
+  EXPECT_TRUE(Save("/b") == before);
 }
 
 }  // namespace

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <grpcpp/create_channel.h>
+#include <grpcpp/security/credentials.h>
+
+#include <filesystem>
+#include <memory>
+#include <string>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "client/admin/verbs.h"
+#include "client/cli/text_output.h"
+#include "common/base/printable.h"
+#include "common/base/status_macros.h"
+#include "common/cli/disk_arguments.h"
+#include "common/rpc/own_address.h"
+#include "common/rpc/server_call.h"
+#include "protos/node_service.pb.h"
+
+namespace ballast::client {
+namespace {
+
+std::string AddedText(const v1::AddDiskResponse& added) {
+  const std::string path = PrintableText(added.path());
+  switch (added.outcome()) {
+    case v1::AddDiskResponse::OUTCOME_REPLACED:
+      return absl::StrCat(path,
+                          ": replaces the previous disk; when 'ballast status --check' passes, run "
+                          "'ballast servers remove ",
+                          ShellWord(added.path()), "' to forget that one\n");
+    case v1::AddDiskResponse::OUTCOME_RETURNED:
+      return absl::StrCat(path, ": in use again, with its data\n");
+    case v1::AddDiskResponse::OUTCOME_UNCHANGED:
+      return absl::StrCat(path, ": already in use\n");
+    default:
+      return absl::StrCat(path, ": added\n");
+  }
+}
+
+// In plain text, by which the node recognizes the users of its own machine.
+absl::StatusOr<v1::AddDiskResponse> CallAddDisk(Command& command, const std::string& directory) {
+  const auto local = absl::c_find_if(command.options.cluster,
+                                     [](const std::string& address) { return IsOwnHost(address); });
+  if (local == command.options.cluster.end()) {
+    return absl::FailedPreconditionError(
+        "run this on the machine that has the disk, with that machine's address in --cluster");
+  }
+  std::error_code error;
+  v1::AddDiskRequest request;
+  request.set_path(std::filesystem::absolute(directory, error).string());
+  const auto channel = grpc::CreateCustomChannel(*local, grpc::InsecureChannelCredentials(),
+                                                 ControlChannelArguments());
+  auto added = CallServer<v1::AddDiskResponse>(*channel, command.client->cluster().cluster_id(),
+                                               request, command.options.timeout);
+  if (absl::IsUnimplemented(added.status())) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        *local, " is not a ballastd, or runs a release that needs a restart to add a disk"));
+  }
+  if (absl::IsUnauthenticated(added.status())) {
+    return absl::PermissionDeniedError("only root and the user of ballastd can add a disk");
+  }
+  return added;
+}
+
+absl::Status RunDiskAdd(Command& command, const std::vector<std::string>& arguments) {
+  ASSIGN_OR_RETURN(const std::vector<std::string> directories,
+                   ExpandDisks(arguments, [](const std::string&) { return false; }));
+  bool unnamed = false;
+  bool grown = false;
+  for (const std::string& directory : directories) {
+    ASSIGN_OR_RETURN(const v1::AddDiskResponse added, CallAddDisk(command, directory));
+    RETURN_IF_ERROR(PrintEither(command, added, AddedText(added)));
+    unnamed |= !added.named();
+    grown |= added.outcome() == v1::AddDiskResponse::OUTCOME_ADDED;
+  }
+  if (command.options.quiet || command.options.json) return absl::OkStatus();
+  if (unnamed) {
+    Note(
+        "ballastd remembers added disks; also add them to its command line or config file, so that "
+        "they are found if the other disks are lost");
+  }
+  const absl::StatusOr<v1::Registry> registry = command.client->Registry(&command.cancel);
+  if (grown && registry.ok() && registry->settings().default_replicas() == 1) {
+    Note(
+        "objects still have one copy; to survive the loss of a disk, run 'ballast protection "
+        "--survive 1'");
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+void AddDiskVerbs(Verbs& verbs) {
+  verbs.Add("disk", "Add and replace the disks of the ballastd on this machine");
+  const auto directories = std::make_shared<std::vector<std::string>>();
+  verbs
+      .Add("disk add", "Add disks, or replace failed ones, without a restart",
+           [directories](Command& command) { return RunDiskAdd(command, *directories); })
+      .Positionals("DISK", directories.get(), "One directory per disk, created if it is missing")
+      .Footer(
+          "Run it on the machine that has the disks, as root or as the user of ballastd. To "
+          "replace a disk, mount an empty one at the same path first.\nExample: ballast disk add "
+          "/srv/disk3");
+}
+
+}  // namespace ballast::client

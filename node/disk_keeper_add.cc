@@ -1,0 +1,203 @@
+// SPDX-License-Identifier: Apache-2.0
+// The disks that come and go while ballastd runs.
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/log.h"
+#include "common/base/status_macros.h"
+#include "common/types/error.h"
+#include "node/disk_access.h"
+#include "node/disk_entries.h"
+#include "node/disk_keeper.h"
+
+namespace ballast::standalone {
+namespace {
+
+absl::Status About(const std::string& path, const absl::Status& status) {
+  if (status.ok() || absl::StrContains(status.message(), path)) return status;
+  return absl::Status(status.code(), absl::StrCat(path, ": ", status.message()));
+}
+
+size_t IndexOf(const Survey& survey, const std::string& path) {
+  return absl::c_find_if(survey.disks,
+                         [&](const SurveyedDisk& disk) { return disk.path == path; }) -
+         survey.disks.begin();
+}
+
+bool IsRemoved(const v1::Registry& registry, const std::string& server_id) {
+  return absl::c_any_of(registry.servers(), [&](const v1::RegisteredServer& server) {
+    return server.server_id() == server_id && server.state() == v1::SERVER_STATE_REMOVED;
+  });
+}
+
+}  // namespace
+
+void DiskKeeper::AddDisk(const std::string& directory, bool named, OnAdded done) {
+  absl::ReleasableMutexLock lock(&mu_);
+  if (maintaining_) {
+    maintenance_->Post([this, directory, named, done = std::move(done)]() mutable {
+      done(Add(directory, named));
+    });
+    return;
+  }
+  lock.Release();
+  done(absl::UnavailableError("the node is starting or stopping"));
+}
+
+absl::StatusOr<v1::AddDiskResponse> DiskKeeper::Add(const std::string& directory, bool named) {
+  if (!named && !absl::StartsWith(directory, "/")) {
+    return InvalidArgument("the path of a disk must be absolute");
+  }
+  ASSIGN_OR_RETURN(const std::string path, AbsolutePath(directory));
+  if (absl::c_any_of(path, absl::ascii_iscntrl)) {
+    return InvalidArgument("the path of a disk must not contain control characters");
+  }
+  if (absl::MutexLock lock(&mu_); survey_.Has(path)) {
+    named = running_[IndexOf(survey_, path)].named |= named;
+  }
+  ASSIGN_OR_RETURN(const v1::AddDiskResponse::Outcome outcome, TakeIn(path, named));
+  RETURN_IF_ERROR(security_.AddDirectory(SecurityDirectories({path}).front()));
+  RETURN_IF_ERROR(About(path, mirror_.AddDisk(path)));
+  MakeDiskPrivate(path);
+  if (outcome != v1::AddDiskResponse::OUTCOME_UNCHANGED) {
+    LogWarning("ballastd.disk_added", {{"disk", path}});
+  }
+  v1::AddDiskResponse response;
+  response.set_outcome(outcome);
+  response.set_path(path);
+  response.set_named(named);
+  absl::ReaderMutexLock lock(&mu_);
+  response.set_server_id(survey_.disks[IndexOf(survey_, path)].server_id);
+  return response;
+}
+
+// Has a chunk server run on what is at `path` now.
+absl::StatusOr<v1::AddDiskResponse::Outcome> DiskKeeper::TakeIn(const std::string& path,
+                                                                bool named) {
+  const std::string found =
+      chunkserver::ServerIdentity::Peek(fs_, JoinPath(path, "chunkserver")).server_id;
+  StopServersIf(/*only_failed=*/true);
+  absl::ReleasableMutexLock lock(&mu_);
+  const Survey store = survey_;
+  const size_t index = IndexOf(store, path);
+  const bool runs = index < running_.size() && running_[index].server != nullptr;
+  lock.Release();
+  if (runs && store.disks[index].server_id == found) return v1::AddDiskResponse::OUTCOME_UNCHANGED;
+
+  RETURN_IF_ERROR(CheckNotForeign(path));
+  RETURN_IF_ERROR(security_.CheckDirectoryIsFree(SecurityDirectories({path}).front()));
+  ASSIGN_OR_RETURN(const SurveyedDisk disk, SurveyAddedDisk(fs_, store, mirror_.places(), path));
+  // Before its chunks are reported, or those of a diverged disk would be collected.
+  RETURN_IF_ERROR(About(path, mirror_.CheckAddable(path)));
+  if (runs) {
+    OnFailure(index, absl::DataLossError("it was replaced by another disk"));
+    StopServersIf(/*only_failed=*/true);
+  }
+  RETURN_IF_ERROR(About(path, StartAdded(index, disk, named)));
+  const v1::RegisteredServer* const known = FindServer(store.registry, disk);
+  if (known == nullptr || known->state() == v1::SERVER_STATE_REMOVED) {
+    return v1::AddDiskResponse::OUTCOME_ADDED;
+  }
+  return disk.server_id.empty() ? v1::AddDiskResponse::OUTCOME_REPLACED
+                                : v1::AddDiskResponse::OUTCOME_RETURNED;
+}
+
+// The disk is on the list before it is registered, because a start without a registered disk is
+// refused. It is taken off again if its port is taken, which would fail every start.
+absl::Status DiskKeeper::StartAdded(size_t index, SurveyedDisk disk, bool named) {
+  const chunkserver::Options options = ServerOptions(index, disk.path);
+  ASSIGN_OR_RETURN(const bool formatted, fs_.Exists(JoinPath(options.folder, "identity")));
+  if (!formatted) {
+    ASSIGN_OR_RETURN(disk.server_id, chunkserver::Format(fs_, options));
+  }
+  const uint64_t device = fs_.Space(disk.path).value_or(SpaceInfo()).device;
+  stored_added_.erase(disk.path);
+  std::optional<SurveyedDisk> before;
+  {
+    absl::MutexLock lock(&mu_);
+    if (index < running_.size()) before = survey_.disks[index];
+    survey_.disks.resize(std::max(running_.size(), index + 1));
+    running_.resize(survey_.disks.size());
+    survey_.disks[index] = disk;
+    running_[index] = {.server = nullptr, .device = device, .named = named};
+  }
+  absl::Status status = named ? absl::OkStatus() : StoreAddedDisks();
+  if (status.ok()) status = StartServer(index, disk);
+  if (status.ok()) return status;
+  absl::ReleasableMutexLock lock(&mu_);
+  if (before.has_value()) {
+    survey_.disks[index] = *before;
+    survey_.disks[index].problem.Update(status);
+  } else {
+    survey_.disks.pop_back();
+    running_.pop_back();
+  }
+  lock.Release();
+  StoreAddedDisks().IgnoreError();  // repeated in the background
+  return status;
+}
+
+// The unnamed disks, until they are removed and hold no metadata, and those that this start missed.
+AddedDisks DiskKeeper::ListAddedDisks() const {
+  const NodeStorage storage = Describe();
+  absl::ReaderMutexLock lock(&mu_);
+  AddedDisks added;
+  for (const auto& [server_id, path] : absent_) {
+    if (!survey_.Has(path) && !IsRemoved(survey_.registry, server_id)) added[server_id] = path;
+  }
+  for (const NodeDisk& disk : storage.disks) {
+    const size_t index = IndexOf(survey_, disk.path);
+    if (index == running_.size() || running_[index].named) continue;
+    if (const std::string& id = survey_.disks[index].server_id; !id.empty()) added[id] = disk.path;
+  }
+  return added;
+}
+
+// OK if the list is on a disk that the next start is given.
+absl::Status DiskKeeper::StoreAddedDisks() {
+  const AddedDisks added = ListAddedDisks();
+  absl::Status failure = absl::FailedPreconditionError(
+      "none of the disks that ballastd was started with works; restart it with all its disks");
+  bool stored = false;
+  for (const NodeDisk& disk : Describe().disks) {
+    if (!disk.problem.empty()) {
+      stored_added_.erase(disk.path);
+      continue;
+    }
+    if (const auto known = stored_added_.find(disk.path);
+        known == stored_added_.end() || known->second != added) {
+      if (absl::Status written = WriteAddedDisks(fs_, disk.path, added); !written.ok()) {
+        failure = std::move(written);
+        continue;
+      }
+      stored_added_[disk.path] = added;
+    }
+    stored |= absl::c_none_of(added, [&](const auto& one) { return one.second == disk.path; });
+  }
+  return stored ? absl::OkStatus() : failure;
+}
+
+// The server of a removed disk ends by itself. It is started again after `ballast undrain`.
+void DiskKeeper::RestartReturnedServers() {
+  std::map<size_t, SurveyedDisk> returned;
+  absl::ReleasableMutexLock lock(&mu_);
+  for (size_t i = 0; i < running_.size() && !stopping_; ++i) {
+    SurveyedDisk& disk = survey_.disks[i];
+    if (running_[i].server != nullptr || IsRemoved(survey_.registry, disk.server_id)) continue;
+    if (ReasonOf(disk.problem) == v1::REASON_UNKNOWN_SERVER) disk.problem = absl::OkStatus();
+    if (disk.problem.ok()) returned[i] = disk;
+  }
+  lock.Release();
+  for (const auto& [index, disk] : returned) {
+    const std::string directory = JoinPath(disk.path, "chunkserver");
+    const bool is_there =
+        chunkserver::ServerIdentity::Peek(fs_, directory).server_id == disk.server_id;
+    const absl::Status started = is_there ? StartServer(index, disk) : mirror::DiskGone();
+    if (!started.ok()) OnFailure(index, started);
+  }
+}
+
+}  // namespace ballast::standalone

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/disk_service.h"
+
+#include <utility>
+
+#include "common/rpc/grpc_server.h"
+#include "common/rpc/unary_answer.h"
+
+namespace ballast::standalone {
+
+grpc::ServerUnaryReactor* DiskService::AddDisk(grpc::CallbackServerContext* context,
+                                               const v1::AddDiskRequest* request,
+                                               v1::AddDiskResponse* response) {
+  const std::string cluster_id = keeper_.cluster_id();
+  const absl::Status admitted = cluster_id.empty() ? absl::UnavailableError("the node is starting")
+                                                   : CheckClusterId(*context, cluster_id);
+  if (!admitted.ok()) return FinishNow(context, admitted);
+  UnaryAnswer answer(context, absl::UnavailableError("the node is stopping"));
+  grpc::ServerUnaryReactor* const reactor = answer.reactor();
+  keeper_.AddDisk(request->path(), /*named=*/false,
+                  [answer = std::move(answer),
+                   response](const absl::StatusOr<v1::AddDiskResponse>& added) mutable {
+                    if (added.ok()) *response = *added;
+                    answer.Finish(added.status());
+                  });
+  return reactor;
+}
+
+}  // namespace ballast::standalone

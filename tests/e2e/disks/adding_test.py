@@ -1,0 +1,124 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Disks are added to a running ballastd, and replaced in it."""
+
+import json
+import os
+import shutil
+import signal
+import socket
+import unittest
+
+from chunk_replicas import replicas
+from disk_case import DiskCase
+from machines_case import contents
+from store_case import BALLASTD
+
+
+class AddingTest(DiskCase):
+
+    def add(self, *disks, status=0):
+        return self.call("ballast", "disk", "add", *disks, status=status)
+
+    def disks_in_use(self):
+        servers = json.loads(self.ask("servers", "--json"))
+        return sorted(server["name"] for server in servers if server["liveness"] == "alive")
+
+    def test_an_added_disk_gets_data_and_metadata_and_is_remembered(self):
+        first, second = self.paths(2)
+        self.create([first])
+        added = self.add(second.name)
+        self.assertIn(f"{second}: added", added)
+        self.assertIn("ballast protection --survive 1", added)
+        self.assertIn("already in use", self.add(second))
+        self.call("ballast", "protection", "--survive", "1")
+        self.await_status(lambda status: not status["degraded"] and status["directory_losses"] == 1)
+        self.kill()
+        self.assertIn(f"{second} was added with 'ballast disk add'", self.run_on(first))
+        self.assertEqual(self.disks_in_use(), [str(first), str(second)])
+        self.stop()
+        self.assertNotIn("was added with", self.run_on(first, second))
+        self.assertEqual(list(self.scratch.glob("*/added-disks")), [])
+        self.assert_suffice(second)
+
+    def test_a_failed_disk_is_replaced(self):
+        first, second = self.create(self.paths(2))
+        second.rename(second.with_suffix(".broken"))
+        self.await_failed(second)
+        self.put("late")
+        self.assertIn("does not exist", self.add(second, status=1))
+        second.mkdir()
+        self.assertIn("replaces the previous disk", self.add(second))
+        self.await_healthy()
+        self.call("ballast", "servers", "remove", second)
+        self.assert_suffice(second)
+        self.assertEqual(self.get("late"), b"value")
+
+    def test_a_missing_disk_returns_with_its_data(self):
+        first, second = self.create(self.paths(2))
+        self.assert_suffice(first)
+        self.assertIn("in use again, with its data", self.add(second))
+        self.await_healthy()
+        self.assert_suffice(second)
+
+    def test_a_removed_disk_is_released_and_forgotten(self):
+        first, second = self.paths(2)
+        self.create([first])
+        server_id = json.loads(self.add("--json", second))["server_id"]
+        self.await_status(lambda _: len(self.disks_in_use()) == 2)
+
+        def holds_files():
+            descriptors = f"/proc/{self.process.pid}/fd"
+            return any(os.path.realpath(f"{descriptors}/{name}").startswith(str(second))
+                       for name in os.listdir(descriptors))
+        self.call("ballast", "servers", "remove", "--force", second)
+        self.await_status(lambda _: not holds_files() and not (first / "added-disks").exists())
+        self.assertIn("ballast undrain", self.add(second, status=1))
+        self.call("ballast", "undrain", server_id)
+        self.await_status(lambda _: len(self.disks_in_use()) == 2)
+        self.stop()
+        self.assertIn(f"{second} was added", self.run_on(first))
+
+    def test_a_hangup_adds_the_disks_of_the_config_file(self):
+        first, second = self.paths(2)
+        config = self.scratch / "ballastd.conf"
+        config.write_text(f'disks = ["{first}"]\n')
+        self.create([], "--config", config)
+        config.write_text("disks = [\n")
+        self.process.send_signal(signal.SIGHUP)
+        self.await_status(lambda _: "ballastd.reload_failed" in self.log.read_text())
+        config.write_text(f'disks = ["{first}", "{second}"]\n')
+        self.process.send_signal(signal.SIGHUP)
+        self.await_status(lambda _: self.disks_in_use() == [str(first), str(second)])
+        self.assertFalse((first / "added-disks").exists())
+
+    def test_what_cannot_be_added_is_left_unchanged(self):
+        disk, other, twin, diverged, new = self.paths(5)
+        self.start(BALLASTD, other)
+        self.stop()
+        self.create([disk, diverged])
+        self.assert_suffice(diverged)
+        self.put("only there", os.urandom(100_000))
+        self.stop()
+        shutil.copytree(disk, twin, ignore=shutil.ignore_patterns("reserve", "master", "shardctl"))
+        self.run_on("--degraded", disk)
+        (self.scratch / "minio/.minio.sys").mkdir(parents=True)
+        (self.scratch / "file").touch()
+        for path, message in ((other, "another store"), (twin, "the same data as"), (diverged, "diverged"),
+                              (self.scratch / "minio", "MinIO data"), (disk / "master/inner", "inside the data"),
+                              (self.scratch / "file", "file"), (self.scratch / "line\nfeed", "control characters")):
+            before = contents(path)
+            self.assertIn(message, self.add(path, status=1))
+            self.assertTrue(contents(path) == before, path)
+        self.assertTrue(replicas(diverged / "chunkserver"))
+
+        host, port = self.addresses["BALLAST_CLUSTER"].split(":")
+        with socket.create_server((host, int(port) + 3)):
+            self.assertIn(str(int(port) + 3), self.add(new, status=1))
+            self.stop()
+            self.run_on("--degraded", disk)
+        self.assertIn("added", self.add(new))
+        self.assert_files(self.client)
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
