@@ -82,7 +82,7 @@ RULES = [
     (r"services/backup/", [r"common/", r"client/", r"services/", MESSAGES]),
     (r"client/cli/main\.cc", [r"common/", r"client/", r"services/backup/verbs\.h", r"gateway/s3/admin/verbs\.h"]),
     (r"node/",
-     [r"common/", r"client/", r"services/", MESSAGES, r"node/", r"gateway/s3/\w+\.h", r"gateway/s3/model/",
+     [r"common/", r"client/", r"services/", MESSAGES, STUBS, r"node/", r"gateway/s3/\w+\.h", r"gateway/s3/model/",
       r"gateway/s3/console/console\.h"]),
     (GATEWAY_PURE,
      [BASE, TYPES, ROUTING, MESSAGES, GATEWAY_PURE, r"gateway/json/(cluster_backend|cut_text)\.h"]),
