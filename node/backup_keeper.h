@@ -13,6 +13,7 @@
 #include "common/base/steady_time.h"
 #include "common/env/executor.h"
 #include "common/env/file_system.h"
+#include "common/security/security_directory.h"
 
 namespace ballast::standalone {
 
@@ -33,6 +34,7 @@ class BackupKeeper {
     std::vector<std::string> controllers;
     // The working disks; none while this node is not to take backups. Called on the keeper's thread.
     std::function<std::vector<std::string>()> disks;
+    const security::SecurityStore& security;  // outlives the keeper
   };
 
   BackupKeeper(FileSystem& fs, BackupOptions options, Source source);

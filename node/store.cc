@@ -368,7 +368,8 @@ void Store::StartBackups(FileSystem& fs, const BackupOptions& options) {
   };
   absl::MutexLock lock(&monitor_mu_);
   backups_ = std::make_unique<BackupKeeper>(
-      fs, options, BackupKeeper::Source{shardctl_->identity().cluster_id, controllers_, disks});
+      fs, options,
+      BackupKeeper::Source{shardctl_->identity().cluster_id, controllers_, disks, trust_->store()});
 }
 
 NodeStorage Store::DescribeStorage() {

@@ -39,8 +39,14 @@ std::shared_ptr<grpc::Channel> Dial(const std::string& address, grpc::ChannelArg
   if (!security->dials_tls || !security->credentials.has_value()) {
     return grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), arguments);
   }
+  return DialAs(address, *security->credentials, arguments);
+}
+
+std::shared_ptr<grpc::Channel> DialAs(const std::string& address,
+                                      const security::Credentials& credentials,
+                                      grpc::ChannelArguments arguments) {
   arguments.SetSslTargetNameOverride(security::kServerName);
-  return grpc::CreateCustomChannel(address, VerifiedTls(*security->credentials), arguments);
+  return grpc::CreateCustomChannel(address, VerifiedTls(credentials), arguments);
 }
 
 const security::Credentials& PlaceholderCredentials() {

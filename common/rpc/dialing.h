@@ -16,6 +16,11 @@ namespace ballast {
 // A channel that connects as the process's setting says now, and keeps doing so.
 std::shared_ptr<grpc::Channel> Dial(const std::string& address, grpc::ChannelArguments arguments);
 
+// A TLS channel with these credentials, whatever the process's setting.
+std::shared_ptr<grpc::Channel> DialAs(const std::string& address,
+                                      const security::Credentials& credentials,
+                                      grpc::ChannelArguments arguments);
+
 // Credentials that nobody trusts, for where gRPC demands some that are never used.
 const security::Credentials& PlaceholderCredentials();
 
