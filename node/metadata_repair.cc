@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/metadata_repair.h"
 
-#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
+#include <optional>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -16,6 +16,7 @@
 #include "common/cli/stop_signal.h"
 #include "common/mirror/copy_check.h"
 #include "common/mirror/layout.h"
+#include "common/mirror/restore_advice.h"
 #include "common/mirror/tree_copy.h"
 #include "common/raft/snapshot_replacement.h"
 #include "common/rpc/server_call.h"
@@ -190,15 +191,12 @@ absl::Status MetadataRepair::Start(mirror::Mirror& mirror) {
 }
 
 absl::Status MetadataRepair::OnStartFailure(const char* service, const absl::Status& status) {
-  // Only an outdated copy is left; a store that is alone would have to restore a backup over it.
-  const bool outdated = absl::StrContains(status.message(), "'ballast restore --force'");
-  if (!absl::IsDataLoss(status) && !outdated) return status;
-  if (absl::StrContains(status.message(), std::strerror(EACCES))) return status;  // not damage
+  const std::optional<std::string> loss = mirror::LossOf(status);
+  if (!absl::IsDataLoss(status) && !loss.has_value()) return status;
+  // The database and the snapshot store report a file that they may not open as unusable.
+  if (absl::StrContains(status.message(), std::strerror(EACCES))) return status;
   if (Peers("shardctl").empty()) return service == nullptr ? status : mirror::WithRemedy(status);
-  // Without the advice for a store that is alone.
-  const absl::string_view text = status.message();
-  absl::Status damage = absl::DataLossError(
-      text.substr(0, std::min(text.find("; add a disk with"), text.find(". Mount and specify"))));
+  absl::Status damage = absl::DataLossError(loss.value_or(std::string(status.message())));
   if (was_reset_) return damage;
   if (service != nullptr && !absl::c_linear_search(replaced_, service) &&
       CheckLogIntact(mirror_->file_system(), Directory(service)).ok()) {

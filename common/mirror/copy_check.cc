@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/mirror/layout.h"
+#include "common/mirror/restore_advice.h"
 #include "common/mirror/segment_merge.h"
 #include "common/raft/member_folder.h"
 #include "common/raft/snapshot_store.h"
@@ -85,9 +86,10 @@ absl::Status WithRemedy(const absl::Status& status) {
       absl::StrContains(status.message(), std::strerror(EACCES))) {
     return status;
   }
-  return absl::DataLossError(
-      absl::StrCat("no disk has an intact copy of the metadata (", status.message(),
-                   "); add a disk with another copy, or use 'ballast restore --force'"));
+  return MetadataLost(
+      absl::StatusCode::kDataLoss,
+      absl::StrCat("no disk has an intact copy of the metadata (", status.message(), ")"),
+      "; add a disk with another copy, or use 'ballast restore --force'");
 }
 
 }  // namespace ballast::mirror

@@ -6,6 +6,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "common/mirror/restore_advice.h"
 
 namespace ballast::mirror {
 namespace {
@@ -45,13 +46,14 @@ absl::Status Refusal(const std::vector<Finding>& findings) {
   for (const Place& place : newest == nullptr ? std::vector<Place>() : newest->record->places) {
     if (place.holds_copy) holders.push_back(place.path);
   }
-  return absl::FailedPreconditionError(
+  const std::string loss =
       absl::StrCat(stale == nullptr ? "none of these disks has the store's metadata"
                                     : absl::StrCat("the metadata on ", stale->path,
                                                    " is out of date according to ", newest->path),
-                   holders.empty() ? "" : "; it was last stored on ", absl::StrJoin(holders, ", "),
-                   ". Mount and specify a disk that has it, or use 'ballast restore",
-                   stale == nullptr ? "'" : " --force'"));
+                   holders.empty() ? "" : "; it was last stored on ", absl::StrJoin(holders, ", "));
+  const std::string advice = ". Mount and specify a disk that has it, or use 'ballast restore";
+  if (stale == nullptr) return absl::FailedPreconditionError(absl::StrCat(loss, advice, "'"));
+  return MetadataLost(absl::StatusCode::kFailedPrecondition, loss, advice + " --force'");
 }
 
 // Without any record the store is new, restored, or from a release that kept one copy.
