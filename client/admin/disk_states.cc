@@ -7,11 +7,20 @@
 
 #include "client/admin/machines.h"
 #include "common/types/limits.h"
+#include "common/types/node_addresses.h"
 
 namespace ballast::client {
 namespace {
 
 using NodeDiskStatus = v1::NodeStorageStatus::Disk;
+
+std::map<std::string, const v1::ServerStatus*> ReportedServers(const ClusterStatus& status) {
+  std::map<std::string, const v1::ServerStatus*> reported;
+  if (status.servers.ok()) {
+    for (const v1::ServerStatus& server : *status.servers) reported[server.server_id()] = &server;
+  }
+  return reported;
+}
 
 void ApplyLeaderView(const v1::ServerStatus& server, bool draining, DiskState& disk) {
   using Kind = DiskState::Kind;
@@ -46,7 +55,63 @@ const NodeDiskStatus* FindNodeDisk(const ClusterStatus& status,
   return same_path;
 }
 
+// What is known about the servers of one node.
+struct NodeContact {
+  bool member_responds = false;
+  bool member_silent = false;
+  bool disk_reports = false;
+  bool disk_silent = false;
+  bool disk_reachable = false;  // it reports, and no node has found its port closed
+  bool all_disks_closed = true;
+};
+
 }  // namespace
+
+std::set<const v1::Node*> SilentNodes(const ClusterStatus& status) {
+  const Machines machines(status);
+  std::map<const v1::Node*, NodeContact> contacts;
+  std::set<std::string> closed;
+  const auto note = [&](const auto& member) {
+    NodeContact& contact = contacts[machines.NodeOfMember(member.address)];
+    (member.status.ok() ? contact.member_responds : contact.member_silent) = true;
+  };
+  for (const ControllerStatus& controller : status.controllers) note(controller);
+  for (const MemberStatus& member : status.members) {
+    note(member);
+    if (!member.status.ok()) continue;
+    const auto& unreachable = member.status->node_storage().unreachable();
+    closed.insert(unreachable.begin(), unreachable.end());
+  }
+  const auto reported = ReportedServers(status);
+  for (const v1::RegisteredServer& server : status.registry.servers()) {
+    if (server.no_placement() || server.state() == v1::SERVER_STATE_REMOVED) continue;
+    DiskState disk;
+    if (const auto it = reported.find(server.server_id()); it != reported.end()) {
+      ApplyLeaderView(*it->second, /*draining=*/false, disk);
+    }
+    const bool silent = disk.problem == kServerIsSilent;
+    const bool reports = !silent && !disk.lost() && disk.kind != DiskState::Kind::kStarting;
+    NodeContact& contact = contacts[machines.NodeOfServer(server.server_id())];
+    contact.disk_silent |= silent;
+    contact.disk_reports |= reports;
+    // Only the ports of active disks are tested.
+    if (server.state() == v1::SERVER_STATE_DRAINING) continue;
+    contact.disk_reachable |= reports && !closed.contains(server.address());
+    contact.all_disks_closed &= closed.contains(server.address());
+  }
+  std::set<const v1::Node*> nodes;
+  for (const auto& [node, contact] : contacts) {
+    if (node == nullptr || contact.member_responds) continue;
+    const bool port_closed = closed.contains(node->address()) ||
+                             closed.contains(WithPortOffset(node->address(), kMasterPortOffset));
+    if (port_closed && contact.disk_reachable) continue;  // a firewall blocks some of its ports
+    if (contact.member_silent || (port_closed && contact.all_disks_closed) ||
+        (contact.disk_silent && !contact.disk_reports)) {
+      nodes.insert(node);
+    }
+  }
+  return nodes;
+}
 
 std::string StartingText(const std::vector<DiskState>& disks) {
   size_t count = 0;
@@ -72,10 +137,9 @@ bool IsDiskFull(const v1::ServerStatus& server) {
 }
 
 std::vector<DiskState> DiskStates(const ClusterStatus& status) {
-  std::map<std::string, const v1::ServerStatus*> reported;
-  if (status.servers.ok()) {
-    for (const v1::ServerStatus& server : *status.servers) reported[server.server_id()] = &server;
-  }
+  const auto reported = ReportedServers(status);
+  const Machines machines(status);
+  const std::set<const v1::Node*> silent_nodes = SilentNodes(status);
   std::vector<DiskState> disks;
   std::set<const NodeDiskStatus*> covered;
   // Newest first: a failed path belongs to the last server that was registered with it.
@@ -92,8 +156,11 @@ std::vector<DiskState> DiskStates(const ClusterStatus& status) {
     if (const auto it = reported.find(server.server_id()); it != reported.end()) {
       ApplyLeaderView(*it->second, server.state() == v1::SERVER_STATE_DRAINING, disk);
     }
-    if (node_disk != nullptr && !same_id &&
-        (!node_disk->server_id().empty() || !covered.insert(node_disk).second)) {
+    if (silent_nodes.contains(machines.NodeOfServer(server.server_id()))) {
+      if (!disk.lost()) disk.kind = DiskState::Kind::kUnhealthy;
+      disk.problem = std::string(kServerIsSilent);
+    } else if (node_disk != nullptr && !same_id &&
+               (!node_disk->server_id().empty() || !covered.insert(node_disk).second)) {
       disk.kind = DiskState::Kind::kReplaced;
     } else if (node_disk != nullptr && !node_disk->problem().empty()) {
       disk.kind = DiskState::Kind::kFailed;
@@ -108,7 +175,7 @@ std::vector<DiskState> DiskStates(const ClusterStatus& status) {
     if (!member.status.ok()) continue;
     for (const NodeDiskStatus& disk : member.status->node_storage().disks()) {
       if (disk.problem().empty() || covered.contains(&disk)) continue;
-      disks.push_back({Machines(status).NameOfDisk(member.address, disk), "", disk.device_id(),
+      disks.push_back({machines.NameOfDisk(member.address, disk), "", disk.device_id(),
                        DiskState::Kind::kFailed, disk.problem()});
     }
   }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -39,6 +40,10 @@ struct DiskState {
 };
 
 inline constexpr absl::string_view kServerIsSilent = "it does not respond";
+
+// The nodes that do not respond. The leader may still count their disks as alive, or, if it is new,
+// wait for them to report. The result points into `status`.
+std::set<const v1::Node*> SilentNodes(const ClusterStatus& status);
 
 // Every chunk server that stores data and is not removed, then failed disks without one.
 std::vector<DiskState> DiskStates(const ClusterStatus& status);

@@ -103,7 +103,7 @@ void AssessPorts(const ClusterStatus& status, const Machines& machines,
         {Finding::Subject::KIND_MACHINE, name, "", address},
         absl::StrCat("port ", address.substr(address.rfind(':') + 1), " of machine ", name, " (",
                      address, ") cannot be reached from ", absl::StrJoin(callers, ", ")),
-        {"check the firewall and the machine's --advertise address"}));
+        {"check the firewall and the machine's --cluster-address"}));
   }
 }
 

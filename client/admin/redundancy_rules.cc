@@ -97,11 +97,14 @@ bool AreAllReadable(const ClusterStatus& status, const GroupCopies& copies) {
 class Assessment {
  public:
   explicit Assessment(const ClusterStatus& status)
-      : status_(status), machines_(status), disks_(DiskStates(status)) {}
+      : status_(status),
+        machines_(status),
+        disks_(DiskStates(status)),
+        silent_nodes_(SilentNodes(status)) {}
 
   Redundancy Run(const GroupCopies& copies, const Groups& groups) && {
     all_readable_ = AreAllReadable(status_, copies);
-    FindSilentNodes();
+    AssessSilentNodes();
     AssessObjects(copies);
     AssessNewObjects();
     AssessMetadata();
@@ -207,19 +210,7 @@ class Assessment {
   }
 
   // A machine that is down is one problem, not one for each of its servers.
-  void FindSilentNodes() {
-    std::set<const v1::Node*> heard;
-    for (const DiskState& disk : disks_) {
-      const bool silent = disk.problem == kServerIsSilent;
-      if (silent || !disk.lost()) {
-        (silent ? silent_nodes_ : heard).insert(machines_.NodeOfServer(disk.server_id));
-      }
-    }
-    for (const MemberStatus& member : status_.members) {
-      if (member.status.ok()) heard.insert(machines_.NodeOfMember(member.address));
-    }
-    std::erase_if(silent_nodes_,
-                  [&](const v1::Node* node) { return node == nullptr || heard.contains(node); });
+  void AssessSilentNodes() {
     for (const v1::Node* const node : silent_nodes_) {
       Summarize(
           MakeFinding(Finding::CODE_MACHINE_DOWN, Finding::SEVERITY_DEGRADED,
@@ -280,6 +271,7 @@ class Assessment {
     }
     if (shards < status_.shard_count) {
       const std::string starting = StartingText(disks_);
+      if (starting.empty() && !silent_nodes_.empty()) Unknown("the copies are being counted");
       Unknown(starting.empty() ? "waiting for disks to report, or for shards to migrate"
                                : starting);
     }
@@ -391,7 +383,7 @@ class Assessment {
   FatalLosses AssessVoters(absl::Span<const Member> members, absl::string_view program,
                            absl::string_view group) {
     std::vector<LogCopies> voters;  // one that does not count has no copies left to lose
-    size_t absent = 0;
+    size_t absent = 0;              // without those of silent nodes
     bool has_learner = false;
     for (const Member& member : members) {
       has_learner |= member.role == MemberRole::kLearner && member.status.ok();
@@ -406,8 +398,8 @@ class Assessment {
                           absl::StrCat(Describe(subject), " does not respond",
                                        of_node ? " at " + member.address : ""),
                           {of_node ? "start it or check its firewall" : "start it"}));
+          ++absent;
         }
-        ++absent;
       } else if (!FollowsItsGroup(members, member)) {
         Add(MakeFinding(Finding::CODE_VOTER_BEHIND, Finding::SEVERITY_DEGRADED, subject,
                         Describe(subject) + " has not caught up with its group",
@@ -513,7 +505,7 @@ class Assessment {
   const ClusterStatus& status_;
   const Machines machines_;
   const std::vector<DiskState> disks_;
-  std::set<const v1::Node*> silent_nodes_;
+  const std::set<const v1::Node*> silent_nodes_;
   Redundancy result_;
   FatalLosses fatal_;
   std::string unknown_;  // the first reason

@@ -131,6 +131,38 @@ TEST_F(MachinesStatusTest, AMachineThatIsDownIsOneWarning) {
   EXPECT_THAT(Assess().warnings, ElementsAre(HasSubstr("ballast node remove n3")));
 }
 
+TEST_F(MachinesStatusTest, AMachineIsDownBeforeTheLeaderKnows) {
+  Start("vvv", 3);
+  status_.members[2].status = absl::UnavailableError("");
+  status_.controllers[2].status = absl::UnavailableError("");
+  EXPECT_THAT(Assess().warnings, ElementsAre(StartsWith("machine n3 does not respond;")));
+  v1::NodeStorageStatus& first = *status_.members[0].status->mutable_node_storage();
+  first.add_unreachable("host3:7400");
+  first.add_unreachable("host3:7401");
+  EXPECT_THAT(Assess().text, HasSubstr("port 7400 of machine n3")) << "its disk is reachable";
+  first.add_unreachable("host3:7402");
+  EXPECT_THAT(Assess().warnings, ElementsAre(StartsWith("machine n3 does not respond;")));
+
+  (*status_.servers)[2].clear_liveness();  // a new leader
+  counts_.set_shards_counted(0);
+  EXPECT_EQ(Assess().text,
+            "DEGRADED: redundancy unknown: the copies are being counted; machine n3 does not "
+            "respond; new objects get 2 of 3 copies");
+  EXPECT_THAT(Assess().warnings, ElementsAre(Not(HasSubstr("node remove"))));
+}
+
+TEST_F(MachinesStatusTest, AMachineOutsideTheGroupsIsDownWhenAllItsPortsAreClosed) {
+  Start("vvvvvs", 3);
+  status_.members.pop_back();
+  status_.controllers.pop_back();
+  EXPECT_FALSE(Assess().degraded);
+  for (const char* address : {"host6:7400", "host6:7401", "host6:7402"}) {
+    status_.members[0].status->mutable_node_storage()->add_unreachable(address);
+  }
+  EXPECT_THAT(Assess().warnings, ElementsAre(StartsWith("machine n6 does not respond;")));
+  EXPECT_THAT(Assess().text, Not(HasSubstr("port")));
+}
+
 TEST_F(MachinesStatusTest, AThirdMachineThatDoesNotVoteIsDegradedAndItsClosedPortIsNamed) {
   Start("vls", 2);
   EXPECT_TRUE(Assess().degraded);
