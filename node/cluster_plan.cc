@@ -139,6 +139,18 @@ class MemberPlanner {
         return Make(Request::CHANGE_SET_ADDRESS, *seat.node);
       }
     }
+    // Members that have exchanged addresses wait for each other, since a group's addresses must
+    // differ. One goes first to another spelling of its new address, where it stays reachable.
+    for (const Seat& seat : seats_) {
+      const auto waits = [&](const Seat& other) {
+        return &other != &seat && other.active() &&
+               seat.member->address() == AddressOf(*other.node);
+      };
+      if (!seat.active() || absl::c_none_of(seats_, waits)) continue;
+      Request request = Make(Request::CHANGE_SET_ADDRESS, *seat.node);
+      request.mutable_address()->insert(request.address().rfind(':') + 1, "0");
+      return request;
+    }
     return std::nullopt;
   }
 

@@ -260,7 +260,8 @@ void DiskKeeper::ReportChanges() {
 
 void DiskKeeper::Relocate(const std::string& address, const std::string& zone) {
   absl::MutexLock lock(&mu_);
-  survey_.node_address = address;
+  // Which of the registered servers are this node's depends on its address.
+  if (std::exchange(survey_.node_address, address) != address) survey_.registry.clear_version();
   cluster_.address = address;
   cluster_.zone = zone;
   for (size_t i = 0; i < running_.size(); ++i) {

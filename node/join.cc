@@ -47,6 +47,10 @@ absl::Status FindOwnPeer(const std::vector<std::string>& peers, std::string& add
   return absl::OkStatus();
 }
 
+bool HasIpHost(const std::string& address) {
+  return address.starts_with('[') || address.find_first_not_of("0123456789.:") == address.npos;
+}
+
 std::string DefaultNodeName() {
   char host[256] = {};
   (void)gethostname(host, sizeof host - 1);
@@ -122,10 +126,12 @@ class Joiner {
     } else if (!IsCurrentNode() && !stored_.locked_out) {
       return InvalidArgument(kClusterSecretNeededText);
     }
-    // A node that has moved finds its new address in the list.
-    const bool moved = !stored_.address.empty() &&
-                       !absl::c_linear_search(join.peers, stored_.address) &&
-                       !IsOwnHost(stored_.address) && absl::c_any_of(join.peers, IsOwnHost);
+    // A node that has moved finds its new address in the list, where its old IP address may now be
+    // another node's. A listed name stays its own, even while it resolves to another machine.
+    const bool moved =
+        !stored_.address.empty() &&
+        (HasIpHost(stored_.address) || !absl::c_linear_search(join.peers, stored_.address)) &&
+        !IsOwnHost(stored_.address) && absl::c_any_of(join.peers, IsOwnHost);
     if (options_.address.empty() && !moved) options_.address = stored_.address;
     RETURN_IF_ERROR(RetryFor(absl::InfiniteDuration(),
                              [&] { return FindOwnPeer(join.peers, options_.address); }));

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "client/admin/cluster_nodes.h"
 #include "common/env/clock.h"
 #include "common/rpc/server_call.h"
 #include "node/addresses.h"
@@ -93,10 +94,17 @@ void PeerMonitor::Tick() {
 void PeerMonitor::IntroduceMembers() {
   const std::vector<std::string> known = security_.Get().controllers;
   const v1::GetMembersResponse masters = master_.members();
-  for (const std::string& address : options_.given) {
+  // If this node has moved, any address that it knows may now be another member's.
+  const auto has_moved = [this](const v1::GetMembersResponse& group, size_t offset) {
+    const v1::GroupMember* const own = client::FindMember(group, group.node_id());
+    return own != nullptr && own->address() != PortBehind(options_.controllers.front(), offset);
+  };
+  const bool moved = has_moved(controller_.members(), 0) || has_moved(masters, kMasterPortOffset);
+  for (const std::string& address : moved ? options_.controllers : options_.given) {
     const std::string master = PortBehind(address, kMasterPortOffset);
     const auto is_there = [&](const v1::GroupMember& member) { return member.address() == master; };
-    if (absl::c_linear_search(known, address) && absl::c_any_of(masters.members(), is_there))
+    if (!moved && absl::c_linear_search(known, address) &&
+        absl::c_any_of(masters.members(), is_there))
       continue;
     const auto peer =
         CallServer<v1::GetMembersResponse>(*MakeChannel(address), controller_.identity().cluster_id,

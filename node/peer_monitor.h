@@ -24,8 +24,8 @@ class PeerMonitor {
  public:
   struct Options {
     std::vector<std::string> disks;
-    std::vector<std::string> controllers;
-    std::vector<std::string> given;  // by --peers or --join
+    std::vector<std::string> controllers;  // this node's first; includes `given` if it is secured
+    std::vector<std::string> given;        // by --peers or --join
   };
 
   PeerMonitor(Options options, const security::SecurityStore& security,

@@ -274,7 +274,10 @@ void RaftLog::TookChanges(uint64_t first, bool follows) {
 
 void RaftLog::MembersChanged(const std::string& own_address) {
   const std::string address = members().AddressOf(options_.self);
-  if (!own_address.empty() && !address.empty() && address != own_address && !BelowFloor()) {
+  // A node that has moved stays where it is while the log passes through other addresses.
+  const bool logged = advertise_ == own_address || advertise_ == address;
+  if (logged && !own_address.empty() && !address.empty() && address != own_address &&
+      !BelowFloor()) {
     advertise_.clear();
   }
   for (const auto& [node, member] : members().members) {

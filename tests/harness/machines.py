@@ -146,6 +146,7 @@ class Machine:
         run("ip", "-n", self.host, "addr", "flush", "dev", "eth0")
         run("ip", "-n", self.host, "addr", "add", f"{host}/24", "dev", "eth0")
         run("ip", "-n", self.host, "route", "replace", "default", "via", Network.CLIENTS)
+        run("ip", "neigh", "flush", "dev", "hub")  # the address may have been another machine's
         self.address, self.url = f"{host}:7400", f"http://{host}:9000"
 
     def invite(self, *flags: Word) -> str:

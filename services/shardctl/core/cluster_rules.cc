@@ -292,9 +292,15 @@ absl::StatusOr<ClusterRecord::Node*> UpdateNode(ClusterRecord& record,
   }
   if (!request.address().empty() && request.address() != node->address()) {
     RETURN_IF_ERROR(ValidateAddress(request.address()));
-    if (const ClusterRecord::Node* const other = ActiveNodeAt(record, request.address())) {
-      return absl::FailedPreconditionError(
-          absl::StrCat(request.address(), " is the address of node ", other->name()));
+    if (ClusterRecord::Node* const other = ActiveNodeAt(record, request.address())) {
+      // A node that announces itself is running at the address, so the other one has moved too.
+      // That one holds the vacated address until it announces its own.
+      if (request.principal_id() != node->principal_id() || node->address().empty() ||
+          node->state() != v1::NODE_STATE_ACTIVE) {
+        return absl::FailedPreconditionError(
+            absl::StrCat(request.address(), " is the address of node ", other->name()));
+      }
+      other->set_address(node->address());
     }
     node->set_address(request.address());
   }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/cluster_plan.h"
 
+#include <algorithm>
 #include <map>
 
 #include "absl/strings/str_cat.h"
@@ -40,6 +41,8 @@ class ModelCluster {
     }
     return ids;
   }
+
+  std::string AddressInGroup(uint32_t id) const { return seats_.at(id).address; }
 
   bool HasMajorityWithout(uint32_t dying) const {
     const std::vector<uint32_t> voters = Members(true);
@@ -103,6 +106,7 @@ class ModelCluster {
     if (change.change() == Change::CHANGE_REMOVE) {
       seats_.erase(id);
     } else if (!change.address().empty()) {
+      for (const auto& [other, seat] : seats_) EXPECT_NE(seat.address, change.address()) << other;
       seats_[id].address = change.address();
     } else {
       seats_[id].voter = change.change() == Change::CHANGE_PROMOTE;
@@ -255,6 +259,18 @@ TEST(ClusterPlanTest, TwoNodesOnOneHostTellTheirDisksApart) {
   std::vector<std::string> addresses;
   for (const v1::RegisteredServer& server : own.servers()) addresses.push_back(server.address());
   EXPECT_THAT(addresses, ElementsAre("h:7402", "h:7403", "127.0.0.1:7404"));
+}
+
+TEST(ClusterPlanTest, MembersFollowEveryExchangeOfAddresses) {
+  ModelCluster cluster;
+  for (int i = 0; i < 3; ++i) cluster.Join("");
+  cluster.Settle();
+  std::vector<std::string> addresses = {"host1:7400", "host2:7400", "host3:7400", "host4:7400"};
+  while (std::next_permutation(addresses.begin(), addresses.end())) {
+    for (uint32_t id = 1; id <= 4; ++id) cluster.node(id).set_address(addresses[id - 1]);
+    EXPECT_EQ(cluster.Settle(), 3);
+    for (uint32_t id = 1; id <= 4; ++id) EXPECT_EQ(cluster.AddressInGroup(id), addresses[id - 1]);
+  }
 }
 
 }  // namespace

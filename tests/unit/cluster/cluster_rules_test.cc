@@ -126,6 +126,20 @@ TEST_F(ClusterRulesTest, AWipedMachineReplacesTheNodeAtItsAddressUnderANewId) {
   EXPECT_THAT(TrustOf(record_).revoked(), ElementsAre("id-a"));
 }
 
+TEST_F(ClusterRulesTest, OnlyANodeThatAnnouncesItselfTakesTheAddressOfAnother) {
+  ASSERT_OK(AddInvitation(record_, "s", 0, now_ms_));
+  ASSERT_OK(Enroll("a", "s"));
+  ASSERT_OK(Enroll("b", "s"));
+  v1::UpdateNodeRequest request;
+  request.set_node_id(2);
+  request.set_address("b:7400");
+  EXPECT_THAT(UpdateNode(record_, request), StatusIs(absl::StatusCode::kFailedPrecondition));
+  request.set_principal_id("id-a");
+  ASSERT_OK(UpdateNode(record_, request));
+  EXPECT_EQ(record_.nodes(0).address(), "b:7400");
+  EXPECT_EQ(record_.nodes(1).address(), "a:7400");
+}
+
 TEST_F(ClusterRulesTest, ARemovedNodeIsRevokedForGoodAndTheLastOneStays) {
   ASSERT_OK(AddInvitation(record_, "s", 0, now_ms_));
   ASSERT_OK(Enroll("a", "s"));
