@@ -220,7 +220,7 @@ absl::StatusOr<ClusterStatus> Client::Status(Cancellation* cancel) {
   status.cluster_id = state_->cluster.cluster_id();
   status.shard_count = state_->cluster.shard_count();
   std::future<std::vector<ControllerStatus>> controllers =
-      std::async(std::launch::async, [this, cancel] {
+      std::async(std::launch::async | std::launch::deferred, [this, cancel] {
         std::vector<ControllerStatus> asked = AskControllers(
             *state_->api,
             WithKnownControllers(state_->options.cluster, state_->cluster.cluster_id()), cancel);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "common/env/optional_thread.h"
 #include "protos/membership_service.pb.h"
 
 namespace ballast::client {
@@ -19,7 +20,7 @@ void AskEach(MasterApi& api, std::vector<Member>& members, Cancellation* cancel)
   std::vector<std::thread> threads;
   threads.reserve(members.size());
   for (Member& member : members) {
-    threads.emplace_back([&api, &member, cancel] {
+    const auto ask = [&api, &member, cancel] {
       typename decltype(member.status)::value_type response;
       const absl::Status status = api.Run(member.address, CallContext{kAskTimeout, cancel},
                                           MakeCall<Request>(Request(), &response));
@@ -28,7 +29,8 @@ void AskEach(MasterApi& api, std::vector<Member>& members, Cancellation* cancel)
       } else {
         member.status = status;
       }
-    });
+    };
+    if (!TryStartThread(threads, ask)) ask();
   }
   for (std::thread& thread : threads) {
     thread.join();

@@ -285,11 +285,20 @@ absl::StatusOr<ChunkWriteResult> LocalIo::WriteTo(std::vector<Socket>& servers,
   const uint64_t length_max =
       request.length_hint_bytes == 0 ? kChunkBytesMax : request.length_hint_bytes;
   ChunkWriteResult result;
+  // A server without a thread for a new connection closes it, so the next try takes the network.
+  const auto failed_at = [&](size_t index, const absl::Status& status) {
+    if ((absl::IsCancelled(status) || absl::IsUnavailable(status)) &&
+        ReasonOf(status) == v1::REASON_UNSPECIFIED) {
+      absl::MutexLock lock(&mu_);
+      elsewhere_[request.chain[index].address()] = RealClock().SteadyNow() + kElsewhereFor;
+    }
+    return FailedAt(request, index, status);
+  };
   const auto await_all = [&]() -> absl::Status {
     for (size_t i = 0; i < servers.size(); ++i) {
       v1::LocalResponse response;
       if (const auto answer = AnswerOf(*servers[i], response); !answer.ok()) {
-        return FailedAt(request, i, answer.status());
+        return failed_at(i, answer.status());
       }
     }
     return absl::OkStatus();
@@ -335,7 +344,7 @@ absl::StatusOr<ChunkWriteResult> LocalIo::WriteTo(std::vector<Socket>& servers,
       if (const absl::Status sent =
               servers[i]->Send(message.SerializeAsString(), first ? buffer.file() : -1);
           !sent.ok()) {
-        return FailedAt(request, i, sent);
+        return failed_at(i, sent);
       }
     }
   }

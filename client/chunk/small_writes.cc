@@ -6,6 +6,7 @@
 #include <grpcpp/impl/codegen/proto_utils.h>
 
 #include <algorithm>
+#include <system_error>
 
 #include "absl/strings/str_cat.h"
 #include "client/outcome.h"
@@ -78,7 +79,12 @@ SmallWrites::Result SmallWrites::Write(const ChunkWriteRequest& request, absl::s
     if (responses_ == nullptr) {
       PrepareGrpcProcess();
       responses_ = std::make_unique<grpc::CompletionQueue>();
-      receiver_ = std::thread([this] { Receive(); });
+      try {
+        receiver_ = std::thread([this] { Receive(); });
+      } catch (const std::system_error&) {  // out of threads: the caller writes a stream
+        responses_.reset();
+        return {std::vector(request.chain.size(), absl::UnimplementedError("")), std::nullopt};
+      }
     }
     for (size_t i = 0; i < request.chain.size(); ++i) {
       const LaneKey key(request.chain[i].address(), request.chain[i].server_id());

@@ -11,6 +11,7 @@
 #include "client/object/space_wait.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
+#include "common/env/optional_thread.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "common/types/server_place.h"
@@ -146,15 +147,20 @@ absl::Status DraftWriter::RunWorkers() {
   {
     absl::MutexLock lock(&mu_);
     count = std::min(count, ChunksLeftAtMost());
-    workers_ = static_cast<int>(count);
   }
   std::vector<std::thread> threads;
-  if (count == 1 && renew_every_ > kChunkTimeout) {
+  const bool needs_threads = count > 1 || renew_every_ <= kChunkTimeout;
+  while (needs_threads && threads.size() < count &&
+         TryStartThread(threads, [this] { WorkerMain(); })) {
+  }
+  const bool works_itself = threads.empty() && count > 0;
+  {
+    absl::MutexLock lock(&mu_);
+    workers_ += works_itself ? 1 : static_cast<int>(threads.size());  // some may have ended
+  }
+  if (works_itself) {
     WorkerMain();
   } else {
-    for (uint64_t i = 0; i < count; ++i) {
-      threads.emplace_back([this] { WorkerMain(); });
-    }
     RenewUntilWorkersEnd();
   }
   for (std::thread& thread : threads) {

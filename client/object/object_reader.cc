@@ -14,6 +14,7 @@
 #include "client/object/object_source.h"
 #include "client/object/read_shape.h"
 #include "common/base/status_macros.h"
+#include "common/env/optional_thread.h"
 #include "common/types/error.h"
 
 namespace ballast::client {
@@ -46,18 +47,18 @@ class RangeReader {
     std::vector<std::thread> threads;
     const uint64_t pieces = pages_.CountPieces(begin_, end_, PieceBytes());
     const uint64_t count = std::min(pieces, shape_.in_flight);
+    while (count > 1 && threads.size() < count &&
+           TryStartThread(threads, [this] { WorkerMain(); })) {
+    }
+    const bool works_itself = threads.empty() && count > 0;
     {
       absl::MutexLock lock(&mu_);
-      workers_ = static_cast<int>(count);
-    }
-    if (count == 1 && sink_.unordered()) {
-      WorkerMain();
-    }
-    for (uint64_t i = 0; count > 1 && i < count; ++i) {
-      threads.emplace_back([this] { WorkerMain(); });
+      workers_ += works_itself ? 1 : static_cast<int>(threads.size());  // some may have ended
     }
     if (!sink_.unordered()) {
-      DeliverInOrder(/*fetches=*/count == 1);
+      DeliverInOrder(/*fetches=*/works_itself);
+    } else if (works_itself) {
+      WorkerMain();
     }
     for (std::thread& thread : threads) {
       thread.join();

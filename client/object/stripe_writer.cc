@@ -10,6 +10,7 @@
 #include "common/base/check.h"
 #include "common/base/reed_solomon.h"
 #include "common/base/status_macros.h"
+#include "common/env/optional_thread.h"
 #include "common/types/error.h"
 #include "common/types/stripe.h"
 
@@ -37,7 +38,7 @@ class StripeWrite {
     std::vector<std::thread> threads;
     for (uint32_t i = 0; i + 1 < profile.fragments(); ++i) {
       if (i == profile.data) EncodeInMemory();
-      threads.emplace_back([this, i] { WriteFragment(i); });
+      if (!TryStartThread(threads, [this, i] { WriteFragment(i); })) WriteFragment(i);
     }
     if (profile.parity == 1) EncodeInMemory();
     WriteFragment(profile.fragments() - 1);

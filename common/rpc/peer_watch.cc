@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <system_error>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -48,6 +49,11 @@ class PeerWatch::Prober {
   void Add(PeerWatch* watch) {
     absl::MutexLock lock(&mu_);
     watches_.insert(watch);
+    try {
+      if (!thread_.joinable()) thread_ = std::thread([this] { Run(); });
+    } catch (const std::system_error&) {  // out of threads: calls wait for their deadlines
+      return;
+    }
   }
 
   void Remove(PeerWatch* watch) {
@@ -71,8 +77,6 @@ class PeerWatch::Prober {
     grpc::Status status;
     std::unique_ptr<grpc::ClientAsyncResponseReader<ProbeResponse>> call;
   };
-
-  Prober() : thread_([this] { Run(); }) {}
 
   [[noreturn]] void Run() {
     while (true) {
@@ -195,7 +199,7 @@ class PeerWatch::Prober {
   std::map<std::string, RedialingChannel> channels_;
   grpc::CompletionQueue queue_;
 
-  const std::thread thread_;
+  std::thread thread_ ABSL_GUARDED_BY(mu_);
 };
 
 PeerWatch::PeerWatch(absl::Span<const std::string> addresses, std::function<void(size_t)> on_silent,

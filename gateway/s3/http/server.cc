@@ -55,6 +55,7 @@ struct Server::State {
   SteadyCondition stopped_changed;
   bool stopped ABSL_GUARDED_BY(mu) = false;
   bool warned ABSL_GUARDED_BY(mu) = false;  // that the system gives no more threads
+  SteadyTime next_accept_warning;           // only one accept is in flight
 
   absl::Status Listen();
   void Accept();
@@ -99,7 +100,10 @@ void Server::State::Accept() {
       return;
     }
     // Too many open files, as a rule: trying again at once would fail at once.
-    LogWarning("http.accept_failed", {{"reason", error.message()}});
+    if (const SteadyTime now = RealClock().SteadyNow(); now >= next_accept_warning) {
+      next_accept_warning = now + absl::Seconds(10);
+      LogWarning("http.accept_failed", {{"reason", error.message()}});
+    }
     pause.expires_after(std::chrono::milliseconds(100));
     pause.async_wait([this](const Error&) { Accept(); });
   });

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the store makes of a disk that refuses something, and of files that changed behind its back.
+#include <atomic>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
+#include "common/env/clock.h"
 #include "common/types/error.h"
 #include "services/chunkserver/store/chunk_store.h"
 #include "services/chunkserver/store/container_set.h"
@@ -17,6 +19,16 @@ namespace {
 // So many files that could not be read are remembered between two looks at the disk.
 constexpr size_t kRefusalsMax = 64;
 constexpr uint64_t kDamagedFileBytesMax = KiB(128);
+
+// The free space does not show a quota or a limit on file sizes, so only this names the cause.
+// Logs once a minute at most in a process.
+void LogNoSpace(const absl::Status& status) {
+  static std::atomic<int64_t> logged_minute{-1};
+  const int64_t minute = absl::ToInt64Minutes(RealClock().SteadyNow().SinceOrigin());
+  if (logged_minute.exchange(minute) != minute) {
+    LogWarning("chunk_store.no_space", {{"error", status.message()}});
+  }
+}
 
 }  // namespace
 
@@ -100,6 +112,7 @@ absl::Status ChunkStore::DiskError(const absl::Status& status) {
     return status;
   }
   if (absl::IsResourceExhausted(status)) {
+    LogNoSpace(status);
     return MakeError(v1::REASON_NO_SPACE, status.message());
   }
   if (absl::IsUnavailable(status)) {

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""ballastd on file systems that lack features, and on one that runs out of inodes."""
+"""ballastd on file systems that lack features, and on one that runs out of inodes or quota."""
 
 import contextlib
 import itertools
@@ -7,6 +7,8 @@ import os
 import shutil
 import subprocess
 import unittest
+
+from botocore.exceptions import ClientError
 
 from cluster_case import poll_until
 from disk_case import DiskCase
@@ -54,12 +56,15 @@ class FileSystemsTest(DiskCase):
         self.create([self.disk])
         self.assert_reads_and_deletes_after_a_restart()
 
-    def check_image(self, kind):
+    def make_image(self, kind):
         image = self.below / "image"
         with open(image, "wb") as file:
             file.truncate(1 << 30)
         self.prepare(f"mkfs.{kind}", "-q", image)
-        self.check("mount", "-o", "loop", image)
+        return image
+
+    def check_image(self, kind):
+        self.check("mount", "-o", "loop", self.make_image(kind))
 
     def test_fuse_without_exclusive_rename_fallocate_or_chmod(self):
         self.check("bindfs", "--chmod-deny", self.below)
@@ -99,6 +104,18 @@ class FileSystemsTest(DiskCase):
             filler.unlink()
         self.await_healthy()
         self.put("late", os.urandom(100_000))
+
+    def test_a_quota_that_the_free_space_does_not_show(self):
+        self.mount("mount", "-o", "loop", self.make_image("btrfs"))
+        self.prepare("btrfs", "quota", "enable", self.disk)
+        self.create([self.disk])
+        used = sum(path.stat().st_blocks * 512 for path in self.disk.rglob("*"))
+        run("btrfs", "qgroup", "limit", used + (16 << 20), self.disk)
+        with self.assertRaises(ClientError) as refused:
+            self.put("late", os.urandom(40 << 20))
+        self.assertEqual(refused.exception.response["ResponseMetadata"]["HTTPStatusCode"], 507)
+        self.assertIn("Disk quota exceeded", self.log.read_text())
+        self.assert_reads_and_deletes_after_a_restart()
 
 
 if __name__ == "__main__":
