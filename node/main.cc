@@ -13,6 +13,7 @@
 #include "common/metrics/exporter.h"
 #include "common/rpc/bulk_channel.h"
 #include "gateway/s3/console/console.h"
+#include "gateway/s3/console/waiting_console.h"
 #include "gateway/s3/endpoint.h"
 #include "gateway/s3/waiting_endpoint.h"
 #include "node/added_disks.h"
@@ -193,13 +194,18 @@ absl::StatusOr<int> Run(Options options) {
   ASSIGN_OR_RETURN(const s3::EndpointOptions s3, options.s3.ToOptions());
   RETURN_IF_ERROR(PrepareJoin(PosixFileSystem(), options.join, options.store));
   auto waiting = std::make_unique<s3::WaitingEndpoint>(s3);
-  options.store.on_waiting = [&waiting] { waiting->Show(); };
+  auto waiting_console = std::make_unique<s3::console::WaitingConsole>(options.console, options.s3);
+  options.store.on_waiting = [&](absl::string_view reason) {
+    waiting->Show();
+    waiting_console->Show(reason);
+  };
   ASSIGN_OR_RETURN(const std::unique_ptr<Store> store,
                    Store::Start(PosixFileSystem(), options.store, [](const absl::Status& status) {
                      LogError("ballastd.failed", {{"error", status.message()}});
                      RequestStop(absl::IsInvalidArgument(status) ? 2 : 1);
                    }));
   waiting.reset();
+  waiting_console.reset();
   stop_guard.reset();
   const absl::StatusOr<int> exit_code = Serve(*store, options, s3);
   if (!exit_code.ok()) return store->NoteFailure(exit_code.status());
@@ -211,6 +217,7 @@ absl::StatusOr<int> Run(Options options) {
 
 int main(int argc, char** argv) {
   const ballast::standalone::Options options = ballast::standalone::ParseOptionsOrExit(argc, argv);
+  ballast::standalone::ExplainThreadShortage();
   ballast::BlockStopSignals();
   ballast::AllowManyDescriptors();
   ballast::TuneBulkMemory();

@@ -53,11 +53,12 @@ absl::Status RemoveWhole(const std::string& path) {
 
 MetadataRepair::MetadataRepair(FileSystem& fs, std::vector<std::string> disks,
                                const security::SecurityStore& security,
-                               std::vector<std::string> controllers)
+                               std::vector<std::string> controllers, WaitObserver on_waiting)
     : fs_(fs),
       disks_(std::move(disks)),
       security_(security),
-      controllers_(std::move(controllers)) {}
+      controllers_(std::move(controllers)),
+      on_waiting_(std::move(on_waiting)) {}
 
 MetadataRepair::~MetadataRepair() { Stop(); }
 
@@ -134,7 +135,7 @@ absl::Status MetadataRepair::ResetIfRequested() {
   const auto home = absl::c_find_if(disks_, requests);
   if (home == disks_.end() || Peers("shardctl").empty()) return absl::OkStatus();
   security::StoredSecurity stored = security_.Get();
-  RETURN_IF_ERROR(RetryFor(absl::InfiniteDuration(), [&] {
+  RETURN_IF_ERROR(AwaitCluster(on_waiting_, [&] {
     RETURN_IF_ERROR(CheckOthers(/*caught_up=*/false));
     for (const std::string& peer : Peers("shardctl")) {
       const auto cluster = CallServer<v1::GetClusterResponse>(
@@ -165,7 +166,7 @@ absl::Status MetadataRepair::ReplaceSnapshot(const std::string& service) {
   absl::Status status = InstallDownloadedSnapshot(fs, directory);
   if (!status.ok()) {
     if (!RequiresNewSnapshot(fs, directory) || Peers(service).empty()) return absl::OkStatus();
-    status = RetryFor(absl::InfiniteDuration(), [&] {
+    status = AwaitCluster(on_waiting_, [&] {
       RETURN_IF_ERROR(DownloadSnapshot(fs, directory, Peers(service), stop_));
       return InstallDownloadedSnapshot(fs, directory);
     });

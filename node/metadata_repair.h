@@ -10,6 +10,7 @@
 #include "common/env/executor.h"
 #include "common/mirror/mirror.h"
 #include "common/security/security_directory.h"
+#include "node/start_wait.h"
 
 namespace ballast::standalone {
 
@@ -26,7 +27,8 @@ class MetadataRepair {
  public:
   // `controllers` are asked in addition to the remembered ones.
   MetadataRepair(FileSystem& fs, std::vector<std::string> disks,
-                 const security::SecurityStore& security, std::vector<std::string> controllers);
+                 const security::SecurityStore& security, std::vector<std::string> controllers,
+                 WaitObserver on_waiting);
   ~MetadataRepair();
 
   // Before the mirror is opened: starts over if an earlier run has asked for that.
@@ -60,6 +62,7 @@ class MetadataRepair {
   const std::vector<std::string> disks_;
   const security::SecurityStore& security_;
   const std::vector<std::string> controllers_;
+  const WaitObserver on_waiting_;
   mirror::Mirror* mirror_ = nullptr;
   bool was_reset_ = false;
   std::vector<std::string> replaced_;  // services that got a new snapshot in this start

@@ -2,7 +2,10 @@
 #include "node/start_wait.h"
 
 #include <csignal>
+#include <cstdio>
 #include <cstdlib>
+#include <exception>
+#include <system_error>
 
 #include "client/cancellation.h"
 #include "common/base/log.h"
@@ -22,6 +25,25 @@ bool StopIsPending() {
 }
 
 }  // namespace
+
+void ExplainThreadShortage() {
+  static const std::terminate_handler previous = std::set_terminate([] {
+    try {
+      if (const std::exception_ptr error = std::current_exception()) std::rethrow_exception(error);
+    } catch (const std::system_error& error) {
+      if (error.code() == std::errc::resource_unavailable_try_again) {
+        (void)std::fputs(
+            "ballastd: cannot start a thread; raise 'ulimit -u', the service's TasksMax or the "
+            "container's limit of processes\n",
+            stderr);
+        std::_Exit(1);
+      }
+    } catch (...) {
+      previous();
+    }
+    previous();
+  });
+}
 
 StartStopGuard::StartStopGuard()
     : thread_([this] {
@@ -51,6 +73,14 @@ absl::Status RetryFor(absl::Duration limit, absl::FunctionRef<absl::Status()> at
     }
     pacer.Wait(kStartRetryPause, nullptr);
   }
+}
+
+absl::Status AwaitCluster(const WaitObserver& observer, absl::FunctionRef<absl::Status()> attempt) {
+  return RetryFor(absl::InfiniteDuration(), [&] {
+    absl::Status status = attempt();
+    if (observer && IsRetryable(status)) observer(status.message());
+    return status;
+  });
 }
 
 }  // namespace ballast::standalone

@@ -1,18 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <thread>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
+#include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "common/env/semaphore.h"
 
 namespace ballast::standalone {
 
+// Receives the reason why a start cannot continue yet. May be empty.
+using WaitObserver = std::function<void(absl::string_view reason)>;
+
 // Repeats `attempt` while its failure is transient, before the process waits for stop signals.
 // Without a limit, it logs the failure now and then. CANCELLED: a stop signal is pending.
 absl::Status RetryFor(absl::Duration limit, absl::FunctionRef<absl::Status()> attempt);
+// The same without a limit, and `observer` learns of each failure.
+absl::Status AwaitCluster(const WaitObserver& observer, absl::FunctionRef<absl::Status()> attempt);
+
+// From now on, a thread that cannot be started and is not optional ends the process with status 1 and
+// a message that names the limits.
+void ExplainThreadShortage();
 
 // While it exists, a stop signal ends the process within two seconds, whatever the start is waiting for.
 // The store is safe against that at any point, as it is against a crash.

@@ -106,7 +106,8 @@ absl::Status Store::OpenDisks(FileSystem& fs, const StoreOptions& options, const
   if (!survey.first_disk.empty() && !stored.has_certificate() && options.controllers.empty()) {
     RETURN_IF_ERROR(CheckNotFormerMember(usable, options.address));
   }
-  repair_ = std::make_unique<MetadataRepair>(fs, usable, trust_->store(), options.controllers);
+  repair_ = std::make_unique<MetadataRepair>(fs, usable, trust_->store(), options.controllers,
+                                             options.on_waiting);
   RETURN_IF_ERROR(repair_->ResetIfRequested());
 
   // A join that kept the chunks of a removed node has new credentials and no metadata.
@@ -139,9 +140,9 @@ absl::Status Store::OpenDisks(FileSystem& fs, const StoreOptions& options, const
 absl::Status Store::StartServing(const StoreOptions& options, uint32_t replicas_at_first) {
   const security::StoredSecurity stored = trust_->store().Get();
   const std::string name = NodeNameOf(options);
-  RETURN_IF_ERROR(Connect());
   CrashIfTested("started");
   if (stored.has_certificate()) RETURN_IF_ERROR(AwaitMajority(options));
+  RETURN_IF_ERROR(Connect());
   if (formatted_as_spare_) {  // or its previous entry, if that is still leaving, drains them
     v1::UpdateNodeRequest request;
     request.set_node_id(stored.node_id);
@@ -184,25 +185,26 @@ absl::Status Store::StartServing(const StoreOptions& options, uint32_t replicas_
 // They can take longer than the controllers, for example while their new addresses are being recorded.
 absl::Status Store::AwaitMasters(const StoreOptions& options) {
   const client::CallControl control{nullptr, client::RetryLimits{.total = kAwaitMajorityStep}};
-  return RetryFor(absl::InfiniteDuration(), [&] {
+  return AwaitCluster(options.on_waiting, [&] {
     const absl::Status status =
         client_->metadata()
             .AskAnyGroup<v1::ListServersResponse>(v1::ListServersRequest(), control)
             .status();
     if (!absl::IsUnavailable(status) && !absl::IsDeadlineExceeded(status)) return absl::OkStatus();
-    if (options.on_waiting) options.on_waiting();
-    return absl::UnavailableError(status.message());
+    return absl::UnavailableError(
+        absl::StrCat("the masters have no leader (", status.message(), ")"));
   });
 }
 
 absl::Status Store::AwaitMajority(const StoreOptions& options) {
-  return RetryFor(absl::InfiniteDuration(), [&] {
-    absl::Status status = trust_->NoteFailure(
-        client_->controller().Query(v1::QueryRequest(), kAwaitMajorityStep).status());
+  ShardctlClient controller(
+      {.addresses = controllers_, .cluster_id = shardctl_->identity().cluster_id});
+  return AwaitCluster(options.on_waiting, [&] {
+    absl::Status status =
+        trust_->NoteFailure(controller.Query(v1::QueryRequest(), kAwaitMajorityStep).status());
     if (!IsRetryable(status)) return status;
     const std::string why = absl::StrCat("no majority of the voters responds among ",
                                          absl::StrJoin(controllers_, ", "));
-    if (options.on_waiting) options.on_waiting();
     return absl::UnavailableError(absl::StrCat(
         why, "; start them, or use --recover if they are lost for good (", status.message(), ")"));
   });

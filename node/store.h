@@ -20,6 +20,7 @@
 #include "node/metadata_repair.h"
 #include "node/node_keeper.h"
 #include "node/peer_monitor.h"
+#include "node/start_wait.h"
 #include "services/chunkserver/server.h"
 #include "services/master/server.h"
 #include "services/shardctl/server.h"
@@ -43,7 +44,7 @@ struct StoreOptions {
   uint64_t cache_bytes = master::kCacheBytesDefault;
   BackupOptions backups;
   // Called now and then, on the starting thread, while no majority of the voters responds.
-  std::function<void()> on_waiting;
+  WaitObserver on_waiting;
   // Set by PrepareJoin.
   std::vector<std::string> controllers;  // tried in addition to the remembered ones
   std::string standing_secret;           // with it, the node secures its cluster and admits peers

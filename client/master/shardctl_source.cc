@@ -7,6 +7,13 @@
 
 namespace ballast::client {
 
+absl::StatusOr<v1::Configuration> ShardctlSource::CurrentConfiguration() {
+  absl::ReleasableMutexLock lock(&mu_);
+  const bool known = known_.configuration.version() != 0;
+  lock.Release();
+  return CurrentConfiguration(known ? refresh_limit_ : absl::InfiniteDuration());
+}
+
 absl::StatusOr<v1::Configuration> ShardctlSource::CurrentConfiguration(absl::Duration limit) {
   auto response = controller_.Query(v1::QueryRequest(), std::min(limit, Limit()));
   KnownCluster known;

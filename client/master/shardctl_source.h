@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -25,11 +26,10 @@ class ShardctlSource final : public ClusterSource {
       : controller_(controller),
         controllers_(options.cluster),
         memory_(options.memory_folder),
+        refresh_limit_(std::max(options.retry.total, kControllerWait)),
         known_(std::move(known)) {}
 
-  absl::StatusOr<v1::Configuration> CurrentConfiguration() override {
-    return CurrentConfiguration(absl::InfiniteDuration());
-  }
+  absl::StatusOr<v1::Configuration> CurrentConfiguration() override;
   absl::StatusOr<v1::Registry> CurrentRegistry() override {
     return CurrentRegistry(absl::InfiniteDuration());
   }
@@ -44,6 +44,7 @@ class ShardctlSource final : public ClusterSource {
   ShardctlClient& controller_;
   const std::vector<std::string> controllers_;
   const ClusterMemory memory_;
+  const absl::Duration refresh_limit_;  // of a known configuration: as long as a call may take
   absl::Mutex mu_;
   std::vector<v1::MovingShard> moving_ ABSL_GUARDED_BY(mu_);
   KnownCluster known_ ABSL_GUARDED_BY(mu_);    // configuration 0: none yet

@@ -82,6 +82,19 @@ test("without a leader, the store is unavailable and the disks keep their last v
   await expect(capacity).toContainText("Not known");
 });
 
+test("every page says that the cluster waits for a majority, until it has one", async ({ page, open }) => {
+  let lost = true;
+  await editStatus(page, (status) => {
+    const subject = { kind: "KIND_GROUP", server_id: "" } as const;
+    if (lost) status.findings = [{ code: "CODE_NO_LEADER", severity: "SEVERITY_CRITICAL", subject, text: "" }];
+  });
+  await open("/buckets");
+  const alert = page.getByRole("alert", { name: "The cluster waits for a majority" });
+  await expect(alert).toBeVisible();
+  lost = false;
+  await expect(alert).toBeHidden();
+});
+
 test("a finding shows its remedy and links to its subject", async ({ page, open }) => {
   await editStatus(page, (status) => {
     status.redundancy.objects_unavailable = 5;

@@ -83,7 +83,7 @@ RULES = [
     (r"client/cli/main\.cc", [r"common/", r"client/", r"services/backup/verbs\.h", r"gateway/s3/admin/verbs\.h"]),
     (r"node/",
      [r"common/", r"client/", r"services/", MESSAGES, STUBS, r"node/", r"gateway/s3/\w+\.h", r"gateway/s3/model/",
-      r"gateway/s3/console/console\.h"]),
+      r"gateway/s3/console/(waiting_)?console\.h"]),
     (GATEWAY_PURE,
      [BASE, TYPES, ROUTING, MESSAGES, GATEWAY_PURE, r"gateway/json/(cluster_backend|cut_text)\.h"]),
     (r"gateway/s3/http/", [BASE, ENV, r"gateway/s3/http/"]),

@@ -13,16 +13,17 @@ const pauseFactor = 5;
 
 /**
  * The first line of a command's output, kept current while the page is visible.
- * `merge` can fill in what an output lacks from the previous one.
+ * `merge` can fill in what an output lacks from the previous one. `slowdown` multiplies the pause after an output.
  */
 export function useLiveCommand<T>(
   command: string,
   options: CommandOptions = {},
   enabled = true,
   merge = (next: T, _previous?: T) => next,
+  slowdown = (_output?: T) => 1,
 ) {
   const durationMs = useRef(0);
-  return useQuery({
+  return useQuery<T>({
     queryKey: ["cluster", command, options],
     queryFn: async ({ client, queryKey }) => {
       const start = performance.now();
@@ -31,7 +32,8 @@ export function useLiveCommand<T>(
       if (output[0] === undefined) throw new Error(notes || `'${command}' returned nothing`);
       return merge(output[0], client.getQueryData<T>(queryKey));
     },
-    refetchInterval: () => Math.min(pollMaxMs, Math.max(pollMinMs, pauseFactor * durationMs.current)),
+    refetchInterval: ({ state }) =>
+      Math.min(pollMaxMs, slowdown(state.data) * Math.max(pollMinMs, pauseFactor * durationMs.current)),
     enabled,
   });
 }
@@ -44,6 +46,16 @@ function withLastKnownServers(next: Status, previous?: Status): Status {
 
 export function useStatus() {
   return useLiveCommand<Status>("status", {}, true, withLastKnownServers);
+}
+
+function lacksMajority(status?: Status): boolean {
+  return status?.findings.some(({ code }) => code === "CODE_NO_LEADER") ?? false;
+}
+
+/** For pages that show nothing else of the status, so it asks less often while all is well. */
+export function useLacksMajority(): boolean {
+  const slowdown = (status?: Status) => (lacksMajority(status) ? 1 : 5);
+  return lacksMajority(useLiveCommand<Status>("status", {}, true, withLastKnownServers, slowdown).data);
 }
 
 /** Whether a request for the status has had no response for an unusually long time. */

@@ -7,12 +7,14 @@ import { useDisclosure, useDocumentTitle } from "@mantine/hooks";
 import { useRef } from "react";
 import { Navigate, Route, Routes, useLocation } from "react-router-dom";
 import { useSession } from "../api";
+import { MajorityAlert } from "../cluster/MajorityAlert";
 import { PageBoundary } from "./PageBoundary";
 import { pagesFor } from "./pages";
 import { Sidebar } from "./Sidebar";
 
 export function Shell({ onLogout }: { onLogout: () => void }) {
-  const pages = pagesFor(useSession().role);
+  const { role } = useSession();
+  const pages = pagesFor(role);
   const [menuOpen, menu] = useDisclosure();
   const main = useRef<HTMLElement>(null);
   const { pathname } = useLocation();
@@ -42,6 +44,7 @@ export function Shell({ onLogout }: { onLogout: () => void }) {
         </nav>
       </header>
       <main ref={main} tabIndex={-1}>
+        {role !== "user" && <MajorityAlert />}
         <PageBoundary key={current?.to}>
           <Routes>
             {pages.map(({ to, rest, Page }) => (

@@ -19,5 +19,6 @@ if(BALLAST_GRPC)
   set_target_properties(s3_console_assets PROPERTIES C_COMPILER_LAUNCHER "")  # ccache cannot see what it embeds
   ballast_library(s3_console
     SOURCES command_runner.cc console.cc json_messages.cc local_clients.cc logins.cc pages.cc routes.cc
+            waiting_console.cc
     DEPS client_admin common_metrics s3_admin s3_console_assets s3_console_rules s3_endpoint_flags)
 endif()

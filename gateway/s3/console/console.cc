@@ -46,13 +46,17 @@ absl::Status ConsoleFlags::Validate() const {
       "--public-url must be http://HOST[:PORT] or https://HOST[:PORT], without a path");
 }
 
+EndpointFlags ConsoleFlags::ListenerOf(EndpointFlags s3) const {
+  s3.listen = address.empty() ? DefaultAddress(s3.listen) : address;
+  return s3;
+}
+
 absl::StatusOr<std::unique_ptr<Console>> Console::Start(const ConsoleFlags& flags,
                                                         const EndpointFlags& s3, Endpoint& endpoint,
                                                         client::Client& client,
                                                         const std::string& cluster) {
   if (flags.address == "off") return std::unique_ptr<Console>();
-  EndpointFlags own = s3;
-  own.listen = flags.address.empty() ? DefaultAddress(s3.listen) : flags.address;
+  const EndpointFlags own = flags.ListenerOf(s3);
   const absl::StatusOr<EndpointOptions> listening = own.ToOptions();
   if (!listening.ok()) {
     return absl::InvalidArgumentError(

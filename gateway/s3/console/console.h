@@ -22,6 +22,8 @@ struct ConsoleFlags {
   void AddTo(FlagSet& flags);
   // INVALID_ARGUMENT with one line that names the flag.
   absl::Status Validate() const;
+  // `s3` with the console's address.
+  EndpointFlags ListenerOf(EndpointFlags s3) const;
 };
 
 class Routes;

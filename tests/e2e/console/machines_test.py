@@ -43,6 +43,7 @@ class MachinesTest(machines_case.MachinesCase):
         self.load.release(*self.machines.values())
         self.kill(*self.named(["two", "three"]))
         self.wait_for("the status has no leader", lambda: page.command("status").json["failed"])
+        self.assertIn("CODE_NO_LEADER", [finding["code"] for finding in page.result("status")["findings"]])
         self.assertEqual(page.send("GET", "/api/session").json["role"], "admin")
         self.assertEqual(page.command("key create").status, 503)
 
