@@ -49,6 +49,10 @@ class RulesTest(unittest.TestCase):
         [query] = [variable["query"] for variable in DASHBOARD["templating"]["list"] if variable["type"] == "query"]
         self.assert_exists(query, "")
 
+    def test_the_dashboard_shows_every_health_metric(self):
+        shown = " ".join(target["expr"] for target in TARGETS)
+        self.assertEqual([name for name in documented() if name.startswith("ballast_health_") and name not in shown], [])
+
     def test_every_alert_is_documented_says_what_to_do_and_fires_in_a_test(self):
         names = [rule["alert"] for rule in RULES]
         self.assertCountEqual(re.findall(r"^\| `(Ballast\w+)` \|", MANUAL, re.M), names)
