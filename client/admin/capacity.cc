@@ -93,16 +93,12 @@ v1::Capacity MeasureCapacity(const ClusterStatus& status,
   if (starting || !status.controller.ok() || !profile.has_value()) return capacity;
 
   FailureDomains free;
-  FailureDomains places;  // one byte on each disk
+  std::vector<uint32_t> counts;
   for (const auto& [domain, disks] : free_by_domain) {
     free.push_back(disks);
-    places.emplace_back(disks.size(), 1);
+    counts.push_back(static_cast<uint32_t>(disks.size()));
   }
-  // Placement spreads a chunk as evenly as the number of disks in each domain allows.
-  uint32_t per_domain = 1;
-  while (per_domain < profile->fragments() && UsableBytes(places, *profile, per_domain) == 0) {
-    ++per_domain;
-  }
+  const uint32_t per_domain = SpreadLimit(counts, profile->fragments());
   capacity.set_usable_bytes(
       static_cast<uint64_t>(std::llround(UsableBytes(free, *profile, per_domain))));
   capacity.set_data_fragments(profile->data);

@@ -5,12 +5,24 @@
 #include <cstdint>
 #include <vector>
 
+#include "absl/types/span.h"
 #include "common/types/erasure_profile.h"
 
 namespace ballast {
 
 // The bytes of each disk, by failure domain.
 using FailureDomains = std::vector<std::vector<uint64_t>>;
+
+// The most fragments of one stripe that a domain holds if they are spread as evenly as possible, one
+// to a disk. `disks`: the number in each domain.
+inline uint32_t SpreadLimit(absl::Span<const uint32_t> disks, uint32_t fragments) {
+  for (uint32_t limit = 1; limit < fragments; ++limit) {
+    uint64_t places = 0;
+    for (const uint32_t count : disks) places += std::min(count, limit);
+    if (places >= fragments) return limit;
+  }
+  return fragments;
+}
 
 // The bytes of objects that fit; 1+m stands for replicas. If each position of the stripes adds up to
 // `row` bytes, a disk can hold at most one row and a domain `per_domain` rows.

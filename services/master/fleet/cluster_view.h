@@ -14,6 +14,7 @@
 #include "absl/types/span.h"
 #include "common/types/ids.h"
 #include "common/types/limits.h"
+#include "common/types/usable_bytes.h"
 
 namespace ballast::master {
 
@@ -47,16 +48,7 @@ struct ServerView {
   friend bool operator==(const ServerView&, const ServerView&) = default;
 };
 
-// The most fragments of one stripe that a domain holds if they are spread as evenly as possible, one
-// to a disk. `disks`: the number in each domain.
-inline uint32_t SpreadLimit(absl::Span<const uint32_t> disks, uint32_t fragments) {
-  for (uint32_t limit = 1; limit < fragments; ++limit) {
-    uint64_t places = 0;
-    for (const uint32_t count : disks) places += std::min(count, limit);
-    if (places >= fragments) return limit;
-  }
-  return fragments;
-}
+using ::ballast::SpreadLimit;
 
 // All registered servers at one moment: an immutable value, the input of planners. Copies share it.
 class ClusterView {
