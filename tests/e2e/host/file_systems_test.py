@@ -16,6 +16,19 @@ from hosts import enter_namespaces, run
 
 NO_NAMESPACES = enter_namespaces()
 FULL = unittest.skipUnless(os.environ.get("BALLAST_FULL"), "needs --full")
+NO_DIRECTORY_SYNC = """
+#include <errno.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+int fsync(int fd) {
+  struct stat info;
+  if (fstat(fd, &info) != 0 || !S_ISDIR(info.st_mode)) return syscall(SYS_fsync, fd);
+  mkdir("sync_refused", 0700);
+  errno = EINVAL;
+  return -1;
+}
+"""
 
 
 @unittest.skipIf(NO_NAMESPACES, f"needs a mount namespace: {NO_NAMESPACES}")
@@ -71,6 +84,14 @@ class FileSystemsTest(DiskCase):
 
     def test_ramfs_which_reports_no_size(self):
         self.check("mount", "-t", "ramfs", "none")
+
+    def test_directories_that_cannot_be_synced(self):
+        (self.below / "no_sync.c").write_text(NO_DIRECTORY_SYNC)
+        self.prepare("cc", "-shared", "-fPIC", "-o", self.below / "no_sync.so", self.below / "no_sync.c")
+        self.environment.update(LD_PRELOAD=str(self.below / "no_sync.so"), ASAN_OPTIONS="verify_asan_link_order=0")
+        self.create([self.disk])
+        self.assertTrue((self.scratch / "sync_refused").exists())
+        self.assert_reads_and_deletes_after_a_restart()
 
     @FULL
     def test_ext4(self):
