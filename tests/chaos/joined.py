@@ -27,8 +27,12 @@ from s3_load import Load
 
 EXT4_IOC_SHUTDOWN, WITHOUT_LOG_FLUSH = 0x8004587D, 2
 HEAL_SECONDS = 180
-# What a process may use, as factor and addend of the most that any used before the first fault.
-LEVEL = {"memory_kib": (2, 256 << 10), "threads": (1.5, 20), "descriptors": (2, 100)}
+# What a process may use, as factor and addend of the most that any used before the first fault. Each disk keeps
+# up to 256 chunk files open.
+LEVEL = {"memory_kib": (2, 256 << 10), "threads": (1.5, 20), "descriptors": (2, 100 + 2 * 256)}
+# The faults that end no process, and those that end all.
+WITHOUT_RESTART = {"unplug", "hanging_disk", "full_disks", "disk_replaced_while_running"}
+EVERYWHERE = {"power_cut_everywhere", "new_addresses"}
 
 
 class LoopDisk:
@@ -201,6 +205,11 @@ class JoinedChaos:
             if self.rng.random() < 0.5:
                 leader = machine.leader()
                 machine = next((other for other in self.machines if other.name == leader), machine)
+            # A restart hides a leak, so in the second half the first machine keeps running.
+            if end - time.monotonic() < 30 * minutes and fault not in WITHOUT_RESTART:
+                if fault in EVERYWHERE and not EVERYWHERE.issuperset(faults):
+                    continue
+                machine = self.machines[1] if machine is self.machines[0] else machine
             print(time.strftime("%T"), fault, machine, flush=True)
             getattr(self, f"fault_{fault}")(machine)
             self.heal()
