@@ -268,4 +268,25 @@ v1::Registry OwnServers(v1::Registry registry, const std::string& address,
   return registry;
 }
 
+std::vector<v1::RegisterChunkServerRequest> PlanAbsentServers(
+    const v1::Registry& registry, const v1::Node& node, const std::set<std::string>& running) {
+  std::vector<v1::RegisterChunkServerRequest> requests;
+  for (const v1::RegisteredServer& server : registry.servers()) {
+    const std::string address =
+        WithHost(server.address(), std::string(HostOfAddress(node.address())));
+    if (!absl::c_linear_search(node.server_ids(), server.server_id()) ||
+        running.contains(server.server_id()) || server.state() == v1::SERVER_STATE_REMOVED ||
+        (server.address() == address && server.zone() == node.zone())) {
+      continue;
+    }
+    v1::RegisterChunkServerRequest& request = requests.emplace_back();
+    request.set_server_id(server.server_id());
+    request.set_address(address);
+    request.set_zone(node.zone());
+    request.set_boot_epoch(server.boot_epoch() + 1);
+    request.set_name(server.name());
+  }
+  return requests;
+}
+
 }  // namespace ballast::standalone

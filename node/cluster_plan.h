@@ -47,4 +47,10 @@ bool MayRemoveServer(const v1::CheckRemovalResponse& cost, bool alive, bool forc
 v1::Registry OwnServers(v1::Registry registry, const std::string& address,
                         const std::set<std::string>& server_ids);
 
+// What brings the servers of a node that do not run, such as those of failed and replaced disks, to
+// its host and zone. Otherwise they would count as another machine after the node has moved.
+std::vector<v1::RegisterChunkServerRequest> PlanAbsentServers(const v1::Registry& registry,
+                                                              const v1::Node& node,
+                                                              const std::set<std::string>& running);
+
 }  // namespace ballast::standalone

@@ -281,6 +281,15 @@ std::set<std::string> DiskKeeper::ServerIds() const {
   return survey_.ServerIds();
 }
 
+std::set<std::string> DiskKeeper::ServersOfLoneStore() const {
+  absl::ReaderMutexLock lock(&mu_);
+  std::set<std::string> ids;
+  for (const v1::RegisteredServer& server : survey_.registry.servers()) {
+    if (survey_.node_address.empty() && IsDiskOf(survey_, server)) ids.insert(server.server_id());
+  }
+  return ids;
+}
+
 NodeStorage DiskKeeper::Describe() const {
   const std::vector<mirror::DiskState> copies = mirror_.states();
   absl::ReaderMutexLock lock(&mu_);

@@ -63,6 +63,8 @@ class DiskKeeper {
 
   std::string cluster_id() const;  // empty before StartServers
   std::set<std::string> ServerIds() const;
+  // Also those of missing and replaced disks. None once the store is a node of a cluster.
+  std::set<std::string> ServersOfLoneStore() const;
   NodeStorage Describe() const;
   std::optional<LocalChunk> FindOpen(const std::string& server_id, ChunkHandle handle) const;
   bool WriteOwn(const v1::WriteSmallChunksRequest& request, v1::WriteSmallChunksResponse& response,

@@ -335,13 +335,15 @@ absl::StatusOr<SurveyedDisk> SurveyAddedDisk(FileSystem& fs, const Survey& store
   return surveyor.FinishAdded(store, places);
 }
 
+// Of the chunk servers on this machine, only ballastd's are named by a path.
+bool IsDiskOf(const Survey& survey, const v1::RegisteredServer& server) {
+  return absl::StartsWith(server.name(), "/") && HostOf(server.address()) == survey.host;
+}
+
 std::vector<std::string> MissingDisks(const Survey& survey, v1::ServerState state) {
   std::map<std::string, const v1::RegisteredServer*> newest;  // earlier ones were replaced
   for (const v1::RegisteredServer& server : survey.registry.servers()) {
-    // Of the chunk servers on this machine, only ballastd's are named by a path.
-    if (absl::StartsWith(server.name(), "/") && HostOf(server.address()) == survey.host) {
-      newest[server.name()] = &server;
-    }
+    if (IsDiskOf(survey, server)) newest[server.name()] = &server;
   }
   std::vector<std::string> missing;
   for (const auto& [path, server] : newest) {

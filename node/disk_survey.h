@@ -75,6 +75,9 @@ absl::Status CheckCredentialsFit(const security::StoredSecurity& stored, const S
 // For a survey with the controller's registry: FAILED_PRECONDITION if a required disk is missing.
 absl::Status CheckRequiredDisks(const Survey& survey);
 
+// Whether a server in the survey's registry is or was a disk of this ballastd.
+bool IsDiskOf(const Survey& survey, const v1::RegisteredServer& server);
+
 // The paths of the disks in this state that are neither among the surveyed ones nor replaced.
 std::vector<std::string> MissingDisks(const Survey& survey, v1::ServerState state);
 

@@ -124,10 +124,12 @@ absl::Status NodeKeeper::Announce() {
   request.set_principal_id(certificate.holder.id);
   std::set<std::string> servers = disks_.ServerIds();
   for (const std::string& id : servers) request.add_server_ids(id);
+  for (const std::string& id : disks_.ServersOfLoneStore()) request.add_server_ids(id);
   ASSIGN_OR_RETURN(const auto response,
                    client_.controller().Call<v1::UpdateNodeResponse>(request, kKeeperCallLimit));
+  RETURN_IF_ERROR(Follow(response.node()));
   announced_servers_ = std::move(servers);
-  return Follow(response.node());
+  return absl::OkStatus();
 }
 
 // The port is opened and the address stored before anyone else is told of it.
@@ -143,6 +145,14 @@ absl::Status NodeKeeper::Follow(const v1::Node& node) {
   }));
   self_.address = node.address();
   disks_.Relocate(node.address(), node.zone());
+  std::set<std::string> running;
+  for (const NodeDisk& disk : disks_.Describe().disks) running.insert(disk.server_id);
+  ShardctlClient& controller = client_.controller();
+  ASSIGN_OR_RETURN(const auto known, controller.Watch(v1::WatchRequest(), kKeeperCallLimit));
+  for (const auto& request : PlanAbsentServers(known.registry(), node, running)) {
+    RETURN_IF_ERROR(
+        controller.Call<v1::RegisterChunkServerResponse>(request, kKeeperCallLimit).status());
+  }
   return absl::OkStatus();
 }
 

@@ -273,5 +273,34 @@ TEST(ClusterPlanTest, MembersFollowEveryExchangeOfAddresses) {
   }
 }
 
+TEST(PlanAbsentServersTest, OnlyTheNodesOwnServersThatDoNotRunFollowIt) {
+  v1::Node node;
+  node.set_address("10.0.0.9:7400");
+  node.set_zone("b");
+  v1::Registry registry;
+  const auto add = [&](const char* id, const char* address, bool own) {
+    v1::RegisteredServer& server = *registry.add_servers();
+    server.set_server_id(id);
+    server.set_address(address);
+    server.set_zone("b");
+    server.set_name("/disk");
+    server.set_boot_epoch(4);
+    if (own) node.add_server_ids(id);
+    return &server;
+  };
+  add("replaced", "10.0.0.2:7403", true);
+  add("running", "10.0.0.2:7403", true);
+  add("moved", "10.0.0.9:7402", true);
+  add("foreign", "10.0.0.2:7402", false);
+  add("removed", "10.0.0.2:7404", true)->set_state(v1::SERVER_STATE_REMOVED);
+  const auto requests = PlanAbsentServers(registry, node, {"running"});
+  ASSERT_EQ(requests.size(), 1U);
+  EXPECT_EQ(
+      requests[0].ShortDebugString(),
+      R"(server_id: "replaced" address: "10.0.0.9:7403" zone: "b" boot_epoch: 5 name: "/disk")");
+  node.set_zone("rack");
+  EXPECT_EQ(PlanAbsentServers(registry, node, {"running"}).size(), 2U);
+}
+
 }  // namespace
 }  // namespace ballast::standalone
