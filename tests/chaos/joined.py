@@ -27,9 +27,9 @@ from s3_load import Load
 
 EXT4_IOC_SHUTDOWN, WITHOUT_LOG_FLUSH = 0x8004587D, 2
 HEAL_SECONDS = 180
-# What a process may use, as factor and addend of the most that any used before the first fault. Each disk keeps
-# up to 256 chunk files open.
-LEVEL = {"memory_kib": (2, 256 << 10), "threads": (1.5, 20), "descriptors": (2, 100 + 2 * 256)}
+# What a process may use, as factor and addend of the most that any used before the first fault. Each disk keeps up to
+# 256 chunk files open, and each of a node's three pools up to 128 connections, which its peers accept.
+LEVEL = {"memory_kib": (2, 256 << 10), "threads": (1.5, 20), "files": (2, 2 * 256), "sockets": (1, 2 * 3 * 128)}
 # The faults that end no process, and those that end all.
 WITHOUT_RESTART = {"unplug", "hanging_disk", "full_disks", "disk_replaced_while_running"}
 EVERYWHERE = {"power_cut_everywhere", "new_addresses"}
@@ -62,8 +62,10 @@ class LoopDisk:
 def usage(machine):
     process = Path("/proc", str(machine.processes["ballastd"].pid))
     fields = dict(re.findall(r"(\w+):\s+(\d+)", (process / "status").read_text()))
+    descriptors = list((process / "fd").iterdir())
+    sockets = sum("socket:" in os.path.realpath(descriptor) for descriptor in descriptors)
     return {"memory_kib": int(fields["RssAnon"]), "threads": int(fields["Threads"]),
-            "descriptors": len(os.listdir(process / "fd"))}
+            "files": len(descriptors) - sockets, "sockets": sockets}
 
 
 class JoinedChaos:
@@ -72,7 +74,6 @@ class JoinedChaos:
     def __init__(self, scratch, seed):
         self.rng = random.Random(seed)
         self.load = Load()
-        self.moves = 0
         self.machines = [Machine(name, scratch, BINARIES, disk_count=2, in_memory=False) for name in "abc"]
         self.disks = {machine: [LoopDisk(path, Path("/run", f"{machine}-{path.name}.img")) for path in machine.disks]
                       for machine in self.machines}
@@ -188,9 +189,9 @@ class JoinedChaos:
 
     def fault_new_addresses(self, _):
         self.stop(*self.machines)
-        self.moves += 1
-        for number, machine in enumerate(self.machines):
-            machine.move_to(f"10.77.0.{100 + 10 * (self.moves % 10) + number}")
+        # Some take the address that another had.
+        for machine, number in zip(self.machines, self.rng.sample(range(101, 106), len(self.machines))):
+            machine.move_to(f"10.77.0.{number}")
         self.restart(*self.machines, flags=["--peers", ",".join(machine.address for machine in self.machines)])
 
     def run(self, faults, minutes):
