@@ -29,7 +29,7 @@ ballast_test(s3_http_test LABEL unit
   ALONE s3/form_upload_test.cc s3/payload_test.cc s3/server_test.cc s3/tls_test.cc
   DEPS s3_http)
 if(BALLAST_GRPC)
-  ballast_test(s3_console_pages_test LABEL unit SOURCES s3/console_pages_test.cc DEPS s3_console)
+  ballast_test(s3_console_pages_test LABEL integration SOURCES s3/console_pages_test.cc DEPS s3_console)
   # Every released include path that has moved still compiles.
   list(TRANSFORM moved_headers REPLACE "^([^ ]+) .*" "#include \"\\1\"\n" OUTPUT_VARIABLE includes)
   string(JOIN "" includes ${includes})
