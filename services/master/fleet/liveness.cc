@@ -114,7 +114,8 @@ absl::Status Liveness::OnHeartbeat(ServerIndex index, const Beat& beat, SteadyTi
                               // rest
   }
   server.overdue = false;
-  server.failed = beat.failed;
+  // Stopping the server of a failed disk does not make its copies count again.
+  server.failed = beat.failed || (beat.stopping && server.failed);
   if (beat.stopping) {
     Leave(server, now);
   } else if (std::exchange(server.left, false)) {
@@ -122,7 +123,7 @@ absl::Status Liveness::OnHeartbeat(ServerIndex index, const Beat& beat, SteadyTi
   }
   const bool late = silence >= limits_.late_after();
   Change(index, server,
-         beat.failed             ? LivenessState::kDead
+         server.failed           ? LivenessState::kDead
          : beat.stopping || late ? LivenessState::kSuspect
                                  : LivenessState::kAlive);
   return absl::OkStatus();

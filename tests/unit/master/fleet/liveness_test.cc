@@ -166,6 +166,14 @@ TEST(LivenessTest, ACleanStopIsSuspectAtOnce) {
           3  beat epoch 2 inc 200 => alive)");
 }
 
+TEST(LivenessTest, AFailedServerThatStopsStaysDead) {
+  Play(R"(1  beat => alive
+          2  beat failed => dead
+          3  beat stopping => dead
+          3  break => dead
+          4  beat epoch 2 inc 200 => alive)");
+}
+
 TEST(LivenessTest, TheBreakOfAnOldStreamChangesNothing) {
   Play(R"(1  beat inc 100 => alive
           2  break inc 100 => suspect
