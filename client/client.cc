@@ -31,6 +31,21 @@ void AskNodesAndSecurity(ShardctlClient& controller, ClusterStatus& status) {
   }
 }
 
+// So that machines have their names also when most of them are down.
+void AskNodesWithoutLeader(MasterApi& api, ClusterStatus& status, Cancellation* cancel) {
+  v1::ListNodesRequest request;
+  request.set_stale_ok(true);
+  for (const ControllerStatus& controller : status.controllers) {
+    v1::ListNodesResponse listed;
+    if (controller.status.ok() && api.Run(controller.address, CallContext{kStatusWait, cancel},
+                                          MakeCall<v1::ListNodesRequest>(request, &listed))
+                                      .ok()) {
+      status.nodes.assign(listed.nodes().begin(), listed.nodes().end());
+      return;
+    }
+  }
+}
+
 v1::BatchRequest::Operation ToProto(const BatchOperation& operation) {
   v1::BatchRequest::Operation proto;
   switch (operation.kind) {
@@ -244,6 +259,7 @@ absl::StatusOr<ClusterStatus> Client::Status(Cancellation* cancel) {
     AskNodesAndSecurity(*state_->controller, status);
   }
   status.controllers = controllers.get();
+  if (!status.controller.ok()) AskNodesWithoutLeader(*state_->api, status, cancel);
   status.servers = absl::UnavailableError("no master group answers");
   for (const absl::Span<const MemberStatus> group : ByGroup(status.members)) {
     if (LeaderOf(group) != nullptr && !status.servers.ok()) {

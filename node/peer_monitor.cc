@@ -4,7 +4,10 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "client/admin/cluster_nodes.h"
+#include "common/base/log.h"
 #include "common/env/clock.h"
 #include "common/rpc/server_call.h"
 #include "node/addresses.h"
@@ -16,6 +19,7 @@ namespace ballast::standalone {
 namespace {
 
 constexpr absl::Duration kMonitorInterval = absl::Milliseconds(200);
+constexpr absl::Duration kMajorityReportInterval = absl::Seconds(10);
 constexpr absl::Duration kPortTestInterval = absl::Seconds(5);
 constexpr absl::Duration kMonitorTimeout = absl::Seconds(2);
 
@@ -60,6 +64,7 @@ void PeerMonitor::Tick() {
   const bool secured = security_.Get().has_certificate();
   if (secured) {
     const bool led = !controller_.members().leader_address().empty();
+    ReportMajority(led);
     if (!led || master_.members().leader_address().empty()) IntroduceMembers();
     if (controller_.members().members_size() > 1) RememberMembership(options_.disks, true);
     if (RealClock().SteadyNow() >= next_test_) {
@@ -87,6 +92,18 @@ void PeerMonitor::Tick() {
   absl::MutexLock lock(&mu_);
   if (stopping_) return;
   executor_->RunAfter(secured ? kMonitorInterval : kMonitorTimeout, [this] { Tick(); });
+}
+
+// A start reports its own wait, so this begins with the first leader.
+void PeerMonitor::ReportMajority(bool led) {
+  const SteadyTime now = RealClock().SteadyNow();
+  if (!led && (!next_report_.has_value() || now < *next_report_)) return;
+  next_report_ = now + kMajorityReportInterval;
+  if (led) return;
+  LogWarning("ballastd.waits",
+             {{"why", absl::StrCat("no majority of the voters responds among ",
+                                   absl::StrJoin(security_.Get().controllers, ", "),
+                                   "; start them, or check the network")}});
 }
 
 // The certificate proves that it is a node of this cluster. A wrong id only loses messages, since

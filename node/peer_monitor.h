@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -37,6 +38,7 @@ class PeerMonitor {
 
  private:
   void Tick();
+  void ReportMajority(bool led);
   void IntroduceMembers();
   void RefreshPorts();
 
@@ -46,8 +48,9 @@ class PeerMonitor {
   master::Server& master_;
   ShardctlClient cluster_;
   SteadyTime next_test_;
-  std::vector<std::string> nodes_;  // the addresses of the other active ones
-  std::vector<std::string> ports_;  // of all their servers
+  std::optional<SteadyTime> next_report_;  // of a missing majority
+  std::vector<std::string> nodes_;         // the addresses of the other active ones
+  std::vector<std::string> ports_;         // of all their servers
 
   mutable absl::Mutex mu_;
   std::vector<std::string> unreachable_ ABSL_GUARDED_BY(mu_);

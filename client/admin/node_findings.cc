@@ -82,6 +82,11 @@ const v1::Node* NodeAt(const ClusterStatus& status, const Machines& machines,
     const v1::Node* const node = machines.NodeOfServer(server.server_id());
     if (node != nullptr && server.address() == address) return node;
   }
+  // Without a leader there is no registry.
+  for (const v1::Node& node : status.nodes) {
+    if (!status.controller.ok() && IsStaying(node) && OnSameHost(node.address(), address))
+      return &node;
+  }
   return nullptr;
 }
 

@@ -104,6 +104,8 @@ class Assessment {
 
   Redundancy Run(const GroupCopies& copies, const Groups& groups) && {
     all_readable_ = AreAllReadable(status_, copies);
+    has_deleted_data_ = absl::c_any_of(
+        groups, [](const auto& group) { return group.maintenance.doomed_bytes() > 0; });
     AssessSilentNodes();
     AssessObjects(copies);
     AssessNewObjects();
@@ -231,8 +233,8 @@ class Assessment {
       Summarize(MakeFinding(
           Finding::CODE_OBJECTS_ON_ONE_MACHINE,
           losses.has_room_to_spread ? Finding::SEVERITY_DEGRADED : Finding::SEVERITY_NOTICE, {},
-          absl::StrCat(Quantity(count, "object has", "objects have"), " all copies ",
-                       machines_.noun() == "zone" ? "in one zone" : "on one machine")));
+          absl::StrCat(Quantity(count, "object depends", "objects depend"), " on one ",
+                       machines_.noun())));
     }
     for (const Finding& finding : losses.findings) Add(finding);
     return losses;
@@ -447,7 +449,9 @@ class Assessment {
           " is unhealthy (" + disk.problem + ")", {"check the disk and its server's log"});
     } else if (disk.kind == Kind::kFull) {
       add(Finding::CODE_DISK_FULL, Finding::SEVERITY_WARNING, " is full",
-          {"add a disk or delete objects"});
+          has_deleted_data_
+              ? Remedy{"add a disk, or reclaim the space of deleted objects now", "ballast free"}
+              : Remedy{"add a disk or delete objects"});
     } else if (disk.kind == Kind::kWritable && disk.used_pct >= kNearlyFullPct) {
       add(Finding::CODE_DISK_NEARLY_FULL, Finding::SEVERITY_NOTICE,
           absl::StrCat(" is at least ", kNearlyFullPct, "% full"),
@@ -516,6 +520,7 @@ class Assessment {
   std::set<uint64_t> shared_devices_;
   std::set<std::string> texts_;  // of the findings
   bool all_readable_ = false;
+  bool has_deleted_data_ = false;  // that still takes space
   bool mirror_short_ = false;
   bool single_metadata_copy_ = false;
 };

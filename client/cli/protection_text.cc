@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/cli/protection_text.h"
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/str_cat.h"
@@ -53,9 +54,10 @@ double DiskPerByte(const ProtectionRow& row) {
 
 std::string ConversionText(const v1::ProtectionState& state) {
   if (!state.converting() || state.shards_left() == 0) return "";
+  const uint32_t total = std::max(state.shards_total(), state.shards_left());
   return absl::StrCat(
-      "converting: ", FormatBytes(state.bytes_converted()), " done, ", state.shards_left(), " of ",
-      state.shards_total(), " shards left",
+      "converting: ", FormatBytes(state.bytes_converted()), " done, ",
+      100 * (total - state.shards_left()) / total, "% of the objects checked",
       state.waiting_for().empty() ? "" : "; waiting: ", PrintableText(state.waiting_for()));
 }
 

@@ -95,9 +95,8 @@ void WarnOfMissingBucket(Command& command, const ProtectionFlags& flags) {
 absl::Status RunProtection(Command& command, const ProtectionFlags& flags) {
   if (flags.sets() || flags.inherit) {
     RETURN_IF_ERROR(ChangeProtection(command, flags));
-    if (!command.options.quiet && !command.options.json) {
-      if (flags.survive == "0") Note("with --survive 0, data is lost with any disk");
-      Note("earlier metadata backups cannot read converted data: take a new one afterwards");
+    if (!command.options.quiet && !command.options.json && flags.survive == "0") {
+      Note("with --survive 0, data is lost with any disk");
     }
   }
   WarnOfMissingBucket(command, flags);

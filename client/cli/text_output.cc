@@ -6,6 +6,7 @@
 #include <map>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
@@ -105,11 +106,14 @@ std::string ControllersText(const ClusterStatus& status) {
   const absl::Span<const ControllerStatus> controllers = status.controllers;
   std::string line = "shardctl  ";
   if (!status.controller.ok()) {
-    absl::StrAppend(
-        &line, SomeAnswer(controllers) ? "NO LEADER" : "NO ANSWER",
-        ": objects can be read and written, while servers, groups and settings cannot be "
-        "changed (",
-        PrintableText(status.controller.message()), ")");
+    const auto groups = ByGroup(status.members);
+    const bool serves = !groups.empty() && absl::c_all_of(groups, [](const auto& group) {
+      return LeaderOf(group) != nullptr;
+    });
+    absl::StrAppend(&line, SomeAnswer(controllers) ? "NO LEADER: " : "NO ANSWER: ",
+                    serves ? "objects can be read and written, while " : "",
+                    "servers, groups and settings cannot be changed (",
+                    PrintableText(status.controller.message()), ")");
   } else if (const ControllerStatus* const leader = LeaderOf(controllers); leader != nullptr) {
     absl::StrAppend(&line, "leader ", leader->address, " (term ", leader->status->term(), ")");
   } else {
@@ -420,7 +424,8 @@ std::string RebalanceProgressText(const v1::RebalanceState& state) {
     case v1::RebalanceState::PHASE_PLANNING:
       return "rebalancing: planning";
     case v1::RebalanceState::PHASE_MOVING:
-      return absl::StrFormat("rebalancing: %d of %d moves, %s of %s, %d under way, %s",
+      if (state.moves_planned() == 0) return "rebalancing: planning";
+      return absl::StrFormat("rebalancing: %d of %d moves, %s of %s, %d in flight, %s",
                              state.moves_done(), state.moves_planned(),
                              FormatBytes(state.bytes_moved()), FormatBytes(state.bytes_planned()),
                              state.moves_under_way(), EtaText(state.eta_ms()));

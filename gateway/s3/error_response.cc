@@ -21,10 +21,11 @@ void SendError(const Request& request, const absl::Status& status, const std::st
   // A client that goes away is not a failure of the store.
   // Nor is a refusal under load, which would flood the log.
   if (error.http_status >= 500 && !response.failed() && error.name != kSlowDown.name) {
-    LogWarning("s3.failed", {{"method", request.method},
-                             {"target", path.substr(0, 200)},
-                             {"request_id", request_id},
-                             {"error", status.ToString()}});
+    LogWarning("s3.failed",
+               {{"method", request.method},
+                {"target", path.substr(0, 200)},
+                {"request_id", request_id},
+                {"error", status.ToString(absl::StatusToStringMode::kWithNoExtraData)}});
   }
   if (response.begun()) return;
   if (error.http_status == kNotModified.http_status)

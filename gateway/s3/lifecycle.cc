@@ -49,7 +49,8 @@ void Lifecycle::Run() {
     if (!WatchClock() && RealClock().SteadyNow() < next_round) continue;
     const bool sweeps = std::exchange(stepped_, false) || RealClock().SteadyNow() >= next_sweep;
     if (const absl::Status status = RunRound(sweeps); !status.ok() && !stop_.cancelled()) {
-      LogWarning("s3.lifecycle", {{"error", status.ToString()}});
+      LogWarning("s3.lifecycle",
+                 {{"error", status.ToString(absl::StatusToStringMode::kWithNoExtraData)}});
     } else if (!policies_checked && !stop_.cancelled()) {
       policies_checked = WarnOfIneffectiveDenies(client_, buckets_).ok();
     }

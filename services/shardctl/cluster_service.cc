@@ -271,16 +271,17 @@ grpc::ServerUnaryReactor* ClusterService::GetLocalCredentials(
 }
 
 grpc::ServerUnaryReactor* ClusterService::ListNodes(grpc::CallbackServerContext* context,
-                                                    const v1::ListNodesRequest* /*request*/,
+                                                    const v1::ListNodesRequest* request,
                                                     v1::ListNodesResponse* response) {
-  return calls_.Read(context, [this, response] {
+  const auto fill = [this, response] {
     const ClusterRecord& record = machine_.cluster();
     for (const auto& node : record.nodes()) *response->add_nodes() = ToWire(node);
     for (const auto& one : record.principals()) *response->add_principals() = ToWire(one);
     response->set_mode(static_cast<v1::SecurityMode>(record.mode()));
     response->set_machines_provisioned(record.machines_provisioned());
     return absl::OkStatus();
-  });
+  };
+  return request->stale_ok() ? calls_.ReadStale(context, fill) : calls_.Read(context, fill);
 }
 
 grpc::ServerUnaryReactor* ClusterService::UpdateNode(grpc::CallbackServerContext* context,

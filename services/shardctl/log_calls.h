@@ -111,6 +111,15 @@ class LogCalls {
                        });
   }
 
+  // Read, from the state as it is here: without a barrier, and so also without a leader.
+  template <typename Fill>
+  grpc::ServerUnaryReactor* ReadStale(grpc::CallbackServerContext* context, Fill fill) {
+    return rpcs_.Start(context, absl::OkStatus(), rpcs_.NotServing(),
+                       [this, fill = std::move(fill)](UnaryAnswer answer) mutable {
+                         answer.Finish(log_ == nullptr ? rpcs_.NotServing() : fill());
+                       });
+  }
+
   // Read, for callers that cannot know the cluster id.
   template <typename Fill>
   grpc::ServerUnaryReactor* ReadWithoutClusterId(grpc::CallbackServerContext* context, Fill fill) {

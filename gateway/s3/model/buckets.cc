@@ -308,7 +308,9 @@ absl::Status Buckets::Delete(const std::string& name) {
     if (!deleted) continue;
     // The bucket is gone even if this fails; creating it again finishes the work.
     if (const absl::Status purged = Purge(bucket); !purged.ok()) {
-      LogWarning("s3.bucket_cleanup_failed", {{"bucket", name}, {"error", purged.ToString()}});
+      LogWarning("s3.bucket_cleanup_failed",
+                 {{"bucket", name},
+                  {"error", purged.ToString(absl::StatusToStringMode::kWithNoExtraData)}});
     }
     return absl::OkStatus();
   }

@@ -182,10 +182,12 @@ absl::Status TooFewServers(size_t usable, const ServerCensus& census,
 }
 
 absl::Status NoSpace(size_t roomy, size_t usable, const ChunksToPlace& request) {
-  return MakeError(v1::REASON_NO_SPACE,
-                   absl::StrCat("a chunk of ", FormatBytes(request.chunk_bytes), " needs space on ",
-                                request.required_replicas, " disks, and ", roomy, " of the ",
-                                usable, " usable ones have it; delete objects or add disks"));
+  return MakeError(
+      v1::REASON_NO_SPACE,
+      absl::StrCat("a chunk of ", FormatBytes(request.chunk_bytes), " needs space on ",
+                   request.required_replicas, request.required_replicas == 1 ? " disk" : " disks",
+                   ", and ", roomy, " of the ", usable,
+                   " usable ones have it; delete objects or add disks"));
 }
 
 }  // namespace

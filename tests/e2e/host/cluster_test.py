@@ -70,6 +70,12 @@ class ClusterTest(MachinesCase):
             return status
         self.wait_for("it is down", observe, lambda status: any(member.get("is_leader") for member in status["members"])
                       and machine_findings(status) == [("CODE_MACHINE_DOWN", dead.name, dead.address)])
+        self.kill(next(machine for machine in self.machines.values() if machine not in (dead, asked)))
+        down = sorted(("CODE_MACHINE_DOWN", machine.name, machine.address)
+                      for machine in self.machines.values() if machine is not asked)
+        self.wait_for("both are down", observe, lambda status: sorted(machine_findings(status)) == down and
+                      "CODE_NO_LEADER" in [finding["code"] for finding in status["findings"]])
+        self.wait_for("it says so", asked.log, lambda log: "start them, or check the network" in log)
 
     def test_4_a_node_without_a_majority_says_so_and_can_be_stopped(self):
         a = self.machines["a"]

@@ -101,7 +101,7 @@ TEST_F(MachinesStatusTest, FiveVotersSurviveWhatTheCopiesSurvive) {
   EXPECT_EQ(Assess().machine_losses, 1u);
   SetObjects(3, 1);
   EXPECT_THAT(Assess().text, StartsWith("DEGRADED: does not survive the loss of a machine; "));
-  EXPECT_THAT(Assess().text, HasSubstr("7 objects have all copies on one machine"));
+  EXPECT_THAT(Assess().text, HasSubstr("7 objects depend on one machine"));
   counts_.clear_objects_by_zones();
   EXPECT_EQ(Assess().text, "survives the loss of any 2 disks") << "an older leader";
 }
