@@ -12,6 +12,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "common/base/printable.h"
 #include "common/env/file_system.h"
 #include "common/raft/member_folder.h"
 #include "node/disk_entries.h"
@@ -83,6 +84,20 @@ absl::Status CheckNotForeign(const std::string& disk) {
       absl::StrCat(JoinPath(disk, foreign),
                    " was not created by Ballast, which needs that name; move it, or use an empty "
                    "directory"));
+}
+
+absl::Status CheckMayWrite(const std::string& disk) {
+  std::string path = disk;
+  while (access(path.c_str(), W_OK | X_OK) != 0) {
+    if (errno == EACCES) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          "permission denied: ballastd runs as user ", geteuid(), ", who cannot write to ", path,
+          "; run as root: install -d -o ", geteuid(), " ", ShellWord(disk)));
+    }
+    if (errno != ENOENT || path == ParentPath(path)) break;
+    path = ParentPath(path);
+  }
+  return absl::OkStatus();
 }
 
 absl::StatusOr<std::string> AssumeOwnership(const std::vector<std::string>& disks) {

@@ -14,6 +14,9 @@ namespace ballast::standalone {
 // one of the names that Ballast uses.
 absl::Status CheckNotForeign(const std::string& disk);
 
+// FAILED_PRECONDITION, with the remedy, if this process may not write to the directory or create it.
+absl::Status CheckMayWrite(const std::string& disk);
+
 // Makes sure that this process can use the store's files, and leaves none that their owner cannot use. Root
 // switches to the owner, if all files have the same. Returns a note for the operator, or "".
 //   FAILED_PRECONDITION   a file belongs to another user, and this one may not use it

@@ -10,8 +10,8 @@
 #include "common/env/file_system.h"
 #include "common/env/private_files.h"
 #include "common/security/security_directory.h"
-#include "node/added_disks.h"
 #include "node/backup_keeper.h"
+#include "services/backup/added_disks.h"
 
 namespace ballast::standalone {
 namespace {
@@ -81,7 +81,7 @@ void MakeDiskPrivate(const std::string& directory) {
   bool dedicated = true;
   for (const std::string& name : *names) {
     if (name == "chunkserver" || name == "shardctl" || name == "master" || name == "mirror" ||
-        name == kAddedDisksName || name == kBackupDirectoryName ||
+        name == backup::kAddedDisksName || name == kBackupDirectoryName ||
         name == security::kSecurityDirectoryName) {
       MakeTreePrivate(JoinPath(directory, name));
     } else if (name != "lost+found") {

@@ -45,7 +45,7 @@ DiskKeeper::DiskKeeper(FileSystem& fs, Survey survey, const std::vector<std::str
     running_[i].named = !absl::c_linear_search(unnamed, path);
     if (running_[i].named) named.push_back(path);
   }
-  absent_ = ReadAddedDisks(fs, named);
+  absent_ = backup::ReadAddedDisks(fs, named);
   metrics_.emplace([this](metrics::Samples& samples) { CollectNodeMetrics(Describe(), samples); });
 }
 

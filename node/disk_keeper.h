@@ -16,9 +16,9 @@
 #include "common/rpc/shardctl_client.h"
 #include "common/security/security_directory.h"
 #include "common/types/node_storage.h"
-#include "node/added_disks.h"
 #include "node/disk_survey.h"
 #include "protos/node_service.pb.h"
+#include "services/backup/added_disks.h"
 #include "services/chunkserver/server.h"
 
 namespace ballast::standalone {
@@ -56,7 +56,7 @@ class DiskKeeper {
 
   // As NodeDisks.AddDisk, in the background. `named`: the next start is given this directory. `done` is
   // dropped uncalled if the keeper stops first.
-  void AddDisk(const std::string& directory, bool named, OnAdded done);
+  void AddDisk(v1::AddDiskRequest request, bool named, OnAdded done);
 
   // Registers the running chunk servers under the node's new address or zone.
   void Relocate(const std::string& address, const std::string& zone);
@@ -82,10 +82,10 @@ class DiskKeeper {
   chunkserver::Options ServerOptions(size_t index, const std::string& path) const;
   absl::Status StartServer(size_t index, const SurveyedDisk& disk);
   // These are in disk_keeper_add.cc, and run on `maintenance_`.
-  absl::StatusOr<v1::AddDiskResponse> Add(const std::string& directory, bool named);
+  absl::StatusOr<v1::AddDiskResponse> Add(const v1::AddDiskRequest& request, bool named);
   absl::StatusOr<v1::AddDiskResponse::Outcome> TakeIn(const std::string& path, bool named);
   absl::Status StartAdded(size_t index, SurveyedDisk disk, bool named);
-  AddedDisks ListAddedDisks() const;
+  backup::AddedDisks ListAddedDisks() const;
   absl::Status StoreAddedDisks();
   void RestartReturnedServers();
 
@@ -108,8 +108,9 @@ class DiskKeeper {
   bool maintaining_ ABSL_GUARDED_BY(mu_) = false;  // `maintenance_` accepts tasks
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
   // Used by Tick and Add only.
-  AddedDisks absent_;  // the list as it was at the start; only disks that were not found matter
-  std::map<std::string, AddedDisks> stored_added_;  // by the disk that has this list
+  backup::AddedDisks
+      absent_;  // the list as it was at the start; only disks that were not found matter
+  std::map<std::string, backup::AddedDisks> stored_added_;  // by the disk that has this list
   std::map<std::string, std::string> logged_problems_;
   uint64_t config_version_ = 0;
   uint64_t ticks_ = 0;

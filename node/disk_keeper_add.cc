@@ -35,28 +35,35 @@ bool IsRemoved(const v1::Registry& registry, const std::string& server_id) {
 
 }  // namespace
 
-void DiskKeeper::AddDisk(const std::string& directory, bool named, OnAdded done) {
+void DiskKeeper::AddDisk(v1::AddDiskRequest request, bool named, OnAdded done) {
   absl::ReleasableMutexLock lock(&mu_);
   if (maintaining_) {
-    maintenance_->Post([this, directory, named, done = std::move(done)]() mutable {
-      done(Add(directory, named));
-    });
+    maintenance_->Post([this, request = std::move(request), named,
+                        done = std::move(done)]() mutable { done(Add(request, named)); });
     return;
   }
   lock.Release();
   done(absl::UnavailableError("the node is starting or stopping"));
 }
 
-absl::StatusOr<v1::AddDiskResponse> DiskKeeper::Add(const std::string& directory, bool named) {
-  if (!named && !absl::StartsWith(directory, "/")) {
+absl::StatusOr<v1::AddDiskResponse> DiskKeeper::Add(const v1::AddDiskRequest& request, bool named) {
+  if (!named && !absl::StartsWith(request.path(), "/")) {
     return InvalidArgument("the path of a disk must be absolute");
   }
-  ASSIGN_OR_RETURN(const std::string path, AbsolutePath(directory));
+  ASSIGN_OR_RETURN(const std::string path, AbsolutePath(request.path()));
   if (absl::c_any_of(path, absl::ascii_iscntrl)) {
     return InvalidArgument("the path of a disk must not contain control characters");
   }
+  std::map<uint64_t, std::string> devices;  // stays empty if the store knows the path
   if (absl::MutexLock lock(&mu_); survey_.Has(path)) {
     named = running_[IndexOf(survey_, path)].named |= named;
+  } else if (!absl::c_linear_search(MissingDisks(survey_, v1::SERVER_STATE_ACTIVE), path)) {
+    for (size_t i = 0; i < running_.size(); ++i) {
+      if (running_[i].server != nullptr) devices.emplace(running_[i].device, survey_.disks[i].path);
+    }
+  }
+  if (!request.force() && !devices.empty() && !IsExistingDisk(path)) {
+    RETURN_IF_ERROR(CheckDeviceIsNew(fs_, path, devices));
   }
   ASSIGN_OR_RETURN(const v1::AddDiskResponse::Outcome outcome, TakeIn(path, named));
   RETURN_IF_ERROR(security_.AddDirectory(SecurityDirectories({path}).front()));
@@ -88,6 +95,7 @@ absl::StatusOr<v1::AddDiskResponse::Outcome> DiskKeeper::TakeIn(const std::strin
   if (runs && store.disks[index].server_id == found) return v1::AddDiskResponse::OUTCOME_UNCHANGED;
 
   RETURN_IF_ERROR(CheckNotForeign(path));
+  RETURN_IF_ERROR(CheckMayWrite(path));
   RETURN_IF_ERROR(security_.CheckDirectoryIsFree(SecurityDirectories({path}).front()));
   ASSIGN_OR_RETURN(const SurveyedDisk disk, SurveyAddedDisk(fs_, store, mirror_.places(), path));
   // Before its chunks are reported, or those of a diverged disk would be collected.
@@ -124,7 +132,9 @@ absl::Status DiskKeeper::StartAdded(size_t index, SurveyedDisk disk, bool named)
     survey_.disks[index] = disk;
     running_[index] = {.server = nullptr, .device = device, .named = named};
   }
-  absl::Status status = named ? absl::OkStatus() : StoreAddedDisks();
+  // A replacement may be the only disk that the next start is given.
+  absl::Status status =
+      named ? backup::WriteAddedDisks(fs_, disk.path, ListAddedDisks()) : StoreAddedDisks();
   if (status.ok()) status = StartServer(index, disk);
   if (status.ok()) return status;
   absl::ReleasableMutexLock lock(&mu_);
@@ -141,10 +151,10 @@ absl::Status DiskKeeper::StartAdded(size_t index, SurveyedDisk disk, bool named)
 }
 
 // The unnamed disks, until they are removed and hold no metadata, and those that this start missed.
-AddedDisks DiskKeeper::ListAddedDisks() const {
+backup::AddedDisks DiskKeeper::ListAddedDisks() const {
   const NodeStorage storage = Describe();
   absl::ReaderMutexLock lock(&mu_);
-  AddedDisks added;
+  backup::AddedDisks added;
   for (const auto& [server_id, path] : absent_) {
     if (!survey_.Has(path) && !IsRemoved(survey_.registry, server_id)) added[server_id] = path;
   }
@@ -158,7 +168,7 @@ AddedDisks DiskKeeper::ListAddedDisks() const {
 
 // OK if the list is on a disk that the next start is given.
 absl::Status DiskKeeper::StoreAddedDisks() {
-  const AddedDisks added = ListAddedDisks();
+  const backup::AddedDisks added = ListAddedDisks();
   absl::Status failure = absl::FailedPreconditionError(
       "none of the disks that ballastd was started with works; restart it with all its disks");
   bool stored = false;
@@ -169,7 +179,7 @@ absl::Status DiskKeeper::StoreAddedDisks() {
     }
     if (const auto known = stored_added_.find(disk.path);
         known == stored_added_.end() || known->second != added) {
-      if (absl::Status written = WriteAddedDisks(fs_, disk.path, added); !written.ok()) {
+      if (absl::Status written = backup::WriteAddedDisks(fs_, disk.path, added); !written.ok()) {
         failure = std::move(written);
         continue;
       }

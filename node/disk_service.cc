@@ -17,7 +17,7 @@ grpc::ServerUnaryReactor* DiskService::AddDisk(grpc::CallbackServerContext* cont
   if (!admitted.ok()) return FinishNow(context, admitted);
   UnaryAnswer answer(context, absl::UnavailableError("the node is stopping"));
   grpc::ServerUnaryReactor* const reactor = answer.reactor();
-  keeper_.AddDisk(request->path(), /*named=*/false,
+  keeper_.AddDisk(*request, /*named=*/false,
                   [answer = std::move(answer),
                    response](const absl::StatusOr<v1::AddDiskResponse>& added) mutable {
                     if (added.ok()) *response = *added;

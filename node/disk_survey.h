@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -58,6 +60,11 @@ absl::StatusOr<Survey> SurveyDisks(FileSystem& fs, const std::vector<std::string
 
 // INVALID_ARGUMENT if it is empty. Links are resolved.
 absl::StatusOr<std::string> AbsolutePath(const std::string& directory);
+
+// FAILED_PRECONDITION if the device of a new directory suggests a wrong path or a missing mount. `disks` has
+// a disk of the store for each of its devices.
+absl::Status CheckDeviceIsNew(FileSystem& fs, const std::string& path,
+                              const std::map<uint64_t, std::string>& disks);
 
 // Surveys one directory for a store that is running, and creates it if it is new. `places` are those of the
 // mirror. Errors as SurveyDisks; FAILED_PRECONDITION also for an unmounted disk, a disk of another

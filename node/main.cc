@@ -3,7 +3,9 @@
 #include <memory>
 #include <string>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "common/base/log.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
@@ -16,7 +18,6 @@
 #include "gateway/s3/console/waiting_console.h"
 #include "gateway/s3/endpoint.h"
 #include "gateway/s3/waiting_endpoint.h"
-#include "node/added_disks.h"
 #include "node/disk_access.h"
 #include "node/disk_entries.h"
 #include "node/health_metrics.h"
@@ -25,6 +26,7 @@
 #include "node/restart.h"
 #include "node/start_wait.h"
 #include "node/store.h"
+#include "services/backup/added_disks.h"
 
 // Read by jemalloc: threads keep the buffers of objects of a block or two, and an idle process
 // returns the memory that it has freed.
@@ -175,15 +177,28 @@ absl::StatusOr<int> Serve(Store& store, const Options& options, const s3::Endpoi
   return exit_code;
 }
 
-absl::StatusOr<int> Run(Options options) {
-  options.store.unnamed = FindAddedDisks(PosixFileSystem(), options.store.disks);
+// The operator did not name these, and cannot leave them out of the command.
+void IncludeAddedDisks(Options& options) {
+  options.store.unnamed = backup::FindAddedDisks(PosixFileSystem(), options.store.disks);
+  if (options.store.unnamed.empty()) return;
+  options.store.disks.insert(options.store.disks.end(), options.store.unnamed.begin(),
+                             options.store.unnamed.end());
+  options.notes.push_back(
+      absl::StrCat("'ballast disk add' added ", absl::StrJoin(options.store.unnamed, ", "),
+                   "; name every disk at the start, so that it is found if the others are lost"));
+}
+
+std::string FailureText(const absl::Status& failure, const Options& options) {
   for (const std::string& disk : options.store.unnamed) {
-    options.store.disks.push_back(disk);
-    options.notes.push_back(absl::StrCat(
-        disk,
-        " was added with 'ballast disk add'; name it at the start too, so that it is found "
-        "if the other disks are lost"));
+    if (!absl::StrContains(failure.message(), disk)) continue;
+    return absl::StrCat(
+        failure.message(), ". ", disk, " is used because the file '", backup::kAddedDisksName,
+        "' on the other disks lists it; to start without it, unmount it or remove its line");
   }
+  return std::string(failure.message());
+}
+
+absl::StatusOr<int> Run(Options options) {
   for (const std::string& disk : options.store.disks) RETURN_IF_ERROR(CheckNotForeign(disk));
   ASSIGN_OR_RETURN(const std::string ownership, AssumeOwnership(options.store.disks));
   if (!ownership.empty()) options.notes.push_back(ownership);
@@ -216,11 +231,12 @@ absl::StatusOr<int> Run(Options options) {
 }  // namespace ballast::standalone
 
 int main(int argc, char** argv) {
-  const ballast::standalone::Options options = ballast::standalone::ParseOptionsOrExit(argc, argv);
+  ballast::standalone::Options options = ballast::standalone::ParseOptionsOrExit(argc, argv);
   ballast::standalone::ExplainThreadShortage();
   ballast::BlockStopSignals();
   ballast::AllowManyDescriptors();
   ballast::TuneBulkMemory();
+  ballast::standalone::IncludeAddedDisks(options);
   const absl::StatusOr<int> ended = ballast::standalone::Run(options);
   if (ended.ok()) {
     if (*ended == ballast::standalone::kRestartExitCode) ballast::standalone::RestartProcess();
@@ -229,6 +245,8 @@ int main(int argc, char** argv) {
   if (absl::IsCancelled(ended.status())) {
     return 0;  // stopped while it waited for other nodes
   }
-  std::cerr << "ballastd: " << ballast::PrintableText(ended.status().message()) << "\n";
+  std::cerr << "ballastd: "
+            << ballast::PrintableText(ballast::standalone::FailureText(ended.status(), options))
+            << "\n";
   return absl::IsInvalidArgument(ended.status()) ? 2 : 1;
 }

@@ -244,7 +244,10 @@ Store::~Store() {
 
 void Store::ReloadDisks(const std::vector<std::string>& directories) {
   for (const std::string& directory : directories) {
-    keeper_->AddDisk(directory, /*named=*/true, [directory](const auto& added) {
+    v1::AddDiskRequest request;
+    request.set_path(directory);
+    request.set_force(true);  // as at a start
+    keeper_->AddDisk(request, /*named=*/true, [directory](const auto& added) {
       if (added.ok()) return;
       LogError("ballastd.disk_not_added",
                {{"disk", directory}, {"error", added.status().message()}});

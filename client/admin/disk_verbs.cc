@@ -48,6 +48,7 @@ absl::StatusOr<v1::AddDiskResponse> CallAddDisk(Command& command, const std::str
   std::error_code error;
   v1::AddDiskRequest request;
   request.set_path(std::filesystem::absolute(directory, error).string());
+  request.set_force(command.options.force);
   const auto channel = grpc::CreateCustomChannel(*local, grpc::InsecureChannelCredentials(),
                                                  ControlChannelArguments());
   auto added = CallServer<v1::AddDiskResponse>(*channel, command.client->cluster().cluster_id(),
@@ -65,6 +66,12 @@ absl::StatusOr<v1::AddDiskResponse> CallAddDisk(Command& command, const std::str
 absl::Status RunDiskAdd(Command& command, const std::vector<std::string>& arguments) {
   ASSIGN_OR_RETURN(const std::vector<std::string> directories,
                    ExpandDisks(arguments, [](const std::string&) { return false; }));
+  for (const std::string& directory : directories) {
+    const size_t slash = directory.find('/');
+    if (slash == 0 || slash == std::string::npos || directory[slash - 1] != ':') continue;
+    return absl::InvalidArgumentError(
+        absl::StrCat("run this on ", directory.substr(0, slash - 1), ", with the path alone"));
+  }
   bool unnamed = false;
   bool grown = false;
   for (const std::string& directory : directories) {
@@ -97,6 +104,9 @@ void AddDiskVerbs(Verbs& verbs) {
       .Add("disk add", "Add disks, or replace failed ones, without a restart",
            [directories](Command& command) { return RunDiskAdd(command, *directories); })
       .Positionals("DISK", directories.get(), "One directory per disk, created if it is missing")
+      .Bool("--force", &verbs.options.force,
+            "Add a directory that shares a device with another disk, or is on the root file system")
+      .Environment("")
       .Footer(
           "Run it on the machine that has the disks, as root or as the user of ballastd. To "
           "replace a disk, mount an empty one at the same path first.\nExample: ballast disk add "

@@ -4,6 +4,6 @@ ballast_library(backup_core
   DEPS chunkserver_store common_raft_backup common_security master_leader master_metadata shardctl_core)
 
 if(BALLAST_GRPC)
-  ballast_library(backup_cli SOURCES report_output.cc save.cc verbs.cc
+  ballast_library(backup_cli SOURCES added_disks.cc report_output.cc save.cc verbs.cc
     DEPS backup_core client client_cli common_disk_arguments)
 endif()

@@ -16,6 +16,7 @@
 #include "common/base/status_macros.h"
 #include "common/cli/disk_arguments.h"
 #include "common/env/clock.h"
+#include "services/backup/added_disks.h"
 #include "services/backup/report_output.h"
 
 namespace ballast::backup {
@@ -95,6 +96,11 @@ absl::Status RunRestore(client::Command& command, RestoreOptions options) {
   FileSystem& fs = PosixFileSystem();
   ASSIGN_OR_RETURN(const auto file, fs.Open(command.options.file, OpenMode::kRead));
   ASSIGN_OR_RETURN(options.disks, ResolveDisks(options.disks));
+  for (const std::string& disk : FindAddedDisks(fs, options.disks)) {
+    if (!command.options.quiet)
+      client::Note(absl::StrCat("including ", disk, ", which 'ballast disk add' added"));
+    options.disks.push_back(disk);
+  }
   RETURN_IF_ERROR(BecomeStoreOwner(options.disks));
   options.now = RealClock().WallNow();
   ASSIGN_OR_RETURN(const RestoreReport report, Restore(fs, *file, options));

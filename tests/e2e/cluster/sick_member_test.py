@@ -92,7 +92,7 @@ class SickMemberTest(MachinesCase):
     def test_4b_a_disk_that_is_added_belongs_to_its_machine(self):
         a, b, _ = self.named("abc")
         self.assert_one_line(a.run("ballast", "disk", "add", b.disks[0]), "another store or machine")
-        self.assertIn("added", a.output("ballast", "disk", "add", a.home / "added"))
+        self.assertIn("added", a.output("ballast", "disk", "add", "--force", a.home / "added"))
         self.wait_for("a has two disks", b.nodes, lambda nodes: nodes["a"]["disks"] == 2)
         self.wait_for_redundancy(b)
 

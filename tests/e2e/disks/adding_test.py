@@ -33,12 +33,24 @@ class AddingTest(DiskCase):
         self.call("ballast", "protection", "--survive", "1")
         self.await_status(lambda status: not status["degraded"] and status["directory_losses"] == 1)
         self.kill()
-        self.assertIn(f"{second} was added with 'ballast disk add'", self.run_on(first))
+        self.assertIn(f"'ballast disk add' added {second}", self.run_on(first))
         self.assertEqual(self.disks_in_use(), [str(first), str(second)])
         self.stop()
-        self.assertNotIn("was added with", self.run_on(first, second))
+        self.assertNotIn("'ballast disk add' added", self.run_on(first, second))
         self.assertEqual(list(self.scratch.glob("*/added-disks")), [])
         self.assert_suffice(second)
+
+    def test_a_restore_includes_the_added_disks(self):
+        first, second = self.paths(2)
+        self.create([first])
+        self.call("ballast", "backup", "saved")
+        self.add(second)
+        self.call("ballast", "drain", first)
+        self.await_status(lambda _: not replicas(first / "chunkserver"))
+        self.stop()
+        self.assertIn(f"including {second}", self.call("ballast", "restore", "--force", "saved", first))
+        self.run_on(first)
+        self.assert_files(self.client)
 
     def test_a_failed_disk_is_replaced(self):
         first, second = self.create(self.paths(2))
@@ -52,6 +64,19 @@ class AddingTest(DiskCase):
         self.call("ballast", "servers", "remove", second)
         self.assert_suffice(second)
         self.assertEqual(self.get("late"), b"value")
+
+    def test_the_replacement_of_the_only_named_disk_knows_the_others(self):
+        first, second = self.paths(2)
+        self.create([first])
+        self.add(second)
+        self.call("ballast", "protection", "--survive", "1")
+        self.await_status(lambda status: not status["degraded"] and status["directory_losses"] == 1)
+        first.rename(first.with_suffix(".broken"))
+        first.mkdir()
+        self.add(first)
+        self.kill()
+        self.run_on(first)
+        self.assert_files(self.client)
 
     def test_a_missing_disk_returns_with_its_data(self):
         first, second = self.create(self.paths(2))
@@ -76,7 +101,7 @@ class AddingTest(DiskCase):
         self.call("ballast", "undrain", server_id)
         self.await_status(lambda _: len(self.disks_in_use()) == 2)
         self.stop()
-        self.assertIn(f"{second} was added", self.run_on(first))
+        self.assertIn(f"added {second}", self.run_on(first))
 
     def test_a_hangup_adds_the_disks_of_the_config_file(self):
         first, second = self.paths(2)
@@ -109,6 +134,7 @@ class AddingTest(DiskCase):
             before = contents(path)
             self.assertIn(message, self.add(path, status=1))
             self.assertTrue(contents(path) == before, path)
+        self.assertIn("run this on node2", self.add("node2:/srv/disk", status=1))
         self.assertTrue(replicas(diverged / "chunkserver"))
 
         host, port = self.addresses["BALLAST_CLUSTER"].split(":")

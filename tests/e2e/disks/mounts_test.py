@@ -48,6 +48,19 @@ class MountsTest(DiskCase):
         self.assert_suffice(self.first)
         self.assertEqual(self.get("late"), b"value")
 
+    def test_a_directory_without_a_disk_of_its_own_is_added_only_with_force(self):
+        inner = self.first / "inner"
+        self.assertIn(f"same device as {self.first}", self.call("ballast", "disk", "add", inner, status=1))
+        if self.scratch.stat().st_dev == os.stat("/").st_dev:
+            self.assertIn("root file system", self.call("ballast", "disk", "add", "unmounted", status=1))
+        self.assertFalse(inner.exists())
+        run("umount", "--lazy", self.second)
+        self.assertIn("nothing is mounted", self.call("ballast", "disk", "add", self.second, status=1))
+        self.mount(self.second)
+        self.assertIn("replaces", self.call("ballast", "disk", "add", self.second))
+        self.assertIn("added", self.call("ballast", "disk", "add", "--force", inner))
+        self.assert_files(self.client)
+
     def test_a_read_only_disk_is_failed_and_named(self):
         self.stop()
         run("mount", "-o", "remount,ro", self.first)

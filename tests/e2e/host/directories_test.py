@@ -38,6 +38,9 @@ class DirectoriesTest(StoreCase):
         self.call("chown", "-R", f"{NOBODY}:{NOBODY}", "disk")
         self.assertIn("switched to the owner", self.start(BALLASTD, "disk"))
         self.store_files(self.s3("tester", "test-secret"))
+        (self.scratch / "new").mkdir(mode=0o755)
+        self.call("sh", "-c", self.call("ballast", "disk", "add", "new", status=1).partition("run as root: ")[2])
+        self.assertIn("added", self.call("ballast", "disk", "add", "new"))
         self.stop()
         self.assertEqual({path.stat().st_uid for path in (self.scratch / "disk").rglob("*")}, {NOBODY})
 

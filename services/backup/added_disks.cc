@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "node/added_disks.h"
+#include "services/backup/added_disks.h"
 
 #include <set>
 #include <utility>
@@ -12,7 +12,7 @@
 #include "common/base/uuid.h"
 #include "services/chunkserver/store/server_identity.h"
 
-namespace ballast::standalone {
+namespace ballast::backup {
 namespace {
 
 std::string ServerOn(FileSystem& fs, const std::string& disk) {
@@ -56,4 +56,4 @@ std::vector<std::string> FindAddedDisks(FileSystem& fs, const std::vector<std::s
   return {found.begin(), found.end()};
 }
 
-}  // namespace ballast::standalone
+}  // namespace ballast::backup

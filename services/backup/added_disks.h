@@ -8,10 +8,10 @@
 #include "absl/status/status.h"
 #include "common/env/file_system.h"
 
-// The file in which a ballastd remembers the disks that were added while it ran, so that a start with
-// the earlier arguments finds them (docs/internals/formats/mirror.md).
+// The file in which a ballastd remembers the disks that were added while it ran, so that a start or
+// a restore with the earlier arguments finds them (docs/internals/formats/mirror.md).
 
-namespace ballast::standalone {
+namespace ballast::backup {
 
 inline constexpr char kAddedDisksName[] = "added-disks";
 
@@ -25,4 +25,4 @@ absl::Status WriteAddedDisks(FileSystem& fs, const std::string& disk, const Adde
 // The listed paths that still hold their chunk server, except those of the servers on `named`.
 std::vector<std::string> FindAddedDisks(FileSystem& fs, const std::vector<std::string>& named);
 
-}  // namespace ballast::standalone
+}  // namespace ballast::backup
