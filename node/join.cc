@@ -92,7 +92,8 @@ class Joiner {
     ASSIGN_OR_RETURN(const v1::JoinToken token, security::DecodeJoinToken(text));
     options_.controllers.assign(token.addresses().begin(), token.addresses().end());
     RETURN_IF_ERROR(ReadDisks());
-    if (stored_.has_certificate() &&
+    // After a restore, the same cluster can have another authority. Attempt compares the cluster ids.
+    if (stored_.has_certificate() && !HasLostMetadata() &&
         security::FingerprintOf(stored_.credentials.authority).value_or("") !=
             token.authority_sha256()) {
       return OtherCluster(Disks().front());
@@ -224,6 +225,10 @@ class Joiner {
 
   absl::Status Attempt(const v1::JoinToken& token) {
     ASSIGN_OR_RETURN(const Enrollment enrollment, Enrollment::Begin(token));
+    if (stored_.has_certificate() && !stored_.cluster_id.empty() &&
+        stored_.cluster_id != enrollment.cluster_id()) {
+      return OtherCluster(Disks().front());
+    }
     for (const std::string& disk : used_) {
       const std::string cluster_id =
           chunkserver::ServerIdentity::Peek(fs_, JoinPath(disk, "chunkserver")).cluster_id;

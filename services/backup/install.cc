@@ -31,9 +31,15 @@ absl::StatusOr<std::vector<std::string>> ListStaged(FileSystem& fs, const std::s
 absl::Status MoveEntries(FileSystem& fs, const std::vector<std::string>& names,
                          const std::string& from, const std::string& to) {
   for (const std::string& name : names) {
-    RETURN_IF_ERROR(fs.RenameExclusive(JoinPath(from, name), JoinPath(to, name)));
-    RETURN_IF_ERROR(fs.SyncDir(to));
-    RETURN_IF_ERROR(fs.SyncDir(from));
+    const std::string source = JoinPath(from, name);
+    const std::string target = JoinPath(to, name);
+    if (ParentPath(target) != to) {
+      RETURN_IF_ERROR(fs.CreateDir(ParentPath(target)));
+      RETURN_IF_ERROR(fs.SyncDir(to));
+    }
+    RETURN_IF_ERROR(fs.RenameExclusive(source, target));
+    RETURN_IF_ERROR(fs.SyncDir(ParentPath(target)));
+    RETURN_IF_ERROR(fs.SyncDir(ParentPath(source)));
   }
   return absl::OkStatus();
 }

@@ -36,11 +36,15 @@ absl::string_view MissingAdvice(const RestoreReport& report, const RestoreOption
     return "these objects were left out; their remaining chunks stay in quarantine until 'ballast "
            "fsck --purge all'";
   }
+  if (report.has_other_machines) {
+    return "these objects may be intact on the other machines: join those again with their disks "
+           "(docs/operations/backup.md) before you delete anything";
+  }
   if (!report.absent_servers.empty()) {
     return "these objects may be intact on an absent disk: mount it and restore with all disks";
   }
-  return "these objects are listed but unreadable: delete them, or restore with --drop-missing; if "
-         "their erasure coding has changed since, a newer backup restores them";
+  return "these objects are listed but unreadable: delete them, or restore with --drop-missing. If "
+         "a disk was added after the backup and is not among these, first restore again with it";
 }
 
 std::string MissingText(const std::set<std::string>& keys, absl::string_view advice) {
@@ -91,6 +95,11 @@ std::string RestoreText(const RestoreReport& report, const RestoreOptions& optio
   }
   for (const std::string& directory : report.moved_aside) {
     absl::StrAppend(&text, "replaced files moved to ", PrintableKey(directory), "\n");
+  }
+  if (report.unsecured) {
+    text +=
+        "the store was not secured at the backup, so its certificates were moved there too; after "
+        "the start, 'ballast invite' secures it again, or 'ballast secure' on a network address\n";
   }
   for (const std::string& server : report.absent_servers) {
     absl::StrAppend(&text, "the disk that was ", PrintableKey(server),

@@ -6,6 +6,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "common/base/status_macros.h"
 #include "common/raft/level_rules.h"
 #include "common/raft/log_import.h"
@@ -127,6 +128,36 @@ absl::StatusOr<std::string> ChooseHome(const std::vector<Disk>& disks,
       "--force to restore without them (--separate for a cluster of the separate programs)");
 }
 
+// A node that the restored cluster does not know could neither register nor renew its certificate.
+absl::Status CheckNodeIsKnown(const BackupContents& contents,
+                              const security::StoredSecurity& node) {
+  const auto certificate = security::ReadCertificate(node.credentials.certificate);
+  if (contents.nodes.empty() || !certificate.ok() ||
+      contents.principals.contains(certificate->holder.id)) {
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(
+      absl::StrCat("this machine joined after the backup was taken. Restore it on ",
+                   absl::StrJoin(contents.nodes, " or "),
+                   ", or to an empty directory with a copy of security/sealing.key; this machine "
+                   "can then join with its data"));
+}
+
+// Has InstallMetadata move aside all that is in the security directory but the sealing key. The
+// authority goes last, so that a repeated restore finds the rest. Returns whether there was any.
+bool ReplaceCredentials(FileSystem& fs, std::vector<Disk>& disks) {
+  bool found = false;
+  for (Disk& disk : disks) {
+    if (!fs.Exists(JoinPath(disk.path, "security/ca.pem")).value_or(false)) continue;
+    found = true;
+    for (const char* name : {"cert.pem", "administrator.pem", "key.pem", "state", "ca.pem"}) {
+      const std::string entry = JoinPath(security::kSecurityDirectoryName, name);
+      if (fs.Exists(JoinPath(disk.path, entry)).value_or(false)) disk.replaced.push_back(entry);
+    }
+  }
+  return found;
+}
+
 // `node`: the ballastd that the disks belong to, which need not be the one that led at the backup.
 MemberIdentity IdentityOf(const format::Header& header, const format::Group& group,
                           const security::StoredSecurity& node) {
@@ -197,7 +228,7 @@ absl::Status ValidateRestoreOptions(const RestoreOptions& options) {
 absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const RestoreOptions& options) {
   RETURN_IF_ERROR(ValidateRestoreOptions(options));
   ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(backup));
-  ASSIGN_OR_RETURN(const DiskSurvey survey,
+  ASSIGN_OR_RETURN(DiskSurvey survey,
                    SurveyDisks(fs, options.disks, reader.header(), !options.dry_run));
   const bool compare = !options.separate && !options.disks.empty();
   RestoreReport report;
@@ -208,6 +239,11 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
   report.header = contents.header;
   report.groups = contents.groups;
   if (compare) report.absent_servers = AbsentServers(contents.registry, survey.disks);
+  for (const std::string& disk : options.disks) {
+    const auto found =
+        security::SecurityStore::Open(fs, {JoinPath(disk, security::kSecurityDirectoryName)});
+    report.has_other_machines |= compare && found.ok() && (*found)->Get().controllers.size() > 1;
+  }
   if (options.dry_run) return report;
 
   RETURN_IF_ERROR(CheckRestorable(contents, survey.disks, options));
@@ -221,8 +257,10 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
   };
   const auto credentials =
       security::SecurityStore::Open(fs, {JoinPath(report.home, security::kSecurityDirectoryName)});
+  report.unsecured = !options.separate && !contents.secured && ReplaceCredentials(fs, survey.disks);
   const security::StoredSecurity node =
-      credentials.ok() ? (*credentials)->Get() : security::StoredSecurity();
+      credentials.ok() && !report.unsecured ? (*credentials)->Get() : security::StoredSecurity();
+  if (!options.separate) RETURN_IF_ERROR(CheckNodeIsKnown(contents, node));
   const auto build = [&](const std::string& staging) -> absl::Status {
     RETURN_IF_ERROR(BuildGroups(fs, staging, reader, contents.owners, rebase, node));
     if (options.separate) return absl::OkStatus();

@@ -32,6 +32,9 @@ struct RestoreReport {
   std::set<std::string> missing_objects;    // keys with a chunk that none of the disks holds
   std::vector<std::string> absent_servers;  // registered in the backup, but not among the disks
   uint64_t newer_chunks = 0;
+  bool has_other_machines = false;  // according to the disks, whatever the backup says
+  bool unsecured =
+      false;  // the backup is older than the disks' credentials, which were moved aside
 };
 
 // Recreates the metadata of a stopped store from a backup (docs/operations/backup.md). Everything is verified

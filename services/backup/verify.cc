@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
+#include "protos/cluster_service.pb.h"
 #include "services/master/metadata/master_machine.h"
 #include "services/shardctl/core/config_machine.h"
 
@@ -22,6 +23,12 @@ absl::Status VerifyController(BackupReader& reader, BackupContents& contents) {
   if (configuration == nullptr) return Incomplete("it has no configuration");
   contents.owners = configuration->owners;
   contents.registry = machine.RegistryProto();
+  contents.secured = machine.cluster().mode() != v1::SECURITY_MODE_OPEN;
+  for (const auto& principal : machine.cluster().principals())
+    contents.principals.insert(principal.id());
+  for (const auto& node : machine.cluster().nodes()) {
+    if (node.state() == v1::NODE_STATE_ACTIVE) contents.nodes.push_back(node.name());
+  }
   return absl::OkStatus();
 }
 

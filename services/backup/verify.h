@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -18,6 +19,9 @@ struct BackupContents {
   std::vector<format::Group> groups;  // the controller first
   std::vector<GroupId> owners;        // index = shard
   v1::Registry registry;
+  bool secured = false;
+  std::set<std::string> principals;  // their ids
+  std::vector<std::string> nodes;    // the names of the active ones
 };
 
 // Reads the whole file, loads each image as its server would, and checks that every shard is served

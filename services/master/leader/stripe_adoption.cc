@@ -149,6 +149,8 @@ void StripeAdoption::Finish() {
                  if (!result.ok()) round_.reset();
                }
                if (adopted == 0 && next_ == shard) next_.reset();
+               // Their profile may not be the one that the restored settings want.
+               if (adopted > 0) leader_.conversions.OnShardReplaced(shard);
                LogInfo("master.stripes_adopted", {{"shard", shard.value()}, {"chunks", adopted}});
                search_.reset();
                step_.Soon();
