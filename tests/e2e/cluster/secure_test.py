@@ -43,7 +43,9 @@ class SeparateProgramsTest(MachinesCase):
         self.load.advance(20)
         self.assert_refused(operator.run("ballast", "--timeout=10s", "ls"))
         operator.environment["BALLAST_CREDENTIALS"] = str(administrator)
-        self.assertNotIn("ballast secure", operator.output("ballast", "status"))
+        status = self.wait_for("both groups have a leader", lambda: operator.run("ballast", "status"),
+                               lambda done: done.returncode == 0)
+        self.assertNotIn("ballast secure", status.stdout)
         self.assertNotIn(SECRET_KEY, operator.run("ballast", "get", f".ballast/access_keys/{ACCESS_KEY}", "-").stdout)
 
     def test_3_it_stays_secured_after_a_restart_of_everything(self):
