@@ -139,14 +139,14 @@ void DiskKeeper::StartMaintenance(client::Client& client) {
   maintenance_ = MakeThreadExecutor("disks");
   Tick(client);
   absl::MutexLock lock(&mu_);
-  maintaining_ = true;
+  controller_ = &client.controller();
 }
 
 void DiskKeeper::StopMaintenance() {
   {
     absl::MutexLock lock(&mu_);
     stopping_ = true;
-    maintaining_ = false;
+    controller_ = nullptr;
   }
   mirror_.Interrupt();
   maintenance_.reset();

@@ -105,7 +105,8 @@ class DiskKeeper {
   Survey survey_ ABSL_GUARDED_BY(mu_);                 // kept up to date
   std::vector<Running> running_ ABSL_GUARDED_BY(mu_);  // parallel to survey_.disks
   Cluster cluster_ ABSL_GUARDED_BY(mu_);
-  bool maintaining_ ABSL_GUARDED_BY(mu_) = false;  // `maintenance_` accepts tasks
+  ShardctlClient* controller_ ABSL_GUARDED_BY(mu_) =
+      nullptr;  // set while `maintenance_` accepts tasks
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
   // Used by Tick and Add only.
   backup::AddedDisks

@@ -37,9 +37,13 @@ bool IsRemoved(const v1::Registry& registry, const std::string& server_id) {
 
 void DiskKeeper::AddDisk(v1::AddDiskRequest request, bool named, OnAdded done) {
   absl::ReleasableMutexLock lock(&mu_);
-  if (maintaining_) {
-    maintenance_->Post([this, request = std::move(request), named,
-                        done = std::move(done)]() mutable { done(Add(request, named)); });
+  if (controller_ != nullptr) {
+    maintenance_->Post([this, controller = controller_, request = std::move(request), named,
+                        done = std::move(done)]() mutable {
+      RefreshRegistry(
+          *controller);  // the operator may just have removed the disk, or taken it back
+      done(Add(request, named));
+    });
     return;
   }
   lock.Release();
@@ -92,7 +96,10 @@ absl::StatusOr<v1::AddDiskResponse::Outcome> DiskKeeper::TakeIn(const std::strin
   const size_t index = IndexOf(store, path);
   const bool runs = index < running_.size() && running_[index].server != nullptr;
   lock.Release();
-  if (runs && store.disks[index].server_id == found) return v1::AddDiskResponse::OUTCOME_UNCHANGED;
+  if (runs && store.disks[index].server_id == found) {
+    if (IsRemoved(store.registry, found)) return DiskRemoved(path, found);
+    return v1::AddDiskResponse::OUTCOME_UNCHANGED;
+  }
 
   RETURN_IF_ERROR(CheckNotForeign(path));
   RETURN_IF_ERROR(CheckMayWrite(path));

@@ -131,8 +131,7 @@ class Surveyor {
       return refusal("is a disk of another machine or store");
     }
     if (!disk.server_id.empty() && known != nullptr && known->state() == v1::SERVER_STATE_REMOVED) {
-      return refusal(absl::StrCat("was removed; empty it, or first run 'ballast undrain ",
-                                  disk.server_id, "' to keep its data"));
+      return DiskRemoved(disk.path, disk.server_id);
     }
     mounts_.clear();
     for (const mirror::Place& place : places) mounts_[place.path] = place.mount;
@@ -325,6 +324,12 @@ absl::StatusOr<Survey> SurveyDisks(FileSystem& fs, const std::vector<std::string
   Surveyor surveyor(fs);
   for (const std::string& directory : directories) RETURN_IF_ERROR(surveyor.Add(directory));
   return surveyor.Finish(degraded, node_address);
+}
+
+absl::Status DiskRemoved(const std::string& path, const std::string& server_id) {
+  return absl::FailedPreconditionError(
+      absl::StrCat(path, " was removed; empty it, or run 'ballast undrain ", server_id,
+                   "' to use it again with its data"));
 }
 
 absl::Status CheckDeviceIsNew(FileSystem& fs, const std::string& path,

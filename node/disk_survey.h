@@ -61,6 +61,9 @@ absl::StatusOr<Survey> SurveyDisks(FileSystem& fs, const std::vector<std::string
 // INVALID_ARGUMENT if it is empty. Links are resolved.
 absl::StatusOr<std::string> AbsolutePath(const std::string& directory);
 
+// The refusal to add a disk whose server was removed.
+absl::Status DiskRemoved(const std::string& path, const std::string& server_id);
+
 // FAILED_PRECONDITION if the device of a new directory suggests a wrong path or a missing mount. `disks` has
 // a disk of the store for each of its devices.
 absl::Status CheckDeviceIsNew(FileSystem& fs, const std::string& path,

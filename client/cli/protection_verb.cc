@@ -3,6 +3,7 @@
 #include <memory>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/protection.h"
 #include "client/cli/command.h"
@@ -69,6 +70,20 @@ absl::Status CheckFit(const v1::Protection& protection, const v1::Registry& regi
                    profile.parity + 1, " replicas until then"));
 }
 
+// Only a warning, because disks may be about to be added.
+void WarnOfTooFewDisks(uint32_t failures, const v1::Registry& registry) {
+  const auto disks = static_cast<uint32_t>(
+      absl::c_count_if(registry.servers(), [](const v1::RegisteredServer& server) {
+        return server.state() == v1::SERVER_STATE_ACTIVE;
+      }));
+  if (disks > failures) return;
+  Note(absl::StrCat("warning: that needs ", failures + 1, " disks, and the store has ", disks,
+                    disks < failures ? absl::StrCat("; until it has ", failures,
+                                                    ", writes of more than a few KiB can fail")
+                                     : "",
+                    "; add disks with 'ballast disk add'"));
+}
+
 absl::Status ChangeProtection(Command& command, const ProtectionFlags& flags) {
   v1::UpdateSettingsRequest request;
   if (flags.inherit) {
@@ -78,6 +93,9 @@ absl::Status ChangeProtection(Command& command, const ProtectionFlags& flags) {
     ASSIGN_OR_RETURN(request, UpdateOf(flags, known.registry().settings()));
     if (!flags.survive.has_value())
       RETURN_IF_ERROR(CheckFit(request.set_protection(), known.registry()));
+    if (uint32_t failures = 0; absl::SimpleAtoi(flags.survive.value_or(""), &failures)) {
+      WarnOfTooFewDisks(failures, known.registry());
+    }
   }
   return UpdateProtection(*command.client, request);
 }

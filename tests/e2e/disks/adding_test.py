@@ -26,6 +26,7 @@ class AddingTest(DiskCase):
     def test_an_added_disk_gets_data_and_metadata_and_is_remembered(self):
         first, second = self.paths(2)
         self.create([first])
+        self.assertIn("can fail", self.call("ballast", "protection", "other", "--survive", "2"))
         added = self.add(second.name)
         self.assertIn(f"{second}: added", added)
         self.assertIn("ballast protection --survive 1", added)
