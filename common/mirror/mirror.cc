@@ -116,7 +116,8 @@ absl::Status Mirror::AddDisk(const std::string& path) {
     care_.emplace_back();
   }
   if (const DiskState state = disks_.states()[disk]; state.role != Role::kOut) return state.problem;
-  if (disks_.busy(disk)) {
+  // With the gate, only an operation that was abandoned can still be running.
+  if (absl::MutexLock drained(&files_.gate()); disks_.busy(disk)) {
     return absl::UnavailableError("an operation on the previous disk has not returned yet");
   }
   care_[disk] = Care();

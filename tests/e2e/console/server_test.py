@@ -127,8 +127,8 @@ class LoginTest(ConsoleCase):
             Page(self.console).log_in(name, "wrong")
         self.stop()
         lines = [json.loads(line) for line in (self.scratch / "audit").read_text().splitlines()]
-        self.assertEqual([line.get("detail") for line in lines],
-                         [None, f"created {key['id']}", f"access key {key['id']}", None])
+        self.assertCountEqual([line.get("detail") for line in lines],  # a line is written after its response
+                              [None, f"created {key['id']}", f"access key {key['id']}", None])
 
     def test_requests_from_other_pages_change_nothing(self):
         page = self.serve()
