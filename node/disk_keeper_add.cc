@@ -40,8 +40,8 @@ void DiskKeeper::AddDisk(v1::AddDiskRequest request, bool named, OnAdded done) {
   if (controller_ != nullptr) {
     maintenance_->Post([this, controller = controller_, request = std::move(request), named,
                         done = std::move(done)]() mutable {
-      RefreshRegistry(
-          *controller);  // the operator may just have removed the disk, or taken it back
+      // The operator may just have removed the disk, or taken it back.
+      RefreshRegistry(*controller);
       done(Add(request, named));
     });
     return;
@@ -205,7 +205,7 @@ void DiskKeeper::RestartReturnedServers() {
     SurveyedDisk& disk = survey_.disks[i];
     if (running_[i].server != nullptr || IsRemoved(survey_.registry, disk.server_id)) continue;
     if (ReasonOf(disk.problem) == v1::REASON_UNKNOWN_SERVER) disk.problem = absl::OkStatus();
-    if (disk.problem.ok()) returned[i] = disk;
+    if (disk.problem.ok() && !disk.server_id.empty()) returned[i] = disk;
   }
   lock.Release();
   for (const auto& [index, disk] : returned) {

@@ -14,9 +14,12 @@ grpc::ServerUnaryReactor* DiskService::AddDisk(grpc::CallbackServerContext* cont
   const std::string cluster_id = keeper_.cluster_id();
   const absl::Status admitted = cluster_id.empty() ? absl::UnavailableError("the node is starting")
                                                    : CheckClusterId(*context, cluster_id);
-  if (!admitted.ok()) return FinishNow(context, admitted);
-  UnaryAnswer answer(context, absl::UnavailableError("the node is stopping"));
-  grpc::ServerUnaryReactor* const reactor = answer.reactor();
+  grpc::ServerUnaryReactor* const reactor = context->DefaultReactor();
+  UnaryAnswer answer(reactor, absl::UnavailableError("the node is stopping"));
+  if (!admitted.ok()) {
+    answer.Finish(admitted);
+    return reactor;
+  }
   keeper_.AddDisk(*request, /*named=*/false,
                   [answer = std::move(answer),
                    response](const absl::StatusOr<v1::AddDiskResponse>& added) mutable {

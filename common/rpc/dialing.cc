@@ -6,6 +6,7 @@
 #include <grpcpp/security/tls_certificate_provider.h>
 #include <grpcpp/security/tls_certificate_verifier.h>
 #include <grpcpp/security/tls_credentials_options.h>
+#include <utility>
 
 #include "common/base/check.h"
 #include "common/rpc/channel_pool.h"
@@ -39,7 +40,7 @@ std::shared_ptr<grpc::Channel> Dial(const std::string& address, grpc::ChannelArg
   if (!security->dials_tls || !security->credentials.has_value()) {
     return grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), arguments);
   }
-  return DialAs(address, *security->credentials, arguments);
+  return DialAs(address, *security->credentials, std::move(arguments));
 }
 
 std::shared_ptr<grpc::Channel> DialAs(const std::string& address,

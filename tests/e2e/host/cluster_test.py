@@ -14,8 +14,8 @@ BACKUPS = ("--backup-interval", "1s", "--backup-keep", "2")
 ABOUT_MACHINES = {"CODE_MACHINE_DOWN", "CODE_PORT_UNREACHABLE", "CODE_VOTER_DOWN"}
 
 
-def check(machine):
-    done = machine.run("ballast", "status", "--check", "--json")
+def check(machine, *flags):
+    done = machine.run("ballast", "status", "--check", "--json", *flags)
     return {"passes": done.returncode == 0, **json.loads(done.stdout)}
 
 
@@ -73,7 +73,8 @@ class ClusterTest(MachinesCase):
         self.kill(next(machine for machine in self.machines.values() if machine not in (dead, asked)))
         down = sorted(("CODE_MACHINE_DOWN", machine.name, machine.address)
                       for machine in self.machines.values() if machine is not asked)
-        self.wait_for("both are down", observe, lambda status: sorted(machine_findings(status)) == down and
+        self.wait_for("both are down", lambda: check(asked, "--timeout=10s"),
+                      lambda status: sorted(machine_findings(status)) == down and
                       "CODE_NO_LEADER" in [finding["code"] for finding in status["findings"]])
         self.wait_for("it says so", asked.log, lambda log: "start them, or check the network" in log)
 

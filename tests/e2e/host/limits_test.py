@@ -37,7 +37,8 @@ class LimitsTest(DiskCase):
         with ThreadPoolExecutor() as pool:
             upload = pool.submit(self.put, "late", SEVERAL_CHUNKS)
             try:
-                poll_until(lambda: re.search("ballastd.waits.*Too many open files", self.log.read_text()), 60, "the cause")
+                poll_until(lambda: re.search("ballastd.waits.*Too many open files", self.log.read_text()), 60,
+                           "the cause")
             finally:
                 resource.prlimit(self.process.pid, resource.RLIMIT_NOFILE, (1024, 1024))
             upload.result()

@@ -51,7 +51,8 @@ class RulesTest(unittest.TestCase):
 
     def test_the_dashboard_shows_every_health_metric(self):
         shown = " ".join(target["expr"] for target in TARGETS)
-        self.assertEqual([name for name in documented() if name.startswith("ballast_health_") and name not in shown], [])
+        health = [name for name in documented() if name.startswith("ballast_health_")]
+        self.assertEqual([name for name in health if name not in shown], [])
 
     def test_every_alert_is_documented_says_what_to_do_and_fires_in_a_test(self):
         names = [rule["alert"] for rule in RULES]
