@@ -90,6 +90,7 @@ class AddingTest(DiskCase):
         first, second = self.paths(2)
         self.create([first])
         server_id = json.loads(self.add("--json", second))["server_id"]
+        self.assertEqual((first / "added-disks").read_text(), f"{server_id} {second}\n")
         self.await_status(lambda _: len(self.disks_in_use()) == 2)
 
         def holds_files():
