@@ -20,6 +20,9 @@ namespace {
 
 // How long sent data may stay unacknowledged; gRPC's default for servers.
 constexpr int kUserTimeoutMs = 20'000;
+// A peer that lost power or its network closes nothing, and its idle connections would pile up.
+constexpr int kKeepaliveIdleSeconds = 60;
+constexpr int kKeepaliveIntervalSeconds = 10;
 
 TcpEndpoint FromSocketAddress(const sockaddr* address) {
   TcpEndpoint endpoint;
@@ -74,6 +77,9 @@ OwnedDescriptor Listen(const TcpEndpoint& endpoint) {
   SetOption(fd, SOL_SOCKET, SO_REUSEADDR, 1);
   SetOption(fd, IPPROTO_TCP, TCP_NODELAY, 1);
   SetOption(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, kUserTimeoutMs);
+  SetOption(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
+  SetOption(fd, IPPROTO_TCP, TCP_KEEPIDLE, kKeepaliveIdleSeconds);
+  SetOption(fd, IPPROTO_TCP, TCP_KEEPINTVL, kKeepaliveIntervalSeconds);
   // The kernel lowers the backlog to net.core.somaxconn.
   if (!Bind(fd, endpoint) || listen(fd.get(), INT_MAX) != 0) return OwnedDescriptor();
   return fd;

@@ -6,7 +6,6 @@
 #include <grpcpp/security/tls_certificate_provider.h>
 #include <grpcpp/security/tls_certificate_verifier.h>
 #include <grpcpp/security/tls_credentials_options.h>
-#include <utility>
 
 #include "common/base/check.h"
 #include "common/rpc/channel_pool.h"
@@ -35,12 +34,13 @@ std::shared_ptr<grpc::ChannelCredentials> VerifiedTls(const security::Credential
 
 }  // namespace
 
-std::shared_ptr<grpc::Channel> Dial(const std::string& address, grpc::ChannelArguments arguments) {
+std::shared_ptr<grpc::Channel> Dial(const std::string& address,
+                                    const grpc::ChannelArguments& arguments) {
   const std::shared_ptr<const ProcessSecurity> security = CurrentSecurity();
   if (!security->dials_tls || !security->credentials.has_value()) {
     return grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), arguments);
   }
-  return DialAs(address, *security->credentials, std::move(arguments));
+  return DialAs(address, *security->credentials, arguments);
 }
 
 std::shared_ptr<grpc::Channel> DialAs(const std::string& address,

@@ -14,7 +14,8 @@
 namespace ballast {
 
 // A channel that connects as the process's setting says now, and keeps doing so.
-std::shared_ptr<grpc::Channel> Dial(const std::string& address, grpc::ChannelArguments arguments);
+std::shared_ptr<grpc::Channel> Dial(const std::string& address,
+                                    const grpc::ChannelArguments& arguments);
 
 // A TLS channel with these credentials, whatever the process's setting.
 std::shared_ptr<grpc::Channel> DialAs(const std::string& address,

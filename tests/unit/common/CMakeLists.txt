@@ -9,7 +9,8 @@ ballast_test(types_test LABEL unit
   DEPS common_types common_routing test_support)
 ballast_test(env_test LABEL unit
   SOURCES env/device_id_test.cc env/disk_reserve_test.cc env/executor_test.cc env/file_system_contract_test.cc env/local_socket_test.cc env/posix_file_system_test.cc
-          env/peer_user_test.cc env/semaphore_test.cc env/system_authorities_test.cc env/usable_memory_test.cc
+          env/peer_user_test.cc env/semaphore_test.cc env/system_authorities_test.cc env/tcp_socket_test.cc
+          env/usable_memory_test.cc
   DEPS common_env test_support)
 ballast_test(metrics_test LABEL unit SOURCES metrics/source_test.cc DEPS common_metrics)
 ballast_test(cli_test LABEL unit SOURCES cli/command_line_test.cc cli/config_file_test.cc cli/descriptors_test.cc
