@@ -98,6 +98,7 @@ chunkserver::Options DiskKeeper::ServerOptions(size_t index, const std::string& 
   options.address_remedy = "correct --cluster-address";
   options.pack_bytes = cluster_.pack_bytes;
   options.neighbors = neighbors_;
+  options.disk_hangs = [&mirror = mirror_, path] { return mirror.Hangs(path); };
   return options;
 }
 

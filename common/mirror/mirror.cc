@@ -338,6 +338,14 @@ std::vector<DiskState> Mirror::states() const {
   return states;
 }
 
+bool Mirror::Hangs(const std::string& path) const {
+  for (size_t disk = 0; disk < disks_.size(); ++disk) {
+    if (disks_.path(disk) != path || !disks_.busy(disk)) continue;
+    return absl::IsDeadlineExceeded(disks_.states()[disk].problem);
+  }
+  return false;
+}
+
 void Mirror::Scrub() {
   verified_.reset();
   Verify();

@@ -47,6 +47,8 @@ class Mirror {
   // Paths of file_system() begin with this.
   const std::string& root() const { return files_.root(); }
   std::vector<DiskState> states() const;
+  // True while an operation that this disk did not finish in time is still running.
+  bool Hangs(const std::string& path) const;
   // What the last verification found wrong with every copy.
   absl::Status damage() const {
     absl::MutexLock lock(&mu_);

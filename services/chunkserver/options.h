@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -35,6 +36,8 @@ struct Options {
   std::shared_ptr<Neighbors> neighbors =
       nullptr;                  // shared by the servers of one process; may be null
   std::string metrics_address;  // for the program's exporter; empty: none
+  // Whether another user of the disk has found that it hangs now; may be null. Must not block.
+  std::function<bool()> disk_hangs = nullptr;
 };
 
 // Prints and exits where the command line asks for it or is wrong (exit code 2).

@@ -114,6 +114,7 @@ struct Server::State {
 
   const std::unique_ptr<ServerIdentity> identity_;
   const std::function<void(const absl::Status&)> on_failure_;
+  const std::function<bool()> disk_hangs_;
   std::atomic<bool> failed_{false};
   std::atomic<bool> stopping_{false};
   std::atomic<bool> news_posted_{false};
@@ -237,6 +238,7 @@ Server::State::State(std::unique_ptr<ServerIdentity> identity, const Options& op
                      std::function<void(const absl::Status&)> on_failure)
     : identity_(std::move(identity)),
       on_failure_(std::move(on_failure)),
+      disk_hangs_(options.disk_hangs),
       control_(MakeThreadExecutor("heartbeat")),
       gate_(std::make_shared<PostGate>(*control_)),
       pacer_(MakeThreadExecutor("pacer")),
@@ -369,7 +371,8 @@ void Server::State::Scan() {
 void Server::State::CheckStallLater() {
   pacer_->RunAfter(StallMonitor::kTick, [this] {
     const StallMonitor::State state = stalls_->Tick(RealClock().SteadyNow());
-    const bool stalled = state == StallMonitor::State::kStalled;
+    const bool stalled = state == StallMonitor::State::kStalled ||
+                         (state == StallMonitor::State::kBusy && disk_hangs_ && disk_hangs_());
     if (std::exchange(stalled_, stalled) != stalled) port_->SetDiskResponds(!stalled);
     if (state != StallMonitor::State::kIdle) CheckStallLater();
   });

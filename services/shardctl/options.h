@@ -41,9 +41,10 @@ struct Options {
   std::string credentials;  // a directory; empty: the default
   // The process's credentials; outlives the server. Null: the cluster cannot be secured.
   security::SecurityStore* security = nullptr;
-  std::vector<grpc::Service*> node_services;  // of ballastd, on the same port; outlive the server
   absl::Duration election_timeout = kElectionTimeoutDefault;
   std::string metrics_address;  // for the program's exporter; empty: none
+  // Of ballastd, on the same port; they outlive the server.
+  std::vector<grpc::Service*> node_services = {};
 };
 
 // Prints and exits where the command line asks for it or is wrong (exit code 2).
