@@ -35,3 +35,6 @@ def fill(machine) -> None:
 def unfill(machine) -> None:
     for disk in machine.disks:
         (disk / "filler").unlink()
+        directory = os.open(disk, os.O_RDONLY)
+        os.fsync(directory)  # or a power cut would bring the file back
+        os.close(directory)
