@@ -137,6 +137,7 @@ nav:
           - internals/decisions/0031-console.md
           - internals/decisions/0032-release-files.md
           - internals/decisions/0033-stripe-labels.md
+          - internals/decisions/0034-compact-profile.md
   - Development:
       - source/CONTRIBUTING.md
       - source/STYLE.md

@@ -237,7 +237,11 @@ std::optional<v1::ChangeMembersRequest> PlanMemberChange(const GroupView& view) 
 
 std::optional<v1::UpdateSettingsRequest> PlanReplicas(const v1::Settings& settings,
                                                       size_t machines) {
-  const auto replicas = static_cast<uint32_t>(std::min(machines, kReplicasPlannedMax));
+  auto replicas = static_cast<uint32_t>(std::min(machines, kReplicasPlannedMax));
+  // More would displace the profile that the operator chose.
+  if (!settings.protections().empty() && settings.protections(0).mode() == v1::ERASURE_MODE_FIXED) {
+    replicas = std::min(replicas, settings.protections(0).parity_fragments() + 1);
+  }
   if (replicas <= settings.default_replicas()) return std::nullopt;
   v1::UpdateSettingsRequest request;
   request.set_default_replicas(replicas);

@@ -176,10 +176,10 @@ void DeclareFlags(CommandLine& command_line, Options& options) {
       .Uint(
           "--replicas", &options.store.replicas,
           "Copies of each object, 1 to 5; 0: the previous value, initially one per disk, at most 3")
-      .String(
-          "--erasure", &options.store.erasure,
-          "Erasure coding of large objects: auto, off, or K+M such as 4+2 (default: the previous "
-          "value; initially auto, or off with --replicas)")
+      .String("--erasure", &options.store.erasure,
+              "Erasure coding of large objects: compact, auto, off, or K+M such as 4+2 (default: "
+              "the previous "
+              "value; initially compact, or off with --replicas)")
       .Bool("--degraded", &options.store.degraded,
             "Start even if disks are missing; their data is rebuilt from the remaining disks")
       .Bytes("--pack-bytes", &options.store.pack_bytes,

@@ -47,7 +47,7 @@ absl::StatusOr<uint32_t> ApplySettings(client::Client& client, const SettingFlag
     RETURN_IF_ERROR(controller.UpdateSettings(request).status());
   }
   if (adapts || !flags.erasure.empty()) {
-    RETURN_IF_ERROR(ApplyErasure(client, flags.erasure.empty() ? "auto" : flags.erasure));
+    RETURN_IF_ERROR(ApplyErasure(client, flags.erasure.empty() ? "compact" : flags.erasure));
   }
   ASSIGN_OR_RETURN(const v1::WatchResponse known, controller.Watch(v1::WatchRequest()));
   return known.registry().settings().default_replicas();

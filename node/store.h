@@ -34,7 +34,7 @@ struct StoreOptions {
   // others reach all of them there. Empty: as it was; at first 127.0.0.1:7400.
   std::string address;
   uint32_t replicas = 0;  // 0: as it was; at first one on each disk, three at most
-  // auto, off or K+M. Empty: as it was; at first auto, unless `replicas` is given.
+  // compact, auto, off or K+M. Empty: as it was; at first compact, unless `replicas` is given.
   std::string erasure;
   bool degraded = false;  // start without disks that were there before
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
+#include "common/types/voter_count.h"
 #include "protos/cluster_service.pb.h"
 #include "protos/master_service.pb.h"
 #include "protos/membership_service.pb.h"
@@ -19,11 +20,7 @@ namespace ballast::client {
 // The group whose masters run in ballastd.
 inline constexpr uint32_t kNodeGroup = 1;
 
-// How many voters each group of a cluster of ballastd should have.
-inline size_t VotersFor(size_t machines) {
-  if (machines >= 5) return 5;
-  return machines >= 3 ? 3 : 1;
-}
+using ::ballast::VotersFor;
 
 inline std::vector<std::string> GroupAddresses(const v1::Configuration& configuration,
                                                uint32_t group_id) {

@@ -10,6 +10,7 @@
 #include "common/rpc/shardctl_client.h"
 #include "common/types/erasure_profile.h"
 #include "common/types/error.h"
+#include "common/types/profile_choice.h"
 
 namespace ballast::client {
 namespace {
@@ -59,8 +60,10 @@ absl::StatusOr<v1::Protection> ParseErasure(const std::string& text) {
     profile->CopyTo(protection);
   } else if (text == "auto") {
     protection.set_mode(v1::ERASURE_MODE_AUTO);
+  } else if (text == "compact") {
+    protection.set_mode(kErasureModeCompact);
   } else if (text != "off") {
-    return InvalidArgument(absl::StrCat("--erasure is auto, off or ", kErasureProfileRule,
+    return InvalidArgument(absl::StrCat("--erasure is compact, auto, off or ", kErasureProfileRule,
                                         "; not '", PrintableText(text), "'"));
   }
   return protection;

@@ -12,7 +12,7 @@
 // Setting how data is protected, and following the conversion to it (docs/operations/erasure.md).
 namespace ballast::client {
 
-// From "auto", "off" or "K+M". Only the mode and the profile are set. INVALID_ARGUMENT otherwise.
+// From "compact", "auto", "off" or "K+M". Only the mode and the profile are set. INVALID_ARGUMENT otherwise.
 absl::StatusOr<v1::Protection> ParseErasure(const std::string& text);
 
 // The update that gives `protection` to its bucket or to the store. Without `failures`, a fixed profile

@@ -17,6 +17,7 @@
 #include "client/admin/machines.h"
 #include "client/admin/maintenance_findings.h"
 #include "client/admin/node_findings.h"
+#include "client/admin/savings.h"
 #include "common/base/printable.h"
 #include "common/types/metadata_disks.h"
 
@@ -133,6 +134,8 @@ class Assessment {
       result_.machine_losses = machine_losses.losses;
       result_.two_machines = PrintableText(machine_losses.two_machines);
       NoteConfiguredLimits();
+      if (const auto savings = AssessSavings(status_, disks_, groups); savings && !result_.degraded)
+        Add(*savings);
     } else {
       Add(MakeFinding(Finding::CODE_REDUNDANCY_UNKNOWN, Finding::SEVERITY_UNKNOWN, {},
                       Headline("")));

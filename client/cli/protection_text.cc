@@ -9,6 +9,7 @@
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
 #include "common/types/erasure_profile.h"
+#include "common/types/profile_choice.h"
 
 namespace ballast::client {
 namespace {
@@ -33,6 +34,7 @@ std::vector<ProtectionRow> ProtectionRows(const ProtectionStatus& status) {
     row.setting = protection.mode() == v1::ERASURE_MODE_FIXED
                       ? ErasureProfile::Of(protection).ToString()
                   : protection.mode() == v1::ERASURE_MODE_AUTO ? "auto"
+                  : protection.mode() == kErasureModeCompact   ? "compact"
                                                                : "off";
     for (const v1::ProtectionState::Profile& profile : status.state.profiles()) {
       if (profile.bucket() == row.bucket) row.profile = ErasureProfile::Of(profile);
@@ -44,10 +46,6 @@ std::vector<ProtectionRow> ProtectionRows(const ProtectionStatus& status) {
 
 std::string LayoutName(ErasureProfile profile) {
   return profile.coded() ? profile.ToString() : "replicas";
-}
-
-double DiskPerByte(const ProtectionRow& row) {
-  return row.profile.coded() ? 1.0 * row.profile.fragments() / row.profile.data : row.failures + 1;
 }
 
 }  // namespace
@@ -69,7 +67,13 @@ std::string ProtectionText(const ProtectionStatus& status) {
     absl::StrAppendFormat(&text, "%-20s  %-7d  %-7s  %-13s  %-6d  %.2f\n",
                           row.bucket.empty() ? "(default)" : PrintableText(row.bucket),
                           row.failures, row.setting, LayoutName(row.profile), row.failures + 1,
-                          DiskPerByte(row));
+                          DiskBytesPerByte(row.profile, row.failures + 1));
+    if (row.profile.coded() && row.profile.parity < row.failures) {
+      absl::StrAppend(&notes, "note: ", row.profile.ToString(),
+                      " survives one disk or machine, as the metadata of this cluster does; with "
+                      "'--erasure auto', the data survives ",
+                      row.failures, "\n");
+    }
     if (ErasureProfile::Parse(row.setting).value_or(row.profile) != row.profile) {
       absl::StrAppend(&notes, "note: ", row.setting,
                       " is not used while it has more fragments than there are disks, or less "

@@ -14,6 +14,7 @@
 #include "common/base/status_macros.h"
 #include "common/rpc/shardctl_client.h"
 #include "common/types/erasure_profile.h"
+#include "common/types/profile_choice.h"
 
 namespace ballast::client {
 namespace {
@@ -33,7 +34,10 @@ struct ProtectionFlags {
 
 absl::StatusOr<v1::UpdateSettingsRequest> UpdateOf(const ProtectionFlags& flags,
                                                    const v1::Settings& now) {
-  ASSIGN_OR_RETURN(v1::Protection protection, ParseErasure(flags.erasure.value_or("auto")));
+  const bool stays_compact = flags.bucket.empty() && !now.protections().empty() &&
+                             now.protections(0).mode() == kErasureModeCompact;
+  ASSIGN_OR_RETURN(v1::Protection protection,
+                   ParseErasure(flags.erasure.value_or(stays_compact ? "compact" : "auto")));
   protection.set_bucket(flags.bucket);
   std::optional<uint32_t> failures;
   if (flags.survive.has_value()) {
@@ -147,10 +151,12 @@ void AddProtectionVerb(Verbs& verbs) {
           [flags](const std::set<std::string>& given) { return CheckProtection(*flags, given); })
       .Positional("BUCKET", &flags->bucket, "Change this bucket instead of the default", false)
       .String("--survive", &flags->survive,
-              "Lost disks or machines to survive, 0 to 4; implies --erasure auto")
+              "Lost disks or machines to survive, 0 to 4; a compact default stays so, anything "
+              "else becomes --erasure auto")
       .Environment("")
       .String("--erasure", &flags->erasure,
-              "auto (choose the profile from the disks), off (replicas), or K+M such as 4+2")
+              "compact (survive what the metadata does), auto (survive what replicas would), off "
+              "(replicas), or K+M such as 4+2")
       .Environment("")
       .Bool("--inherit", &flags->inherit, "Let the bucket follow the default again")
       .Environment("")

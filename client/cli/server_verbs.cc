@@ -124,6 +124,10 @@ std::string RedundancyText(const Redundancy& redundancy) {
                         : Quantity(parity + 1, "copy", "copies"),
                     "\n");
   }
+  for (const v1::Finding& finding : redundancy.findings) {
+    if (finding.code() != v1::Finding::CODE_SPACE_SAVINGS) continue;
+    absl::StrAppend(&text, "savings   ", FindingLine(finding), "\n");
+  }
   if (!redundancy.metadata_disks.empty()) {
     absl::StrAppend(&text, "metadata  on ",
                     PrintableText(absl::StrJoin(redundancy.metadata_disks, ", ")), "\n");

@@ -412,8 +412,7 @@ absl::Status DraftWriter::Seal(const Job& job, const v1::ChunkPlacement& placeme
   }
   done_[job.position] = {result.length_bytes, result.crc32c};
   const uint32_t replicas =
-      placement.has_stripe() ? std::min(placement.stripe().parity_fragments() + 1, wanted_replicas_)
-                             : static_cast<uint32_t>(chain.size());
+      placement.has_stripe() ? wanted_replicas_ : static_cast<uint32_t>(chain.size());
   least_replicas_ = least_replicas_ == 0 ? replicas : std::min(least_replicas_, replicas);
   return absl::OkStatus();
 }

@@ -23,7 +23,7 @@ from local_cluster import poll_until
 from machine_faults import damage_files, fill, unfill
 from machines import Machine, has_designed_voters
 from machines_case import FOUNDER
-from s3_load import Load
+from s3_load import SIZES_WITH_STRIPES, Load
 
 EXT4_IOC_SHUTDOWN, WITHOUT_LOG_FLUSH = 0x8004587D, 2
 HEAL_SECONDS = 180
@@ -73,7 +73,7 @@ class JoinedChaos:
 
     def __init__(self, scratch, seed):
         self.rng = random.Random(seed)
-        self.load = Load()
+        self.load = Load(SIZES_WITH_STRIPES)
         self.machines = [Machine(name, scratch, BINARIES, disk_count=2, in_memory=False) for name in "abc"]
         self.disks = {machine: [LoopDisk(path, Path("/run", f"{machine}-{path.name}.img")) for path in machine.disks]
                       for machine in self.machines}

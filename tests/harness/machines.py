@@ -60,11 +60,23 @@ class Machine:
         self._uts.touch()
         run("unshare", f"--uts={self._uts}", "hostname", name)
         run("ip", "-n", self.host, "route", "add", "default", "via", Network.CLIENTS)
-        self.disks = [(private if in_memory else self.home) / f"disk{number + 1}" for number in range(disk_count)]
-        for disk in self.disks:
-            disk.mkdir()
-            if in_memory:
-                run("mount", "-t", "tmpfs", "-o", f"size={disk_size},mode=755", "none", disk)
+        self._disk_parent, self._in_memory = private if in_memory else self.home, in_memory
+        self.disks: list[Path] = []
+        for _ in range(disk_count):
+            self.add_disk(disk_size)
+
+    def new_directory(self, name: str, size: str) -> Path:
+        """An empty directory of the kind that its disks are."""
+        path = self._disk_parent / name
+        path.mkdir()
+        if self._in_memory:
+            run("mount", "-t", "tmpfs", "-o", f"size={size},mode=755", "none", path)
+        return path
+
+    def add_disk(self, size: str) -> Path:
+        """One more for its next start."""
+        self.disks.append(self.new_directory(f"disk{len(self.disks) + 1}", size))
+        return self.disks[-1]
 
     def __repr__(self) -> str:
         return self.name

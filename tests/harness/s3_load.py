@@ -12,6 +12,7 @@ from cluster_case import poll_until, scaled
 
 ACCESS_KEY, SECRET_KEY, BUCKET = "tester", "secret-of-the-tester", "files"
 SIZES = (0, 100, 4000, 5000, 30_000, 70_000, 200_000)
+SIZES_WITH_STRIPES = (*SIZES, 1_200_000, 2_500_000)
 PART_BYTES = 5 << 20
 PAUSE_SECONDS = scaled(0.25, 0.05)
 PAUSE_SECONDS_WHILE_AWAITED = 0.02
@@ -90,7 +91,7 @@ class Client(threading.Thread):
         elif choice < 0.15 and exists:
             entry.change(None, self.s3.delete_object)
         else:
-            data = self.rng.randbytes(self.rng.choice(SIZES))
+            data = self.rng.randbytes(self.rng.choice(self.load.sizes))
             entry.change(data, lambda **name: self.s3.put_object(**name, Body=data))
 
     def upload(self, entry):
@@ -107,7 +108,8 @@ class Client(threading.Thread):
 class Load:
     """Every request to a machine between `add` and `release` must succeed."""
 
-    def __init__(self):
+    def __init__(self, sizes=SIZES):
+        self.sizes = sizes
         self.failures = []
         self._entries = []
         self._entries_lock = threading.Lock()

@@ -10,24 +10,22 @@
 
 #include "absl/strings/string_view.h"
 #include "common/types/erasure_profile.h"
+#include "common/types/profile_choice.h"
 #include "protos/shardctl_service.pb.h"
 #include "services/master/metadata/replica_source.h"
 
 namespace ballast::master {
 
-// The capacity of each disk, by failure domain. No domain is empty, and no capacity is 0.
-using FailureDomains = std::vector<std::vector<uint64_t>>;
-
-// The profile that stores most on these disks, among those that survive as many lost disks and as many
-// lost domains as failures + 1 replicas do. 1+0 if no stripe is better. A narrower stripe is chosen only
-// if it stores a tenth more, which happens when the disks are very unequal. Pure.
-ErasureProfile ChooseProfile(const FailureDomains& domains, uint32_t failures);
+using ::ballast::ChooseProfile;
+using ::ballast::FailureDomains;
 
 // How each object is to be stored: the protection settings, applied to the disks. An immutable value.
 class ProtectionPolicy {
  public:
   ProtectionPolicy() = default;  // replicas for everything
-  ProtectionPolicy(const v1::Settings& settings, const FailureDomains& domains);
+  // No domain is empty, and no capacity is 0. `machines`: that have these disks; 0: one per domain.
+  ProtectionPolicy(const v1::Settings& settings, const FailureDomains& domains,
+                   size_t machines = 0);
 
   // False while no protection has ever been set, so that no stripe exists.
   bool enabled() const { return !rules_.empty(); }
@@ -37,7 +35,8 @@ class ProtectionPolicy {
 
   // The replicas of an object that requests no number, if its bucket has its own protection.
   std::optional<uint32_t> BucketReplicas(absl::string_view key) const;
-  // For the chunks of at least kCodedChunkBytesMin. It survives no less than the object's replicas would.
+  // For the chunks of at least kCodedChunkBytesMin. With it, the store as a whole survives no less than
+  // with the object's replicas.
   ErasureProfile ProfileFor(absl::string_view key, const ReplicaRule& replicas) const;
   // For new objects of a bucket, or with an empty name of the store.
   ErasureProfile ProfileOfBucket(absl::string_view bucket) const;
@@ -63,6 +62,7 @@ class ProtectionPolicy {
   uint32_t default_replicas_ = 0;
   uint32_t disks_ = 0;
   std::array<ErasureProfile, kReplicasMax> automatic_{};  // by failures
+  std::array<ErasureProfile, kReplicasMax> compact_{};    // by failures
   std::array<uint32_t, kFragmentsMax + 1> per_domain_{};  // by fragments
 };
 

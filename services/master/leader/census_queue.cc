@@ -38,7 +38,8 @@ void CensusQueue::StepSoon() {
 }
 
 void CensusQueue::Step() {
-  if (jobs_.front().census.Step(leader_.machine(), leader_.fleet, kCensusVisitsMax)) {
+  if (jobs_.front().census.Step(leader_.machine(), leader_.fleet, kCensusVisitsMax,
+                                leader_.conversions.policy())) {
     StepSoon();
     return;
   }

@@ -24,10 +24,6 @@ constexpr int kRetryIntervals = 2;
 // A conversion that needs more space leaves this part of each disk free, unless it restores redundancy.
 constexpr uint64_t kKeptFreeOneIn = 10;
 
-double Overhead(ErasureProfile profile, uint32_t replicas) {
-  return profile.coded() ? 1.0 * profile.fragments() / profile.data : replicas;
-}
-
 // Requires: its fragments are stored.
 v1::Stripe NewStripe(const Conversion& conversion, const Fleet& fleet) {
   const ConversionTask& task = conversion.task();
@@ -236,7 +232,8 @@ absl::StatusOr<ConversionTask> ConversionLoop::Plan(const MisstoredChunk& chunk,
 
   std::vector<PlacementCandidate> candidates = fleet.Candidates({});
   const uint32_t replicas = std::clamp(policy().disks(), 1u, chunk.wanted_replicas);
-  if (!task.urgent && Overhead(task.profile, replicas) > Overhead(old.profile, replicas)) {
+  if (!task.urgent &&
+      DiskBytesPerByte(task.profile, replicas) > DiskBytesPerByte(old.profile, replicas)) {
     for (PlacementCandidate& disk : candidates) {
       disk.free_bytes -= std::min(disk.free_bytes, disk.capacity_bytes / kKeptFreeOneIn);
     }

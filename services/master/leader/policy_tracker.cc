@@ -2,6 +2,7 @@
 #include "services/master/leader/policy_tracker.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -10,10 +11,11 @@
 
 namespace ballast::master {
 
-FailureDomains PolicyTracker::Survey(Fleet& fleet, SteadyTime now) {
+PolicyTracker::Topology PolicyTracker::Survey(Fleet& fleet, SteadyTime now) {
   const ClusterView& view = fleet.Servers();
   const absl::Duration outage_max = fleet.liveness.limits().window() * kOutageWindows;
   FailureDomains domains(view.size());
+  std::set<std::pair<uint32_t, absl::string_view>> machines;  // domain, host
   const bool drains =
       absl::c_any_of(view.servers(), [](const ServerView& s) { return s.draining; });
   double capacity_sum = 0;
@@ -35,6 +37,7 @@ FailureDomains PolicyTracker::Survey(Fleet& fleet, SteadyTime now) {
     }
     if (server.draining || now - disk.last_seen > outage_max) continue;
     domains[view.DomainAt(i)].push_back(disk.capacity_bytes);
+    machines.emplace(view.DomainAt(i), HostOfAddress(directory.Find(server.server)->address()));
     capacity_sum += static_cast<double>(disk.capacity_bytes);
     reported += disk.capacity_bytes > 0 ? 1 : 0;
     // A drain may need a shorter profile, and does not wait for a dead disk.
@@ -43,7 +46,7 @@ FailureDomains PolicyTracker::Survey(Fleet& fleet, SteadyTime now) {
   std::erase_if(domains, [](const auto& disks) { return disks.empty(); });
   const uint64_t mean = reported == 0 ? 1 : static_cast<uint64_t>(capacity_sum / reported);
   for (auto& disks : domains) std::replace(disks.begin(), disks.end(), uint64_t{0}, mean);
-  return domains;
+  return {std::move(domains), machines.size()};
 }
 
 bool PolicyTracker::Update(Fleet& fleet, FeatureLevel level, SteadyTime now) {
@@ -52,11 +55,12 @@ bool PolicyTracker::Update(Fleet& fleet, FeatureLevel level, SteadyTime now) {
   provisional_ = false;
   why_no_stripes_ = level < kStripesLevel ? "a master runs an older release" : "";
   if (level < kStripesLevel) return false;
-  FailureDomains domains = Survey(fleet, now);
-  if (domains == domains_ && directory.registry().version() == registry_version_) return false;
-  domains_ = std::move(domains);
+  Topology topology = Survey(fleet, now);
+  if (topology == topology_ && directory.registry().version() == registry_version_) return false;
+  topology_ = std::move(topology);
   registry_version_ = directory.registry().version();
-  const ProtectionPolicy before = std::exchange(policy_, {directory.settings(), domains_});
+  const ProtectionPolicy before =
+      std::exchange(policy_, {directory.settings(), topology_.domains, topology_.machines});
   return policy_ != before;
 }
 

@@ -38,10 +38,18 @@ class PolicyTracker {
     SteadyTime last_seen;         // when it was last not dead
   };
 
-  FailureDomains Survey(Fleet& fleet, SteadyTime now);
+  // The disks that count.
+  struct Topology {
+    FailureDomains domains;
+    size_t machines = 0;
+
+    friend bool operator==(const Topology&, const Topology&) = default;
+  };
+
+  Topology Survey(Fleet& fleet, SteadyTime now);
 
   std::map<ServerIndex, Disk> disks_;
-  FailureDomains domains_;
+  Topology topology_;
   uint64_t registry_version_ = 0;
   ProtectionPolicy policy_;
   std::string why_no_stripes_;

@@ -31,7 +31,8 @@ int FatalLosses(Places places, size_t needed) {
 
 }  // namespace
 
-bool CopyCensus::Step(const MasterMachine& machine, Fleet& fleet, size_t visits_max) {
+bool CopyCensus::Step(const MasterMachine& machine, Fleet& fleet, size_t visits_max,
+                      const ProtectionPolicy& policy) {
   size_t visits = 0;
   for (; shard_.value() < machine.shard_count();
        shard_ = shard_.Next(), after_.clear(), in_versions_ = false) {
@@ -40,7 +41,7 @@ bool CopyCensus::Step(const MasterMachine& machine, Fleet& fleet, size_t visits_
     const ShardReports reports{&fleet.replicas.KnownServers(shard_), &shard->trims(),
                                &shard->chunks()};
     const auto visit = [&](const ObjectRecord& object) {
-      if (!object.chunks().empty()) Count(*shard, reports, object, fleet);
+      if (!object.chunks().empty()) Count(*shard, reports, object, fleet, policy);
       visits += 1 + object.chunk_count();
       if (visits >= visits_max) after_ = std::string(object.position());
       return visits < visits_max;
@@ -75,7 +76,14 @@ bool CopyCensus::IsReported(Fleet& fleet) const {
 }
 
 void CopyCensus::Count(const Shard& shard, const ShardReports& reports, const ObjectRecord& object,
-                       Fleet& fleet) {
+                       Fleet& fleet, const ProtectionPolicy& policy) {
+  // A changed setting counts at once, before it has been logged for this object.
+  const ServerDirectory& directory = fleet.directory();
+  const uint32_t wanted =
+      shard.DefaultOf(directory.settings().default_replicas(), directory.registry().version())
+          .For(object.replica_source(), object.wanted_replicas());
+  const ErasureProfile profile = policy.ProfileFor(object.key(), {object.replica_source(), wanted});
+  bool below_wanted = false;
   const ClusterView& view = fleet.Servers();
   int copies_min = ChunkRecord::kSlots;
   int devices_min = ChunkRecord::kSlots;
@@ -104,21 +112,18 @@ void CopyCensus::Count(const Shard& shard, const ShardReports& reports, const Ob
       for (const ReplicaStatus& replica : chunk.replicas) add(replica);
     }
     const size_t needed = chunk.stripe.has_value() ? chunk.stripe->layout.profile.data : 1;
-    copies_min = std::min(copies_min, FatalLosses(servers, needed));
+    const int copies = FatalLosses(servers, needed);
+    const uint32_t enough =
+        chunk.stripe.has_value() && profile.coded() ? std::min(wanted, profile.parity + 1) : wanted;
+    below_wanted |= copies < static_cast<int>(enough);
+    copies_min = std::min(copies_min, copies);
     devices_min = std::min(devices_min, FatalLosses(devices, needed));
     zones_min = std::min(zones_min, FatalLosses(zones, needed));
   });
   AddToHistogram(*result_.mutable_objects_by_copies(), copies_min);
   AddToHistogram(*result_.mutable_objects_by_devices(), devices_min);
   AddToHistogram(*result_.mutable_objects_by_zones(), zones_min);
-  // A changed setting counts at once, before it has been logged for this object.
-  const ServerDirectory& directory = fleet.directory();
-  const DefaultReplicas setting =
-      shard.DefaultOf(directory.settings().default_replicas(), directory.registry().version());
-  if (copies_min <
-      static_cast<int>(setting.For(object.replica_source(), object.wanted_replicas()))) {
-    result_.set_objects_below_wanted(result_.objects_below_wanted() + 1);
-  }
+  if (below_wanted) result_.set_objects_below_wanted(result_.objects_below_wanted() + 1);
 }
 
 }  // namespace ballast::master

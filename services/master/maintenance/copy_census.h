@@ -8,6 +8,7 @@
 
 #include "protos/maintenance.pb.h"
 #include "services/master/fleet/fleet.h"
+#include "services/master/fleet/protection_policy.h"
 #include "services/master/metadata/master_machine.h"
 
 namespace ballast::master {
@@ -20,7 +21,9 @@ class CopyCensus {
   explicit CopyCensus(std::set<ServerIndex> failed) : failed_(std::move(failed)) {}
 
   // Examines objects until `visits_max` objects and chunks have been visited. False: finished.
-  bool Step(const MasterMachine& machine, Fleet& fleet, size_t visits_max);
+  // A complete stripe of the profile that `policy` wants lacks no copy, whatever its parity.
+  bool Step(const MasterMachine& machine, Fleet& fleet, size_t visits_max,
+            const ProtectionPolicy& policy = {});
 
   const std::set<ServerIndex>& failed() const { return failed_; }
   const v1::CountCopiesResponse& result() const { return result_; }
@@ -30,7 +33,7 @@ class CopyCensus {
  private:
   bool IsReported(Fleet& fleet) const;
   void Count(const Shard& shard, const ShardReports& reports, const ObjectRecord& object,
-             Fleet& fleet);
+             Fleet& fleet, const ProtectionPolicy& policy);
 
   std::set<ServerIndex> failed_;
   v1::CountCopiesResponse result_;

@@ -10,6 +10,7 @@
 #include "common/types/erasure_profile.h"
 #include "common/types/error.h"
 #include "common/types/key.h"
+#include "common/types/profile_choice.h"
 
 namespace ballast::shardctl {
 namespace {
@@ -23,7 +24,7 @@ absl::Status ValidateProtection(const v1::shardctl_log::Protection& protection) 
   if (protection.failures() > (bucket.empty() ? 0 : kReplicasMax - 1)) {
     return InvalidArgument("failures is 0 to 4 for a bucket; the store follows default_replicas");
   }
-  if (!v1::ErasureMode_IsValid(static_cast<int>(protection.mode()))) {
+  if (protection.mode() > kErasureModeCompact) {
     return InvalidArgument("mode is unknown");
   }
   const ErasureProfile profile = ErasureProfile::Of(protection);

@@ -16,7 +16,7 @@ class RecoveryTest(MachinesCase):
         self.assertLessEqual({path for path, _ in contents(machine.disks[0]).items() ^ before.items()}, set(may_change))
 
     def test_1_two_machines_survive_the_loss_of_the_second_and_status_says_so(self):
-        a = self.found("a")
+        a = self.found("a", "--erasure", "auto")  # so that one machine of three has all data
         type(self).cluster_id = a.query("status")["cluster_id"]
         b = self.join("b", a)
         nodes = self.wait_for_voters([a, b])

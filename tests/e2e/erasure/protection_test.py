@@ -76,7 +76,7 @@ class ProtectionTest(ErasureCase):
         self.write("small", 100_000)
         self.ballast("protection", BUCKET, "--erasure", "3+3", "--wait")
         self.write("new", MIB)
-        self.assertEqual(self.rules(), {"": (2, "auto", "4+2"), BUCKET: (3, "3+3", "3+3")})
+        self.assertEqual(self.rules(), {"": (2, "compact", "4+2"), BUCKET: (3, "3+3", "3+3")})
         self.assertEqual([self.layouts("large"), self.layouts("new"), self.layouts("large", "files2")],
                          [{"3+3"}, {"3+3"}, {"4+2"}])
         self.wait_until(lambda: len(self.chunks("small")[0]["replicas"]) == 4, "the small object survives three")
@@ -122,8 +122,8 @@ class ProtectionTest(ErasureCase):
     def test_bad_input_to_protection_is_refused_in_one_line_and_changes_nothing(self):
         self.create_store(4)
         before = self.query("settings"), self.rules()
-        self.assertEqual(before[1], {"": (2, "auto", "2+2")})
-        cases = [*((["--erasure", text], 2, "--erasure is auto, off or")
+        self.assertEqual(before[1], {"": (2, "compact", "2+2")})
+        cases = [*((["--erasure", text], 2, "--erasure is compact, auto, off or")
                    for text in ("", "on", "4", "4+", "+2", "4+0", "1+1", "2+3", "9+2", "8+5", "4+2+1", "4294967300+2")),
                  (["--survive", "5"], 2, "0 to 4"), (["--survive", "4294967297"], 2, "0 to 4"),
                  (["--survive", "two"], 2, "--survive"), (["--survive=-1"], 2, "--survive"),
@@ -147,8 +147,8 @@ class ProtectionTest(ErasureCase):
 
     def test_bad_input_to_ballastd_is_refused_before_a_disk_is_formatted(self):
         disks = self.paths(6)
-        for flags, message in ((["--erasure", "on"], "--erasure is auto, off or"),
-                               (["--erasure", "2+3"], "--erasure is auto, off or"),
+        for flags, message in ((["--erasure", "on"], "--erasure is compact, auto, off or"),
+                               (["--erasure", "2+3"], "--erasure is compact, auto, off or"),
                                (["--erasure", "4+2", "--replicas", "2"], "survives 2, not 1")):
             with self.subTest(flags=flags):
                 self.assertIn(message, self.call(BALLASTD, *disks, *flags, status=2))

@@ -238,6 +238,18 @@ TEST(ClusterPlanTest, CopiesRiseWithTheMachinesUpToThreeAndNeverFall) {
   EXPECT_FALSE(PlanReplicas(settings, 2).has_value());
 }
 
+TEST(ClusterPlanTest, CopiesDoNotRiseAboveWhatAChosenProfileSurvives) {
+  v1::Settings settings;
+  settings.set_default_replicas(2);
+  v1::Protection& protection = *settings.add_protections();
+  protection.set_mode(v1::ERASURE_MODE_FIXED);
+  protection.set_data_fragments(2);
+  protection.set_parity_fragments(1);
+  EXPECT_FALSE(PlanReplicas(settings, 3).has_value());
+  protection.set_parity_fragments(2);
+  EXPECT_EQ(PlanReplicas(settings, 3)->default_replicas(), 3);
+}
+
 TEST(ClusterPlanTest, AServerIsRemovedOnlyWhenThatLosesNothing) {
   v1::CheckRemovalResponse cost;
   cost.set_chunks_short(1);

@@ -94,6 +94,29 @@ TEST_F(MachinesStatusTest, ThreeVotersSurviveOneMachineAndLearnersAndSparesAreNo
   EXPECT_EQ(Assess().machine_losses, 1u) << "the role client cannot list nodes";
 }
 
+TEST_F(MachinesStatusTest, SavingsAreNamedUnlessTheOperatorChoseTheLayout) {
+  Start("vvv", 3);
+  for (uint32_t i = 0; i < 3; ++i) (*status_.servers)[i].set_address(absl::StrCat("host", i, ":1"));
+  std::vector<MaintenanceClient::OfGroup> groups(1);
+  v1::LayoutUsage& usage = *groups[0].maintenance.mutable_protection()->add_layouts();
+  usage.set_data_fragments(1);
+  usage.set_bytes(2 << 20);
+  const auto advice = [&] {
+    for (const v1::Finding& finding : AssessRedundancy(status_, {{1, counts_}}, groups).findings) {
+      if (finding.code() == v1::Finding::CODE_SPACE_SAVINGS) return FindingLine(finding);
+    }
+    return std::string();
+  };
+  EXPECT_THAT(advice(), StartsWith("2+1 erasure coding would take 1.50 instead of 3.00 bytes"));
+  EXPECT_THAT(advice(), HasSubstr("free up to 3"));
+  v1::Protection& protection = *status_.registry.mutable_settings()->add_protections();
+  EXPECT_EQ(advice(), "") << "--erasure off";
+  protection.set_mode(v1::ERASURE_MODE_AUTO);
+  EXPECT_THAT(advice(), HasSubstr("ballast protection --erasure compact"));
+  SetObjects(3, 1);
+  EXPECT_EQ(advice(), "") << "degraded";
+}
+
 TEST_F(MachinesStatusTest, FiveVotersSurviveWhatTheCopiesSurvive) {
   Start("vvvvv", 3);
   EXPECT_EQ(Assess().machine_losses, 2u);

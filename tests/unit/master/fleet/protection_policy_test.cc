@@ -52,6 +52,44 @@ TEST(ChooseProfileTest, UnequalDisksGetANarrowerStripeIfItStoresATenthMore) {
   EXPECT_EQ(Chosen({{800, 800, 800, 10, 10, 10}}, 2), "1+0");
 }
 
+// One machine in each domain, with these numbers of equal disks.
+std::string Compact(const std::vector<size_t>& disks, uint32_t failures = 2) {
+  FailureDomains domains;
+  for (const size_t count : disks) domains.emplace_back(count, GiB(1000));
+  return ChooseCompactProfile(domains, domains.size(), failures).ToString();
+}
+
+TEST(CompactProfileTest, ThreeOrFourMachinesSurviveOneMachineOrTwoDisks) {
+  EXPECT_EQ(Compact({2, 2, 2}), "4+2");
+  EXPECT_EQ(Compact({6, 2, 2}), "4+2");
+  EXPECT_EQ(Compact({12, 12, 12, 12}), "4+2");
+  EXPECT_EQ(Compact({2, 2, 1}), "3+2");
+  EXPECT_EQ(Compact({2, 2, 2}, 1), "2+1");
+  EXPECT_EQ(Compact({2, 2, 2}, 0), "1+0");
+}
+
+TEST(CompactProfileTest, ParityFallsOnlyIfTwoDisksStopTheStoreAndThatStoresMore) {
+  EXPECT_EQ(Compact({1, 1, 1}), "2+1");
+  EXPECT_EQ(Compact({1, 1, 1, 1}), "3+1");
+  EXPECT_EQ(Compact({2, 1, 1}), "2+2") << "2+1 stores no more";
+  EXPECT_EQ(Compact({2, 2, 1, 1}), "4+2") << "both large machines may vote";
+  EXPECT_EQ(Compact({1, 1, 1}, 3), "1+0") << "more than the default is the operator's choice";
+}
+
+TEST(CompactProfileTest, OneTwoOrAtLeastFiveMachinesGetTheAutomaticProfile) {
+  for (const size_t machines : {1, 2, 5, 6, 9}) {
+    for (size_t disks = 1; disks <= 8; ++disks) {
+      for (uint32_t failures = 0; failures <= 2; ++failures) {
+        EXPECT_EQ(Compact(std::vector<size_t>(machines, disks), failures),
+                  Chosen(EqualDisks(machines, disks), failures));
+      }
+    }
+  }
+  EXPECT_EQ(ChooseCompactProfile(EqualDisks(3, 4), 6, 2).ToString(), "1+0")
+      << "six machines in three zones have five voters";
+  EXPECT_EQ(Compact({}), "1+0");
+}
+
 class ProtectionPolicyTest : public ::testing::Test {
  protected:
   ProtectionPolicyTest() { settings_.set_default_replicas(3); }
@@ -78,6 +116,14 @@ TEST_F(ProtectionPolicyTest, NothingIsCodedWithoutAProtectionOrWithRequestedRepl
   Add("", 0, v1::ERASURE_MODE_AUTO);
   EXPECT_EQ(ProfileFor(6, "b/k", 3), "4+2");
   EXPECT_EQ(ProfileFor(6, "b/k", 3, v1::master_log::REPLICA_SOURCE_EXPLICIT), "1+0");
+}
+
+TEST_F(ProtectionPolicyTest, OnlyTheCompactModeCodesOnThreeMachines) {
+  Add("", 0, v1::ERASURE_MODE_AUTO);
+  Add("new", 2, kErasureModeCompact);
+  const ProtectionPolicy policy(settings_, EqualDisks(3, 2));
+  EXPECT_EQ(policy.ProfileOfBucket("").ToString(), "1+0");
+  EXPECT_EQ(policy.ProfileOfBucket("new").ToString(), "4+2");
 }
 
 TEST_F(ProtectionPolicyTest, AFixedProfileYieldsIfItLacksDisksOrParity) {

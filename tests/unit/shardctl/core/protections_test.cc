@@ -3,7 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/types/erasure_profile.h"
-#include "services/shardctl/core/log_schema.h"
+#include "common/types/profile_choice.h"
 #include "tests/unit/shardctl/core/config_machine_fixture.h"
 
 namespace ballast::shardctl {
@@ -68,7 +68,7 @@ TEST_F(ProtectionsTest, ABadEntryIsRefusedAndChangesNothing) {
   constexpr v1::ErasureMode kFixed = v1::ERASURE_MODE_FIXED;
   for (const v1::UpdateSettingsRequest& request :
        {Set("a/b", 1), Set(".a", 1), Set(std::string(64, 'a'), 1), Set({"a\0", 2}, 1), Set("a", 5),
-        Set("", 1), Set("a", 1, static_cast<v1::ErasureMode>(3)), Set("a", 1, kFixed),
+        Set("", 1), Set("a", 1, static_cast<v1::ErasureMode>(4)), Set("a", 1, kFixed),
         Set("a", 0, kFixed, {1, 0}), Set("a", 2, kFixed, {9, 2}), Set("a", 3, kFixed, {2, 3}),
         Set("a", 2, v1::ERASURE_MODE_AUTO, {4, 2})}) {
     EXPECT_THAT(Do(request), HasReason(v1::REASON_INVALID_ARGUMENT)) << request.DebugString();
@@ -86,13 +86,14 @@ TEST_F(ProtectionsTest, TheNumberOfEntriesIsLimited) {
 
 TEST_F(ProtectionsTest, OnlyUpdatesOfProtectionsNeedTheNewFeatureLevel) {
   const auto level = [](const v1::UpdateSettingsRequest& request) {
-    return LogSchema().RequiredLevel(CommandOf(request).value().SerializeAsString()).value();
+    return ConfigMachine(1).RequiredLevel(CommandOf(request).value().SerializeAsString()).value();
   };
   v1::UpdateSettingsRequest released;
   released.set_default_replicas(2);
   EXPECT_EQ(level(released), 0u);
   EXPECT_EQ(level(Set("", 0, v1::ERASURE_MODE_UNSPECIFIED)), 5u);
   EXPECT_EQ(level(Remove("b")), 5u);
+  EXPECT_EQ(level(Set("", 0, kErasureModeCompact)), 8u);
 }
 
 }  // namespace
