@@ -132,8 +132,8 @@ absl::Status Resolve(Options& options) {
   RETURN_IF_ERROR(ResolveKey(minio_form, options.first_key));
   RETURN_IF_ERROR(ResolveDisks(minio_form, options.store.disks));
   RETURN_IF_ERROR(ResolveCluster(options));
-  if (options.store.pack_bytes > chunkserver::kPackedChunkBytesMax) {
-    return InvalidArgument("--pack-bytes must be at most 64 KiB");
+  if (options.store.pack_bytes > chunkserver::kLargeChunkBytesMax) {
+    return InvalidArgument("--pack-bytes must be at most 4 MiB");
   }
   if (options.store.backups.keep == 0) return InvalidArgument("--backup-keep must be at least 1");
   options.buckets = SplitBuckets(options.buckets);
@@ -183,7 +183,7 @@ void DeclareFlags(CommandLine& command_line, Options& options) {
       .Bool("--degraded", &options.store.degraded,
             "Start even if disks are missing; their data is rebuilt from the remaining disks")
       .Bytes("--pack-bytes", &options.store.pack_bytes,
-             "Pack chunks up to this size, at most 64 KiB, into container files; 0: none")
+             "Pack chunks up to this size, at most 4 MiB, into container files; 0: none")
       .Bytes("--cache-bytes", &options.store.cache_bytes, master::kCacheBytesHelp)
       .Duration("--backup-interval", &options.store.backups.interval,
                 "Time between automatic backups of the metadata; 0: none")

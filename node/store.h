@@ -48,7 +48,7 @@ struct StoreOptions {
   // Set by PrepareJoin.
   std::vector<std::string> controllers;  // tried in addition to the remembered ones
   std::string standing_secret;           // with it, the node secures its cluster and admits peers
-  uint64_t pack_bytes = chunkserver::kPackedChunkBytesMax;  // as in chunkserver::Options
+  uint64_t pack_bytes = chunkserver::kPackBytesDefault;  // as in chunkserver::Options
 };
 
 // A whole cluster in one process: a shard controller, a master, a chunk server for each disk, and a client

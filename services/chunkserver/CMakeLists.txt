@@ -3,6 +3,7 @@ ballast_library(chunkserver_core
   SOURCES core/bandwidth_limiter.cc core/chunk_format.cc core/chunk_index.cc core/command_queue.cc
           core/disk_health.cc core/foreground_monitor.cc core/late_deletes.cc core/report_builder.cc
           core/compaction_plan.cc core/container_format.cc core/label_format.cc core/source_plan.cc
+          core/index_format.cc core/seek_budget.cc
   ALONE core/fence_table.cc core/scrub_schedule.cc
   DEPS common_types common_routing)
 
@@ -11,7 +12,8 @@ ballast_library(chunkserver_store
           store/chunk_writer.cc store/damaged_list.cc store/folder_audit.cc store/recovery.cc
           store/sealed_text.cc store/server_identity.cc store/chunk_store_packed.cc
           store/chunk_store_reports.cc store/compaction.cc store/container_file.cc store/container_set.cc
-          store/label_store.cc store/stall_monitor.cc
+          store/label_store.cc store/stall_monitor.cc store/change_markers.cc
+          store/chunk_store_containers.cc store/container_append.cc store/stored_index.cc
   DEPS chunkserver_core common_env)
 
 # The control loop over its seam to the masters, without gRPC.

@@ -9,7 +9,7 @@ namespace ballast::chunkserver {
 
 Options ParseOptionsOrExit(int argc, char** argv) {
   Options options;
-  options.pack_bytes = kPackedChunkBytesMax;
+  options.pack_bytes = kPackBytesDefault;
   CommandLine command_line("chunkserver", "Store and serve object chunks.", "BALLAST_CHUNKSERVER");
   FlagSet& format =
       command_line.Verb("format", "Initialize a chunk server directory and print the server id");
@@ -34,7 +34,7 @@ Options ParseOptionsOrExit(int argc, char** argv) {
             "Maximum total size of chunks; 0: the whole file system");
   run.Uint("--disk-threads", &options.disk_threads, "Number of disk I/O threads, 1 to 256");
   run.Bytes("--pack-bytes", &options.pack_bytes,
-            "Pack chunks up to this size, at most 64 KiB, into container files; 0: none");
+            "Pack chunks up to this size, at most 4 MiB, into container files; 0: none");
   AddMetricsAddressFlag(run, &options.metrics_address);
   for (FlagSet* verb : {&format, &run}) {
     verb->String("--credentials", &options.credentials,

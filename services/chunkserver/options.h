@@ -32,7 +32,7 @@ struct Options {
   std::string address_remedy = "use --advertise HOST:PORT";  // if others cannot reach it
   uint64_t capacity_bytes = 0;                               // 0: the whole file system
   uint32_t disk_threads = 8;
-  uint64_t pack_bytes = 0;  // chunks up to this length go into containers; the programs set 64 KiB
+  uint64_t pack_bytes = 0;  // chunks up to this length go into containers; the programs set 1 MiB
   std::shared_ptr<Neighbors> neighbors =
       nullptr;                  // shared by the servers of one process; may be null
   std::string metrics_address;  // for the program's exporter; empty: none

@@ -36,6 +36,7 @@
 #include "services/chunkserver/local_service.h"
 #include "services/chunkserver/store/recovery.h"
 #include "services/chunkserver/store/stall_monitor.h"
+#include "services/chunkserver/store/stored_index.h"
 #include "services/chunkserver/stripe_finder.h"
 
 namespace ballast::chunkserver {
@@ -43,6 +44,8 @@ namespace {
 
 constexpr absl::Duration kShutdownGrace = absl::Seconds(2);
 constexpr absl::Duration kRegisterPause = absl::Seconds(1);
+constexpr absl::Duration kScanAtStartMax = absl::Milliseconds(150);
+constexpr absl::Duration kIndexInterval = absl::Seconds(1);
 constexpr uint32_t kDiskThreadsMax = 256;
 
 std::string FolderOf(const Options& options) {
@@ -76,8 +79,8 @@ absl::Status Validate(const Options& options) {
   if (options.disk_threads < 1 || options.disk_threads > kDiskThreadsMax) {
     return InvalidArgument(absl::StrCat("--disk-threads must be 1 to ", kDiskThreadsMax));
   }
-  if (options.pack_bytes > kPackedChunkBytesMax) {
-    return InvalidArgument(absl::StrCat("--pack-bytes must be at most ", kPackedChunkBytesMax));
+  if (options.pack_bytes > kLargeChunkBytesMax) {
+    return InvalidArgument(absl::StrCat("--pack-bytes must be at most ", kLargeChunkBytesMax));
   }
   return absl::OkStatus();
 }
@@ -107,6 +110,7 @@ struct Server::State {
   void Register();
   void Relocate(const std::string& address, const std::string& zone);
   void Scan();
+  void SaveIndex();
   void CheckStallLater();
   void Fail(const absl::Status& status);
   // Runs the task on the heartbeats' executor and waits for it.
@@ -170,6 +174,8 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
   store.capacity_bytes = options.capacity_bytes;
   store.packing.chunk_bytes_max = options.pack_bytes;
   store.packing.seed = MakeSeed();
+  store.packing.clock = &RealClock();
+  store.keeps_index = true;
   store.on_news = [raw = server.get()] {
     if (!raw->news_posted_.exchange(true)) {
       raw->gate_->Post([raw] {
@@ -360,11 +366,22 @@ void Server::State::Relocate(const std::string& address, const std::string& zone
 }
 
 void Server::State::Scan() {
-  const absl::StatusOr<RecoveryReport> report = RecoverChunks(
-      *store_, &stopping_, scan_helpers_, [this](Task task) { disk_->Post(std::move(task)); });
+  const auto is_late = [end = RealClock().SteadyNow() + kScanAtStartMax] {
+    return RealClock().SteadyNow() >= end;
+  };
+  const absl::StatusOr<RecoveryReport> report =
+      RecoverFromIndex(*store_, &stopping_, is_late, scan_helpers_,
+                       [this](Task task) { disk_->Post(std::move(task)); });
   if (!report.ok() && !stopping_) {
     Fail(report.status());
   }
+  scan_->RunAfter(kIndexInterval, [this] { SaveIndex(); });
+}
+
+void Server::State::SaveIndex() {
+  const absl::Status saved = store_->stored_index().Save();
+  if (!saved.ok()) LogWarning("chunk_store.index_not_saved", {{"error", saved.message()}});
+  scan_->RunAfter(saved.ok() ? kIndexInterval : absl::Minutes(1), [this] { SaveIndex(); });
 }
 
 // Masters are not told: callers that have no other server to turn to must be able to wait.

@@ -16,15 +16,18 @@ Compactor::Compactor(Executor& executor, Clock& clock, std::shared_ptr<PostGate>
       gate_(std::move(gate)),
       compaction_(std::make_shared<Compaction>(store)),
       post_blocking_(std::move(post_blocking)),
-      foreground_factor_(std::move(foreground_factor)) {}
+      foreground_factor_(std::move(foreground_factor)),
+      store_(store) {}
 
 void Compactor::Start() {
-  post_blocking_([this, gate = gate_, compaction = compaction_, now = clock_.SteadyNow()] {
-    gate->Post([this, cost_bytes = compaction->Step(now)] { OnStep(cost_bytes); });
+  post_blocking_([this, gate = gate_, compaction = compaction_, &clock = clock_] {
+    const SteadyTime begin = clock.SteadyNow();
+    const absl::StatusOr<uint64_t> cost_bytes = compaction->Step(begin);
+    gate->Post([this, cost_bytes, busy = clock.SteadyNow() - begin] { OnStep(cost_bytes, busy); });
   });
 }
 
-void Compactor::OnStep(const absl::StatusOr<uint64_t>& cost_bytes) {
+void Compactor::OnStep(const absl::StatusOr<uint64_t>& cost_bytes, absl::Duration busy) {
   absl::Duration pause = kIdlePause;
   if (!cost_bytes.ok()) {
     LogWarning("compaction.failed", {{"error", cost_bytes.status().message()}});
@@ -34,6 +37,9 @@ void Compactor::OnStep(const absl::StatusOr<uint64_t>& cost_bytes) {
     if (*cost_bytes > 0) {
       const double rate = double{kBytesPerSecond} * std::max(foreground_factor_(), 0.1);
       pause = absl::Seconds(static_cast<double>(*cost_bytes) / rate);
+      if (!compaction_->short_of_space()) {
+        pause = std::max(pause, budget_.PauseAfter(busy, store_.counters().requests()));
+      }
     }
   }
   executor_.RunAfter(pause, [this] { Start(); });

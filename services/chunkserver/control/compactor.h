@@ -10,11 +10,13 @@
 #include "common/env/executor.h"
 #include "services/chunkserver/control/post_blocking.h"
 #include "services/chunkserver/control/post_gate.h"
+#include "services/chunkserver/core/seek_budget.h"
 #include "services/chunkserver/store/compaction.h"
 
 namespace ballast::chunkserver {
 
-// Runs the steps of a store's Compaction on the disk pool, one at a time and rate limited.
+// Runs the steps of a store's Compaction on the disk pool, one at a time and rate limited. While clients
+// use the disk it gets a fifth of its seeks, unless space is short.
 //
 // Failure: an error is logged, and the pause before the next step doubles, up to a minute.
 // Concurrency: lives on one executor, where Start is called. Lifetime: all it is given outlives it;
@@ -32,7 +34,7 @@ class Compactor {
   void Start();
 
  private:
-  void OnStep(const absl::StatusOr<uint64_t>& cost_bytes);
+  void OnStep(const absl::StatusOr<uint64_t>& cost_bytes, absl::Duration busy);
 
   Executor& executor_;
   Clock& clock_;
@@ -41,6 +43,8 @@ class Compactor {
   const PostBlocking post_blocking_;
   const std::function<double()> foreground_factor_;
   absl::Duration failure_pause_;
+  ChunkStore& store_;
+  SeekBudget budget_{5};
 };
 
 }  // namespace ballast::chunkserver

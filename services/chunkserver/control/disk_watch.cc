@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/base/log.h"
+#include "services/chunkserver/core/seek_budget.h"
 #include "services/chunkserver/store/container_file.h"
 #include "services/chunkserver/store/folder_audit.h"
 #include "services/chunkserver/store/recovery.h"
@@ -19,6 +20,10 @@ constexpr size_t kRetriesMax = 4096;
 constexpr size_t kScanHelpers = 4;
 // An audit takes at most this part of one disk thread's time.
 constexpr int kAuditShare = 20;
+// A look audits in slices, and goes on to the next only while no client uses the disk.
+constexpr absl::Duration kAuditSlice = absl::Milliseconds(100);
+constexpr int kAuditSlicesMax = 20;
+constexpr absl::Duration kAuditIntervalMax = absl::Hours(24);
 
 }  // namespace
 
@@ -38,6 +43,7 @@ class DiskWatch::Looker {
   // `suspended`: the store does not serve because of its disk. `probes`: the disk is not good.
   Seen Look(bool suspended, bool probes) {
     Seen seen;
+    const bool first = !std::exchange(has_looked_, true);
     seen.usage = store_.Usage();
     if (!store_.serving() && !suspended) {
       return seen;  // the first scan is under way, and says itself what is wrong
@@ -57,7 +63,8 @@ class DiskWatch::Looker {
     }
     const SteadyTime now = clock_.SteadyNow();
     const bool audit = !suspended && now >= next_audit_;
-    if (suspended || probes || audit || !seen.look.unreadable.empty() || now >= next_try_) {
+    if (suspended || probes || (audit && audit_time_ == absl::ZeroDuration()) ||
+        !seen.look.unreadable.empty() || now >= next_try_) {
       next_try_ = now + kTryInterval;
       TryFiles(suspended || probes, seen.look);
     }
@@ -67,9 +74,7 @@ class DiskWatch::Looker {
       if (to_retry_.size() < kRetriesMax) to_retry_.push_back(handle);
     }
     if (audit && seen.look.tried_unreadable == 0) {  // a dead disk has no names to compare
-      audit_.Run(stop);
-      const SteadyTime end = clock_.SteadyNow();
-      next_audit_ = end + std::max(kAuditInterval, (end - now) * kAuditShare);
+      Audit(first);
     }
     return seen;
   }
@@ -77,6 +82,23 @@ class DiskWatch::Looker {
   std::atomic<bool> stop{false};
 
  private:
+  // The first heartbeat waits for the first look.
+  void Audit(bool first_look) {
+    const absl::Duration slice = first_look ? absl::Milliseconds(5) : kAuditSlice;
+    for (int slices = first_look ? 1 : kAuditSlicesMax; slices > 0; --slices) {
+      const SteadyTime begin = clock_.SteadyNow();
+      SteadyTime end = begin;
+      bool done = false;
+      for (; !done && end - begin < slice; end = clock_.SteadyNow()) done = audit_.Step(stop);
+      audit_time_ += end - begin;
+      const absl::Duration pause = budget_.PauseAfter(end - begin, store_.counters().requests());
+      next_audit_ = end + (done ? std::clamp(std::exchange(audit_time_, {}) * kAuditShare,
+                                             kAuditInterval, kAuditIntervalMax)
+                                : pause);
+      if (next_audit_ > end) return;
+    }
+  }
+
   absl::Status CheckFolder(bool suspended, absl::Status* fatal) {
     absl::Status folder = identity_.CheckFolder();
     if (absl::IsAborted(folder)) {
@@ -148,6 +170,9 @@ class DiskWatch::Looker {
   ChunkStore& store_;
   ServerIdentity& identity_;
   FolderAudit audit_;
+  SeekBudget budget_{kAuditShare};
+  absl::Duration audit_time_;  // of the comparison under way
+  bool has_looked_ = false;
   size_t next_sample_ = 0;
   std::deque<ChunkHandle> to_retry_;
   SteadyTime next_try_;

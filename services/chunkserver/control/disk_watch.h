@@ -24,7 +24,7 @@ namespace ballast::chunkserver {
 // A look asks for the space, and whether the folder is still there and this process's. Every
 // kTryInterval, and when a read has failed, it reads the beginning of a chunk from the disk itself,
 // and of several more if that fails; every kAuditInterval it compares the names in the folders with
-// the index (store/folder_audit.h).
+// the index (store/folder_audit.h), over several looks and less often if that takes long.
 //
 //   looks say (core/disk_health.h)      the store             state()
 //   failed                              stops serving         failed

@@ -190,7 +190,9 @@ void Scrubber::Ask() {
 
 void Scrubber::Read() {
   post_blocking_([this, gate = gate_, &store = store_, handle = plan_.batch[next_].handle,
-                  bytes = options_.piece_bytes, verification = std::move(verification_)]() mutable {
+                  bytes = options_.piece_bytes, verification = std::move(verification_),
+                  &clock = clock_]() mutable {
+    const SteadyTime begin = clock.SteadyNow();
     absl::StatusOr<bool> done = false;
     if (verification == nullptr) {
       absl::StatusOr<std::unique_ptr<ChunkVerification>> started =
@@ -204,11 +206,23 @@ void Scrubber::Read() {
     if (done.ok()) {
       done = verification->Step(bytes);
     }
-    gate->Post([this, verification = std::move(verification), done = std::move(done)]() mutable {
-      OnRead(std::move(verification), done);
+    gate->Post([this, verification = std::move(verification), done = std::move(done),
+                busy = clock.SteadyNow() - begin]() mutable {
+      AfterPause(busy, [this, verification = std::move(verification), done]() mutable {
+        OnRead(std::move(verification), done);
+      });
     });
   });
   verification_ = nullptr;
+}
+
+void Scrubber::AfterPause(absl::Duration busy, Task next) {
+  const absl::Duration pause = budget_.PauseAfter(busy, store_.counters().requests());
+  if (plan_.urgent || pause == absl::ZeroDuration()) {
+    next();
+  } else {
+    executor_.RunAfter(pause, std::move(next));
+  }
 }
 
 void Scrubber::OnRead(std::shared_ptr<ChunkVerification> verification,

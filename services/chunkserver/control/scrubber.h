@@ -16,6 +16,7 @@
 #include "services/chunkserver/control/post_blocking.h"
 #include "services/chunkserver/control/post_gate.h"
 #include "services/chunkserver/core/scrub_schedule.h"
+#include "services/chunkserver/core/seek_budget.h"
 #include "services/chunkserver/store/chunk_store.h"
 #include "services/chunkserver/store/chunk_verification.h"
 
@@ -30,7 +31,8 @@ struct ScrubberOptions {
 };
 
 // Reads and checks every chunk of a store once in a period, in the background: the oldest
-// verification first, as slowly as the deadlines allow, and slower while clients suffer.
+// verification first, as slowly as the deadlines allow, and slower while clients suffer. While they use
+// the disk it gets a tenth of its seeks, unless a verification is nearly overdue.
 //
 // What it finds bad the store marks and reports as after any other read. It plans all chunks anew
 // every ten minutes (core/scrub_schedule.h), leaves the note for the next start, and then reads the
@@ -75,6 +77,8 @@ class Scrubber {
   void Ask();
   void Read();
   void OnRead(std::shared_ptr<ChunkVerification> verification, const absl::StatusOr<bool>& done);
+  // Runs `next` when the seek budget allows.
+  void AfterPause(absl::Duration busy, Task next);
   void PlanAfter(absl::Duration pause);
   void LogProgress();
 
@@ -88,6 +92,7 @@ class Scrubber {
   const std::shared_ptr<BandwidthGate> rate_gate_;
   const SteadyTime started_;
 
+  SeekBudget budget_{10};
   absl::Duration period_;
   ScrubNote at_start_;
   ScrubPlan plan_;

@@ -17,11 +17,23 @@ constexpr size_t kPageEntriesMax = 256;
 // Pages grow by this many entries, because doubling would waste a quarter of the memory.
 constexpr size_t kPageGrowthEntries = 8;
 constexpr uint64_t kUpperHalf = ~uint64_t{0} << 32;
-constexpr int kOffsetBits = 22;
-constexpr int kLowLengthBits = 32 - kOffsetBits;
-constexpr int kHighLengthBits = 6;
-static_assert(kContainerBytesMax / kRecordAlignmentBytes <= uint64_t{1} << kOffsetBits);
-static_assert(kPackedChunkBytesMax <= uint64_t{1} << (kLowLengthBits + kHighLengthBits));
+
+// The place of a packed chunk has 38 bits: whether it is large, its length - 1, its offset in units.
+constexpr int kHighPlaceBits = 6;
+constexpr int kLargeBit = 37;
+struct PlaceLayout {
+  int offset_bits;
+  uint32_t unit_bytes;
+};
+constexpr PlaceLayout LayoutOf(bool large) {
+  return large ? PlaceLayout{15, kLargeRecordAlignmentBytes}
+               : PlaceLayout{20, kRecordAlignmentBytes};
+}
+static_assert(kContainerBytesMax / kRecordAlignmentBytes <= 1 << LayoutOf(false).offset_bits);
+static_assert(kPackedChunkBytesMax <= 1 << (kLargeBit - LayoutOf(false).offset_bits));
+static_assert(kLargeContainerBytesMax / kLargeRecordAlignmentBytes <=
+              1 << LayoutOf(true).offset_bits);
+static_assert(kLargeChunkBytesMax <= 1 << (kLargeBit - LayoutOf(true).offset_bits));
 
 // The page that holds the handle if it is present, or end().
 template <typename Pages>
@@ -53,14 +65,16 @@ ChunkIndex::Entry ChunkIndex::Pack(const Chunk& chunk) {
               .state_and_container = static_cast<uint32_t>(chunk.facts.state) << 30,
               .length_and_offset = chunk.facts.length_bytes};
   if (chunk.place.packed()) {
-    const uint32_t length = chunk.facts.length_bytes - 1;
-    CHECK(length < kPackedChunkBytesMax && chunk.place.container <= ChunkPlace::kContainerMax &&
-          chunk.place.offset_bytes < kContainerBytesMax &&
-          chunk.place.offset_bytes % kRecordAlignmentBytes == 0);
+    const uint64_t length = chunk.facts.length_bytes - 1;
+    const bool large = IsLargeRecord(chunk.facts.length_bytes);
+    const auto [offset_bits, unit_bytes] = LayoutOf(large);
+    const uint32_t units = chunk.place.offset_bytes / unit_bytes;
+    CHECK(length < kLargeChunkBytesMax && chunk.place.container <= ChunkPlace::kContainerMax &&
+          units >> offset_bits == 0 && chunk.place.offset_bytes % unit_bytes == 0);
+    const uint64_t bits = uint64_t{large} << kLargeBit | length << offset_bits | units;
     entry.state_and_container |=
-        chunk.place.container << kHighLengthBits | length >> kLowLengthBits;
-    entry.length_and_offset =
-        length << kOffsetBits | chunk.place.offset_bytes / uint32_t{kRecordAlignmentBytes};
+        chunk.place.container << kHighPlaceBits | static_cast<uint32_t>(bits >> 32);
+    entry.length_and_offset = static_cast<uint32_t>(bits);
   }
   return entry;
 }
@@ -72,13 +86,14 @@ ChunkIndex::Chunk ChunkIndex::Unpack(uint64_t page_key, const Entry& entry) {
   chunk.facts.length_bytes = entry.length_and_offset;
   chunk.facts.crc32c = Crc32c{entry.crc};
   chunk.facts.state = static_cast<ReplicaState>(entry.state_and_container >> 30);
-  chunk.place.container = entry.state_and_container >> kHighLengthBits & ChunkPlace::kContainerMax;
+  chunk.place.container = entry.state_and_container >> kHighPlaceBits & ChunkPlace::kContainerMax;
   if (chunk.place.packed()) {
-    const uint32_t high = entry.state_and_container % (1U << kHighLengthBits);
+    const uint64_t bits = uint64_t{entry.state_and_container % (1U << kHighPlaceBits)} << 32 |
+                          entry.length_and_offset;
+    const auto [offset_bits, unit_bytes] = LayoutOf(bits >> kLargeBit != 0);
     chunk.facts.length_bytes =
-        (high << kLowLengthBits | entry.length_and_offset >> kOffsetBits) + 1;
-    chunk.place.offset_bytes =
-        entry.length_and_offset % (1U << kOffsetBits) * uint32_t{kRecordAlignmentBytes};
+        static_cast<uint32_t>(bits % (uint64_t{1} << kLargeBit) >> offset_bits) + 1;
+    chunk.place.offset_bytes = entry.length_and_offset % (1U << offset_bits) * unit_bytes;
   }
   return chunk;
 }

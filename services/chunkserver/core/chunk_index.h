@@ -97,8 +97,8 @@ class ChunkIndex {
     uint32_t handle_low;
     uint32_t crc;
     uint32_t verified_s;
-    uint32_t state_and_container;  // 2 and 24 bits, then the upper 6 bits of a packed length - 1
-    uint32_t length_and_offset;    // a file's length; or 10 bits of length - 1, and offset / 8
+    uint32_t state_and_container;  // 2 and 24 bits, then the upper 6 bits of a packed place
+    uint32_t length_and_offset;    // a file's length, or the lower 32 bits of a packed place
   };
   // Sorted and not empty. Its handles are at least its key, and have the key's upper 32 bits.
   using Page = std::vector<Entry>;

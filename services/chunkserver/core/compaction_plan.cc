@@ -33,7 +33,7 @@ std::optional<ContainerUsage> PlanCompaction(absl::Span<const ContainerUsage> co
     total_bytes += container.file_bytes;
     total_garbage_bytes += garbage;
     if (container.live_bytes + kCopyOverheadBytes > limits.room_bytes) continue;
-    if (!container.active && !container.indexed) unindexed = container;
+    if (!container.active && !container.indexed && !container.large) unindexed = container;
     if (32 * garbage >= (container.active ? limits.container_bytes : container.file_bytes) &&
         (!worst.has_value() ||
          garbage * worst->file_bytes > GarbageBytes(*worst) * container.file_bytes)) {

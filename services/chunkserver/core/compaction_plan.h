@@ -17,6 +17,7 @@ struct ContainerUsage {
   bool active = false;      // records are appended to it
   bool indexed = false;     // sealed, with an intact header and index
   bool postponed = false;   // an attempt to empty it has recently left chunks behind
+  bool large = false;       // it holds large records
 };
 
 // What a chunk takes in a sealed container: its record and its index entry.
@@ -32,7 +33,8 @@ struct CompactionLimits {
 //  1. a container without chunks;
 //  2. the one with the largest share of garbage, if that is half of it; or 1/32 of it while space
 //     is short or garbage is more than 1/6 of all containers;
-//  3. one that is neither active nor indexed, because every start has to scan it.
+//  3. one that is neither active nor indexed, because it has to be scanned after every start; but not a
+//     large one, which costs more to copy than to scan.
 // A container is chosen only if its chunks fit into the room. The active one must also have garbage
 // of 1/32 of a full container.
 std::optional<ContainerUsage> PlanCompaction(absl::Span<const ContainerUsage> containers,

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/chunkserver/core/container_format.h"
+#include "common/types/blocks.h"
 
 #include <algorithm>
 
@@ -16,6 +17,7 @@ namespace {
 constexpr absl::string_view kContainerMagic = "BLSTPACK";
 constexpr absl::string_view kIndexMagic = "BLSTINDX";
 constexpr uint32_t kContainerVersion = 1;
+constexpr uint32_t kLargeContainerVersion = 2;
 constexpr size_t kContainerCrcAt = 56;
 
 using little_endian::Get;
@@ -49,12 +51,25 @@ ContainerRecord EntryAt(absl::string_view in, size_t at) {
           .crc32c = Crc32c{Get<uint32_t>(in, at + 16)}};
 }
 
-bool IsInRange(const ContainerRecord& record) {
-  return record.handle.value() != 0 && record.length_bytes >= 1 &&
-         record.length_bytes <= kPackedChunkBytesMax &&
-         record.offset_bytes >= kContainerPrefixBytes &&
-         record.offset_bytes % kRecordAlignmentBytes == 0 &&
-         record.offset_bytes + RecordBytes(record.length_bytes) <= kContainerBytesMax;
+uint64_t RoundUp(uint64_t bytes, uint64_t unit) { return (bytes + unit - 1) / unit * unit; }
+
+uint64_t AlignmentOf(uint64_t length_bytes) {
+  return IsLargeRecord(length_bytes) ? kLargeRecordAlignmentBytes : kRecordAlignmentBytes;
+}
+
+// No two records of such a length begin in the same aligned range of this size.
+uint64_t MarkRangeOf(uint64_t length_bytes) {
+  return IsLargeRecord(length_bytes) ? kBlockBytes : kRecordBytesMin;
+}
+
+std::string EncodePrefix(const ContainerKey& key, uint32_t version) {
+  std::string out(kContainerMagic);
+  AppendInteger(out, version);
+  absl::StrAppend(&out, key.cluster_id, IdBytes(key));
+  CHECK_EQ(out.size(), kContainerCrcAt);
+  AppendInteger(out, ComputeCrc32c(out).value);
+  out.resize(kContainerPrefixBytes);
+  return out;
 }
 
 std::string EncodeRecordHeader(const ContainerKey& key, const ContainerRecord& record) {
@@ -74,19 +89,34 @@ std::optional<uint64_t> ParseContainerName(absl::string_view name) {
   return id;
 }
 
+uint64_t RecordDataOffset(uint64_t length_bytes) {
+  return kRecordHeaderBytes + (IsLargeRecord(length_bytes) ? 4 * BlockCount(length_bytes) : 0);
+}
+
 uint64_t RecordBytes(uint64_t length_bytes) {
-  return std::max(kRecordBytesMin, (kRecordHeaderBytes + length_bytes + kRecordAlignmentBytes - 1) /
-                                       kRecordAlignmentBytes * kRecordAlignmentBytes);
+  return std::max(kRecordBytesMin,
+                  RoundUp(RecordDataOffset(length_bytes) + length_bytes, kRecordAlignmentBytes));
+}
+
+uint64_t NextRecordOffset(uint64_t end_bytes, uint64_t length_bytes) {
+  return RoundUp(end_bytes, AlignmentOf(length_bytes));
+}
+
+bool IsInRange(const ContainerRecord& record) {
+  return record.handle.value() != 0 && record.length_bytes >= 1 &&
+         record.length_bytes <= kLargeChunkBytesMax &&
+         record.offset_bytes >= kContainerPrefixBytes &&
+         record.offset_bytes % AlignmentOf(record.length_bytes) == 0 &&
+         record.offset_bytes + RecordBytes(record.length_bytes) <=
+             (IsLargeRecord(record.length_bytes) ? kLargeContainerBytesMax : kContainerBytesMax);
 }
 
 std::string EncodeContainerPrefix(const ContainerKey& key) {
-  std::string out(kContainerMagic);
-  AppendInteger(out, kContainerVersion);
-  absl::StrAppend(&out, key.cluster_id, IdBytes(key));
-  CHECK_EQ(out.size(), kContainerCrcAt);
-  AppendInteger(out, ComputeCrc32c(out).value);
-  out.resize(kContainerPrefixBytes);
-  return out;
+  return EncodePrefix(key, kContainerVersion);
+}
+
+std::string EncodeLargeContainerPrefix(const ContainerKey& key) {
+  return EncodePrefix(key, kLargeContainerVersion);
 }
 
 ContainerHeader CheckContainerHeader(const ContainerKey& key, absl::string_view prefix) {
@@ -95,7 +125,8 @@ ContainerHeader CheckContainerHeader(const ContainerKey& key, absl::string_view 
           ComputeCrc32c(prefix.substr(0, kContainerCrcAt)).value) {
     return ContainerHeader::kDamaged;
   }
-  if (Get<uint32_t>(prefix, kContainerMagic.size()) != kContainerVersion) {
+  if (const auto version = Get<uint32_t>(prefix, kContainerMagic.size());
+      version != kContainerVersion && version != kLargeContainerVersion) {
     return ContainerHeader::kNewer;
   }
   return absl::EndsWith(prefix.substr(0, kContainerCrcAt),
@@ -104,12 +135,48 @@ ContainerHeader CheckContainerHeader(const ContainerKey& key, absl::string_view 
              : ContainerHeader::kForeign;
 }
 
+std::string EncodeRecordHead(const ContainerKey& key, const ContainerRecord& record,
+                             absl::Span<const Crc32c> blocks) {
+  CHECK(IsInRange(record)) << record.handle;
+  std::string out = EncodeRecordHeader(key, record);
+  if (IsLargeRecord(record.length_bytes)) {
+    CHECK_EQ(blocks.size(), BlockCount(record.length_bytes));
+    for (const Crc32c block : blocks) AppendInteger(out, block.value);
+  }
+  return out;
+}
+
+std::optional<std::vector<Crc32c>> DecodeRecordBlocks(const ContainerKey& key,
+                                                      const ContainerRecord& record,
+                                                      absl::string_view bytes) {
+  CHECK(IsLargeRecord(record.length_bytes));
+  const uint64_t end = RecordDataOffset(record.length_bytes);
+  if (bytes.size() < end || !absl::StartsWith(bytes, EncodeRecordHeader(key, record))) {
+    return std::nullopt;
+  }
+  std::vector<Crc32c> blocks;
+  for (size_t at = kRecordHeaderBytes; at < end; at += 4) {
+    blocks.push_back(Crc32c{Get<uint32_t>(bytes, at)});
+  }
+  if (CombineBlocks(blocks, record.length_bytes) != record.crc32c) return std::nullopt;
+  return blocks;
+}
+
+std::vector<Crc32c> ComputeBlocks(absl::string_view data) {
+  std::vector<Crc32c> blocks;
+  for (size_t at = 0; at < data.size(); at += kBlockBytes) {
+    blocks.push_back(ComputeCrc32c(data.substr(at, kBlockBytes)));
+  }
+  return blocks;
+}
+
 void AppendRecord(const ContainerKey& key, const ContainerRecord& record, absl::string_view data,
                   std::string& out) {
-  CHECK(IsInRange(record) && data.size() == record.length_bytes) << record.handle;
+  CHECK_EQ(data.size(), record.length_bytes);
   const size_t end = out.size() + RecordBytes(data.size());
-  out.append(EncodeRecordHeader(key, record)).append(data.data(), data.size());
-  out.resize(end);
+  out.append(EncodeRecordHead(
+      key, record, IsLargeRecord(data.size()) ? ComputeBlocks(data) : std::vector<Crc32c>()));
+  out.append(data.data(), data.size()).resize(end);
 }
 
 std::string EncodeCommitRecord(const ContainerKey& key, uint32_t offset_bytes) {
@@ -120,13 +187,18 @@ std::string EncodeCommitRecord(const ContainerKey& key, uint32_t offset_bytes) {
 
 bool IsRecordIntact(const ContainerKey& key, const ContainerRecord& record,
                     absl::string_view bytes) {
-  return bytes.size() >= kRecordHeaderBytes + record.length_bytes &&
-         absl::StartsWith(bytes, EncodeRecordHeader(key, record)) &&
-         ComputeCrc32c(bytes.substr(kRecordHeaderBytes, record.length_bytes)) == record.crc32c;
+  const absl::string_view data =
+      absl::ClippedSubstr(bytes, RecordDataOffset(record.length_bytes), record.length_bytes);
+  if (data.size() != record.length_bytes) return false;
+  return IsLargeRecord(record.length_bytes)
+             ? DecodeRecordBlocks(key, record, bytes) == ComputeBlocks(data)
+             : absl::StartsWith(bytes, EncodeRecordHeader(key, record)) &&
+                   ComputeCrc32c(data) == record.crc32c;
 }
 
 uint64_t MarkOffset(const ContainerRecord& record) {
-  return kContainerHeaderBytes + record.offset_bytes / kRecordBytesMin * kMarkBytes;
+  return kContainerHeaderBytes +
+         record.offset_bytes / MarkRangeOf(record.length_bytes) * kMarkBytes;
 }
 
 std::string EncodeMark(const ContainerKey& key, const ContainerRecord& record) {
@@ -184,29 +256,36 @@ std::optional<std::vector<ContainerRecord>> DecodeContainerIndex(const Container
 }
 
 ContainerScan ScanContainer(const ContainerKey& key, absl::string_view file) {
+  return ScanContainerTail(key, absl::ClippedSubstr(file, kContainerPrefixBytes),
+                           kContainerPrefixBytes);
+}
+
+ContainerScan ScanContainerTail(const ContainerKey& key, absl::string_view tail,
+                                uint64_t begin_bytes) {
   const std::string marker = IdBytes(key);
   ContainerScan scan;
   uint64_t synced_bytes = 0;
   uint64_t skipped_bytes = 0;
-  uint64_t end = kContainerPrefixBytes;  // of the last record found
-  for (size_t at = file.find(marker, end);
-       at != absl::string_view::npos && at + kRecordHeaderBytes <= file.size();
-       at = file.find(marker, std::max<size_t>(at + 1, end))) {
-    const absl::string_view header = file.substr(at, kRecordHeaderBytes);
+  uint64_t end = begin_bytes;  // of the last record found
+  for (size_t found = tail.find(marker);
+       found != absl::string_view::npos && found + kRecordHeaderBytes <= tail.size();
+       found = tail.find(marker, std::max<size_t>(found + 1, end - begin_bytes))) {
+    const uint64_t at = begin_bytes + found;
+    const absl::string_view header = tail.substr(found, kRecordHeaderBytes);
     const ContainerRecord record = EntryAt(header, marker.size());
     const bool is_commit = header == EncodeCommitRecord(key, static_cast<uint32_t>(at));
     if (!is_commit && (record.offset_bytes != at || !IsInRange(record) ||
                        header != EncodeRecordHeader(key, record))) {
       continue;
     }
-    // A shorter gap is a damaged commit record, and held no chunk.
-    if (at - end >= kRecordBytesMin) skipped_bytes += at - end;
+    // A shorter gap is alignment or a damaged commit record, and held no chunk.
+    if (at - end >= MarkRangeOf(record.length_bytes)) skipped_bytes += at - end;
     if (is_commit) {
       synced_bytes = at;
       scan.unidentified_bytes = skipped_bytes;
       end = at + kRecordHeaderBytes;
     } else {
-      scan.records.push_back({record, !IsRecordIntact(key, record, file.substr(at))});
+      scan.records.push_back({record, !IsRecordIntact(key, record, tail.substr(found))});
       end = at + RecordBytes(record.length_bytes);
     }
   }

@@ -17,7 +17,8 @@
 
 namespace ballast::chunkserver {
 
-// A packed chunk is one block, so its checksum is also its only block checksum.
+// The longest chunk in a container of format 1. It is one block, so its checksum is also its only
+// block checksum.
 inline constexpr uint64_t kPackedChunkBytesMax = kBlockBytes;
 // Every record of a chunk ends at or before this offset.
 inline constexpr uint64_t kContainerBytesMax = MiB(8);
@@ -34,6 +35,17 @@ inline constexpr uint64_t kIndexEntryBytes = 20;
 inline constexpr uint64_t kIndexTrailerBytes = 16;
 inline constexpr uint64_t kContainerFileBytesMax = kContainerBytesMax + KiB(128);
 
+// Longer chunks are *large* records, with a table of block checksums. They have containers of their
+// own, of format 2.
+inline constexpr uint64_t kLargeChunkBytesMax = MiB(4);
+inline constexpr uint64_t kLargeContainerBytesMax = MiB(64);
+inline constexpr uint64_t kLargeRecordAlignmentBytes = KiB(2);
+inline constexpr uint64_t kLargeContainerFileBytesMax = kLargeContainerBytesMax + KiB(128);
+constexpr bool IsLargeRecord(uint64_t length_bytes) { return length_bytes > kPackedChunkBytesMax; }
+
+// The default of --pack-bytes.
+inline constexpr uint64_t kPackBytesDefault = MiB(1);
+
 // What the checksums of a container depend on besides its bytes.
 struct ContainerKey {
   absl::string_view cluster_id;
@@ -43,7 +55,7 @@ struct ContainerKey {
 struct ContainerRecord {
   ChunkHandle handle;
   uint32_t offset_bytes = 0;  // of the record's header
-  uint32_t length_bytes = 0;  // of the chunk: 1..kPackedChunkBytesMax
+  uint32_t length_bytes = 0;  // of the chunk: 1..kLargeChunkBytesMax
   Crc32c crc32c;
   friend bool operator==(const ContainerRecord&, const ContainerRecord&) = default;
 };
@@ -53,9 +65,16 @@ std::optional<uint64_t> ParseContainerName(absl::string_view name);
 
 // The size of the record of a chunk, with header and padding.
 uint64_t RecordBytes(uint64_t length_bytes);
+// Of the chunk's first byte, from the start of its record.
+uint64_t RecordDataOffset(uint64_t length_bytes);
+// Where the record of such a chunk begins in a file that ends at `end_bytes`.
+uint64_t NextRecordOffset(uint64_t end_bytes, uint64_t length_bytes);
+// Whether a container can hold this record.
+bool IsInRange(const ContainerRecord& record);
 
 // The first kContainerPrefixBytes of a new container.
 std::string EncodeContainerPrefix(const ContainerKey& key);
+std::string EncodeLargeContainerPrefix(const ContainerKey& key);
 
 enum class ContainerHeader {
   kIntact,
@@ -65,6 +84,15 @@ enum class ContainerHeader {
 };
 ContainerHeader CheckContainerHeader(const ContainerKey& key, absl::string_view prefix);
 
+// What precedes the data of a record. `blocks` is used only for a large one.
+std::string EncodeRecordHead(const ContainerKey& key, const ContainerRecord& record,
+                             absl::Span<const Crc32c> blocks);
+// The block checksums of the large record that `bytes` begins with. None unless its header is exactly
+// this record's, and they combine to its checksum.
+std::optional<std::vector<Crc32c>> DecodeRecordBlocks(const ContainerKey& key,
+                                                      const ContainerRecord& record,
+                                                      absl::string_view bytes);
+std::vector<Crc32c> ComputeBlocks(absl::string_view data);
 void AppendRecord(const ContainerKey& key, const ContainerRecord& record, absl::string_view data,
                   std::string& out);
 // The record that states that everything before `offset_bytes` has been synced.
@@ -97,5 +125,8 @@ struct ContainerScan {
 };
 // Finds the records of a whole file without its index, also those behind damage.
 ContainerScan ScanContainer(const ContainerKey& key, absl::string_view file);
+// The same for the part of a file from `begin_bytes` on, where a record or commit record has ended.
+ContainerScan ScanContainerTail(const ContainerKey& key, absl::string_view tail,
+                                uint64_t begin_bytes);
 
 }  // namespace ballast::chunkserver

@@ -13,6 +13,7 @@
 #include "services/chunkserver/store/chunk_verification.h"
 #include "services/chunkserver/store/container_set.h"
 #include "services/chunkserver/store/inode_reserve.h"
+#include "services/chunkserver/store/stored_index.h"
 
 namespace ballast::chunkserver {
 namespace {
@@ -44,7 +45,9 @@ ChunkStore::ChunkStore(FileSystem& fs, ChunkStoreOptions options)
     : fs_(fs),
       options_(std::move(options)),
       layout_(options_.folder),
-      containers_(std::make_unique<ContainerSet>(fs, options_)) {
+      markers_(std::make_unique<ChangeMarkers>(fs, options_.folder, options_.keeps_index)),
+      containers_(std::make_unique<ContainerSet>(fs, options_, markers_.get())),
+      stored_index_(std::make_unique<StoredIndex>(*this)) {
   CHECK_GT(options_.open_files_max, 0u);
   CHECK(!options_.capacity_is_nominal || options_.capacity_bytes > 0);
 }
@@ -153,8 +156,9 @@ absl::StatusOr<std::unique_ptr<ChunkWriter>> ChunkStore::StartWrite(ChunkHandle 
         small ? RecordBytes(length_hint_bytes) : ChunkFileBytesOnDisk(length_hint_bytes);
     RETURN_IF_ERROR(Reserve(bytes, Backing::kDisk));
     writer->reserved_bytes_ = bytes;
+    writer->length_hint_bytes_ = length_hint_bytes;
     // What comes in one message is written at once, which shows as early whether there is room.
-    if (length_hint_bytes > kBulkPayloadBytesMax) {
+    if (!small && length_hint_bytes > kBulkPayloadBytesMax) {
       RETURN_IF_ERROR(DiskError(writer->file_->Allocate(bytes)));
     }
   }
@@ -220,7 +224,8 @@ std::shared_ptr<const OpenChunk> ChunkStore::FindOpen(ChunkHandle handle) {
     return nullptr;
   }
   absl::MutexLock lock(&mu_);
-  if (const ChunkPlace place = index_.PlaceOf(handle); place.packed()) {
+  if (const ChunkPlace place = index_.PlaceOf(handle);
+      place.packed() && !IsLargeRecord(facts->length_bytes)) {
     std::shared_ptr<File> file = containers_->FindOpen(place.container);
     return file == nullptr ? nullptr
                            : MakePacked({handle, *facts, place}, std::move(file), deletes_.load());
@@ -242,6 +247,7 @@ absl::StatusOr<std::shared_ptr<const OpenChunk>> ChunkStore::Open(ChunkHandle ha
   if (facts.state == ReplicaState::kCorrupt) {
     return IsCorrupt(handle);
   }
+  const ChunkPlace place = PlaceOf(handle);
   absl::StatusOr<std::shared_ptr<const OpenChunk>> opened = OpenFile(handle, facts);
   if (!opened.ok()) {
     return ReadError(handle, opened.status(), deletes);
@@ -251,7 +257,11 @@ absl::StatusOr<std::shared_ptr<const OpenChunk>> ChunkStore::Open(ChunkHandle ha
   if (deleting_.contains(handle) || !index_.Find(handle).has_value()) {
     return NoSuchChunk(handle);
   }
-  if (!index_.PlaceOf(handle).packed() && !(*opened)->packed && !open_by_handle_.contains(handle)) {
+  // A small packed chunk needs no entry. One that was moved meanwhile would keep a removed file open.
+  const bool keep = (*opened)->packed
+                        ? IsLargeRecord(facts.length_bytes) && index_.PlaceOf(handle) == place
+                        : !index_.PlaceOf(handle).packed();
+  if (keep && !open_by_handle_.contains(handle)) {
     open_.push_front(*opened);
     open_by_handle_[handle] = open_.begin();
     if (open_.size() > options_.open_files_max) {
@@ -354,13 +364,16 @@ absl::Status ChunkStore::Delete(ChunkHandle handle, uint32_t length_bytes) {
     chunk = {handle, *index_.Find(handle), index_.PlaceOf(handle)};
     dropped = TakeOpenLocked(handle);
   }
+  const ChangeMarkers::Change change(*markers_);
   if (chunk.place.packed()) {
     return DeletePacked(chunk);
   }
-  const absl::Status removed = fs_.Remove(layout_.ChunkFile(handle));
+  absl::Status removed = markers_->Mark({.id = handle.value()});
+  if (removed.ok()) removed = fs_.Remove(layout_.ChunkFile(handle));
   const bool gone = removed.ok() || absl::IsNotFound(removed);
   deletes_.fetch_add(gone ? 1 : 0);
-  const absl::Status status = DiskError(gone ? fs_.SyncDir(layout_.ChunkFolder(handle)) : removed);
+  absl::Status status = DiskError(gone ? fs_.SyncDir(layout_.ChunkFolder(handle)) : removed);
+  if (status.ok()) status = DiskError(markers_->Sync());
   {
     absl::MutexLock lock(&mu_);
     deleting_.erase(handle);

@@ -21,18 +21,22 @@
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/types/span.h"
+#include "common/env/clock.h"
 #include "common/env/file_system.h"
 #include "common/types/ids.h"
 #include "services/chunkserver/core/chunk_format.h"
 #include "services/chunkserver/core/chunk_index.h"
 #include "services/chunkserver/core/container_format.h"
 #include "services/chunkserver/core/report_builder.h"
+#include "services/chunkserver/store/chunk_writer.h"
 #include "services/chunkserver/store/store_counters.h"
 
 namespace ballast::chunkserver {
 
-class ChunkWriter;
+class ChangeMarkers;
 class ContainerSet;
+class StoredIndex;
+struct ContainerContents;
 
 // Names inside a chunk server's folder.
 class StoreLayout {
@@ -53,10 +57,12 @@ class StoreLayout {
 
 // How small chunks are stored. Existing containers are read and compacted with any values.
 struct PackingOptions {
-  // Chunks up to this length, at most kPackedChunkBytesMax, go into containers; 0: none do.
+  // Chunks up to this length, at most kLargeChunkBytesMax, go into containers; 0: none do.
   uint64_t chunk_bytes_max = 0;
-  uint64_t container_bytes = kContainerBytesMax;  // at which a container is sealed
-  uint64_t seed = 0;                              // of container ids; clients must not know it
+  uint64_t container_bytes =
+      kContainerBytesMax;  // at which a container is sealed; large ones later
+  uint64_t seed = 0;       // of container ids; clients must not know it
+  Clock* clock = nullptr;  // times syncs, so that a slow disk gets fewer seeks; may be null
 };
 
 struct ChunkStoreOptions {
@@ -71,6 +77,7 @@ struct ChunkStoreOptions {
   // Called after every change that reports tell of, with the store locked: it may only post.
   std::function<void()> on_news;
   PackingOptions packing = {};
+  bool keeps_index = false;  // on the disk (store/stored_index.h)
 };
 
 // An open chunk file and its header. Stays readable after the chunk's deletion.
@@ -80,27 +87,6 @@ struct OpenChunk {
   uint64_t deletes = 0;                            // of the store, when it was opened
   uint64_t data_offset_bytes = kChunkPrefixBytes;  // of the chunk's first byte in the file
   bool packed = false;                             // the file is a container
-};
-
-// Bytes whose block checksums have been verified: the only thing a writer takes. The pieces it was
-// made from must outlive it.
-class VerifiedBlocks {
- public:
-  // `pieces` together are whole blocks (the last may be short), one checksum each.
-  //   INVALID_ARGUMENT                 the number of checksums does not fit
-  //   DATA_LOSS / CHECKSUM_MISMATCH    bytes and checksums differ
-  static absl::StatusOr<VerifiedBlocks> Verify(std::vector<absl::string_view> pieces,
-                                               std::vector<Crc32c> blocks);
-
-  const std::vector<absl::string_view>& pieces() const { return pieces_; }
-  const std::vector<Crc32c>& blocks() const { return blocks_; }
-  uint64_t bytes() const { return bytes_; }
-
- private:
-  VerifiedBlocks() = default;
-  std::vector<absl::string_view> pieces_;
-  std::vector<Crc32c> blocks_;
-  uint64_t bytes_ = 0;
 };
 
 struct StoreUsage {
@@ -163,6 +149,12 @@ class ChunkStore {
   //   CANCELLED; the file system's status if the containers cannot be listed
   absl::StatusOr<ContainerReport> ScanContainers(absl::Span<const ChunkHandle> damaged,
                                                  const std::atomic<bool>* stop);
+  // Compares a container that is known only from the stored index with its file, and corrects what is
+  // held. Does nothing for other containers.
+  absl::Status ConfirmContainer(uint32_t number);
+  // The first such container above `after`; 0 if there is none. Does not block.
+  uint32_t NextUnconfirmedContainer(uint32_t after);
+  StoredIndex& stored_index() { return *stored_index_; }
   // How many files of chunks were removed so far.
   uint64_t deletes() const { return deletes_.load(); }
   // Begins to serve. Before it the index is incomplete.
@@ -181,7 +173,8 @@ class ChunkStore {
                                                           uint64_t length_hint_bytes);
 
   // Stores whole chunks with one sync, and returns the outcome of each, with the codes of StartWrite
-  // and ChunkWriter. Requires: none is longer than packed_bytes_max().
+  // and ChunkWriter. Requires: none is longer than packed_bytes_max(). Concurrent calls share the sync. Data
+  // beyond one block is written from the caller's memory.
   struct SmallChunk {
     ChunkHandle handle;
     absl::string_view data;
@@ -305,6 +298,7 @@ class ChunkStore {
   friend class ChunkVerification;
   friend class ChunkWriter;
   friend class Compaction;
+  friend class StoredIndex;
 
   // What the writer needs: see ChunkWriter.
   enum class Backing { kDisk, kNone };  // whether the disk must have the bytes free, too
@@ -351,6 +345,8 @@ class ChunkStore {
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Notify(ChunkHandle handle, const std::optional<ReplicaFacts>& before)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  // The stored index must learn the chunk's present state.
+  void NoteChangeLocked(ChunkHandle handle) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   uint64_t CapacityBytes(const SpaceInfo& space) const;
   uint64_t BytesLeftFree(const SpaceInfo& space) const;
 
@@ -360,17 +356,24 @@ class ChunkStore {
   // Whether the chunk's own file or its container exists.
   absl::StatusOr<bool> HasFile(ChunkHandle handle);
   absl::Status CommitPacked(ChunkHandle handle, absl::string_view data, Crc32c crc32c,
-                            uint64_t reserved_bytes);
+                            std::vector<Crc32c> blocks, uint64_t reserved_bytes);
   absl::StatusOr<std::shared_ptr<const OpenChunk>> OpenPacked(const ChunkIndex::Chunk& chunk,
                                                               bool from_disk);
-  std::shared_ptr<const OpenChunk> MakePacked(const ChunkIndex::Chunk& chunk,
-                                              std::shared_ptr<File> file, uint64_t deletes) const;
+  std::shared_ptr<OpenChunk> MakePacked(const ChunkIndex::Chunk& chunk, std::shared_ptr<File> file,
+                                        uint64_t deletes) const;
   // Reads the record from the device and checks it; marks nothing.
   absl::Status VerifyRecord(const ChunkIndex::Chunk& chunk);
   // Requires the chunk to be in deleting_, and removes it from there.
   absl::Status DeletePacked(const ChunkIndex::Chunk& chunk);
   absl::Status LoadContainer(uint64_t id, absl::Span<const ChunkHandle> damaged,
                              ContainerReport& report);
+  // Requires that the container counts them as live.
+  void AdoptRecords(uint32_t number, absl::Span<const ScannedRecord> records, bool durable,
+                    absl::Span<const ChunkHandle> damaged, ContainerReport& report);
+  // The two halves of confirming a container. No other change of it may be in flight.
+  void DropDeletedRecords(uint32_t number, const ContainerContents& contents);
+  void AdoptUnknownRecords(uint32_t number, const ContainerContents& contents,
+                           absl::Span<const ChunkHandle> damaged);
   void ResolveDuplicates(absl::Span<const ChunkIndex::Chunk> found, bool durable);
   void DropContainers(const std::set<uint32_t>& numbers);
   struct Move {
@@ -396,7 +399,9 @@ class ChunkStore {
   std::atomic<uint64_t> deletes_{0};  // how many files of chunks were removed
   std::atomic<uint32_t> verification_clock_s_{0};
 
+  const std::unique_ptr<ChangeMarkers> markers_;
   const std::unique_ptr<ContainerSet> containers_;
+  const std::unique_ptr<StoredIndex> stored_index_;
   // Held over I/O by a scan of the containers. Taken before containers_mu_.
   absl::Mutex container_scan_mu_;
   std::set<uint64_t> containers_logged_ ABSL_GUARDED_BY(container_scan_mu_);  // as not loaded
@@ -414,6 +419,8 @@ class ChunkStore {
   Refusals refusals_ ABSL_GUARDED_BY(mu_);
   StoreCounters counters_ ABSL_GUARDED_BY(mu_);
   ChunkIndex index_ ABSL_GUARDED_BY(mu_);
+  // Chunks whose state the stored index may lack. Absent while that is to be written anew.
+  std::optional<std::vector<ChunkHandle>> changed_ ABSL_GUARDED_BY(mu_);
   std::vector<ChunkHandle> writing_before_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_set<ChunkHandle> writing_ ABSL_GUARDED_BY(mu_);   // not in index_
   absl::flat_hash_set<ChunkHandle> deleting_ ABSL_GUARDED_BY(mu_);  // still in index_
@@ -429,67 +436,6 @@ class ChunkStore {
   using OpenList = std::list<std::shared_ptr<const OpenChunk>>;
   OpenList open_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_map<ChunkHandle, OpenList::iterator> open_by_handle_ ABSL_GUARDED_BY(mu_);
-};
-
-// A chunk being written, under a temporary name. Used by one thread at a time; every method blocks.
-// Blocks of zeros are not written, and long runs of them take no space once prepared.
-// A chunk that will be packed stays in memory, and becomes durable only in Commit.
-// After an error only destruction makes sense. Destroyed without Commit it removes what it wrote
-// (also blocking).
-class ChunkWriter {
- public:
-  ~ChunkWriter();
-  ChunkWriter(const ChunkWriter&) = delete;
-  ChunkWriter& operator=(const ChunkWriter&) = delete;
-
-  // Appends at the end; all but the chunk's last call must be whole blocks.
-  //   INVALID_ARGUMENT      beyond kChunkBytesMax, or after a short block
-  //   RESOURCE_EXHAUSTED / NO_SPACE
-  absl::Status Append(const VerifiedBlocks& blocks);
-
-  // Completes the file and makes its content durable; still invisible.
-  //   INVALID_ARGUMENT                  length differs from what was appended, or is 0
-  //   DATA_LOSS / CHECKSUM_MISMATCH     the whole checksum does not fit
-  absl::Status Prepare(uint64_t length_bytes, Crc32c crc32c);
-
-  // Makes the chunk visible and its name durable; once, after Prepare. On failure the chunk is not
-  // visible, though a restart may find it.
-  absl::Status Commit();
-
-  uint64_t length_bytes() const { return length_; }
-
- private:
-  friend class ChunkStore;
-  ChunkWriter(ChunkStore& store, ChunkHandle handle);
-  absl::Status CreateFile();
-  // From now on the chunk is written to a file of its own.
-  absl::Status StopPacking();
-  absl::Status AppendToFile(const VerifiedBlocks& blocks);
-  absl::Status MakeRoom(uint64_t data_bytes);
-  absl::Status WriteBlocks(const VerifiedBlocks& blocks);
-  absl::Status AppendZeros(uint64_t bytes);
-  void NoteZeros(uint64_t offset, uint64_t bytes);
-
-  // Data that reads as zero because it was never written.
-  struct ZeroRun {
-    uint64_t offset = 0;
-    uint64_t bytes = 0;
-  };
-
-  ChunkStore& store_;
-  const ChunkHandle handle_;
-  std::string path_;  // empty: there is no file
-  std::unique_ptr<File> file_;
-  bool packing_;  // all data is in packed_
-  std::string packed_;
-  uint64_t reserved_bytes_ = 0;  // on disk and counted by the store
-  uint64_t length_ = 0;          // of data appended
-  uint64_t writeback_started_ = 0;
-  std::vector<Crc32c> blocks_;
-  std::vector<ZeroRun> zero_runs_;  // ascending, not touching
-  Crc32c crc32c_;
-  bool prepared_ = false;
-  bool committed_ = false;
 };
 
 }  // namespace ballast::chunkserver

@@ -45,6 +45,7 @@ absl::StatusOr<std::vector<ChunkHandle>> ChunkStore::BeginScan() {
     ++scans_;
     chunks_device_ = space.device;
     index_ = ChunkIndex();
+    changed_.reset();
     durable_folders_.reset();
     for (auto& [id, builder] : reporters_) {
       builder.StartAnew();
@@ -73,6 +74,8 @@ bool ChunkStore::Adopt(ChunkHandle handle, const ReplicaFacts& facts, uint64_t d
   }
   if (serving()) {
     Notify(handle, std::nullopt);
+  } else {
+    NoteChangeLocked(handle);
   }
   return true;
 }

@@ -6,7 +6,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
-#include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/types/blocks.h"
 #include "common/types/error.h"
@@ -16,11 +15,14 @@
 namespace ballast::chunkserver {
 namespace {
 
-// The store is locked for this many chunks at a time when all are visited.
-constexpr size_t kVisitChunksMax = 4096;
-
 ContainerRecord RecordOf(const ChunkIndex::Chunk& chunk) {
   return {chunk.handle, chunk.place.offset_bytes, chunk.facts.length_bytes, chunk.facts.crc32c};
+}
+
+absl::Status BadRecord(const ChunkIndex::Chunk& chunk, uint64_t id) {
+  return MakeError(v1::REASON_CHECKSUM_MISMATCH,
+                   absl::StrCat("the record at offset ", chunk.place.offset_bytes, " of container ",
+                                ContainerName(id), " does not match its checksum"));
 }
 
 }  // namespace
@@ -42,10 +44,11 @@ std::vector<ChunkIndex::Chunk> ChunkStore::ListChunks(ChunkHandle after, size_t 
 }
 
 absl::Status ChunkStore::CommitPacked(ChunkHandle handle, absl::string_view data, Crc32c crc32c,
-                                      uint64_t reserved_bytes) {
+                                      std::vector<Crc32c> blocks, uint64_t reserved_bytes) {
   absl::ReaderMutexLock using_containers(&containers_mu_);
   if (!serving()) return NotServing();
-  ContainerSet::NewRecord record{.handle = handle, .data = data, .crc32c = crc32c};
+  ContainerSet::NewRecord record{
+      .handle = handle, .data = data, .crc32c = crc32c, .blocks = std::move(blocks)};
   containers_->Append(absl::MakeSpan(&record, 1));
   RETURN_IF_ERROR(DiskError(record.place.status()));
   Publish(handle, {.length_bytes = static_cast<uint32_t>(data.size()), .crc32c = crc32c},
@@ -55,22 +58,30 @@ absl::Status ChunkStore::CommitPacked(ChunkHandle handle, absl::string_view data
 
 std::vector<absl::Status> ChunkStore::WritePacked(absl::Span<const SmallChunk> chunks) {
   const auto reserve =
-      [this](const SmallChunk& chunk) -> absl::StatusOr<std::unique_ptr<ChunkWriter>> {
+      [this](const SmallChunk& chunk,
+             absl::Span<const Crc32c> blocks) -> absl::StatusOr<std::unique_ptr<ChunkWriter>> {
     CHECK_LE(chunk.data.size(), options_.packing.chunk_bytes_max);
     if (chunk.data.empty()) return InvalidArgument("a chunk must have at least one byte");
-    RETURN_IF_ERROR(VerifyPieces({chunk.data}, {chunk.crc32c}));
+    if (CombineBlocks(blocks, chunk.data.size()) != chunk.crc32c) {
+      return MakeError(v1::REASON_CHECKSUM_MISMATCH, "the chunk does not match its checksum");
+    }
     return StartWrite(chunk.handle, chunk.data.size());
   };
   std::vector<absl::Status> outcomes;
   std::vector<std::pair<size_t, std::unique_ptr<ChunkWriter>>> writers;  // hold handles and space
   std::vector<ContainerSet::NewRecord> records;
   for (const SmallChunk& chunk : chunks) {
-    auto writer = reserve(chunk);
+    std::vector<Crc32c> blocks = ComputeBlocks(chunk.data);
+    auto writer = reserve(chunk, blocks);
     outcomes.push_back(writer.status());
     if (!writer.ok()) continue;
     writers.emplace_back(outcomes.size() - 1, *std::move(writer));
-    records.push_back({.handle = chunk.handle, .data = chunk.data, .crc32c = chunk.crc32c});
+    records.push_back({.handle = chunk.handle,
+                       .data = chunk.data,
+                       .crc32c = chunk.crc32c,
+                       .blocks = std::move(blocks)});
   }
+  const ChangeMarkers::Change change(*markers_);
   absl::ReaderMutexLock using_containers(&containers_mu_);
   const bool is_serving = serving();
   if (is_serving && !records.empty()) containers_->Append(absl::MakeSpan(records));
@@ -87,9 +98,9 @@ std::vector<absl::Status> ChunkStore::WritePacked(absl::Span<const SmallChunk> c
   return outcomes;
 }
 
-std::shared_ptr<const OpenChunk> ChunkStore::MakePacked(const ChunkIndex::Chunk& chunk,
-                                                        std::shared_ptr<File> file,
-                                                        uint64_t deletes) const {
+std::shared_ptr<OpenChunk> ChunkStore::MakePacked(const ChunkIndex::Chunk& chunk,
+                                                  std::shared_ptr<File> file,
+                                                  uint64_t deletes) const {
   auto open = std::make_shared<OpenChunk>();
   open->header = {options_.cluster_id,
                   chunk.handle,
@@ -98,20 +109,19 @@ std::shared_ptr<const OpenChunk> ChunkStore::MakePacked(const ChunkIndex::Chunk&
                   {chunk.facts.crc32c}};
   open->file = std::move(file);
   open->deletes = deletes;
-  open->data_offset_bytes = chunk.place.offset_bytes + kRecordHeaderBytes;
+  open->data_offset_bytes = chunk.place.offset_bytes + RecordDataOffset(chunk.facts.length_bytes);
   open->packed = true;
   return open;
 }
 
 absl::Status ChunkStore::VerifyRecord(const ChunkIndex::Chunk& chunk) {
   ASSIGN_OR_RETURN(const uint64_t id, containers_->IdOf(chunk.place.container));
-  ASSIGN_OR_RETURN(const std::string bytes,
-                   ReadFromDevice(fs_, ContainerPath(options_.folder, id), chunk.place.offset_bytes,
-                                  kRecordHeaderBytes + chunk.facts.length_bytes));
+  ASSIGN_OR_RETURN(
+      const std::string bytes,
+      ReadFromDevice(fs_, ContainerPath(options_.folder, id), chunk.place.offset_bytes,
+                     RecordDataOffset(chunk.facts.length_bytes) + chunk.facts.length_bytes));
   if (IsRecordIntact({options_.cluster_id, id}, RecordOf(chunk), bytes)) return absl::OkStatus();
-  return MakeError(v1::REASON_CHECKSUM_MISMATCH,
-                   absl::StrCat("the record at offset ", chunk.place.offset_bytes, " of container ",
-                                ContainerName(id), " does not match its checksum"));
+  return BadRecord(chunk, id);
 }
 
 absl::StatusOr<std::shared_ptr<const OpenChunk>> ChunkStore::OpenPacked(
@@ -121,7 +131,15 @@ absl::StatusOr<std::shared_ptr<const OpenChunk>> ChunkStore::OpenPacked(
   ASSIGN_OR_RETURN(std::shared_ptr<File> file, containers_->Open(chunk.place.container));
   // The damage may have been in the cached copy only.
   if (from_disk && chunk.facts.state == ReplicaState::kCorrupt) file->DropCached();
-  return MakePacked(chunk, std::move(file), deletes);
+  const std::shared_ptr<OpenChunk> open = MakePacked(chunk, std::move(file), deletes);
+  if (!IsLargeRecord(chunk.facts.length_bytes)) return open;
+  ASSIGN_OR_RETURN(const uint64_t id, containers_->IdOf(chunk.place.container));
+  std::string head(RecordDataOffset(chunk.facts.length_bytes), '\0');
+  RETURN_IF_ERROR(open->file->ReadAt(chunk.place.offset_bytes, head.size(), head.data()).status());
+  auto blocks = DecodeRecordBlocks({options_.cluster_id, id}, RecordOf(chunk), head);
+  if (!blocks.has_value()) return BadRecord(chunk, id);
+  open->header.blocks = *std::move(blocks);
+  return open;
 }
 
 absl::StatusOr<std::shared_ptr<const OpenChunk>> ChunkStore::OpenFile(ChunkHandle handle,
@@ -200,6 +218,7 @@ absl::Status ChunkStore::EndMoves(absl::Span<const Move> moves) {
       facts.state =
           before.state == ReplicaState::kCorrupt ? ReplicaState::kUnverified : before.state;
       index_.Move(from.handle, facts, to->place);
+      NoteChangeLocked(from.handle);
       if (facts != before) Notify(from.handle, before);
       if (!from.place.packed()) {
         net_written_bytes_ -= static_cast<int64_t>(ChunkFileBytesOnDisk(before.length_bytes));
@@ -223,150 +242,19 @@ absl::Status ChunkStore::Discard(absl::Span<const ChunkIndex::Chunk> copies) {
     if (copy.place.packed()) {
       records[copy.place.container].push_back(RecordOf(copy));
     } else {
+      status.Update(markers_->Mark({.id = copy.handle.value()}));
       status.Update(fs_.Remove(layout_.ChunkFile(copy.handle)));
       folders.insert(layout_.ChunkFolder(copy.handle));
     }
   }
   for (const std::string& folder : folders) status.Update(fs_.SyncDir(folder));
+  if (!folders.empty()) status.Update(markers_->Sync());
   for (const auto& [number, marked] : records) {
     bool changed = false;
     status.Update(containers_->MarkDeleted(number, marked, changed));
     for (const ContainerRecord& record : marked) containers_->Release(number, record.length_bytes);
   }
   return status;
-}
-
-// A crash during a move leaves two copies. One must go now, or it would outlive a delete.
-void ChunkStore::ResolveDuplicates(absl::Span<const ChunkIndex::Chunk> found, bool durable) {
-  std::vector<Move> moves;
-  std::vector<ChunkIndex::Chunk> surplus;
-  for (const ChunkIndex::Chunk& chunk : found) {
-    ChunkIndex::Chunk known{chunk.handle, {}, PlaceOf(chunk.handle)};
-    if (!BeginMove(known)) {
-      surplus.push_back(chunk);
-      continue;
-    }
-    const bool replaceable = known.facts.state == ReplicaState::kCorrupt ||
-                             (known.facts.length_bytes == chunk.facts.length_bytes &&
-                              known.facts.crc32c == chunk.facts.crc32c);
-    Move& move = moves.emplace_back(Move{known, std::nullopt});
-    if (durable && replaceable && VerifyRecord(chunk).ok()) {
-      move.to = chunk;
-    } else {
-      surplus.push_back(chunk);
-    }
-  }
-  absl::Status status = Discard(surplus);
-  status.Update(EndMoves(moves));
-  if (!status.ok()) LogWarning("containers.duplicate_not_removed", {{"error", status.ToString()}});
-}
-
-absl::Status ChunkStore::LoadContainer(uint64_t id, absl::Span<const ChunkHandle> damaged,
-                                       ContainerReport& report) {
-  const std::string path = ContainerPath(options_.folder, id);
-  ASSIGN_OR_RETURN(const ContainerContents contents,
-                   ReadContainer(fs_, options_.folder, {options_.cluster_id, id}, SyncFirst::kYes));
-  if (contents.header == ContainerHeader::kNewer) {
-    ++report.unknown_version;
-    return absl::FailedPreconditionError("a newer release wrote it");
-  }
-  if (contents.header == ContainerHeader::kForeign) {
-    ++report.quarantined;
-    RETURN_IF_ERROR(fs_.RenameExclusive(
-        path, JoinPath(layout_.QuarantineFolder(), "container." + ContainerName(id))));
-    return absl::FailedPreconditionError("it belongs to another cluster, or has a wrong name");
-  }
-  if (contents.incomplete && contents.records.empty()) {
-    return absl::DataLossError("the disk cannot read it");
-  }
-  if (contents.incomplete || contents.unidentified_bytes > 0) {
-    LogError("containers.damaged", {{"file", path},
-                                    {"unreadable", contents.incomplete},
-                                    {"unidentified_bytes", contents.unidentified_bytes}});
-  }
-  const uint32_t number = containers_->Add(id, contents);
-  std::vector<ChunkIndex::Chunk> duplicates;
-  {
-    absl::MutexLock lock(&mu_);
-    for (const auto& [record, has_bad_data] : contents.records) {
-      const bool corrupt =
-          has_bad_data || std::binary_search(damaged.begin(), damaged.end(), record.handle);
-      const ChunkIndex::Chunk chunk{
-          .handle = record.handle,
-          .facts = {record.length_bytes, record.crc32c,
-                    corrupt ? ReplicaState::kCorrupt : ReplicaState::kUnverified},
-          .place = {number, record.offset_bytes}};
-      if (writing_.contains(chunk.handle) || deleting_.contains(chunk.handle) ||
-          !index_.Insert(chunk.handle, chunk.facts, chunk.place)) {
-        duplicates.push_back(chunk);
-        continue;
-      }
-      ++report.chunks;
-      report.corrupt += corrupt ? 1 : 0;
-      if (serving()) Notify(chunk.handle, std::nullopt);
-    }
-  }
-  ResolveDuplicates(duplicates, contents.durable);
-  return absl::OkStatus();
-}
-
-void ChunkStore::DropContainers(const std::set<uint32_t>& numbers) {
-  absl::MutexLock exclusive(&containers_mu_);
-  for (auto page = ListChunks(ChunkHandle(0), kVisitChunksMax); !page.empty();
-       page = ListChunks(page.back().handle, kVisitChunksMax)) {
-    absl::MutexLock lock(&mu_);
-    for (const ChunkIndex::Chunk& chunk : page) {
-      if (!numbers.contains(chunk.place.container)) continue;
-      const std::optional<ReplicaFacts> before = index_.Find(chunk.handle);
-      if (index_.PlaceOf(chunk.handle) == chunk.place && index_.Erase(chunk.handle)) {
-        Notify(chunk.handle, before);
-      }
-    }
-  }
-  for (const uint32_t number : numbers) containers_->Forget(number);
-}
-
-absl::StatusOr<ChunkStore::ContainerReport> ChunkStore::ScanContainers(
-    absl::Span<const ChunkHandle> damaged, const std::atomic<bool>* stop) {
-  absl::MutexLock scanning(&container_scan_mu_);
-  ASSIGN_OR_RETURN(const std::vector<uint64_t> ids, ListContainers(fs_, options_.folder));
-  std::map<uint64_t, ContainerSet::Known> known = containers_->ById();
-  const auto is_lost = [&](uint64_t id, const ContainerSet::Known& container) {
-    return container.missing || (!std::binary_search(ids.begin(), ids.end(), id) &&
-                                 !fs_.Exists(ContainerPath(options_.folder, id)).value_or(true));
-  };
-  std::set<uint32_t> lost;
-  if (std::any_of(known.begin(), known.end(),
-                  [&](const auto& entry) { return is_lost(entry.first, entry.second); })) {
-    // A container that is being created or removed has no file either, so look again when none is.
-    absl::MutexLock exclusive(&containers_mu_);
-    known = containers_->ById();
-    std::erase_if(known, [&](const auto& entry) {
-      if (!is_lost(entry.first, entry.second)) return false;
-      LogError("containers.missing", {{"file", ContainerPath(options_.folder, entry.first)}});
-      containers_->SetMissing(entry.second.number);
-      return lost.insert(entry.second.number).second;
-    });
-  }
-  if (!lost.empty()) DropContainers(lost);
-  ContainerReport report;
-  bool names_synced = false;
-  for (const uint64_t id : ids) {
-    if (stop != nullptr && stop->load()) return absl::CancelledError("the scan was stopped");
-    if (known.contains(id)) continue;
-    if (!std::exchange(names_synced, true)) {
-      // What is reported must survive a power loss. Acknowledged chunks do even if this fails.
-      fs_.SyncDir(ContainersFolder(options_.folder)).IgnoreError();
-    }
-    absl::ReaderMutexLock using_containers(&containers_mu_);
-    const absl::Status loaded = LoadContainer(id, damaged, report);
-    if (loaded.ok() || absl::IsNotFound(loaded)) continue;
-    if (containers_logged_.insert(id).second) {
-      LogWarning("containers.not_loaded",
-                 {{"file", ContainerPath(options_.folder, id)}, {"error", loaded.message()}});
-    }
-  }
-  return report;
 }
 
 }  // namespace ballast::chunkserver

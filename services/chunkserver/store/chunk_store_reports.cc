@@ -4,7 +4,15 @@
 
 namespace ballast::chunkserver {
 
+void ChunkStore::NoteChangeLocked(ChunkHandle handle) {
+  if (changed_.has_value()) changed_->push_back(handle);
+}
+
 void ChunkStore::Notify(ChunkHandle handle, const std::optional<ReplicaFacts>& before) {
+  const std::optional<ReplicaFacts> now = index_.Find(handle);
+  const bool only_verified = before.has_value() && before->state == ReplicaState::kUnverified &&
+                             now.has_value() && now->state == ReplicaState::kVerified;
+  if (!only_verified) NoteChangeLocked(handle);
   for (auto& [id, builder] : reporters_) {
     builder.OnChange(handle, before);
   }

@@ -15,6 +15,10 @@ namespace ballast::chunkserver {
 
 absl::StatusOr<std::unique_ptr<ChunkVerification>> ChunkVerification::Start(ChunkStore& store,
                                                                             ChunkHandle handle) {
+  // A verified replica is relied on, so it must not be one that only a stale index lists.
+  if (const ChunkPlace place = store.PlaceOf(handle); place.packed() && store.serving()) {
+    store.ConfirmContainer(place.container).IgnoreError();  // the read meets the same error
+  }
   const uint64_t deletes = store.deletes();
   ASSIGN_OR_RETURN(const ReplicaFacts facts, store.FindForUse(handle));
   bool cold = false;
@@ -38,8 +42,9 @@ absl::StatusOr<bool> ChunkVerification::Step(uint64_t bytes_max) {
   CHECK_LT(next_block_, blocks);
   // The open file of a deleted chunk keeps its space, and a scrub may take minutes to read it.
   RETURN_IF_ERROR(store_.Stat(handle_).status());
-  const uint64_t count =
-      std::min(std::max(bytes_max / kBlockBytes, uint64_t{1}), blocks - next_block_);
+  const uint64_t count = chunk_->packed ? blocks
+                                        : std::min(std::max(bytes_max / kBlockBytes, uint64_t{1}),
+                                                   blocks - next_block_);
   if (!chunk_->packed) {  // a packed chunk was verified when it was opened
     buffer_.resize(std::max<size_t>(buffer_.size(), count * kBlockBytes));
     ASSIGN_OR_RETURN(const size_t bytes,

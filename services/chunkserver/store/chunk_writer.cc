@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "services/chunkserver/store/chunk_writer.h"
+
 #include <algorithm>
 #include <utility>
 
@@ -7,6 +9,7 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
+#include "services/chunkserver/store/change_markers.h"
 #include "services/chunkserver/store/chunk_store.h"
 
 namespace ballast::chunkserver {
@@ -133,7 +136,8 @@ absl::Status ChunkWriter::Append(const VerifiedBlocks& blocks) {
   if (blocks.bytes() > kChunkBytesMax - length_) {
     return InvalidArgument(absl::StrCat("a chunk has at most ", kChunkBytesMax, " bytes"));
   }
-  if (!packing_ || length_ + blocks.bytes() > store_.options_.packing.chunk_bytes_max) {
+  if (!packing_ || length_ + blocks.bytes() > store_.packed_bytes_max() ||
+      (file_ != nullptr && IsLargeRecord(length_ + blocks.bytes()))) {
     RETURN_IF_ERROR(StopPacking());
     return AppendToFile(blocks);
   }
@@ -141,6 +145,7 @@ absl::Status ChunkWriter::Append(const VerifiedBlocks& blocks) {
     RETURN_IF_ERROR(store_.Reserve(need - reserved_bytes_, ChunkStore::Backing::kDisk));
     reserved_bytes_ = need;
   }
+  if (file_ == nullptr) packed_.reserve(length_hint_bytes_);
   for (const absl::string_view piece : blocks.pieces()) {
     packed_.append(piece.data(), piece.size());
   }
@@ -216,6 +221,7 @@ absl::Status ChunkWriter::Prepare(uint64_t length_bytes, Crc32c crc32c) {
   }
   crc32c_ = crc32c;
   if (packing_) {
+    blocks_ = std::move(header.blocks);
     prepared_ = true;
     return absl::OkStatus();
   }
@@ -238,12 +244,15 @@ absl::Status ChunkWriter::Prepare(uint64_t length_bytes, Crc32c crc32c) {
 
 absl::Status ChunkWriter::Commit() {
   CHECK(prepared_ && !committed_);
+  const ChangeMarkers::Change change(*store_.markers_);
   if (packing_) {
-    RETURN_IF_ERROR(store_.CommitPacked(handle_, packed_, crc32c_, reserved_bytes_));
+    RETURN_IF_ERROR(
+        store_.CommitPacked(handle_, packed_, crc32c_, std::move(blocks_), reserved_bytes_));
     committed_ = true;
     return absl::OkStatus();
   }
   file_.reset();
+  RETURN_IF_ERROR(store_.DiskError(store_.markers_->Mark({.id = handle_.value()})));
   const std::string final_path = store_.layout_.ChunkFile(handle_);
   const absl::Status renamed = store_.fs_.RenameExclusive(path_, final_path);
   if (absl::IsAlreadyExists(renamed)) {
@@ -257,8 +266,9 @@ absl::Status ChunkWriter::Commit() {
     store_.durable_folders_.reset();
   }
   RETURN_IF_ERROR(store_.DiskError(renamed));
-  const absl::Status synced =
-      store_.DiskError(store_.fs_.SyncDir(store_.layout_.ChunkFolder(handle_)));
+  absl::Status synced = store_.DiskError(store_.fs_.SyncDir(store_.layout_.ChunkFolder(handle_)));
+  // A file system with a journal has written the marker along with the name.
+  if (synced.ok()) synced = store_.DiskError(store_.markers_->Sync());
   if (!synced.ok()) {
     // Whether the name survives a crash is open; the whole chunk, unacknowledged, would be garbage
     // that the masters collect.

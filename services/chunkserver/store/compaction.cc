@@ -23,9 +23,18 @@ uint64_t BatchBytes(const PackingOptions& options) { return options.container_by
 }  // namespace
 
 absl::StatusOr<uint64_t> Compaction::Step(SteadyTime now) {
+  absl::StatusOr<uint64_t> cost = Work(now);
+  const uint32_t number = std::exchange(unconfirmed_, 0);
+  if (number != 0 && !store_.ConfirmContainer(number).ok()) Postpone(number, now);
+  return cost;
+}
+
+absl::StatusOr<uint64_t> Compaction::Work(SteadyTime now) {
+  const ChangeMarkers::Change change(*store_.markers_);
   absl::ReaderMutexLock using_containers(&store_.containers_mu_);
   if (!store_.serving()) return 0;
   if (container_ == 0) RETURN_IF_ERROR(ChooseContainer(now));
+  if (unconfirmed_ != 0) return kFileCostBytes;
   return container_ != 0 ? CompactBatch(now) : ConvertBatch(now);
 }
 
@@ -52,6 +61,7 @@ absl::Status Compaction::ChooseContainer(SteadyTime now) {
       .room_bytes = usage.space->free_bytes + reserve_->bytes(),
       .short_of_space =
           available < std::max(usage.chunk_bytes / 16, 2 * options.packing.container_bytes)};
+  short_of_space_ = limits.short_of_space;
   const std::optional<ContainerUsage> chosen = PlanCompaction(containers, limits);
   if (!chosen.has_value()) {
     const uint64_t wanted = PlanCompactionReserve(containers, limits);
@@ -59,6 +69,10 @@ absl::Status Compaction::ChooseContainer(SteadyTime now) {
     reserve_->Fill(std::min(wanted, reserve_->bytes() + std::exchange(borrowed_bytes_, 0)), 0);
     reserve_->Fill(wanted, store_.BytesLeftFree(*usage.space));
     return reserve_->TakeError();
+  }
+  if (store_.containers_->IsUnconfirmed(chosen->number)) {
+    unconfirmed_ = chosen->number;
+    return absl::OkStatus();
   }
   store_.containers_->Deactivate(chosen->number);
   if (chosen->live_bytes > 0) {
@@ -127,7 +141,8 @@ absl::StatusOr<uint64_t> Compaction::ConvertBatch(SteadyTime now) {
     next.after = chunk.handle;
     if (chunk.place.packed()) continue;
     ++next.examined;
-    if (chunk.facts.length_bytes > options.chunk_bytes_max) continue;
+    if (chunk.facts.length_bytes > std::min(options.chunk_bytes_max, kPackedChunkBytesMax))
+      continue;
     batch.push_back(chunk);
     cost += chunk.facts.length_bytes + kFileCostBytes;
   }
@@ -183,6 +198,7 @@ absl::Status Compaction::Copy(std::vector<ChunkStore::Move>& moves) {
     records.push_back({.handle = move.from.handle,
                        .data = data.emplace_back(*std::move(read)),
                        .crc32c = move.from.facts.crc32c});
+    if (IsLargeRecord(data.back().size())) records.back().blocks = ComputeBlocks(data.back());
     copied.push_back(&move);
   }
   if (records.empty()) return absl::OkStatus();

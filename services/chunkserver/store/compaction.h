@@ -32,6 +32,8 @@ class Compaction {
   // Does a bounded amount of work, and blocks. Returns its cost in bytes; 0 if there is nothing to
   // do. After an error, later steps try again.
   absl::StatusOr<uint64_t> Step(SteadyTime now);
+  // As of the last choice of a container.
+  bool short_of_space() const { return short_of_space_; }
 
  private:
   struct Postponed {
@@ -48,6 +50,7 @@ class Compaction {
     SteadyTime next_log;
   };
 
+  absl::StatusOr<uint64_t> Work(SteadyTime now);
   absl::Status ChooseContainer(SteadyTime now);
   absl::StatusOr<uint64_t> CompactBatch(SteadyTime now);
   absl::StatusOr<uint64_t> ConvertBatch(SteadyTime now);
@@ -60,7 +63,9 @@ class Compaction {
 
   ChunkStore& store_;
   std::optional<DiskReserve> reserve_;
-  uint64_t borrowed_bytes_ = 0;          // from the reserve
+  uint64_t borrowed_bytes_ = 0;  // from the reserve
+  uint32_t unconfirmed_ = 0;     // chosen, but known only from the stored index
+  bool short_of_space_ = false;
   uint32_t container_ = 0;               // being emptied; 0: none
   std::deque<ChunkIndex::Chunk> queue_;  // its records that are still to be moved
   std::map<uint32_t, Postponed> postponed_;

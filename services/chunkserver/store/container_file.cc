@@ -81,6 +81,13 @@ absl::StatusOr<std::vector<uint64_t>> ListContainers(FileSystem& fs, absl::strin
 
 absl::StatusOr<ContainerContents> ReadContainer(FileSystem& fs, absl::string_view folder,
                                                 const ContainerKey& key, SyncFirst sync) {
+  return ReadContainerAfter(fs, folder, key, sync, {}, kContainerPrefixBytes);
+}
+
+absl::StatusOr<ContainerContents> ReadContainerAfter(FileSystem& fs, absl::string_view folder,
+                                                     const ContainerKey& key, SyncFirst sync,
+                                                     absl::Span<const ContainerRecord> known,
+                                                     uint64_t known_bytes) {
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
                    fs.Open(ContainerPath(folder, key.id), OpenMode::kRead));
   ContainerContents contents;
@@ -99,15 +106,22 @@ absl::StatusOr<ContainerContents> ReadContainer(FileSystem& fs, absl::string_vie
       // After a failed sync, also one of an earlier process, the cache can hold what the disk lacks.
       file->DropCached();
     }
-    const uint64_t bytes = std::min(contents.file_bytes, kContainerFileBytesMax);
-    ContainerScan scan = ScanContainer(key, ReadAroundErrors(*file, 0, bytes, contents.incomplete));
+    const uint64_t end = std::min(contents.file_bytes, kLargeContainerFileBytesMax);
+    const uint64_t begin = std::min(known_bytes, end);
+    ContainerScan scan = ScanContainerTail(
+        key, ReadAroundErrors(*file, begin, end - begin, contents.incomplete), begin);
+    for (const ContainerRecord& record : known) {
+      if (record.offset_bytes < begin) scan.records.push_back({record});
+    }
     // Without a header or a record, nothing shows whose data this is.
     const bool anonymous = contents.header == ContainerHeader::kDamaged && scan.records.empty();
     contents.unidentified_bytes = anonymous ? contents.file_bytes : scan.unidentified_bytes;
     contents.records = std::move(scan.records);
   }
   std::erase_if(contents.records, [&](const ScannedRecord& found) {
-    return IsMarkedDeleted(key, found.record, prefix);
+    const bool marked = IsMarkedDeleted(key, found.record, prefix);
+    if (marked) contents.deleted.push_back(found.record);
+    return marked;
   });
   return contents;
 }

@@ -29,6 +29,7 @@ struct ContainerContents {
   bool durable = true;      // false if the sync that was asked for failed
   uint64_t unidentified_bytes = 0;
   std::vector<ScannedRecord> records;  // those not deleted; none if foreign or newer
+  std::vector<ContainerRecord> deleted;
 };
 
 enum class SyncFirst : bool { kNo, kYes };
@@ -37,6 +38,12 @@ enum class SyncFirst : bool { kNo, kYes };
 // finds only what survives a power loss. Fails only if the file cannot be opened.
 absl::StatusOr<ContainerContents> ReadContainer(FileSystem& fs, absl::string_view folder,
                                                 const ContainerKey& key, SyncFirst sync);
+
+// The same if `known` are the live records of the first `known_bytes`: only the rest is scanned.
+absl::StatusOr<ContainerContents> ReadContainerAfter(FileSystem& fs, absl::string_view folder,
+                                                     const ContainerKey& key, SyncFirst sync,
+                                                     absl::Span<const ContainerRecord> known,
+                                                     uint64_t known_bytes);
 
 // Reads a range from the device instead of the page cache; fewer bytes only at the end of the file.
 // Where the file system allows it, the file's other pages stay cached.

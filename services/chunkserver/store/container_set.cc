@@ -1,208 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/chunkserver/store/container_set.h"
 
+#include <algorithm>
 #include <iterator>
 
-#include "absl/strings/str_cat.h"
 #include "common/base/check.h"
-#include "common/base/log.h"
 #include "common/base/status_macros.h"
-#include "services/chunkserver/store/server_identity.h"
 
 namespace ballast::chunkserver {
 
-ContainerSet::ContainerSet(FileSystem& fs, const ChunkStoreOptions& options)
-    : fs_(fs), options_(options), rng_(options.packing.seed) {
-  CHECK_LE(options.packing.chunk_bytes_max, kPackedChunkBytesMax);
+ContainerSet::ContainerSet(FileSystem& fs, const ChunkStoreOptions& options, ChangeMarkers* markers)
+    : fs_(fs), options_(options), markers_(markers), rng_(options.packing.seed) {
+  CHECK_LE(options.packing.chunk_bytes_max, kLargeChunkBytesMax);
   CHECK(options.packing.container_bytes > kContainerPrefixBytes &&
         options.packing.container_bytes <= kContainerBytesMax);
 }
 
-void ContainerSet::Append(absl::Span<NewRecord> records) {
-  Waiter self;
-  self.records = records;
-  std::vector<Waiter*> group;
-  {
-    absl::MutexLock lock(&mu_);
-    waiters_.push_back(&self);
-    while (appending_ && !self.done) self.wake.Wait(&mu_);
-    if (self.done) return;
-    appending_ = true;
-    group.swap(waiters_);
-  }
-  std::vector<NewRecord*> all;
-  for (Waiter* const waiter : group) {
-    for (NewRecord& record : waiter->records) all.push_back(&record);
-  }
-  WriteGroup(all);
-  absl::MutexLock lock(&mu_);
-  EndAppendingLocked();
-  for (Waiter* const waiter : group) {
-    waiter->done = true;
-    waiter->wake.Signal();
-  }
+absl::Status ContainerSet::Announce(uint64_t id) {
+  if (markers_ == nullptr) return absl::OkStatus();
+  RETURN_IF_ERROR(markers_->Mark({.container = true, .id = id}));
+  return markers_->Sync();
 }
 
-void ContainerSet::EndAppendingLocked() {
-  appending_ = false;
-  if (!waiters_.empty()) waiters_.front()->wake.Signal();
-}
-
-void ContainerSet::WriteGroup(absl::Span<NewRecord* const> records) {
-  absl::Status status;
-  while (!records.empty()) {
-    if (!active_.has_value()) status = CreateActive();
-    if (!status.ok()) break;
-    size_t count = 0;
-    for (uint64_t end = active_->end_bytes; count < records.size(); ++count) {
-      end += RecordBytes(records[count]->data.size());
-      const bool is_first = count == 0 && active_->records.empty();
-      if (end > options_.packing.container_bytes && !is_first) break;
-    }
-    if (count == 0) {
-      SealActive();
-      continue;
-    }
-    status = WriteToActive(records.first(count));
-    if (!status.ok()) break;
-    records.remove_prefix(count);
-  }
-  for (NewRecord* const record : records) record->place = status;
-}
-
-absl::Status ContainerSet::WriteToActive(absl::Span<NewRecord* const> records) {
-  const ContainerKey key = KeyOf(active_->id);
-  std::vector<ContainerRecord> written;
-  uint64_t total_bytes = 0;
-  for (const NewRecord* const record : records) total_bytes += RecordBytes(record->data.size());
-  std::string bytes;
-  bytes.reserve(total_bytes);
-  for (const NewRecord* const record : records) {
-    written.push_back({.handle = record->handle,
-                       .offset_bytes = static_cast<uint32_t>(active_->end_bytes + bytes.size()),
-                       .length_bytes = static_cast<uint32_t>(record->data.size()),
-                       .crc32c = record->crc32c});
-    AppendRecord(key, written.back(), record->data, bytes);
-  }
-  const uint32_t number = active_->number;
-  {
-    // Counted in advance, or compaction would take the write in flight for garbage.
-    absl::MutexLock lock(&mu_);
-    for (const ContainerRecord& record : written) {
-      containers_.at(number).usage.live_bytes += LiveBytes(record.length_bytes);
-    }
-  }
-  absl::Status durable = Extend(bytes);
-  if (durable.ok()) {
-    durable = active_->file->Sync();
-    // An open file accepts writes even after its name has been removed.
-    if (durable.ok()) durable = fs_.FileSize(ContainerPath(options_.folder, key.id)).status();
-    if (!durable.ok()) CloseActive(/*indexed=*/false);
-  }
-  if (!durable.ok()) {
-    for (const ContainerRecord& record : written) Release(number, record.length_bytes);
-    return durable;
-  }
-  for (size_t i = 0; i < records.size(); ++i) {
-    records[i]->place = ChunkPlace{number, written[i].offset_bytes};
-  }
-  active_->records.insert(active_->records.end(), written.begin(), written.end());
-  // The commit record only tells later damage from a torn write, so it needs no sync of its own.
-  Extend(EncodeCommitRecord(key, active_->end_bytes)).IgnoreError();
-  return absl::OkStatus();
-}
-
-// After a failure the container either has its former length, or is no longer active.
-absl::Status ContainerSet::Extend(absl::string_view bytes) {
-  const absl::Status written = active_->file->WriteAt(active_->end_bytes, bytes);
-  if (!written.ok()) {
-    if (!absl::IsResourceExhausted(written) || !active_->file->Truncate(active_->end_bytes).ok()) {
-      CloseActive(/*indexed=*/false);
-    }
-    return written;
-  }
-  active_->end_bytes += static_cast<uint32_t>(bytes.size());
-  bytes_ += bytes.size();
-  net_written_bytes_ += static_cast<int64_t>(bytes.size());
-  absl::MutexLock lock(&mu_);
-  containers_.at(active_->number).usage.file_bytes += bytes.size();
-  return absl::OkStatus();
-}
-
-absl::Status ContainerSet::CreateActive() {
-  const std::string folder = ContainersFolder(options_.folder);
-  RETURN_IF_ERROR(RaiseFormatForContainers(fs_, options_.folder));
-  RETURN_IF_ERROR(fs_.CreateDir(folder));
-  RETURN_IF_ERROR(fs_.SyncDir(options_.folder));
-  uint64_t id = 0;
-  for (bool taken = true; taken;) {
-    id = rng_.Next();
-    ASSIGN_OR_RETURN(taken, fs_.Exists(ContainerPath(options_.folder, id)));
-  }
-  const std::string path = ContainerPath(options_.folder, id);
-  const std::string staged =
-      JoinPath(StoreLayout(options_.folder).StagingFolder(), "container." + ContainerName(id));
-  // Registered before it has its name, so that an audit does not take it for a newly found file.
-  uint32_t number = 0;
-  {
-    absl::MutexLock lock(&mu_);
-    number = AddLocked({.id = id, .usage = {.file_bytes = kContainerPrefixBytes, .active = true}});
-  }
-  net_written_bytes_ += static_cast<int64_t>(kContainerPrefixBytes);
-  active_ = Active{number, id, nullptr, kContainerPrefixBytes, {}};
-  const auto create = [&]() -> absl::Status {
-    ASSIGN_OR_RETURN(const std::unique_ptr<File> file, fs_.Open(staged, OpenMode::kCreate));
-    // The marks are written as zeros, so that a delete needs no free space.
-    RETURN_IF_ERROR(file->WriteAt(0, EncodeContainerPrefix(KeyOf(id))));
-    RETURN_IF_ERROR(file->Sync());
-    RETURN_IF_ERROR(fs_.RenameExclusive(staged, path));
-    RETURN_IF_ERROR(fs_.SyncDir(folder));
-    ASSIGN_OR_RETURN(active_->file, fs_.Open(path, OpenMode::kReadWrite));
-    return absl::OkStatus();
-  };
-  const absl::Status created = create();
-  if (!created.ok()) {
-    fs_.Remove(staged).IgnoreError();
-    CloseActive(/*indexed=*/false);
-    RemoveIfEmpty(number).IgnoreError();
-  }
-  return created;
-}
-
-// A container whose index cannot be written stays readable, and compaction replaces it.
-void ContainerSet::SealActive() {
-  absl::Status sealed = Extend(EncodeContainerIndex(KeyOf(active_->id), active_->records));
-  if (sealed.ok()) sealed = active_->file->Sync();
-  if (!sealed.ok()) LogWarning("containers.not_sealed", {{"error", sealed.ToString()}});
-  if (active_.has_value()) CloseActive(sealed.ok());
-}
-
-void ContainerSet::CloseActive(bool indexed) {
-  const uint32_t number = active_->number;
-  active_.reset();
-  absl::MutexLock lock(&mu_);
-  ContainerUsage& usage = containers_.at(number).usage;
-  usage.active = false;
-  usage.indexed = indexed;
-}
-
-void ContainerSet::Deactivate(uint32_t number) {
-  {
-    absl::MutexLock lock(&mu_);
-    const auto is_active = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-      const auto it = containers_.find(number);
-      return it != containers_.end() && it->second.usage.active;
-    };
-    const auto ready = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-      return !appending_ || !is_active();
-    };
-    mu_.Await(absl::Condition(&ready));
-    if (!is_active()) return;
-    appending_ = true;
-  }
-  CloseActive(/*indexed=*/false);
-  absl::MutexLock lock(&mu_);
-  EndAppendingLocked();
+void ContainerSet::NoteChangeLocked(uint32_t number) {
+  if (options_.keeps_index) changed_.insert(number);
 }
 
 uint32_t ContainerSet::AddLocked(Container container) {
@@ -213,16 +34,22 @@ uint32_t ContainerSet::AddLocked(Container container) {
   container.usage.number = last_number_;
   bytes_ += container.usage.file_bytes;
   containers_.emplace(last_number_, container);
+  NoteChangeLocked(last_number_);
   return last_number_;
 }
 
+void ContainerSet::Describe(const ContainerContents& contents, Container& container) {
+  container.usage.file_bytes = contents.file_bytes;
+  container.usage.indexed = contents.indexed && contents.header == ContainerHeader::kIntact;
+  container.usage.large =
+      !contents.records.empty() && IsLargeRecord(contents.records.front().record.length_bytes);
+  container.incomplete = contents.incomplete && !contents.indexed;
+  container.unidentified = contents.unidentified_bytes > 0;
+}
+
 uint32_t ContainerSet::Add(uint64_t id, const ContainerContents& contents) {
-  Container container{
-      .id = id,
-      .usage = {.file_bytes = contents.file_bytes,
-                .indexed = contents.indexed && contents.header == ContainerHeader::kIntact},
-      .incomplete = contents.incomplete && !contents.indexed,
-      .unidentified = contents.unidentified_bytes > 0};
+  Container container{.id = id, .usage = {}};
+  Describe(contents, container);
   for (const ScannedRecord& found : contents.records) {
     container.usage.live_bytes += LiveBytes(found.record.length_bytes);
   }
@@ -230,11 +57,84 @@ uint32_t ContainerSet::Add(uint64_t id, const ContainerContents& contents) {
   return AddLocked(container);
 }
 
+void ContainerSet::Restore(const std::map<uint32_t, IndexedContainer>& containers,
+                           uint32_t last_number) {
+  absl::MutexLock lock(&mu_);
+  CHECK(containers_.empty());
+  for (const auto& [number, indexed] : containers) {
+    containers_[number] = {.id = indexed.id,
+                           .usage = {.number = number,
+                                     .file_bytes = indexed.file_bytes,
+                                     .indexed = indexed.sealed,
+                                     .large = indexed.large},
+                           .confirmed = false};
+    bytes_ += indexed.file_bytes;
+  }
+  last_number_ = last_number;
+  changed_.clear();
+}
+
+void ContainerSet::Retain(uint32_t number, uint32_t length_bytes) {
+  absl::MutexLock lock(&mu_);
+  containers_.at(number).usage.live_bytes += LiveBytes(length_bytes);
+}
+
+void ContainerSet::Confirm(uint32_t number, const ContainerContents& contents) {
+  absl::MutexLock lock(&mu_);
+  const auto it = containers_.find(number);
+  if (it == containers_.end()) return;
+  Container& container = it->second;
+  bytes_ += contents.file_bytes - container.usage.file_bytes;
+  Describe(contents, container);
+  container.confirmed = true;
+  NoteChangeLocked(number);
+}
+
+bool ContainerSet::IsUnconfirmed(uint32_t number) {
+  absl::MutexLock lock(&mu_);
+  const auto it = containers_.find(number);
+  return it != containers_.end() && !it->second.confirmed;
+}
+
+uint32_t ContainerSet::NextUnconfirmed(uint32_t after) {
+  absl::MutexLock lock(&mu_);
+  for (auto it = containers_.upper_bound(after); it != containers_.end(); ++it) {
+    if (!it->second.confirmed) return it->first;
+  }
+  return 0;
+}
+
+std::vector<IndexEntry> ContainerSet::TakeEntries(bool all) {
+  std::vector<IndexEntry> entries;
+  absl::MutexLock lock(&mu_);
+  const auto add = [&](uint32_t number, const Container& container) {
+    const ContainerUsage& usage = container.usage;
+    const uint64_t bytes = std::min<uint64_t>(usage.file_bytes, UINT32_MAX);
+    entries.emplace_back(IndexedContainer{number, container.id, static_cast<uint32_t>(bytes),
+                                          usage.active, usage.indexed, usage.large});
+  };
+  const std::set<uint32_t> changed = std::exchange(changed_, {});
+  if (all) {
+    for (const auto& [number, container] : containers_) add(number, container);
+    return entries;
+  }
+  for (const uint32_t number : changed) {
+    if (const auto it = containers_.find(number); it != containers_.end()) {
+      add(number, it->second);
+    } else {
+      entries.emplace_back(RemovedContainer{number});
+    }
+  }
+  return entries;
+}
+
 absl::Status ContainerSet::MarkDeleted(uint32_t number, absl::Span<const ContainerRecord> records,
                                        bool& changed) {
   ASSIGN_OR_RETURN(const uint64_t id, IdOf(number));
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
                    fs_.Open(ContainerPath(options_.folder, id), OpenMode::kReadWrite));
+  // First, or after a crash the index could list a record that no scan would find.
+  RETURN_IF_ERROR(Announce(id));
   changed = true;
   for (const ContainerRecord& record : records) {
     RETURN_IF_ERROR(file->WriteAt(MarkOffset(record), EncodeMark(KeyOf(id), record)));
@@ -294,9 +194,10 @@ absl::StatusOr<bool> ContainerSet::RemoveIfEmpty(uint32_t number) {
     container = it->second;
   }
   if (container.usage.live_bytes > 0 || container.usage.active || container.missing ||
-      container.incomplete) {
+      container.incomplete || !container.confirmed) {
     return false;
   }
+  RETURN_IF_ERROR(Announce(container.id));
   const std::string path = ContainerPath(options_.folder, container.id);
   const absl::Status removed =
       container.unidentified
@@ -327,6 +228,7 @@ void ContainerSet::Forget(uint32_t number) {
   if (it->second.open.has_value()) closed.splice(closed.end(), open_, *it->second.open);
   bytes_ -= it->second.usage.file_bytes;
   containers_.erase(it);
+  NoteChangeLocked(number);
 }
 
 void ContainerSet::Reset() {

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <list>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -19,6 +21,8 @@
 #include "common/env/file_system.h"
 #include "services/chunkserver/core/chunk_index.h"
 #include "services/chunkserver/core/compaction_plan.h"
+#include "services/chunkserver/core/index_format.h"
+#include "services/chunkserver/store/change_markers.h"
 #include "services/chunkserver/store/chunk_store.h"
 #include "services/chunkserver/store/container_file.h"
 
@@ -27,21 +31,22 @@ namespace ballast::chunkserver {
 // The container files of one store: appending records, marking them deleted, and counting the live
 // bytes of each file. The store decides which records are live.
 //
-// Guarantees: concurrent appends share one write and one sync. Nothing is appended to a container
+// Guarantees: concurrent appends share one sync; small and large records have an active container each. Nothing is appended to a container
 // after a failed sync, or after the process that created it has ended. A container is removed only
 // when all its records have been released.
 // Concurrency: thread-safe. Methods that return a status block, as do Append, Deactivate, Forget
 // and Reset. Errors are those of the file system; an unknown number is NOT_FOUND.
 class ContainerSet {
  public:
-  // `fs` and `options` outlive this.
-  ContainerSet(FileSystem& fs, const ChunkStoreOptions& options);
+  // The arguments outlive this. Without `markers`, changes are not announced.
+  ContainerSet(FileSystem& fs, const ChunkStoreOptions& options, ChangeMarkers* markers = nullptr);
 
   struct NewRecord {
     ChunkHandle handle;
     absl::string_view data;
     Crc32c crc32c;
     absl::StatusOr<ChunkPlace> place = absl::UnknownError("not appended");
+    std::vector<Crc32c> blocks = {};  // required of a large record
   };
   // Sets the place of each record. One with a place is durable and live; a restart may also find
   // one with an error.
@@ -49,6 +54,20 @@ class ContainerSet {
 
   // Registers a container that was found on disk, with all of `contents.records` live.
   uint32_t Add(uint64_t id, const ContainerContents& contents);
+
+  // --- the stored index ---
+  // Registers containers as an index describes them. They have no live records yet, and are not
+  // confirmed. New containers get numbers above `last_number`.
+  void Restore(const std::map<uint32_t, IndexedContainer>& containers, uint32_t last_number);
+  // The record counts as live.
+  void Retain(uint32_t number, uint32_t length_bytes);
+  // The file has been read, and its live records are retained. Only now can it be removed.
+  void Confirm(uint32_t number, const ContainerContents& contents);
+  bool IsUnconfirmed(uint32_t number);
+  // The first one above `after` that is not confirmed; 0 if there is none.
+  uint32_t NextUnconfirmed(uint32_t after);
+  // Entries for the containers that have changed since the last call, or for all.
+  std::vector<IndexEntry> TakeEntries(bool all);
 
   // Durable on success. `changed` is set once a mark may have been written.
   absl::Status MarkDeleted(uint32_t number, absl::Span<const ContainerRecord> records,
@@ -98,6 +117,7 @@ class ContainerSet {
     bool incomplete = false;    // never removed: the next start may be able to read more of it
     bool unidentified = false;  // has bytes that may be a chunk's
     std::optional<OpenFiles::iterator> open = std::nullopt;
+    bool confirmed = true;
   };
   struct Active {
     uint32_t number = 0;
@@ -105,37 +125,57 @@ class ContainerSet {
     std::unique_ptr<File> file;
     uint32_t end_bytes = 0;
     std::vector<ContainerRecord> records;
+    uint64_t bytes_max = 0;     // no record ends later, except the first
+    uint64_t zeroed_bytes = 0;  // the file's length, if that is more than end_bytes
   };
   struct Waiter {
-    absl::Span<NewRecord> records;
+    absl::Span<NewRecord* const> records;
     bool done = false;
     absl::CondVar wake;
   };
+  // The appends of small, or of large records.
+  struct Lane {
+    bool large = false;
+    // Guarded by mu_.
+    bool appending = false;
+    std::vector<Waiter*> waiters = {};
+    // Owned by the thread that has set `appending`.
+    std::optional<Active> active = std::nullopt;
+    uint32_t slow_lone_syncs = 0;  // in a row
+  };
 
-  // These require that the calling thread has set appending_.
-  void WriteGroup(absl::Span<NewRecord* const> records);
-  absl::Status WriteToActive(absl::Span<NewRecord* const> records);
-  absl::Status Extend(absl::string_view bytes);
-  absl::Status CreateActive();
-  void SealActive();
-  void CloseActive(bool indexed);
-  void EndAppendingLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void AppendTo(Lane& lane, absl::Span<NewRecord* const> records) ABSL_LOCKS_EXCLUDED(mu_);
+  // These require that the calling thread has set `appending`.
+  void WriteGroup(Lane& lane, absl::Span<NewRecord* const> records);
+  absl::Status WriteToActive(Lane& lane, absl::Span<NewRecord* const> records);
+  absl::Status WriteRecords(Lane& lane, absl::Span<NewRecord* const> records,
+                            absl::Span<const ContainerRecord> places);
+  absl::Status SyncActive(Lane& lane, absl::Span<const ContainerRecord> written);
+  void ZeroAhead(Active& active, uint64_t record_bytes);
+  absl::Status Extend(Lane& lane, absl::Span<const absl::string_view> pieces);
+  absl::Status CreateActive(Lane& lane);
+  void SealActive(Lane& lane);
+  void CloseActive(Lane& lane, bool indexed);
+  void EndAppendingLocked(Lane& lane) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
+  absl::Status Announce(uint64_t id);
+  static void Describe(const ContainerContents& contents, Container& container);
+  void NoteChangeLocked(uint32_t number) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   uint32_t AddLocked(Container container) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   ContainerKey KeyOf(uint64_t id) const { return {options_.cluster_id, id}; }
 
   FileSystem& fs_;
   const ChunkStoreOptions& options_;
+  ChangeMarkers* const markers_;
   std::atomic<uint64_t> bytes_{0};
   std::atomic<int64_t> net_written_bytes_{0};
 
-  // Owned by the thread that has set appending_.
-  std::optional<Active> active_;
-  Rng rng_;
+  std::array<Lane, 2> lanes_ = {Lane{.large = false}, Lane{.large = true}};
+  absl::Mutex format_mu_;  // held while the directory's format is raised
 
   absl::Mutex mu_;  // a leaf
-  bool appending_ ABSL_GUARDED_BY(mu_) = false;
-  std::vector<Waiter*> waiters_ ABSL_GUARDED_BY(mu_);
+  Rng rng_ ABSL_GUARDED_BY(mu_);
+  std::set<uint32_t> changed_ ABSL_GUARDED_BY(mu_);  // since TakeEntries
   std::map<uint32_t, Container> containers_ ABSL_GUARDED_BY(mu_);
   uint32_t last_number_ ABSL_GUARDED_BY(mu_) = 0;
   OpenFiles open_ ABSL_GUARDED_BY(mu_);  // most recently used first

@@ -15,11 +15,15 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
+#include "services/chunkserver/store/stored_index.h"
 
 namespace ballast::chunkserver {
 namespace {
 
 constexpr uint64_t kProblemsLogged = 20;
+// A store of this size is scanned in some milliseconds if it is cached or on an SSD.
+constexpr uint64_t kSmallStoreFiles = 2048;
+constexpr uint64_t kSmallStoreUnsealedBytes = MiB(16);
 
 // What the threads of one scan share. Thread-safe; kept by each of them.
 class SharedScan {
@@ -28,6 +32,7 @@ class SharedScan {
 
   ChunkStore& store;
   std::vector<ChunkHandle> damaged;  // known to be, ascending; set before the threads begin
+  std::function<bool()> is_late;     // likewise; may be null
 
   // What is wrong with single files: the first few are logged.
   void Problem(const std::string& path, absl::string_view what) {
@@ -36,7 +41,7 @@ class SharedScan {
     }
   }
 
-  bool stopped() const { return stop_ != nullptr && stop_->load(); }
+  bool stopped() const { return (stop_ != nullptr && stop_->load()) || (is_late && is_late()); }
 
   void SetFolders(std::vector<std::string> folders) ABSL_LOCKS_EXCLUDED(mu_) {
     absl::MutexLock lock(&mu_);
@@ -110,6 +115,7 @@ class Scan {
       Problem(folder, "invalid chunk directory name");
       return absl::OkStatus();
     }
+    if (shared_.stopped()) return absl::CancelledError("the start-up scan was stopped");
     ++report_.folders;
     const absl::StatusOr<std::vector<std::string>> names = fs_.List(folder);
     if (!names.ok()) {
@@ -272,12 +278,23 @@ void ScanFolders(SharedScan& shared) {
   }
 }
 
-}  // namespace
+void LogDone(const RecoveryReport& report) {
+  LogInfo("recovery.done", {{"chunks", report.chunks},
+                            {"corrupt", report.corrupt},
+                            {"quarantined", report.quarantined},
+                            {"unknown_version", report.unknown_version},
+                            {"unopened", report.unopened},
+                            {"folders_unlisted", report.folders_unlisted},
+                            {"strays", report.strays},
+                            {"staging_removed", report.staging_removed},
+                            {"from_index", report.from_index}});
+}
 
-absl::StatusOr<RecoveryReport> RecoverChunks(ChunkStore& store, const std::atomic<bool>* stop,
-                                             size_t helpers,
-                                             const std::function<void(Task)>& post) {
+absl::StatusOr<RecoveryReport> ScanAll(ChunkStore& store, const std::atomic<bool>* stop,
+                                       const std::function<bool()>& is_late, size_t helpers,
+                                       const std::function<void(Task)>& post) {
   const auto shared = std::make_shared<SharedScan>(store, stop);
+  shared->is_late = is_late;
   Scan staging(*shared);
   RETURN_IF_ERROR(staging.RemoveStaging());
   ASSIGN_OR_RETURN(shared->damaged, store.BeginScan());
@@ -290,6 +307,7 @@ absl::StatusOr<RecoveryReport> RecoverChunks(ChunkStore& store, const std::atomi
   }
   ScanFolders(*shared);
   ASSIGN_OR_RETURN(RecoveryReport report, shared->Await());
+  if (shared->stopped()) return absl::CancelledError("the start-up scan was stopped");
   const auto packed = store.ScanContainers(shared->damaged, stop);
   if (absl::IsCancelled(packed.status())) {
     return packed.status();
@@ -310,15 +328,66 @@ absl::StatusOr<RecoveryReport> RecoverChunks(ChunkStore& store, const std::atomi
   }
   report.staging_removed = staging.report().staging_removed;
   store.Serve();
-  LogInfo("recovery.done", {{"chunks", report.chunks},
-                            {"corrupt", report.corrupt},
-                            {"quarantined", report.quarantined},
-                            {"unknown_version", report.unknown_version},
-                            {"unopened", report.unopened},
-                            {"folders_unlisted", report.folders_unlisted},
-                            {"strays", report.strays},
-                            {"staging_removed", report.staging_removed}});
+  LogDone(report);
   return report;
+}
+
+absl::StatusOr<RecoveryReport> Resume(ChunkStore& store, const std::atomic<bool>* stop,
+                                      IndexContents index) {
+  SharedScan shared(store, stop);
+  Scan scan(shared);
+  RETURN_IF_ERROR(scan.RemoveStaging());
+  ASSIGN_OR_RETURN(shared.damaged, store.BeginScan());
+  const auto examine = [&](ChunkHandle handle) {
+    if (shared.stopped()) return;
+    const std::string folder = store.layout().ChunkFolder(handle);
+    scan.SyncNames(folder);
+    scan.ScanFile(folder, handle.ToString());
+  };
+  RETURN_IF_ERROR(store.stored_index().Install(std::move(index), shared.damaged, examine));
+  if (shared.stopped()) return absl::CancelledError("the start-up scan was stopped");
+  RecoveryReport report = scan.report();
+  const StoreUsage usage = store.Usage();
+  report.chunks = usage.chunk_count;
+  report.corrupt = usage.corrupt_count;
+  report.from_index = true;
+  store.Serve();
+  LogDone(report);
+  return report;
+}
+
+}  // namespace
+
+absl::StatusOr<RecoveryReport> RecoverChunks(ChunkStore& store, const std::atomic<bool>* stop,
+                                             size_t helpers,
+                                             const std::function<void(Task)>& post) {
+  store.stored_index().BeforeScan();
+  return ScanAll(store, stop, nullptr, helpers, post);
+}
+
+absl::StatusOr<RecoveryReport> RecoverFromIndex(ChunkStore& store, const std::atomic<bool>* stop,
+                                                const std::function<bool()>& is_late,
+                                                size_t helpers,
+                                                const std::function<void(Task)>& post) {
+  absl::StatusOr<IndexContents> index = store.stored_index().Read();
+  if (index.ok()) {
+    uint64_t unsealed_bytes = 0;
+    for (const auto& [number, container] : index->containers) {
+      if (!container.sealed) unsealed_bytes += container.file_bytes;
+    }
+    if (index->chunks.file_count() + 32 * index->containers.size() <= kSmallStoreFiles &&
+        unsealed_bytes <= kSmallStoreUnsealedBytes && !is_late()) {
+      auto scanned = ScanAll(store, stop, is_late, helpers, post);
+      if (!absl::IsCancelled(scanned.status())) return scanned;
+    }
+    auto resumed = Resume(store, stop, *std::move(index));
+    if (resumed.ok() || absl::IsCancelled(resumed.status())) return resumed;
+    index = resumed.status();
+  }
+  if (!absl::IsNotFound(index.status())) {
+    LogWarning("recovery.index_unusable", {{"error", index.status().message()}});
+  }
+  return RecoverChunks(store, stop, helpers, post);
 }
 
 RecoveryReport RecoverChunk(ChunkStore& store, ChunkHandle handle) {

@@ -22,6 +22,7 @@ struct RecoveryReport {
   uint64_t folders_unlisted = 0;  // could not be listed: likewise
   uint64_t strays = 0;            // names that are no chunk's: left alone
   uint64_t staging_removed = 0;   // left over from writes that never committed
+  bool from_index = false;        // only `chunks` and `corrupt` cover the whole store then
 };
 
 // Rebuilds the store's index from its folder: removes what unfinished writes left, makes the names
@@ -39,6 +40,14 @@ struct RecoveryReport {
 absl::StatusOr<RecoveryReport> RecoverChunks(ChunkStore& store, const std::atomic<bool>* stop,
                                              size_t helpers = 0,
                                              const std::function<void(Task)>& post = nullptr);
+
+// The same from the stored index (store/stored_index.h), if there is an intact one: only the files that
+// changed after it was saved are opened. What was changed by hand is left for store/folder_audit.h. But a
+// small store is scanned all the same, unless that is still going on when `is_late` returns true.
+absl::StatusOr<RecoveryReport> RecoverFromIndex(ChunkStore& store, const std::atomic<bool>* stop,
+                                                const std::function<bool()>& is_late,
+                                                size_t helpers = 0,
+                                                const std::function<void(Task)>& post = nullptr);
 
 // The same for the file of one chunk that turned up while the store serves. No chunk, nor anything
 // else, in the report: it is being written or deleted, or is gone again.

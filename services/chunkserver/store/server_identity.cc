@@ -13,14 +13,17 @@
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
 #include "common/types/error.h"
+#include "services/chunkserver/store/change_markers.h"
 #include "services/chunkserver/store/chunk_store.h"
 #include "services/chunkserver/store/sealed_text.h"
 
 namespace ballast::chunkserver {
 namespace {
 
-constexpr absl::string_view kIdentityTitle = "ballast chunk server, format 1\n";
-constexpr absl::string_view kContainersTitle = "ballast chunk server, format 2\n";
+constexpr int kContainersFormat = 2;
+constexpr int kLargeRecordsFormat = 3;
+// Releases without an index drop this line when they start.
+constexpr absl::string_view kKeepsIndexLine = "keeps_index 1";
 constexpr absl::string_view kEpochTitle = "ballast boot epoch, format 1\n";
 constexpr uint64_t kSmallFileBytesMax = KiB(4);
 // 65536 shards with 20 bytes each, and the frame.
@@ -32,7 +35,34 @@ std::string FencesPath(const std::string& folder) { return JoinPath(folder, "fen
 std::string LockPath(const std::string& folder) { return JoinPath(folder, "lock"); }
 
 std::string EpochContent(uint64_t epoch) {
-  return SealText(absl::StrCat(kEpochTitle, "boot_epoch ", epoch, "\n"));
+  return SealText(absl::StrCat(kEpochTitle, "boot_epoch ", epoch, "\n", kKeepsIndexLine, "\n"));
+}
+
+std::string IdentityTitle(int format) {
+  return absl::StrCat("ballast chunk server, format ", format, "\n");
+}
+
+// 1 if it has no known title.
+int IdentityFormatOf(absl::string_view content) {
+  int format = kLargeRecordsFormat;
+  while (format > 1 && !absl::StartsWith(content, IdentityTitle(format))) --format;
+  return format;
+}
+
+absl::Status RaiseIdentityFormat(FileSystem& fs, const std::string& folder, int format) {
+  const std::string path = IdentityPath(folder);
+  ASSIGN_OR_RETURN(const std::string content, ReadFile(fs, path, kSmallFileBytesMax));
+  const int present = IdentityFormatOf(content);
+  if (present >= format) {
+    return fs.SyncDir(folder);  // an earlier attempt may have failed after its rename
+  }
+  ASSIGN_OR_RETURN(const std::vector<std::string> lines,
+                   UnsealText(path, IdentityTitle(present), content));
+  std::string body = IdentityTitle(format);
+  for (const std::string& line : lines) {
+    absl::StrAppend(&body, line, "\n");
+  }
+  return WriteFileAtomically(fs, path, SealText(body));
 }
 
 // OK if the folder holds nothing but what an interrupted format can have left.
@@ -73,22 +103,16 @@ absl::Status FormatFolder(FileSystem& fs, const std::string& folder, absl::strin
   RETURN_IF_ERROR(WriteFileAtomically(fs, FencesPath(folder), FenceTable().Encode()));
   RETURN_IF_ERROR(fs.SyncDir(folder));
   return WriteFileAtomically(fs, IdentityPath(folder),
-                             SealText(absl::StrCat(kIdentityTitle, "server_id ", server_id,
+                             SealText(absl::StrCat(IdentityTitle(1), "server_id ", server_id,
                                                    "\ncluster_id ", cluster_id, "\n")));
 }
 
 absl::Status RaiseFormatForContainers(FileSystem& fs, const std::string& folder) {
-  const std::string path = IdentityPath(folder);
-  ASSIGN_OR_RETURN(const std::string content, ReadFile(fs, path, kSmallFileBytesMax));
-  if (absl::StartsWith(content, kContainersTitle)) {
-    return fs.SyncDir(folder);  // an earlier attempt may have failed after its rename
-  }
-  ASSIGN_OR_RETURN(const std::vector<std::string> lines, UnsealText(path, kIdentityTitle, content));
-  std::string body(kContainersTitle);
-  for (const std::string& line : lines) {
-    absl::StrAppend(&body, line, "\n");
-  }
-  return WriteFileAtomically(fs, path, SealText(body));
+  return RaiseIdentityFormat(fs, folder, kContainersFormat);
+}
+
+absl::Status RaiseFormatForLargeRecords(FileSystem& fs, const std::string& folder) {
+  return RaiseIdentityFormat(fs, folder, kLargeRecordsFormat);
 }
 
 absl::StatusOr<std::unique_ptr<ServerIdentity>> ServerIdentity::Open(FileSystem& fs,
@@ -101,6 +125,7 @@ absl::StatusOr<std::unique_ptr<ServerIdentity>> ServerIdentity::Open(FileSystem&
   std::unique_ptr<ServerIdentity> identity(new ServerIdentity(fs, folder));
   ASSIGN_OR_RETURN(identity->lock_, fs.Lock(LockPath(folder)));
   RETURN_IF_ERROR(identity->Read());
+  if (!identity->index_kept_) RETURN_IF_ERROR(RemoveIndexFile(fs, folder));
   identity->reserve_ = std::make_unique<DiskReserve>(fs, JoinPath(folder, "reserve"));
   const uint64_t epoch = ++identity->boot_epoch_;
   RETURN_IF_ERROR(identity->WriteRecord(EpochPath(folder), EpochContent(epoch)));
@@ -150,9 +175,8 @@ absl::Status ServerIdentity::RaiseBootEpoch(uint64_t taken) {
 absl::Status ServerIdentity::Read() {
   const std::string path = IdentityPath(folder_);
   ASSIGN_OR_RETURN(const std::string content, ReadFile(fs_, path, kSmallFileBytesMax));
-  const absl::string_view title =
-      absl::StartsWith(content, kContainersTitle) ? kContainersTitle : kIdentityTitle;
-  ASSIGN_OR_RETURN(const std::vector<std::string> lines, UnsealText(path, title, content));
+  ASSIGN_OR_RETURN(const std::vector<std::string> lines,
+                   UnsealText(path, IdentityTitle(IdentityFormatOf(content)), content));
   for (const std::string& line : lines) {
     absl::string_view value = line;
     if (absl::ConsumePrefix(&value, "server_id ")) {
@@ -172,6 +196,7 @@ absl::Status ServerIdentity::Read() {
     return absl::DataLossError(absl::StrCat(folder_, ": identity or boot_epoch is incomplete"));
   }
   boot_epoch_ = boot_epoch;
+  index_kept_ = epoch_lines.back() == kKeepsIndexLine;
   return absl::OkStatus();
 }
 

@@ -30,6 +30,9 @@ absl::Status FormatFolder(FileSystem& fs, const std::string& folder, absl::strin
 // return. The caller holds the folder's lock.
 absl::Status RaiseFormatForContainers(FileSystem& fs, const std::string& folder);
 
+// Likewise to format 3, which releases without large records refuse.
+absl::Status RaiseFormatForLargeRecords(FileSystem& fs, const std::string& folder);
+
 // Who this process is: holds the folder's lock until destroyed.
 //
 // Guarantees: at most one process has a folder open; boot_epoch() is durable, and higher than in
@@ -87,6 +90,7 @@ class ServerIdentity {
   std::unique_ptr<FileLock> lock_;
   absl::Mutex reserve_mu_;                // held while a record is written
   std::unique_ptr<DiskReserve> reserve_;  // set by Open
+  bool index_kept_ = false;               // by the release that started last
   std::string server_id_;
   std::string cluster_id_;
   mutable absl::Mutex epoch_mu_;  // held while boot_epoch_ and its file may differ

@@ -14,6 +14,8 @@ struct StoreCounters {
   // Chunks that became corrupt, because they were unreadable or had wrong bytes.
   uint64_t read_errors = 0;
   uint64_t checksum_errors = 0;
+
+  uint64_t requests() const { return reads + writes; }
 };
 
 }  // namespace ballast::chunkserver

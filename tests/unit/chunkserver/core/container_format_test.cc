@@ -107,7 +107,7 @@ TEST(ContainerFormatTest, EveryFlippedBitOfAnIndexIsDetected) {
     damaged[bit / 8] = static_cast<char>(damaged[bit / 8] ^ 1 << bit % 8);
     EXPECT_EQ(DecodeContainerIndex(kKey, damaged), std::nullopt) << bit;
   }
-  bytes.records[1].length_bytes = kPackedChunkBytesMax + 1;
+  bytes.records[1].length_bytes = kLargeChunkBytesMax + 1;
   EXPECT_EQ(DecodeContainerIndex(kKey, EncodeContainerIndex(kKey, bytes.records)), std::nullopt);
 }
 

@@ -233,7 +233,7 @@ TEST_F(PackedStoreTest, AContainerWithUnidentifiedDataIsQuarantinedOnceItsChunks
 TEST_F(PackedStoreTest, AnotherClustersContainerIsQuarantinedAndANewerOneLeftAlone) {
   ASSERT_OK(Put(1));
   std::string newer = EncodeContainerPrefix({kCluster, 2});
-  newer[8] = 2;
+  newer[8] = 3;
   const uint32_t crc = ComputeCrc32c(newer.substr(0, 56)).value;
   for (int i = 0; i < 4; ++i) newer[56 + i] = static_cast<char>(crc >> (8 * i));
   ASSERT_OK(WriteFileAtomically(fs, ContainerPath(kFolder, 2), newer));
