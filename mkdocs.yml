@@ -93,6 +93,7 @@ nav:
           - internals/formats/chunk_file.md
           - internals/formats/chunk_server_folder.md
           - internals/formats/container_file.md
+          - internals/formats/chunk_index_file.md
           - internals/formats/encrypted_object.md
           - internals/formats/event_queue.md
           - internals/formats/master_folder.md
@@ -138,6 +139,7 @@ nav:
           - internals/decisions/0032-release-files.md
           - internals/decisions/0033-stripe-labels.md
           - internals/decisions/0034-compact-profile.md
+          - internals/decisions/0036-stored-index.md
   - Development:
       - source/CONTRIBUTING.md
       - source/STYLE.md

@@ -48,7 +48,7 @@ struct Owners {
   std::string denied;  // the first entry of another user that this process cannot use
   uid_t denied_owner = 0;
 
-  // Chunk files are too many to visit, and come with changes of their directories.
+  // Chunks are too many to visit, and whoever wrote one has also replaced the boot epoch.
   void Visit(const std::string& path, int depth) {
     struct stat info = {};
     if (lstat(path.c_str(), &info) != 0) return;
@@ -106,7 +106,7 @@ absl::StatusOr<std::string> AssumeOwnership(const std::vector<std::string>& disk
   for (const std::string& disk : disks) {
     owners.Visit(JoinPath(disk, "mirror"), 0);
     for (const absl::string_view name : kOwnDirectories) {
-      owners.Visit(JoinPath(disk, name), name == "chunkserver" ? kDepth - 1 : kDepth);
+      owners.Visit(JoinPath(disk, name), name == "chunkserver" ? 1 : kDepth);
     }
     if (!owners.denied.empty()) {
       return absl::FailedPreconditionError(

@@ -8,6 +8,7 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "common/env/optional_thread.h"
 #include "node/addresses.h"
 #include "node/node_metrics.h"
 #include "services/chunkserver/control/neighbors.h"
@@ -70,11 +71,20 @@ absl::Status DiskKeeper::StartServers(const Cluster& cluster, ShardctlClient& co
   RETURN_IF_ERROR(CheckRequiredDisks(survey_));
   const std::vector<SurveyedDisk> disks = survey_.disks;
   lock.Release();
+  // Each start syncs its disk. New disks take turns, so that they are numbered in the order given.
+  std::vector<absl::Status> outcomes(disks.size());
+  std::vector<std::thread> threads;
+  for (size_t i = 0; i < disks.size(); ++i) {
+    const auto start = [&, i] {
+      outcomes[i] = disks[i].problem.ok() ? StartServer(i, disks[i]) : disks[i].problem;
+    };
+    if (disks[i].server_id.empty() || !TryStartThread(threads, start)) start();
+  }
+  for (std::thread& thread : threads) thread.join();
   absl::Status first_failure;
   bool any_works = false;
   for (size_t i = 0; i < disks.size(); ++i) {
-    absl::Status started = disks[i].problem;
-    if (started.ok()) started = StartServer(i, disks[i]);
+    const absl::Status& started = outcomes[i];
     any_works |= started.ok();
     if (started.ok()) continue;
     absl::Status named(started.code(), absl::StrCat(disks[i].path, ": ", started.message()));

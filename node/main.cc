@@ -20,6 +20,7 @@
 #include "gateway/s3/waiting_endpoint.h"
 #include "node/disk_access.h"
 #include "node/disk_entries.h"
+#include "node/disk_prefetch.h"
 #include "node/health_metrics.h"
 #include "node/options.h"
 #include "node/provisioning.h"
@@ -236,6 +237,7 @@ int main(int argc, char** argv) {
   ballast::BlockStopSignals();
   ballast::AllowManyDescriptors();
   ballast::TuneBulkMemory();
+  ballast::standalone::PrefetchDisks(options.store.disks);
   ballast::standalone::IncludeAddedDisks(options);
   const absl::StatusOr<int> ended = ballast::standalone::Run(options);
   if (ended.ok()) {

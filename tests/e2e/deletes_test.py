@@ -9,7 +9,10 @@ import subprocess
 import sys
 import unittest
 
+from chunk_replicas import CHUNK_FILES
 from cluster_case import TOP, ClusterCase, poll_until
+
+os.environ.update(CHUNK_FILES)
 
 MB = 1_000_000
 SECONDS = 120  # for a busy machine

@@ -7,7 +7,10 @@ import shutil
 import subprocess
 import unittest
 
+from chunk_replicas import CHUNK_FILES
 from cluster_case import CALL_SECONDS, ClusterCase, poll_until
+
+os.environ.update(CHUNK_FILES)
 
 MIB = 1 << 20
 SECONDS = 60

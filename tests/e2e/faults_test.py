@@ -10,7 +10,10 @@ import threading
 import unittest
 from pathlib import Path
 
+from chunk_replicas import CHUNK_FILES
 from cluster_case import Cluster, ClusterCase, poll_until, scaled
+
+os.environ.update(CHUNK_FILES)
 
 MIB = 1 << 20
 CHUNK_DATA_OFFSET = 8192  # docs/internals/formats/chunk_file.md

@@ -9,8 +9,11 @@ import subprocess
 import sys
 import unittest
 
+from chunk_replicas import CHUNK_FILES
 from cluster_case import poll_until, scaled
 from python_case import EXAMPLE, PYTHON, PythonCase
+
+os.environ.update(CHUNK_FILES)
 
 MIB = 1 << 20
 CHUNK_DATA_OFFSET = 8192  # docs/internals/formats/chunk_file.md

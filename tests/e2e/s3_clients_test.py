@@ -13,8 +13,11 @@ import unittest
 import urllib.error
 import urllib.request
 
+from chunk_replicas import CHUNK_FILES
 from cluster_case import CALL_SECONDS, TOP, poll_until
 from s3_case import S3Case
+
+os.environ.update(CHUNK_FILES)
 
 NODE_CLIENTS = TOP / "build/deps/s3_clients/node_modules"
 REGISTRY = (shutil.which("docker-registry") or

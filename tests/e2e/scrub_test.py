@@ -5,7 +5,10 @@ import json
 import os
 import unittest
 
+from chunk_replicas import CHUNK_FILES
 from cluster_case import ClusterCase, poll_until
+
+os.environ.update(CHUNK_FILES)
 
 MIB = 1 << 20
 SECONDS = 60  # for a busy machine

@@ -10,6 +10,7 @@ import tempfile
 import unittest
 from unittest import mock
 
+from chunk_replicas import CHUNK_FILES
 from cluster_case import CALL_SECONDS, TOP, ClusterCase, poll_until, scaled
 
 sys.path.insert(0, str(TOP / "examples/python"))
@@ -21,6 +22,8 @@ import ballast_chunks  # noqa: E402
 from ballast_client import Client  # noqa: E402
 from ballast_errors import BallastError  # noqa: E402
 from ballast_stubs import errors_pb2, master_service_pb2  # noqa: E402
+
+os.environ.update(CHUNK_FILES)
 
 MIB = 1 << 20
 STREAM_CHUNK = 16 * MIB  # of what is put from a pipe

@@ -12,6 +12,8 @@ CHUNK_DATA_OFFSET = 8192
 MARKS_OFFSET = 4096
 RECORDS_OFFSET = 20480
 RECORD_BYTES_MIN = 2048
+BLOCK_BYTES = 65536
+LARGE_RECORD_ALIGNMENT = 2048
 RECORD_HEADER = struct.Struct("<QQIIII")
 
 
@@ -23,6 +25,10 @@ class Replica(NamedTuple):
     packed: bool
 
 
+# The environment for tests that handle the files of chunks by name: only chunks of one block are packed.
+CHUNK_FILES = {"BALLAST_CHUNKSERVER_PACK_BYTES": "64KiB", "BALLASTD_PACK_BYTES": "64KiB"}
+
+
 def packed_replicas(path: Path) -> Iterator[tuple[str, Replica]]:
     """The records that are not deleted, up to the first damaged header. Checksums are not verified."""
     with open(path, "rb", buffering=0) as file:
@@ -32,11 +38,16 @@ def packed_replicas(path: Path) -> Iterator[tuple[str, Replica]]:
         while len(header := os.pread(file.fileno(), RECORD_HEADER.size, offset)) == RECORD_HEADER.size:
             container, handle, _, length, _, _ = RECORD_HEADER.unpack(header)
             if f"{container:016x}" != path.name:
-                return
-            mark = MARKS_OFFSET + offset // RECORD_BYTES_MIN * 4
+                if prefix[8] == 1 or offset % LARGE_RECORD_ALIGNMENT == 0:
+                    return
+                offset += -offset % LARGE_RECORD_ALIGNMENT
+                continue
+            large = length > BLOCK_BYTES
+            head = RECORD_HEADER.size + (4 * -(-length // BLOCK_BYTES) if large else 0)
+            mark = MARKS_OFFSET + offset // (BLOCK_BYTES if large else RECORD_BYTES_MIN) * 4
             if handle and not any(prefix[mark:mark + 4]):
-                yield f"{handle:016x}", Replica(path, inode, offset + RECORD_HEADER.size, length, packed=True)
-            offset += max(RECORD_BYTES_MIN, (RECORD_HEADER.size + length + 7) // 8 * 8) if handle else len(header)
+                yield f"{handle:016x}", Replica(path, inode, offset + head, length, packed=True)
+            offset += max(RECORD_BYTES_MIN, (head + length + 7) // 8 * 8) if handle else len(header)
 
 
 def replicas(directory: Path) -> dict[str, Replica]:

@@ -41,8 +41,9 @@ uint32_t ContainerSet::AddLocked(Container container) {
 void ContainerSet::Describe(const ContainerContents& contents, Container& container) {
   container.usage.file_bytes = contents.file_bytes;
   container.usage.indexed = contents.indexed && contents.header == ContainerHeader::kIntact;
-  container.usage.large =
-      !contents.records.empty() && IsLargeRecord(contents.records.front().record.length_bytes);
+  if (!contents.records.empty()) {
+    container.usage.large = IsLargeRecord(contents.records.front().record.length_bytes);
+  }
   container.incomplete = contents.incomplete && !contents.indexed;
   container.unidentified = contents.unidentified_bytes > 0;
 }

@@ -38,6 +38,8 @@ absl::StatusOr<IndexContents> StoredIndex::Read() {
   RETURN_IF_ERROR(store_.markers_->Load().status());
   const std::string path = IndexPath(store_.options_.folder);
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file, store_.fs_.Open(path, OpenMode::kRead));
+  // A killed process may have left its last frame unsynced. On a disk that refuses, so does the next save.
+  file->Sync().IgnoreError();
   ASSIGN_OR_RETURN(const uint64_t size, file->Size());
   std::string buffer;
   uint64_t buffer_at = 0;
@@ -151,6 +153,12 @@ void StoredIndex::RefreshContainers(const std::map<uint32_t, IndexedContainer>& 
     found[number] = *std::move(contents);
   }
   if (!lost.empty()) store_.DropContainers(lost);
+  // Resolving a duplicate may delete a held record, which must then not look like a new one.
+  for (auto& [number, contents] : found) {
+    std::erase_if(contents.records, [&, at = number](const ScannedRecord& one) {
+      return store_.PlaceOf(one.record.handle) == ChunkPlace{at, one.record.offset_bytes};
+    });
+  }
   adopt_files();
   // What is reported must survive a power loss. Acknowledged chunks do even if this fails.
   if (!added.empty()) store_.fs_.SyncDir(ContainersFolder(folder)).IgnoreError();
@@ -221,6 +229,7 @@ absl::Status StoredIndex::Rewrite(std::vector<IndexEntry> containers) {
   const std::string path = IndexPath(store_.options_.folder) + ".tmp";
   uint64_t end = kIndexFileHeaderBytes;
   const auto write = [&]() -> absl::Status {
+    mu_.AssertHeld();
     ASSIGN_OR_RETURN(const auto file, store_.fs_.Open(path, OpenMode::kCreate));
     RETURN_IF_ERROR(file->Truncate(0));
     for (auto page = store_.ListChunks(ChunkHandle(0), kIndexPageChunks); !page.empty();

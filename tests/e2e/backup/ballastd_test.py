@@ -21,7 +21,7 @@ from local_cluster import free_ports
 FIXTURE = Path(__file__).with_name("format1.backup")
 BUCKET = "files"
 LARGE = 50_000  # stored as a packed chunk
-OWN_FILE = 100_000
+OWN_FILE = 1_100_000
 NOBODY = 65534
 
 

@@ -2,11 +2,15 @@
 """Stripes in a cluster of the separate programs."""
 
 import json
+import os
 import unittest
 
+from chunk_replicas import CHUNK_FILES
 from cluster_case import CALL_SECONDS, ClusterCase, full_only, poll_until
 from erasure_case import MIB, REPLICAS, content, holders, layout_of
 from python_case import PythonCase
+
+os.environ.update(CHUNK_FILES)
 
 
 class StripesCase(ClusterCase):

@@ -3,11 +3,12 @@
 
 import contextlib
 import json
+import os
 import random
 from pathlib import Path
 from typing import NamedTuple
 
-from chunk_replicas import replicas
+from chunk_replicas import BLOCK_BYTES, replicas
 from cluster_case import poll_until
 from disk_case import KEY, SECRET, DiskCase, flip_bit
 
@@ -111,19 +112,20 @@ class ErasureCase(DiskCase):
         return [fragments[index].disks[0] for index in indexes]
 
     def files(self, *disks):
-        """The content of the chunk files on these disks, without their headers, by handle."""
+        """The content of the chunks of more than one block on these disks, by handle."""
         found = {}
         for disk in disks:
             for handle, replica in replicas(disk / "chunkserver").items():
                 with contextlib.suppress(FileNotFoundError):  # the store may delete it meanwhile
-                    if not replica.packed:
-                        found[handle] = replica.path.read_bytes()[replica.offset:]
+                    if replica.length > BLOCK_BYTES:
+                        with open(replica.path, "rb") as file:
+                            found[handle] = os.pread(file.fileno(), replica.length, replica.offset)
         return found
 
     def disk_bytes(self):
-        """The size of all chunk files, with their headers."""
-        return sum(replica.offset + replica.length for disk in self.disks
-                   for replica in replicas(disk / "chunkserver").values() if not replica.packed)
+        """The size of all chunks of more than one block, with the headers of chunk files."""
+        return sum((0 if replica.packed else replica.offset) + replica.length for disk in self.disks
+                   for replica in replicas(disk / "chunkserver").values() if replica.length > BLOCK_BYTES)
 
     def damage(self, fragment):
         replica = replicas(fragment.disks[0] / "chunkserver")[fragment.handle]

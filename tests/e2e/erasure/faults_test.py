@@ -6,7 +6,7 @@ import shutil
 import subprocess
 import unittest
 
-from chunk_replicas import replicas
+from chunk_replicas import CHUNK_FILES, replicas
 from erasure_case import BUCKET, MIB, REPLICAS, ErasureCase, content
 
 # Adding the polynomial of CRC32C to any bytes leaves their checksum as it is.
@@ -27,6 +27,7 @@ class WrongParityTest(ErasureCase):
         return fragment.handle
 
     def test_it_is_never_served_and_is_computed_again(self):
+        self.environment.update(CHUNK_FILES)
         self.create_store(6)
         self.write("key", 3 * MIB)
         wrong = self.falsify("key", 5)
@@ -95,6 +96,7 @@ class EarlierBackupTest(ErasureCase):
         self.assert_objects()
 
     def test_labels_identify_stripes_that_lack_fragments(self):
+        self.environment.update(CHUNK_FILES)
         self.convert_after_a_backup()
         lost = self.fragments("key0")[1]
         self.kill()

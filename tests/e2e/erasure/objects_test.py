@@ -11,6 +11,7 @@ from botocore.exceptions import ClientError
 
 from cluster_case import full_only
 from disk_case import KEY, SECRET
+from chunk_replicas import CHUNK_FILES
 from erasure_case import BUCKET, MIB, REPLICAS, ErasureCase, content
 
 
@@ -124,6 +125,7 @@ class ObjectsTest(ErasureCase):
         self.assertEqual(raised.exception.response["ResponseMetadata"]["HTTPStatusCode"], 503)
 
     def test_a_backup_restores_the_stripes_and_the_protection_also_without_two_fragments(self):
+        self.environment.update(CHUNK_FILES)
         self.create_store(6)
         self.write("converted", 2 * MIB)
         self.ballast("protection", BUCKET, "--erasure", "3+2", "--wait")

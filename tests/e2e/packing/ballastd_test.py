@@ -90,8 +90,8 @@ class PackingTest(StoreCase):
         self.serve("--degraded", "d1")
         self.assert_objects(range(20))
 
-    def test_a_limit_above_one_block_is_refused(self):
-        self.assertIn("at most 64 KiB", self.call(BALLASTD, "--pack-bytes", "65KiB", "d1", status=2))
+    def test_a_limit_above_the_largest_record_is_refused(self):
+        self.assertIn("at most 4 MiB", self.call(BALLASTD, "--pack-bytes", "5MiB", "d1", status=2))
 
 
 if __name__ == "__main__":

@@ -66,7 +66,7 @@ class ArchitecturesTest(ReleaseCase):
             self.put(prefix + name, size)
         self.put(prefix + "encrypted", 200_000, ServerSideEncryption="AES256")
         self.assertEqual(self.chunks(prefix + "inline"), [])
-        for name, packed in (("packed", True), ("replicated", False)):
+        for name, packed in (("packed", True), ("replicated", True)):
             copies = self.stored(self.chunks(prefix + name)[0]["handle"])
             self.assertGreater(len(copies), 1)
             self.assertEqual({copy.packed for copy in copies}, {packed})
