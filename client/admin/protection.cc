@@ -61,7 +61,7 @@ absl::StatusOr<v1::Protection> ParseErasure(const std::string& text) {
   } else if (text == "auto") {
     protection.set_mode(v1::ERASURE_MODE_AUTO);
   } else if (text == "compact") {
-    protection.set_mode(kErasureModeCompact);
+    protection.set_mode(v1::ERASURE_MODE_COMPACT);
   } else if (text != "off") {
     return InvalidArgument(absl::StrCat("--erasure is compact, auto, off or ", kErasureProfileRule,
                                         "; not '", PrintableText(text), "'"));

@@ -33,9 +33,9 @@ std::vector<ProtectionRow> ProtectionRows(const ProtectionStatus& status) {
     row.failures = row.bucket.empty() ? of_store : protection.failures();
     row.setting = protection.mode() == v1::ERASURE_MODE_FIXED
                       ? ErasureProfile::Of(protection).ToString()
-                  : protection.mode() == v1::ERASURE_MODE_AUTO ? "auto"
-                  : protection.mode() == kErasureModeCompact   ? "compact"
-                                                               : "off";
+                  : protection.mode() == v1::ERASURE_MODE_AUTO    ? "auto"
+                  : protection.mode() == v1::ERASURE_MODE_COMPACT ? "compact"
+                                                                  : "off";
     for (const v1::ProtectionState::Profile& profile : status.state.profiles()) {
       if (profile.bucket() == row.bucket) row.profile = ErasureProfile::Of(profile);
     }

@@ -35,7 +35,7 @@ struct ProtectionFlags {
 absl::StatusOr<v1::UpdateSettingsRequest> UpdateOf(const ProtectionFlags& flags,
                                                    const v1::Settings& now) {
   const bool stays_compact = flags.bucket.empty() && !now.protections().empty() &&
-                             now.protections(0).mode() == kErasureModeCompact;
+                             now.protections(0).mode() == v1::ERASURE_MODE_COMPACT;
   ASSIGN_OR_RETURN(v1::Protection protection,
                    ParseErasure(flags.erasure.value_or(stays_compact ? "compact" : "auto")));
   protection.set_bucket(flags.bucket);

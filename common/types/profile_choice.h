@@ -12,9 +12,6 @@
 // In the arguments, no domain is empty and no capacity is 0.
 namespace ballast {
 
-// The mode in which ChooseCompactProfile decides.
-inline constexpr auto kErasureModeCompact = static_cast<v1::ErasureMode>(3);
-
 // The profile that stores most on these disks, among those that survive as many lost disks and as many
 // lost domains as failures + 1 replicas do. 1+0 if no stripe is better. A narrower stripe is chosen only
 // if it stores a tenth more, which happens when the disks are very unequal.

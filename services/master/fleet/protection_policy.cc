@@ -38,7 +38,7 @@ ErasureProfile ProtectionPolicy::Resolve(const Rule& rule, uint32_t replicas) co
       rule.fixed.fragments() <= disks_) {
     return rule.fixed;
   }
-  if (rule.mode == kErasureModeCompact) return compact_[failures];
+  if (rule.mode == v1::ERASURE_MODE_COMPACT) return compact_[failures];
   const bool codes = rule.mode == v1::ERASURE_MODE_AUTO || rule.mode == v1::ERASURE_MODE_FIXED;
   return codes ? automatic_[failures] : ErasureProfile();
 }

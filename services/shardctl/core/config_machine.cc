@@ -69,7 +69,7 @@ absl::StatusOr<FeatureLevel> ConfigMachine::RequiredLevel(absl::string_view comm
   v1::shardctl_log::Command parsed;
   const bool compact = level > 0 &&
                        parsed.ParseFromArray(command.data(), static_cast<int>(command.size())) &&
-                       parsed.update_settings().set_protection().mode() == kErasureModeCompact;
+                       parsed.update_settings().set_protection().mode() == v1::ERASURE_MODE_COMPACT;
   return compact ? std::max(level, kCompactModeLevel) : level;
 }
 

@@ -24,7 +24,7 @@ absl::Status ValidateProtection(const v1::shardctl_log::Protection& protection) 
   if (protection.failures() > (bucket.empty() ? 0 : kReplicasMax - 1)) {
     return InvalidArgument("failures is 0 to 4 for a bucket; the store follows default_replicas");
   }
-  if (protection.mode() > kErasureModeCompact) {
+  if (protection.mode() > v1::ERASURE_MODE_COMPACT) {
     return InvalidArgument("mode is unknown");
   }
   const ErasureProfile profile = ErasureProfile::Of(protection);

@@ -2,6 +2,7 @@
 #include "client/admin/machines.h"
 
 #include "absl/strings/str_cat.h"
+#include "client/admin/findings.h"
 #include "client/admin/redundancy_rules.h"
 #include "client/cli/server_lookup.h"
 #include "gmock/gmock.h"

@@ -120,7 +120,7 @@ TEST_F(ProtectionPolicyTest, NothingIsCodedWithoutAProtectionOrWithRequestedRepl
 
 TEST_F(ProtectionPolicyTest, OnlyTheCompactModeCodesOnThreeMachines) {
   Add("", 0, v1::ERASURE_MODE_AUTO);
-  Add("new", 2, kErasureModeCompact);
+  Add("new", 2, v1::ERASURE_MODE_COMPACT);
   const ProtectionPolicy policy(settings_, EqualDisks(3, 2));
   EXPECT_EQ(policy.ProfileOfBucket("").ToString(), "1+0");
   EXPECT_EQ(policy.ProfileOfBucket("new").ToString(), "4+2");

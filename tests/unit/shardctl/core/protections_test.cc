@@ -93,7 +93,7 @@ TEST_F(ProtectionsTest, OnlyUpdatesOfProtectionsNeedTheNewFeatureLevel) {
   EXPECT_EQ(level(released), 0u);
   EXPECT_EQ(level(Set("", 0, v1::ERASURE_MODE_UNSPECIFIED)), 5u);
   EXPECT_EQ(level(Remove("b")), 5u);
-  EXPECT_EQ(level(Set("", 0, kErasureModeCompact)), 8u);
+  EXPECT_EQ(level(Set("", 0, v1::ERASURE_MODE_COMPACT)), 8u);
 }
 
 }  // namespace
