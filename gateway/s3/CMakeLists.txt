@@ -5,7 +5,7 @@ ballast_library(s3_http
   SOURCES auth/authenticator.cc auth/digest.cc auth/post_policy.cc auth/signature_v2.cc auth/signature_v4.cc
           auth/sessions.cc
           body/aws_chunks.cc body/background_hasher.cc body/checksum.cc body/crc64.cc body/form_upload.cc
-          body/payload.cc
+          body/md5.cc body/payload.cc
           http/body_reader.cc http/chunked_reader.cc http/client_stream.cc http/connection.cc
           http/connection_table.cc http/forwarded.cc http/message_body.cc http/request_head.cc http/response.cc
           http/s3_error.cc http/server.cc http/tls_context.cc http/transport.cc http/uri_coding.cc

@@ -16,6 +16,7 @@
 #include "common/base/crc32.h"
 #include "common/base/crc32c.h"
 #include "gateway/s3/body/crc64.h"
+#include "gateway/s3/body/md5.h"
 
 namespace ballast::s3 {
 namespace {
@@ -203,6 +204,9 @@ size_t ChecksumBytes(ChecksumKind kind) { return Find(kind).bytes; }
 
 std::unique_ptr<Hasher> MakeHasher(ChecksumKind kind) {
   switch (kind) {
+    case ChecksumKind::kMd5:
+    case ChecksumKind::kMd5Checksum:
+      return std::make_unique<Md5>();
     case ChecksumKind::kCrc32:
     case ChecksumKind::kCrc32c:
     case ChecksumKind::kCrc64Nvme:

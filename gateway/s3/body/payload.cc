@@ -134,8 +134,9 @@ void Payload::Need(ChecksumKind kind) {
   if (absl::c_none_of(checksums_, [&](const Checksum& one) { return one.kind == kind; })) {
     checksums_.push_back({kind, ""});
     // Every stored byte passes through MD5, the slowest step of a write.
-    hashers_.push_back(kind == ChecksumKind::kMd5 ? InBackground(MakeHasher(kind))
-                                                  : MakeHasher(kind));
+    hashers_.push_back(kind == ChecksumKind::kMd5
+                           ? InBackground(MakeHasher(kind), length_.value_or(0))
+                           : MakeHasher(kind));
   }
 }
 

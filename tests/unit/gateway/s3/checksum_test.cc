@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/body/checksum.h"
 
+#include <openssl/evp.h>
+
+#include <thread>
 #include <vector>
 
 #include "absl/strings/escaping.h"
 #include "common/base/rng.h"
 #include "gateway/s3/body/background_hasher.h"
+#include "gateway/s3/body/md5.h"
 #include "gtest/gtest.h"
 
 namespace ballast::s3 {
@@ -40,7 +44,58 @@ TEST(ChecksumTest, CombinedCrcsEqualTheCrcOfTheWhole) {
   }
 }
 
-TEST(BackgroundHasherTest, GivesTheSameResultWithOrWithoutAFreeThread) {
+std::string ReferenceMd5(absl::string_view bytes) {
+  unsigned char digest[16];
+  EXPECT_EQ(EVP_Digest(bytes.data(), bytes.size(), digest, nullptr, EVP_md5(), nullptr), 1);
+  return {std::begin(digest), std::end(digest)};
+}
+
+TEST(Md5Test, AgreesWithOpenSslAtEveryLengthAndCut) {
+  const std::string text = RandomText(200);
+  for (size_t length = 0; length <= text.size(); ++length) {
+    for (size_t cut = 0; cut <= length; cut += 7) {
+      Md5 md5;
+      md5.Add(text.substr(0, cut));
+      md5.Add(text.substr(cut, length - cut));
+      ASSERT_EQ(md5.Finish(), ReferenceMd5(text.substr(0, length))) << length << " " << cut;
+    }
+  }
+}
+
+TEST(Md5Test, EachLaneGetsItsOwnDigest) {
+  const std::string text = RandomText(4096);
+  for (size_t count = 1; count <= Md5::kLanes; ++count) {
+    std::vector<Md5> hashers(count);
+    std::vector<Md5::Lane> lanes(count);
+    for (size_t i = 0; i < count; ++i) {
+      hashers[i].Add(text.substr(i, 64 * i));
+      lanes[i] = {&hashers[i], text.data() + 65 * i};
+    }
+    Md5::AddTogether(lanes, 1024);
+    for (size_t i = 0; i < count; ++i) {
+      EXPECT_EQ(hashers[i].Finish(), ReferenceMd5(text.substr(i, 64 * i + 1024))) << count << i;
+    }
+  }
+}
+
+TEST(BackgroundHasherTest, ConcurrentInputsBeyondTheMemoryLimitKeepTheirDigests) {
+  const std::string text = RandomText(6'000'000);
+  std::vector<std::thread> threads(24);
+  for (size_t i = 0; i < threads.size(); ++i) {
+    threads[i] = std::thread([&, i] {
+      const absl::string_view input = absl::string_view(text).substr(i * i * 10'000 + i);
+      const bool md5 = i % 8 != 0;
+      const auto hasher = InBackground(MakeHasher(md5 ? ChecksumKind::kMd5 : ChecksumKind::kSha1),
+                                       i % 2 * input.size());
+      hasher->Add(input);
+      EXPECT_EQ(hasher->Finish(),
+                md5 ? ReferenceMd5(input) : ComputeChecksum(ChecksumKind::kSha1, input));
+    });
+  }
+  for (std::thread& thread : threads) thread.join();
+}
+
+TEST(BackgroundHasherTest, GivesTheSameResultForPiecesOfAnyLength) {
   const std::string text = RandomText(9'000'001);
   std::vector<std::unique_ptr<Hasher>> hashers(10);
   for (auto& hasher : hashers) hasher = InBackground(MakeHasher(ChecksumKind::kMd5));
@@ -49,7 +104,7 @@ TEST(BackgroundHasherTest, GivesTheSameResultWithOrWithoutAFreeThread) {
     const absl::string_view piece = rest.substr(0, rng.Below(rng.OneIn(10) ? 5'000'000 : 100'000));
     for (const auto& hasher : hashers) hasher->Add(piece);
     rest.remove_prefix(piece.size());
-    // An abandoned hasher hands its thread to one that is halfway through.
+    // One is abandoned while its slices are queued.
     if (hashers.size() == 10 && rest.size() < 8'000'000) hashers.erase(hashers.begin());
   }
   for (const auto& hasher : hashers)
