@@ -79,6 +79,7 @@ nav:
           - internals/protocols/configuration.md
           - internals/protocols/heartbeat.md
           - internals/protocols/write_path.md
+          - internals/protocols/bulk_transport.md
           - internals/protocols/versions.md
           - internals/protocols/events.md
           - internals/protocols/stripes.md
@@ -139,6 +140,7 @@ nav:
           - internals/decisions/0032-release-files.md
           - internals/decisions/0033-stripe-labels.md
           - internals/decisions/0034-compact-profile.md
+          - internals/decisions/0035-bulk-transport.md
           - internals/decisions/0036-stored-index.md
   - Development:
       - source/CONTRIBUTING.md

@@ -1,5 +1,8 @@
 # Client library and the ballast CLI.
 
+# What the logic and the transports share.
+ballast_library(client_upload SOURCES chunk/chunk_upload.cc DEPS common_types)
+
 # The client over the seams MasterApi, ChunkTransport and ClusterSource: no gRPC.
 ballast_library(client_logic
   SOURCES admin/access_keys.cc cancellation.cc object/chunk_buffer.cc object/chunk_pages.cc object/chunk_reader.cc chunk/chunk_transport.cc client.cc master/cluster_memory.cc
@@ -10,7 +13,7 @@ ballast_library(client_logic
           master/request_identity.cc master/retry_loop.cc master/retry_policy.cc master/routing_cache.cc admin/shard_arrival.cc master/shardctl_source.cc sink.cc source.cc object/uploads.cc
           admin/capacity.cc admin/findings.cc admin/maintenance_findings.cc admin/node_findings.cc
           admin/protection.cc admin/savings.cc admin/users.cc object/versions.cc
-  DEPS common_cli common_env common_retry common_routing common_security common_types)
+  DEPS client_upload common_cli common_env common_retry common_routing common_security common_types)
 
 # The command line: what its verbs do, print and take.
 ballast_library(client_cli
@@ -25,9 +28,10 @@ ballast_library(client_cli
 if(BALLAST_GRPC)
   # Bytes of single chunks; the object layer stands on it.
   ballast_library(client_chunk_io
-    SOURCES chunk/own_write.cc chunk/small_writes.cc chunk/split_write.cc chunk/local_io.cc chunk/range_receiver.cc
-    ALONE chunk/chunk_io.cc
-    DEPS common_rpc)
+    SOURCES chunk/bulk_chunks.cc chunk/chunk_io.cc chunk/chunk_route.cc chunk/grpc_chunks.cc
+            chunk/in_process_transport.cc chunk/lent_chunk.cc chunk/local_io.cc chunk/range_receiver.cc
+            chunk/small_writes.cc chunk/transport_selector.cc
+    DEPS client_upload common_rpc)
 
   # What callers link: the logic with its adapters.
   ballast_library(client

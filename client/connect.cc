@@ -41,17 +41,25 @@ class ChunkIoTransport final : public ChunkTransport {
       : writes_({.cluster_id = cluster_id,
                  .connect_timeout = options.stall_timeout,
                  .write_own_chunks = options.write_own_chunks,
-                 .write_own_chunk = options.write_own_chunk}),
+                 .write_own_chunk = options.write_own_chunk,
+                 .own_servers = options.own_servers,
+                 .bulk_transport = options.bulk_transport}),
         reads_({.cluster_id = cluster_id,
                 .stall_timeout = options.stall_timeout,
                 .connect_timeout = std::min(kReadConnectTimeout, options.stall_timeout),
                 .message_bytes =
                     options.widen_pieces ? kBulkPayloadBytesMax : ChunkIoOptions().message_bytes,
-                .find_open_chunk = options.find_open_chunk}) {}
+                .find_open_chunk = options.find_open_chunk,
+                .own_servers = options.own_servers,
+                .bulk_transport = options.bulk_transport}) {}
 
   absl::StatusOr<ChunkWriteResult> WriteChunk(const ChunkWriteRequest& request,
                                               ChunkSource source) override {
     return writes_.WriteChunk(request, source);
+  }
+  absl::StatusOr<std::unique_ptr<ChunkUpload>> OpenWrite(
+      const ChunkWriteRequest& request) override {
+    return writes_.OpenWrite(request);
   }
   absl::StatusOr<ChunkWriteResult> CopyChunk(const ChunkWriteRequest& request,
                                              const v1::CopyChunkRequest& from) override {

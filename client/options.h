@@ -98,16 +98,14 @@ struct ClientOptions {
   // For a client in the process of a master: begins a call without gRPC, if it can be made so; else null. Null: all go by gRPC.
   std::function<std::shared_ptr<DirectCall>(const std::string& address, const MethodCall& call)>
       direct_call;
-  // For a client in the process of chunk servers of its cluster. Null: they are asked as any on this machine.
+  // This and the two write_own fields are an older form of `own_servers`, and are used without it.
   FindOpenChunk find_open_chunk;
 
   // Called when an operation has been waiting for the cluster for longer than a second, at most
   // every five seconds: text for people ("no leader ... retrying"). Any thread; must not block.
   std::function<void(absl::string_view)> on_waiting;
 
-  // As find_open_chunk, for writing small chunks.
   WriteOwnChunks write_own_chunks;
-  // Likewise for a larger chunk or a fragment that goes to one server.
   WriteOwnChunk write_own_chunk;
   // A Put of known size allocates chunks for so many bytes in one call, or for puts_in_flight chunks.
   uint64_t allocate_ahead_bytes = 0;
@@ -117,6 +115,11 @@ struct ClientOptions {
   // local read: across the network, and from stripes that lack data fragments. It does so while half of
   // stream_memory_bytes is enough for all transfers.
   bool widen_pieces = false;
+  // For a client in the process of chunk servers of its cluster; outlives the client. Null: they are asked as
+  // any on this machine.
+  const OwnChunkServers* own_servers = nullptr;
+  // Moves chunks with the bulk transport where a server offers it, which takes less processor time than gRPC.
+  bool bulk_transport = false;
 };
 
 }  // namespace ballast::client

@@ -334,6 +334,13 @@ NodeStorage DiskKeeper::Describe() const {
   return storage;
 }
 
+bool DiskKeeper::MayHost(const std::string& server_id) const {
+  absl::ReaderMutexLock lock(&mu_);
+  return std::any_of(running_.begin(), running_.end(), [&](const Running& disk) {
+    return disk.server != nullptr && disk.server->identity().server_id() == server_id;
+  });
+}
+
 std::optional<LocalChunk> DiskKeeper::FindOpen(const std::string& server_id,
                                                ChunkHandle handle) const {
   absl::ReaderMutexLock lock(&mu_);

@@ -27,7 +27,7 @@ namespace ballast::standalone {
 // disks have failed. The failure of a disk never ends the process.
 //
 // Thread-safe, except for Start and the Stop methods. The mirror and the credentials outlive it.
-class DiskKeeper {
+class DiskKeeper final : public OwnChunkServers {
  public:
   struct Cluster {
     std::string id;
@@ -44,7 +44,7 @@ class DiskKeeper {
   // `unnamed`: the surveyed disks that came from FindAddedDisks.
   DiskKeeper(FileSystem& fs, Survey survey, const std::vector<std::string>& unnamed,
              mirror::Mirror& mirror, security::SecurityStore& security);
-  ~DiskKeeper();
+  ~DiskKeeper() override;
 
   // Formats new disks and starts the chunk servers. Fails if a required disk is missing, a port is
   // taken or no disk works.
@@ -66,11 +66,14 @@ class DiskKeeper {
   // Also those of missing and replaced disks. None once the store is a node of a cluster.
   std::set<std::string> ServersOfLoneStore() const;
   NodeStorage Describe() const;
-  std::optional<LocalChunk> FindOpen(const std::string& server_id, ChunkHandle handle) const;
+
+  bool MayHost(const std::string& server_id) const override;
+  std::optional<LocalChunk> FindOpen(const std::string& server_id,
+                                     ChunkHandle handle) const override;
   bool WriteOwn(const v1::WriteSmallChunksRequest& request, v1::WriteSmallChunksResponse& response,
-                const WriteDone& done) const;
+                const WriteDone& done) const override;
   bool WriteOwnChunk(const std::string& server_id, const ChunkInMemory& chunk,
-                     const WriteDone& done) const;
+                     const WriteDone& done) const override;
 
  private:
   struct Running {

@@ -400,11 +400,7 @@ absl::Status Store::Connect() {
   connect.direct_call = [this](const std::string& address_of, const MethodCall& call) {
     return master_->StartDirectCall(address_of, call);
   };
-  connect.find_open_chunk = [this](const std::string& server_id, ChunkHandle handle) {
-    return keeper_->FindOpen(server_id, handle);
-  };
-  connect.write_own_chunks = std::bind_front(&DiskKeeper::WriteOwn, keeper_.get());
-  connect.write_own_chunk = std::bind_front(&DiskKeeper::WriteOwnChunk, keeper_.get());
+  connect.own_servers = keeper_.get();
   connect.on_waiting = [](absl::string_view text) {
     LogWarning("ballastd.waits", {{"why", text}});
   };

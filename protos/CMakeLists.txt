@@ -18,6 +18,7 @@ ballast_protos(MESSAGES ballast_protos SERVICES ballast_grpc
     chunkserver_control_service.proto
     chunkserver_data_service.proto
     chunkserver_local.proto
+    chunkserver_bulk.proto
     migration_service.proto
     backup_service.proto
     backup_log.proto

@@ -20,6 +20,8 @@
 
 namespace ballast::client {
 
+class ChunkUpload;
+
 struct ChunkIoOptions {
   // Sent with every call; a server of another cluster answers WRONG_CLUSTER. Empty: not sent.
   std::string cluster_id;
@@ -35,6 +37,8 @@ struct ChunkIoOptions {
   FindOpenChunk find_open_chunk = nullptr;
   WriteOwnChunks write_own_chunks = nullptr;
   WriteOwnChunk write_own_chunk = nullptr;
+  const OwnChunkServers* own_servers = nullptr;
+  bool bulk_transport = false;
 };
 
 // Where the bytes of a chunk come from: fills `out` with up to `bytes` bytes and returns how many;
@@ -68,8 +72,8 @@ struct ChunkWriteRequest {
   // Fail as soon as a server of the chain is found silent (see IsSilence), or its disk has stalled.
   bool leave_if_silent = false;
   // A chunk whose length hint is at most kBlockBytes may go to each server directly, in one call with
-  // other such chunks, and one with `data` directly to a server on this machine. After an error some
-  // servers may have it.
+  // other such chunks, and one with `data` to several servers side by side. After an error some servers
+  // may have it.
   bool may_batch = false;
   // If set, the length_hint_bytes that the source would give. They may be sent without a copy and without
   // asking the source, and must not change while this is shared.
@@ -135,6 +139,9 @@ class ChunkIo {
   //   UNAVAILABLE / CHAIN_FAILED: hint.server_id names the server after the first that failed
   //   RESOURCE_EXHAUSTED / NO_SPACE: hint.server_id names the full server
   absl::StatusOr<ChunkWriteResult> WriteChunk(const ChunkWriteRequest& request, ChunkSource source);
+
+  // As WriteChunk, for a caller that supplies the bytes in steps (chunk_upload.h).
+  absl::StatusOr<std::unique_ptr<ChunkUpload>> OpenWrite(const ChunkWriteRequest& request);
 
   // As WriteChunk, but each server of the chain fetches the bytes itself, side by side. `from` lacks what `request`
   // says: handle and server. Waits while 16 others are under way.

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -10,6 +11,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "client/chunk/chunk_io.h"
+#include "client/chunk/chunk_upload.h"
 #include "client/chunk/verified_decodes.h"
 #include "common/env/clock.h"
 
@@ -26,6 +28,9 @@ class ChunkTransport {
                                                      const v1::CopyChunkRequest& from) = 0;
   virtual ChunkReadResult ReadChunk(const ChunkReadRequest& request, ChunkSink sink) = 0;
   virtual bool IsLocal(const v1::ReplicaLocation& /*server*/) { return false; }
+  // Begins a write whose bytes follow in steps, so that one thread can run several. By default they are
+  // collected for WriteChunk. The transport outlives the result.
+  virtual absl::StatusOr<std::unique_ptr<ChunkUpload>> OpenWrite(const ChunkWriteRequest& request);
 };
 
 // Chunk servers that failed lately, as this client saw it, by server id: asked last, and avoided by

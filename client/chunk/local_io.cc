@@ -2,14 +2,14 @@
 #include "client/chunk/local_io.h"
 
 #include <sys/mman.h>
-#include <sys/uio.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
+#include <atomic>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/chunk/lent_chunk.h"
 #include "client/chunk/server_error.h"
 #include "client/outcome.h"
 #include "common/base/byte_units.h"
@@ -28,25 +28,8 @@ constexpr absl::Duration kAnswerTimeout = absl::Seconds(1);
 constexpr int kAnswerTimeoutsMax = 60;
 // A server that is not on this machine may come to be, but not often.
 constexpr absl::Duration kElsewhereFor = absl::Seconds(10);
-// So much is still in the processor's cache when it has been read and is checked.
-constexpr uint64_t kCachedBytes = KiB(256);
 constexpr size_t kIdleMax = 32;
 constexpr size_t kServersMax = 65536;
-
-// What is in memory of the bytes at `offset`, from the first one on.
-size_t ReadCached(int file, uint64_t offset, size_t bytes, char* out) {
-  const iovec part = {.iov_base = out, .iov_len = bytes};
-  ssize_t got = 0;
-  int flags = RWF_NOWAIT;
-  while ((got = preadv2(file, &part, 1, static_cast<off_t>(offset), flags)) < 0) {
-    if (errno == EOPNOTSUPP && flags != 0) {
-      flags = 0;  // a file system in memory, which has nothing to wait for
-    } else if (errno != EINTR) {
-      return 0;
-    }
-  }
-  return static_cast<size_t>(got);
-}
 
 // Its answer, however long its disk takes, while its process runs.
 absl::StatusOr<LocalSocket::Received> AnswerOf(LocalSocket& server, v1::LocalResponse& response) {
@@ -150,11 +133,6 @@ void LocalIo::Return(const std::string& address, Socket socket) {
 // --- reading --------------------------------------------------------------------------------------
 
 std::optional<LocalChunk> LocalIo::Open(const ChunkReadRequest& request) {
-  if (find_open_chunk_) {
-    if (auto chunk = find_open_chunk_(request.replica.server_id(), request.handle)) {
-      return chunk;
-    }
-  }
   const std::string& address = request.replica.address();
   Socket socket = Take(address);
   if (socket == nullptr) {
@@ -188,171 +166,155 @@ std::optional<LocalChunk> LocalIo::Open(const ChunkReadRequest& request) {
   return LocalChunk{file.get(), chunk.data_offset_bytes(), length, blocks, owner};
 }
 
+absl::StatusOr<ChunkRoute::ReadEnd> LocalIo::ContinueRead(const ChunkReadRequest& request,
+                                                          RangeReceiver& receiver, ChunkSink sink) {
+  const std::optional<LocalChunk> chunk = Open(request);
+  if (!chunk.has_value()) return ReadEnd::kNotReached;
+  return ReadLentChunk(*chunk, request, *buffers_, receiver, sink);
+}
+
 absl::StatusOr<bool> LocalIo::Read(const ChunkReadRequest& request, RangeReceiver& receiver,
                                    ChunkSink sink) {
-  const std::optional<LocalChunk> chunk = Open(request);
-  if (!chunk.has_value()) {
-    return false;
-  }
-  const uint64_t length = chunk->length_bytes;
-  const uint64_t end = request.length_bytes == 0
-                           ? length
-                           : std::min(length, request.offset_bytes + request.length_bytes);
-  const bool in_place = request.destination != nullptr && request.length_bytes != 0 &&
-                        request.offset_bytes % kBlockBytes == 0 &&
-                        (end == length || end % kBlockBytes == 0);
-  const std::unique_ptr<BufferPool::Buffer> buffer = in_place ? nullptr : buffers_->Take();
-  const uint64_t step = in_place ? kCachedBytes : buffer->size();
-  for (uint64_t at = request.offset_bytes / kBlockBytes * kBlockBytes; at < end;) {
-    // Whole blocks, of which the chunk's last may be short.
-    const uint64_t wanted =
-        std::min({step, length - at, CeilDiv(end - at, kBlockBytes) * kBlockBytes});
-    char* const data =
-        in_place ? request.destination + (at - request.offset_bytes) : buffer->data();
-    uint64_t got = ReadCached(chunk->descriptor, chunk->data_offset_bytes + at, wanted, data);
-    if (got < wanted) {
-      got = got / kBlockBytes * kBlockBytes;
-    }
-    if (got == 0) {
-      return false;
-    }
-    const std::vector<Crc32c> blocks(chunk->blocks.begin() + at / kBlockBytes,
-                                     chunk->blocks.begin() + BlockCount(at + got));
-    absl::Status sunk;
-    const absl::Status taken =
-        receiver.TakePieces(at, {absl::string_view(data, got)}, blocks,
-                            [&](absl::string_view bytes) { return sunk = sink(bytes); });
-    RETURN_IF_ERROR(sunk);
-    if (!taken.ok()) {
-      return false;  // wrong bytes are the server's to find, and to report
-    }
-    at += got;
-  }
-  return request.offset_bytes < length;
+  ASSIGN_OR_RETURN(const ReadEnd end, ContinueRead(request, receiver, sink));
+  return end == ReadEnd::kComplete;
 }
 
 // --- writing --------------------------------------------------------------------------------------
 
-std::optional<absl::StatusOr<ChunkWriteResult>> LocalIo::Write(const ChunkWriteRequest& request,
-                                                               ChunkSource source) {
+// One half of the shared buffer is filled while the servers store the other.
+class LocalIo::Upload final : public ChunkUpload {
+ public:
+  Upload(LocalIo& io, const ChunkWriteRequest& request, std::vector<Socket> servers,
+         std::unique_ptr<SharedBuffer> buffer)
+      : io_(io),
+        request_(request),
+        servers_(std::move(servers)),
+        buffer_(std::move(buffer)),
+        watched_(WatchedAddresses(request)) {
+    watch_.emplace(watched_, nullptr, [this](size_t position) {
+      stalled_ = static_cast<int>(position);
+      servers_[position]->Shutdown();
+    });
+  }
+
+  absl::Span<char> NextBuffer() override {
+    return {buffer_->part(half_), SharedBuffer::kPartBytes};
+  }
+
+  absl::Status Append(const ChunkPart& part) override {
+    constexpr size_t kBlocksPerHalf = SharedBuffer::kPartBytes / kBlockBytes;
+    for (size_t first = 0; first == 0 || first < part.blocks.size(); first += kBlocksPerHalf) {
+      RETURN_IF_ERROR(Send(part.Slice(first, kBlocksPerHalf)));
+    }
+    return absl::OkStatus();
+  }
+
+  // After an error nothing is reused, because servers may still be at work.
+  absl::Status Wait() override {
+    RETURN_IF_ERROR(AwaitAll());
+    watch_.reset();
+    if (stalled_ >= 0) return absl::OkStatus();
+    for (size_t i = 0; i < servers_.size(); ++i) {
+      io_.Return(request_.chain[i].address(), std::move(servers_[i]));
+    }
+    absl::MutexLock lock(&io_.mu_);
+    if (io_.shared_.size() < kIdleMax) io_.shared_.push_back(std::move(buffer_));
+    return absl::OkStatus();
+  }
+
+ private:
+  absl::Status Send(const ChunkPart& part) {
+    char* const data = buffer_->part(half_);
+    if (part.bytes.data() != data) part.bytes.copy(data, part.bytes.size());
+    const bool first = part.offset_bytes == 0;
+    v1::LocalRequest message;
+    message.set_cluster_id(io_.cluster_id_);
+    message.set_handle(request_.handle.value());
+    v1::LocalWrite& write = *message.mutable_write();
+    write.set_offset_bytes(part.offset_bytes);
+    write.set_length_bytes(static_cast<uint32_t>(part.bytes.size()));
+    write.set_file_offset_bytes(static_cast<uint64_t>(half_) * SharedBuffer::kPartBytes);
+    for (const Crc32c crc : part.blocks) write.add_block_crc32c(crc.value);
+    if (first) write.set_length_hint_bytes(static_cast<uint32_t>(request_.length_hint_bytes));
+    if (part.chunk_crc32c.has_value()) {
+      write.mutable_finish()->set_length_bytes(static_cast<uint32_t>(part.end_bytes()));
+      write.mutable_finish()->set_crc32c(part.chunk_crc32c->value);
+    }
+    half_ = 1 - half_;
+    if (!first) RETURN_IF_ERROR(AwaitAll());
+    for (size_t i = 0; i < servers_.size(); ++i) {
+      message.set_server_id(request_.chain[i].server_id());
+      const absl::Status sent =
+          servers_[i]->Send(message.SerializeAsString(), first ? buffer_->file() : -1);
+      if (!sent.ok()) return Failure(i, sent);
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status AwaitAll() {
+    for (size_t i = 0; i < servers_.size(); ++i) {
+      v1::LocalResponse response;
+      const auto answer = AnswerOf(*servers_[i], response);
+      if (!answer.ok()) return Failure(i, answer.status());
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Failure(size_t index, const absl::Status& status) {
+    if (stalled_ >= 0) return FailedAt(request_, stalled_, DiskStalled());
+    // A server without a thread for a new connection closes it, so the next try takes the network.
+    if ((absl::IsCancelled(status) || absl::IsUnavailable(status)) &&
+        ReasonOf(status) == v1::REASON_UNSPECIFIED) {
+      absl::MutexLock lock(&io_.mu_);
+      io_.elsewhere_[request_.chain[index].address()] = RealClock().SteadyNow() + kElsewhereFor;
+    }
+    return FailedAt(request_, index, status);
+  }
+
+  LocalIo& io_;
+  const ChunkWriteRequest request_;
+  std::vector<Socket> servers_;
+  std::unique_ptr<SharedBuffer> buffer_;
+  int half_ = 0;
+  const std::vector<std::string> watched_;
+  std::atomic<int> stalled_{-1};  // the position of a server whose disk has stalled
+  std::optional<PeerWatch> watch_;
+};
+
+absl::StatusOr<std::unique_ptr<ChunkUpload>> LocalIo::OpenWrite(const ChunkWriteRequest& request) {
   std::vector<Socket> servers;
   for (const v1::ReplicaLocation& server : request.chain) {
     Socket socket = Take(server.address());
-    if (socket == nullptr) {
-      break;
-    }
+    if (socket == nullptr) break;
     servers.push_back(std::move(socket));
   }
-  std::unique_ptr<SharedBuffer> buffer;
   if (servers.size() == request.chain.size()) {
-    absl::MutexLock lock(&mu_);
-    if (!shared_.empty()) {
-      buffer = std::move(shared_.back());
-      shared_.pop_back();
+    if (std::unique_ptr<SharedBuffer> buffer = TakeSharedBuffer()) {
+      return std::make_unique<Upload>(*this, request, std::move(servers), std::move(buffer));
     }
   }
-  if (servers.size() == request.chain.size() && buffer == nullptr) {
-    buffer = SharedBuffer::Make();
+  for (size_t i = 0; i < servers.size(); ++i) {
+    Return(request.chain[i].address(), std::move(servers[i]));
   }
-  std::optional<absl::StatusOr<ChunkWriteResult>> result;
-  std::optional<size_t> stalled;
-  if (buffer != nullptr) {
-    const std::vector<std::string> watched = WatchedAddresses(request);
-    const PeerWatch watch(watched, nullptr, [&](size_t position) {
-      stalled = position;
-      servers[position]->Shutdown();
-    });
-    result = WriteTo(servers, *buffer, request, source);
-  }
-  if (stalled.has_value())
-    return result->ok() ? *result : FailedAt(request, *stalled, DiskStalled());
-  if (!result.has_value() || result->ok()) {  // otherwise some may still be at work
-    for (size_t i = 0; i < servers.size(); ++i) {
-      Return(request.chain[i].address(), std::move(servers[i]));
-    }
-    absl::MutexLock lock(&mu_);
-    if (buffer != nullptr && shared_.size() < kIdleMax) {
-      shared_.push_back(std::move(buffer));
-    }
-  }
-  return result;
+  return nullptr;
 }
 
-absl::StatusOr<ChunkWriteResult> LocalIo::WriteTo(std::vector<Socket>& servers,
-                                                  SharedBuffer& buffer,
-                                                  const ChunkWriteRequest& request,
-                                                  ChunkSource source) {
-  const uint64_t length_max =
-      request.length_hint_bytes == 0 ? kChunkBytesMax : request.length_hint_bytes;
-  ChunkWriteResult result;
-  // A server without a thread for a new connection closes it, so the next try takes the network.
-  const auto failed_at = [&](size_t index, const absl::Status& status) {
-    if ((absl::IsCancelled(status) || absl::IsUnavailable(status)) &&
-        ReasonOf(status) == v1::REASON_UNSPECIFIED) {
-      absl::MutexLock lock(&mu_);
-      elsewhere_[request.chain[index].address()] = RealClock().SteadyNow() + kElsewhereFor;
-    }
-    return FailedAt(request, index, status);
-  };
-  const auto await_all = [&]() -> absl::Status {
-    for (size_t i = 0; i < servers.size(); ++i) {
-      v1::LocalResponse response;
-      if (const auto answer = AnswerOf(*servers[i], response); !answer.ok()) {
-        return failed_at(i, answer.status());
-      }
-    }
-    return absl::OkStatus();
-  };
-  // One part is read from the source while the servers store the other.
-  bool at_end = false;
-  for (int index = 0; !at_end; index = 1 - index) {
-    char* const data = buffer.part(index);
-    const uint64_t wanted =
-        std::min<uint64_t>(SharedBuffer::kPartBytes, length_max - result.length_bytes);
-    ASSIGN_OR_RETURN(const size_t got, source(data, wanted));
-    if (result.length_bytes == 0 && got == 0) {
-      return InvalidArgument("a chunk must have at least one byte");
-    }
-    v1::LocalRequest message;
-    message.set_cluster_id(cluster_id_);
-    message.set_handle(request.handle.value());
-    v1::LocalWrite& part = *message.mutable_write();
-    part.set_offset_bytes(result.length_bytes);
-    part.set_length_bytes(static_cast<uint32_t>(got));
-    part.set_file_offset_bytes(static_cast<uint64_t>(index) * SharedBuffer::kPartBytes);
-    std::vector<Crc32c> blocks;
-    for (size_t at = 0; at < got; at += kBlockBytes) {
-      blocks.push_back(ComputeCrc32c({data + at, std::min<size_t>(kBlockBytes, got - at)}));
-      part.add_block_crc32c(blocks.back().value);
-    }
-    const bool first = result.length_bytes == 0;
-    if (first) {
-      part.set_length_hint_bytes(static_cast<uint32_t>(request.length_hint_bytes));
-    }
-    result.crc32c = AppendBlocks(result.crc32c, blocks, got);
-    result.length_bytes += static_cast<uint32_t>(got);
-    at_end = got < wanted || result.length_bytes == length_max;
-    if (at_end) {
-      part.mutable_finish()->set_length_bytes(result.length_bytes);
-      part.mutable_finish()->set_crc32c(result.crc32c.value);
-    }
-    if (!first) {
-      RETURN_IF_ERROR(await_all());
-    }
-    for (size_t i = 0; i < servers.size(); ++i) {
-      message.set_server_id(request.chain[i].server_id());
-      if (const absl::Status sent =
-              servers[i]->Send(message.SerializeAsString(), first ? buffer.file() : -1);
-          !sent.ok()) {
-        return failed_at(i, sent);
-      }
-    }
+std::unique_ptr<SharedBuffer> LocalIo::TakeSharedBuffer() {
+  absl::ReleasableMutexLock lock(&mu_);
+  if (shared_.empty()) {
+    lock.Release();
+    return SharedBuffer::Make();
   }
-  RETURN_IF_ERROR(await_all());
-  for (const v1::ReplicaLocation& server : request.chain) {
-    result.server_ids.push_back(server.server_id());
-  }
-  return result;
+  std::unique_ptr<SharedBuffer> buffer = std::move(shared_.back());
+  shared_.pop_back();
+  return buffer;
+}
+
+std::optional<absl::StatusOr<ChunkWriteResult>> LocalIo::Write(const ChunkWriteRequest& request,
+                                                               ChunkSource source) {
+  std::unique_ptr<ChunkUpload> upload = OpenWrite(request).value_or(nullptr);
+  if (upload == nullptr) return std::nullopt;
+  return RunUpload(std::move(upload), request, source);
 }
 
 }  // namespace ballast::client

@@ -12,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "client/chunk/chunk_io.h"
+#include "client/chunk/chunk_route.h"
 #include "client/chunk/range_receiver.h"
 #include "common/base/steady_time.h"
 #include "common/env/local_socket.h"
@@ -49,12 +50,16 @@ class SharedBuffer {
 // has a time limit, and a file has none.
 // Concurrency: thread-safe; a connection for each operation under way. Failure: whatever keeps this from
 // working leaves the rest to the network, without a word.
-class LocalIo {
+class LocalIo final : public ChunkRoute {
  public:
   LocalIo(const ChunkIoOptions& options, std::shared_ptr<BufferPool> buffers)
-      : cluster_id_(options.cluster_id),
-        find_open_chunk_(options.find_open_chunk),
-        buffers_(std::move(buffers)) {}
+      : cluster_id_(options.cluster_id), buffers_(std::move(buffers)) {}
+
+  absl::StatusOr<ReadEnd> ContinueRead(const ChunkReadRequest& request, RangeReceiver& receiver,
+                                       ChunkSink sink) override;
+  // To all servers side by side; null unless all are on this machine.
+  absl::StatusOr<std::unique_ptr<ChunkUpload>> OpenWrite(const ChunkWriteRequest& request) override;
+  bool IsLocal(const v1::ReplicaLocation& server) override { return IsLocal(server.address()); }
 
   // Gives `receiver` what it can of the range, from its beginning; true: that was all. The status is the
   // sink's.
@@ -69,17 +74,16 @@ class LocalIo {
   bool IsLocal(const std::string& address);
 
  private:
+  class Upload;
   using Socket = std::unique_ptr<LocalSocket>;
   // Null: the server is on another machine, or does not want to.
   Socket Take(const std::string& address);
   void Return(const std::string& address, Socket socket);
 
   std::optional<LocalChunk> Open(const ChunkReadRequest& request);
-  absl::StatusOr<ChunkWriteResult> WriteTo(std::vector<Socket>& servers, SharedBuffer& buffer,
-                                           const ChunkWriteRequest& request, ChunkSource source);
+  std::unique_ptr<SharedBuffer> TakeSharedBuffer();  // or null
 
   const std::string cluster_id_;
-  const FindOpenChunk find_open_chunk_;
   const std::shared_ptr<BufferPool> buffers_;
   absl::Mutex mu_;
   std::map<std::string, std::vector<Socket>> idle_ ABSL_GUARDED_BY(mu_);

@@ -11,6 +11,11 @@
 
 namespace ballast::client {
 
+inline absl::Status AsSilence(absl::Status status) {
+  status.SetPayload(kSilencePayload, absl::Cord());
+  return status;
+}
+
 // The error of one of several parallel writes, as a chain would report it: it names `server`, the first of
 // that write, unless it names a later one.
 inline absl::Status NamingServer(const absl::Status& status, const v1::ReplicaLocation& server) {
@@ -18,9 +23,8 @@ inline absl::Status NamingServer(const absl::Status& status, const v1::ReplicaLo
   if (!detail.server_id().empty()) return status;
   if (detail.reason() == v1::REASON_UNSPECIFIED) detail.set_reason(v1::REASON_CHAIN_FAILED);
   detail.set_server_id(server.server_id());
-  absl::Status named = MakeError(detail, status.message());
-  if (IsSilence(status)) named.SetPayload(kSilencePayload, absl::Cord());
-  return named;
+  const absl::Status named = MakeError(detail, status.message());
+  return IsSilence(status) ? AsSilence(named) : named;
 }
 
 // The servers whose silence or stalled disk ends the write.
@@ -30,6 +34,11 @@ inline std::vector<std::string> WatchedAddresses(const ChunkWriteRequest& reques
     addresses.push_back(request.chain[i].address());
   }
   return addresses;
+}
+
+// The connection was lost, as opposed to a refusal by the server.
+inline bool IsConnectionLoss(const absl::Status& status) {
+  return absl::IsUnavailable(status) && ReasonOf(status) == v1::REASON_UNSPECIFIED;
 }
 
 // Unlike silence, this says nothing about the other servers of the machine.

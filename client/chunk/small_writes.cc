@@ -9,6 +9,7 @@
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
+#include "client/chunk/in_process_transport.h"
 #include "client/outcome.h"
 #include "common/env/clock.h"
 #include "common/env/semaphore.h"
@@ -49,6 +50,9 @@ struct SmallWrites::Call {
   BulkChannelPool::Lease lease;
   std::unique_ptr<grpc::ClientContext> context;
 };
+
+SmallWrites::SmallWrites(const ChunkIoOptions& options, BulkChannelPool& channels)
+    : options_(options), own_servers_(OwnServersOf(options)), channels_(channels) {}
 
 SmallWrites::~SmallWrites() {
   {
@@ -159,8 +163,8 @@ void SmallWrites::Start(std::unique_ptr<Call> call) {
   const auto done = [this, started](const absl::Status& status) {
     Finish(std::unique_ptr<Call>(started), status);
   };
-  if (!options_.write_own_chunks ||
-      !options_.write_own_chunks(started->request, started->response, done)) {
+  if (own_servers_ == nullptr ||
+      !own_servers_->WriteOwn(started->request, started->response, done)) {
     Send(std::unique_ptr<Call>(started), /*new_connection=*/false);
   }
 }

@@ -31,8 +31,7 @@ namespace ballast::client {
 // Lifetime: the constructor's arguments outlive it, and no write runs during destruction.
 class SmallWrites {
  public:
-  SmallWrites(const ChunkIoOptions& options, BulkChannelPool& channels)
-      : options_(options), channels_(channels) {}
+  SmallWrites(const ChunkIoOptions& options, BulkChannelPool& channels);
   ~SmallWrites();
   SmallWrites(const SmallWrites&) = delete;
   SmallWrites& operator=(const SmallWrites&) = delete;
@@ -71,6 +70,7 @@ class SmallWrites {
   void Receive();
 
   const ChunkIoOptions& options_;
+  const std::shared_ptr<const OwnChunkServers> own_servers_;  // or null
   BulkChannelPool& channels_;
   absl::Mutex mu_;
   std::map<LaneKey, Lane> lanes_ ABSL_GUARDED_BY(mu_);

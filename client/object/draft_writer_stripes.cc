@@ -37,7 +37,7 @@ absl::StatusOr<ChunkWriteResult> DraftWriter::TryStripe(const Job& job, v1::Stri
                                                         absl::Status* source_status) {
   Job held = job;
   std::optional<ChunkBuffer> fetched;
-  if (source_.in_chunks() != nullptr) {  // encoding would read it from the cluster m + 1 times
+  if (source_.in_chunks() != nullptr) {  // encoding would fetch it in many small reads
     held.buffer = &fetched.emplace(job.length_bytes,
                                    std::min(options_.stream_memory_bytes, kCopyMemoryBytesMax));
     uint64_t offset = 0;

@@ -2,176 +2,132 @@
 #include "client/object/stripe_writer.h"
 
 #include <algorithm>
-#include <atomic>
 #include <cstring>
-#include <thread>
 #include <vector>
 
 #include "common/base/check.h"
 #include "common/base/reed_solomon.h"
 #include "common/base/status_macros.h"
-#include "common/env/optional_thread.h"
-#include "common/types/error.h"
 #include "common/types/stripe.h"
 
 namespace ballast::client {
 namespace {
 
-// k inputs of this length stay in the processor's cache.
-constexpr uint64_t kEncodeStepBytes = KiB(64);
+// Of each fragment. A step stays in the processor's cache while it is encoded, checksummed and sent.
+constexpr uint64_t kStripeStepBytes = KiB(256);
 
 class StripeWrite {
  public:
-  StripeWrite(ChunkTransport& transport, const ChunkWriteRequest& options, const StripeInput& input,
-              v1::Stripe& stripe)
-      : transport_(transport),
-        options_(options),
-        input_(input),
+  StripeWrite(const StripeInput& input, v1::Stripe& stripe)
+      : input_(input),
         stripe_(stripe),
         geometry_{ErasureProfile::Of(stripe), input.length_bytes},
-        checksums_(geometry_.profile.fragments()),
-        encoded_from_(geometry_.profile.parity, std::vector<Crc32c>(geometry_.profile.data)) {}
+        profile_(geometry_.profile),
+        piece_bytes_(geometry_.piece_bytes()),
+        encoder_(ReedSolomon::Encoder(profile_.data, profile_.data, profile_.parity)),
+        buffer_(new char[input.memory != nullptr ? profile_.parity * piece_bytes_
+                                                 : profile_.fragments() * kStripeStepBytes]) {}
 
-  StripeWriteResult Run() {
-    const ErasureProfile profile = geometry_.profile;
-    CHECK(profile.data > 0);
-    std::vector<std::thread> threads;
-    for (uint32_t i = 0; i + 1 < profile.fragments(); ++i) {
-      if (i == profile.data) EncodeInMemory();
-      if (!TryStartThread(threads, [this, i] { WriteFragment(i); })) WriteFragment(i);
+  StripeWriteResult Run(ChunkTransport& transport, const ChunkWriteRequest& options) {
+    absl::Status status = Open(transport, options);
+    for (uint64_t offset = 0; status.ok() && offset < piece_bytes_; offset += kStripeStepBytes) {
+      status = Step(offset, std::min(kStripeStepBytes, piece_bytes_ - offset));
     }
-    if (profile.parity == 1) EncodeInMemory();
-    WriteFragment(profile.fragments() - 1);
-    for (std::thread& thread : threads) thread.join();
-    if (!failed_ && !ReadTheSame()) {
-      Fail(absl::FailedPreconditionError(
-               "the source changed while it was being stored; nothing was stored"),
-           std::nullopt);
+    std::vector<uint32_t> checksums;
+    for (uint32_t i = 0; status.ok() && i < profile_.fragments(); ++i) {
+      status = Blame(i, feeds_[i].upload().Wait());
+      checksums.push_back(feeds_[i].crc32c().value);
+      stripe_.mutable_fragments(static_cast<int>(i))->set_crc32c(checksums.back());
     }
-    stripe_.set_length_bytes(static_cast<uint32_t>(input_.length_bytes));
-    stripe_.set_crc32c(CombineFragments(geometry_, checksums_));
-    for (int i = 0; i < stripe_.fragments_size(); ++i)
-      stripe_.mutable_fragments(i)->set_crc32c(checksums_[i]);
-    return result_;
+    if (status.ok()) {
+      stripe_.set_length_bytes(static_cast<uint32_t>(input_.length_bytes));
+      stripe_.set_crc32c(CombineFragments(geometry_, checksums));
+    }
+    return {status, failed_fragment_};
   }
 
  private:
-  void EncodeInMemory() {
-    if (input_.memory == nullptr) return;
-    const ErasureProfile profile = geometry_.profile;
-    const uint64_t piece = geometry_.piece_bytes();
-    parity_.reset(new char[profile.parity * piece]);
-    const ReedSolomon encoder = ReedSolomon::Encoder(profile.data, profile.data, profile.parity);
-    const auto encode = [&](uint64_t offset, uint64_t bytes, const char* last) {
-      std::vector<const char*> inputs(profile.data, last);
-      std::vector<char*> outputs(profile.parity);
-      for (uint32_t i = 0; i + 1 < profile.data; ++i)
-        inputs[i] = input_.memory.get() + i * piece + offset;
-      for (uint32_t i = 0; i < profile.parity; ++i) outputs[i] = parity_.get() + i * piece + offset;
-      encoder.Apply(inputs, outputs, bytes);
-    };
-    const uint64_t stored = geometry_.FragmentBytes(profile.data - 1);
-    encode(0, stored, input_.memory.get() + (profile.data - 1) * piece);
-    if (stored < piece) encode(stored, piece - stored, std::string(piece - stored, '\0').data());
-  }
-
-  absl::Status EncodeFromInput(uint32_t index, uint64_t offset, char* out, size_t bytes) {
-    const uint32_t count = geometry_.profile.data;
-    const ReedSolomon encoder = ReedSolomon::Encoder(count, index, 1);
-    const std::unique_ptr<char[]> scratch(new char[count * kEncodeStepBytes]);
-    std::vector<const char*> inputs(count);
-    for (uint64_t done = 0; done < bytes; done += kEncodeStepBytes) {
-      const uint64_t step = std::min<uint64_t>(kEncodeStepBytes, bytes - done);
-      for (uint32_t i = 0; i < count; ++i) {
-        char* const data = scratch.get() + i * kEncodeStepBytes;
-        const uint64_t stored = geometry_.StoredBytes(i, offset + done, step);
-        if (stored > 0)
-          RETURN_IF_ERROR(input_.read(i * geometry_.piece_bytes() + offset + done, data, stored));
-        std::memset(data + stored, 0, step - stored);
-        Crc32c& crc = encoded_from_[index - count][i];
-        crc = ExtendCrc32c(crc, {data, stored});
-        inputs[i] = data;
-      }
-      encoder.Apply(inputs, {out + done}, step);
-    }
-    return absl::OkStatus();
-  }
-
-  // Whether each parity fragment was computed from the data fragments that were stored.
-  bool ReadTheSame() const {
-    return input_.memory != nullptr ||
-           std::all_of(encoded_from_.begin(), encoded_from_.end(),
-                       [&](const std::vector<Crc32c>& read) {
-                         return std::equal(read.begin(), read.end(), checksums_.begin(),
-                                           [](Crc32c a, uint32_t b) { return a.value == b; });
-                       });
+  absl::Status Blame(uint32_t index, absl::Status status) {
+    if (!status.ok()) failed_fragment_ = static_cast<int>(index);
+    return status;
   }
 
   std::shared_ptr<const char> MemoryOf(uint32_t index) const {
     if (input_.memory == nullptr) return nullptr;
-    const uint32_t data = geometry_.profile.data;
-    const uint64_t piece = geometry_.piece_bytes();
-    if (index < data) return {input_.memory, input_.memory.get() + index * piece};
-    return {parity_, parity_.get() + (index - data) * piece};
+    if (index < profile_.data) return {input_.memory, input_.memory.get() + index * piece_bytes_};
+    return {buffer_, buffer_.get() + (index - profile_.data) * piece_bytes_};
   }
 
-  void WriteFragment(uint32_t index) {
-    const v1::Stripe::Fragment& fragment = stripe_.fragments(static_cast<int>(index));
-    ChunkWriteRequest request = options_;
-    request.handle = ChunkHandle(fragment.handle());
-    request.chain = {fragment.replicas(0)};
-    request.length_hint_bytes = geometry_.FragmentBytes(index);
-    request.data = MemoryOf(index);
-    uint64_t given = 0;
-    const auto source = [&](char* out, size_t most) -> absl::StatusOr<size_t> {
-      if (failed_) return absl::CancelledError("another fragment has failed");
-      const size_t bytes = std::min<uint64_t>(most, request.length_hint_bytes - given);
-      absl::Status status;
-      if (request.data != nullptr) {
-        std::memcpy(out, request.data.get() + given, bytes);
-      } else if (index < geometry_.profile.data) {
-        status = input_.read(index * geometry_.piece_bytes() + given, out, bytes);
-      } else {
-        status = EncodeFromInput(index, given, out, bytes);
-      }
-      if (!status.ok()) {
-        Fail(status, std::nullopt);
-        return status;
-      }
-      given += bytes;
-      return bytes;
-    };
-    const absl::StatusOr<ChunkWriteResult> written = transport_.WriteChunk(request, source);
-    if (!written.ok()) return Fail(written.status(), index);
-    if (written->length_bytes != request.length_hint_bytes) {
-      return Fail(absl::InternalError("a fragment was stored with another length"), index);
+  absl::Status Open(ChunkTransport& transport, ChunkWriteRequest request) {
+    for (uint32_t i = 0; i < profile_.fragments(); ++i) {
+      const v1::Stripe::Fragment& fragment = stripe_.fragments(static_cast<int>(i));
+      request.handle = ChunkHandle(fragment.handle());
+      request.chain = {fragment.replicas(0)};
+      request.length_hint_bytes = geometry_.FragmentBytes(i);
+      request.data = MemoryOf(i);
+      absl::StatusOr<std::unique_ptr<ChunkUpload>> upload = transport.OpenWrite(request);
+      RETURN_IF_ERROR(Blame(i, upload.status()));
+      feeds_.emplace_back(*std::move(upload));
     }
-    checksums_[index] = written->crc32c.value;
+    return absl::OkStatus();
   }
 
-  // Only the first failure is a cause.
-  void Fail(const absl::Status& status, std::optional<int> fragment) {
-    if (!failed_.exchange(true)) result_ = {status, fragment};
+  // Encodes and sends `bytes` at `offset` of every fragment.
+  absl::Status Step(uint64_t offset, uint64_t bytes) {
+    const bool in_memory = input_.memory != nullptr;
+    std::vector<const char*> data(profile_.data);
+    std::string padded;
+    for (uint32_t i = 0; i < profile_.data; ++i) {
+      const uint64_t stored = geometry_.StoredBytes(i, offset, bytes);
+      const uint64_t from = i * piece_bytes_ + offset;
+      char* const room = in_memory ? nullptr : buffer_.get() + i * kStripeStepBytes;
+      if (stored > 0) {
+        if (!in_memory) RETURN_IF_ERROR(input_.read(from, room, stored));
+        data[i] = in_memory ? input_.memory.get() + from : room;
+        RETURN_IF_ERROR(Send(i, {data[i], stored}));
+      }
+      if (stored < bytes) {  // only the last data fragment
+        padded.assign(bytes, '\0');
+        if (stored > 0) std::memcpy(padded.data(), data[i], stored);
+        data[i] = padded.data();
+      }
+    }
+    std::vector<char*> parity(profile_.parity);
+    for (uint32_t i = 0; i < profile_.parity; ++i) {
+      parity[i] = buffer_.get() +
+                  (in_memory ? i * piece_bytes_ + offset : (profile_.data + i) * kStripeStepBytes);
+    }
+    encoder_.Apply(data, parity, bytes);
+    for (uint32_t i = 0; i < profile_.parity; ++i) {
+      RETURN_IF_ERROR(Send(profile_.data + i, {parity[i], bytes}));
+    }
+    return absl::OkStatus();
   }
 
-  ChunkTransport& transport_;
-  const ChunkWriteRequest& options_;
+  absl::Status Send(uint32_t index, absl::string_view bytes) {
+    ChunkFeed& feed = feeds_[index];
+    const bool last = feed.length_bytes() + bytes.size() == geometry_.FragmentBytes(index);
+    return Blame(index, feed.Append(bytes, last));
+  }
+
   const StripeInput& input_;
   v1::Stripe& stripe_;
   const StripeGeometry geometry_;
-  std::shared_ptr<char[]> parity_;
-  // Each element is written by the thread of its fragment.
-  std::vector<uint32_t> checksums_;
-  std::vector<std::vector<Crc32c>> encoded_from_;  // by parity fragment and data fragment
-  std::atomic<bool> failed_{false};
-  StripeWriteResult result_;
+  const ErasureProfile profile_;
+  const uint64_t piece_bytes_;
+  const ReedSolomon encoder_;
+  // For input in memory, the whole parity fragments; otherwise one step of each fragment.
+  const std::shared_ptr<char[]> buffer_;
+  std::vector<ChunkFeed> feeds_;
+  std::optional<int> failed_fragment_;
 };
 
 }  // namespace
 
 StripeWriteResult WriteStripe(ChunkTransport& transport, const ChunkWriteRequest& options,
                               const StripeInput& input, v1::Stripe& stripe) {
-  return StripeWrite(transport, options, input, stripe).Run();
+  CHECK(ErasureProfile::Of(stripe).coded());
+  return StripeWrite(input, stripe).Run(transport, options);
 }
 
 }  // namespace ballast::client

@@ -7,6 +7,7 @@
 #include <netinet/in.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <climits>
 #include <cstring>
 #include <utility>
@@ -53,13 +54,15 @@ void SetOption(const OwnedDescriptor& socket, int level, int name, int value) {
   setsockopt(socket.get(), level, name, &value, sizeof value);
 }
 
-bool Bind(const OwnedDescriptor& socket, const TcpEndpoint& endpoint) {
+// `attach` is bind or connect.
+template <typename Call>
+bool Attach(const OwnedDescriptor& socket, const TcpEndpoint& endpoint, Call attach) {
   if (endpoint.family == AF_INET) {
     sockaddr_in v4 = {};
     v4.sin_family = AF_INET;
     v4.sin_port = htons(endpoint.port);
     v4.sin_addr.s_addr = endpoint.ip[0];
-    return bind(socket.get(), reinterpret_cast<const sockaddr*>(&v4), sizeof v4) == 0;
+    return attach(socket.get(), reinterpret_cast<const sockaddr*>(&v4), sizeof v4) == 0;
   }
   sockaddr_in6 v6 = {};
   v6.sin6_family = AF_INET6;
@@ -67,7 +70,7 @@ bool Bind(const OwnedDescriptor& socket, const TcpEndpoint& endpoint) {
   v6.sin6_scope_id = endpoint.scope;
   std::memcpy(&v6.sin6_addr, endpoint.ip, sizeof endpoint.ip);
   SetOption(socket, IPPROTO_IPV6, IPV6_V6ONLY, 0);
-  return bind(socket.get(), reinterpret_cast<const sockaddr*>(&v6), sizeof v6) == 0;
+  return attach(socket.get(), reinterpret_cast<const sockaddr*>(&v6), sizeof v6) == 0;
 }
 
 // Invalid on failure.
@@ -81,7 +84,7 @@ OwnedDescriptor Listen(const TcpEndpoint& endpoint) {
   SetOption(fd, IPPROTO_TCP, TCP_KEEPIDLE, kKeepaliveIdleSeconds);
   SetOption(fd, IPPROTO_TCP, TCP_KEEPINTVL, kKeepaliveIntervalSeconds);
   // The kernel lowers the backlog to net.core.somaxconn.
-  if (!Bind(fd, endpoint) || listen(fd.get(), INT_MAX) != 0) return OwnedDescriptor();
+  if (!Attach(fd, endpoint, bind) || listen(fd.get(), INT_MAX) != 0) return OwnedDescriptor();
   return fd;
 }
 
@@ -128,16 +131,31 @@ std::optional<TcpEndpoint> LocalEndpointOf(int socket) { return EndpointOf(socke
 
 std::optional<TcpEndpoint> PeerEndpointOf(int socket) { return EndpointOf(socket, getpeername); }
 
-std::vector<OwnedDescriptor> ListenOnTcp(absl::string_view address) {
+std::vector<TcpEndpoint> ResolveTcpAddress(absl::string_view address) {
   const size_t colon = address.rfind(':');
   uint32_t port = 0;
-  std::vector<OwnedDescriptor> sockets;
   if (colon == absl::string_view::npos || !absl::SimpleAtoi(address.substr(colon + 1), &port) ||
       port > UINT16_MAX) {
-    return sockets;
+    return {};
   }
-  for (TcpEndpoint endpoint : Resolve(address.substr(0, colon))) {
-    endpoint.port = static_cast<uint16_t>(port);
+  std::vector<TcpEndpoint> endpoints = Resolve(address.substr(0, colon));
+  for (TcpEndpoint& endpoint : endpoints) endpoint.port = static_cast<uint16_t>(port);
+  return endpoints;
+}
+
+OwnedDescriptor BeginTcpConnect(const TcpEndpoint& endpoint) {
+  OwnedDescriptor fd(socket(endpoint.family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+  if (fd.get() < 0) return fd;
+  SetOption(fd, IPPROTO_TCP, TCP_NODELAY, 1);
+  if (!Attach(fd, endpoint, connect) && errno != EINPROGRESS) return OwnedDescriptor();
+  return fd;
+}
+
+std::vector<OwnedDescriptor> ListenOnTcp(absl::string_view address) {
+  uint16_t port = 0;
+  std::vector<OwnedDescriptor> sockets;
+  for (TcpEndpoint endpoint : ResolveTcpAddress(address)) {
+    if (port != 0) endpoint.port = port;
     OwnedDescriptor fd = endpoint.IsWildcard() ? ListenOnWildcard(endpoint.port) : Listen(endpoint);
     if (const std::optional<TcpEndpoint> bound = LocalEndpointOf(fd.get())) {
       port = bound->port;

@@ -31,6 +31,13 @@ struct TcpEndpoint {
 std::optional<TcpEndpoint> LocalEndpointOf(int socket);
 std::optional<TcpEndpoint> PeerEndpointOf(int socket);
 
+// The addresses of "HOST:PORT"; none if it is malformed or unknown. Blocks while the host is resolved.
+std::vector<TcpEndpoint> ResolveTcpAddress(absl::string_view address);
+
+// A non-blocking socket that is connecting; its first write shows whether that worked. Invalid if the
+// attempt failed at once.
+OwnedDescriptor BeginTcpConnect(const TcpEndpoint& endpoint);
+
 // Non-blocking listening sockets for every address of "HOST:PORT" that can be bound, all on one port
 // (0 picks one). A wildcard address covers IPv4 and IPv6. Empty if none can be bound. Accepted
 // sockets inherit TCP_NODELAY and a user timeout of 20 s. Blocks while the host is resolved.

@@ -9,7 +9,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/uuid.h"
+#include "common/env/clock.h"
 #include "common/env/usable_memory.h"
+#include "common/rpc/bulk_listener.h"
 #include "common/rpc/call_gate.h"
 #include "common/rpc/deadline.h"
 #include "common/rpc/grpc_log.h"
@@ -52,7 +54,7 @@ absl::Status CheckClusterId(const grpc::ServerContextBase& context, absl::string
 
 absl::StatusOr<std::unique_ptr<GrpcServer>> GrpcServer::Start(
     const std::string& address, const std::vector<grpc::Service*>& services,
-    void (*tune)(grpc::ServerBuilder&)) {
+    void (*tune)(grpc::ServerBuilder&), BulkHandler bulk) {
   PrepareGrpcProcess();
   static std::once_flag once;
   std::call_once(once, [] {
@@ -99,7 +101,13 @@ absl::StatusOr<std::unique_ptr<GrpcServer>> GrpcServer::Start(
   if (auto* health = server->server_->GetHealthCheckService()) {
     health->SetServingStatus(server->token_, true);
   }
-  server->listener_->Start(std::move(serve_connection));
+  if (bulk) server->bulk_ = std::make_unique<BulkListener>(*server->listener_, std::move(bulk));
+  server->listener_->Start(
+      [listener = server->bulk_.get(), serve_grpc = std::move(serve_connection)](
+          Transport transport, int socket) {
+        if (listener == nullptr || !listener->TryAdopt(transport, socket))
+          serve_grpc(transport, socket);
+      });
   return server;
 }
 
@@ -131,7 +139,10 @@ void GrpcServer::Shutdown(absl::Duration grace) {
   }
   SetServing(false);
   listener_->Stop();
+  const SteadyTime end = RealClock().SteadyNow() + grace;
   server_->Shutdown(GrpcDeadline(grace));
+  if (bulk_ != nullptr) bulk_->Stop(end - RealClock().SteadyNow());
+  bulk_.reset();
   server_->Wait();
   server_.reset();
   listener_.reset();

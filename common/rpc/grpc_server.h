@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "common/rpc/bulk_caller.h"
 
 namespace ballast {
 
@@ -28,6 +29,7 @@ inline constexpr char kDiskHealth[] = "ballast.disk";
 // names none is refused too.
 absl::Status CheckClusterId(const grpc::ServerContextBase& context, absl::string_view cluster_id);
 
+class BulkListener;
 class PortListener;
 
 // One process's RPC port: the given services, gRPC health (serving from the start for the empty
@@ -40,9 +42,10 @@ class GrpcServer {
   // Listens on `address` ("127.0.0.1:7500"; port 0 picks one). A taken port is UNAVAILABLE with a
   // one-line text; ports are never shared between processes.
   // `tune`, if given, may set further channel arguments (bulk_channel.h).
+  // With `bulk`, the port also serves the bulk transport (bulk_listener.h).
   static absl::StatusOr<std::unique_ptr<GrpcServer>> Start(
       const std::string& address, const std::vector<grpc::Service*>& services,
-      void (*tune)(grpc::ServerBuilder&) = nullptr);
+      void (*tune)(grpc::ServerBuilder&) = nullptr, BulkHandler bulk = nullptr);
 
   // Shuts down at once if Shutdown was not called.
   ~GrpcServer();
@@ -73,6 +76,7 @@ class GrpcServer {
  private:
   GrpcServer();
   std::unique_ptr<PortListener> listener_;
+  std::unique_ptr<BulkListener> bulk_;
   std::unique_ptr<grpc::Server> server_;
   std::string address_;
   std::string token_;

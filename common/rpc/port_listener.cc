@@ -20,6 +20,7 @@
 #include "common/env/clock.h"
 #include "common/env/peer_user.h"
 #include "common/env/tcp_socket.h"
+#include "common/rpc/bulk_frame.h"
 #include "common/types/error.h"
 #include "common/types/node_addresses.h"
 
@@ -49,7 +50,9 @@ ConnectionLimits LimitsOfProcess() {
 }
 
 Transport TransportOf(int socket, char first_byte) {
-  if (first_byte == kTlsHandshakeRecord) return Transport::kTls;
+  if (first_byte == kTlsHandshakeRecord || first_byte == kBulkTlsGreeting.front()) {
+    return Transport::kTls;
+  }
   const std::optional<uid_t> user = PeerUserOf(socket);
   return user == 0U || user == geteuid() ? Transport::kLocalPlainText : Transport::kOtherPlainText;
 }

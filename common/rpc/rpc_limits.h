@@ -21,6 +21,11 @@ inline constexpr uint64_t kAnonymousBytesMax = MiB(16);
 // For the first byte, and again for the TLS and HTTP/2 handshakes.
 inline constexpr absl::Duration kHandshakeTimeout = absl::Seconds(10);
 
+// Connections of the bulk transport, each of which has a thread, and how long they may stay unused.
+inline constexpr size_t kBulkConnectionsMax = 512;
+inline constexpr size_t kAnonymousBulkConnectionsMax = 128;  // of those
+inline constexpr absl::Duration kBulkIdleTimeout = absl::Seconds(60);
+
 inline constexpr int kMetadataBytesMax = static_cast<int>(KiB(8));
 inline constexpr int kStreamsPerConnectionMax = 8192;
 inline constexpr int kCallsInFlightMax = 16384;

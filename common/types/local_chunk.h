@@ -50,4 +50,20 @@ struct ChunkInMemory {
 using WriteOwnChunk = std::function<bool(const std::string& server_id, const ChunkInMemory& chunk,
                                          const WriteDone& done)>;
 
+// The chunk servers of this process, for a client in it. Thread-safe; never waits for a disk.
+class OwnChunkServers {
+ public:
+  virtual ~OwnChunkServers() = default;
+
+  // False: WriteOwnChunk would not start a write.
+  virtual bool MayHost(const std::string& server_id) const = 0;
+  // As the function types above.
+  virtual std::optional<LocalChunk> FindOpen(const std::string& server_id,
+                                             ChunkHandle handle) const = 0;
+  virtual bool WriteOwn(const v1::WriteSmallChunksRequest& request,
+                        v1::WriteSmallChunksResponse& response, const WriteDone& done) const = 0;
+  virtual bool WriteOwnChunk(const std::string& server_id, const ChunkInMemory& chunk,
+                             const WriteDone& done) const = 0;
+};
+
 }  // namespace ballast

@@ -37,6 +37,7 @@ void PrepareClient(client::ClientOptions& options) {
   options.puts_in_flight = 2;
   options.prefer_local_replicas = true;
   options.widen_pieces = true;
+  options.bulk_transport = true;
   options.ordered_piece_bytes = MiB(1);
   options.gets_in_flight = 1;  // the socket's buffer is sent while the next piece is read
 }

@@ -29,7 +29,7 @@ ballast_library(chunkserver_control
 if(BALLAST_GRPC)
   ballast_library(chunkserver_service
     SOURCES chain_forwarder.cc chunk_data_service.cc data_context.cc local_service.cc read_stream.cc
-            small_chunks.cc store_directory.cc stripe_finder.cc write_stream.cc
+            bulk_request.cc small_chunks.cc store_directory.cc stripe_finder.cc write_stream.cc
     DEPS chunkserver_control common_rpc)
   # Many chunk servers behind one endpoint, without heartbeats: for those who speak for them.
   ballast_library(chunkserver_hosting

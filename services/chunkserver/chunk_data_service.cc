@@ -14,6 +14,7 @@
 #include "common/rpc/status_bridge.h"
 #include "common/types/error.h"
 #include "common/types/shard_config.h"
+#include "services/chunkserver/bulk_request.h"
 #include "services/chunkserver/control/chunk_copier.h"
 #include "services/chunkserver/read_stream.h"
 #include "services/chunkserver/small_chunks.h"
@@ -82,18 +83,11 @@ uint64_t ResidentBytes() {
 absl::Status ChunkDataService::Enter(const grpc::CallbackServerContext& call, bool is_stream,
                                      DataContext::Caller caller) {
   RETURN_IF_ERROR(CheckClusterId(call, context_.options.cluster_id));
-  // A stream that nothing ends would hold its space for ever.
-  if (is_stream && TimeLeft(call.raw_deadline()) > context_.options.deadline_max) {
-    return InvalidArgument(absl::StrCat("the call needs a deadline within ",
-                                        absl::FormatDuration(context_.options.deadline_max)));
-  }
-  if (!context_.TryEnter(caller)) {
-    return context_.draining()
-               ? NotReadyError("the chunk server is stopping", absl::Seconds(1))
-               : MakeError(v1::REASON_OVERLOADED,
-                           absl::StrCat("more than ", context_.Most(caller), " concurrent calls"));
-  }
-  return absl::OkStatus();
+  return context_.Enter(caller, is_stream ? TimeLeft(call.raw_deadline()) : absl::ZeroDuration());
+}
+
+BulkHandler ChunkDataService::bulk_handler() {
+  return [this](const auto& caller) { return ServeBulkRequest(context_, caller); };
 }
 
 grpc::ServerReadReactor<grpc::ByteBuffer>* ChunkDataService::WriteChunk(
@@ -137,10 +131,7 @@ bool ChunkDataService::WriteOwnChunk(ChunkStore& store, const ChunkInMemory& chu
   context_.disk.Post([this, &store, own = chunk, done, begin = RealClock().SteadyNow()]() mutable {
     const absl::Status status = StoreFromMemory(store, own);
     own.data.reset();
-    if (status.ok() && context_.options.traffic != nullptr) {
-      context_.options.traffic->OnServed(ForegroundMonitor::Kind::kWrite,
-                                         RealClock().SteadyNow() - begin);
-    }
+    if (status.ok()) context_.OnServed(ForegroundMonitor::Kind::kWrite, begin);
     done(status);
     context_.Leave(DataContext::Caller::kClient);
   });

@@ -5,6 +5,7 @@
 #include <grpcpp/support/byte_buffer.h>
 #include <grpcpp/support/server_callback.h>
 
+#include "common/rpc/bulk_caller.h"
 #include "common/types/local_chunk.h"
 #include "protos/chunkserver_data_service.grpc.pb.h"
 #include "services/chunkserver/data_context.h"
@@ -37,6 +38,9 @@ class ChunkDataService final
   void Drain() { context_.Drain(); }
   // Blocks until every call is over, its disk work included.
   void WaitIdle() { context_.WaitIdle(); }
+
+  // For the port that serves this service.
+  BulkHandler bulk_handler();
 
   // WriteSmallChunks for a client in this process. False: it is stopping or overloaded.
   bool WriteOwn(const v1::WriteSmallChunksRequest& request, v1::WriteSmallChunksResponse& response,

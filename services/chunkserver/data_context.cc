@@ -43,6 +43,21 @@ bool DataContext::TryEnter(Caller caller) {
   return true;
 }
 
+absl::Status DataContext::Enter(Caller caller, absl::Duration timeout) {
+  if (timeout > options.deadline_max) {
+    return InvalidArgument(absl::StrCat("the call needs a deadline within ",
+                                        absl::FormatDuration(options.deadline_max)));
+  }
+  if (TryEnter(caller)) return absl::OkStatus();
+  return draining() ? NotReadyError("the chunk server is stopping", absl::Seconds(1))
+                    : MakeError(v1::REASON_OVERLOADED,
+                                absl::StrCat("more than ", Most(caller), " concurrent calls"));
+}
+
+void DataContext::OnServed(ForegroundMonitor::Kind kind, SteadyTime begin) const {
+  if (options.traffic != nullptr) options.traffic->OnServed(kind, RealClock().SteadyNow() - begin);
+}
+
 std::shared_ptr<ClientStream> DataContext::FindStalled() {
   std::vector<std::shared_ptr<ClientStream>> streams;
   {

@@ -88,6 +88,11 @@ class DataContext {
   // One more call. False: draining, or too many. Where there are too many of clients, the stream
   // that has stalled for longest is ended, and the new call has its place.
   bool TryEnter(Caller caller) ABSL_LOCKS_EXCLUDED(mu_);
+  // TryEnter, with the reason of a refusal. A stream must end within `timeout`, or it could hold its
+  // space for ever.
+  absl::Status Enter(Caller caller, absl::Duration timeout) ABSL_LOCKS_EXCLUDED(mu_);
+  // The disk has served a client that waited for it since `begin`.
+  void OnServed(ForegroundMonitor::Kind kind, SteadyTime begin) const;
   // Belongs to every stream of a client that has entered: from now on it may be ended for another.
   void Add(const std::shared_ptr<ClientStream>& stream) ABSL_LOCKS_EXCLUDED(mu_);
   // The end of a call that has entered; `stream`: as it was added, if it was.

@@ -10,6 +10,7 @@
 #include "common/rpc/raw_block_codec.h"
 #include "common/rpc/status_bridge.h"
 #include "common/types/error.h"
+#include "services/chunkserver/block_range.h"
 #include "services/chunkserver/control/chunk_copier.h"
 #include "services/chunkserver/stripe_finder.h"
 
@@ -183,15 +184,9 @@ absl::Status ReadStream::Open() {
 }
 
 absl::Status ReadStream::SelectBlocks(uint64_t length) {
-  const uint64_t begin = request_.offset_bytes();
-  if (begin >= length) {
-    return MakeError(v1::REASON_OUT_OF_RANGE,
-                     absl::StrCat("offset ", begin, " of a chunk of ", length, " bytes"));
-  }
-  const uint64_t wanted = request_.length_bytes() == 0 ? length : request_.length_bytes();
-  const uint64_t end = begin + std::min(wanted, length - begin);
-  next_block_ = begin / kBlockBytes;
-  end_block_ = BlockCount(end);
+  ASSIGN_OR_RETURN(const BlockRange range, BlocksToRead(request_, length));
+  next_block_ = range.first;
+  end_block_ = range.end;
   return absl::OkStatus();
 }
 

@@ -214,7 +214,8 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
   server->service_ = std::make_unique<ChunkDataService>(server->directory_, *server->disk_,
                                                         server->channels_, data);
   ASSIGN_OR_RETURN(server->port_,
-                   GrpcServer::Start(options.listen, {server->service_.get()}, &TuneBulkServer));
+                   GrpcServer::Start(options.listen, {server->service_.get()}, &TuneBulkServer,
+                                     server->service_->bulk_handler()));
   RETURN_IF_ERROR(CheckOwnAddress(
       *server->port_,
       {.address = options.advertise.empty() ? server->port_->address() : options.advertise,

@@ -34,17 +34,17 @@ absl::Status StoreSmallChunks(DataContext& context, const v1::WriteSmallChunksRe
   }
   const SteadyTime begin = RealClock().SteadyNow();
   for (const absl::Status& status : served->store->WritePacked(chunks)) {
-    v1::WriteSmallChunksResponse::Outcome& outcome = *response.add_outcomes();
-    if (status.ok()) continue;
-    outcome.set_code(static_cast<uint32_t>(status.code()));
-    outcome.set_text(std::string(status.message()));
-    if (const auto detail = DetailOf(status)) *outcome.mutable_error() = *detail;
+    SetOutcome(status, *response.add_outcomes());
   }
-  if (context.options.traffic != nullptr) {
-    context.options.traffic->OnServed(ForegroundMonitor::Kind::kWrite,
-                                      RealClock().SteadyNow() - begin);
-  }
+  context.OnServed(ForegroundMonitor::Kind::kWrite, begin);
   return absl::OkStatus();
+}
+
+void SetOutcome(const absl::Status& status, v1::WriteSmallChunksResponse::Outcome& outcome) {
+  if (status.ok()) return;
+  outcome.set_code(static_cast<uint32_t>(status.code()));
+  outcome.set_text(std::string(status.message()));
+  if (const auto detail = DetailOf(status)) *outcome.mutable_error() = *detail;
 }
 
 }  // namespace ballast::chunkserver

@@ -11,4 +11,6 @@ namespace ballast::chunkserver {
 absl::Status StoreSmallChunks(DataContext& context, const v1::WriteSmallChunksRequest& request,
                               v1::WriteSmallChunksResponse& response);
 
+void SetOutcome(const absl::Status& status, v1::WriteSmallChunksResponse::Outcome& outcome);
+
 }  // namespace ballast::chunkserver

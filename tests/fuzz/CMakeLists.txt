@@ -21,3 +21,6 @@ ballast_fuzz(gateway_input DEPS gateway_front)  # gateway_input_fuzz.cc
 ballast_fuzz(s3_policy DEPS s3_policy)          # s3_policy_fuzz.cc
 ballast_fuzz(s3_request DEPS s3_http)           # s3_request_fuzz.cc
 ballast_fuzz(s3_xml DEPS s3_documents)          # s3_xml_fuzz.cc
+if(BALLAST_GRPC)
+  ballast_fuzz(bulk_request DEPS chunkserver_service test_support)  # bulk_request_fuzz.cc
+endif()

@@ -2,6 +2,8 @@
 """Clusters of ballastd with default flags erasure-code their large objects, however they came about."""
 
 import random
+import subprocess
+from pathlib import Path
 from typing import Any
 
 import machines_case
@@ -70,6 +72,11 @@ class PeersTest(ErasureCase):
             self.write(machine, f"through-{machine}", 8 * MIB)
         self.assertEqual(self.layouts(members[0]), {"4+2"})
         self.assertAlmostEqual((stored() - before) / (3 * 8 * MIB), 1.5, delta=0.05)
+        for machine in members:
+            files = [f"/proc/{process.pid}/task/{task.name}/comm" for process in machine.processes.values()
+                     for task in Path(f"/proc/{process.pid}/task").iterdir()]
+            threads = subprocess.run(["cat", *files], capture_output=True, text=True).stdout  # threads may end
+            self.assertIn("bulk\n", threads, "the fragments did not arrive by the bulk transport")
 
     def test_2_requests_continue_without_a_machine_and_their_objects_are_coded_when_it_returns(self) -> None:
         a, b, c = self.named("abc")

@@ -105,6 +105,12 @@ class TestDataServer {
     Restart();
   }
 
+  // Like a server of release 0.3, it speaks only gRPC from now on. Cuts streams under way.
+  void DisableBulk() {
+    serves_bulk_ = false;
+    Restart();
+  }
+
   v1::ReplicaLocation location() const {
     v1::ReplicaLocation out;
     out.set_server_id(id_);
@@ -127,7 +133,8 @@ class TestDataServer {
     options.streams_max = streams_max_;
     options.stall_max = stall_max_;
     service_ = std::make_unique<ChunkDataService>(*directory_, disk_, channels_, options);
-    auto server = GrpcServer::Start(listen, {service_.get()}, &TuneBulkServer);
+    auto server = GrpcServer::Start(listen, {service_.get()}, &TuneBulkServer,
+                                    serves_bulk_ ? service_->bulk_handler() : nullptr);
     CHECK_OK(server.status());
     server_ = *std::move(server);
     address_ = server_->address();
@@ -144,6 +151,7 @@ class TestDataServer {
   std::unique_ptr<GrpcServer> server_;
   std::string address_;
   TrafficControl* traffic_ = nullptr;
+  bool serves_bulk_ = true;
   size_t streams_max_ = DataServiceOptions().streams_max;
   absl::Duration stall_max_ = DataServiceOptions().stall_max;
 };

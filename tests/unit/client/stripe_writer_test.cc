@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // Puts of erasure-coded chunks: WriteStripe, and DraftWriter around it.
-#include <atomic>
 #include <set>
 
 #include "client/object/object_copier.h"
@@ -157,29 +156,26 @@ TEST_F(StripeWriterTest, AStripeWhoseServerDiedBeforeItWasSealedIsWrittenAgain) 
   EXPECT_TRUE(Holds("k", bytes));
 }
 
-// The first byte is read three times: for its own fragment and for each parity fragment.
-TEST_F(StripeWriterTest, ASourceThatDiffersInAnyOfItsReadsStoresNothing) {
-  for (const int changed : {1, 2, 3}) {
-    std::atomic<int> reads{0};
-    std::atomic<bool> begun{false};
-    master_.OnCall("BeginWrite", [&] { begun = true; });
-    HookedSource source(bytes_, [&](uint64_t offset, char* out) {
-      if (begun && offset == 0 && ++reads == changed) *out ^= 1;
-      return absl::OkStatus();
-    });
-    const absl::Status status = writer_.Put("k", source, {}, 4096).status();
-    EXPECT_THAT(status, StatusIs(absl::StatusCode::kFailedPrecondition));
-    EXPECT_THAT(std::string(status.message()), ::testing::HasSubstr("the source changed"));
-    ExpectNoObjectOrDraft();
-  }
+// So parity fits the data, also of a source that changes meanwhile.
+TEST_F(StripeWriterTest, EachByteOfTheSourceIsReadOnce) {
+  int reads = 0;
+  bool begun = false;
+  master_.OnCall("BeginWrite", [&] { begun = true; });
+  HookedSource source(bytes_, [&](uint64_t offset, char* out) {
+    if (begun && offset == 0) *out = static_cast<char>(++reads);
+    return absl::OkStatus();
+  });
+  ASSERT_OK(writer_.Put("k", source, {}, 4096));
+  EXPECT_EQ(reads, 1);
+  ExpectStripe(ChunkOf("k"), "\1" + bytes_.substr(1), {4, 2});
 }
 
 TEST_F(StripeWriterTest, AnErrorOfTheSourceEndsThePutAndBlamesNoServer) {
   const absl::Status error = absl::UnavailableError("the source's disk failed");
   HookedSource source(
-      bytes_, [&](uint64_t offset, char*) { return offset > KiB(900) ? error : absl::OkStatus(); });
+      bytes_, [&](uint64_t offset, char*) { return offset > KiB(700) ? error : absl::OkStatus(); });
   EXPECT_EQ(writer_.Put("k", source, {}, 4096).status(), error);
-  EXPECT_EQ(chunks_.writes().size(), 6u);
+  EXPECT_THAT(chunks_.writes(), ::testing::IsEmpty());
   EXPECT_THAT(health_.ToAvoid(RealClock().SteadyNow()), ::testing::IsEmpty());
   ExpectNoObjectOrDraft();
 }

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <utility>
+
+#include "client/chunk/chunk_route.h"
+#include "common/rpc/buffer_pool.h"
+#include "common/types/local_chunk.h"
+
+namespace ballast::client {
+
+// `own_servers` of the options, or else their callbacks in that form; null without either.
+std::shared_ptr<const OwnChunkServers> OwnServersOf(const ChunkIoOptions& options);
+
+// Chunks of servers in this process, read from their open files and written by a function call without a
+// copy. A write needs `data` and a single server. A disk that hangs is given a minute, unless the request
+// has leave_if_silent. Thread-safe.
+class InProcessTransport final : public ChunkRoute {
+ public:
+  using OpenUpload =
+      std::function<absl::StatusOr<std::unique_ptr<ChunkUpload>>(const ChunkWriteRequest&)>;
+
+  // `servers` may be null. `otherwise` gets the writes that a server does not accept this way.
+  InProcessTransport(std::shared_ptr<const OwnChunkServers> servers,
+                     std::shared_ptr<BufferPool> buffers, OpenUpload otherwise)
+      : servers_(std::move(servers)),
+        buffers_(std::move(buffers)),
+        otherwise_(std::move(otherwise)) {}
+
+  bool has_servers() const { return servers_ != nullptr; }
+
+  absl::StatusOr<ReadEnd> ContinueRead(const ChunkReadRequest& request, RangeReceiver& receiver,
+                                       ChunkSink sink) override;
+  absl::StatusOr<std::unique_ptr<ChunkUpload>> OpenWrite(const ChunkWriteRequest& request) override;
+
+ private:
+  class Upload;
+
+  const std::shared_ptr<const OwnChunkServers> servers_;
+  const std::shared_ptr<BufferPool> buffers_;
+  const OpenUpload otherwise_;
+};
+
+}  // namespace ballast::client

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "common/env/byte_stream.h"
+#include "protos/chunkserver_bulk.pb.h"
+
+// The framing of the bulk transport (docs/internals/protocols/bulk_transport.md).
+
+namespace ballast {
+
+// The client sends one of these, and the server repeats it. The first letter says whether TLS follows.
+inline constexpr absl::string_view kBulkTlsGreeting = "BALLAST1";
+inline constexpr absl::string_view kBulkPlainGreeting = "bALLAST1";
+inline constexpr size_t kBulkHeaderBytesMax = 4096;
+
+// Requires: data.size() <= kBulkPayloadBytesMax. INTERNAL if the header is too long.
+absl::Status SendFrame(ByteStream& stream, const v1::BulkFrame& header,
+                       absl::string_view data = {});
+
+// Reads a header, and returns the length of its data, which the caller reads next. That is at most
+// kBulkPayloadBytesMax. The errors of the stream, and:
+//   INTERNAL   the frame is malformed or too long
+absl::StatusOr<size_t> ReceiveFrame(ByteStream& stream, v1::BulkFrame& header);
+
+// UNIMPLEMENTED if the peer sent something else.
+absl::Status ReceiveGreeting(ByteStream& stream, absl::string_view greeting);
+
+}  // namespace ballast

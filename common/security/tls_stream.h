@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <memory>
+
+#include "absl/status/statusor.h"
+#include "common/env/byte_stream.h"
+#include "common/security/certificates.h"
+
+// TLS 1.3 between holders of the cluster's certificates. Records are collected, so that one call of
+// the stream below carries many. That stream must outlive the result. Handshakes block, and fail with
+// the errors of that stream or with UNAUTHENTICATED. Thread-safe.
+
+namespace ballast::security {
+
+// The server must have a node's certificate.
+absl::StatusOr<std::unique_ptr<ByteStream>> ConnectTls(ByteStream& below,
+                                                       const Credentials& credentials);
+
+// The client must have a certificate of the authority, which is returned in `client`.
+absl::StatusOr<std::unique_ptr<ByteStream>> AcceptTls(ByteStream& below,
+                                                      const Credentials& credentials,
+                                                      CertificateInfo& client);
+
+}  // namespace ballast::security

@@ -1,0 +1,188 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/chunkserver/bulk_request.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
+#include "common/env/clock.h"
+#include "common/rpc/bulk_frame.h"
+#include "common/types/blocks.h"
+#include "common/types/error.h"
+#include "services/chunkserver/block_range.h"
+#include "services/chunkserver/small_chunks.h"
+
+namespace ballast::chunkserver {
+namespace {
+
+// So much is still in the processor's cache when it has been read, checked and encrypted.
+constexpr uint64_t kBlocksPerFrame = 4;
+
+// What DataContext may end in favour of another request.
+class BulkStream final : public ClientStream {
+ public:
+  explicit BulkStream(std::shared_ptr<BulkCaller> caller) : caller_(std::move(caller)) {}
+  std::optional<SteadyTime> WaitsForClientSince() override { return caller_->WaitingSince(); }
+  void GiveUp(const absl::Status& /*why*/) override { caller_->Disconnect(); }
+
+ private:
+  const std::shared_ptr<BulkCaller> caller_;
+};
+
+// Methods that return bool say whether the connection can carry another request.
+class BulkRequest {
+ public:
+  BulkRequest(DataContext& context, const std::shared_ptr<BulkCaller>& caller)
+      : context_(context), caller_(caller), stream_(caller->stream()) {}
+  ~BulkRequest() { Leave(); }
+  BulkRequest(const BulkRequest&) = delete;
+  BulkRequest& operator=(const BulkRequest&) = delete;
+
+  bool Serve() {
+    if (!Receive() || !(frame_.has_write() || (frame_.has_read() && data_bytes_ == 0)))
+      return false;
+    const absl::Status allowed = caller_->BeginRequest(
+        frame_.has_write() ? "/ballast.v1.ChunkData/WriteChunk" : "/ballast.v1.ChunkData/ReadChunk",
+        std::min(absl::Milliseconds(frame_.timeout_ms()), context_.options.deadline_max));
+    if (!allowed.ok()) {
+      Respond(allowed);
+      return false;
+    }
+    buffer_ = context_.read_buffers->Take();
+    return frame_.has_write() ? Write() : Read();
+  }
+
+ private:
+  bool Receive() {
+    const absl::StatusOr<size_t> data_bytes = ReceiveFrame(stream_, frame_);
+    data_bytes_ = data_bytes.value_or(0);
+    return data_bytes.ok();
+  }
+
+  // A client that has its response finds its place free.
+  bool Respond(const absl::Status& status) {
+    Leave();
+    v1::BulkFrame response;
+    SetOutcome(status, *response.mutable_outcome());
+    return SendFrame(stream_, response).ok();
+  }
+
+  absl::Status Enter() {
+    if (frame_.cluster_id() != context_.options.cluster_id) {
+      return MakeError(v1::REASON_WRONG_CLUSTER, "this chunk server belongs to another cluster");
+    }
+    if (frame_.timeout_ms() == 0) return InvalidArgument("the request needs a timeout");
+    RETURN_IF_ERROR(
+        context_.Enter(DataContext::Caller::kClient, absl::Milliseconds(frame_.timeout_ms())));
+    entered_ = std::make_shared<BulkStream>(caller_);
+    context_.Add(entered_);
+    return absl::OkStatus();
+  }
+
+  void Leave() {
+    writer_.reset();
+    chunk_.reset();
+    if (entered_ != nullptr) context_.Leave(DataContext::Caller::kClient, entered_.get());
+    entered_.reset();
+  }
+
+  // After an error the rest is read and dropped: closing the connection could destroy the response.
+  bool Write() {
+    absl::Status status = BeginWrite(frame_.write().header());
+    for (uint64_t received = data_bytes_; received <= kChunkBytesMax; received += data_bytes_) {
+      if (!stream_.ReadExactly(buffer_->data(), data_bytes_).ok()) return false;
+      if (status.ok()) status = Store(frame_.write());
+      if (frame_.write().has_finish()) return Respond(status);
+      if (!status.ok()) Leave();
+      if (data_bytes_ == 0 || !Receive() || !frame_.has_write()) return false;
+    }
+    return false;
+  }
+
+  absl::Status BeginWrite(const v1::WriteChunkHeader& header) {
+    RETURN_IF_ERROR(Enter());
+    if (header.server_id().empty() || !header.forward().empty()) {
+      return InvalidArgument("the first frame must name one chunk server, and no chain");
+    }
+    ASSIGN_OR_RETURN(const ServedStore* const served, context_.directory.Find(header.server_id()));
+    ASSIGN_OR_RETURN(writer_, served->store->StartWrite(ChunkHandle(header.handle()),
+                                                        header.length_hint_bytes()));
+    return absl::OkStatus();
+  }
+
+  absl::Status Store(const v1::WriteChunkRequest& part) {
+    if (part.offset_bytes() != writer_->length_bytes()) {
+      return InvalidArgument(absl::StrCat("data for offset ", part.offset_bytes(), ", after ",
+                                          writer_->length_bytes(), " bytes"));
+    }
+    std::vector<Crc32c> blocks;
+    blocks.reserve(part.block_crc32c_size());
+    for (const uint32_t crc : part.block_crc32c()) blocks.push_back(Crc32c{crc});
+    ASSIGN_OR_RETURN(const VerifiedBlocks verified,
+                     VerifiedBlocks::Verify({absl::string_view(buffer_->data(), data_bytes_)},
+                                            std::move(blocks)));
+    const SteadyTime begin = RealClock().SteadyNow();
+    if (data_bytes_ > 0) RETURN_IF_ERROR(writer_->Append(verified));
+    context_.OnServed(ForegroundMonitor::Kind::kWrite, begin);
+    if (!part.has_finish()) return absl::OkStatus();
+    buffer_.reset();
+    RETURN_IF_ERROR(writer_->Prepare(part.finish().length_bytes(), Crc32c{part.finish().crc32c()}));
+    return writer_->Commit();
+  }
+
+  absl::StatusOr<BlockRange> BeginRead(const v1::ReadChunkRequest& request) {
+    RETURN_IF_ERROR(Enter());
+    if (!request.stored_only() || request.traffic() != v1::TRAFFIC_CLASS_UNSPECIFIED) {
+      return InvalidArgument("copies between servers and assembled chunks need ReadChunk");
+    }
+    ASSIGN_OR_RETURN(const ServedStore* const served,
+                     context_.directory.FindOrOnly(request.server_id()));
+    store_ = served->store;
+    ASSIGN_OR_RETURN(chunk_, store_->Open(ChunkHandle(request.handle())));
+    store_->CountRead(ChunkHandle(request.handle()));
+    return BlocksToRead(request, chunk_->header.length_bytes);
+  }
+
+  bool Read() {
+    const SteadyTime begin = RealClock().SteadyNow();
+    const absl::StatusOr<BlockRange> range = BeginRead(frame_.read());
+    if (!range.ok()) return Respond(range.status());
+    for (uint64_t block = range->first; block < range->end; block += kBlocksPerFrame) {
+      const uint64_t count = std::min(kBlocksPerFrame, range->end - block);
+      const absl::StatusOr<size_t> bytes =
+          store_->ReadBlocks(*chunk_, block, count, buffer_->data());
+      if (!bytes.ok()) return Respond(bytes.status());
+      if (block == range->first) context_.OnServed(ForegroundMonitor::Kind::kRead, begin);
+      v1::BulkFrame response;
+      v1::ReadChunkResponse& blocks = *response.mutable_blocks();
+      blocks.set_offset_bytes(block * kBlockBytes);
+      for (uint64_t i = 0; i < count; ++i) {
+        blocks.add_block_crc32c(chunk_->header.blocks[block + i].value);
+      }
+      if (block + count == range->end) response.mutable_outcome();
+      if (!SendFrame(stream_, response, {buffer_->data(), *bytes}).ok()) return false;
+    }
+    return true;
+  }
+
+  DataContext& context_;
+  const std::shared_ptr<BulkCaller>& caller_;
+  ByteStream& stream_;
+  v1::BulkFrame frame_;
+  size_t data_bytes_ = 0;  // of frame_
+  std::shared_ptr<BulkStream> entered_;
+  std::unique_ptr<BufferPool::Buffer> buffer_;
+  std::unique_ptr<ChunkWriter> writer_;
+  ChunkStore* store_ = nullptr;
+  std::shared_ptr<const OpenChunk> chunk_;
+};
+
+}  // namespace
+
+bool ServeBulkRequest(DataContext& context, const std::shared_ptr<BulkCaller>& caller) {
+  return BulkRequest(context, caller).Serve();
+}
+
+}  // namespace ballast::chunkserver
