@@ -2,6 +2,7 @@
 """What heal.py and rebalance.py share: a scratch cluster, and what can be seen of its copies from
 outside: the master's log, the files that appear, the bytes that processes write."""
 
+import bisect
 import datetime
 import json
 import os
@@ -14,6 +15,7 @@ import threading
 import time
 from pathlib import Path
 
+from chunk_replicas import replicas
 from local_cluster import Cluster, poll_until  # noqa: F401
 
 MIB = 1 << 20
@@ -158,8 +160,7 @@ class BenchCluster:
                    "reports of what was written")
 
     def chunk_names(self, name):
-        return {path.name for path in (self.cluster.path(name) / "chunks").rglob("*")
-                if path.is_file()}
+        return set(replicas(self.cluster.path(name)))
 
     def meter(self):
         return WriteMeter({name: self.cluster.pid(name) for name in self.cluster.names("chunkserver")
@@ -174,6 +175,19 @@ class BenchCluster:
         rows = [line.split() for line in done.stdout.splitlines()]
         return sorted((float(born), float(written)) for born, written in rows
                       if float(born) > since)
+
+    def new_chunks(self, name: str, known: set[str], meter: WriteMeter, since: float) -> list[tuple[float, float]]:
+        """As new_files, for all chunks but `known`. A packed chunk has no times of its own: it gets those
+        at which the server had written its share of the bytes."""
+        packed = [replica for handle, replica in replicas(self.cluster.path(name)).items()
+                  if replica.packed and handle not in known]
+        times, written = zip(*(sample for sample in meter.samples[name] if sample[0] > since))
+        chunk_bytes = (written[-1] - written[0]) / max(len(packed), 1)
+
+        def time_at(chunks: float) -> float:
+            return float(times[bisect.bisect_left(written, written[0] + chunks * chunk_bytes)])
+        return sorted(self.new_files(name, since) +
+                      [(time_at(n + 0.5) - meter.PERIOD, time_at(n + 0.5)) for n in range(len(packed))])
 
 
 def part_command(binaries, verb, **flags):

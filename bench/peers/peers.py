@@ -29,6 +29,7 @@ import time
 from pathlib import Path
 
 import size_plot
+from chunk_replicas import replicas
 from copy_watch import MIB, Cluster, HeldMemory, LogFollower
 from moosefs import MooseFs
 from paths import TOP
@@ -59,7 +60,7 @@ class Ballast:
 
     def heal(self, _, held):
         log = LogFollower(self.cluster.folder / "master1.log")
-        lost = sum(file.is_file() for file in (self.cluster.path(VICTIM) / "chunks").rglob("*"))
+        lost = len(replicas(self.cluster.path(VICTIM)))
         held.release()  # last copies are not left alone until the death is certain
         begin = time.time()
         self.cluster.kill_process(VICTIM)

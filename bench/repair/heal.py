@@ -35,14 +35,15 @@ def heal(folder, load, settings):
     with BenchCluster(folder, 3, settings) as bench:
         bench.fill(**load)
         lost = len(bench.chunk_names(VICTIM))
+        others = [n for n in bench.cluster.names("chunkserver") if n != VICTIM]
+        known = {name: bench.chunk_names(name) for name in others}
         chunk = min(load["chunk_bytes"], load["object_bytes"])
         meter = bench.meter()
         log, dead = kill_and_wait_for_death(bench, VICTIM, lost * chunk)
         copied = log.wait(lost, 300, f"{lost} copies", "master.replica_copied", purpose="repair")
         meter.stop()
         failed = len(log.all("master.copy_failed"))
-        others = [n for n in bench.cluster.names("chunkserver") if n != VICTIM]
-        files = {name: bench.new_files(name, dead - 1) for name in others}
+        files = {name: bench.new_chunks(name, known[name], meter, dead - 1) for name in others}
         began = sorted(born for rows in files.values() for born, _ in rows)
         end = copied[-1][0]
         total = lost * chunk

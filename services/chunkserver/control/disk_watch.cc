@@ -49,6 +49,10 @@ class DiskWatch::Looker {
       return seen;  // the first scan is under way, and says itself what is wrong
     }
     seen.judged = true;
+    if (suspended) {  // the stored index may lack what seemed to be missing as the disk failed
+      audit_.Restart();
+      next_audit_ = SteadyTime();
+    }
     seen.look.folder = CheckFolder(suspended, &seen.fatal);
     ChunkStore::Refusals refusals = store_.TakeRefusals();
     seen.look.unreadable = std::move(refusals.unreadable);
@@ -286,7 +290,9 @@ void DiskWatch::Judge(const DiskLook& look) {
 void DiskWatch::Scan() {
   scanning_ = true;
   post_blocking_([this, gate = gate_, looker = looker_, &store = store_, post = post_blocking_] {
-    const absl::Status scanned = RecoverChunks(store, &looker->stop, kScanHelpers, post).status();
+    const auto never_late = [] { return false; };
+    const absl::Status scanned =
+        RecoverFromIndex(store, &looker->stop, never_late, kScanHelpers, post).status();
     gate->Post([this, scanned] {
       scanning_ = false;
       if (scanned.ok()) {

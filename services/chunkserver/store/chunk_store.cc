@@ -45,11 +45,13 @@ ChunkStore::ChunkStore(FileSystem& fs, ChunkStoreOptions options)
     : fs_(fs),
       options_(std::move(options)),
       layout_(options_.folder),
+      packed_bytes_max_(std::min(options_.packing.chunk_bytes_max, kPackedChunkBytesMax)),
       markers_(std::make_unique<ChangeMarkers>(fs, options_.folder, options_.keeps_index)),
       containers_(std::make_unique<ContainerSet>(fs, options_, markers_.get())),
       stored_index_(std::make_unique<StoredIndex>(*this)) {
   CHECK_GT(options_.open_files_max, 0u);
   CHECK(!options_.capacity_is_nominal || options_.capacity_bytes > 0);
+  if (!options_.packing.defers_large_records) AllowLargeRecords();
 }
 
 ChunkStore::~ChunkStore() {
@@ -147,7 +149,7 @@ absl::StatusOr<std::unique_ptr<ChunkWriter>> ChunkStore::StartWrite(ChunkHandle 
   }
   // From here on the writer's destructor cleans up.
   std::unique_ptr<ChunkWriter> writer(new ChunkWriter(*this, handle));
-  const bool small = writer->packing_ && length_hint_bytes <= options_.packing.chunk_bytes_max;
+  const bool small = writer->packing_ && length_hint_bytes <= packed_bytes_max();
   if (!small) {
     RETURN_IF_ERROR(writer->CreateFile());
   }
@@ -372,8 +374,8 @@ absl::Status ChunkStore::Delete(ChunkHandle handle, uint32_t length_bytes) {
   if (removed.ok()) removed = fs_.Remove(layout_.ChunkFile(handle));
   const bool gone = removed.ok() || absl::IsNotFound(removed);
   deletes_.fetch_add(gone ? 1 : 0);
-  absl::Status status = DiskError(gone ? fs_.SyncDir(layout_.ChunkFolder(handle)) : removed);
-  if (status.ok()) status = DiskError(markers_->Sync());
+  absl::Status status = DiskError(gone ? markers_->Sync() : removed);
+  if (status.ok()) status = DiskError(fs_.SyncDir(layout_.ChunkFolder(handle)));
   {
     absl::MutexLock lock(&mu_);
     deleting_.erase(handle);

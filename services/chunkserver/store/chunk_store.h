@@ -63,6 +63,8 @@ struct PackingOptions {
       kContainerBytesMax;  // at which a container is sealed; large ones later
   uint64_t seed = 0;       // of container ids; clients must not know it
   Clock* clock = nullptr;  // times syncs, so that a slow disk gets fewer seeks; may be null
+  // Chunks above kPackedChunkBytesMax get files until AllowLargeRecords is called.
+  bool defers_large_records = false;
 };
 
 struct ChunkStoreOptions {
@@ -181,7 +183,10 @@ class ChunkStore {
     Crc32c crc32c;
   };
   std::vector<absl::Status> WritePacked(absl::Span<const SmallChunk> chunks);
-  uint64_t packed_bytes_max() const { return options_.packing.chunk_bytes_max; }
+  // Never decreases.
+  uint64_t packed_bytes_max() const { return packed_bytes_max_.load(); }
+  // The directory may get the format that release 0.3 refuses. Does not block.
+  void AllowLargeRecords() { packed_bytes_max_.store(options_.packing.chunk_bytes_max); }
 
   // Makes a whole chunk of zeros that takes next to no space on the disk, though it is counted by
   // its length. Durable on return. Codes as StartWrite, and
@@ -391,6 +396,7 @@ class ChunkStore {
   FileSystem& fs_;
   const ChunkStoreOptions options_;
   const StoreLayout layout_;
+  std::atomic<uint64_t> packed_bytes_max_;
   std::atomic<bool> serving_{false};
   std::atomic<bool> stopped_{false};  // by StopServing, and not scanned since
   std::atomic<bool> healthy_{true};

@@ -62,7 +62,7 @@ std::vector<absl::Status> ChunkStore::WritePacked(absl::Span<const SmallChunk> c
   const auto reserve =
       [this](const SmallChunk& chunk,
              absl::Span<const Crc32c> blocks) -> absl::StatusOr<std::unique_ptr<ChunkWriter>> {
-    CHECK_LE(chunk.data.size(), options_.packing.chunk_bytes_max);
+    CHECK_LE(chunk.data.size(), packed_bytes_max());
     if (chunk.data.empty()) return InvalidArgument("a chunk must have at least one byte");
     if (CombineBlocks(blocks, chunk.data.size()) != chunk.crc32c) {
       return MakeError(v1::REASON_CHECKSUM_MISMATCH, "the chunk does not match its checksum");
@@ -254,8 +254,8 @@ absl::Status ChunkStore::Discard(absl::Span<const ChunkIndex::Chunk> copies) {
       folders.insert(layout_.ChunkFolder(copy.handle));
     }
   }
-  for (const std::string& folder : folders) status.Update(fs_.SyncDir(folder));
   if (!folders.empty()) status.Update(markers_->Sync());
+  for (const std::string& folder : folders) status.Update(fs_.SyncDir(folder));
   for (const auto& [number, marked] : records) {
     bool changed = false;
     status.Update(containers_->MarkDeleted(number, marked, changed));

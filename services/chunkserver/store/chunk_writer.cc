@@ -266,9 +266,11 @@ absl::Status ChunkWriter::Commit() {
     store_.durable_folders_.reset();
   }
   RETURN_IF_ERROR(store_.DiskError(renamed));
-  absl::Status synced = store_.DiskError(store_.fs_.SyncDir(store_.layout_.ChunkFolder(handle_)));
-  // A file system with a journal has written the marker along with the name.
-  if (synced.ok()) synced = store_.DiskError(store_.markers_->Sync());
+  // The markers first: concurrent commits share that sync, and a journal writes their renames with it.
+  // After the name, it would be one more whenever another writer has added a marker in between.
+  absl::Status synced = store_.markers_->Sync();
+  if (synced.ok()) synced = store_.fs_.SyncDir(store_.layout_.ChunkFolder(handle_));
+  synced = store_.DiskError(synced);
   if (!synced.ok()) {
     // Whether the name survives a crash is open; the whole chunk, unacknowledged, would be garbage
     // that the masters collect.

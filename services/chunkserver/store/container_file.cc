@@ -108,6 +108,7 @@ absl::StatusOr<ContainerContents> ReadContainerAfter(FileSystem& fs, absl::strin
     }
     const uint64_t end = std::min(contents.file_bytes, kLargeContainerFileBytesMax);
     const uint64_t begin = std::min(known_bytes, end);
+    contents.partial = begin > kContainerPrefixBytes;
     ContainerScan scan = ScanContainerTail(
         key, ReadAroundErrors(*file, begin, end - begin, contents.incomplete), begin);
     for (const ContainerRecord& record : known) {

@@ -26,6 +26,7 @@ struct ContainerContents {
   uint64_t file_bytes = 0;
   bool indexed = false;     // the records come from the index, and their data was not read
   bool incomplete = false;  // the disk refused to read a part, so records may be missing
+  bool partial = false;     // the first records are those that the caller knew, and were not read
   bool durable = true;      // false if the sync that was asked for failed
   uint64_t unidentified_bytes = 0;
   std::vector<ScannedRecord> records;  // those not deleted; none if foreign or newer

@@ -87,7 +87,7 @@ void ContainerSet::Confirm(uint32_t number, const ContainerContents& contents) {
   Container& container = it->second;
   bytes_ += contents.file_bytes - container.usage.file_bytes;
   Describe(contents, container);
-  container.confirmed = true;
+  container.confirmed = !contents.partial;
   NoteChangeLocked(number);
 }
 

@@ -61,7 +61,8 @@ class ContainerSet {
   void Restore(const std::map<uint32_t, IndexedContainer>& containers, uint32_t last_number);
   // The record counts as live.
   void Retain(uint32_t number, uint32_t length_bytes);
-  // The file has been read, and its live records are retained. Only now can it be removed.
+  // The file has been read, and its live records are retained. Only now can it be removed, and not
+  // after a partial read: the index may lack a record that was unreadable or missing for a while.
   void Confirm(uint32_t number, const ContainerContents& contents);
   bool IsUnconfirmed(uint32_t number);
   // The first one above `after` that is not confirmed; 0 if there is none.

@@ -30,6 +30,9 @@ class FolderAudit {
   // The next step of a comparison, which reads one directory or file. True if it was the last.
   bool Step(const std::atomic<bool>& stop);
 
+  // Abandons the comparison under way.
+  void Restart() { pass_ = Pass(); }
+
   // Some chunks of the last comparison, evenly spread over all: for trying whether the disk reads.
   static constexpr size_t kSampleMax = 16;
   const std::vector<ChunkHandle>& sample() const { return sample_; }

@@ -75,6 +75,7 @@ absl::Status StoredIndex::Install(IndexContents index, absl::Span<const ChunkHan
   absl::MutexLock lock(&mu_);
   losses_ = store_.markers_->losses();
   file_bytes_ = index.file_bytes;
+  const uint64_t deletes = store_.deletes();
   ASSIGN_OR_RETURN(const auto subjects, store_.markers_->Load());
   RETURN_IF_ERROR(store_.markers_->Sync());  // a killed process may have left them unsynced
   std::set<ChunkHandle> files;
@@ -116,6 +117,11 @@ absl::Status StoredIndex::Install(IndexContents index, absl::Span<const ChunkHan
   }
   {
     absl::MutexLock store_lock(&store_.mu_);
+    // They may have marked their files after the markers were listed.
+    if (!store_.writing_.empty() || !store_.deleting_.empty() || store_.index_.size() > 0 ||
+        store_.deletes() != deletes) {
+      return absl::AbortedError("changes from before the disk's absence were still in flight");
+    }
     store_.index_ = std::move(index.chunks);
     store_.changed_ = std::move(dropped);
   }

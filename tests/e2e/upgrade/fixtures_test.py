@@ -10,6 +10,7 @@ import unittest
 
 from botocore.exceptions import ClientError
 
+import index_records
 import level3_records
 import level5_records
 import level6_records
@@ -155,6 +156,15 @@ class FixturesTest(unittest.TestCase):
         self.assertEqual(level8_records.remove_first_data_fragments(store), len(level8_records.KEYS))
         self.assertEqual(level8_records.restore(store)["missing_objects"], [])
         level8_records.check(self, store)
+
+    def test_level8_index(self) -> None:
+        index_records.check(self, self.check("level8-index"))
+
+    def test_level8_index_and_its_markers_list_what_a_scan_finds(self) -> None:
+        for from_index in (True, False):
+            with self.subTest(from_index=from_index):
+                index_records.check_start(self, self.new_store(), "level8-index", from_index)
+                self.doCleanups()
 
     def test_every_fixture_has_a_test(self):
         for path in FIXTURES.glob("*.json"):

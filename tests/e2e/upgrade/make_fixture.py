@@ -6,6 +6,7 @@ import shutil
 import subprocess
 import tempfile
 
+import index_records
 import level3_records
 import level5_records
 import level6_records
@@ -188,10 +189,18 @@ def write_labels(store, writer):
     level8_records.write(store)
 
 
+def write_index(store: FixtureStore, writer: Writer) -> None:
+    start_ballastd(store, writer, disk_count=index_records.DISKS)
+    writer.s3_records()
+    index_records.write(store, index_records.NAMES[0])
+    writer.force_master_snapshot()
+    index_records.write(store, index_records.NAMES[1])
+
+
 def main():
     kinds = {"programs": write_programs, "groups": write_groups, "ballastd": write_ballastd, "updates": write_updates,
              "secured": write_secured, "versions": write_versions, "erasure": write_erasure, "events": write_events,
-             "imports": write_imports, "labels": write_labels}
+             "imports": write_imports, "labels": write_labels, "index": write_index}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("release", help="first part of the fixture's name")
     parser.add_argument("kind", choices=kinds)
@@ -208,6 +217,8 @@ def main():
             kinds[arguments.kind](store, writer)
             writer.after_snapshot()
             content = store.describe()
+            if arguments.kind == "index":
+                index_records.kill_with_markers(store)
         finally:
             store.stop()
         read = {item["key"]: item["sha256"] for item in content["objects"]}

@@ -177,6 +177,48 @@ TEST(StoredIndexTest, AStaleIndexLosesNothing) {
   disk.ExpectExactly();
 }
 
+TEST(StoredIndexTest, CompactionKeepsARecordThatTheIndexLacks) {
+  IndexedStore disk;
+  ASSERT_OK(disk.PutRange(1, 1));
+  const std::string path = disk.Locate(1).first;
+  ASSERT_OK(disk.fs.Rename(path, "/cs/away"));
+  ASSERT_TRUE(disk.store->DropIfMissing(disk.Handle(1)));
+  ASSERT_OK(disk.Save());
+  ASSERT_OK(disk.fs.Rename("/cs/away", path));
+  ASSERT_OK(disk.Resume());
+  EXPECT_TRUE(disk.report.from_index);
+  ASSERT_OK(disk.Compact());
+  disk.Audit();
+  disk.ExpectExactly();
+}
+
+TEST(StoredIndexTest, ADiskThatReturnsUsesItsIndexUnlessAWriteIsInFlight) {
+  IndexedStore disk;
+  const auto returns_from_index = [&] {
+    disk.store->StopServing();
+    const auto report = RecoverFromIndex(*disk.store, nullptr, [] { return true; });
+    disk.ExpectExactly();
+    return report.ok() && report->from_index;
+  };
+  ASSERT_OK(disk.PutMixed(1, 12));
+  ASSERT_OK(disk.Save());
+  ASSERT_OK(disk.PutMixed(13, 18));
+  for (uint64_t n = 1; n <= 7; ++n) ASSERT_OK(disk.Delete(n));
+  EXPECT_TRUE(returns_from_index());
+  ASSERT_OK(disk.PutMixed(19, 24));
+  ASSERT_OK(disk.Compact());
+  ASSERT_OK(disk.Save());
+  {
+    const auto writer = disk.store->StartWrite(disk.Handle(25), KiB(130));
+    ASSERT_OK(writer);
+    EXPECT_FALSE(returns_from_index());
+  }
+  ASSERT_OK(disk.Save());
+  disk.fs.Crash(nullptr);
+  ASSERT_OK(disk.Resume());
+  disk.ExpectExactly();
+}
+
 TEST(StoredIndexTest, ADamagedIndexOrAnOlderReleaseCausesAScan) {
   IndexedStore disk;
   const auto expect_scan = [&] {
@@ -239,6 +281,22 @@ TEST(LargeRecordTest, ADamagedBlockLeavesTheOthersReadable) {
   std::string block(kBlockBytes, '\0');
   EXPECT_OK(disk.store->ReadBlocks(**chunk, 1, 1, block.data()));
   EXPECT_TRUE(absl::IsDataLoss(disk.store->ReadBlocks(**chunk, 2, 1, block.data()).status()));
+}
+
+TEST(LargeRecordTest, TheDirectoryKeepsItsFormatUntilTheyAreAllowed) {
+  IndexedStore disk;
+  disk.options.packing.defers_large_records = true;
+  ASSERT_OK(disk.Resume());
+  for (const uint64_t n : {1, 2}) ASSERT_OK(disk.Put(n, KiB(70)));
+  ASSERT_OK(disk.Put(3, KiB(64)));
+  ASSERT_OK(disk.Compact());
+  EXPECT_EQ(disk.FilesIn("chunks").size(), 2u);
+  EXPECT_THAT(*ReadFile(disk.fs, "/cs/identity"), ::testing::HasSubstr("format 2"));
+  disk.store->AllowLargeRecords();
+  ASSERT_OK(disk.Put(4, KiB(70)));
+  EXPECT_EQ(disk.FilesIn("chunks").size(), 2u);
+  EXPECT_THAT(*ReadFile(disk.fs, "/cs/identity"), ::testing::HasSubstr("format 3"));
+  disk.ExpectExactly();
 }
 
 TEST(LargeRecordTest, TheDocumentsExampleIsWhatIsWritten) {
