@@ -44,6 +44,7 @@ nav:
       - operations/upgrading.md
       - Storage:
           - operations/disks.md
+          - operations/metadata.md
           - operations/redundancy.md
           - operations/erasure.md
           - operations/background_work.md

@@ -11,7 +11,8 @@ ballast_library(client_logic
           admin/maintenance_client.cc admin/member_status.cc master/metadata_batch.cc master/metadata_client.cc master/metadata_moves.cc object/object_copier.cc object/object_lister.cc object/object_reader.cc object/object_source.cc object/object_writer.cc pool/pool_ring.cc
           admin/disk_states.cc admin/machine_losses.cc admin/machines.cc admin/redundancy.cc admin/redundancy_rules.cc object/replica_counts.cc object/space_wait.cc object/write_guard.cc
           master/request_identity.cc master/retry_loop.cc master/retry_policy.cc master/routing_cache.cc admin/shard_arrival.cc master/shardctl_source.cc sink.cc source.cc object/uploads.cc
-          admin/capacity.cc admin/findings.cc admin/maintenance_findings.cc admin/node_findings.cc
+          admin/capacity.cc admin/findings.cc admin/maintenance_findings.cc admin/metadata_findings.cc
+          admin/node_findings.cc
           admin/protection.cc admin/savings.cc admin/users.cc object/versions.cc
   DEPS client_upload common_cli common_env common_retry common_routing common_security common_types)
 

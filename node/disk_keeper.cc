@@ -46,8 +46,14 @@ DiskKeeper::DiskKeeper(FileSystem& fs, Survey survey, const std::vector<std::str
     running_[i].named = !absl::c_linear_search(unnamed, path);
     if (running_[i].named) named.push_back(path);
   }
+  for (const mirror::MetadataDirectory& directory : survey_.metadata) {
+    const std::string& path = directory.place.path;
+    if (directory.problem.ok())
+      metadata_devices_[path] = fs.Space(path).value_or(SpaceInfo()).device;
+  }
   absent_ = backup::ReadAddedDisks(fs, named);
-  metrics_.emplace([this](metrics::Samples& samples) { CollectNodeMetrics(Describe(), samples); });
+  metrics_.emplace(
+      [this](metrics::Samples& samples) { CollectNodeMetrics(DescribeAll(), samples); });
 }
 
 DiskKeeper::~DiskKeeper() {
@@ -253,7 +259,7 @@ mirror::Goal DiskKeeper::MirrorGoal() const {
 }
 
 void DiskKeeper::ReportChanges() {
-  for (const NodeDisk& disk : Describe().disks) {
+  for (const NodeDisk& disk : DescribeAll().disks) {
     if (std::exchange(logged_problems_[disk.path], disk.problem) == disk.problem) continue;
     if (!disk.problem.empty()) {
       LogError("ballastd.disk_failed", {{"disk", disk.path}, {"error", disk.problem}});
@@ -263,7 +269,7 @@ void DiskKeeper::ReportChanges() {
           one.server->store().Suspect();  // new chunks go elsewhere
         }
       }
-    } else if (!disk.server_id.empty()) {
+    } else if (!disk.server_id.empty() || disk.metadata == NodeDisk::Metadata::kCurrent) {
       LogWarning("ballastd.disk_recovered", {{"disk", disk.path}});
     }
   }
@@ -301,6 +307,13 @@ std::set<std::string> DiskKeeper::ServersOfLoneStore() const {
   return ids;
 }
 
+void DiskKeeper::DescribeCopy(const mirror::DiskState& copy, NodeDisk& disk,
+                              absl::Status& problem) {
+  if (!mirror::IsShortage(copy.problem)) problem.Update(copy.problem);
+  if (copy.role == mirror::Role::kMember) disk.metadata = NodeDisk::Metadata::kCurrent;
+  if (copy.role == mirror::Role::kSyncing) disk.metadata = NodeDisk::Metadata::kSyncing;
+}
+
 NodeStorage DiskKeeper::Describe() const {
   const std::vector<mirror::DiskState> copies = mirror_.states();
   absl::ReaderMutexLock lock(&mu_);
@@ -314,10 +327,7 @@ NodeStorage DiskKeeper::Describe() const {
     if (running_[i].server != nullptr) disk.server_id = surveyed.server_id;
     absl::Status problem = surveyed.problem;
     for (const mirror::DiskState& copy : copies) {
-      if (copy.path != disk.path) continue;
-      if (!mirror::IsShortage(copy.problem)) problem.Update(copy.problem);
-      if (copy.role == mirror::Role::kMember) disk.metadata = NodeDisk::Metadata::kCurrent;
-      if (copy.role == mirror::Role::kSyncing) disk.metadata = NodeDisk::Metadata::kSyncing;
+      if (copy.path == disk.path) DescribeCopy(copy, disk, problem);
     }
     const bool removed = StateOf(survey_.registry, surveyed) == v1::SERVER_STATE_REMOVED;
     if (!removed) disk.problem = std::string(problem.message());

@@ -65,7 +65,8 @@ class DiskKeeper final : public OwnChunkServers {
   std::set<std::string> ServerIds() const;
   // Also those of missing and replaced disks. None once the store is a node of a cluster.
   std::set<std::string> ServersOfLoneStore() const;
-  NodeStorage Describe() const;
+  NodeStorage Describe() const;     // the data disks
+  NodeStorage DescribeAll() const;  // and the metadata directories
 
   bool MayHost(const std::string& server_id) const override;
   std::optional<LocalChunk> FindOpen(const std::string& server_id,
@@ -91,12 +92,15 @@ class DiskKeeper final : public OwnChunkServers {
   backup::AddedDisks ListAddedDisks() const;
   absl::Status StoreAddedDisks();
   void RestartReturnedServers();
+  // In disk_keeper_metadata.cc; runs on `maintenance_`.
+  absl::StatusOr<v1::AddDiskResponse> ReplaceMetadataDirectory(const mirror::Place& place);
 
   void OnFailure(size_t index, const absl::Status& status);
   void RefreshRegistry(ShardctlClient& controller);
   void Tick(client::Client& client);
   void StopServersIf(bool only_failed);
   mirror::Goal MirrorGoal() const;
+  static void DescribeCopy(const mirror::DiskState& copy, NodeDisk& disk, absl::Status& problem);
   void ReportChanges();
   void FailUnwritableDisk(client::Client& client);
 
@@ -107,6 +111,7 @@ class DiskKeeper final : public OwnChunkServers {
   mutable absl::Mutex mu_;
   Survey survey_ ABSL_GUARDED_BY(mu_);                 // kept up to date
   std::vector<Running> running_ ABSL_GUARDED_BY(mu_);  // parallel to survey_.disks
+  std::map<std::string, uint64_t> metadata_devices_ ABSL_GUARDED_BY(mu_);  // by path
   Cluster cluster_ ABSL_GUARDED_BY(mu_);
   ShardctlClient* controller_ ABSL_GUARDED_BY(mu_) =
       nullptr;  // set while `maintenance_` accepts tasks

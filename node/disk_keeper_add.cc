@@ -58,6 +58,10 @@ absl::StatusOr<v1::AddDiskResponse> DiskKeeper::Add(const v1::AddDiskRequest& re
   if (absl::c_any_of(path, absl::ascii_iscntrl)) {
     return InvalidArgument("the path of a disk must not contain control characters");
   }
+  for (const mirror::Place& place : mirror_.places()) {
+    if (place.path == path && place.use != mirror::Use::kData)
+      return ReplaceMetadataDirectory(place);
+  }
   std::map<uint64_t, std::string> devices;  // stays empty if the store knows the path
   if (absl::MutexLock lock(&mu_); survey_.Has(path)) {
     named = running_[IndexOf(survey_, path)].named |= named;

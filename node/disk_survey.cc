@@ -19,6 +19,7 @@
 #include "node/addresses.h"
 #include "node/backup_keeper.h"
 #include "node/cluster_plan.h"
+#include "node/disk_access.h"
 #include "node/disk_entries.h"
 #include "services/chunkserver/store/server_identity.h"
 #include "services/master/leader/registry_file.h"
@@ -30,11 +31,15 @@ using Content = SurveyedDisk::Content;
 
 // Ballast deletes from these directories what it does not know.
 absl::Status CheckNotNested(const std::string& path, const Survey& survey) {
-  for (const SurveyedDisk& disk : survey.disks) {
+  std::vector<std::string> others;
+  others.reserve(survey.disks.size() + survey.metadata.size());
+  for (const SurveyedDisk& disk : survey.disks) others.push_back(disk.path);
+  for (const auto& directory : survey.metadata) others.push_back(directory.place.path);
+  for (const std::string& other : others) {
     for (const char* name : {"chunkserver", "master", "shardctl", "security", kBackupDirectoryName,
                              kDamagedMetadataName}) {
-      if (absl::StartsWith(path + "/", JoinPath(disk.path, name) + "/")) {
-        return InvalidArgument(absl::StrCat(path, " is inside the data of the disk ", disk.path));
+      if (absl::StartsWith(path + "/", JoinPath(other, name) + "/")) {
+        return InvalidArgument(absl::StrCat(path, " is inside the data of the disk ", other));
       }
     }
   }
@@ -79,6 +84,15 @@ class Surveyor {
     return absl::OkStatus();
   }
 
+  // After the disks. It is read like one, because it has the registry and the store's identity.
+  absl::Status AddMetadata(const mirror::MetadataDirectory& directory) {
+    survey_.metadata.push_back(directory);
+    if (!directory.problem.ok()) return absl::OkStatus();
+    RETURN_IF_ERROR(Add(directory.place.path));
+    survey_.disks.pop_back();
+    return absl::OkStatus();
+  }
+
   absl::StatusOr<Survey> Finish(bool degraded, const std::string& node_address) {
     survey_.cluster_id = cluster_id_;
     survey_.node_address = node_address;
@@ -86,6 +100,9 @@ class Surveyor {
     for (SurveyedDisk& disk : survey_.disks) {
       RETURN_IF_ERROR(CheckNotNested(disk.path, survey_));
       CompareMount(disk);
+    }
+    for (const mirror::MetadataDirectory& directory : survey_.metadata) {
+      RETURN_IF_ERROR(CheckNotNested(directory.place.path, survey_));
     }
     for (const std::string& path : MissingDisks(survey_, v1::SERVER_STATE_ACTIVE)) {
       if (degraded) break;
@@ -95,6 +112,9 @@ class Surveyor {
       survey_.required.push_back(path);
     }
     if (!degraded) RETURN_IF_ERROR(CheckLoneSurvivor());
+    for (const mirror::MetadataDirectory& directory : survey_.metadata) {
+      if (directory.is_new()) RETURN_IF_ERROR(CreateWritable(directory.place.path));
+    }
     for (SurveyedDisk& disk : survey_.disks) {
       const bool is_new =
           !mounts_.contains(disk.path) && FindServer(survey_.registry, disk) == nullptr;
@@ -156,6 +176,16 @@ class Surveyor {
       RETURN_IF_ERROR(CreateWithParents(parent));
     }
     return mirror::EnsureDirectory(fs_, path);
+  }
+
+  absl::Status CreateWritable(const std::string& path) {
+    RETURN_IF_ERROR(CheckMayWrite(path));
+    const std::string probe = JoinPath(path, "probe.tmp");
+    absl::Status status = CreateWithParents(path);
+    if (status.ok()) status = fs_.Open(probe, OpenMode::kCreate).status();
+    if (status.ok()) return fs_.Remove(probe);
+    return absl::FailedPreconditionError(
+        absl::StrCat(path, " cannot be a metadata directory: ", status.message()));
   }
 
   absl::Status ReadDisk(SurveyedDisk& disk) {
@@ -319,10 +349,12 @@ absl::Status CheckRequiredDisks(const Survey& survey) {
 }
 
 absl::StatusOr<Survey> SurveyDisks(FileSystem& fs, const std::vector<std::string>& directories,
+                                   const std::vector<mirror::MetadataDirectory>& metadata,
                                    bool degraded, const std::string& node_address) {
   if (directories.empty()) return InvalidArgument("specify at least one directory");
   Surveyor surveyor(fs);
   for (const std::string& directory : directories) RETURN_IF_ERROR(surveyor.Add(directory));
+  for (const auto& directory : metadata) RETURN_IF_ERROR(surveyor.AddMetadata(directory));
   return surveyor.Finish(degraded, node_address);
 }
 

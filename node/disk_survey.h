@@ -9,6 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "common/env/file_system.h"
+#include "common/mirror/metadata_directories.h"
 #include "common/mirror/record.h"
 #include "common/security/security_directory.h"
 #include "protos/shardctl_service.pb.h"
@@ -35,6 +36,7 @@ struct SurveyedDisk {
 
 struct Survey {
   std::vector<SurveyedDisk> disks;
+  std::vector<mirror::MetadataDirectory> metadata;
   // Set if there is no store yet: the disk on which to create the metadata.
   std::string first_disk;
   // The newest registry that a master saved on these disks, and the store's host at that time.
@@ -51,11 +53,12 @@ struct Survey {
   void SetRegistry(v1::Registry whole);
 };
 
-// Creates the directories of new disks, unless the start is refused:
+// Creates new disks and metadata directories, unless the start is refused:
 //   INVALID_ARGUMENT      a directory is given twice
 //   FAILED_PRECONDITION   a disk belongs to another store, is in use or is being restored; or a disk
 //                         is missing and `degraded` is not set
 absl::StatusOr<Survey> SurveyDisks(FileSystem& fs, const std::vector<std::string>& directories,
+                                   const std::vector<mirror::MetadataDirectory>& metadata,
                                    bool degraded, const std::string& node_address = "");
 
 // INVALID_ARGUMENT if it is empty. Links are resolved.

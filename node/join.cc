@@ -19,6 +19,7 @@
 #include "node/addresses.h"
 #include "node/disk_entries.h"
 #include "node/enrollment.h"
+#include "node/metadata_directories.h"
 #include "node/start_wait.h"
 #include "services/chunkserver/store/server_identity.h"
 #include "services/shardctl/core/cluster_rules.h"
@@ -169,7 +170,8 @@ class Joiner {
 
   absl::Status ReadDisks() {
     used_.clear();
-    absl::c_copy_if(options_.disks, std::back_inserter(used_), IsExistingDisk);
+    absl::c_copy_if(WithMetadata(options_.disks, options_.metadata), std::back_inserter(used_),
+                    IsExistingDisk);
     ASSIGN_OR_RETURN(security_, security::SecurityStore::Open(fs_, Directories()));
     stored_ = security_->Get();
     return absl::OkStatus();
@@ -252,7 +254,8 @@ class Joiner {
     RETURN_IF_ERROR(ProbePorts(enrollment, request, key));
     CrashIfTested("checked");
 
-    RETURN_IF_ERROR(SurveyDisks(fs_, options_.disks, /*degraded=*/true, "").status());
+    RETURN_IF_ERROR(
+        SurveyDisks(fs_, options_.disks, options_.metadata, /*degraded=*/true, "").status());
     if (starts_over) {
       RETURN_IF_ERROR(DiscardMembership(fs_, Disks()));
       RETURN_IF_ERROR(ReadDisks());

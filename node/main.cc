@@ -22,6 +22,7 @@
 #include "node/disk_entries.h"
 #include "node/disk_prefetch.h"
 #include "node/health_metrics.h"
+#include "node/metadata_directories.h"
 #include "node/options.h"
 #include "node/provisioning.h"
 #include "node/restart.h"
@@ -149,7 +150,7 @@ void Reload(Store& store, const Options& options) {
 }
 
 absl::StatusOr<int> Serve(Store& store, const Options& options, const s3::EndpointOptions& s3) {
-  for (const std::string& disk : options.store.disks) {
+  for (const std::string& disk : WithMetadata(options.store.disks, options.store.metadata)) {
     MakeDiskPrivate(disk);
   }
   // Buckets and a supplied key exist before the first health check passes. A secret is generated
@@ -200,8 +201,12 @@ std::string FailureText(const absl::Status& failure, const Options& options) {
 }
 
 absl::StatusOr<int> Run(Options options) {
-  for (const std::string& disk : options.store.disks) RETURN_IF_ERROR(CheckNotForeign(disk));
-  ASSIGN_OR_RETURN(const std::string ownership, AssumeOwnership(options.store.disks));
+  ASSIGN_OR_RETURN(options.store.metadata,
+                   ResolveMetadataDirectories(PosixFileSystem(), options.store.disks,
+                                              options.metadata, options.store.degraded));
+  const auto directories = WithMetadata(options.store.disks, options.store.metadata);
+  for (const std::string& directory : directories) RETURN_IF_ERROR(CheckNotForeign(directory));
+  ASSIGN_OR_RETURN(const std::string ownership, AssumeOwnership(directories));
   if (!ownership.empty()) options.notes.push_back(ownership);
   auto stop_guard = std::make_unique<StartStopGuard>();
   // Early, so that its address is logged at any level.

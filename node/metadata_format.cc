@@ -48,6 +48,7 @@ absl::Status FormatMetadata(FileSystem& fs, const std::string& home, const std::
 absl::StatusOr<std::unique_ptr<mirror::Mirror>> OpenMirror(FileSystem& fs, const Survey& survey) {
   mirror::MirrorOptions options;
   options.seed = MakeSeed();
+  options.metadata = survey.metadata;
   for (const SurveyedDisk& disk : survey.disks) {
     if (disk.problem.ok()) options.disks.push_back(disk.path);
   }

@@ -1,15 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/node_keeper.h"
 
-#include <grpcpp/create_channel.h>
-#include <grpcpp/security/credentials.h>
-
 #include <utility>
 
 #include "client/admin/cluster_nodes.h"
+#include "client/admin/local_channel.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
-#include "common/rpc/channel_pool.h"
 #include "common/rpc/process_security.h"
 #include "common/rpc/retry_policy.h"
 #include "common/rpc/server_call.h"
@@ -91,8 +88,7 @@ absl::StatusOr<bool> NodeKeeper::Step() {
 // These calls are an administrator's, which this process is in plain text on its own machine.
 absl::StatusOr<bool> NodeKeeper::OpenToPeers() {
   const std::string cluster_id = controller_.identity().cluster_id;
-  const auto local = grpc::CreateCustomChannel(self_.address, grpc::InsecureChannelCredentials(),
-                                               ControlChannelArguments());
+  const auto local = client::MakeLocalChannel(self_.address);
   if (const uint32_t applied = trust_.store().Get().mode; applied < v1::SECURITY_MODE_ENFORCED) {
     v1::SetSecurityModeRequest request;
     request.set_mode(static_cast<v1::SecurityMode>(applied + 1));

@@ -155,6 +155,27 @@ absl::Status Resolve(Options& options) {
   return absl::OkStatus();
 }
 
+// --metadata takes all words up to the next flag, and the parser one for each occurrence. Otherwise
+// the second directory would become a data disk.
+std::vector<std::string> RepeatMetadataFlag(const std::vector<std::string>& arguments) {
+  std::vector<std::string> repeated;
+  bool in_list = false;
+  bool flags_over = false;
+  for (const std::string& argument : arguments) {
+    const bool is_value = !repeated.empty() && repeated.back() == "--metadata";
+    flags_over |= argument == "--";
+    if (flags_over || argument.starts_with('-')) {
+      in_list = !flags_over && argument.starts_with("--metadata=") && argument != "--metadata=none";
+    } else if (is_value) {
+      in_list = argument != "none";
+    } else if (in_list) {
+      repeated.emplace_back("--metadata");
+    }
+    repeated.push_back(argument);
+  }
+  return repeated;
+}
+
 constexpr char kDescription[] =
     "Run a store with an S3 endpoint in one process, alone or as a node of a cluster.";
 
@@ -182,6 +203,9 @@ void DeclareFlags(CommandLine& command_line, Options& options) {
               "value; initially compact, or off with --replicas)")
       .Bool("--degraded", &options.store.degraded,
             "Start even if disks are missing; their data is rebuilt from the remaining disks")
+      .Texts("--metadata", &options.metadata,
+             "Directories on SSDs, one per device, that hold the metadata instead of the disks: "
+             "--metadata DIR...; none moves it back (default: the previous value, initially none)")
       .Bytes("--pack-bytes", &options.store.pack_bytes,
              "Pack chunks up to this size, at most 4 MiB, into container files; 0: none")
       .Bytes("--cache-bytes", &options.store.cache_bytes, master::kCacheBytesHelp)
@@ -219,6 +243,7 @@ void DeclareFlags(CommandLine& command_line, Options& options) {
             "Log informational messages as well as warnings and errors")
       .Footer(
           "Example: ballastd /srv/disk1 /srv/disk2\n"
+          "With the metadata on SSDs: ballastd /srv/disk{1...6} --metadata /ssd1/meta /ssd2/meta\n"
           "To add a disk while it runs: ballast disk add /srv/disk3\n"
           "To add a machine, run 'ballast invite' on a node, and the line that it prints on the "
           "new one.\n"
@@ -241,12 +266,14 @@ absl::StatusOr<std::vector<std::string>> ReadDisksAgain(const Options& options) 
 
 Options ParseOptionsOrExit(int argc, char** argv) {
   Options options;
-  options.arguments.assign(argv + 1, argv + argc);
+  options.arguments = RepeatMetadataFlag(std::vector<std::string>(argv + 1, argv + argc));
   CommandLine command_line("ballastd", kDescription, "BALLASTD");
   DeclareFlags(command_line, options);
   // MinIO accepts version 2, with which boto3 presigns by default.
   options.s3.allow_v2 = HasMinioCredentials(argc > 1 && absl::string_view(argv[1]) == "server");
-  command_line.ParseOrExit(argc, argv);
+  std::vector<char*> words = {argv[0]};
+  for (std::string& argument : options.arguments) words.push_back(argument.data());
+  command_line.ParseOrExit(static_cast<int>(words.size()), words.data());
   if (const absl::Status status = Resolve(options); !status.ok()) {
     WriteAll(STDERR_FILENO, absl::StrCat("ballastd: ", PrintableText(status.message()), "\n"));
     std::exit(2);

@@ -17,6 +17,7 @@ namespace ballast::standalone {
 struct Options {
   std::vector<std::string> arguments;  // without the program's name
   StoreOptions store;
+  std::vector<std::string> metadata;  // the values of --metadata
   JoinOptions join;
   s3::EndpointFlags s3;
   s3::console::ConsoleFlags console;

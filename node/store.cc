@@ -27,6 +27,7 @@
 #include "node/enrollment.h"
 #include "node/former_member.h"
 #include "node/join.h"
+#include "node/metadata_directories.h"
 #include "node/metadata_format.h"
 #include "node/recovery.h"
 #include "node/start_settings.h"
@@ -65,9 +66,11 @@ absl::StatusOr<std::unique_ptr<Store>> Store::Start(FileSystem& fs, const StoreO
     }
   }
   // Its errors wait for the survey, which explains a mix of stores better.
-  const auto peeked = security::SecurityStore::Open(fs, SecurityDirectories(options.disks));
-  ASSIGN_OR_RETURN(const Survey survey, SurveyDisks(fs, options.disks, options.degraded,
-                                                    peeked.ok() ? (*peeked)->Get().address : ""));
+  const auto peeked = security::SecurityStore::Open(
+      fs, SecurityDirectories(WithMetadata(options.disks, options.metadata)));
+  ASSIGN_OR_RETURN(const Survey survey,
+                   SurveyDisks(fs, options.disks, options.metadata, options.degraded,
+                               peeked.ok() ? (*peeked)->Get().address : ""));
   auto store = std::unique_ptr<Store>(new Store());
   RETURN_IF_ERROR(store->OpenDisks(fs, options, survey));
   store->keeper_ = std::make_unique<DiskKeeper>(fs, survey, options.unnamed, *store->mirror_,
@@ -89,6 +92,7 @@ absl::StatusOr<std::unique_ptr<Store>> Store::Start(FileSystem& fs, const StoreO
     const std::vector<std::string> notes = NotesOn(survey, store->replicas_);
     store->notes_.insert(store->notes_.end(), notes.begin(), notes.end());
   }
+  NoteMetadataDirectories(survey, *store->mirror_, store->notes_);
   return store;
 }
 
@@ -97,7 +101,9 @@ absl::Status Store::OpenDisks(FileSystem& fs, const StoreOptions& options, const
   for (const SurveyedDisk& disk : survey.disks) {
     if (disk.problem.ok()) usable.push_back(disk.path);
   }
-  ASSIGN_OR_RETURN(trust_, TrustAgent::Open(fs, SecurityDirectories(usable), /*local_only=*/true));
+  ASSIGN_OR_RETURN(const auto key_directories, ArrangeSecurityDirectories(fs, usable, survey));
+  usable = WithMetadata(usable, survey.metadata);
+  ASSIGN_OR_RETURN(trust_, TrustAgent::Open(fs, key_directories, /*local_only=*/true));
   const security::StoredSecurity stored = trust_->store().Get();
   RETURN_IF_ERROR(CheckCredentialsFit(stored, survey));
   RETURN_IF_ERROR(trust_->AskWhetherRevoked());
@@ -123,6 +129,7 @@ absl::Status Store::OpenDisks(FileSystem& fs, const StoreOptions& options, const
   formatted_as_spare_ = stored.formats_pending;
   if (formatted_as_spare_) notes_.push_back(absl::StrCat("joined the cluster as ", stored.name));
   auto opened = OpenMirror(fs, survey);
+  if (!opened.ok()) RETURN_IF_ERROR(ExplainMissingMetadata(survey, opened.status()));
   RETURN_IF_ERROR(repair_->OnStartFailure(nullptr, opened.status()));
   mirror_ = *std::move(opened);
   if (!home.empty()) {  // cheaper before the logs allocate their segments
@@ -355,6 +362,7 @@ absl::Status Store::StartMetadata(const StoreOptions& options, const OnFailure& 
   PeerMonitor::Options peers{
       .disks = {}, .controllers = controllers_, .given = options.controllers};
   for (const mirror::DiskState& disk : mirror_->states()) peers.disks.push_back(disk.path);
+  for (const auto& directory : options.metadata) std::erase(peers.disks, directory.place.path);
   absl::MutexLock lock(&monitor_mu_);
   monitor_ = std::make_unique<PeerMonitor>(std::move(peers), trust_->store(), *shardctl_, *master_);
   return absl::OkStatus();
@@ -378,7 +386,7 @@ void Store::StartBackups(FileSystem& fs, const BackupOptions& options) {
 }
 
 NodeStorage Store::DescribeStorage() {
-  NodeStorage storage = keeper_->Describe();
+  NodeStorage storage = keeper_->DescribeAll();
   for (NodeDisk& disk : storage.disks) {
     if (disk.metadata == NodeDisk::Metadata::kCurrent && repair_->damaged()) {
       disk.metadata = NodeDisk::Metadata::kSyncing;

@@ -30,6 +30,7 @@ namespace ballast::standalone {
 struct StoreOptions {
   std::vector<std::string> disks;    // folders, at least one; made if they are missing
   std::vector<std::string> unnamed;  // those of `disks` that came from FindAddedDisks
+  std::vector<mirror::MetadataDirectory> metadata;  // from ResolveMetadataDirectories
   // host:port of the shard controller; the master and the chunk servers take the ports behind it, and
   // others reach all of them there. Empty: as it was; at first 127.0.0.1:7400.
   std::string address;
@@ -55,7 +56,7 @@ struct StoreOptions {
 // of theirs. The folders are those of the separate programs, which can go on with them:
 //
 //   DISK/chunkserver on every disk; DISK/shardctl and DISK/master on several (common/mirror);
-//   DISK/security on every disk
+//   DISK/security on every disk. A metadata directory is like a disk without a chunk server.
 //
 // A chunk server's name is its disk's path. Start order: shard controller, master, client, chunk servers;
 // stop order: the reverse.

@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <grpcpp/create_channel.h>
-#include <grpcpp/security/credentials.h>
-
 #include <filesystem>
 #include <memory>
 #include <string>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "client/admin/local_channel.h"
 #include "client/admin/verbs.h"
 #include "client/cli/text_output.h"
 #include "common/base/printable.h"
@@ -24,6 +22,7 @@ std::string AddedText(const v1::AddDiskResponse& added) {
   const std::string path = PrintableText(added.path());
   switch (added.outcome()) {
     case v1::AddDiskResponse::OUTCOME_REPLACED:
+      if (added.server_id().empty()) return path + ": replaces the previous metadata directory\n";
       return absl::StrCat(path,
                           ": replaces the previous disk; when 'ballast status --check' passes, run "
                           "'ballast servers remove ",
@@ -37,7 +36,6 @@ std::string AddedText(const v1::AddDiskResponse& added) {
   }
 }
 
-// In plain text, by which the node recognizes the users of its own machine.
 absl::StatusOr<v1::AddDiskResponse> CallAddDisk(Command& command, const std::string& directory) {
   const auto local = absl::c_find_if(command.options.cluster,
                                      [](const std::string& address) { return IsOwnHost(address); });
@@ -49,8 +47,7 @@ absl::StatusOr<v1::AddDiskResponse> CallAddDisk(Command& command, const std::str
   v1::AddDiskRequest request;
   request.set_path(std::filesystem::absolute(directory, error).string());
   request.set_force(command.options.force);
-  const auto channel = grpc::CreateCustomChannel(*local, grpc::InsecureChannelCredentials(),
-                                                 ControlChannelArguments());
+  const auto channel = MakeLocalChannel(*local);
   auto added = CallServer<v1::AddDiskResponse>(*channel, command.client->cluster().cluster_id(),
                                                request, command.options.timeout);
   if (absl::IsUnimplemented(added.status())) {

@@ -16,6 +16,7 @@
 #include "client/admin/machine_losses.h"
 #include "client/admin/machines.h"
 #include "client/admin/maintenance_findings.h"
+#include "client/admin/metadata_findings.h"
 #include "client/admin/node_findings.h"
 #include "client/admin/savings.h"
 #include "common/base/printable.h"
@@ -338,7 +339,9 @@ class Assessment {
     fatal_ = {copies, devices};
   }
 
+  // Requires: fatal_ covers the objects only.
   void AssessMetadata() {
+    const size_t of_objects = fatal_.directories;
     for (const absl::Span<const MemberStatus> members : ByGroup(status_.members)) {
       const auto holders = absl::c_count_if(members, [&](const MemberStatus& member) {
         return member.role == MemberRole::kVoter ||
@@ -355,6 +358,9 @@ class Assessment {
     fatal_.LimitTo(
         AssessVoters(absl::MakeConstSpan(status_.controllers), "shardctl", "shard controllers"));
     if (single_metadata_copy_) details_.push_back("the metadata has one copy");
+    const bool limits = of_objects != kNoLimit && fatal_.directories < of_objects;
+    for (const Finding& finding : AssessMetadataDirectories(status_, machines_, limits))
+      Add(finding);
   }
 
   // Each of the group's `members`, a learner too, holds a copy of the metadata.

@@ -8,6 +8,7 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/env/steady_condition.h"
+#include "common/mirror/layout.h"
 #include "common/mirror/lineage.h"
 
 namespace ballast::mirror {
@@ -211,6 +212,28 @@ void DiskSet::DropLocked(size_t disk, const absl::Status& problem) {
   state.role = Role::kOut;
 }
 
+// Writers go on without the disk, but their results wait for the next epoch, and that for this call.
+absl::Status DiskSet::Retire(size_t disk) {
+  absl::MutexLock no_epoch(&epoch_mu_);
+  Drop(disk, absl::OkStatus());
+  if (states()[disk].role != Role::kOut) return absl::OkStatus();
+  return Run({disk}, RecordWriter(record(), Role::kWitness)).front();
+}
+
+absl::Status DiskSet::Forget(size_t disk) {
+  absl::MutexLock no_epoch(&epoch_mu_);
+  const Job remove = [this](size_t one) -> absl::Status {
+    RETURN_IF_ERROR(fs_.Remove(JoinPath(path(one), kRecordName)));
+    return fs_.SyncDir(path(one));
+  };
+  RETURN_IF_ERROR(Run({disk}, remove).front());
+  absl::MutexLock lock(&mu_);
+  DropLocked(disk, absl::OkStatus());
+  std::erase_if(record_.places, [&](const Place& place) { return place.path == path(disk); });
+  ++changes_;
+  return absl::OkStatus();
+}
+
 void DiskSet::SetRole(size_t disk, Role role) {
   absl::MutexLock lock(&mu_);
   if (disks_[disk].role == Role::kOut) return;
@@ -244,18 +267,22 @@ std::vector<Place> DiskSet::Places() const {
   std::vector<Place> places;
   for (size_t i = 0; i < disks_.size(); ++i) {
     if (disks_[i].role == Role::kOut) continue;
-    places.push_back({path(i), lanes_[i]->mount, disks_[i].role == Role::kMember});
+    places.push_back(
+        {path(i), lanes_[i]->mount, disks_[i].role == Role::kMember, record_.UseOf(path(i))});
   }
   for (const Place& old : record_.places) {
     if (absl::c_none_of(places, [&](const Place& place) { return place.path == old.path; })) {
-      places.push_back({old.path, old.mount, false});
+      places.push_back({old.path, old.mount, false, old.use});
     }
   }
+  // A record that is too long loses its last places.
+  absl::c_stable_partition(places, [](const Place& place) { return place.use != Use::kData; });
   return places;
 }
 
 // All members put the epoch into their history before any disk says that it has begun. A crash
-// between two records thus leaves copies that cover each other.
+// between two records thus leaves copies that cover each other. Witnesses say so first: once a copy
+// is in the new epoch, they refuse a start from one that was left out, which would diverge from it.
 absl::Status DiskSet::BeginEpoch() {
   absl::ReleasableMutexLock lock(&mu_);
   const uint64_t changes = changes_;
@@ -274,8 +301,8 @@ absl::Status DiskSet::BeginEpoch() {
   if (members() != holders) return absl::OkStatus();  // the caller begins another epoch
   next.epoch = next.history.back().id;
   next.places = std::move(places);
-  RETURN_IF_ERROR(RunAndJudge(holders, RecordWriter(next, Role::kMember), Agreement::kStrict));
   const std::vector<absl::Status> results = Run(witnesses, RecordWriter(next, Role::kWitness));
+  RETURN_IF_ERROR(RunAndJudge(holders, RecordWriter(next, Role::kMember), Agreement::kStrict));
 
   absl::MutexLock publish(&mu_);
   for (size_t i = 0; i < witnesses.size(); ++i) {
@@ -316,8 +343,9 @@ absl::Status DiskSet::MakeWitness(size_t disk, uint64_t epoch_found) {
   absl::MutexLock lock(&mu_);
   disks_[disk].role = Role::kWitness;
   disks_[disk].problem = absl::OkStatus();
+  const Place place{path(disk), lanes_[disk]->mount, false, record_.UseOf(path(disk))};
   if (disks_[disk].epoch != record_.epoch || changes_ != committed_changes_ ||
-      !absl::c_linear_search(record_.places, Place{path(disk), lanes_[disk]->mount, false})) {
+      !absl::c_linear_search(record_.places, place)) {
     ++changes_;
   }
   return absl::OkStatus();

@@ -74,6 +74,11 @@ class DiskSet {
 
   // Takes the disk out, unless it is the last member; an OK `problem` means that this is planned.
   void Drop(size_t disk, const absl::Status& problem);
+  // Takes a working member out, unless it is the last. Its copy is void before anything is
+  // acknowledged without it, so no start can continue from that copy.
+  absl::Status Retire(size_t disk) ABSL_LOCKS_EXCLUDED(epoch_mu_);
+  // Removes the record of a witness and takes it out; the next epoch no longer lists it.
+  absl::Status Forget(size_t disk) ABSL_LOCKS_EXCLUDED(epoch_mu_);
   // A disk may become a member only while writers are paused and it has all their writes.
   // Has no effect on a disk that is out.
   void SetRole(size_t disk, Role role);

@@ -43,8 +43,10 @@ absl::Status Refusal(const std::vector<Finding>& findings) {
     }
   }
   std::vector<std::string> holders;
+  bool had_directory = false;
   for (const Place& place : newest == nullptr ? std::vector<Place>() : newest->record->places) {
     if (place.holds_copy) holders.push_back(place.path);
+    had_directory |= place.holds_copy && place.use != Use::kData;
   }
   const std::string loss =
       absl::StrCat(stale == nullptr ? "none of these disks has the store's metadata"
@@ -52,8 +54,11 @@ absl::Status Refusal(const std::vector<Finding>& findings) {
                                                    " is out of date according to ", newest->path),
                    holders.empty() ? "" : "; it was last stored on ", absl::StrJoin(holders, ", "));
   const std::string advice = ". Mount and specify a disk that has it, or use 'ballast restore";
-  if (stale == nullptr) return absl::FailedPreconditionError(absl::StrCat(loss, advice, "'"));
-  return MetadataLost(absl::StatusCode::kFailedPrecondition, loss, advice + " --force'");
+  if (stale == nullptr && !had_directory) {
+    return absl::FailedPreconditionError(absl::StrCat(loss, advice, "'"));
+  }
+  return MetadataLost(absl::StatusCode::kFailedPrecondition, loss,
+                      advice + (stale == nullptr ? "'" : " --force'"));
 }
 
 // Without any record the store is new, restored, or from a release that kept one copy.

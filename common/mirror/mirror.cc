@@ -93,11 +93,31 @@ void Mirror::Maintain(const Goal& goal) {
     // Damage must neither be copied nor be left as the only version.
     if (!Verify()) break;
     if (NextStep(goal) != step) continue;
-    if (!step->add) disks_.Drop(step->disk, absl::OkStatus());
-    const absl::Status done = step->add ? AddCopy(step->disk) : Admit(step->disk);
+    const absl::Status done = step->add ? AddCopy(step->disk) : GiveUpCopy(step->disk);
     if (done.ok() && step->add) LogInfo("mirror.copy_added", {{"disk", disks_.path(step->disk)}});
     if (!done.ok() && !stop_) disks_.Drop(step->disk, done);
     Probe();
+  }
+  ForgetVacated();
+}
+
+absl::Status Mirror::GiveUpCopy(size_t disk) {
+  RETURN_IF_ERROR(disks_.Retire(disk));
+  return Admit(disk);
+}
+
+void Mirror::ForgetVacated() {
+  const Record record = disks_.record();
+  const std::vector<DiskState> states = disks_.states();
+  for (size_t i = 0; i < states.size() && !stop_; ++i) {
+    if (states[i].role != Role::kWitness || record.UseOf(states[i].path) != Use::kLeaving) continue;
+    if (!disks_.Commit().ok()) return;
+    // A crash can leave a witness with the empty directories of a copy.
+    absl::Status emptied = RemoveCopy(*timed_, states[i].path);
+    if (emptied.ok()) emptied = disks_.Forget(i);
+    if (!emptied.ok()) disks_.Drop(i, emptied);
+    care_[i].forgotten = emptied.ok();
+    disks_.Commit().IgnoreError();  // repeated by the next write
   }
 }
 
@@ -171,7 +191,7 @@ void Mirror::Probe() {
 void Mirror::AdmitDisks() {
   const std::vector<DiskState> states = disks_.states();
   for (size_t i = 0; i < states.size() && !stop_; ++i) {
-    if (states[i].role != Role::kOut || disks_.busy(i)) continue;
+    if (states[i].role != Role::kOut || disks_.busy(i) || care_[i].forgotten) continue;
     Care& care = care_[i];
     if (!states[i].problem.ok()) {
       files_.CloseFiles(i);  // so that the disk can be unmounted
@@ -214,16 +234,22 @@ absl::Status Mirror::Admit(size_t disk) {
 
 std::optional<Step> Mirror::NextStep(const Goal& goal) {
   const std::vector<DiskState> states = disks_.states();
+  const Record record = disks_.record();
   std::vector<Candidate> candidates;
   for (size_t i = 0; i < states.size(); ++i) {
     if (states[i].role == Role::kMember && !states[i].problem.ok()) return std::nullopt;
+    const Use use = record.UseOf(states[i].path);
+    const Intent otherwise = use == Use::kLeaving ? Intent::kVacate : Intent::kUse;
     const auto intent = goal.intents.find(states[i].path);
     candidates.push_back({.member = states[i].role == Role::kMember,
                           .usable = states[i].role != Role::kOut,
-                          .intent = intent == goal.intents.end() ? Intent::kUse : intent->second,
-                          .space = care_[i].space});
+                          .intent = intent == goal.intents.end() ? otherwise : intent->second,
+                          .space = care_[i].space,
+                          .dedicated = use == Use::kMetadata});
   }
-  return PlanStep(candidates, goal.replicas, copy_bytes_);
+  const auto dedicated =
+      absl::c_count_if(record.places, [](const Place& one) { return one.use == Use::kMetadata; });
+  return PlanStep(candidates, goal.replicas, copy_bytes_, static_cast<size_t>(dedicated));
 }
 
 absl::Status Mirror::AddCopy(size_t disk) {

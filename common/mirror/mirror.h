@@ -10,6 +10,7 @@
 
 #include "absl/status/statusor.h"
 #include "common/mirror/disk_set.h"
+#include "common/mirror/metadata_directories.h"
 #include "common/mirror/mirrored_file_system.h"
 #include "common/mirror/placement.h"
 #include "common/store/ordered_store.h"
@@ -21,6 +22,8 @@ struct MirrorOptions {
   uint64_t seed = 0;               // differs per start
   // A disk that lags the others by this long is dropped. None: no threads, for deterministic tests.
   std::optional<absl::Duration> timeout = absl::Seconds(30);
+  // From ChooseMetadataDirectories; those without a problem exist. They replace the recorded ones.
+  std::vector<MetadataDirectory> metadata = {};
 };
 
 struct Goal {
@@ -56,7 +59,8 @@ class Mirror {
   }
 
   // Probes the disks, takes back those that work again, and adds and removes copies until the goal
-  // is met as far as it can be. To be called periodically: retries back off by the number of calls.
+  // is met as far as it can be. Empties and forgets former metadata directories.
+  // To be called periodically: retries back off by the number of calls.
   void Maintain(const Goal& goal);
   // Takes in a directory that is new, or that has replaced or repaired a failed disk, as a witness.
   // A disk that is in use stays as it is. Other metadata than a stale copy is left unchanged, and is
@@ -66,6 +70,10 @@ class Mirror {
   absl::Status CheckAddable(const std::string& path) const;
   // Where the store's disks were last seen, also those that it was opened without.
   std::vector<Place> places() const { return disks_.record().places; }
+  // As CheckMetadataDirectory, for one of places().
+  absl::Status CheckPlace(const Place& place) const {
+    return CheckMetadataDirectory(disks_.fs(), place, disks_.record());
+  }
   // Reads all copies from their devices and repairs them from each other.
   void Scrub();
   // Repairs the copies of a table from each other, or drops the disks where that fails. `path` is one
@@ -81,6 +89,7 @@ class Mirror {
   struct Care {
     Locks locks;
     bool unrecorded = false;  // may be admitted although it has no record
+    bool forgotten = false;   // no longer the store's
     uint32_t failures = 0;
     uint32_t retry_in = 0;  // calls of Maintain
     SpaceInfo space;
@@ -100,6 +109,8 @@ class Mirror {
   absl::Status Admit(size_t disk);
   std::optional<Step> NextStep(const Goal& goal);
   absl::Status AddCopy(size_t disk);
+  absl::Status GiveUpCopy(size_t disk);
+  void ForgetVacated();
   void RepairMembers();
   absl::Status CheckCopy(size_t disk);
   // Repairs the members, and tells whether a start would succeed on the first. Once per round.

@@ -35,6 +35,7 @@ class Mirror::Opener {
         RETURN_IF_ERROR(WithRemedy(CheckMember(fs_, directory)));
       }
     }
+    SetUses(record.places);
     if (current_.empty()) RETURN_IF_ERROR(Rescue(best, record));
     for (const size_t disk : current_) {
       states_[disk].role = Role::kMember;
@@ -129,6 +130,20 @@ class Mirror::Opener {
     return record;
   }
 
+  // The first epoch tells the data disks of a metadata directory, before that gets a copy.
+  void SetUses(std::vector<Place>& places) const {
+    std::erase_if(places, [&](const Place& place) {
+      return place.use != Use::kData && !absl::c_linear_search(options_.disks, place.path);
+    });
+    for (Place& place : places) place.use = Use::kData;
+    for (const MetadataDirectory& directory : options_.metadata) {
+      Place place = directory.place;
+      if (directory.is_new()) place.mount = MountPointOf(fs_, place.path);
+      std::erase_if(places, [&](const Place& old) { return old.path == place.path; });
+      places.insert(places.begin(), std::move(place));
+    }
+  }
+
   // No current copy is writable: continues on a copy of `source` on another disk.
   absl::Status Rescue(size_t source, Record witness) {
     witness.holds_copy = false;
@@ -163,7 +178,11 @@ class Mirror::Opener {
 };
 
 absl::StatusOr<std::unique_ptr<Mirror>> Mirror::Open(FileSystem& fs, const MirrorOptions& options) {
-  return Opener(fs, options).Run();
+  MirrorOptions all = options;
+  for (const MetadataDirectory& directory : options.metadata) {
+    if (directory.problem.ok()) all.disks.push_back(directory.place.path);
+  }
+  return Opener(fs, all).Run();
 }
 
 }  // namespace ballast::mirror

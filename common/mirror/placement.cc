@@ -21,7 +21,7 @@ bool CanTakeCopy(const Candidate& disk, uint64_t copy_bytes) {
 }
 
 std::vector<size_t> ChooseDisks(const std::vector<Candidate>& disks, uint32_t replicas,
-                                uint64_t copy_bytes) {
+                                uint64_t copy_bytes, size_t dedicated_count) {
   std::vector<size_t> left;
   for (size_t i = 0; i < disks.size(); ++i) {
     if (disks[i].member || CanTakeCopy(disks[i], copy_bytes)) left.push_back(i);
@@ -33,7 +33,8 @@ std::vector<size_t> ChooseDisks(const std::vector<Candidate>& disks, uint32_t re
   const auto rank = [&](size_t i) {
     const bool shares_device = absl::c_any_of(
         chosen, [&](size_t other) { return disks[other].space.device == disks[i].space.device; });
-    return std::tuple(disks[i].intent, full(i), shares_device, !disks[i].member, i);
+    return std::tuple(disks[i].intent, full(i), !disks[i].dedicated, shares_device,
+                      !disks[i].member, i);
   };
   while (!left.empty()) {
     const auto best =
@@ -45,6 +46,10 @@ std::vector<size_t> ChooseDisks(const std::vector<Candidate>& disks, uint32_t re
     if (chosen.size() >= limit) break;
     chosen.push_back(*best);
     left.erase(best);
+    if (chosen.size() == dedicated_count &&
+        absl::c_all_of(chosen, [&](size_t i) { return disks[i].dedicated; })) {
+      break;
+    }
   }
   const auto tight = [&](size_t i) { return full(i) || !HasAmpleSpace(disks[i].space); };
   if (chosen.size() >= std::max(replicas, 2U) && absl::c_count_if(chosen, tight) == 1) {
@@ -58,8 +63,8 @@ std::vector<size_t> ChooseDisks(const std::vector<Candidate>& disks, uint32_t re
 bool HasAmpleSpace(const SpaceInfo& space) { return space.free_bytes >= 8 * LowWater(space, 0); }
 
 std::optional<Step> PlanStep(const std::vector<Candidate>& disks, uint32_t replicas,
-                             uint64_t copy_bytes) {
-  const std::vector<size_t> chosen = ChooseDisks(disks, replicas, copy_bytes);
+                             uint64_t copy_bytes, size_t dedicated_count) {
+  const std::vector<size_t> chosen = ChooseDisks(disks, replicas, copy_bytes, dedicated_count);
   for (const size_t i : chosen) {
     if (!disks[i].member) return Step{.add = true, .disk = i};
   }

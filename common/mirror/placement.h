@@ -23,6 +23,7 @@ struct Candidate {
   bool usable = false;  // can be written
   Intent intent = Intent::kUse;
   SpaceInfo space;
+  bool dedicated = false;  // a metadata directory
 };
 
 struct Step {
@@ -38,7 +39,10 @@ bool HasAmpleSpace(const SpaceInfo& space);
 // two good disks. Prefers distinct devices, then existing copies, then the given order. Adds before
 // it removes and never removes the last copy. A full disk blocks all new writes, so one such copy is
 // given up without a replacement if the others have space.
+//
+// Dedicated disks come first. The store has `dedicated_count` of them, missing ones included; while all
+// of those hold a copy, no other disk does, even if that leaves fewer than `replicas`.
 std::optional<Step> PlanStep(const std::vector<Candidate>& disks, uint32_t replicas,
-                             uint64_t copy_bytes);
+                             uint64_t copy_bytes, size_t dedicated_count = 0);
 
 }  // namespace ballast::mirror

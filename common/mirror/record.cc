@@ -18,6 +18,8 @@ namespace {
 
 constexpr absl::string_view kRecordMagic = "BLSTMIRR";
 constexpr uint32_t kRecordVersion = 1;
+// Only while there are metadata directories, so that a release that would ignore them does not start.
+constexpr uint32_t kRecordVersionWithUses = 2;
 constexpr size_t kBodyBytesMax = kSlotBytes - kRecordMagic.size() - 8;
 
 absl::StatusOr<Record> ReadSlot(File& file, size_t slot, std::string& bytes) {
@@ -51,10 +53,18 @@ const Epoch* Record::Find(uint64_t id) const {
   return found == history.end() ? nullptr : &*found;
 }
 
+Use Record::UseOf(absl::string_view path) const {
+  const auto found = std::find_if(places.begin(), places.end(),
+                                  [path](const Place& one) { return one.path == path; });
+  return found == places.end() ? Use::kData : found->use;
+}
+
 std::string EncodeRecord(const Record& record) {
   CHECK_LE(record.history.size(), kHistoryMax);
   std::string body;
-  PutU32(&body, kRecordVersion);
+  const bool has_uses = std::any_of(record.places.begin(), record.places.end(),
+                                    [](const Place& one) { return one.use != Use::kData; });
+  PutU32(&body, has_uses ? kRecordVersionWithUses : kRecordVersion);
   PutU8(&body, record.holds_copy ? 1 : 0);
   PutU64(&body, record.epoch);
   PutU16(&body, static_cast<uint16_t>(record.history.size()));
@@ -67,6 +77,7 @@ std::string EncodeRecord(const Record& record) {
     PutBytes(&entry, place.path);
     PutBytes(&entry, place.mount);
     PutU8(&entry, place.holds_copy ? 1 : 0);
+    if (has_uses) PutU8(&entry, static_cast<uint8_t>(place.use));
     if (body.size() + entry.size() <= kBodyBytesMax) body += entry;
   }
   std::string out(kRecordMagic);
@@ -82,7 +93,8 @@ absl::StatusOr<Record> DecodeRecord(absl::string_view slot) {
   ByteReader in(frame.Bytes(kBodyBytesMax));
   const Crc32c crc = ComputeCrc32c(slot.substr(0, slot.size() - frame.left()));
   if (magic != kRecordMagic || frame.U32() != crc.value || !frame.ok()) return damaged;
-  if (in.U32() != kRecordVersion) {
+  const uint32_t version = in.U32();
+  if (version != kRecordVersion && version != kRecordVersionWithUses) {
     return absl::UnimplementedError("written by a newer release of Ballast");
   }
   Record record;
@@ -98,6 +110,8 @@ absl::StatusOr<Record> DecodeRecord(absl::string_view slot) {
     place.path = std::string(in.Bytes(kBodyBytesMax));
     place.mount = std::string(in.Bytes(kBodyBytesMax));
     place.holds_copy = in.U8() != 0;
+    if (version == kRecordVersionWithUses) place.use = static_cast<Use>(in.U8());
+    if (place.use > Use::kLeaving) return damaged;
   }
   if (!in.ok() || record.history.size() > kHistoryMax || record.Find(record.epoch) == nullptr) {
     return damaged;

@@ -24,11 +24,19 @@ struct Epoch {
   friend bool operator==(const Epoch&, const Epoch&) = default;
 };
 
+// What a directory is for. The values are stored.
+enum class Use : uint8_t {
+  kData = 0,
+  kMetadata = 1,  // named by --metadata; has no chunk server
+  kLeaving = 2,   // was a metadata directory, and has yet to be emptied
+};
+
 // Where a disk of the store was last seen.
 struct Place {
   std::string path;
   std::string mount;  // mount point of its file system
   bool holds_copy = false;
+  Use use = Use::kData;
   friend bool operator==(const Place&, const Place&) = default;
 };
 
@@ -40,6 +48,7 @@ struct Record {
   std::vector<Place> places;
 
   const Epoch* Find(uint64_t id) const;
+  Use UseOf(absl::string_view path) const;  // kData unless a place says otherwise
   friend bool operator==(const Record&, const Record&) = default;
 };
 

@@ -5,5 +5,5 @@ ballast_library(backup_core
 
 if(BALLAST_GRPC)
   ballast_library(backup_cli SOURCES added_disks.cc report_output.cc save.cc verbs.cc
-    DEPS backup_core client client_cli common_disk_arguments)
+    DEPS backup_core client client_cli common_disk_arguments common_mirror)
 endif()

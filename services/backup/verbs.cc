@@ -16,6 +16,7 @@
 #include "common/base/status_macros.h"
 #include "common/cli/disk_arguments.h"
 #include "common/env/clock.h"
+#include "common/mirror/metadata_directories.h"
 #include "services/backup/added_disks.h"
 #include "services/backup/report_output.h"
 
@@ -100,6 +101,15 @@ absl::Status RunRestore(client::Command& command, RestoreOptions options) {
     if (!command.options.quiet)
       client::Note(absl::StrCat("including ", disk, ", which 'ballast disk add' added"));
     options.disks.push_back(disk);
+  }
+  // Their metadata may be newer than the backup, and would conflict with it at the next start.
+  ASSIGN_OR_RETURN(const auto directories,
+                   mirror::ChooseMetadataDirectories(fs, options.disks, std::vector<std::string>(),
+                                                     /*degraded=*/true));
+  for (const mirror::MetadataDirectory& directory : directories) {
+    const std::string& path = directory.place.path;
+    if (!command.options.quiet) client::Note("including the metadata directory " + path);
+    options.disks.push_back(path);
   }
   RETURN_IF_ERROR(BecomeStoreOwner(options.disks));
   options.now = RealClock().WallNow();

@@ -160,11 +160,15 @@ class FixturesTest(unittest.TestCase):
     def test_level8_index(self) -> None:
         index_records.check(self, self.check("level8-index"))
 
-    def test_level8_index_and_its_markers_list_what_a_scan_finds(self) -> None:
-        for from_index in (True, False):
-            with self.subTest(from_index=from_index):
-                index_records.check_start(self, self.new_store(), "level8-index", from_index)
-                self.doCleanups()
+    def test_level8_index_starts_from_its_index_and_markers(self) -> None:
+        index_records.check_start(self, self.new_store(), "level8-index", from_index=True)
+
+    def test_level8_index_lists_the_same_chunks_after_a_scan(self) -> None:
+        index_records.check_start(self, self.new_store(), "level8-index", from_index=False)
+
+    def test_mirror2_metadata(self) -> None:
+        store = self.check("mirror2-metadata")
+        self.assertEqual({path.parent.name for path in store.member_directories()}, {"ssd1", "ssd2"})
 
     def test_every_fixture_has_a_test(self):
         for path in FIXTURES.glob("*.json"):

@@ -114,10 +114,10 @@ def write_groups(store, writer):
     store.serve()
 
 
-def start_ballastd(store, writer, disk_count=2):
+def start_ballastd(store, writer, disk_count=2, flags=()):
     store.state["shardctl"] = f"{HOST}:{FIRST_PORT}"
     disks = [store.path(f"disk{number + 1}") for number in range(disk_count)]
-    store.add_endpoint("ballastd", *disks, "--cluster-address", store.shardctl)
+    store.add_endpoint("ballastd", *disks, *flags, "--cluster-address", store.shardctl)
     writer.before_snapshot()
 
 
@@ -197,10 +197,16 @@ def write_index(store: FixtureStore, writer: Writer) -> None:
     index_records.write(store, index_records.NAMES[1])
 
 
+def write_metadata(store: FixtureStore, writer: Writer) -> None:
+    start_ballastd(store, writer, flags=("--metadata", store.path("ssd1"), store.path("ssd2")))
+    writer.force_master_snapshot()
+    writer.s3_records()
+
+
 def main():
     kinds = {"programs": write_programs, "groups": write_groups, "ballastd": write_ballastd, "updates": write_updates,
              "secured": write_secured, "versions": write_versions, "erasure": write_erasure, "events": write_events,
-             "imports": write_imports, "labels": write_labels, "index": write_index}
+             "imports": write_imports, "labels": write_labels, "index": write_index, "metadata": write_metadata}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("release", help="first part of the fixture's name")
     parser.add_argument("kind", choices=kinds)

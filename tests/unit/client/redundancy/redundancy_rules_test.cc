@@ -103,6 +103,38 @@ TEST_F(RedundancyRulesTest, ThreeCopiesOfEverythingSurviveTwoLosses) {
             "DEGRADED: survives the loss of any 1 disk; the metadata has 2 of 3 copies");
 }
 
+TEST_F(RedundancyRulesTest, MetadataDirectoriesCountInWhatTheStoreSurvives) {
+  Standalone({1, 2, 3}, 3);
+  const auto add_directory = [&](uint32_t count) -> Disk& {
+    Disk& directory = *node().add_disks();
+    directory.set_path(absl::StrCat("/s", count));
+    directory.set_device_id(10 + count);
+    directory.set_metadata(Disk::METADATA_CURRENT);
+    node().set_metadata_copies_wanted(count);
+    return directory;
+  };
+  add_directory(1).set_metadata(Disk::METADATA_NONE);
+  EXPECT_EQ(Assess().findings.at(0).text(), "/s1 has no copy of the metadata yet");
+  for (Disk& disk : *node().mutable_disks()) {
+    disk.set_metadata(disk.server_id().empty() ? Disk::METADATA_CURRENT : Disk::METADATA_NONE);
+  }
+  EXPECT_EQ(Assess().text, "does not survive the loss of a disk; the metadata has one copy");
+  add_directory(2);
+  EXPECT_EQ(Assess().text, "survives the loss of any 1 disk");
+  EXPECT_EQ(Assess().findings.at(0).code(), v1::Finding::CODE_FEW_METADATA_DIRECTORIES);
+  EXPECT_THAT(Assess().warnings, ElementsAre(HasSubstr("the metadata is only on /s1, /s2")));
+  SetObjects({0, 0, 7}, {0, 0, 7}, 0);
+  EXPECT_TRUE(Assess().warnings.empty());
+  SetObjects({}, {}, 0);
+  Disk& third = add_directory(3);
+  EXPECT_EQ(Assess().text, "survives the loss of any 2 disks");
+  EXPECT_TRUE(Assess().warnings.empty());
+  third.set_problem("read-only");
+  EXPECT_EQ(Assess().text,
+            "DEGRADED: survives the loss of any 1 disk; the metadata has 2 of 3 copies; /s3 has "
+            "failed");
+}
+
 TEST_F(RedundancyRulesTest, OneCopyIsDegradedOnlyIfMoreAreWanted) {
   Standalone({1, 2}, 2);
   SetObjects({0, 412, 5}, {0, 412, 5}, 0);

@@ -1,46 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // A fault at every disk operation of a mirrored log.
-#include <functional>
-
 #include "absl/algorithm/container.h"
 #include "gtest/gtest.h"
-#include "tests/harness/scaled.h"
 #include "tests/support/status_matchers.h"
+#include "tests/unit/common/mirror/crash_points.h"
 #include "tests/unit/common/mirror/mirrored_store.h"
 
 namespace ballast::mirror {
 namespace {
-
-using Action = std::function<void(MirroredStore&)>;
-
-// Without --full, a loop takes every fifth operation, and each loop begins at another one.
-const uint64_t kStride = ballast::testing::Scaled(5, 1);
-
-uint64_t FirstPoint() {
-  static uint64_t loops = 0;
-  return 1 + loops++ % kStride;
-}
-
-// Interrupts `work` at each of its operations, by a power loss and by a kill.
-void ForEveryCrash(const Action& prepare, const Action& work, const Action& check) {
-  for (uint64_t point = FirstPoint(); !::testing::Test::HasFailure(); point += kStride) {
-    for (const bool power_loss : {true, false}) {
-      SCOPED_TRACE(absl::StrCat(power_loss ? "power loss" : "kill", " at operation ", point));
-      MirroredStore store;
-      prepare(store);
-      store.fs.FailAfter(point);
-      work(store);
-      store.Kill();
-      if (!store.fs.failed()) {
-        EXPECT_GT(point, 20U);
-        return;
-      }
-      Rng rng(point);
-      power_loss ? store.fs.Crash(&rng) : store.fs.EndProcess();
-      check(store);
-    }
-  }
-}
 
 Action Mirrored(const Paths& disks, uint32_t replicas) {
   return [=](MirroredStore& store) {

@@ -24,6 +24,17 @@ TEST(MirrorRecordTest, TheDocumentsExampleIsWhatIsWritten) {
   EXPECT_TRUE(DecodeRecord(bytes).value() == ExampleRecord());
 }
 
+TEST(MirrorRecordTest, AMetadataDirectoryMakesItVersionTwo) {
+  Record record = ExampleRecord();
+  record.places[0].use = Use::kMetadata;
+  const std::string bytes = EncodeRecord(record);
+  EXPECT_EQ(testing::HexDump(bytes),
+            testing::HexExample("docs/internals/formats/mirror.md", "mirror2"));
+  EXPECT_TRUE(DecodeRecord(bytes).value() == record);
+  record.places[0].use = static_cast<Use>(3);
+  EXPECT_TRUE(absl::IsDataLoss(DecodeRecord(EncodeRecord(record)).status()));
+}
+
 TEST(MirrorRecordTest, DetectsEveryChangedByteAndEveryCut) {
   const std::string bytes = EncodeRecord(ExampleRecord());
   for (size_t i = 0; i < bytes.size(); ++i) {
@@ -44,8 +55,9 @@ TEST(MirrorRecordTest, AlwaysFitsItsSlotAndKeepsItsEpoch) {
 }
 
 // One letter per disk, upper case for members: (u)se, (a)void, (v)acate, (f)ull, x: failed.
-// Returns all steps until the plan is stable.
-std::string Steps(const std::string& letters, uint32_t replicas, const std::string& devices = "") {
+// The last `dedicated` are metadata directories. Returns all steps until the plan is stable.
+std::string Steps(const std::string& letters, uint32_t replicas, const std::string& devices = "",
+                  size_t dedicated = 0) {
   std::vector<Candidate> disks;
   for (size_t i = 0; i < letters.size(); ++i) {
     const int kind = std::tolower(letters[i]);
@@ -55,10 +67,11 @@ std::string Steps(const std::string& letters, uint32_t replicas, const std::stri
                                : kind == 'v' ? Intent::kVacate
                                              : Intent::kUse,
                      .space = {GiB(10), kind == 'f' ? 0 : GiB(1),
-                               devices.empty() ? i : static_cast<uint8_t>(devices[i])}});
+                               devices.empty() ? i : static_cast<uint8_t>(devices[i])},
+                     .dedicated = i + dedicated >= letters.size()});
   }
   std::string steps;
-  while (const std::optional<Step> step = PlanStep(disks, replicas, MiB(100))) {
+  while (const std::optional<Step> step = PlanStep(disks, replicas, MiB(100), dedicated)) {
     disks[step->disk].member = step->add;
     steps += (step->add ? "+" : "-") + std::to_string(step->disk);
     if (steps.size() > 20) break;
@@ -93,6 +106,16 @@ TEST(MirrorPlacementTest, LeavesAFullDiskOnlyIfThatLetsWritesContinue) {
   EXPECT_EQ(Steps("FF", 2), "");
   EXPECT_EQ(Steps("FFU", 3), "");
   EXPECT_EQ(Steps("FUx", 3), "");
+}
+
+TEST(MirrorPlacementTest, DataDisksHoldCopiesOnlyInPlaceOfMetadataDirectories) {
+  EXPECT_EQ(Steps("UUUuu", 3, "", 2), "+3+4-0-1-2");
+  EXPECT_EQ(Steps("UUu", 2, "", 1), "+2-0-1");
+  EXPECT_EQ(Steps("Uuuu", 2, "", 3), "+1+2-0");
+  EXPECT_EQ(Steps("UUuu", 2, "1233", 2), "+2+3-0-1");
+  EXPECT_EQ(Steps("uuuUx", 3, "", 2), "+0+1");
+  EXPECT_EQ(Steps("uuuUF", 2, "", 2), "+0-4");
+  EXPECT_EQ(Steps("UUUx", 3, "", 1), "");
 }
 
 TEST(MirrorVerdictTest, DropsOnlyCopiesThatFailWhereAnotherWorks) {

@@ -47,6 +47,19 @@ class MirroredStore {
     return OpenLog(mirror->file_system(), mirror->root());
   }
 
+  // As ballastd does, with or without --metadata.
+  absl::Status StartWithMetadata(const Paths& disks, const std::optional<Paths>& named,
+                                 bool degraded = false) {
+    Kill();
+    MirrorOptions options{.disks = disks, .seed = ++seed_, .timeout = std::nullopt};
+    ASSIGN_OR_RETURN(options.metadata, ChooseMetadataDirectories(fs, disks, named, degraded));
+    for (const MetadataDirectory& directory : options.metadata) {
+      if (directory.is_new()) RETURN_IF_ERROR(EnsureDirectory(fs, directory.place.path));
+    }
+    ASSIGN_OR_RETURN(mirror, Mirror::Open(fs, options));
+    return OpenLog(mirror->file_system(), mirror->root());
+  }
+
   // As the separate master program does.
   absl::Status StartWithoutMirror(const std::string& disk) {
     Kill();

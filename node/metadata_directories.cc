@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/metadata_directories.h"
+
+#include <filesystem>
+#include <optional>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "common/base/status_macros.h"
+#include "common/cli/disk_arguments.h"
+#include "common/mirror/restore_advice.h"
+#include "common/security/security_directory.h"
+#include "common/types/error.h"
+#include "node/disk_entries.h"
+
+namespace ballast::standalone {
+namespace {
+
+absl::StatusOr<std::vector<std::string>> AbsolutePaths(std::vector<std::string> directories) {
+  for (std::string& directory : directories) {
+    ASSIGN_OR_RETURN(directory, AbsolutePath(directory));
+  }
+  return directories;
+}
+
+}  // namespace
+
+absl::StatusOr<MetadataDirectories> ResolveMetadataDirectories(
+    FileSystem& fs, const std::vector<std::string>& disks, const std::vector<std::string>& values,
+    bool degraded) {
+  std::optional<std::vector<std::string>> named;
+  if (absl::c_linear_search(values, "none")) {
+    if (values.size() > 1) {
+      return InvalidArgument(
+          "--metadata none excludes directories; use ./none for one of that name");
+    }
+    named.emplace();
+  } else if (!values.empty()) {
+    ASSIGN_OR_RETURN(const std::vector<std::string> expanded, ExpandDisks(values, IsExistingDisk));
+    ASSIGN_OR_RETURN(named, AbsolutePaths(expanded));
+  }
+  ASSIGN_OR_RETURN(const std::vector<std::string> paths, AbsolutePaths(disks));
+  return mirror::ChooseMetadataDirectories(fs, paths, named, degraded);
+}
+
+std::vector<std::string> WithMetadata(std::vector<std::string> disks,
+                                      const MetadataDirectories& metadata) {
+  for (const mirror::MetadataDirectory& directory : metadata) {
+    if (directory.problem.ok()) disks.push_back(directory.place.path);
+  }
+  return disks;
+}
+
+absl::StatusOr<std::vector<std::string>> ArrangeSecurityDirectories(
+    FileSystem& fs, const std::vector<std::string>& disks, const Survey& survey) {
+  std::vector<std::string> staying = SecurityDirectories(disks);
+  std::vector<std::string> leaving;
+  for (const mirror::MetadataDirectory& directory : survey.metadata) {
+    if (!directory.problem.ok()) continue;
+    const std::string path = JoinPath(directory.place.path, security::kSecurityDirectoryName);
+    if (directory.place.use == mirror::Use::kMetadata) {
+      staying.push_back(path);
+    } else if (fs.Exists(path).value_or(false)) {
+      leaving.push_back(path);
+    }
+  }
+  if (leaving.empty()) return staying;
+  std::vector<std::string> all = staying;
+  all.insert(all.end(), leaving.begin(), leaving.end());
+  ASSIGN_OR_RETURN(const auto keys, security::SecurityStore::Open(fs, all));
+  bool copied = false;
+  for (const std::string& path : staying) copied |= keys->AddDirectory(path).ok();
+  if (!copied) return all;
+  for (const std::string& path : leaving) {
+    std::error_code error;
+    std::filesystem::remove_all(path, error);
+    // The mirror reports a directory that cannot be written.
+    fs.SyncDir(ParentPath(path)).IgnoreError();
+  }
+  return staying;
+}
+
+absl::Status ExplainMissingMetadata(const Survey& survey, const absl::Status& failure) {
+  if (!mirror::LossOf(failure).has_value()) return absl::OkStatus();
+  for (const mirror::MetadataDirectory& directory : survey.metadata) {
+    if (directory.problem.ok() || !directory.place.holds_copy) continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        *mirror::LossOf(failure), ". Mount or repair ", directory.place.path, " (",
+        directory.problem.message(),
+        "). If it is lost for good, use 'ballast restore'; on a node of a cluster, put an empty "
+        "directory in its place instead"));
+  }
+  return absl::OkStatus();
+}
+
+void NoteMetadataDirectories(const Survey& survey, const mirror::Mirror& mirror,
+                             std::vector<std::string>& notes) {
+  if (survey.metadata.empty()) return;
+  for (const mirror::MetadataDirectory& directory : survey.metadata) {
+    if (directory.problem.ok()) continue;
+    notes.push_back(
+        absl::StrCat(directory.place.path, " is not used: ", directory.problem.message()));
+  }
+  std::vector<std::string> holders;
+  for (const mirror::DiskState& disk : mirror.states()) {
+    if (disk.role == mirror::Role::kMember) holders.push_back(disk.path);
+  }
+  absl::c_sort(holders);
+  notes.push_back("the metadata is on " + absl::StrJoin(holders, ", "));
+}
+
+}  // namespace ballast::standalone
