@@ -72,8 +72,11 @@ bench_data() {
 
 bench_erasure() {
   install_minio
-  [[ " $* " != *" --plot"* ]] || install_packages <(echo python3-matplotlib matplotlib-base) >&2
-  build_unless_given ballast ballastd chunkserver master s3gateway shardctl
+  install_packages <(printf '%s\n' 'openssl openssl' 'xfsprogs -') >&2
+  build_unless_given ballast ballastd hard_disk_model step_costs
+  if [ -n "${BALLAST_BIN:-}" ] && ! [[ -x "$BALLAST_BIN/hard_disk_model" && -x "$BALLAST_BIN/step_costs" ]]; then
+    build_programs hard_disk_model step_costs
+  fi
   run_script erasure/erasure.py "$@"
 }
 

@@ -22,9 +22,9 @@ Rows = list[dict[str, Any]]
 
 
 @contextlib.contextmanager
-def new_machines(arguments: argparse.Namespace, names: str) -> Iterator[list[Machine]]:
+def new_machines(arguments: argparse.Namespace, names: str, disks: int = 1) -> Iterator[list[Machine]]:
     with tempfile.TemporaryDirectory(prefix="ballast-bench-", dir=arguments.directory) as directory:
-        machines = [Machine(name, Path(directory), BINARIES, in_memory=False) for name in names]
+        machines = [Machine(name, Path(directory), BINARIES, disks, in_memory=False) for name in names]
         try:
             yield machines
         finally:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The stores of ./dev bench scale, each on machines of its own. All sync before they acknowledge."""
+"""The stores of ./dev bench scale and erasure, each on machines of its own. All sync before they acknowledge."""
 
 import argparse
 import contextlib
@@ -7,6 +7,7 @@ import http.client
 import os
 import re
 import shlex
+import ssl
 import subprocess
 import time
 from pathlib import Path
@@ -37,10 +38,11 @@ s3_region = "us-east-1"
 
 
 class Store:
-    """One disk on each machine. All requests go to the first machine."""
+    """All requests go to the first machine, with HTTPS if `tls` is set."""
 
     name: str
     binaries: Path
+    tls: ssl.SSLContext | None = None
 
     def __init__(self, machines: list[Machine], arguments: argparse.Namespace) -> None:
         self.machines = machines
@@ -63,7 +65,9 @@ class Store:
 
     def request(self, method: str, path: str, body: bytes = b"", **query: str) -> bytes:
         url = presigned(self.address, method, path, KEYS, **query).removeprefix(f"http://{self.address}")
-        with contextlib.closing(http.client.HTTPConnection(self.address, timeout=TIMEOUT_SECONDS)) as connection:
+        connection = (http.client.HTTPSConnection(self.address, timeout=TIMEOUT_SECONDS, context=self.tls) if self.tls
+                      else http.client.HTTPConnection(self.address, timeout=TIMEOUT_SECONDS))
+        with contextlib.closing(connection):
             connection.request(method, url, body)
             response = connection.getresponse()
             content = response.read()
@@ -156,16 +160,20 @@ class Ballast(PreviousBallast):
 
 
 class Minio(Store):
-    """On three machines it uses 2+1 erasure coding."""
+    """It uses 2+1 erasure coding on three disks, and 4+2 on six."""
 
     name, binaries = "minio", TOP / "build/deps/minio/bin"
 
-    def launch(self, machine: Machine) -> None:
-        disks = [f"{peer.url if self.machines[1:] else ''}{peer.disks[0]}" for peer in self.machines]
-        # Without MINIO_CI_CD, a cluster refuses directories on the root file system.
-        machine.spawn("minio", "minio", "server", *disks, env={
-            "MINIO_ROOT_USER": KEYS[0], "MINIO_ROOT_PASSWORD": KEYS[1], "MINIO_UPDATE": "off", "MINIO_BROWSER": "off",
-            **({"MINIO_CI_CD": "1"} if self.machines[1:] else {})})
+    def launch(self, machine: Machine, *flags: Word) -> None:
+        scheme = "https" if self.tls else "http"
+        disks = [f"{scheme}://{peer.host}:9000{disk}" if self.machines[1:] else str(disk)
+                 for peer in self.machines for disk in peer.disks]
+        environment = {"MINIO_ROOT_USER": KEYS[0], "MINIO_ROOT_PASSWORD": KEYS[1], "MINIO_UPDATE": "off",
+                       "MINIO_BROWSER": "off"}
+        if disks[1:]:
+            # Without MINIO_CI_CD, it refuses directories on the root file system.
+            environment |= {"MINIO_CI_CD": "1", "MINIO_STORAGE_CLASS_STANDARD": f"EC:{len(disks) // 3}"}
+        machine.spawn("minio", "minio", "server", *flags, *disks, env=environment)
 
     def set_up(self) -> None:
         super().set_up()
@@ -205,17 +213,22 @@ STORES: dict[str, type[Store]] = {kind.name: kind for kind in (Ballast, Previous
 
 
 @contextlib.contextmanager
+def running(store: Store) -> Iterator[Store]:
+    """Starts a new store with the empty bucket BUCKET. After a failure, the exception has the end of its logs."""
+    try:
+        store.set_up()
+        store.retry("PUT", "/ready")
+        store.retry("PUT", "/ready/object", bytes(16 << 10))
+        store.request("PUT", f"/{BUCKET}")
+        yield store
+    except Exception as error:
+        for program in store.machines[0].processes:
+            error.add_note(store.machines[0].log(program)[-2000:])
+        raise
+
+
+@contextlib.contextmanager
 def new_store(name: str, arguments: argparse.Namespace, hosts: int = 1) -> Iterator[Store]:
-    """A running store with the empty bucket BUCKET. After a failure, the exception has the end of its logs."""
-    with new_machines(arguments, "abc"[:hosts]) as machines:
-        store = STORES[name](machines, arguments)
-        try:
-            store.set_up()
-            store.retry("PUT", "/ready")
-            store.retry("PUT", "/ready/object", bytes(16 << 10))
-            store.request("PUT", f"/{BUCKET}")
-            yield store
-        except Exception as error:
-            for program in machines[0].processes:
-                error.add_note(machines[0].log(program)[-2000:])
-            raise
+    """A running store with one disk on each machine."""
+    with new_machines(arguments, "abc"[:hosts]) as machines, running(STORES[name](machines, arguments)) as store:
+        yield store

@@ -1,140 +1,117 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Large objects with erasure coding, compared with MinIO: ./dev bench erasure [--only PARTS] [--plot FILE]
+"""Ballast with default settings on six disks, compared with MinIO with 4+2: ./dev bench erasure [--only LAYOUTS]
 
-Each store runs alone in network namespaces, on this machine's disk. Both compute MD5 ETags, sync before they
-acknowledge, and use the same profile and no TLS. The page cache is never dropped. Each round starts the stores empty,
-in alternating order.
+Each store runs alone in network namespaces, on this machine's disk. Both compute MD5 ETags and sync before they
+acknowledge. Each round starts the stores empty, in alternating order. Standard output gets a Markdown table for each
+layout, and one of the ratios to MinIO in all of them.
 
-  six-disks    One machine, 4+2. PUT and GET, disk use, GET with two disks hidden under an empty read-only file system,
-               and the rate at which a replaced disk fills, from 5 % to 95 % of its former contents.
-  three-hosts  Three machines with one disk each, 2+1. Ballast runs as separate programs, since a cluster of ballastd
-               always uses TLS. It stores objects of 256 KiB as two replicas, which survive as much."""
+Layouts:
+  six-disks   One machine. GETs come from the page cache.
+  cluster     Three machines with two disks each. Ballast's are joined by invitation and use TLS between them. MinIO
+              runs without TLS, and as minio-tls with it, which includes the client's connections.
+  hard-disks  One machine with six modelled hard disks under XFS. Each GET reads an object that is not cached.
+              Needs root, FUSE and loop devices.
+
+Rows:
+  64MiB, 4MiB, 256KiB          PUT, GET and disk use, on 4, 8 and 32 connections. six-disks has no 256KiB.
+  64MiB-single, 256KiB-single  One connection, on six-disks and on hard-disks respectively.
+  degraded  six-disks: GET with two disks hidden under an empty read-only file system.
+  rebuild   six-disks: the rate at which a replaced disk fills, from 5 % to 95 % of its former contents.
+  start     hard-disks: from a start with empty caches, after kill -9, to the first GET. It is measured with --objects
+            of 256 KiB, and with 100 times as many.
+
+The store "limit" is the rate that the processors would reach with only the unavoidable steps; see erasure_limit.py."""
 
 import argparse
-import contextlib
-import shutil
+import os
 import signal
-import subprocess
 import sys
-import time
+import traceback
 from pathlib import Path
 
-from erasure_load import LargeObjects
-from erasure_plot import plot
-from erasure_stores import STORES, new_coded_store
-from hosts import enter_namespaces, run
-from local_cluster import poll_until
+from erasure_layouts import LAYOUTS, Layout
+from erasure_limit import Limits
+from erasure_stores import STORES
+from hosts import enter_namespaces
 from machines import TIMEOUT_SECONDS
 from options import names_of
-from paths import TOP
-from report import MIB, Report
-from stores import Store
+from paths import TOP, ballast_version
+from report import Report, print_markdown
 
-# name: bytes, objects, connections
-SIZES = {"64 MiB": (64 * MIB, 12, 4), "4 MiB": (4 * MIB, 200, 8), "256 KiB": (MIB // 4, 3000, 32)}
-WARM_UP_OBJECTS = 16
+ROWS = list(dict.fromkeys(row for layout in LAYOUTS.values() for row in layout.rows))
+COLUMNS = [*STORES, "limit"]
 
 
-def allocated_bytes(*directories: Path) -> int:
-    # du also fails if a file is deleted while it runs, so its status is ignored.
-    total = subprocess.run(["du", "-scB1", *directories], capture_output=True, text=True).stdout.splitlines()[-1]
-    return int(total.split()[0])
-
-
-def put_and_get(store: Store, part: str, size_name: str, report: Report) -> LargeObjects:
-    size, count, connections = SIZES[size_name]
-    objects = LargeObjects(store.address, size, count, connections)
-    report.add(store.name, f"{part}: PUT {size_name}, MiB/s", objects.put_rate() * size / MIB)
-    report.add(store.name, f"{part}: GET {size_name}, MiB/s", objects.get_rate(store.arguments.seconds) * size / MIB)
-    return objects
-
-
-def warm_up(store: Store) -> None:
-    """A new store first opens connections and sessions."""
-    LargeObjects(store.address, 2 * MIB, WARM_UP_OBJECTS, 8).put_rate()
-
-
-def get_degraded(store: Store, loads: dict[str, LargeObjects], report: Report) -> None:
-    machine = store.machines[0]
-    with contextlib.ExitStack() as hidden:
-        for disk in machine.disks[-2:]:
-            run("mount", "-t", "tmpfs", "-o", "ro", "none", disk)
-            hidden.callback(run, "umount", "--lazy", disk)
-        if store.name == "ballast":  # until then it reads files that it has open
-            poll_until(lambda: sum(server["liveness"] == "dead" for server in machine.query("servers")) == 2,
-                       TIMEOUT_SECONDS, "two disks are dead")
-        for size_name, objects in loads.items():
-            rate = objects.get_rate(store.arguments.seconds) * objects.size / MIB
-            report.add(store.name, f"six disks: GET {size_name} with two disks gone, MiB/s", rate)
-        machine.kill()
-
-
-def rebuild(store: Store, report: Report) -> None:
-    """Requires: the store is stopped."""
-    machine = store.machines[0]
-    disk = machine.disks[-1]
-    before = allocated_bytes(disk)
-    shutil.rmtree(disk)
-    disk.mkdir()
-    store.launch(machine)
-    marks = []
-    deadline = time.monotonic() + TIMEOUT_SECONDS
-    for share in (0.05, 0.95):
-        while (filled := allocated_bytes(disk)) < share * before:
-            if time.monotonic() > deadline:
-                raise RuntimeError(f"{store.name} rebuilt only {filled:,} of {before:,} bytes")
-            time.sleep(0.05)
-        marks.append((time.monotonic(), filled))
-    (begin, first), (end, last) = marks
-    report.add(store.name, "six disks: rebuilding a disk, MiB/s", (last - first) / MIB / (end - begin))
-
-
-def six_disks(name: str, arguments: argparse.Namespace, report: Report) -> None:
-    with new_coded_store(name, arguments, hosts=1, disks=6) as store:
-        warm_up(store)
-        before = allocated_bytes(*store.machines[0].disks)
-        loads = {size_name: put_and_get(store, "six disks", size_name, report) for size_name in ("64 MiB", "4 MiB")}
-        stored = sum(objects.size * objects.count for objects in loads.values())
-        used = allocated_bytes(*store.machines[0].disks) - before
-        report.add(name, "six disks: disk bytes per byte", used / stored)
-        get_degraded(store, loads, report)
-        rebuild(store, report)
-
-
-def three_hosts(name: str, arguments: argparse.Namespace, report: Report) -> None:
-    with new_coded_store(name, arguments, hosts=3, disks=1) as store:
-        warm_up(store)
-        for size_name in SIZES:
-            put_and_get(store, "three hosts", size_name, report)
-
-
-PARTS = {"six-disks": six_disks, "three-hosts": three_hosts}
-
-
-def main() -> None:
+def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", type=names_of(PARTS), default=list(PARTS), help=f"some of {','.join(PARTS)}")
-    parser.add_argument("--stores", type=names_of(STORES), default=list(STORES), help=f"some of {','.join(STORES)}")
+    parser.add_argument("--only", type=names_of(LAYOUTS), default=list(LAYOUTS), help=f"some of {','.join(LAYOUTS)}")
+    parser.add_argument("--rows", type=names_of(ROWS), default=ROWS, help=f"some of {','.join(ROWS)}")
+    parser.add_argument("--stores", type=names_of(COLUMNS), default=COLUMNS, help=f"some of {','.join(COLUMNS)}")
     parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--seconds", type=float, default=2, help="of each measurement of GETs")
+    parser.add_argument("--seconds", type=float, default=4,
+                        help="of each measurement of PUTs, which also ends after 1 GiB; GETs take half as long")
+    parser.add_argument("--objects", type=int, default=20, help="the smaller number for the row 'start'")
+    parser.add_argument("--https", action="store_true", help="Ballast's client uses TLS too, as that of minio-tls does")
+    parser.add_argument("--ballastd-flags", default="", help="as --ballastd-flags='--a 1'")
     parser.add_argument("--directory", type=Path, default=TOP / "build", help="on the disk to use")
-    parser.add_argument("--plot", type=Path, help="an SVG or PNG file for the ratios; needs both stores")
-    parser.set_defaults(separate_programs=True, ballastd_flags="", start_seconds=TIMEOUT_SECONDS)
+    parser.add_argument("--quick", action="store_true", help="one short round, to check that it runs")
+    parser.set_defaults(separate_programs=False, start_seconds=TIMEOUT_SECONDS)
     arguments = parser.parse_args()
-    if arguments.plot and set(arguments.stores) != set(STORES):
-        parser.error("--plot needs both stores")
+    if arguments.quick:
+        arguments.rounds, arguments.seconds, arguments.objects = 1, 0.3, 2
+    if min(arguments.rounds, arguments.seconds, arguments.objects) <= 0:
+        parser.error("--rounds, --seconds and --objects must be positive")
+    if {"degraded", "rebuild"} & set(arguments.rows) and not {"64MiB", "4MiB"} & set(arguments.rows):
+        parser.error("the rows degraded and rebuild need the objects of the row 64MiB or 4MiB")
+    if "hard-disks" in arguments.only and os.geteuid() != 0:
+        parser.error("hard-disks needs root; choose other layouts with --only")
+    arguments.directory = arguments.directory.resolve()
+    return arguments
+
+
+def run_rounds(layout: Layout, arguments: argparse.Namespace, report: Report, costs: Report) -> bool:
+    """Returns whether all succeeded. The others still run after a failure, which the table's heading then states."""
+    rows = [row for row in layout.rows if row in arguments.rows]
+    stores = [store for store in layout.stores if store in arguments.stores]
+    succeeded = True
+    for turn in range(arguments.rounds if rows else 0):
+        for store in stores[::-1] if turn % 2 else stores:
+            try:
+                layout.measure(store, rows, arguments, report)
+            except Exception:
+                traceback.print_exc()
+                succeeded = False
+        if layout.steps and "limit" in arguments.stores:
+            limits = Limits(arguments)
+            layout.add_limits(limits, report)
+            for step, seconds in limits.costs.items():
+                costs.add("CPU time per MiB, ms", step, 1000 * seconds)
+    return succeeded
+
+
+def print_summary(title: str, reports: list[Report]) -> None:
+    """The ratios to MinIO without TLS, with a column for each layout."""
+    rows = dict.fromkeys(row for report in reports for row in report.rows if report.ratio("minio", row))
+    print_markdown([title, *(report.part for report in reports)],
+                   [[row.removesuffix(", MiB/s").removesuffix(", s"), *(one.ratio("minio", row) for one in reports)]
+                    for row in sorted(rows, key=lambda row: (not row.endswith("/s"), not row.startswith("PUT")))])
+
+
+def main() -> int:
+    arguments = parse_arguments()
     if reason := enter_namespaces():
         sys.exit(f"this benchmark needs network namespaces: {reason}")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that the directories are removed
-    report = Report("erasure")
-    for turn in range(arguments.rounds):
-        for part in arguments.only:
-            for name in arguments.stores[::-1] if turn % 2 else arguments.stores:
-                PARTS[part](name, arguments, report)
-    report.print_table()
-    if arguments.plot:
-        plot(report, arguments.plot)
+    version = f"version {ballast_version()}"
+    reports, costs, failed = [Report(name) for name in arguments.only], Report("step"), False
+    for report in reports:
+        succeeded = run_rounds(LAYOUTS[report.part], arguments, report, costs)
+        report.print_table(f"{report.part}, {version}{'' if succeeded else ', with failed rounds'}")
+        failed |= not succeeded
+    costs.print_table()
+    print_summary(f"{version}, relative to MinIO", reports)
+    return int(failed)
 
 
 if __name__ == "__main__":
-    main()
+    sys.exit(main())

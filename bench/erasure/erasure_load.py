@@ -1,80 +1,145 @@
 # SPDX-License-Identifier: Apache-2.0
-"""S3 load with large objects. Requests are signed beforehand, so that the timed part only uses sockets."""
+"""S3 load with large objects. Requests are signed beforehand, and each connection has a process of its own, so that
+the timed part only uses sockets."""
 
-import concurrent.futures
+import contextlib
 import hashlib
+import itertools
+import multiprocessing
 import os
 import random
 import re
 import socket
+import ssl
 import time
-from typing import Callable, Iterator
+from multiprocessing.connection import Connection, wait
+from typing import Callable
 
 from machines import TIMEOUT_SECONDS
+from report import MIB
 from s3_requests import presigned
-from stores import BUCKET, KEYS
+from stores import BUCKET, KEYS, Store
 
 TAG_BYTES = 16
 RECEIVE_BYTES = 256 << 10
+KEYS_PER_PREFIX = 1000
+PROCESSES = multiprocessing.get_context("fork")
+SERIES = itertools.count()
+Request = Callable[[socket.socket, int, memoryview], None]
 
 
 class LargeObjects:
-    """`count` objects of random bytes. Each begins with its number, which every GET checks, as it does the length."""
+    """Objects of random bytes, of which `count` are stored. Each begins with its number, which every GET checks, as it
+    does the length. Rates are in MiB/s."""
 
-    def __init__(self, address: str, size: int, count: int, connections: int) -> None:
-        self.address, self.size, self.count, self.connections = address, size, count, connections
-        self.content = os.urandom(size - TAG_BYTES)
-        self.etags: dict[int, bytes] = {}
+    def __init__(self, store: Store, size: int, connections: int) -> None:
+        self.store, self.size, self.connections = store, size, connections
+        self.count = 0
+        self._series = next(SERIES)
+        self._content = os.urandom(size - TAG_BYTES)
 
-    def put_rate(self) -> float:
-        """Writes each object once."""
-        heads = [self._head("PUT", number, self.size) + self._tag(number) for number in range(self.count)]
+    def path(self, number: int) -> str:
+        return f"/{BUCKET}/{self._series}-{number // KEYS_PER_PREFIX}/{number}"
 
-        def put(connection: socket.socket, number: int, buffer: memoryview) -> None:
-            connection.sendall(heads[number], socket.MSG_MORE)
-            connection.sendall(self.content)
-            self.etags[number] = receive(connection, buffer, b"", 0)
+    def put_rate(self, count: int, seconds: float = float("inf")) -> float:
+        """Writes so many more objects, or fewer if the time is over."""
+        numbers = range(self.count, self.count + count)
+        heads = [self._head("PUT", number, self.size) + tag(number) for number in numbers]
+        first_etag = hashlib.md5(tag(numbers[0]) + self._content).hexdigest().encode()
+
+        def put(connection: socket.socket, turn: int, buffer: memoryview) -> None:
+            connection.sendall(heads[turn], 0 if self.store.tls else socket.MSG_MORE)
+            connection.sendall(self._content)
+            if first_etag not in receive(connection, buffer, b"", 0) and turn == 0:
+                raise RuntimeError("the ETag is not the MD5 of the object")
 
         os.sync()
-        rate = self._run(put, iter(range(self.count)))
-        if hashlib.md5(self._tag(0) + self.content).hexdigest().encode() not in self.etags[0]:
-            raise RuntimeError("the ETag is not the MD5 of the object")
+        done, rate = self._run(put, count, seconds)
+        self.count += done
         return rate
 
-    def get_rate(self, seconds: float) -> float:
-        """Reads objects at random."""
-        heads = [self._head("GET", number, 0) for number in range(self.count)]
+    def get_rate(self, seconds: float, once: bool = False) -> float:
+        """Reads the objects in a random order, repeatedly or at most once."""
+        numbers = random.sample(range(self.count), self.count)
+        requests = [(self._head("GET", number, 0), tag(number)) for number in numbers]
 
-        def get(connection: socket.socket, number: int, buffer: memoryview) -> None:
-            connection.sendall(heads[number])
-            receive(connection, buffer, self._tag(number), self.size)
+        def get(connection: socket.socket, turn: int, buffer: memoryview) -> None:
+            head, start = requests[turn % self.count]
+            connection.sendall(head)
+            receive(connection, buffer, start, self.size)
 
-        end = time.monotonic() + seconds
-        return self._run(get, iter(lambda: random.randrange(self.count) if time.monotonic() < end else -1, -1))
-
-    def _tag(self, number: int) -> bytes:
-        return b"%0*d" % (TAG_BYTES, number)
+        return self._run(get, self.count if once else float("inf"), seconds)[1]
 
     def _head(self, method: str, number: int, length: int) -> bytes:
-        url = presigned(self.address, method, f"/{BUCKET}/{self.size}-{number}", KEYS)
-        target = url.removeprefix(f"http://{self.address}")
-        return f"{method} {target} HTTP/1.1\r\nHost: {self.address}\r\nContent-Length: {length}\r\n\r\n".encode()
+        address = self.store.address
+        target = presigned(address, method, self.path(number), KEYS).removeprefix(f"http://{address}")
+        return f"{method} {target} HTTP/1.1\r\nHost: {address}\r\nContent-Length: {length}\r\n\r\n".encode()
 
-    def _run(self, request: Callable[[socket.socket, int, memoryview], None], numbers: Iterator[int]) -> float:
-        host, port = self.address.split(":")
+    def _connect(self) -> socket.socket:
+        host, port = self.store.address.split(":")
+        connection = socket.create_connection((host, int(port)), TIMEOUT_SECONDS)
+        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        connection.settimeout(None)  # a timeout would cost a poll for each call, and forbid MSG_WAITALL
+        return self.store.tls.wrap_socket(connection, server_hostname=host) if self.store.tls else connection
 
-        def work(_: int) -> int:
-            buffer, done = memoryview(bytearray(RECEIVE_BYTES)), 0
-            with socket.create_connection((host, int(port)), TIMEOUT_SECONDS) as connection:
-                connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-                connection.settimeout(None)  # a timeout would cost a poll for each call, and forbid MSG_WAITALL
-                for done, number in enumerate(numbers, 1):
-                    request(connection, number, buffer)
-            return done
+    def _run(self, request: Request, turns_max: float, seconds: float) -> tuple[int, float]:
+        """Makes the requests 0, 1, ... until either limit. Returns their number and their rate."""
+        turns = PROCESSES.Value("q", 0)
+        ready = PROCESSES.Barrier(self.connections, timeout=TIMEOUT_SECONDS)
 
-        begin = time.monotonic()
-        with concurrent.futures.ThreadPoolExecutor(self.connections) as threads:
-            return sum(threads.map(work, range(self.connections))) / (time.monotonic() - begin)
+        def started() -> int:
+            return int(turns.get_obj().value)
+
+        def take_turn(end: float) -> int | None:
+            with turns.get_lock():
+                turn = started()
+                if turn >= turns_max or (turn > 0 and time.monotonic() > end):
+                    return None
+                turns.get_obj().value = turn + 1
+                return turn
+
+        def work(results: Connection) -> None:
+            connection, buffer = self._connect(), memoryview(bytearray(RECEIVE_BYTES))
+            ready.wait()
+            begin = time.monotonic()
+            while (turn := take_turn(begin + seconds)) is not None:
+                request(connection, turn, buffer)
+            results.send((begin, time.monotonic()))
+            ready.wait()  # an exit would take CPU time from the requests that still run
+
+        with contextlib.ExitStack() as cleanup:
+            pipes = [start_worker(work, cleanup) for _ in range(self.connections)]
+            begins, ends = zip(*collect(pipes, started))
+        return started(), started() * self.size / MIB / (max(ends) - min(begins))
+
+
+def tag(number: int) -> bytes:
+    return b"%0*d" % (TAG_BYTES, number)
+
+
+def start_worker(work: Callable[[Connection], None], cleanup: contextlib.ExitStack) -> Connection:
+    reader, writer = PROCESSES.Pipe(duplex=False)
+    with writer:
+        worker = PROCESSES.Process(target=work, args=(writer,))
+        worker.start()
+    cleanup.callback(worker.join)
+    cleanup.callback(worker.kill)
+    return cleanup.enter_context(reader)
+
+
+def collect(pipes: list[Connection], progress: Callable[[], int]) -> list[tuple[float, float]]:
+    """The result of each worker. Raises as soon as one fails, or if there is no progress for a long time."""
+    results: dict[object, tuple[float, float]] = {}
+    while waiting := [pipe for pipe in pipes if pipe not in results]:
+        before = progress()
+        ready = wait(waiting, TIMEOUT_SECONDS)
+        if not ready and progress() == before:
+            raise RuntimeError("the store does not respond")
+        try:
+            results.update({pipe: pipe.recv() for pipe in waiting if pipe in ready})
+        except EOFError:
+            raise RuntimeError("a request failed") from None
+    return list(results.values())
 
 
 def receive(connection: socket.socket, buffer: memoryview, start: bytes, length: int) -> bytes:
@@ -87,8 +152,9 @@ def receive(connection: socket.socket, buffer: memoryview, start: bytes, length:
     if not re.search(rb"(?im)^content-length: *%d\b" % length, header) or not body.startswith(start):
         raise RuntimeError(f"unexpected response: {data[:1000]!r}")
     left = length - len(body)
+    flags = 0 if isinstance(connection, ssl.SSLSocket) else socket.MSG_WAITALL
     while left > 0:
-        if not (count := connection.recv_into(buffer, min(left, len(buffer)), socket.MSG_WAITALL)):
+        if not (count := connection.recv_into(buffer, min(left, len(buffer)), flags)):
             raise RuntimeError("the response was cut short")
         left -= count
     return header

@@ -1,55 +1,58 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The stores of ./dev bench erasure: 4+2 on six disks of one machine, or 2+1 on three machines, without TLS."""
+"""The stores of ./dev bench erasure, each on six disks."""
 
-import argparse
-import contextlib
-import tempfile
+import ssl
 from pathlib import Path
-from typing import Iterator
 
 from local_cluster import poll_until
-from machines import TIMEOUT_SECONDS, Machine
-from paths import BINARIES
-from stores import BUCKET, KEYS, Ballast, Minio, Store
+from machines import TIMEOUT_SECONDS, Machine, Word
+from stores import Ballast, Minio, Store
+
+DISKS = 6
+
+
+def make_certificate(machines: list[Machine]) -> tuple[Path, Path]:
+    """One self-signed certificate for all these machines, and its key, with the file names that MinIO expects."""
+    directory = machines[0].home / "certificates"
+    directory.mkdir()
+    certificate, key = directory / "public.crt", directory / "private.key"
+    machines[0].output("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                       "-subj", "/CN=bench", "-out", certificate, "-keyout", key,
+                       "-addext", "subjectAltName=" + ",".join(f"IP:{machine.host}" for machine in machines))
+    return certificate, key
 
 
 class CodedBallast(Ballast):
+    """It chooses its profile by itself."""
+
+    def launch(self, machine: Machine, *flags: Word) -> None:
+        super().launch(machine, *flags, *self._https_flags)
+
     def set_up(self) -> None:
+        self._https_flags: list[Word] = []
+        if self.arguments.https:
+            certificate, key = make_certificate(self.machines)
+            self.tls = ssl.create_default_context(cafile=certificate)
+            self._https_flags = ["--tls-certificate", certificate, "--tls-key", key]
         super().set_up()
-        first = self.machines[0]
-        if self.machines[1:]:
-            first.output("ballast", "protection", "--erasure", "2+1")
-        expected = "2+1" if self.machines[1:] else "4+2"
-        poll_until(lambda: first.query("protection")["rules"][0]["layout"] == expected, TIMEOUT_SECONDS, expected)
+        poll_until(lambda: self.count_disks("alive") == DISKS, TIMEOUT_SECONDS, "all disks are alive")
+
+    def count_disks(self, liveness: str) -> int:
+        return sum(server["liveness"] == liveness for server in self.machines[0].query("servers"))
 
 
-class CodedMinio(Minio):
-    def launch(self, machine: Machine) -> None:
-        if self.machines[1:]:
-            return super().launch(machine)
-        machine.spawn("minio", "minio", "server", *machine.disks, env={
-            "MINIO_ROOT_USER": KEYS[0], "MINIO_ROOT_PASSWORD": KEYS[1], "MINIO_UPDATE": "off", "MINIO_BROWSER": "off",
-            "MINIO_CI_CD": "1", "MINIO_STORAGE_CLASS_STANDARD": "EC:2"})
+class TlsMinio(Minio):
+    """MinIO has one port for its peers and its clients, so both use TLS."""
+
+    name = "minio-tls"
+
+    def launch(self, machine: Machine, *flags: Word) -> None:
+        super().launch(machine, *flags, "--certs-dir", self._certificate.parent)
+
+    def set_up(self) -> None:
+        self._certificate: Path = make_certificate(self.machines)[0]
+        self.tls = ssl.create_default_context(cafile=self._certificate)
+        super().set_up()
 
 
-STORES: dict[str, type[Store]] = {"ballast": CodedBallast, "minio": CodedMinio}
-
-
-@contextlib.contextmanager
-def new_coded_store(name: str, arguments: argparse.Namespace, hosts: int, disks: int) -> Iterator[Store]:
-    """A running store with the empty bucket BUCKET."""
-    with tempfile.TemporaryDirectory(prefix="ballast-bench-", dir=arguments.directory) as directory:
-        machines = [Machine(host, Path(directory), BINARIES, disks, in_memory=False) for host in "abc"[:hosts]]
-        store = STORES[name](machines, arguments)
-        try:
-            store.set_up()
-            store.retry("PUT", f"/{BUCKET}")
-            store.retry("PUT", f"/{BUCKET}/ready", bytes(16 << 10))
-            yield store
-        except Exception as error:
-            for program in machines[0].processes:
-                error.add_note(machines[0].log(program)[-2000:])
-            raise
-        finally:
-            for machine in machines:
-                machine.kill()
+STORES: dict[str, type[Store]] = {kind.name: kind for kind in (CodedBallast, Minio, TlsMinio)}

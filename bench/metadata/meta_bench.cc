@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Metadata load against a running cluster, of ours or of etcd: closed-loop clients over real gRPC,
 // durable puts and linearizable gets of small values. meta.py and groups.py start the
-// clusters and print the tables; docs/reference/performance.md holds the results.
+// clusters and print the tables.
 #include <grpcpp/grpcpp.h>
 
 #include <algorithm>

@@ -236,7 +236,7 @@ def spread(values):
 
 
 def print_table(part, rows):
-    """As docs/reference/performance.md has them."""
+    """In Markdown."""
     first = next(iter(rows.values()))
     head = [part, *first["sides"], *(("ratio", "ratio by the network")[:len(first["ratios"])])]
     print(f"| {' | '.join(head)} |\n{'|---' * len(head)}|")
@@ -253,14 +253,12 @@ def main():
     parser.add_argument("--pairs", type=int, default=5)
     parser.add_argument("--seconds", type=float, default=2, help="of getting; etcd: of putting, too")
     parser.add_argument("--quick", action="store_true", help="small and once: does it work at all?")
-    parser.add_argument("--plot", help="SVG; default docs/pictures/sizes.svg, with --quick build/sizes.svg")
+    parser.add_argument("--plot", type=Path, default=TOP / "build/sizes.svg", help="SVG; default build/sizes.svg")
     parser.add_argument("--etcd", default="etcd", help="the program")
     parser.add_argument("--moosefs", default="/", help="where its packages are unpacked")
     parser.add_argument("--scratch", default=str(TOP / "build"))
     parser.add_argument("--json", action="store_true")
     arguments = parser.parse_args()
-    arguments.plot = Path(arguments.plot or
-                          TOP / ("build" if arguments.quick else "docs/pictures") / "sizes.svg")
     if arguments.quick:
         arguments.pairs, arguments.seconds = 1, 0.2
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that what was started is ended

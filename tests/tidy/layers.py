@@ -42,7 +42,7 @@ ONLY_IN = [
     (r"^raft(/|\.h$)", r"common/raft/craft_shim|tests/.*craft"),
     (r"^spdlog/", r"common/base/log\.cc"),
     (r"^isa-l", r"common/base/(crc32c?|reed_solomon)\.cc"),
-    (r"^(boost|openssl)/", r"gateway/s3/(http|crypto|auth|body|import)/|common/security/|tests/"),
+    (r"^(boost|openssl)/", r"gateway/s3/(http|crypto|auth|body|import)/|common/security/|bench/|tests/"),
     (r"^curl/", r"gateway/s3/(import|notify)/"),
     (r"^rocksdb/", r"common/store/rocks_"),
     (r"^pugixml", r"gateway/s3/"),

@@ -1,0 +1,210 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What ./dev bench erasure measures on each layout. Each function runs one round of one store."""
+
+import argparse
+import contextlib
+import dataclasses
+import shutil
+import subprocess
+import sys
+import time
+from pathlib import Path
+from typing import Callable, Iterator
+
+import erasure_limit
+from erasure_load import LargeObjects
+from erasure_stores import DISKS, STORES, CodedBallast
+from hard_disks import HardDisks
+from hosts import run
+from local_cluster import poll_until
+from machines import TIMEOUT_SECONDS
+from namespaces import new_machines
+from report import MIB, Report
+from stores import Store, running
+
+
+@dataclasses.dataclass(frozen=True)
+class Load:
+    title: str
+    size: int
+    count_max: int
+    connections: int
+
+
+LOADS = {"64MiB": Load("64 MiB", 64 * MIB, 16, 4),
+         "4MiB": Load("4 MiB", 4 * MIB, 256, 8),
+         "256KiB": Load("256 KiB", MIB // 4, 4096, 32),
+         "64MiB-single": Load("64 MiB on one connection", 64 * MIB, 8, 1),
+         "256KiB-single": Load("256 KiB on one connection", MIB // 4, 4096, 1)}
+WARM_UP_OBJECTS = 8
+GROWTH = 100
+REST_SECONDS = 2
+PUT_ROW, GET_ROW = "PUT {}, MiB/s", "GET {}, MiB/s"
+DEGRADED_ROW, REBUILD_ROW = "GET {} with two disks gone, MiB/s", "rebuilding a disk, MiB/s"
+Stored = dict[Load, LargeObjects]
+
+
+def loads_of(rows: list[str]) -> list[Load]:
+    return [LOADS[row] for row in rows if row in LOADS]
+
+
+def allocated_bytes(*arguments: str | Path) -> int:
+    """Of all files, so chunks count whether they are packed or not."""
+    # du also fails if a file is deleted while it runs, so its status is ignored.
+    total = subprocess.run(["du", "-scB1", *arguments], capture_output=True, text=True).stdout.splitlines()[-1]
+    return int(total.split()[0])
+
+
+def wait_converted(store: Store) -> None:
+    """Ballast replicates a chunk when it cannot place a stripe, as just after a join, and converts it later."""
+    if isinstance(store, CodedBallast):
+        if converted := store.machines[0].query("protection", "--wait")["chunks_converted"]:
+            print(f"(chunks converted to stripes so far: {converted})", file=sys.stderr)
+
+
+def warm_up(store: Store) -> None:
+    """A new store first opens connections and sessions."""
+    for connections in (1, 8):
+        LargeObjects(store, 2 * MIB, connections).put_rate(WARM_UP_OBJECTS)
+    wait_converted(store)
+
+
+def put(store: Store, load: Load, report: Report) -> LargeObjects:
+    objects = LargeObjects(store, load.size, load.connections)
+    report.add(store.name, PUT_ROW.format(load.title), objects.put_rate(load.count_max, store.arguments.seconds))
+    wait_converted(store)
+    return objects
+
+
+def put_and_get(store: Store, rows: list[str], report: Report) -> Stored:
+    disks = [disk for machine in store.machines for disk in machine.disks]
+    warm_up(store)
+    stored = {}
+    for load in loads_of(rows):
+        before = allocated_bytes(*disks)
+        objects = put(store, load, report)
+        used = allocated_bytes(*disks) - before
+        report.add(store.name, GET_ROW.format(load.title), objects.get_rate(store.arguments.seconds / 2))
+        if load.connections > 1:
+            report.add(store.name, f"disk bytes per byte, {load.title}", used / (objects.count * load.size))
+            stored[load] = objects
+    return stored
+
+
+def get_degraded(store: Store, stored: Stored, report: Report) -> None:
+    """Leaves the store stopped."""
+    machine = store.machines[0]
+    with contextlib.ExitStack() as hidden:
+        for disk in machine.disks[-2:]:
+            run("mount", "-t", "tmpfs", "-o", "ro", "none", disk)
+            hidden.callback(run, "umount", "--lazy", disk)
+        if isinstance(store, CodedBallast):  # until then it reads files that it has open
+            count_disks = store.count_disks
+            poll_until(lambda: count_disks("dead") == 2, TIMEOUT_SECONDS, "two disks are dead")
+        for load, objects in stored.items():
+            report.add(store.name, DEGRADED_ROW.format(load.title), objects.get_rate(store.arguments.seconds / 2))
+        machine.kill()
+
+
+def rebuild(store: Store, report: Report) -> None:
+    machine = store.machines[0]
+    machine.kill()
+    disk = machine.disks[-1]
+    data: list[str | Path] = ["--exclude=master", "--exclude=shardctl", disk]  # Ballast preallocates its logs
+    before = allocated_bytes(*data)
+    shutil.rmtree(disk)
+    disk.mkdir()
+    store.launch(machine)
+    marks = []
+    deadline = time.monotonic() + TIMEOUT_SECONDS
+    for share in (0.05, 0.95):
+        while (filled := allocated_bytes(*data)) < share * before:
+            if time.monotonic() > deadline:
+                raise RuntimeError(f"{store.name} rebuilt only {filled:,} of {before:,} bytes")
+            time.sleep(0.05)
+        marks.append((time.monotonic(), filled))
+    (begin, first), (end, last) = marks
+    report.add(store.name, REBUILD_ROW, (last - first) / MIB / (end - begin))
+
+
+def six_disks(name: str, rows: list[str], arguments: argparse.Namespace, report: Report) -> None:
+    with new_machines(arguments, "a", DISKS) as machines, running(STORES[name](machines, arguments)) as store:
+        stored = put_and_get(store, rows, report)
+        if "degraded" in rows:
+            get_degraded(store, stored, report)
+        if "rebuild" in rows:
+            rebuild(store, report)
+
+
+def cluster(name: str, rows: list[str], arguments: argparse.Namespace, report: Report) -> None:
+    with new_machines(arguments, "abc", DISKS // 3) as machines, running(STORES[name](machines, arguments)) as store:
+        put_and_get(store, rows, report)
+
+
+@contextlib.contextmanager
+def on_hard_disks(name: str, arguments: argparse.Namespace) -> Iterator[tuple[Store, HardDisks]]:
+    """The store is not started yet."""
+    with new_machines(arguments, "a", DISKS) as [machine], contextlib.ExitStack() as cleanup:
+        disks = HardDisks(machine.disks, cleanup)
+        cleanup.callback(machine.kill)
+        yield STORES[name]([machine], arguments), disks
+
+
+def cold_start_seconds(store: Store, disks: HardDisks, objects: LargeObjects) -> float:
+    store.machines[0].kill()
+    disks.drop_caches()
+    return store.restart_seconds(objects.path(0))
+
+
+def hard_disk_rates(store: Store, disks: HardDisks, loads: list[Load], report: Report) -> None:
+    warm_up(store)
+    stored = {load: put(store, load, report) for load in loads}
+    report.add(store.name, "cold start after these PUTs, s", cold_start_seconds(store, disks, stored[loads[-1]]))
+    for load, objects in stored.items():
+        if load.connections > 1:
+            report.add(store.name, GET_ROW.format(load.title), objects.get_rate(store.arguments.seconds / 2, once=True))
+
+
+def hard_disk_starts(store: Store, disks: HardDisks, report: Report) -> None:
+    objects = LargeObjects(store, LOADS["256KiB"].size, LOADS["256KiB"].connections)
+    for count in (store.arguments.objects, GROWTH * store.arguments.objects):
+        with disks.without_delays():
+            objects.put_rate(count - objects.count)
+            time.sleep(REST_SECONDS)  # no hard disk could have taken the last second's writes
+        report.add(store.name, f"cold start with {count:,} objects, s", cold_start_seconds(store, disks, objects))
+
+
+def hard_disks(name: str, rows: list[str], arguments: argparse.Namespace, report: Report) -> None:
+    if loads := loads_of(rows):
+        with on_hard_disks(name, arguments) as (store, disks), running(store):
+            hard_disk_rates(store, disks, loads, report)
+    if "start" in rows:
+        with on_hard_disks(name, arguments) as (store, disks), disks.without_delays(), running(store):
+            hard_disk_starts(store, disks, report)
+
+
+@dataclasses.dataclass(frozen=True)
+class Layout:
+    """`steps` has, for the rows that the processors limit, the steps of erasure_limit."""
+
+    measure: Callable[[str, list[str], argparse.Namespace, Report], None]
+    stores: list[str]
+    rows: list[str]
+    steps: dict[str, dict[str, float]]
+
+    def add_limits(self, limits: erasure_limit.Limits, report: Report) -> None:
+        rates = {row.format(load.title): limits.rate(steps, load.connections if row == PUT_ROW else 0)
+                 for row, steps in self.steps.items() for load in LOADS.values() if load.size > MIB}
+        for row, rate in rates.items():
+            if row in report.rows:
+                report.add("limit", row, rate)
+
+
+LAYOUTS = {
+    "six-disks": Layout(six_disks, ["ballast", "minio"], ["64MiB", "4MiB", "64MiB-single", "degraded", "rebuild"],
+                        {PUT_ROW: erasure_limit.PUT, GET_ROW: erasure_limit.GET,
+                         DEGRADED_ROW: erasure_limit.DEGRADED_GET, REBUILD_ROW: erasure_limit.REBUILD}),
+    "cluster": Layout(cluster, ["ballast", "minio", "minio-tls"], ["64MiB", "4MiB", "256KiB"],
+                      {PUT_ROW: erasure_limit.CLUSTER_PUT, GET_ROW: erasure_limit.CLUSTER_GET}),
+    "hard-disks": Layout(hard_disks, ["ballast", "minio"], ["64MiB", "4MiB", "256KiB", "256KiB-single", "start"], {}),
+}
