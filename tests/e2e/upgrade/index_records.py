@@ -61,7 +61,7 @@ def check(case: unittest.TestCase, store: FixtureStore) -> None:
 def check_start(case: unittest.TestCase, store: FixtureStore, fixture: str, from_index: bool) -> None:
     """Each disk starts with exactly the chunks that its files have."""
     store.unpack(fixture)
-    expected = sorted((str(len(handles)), str(from_index).lower()) for handles in stored_handles(store))
+    expected = sorted((str(len(handles)), str(int(from_index))) for handles in stored_handles(store))
     if not from_index:
         for index in store.folder.glob("disk?/chunkserver/index"):
             index.unlink()
