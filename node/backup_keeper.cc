@@ -15,6 +15,7 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "common/env/stop_executor.h"
 #include "common/mirror/tree_copy.h"
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/dialing.h"
@@ -94,7 +95,7 @@ BackupKeeper::~BackupKeeper() {
     stopping_ = true;
   }
   cancel_.Cancel();
-  executor_.reset();
+  StopExecutor(executor_);
 }
 
 std::string BackupKeeper::problem() const {

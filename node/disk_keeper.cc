@@ -9,6 +9,7 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/env/optional_thread.h"
+#include "common/env/stop_executor.h"
 #include "node/addresses.h"
 #include "node/node_metrics.h"
 #include "services/chunkserver/control/neighbors.h"
@@ -166,7 +167,7 @@ void DiskKeeper::StopMaintenance() {
     controller_ = nullptr;
   }
   mirror_.Interrupt();
-  maintenance_.reset();
+  StopExecutor(maintenance_);
 }
 
 void DiskKeeper::StopServers() { StopServersIf(/*only_failed=*/false); }

@@ -9,6 +9,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/strip.h"
 #include "client/admin/findings.h"
+#include "common/env/stop_executor.h"
 
 namespace ballast::standalone {
 namespace {
@@ -44,7 +45,7 @@ HealthMetrics::HealthMetrics(client::Client& client)
 HealthMetrics::~HealthMetrics() {
   source_.reset();
   cancel_.Cancel();
-  executor_.reset();
+  StopExecutor(executor_);
 }
 
 void HealthMetrics::Collect(metrics::Samples& samples) {

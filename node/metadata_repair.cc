@@ -14,6 +14,7 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/cli/stop_signal.h"
+#include "common/env/stop_executor.h"
 #include "common/mirror/copy_check.h"
 #include "common/mirror/layout.h"
 #include "common/mirror/restore_advice.h"
@@ -68,7 +69,7 @@ void MetadataRepair::Stop() {
     absl::MutexLock lock(&mu_);
     stop_ = true;
   }
-  executor_.reset();
+  StopExecutor(executor_);
 }
 
 std::vector<std::string> MetadataRepair::Peers(const std::string& service) const {

@@ -7,6 +7,7 @@
 #include "client/admin/local_channel.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
+#include "common/env/stop_executor.h"
 #include "common/rpc/process_security.h"
 #include "common/rpc/retry_policy.h"
 #include "common/rpc/server_call.h"
@@ -41,7 +42,7 @@ NodeKeeper::~NodeKeeper() {
     absl::MutexLock lock(&mu_);
     stopping_ = true;
   }
-  executor_.reset();
+  StopExecutor(executor_);
 }
 
 void NodeKeeper::Tick() {

@@ -9,6 +9,7 @@
 #include "client/admin/cluster_nodes.h"
 #include "common/base/log.h"
 #include "common/env/clock.h"
+#include "common/env/stop_executor.h"
 #include "common/rpc/server_call.h"
 #include "node/addresses.h"
 #include "node/former_member.h"
@@ -51,7 +52,7 @@ PeerMonitor::~PeerMonitor() {
     stopping_ = true;
   }
   cluster_.Shutdown();
-  executor_.reset();
+  StopExecutor(executor_);
   if (security_.Get().locked_out) RememberMembership(options_.disks, false);
 }
 

@@ -9,6 +9,7 @@
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "common/env/stop_executor.h"
 #include "common/rpc/known_controllers.h"
 #include "common/rpc/process_security.h"
 #include "common/rpc/retry_policy.h"
@@ -129,7 +130,7 @@ void TrustAgent::Stop() {
     stopping_ = true;
   }
   if (controller_ != nullptr) controller_->Shutdown();
-  executor_.reset();
+  StopExecutor(executor_);
 }
 
 void TrustAgent::Wake() {

@@ -15,6 +15,7 @@
 #include "common/env/clock.h"
 #include "common/env/device_id.h"
 #include "common/env/executor.h"
+#include "common/env/stop_executor.h"
 #include "common/metrics/source.h"
 #include "common/rpc/bulk_channel.h"
 #include "common/rpc/grpc_server.h"
@@ -444,7 +445,7 @@ Server::State::~State() {
   neighbors_->Remove(identity_->server_id());
   service_->Drain();
   local_service_.reset();
-  scan_.reset();
+  StopExecutor(scan_);
   if (heartbeater_ != nullptr) {
     watcher_.reset();
     OnControl([this] { heartbeater_->SayStopping(); });
@@ -455,19 +456,19 @@ Server::State::~State() {
     port_->Shutdown(kShutdownGrace);
   }
   service_->WaitIdle();
-  registrar_.reset();
+  StopExecutor(registrar_);
   relocated_service_.reset();
   copier_->WaitIdle();
   if (heartbeater_ != nullptr) {
     // Ends the streams; whatever they and the pool still say falls on closed ears.
     gate_->Close();
-    control_.reset();
+    StopExecutor(control_);
     heartbeater_.reset();
     streams_.reset();
   }
   pacer_gate_->Close();
-  pacer_.reset();  // nobody waits at a gate any more
-  disk_.reset();
+  StopExecutor(pacer_);  // nobody waits at a gate any more
+  StopExecutor(disk_);
 }
 
 void Server::State::OnControl(Task task) {

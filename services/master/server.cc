@@ -15,6 +15,7 @@
 #include "common/env/device_id.h"
 #include "common/env/executor.h"
 #include "common/env/run_and_wait.h"
+#include "common/env/stop_executor.h"
 #include "common/metrics/log_metrics.h"
 #include "common/metrics/source.h"
 #include "common/raft/backup_service.h"
@@ -337,9 +338,9 @@ Server::State::~State() {
   }
   transport_.reset();
   readers_.reset();
-  disk_.reset();
-  snapshots_.reset();
-  executor_.reset();
+  StopExecutor(disk_);
+  StopExecutor(snapshots_);
+  StopExecutor(executor_);
 }
 
 }  // namespace ballast::master

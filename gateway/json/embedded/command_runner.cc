@@ -7,6 +7,7 @@
 #include "common/base/byte_units.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
+#include "common/env/stop_executor.h"
 #include "common/types/error.h"
 #include "gateway/json/remote/replica_lists.h"
 
@@ -47,7 +48,7 @@ CommandRunner::~CommandRunner() {
   executor_->Post([&] { idle.Notify(); });
   idle.WaitForNotification();  // no task uses the hosted servers from here on
   hosted_.reset();             // posts its last results, which nobody handles
-  executor_.reset();
+  StopExecutor(executor_);
 }
 
 void CommandRunner::Run(RelayedServer& server, HeartbeatRelay::Commands commands) {

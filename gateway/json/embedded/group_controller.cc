@@ -7,6 +7,7 @@
 #include "absl/synchronization/notification.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
+#include "common/env/stop_executor.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
 
@@ -170,7 +171,7 @@ GroupController::~GroupController() {
   if (port_ != nullptr) {
     port_->Shutdown(absl::ZeroDuration());
   }
-  executor_.reset();
+  StopExecutor(executor_);
 }
 
 // --- who waits for configurations ----------------------------------------------------------------

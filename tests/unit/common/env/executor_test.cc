@@ -20,6 +20,7 @@
 #include "absl/synchronization/notification.h"
 #include "common/env/clock.h"
 #include "common/env/steady_condition.h"
+#include "common/env/stop_executor.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 
@@ -333,6 +334,26 @@ TEST(ThreadPoolTest, DestructionWaitsForRunningTasksAndDestroysTheRest) {
   }
   EXPECT_EQ(running, 0);
   EXPECT_EQ(token.use_count(), 1);
+}
+
+TEST(StopExecutorTest, ARunningTaskStillReachesItsExecutor) {
+  std::unique_ptr<Executor> executor = MakeThreadExecutor("test");
+  absl::Notification running;
+  absl::Notification stopping;
+  bool reached = true;
+  executor->Post([&] {
+    running.Notify();
+    stopping.WaitForNotification();
+    for (int i = 0; i < 1000 && reached; ++i) {
+      std::this_thread::yield();
+      reached = executor != nullptr;
+    }
+  });
+  running.WaitForNotification();
+  stopping.Notify();
+  StopExecutor(executor);
+  EXPECT_TRUE(reached);
+  EXPECT_EQ(executor, nullptr);
 }
 
 TEST(RealClockTest, SteadyTimeNeverGoesBackwards) {
