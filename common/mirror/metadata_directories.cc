@@ -47,12 +47,31 @@ absl::Status CheckNames(const std::vector<std::string>& named) {
   return absl::OkStatus();
 }
 
+bool SharesHistory(const Record& one, const Record& other) {
+  return absl::c_any_of(one.history,
+                        [&](const Epoch& epoch) { return other.Find(epoch.id) != nullptr; });
+}
+
+bool ListsAny(const Record& record, const std::vector<std::string>& disks) {
+  return absl::c_any_of(
+      record.places, [&](const Place& place) { return absl::c_linear_search(disks, place.path); });
+}
+
+// A data disk of the store that `disks` are a copy of; empty if they are its own, or have only moved.
+std::string FindOriginal(FileSystem& fs, const std::vector<std::string>& disks,
+                         const Record& record) {
+  if (ListsAny(record, disks)) return "";
+  for (const Place& place : record.places) {
+    if (place.use == Use::kData && SharesHistory(RecordOn(fs, place.path), record)) {
+      return place.path;
+    }
+  }
+  return "";
+}
+
 // Without a record on the data disks, only their paths connect them with a metadata directory.
 absl::Status CheckDisksAreListed(const std::vector<std::string>& disks, const Record& record) {
-  const auto is_given = [&](const Place& place) {
-    return absl::c_linear_search(disks, place.path);
-  };
-  if (record.history.empty() || absl::c_any_of(record.places, is_given)) return absl::OkStatus();
+  if (record.history.empty() || ListsAny(record, disks)) return absl::OkStatus();
   return absl::FailedPreconditionError(
       "--metadata names a directory of a different store, none of whose disks is given; use an "
       "empty directory, or --degraded if all those disks are lost");
@@ -106,8 +125,7 @@ absl::Status CheckMetadataDirectory(FileSystem& fs, const Place& place, const Re
   const auto has = [&](const char* name) { return absl::c_linear_search(*names, name); };
   if (has("chunkserver")) return absl::FailedPreconditionError("it is a data disk");
   const Record found = RecordOn(fs, place.path);
-  const auto is_shared = [&](const Epoch& epoch) { return record.Find(epoch.id) != nullptr; };
-  if (absl::c_any_of(found.history, is_shared)) return absl::OkStatus();
+  if (SharesHistory(found, record)) return absl::OkStatus();
   const bool used = has(kRecordName) || absl::c_any_of(kServices, has);
   // At a known place, the mirror judges metadata whose record is damaged.
   if (!found.history.empty() || (used && place.mount.empty())) {
@@ -126,11 +144,23 @@ absl::StatusOr<std::vector<MetadataDirectory>> ChooseMetadataDirectories(
     const std::optional<std::vector<std::string>>& named, bool degraded) {
   Record newest;
   Advance(fs, disks, newest);
+  const std::string original = FindOriginal(fs, disks, newest);
   if (named.has_value()) {
     RETURN_IF_ERROR(CheckNames(*named));
     const bool disks_have_record = !newest.history.empty();
     Advance(fs, *named, newest);
     if (!disks_have_record && !degraded) RETURN_IF_ERROR(CheckDisksAreListed(disks, newest));
+  }
+  if (!original.empty() && !ListedDirectories(newest).empty()) {
+    if (!named.has_value()) {
+      return absl::FailedPreconditionError(
+          absl::StrCat("these disks are a copy of the store on ", original,
+                       "; name the copy's metadata directories with --metadata"));
+    }
+    // The other directories are the original's, and must be neither read nor emptied.
+    std::erase_if(newest.places, [&](const Place& place) {
+      return place.use != Use::kData && !absl::c_linear_search(*named, place.path);
+    });
   }
   Advance(fs, ListedDirectories(newest), newest);
 

@@ -28,7 +28,8 @@ struct MetadataDirectory {
 // that the store has, and the former ones that are still to be emptied.
 //   INVALID_ARGUMENT      too many, or one is named twice or is among `disks`
 //   FAILED_PRECONDITION   one holds chunks or another store's metadata, or is new and unusable; or one
-//                         is missing and `degraded` is not set
+//                         is missing and `degraded` is not set; or `disks` are a copy of a store that
+//                         is still at its paths, and there is no list
 absl::StatusOr<std::vector<MetadataDirectory>> ChooseMetadataDirectories(
     FileSystem& fs, const std::vector<std::string>& disks,
     const std::optional<std::vector<std::string>>& named, bool degraded);

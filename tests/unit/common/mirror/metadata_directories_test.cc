@@ -104,6 +104,28 @@ TEST_F(MetadataDirectoriesTest, ACopyAtAnotherPathLeavesTheOriginalAlone) {
   EXPECT_THAT(Entries("/c"), UnorderedElementsAre(kRecordName, "master", "shardctl"));
 }
 
+TEST_F(MetadataDirectoriesTest, ACopyOfTheStoreUsesOnlyTheDirectoriesThatItNames) {
+  store_.Kill();
+  for (const char* path : {"/disk", "/ssd"}) ASSERT_OK(EnsureDirectory(store_.fs, path));
+  ASSERT_OK(WriteRecord(store_.fs, "/disk", ReadRecord(store_.fs, "/a").value().record));
+  ASSERT_OK(WriteRecord(store_.fs, "/ssd", ReadRecord(store_.fs, "/c").value().record));
+  ASSERT_OK(Boot(std::nullopt));
+  store_.Kill();
+  const auto choose = [&](const std::optional<Paths>& named) {
+    return ChooseMetadataDirectories(store_.fs, {"/disk"}, named, /*degraded=*/false);
+  };
+  const auto chosen = choose(Paths{"/ssd"});
+  ASSERT_OK(chosen);
+  ASSERT_EQ(chosen->size(), 1U);
+  EXPECT_EQ(chosen->front().place.path, "/ssd");
+  EXPECT_TRUE(choose(Paths()).value().empty());
+  EXPECT_THAT(choose(std::nullopt).status().message(), HasSubstr("a copy of the store on /a"));
+
+  // Without the original's data disks, the store has only moved.
+  for (const char* path : {"/a", "/b"}) ASSERT_OK(store_.fs.Remove(JoinPath(path, kRecordName)));
+  EXPECT_EQ(choose(std::nullopt).value().size(), 2U);
+}
+
 TEST_F(MetadataDirectoriesTest, WrongDirectoriesAreRefusedBeforeAnythingChanges) {
   store_.Kill();
   for (const char* path : {"/chunks", "/chunks/chunkserver", "/other", "/new"}) {
