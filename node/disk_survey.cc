@@ -29,13 +29,29 @@ namespace {
 
 using Content = SurveyedDisk::Content;
 
+std::vector<std::string> AllPaths(const Survey& survey) {
+  std::vector<std::string> paths;
+  paths.reserve(survey.disks.size() + survey.metadata.size());
+  for (const SurveyedDisk& disk : survey.disks) paths.push_back(disk.path);
+  for (const auto& directory : survey.metadata) paths.push_back(directory.place.path);
+  return paths;
+}
+
+// A bind mount gives a directory a second path. The mirror would count its copy twice, and delete it
+// through the other path.
+absl::Status CheckHasOnePath(const std::string& path, const Survey& survey) {
+  for (const std::string& other : AllPaths(survey)) {
+    std::error_code error;
+    if (other != path && std::filesystem::equivalent(path, other, error)) {
+      return InvalidArgument(absl::StrCat(path, " and ", other, " are the same directory"));
+    }
+  }
+  return absl::OkStatus();
+}
+
 // Ballast deletes from these directories what it does not know.
 absl::Status CheckNotNested(const std::string& path, const Survey& survey) {
-  std::vector<std::string> others;
-  others.reserve(survey.disks.size() + survey.metadata.size());
-  for (const SurveyedDisk& disk : survey.disks) others.push_back(disk.path);
-  for (const auto& directory : survey.metadata) others.push_back(directory.place.path);
-  for (const std::string& other : others) {
+  for (const std::string& other : AllPaths(survey)) {
     for (const char* name : {"chunkserver", "master", "shardctl", "security", kBackupDirectoryName,
                              kDamagedMetadataName}) {
       if (absl::StartsWith(path + "/", JoinPath(other, name) + "/")) {
@@ -125,6 +141,9 @@ class Surveyor {
       }
       // An unusable directory that the store never had is more likely a mistake than a failure.
       if (!(degraded && store_exists_) && is_new) RETURN_IF_ERROR(disk.problem);
+    }
+    for (const mirror::MetadataDirectory& directory : survey_.metadata) {
+      RETURN_IF_ERROR(CheckHasOnePath(directory.place.path, survey_));
     }
     if (!store_exists_) survey_.first_disk = begun_on_.empty() ? survey_.disks[0].path : begun_on_;
     return std::move(survey_);

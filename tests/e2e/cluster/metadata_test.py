@@ -39,6 +39,11 @@ class MetadataTest(MachinesCase):
     def test_2_a_node_waits_for_its_unmounted_ssd_and_fills_an_empty_one_from_the_others(self) -> None:
         a, _, c = machines = self.named("abc")
         c.kill()
+        twin = ssd_of(c).with_name("twin")
+        twin.mkdir()
+        run("mount", "--bind", ssd_of(c), twin)
+        self.assert_one_line(c.run("ballastd", *c.disks, "--metadata", ssd_of(c), twin), "the same directory", status=2)
+        run("umount", twin)
         run("umount", ssd_of(c))
         self.assert_one_line(c.run("ballastd", *c.disks), "nothing is mounted")
         self.assert_one_line(c.run("ballastd", "--degraded", *c.disks), "Mount or repair")
