@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/metadata_directories.h"
 
+#include <unistd.h>
+
 #include <filesystem>
 #include <optional>
 #include <utility>
@@ -25,6 +27,13 @@ absl::StatusOr<std::vector<std::string>> AbsolutePaths(std::vector<std::string> 
   return directories;
 }
 
+// A former directory that cannot be emptied would count as a failed disk for as long as it is mounted.
+bool CanBeGivenUp(const mirror::MetadataDirectory& directory) {
+  const mirror::Place& place = directory.place;
+  return place.use == mirror::Use::kLeaving && !place.holds_copy &&
+         access(place.path.c_str(), W_OK) != 0;
+}
+
 }  // namespace
 
 absl::StatusOr<MetadataDirectories> ResolveMetadataDirectories(
@@ -42,7 +51,10 @@ absl::StatusOr<MetadataDirectories> ResolveMetadataDirectories(
     ASSIGN_OR_RETURN(named, AbsolutePaths(expanded));
   }
   ASSIGN_OR_RETURN(const std::vector<std::string> paths, AbsolutePaths(disks));
-  return mirror::ChooseMetadataDirectories(fs, paths, named, degraded);
+  ASSIGN_OR_RETURN(MetadataDirectories chosen,
+                   mirror::ChooseMetadataDirectories(fs, paths, named, degraded));
+  if (degraded) std::erase_if(chosen, CanBeGivenUp);
+  return chosen;
 }
 
 std::vector<std::string> WithMetadata(std::vector<std::string> disks,

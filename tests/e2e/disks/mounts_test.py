@@ -78,6 +78,23 @@ class MountsTest(DiskCase):
         self.assert_suffice(self.second)
         self.assertEqual(self.get("late"), b"value")
 
+    def test_a_read_only_metadata_directory_can_be_given_up(self) -> None:
+        failed, other = self.scratch / "ssd1", self.scratch / "ssd2"
+        failed.mkdir()
+        self.mount(failed)
+        self.addCleanup(run, "umount", "--lazy", failed)
+        self.stop()
+        self.run_on(*self.disks, "--metadata", failed, other)
+        self.stop()
+        run("mount", "-o", "remount,ro", failed)
+        self.assertIn(f"{failed} has failed", self.run_on(*self.disks))
+        self.stop()
+        self.run_on(*self.disks, "--degraded", "--metadata", other)
+        self.await_healthy()
+        self.stop()
+        self.assertNotIn(str(failed), self.run_on(*self.disks))
+        self.assert_files(self.client)
+
     def test_a_disk_without_free_inodes_does_not_prevent_the_start(self):
         self.stop()
         space = os.statvfs(self.first)
