@@ -53,7 +53,9 @@ class SharedBuffer {
 class LocalIo final : public ChunkRoute {
  public:
   LocalIo(const ChunkIoOptions& options, std::shared_ptr<BufferPool> buffers)
-      : cluster_id_(options.cluster_id), buffers_(std::move(buffers)) {}
+      : cluster_id_(options.cluster_id),
+        find_open_chunk_(options.find_open_chunk),
+        buffers_(std::move(buffers)) {}
 
   absl::StatusOr<ReadEnd> ContinueRead(const ChunkReadRequest& request, RangeReceiver& receiver,
                                        ChunkSink sink) override;
@@ -84,6 +86,7 @@ class LocalIo final : public ChunkRoute {
   std::unique_ptr<SharedBuffer> TakeSharedBuffer();  // or null
 
   const std::string cluster_id_;
+  const FindOpenChunk find_open_chunk_;  // only for Read
   const std::shared_ptr<BufferPool> buffers_;
   absl::Mutex mu_;
   std::map<std::string, std::vector<Socket>> idle_ ABSL_GUARDED_BY(mu_);

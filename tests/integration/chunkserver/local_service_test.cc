@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/chunk/chunk_io.h"
+#include "client/chunk/local_io.h"
 #include "tests/integration/chunkserver/data_fixture.h"
 
 namespace ballast::chunkserver {
@@ -114,6 +115,25 @@ TEST_F(LocalServiceTest, WithinTheProcessItLendsWhatIsOpenAndStillThere) {
   EXPECT_FALSE(one_.service->FindOpen(two_.id, request.handle));
   ASSERT_OK(one_.store->Delete(request.handle, 0));
   EXPECT_FALSE(one_.service->FindOpen(one_.id, request.handle));
+}
+
+TEST_F(LocalServiceTest, LocalIoAloneReadsAChunkThatItsOptionsLend) {
+  ASSERT_OK(Write(1, "chunk"));
+  ASSERT_OK(Read(one_, 1).first.status);
+  client::ChunkIoOptions options;
+  options.find_open_chunk = [this](const std::string& id, ChunkHandle handle) {
+    return one_.service->FindOpen(id, handle);
+  };
+  client::LocalIo local(options, BufferPool::Make(kBlockBytes, 1));
+  client::ChunkReadRequest request;
+  request.handle = ChunkHandle(ShardId(1), 1);
+  request.replica.set_server_id(one_.id);
+  request.replica.set_address(one_.address + "0");  // no socket has this name
+  client::RangeReceiver receiver(0, 0);
+  const auto discard = [](absl::string_view) { return absl::OkStatus(); };
+  ASSERT_OK_AND_ASSIGN(const bool complete, local.Read(request, receiver, discard));
+  EXPECT_TRUE(complete);
+  EXPECT_EQ(receiver.crc32c(), ComputeCrc32c("chunk"));
 }
 
 TEST_F(LocalServiceTest, WritesToAllServersAndReadsAnyRange) {
