@@ -27,7 +27,7 @@ namespace ballast::standalone {
 // disks have failed. The failure of a disk never ends the process.
 //
 // Thread-safe, except for Start and the Stop methods. The mirror and the credentials outlive it.
-class DiskKeeper final : public OwnChunkServers {
+class DiskKeeper : public OwnChunkServers {
  public:
   struct Cluster {
     std::string id;

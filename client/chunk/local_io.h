@@ -50,7 +50,7 @@ class SharedBuffer {
 // has a time limit, and a file has none.
 // Concurrency: thread-safe; a connection for each operation under way. Failure: whatever keeps this from
 // working leaves the rest to the network, without a word.
-class LocalIo final : public ChunkRoute {
+class LocalIo : public ChunkRoute {
  public:
   LocalIo(const ChunkIoOptions& options, std::shared_ptr<BufferPool> buffers)
       : cluster_id_(options.cluster_id),
