@@ -18,9 +18,10 @@ void RestartProcess() {
   for (std::string word; std::getline(command_line, word, '\0');) {
     if (word == "--recover") {
       std::getline(command_line, word, '\0');
-    } else if (!word.starts_with("--recover=")) {
-      words.push_back(word);
+      word = "--recover=";
     }
+    // The flag stays, without its value, because it may end the list of --metadata.
+    words.push_back(word.starts_with("--recover=") ? "--recover=" : word);
   }
   std::vector<char*> arguments(words.size() + 1);
   for (size_t i = 0; i < words.size(); ++i) arguments[i] = words[i].data();
