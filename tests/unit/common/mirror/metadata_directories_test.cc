@@ -119,7 +119,8 @@ TEST_F(MetadataDirectoriesTest, ACopyOfTheStoreUsesOnlyTheDirectoriesThatItNames
   ASSERT_EQ(chosen->size(), 1U);
   EXPECT_EQ(chosen->front().place.path, "/ssd");
   EXPECT_TRUE(choose(Paths()).value().empty());
-  EXPECT_THAT(choose(std::nullopt).status().message(), HasSubstr("a copy of the store on /a"));
+  EXPECT_THAT(std::string(choose(std::nullopt).status().message()),
+              ::testing::ContainsRegex("a copy of the store on /[ab];"));
 
   // Without the original's data disks, the store has only moved.
   for (const char* path : {"/a", "/b"}) ASSERT_OK(store_.fs.Remove(JoinPath(path, kRecordName)));
