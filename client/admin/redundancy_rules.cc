@@ -21,6 +21,7 @@
 #include "client/admin/savings.h"
 #include "common/base/printable.h"
 #include "common/types/metadata_disks.h"
+#include "absl/strings/strip.h"
 
 namespace ballast::client {
 namespace {
@@ -276,10 +277,9 @@ class Assessment {
       }
     }
     if (shards < status_.shard_count) {
-      const std::string starting = StartingText(disks_);
-      if (starting.empty() && !silent_nodes_.empty()) Unknown("the copies are being counted");
-      Unknown(starting.empty() ? "waiting for disks to report, or for shards to migrate"
-                               : starting);
+      const std::string waiting = WaitingText();
+      if (waiting.empty() && !silent_nodes_.empty()) Unknown("the copies are being counted");
+      Unknown(waiting.empty() ? "waiting for disks to report, or for shards to migrate" : waiting);
     }
     if (const uint64_t count = result_.objects_unavailable; count > 0) {
       Summarize(MakeFinding(
@@ -302,6 +302,12 @@ class Assessment {
     }
   }
 
+  // After the failure of a machine, the disks report to a new leader although nothing is starting.
+  std::string WaitingText() const {
+    const std::string text = StartingText(disks_);
+    return silent_nodes_.empty() ? text : std::string(absl::StripPrefix(text, "starting: "));
+  }
+
   // Requires: fatal_ covers the objects only.
   void AssessNewObjects() {
     if (!status_.controller.ok()) {
@@ -316,7 +322,7 @@ class Assessment {
     std::map<uint64_t, size_t> writable;  // directories by device
     size_t copies = 0;
     for (const DiskState& disk : disks_) {
-      if (disk.kind == Kind::kStarting) return Unknown(StartingText(disks_));
+      if (disk.kind == Kind::kStarting) return Unknown(WaitingText());
       if (disk.kind != Kind::kWritable) continue;
       ++writable[disk.device_id];
       copies = std::min<size_t>(copies + 1, settings.default_replicas());

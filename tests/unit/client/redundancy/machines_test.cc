@@ -173,6 +173,9 @@ TEST_F(MachinesStatusTest, AMachineIsDownBeforeTheLeaderKnows) {
             "DEGRADED: redundancy unknown: the copies are being counted; machine n3 does not "
             "respond; new objects get 2 of 3 copies");
   EXPECT_THAT(Assess().warnings, ElementsAre(Not(HasSubstr("node remove"))));
+
+  (*status_.servers)[1].clear_liveness();  // a healthy disk has not reached the new leader yet
+  EXPECT_THAT(Assess().text, StartsWith("DEGRADED: redundancy unknown: waiting for "));
 }
 
 TEST_F(MachinesStatusTest, AMachineOutsideTheGroupsIsDownWhenAllItsPortsAreClosed) {
