@@ -70,12 +70,12 @@ if(BALLAST_GRPC)
   ballast_binary(hard_disk_model
     SOURCES erasure/hard_disk_model.cc
     DEPS common_base)
-  ballast_binary(step_costs
-    SOURCES erasure/step_costs.cc
-    DEPS common_base OpenSSL::SSL)
+  ballast_binary(reference_server
+    SOURCES erasure/reference_server.cc
+    DEPS s3_http OpenSSL::SSL)
   # Built by `./dev bench` and, so that they do not rot, by `./dev test --full`; the two that are tests always.
   set(benches meta_bench data_bench heartbeats_bench replica_memory_bench heal_bench read_cache_bench
-      configurations_bench linearizability_bench objects_bench shards_bench hard_disk_model step_costs)
+      configurations_bench linearizability_bench objects_bench shards_bench hard_disk_model reference_server)
   add_custom_target(benches DEPENDS ${benches})
   set_target_properties(${benches} PROPERTIES EXCLUDE_FROM_ALL ${BALLAST_UNITY_BENCHES})
 endif()

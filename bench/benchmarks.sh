@@ -73,9 +73,9 @@ bench_data() {
 bench_erasure() {
   install_minio
   install_packages <(printf '%s\n' 'openssl openssl' 'xfsprogs -') >&2
-  build_unless_given ballast ballastd hard_disk_model step_costs
-  if [ -n "${BALLAST_BIN:-}" ] && ! [[ -x "$BALLAST_BIN/hard_disk_model" && -x "$BALLAST_BIN/step_costs" ]]; then
-    build_programs hard_disk_model step_costs
+  build_unless_given ballast ballastd hard_disk_model reference_server
+  if [ -n "${BALLAST_BIN:-}" ] && ! [[ -x "$BALLAST_BIN/hard_disk_model" && -x "$BALLAST_BIN/reference_server" ]]; then
+    build_programs hard_disk_model reference_server
   fi
   run_script erasure/erasure.py "$@"
 }

@@ -20,7 +20,9 @@ Rows:
   start     hard-disks: from a start with empty caches, after kill -9, to the first GET. It is measured with --objects
             of 256 KiB, and with 100 times as many.
 
-The store "limit" is the rate that the processors would reach with only the unavoidable steps; see erasure_limit.py."""
+The store "limit" is reference_server, which does only the unavoidable work: HTTP without signatures, MD5, 4+2 coding,
+CRC32C, appending to one file on each disk, syncing, and TLS between machines. It keeps its metadata in memory, so it
+has no figures for cold starts, the GETs after them, and disk use. Its client never uses TLS."""
 
 import argparse
 import os
@@ -30,7 +32,6 @@ import traceback
 from pathlib import Path
 
 from erasure_layouts import LAYOUTS, Layout
-from erasure_limit import Limits
 from erasure_stores import STORES
 from hosts import enter_namespaces
 from machines import TIMEOUT_SECONDS
@@ -39,14 +40,13 @@ from paths import TOP, ballast_version
 from report import Report, print_markdown
 
 ROWS = list(dict.fromkeys(row for layout in LAYOUTS.values() for row in layout.rows))
-COLUMNS = [*STORES, "limit"]
 
 
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", type=names_of(LAYOUTS), default=list(LAYOUTS), help=f"some of {','.join(LAYOUTS)}")
     parser.add_argument("--rows", type=names_of(ROWS), default=ROWS, help=f"some of {','.join(ROWS)}")
-    parser.add_argument("--stores", type=names_of(COLUMNS), default=COLUMNS, help=f"some of {','.join(COLUMNS)}")
+    parser.add_argument("--stores", type=names_of(STORES), default=list(STORES), help=f"some of {','.join(STORES)}")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=float, default=4,
                         help="of each measurement of PUTs, which also ends after 1 GiB; GETs take half as long")
@@ -69,7 +69,7 @@ def parse_arguments() -> argparse.Namespace:
     return arguments
 
 
-def run_rounds(layout: Layout, arguments: argparse.Namespace, report: Report, costs: Report) -> bool:
+def run_rounds(layout: Layout, arguments: argparse.Namespace, report: Report) -> bool:
     """Returns whether all succeeded. The others still run after a failure, which the table's heading then states."""
     rows = [row for row in layout.rows if row in arguments.rows]
     stores = [store for store in layout.stores if store in arguments.stores]
@@ -81,11 +81,6 @@ def run_rounds(layout: Layout, arguments: argparse.Namespace, report: Report, co
             except Exception:
                 traceback.print_exc()
                 succeeded = False
-        if layout.steps and "limit" in arguments.stores:
-            limits = Limits(arguments)
-            layout.add_limits(limits, report)
-            for step, seconds in limits.costs.items():
-                costs.add("CPU time per MiB, ms", step, 1000 * seconds)
     return succeeded
 
 
@@ -103,12 +98,11 @@ def main() -> int:
         sys.exit(f"this benchmark needs network namespaces: {reason}")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that the directories are removed
     version = f"version {ballast_version()}"
-    reports, costs, failed = [Report(name) for name in arguments.only], Report("step"), False
+    reports, failed = [Report(name) for name in arguments.only], False
     for report in reports:
-        succeeded = run_rounds(LAYOUTS[report.part], arguments, report, costs)
+        succeeded = run_rounds(LAYOUTS[report.part], arguments, report)
         report.print_table(f"{report.part}, {version}{'' if succeeded else ', with failed rounds'}")
         failed |= not succeeded
-    costs.print_table()
     print_summary(f"{version}, relative to MinIO", reports)
     return int(failed)
 

@@ -11,9 +11,8 @@ import time
 from pathlib import Path
 from typing import Callable, Iterator
 
-import erasure_limit
 from erasure_load import LargeObjects
-from erasure_stores import DISKS, STORES, CodedBallast
+from erasure_stores import DISKS, STORES, CodedBallast, Reference
 from hard_disks import HardDisks
 from hosts import run
 from local_cluster import poll_until
@@ -39,8 +38,6 @@ LOADS = {"64MiB": Load("64 MiB", 64 * MIB, 16, 4),
 WARM_UP_OBJECTS = 8
 GROWTH = 100
 REST_SECONDS = 2
-PUT_ROW, GET_ROW = "PUT {}, MiB/s", "GET {}, MiB/s"
-DEGRADED_ROW, REBUILD_ROW = "GET {} with two disks gone, MiB/s", "rebuilding a disk, MiB/s"
 Stored = dict[Load, LargeObjects]
 
 
@@ -71,7 +68,7 @@ def warm_up(store: Store) -> None:
 
 def put(store: Store, load: Load, report: Report) -> LargeObjects:
     objects = LargeObjects(store, load.size, load.connections)
-    report.add(store.name, PUT_ROW.format(load.title), objects.put_rate(load.count_max, store.arguments.seconds))
+    report.add(store.name, f"PUT {load.title}, MiB/s", objects.put_rate(load.count_max, store.arguments.seconds))
     wait_converted(store)
     return objects
 
@@ -84,15 +81,16 @@ def put_and_get(store: Store, rows: list[str], report: Report) -> Stored:
         before = allocated_bytes(*disks)
         objects = put(store, load, report)
         used = allocated_bytes(*disks) - before
-        report.add(store.name, GET_ROW.format(load.title), objects.get_rate(store.arguments.seconds / 2))
+        report.add(store.name, f"GET {load.title}, MiB/s", objects.get_rate(store.arguments.seconds / 2))
         if load.connections > 1:
-            report.add(store.name, f"disk bytes per byte, {load.title}", used / (objects.count * load.size))
             stored[load] = objects
+            if not isinstance(store, Reference):
+                report.add(store.name, f"disk bytes per byte, {load.title}", used / (objects.count * load.size))
     return stored
 
 
 def get_degraded(store: Store, stored: Stored, report: Report) -> None:
-    """Leaves the store stopped."""
+    """Leaves the store stopped, unless it is the reference."""
     machine = store.machines[0]
     with contextlib.ExitStack() as hidden:
         for disk in machine.disks[-2:]:
@@ -101,20 +99,28 @@ def get_degraded(store: Store, stored: Stored, report: Report) -> None:
         if isinstance(store, CodedBallast):  # until then it reads files that it has open
             count_disks = store.count_disks
             poll_until(lambda: count_disks("dead") == 2, TIMEOUT_SECONDS, "two disks are dead")
+        if isinstance(store, Reference):
+            store.request("POST", "/lose")
         for load, objects in stored.items():
-            report.add(store.name, DEGRADED_ROW.format(load.title), objects.get_rate(store.arguments.seconds / 2))
-        machine.kill()
+            report.add(store.name, f"GET {load.title} with two disks gone, MiB/s",
+                       objects.get_rate(store.arguments.seconds / 2))
+        if not isinstance(store, Reference):
+            machine.kill()
 
 
 def rebuild(store: Store, report: Report) -> None:
     machine = store.machines[0]
-    machine.kill()
+    if not isinstance(store, Reference):
+        machine.kill()
     disk = machine.disks[-1]
     data: list[str | Path] = ["--exclude=master", "--exclude=shardctl", disk]  # Ballast preallocates its logs
     before = allocated_bytes(*data)
     shutil.rmtree(disk)
     disk.mkdir()
-    store.launch(machine)
+    if isinstance(store, Reference):
+        store.request("POST", "/rebuild")
+    else:
+        store.launch(machine)
     marks = []
     deadline = time.monotonic() + TIMEOUT_SECONDS
     for share in (0.05, 0.95):
@@ -124,7 +130,7 @@ def rebuild(store: Store, report: Report) -> None:
             time.sleep(0.05)
         marks.append((time.monotonic(), filled))
     (begin, first), (end, last) = marks
-    report.add(store.name, REBUILD_ROW, (last - first) / MIB / (end - begin))
+    report.add(store.name, "rebuilding a disk, MiB/s", (last - first) / MIB / (end - begin))
 
 
 def six_disks(name: str, rows: list[str], arguments: argparse.Namespace, report: Report) -> None:
@@ -159,10 +165,13 @@ def cold_start_seconds(store: Store, disks: HardDisks, objects: LargeObjects) ->
 def hard_disk_rates(store: Store, disks: HardDisks, loads: list[Load], report: Report) -> None:
     warm_up(store)
     stored = {load: put(store, load, report) for load in loads}
+    if isinstance(store, Reference):
+        return
     report.add(store.name, "cold start after these PUTs, s", cold_start_seconds(store, disks, stored[loads[-1]]))
     for load, objects in stored.items():
         if load.connections > 1:
-            report.add(store.name, GET_ROW.format(load.title), objects.get_rate(store.arguments.seconds / 2, once=True))
+            report.add(store.name, f"GET {load.title}, MiB/s",
+                       objects.get_rate(store.arguments.seconds / 2, once=True))
 
 
 def hard_disk_starts(store: Store, disks: HardDisks, report: Report) -> None:
@@ -178,33 +187,22 @@ def hard_disks(name: str, rows: list[str], arguments: argparse.Namespace, report
     if loads := loads_of(rows):
         with on_hard_disks(name, arguments) as (store, disks), running(store):
             hard_disk_rates(store, disks, loads, report)
-    if "start" in rows:
+    if "start" in rows and name != Reference.name:
         with on_hard_disks(name, arguments) as (store, disks), disks.without_delays(), running(store):
             hard_disk_starts(store, disks, report)
 
 
 @dataclasses.dataclass(frozen=True)
 class Layout:
-    """`steps` has, for the rows that the processors limit, the steps of erasure_limit."""
-
     measure: Callable[[str, list[str], argparse.Namespace, Report], None]
     stores: list[str]
     rows: list[str]
-    steps: dict[str, dict[str, float]]
-
-    def add_limits(self, limits: erasure_limit.Limits, report: Report) -> None:
-        rates = {row.format(load.title): limits.rate(steps, load.connections if row == PUT_ROW else 0)
-                 for row, steps in self.steps.items() for load in LOADS.values() if load.size > MIB}
-        for row, rate in rates.items():
-            if row in report.rows:
-                report.add("limit", row, rate)
 
 
 LAYOUTS = {
-    "six-disks": Layout(six_disks, ["ballast", "minio"], ["64MiB", "4MiB", "64MiB-single", "degraded", "rebuild"],
-                        {PUT_ROW: erasure_limit.PUT, GET_ROW: erasure_limit.GET,
-                         DEGRADED_ROW: erasure_limit.DEGRADED_GET, REBUILD_ROW: erasure_limit.REBUILD}),
-    "cluster": Layout(cluster, ["ballast", "minio", "minio-tls"], ["64MiB", "4MiB", "256KiB"],
-                      {PUT_ROW: erasure_limit.CLUSTER_PUT, GET_ROW: erasure_limit.CLUSTER_GET}),
-    "hard-disks": Layout(hard_disks, ["ballast", "minio"], ["64MiB", "4MiB", "256KiB", "256KiB-single", "start"], {}),
+    "six-disks": Layout(six_disks, ["ballast", "minio", "limit"],
+                        ["64MiB", "4MiB", "64MiB-single", "degraded", "rebuild"]),
+    "cluster": Layout(cluster, ["ballast", "minio", "minio-tls", "limit"], ["64MiB", "4MiB", "256KiB"]),
+    "hard-disks": Layout(hard_disks, ["ballast", "minio", "limit"],
+                         ["64MiB", "4MiB", "256KiB", "256KiB-single", "start"]),
 }

@@ -6,6 +6,7 @@ from pathlib import Path
 
 from local_cluster import poll_until
 from machines import TIMEOUT_SECONDS, Machine, Word
+from paths import helper_program
 from stores import Ballast, Minio, Store
 
 DISKS = 6
@@ -55,4 +56,31 @@ class TlsMinio(Minio):
         super().set_up()
 
 
-STORES: dict[str, type[Store]] = {kind.name: kind for kind in (CodedBallast, Minio, TlsMinio)}
+class Reference(Store):
+    """reference_server. It forgets its objects when it ends."""
+
+    name, binaries = "limit", helper_program("reference_server").parent
+
+    def launch(self, machine: Machine, *flags: Word) -> None:
+        role = "front" if machine is self.machines[0] else "peer"
+        disks = ",".join(str(disk.relative_to(machine.home)) for disk in machine.disks)
+        machine.spawn("limit", "reference_server", role, machine.host, disks, *flags)
+
+        def ready() -> bool:
+            if machine.processes["limit"].poll() is not None:
+                raise RuntimeError(f"reference_server exited on {machine}: {machine.log('limit')}")
+            return bool((machine.home / "limit.out").read_text())
+        poll_until(ready, TIMEOUT_SECONDS, f"reference_server serves on {machine}")
+
+    def set_up(self) -> None:
+        front, *peers = self.machines
+        flags: list[Word] = []
+        if peers:
+            certificate, key = make_certificate(self.machines)
+            for peer in peers:
+                self.launch(peer, certificate, key)
+            flags = [certificate, ",".join(peer.host for peer in peers)]
+        self.launch(front, *flags)
+
+
+STORES: dict[str, type[Store]] = {kind.name: kind for kind in (CodedBallast, Minio, TlsMinio, Reference)}
