@@ -7,6 +7,7 @@
 // avoid the last two, and POST /rebuild, which starts to write the last one's cells to a new file.
 #include <arpa/inet.h>
 #include <netinet/tcp.h>
+#include <sys/resource.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
 
@@ -317,6 +318,14 @@ int NewSocket(const std::string& host, int (*attach)(int, const sockaddr*, sockl
   return fd;
 }
 
+// The hasher's thread inherits a low priority, so that it finds many inputs to hash together.
+void StartHashThread() {
+  std::thread([] {
+    setpriority(PRIO_PROCESS, 0, 10);
+    s3::InBackground(std::make_unique<s3::Md5>(), kObjectBytesMax)->Add("x");
+  }).join();
+}
+
 // `rest`: the certificate, and a peer's key or the front's peers.
 [[noreturn]] void Run(bool is_peer, const char* host, const char* directories, char** rest) {
   Store store;
@@ -326,6 +335,7 @@ int NewSocket(const std::string& host, int (*attach)(int, const sockaddr*, sockl
   CHECK_EQ(listen(listener, kConnectionsMax), 0);
   SSL_CTX* const tls =
       rest == nullptr ? nullptr : PeerConnection::NewContext(rest[0], is_peer ? rest[1] : nullptr);
+  StartHashThread();
   Names peer_hosts;
   if (!is_peer && rest != nullptr) peer_hosts = absl::StrSplit(rest[1], ',');
   CHECK(is_peer || store.disks.size() * (1 + peer_hosts.size()) == kDisks) << "not six disks";
