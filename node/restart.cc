@@ -12,9 +12,8 @@
 
 namespace ballast::standalone {
 
-void RestartProcess() {
+std::vector<std::string> ArgumentsForRestart(std::istream& command_line) {
   std::vector<std::string> words;
-  std::ifstream command_line("/proc/self/cmdline");
   for (std::string word; std::getline(command_line, word, '\0');) {
     if (word == "--recover") {
       std::getline(command_line, word, '\0');
@@ -23,6 +22,12 @@ void RestartProcess() {
     // The flag stays, without its value, because it may end the list of --metadata.
     words.push_back(word.starts_with("--recover=") ? "--recover=" : word);
   }
+  return words;
+}
+
+void RestartProcess() {
+  std::ifstream command_line("/proc/self/cmdline");
+  std::vector<std::string> words = ArgumentsForRestart(command_line);
   std::vector<char*> arguments(words.size() + 1);
   for (size_t i = 0; i < words.size(); ++i) arguments[i] = words[i].data();
   std::error_code error;

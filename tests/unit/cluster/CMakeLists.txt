@@ -1,4 +1,4 @@
 ballast_test(cluster_test LABEL unit
   SOURCES certificates_test.cc cluster_plan_test.cc cluster_rules_test.cc security_directory_test.cc
-          wrong_clock_test.cc
-  DEPS common_security node_plan shardctl_core test_support)
+          restart_test.cc wrong_clock_test.cc
+  DEPS common_security node_plan node_restart shardctl_core test_support)
