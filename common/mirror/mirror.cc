@@ -39,6 +39,14 @@ absl::Status UnknownAge() {
       "'master' and 'shardctl' out of it");
 }
 
+// Whether `path` is a data disk, and the metadata is on metadata directories alone, as was asked for.
+bool HasMovedOff(const DiskSet& disks, const std::string& path) {
+  const Record record = disks.record();
+  return record.UseOf(path) == Use::kData && absl::c_all_of(disks.members(), [&](size_t member) {
+           return record.UseOf(disks.path(member)) == Use::kMetadata;
+         });
+}
+
 }  // namespace
 
 Mirror::Mirror(FileSystem& fs, const MirrorOptions& options, std::vector<DiskState> states,
@@ -228,7 +236,10 @@ absl::Status Mirror::Admit(size_t disk) {
   }
   RETURN_IF_ERROR(disks_.MakeWitness(disk, found.record.has_value() ? found.record->epoch : 0));
   care.unrecorded = false;
-  if (found.has_metadata) LogWarning("mirror.copy_discarded", {{"disk", path}});
+  if (found.has_metadata) {
+    Log(HasMovedOff(disks_, path) ? LogLevel::kInfo : LogLevel::kWarning, "mirror.copy_discarded",
+        {{"disk", path}});
+  }
   return RemoveCopy(*timed_, path);
 }
 

@@ -58,6 +58,11 @@ class MetadataTest(DiskCase):
         self.assert_suffice(self.disks[1])
         self.assertEqual(self.get("moved"), b"value")
 
+    def test_a_new_store_starts_without_warnings_of_the_mirror(self) -> None:
+        self.create(self.disks, "--metadata", *self.ssds[:2])
+        self.assert_metadata_on(*self.ssds[:2])
+        self.assertNotIn("mirror.", self.log.read_text())
+
     def test_status_says_when_there_are_too_few_directories(self) -> None:
         self.create(self.disks, "--metadata", self.ssds[0])
         self.assert_metadata_on(self.ssds[0])
