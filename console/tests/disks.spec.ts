@@ -50,6 +50,25 @@ test("a lost disk with markup in its name is reported and can be removed", async
   await expect(page.getByRole("alert", { name: "This page is out of date" })).toContainText("does not respond");
 });
 
+test("metadata directories are shown with their state, and failed disks are not among them", async ({
+  page,
+  request,
+  startStore,
+  open,
+}) => {
+  const store = await startStore({ flags: ["--metadata", "ssd1", "ssd2"] });
+  await fill(store, await Api.login(request, store, rootKey));
+  await open("/disks", { store });
+  const directories = page.getByRole("list", { name: "Metadata directories" }).getByRole("listitem");
+  await expect(directories).toHaveText([/ssd1.*Current$/, /ssd2.*Current$/]);
+  await expect(page.getByText("3 disks on 1 machine")).toBeVisible();
+
+  await rename(join(store.directory, "ssd1"), join(store.directory, "away1"));
+  await rename(join(store.directory, "disk3"), join(store.directory, "away2"));
+  await expect(page.getByRole("link", { name: /disk3: failed/ })).toBeVisible();
+  await expect(directories).toHaveText([/ssd1.*Failed$/, /ssd2.*Current$/]);
+});
+
 test("a disk is drained, with a reason while that cannot end", async ({ page, request, startStore, open }) => {
   const store = await startStore();
   await fill(store, await Api.login(request, store, rootKey));

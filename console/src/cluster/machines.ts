@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { type Disk, splitAddress } from "./disks";
-import type { ClusterNode } from "./status";
+import type { ClusterNode, Master, NodeDisk, Status } from "./status";
 
 export interface Machine {
   key: string;
@@ -11,6 +11,8 @@ export interface Machine {
   /** Set for a ballastd in a cluster. */
   node?: ClusterNode;
   disks: Disk[];
+  /** Those given with `--metadata`. Empty while the machine does not respond. */
+  metadataDirectories: NodeDisk[];
 }
 
 export const byName = new Intl.Collator("en", { numeric: true }).compare;
@@ -21,7 +23,14 @@ function nodeAt(address: string, nodesByHost: Map<string, ClusterNode[]>): Clust
   return nodesByHost.get(host)?.findLast((node) => splitAddress(node.address).port < port);
 }
 
-export function machinesOf(disks: Disk[], nodes: ClusterNode[]): Machine[] {
+/** A data disk has no server id either while its chunk server is not running. */
+function metadataDirectoriesOf(master: Master, disks: Disk[]): NodeDisk[] {
+  return (master.node_storage?.disks ?? [])
+    .filter(({ server_id, path }) => !server_id && !disks.some((disk) => disk.server.name === path))
+    .sort((a, b) => byName(a.path, b.path));
+}
+
+export function machinesOf(status: Status, disks: Disk[], nodes: ClusterNode[]): Machine[] {
   const nodesByHost = new Map<string, ClusterNode[]>();
   for (const node of [...nodes].sort((a, b) => byName(a.address, b.address))) {
     const { host } = splitAddress(node.address);
@@ -33,9 +42,16 @@ export function machinesOf(disks: Disk[], nodes: ClusterNode[]): Machine[] {
     const { host } = splitAddress(address);
     const node = nodeAt(address, nodesByHost);
     const key = node ? `node ${node.id}` : `${host} ${zone}`;
-    const machine = machines.get(key) ?? { key, name: node?.name ?? host, host, zone, node, disks: [] };
+    const name = node?.name ?? host;
+    const machine = machines.get(key) ?? { key, name, host, zone, node, disks: [], metadataDirectories: [] };
     machine.disks.push(disk);
     machines.set(key, machine);
+  }
+  for (const master of status.members) {
+    const { host } = splitAddress(master.address);
+    const node = nodeAt(master.address, nodesByHost);
+    const machine = [...machines.values()].find((one) => one.host === host && one.node === node);
+    machine?.metadataDirectories.push(...metadataDirectoriesOf(master, machine.disks));
   }
   return [...machines.values()].sort((a, b) => byName(a.zone, b.zone) || byName(a.name, b.name));
 }

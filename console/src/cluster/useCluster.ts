@@ -22,7 +22,7 @@ export function useCluster(): { cluster?: Cluster; error: Error | null } {
   const state = useMemo(() => {
     if (!status) return undefined;
     const disks = disksOf(status);
-    return { status, disks, machines: machinesOf(disks, nodes), tasks: tasksOf(status, disks) };
+    return { status, disks, machines: machinesOf(status, disks, nodes), tasks: tasksOf(status, disks) };
   }, [status, nodes]);
   const copies = useCopies(Boolean(state?.tasks.length));
   return { cluster: state && { ...state, copies }, error };

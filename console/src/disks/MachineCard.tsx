@@ -7,6 +7,7 @@ import { capacityOf, conditions, type Disk } from "../cluster/disks";
 import type { Machine } from "../cluster/machines";
 import { formatBytes } from "../ui";
 import type { Flow } from "./flows";
+import { MetadataDirectories } from "./MetadataDirectories";
 import { describeDisk, Tank } from "./Tank";
 
 const flowLabels = { in: "Filling", out: "Emptying" };
@@ -42,7 +43,8 @@ interface Props {
   onRemove?: () => void;
 }
 
-export function MachineCard({ machine: { name, host, zone, node, disks }, flows, onRemove }: Props) {
+export function MachineCard({ machine, flows, onRemove }: Props) {
+  const { name, host, zone, node, disks, metadataDirectories } = machine;
   const { usedBytes, totalBytes } = capacityOf(disks);
   const facts = [
     host !== name && host,
@@ -78,6 +80,7 @@ export function MachineCard({ machine: { name, host, zone, node, disks }, flows,
           <DiskLink key={disk.id} disk={disk} flow={flows.get(disk.id)} />
         ))}
       </div>
+      {metadataDirectories.length > 0 && <MetadataDirectories directories={metadataDirectories} />}
     </Paper>
   );
 }

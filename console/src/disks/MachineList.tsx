@@ -10,6 +10,7 @@ import { Panel } from "../ui";
 import { DiskMap } from "./DiskMap";
 import { flowsByDisk } from "./flows";
 import { MachineCard } from "./MachineCard";
+import { stateOf } from "./MetadataDirectories";
 
 const machinesPerPage = 12;
 const disksWithoutMapMax = 48;
@@ -31,8 +32,11 @@ function matching(machines: Machine[], search: string): Machine[] {
       disks: machine.disks.filter((disk) =>
         has(machine.name, machine.zone, disk.name, disk.server.address, conditions[disk.condition].label),
       ),
+      metadataDirectories: machine.metadataDirectories.filter((directory) =>
+        has(machine.name, machine.zone, machine.host, directory.path, stateOf(directory).label),
+      ),
     }))
-    .filter((machine) => machine.disks.length > 0);
+    .filter((machine) => machine.disks.length + machine.metadataDirectories.length > 0);
 }
 
 /** A card for each machine. A large cluster also gets a map of all disks, a search and pages. */
