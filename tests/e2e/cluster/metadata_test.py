@@ -1,7 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Nodes of a cluster that keep their metadata on a device of its own."""
 
+import json
+from collections.abc import Callable
 from pathlib import Path
+from typing import Any
 
 import machines_case
 from hosts import run
@@ -13,13 +16,23 @@ def ssd_of(machine: Machine) -> Path:
     return machine.disks[0].with_name("ssd")
 
 
+def have_one_log(members: list[dict[str, Any]]) -> bool:
+    indexes = {member.get("durable_index") for member in members}  # None if a member did not respond
+    return len(indexes) == 1 and None not in indexes
+
+
 class MetadataTest(MachinesCase):
+
+    def wait_for_status(self, what: str, machine: Machine, accept: Callable[[Any], bool]) -> Any:
+        """`ballast status` fails during an election, which does not end the wait."""
+        done = self.wait_for(what, lambda: machine.run("ballast", "--json", "status"),
+                             lambda done: done.returncode == 0 and accept(json.loads(done.stdout)))
+        return json.loads(done.stdout)
 
     def assert_on_ssds(self, machines: list[Machine]) -> None:
         expected = sorted(f"{machine}:{ssd_of(machine)}" for machine in machines)
-        self.wait_for("the metadata is on the SSDs",
-                      lambda: sorted(machines[0].query("status")["redundancy"]["metadata_disks"]),
-                      lambda holders: holders == expected)
+        self.wait_for_status("the metadata is on the SSDs", machines[0],
+                             lambda status: sorted(status["redundancy"]["metadata_disks"]) == expected)
 
     def test_1_nodes_found_and_join_with_the_flag_or_move_later(self) -> None:
         a, b, c = machines = [self.machine(name) for name in "abc"]
@@ -34,7 +47,7 @@ class MetadataTest(MachinesCase):
         c.start("--metadata", ssd_of(c), "--")
         self.wait_for_redundancy(a)
         self.assert_on_ssds(machines)
-        self.assertEqual(a.query("status")["redundancy"]["machine_losses"], 1)
+        self.wait_for_status("a machine may be lost", a, lambda status: status["redundancy"]["machine_losses"] == 1)
 
     def test_2_a_node_waits_for_its_unmounted_ssd_and_fills_an_empty_one_from_the_others(self) -> None:
         a, _, c = machines = self.named("abc")
@@ -59,8 +72,8 @@ class MetadataTest(MachinesCase):
         a, b, c = self.named("abc")
         self.load.finish()
         self.wait_for_redundancy(a)
-        status = self.wait_for("all have the whole log", lambda: a.query("status"),
-                               lambda seen: len({member["durable_index"] for member in seen["members"]}) == 1)
+        status = self.wait_for_status("all have the whole log", a,
+                                      lambda seen: have_one_log(seen["members"]) and have_one_log(seen["controllers"]))
         self.kill(a, b, c)
         c.start("--recover", status["cluster_id"])
         self.load.verify(c)

@@ -7,7 +7,7 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from cluster_case import CALL_SECONDS
+from cluster_case import CALL_SECONDS, poll_until
 from disk_case import DiskCase, empty
 from store_case import BALLASTD
 
@@ -29,6 +29,17 @@ class MetadataTest(DiskCase):
         self.await_status(lambda status: sorted(status["metadata_disks"]) == sorted(map(str, directories)))
         self.assert_files(self.client)
 
+    def await_check(self, text: str = "") -> None:
+        """Until `ballast status --check` passes, and prints `text`."""
+        def passes() -> bool:
+            done = self.ballast("status", "--check")
+            return done.returncode == 0 and text in done.stdout
+        poll_until(passes, 18, f"the check passes and prints '{text}'")
+
+    def ballast(self, *arguments: str | Path) -> subprocess.CompletedProcess[str]:
+        return subprocess.run(["ballast", *arguments], env=self.environment, text=True, capture_output=True,
+                              timeout=CALL_SECONDS, check=False)
+
     def restart(self, *flags: str | Path) -> str:
         self.kill()
         return self.run_on(*self.disks, *flags)
@@ -44,7 +55,7 @@ class MetadataTest(DiskCase):
         self.assertEqual([record_version(disk) for disk in self.disks], [2, 2])
         self.restart()
         self.assert_metadata_on(first, second)
-        self.call("ballast", "status", "--check")
+        self.await_check()
 
         self.restart("--metadata", self.scratch / "ssd{2...3}")
         self.assert_metadata_on(second, third)
@@ -66,9 +77,9 @@ class MetadataTest(DiskCase):
     def test_status_says_when_there_are_too_few_directories(self) -> None:
         self.create(self.disks, "--metadata", self.ssds[0])
         self.assert_metadata_on(self.ssds[0])
-        self.assertEqual(self.redundancy()["directory_losses"], 0)
-        self.assertIn(f"the metadata is only on {self.ssds[0]}", self.call("ballast", "status", "--check"))
-        self.assertIn("CODE_FEW_METADATA_DIRECTORIES", self.ask("status", "--json"))
+        self.await_status(lambda status: status["directory_losses"] == 0)
+        self.await_check(f"the metadata is only on {self.ssds[0]}")
+        poll_until(lambda: "CODE_FEW_METADATA_DIRECTORIES" in self.ask("status", "--json"), 18, "the finding")
         self.restart("--metadata", self.ssds[0], "--metadata", self.ssds[1])
         self.await_status(lambda status: status["directory_losses"] == 1)
         self.assertNotIn("CODE_FEW_METADATA_DIRECTORIES", self.ask("status", "--json"))
@@ -119,9 +130,12 @@ class MetadataTest(DiskCase):
         self.assertIn(f"{ssd} already holds metadata", self.call("ballast", "restore", "saved", *self.disks, status=1))
         self.run_on(*self.disks)
         ssd.rename(away)
-        self.assertNotEqual(subprocess.run(["ballast", "--timeout=5s", "put", self.log, "late"], env=self.environment,
-                                           capture_output=True, timeout=CALL_SECONDS, check=False).returncode, 0)
-        self.assertEqual(self.process.wait(CALL_SECONDS), 1)
+
+        def has_stopped() -> bool:  # a write may time out before it reaches the log
+            self.assertNotEqual(self.ballast("--timeout=5s", "put", self.log, "late").returncode, 0)
+            return self.process.poll() is not None
+        poll_until(has_stopped, 18, "the store stops")
+        self.assertEqual(self.process.returncode, 1)
         self.assertIn(f"Mount or repair {ssd}", self.refusal(*self.disks, "--degraded"))
         away.rename(ssd)
         self.run_on(*self.disks)

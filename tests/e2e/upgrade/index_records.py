@@ -67,6 +67,9 @@ def check_start(case: unittest.TestCase, store: FixtureStore, fixture: str, from
             index.unlink()
     store.add_arguments("ballastd", "--verbose")
     store.serve()
-    case.assertEqual(sorted(re.findall(r"recovery\.done chunks=(\d+) .* from_index=(\w+)", store.log("ballastd"))),
-                     expected)
+
+    def starts() -> list[tuple[str, str]]:
+        return sorted(re.findall(r"recovery\.done chunks=(\d+) .* from_index=(\w+)", store.log("ballastd")))
+    poll_until(lambda: len(starts()) >= len(expected), 20, "a disk has not started")
+    case.assertEqual(starts(), expected)
     check(case, store)

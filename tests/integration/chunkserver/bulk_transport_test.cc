@@ -267,7 +267,8 @@ TEST_F(BulkTransportTest, AnOlderServerIsReachedWithGrpc) {
   ExpectRoundTrip(1, server_.location());
   Secure(authority_.Issue(Role::kNode, "node"));
   server_.DisableBulk();
-  client::ChunkIo fresh({.cluster_id = kCluster, .bulk_transport = true});
+  client::ChunkIo fresh(
+      {.cluster_id = kCluster, .connect_timeout = kPatience, .bulk_transport = true});
   EXPECT_OK(fresh.WriteChunk(RequestFor(2, server_.location()), client::StringChunkSource("")));
   server_.Stop();
   EXPECT_TRUE(absl::IsUnavailable(Write(3, server_.location())));
@@ -282,8 +283,10 @@ TEST_F(BulkTransportTest, OneChunkGoesToServersOfEitherKindSideBySide) {
                                       const WriteDone& done) {
     return id == own.id() && own.service().WriteOwnChunk(own.store(), chunk, done);
   };
-  client::ChunkIo io(
-      {.cluster_id = kCluster, .write_own_chunk = write_own, .bulk_transport = true});
+  client::ChunkIo io({.cluster_id = kCluster,
+                      .connect_timeout = kPatience,
+                      .write_own_chunk = write_own,
+                      .bulk_transport = true});
   client::ChunkWriteRequest request = RequestFor(1, port.location());
   EXPECT_FALSE(client::WriteInProcess(write_own, request).has_value());
   request.chain = {port.location(), own.location(), older.location()};
