@@ -17,12 +17,13 @@
 
 namespace ballast::chunkserver {
 
-// One message of a source: whole blocks with their checksums as it sent them, nothing verified.
+// One message of a source: whole blocks with their checksums as it sent them.
 struct SourceMessage {
   uint64_t offset_bytes = 0;
   std::vector<Crc32c> blocks;
   std::vector<absl::string_view> pieces;  // together the data; valid while `owner` is kept
   std::shared_ptr<const void> owner;
+  bool verified = false;  // this very memory has been checked against `blocks`
 };
 
 struct SourceEvents {

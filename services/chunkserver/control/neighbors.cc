@@ -27,7 +27,8 @@ absl::StatusOr<SourceMessage> ReadRange(ChunkStore& store, const SourceRequest& 
   return SourceMessage{first * kBlockBytes,
                        {blocks, blocks + static_cast<ptrdiff_t>(count)},
                        {absl::string_view(data.get(), bytes)},
-                       data};
+                       data,
+                       /*verified=*/true};
 }
 
 // All but its public methods run on the executor.

@@ -10,7 +10,7 @@
 namespace ballast::chunkserver {
 
 RangeFetch::RangeFetch(ChunkSources& sources, const PostBlocking& post_blocking,
-                       SourceRequest request, char* out, Done done)
+                       SourceRequest request, Output out, Done done)
     : sources_(sources),
       post_blocking_(post_blocking),
       request_(std::move(request)),
@@ -68,28 +68,51 @@ void RangeFetch::Finish(const absl::Status& end) {
     request_.new_connection = true;
     return Start();
   }
-  const absl::Status status = CopyOut(messages, end);
+  const absl::Status status = Check(messages, end);
+  if (status.ok() && std::holds_alternative<char*>(out_)) {
+    CopyOut(messages, std::get<char*>(out_));
+  } else if (status.ok()) {
+    *std::get<std::shared_ptr<const char>*>(out_) = Share(messages);
+  }
   messages.clear();
   std::exchange(done_, nullptr)(status);
 }
 
-absl::Status RangeFetch::CopyOut(const std::vector<SourceMessage>& messages,
-                                 const absl::Status& end) const {
-  const uint64_t first = request_.offset_bytes;
-  const uint64_t last = first + request_.length_bytes;
-  uint64_t at = first / kBlockBytes * kBlockBytes;
+absl::Status RangeFetch::Check(const std::vector<SourceMessage>& messages,
+                               const absl::Status& end) const {
+  uint64_t at = request_.offset_bytes / kBlockBytes * kBlockBytes;
   for (const SourceMessage& message : messages) {
     if (message.offset_bytes != at) return absl::InternalError("data arrived out of order");
-    RETURN_IF_ERROR(VerifyPieces(message.pieces, message.blocks));
+    if (!message.verified) RETURN_IF_ERROR(VerifyPieces(message.pieces, message.blocks));
+    for (const absl::string_view piece : message.pieces) at += piece.size();
+  }
+  if (at >= request_.offset_bytes + request_.length_bytes) return absl::OkStatus();
+  return end.ok() ? absl::OutOfRangeError("the replica is too short") : end;
+}
+
+std::shared_ptr<const char> RangeFetch::Share(const std::vector<SourceMessage>& messages) const {
+  const SourceMessage& first = messages.front();
+  const uint64_t skipped = request_.offset_bytes - first.offset_bytes;
+  if (!first.pieces.empty() && first.pieces.front().size() >= skipped + request_.length_bytes) {
+    return {first.owner, first.pieces.front().data() + skipped};
+  }
+  const std::shared_ptr<char[]> joined(new char[request_.length_bytes]);
+  CopyOut(messages, joined.get());
+  return {joined, joined.get()};
+}
+
+void RangeFetch::CopyOut(const std::vector<SourceMessage>& messages, char* out) const {
+  const uint64_t first = request_.offset_bytes;
+  const uint64_t last = first + request_.length_bytes;
+  for (const SourceMessage& message : messages) {
+    uint64_t at = message.offset_bytes;
     for (const absl::string_view piece : message.pieces) {
       const uint64_t from = std::max(at, first);
       const uint64_t to = std::min<uint64_t>(at + piece.size(), last);
-      if (from < to) piece.copy(out_ + (from - first), to - from, from - at);
+      if (from < to) piece.copy(out + (from - first), to - from, from - at);
       at += piece.size();
     }
   }
-  if (at >= last) return absl::OkStatus();
-  return end.ok() ? absl::OutOfRangeError("the replica is too short") : end;
 }
 
 }  // namespace ballast::chunkserver

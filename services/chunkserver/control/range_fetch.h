@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <variant>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -19,10 +20,12 @@ namespace ballast::chunkserver {
 class RangeFetch final : public std::enable_shared_from_this<RangeFetch> {
  public:
   using Done = absl::AnyInvocable<void(absl::Status)>;
+  // Memory to fill, or a pointer to set. The latter saves a copy if the range arrives in one piece.
+  using Output = std::variant<char*, std::shared_ptr<const char>*>;
 
   // `request` has a length. `sources` and `post_blocking` outlive the fetch.
   RangeFetch(ChunkSources& sources, const PostBlocking& post_blocking, SourceRequest request,
-             char* out, Done done);
+             Output out, Done done);
 
   void Start() ABSL_LOCKS_EXCLUDED(mu_);
   void Cancel() ABSL_LOCKS_EXCLUDED(mu_);
@@ -31,12 +34,15 @@ class RangeFetch final : public std::enable_shared_from_this<RangeFetch> {
   void OnMessage(SourceMessage message) ABSL_LOCKS_EXCLUDED(mu_);
   void OnEnd(const absl::Status& status) ABSL_LOCKS_EXCLUDED(mu_);
   void Finish(const absl::Status& end) ABSL_LOCKS_EXCLUDED(mu_);
-  absl::Status CopyOut(const std::vector<SourceMessage>& messages, const absl::Status& end) const;
+  absl::Status Check(const std::vector<SourceMessage>& messages, const absl::Status& end) const;
+  // These two require that Check has passed.
+  std::shared_ptr<const char> Share(const std::vector<SourceMessage>& messages) const;
+  void CopyOut(const std::vector<SourceMessage>& messages, char* out) const;
 
   ChunkSources& sources_;
   const PostBlocking& post_blocking_;
   SourceRequest request_;
-  char* const out_;
+  const Output out_;
   Done done_;
 
   absl::Mutex mu_;

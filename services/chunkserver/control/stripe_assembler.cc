@@ -190,27 +190,34 @@ void StripeAssembler::Continue(const std::shared_ptr<Trial>& trial) {
 }
 
 void StripeAssembler::DecodeFrom(const Inputs& inputs, const Extent& extent, char* out, Done done) {
-  std::unique_ptr<char[]> data = Uninitialized(inputs.size() * extent.bytes);
-  char* const first = data.get();
-  std::vector<Done> parts =
-      SplitDone(inputs.size(), [data = std::move(data), inputs, extent, out,
-                                done = std::move(done)](const absl::Status& status) mutable {
+  const auto ranges = std::make_shared<std::vector<std::shared_ptr<const char>>>(inputs.size());
+  std::vector<Done> parts = SplitDone(
+      inputs.size(),
+      [ranges, inputs, extent, out, done = std::move(done)](const absl::Status& status) mutable {
         if (status.ok()) {
           std::vector<const char*> buffers(inputs.size());
-          for (size_t i = 0; i < inputs.size(); ++i) buffers[i] = data.get() + i * extent.bytes;
+          for (size_t i = 0; i < inputs.size(); ++i) buffers[i] = (*ranges)[i].get();
           ReedSolomon(inputs, {extent.index}).Apply(buffers, {out}, extent.bytes);
         }
-        data.reset();
+        ranges->clear();
         done(status);
       });
   for (size_t i = 0; i < inputs.size(); ++i) {
-    Fetch({inputs[i], extent.offset, extent.bytes}, first + i * extent.bytes, std::move(parts[i]));
+    const Extent input{inputs[i], extent.offset, extent.bytes};
+    std::shared_ptr<const char>& range = (*ranges)[i];
+    if (geometry_.StoredBytes(input.index, input.offset, input.bytes) == input.bytes) {
+      Fetch(input, &range, std::move(parts[i]));
+    } else {
+      const std::shared_ptr<char[]> padded = Uninitialized(input.bytes);
+      range = {padded, padded.get()};
+      Fetch(input, padded.get(), std::move(parts[i]));
+    }
   }
 }
 
-void StripeAssembler::Fetch(const Extent& extent, char* out, Done done) {
+void StripeAssembler::Fetch(const Extent& extent, RangeFetch::Output out, Done done) {
   const uint64_t stored = geometry_.StoredBytes(extent.index, extent.offset, extent.bytes);
-  std::memset(out + stored, 0, extent.bytes - stored);
+  if (stored < extent.bytes) std::memset(std::get<char*>(out) + stored, 0, extent.bytes - stored);
   if (stored == 0) return Complete(std::move(done), absl::OkStatus());
 
   const v1::Stripe::Fragment& fragment = stripe_.fragments(static_cast<int>(extent.index));

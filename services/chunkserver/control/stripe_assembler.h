@@ -56,7 +56,8 @@ class StripeAssembler final : public std::enable_shared_from_this<StripeAssemble
   // These treat what lies beyond the end as zeros.
   void ReadChunk(uint64_t offset, uint64_t bytes, char* out, Done done);
   void ReadFragment(const Extent& extent, char* out, Done done);
-  void Fetch(const Extent& extent, char* out, Done done) ABSL_LOCKS_EXCLUDED(mu_);
+  // Requires: `out` is memory if the extent goes beyond the end.
+  void Fetch(const Extent& extent, RangeFetch::Output out, Done done) ABSL_LOCKS_EXCLUDED(mu_);
 
   // Decodes from the best inputs, and from others for as long as these fail.
   void Decode(const Extent& extent, char* out, Done done) ABSL_LOCKS_EXCLUDED(mu_);

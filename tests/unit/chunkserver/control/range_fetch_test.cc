@@ -33,14 +33,15 @@ class RangeFetchTest : public ::testing::Test, public ChunkSources {
     stream_->events = std::move(events);
     return stream_;
   }
-  std::shared_ptr<RangeFetch> Start() {
+  std::shared_ptr<RangeFetch> Start(bool shares = false, uint64_t length = kLength) {
     out_.assign(kLength + 2, '?');
     result_.reset();
     SourceRequest request;
     request.offset_bytes = kOffset;
-    request.length_bytes = kLength;
+    request.length_bytes = length;
+    const RangeFetch::Output out = shares ? RangeFetch::Output(&shared_) : out_.data() + 1;
     const auto fetch = std::make_shared<RangeFetch>(
-        *this, post_, request, out_.data() + 1, [this](absl::Status status) { result_ = status; });
+        *this, post_, request, out, [this](absl::Status status) { result_ = status; });
     fetch->Start();
     return fetch;
   }
@@ -63,6 +64,7 @@ class RangeFetchTest : public ::testing::Test, public ChunkSources {
   const PostBlocking post_ = [this](Task task) { posted_.push_back(std::move(task)); };
   std::shared_ptr<Stream> stream_;
   std::string out_;  // with a byte before and one after the range
+  std::shared_ptr<const char> shared_;
   std::optional<absl::Status> result_;
 };
 
@@ -75,6 +77,26 @@ TEST_F(RangeFetchTest, CutsItsRangeFromWholeBlocksHoweverTheStreamEnds) {
     EXPECT_EQ(result_, absl::OkStatus());
     EXPECT_EQ(out_, "?" + chunk_.substr(kOffset, kLength) + "?");
   }
+}
+
+TEST_F(RangeFetchTest, ASharedRangeIsCopiedOnlyIfItArrivesInPiecesAndIsAlwaysVerified) {
+  Start(/*shares=*/true, 10);
+  Send(1, /*damaged=*/true);
+  End(absl::OkStatus());
+  EXPECT_TRUE(absl::IsDataLoss(result_.value()));
+  EXPECT_EQ(shared_, nullptr);
+
+  Start(/*shares=*/true, 10);
+  Send(1);
+  End(absl::OkStatus());
+  EXPECT_TRUE(shared_.get() == chunk_.data() + kOffset);
+
+  Start(/*shares=*/true);
+  Send(1);
+  Send(2);
+  End(absl::OkStatus());
+  EXPECT_EQ(absl::string_view(shared_.get(), kLength), chunk_.substr(kOffset, kLength));
+  EXPECT_TRUE(shared_.get() != chunk_.data() + kOffset);
 }
 
 TEST_F(RangeFetchTest, DamagedMisplacedAndMissingBlocksAreErrors) {
