@@ -7,6 +7,13 @@
 #include "common/types/error.h"
 
 namespace ballast::chunkserver {
+namespace {
+
+bool IsRebuild(const v1::Command::Replicate& replicate) {
+  return replicate.has_derivation() && !replicate.derivation().is_new();
+}
+
+}  // namespace
 
 CommandRunner::CommandRunner(ChunkStore& store, ServerIdentity& identity, FenceTable fences,
                              Clock& clock, std::shared_ptr<PostGate> gate,
@@ -137,15 +144,19 @@ void CommandRunner::RunCopy(QueuedCommand queued) {
     order.gate = traffic_->GateForCopy(replicate.traffic(), replicate.total_share_ppm());
   }
   order.sources.assign(replicate.sources().begin(), replicate.sources().end());
-  copier_.Copy(
-      std::move(order), [this, gate = gate_, labels = labels_, queued](const CopyResult& result) {
-        const v1::Command& command = queued.command;
-        if (result.status.ok() && command.replicate().has_label()) {
-          // The copy counts without it: the other fragments have the same label, and the scrub stores it again.
-          labels->Put(ChunkHandle(command.handle()), command.replicate().label()).IgnoreError();
-        }
-        gate->Post([this, queued, result] { OnDone(queued, result.status, result.bytes); });
-      });
+  copier_.Copy(std::move(order), [this, gate = gate_, &store = store_, labels = labels_,
+                                  queued](const CopyResult& result) {
+    const v1::Command& command = queued.command;
+    if (result.status.ok() && command.replicate().has_label()) {
+      // The copy counts without it: the other fragments have the same label, and the scrub stores it again.
+      labels->Put(ChunkHandle(command.handle()), command.replicate().label()).IgnoreError();
+    }
+    if (result.bytes > 0 && IsRebuild(command.replicate())) {
+      // The master would ask for this next. Damage is reported like any other.
+      store.Verify(ChunkHandle(command.handle())).IgnoreError();
+    }
+    gate->Post([this, queued, result] { OnDone(queued, result.status, result.bytes); });
+  });
 }
 
 void CommandRunner::OnDone(const QueuedCommand& queued, const absl::Status& status,
