@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/rpc/bulk_dialer.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
@@ -31,8 +33,9 @@ struct BulkDialer::Connection {
   SteadyTime idle_since;
 };
 
-BulkDialer::BulkDialer(size_t idle_max, absl::Duration connect_timeout)
-    : idle_max_(idle_max), connect_timeout_(connect_timeout) {}
+BulkDialer::BulkDialer(size_t idle_max, absl::Duration connect_timeout,
+                       AddressLookups::Resolver resolver)
+    : idle_max_(idle_max), connect_timeout_(connect_timeout), lookups_(std::move(resolver)) {}
 
 BulkDialer::~BulkDialer() = default;
 
@@ -84,9 +87,14 @@ ByteStream& BulkDialer::Lease::stream() {
   return connection_->tls != nullptr ? *connection_->tls : connection_->socket;
 }
 
+bool BulkDialer::Lease::HasInput() const { return !connection_->socket.IsIdle(); }
+
+absl::Duration BulkDialer::Lease::TimeLeft() const { return deadline_ - RealClock().SteadyNow(); }
+
 void BulkDialer::Lease::Interrupt() {
   absl::MutexLock lock(&mu_);
   interrupted_ = true;
+  dialer_.lookups_.Wake();
   if (connection_ != nullptr) connection_->socket.Shutdown();
 }
 
@@ -106,18 +114,22 @@ absl::Status BulkDialer::Lease::Connect() {
               Use(std::move(idle));
   }
   if (!reused_) RETURN_IF_ERROR(Dial());
-  connection_->socket.SetTimeouts(deadline_ - RealClock().SteadyNow(), stall_timeout_);
+  connection_->socket.SetTimeouts(TimeLeft(), stall_timeout_);
   return absl::OkStatus();
 }
 
 absl::Status BulkDialer::Lease::Dial() {
   if (dialer_.RefusedLately(address_)) return absl::UnimplementedError("no bulk transport");
-  absl::Status status = absl::UnavailableError("no address of the host can be reached");
-  for (const TcpEndpoint& endpoint : ResolveTcpAddress(address_)) {
+  const absl::StatusOr<std::vector<TcpEndpoint>> endpoints =
+      dialer_.lookups_.Find(address_, std::min(TimeLeft(), stall_timeout_), interrupted_);
+  absl::Status status = endpoints.status();
+  status.Update(absl::UnavailableError("no address of the host can be reached"));
+  for (const TcpEndpoint& endpoint : endpoints.value_or(std::vector<TcpEndpoint>())) {
     OwnedDescriptor socket = BeginTcpConnect(endpoint);
     if (socket.get() < 0) continue;
     if (!Use(std::make_unique<Connection>(address_, std::move(socket)))) break;
-    connection_->socket.SetTimeouts(dialer_.connect_timeout_, dialer_.connect_timeout_);
+    connection_->socket.SetTimeouts(std::min(TimeLeft(), dialer_.connect_timeout_),
+                                    dialer_.connect_timeout_);
     status = connection_->socket.Write(
         {connection_->setting->dials_tls ? kBulkTlsGreeting : kBulkPlainGreeting});
     if (!status.ok()) continue;

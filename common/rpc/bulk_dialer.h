@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <list>
 #include <map>
@@ -14,6 +15,7 @@
 #include "absl/time/time.h"
 #include "common/base/steady_time.h"
 #include "common/env/byte_stream.h"
+#include "common/rpc/address_lookups.h"
 
 namespace ballast {
 
@@ -23,7 +25,8 @@ class BulkDialer {
   struct Connection;
 
  public:
-  BulkDialer(size_t idle_max, absl::Duration connect_timeout);
+  BulkDialer(size_t idle_max, absl::Duration connect_timeout,
+             AddressLookups::Resolver resolver = ResolveTcpAddress);
   ~BulkDialer();
   BulkDialer(const BulkDialer&) = delete;
   BulkDialer& operator=(const BulkDialer&) = delete;
@@ -45,6 +48,9 @@ class BulkDialer {
     absl::Status Connect();
     // Requires: Connect succeeded.
     ByteStream& stream();
+    // Reading would not wait: the server has sent something, or has closed the connection.
+    // Requires: Connect succeeded, and nothing of the response has been read.
+    bool HasInput() const;
     // The connection served an earlier request; it may have died since.
     bool reused() const { return reused_; }
     // The response was read to its end.
@@ -55,6 +61,7 @@ class BulkDialer {
    private:
     // False if interrupted.
     bool Use(std::unique_ptr<Connection> connection);
+    absl::Duration TimeLeft() const;
     absl::Status Dial();
     absl::Status Negotiate();
 
@@ -66,7 +73,7 @@ class BulkDialer {
     bool keep_ = false;
     absl::Mutex mu_;
     std::unique_ptr<Connection> connection_;  // replaced only under mu_
-    bool interrupted_ ABSL_GUARDED_BY(mu_) = false;
+    std::atomic<bool> interrupted_{false};    // set only under mu_
   };
 
  private:
@@ -77,6 +84,7 @@ class BulkDialer {
 
   const size_t idle_max_;
   const absl::Duration connect_timeout_;
+  AddressLookups lookups_;
   absl::Mutex mu_;
   std::list<std::unique_ptr<Connection>> idle_ ABSL_GUARDED_BY(mu_);  // used last first
   std::map<std::string, SteadyTime> refused_until_ ABSL_GUARDED_BY(mu_);

@@ -4,6 +4,7 @@
 #include <set>
 #include <thread>
 
+#include "absl/synchronization/notification.h"
 #include "client/chunk/chunk_upload.h"
 #include "client/chunk/released_writes.h"
 #include "client/outcome.h"
@@ -192,6 +193,36 @@ TEST_F(BulkTransportTest, ErrorsKeepTheirReasonsAndTheConnection) {
   const absl::Status no_space = Write(1, BulkOnlyPort(full).location());
   ASSERT_THAT(no_space, HasReason(v1::REASON_NO_SPACE));
   EXPECT_EQ(DetailOf(no_space).value_or(v1::ErrorDetail()).server_id(), full.id());
+}
+
+TEST_F(BulkTransportTest, AResolverThatHangsOutlastsNeitherTheTimeoutNorAnInterrupt) {
+  struct NameServer {
+    std::atomic<int> lookups{0};
+    absl::Notification responds;
+  };
+  const auto names = std::make_shared<NameServer>();
+  BulkDialer dialer(0, kPatience, [names, real = server_.address()](absl::string_view address) {
+    if (address != real) {
+      ++names->lookups;
+      names->responds.WaitForNotification();
+    }
+    return ResolveTcpAddress(real);
+  });
+  const auto connect = [&](const std::string& address, absl::Duration timeout) {
+    return BulkDialer::Lease(dialer, address, timeout, kPatience).Connect();
+  };
+  const std::string name = "disk.invalid:1";
+  BulkDialer::Lease patient(dialer, name, absl::Hours(1), absl::Hours(1));
+  std::thread waiter([&] { EXPECT_TRUE(absl::IsUnavailable(patient.Connect())); });
+  while (names->lookups == 0) std::this_thread::yield();
+  EXPECT_TRUE(absl::IsUnavailable(connect(name, absl::Milliseconds(1))));
+  EXPECT_OK(connect(server_.address(), kPatience));
+  patient.Interrupt();
+  waiter.join();
+  EXPECT_EQ(names->lookups, 1) << "callers share a lookup";
+
+  names->responds.Notify();
+  EXPECT_OK(connect(name, kPatience));
 }
 
 TEST_F(BulkTransportTest, ADamagedBlockIsNotSent) {
