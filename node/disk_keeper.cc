@@ -370,6 +370,14 @@ bool DiskKeeper::WriteOwnChunk(const std::string& server_id, const ChunkInMemory
   });
 }
 
+bool DiskKeeper::LoadOwnChunk(const std::string& server_id, const ChunkRange& range,
+                              const WriteDone& done) const {
+  absl::ReaderMutexLock lock(&mu_);
+  return std::any_of(running_.begin(), running_.end(), [&](const Running& disk) {
+    return disk.server != nullptr && disk.server->LoadOwnChunk(server_id, range, done);
+  });
+}
+
 bool DiskKeeper::WriteOwn(const v1::WriteSmallChunksRequest& request,
                           v1::WriteSmallChunksResponse& response, const WriteDone& done) const {
   absl::ReaderMutexLock lock(&mu_);

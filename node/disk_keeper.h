@@ -75,6 +75,8 @@ class DiskKeeper : public OwnChunkServers {
                 const WriteDone& done) const override;
   bool WriteOwnChunk(const std::string& server_id, const ChunkInMemory& chunk,
                      const WriteDone& done) const override;
+  bool LoadOwnChunk(const std::string& server_id, const ChunkRange& range,
+                    const WriteDone& done) const override;
 
  private:
   struct Running {

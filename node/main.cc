@@ -31,8 +31,10 @@
 #include "services/backup/added_disks.h"
 
 // Read by jemalloc: threads keep the buffers of objects of a block or two, and an idle process
-// returns the memory that it has freed.
-const char* malloc_conf = "tcache_max:131072,background_thread:true,max_background_threads:1";
+// returns the memory that it has freed. Buffers of whole chunks are reused like all others; by default
+// each would be returned at once, and its successor would fault in every page.
+const char* malloc_conf =
+    "tcache_max:131072,background_thread:true,max_background_threads:1,oversize_threshold:0";
 
 namespace ballast::standalone {
 namespace {

@@ -108,7 +108,10 @@ class BulkChunks::Upload final : public ChunkUpload {
   absl::Status Send(const ChunkPart& part) {
     v1::BulkFrame frame = part.offset_bytes == 0 ? call_.FirstFrame() : v1::BulkFrame();
     v1::WriteChunkRequest& write = *frame.mutable_write();
-    if (part.offset_bytes == 0) *write.mutable_header() = WriteHeaderOf(request_);
+    if (part.offset_bytes == 0) {
+      *write.mutable_header() = WriteHeaderOf(request_);
+      frame.set_rarely_read(request_.rarely_read);
+    }
     write.set_offset_bytes(part.offset_bytes);
     for (const Crc32c crc : part.blocks) write.add_block_crc32c(crc.value);
     if (part.chunk_crc32c.has_value()) {

@@ -78,6 +78,8 @@ struct ChunkWriteRequest {
   // If set, the length_hint_bytes that the source would give. They may be sent without a copy and without
   // asking the source, and must not change while this is shared.
   std::shared_ptr<const char> data = nullptr;
+  // A hint, for parity: the server should not keep the chunk in its page cache.
+  bool rarely_read = false;
 };
 
 struct ChunkWriteResult {

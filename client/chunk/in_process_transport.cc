@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/chunk/in_process_transport.h"
 
+#include <algorithm>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,6 +17,41 @@ namespace ballast::client {
 namespace {
 
 constexpr absl::Duration kOwnDiskTimeout = absl::Minutes(1);
+
+// Of a read that is not in the page cache, so much is loaded at a time.
+constexpr uint64_t kLoadBytesMax = MiB(4);
+
+// A call that runs on a disk's thread, and may outlast its caller.
+class DiskCall {
+ public:
+  WriteDone Done() const {
+    return [state = state_](const absl::Status& status) {
+      state->status = status;
+      state->ready.Post();
+    };
+  }
+
+  // The call's outcome. None after the timeout, or once the disk of a watched server has stalled.
+  std::optional<absl::Status> Wait(const std::vector<std::string>& watched,
+                                   absl::Duration timeout) const {
+    bool stalled = false;
+    {
+      const PeerWatch watch(watched, nullptr, [&](size_t) {
+        stalled = true;
+        state_->ready.Post();
+      });
+      if (!state_->ready.WaitFor(timeout)) return std::nullopt;
+    }
+    return stalled ? std::nullopt : std::optional(state_->status);
+  }
+
+ private:
+  struct State {
+    absl::Status status;
+    Semaphore ready{0};
+  };
+  const std::shared_ptr<State> state_ = std::make_shared<State>();
+};
 
 class CallbackServers final : public OwnChunkServers {
  public:
@@ -54,18 +91,17 @@ std::shared_ptr<const OwnChunkServers> OwnServersOf(const ChunkIoOptions& option
 class InProcessTransport::Upload final : public ChunkUpload {
  public:
   Upload(const InProcessTransport& transport, const ChunkWriteRequest& request)
-      : transport_(transport), request_(request), chunk_{request.handle, request.data, 0, {}, {}} {}
+      : transport_(transport),
+        request_(request),
+        chunk_{request.handle, request.data, 0, {}, {}, request.rarely_read} {}
 
   absl::Status Append(const ChunkPart& part) override {
     chunk_.blocks.insert(chunk_.blocks.end(), part.blocks.begin(), part.blocks.end());
     if (!part.chunk_crc32c.has_value()) return absl::OkStatus();
     chunk_.length_bytes = static_cast<uint32_t>(part.end_bytes());
     chunk_.crc32c = *part.chunk_crc32c;
-    const auto done = [outcome = outcome_](const absl::Status& status) {
-      outcome->status = status;
-      outcome->ready.Post();
-    };
-    if (transport_.servers_->WriteOwnChunk(request_.chain.front().server_id(), chunk_, done)) {
+    if (transport_.servers_->WriteOwnChunk(request_.chain.front().server_id(), chunk_,
+                                           call_.Done())) {
       return absl::OkStatus();
     }
     ASSIGN_OR_RETURN(substitute_, transport_.otherwise_(request_));
@@ -75,38 +111,50 @@ class InProcessTransport::Upload final : public ChunkUpload {
 
   absl::Status Wait() override {
     if (substitute_ != nullptr) return substitute_->Wait();
-    bool stalled = false;
-    {
-      const std::vector<std::string> watched = WatchedAddresses(request_);
-      const PeerWatch watch(watched, nullptr, [&](size_t) {
-        stalled = true;
-        outcome_->ready.Post();
-      });
-      if (!outcome_->ready.WaitFor(kOwnDiskTimeout)) return DiskStalled();
-    }
-    if (stalled) return DiskStalled();
-    return outcome_->status.ok() ? absl::OkStatus() : FailedAt(request_, 0, outcome_->status);
+    const std::optional<absl::Status> status =
+        call_.Wait(WatchedAddresses(request_), kOwnDiskTimeout);
+    if (!status.has_value()) return DiskStalled();
+    return status->ok() ? absl::OkStatus() : FailedAt(request_, 0, *status);
   }
 
  private:
-  struct Outcome {
-    absl::Status status;
-    Semaphore ready{0};
-  };
-
   const InProcessTransport& transport_;
   const ChunkWriteRequest request_;
   ChunkInMemory chunk_;
-  const std::shared_ptr<Outcome> outcome_ = std::make_shared<Outcome>();
+  const DiskCall call_;
   std::unique_ptr<ChunkUpload> substitute_;
 };
 
 absl::StatusOr<ChunkRoute::ReadEnd> InProcessTransport::ContinueRead(
     const ChunkReadRequest& request, RangeReceiver& receiver, ChunkSink sink) {
   if (servers_ == nullptr) return ReadEnd::kNotReached;
-  const auto chunk = servers_->FindOpen(request.replica.server_id(), request.handle);
-  if (!chunk.has_value()) return ReadEnd::kNotReached;
-  return ReadLentChunk(*chunk, request, *buffers_, receiver, sink);
+  const std::string& server_id = request.replica.server_id();
+  std::optional<LocalChunk> chunk;
+  for (bool loaded = false;; loaded = true) {
+    const uint64_t before = receiver.delivered_bytes();
+    if (!chunk.has_value()) chunk = servers_->FindOpen(server_id, request.handle);
+    if (chunk.has_value()) {
+      ASSIGN_OR_RETURN(const ReadEnd end,
+                       ReadLentChunk(*chunk, request, *buffers_, receiver, sink));
+      if (end == ReadEnd::kComplete) return end;
+    }
+    // Errors and damage are left to the server, which also reports them.
+    const uint64_t delivered = receiver.delivered_bytes();
+    if (loaded && delivered == before) return ReadEnd::kNeedsServer;
+    const uint64_t left =
+        request.length_bytes == 0 ? kLoadBytesMax : request.length_bytes - delivered;
+    const ChunkRange range{request.handle, request.offset_bytes + delivered,
+                           std::min(left, kLoadBytesMax)};
+    const DiskCall call;
+    if (!servers_->LoadOwnChunk(server_id, range, call.Done())) {
+      return chunk.has_value() ? ReadEnd::kNeedsServer : ReadEnd::kNotReached;
+    }
+    std::vector<std::string> watched;
+    if (request.leave_if_silent) watched.push_back(request.replica.address());
+    const std::optional<absl::Status> status = call.Wait(watched, request.timeout);
+    if (!status.has_value()) return DiskStalled();
+    if (!status->ok()) return ReadEnd::kNeedsServer;
+  }
 }
 
 absl::StatusOr<std::unique_ptr<ChunkUpload>> InProcessTransport::OpenWrite(

@@ -14,9 +14,9 @@ namespace ballast::client {
 // `own_servers` of the options, or else their callbacks in that form; null without either.
 std::shared_ptr<const OwnChunkServers> OwnServersOf(const ChunkIoOptions& options);
 
-// Chunks of servers in this process, read from their open files and written by a function call without a
-// copy. A write needs `data` and a single server. A disk that hangs is given a minute, unless the request
-// has leave_if_silent. Thread-safe.
+// Chunks of servers in this process, read from the page cache, into which the server first loads what is
+// missing, and written by a function call without a copy. A write needs `data` and a single server, and gives
+// a disk that hangs a minute, unless the request has leave_if_silent. Thread-safe.
 class InProcessTransport final : public ChunkRoute {
  public:
   using OpenUpload =

@@ -47,7 +47,8 @@ absl::StatusOr<ChunkRoute::ReadEnd> ReadLentChunk(const LocalChunk& chunk,
                         (end == length || end % kBlockBytes == 0);
   const std::unique_ptr<BufferPool::Buffer> buffer = in_place ? nullptr : buffers.Take();
   const uint64_t step = in_place ? kCachedBytes : buffer->size();
-  for (uint64_t at = request.offset_bytes / kBlockBytes * kBlockBytes; at < end;) {
+  const uint64_t next = request.offset_bytes + receiver.delivered_bytes();
+  for (uint64_t at = next / kBlockBytes * kBlockBytes; at < end;) {
     // Whole blocks, of which the chunk's last may be short.
     const uint64_t wanted =
         std::min({step, length - at, CeilDiv(end - at, kBlockBytes) * kBlockBytes});

@@ -65,6 +65,7 @@ class StripeWrite {
       request.chain = {fragment.replicas(0)};
       request.length_hint_bytes = geometry_.FragmentBytes(i);
       request.data = MemoryOf(i);
+      request.rarely_read = i >= profile_.data;
       absl::StatusOr<std::unique_ptr<ChunkUpload>> upload = transport.OpenWrite(request);
       RETURN_IF_ERROR(Blame(i, upload.status()));
       feeds_.emplace_back(*std::move(upload));

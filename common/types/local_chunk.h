@@ -45,10 +45,17 @@ struct ChunkInMemory {
   uint32_t length_bytes = 0;
   Crc32c crc32c;
   std::vector<Crc32c> blocks;
+  bool rarely_read = false;  // as in ChunkWriteRequest
 };
 // As WriteOwnChunks, for one chunk of any length. It has the outcomes of WriteChunk.
 using WriteOwnChunk = std::function<bool(const std::string& server_id, const ChunkInMemory& chunk,
                                          const WriteDone& done)>;
+
+struct ChunkRange {
+  ChunkHandle handle;
+  uint64_t offset_bytes = 0;
+  uint64_t length_bytes = 0;  // may reach beyond the chunk
+};
 
 // The chunk servers of this process, for a client in it. Thread-safe; never waits for a disk.
 class OwnChunkServers {
@@ -64,6 +71,12 @@ class OwnChunkServers {
                         v1::WriteSmallChunksResponse& response, const WriteDone& done) const = 0;
   virtual bool WriteOwnChunk(const std::string& server_id, const ChunkInMemory& chunk,
                              const WriteDone& done) const = 0;
+  // Starts to open the chunk and to read a range of it into the page cache, if its server is in this
+  // process, and returns whether it did. `done` runs on another thread.
+  virtual bool LoadOwnChunk(const std::string& /*server_id*/, const ChunkRange& /*range*/,
+                            const WriteDone& /*done*/) const {
+    return false;
+  }
 };
 
 }  // namespace ballast

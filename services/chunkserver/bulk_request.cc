@@ -109,6 +109,7 @@ class BulkRequest {
     ASSIGN_OR_RETURN(const ServedStore* const served, context_.directory.Find(header.server_id()));
     ASSIGN_OR_RETURN(writer_, served->store->StartWrite(ChunkHandle(header.handle()),
                                                         header.length_hint_bytes()));
+    if (frame_.rarely_read()) writer_->KeepOutOfCache();
     return absl::OkStatus();
   }
 

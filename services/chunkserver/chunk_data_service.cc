@@ -62,8 +62,14 @@ absl::StatusOr<CopyOrder> OrderOf(const v1::CopyChunkRequest& request) {
 }
 
 absl::Status StoreFromMemory(ChunkStore& store, const ChunkInMemory& chunk) {
-  ASSIGN_OR_RETURN(const auto writer, store.StartWrite(chunk.handle, chunk.length_bytes));
   const absl::string_view data(chunk.data.get(), chunk.length_bytes);
+  if (!data.empty() && data.size() <= store.packed_bytes_max()) {  // a writer would copy it
+    RETURN_IF_ERROR(store.WritePacked({{chunk.handle, data, chunk.crc32c}}).front());
+    if (chunk.rarely_read) store.DropPackedFromCache(chunk.handle);
+    return absl::OkStatus();
+  }
+  ASSIGN_OR_RETURN(const auto writer, store.StartWrite(chunk.handle, chunk.length_bytes));
+  if (chunk.rarely_read) writer->KeepOutOfCache();
   ASSIGN_OR_RETURN(const VerifiedBlocks blocks, VerifiedBlocks::Verify({data}, chunk.blocks));
   RETURN_IF_ERROR(writer->Append(blocks));
   RETURN_IF_ERROR(writer->Prepare(chunk.length_bytes, chunk.crc32c));
@@ -132,6 +138,18 @@ bool ChunkDataService::WriteOwnChunk(ChunkStore& store, const ChunkInMemory& chu
     const absl::Status status = StoreFromMemory(store, own);
     own.data.reset();
     if (status.ok()) context_.OnServed(ForegroundMonitor::Kind::kWrite, begin);
+    done(status);
+    context_.Leave(DataContext::Caller::kClient);
+  });
+  return true;
+}
+
+bool ChunkDataService::LoadOwnChunk(ChunkStore& store, const ChunkRange& range,
+                                    const WriteDone& done) {
+  if (!context_.TryEnter(DataContext::Caller::kClient)) return false;
+  context_.disk.Post([this, &store, range, done, begin = RealClock().SteadyNow()] {
+    const absl::Status status = store.Load(range.handle, range.offset_bytes, range.length_bytes);
+    if (status.ok()) context_.OnServed(ForegroundMonitor::Kind::kRead, begin);
     done(status);
     context_.Leave(DataContext::Caller::kClient);
   });

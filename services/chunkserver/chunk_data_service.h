@@ -47,6 +47,8 @@ class ChunkDataService final
                 const WriteDone& done);
   // Likewise for WriteChunk to one server.
   bool WriteOwnChunk(ChunkStore& store, const ChunkInMemory& chunk, const WriteDone& done);
+  // Likewise for ChunkStore::Load.
+  bool LoadOwnChunk(ChunkStore& store, const ChunkRange& range, const WriteDone& done);
 
   grpc::ServerReadReactor<grpc::ByteBuffer>* WriteChunk(grpc::CallbackServerContext* call,
                                                         grpc::ByteBuffer* response) override;

@@ -426,6 +426,12 @@ bool Server::WriteOwnChunk(const std::string& server_id, const ChunkInMemory& ch
          state_->service_->WriteOwnChunk(store(), chunk, done);
 }
 
+bool Server::LoadOwnChunk(const std::string& server_id, const ChunkRange& range,
+                          const WriteDone& done) {
+  return server_id == identity().server_id() &&
+         state_->service_->LoadOwnChunk(store(), range, done);
+}
+
 bool Server::WriteOwn(const v1::WriteSmallChunksRequest& request,
                       v1::WriteSmallChunksResponse& response, const WriteDone& done) {
   return request.server_id() == identity().server_id() &&

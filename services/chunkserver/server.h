@@ -58,6 +58,8 @@ class Server {
   // Likewise: a WriteOwnChunk.
   bool WriteOwnChunk(const std::string& server_id, const ChunkInMemory& chunk,
                      const WriteDone& done);
+  // Likewise: as in OwnChunkServers.
+  bool LoadOwnChunk(const std::string& server_id, const ChunkRange& range, const WriteDone& done);
 
  private:
   struct State;  // keeps gRPC and the services out of this header, which many include

@@ -206,6 +206,11 @@ class ChunkStore {
   //   DATA_LOSS / CHECKSUM_MISMATCH      `out` is to be thrown away; the chunk is now corrupt
   absl::StatusOr<size_t> ReadBlocks(const OpenChunk& chunk, uint64_t first, uint64_t count,
                                     char* out);
+  // Reads a range into the page cache without verifying it, and leaves the chunk open. Errors: those of
+  // Open and of the file system.
+  absl::Status Load(ChunkHandle handle, uint64_t offset_bytes, uint64_t length_bytes);
+  // A hint. It does nothing for a chunk in a file of its own.
+  void DropPackedFromCache(ChunkHandle handle);
 
   // What is known, without a look at the disk. Does not block. NOT_FOUND / CHUNK_NOT_FOUND. A
   // corrupt chunk is no error here.

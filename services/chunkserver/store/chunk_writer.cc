@@ -237,6 +237,7 @@ absl::Status ChunkWriter::Prepare(uint64_t length_bytes, Crc32c crc32c) {
     RETURN_IF_ERROR(store_.DiskError(file_->Truncate(kChunkPrefixBytes + length_)));
   }
   RETURN_IF_ERROR(store_.DiskError(file_->Sync()));
+  if (uncached_) file_->DropCached();
   RETURN_IF_ERROR(store_.EnsureFolder(handle_));
   prepared_ = true;
   return absl::OkStatus();
@@ -249,6 +250,7 @@ absl::Status ChunkWriter::Commit() {
     RETURN_IF_ERROR(
         store_.CommitPacked(handle_, packed_, crc32c_, std::move(blocks_), reserved_bytes_));
     committed_ = true;
+    if (uncached_) store_.DropPackedFromCache(handle_);
     return absl::OkStatus();
   }
   file_.reset();

@@ -65,6 +65,9 @@ class ChunkWriter {
   // visible, though a restart may find it.
   absl::Status Commit();
 
+  // Drops the chunk from the page cache once it is durable. Call it before Prepare.
+  void KeepOutOfCache() { uncached_ = true; }
+
   uint64_t length_bytes() const { return length_; }
 
  private:
@@ -98,6 +101,7 @@ class ChunkWriter {
   std::vector<Crc32c> blocks_;
   std::vector<ZeroRun> zero_runs_;  // ascending, not touching
   Crc32c crc32c_;
+  bool uncached_ = false;
   bool prepared_ = false;
   bool committed_ = false;
 };

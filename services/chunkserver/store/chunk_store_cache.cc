@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+// How the store moves chunks into and out of the page cache.
+#include <fcntl.h>
+
+#include <algorithm>
+
+#include "common/base/status_macros.h"
+#include "common/types/blocks.h"
+#include "services/chunkserver/store/chunk_store.h"
+#include "services/chunkserver/store/container_set.h"
+
+namespace ballast::chunkserver {
+namespace {
+
+// The kernel cuts a longer request down to the disk's read-ahead, which may be as short as this.
+constexpr uint64_t kAdviceBytes = KiB(128);
+// A reader of so much is likely to continue, and a hard disk reads the run in the time of a few seeks.
+constexpr uint64_t kSequentialBytesMin = KiB(512);
+constexpr uint64_t kRunBytes = MiB(4);
+
+}  // namespace
+
+absl::Status ChunkStore::Load(ChunkHandle handle, uint64_t offset_bytes, uint64_t length_bytes) {
+  ASSIGN_OR_RETURN(const std::shared_ptr<const OpenChunk> chunk, Open(handle));
+  const uint64_t chunk_bytes = chunk->header.length_bytes;
+  const int descriptor = chunk->file->descriptor();
+  if (descriptor < 0 || offset_bytes >= chunk_bytes) return absl::OkStatus();
+  const uint64_t begin = offset_bytes / kBlockBytes * kBlockBytes;
+  const uint64_t wanted = std::min(length_bytes, chunk_bytes - offset_bytes);
+  const uint64_t end = std::min(BlockCount(offset_bytes + wanted) * kBlockBytes, chunk_bytes);
+  const uint64_t ahead =
+      wanted < kSequentialBytesMin ? end : std::clamp(begin + kRunBytes, end, chunk_bytes);
+  for (uint64_t at = begin; at < ahead; at += kAdviceBytes) {
+    posix_fadvise(descriptor, static_cast<off_t>(chunk->data_offset_bytes + at),
+                  static_cast<off_t>(std::min(kAdviceBytes, ahead - at)), POSIX_FADV_WILLNEED);
+  }
+  for (uint64_t at = begin; at < end; at += kAdviceBytes) {  // waits for each of these requests
+    char last = 0;
+    const uint64_t position = chunk->data_offset_bytes + std::min(at + kAdviceBytes, end) - 1;
+    RETURN_IF_ERROR(chunk->file->ReadAt(position, 1, &last).status());
+  }
+  return absl::OkStatus();
+}
+
+void ChunkStore::DropPackedFromCache(ChunkHandle handle) {
+  const absl::StatusOr<ReplicaFacts> facts = FindForUse(handle);
+  const ChunkPlace place = PlaceOf(handle);
+  if (!facts.ok() || !place.packed()) return;
+  const absl::StatusOr<std::shared_ptr<File>> file = containers_->Open(place.container);
+  if (!file.ok() || (*file)->descriptor() < 0) return;
+  posix_fadvise((*file)->descriptor(), place.offset_bytes,
+                static_cast<off_t>(RecordBytes(facts->length_bytes)), POSIX_FADV_DONTNEED);
+}
+
+}  // namespace ballast::chunkserver
