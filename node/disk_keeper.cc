@@ -62,15 +62,21 @@ DiskKeeper::~DiskKeeper() {
   StopServers();
 }
 
-absl::Status DiskKeeper::StartServers(const Cluster& cluster, ShardctlClient& controller) {
-  for (const std::string& id : cluster.reactivates ? ServerIds() : std::set<std::string>()) {
-    v1::SetServerStateRequest request;
-    request.set_server_id(id);
-    request.set_state(v1::SERVER_STATE_ACTIVE);
-    const absl::Status status = controller.SetServerState(request).status();
-    if (!absl::IsNotFound(status)) RETURN_IF_ERROR(status);
-  }
-  ASSIGN_OR_RETURN(const v1::WatchResponse known, controller.Watch(v1::WatchRequest()));
+absl::Status DiskKeeper::StartServers(const Cluster& cluster, ShardctlClient& controller,
+                                      const StepRunner& run) {
+  v1::WatchResponse known;
+  const auto prepare = [&]() -> absl::Status {
+    for (const std::string& id : cluster.reactivates ? ServerIds() : std::set<std::string>()) {
+      v1::SetServerStateRequest request;
+      request.set_server_id(id);
+      request.set_state(v1::SERVER_STATE_ACTIVE);
+      const absl::Status status = controller.SetServerState(request).status();
+      if (!absl::IsNotFound(status)) RETURN_IF_ERROR(status);
+    }
+    ASSIGN_OR_RETURN(known, controller.Watch(v1::WatchRequest()));
+    return absl::OkStatus();
+  };
+  RETURN_IF_ERROR(run ? run(prepare) : prepare());
   absl::ReleasableMutexLock lock(&mu_);
   cluster_ = cluster;
   survey_.cluster_id = cluster.id;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -8,6 +9,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "absl/functional/function_ref.h"
 #include "absl/synchronization/mutex.h"
 #include "client/client.h"
 #include "common/env/executor.h"
@@ -39,6 +41,7 @@ class DiskKeeper : public OwnChunkServers {
     uint64_t pack_bytes = 0;   // as in chunkserver::Options
   };
 
+  using StepRunner = std::function<absl::Status(absl::FunctionRef<absl::Status()>)>;
   using OnAdded = absl::AnyInvocable<void(const absl::StatusOr<v1::AddDiskResponse>&)>;
 
   // `unnamed`: the surveyed disks that came from FindAddedDisks.
@@ -47,8 +50,9 @@ class DiskKeeper : public OwnChunkServers {
   ~DiskKeeper() override;
 
   // Formats new disks and starts the chunk servers. Fails if a required disk is missing, a port is
-  // taken or no disk works.
-  absl::Status StartServers(const Cluster& cluster, ShardctlClient& controller);
+  // taken or no disk works. `run`, if given, runs the calls to the controller, and may repeat them.
+  absl::Status StartServers(const Cluster& cluster, ShardctlClient& controller,
+                            const StepRunner& run = nullptr);
   // Brings the metadata to its disks, then keeps doing so in the background until StopMaintenance.
   void StartMaintenance(client::Client& client);
   void StopMaintenance();

@@ -5,12 +5,14 @@
 #include <cstdlib>
 #include <deque>
 #include <set>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/rpc/process_security.h"
+#include "common/rpc/retry_policy.h"
 #include "common/rpc/server_call.h"
 #include "common/security/crypto.h"
 #include "common/security/join_token.h"
@@ -67,7 +69,13 @@ absl::StatusOr<Enrollment> Enrollment::Begin(const v1::JoinToken& token) {
     const auto response = CallServer<v1::GetAuthorityResponse>(*MakeEnrollmentChannel(address, ""),
                                                                "", request, kAuthorityTimeout);
     if (!response.ok()) {
-      queue.push_front(DetailOf(response.status()).value_or(v1::ErrorDetail()).leader_address());
+      const v1::ErrorDetail detail = DetailOf(response.status()).value_or(v1::ErrorDetail());
+      queue.push_front(detail.leader_address());
+      if (detail.reason() != v1::REASON_UNSPECIFIED && IsRetryable(response.status()) &&
+          IsRetryable(failure)) {
+        failure = MakeError(detail, absl::StrCat("no leader of the cluster responds (", address,
+                                                 ": ", response.status().message(), ")"));
+      }
       continue;
     }
     failure = Verify(token, address, request.nonce(), *response);
@@ -116,8 +124,15 @@ absl::Status Enrollment::Finish(v1::EnrollRequest request, security::SecuritySto
 }
 
 void CrashIfTested(absl::string_view step) {
-  const char* const wanted = std::getenv("BALLAST_TEST_CRASH_AT");
-  if (wanted != nullptr && step == wanted) (void)std::raise(SIGKILL);
+  const auto is_named_by = [step](const char* variable) {
+    const char* const wanted = std::getenv(variable);
+    return wanted != nullptr && step == wanted;
+  };
+  if (is_named_by("BALLAST_TEST_CRASH_AT")) (void)std::raise(SIGKILL);
+  static bool paused = false;
+  if (is_named_by("BALLAST_TEST_PAUSE_AT") && !std::exchange(paused, true)) {
+    (void)std::raise(SIGSTOP);
+  }
 }
 
 }  // namespace ballast::standalone

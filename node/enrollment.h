@@ -21,7 +21,7 @@ class Enrollment {
   // Finds the leading controller among `token.addresses` and those that they name, and verifies
   // that it is the cluster's: by `token.authority_sha256` or, if that is empty, by its proof that it
   // knows `token.secret`. Sends nothing secret. One attempt at each address.
-  //   UNAVAILABLE           no leader responds
+  //   UNAVAILABLE           no leader responds; with the reason of a controller, if one gave any
   //   PERMISSION_DENIED     it is another cluster, or has another secret
   //   FAILED_PRECONDITION   the clocks differ by more than kClockSkewAllowed
   static absl::StatusOr<Enrollment> Begin(const v1::JoinToken& token);
@@ -47,6 +47,7 @@ class Enrollment {
 };
 
 // Kills the process if the variable BALLAST_TEST_CRASH_AT names this step of a join.
+// BALLAST_TEST_PAUSE_AT stops it there with SIGSTOP, once. Only the starting thread may call it.
 void CrashIfTested(absl::string_view step);
 
 }  // namespace ballast::standalone

@@ -15,6 +15,7 @@
 #include "common/rpc/trust_agent.h"
 #include "common/security/crypto.h"
 #include "common/security/join_token.h"
+#include "common/types/error.h"
 #include "common/types/node_names.h"
 #include "node/addresses.h"
 #include "node/disk_entries.h"
@@ -110,7 +111,10 @@ class Joiner {
         if (HasMetadata(disk)) return OtherCluster(disk);
       }
     }
-    absl::Status status = RetryFor(kTokenJoinLimit, [&] { return Attempt(token); });
+    const auto attempt = [&] { return Attempt(token); };
+    // An election may need the vote of a current node, which therefore must not wait for it here.
+    absl::Status status = IsCurrentNode() ? RetryFor(kTokenJoinLimit, attempt)
+                                          : RetryWhileClusterResponds(kTokenJoinLimit, attempt);
     // The token of its first join may still be in its configuration.
     if (IsCurrentNode() && !absl::StrContains(status.message(), shardctl::kNodeRemovedText)) {
       return absl::OkStatus();
@@ -212,12 +216,18 @@ class Joiner {
   absl::Status ProbePorts(const Enrollment& enrollment, v1::EnrollRequest request,
                           const std::string& key) {
     request.set_probe_ports(static_cast<uint32_t>(kFirstDiskPortOffset + options_.disks.size()));
-    std::vector<std::unique_ptr<GrpcServer>> ports(request.probe_ports());
-    for (size_t i = 1; i < ports.size(); ++i) {
-      ASSIGN_OR_RETURN(ports[i],
+    for (size_t i = other_ports_.size() + 1; i < request.probe_ports(); ++i) {
+      ASSIGN_OR_RETURN(auto port,
                        GrpcServer::Start(PortBehind(ListenAddress(options_.address), i), {}));
+      other_ports_.push_back(std::move(port));
     }
-    absl::Status status = RetryFor(kTokenJoinLimit, [&] { return enrollment.Check(request, key); });
+    CrashIfTested("listening");
+    // After any other failure, the next attempt looks for the leader again.
+    absl::Status status;
+    RETURN_IF_ERROR(RetryFor(kTokenJoinLimit, [&] {
+      status = enrollment.Check(request, key);
+      return ReasonOf(status) == v1::REASON_NOT_READY ? status : absl::OkStatus();
+    }));
     // Peers wait for each other, for example until their names are published.
     if (absl::IsFailedPrecondition(status) && !options_.standing_secret.empty()) {
       return absl::UnavailableError(status.message());
@@ -276,6 +286,8 @@ class Joiner {
   std::unique_ptr<security::SecurityStore> security_;
   security::StoredSecurity stored_;
   std::unique_ptr<GrpcServer> port_;
+  // Open between attempts too: a probe that one attempt has begun may be reported to the next.
+  std::vector<std::unique_ptr<GrpcServer>> other_ports_;
 };
 
 }  // namespace

@@ -21,6 +21,7 @@
 #include "node/disk_access.h"
 #include "node/disk_entries.h"
 #include "node/disk_prefetch.h"
+#include "node/enrollment.h"
 #include "node/health_metrics.h"
 #include "node/metadata_directories.h"
 #include "node/options.h"
@@ -157,11 +158,16 @@ absl::StatusOr<int> Serve(Store& store, const Options& options, const s3::Endpoi
   }
   // Buckets and a supplied key exist before the first health check passes. A secret is generated
   // only when nothing can fail before it is printed.
-  RETURN_IF_ERROR(ProvisionBuckets(store.client(), options.buckets));
+  CrashIfTested("provisioning");
+  RETURN_IF_ERROR(store.RunStartStep(
+      nullptr, [&] { return ProvisionBuckets(store.client(), options.buckets); }));
   const bool secret_supplied = !options.first_key.secret.empty();
   ProvisionedKey key;
   if (secret_supplied) {
-    ASSIGN_OR_RETURN(key, ProvisionOwnKey(store, options));
+    RETURN_IF_ERROR(store.RunStartStep(nullptr, [&]() -> absl::Status {
+      ASSIGN_OR_RETURN(key, ProvisionOwnKey(store, options));
+      return absl::OkStatus();
+    }));
   }
   ASSIGN_OR_RETURN(const std::unique_ptr<s3::Endpoint> endpoint,
                    s3::Endpoint::Start(s3, store.client()));
@@ -246,13 +252,14 @@ int main(int argc, char** argv) {
   ballast::TuneBulkMemory();
   ballast::standalone::PrefetchDisks(options.store.disks);
   ballast::standalone::IncludeAddedDisks(options);
-  const absl::StatusOr<int> ended = ballast::standalone::Run(options);
+  absl::StatusOr<int> ended = ballast::standalone::Run(options);
+  if (absl::IsCancelled(ended.status())) {
+    // Stopped while it waited for other nodes. If a failure did that, it has its own exit code.
+    ended = ballast::IsStopRequested() ? ballast::WaitForStop() : 0;
+  }
   if (ended.ok()) {
     if (*ended == ballast::standalone::kRestartExitCode) ballast::standalone::RestartProcess();
     return *ended;
-  }
-  if (absl::IsCancelled(ended.status())) {
-    return 0;  // stopped while it waited for other nodes
   }
   std::cerr << "ballastd: "
             << ballast::PrintableText(ballast::standalone::FailureText(ended.status(), options))

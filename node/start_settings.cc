@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/protection.h"
 #include "client/cancellation.h"
@@ -38,8 +39,10 @@ absl::StatusOr<uint32_t> ApplySettings(client::Client& client, const SettingFlag
     ASSIGN_OR_RETURN(const v1::WatchResponse before, controller.Watch(v1::WatchRequest()));
     const uint32_t stored = before.registry().settings().default_replicas();
     if (cluster.configuration().version() != 0 && stored != replicas) {
-      notes.push_back(absl::StrCat("--replicas ", replicas, " replaces the stored setting of ",
-                                   stored, "; without the flag, 'ballast protection' decides"));
+      const std::string note =
+          absl::StrCat("--replicas ", replicas, " replaces the stored setting of ", stored,
+                       "; without the flag, 'ballast protection' decides");
+      if (!absl::c_linear_search(notes, note)) notes.push_back(note);  // the call may be repeated
     }
     v1::UpdateSettingsRequest request;
     request.set_default_replicas(replicas);

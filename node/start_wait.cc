@@ -5,12 +5,14 @@
 #include <cstdio>
 #include <cstdlib>
 #include <exception>
+#include <optional>
 #include <system_error>
 
 #include "client/cancellation.h"
 #include "common/base/log.h"
 #include "common/cli/stop_signal.h"
 #include "common/rpc/retry_policy.h"
+#include "common/types/error.h"
 
 namespace ballast::standalone {
 namespace {
@@ -22,6 +24,25 @@ bool StopIsPending() {
   sigset_t pending;
   return sigpending(&pending) == 0 &&
          (sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1);
+}
+
+// Repeats `attempt` while its failure is transient and `time_left` for that failure is positive.
+absl::Status Retry(absl::FunctionRef<absl::Duration(const absl::Status&)> time_left,
+                   absl::FunctionRef<absl::Status()> attempt) {
+  client::Pacer& pacer = client::RealPacer();
+  SteadyTime next_report = pacer.Now() + absl::Seconds(2);
+  while (true) {
+    absl::Status status = attempt();
+    if (!IsRetryable(status)) return status;
+    const absl::Duration left = time_left(status);
+    if (left <= absl::ZeroDuration()) return status;
+    if (StopIsPending()) return absl::CancelledError("stopped");
+    if (left == absl::InfiniteDuration() && pacer.Now() >= next_report) {
+      LogWarning("ballastd.waits", {{"why", status.message()}});
+      next_report = pacer.Now() + kWaitReportInterval;
+    }
+    pacer.Wait(kStartRetryPause, nullptr);
+  }
 }
 
 }  // namespace
@@ -62,17 +83,22 @@ StartStopGuard::~StartStopGuard() {
 absl::Status RetryFor(absl::Duration limit, absl::FunctionRef<absl::Status()> attempt) {
   client::Pacer& pacer = client::RealPacer();
   const SteadyTime begin = pacer.Now();
-  SteadyTime next_report = begin + absl::Seconds(2);
-  while (true) {
-    absl::Status status = attempt();
-    if (!IsRetryable(status) || pacer.Now() - begin >= limit) return status;
-    if (StopIsPending()) return absl::CancelledError("stopped");
-    if (limit == absl::InfiniteDuration() && pacer.Now() >= next_report) {
-      LogWarning("ballastd.waits", {{"why", status.message()}});
-      next_report = pacer.Now() + kWaitReportInterval;
+  return Retry([&](const absl::Status&) { return limit - (pacer.Now() - begin); }, attempt);
+}
+
+absl::Status RetryWhileClusterResponds(absl::Duration silence_max,
+                                       absl::FunctionRef<absl::Status()> attempt) {
+  std::optional<SteadyTime> silent_since;
+  const auto time_left = [&](const absl::Status& failure) {
+    if (ReasonOf(failure) != v1::REASON_UNSPECIFIED) {
+      silent_since.reset();
+      return absl::InfiniteDuration();
     }
-    pacer.Wait(kStartRetryPause, nullptr);
-  }
+    const SteadyTime now = client::RealPacer().Now();
+    if (!silent_since.has_value()) silent_since = now;
+    return silence_max - (now - *silent_since);
+  };
+  return Retry(time_left, attempt);
 }
 
 absl::Status AwaitCluster(const WaitObserver& observer, absl::FunctionRef<absl::Status()> attempt) {

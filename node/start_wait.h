@@ -20,6 +20,10 @@ using WaitObserver = std::function<void(absl::string_view reason)>;
 absl::Status RetryFor(absl::Duration limit, absl::FunctionRef<absl::Status()> attempt);
 // The same without a limit, and `observer` learns of each failure.
 absl::Status AwaitCluster(const WaitObserver& observer, absl::FunctionRef<absl::Status()> attempt);
+// Like RetryFor without a limit while the cluster itself reports the failure, as in an election.
+// Gives up when other transient failures have followed each other for `silence_max`.
+absl::Status RetryWhileClusterResponds(absl::Duration silence_max,
+                                       absl::FunctionRef<absl::Status()> attempt);
 
 // From now on, a thread that cannot be started and is not optional ends the process with status 1 and
 // a message that names the limits.

@@ -149,12 +149,17 @@ absl::Status Store::StartServing(const StoreOptions& options, uint32_t replicas_
   const std::string name = NodeNameOf(options);
   CrashIfTested("started");
   if (stored.has_certificate()) RETURN_IF_ERROR(AwaitMajority(options));
-  RETURN_IF_ERROR(Connect());
+  const auto run = [&](absl::FunctionRef<absl::Status()> step) {
+    return RunStartStep(options.on_waiting, step);
+  };
+  RETURN_IF_ERROR(run([&] { return Connect(); }));
+  CrashIfTested("connected");
   if (formatted_as_spare_) {  // or its previous entry, if that is still leaving, drains them
     v1::UpdateNodeRequest request;
     request.set_node_id(stored.node_id);
     for (const std::string& id : keeper_->ServerIds()) request.add_server_ids(id);
-    RETURN_IF_ERROR(client_->controller().Call<v1::UpdateNodeResponse>(request).status());
+    RETURN_IF_ERROR(
+        run([&] { return client_->controller().Call<v1::UpdateNodeResponse>(request).status(); }));
   }
   RETURN_IF_ERROR(keeper_->StartServers({.id = shardctl_->identity().cluster_id,
                                          .address = address_,
@@ -162,19 +167,20 @@ absl::Status Store::StartServing(const StoreOptions& options, uint32_t replicas_
                                          .zone = options.zone.empty() ? stored.zone : options.zone,
                                          .reactivates = formatted_as_spare_,
                                          .pack_bytes = options.pack_bytes},
-                                        client_->controller()));
+                                        client_->controller(), run));
   if (formatted_as_spare_) {
     RETURN_IF_ERROR(trust_->store().Update(
         [](security::StoredSecurity& next) { next.formats_pending = false; }));
   }
-  ASSIGN_OR_RETURN(replicas_, ApplySettings(*client_, {options.replicas, options.erasure},
-                                            replicas_at_first, notes_));
-  if (!options.recover.empty()) {
+  RETURN_IF_ERROR(run([&]() -> absl::Status {
+    ASSIGN_OR_RETURN(replicas_, ApplySettings(*client_, {options.replicas, options.erasure},
+                                              replicas_at_first, notes_));
+    if (options.recover.empty()) return absl::OkStatus();
     v1::UpdateSettingsRequest request;
     request.set_min_replicas(1);
-    RETURN_IF_ERROR(client_->controller().UpdateSettings(request).status());
-  }
-  RETURN_IF_ERROR(JoinMasters());
+    return client_->controller().UpdateSettings(request).status();
+  }));
+  RETURN_IF_ERROR(run([&] { return JoinMasters(); }));
   keeper_->StartMaintenance(*client_);
   node_keeper_ =
       std::make_unique<NodeKeeper>(NodeKeeper::Self{.node_id = shardctl_->identity().node.value(),
@@ -187,6 +193,12 @@ absl::Status Store::StartServing(const StoreOptions& options, uint32_t replicas_
   if (stored.has_certificate()) RETURN_IF_ERROR(AwaitMasters(options));
   AwaitDisks();
   return absl::OkStatus();
+}
+
+absl::Status Store::RunStartStep(const WaitObserver& observer,
+                                 absl::FunctionRef<absl::Status()> step) {
+  if (!trust_->store().Get().has_certificate()) return step();
+  return AwaitCluster(observer, [&] { return trust_->NoteFailure(step()); });
 }
 
 // They can take longer than the controllers, for example while their new addresses are being recorded.

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "client/admin/redundancy.h"
@@ -86,6 +87,9 @@ class Store {
   bool joined() const { return trust_->store().Get().shard_count != 0; }
   // For a failure of client(): see TrustAgent::NoteFailure.
   absl::Status NoteFailure(const absl::Status& status) { return trust_->NoteFailure(status); }
+  // Runs a repeatable step of the start that needs the cluster. A node of a secured cluster repeats it
+  // while its failure is transient, and tells `observer`. CANCELLED: a stop signal is pending.
+  absl::Status RunStartStep(const WaitObserver& observer, absl::FunctionRef<absl::Status()> step);
   size_t disks() const { return WorkingServers().size(); }
   // For the directories that the next start is given: adds those that are new or were replaced, in the
   // background, and logs what fails.

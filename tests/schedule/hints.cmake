@@ -5,8 +5,8 @@
 set_tests_properties(console_browser_e2e master_database_test PROPERTIES COST 200)
 set_tests_properties(cluster_growth_e2e mirror_crash_test upgrade_fixtures_e2e s3_clients_e2e PROPERTIES COST 120)
 set_tests_properties(
-  chaos_e2e cluster_deployment_e2e cluster_recovery_e2e cluster_secure_e2e faults_e2e python_example_e2e
-  s3_matrix_e2e s3_model_e2e s3_races_e2e shards_e2e
+  chaos_e2e cluster_deployment_e2e cluster_join_election_e2e cluster_recovery_e2e cluster_secure_e2e faults_e2e
+  python_example_e2e s3_matrix_e2e s3_model_e2e s3_races_e2e shards_e2e
   PROPERTIES COST 80)
 set_tests_properties(
   backup_ballastd_e2e chaos_ballastd_e2e chunk_sim_test client_away_e2e client_e2e cluster_access_e2e cluster_join_e2e
