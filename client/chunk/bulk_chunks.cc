@@ -84,27 +84,45 @@ class BulkChunks::Upload final : public ChunkUpload {
       blocks_.insert(blocks_.end(), part.blocks.begin(), part.blocks.end());
       sent_ = {0, {request_.data.get(), part.end_bytes()}, blocks_, part.chunk_crc32c};
     }
-    const absl::Status status = Send(part);
-    return CanSendAgain(status) ? SendAgain() : call_.Explain(status);
+    const bool has_response = part.offset_bytes > 0 && call_.lease().HasInput();
+    const absl::Status status = has_response ? Receive() : Send(part);
+    if (CanSendAgain(status)) return SendAgain();
+    RETURN_IF_ERROR(call_.Explain(status));
+    return has_response ? EndRefused() : absl::OkStatus();
   }
 
   absl::Status Wait() override {
-    v1::BulkFrame response;
-    absl::StatusOr<size_t> data_bytes = ReceiveFrame(call_.lease().stream(), response);
-    if (CanSendAgain(data_bytes.status())) {
+    absl::Status status = Receive();
+    if (CanSendAgain(status)) {
       RETURN_IF_ERROR(SendAgain());
-      data_bytes = ReceiveFrame(call_.lease().stream(), response);
+      status = Receive();
     }
-    RETURN_IF_ERROR(call_.Explain(data_bytes.status()));
-    if (*data_bytes != 0 || !response.has_outcome()) {
-      return absl::InternalError("malformed response from the chunk server");
-    }
+    RETURN_IF_ERROR(call_.Explain(status));
     call_.lease().KeepForReuse();
-    const absl::Status outcome = StatusOf(response.outcome());
-    return outcome.ok() ? outcome : FailedAt(request_, 0, outcome);
+    return outcome_.ok() ? outcome_ : FailedAt(request_, 0, outcome_);
   }
 
  private:
+  // Sets outcome_. The errors are those of the connection.
+  absl::Status Receive() {
+    v1::BulkFrame response;
+    ASSIGN_OR_RETURN(const size_t data_bytes, ReceiveFrame(call_.lease().stream(), response));
+    if (data_bytes != 0 || !response.has_outcome()) {
+      return absl::InternalError("malformed response from the chunk server");
+    }
+    outcome_ = StatusOf(response.outcome());
+    return absl::OkStatus();
+  }
+
+  // The server has responded before the last part. It drops frames up to one that finishes the write.
+  absl::Status EndRefused() {
+    if (outcome_.ok()) return absl::InternalError("the chunk server acknowledged a partial chunk");
+    v1::BulkFrame last;
+    last.mutable_write()->mutable_finish();
+    if (SendFrame(call_.lease().stream(), last).ok()) call_.lease().KeepForReuse();
+    return FailedAt(request_, 0, outcome_);
+  }
+
   absl::Status Send(const ChunkPart& part) {
     v1::BulkFrame frame = part.offset_bytes == 0 ? call_.FirstFrame() : v1::BulkFrame();
     v1::WriteChunkRequest& write = *frame.mutable_write();
@@ -137,6 +155,7 @@ class BulkChunks::Upload final : public ChunkUpload {
   // All that went into a reused connection, if the request has data.
   std::vector<Crc32c> blocks_;
   ChunkPart sent_;
+  absl::Status outcome_;
 };
 
 class BulkChunks::Download {

@@ -2,6 +2,7 @@
 #include "services/chunkserver/bulk_request.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -81,21 +82,37 @@ class BulkRequest {
     return absl::OkStatus();
   }
 
+  // None while the chunk is short enough to be packed: it is then in memory until its commit, and the
+  // store writes one group of commits at a time. A slot for each would only make the groups smaller.
+  std::optional<DiskSlots::Slot> SlotForWrite(uint64_t chunk_bytes) {
+    needs_slots_ = needs_slots_ || chunk_bytes > packed_bytes_max_;
+    if (!needs_slots_) return std::nullopt;
+    return std::optional<DiskSlots::Slot>(std::in_place, context_.bulk_slots);
+  }
+
   void Leave() {
-    writer_.reset();
+    if (writer_ != nullptr) {
+      const auto slot = SlotForWrite(0);
+      writer_.reset();
+    }
     chunk_.reset();
     if (entered_ != nullptr) context_.Leave(DataContext::Caller::kClient, entered_.get());
     entered_.reset();
   }
 
-  // After an error the rest is read and dropped: closing the connection could destroy the response.
+  // An error is sent at once. The rest is then read and dropped: closing the connection could destroy
+  // the response.
   bool Write() {
     absl::Status status = BeginWrite(frame_.write().header());
+    if (!status.ok() && !Respond(status)) return false;
     for (uint64_t received = data_bytes_; received <= kChunkBytesMax; received += data_bytes_) {
       if (!stream_.ReadExactly(buffer_->data(), data_bytes_).ok()) return false;
-      if (status.ok()) status = Store(frame_.write());
-      if (frame_.write().has_finish()) return Respond(status);
-      if (!status.ok()) Leave();
+      const bool is_last = frame_.write().has_finish();
+      if (status.ok()) {
+        status = Store(frame_.write());
+        if ((is_last || !status.ok()) && !Respond(status)) return false;
+      }
+      if (is_last) return true;
       if (data_bytes_ == 0 || !Receive() || !frame_.has_write()) return false;
     }
     return false;
@@ -107,6 +124,8 @@ class BulkRequest {
       return InvalidArgument("the first frame must name one chunk server, and no chain");
     }
     ASSIGN_OR_RETURN(const ServedStore* const served, context_.directory.Find(header.server_id()));
+    packed_bytes_max_ = served->store->packed_bytes_max();
+    const auto slot = SlotForWrite(std::max<uint64_t>(header.length_hint_bytes(), 1));
     ASSIGN_OR_RETURN(writer_, served->store->StartWrite(ChunkHandle(header.handle()),
                                                         header.length_hint_bytes()));
     if (frame_.rarely_read()) writer_->KeepOutOfCache();
@@ -125,12 +144,13 @@ class BulkRequest {
                      VerifiedBlocks::Verify({absl::string_view(buffer_->data(), data_bytes_)},
                                             std::move(blocks)));
     const SteadyTime begin = RealClock().SteadyNow();
+    const auto slot = SlotForWrite(writer_->length_bytes() + data_bytes_);
     if (data_bytes_ > 0) RETURN_IF_ERROR(writer_->Append(verified));
     context_.OnServed(ForegroundMonitor::Kind::kWrite, begin);
     if (!part.has_finish()) return absl::OkStatus();
     buffer_.reset();
     RETURN_IF_ERROR(writer_->Prepare(part.finish().length_bytes(), Crc32c{part.finish().crc32c()}));
-    return writer_->Commit();
+    return std::exchange(writer_, nullptr)->Commit();
   }
 
   absl::StatusOr<BlockRange> BeginRead(const v1::ReadChunkRequest& request) {
@@ -141,9 +161,15 @@ class BulkRequest {
     ASSIGN_OR_RETURN(const ServedStore* const served,
                      context_.directory.FindOrOnly(request.server_id()));
     store_ = served->store;
+    const DiskSlots::Slot slot(context_.bulk_slots);
     ASSIGN_OR_RETURN(chunk_, store_->Open(ChunkHandle(request.handle())));
     store_->CountRead(ChunkHandle(request.handle()));
     return BlocksToRead(request, chunk_->header.length_bytes);
+  }
+
+  absl::StatusOr<size_t> ReadBlocks(uint64_t first, uint64_t count) {
+    const DiskSlots::Slot slot(context_.bulk_slots);
+    return store_->ReadBlocks(*chunk_, first, count, buffer_->data());
   }
 
   bool Read() {
@@ -152,8 +178,7 @@ class BulkRequest {
     if (!range.ok()) return Respond(range.status());
     for (uint64_t block = range->first; block < range->end; block += kBlocksPerFrame) {
       const uint64_t count = std::min(kBlocksPerFrame, range->end - block);
-      const absl::StatusOr<size_t> bytes =
-          store_->ReadBlocks(*chunk_, block, count, buffer_->data());
+      const absl::StatusOr<size_t> bytes = ReadBlocks(block, count);
       if (!bytes.ok()) return Respond(bytes.status());
       if (block == range->first) context_.OnServed(ForegroundMonitor::Kind::kRead, begin);
       v1::BulkFrame response;
@@ -176,6 +201,8 @@ class BulkRequest {
   std::shared_ptr<BulkStream> entered_;
   std::unique_ptr<BufferPool::Buffer> buffer_;
   std::unique_ptr<ChunkWriter> writer_;
+  uint64_t packed_bytes_max_ = 0;  // of the store, before writer_ was made
+  bool needs_slots_ = false;       // writer_ may have a file
   ChunkStore* store_ = nullptr;
   std::shared_ptr<const OpenChunk> chunk_;
 };

@@ -19,6 +19,7 @@
 #include "common/rpc/bulk_channel.h"
 #include "protos/chunkserver_data_service.pb.h"
 #include "services/chunkserver/control/traffic_control.h"
+#include "services/chunkserver/disk_slots.h"
 #include "services/chunkserver/store_directory.h"
 
 namespace ballast::chunkserver {
@@ -38,6 +39,8 @@ struct DataServiceOptions {
   uint64_t read_message_bytes = KiB(512);        // where the reader names none
   // Limits what is sent to others, and is told how clients are served; null: no limits.
   TrafficControl* traffic = nullptr;
+  // Requests of the bulk transport that use the disk at once. They have threads of their own.
+  uint32_t bulk_disk_slots = 8;
 };
 
 // How a chunk server keeps its connections to others: idle ones, and the time to open one.
@@ -76,6 +79,7 @@ class DataContext {
   BulkChannelPool& channels;  // to the next servers of chains
   const DataServiceOptions options;
   const std::shared_ptr<BufferPool> read_buffers;
+  DiskSlots bulk_slots{options.bulk_disk_slots};
   // Reads that assemble a chunk. Each takes up to k messages of memory and of streams elsewhere.
   static constexpr int kAssembliesMax = 32;
   std::atomic<int> assemblies{0};

@@ -216,6 +216,7 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(
   DataServiceOptions data;
   data.cluster_id = server->identity_->cluster_id();
   data.traffic = server->traffic_.get();
+  data.bulk_disk_slots = options.disk_threads;
   server->data_options_ = data;
   server->service_ = std::make_unique<ChunkDataService>(server->directory_, *server->disk_,
                                                         server->channels_, data);

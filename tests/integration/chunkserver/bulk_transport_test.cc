@@ -14,9 +14,11 @@
 #include "common/rpc/bulk_dialer.h"
 #include "common/rpc/bulk_frame.h"
 #include "common/security/tls_stream.h"
+#include "services/chunkserver/bulk_request.h"
 #include "tests/integration/chunkserver/data_fixture.h"
 #include "tests/integration/rpc/security_fixture.h"
 #include "tests/support/hex_example.h"
+#include "tests/support/mem_file_system.h"
 
 namespace ballast::chunkserver {
 namespace {
@@ -195,6 +197,47 @@ TEST_F(BulkTransportTest, ErrorsKeepTheirReasonsAndTheConnection) {
   EXPECT_EQ(DetailOf(no_space).value_or(v1::ErrorDetail()).server_id(), full.id());
 }
 
+// The server responds before it reads any data, and the chunk is longer than the sockets' buffers.
+TEST_F(BulkTransportTest, ARefusedWriteEndsBeforeItsLastPartAndKeepsTheConnection) {
+  TestDataServer full(PosixFileSystem(), MiB(16));
+  for (const uint64_t sequence : {1, 2}) {
+    if (sequence == 2) Secure(authority_.Issue(Role::kNode, "node"));
+    BulkOnlyPort port(full);
+    {
+      ASSERT_OK_AND_ASSIGN(auto upload, io_.OpenWrite({.handle = HandleOf(sequence),
+                                                       .chain = {port.location()},
+                                                       .length_hint_bytes = kChunkBytesMax,
+                                                       .leave_if_silent = true}));
+      client::ChunkFeed feed(std::move(upload));
+      absl::Status status;
+      while (status.ok() && feed.length_bytes() + MiB(1) < kChunkBytesMax) {
+        status = feed.Append({data_->data(), MiB(1)}, /*last=*/false);
+      }
+      ASSERT_THAT(status, HasReason(v1::REASON_NO_SPACE));
+      EXPECT_EQ(DetailOf(status).value_or(v1::ErrorDetail()).server_id(), full.id());
+    }
+    ExpectRoundTrip(sequence, port.location());
+    EXPECT_EQ(port.connections(), 1U);
+  }
+}
+
+TEST_F(BulkTransportTest, AnErrorInTheMiddleOfAWriteIsSentAtOnceAndOnlyOnce) {
+  BulkDialer::Lease lease(dialer_, server_.address(), kPatience, kPatience);
+  ASSERT_OK(lease.Connect());
+  v1::BulkFrame unfinished = WriteOf("data");
+  unfinished.mutable_write()->clear_finish();
+  ASSERT_OK(SendFrame(lease.stream(), unfinished, "date"));
+  v1::BulkFrame response;
+  ASSERT_OK(ReceiveFrame(lease.stream(), response).status());
+  EXPECT_THAT(client::StatusOf(response.outcome()), HasReason(v1::REASON_CHECKSUM_MISMATCH));
+
+  ASSERT_OK(SendFrame(lease.stream(), WriteOf("rest"), "rest"));
+  ASSERT_OK(SendFrame(lease.stream(), WriteOf("data"), "data"));
+  ASSERT_OK(ReceiveFrame(lease.stream(), response).status());
+  EXPECT_OK(client::StatusOf(response.outcome()));
+  EXPECT_EQ(server_.store().Verify(HandleOf(1)).value().crc32c, ComputeCrc32c("data"));
+}
+
 TEST_F(BulkTransportTest, AResolverThatHangsOutlastsNeitherTheTimeoutNorAnInterrupt) {
   struct NameServer {
     std::atomic<int> lookups{0};
@@ -223,6 +266,56 @@ TEST_F(BulkTransportTest, AResolverThatHangsOutlastsNeitherTheTimeoutNorAnInterr
 
   names->responds.Notify();
   EXPECT_OK(connect(name, kPatience));
+}
+
+TEST_F(BulkTransportTest, RequestsWaitForADiskSlotAndHoldNoneWhileTheyWaitForTheNetwork) {
+  constexpr uint32_t kSlots = 2;
+  constexpr uint64_t kRequests = 6;
+  testing::MemFileSystem fs;
+  TestDataServer disk(fs);
+  const StoreDirectory directory(ServedStore{.server_id = disk.id(), .store = &disk.store()});
+  ThreadPool pool("disk", 1);
+  BulkChannelPool channels(0, kConnectTimeout);
+  DataContext context(directory, pool, channels,
+                      {.cluster_id = kCluster, .bulk_disk_slots = kSlots});
+  EchoService echo({"/test/Echo"});
+  ASSERT_OK_AND_ASSIGN(const auto port,
+                       GrpcServer::Start("127.0.0.1:0", {&echo}, nullptr, [&](const auto& caller) {
+                         return ServeBulkRequest(context, caller);
+                       }));
+  v1::ReplicaLocation location = disk.location();
+  location.set_address(port->address());
+
+  std::vector<std::unique_ptr<client::ChunkUpload>> stalled;
+  for (uint64_t sequence = 100; sequence < 100 + kSlots; ++sequence) {
+    stalled.push_back(io_.OpenWrite(RequestFor(sequence, location)).value());
+    const absl::string_view block(data_->data(), kBlockBytes);
+    const std::vector<Crc32c> blocks = {ComputeCrc32c(block)};
+    ASSERT_OK(stalled.back()->Append({0, block, blocks, std::nullopt}));
+    while (!disk.store().IsWriting(HandleOf(sequence))) std::this_thread::yield();
+  }
+  ExpectRoundTrip(1, location);
+
+  std::atomic<uint64_t> in_disk = 0;
+  std::atomic<uint64_t> ended = 0;
+  absl::Notification responds;
+  fs.SetObserver([&](const std::string&) {
+    ++in_disk;
+    responds.WaitForNotification();
+  });
+  std::vector<std::thread> clients;
+  for (uint64_t i = 0; i < kRequests; ++i) {
+    clients.emplace_back([&, i] {
+      EXPECT_OK(i + 1 < kRequests ? Write(2 + i, location) : Read(1, location).status());
+      ++ended;
+    });
+    while (in_disk + ended + context.bulk_slots.waiting() <= i) std::this_thread::yield();
+  }
+  EXPECT_EQ(in_disk, kSlots);
+  EXPECT_EQ(ended, 0U);
+  responds.Notify();
+  for (std::thread& client : clients) client.join();
+  fs.SetObserver(nullptr);
 }
 
 TEST_F(BulkTransportTest, ADamagedBlockIsNotSent) {
