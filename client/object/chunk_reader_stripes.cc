@@ -75,13 +75,23 @@ class ChunkReader::StripeRead {
       if (!FetchInto({index, 0, geometry_.FragmentBytes(index)}, input, fatal)) return false;
       inputs.push_back(input);
     }
+    const ReedSolomon decoder(indexes, missing);
     std::vector<char*> outputs(missing.size());
     absl::c_transform(missing, outputs.begin(), data);
-    ReedSolomon(indexes, missing).Apply(inputs, outputs, piece);
+    std::vector<Crc32c> checksums(missing.size());
+    for (uint64_t offset = 0; offset < piece; offset += kCachedStepBytes) {
+      const uint64_t bytes = std::min(kCachedStepBytes, piece - offset);
+      decoder.Apply(inputs, outputs, bytes);
+      for (const char*& input : inputs) input += bytes;
+      for (size_t i = 0; i < missing.size(); ++i) {
+        checksums[i] = ExtendCrc32c(checksums[i],
+                                    {outputs[i], geometry_.StoredBytes(missing[i], offset, bytes)});
+        outputs[i] += bytes;
+      }
+    }
     if (last_bytes < piece) std::memcpy(out + last * piece, last_data, last_bytes);
-    return absl::c_all_of(missing, [&](uint32_t i) {
-      return ComputeCrc32c({data(i), geometry_.FragmentBytes(i)}).value ==
-             stripe_.fragments(static_cast<int>(i)).crc32c();
+    return absl::c_equal(missing, checksums, [&](uint32_t index, Crc32c crc32c) {
+      return crc32c.value == stripe_.fragments(static_cast<int>(index)).crc32c();
     });
   }
 
@@ -97,6 +107,9 @@ class ChunkReader::StripeRead {
   }
 
  private:
+  // What is decoded in one step is still in the processor's cache when it is checked.
+  static constexpr uint64_t kCachedStepBytes = KiB(64);
+
   static bool Ended(const Attempt& attempt) { return attempt.complete || !attempt.fatal.ok(); }
 
   const google::protobuf::RepeatedPtrField<v1::ReplicaLocation>& Replicas(uint32_t index) const {

@@ -4,12 +4,13 @@
 #include <algorithm>
 
 #include "absl/algorithm/container.h"
+#include "common/types/stripe.h"
 
 namespace ballast::client {
 namespace {
 
-// A call costs as much processor time as some hundred KiB do.
-constexpr uint64_t kRemotePieceBytes = MiB(4);
+// A call costs as much processor time as some hundred KiB do, and longer pieces leave the processor's cache.
+constexpr uint64_t kRemotePieceBytes = MiB(2);
 // A degraded stripe that is read in one piece needs each fragment only once.
 constexpr uint64_t kWholeStripeBytesMax = MiB(8) + kBlockBytes;
 constexpr int kChunksSampled = 4;
@@ -24,6 +25,7 @@ ReadShape ChooseOrderedShape(const ClientOptions& options, ChunkTransport& trans
   if (!options.widen_pieces || range_bytes <= usual.piece_bytes) return usual;
   bool remote = false;
   bool degraded = false;
+  uint64_t aside_pct = 0;  // of a piece: the parity that is read, and a fragment that needs padding
   const auto look = [&](const auto& replicas) {
     remote |= !replicas.empty() && absl::c_none_of(replicas, [&](const v1::ReplicaLocation& r) {
       return transport.IsLocal(r);
@@ -34,16 +36,21 @@ ReadShape ChooseOrderedShape(const ClientOptions& options, ChunkTransport& trans
     look(chunk.replicas());
     for (const v1::Stripe::Fragment& fragment : chunk.stripe().fragments()) {
       look(fragment.replicas());
-      degraded |= fragment.replicas().empty() && chunk.length_bytes() <= kWholeStripeBytesMax;
+      if (!fragment.replicas().empty() || chunk.length_bytes() > kWholeStripeBytesMax) continue;
+      degraded = true;
+      const ErasureProfile profile = ErasureProfile::Of(chunk.stripe());
+      aside_pct =
+          std::max<uint64_t>(aside_pct, 100 * (profile.parity + 1) / std::max(profile.data, 1U));
     }
   }
   if (!remote && !degraded) return usual;
   const ReadShape wide{
       std::max(usual.piece_bytes, degraded ? kWholeStripeBytesMax : kRemotePieceBytes),
       std::max<uint64_t>(usual.in_flight, remote ? 2 : 1)};
-  // Each piece in flight may need as much again for decoding, and with threads one more is delivered.
+  // With threads, one more piece is being delivered.
   const uint64_t pieces = wide.in_flight == 1 ? 1 : wide.in_flight + 1;
-  const uint64_t bytes = std::min(pieces * wide.piece_bytes, range_bytes) * (degraded ? 2 : 1);
+  const uint64_t bytes = std::min(pieces * wide.piece_bytes, range_bytes) *
+                         (100 + std::min<uint64_t>(aside_pct, 100)) / 100;
   return memory.TryTake(bytes, options.stream_memory_bytes / 2) ? wide : usual;
 }
 

@@ -22,6 +22,10 @@ namespace {
 constexpr size_t kSliceBytes = KiB(128);
 constexpr size_t kSlicesPerInputMax = 32;
 constexpr size_t kSlicesMax = 256;
+// Hashing several inputs together takes little longer than hashing one. While there are more inputs than
+// threads, the pool therefore waits for so many to have a slice, unless one has a backlog or its caller waits.
+constexpr size_t kInputsGathered = 4;
+constexpr size_t kBacklogSlices = kSlicesPerInputMax / 2;
 constexpr uint64_t kInPlaceBytes = KiB(512);  // shorter inputs are not worth a thread switch
 
 using Slice = std::unique_ptr<char[]>;
@@ -31,6 +35,7 @@ struct HashInput {
   std::unique_ptr<Hasher> hasher;
   std::deque<Slice> slices;  // the first may be in use
   size_t wakes_at = 0;       // slices left when `progressed` is notified
+  bool open = false;         // from its first slice until it is drained
   std::condition_variable progressed;
 };
 
@@ -52,6 +57,7 @@ class HashPool {
       Await(lock, input, input.slices.size() / 2);
     }
     ++taken_;
+    if (!std::exchange(input.open, true)) ++open_;
     if (unused_.empty()) return std::make_unique_for_overwrite<char[]>(kSliceBytes);
     Slice slice = std::move(unused_.back());
     unused_.pop_back();
@@ -62,15 +68,19 @@ class HashPool {
     {
       const std::lock_guard lock(mu_);
       input.slices.push_back(std::move(slice));
-      if (input.slices.size() > 1) return;
-      ready_.push_back(&input);
-      if (++active_ > threads_.size() && threads_.size() < threads_max_) StartThread();
+      if (input.slices.size() == kBacklogSlices) ++urgent_;
+      if (input.slices.size() == 1) {
+        ready_.push_back(&input);
+        if (++active_ > threads_.size() && threads_.size() < threads_max_) StartThread();
+      }
+      if (!HasWork()) return;
     }
     has_work_.notify_one();
   }
 
   void Drain(HashInput& input) {
     std::unique_lock lock(mu_);
+    if (std::exchange(input.open, false)) --open_;
     Await(lock, input, 0);
   }
 
@@ -84,9 +94,17 @@ class HashPool {
     return TryStartThread(threads_, [this] { Run(); });
   }
 
-  static void Await(std::unique_lock<std::mutex>& lock, HashInput& input, size_t slices_left) {
+  bool HasWork() const {
+    return !ready_.empty() &&
+           (urgent_ > 0 || open_ <= threads_max_ || active_ >= std::min(open_, kInputsGathered));
+  }
+
+  void Await(std::unique_lock<std::mutex>& lock, HashInput& input, size_t slices_left) {
     input.wakes_at = slices_left;
+    ++urgent_;
+    if (HasWork()) has_work_.notify_one();
     input.progressed.wait(lock, [&] { return input.slices.size() <= slices_left; });
+    --urgent_;
   }
 
   void ReturnLocked(Slice slice) {
@@ -100,7 +118,7 @@ class HashPool {
     std::vector<const char*> data;
     std::unique_lock lock(mu_);
     while (true) {
-      has_work_.wait(lock, [this] { return !ready_.empty(); });
+      has_work_.wait(lock, [this] { return HasWork(); });
       const size_t share = std::min<size_t>(CeilDiv(active_, threads_.size()), Md5::kLanes);
       inputs.clear();
       data.clear();
@@ -129,6 +147,7 @@ class HashPool {
   }
 
   void OnHashed(HashInput& input) {
+    if (input.slices.size() == kBacklogSlices) --urgent_;
     ReturnLocked(std::move(input.slices.front()));
     input.slices.pop_front();
     if (input.slices.empty()) {
@@ -144,7 +163,9 @@ class HashPool {
   std::condition_variable has_work_;
   std::deque<HashInput*> ready_;  // those with slices that no thread has
   size_t active_ = 0;             // inputs with slices
-  size_t taken_ = 0;              // slices that are being filled or are queued
+  size_t open_ = 0;
+  size_t urgent_ = 0;  // inputs with a backlog, and callers that wait
+  size_t taken_ = 0;   // slices that are being filled or are queued
   std::vector<Slice> unused_;
   std::vector<std::thread> threads_;
 };
