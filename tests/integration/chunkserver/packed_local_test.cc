@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "client/chunk/chunk_io.h"
+#include "common/types/blocks.h"
 #include "services/chunkserver/local_service.h"
 #include "tests/integration/chunkserver/data_fixture.h"
 
@@ -52,6 +53,84 @@ TEST(PackedLocalTest, ClientsReadAPackedChunkFromItsContainer) {
          return service.FindOpen(server, handle);
        }});
   expect_read(in_process, 3, "127.0.0.1:0");
+}
+
+// One store that only a client in its process can reach.
+class OwnChunkReadTest : public ::testing::Test, public OwnChunkServers {
+ protected:
+  void SetUp() override {
+    ChunkStoreOptions options;
+    options.cluster_id = kCluster;
+    options.free_bytes_min = 0;
+    options.folder = folder_.path() + "/cs";
+    options.packing.chunk_bytes_max = kPackedChunkBytesMax;
+    ASSERT_OK(FormatFolder(PosixFileSystem(), options.folder, kCluster, MakeUuid()));
+    store_ = std::make_unique<ChunkStore>(PosixFileSystem(), options);
+    ASSERT_OK(RecoverChunks(*store_, nullptr));
+  }
+
+  void WriteUncached(ChunkHandle handle, const std::string& bytes) {
+    ASSERT_OK_AND_ASSIGN(const auto writer, store_->StartWrite(handle, bytes.size()));
+    writer->KeepOutOfCache();
+    ASSERT_OK(writer->Append(VerifiedBlocks::Verify({bytes}, ComputeBlocks(bytes)).value()));
+    ASSERT_OK(writer->Prepare(bytes.size(), ComputeCrc32c(bytes)));
+    ASSERT_OK(writer->Commit());
+  }
+
+  client::ChunkReadResult Read(ChunkHandle handle, uint64_t offset, absl::Duration timeout) {
+    client::ChunkIoOptions options;
+    options.cluster_id = kCluster;
+    options.own_servers = this;
+    client::ChunkReadRequest request;
+    request.handle = handle;
+    request.replica.set_address("127.0.0.1:0");
+    request.offset_bytes = offset;
+    request.timeout = timeout;
+    return client::ChunkIo(options).ReadChunk(request,
+                                              [](absl::string_view) { return absl::OkStatus(); });
+  }
+
+  bool MayHost(const std::string&) const override { return false; }
+  std::optional<LocalChunk> FindOpen(const std::string&, ChunkHandle handle) const override {
+    const auto open = store_->FindOpen(handle);
+    if (open == nullptr) return std::nullopt;
+    return LocalChunk{open->file->descriptor(), open->data_offset_bytes, open->header.length_bytes,
+                      open->header.blocks, open};
+  }
+  bool WriteOwn(const v1::WriteSmallChunksRequest&, v1::WriteSmallChunksResponse&,
+                const WriteDone&) const override {
+    return false;
+  }
+  bool WriteOwnChunk(const std::string&, const ChunkInMemory&, const WriteDone&) const override {
+    return false;
+  }
+  bool LoadOwnChunk(const std::string&, const ChunkRange& range,
+                    const WriteDone& done) const override {
+    if (!hangs_) done(store_->Load(range.handle, range.offset_bytes, range.length_bytes));
+    return true;
+  }
+
+  const ScopedFolder folder_;
+  std::unique_ptr<ChunkStore> store_;
+  bool hangs_ = false;
+};
+
+TEST_F(OwnChunkReadTest, AChunkThatIsNeitherOpenNorCachedNeedsNoConnection) {
+  for (const uint64_t length : {uint64_t{5001}, KiB(700) + 3, MiB(9) + 1}) {
+    const ChunkHandle handle(ShardId(1), length);
+    const std::string bytes = RandomBytes(length, length);
+    WriteUncached(handle, bytes);
+    const client::ChunkReadResult read = Read(handle, length / 5, absl::Minutes(1));
+    EXPECT_OK(read.status) << length;
+    EXPECT_EQ(read.crc32c, ComputeCrc32c(bytes.substr(length / 5))) << length;
+  }
+}
+
+TEST_F(OwnChunkReadTest, ADiskThatHangsEndsTheReadAtItsTimeout) {
+  const ChunkHandle handle(ShardId(1), 1);
+  WriteUncached(handle, RandomBytes(MiB(2), 1));
+  hangs_ = true;
+  EXPECT_TRUE(absl::IsDeadlineExceeded(Read(handle, 0, absl::Milliseconds(10)).status));
 }
 
 }  // namespace
