@@ -3,6 +3,7 @@
 #include <fcntl.h>
 
 #include <algorithm>
+#include <memory>
 
 #include "common/base/status_macros.h"
 #include "common/types/blocks.h"
@@ -34,10 +35,12 @@ absl::Status ChunkStore::Load(ChunkHandle handle, uint64_t offset_bytes, uint64_
     posix_fadvise(descriptor, static_cast<off_t>(chunk->data_offset_bytes + at),
                   static_cast<off_t>(std::min(kAdviceBytes, ahead - at)), POSIX_FADV_WILLNEED);
   }
-  for (uint64_t at = begin; at < end; at += kAdviceBytes) {  // waits for each of these requests
-    char last = 0;
-    const uint64_t position = chunk->data_offset_bytes + std::min(at + kAdviceBytes, end) - 1;
-    RETURN_IF_ERROR(chunk->file->ReadAt(position, 1, &last).status());
+  // Only a read waits for every page, and some of them may have been cached all along.
+  const auto scratch = std::make_unique_for_overwrite<char[]>(kAdviceBytes);
+  for (uint64_t at = begin; at < end; at += kAdviceBytes) {
+    const uint64_t bytes = std::min(kAdviceBytes, end - at);
+    RETURN_IF_ERROR(
+        chunk->file->ReadAt(chunk->data_offset_bytes + at, bytes, scratch.get()).status());
   }
   return absl::OkStatus();
 }
