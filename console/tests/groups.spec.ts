@@ -11,7 +11,7 @@ async function createKeyInGroup1(store: Store): Promise<Key> {
   for (;;) {
     const before = await logOfGroup2();
     const key = await store.createKey();
-    if ((await logOfGroup2()) === before) return key;
+    if (before !== undefined && (await logOfGroup2()) === before) return key;
   }
 }
 
