@@ -10,6 +10,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
 #include "client/admin/capacity.h"
 #include "client/admin/disk_states.h"
 #include "client/admin/findings.h"
@@ -21,7 +22,6 @@
 #include "client/admin/savings.h"
 #include "common/base/printable.h"
 #include "common/types/metadata_disks.h"
-#include "absl/strings/strip.h"
 
 namespace ballast::client {
 namespace {
