@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import type { Page } from "@playwright/test";
 import { expect, test } from "./support/fixtures";
 import { joinSecondGroup } from "./support/secondGroup";
 import type { Key, Store } from "./support/store";
@@ -15,21 +16,30 @@ async function createKeyInGroup1(store: Store): Promise<Key> {
   }
 }
 
+/** A shard that is being migrated serves nothing, so it must not hold the key of the session. */
+async function findEmptyShardOfGroup1(page: Page): Promise<string> {
+  for (const button of await page.getByRole("button", { name: /^Shard \d+: group 1$/ }).all()) {
+    const shard = `${(await button.getAttribute("title"))?.match(/\d+/)}`;
+    await button.click();
+    const details = page.getByText(new RegExp(`^Shard ${shard}: group 1; \\d+ objects?, 0 chunks$`));
+    if ((await details.innerText()).includes("; 0 objects")) return shard;
+  }
+  throw new Error("group 1 has no empty shard");
+}
+
 test("shards are shown by group, and a stuck migration says why", async ({ page, startStore, open }) => {
   const store = await startStore({ disks: ["a"] });
   const master = await joinSecondGroup(store);
-  const firstOfGroup1 = page.getByRole("button", { name: /^Shard \d+: group 1$/ }).first();
+  let shard: string;
   try {
     await open("/groups", { store, key: await createKeyInGroup1(store) });
     await expect(page.getByRole("region", { name: "Group 2" })).toContainText("128 shards");
     await expect(page.getByRole("button", { name: /^Shard \d+: group 2$/ })).toHaveCount(128);
-    await firstOfGroup1.click();
-    await expect(page.getByText(/^Shard \d+: group 1; \d+ objects?, 0 chunks$/)).toBeVisible();
+    shard = await findEmptyShardOfGroup1(page);
   } finally {
     master.kill("SIGKILL");
   }
 
-  const shard = `${(await firstOfGroup1.getAttribute("title"))?.match(/\d+/)}`;
   await store.ballast("shard", "move", shard, "2", "--no-wait");
   await expect(page.getByRole("region", { name: "Group 2" })).toContainText("No leader");
   const migrations = page.getByRole("region", { name: "Migrations" });

@@ -25,8 +25,16 @@ def metadata_files(disk):
             if path.is_file() and path.stat().st_size and path.name != "reserve" and path.suffix != ".tmp"]
 
 
+def destroy(disk):
+    """Removes a directory, also while a server creates and deletes files in it."""
+    def removed():
+        shutil.rmtree(disk, ignore_errors=True)
+        return not disk.exists()
+    poll_until(removed, CALL_SECONDS, f"the removal of {disk}")
+
+
 def empty(disk):
-    shutil.rmtree(disk, ignore_errors=True)
+    destroy(disk)
     disk.mkdir()
 
 

@@ -2,7 +2,6 @@
 """The metrics of ballastd, which has every component."""
 
 import os
-import shutil
 import socket
 import ssl
 import unittest
@@ -10,7 +9,7 @@ import unittest
 from botocore.exceptions import ClientError
 
 from console_case import console_url
-from disk_case import KEY, SECRET, DiskCase, flip_bit
+from disk_case import KEY, SECRET, DiskCase, destroy, flip_bit
 from store_case import BALLASTD, FILES, http_status
 from scrapes import Scrape, await_scrape, documented, metrics_url, needs_promtool, promtool
 
@@ -91,7 +90,7 @@ class BallastdMetricsTest(DiskCase):
         first, second = large
 
         # The third disk replaces the first.
-        shutil.rmtree(first)
+        destroy(first)
         self.until(lambda scrape: scrape.values("ballast_node_disk_up", disk=str(first)) == [0] and
                    scrape.values("ballast_master_servers", state="dead") == [1] and
                    scrape.sum("ballast_master_copied_bytes_total", purpose="repair") >= len(FILES["large"]) and
@@ -103,7 +102,7 @@ class BallastdMetricsTest(DiskCase):
 
         # Nothing can replace the second, and it must not hold the last copy of the metadata.
         self.until(lambda scrape: scrape.values("ballast_node_metadata_copies") == [2])
-        shutil.rmtree(second)
+        destroy(second)
         self.until(lambda scrape: scrape.values("ballast_master_degraded_chunks", copies="1") == [2] and
                    scrape.values("ballast_master_unavailable_chunks") == [0] and
                    scrape.values("ballast_master_backlog_bytes", purpose="repair") ==
