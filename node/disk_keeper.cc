@@ -368,28 +368,29 @@ std::optional<LocalChunk> DiskKeeper::FindOpen(const std::string& server_id,
   return std::nullopt;
 }
 
-bool DiskKeeper::WriteOwnChunk(const std::string& server_id, const ChunkInMemory& chunk,
-                               const WriteDone& done) const {
+bool DiskKeeper::AnyServer(absl::FunctionRef<bool(chunkserver::Server&)> accepts) const {
   absl::ReaderMutexLock lock(&mu_);
   return std::any_of(running_.begin(), running_.end(), [&](const Running& disk) {
-    return disk.server != nullptr && disk.server->WriteOwnChunk(server_id, chunk, done);
+    return disk.server != nullptr && accepts(*disk.server);
   });
+}
+
+bool DiskKeeper::WriteOwnChunk(const std::string& server_id, const ChunkInMemory& chunk,
+                               const WriteDone& done) const {
+  return AnyServer(
+      [&](chunkserver::Server& server) { return server.WriteOwnChunk(server_id, chunk, done); });
 }
 
 bool DiskKeeper::LoadOwnChunk(const std::string& server_id, const ChunkRange& range,
                               const WriteDone& done) const {
-  absl::ReaderMutexLock lock(&mu_);
-  return std::any_of(running_.begin(), running_.end(), [&](const Running& disk) {
-    return disk.server != nullptr && disk.server->LoadOwnChunk(server_id, range, done);
-  });
+  return AnyServer(
+      [&](chunkserver::Server& server) { return server.LoadOwnChunk(server_id, range, done); });
 }
 
 bool DiskKeeper::WriteOwn(const v1::WriteSmallChunksRequest& request,
                           v1::WriteSmallChunksResponse& response, const WriteDone& done) const {
-  absl::ReaderMutexLock lock(&mu_);
-  return std::any_of(running_.begin(), running_.end(), [&](const Running& disk) {
-    return disk.server != nullptr && disk.server->WriteOwn(request, response, done);
-  });
+  return AnyServer(
+      [&](chunkserver::Server& server) { return server.WriteOwn(request, response, done); });
 }
 
 }  // namespace ballast::standalone

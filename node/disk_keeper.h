@@ -89,6 +89,7 @@ class DiskKeeper : public OwnChunkServers {
     bool named = true;  // the next start is given its path
   };
 
+  bool AnyServer(absl::FunctionRef<bool(chunkserver::Server&)> accepts) const;
   chunkserver::Options ServerOptions(size_t index, const std::string& path) const;
   absl::Status StartServer(size_t index, const SurveyedDisk& disk);
   // These are in disk_keeper_add.cc, and run on `maintenance_`.

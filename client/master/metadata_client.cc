@@ -2,7 +2,6 @@
 #include "client/master/metadata_client.h"
 
 #include <algorithm>
-#include <map>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -29,7 +28,6 @@ constexpr absl::Duration kElectionMax = absl::Milliseconds(1500);
 constexpr absl::Duration kSilence = absl::Seconds(1);
 constexpr int kSilenceDoublingsMax = 6;
 
-constexpr absl::Duration kBestEffortTimeout = absl::Seconds(2);
 // A read waits for its report, and the leader may have been on the same unreachable machine.
 constexpr absl::Duration kReportUnreachableTimeout = absl::Milliseconds(100);
 
@@ -195,71 +193,6 @@ absl::Status MetadataClient::Mutate(ShardId shard, v1::RequestId* id, const Meth
       return absl::CancelledError("cancelled before it took effect");
     }
     return status;
-  }
-}
-
-absl::StatusOr<v1::RequestId> MetadataClient::BeginRequest(ShardId shard,
-                                                           const CallControl& control) {
-  while (true) {
-    if (auto request = identity_.Begin(shard); request.has_value()) {
-      return *request;
-    }
-    {
-      // One thread opens, the others wait for its session.
-      absl::MutexLock lock(&open_mu_);
-      const auto free = [this, shard]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(open_mu_) {
-        return !opening_.contains(shard);
-      };
-      if (!free()) {
-        open_mu_.Await(absl::Condition(&free));
-        continue;
-      }
-      opening_.insert(shard);
-    }
-    const absl::Status opened = OpenSession(shard, control);
-    {
-      absl::MutexLock lock(&open_mu_);
-      opening_.erase(shard);
-    }
-    RETURN_IF_ERROR(opened);
-  }
-}
-
-absl::Status MetadataClient::OpenSession(ShardId shard, const CallControl& control) {
-  v1::OpenSessionsRequest request;
-  request.add_shards(shard.value());
-  ASSIGN_OR_RETURN(const auto response,
-                   Ask<v1::OpenSessionsResponse>(Target(shard), request, control));
-  if (response.session_ids_size() != 1 || ShardOf(SessionId(response.session_ids(0))) != shard) {
-    return absl::InternalError("the master opened a session for another shard");
-  }
-  identity_.Adopt(shard, SessionId(response.session_ids(0)));
-  return absl::OkStatus();
-}
-
-void MetadataClient::CloseSessions() {
-  std::map<std::string, v1::CloseSessionsRequest> by_address;
-  const auto close = [this](const std::string& address, v1::CloseSessionsRequest& request) {
-    v1::CloseSessionsResponse response;
-    // An idle session ends by itself; a dying client must not wait for a dead master.
-    api_.Call(address, CallContext{kBestEffortTimeout, nullptr}, request, &response).IgnoreError();
-    request.Clear();
-  };
-  for (const SessionId id : identity_.TakeAll()) {
-    const auto route = routing_.Find(Target(ShardOf(id)));
-    if (!route.ok()) {
-      continue;
-    }
-    v1::CloseSessionsRequest& request = by_address[route->address];
-    request.add_session_ids(id.value());
-    if (request.session_ids_size() == static_cast<int>(kOpenSessionsMax)) {
-      close(route->address, request);
-    }
-  }
-  for (auto& [address, request] : by_address) {
-    if (request.session_ids_size() > 0) {
-      close(address, request);
-    }
   }
 }
 

@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/synchronization/mutex.h"
+#include "absl/types/span.h"
 #include "client/cancellation.h"
 #include "client/master/master_api.h"
 #include "client/master/request_identity.h"
@@ -171,6 +172,8 @@ class MetadataClient {
   struct BatchState;
   struct MoveState;
 
+  static constexpr absl::Duration kBestEffortTimeout = absl::Seconds(2);
+
   template <typename Request>
   absl::StatusOr<ShardId> ShardOfRequest(const Request& request) {
     if constexpr (requires { request.draft_id(); }) {
@@ -196,6 +199,12 @@ class MetadataClient {
 
   // A fresh identity at `shard`, opening a session if there is none.
   absl::StatusOr<v1::RequestId> BeginRequest(ShardId shard, const CallControl& control);
+  // Waits while another thread opens a session at `shard`. Empty if there is one then; otherwise the
+  // shards that this thread is to open and release: `shard`, and perhaps more of its group.
+  std::vector<ShardId> ClaimShards(ShardId shard) ABSL_LOCKS_EXCLUDED(open_mu_);
+  void ReleaseShards(absl::Span<const ShardId> shards) ABSL_LOCKS_EXCLUDED(open_mu_);
+  // One try, since any of them may be unavailable.
+  bool TryOpenSessions(absl::Span<const ShardId> shards, const CallControl& control);
   absl::Status OpenSession(ShardId shard, const CallControl& control);
 
   absl::Status RunBatchRound(BatchState& state, const CallControl& control);

@@ -41,6 +41,13 @@ void RequestIdentity::Expire(SessionId session) {
   }
 }
 
+std::set<ShardId> RequestIdentity::Shards() {
+  absl::MutexLock lock(&mu_);
+  std::set<ShardId> shards;
+  for (const auto& [shard, session] : sessions_) shards.insert(shards.end(), shard);
+  return shards;
+}
+
 std::vector<SessionId> RequestIdentity::TakeAll() {
   absl::MutexLock lock(&mu_);
   std::vector<SessionId> ids;

@@ -38,6 +38,9 @@ class RequestIdentity {
   // ignored (another thread was told first).
   void Expire(SessionId session);
 
+  // Those that have a session.
+  std::set<ShardId> Shards();
+
   // All sessions, forgotten from now on: for closing them at the end.
   std::vector<SessionId> TakeAll();
 

@@ -24,7 +24,6 @@ ReadShape ChooseOrderedShape(const ClientOptions& options, ChunkTransport& trans
                         static_cast<uint64_t>(std::max(options.gets_in_flight, 1))};
   if (!options.widen_pieces || range_bytes <= usual.piece_bytes) return usual;
   bool remote = false;
-  bool degraded = false;
   uint64_t aside_pct = 0;  // of a piece: the parity that is read, and a fragment that needs padding
   const auto look = [&](const auto& replicas) {
     remote |= !replicas.empty() && absl::c_none_of(replicas, [&](const v1::ReplicaLocation& r) {
@@ -37,12 +36,12 @@ ReadShape ChooseOrderedShape(const ClientOptions& options, ChunkTransport& trans
     for (const v1::Stripe::Fragment& fragment : chunk.stripe().fragments()) {
       look(fragment.replicas());
       if (!fragment.replicas().empty() || chunk.length_bytes() > kWholeStripeBytesMax) continue;
-      degraded = true;
       const ErasureProfile profile = ErasureProfile::Of(chunk.stripe());
       aside_pct =
           std::max<uint64_t>(aside_pct, 100 * (profile.parity + 1) / std::max(profile.data, 1U));
     }
   }
+  const bool degraded = aside_pct > 0;
   if (!remote && !degraded) return usual;
   const ReadShape wide{
       std::max(usual.piece_bytes, degraded ? kWholeStripeBytesMax : kRemotePieceBytes),

@@ -9,8 +9,6 @@
 namespace ballast::chunkserver {
 namespace {
 
-constexpr size_t kLabelStores = 32;
-
 bool IsRebuild(const v1::Command::Replicate& replicate) {
   return replicate.has_derivation() && !replicate.derivation().is_new();
 }
@@ -22,6 +20,7 @@ CommandRunner::CommandRunner(ChunkStore& store, ServerIdentity& identity, FenceT
                              PostBlocking post_blocking, ChunkCopier& copier,
                              TrafficControl* traffic, OnResult on_result)
     : store_(store),
+      labels_(std::make_shared<LabelStore>(store)),
       identity_(identity),
       clock_(clock),
       gate_(std::move(gate)),
@@ -30,14 +29,7 @@ CommandRunner::CommandRunner(ChunkStore& store, ServerIdentity& identity, FenceT
       traffic_(traffic),
       on_result_(std::move(on_result)),
       queue_(CommandLimits{.commands_max = kCommandsMax, .copies_max = copier.options().copies_max},
-             std::move(fences)) {
-  labels_.resize(kLabelStores);
-  for (auto& labels : labels_) labels = std::make_shared<LabelStore>(store);
-}
-
-std::shared_ptr<LabelStore> CommandRunner::LabelsOf(const v1::Command& command) const {
-  return labels_[ChunkHandle(command.handle()).shard().value() % labels_.size()];
-}
+             std::move(fences)) {}
 
 void CommandRunner::Take(uint64_t source,
                          const google::protobuf::RepeatedPtrField<v1::Command>& commands,
@@ -120,8 +112,7 @@ void CommandRunner::Run(QueuedCommand queued) {
 }
 
 void CommandRunner::RunLabel(QueuedCommand queued) {
-  const std::shared_ptr<LabelStore> labels = LabelsOf(queued.command);
-  post_blocking_([this, gate = gate_, labels, queued = std::move(queued)] {
+  post_blocking_([this, gate = gate_, labels = labels_, queued = std::move(queued)] {
     const v1::Command& command = queued.command;
     const ChunkHandle handle(command.handle());
     v1::CommandResult result;
@@ -153,20 +144,19 @@ void CommandRunner::RunCopy(QueuedCommand queued) {
     order.gate = traffic_->GateForCopy(replicate.traffic(), replicate.total_share_ppm());
   }
   order.sources.assign(replicate.sources().begin(), replicate.sources().end());
-  copier_.Copy(
-      std::move(order), [this, gate = gate_, &store = store_, labels = LabelsOf(queued.command),
-                         queued](const CopyResult& result) {
-        const v1::Command& command = queued.command;
-        if (result.status.ok() && command.replicate().has_label()) {
-          // The copy counts without it: the other fragments have the same label, and the scrub stores it again.
-          labels->Put(ChunkHandle(command.handle()), command.replicate().label()).IgnoreError();
-        }
-        if (result.bytes > 0 && IsRebuild(command.replicate())) {
-          // The master would ask for this next. Damage is reported like any other.
-          store.Verify(ChunkHandle(command.handle())).IgnoreError();
-        }
-        gate->Post([this, queued, result] { OnDone(queued, result.status, result.bytes); });
-      });
+  copier_.Copy(std::move(order), [this, gate = gate_, &store = store_, labels = labels_,
+                                  queued](const CopyResult& result) {
+    const v1::Command& command = queued.command;
+    if (result.status.ok() && command.replicate().has_label()) {
+      // The copy counts without it: the other fragments have the same label, and the scrub stores it again.
+      labels->Put(ChunkHandle(command.handle()), command.replicate().label()).IgnoreError();
+    }
+    if (result.bytes > 0 && IsRebuild(command.replicate())) {
+      // The master would ask for this next. Damage is reported like any other.
+      store.Verify(ChunkHandle(command.handle())).IgnoreError();
+    }
+    gate->Post([this, queued, result] { OnDone(queued, result.status, result.bytes); });
+  });
 }
 
 void CommandRunner::OnDone(const QueuedCommand& queued, const absl::Status& status,

@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <memory>
-#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/time/time.h"
@@ -56,15 +55,13 @@ class CommandRunner {
   void OnFencesStored(uint64_t version, const absl::Status& status);
   void Run(QueuedCommand queued);
   void RunCopy(QueuedCommand queued);
-  std::shared_ptr<LabelStore> LabelsOf(const v1::Command& command) const;
   void RunLabel(QueuedCommand queued);
   void OnDone(const QueuedCommand& queued, const absl::Status& status, uint64_t bytes);
   static absl::Status Execute(ChunkStore& store, const v1::Command& command);
   static absl::Status Delete(ChunkStore& store, const v1::Command& command);
 
   ChunkStore& store_;
-  // Each serves one call at a time, which takes up to three syncs. The shards are divided among them.
-  std::vector<std::shared_ptr<LabelStore>> labels_;
+  const std::shared_ptr<LabelStore> labels_;
   ServerIdentity& identity_;
   Clock& clock_;
   const std::shared_ptr<PostGate> gate_;

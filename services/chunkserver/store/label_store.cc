@@ -53,7 +53,7 @@ absl::StatusOr<std::string> LabelStore::WithoutDeleted(const std::string& record
 }
 
 absl::Status LabelStore::Put(ChunkHandle fragment, const v1::StripeLabel& label) {
-  absl::MutexLock lock(&mu_);
+  absl::MutexLock lock(&LockOf(fragment));
   FileSystem& fs = store_.file_system();
   const std::string path = LabelFile(directory_, fragment.shard());
   const std::string record = EncodeLabel(fragment, label);
@@ -76,7 +76,7 @@ absl::Status LabelStore::Put(ChunkHandle fragment, const v1::StripeLabel& label)
 }
 
 absl::StatusOr<std::optional<v1::StripeLabel>> LabelStore::Get(ChunkHandle fragment) {
-  absl::MutexLock lock(&mu_);
+  absl::MutexLock lock(&LockOf(fragment));
   ASSIGN_OR_RETURN(const std::string records, Load(fragment));
   return FindLabel(records, fragment);
 }

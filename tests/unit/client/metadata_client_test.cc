@@ -34,6 +34,21 @@ TEST_F(MetadataClientTest, OpensOneSessionAShardAndKeepsIt) {
   EXPECT_EQ(master_.executions("PutInline"), 2);
 }
 
+TEST_F(MetadataClientTest, OpensSessionsTogetherOnceItHasEight) {
+  for (int i = 0; i < 200; ++i) ASSERT_OK(PutValue(std::to_string(i), "1"));  // in all 16 shards
+  EXPECT_EQ(master_.calls("OpenSessions"), 9);
+  EXPECT_EQ(master_.executions("PutInline"), 200);
+}
+
+TEST_F(MetadataClientTest, OpensOneSessionIfSeveralAreRefused) {
+  int key = 0;
+  while (master_.calls("OpenSessions") < 8) ASSERT_OK(PutValue(std::to_string(key++), "1"));
+  // This error would be final for a single shard.
+  master_.Inject("OpenSessions", {InvalidArgument("one of the shards"), false}, 1);
+  while (key < 200) ASSERT_OK(PutValue(std::to_string(key++), "1"));
+  EXPECT_EQ(master_.calls("OpenSessions"), 11) << "eight, the refused one, one alone, and the rest";
+}
+
 TEST_F(MetadataClientTest, FollowsTheLeaderAndStaysThere) {
   master_.SetLeader("m3:1");
   ASSERT_OK(PutValue("a", "1"));
