@@ -60,6 +60,8 @@ class TidyTest(unittest.TestCase):
     def test_planted_bugs_still_apply(self):
         for path in FILES:
             if path.startswith("tests/sim/mutants/") and path.endswith(".patch"):
+                with open(os.path.join(TOP, path), encoding="utf-8") as patch:
+                    self.assertIn("\n@@ ", patch.read(), f"{path} changes nothing")
                 tried = subprocess.run(["patch", "-p1", "--dry-run", "--force", "--silent", "-i", path],
                                        cwd=TOP, capture_output=True, text=True, check=False)
                 self.assertEqual(tried.returncode, 0, path + "\n" + tried.stdout + tried.stderr)
