@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <map>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
@@ -93,9 +94,15 @@ absl::StatusOr<v1::UpdateSettingsRequest> PlanProtection(const v1::Settings& now
 }
 
 absl::Status UpdateProtection(Client& client, const v1::UpdateSettingsRequest& request) {
-  ASSIGN_OR_RETURN(const v1::UpdateSettingsResponse response,
-                   client.controller().UpdateSettings(request));
-  if (request.has_set_protection() && response.settings().protections().empty()) {
+  const auto response = client.controller().UpdateSettings(request);
+  if (request.set_protection().mode() == v1::ERASURE_MODE_COMPACT &&
+      absl::StrContains(response.status().message(), "mode is unknown")) {  // as 0.3 says it
+    return MakeError(v1::REASON_NOT_SUPPORTED_YET,
+                     "the shard controller runs a release without the setting 'compact', and "
+                     "nothing was changed; finish the upgrade first");
+  }
+  RETURN_IF_ERROR(response.status());
+  if (request.has_set_protection() && response->settings().protections().empty()) {
     return MakeError(v1::REASON_NOT_SUPPORTED_YET,
                      "the shard controller runs a release without erasure coding; upgrade it");
   }

@@ -16,7 +16,7 @@ namespace ballast {
 //   5   erasure-coded chunks, and the settings for them
 //   6   bucket notifications
 //   7   an imported modification time does not age the previous version; version ids are unique across keys
-//   8   restored metadata adopts stripes that were made after its backup
+//   8   restored metadata adopts stripes that were made after its backup; the erasure setting `compact`; large records
 using FeatureLevel = uint32_t;
 
 // The highest level that this build can apply.

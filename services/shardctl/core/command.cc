@@ -159,9 +159,7 @@ absl::StatusOr<log::Command> CommandOf(const v1::UpdateSettingsRequest& request)
     update->set_rebalance_total_mbps(request.rebalance_total_mbps());
   if (request.has_rebalance_auto()) update->set_rebalance_auto(request.rebalance_auto());
   if (request.has_scrub_days()) update->set_scrub_days(request.scrub_days());
-  if (request.has_set_protection()) {
-    *update->mutable_set_protection() = ToLogged(request.set_protection());
-  }
+  if (request.has_set_protection()) LogProtection(request.set_protection(), *update);
   update->set_remove_protection(request.remove_protection());
   return command;
 }

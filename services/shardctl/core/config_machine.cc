@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/shardctl/core/config_machine.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -9,9 +8,9 @@
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
-#include "common/types/profile_choice.h"
 #include "services/shardctl/core/command.h"
 #include "services/shardctl/core/log_schema.h"
+#include "services/shardctl/core/protections.h"
 #include "services/shardctl/core/settings.h"
 
 namespace ballast::shardctl {
@@ -19,7 +18,6 @@ namespace {
 
 constexpr char kImageName[] = "controller";
 constexpr uint32_t kImageFormat = 1;
-constexpr FeatureLevel kCompactModeLevel = 8;
 
 absl::Status Broken(absl::string_view what) {
   return absl::DataLossError(absl::StrCat("shardctl image: ", what));
@@ -64,13 +62,7 @@ absl::StatusOr<FeatureLevel> ConfigMachine::RequiredLevel(absl::string_view comm
   if (command.empty()) {
     return InvalidArgument("a command without an operation");
   }
-  ASSIGN_OR_RETURN(const FeatureLevel level, LogSchema().RequiredLevel(command));
-  // The schema sees fields, not their values. Older members would refuse this one and diverge.
-  v1::shardctl_log::Command parsed;
-  const bool compact = level > 0 &&
-                       parsed.ParseFromArray(command.data(), static_cast<int>(command.size())) &&
-                       parsed.update_settings().set_protection().mode() == v1::ERASURE_MODE_COMPACT;
-  return compact ? std::max(level, kCompactModeLevel) : level;
+  return LogSchema().RequiredLevel(command);
 }
 
 std::string ConfigMachine::Apply(RaftIndex index, absl::string_view bytes) {
@@ -221,6 +213,7 @@ absl::Status ConfigMachine::ApplySetState(const Command::SetState& set) {
 }
 
 absl::Status ConfigMachine::ApplyUpdateSettings(const Command::UpdateSettings& update) {
+  RETURN_IF_ERROR(ValidateLoggedMode(update));
   log::Settings merged = MergeSettings(settings_, update);
   RETURN_IF_ERROR(ValidateSettings(merged));
   if (merged.SerializeAsString() != settings_.SerializeAsString()) {

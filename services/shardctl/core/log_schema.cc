@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/shardctl/core/log_schema.h"
 
+#include "common/types/profile_choice.h"
 #include "protos/shardctl_log.pb.h"
 
 namespace ballast::shardctl {
@@ -10,6 +11,7 @@ namespace {
 // See "Adding a command or field" in docs/operations/upgrading.md.
 std::vector<GatedField> GatedFields() {
   return {
+      {"Command.UpdateSettings.compact", kCompactModeLevel},
       {"Command.UpdateSettings.remove_protection", 5},
       {"Command.UpdateSettings.set_protection", 5},
       {"Command.put_cluster", 2},

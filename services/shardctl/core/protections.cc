@@ -10,7 +10,6 @@
 #include "common/types/erasure_profile.h"
 #include "common/types/error.h"
 #include "common/types/key.h"
-#include "common/types/profile_choice.h"
 
 namespace ballast::shardctl {
 namespace {
@@ -38,13 +37,21 @@ absl::Status ValidateProtection(const v1::shardctl_log::Protection& protection) 
 
 }  // namespace
 
-v1::shardctl_log::Protection ToLogged(const v1::Protection& protection) {
-  v1::shardctl_log::Protection logged;
+void LogProtection(const v1::Protection& protection,
+                   v1::shardctl_log::Command::UpdateSettings& update) {
+  update.set_compact(protection.mode() == v1::ERASURE_MODE_COMPACT);
+  v1::shardctl_log::Protection& logged = *update.mutable_set_protection();
   logged.set_bucket(protection.bucket());
   logged.set_failures(protection.failures());
-  logged.set_mode(static_cast<uint32_t>(protection.mode()));
+  logged.set_mode(
+      static_cast<uint32_t>(update.compact() ? v1::ERASURE_MODE_AUTO : protection.mode()));
   ErasureProfile::Of(protection).CopyTo(logged);
-  return logged;
+}
+
+absl::Status ValidateLoggedMode(const v1::shardctl_log::Command::UpdateSettings& update) {
+  return update.set_protection().mode() >= v1::ERASURE_MODE_COMPACT
+             ? InvalidArgument("mode is unknown")
+             : absl::OkStatus();
 }
 
 v1::Protection ToWire(const v1::shardctl_log::Protection& protection) {
@@ -63,7 +70,8 @@ void MergeProtections(const v1::shardctl_log::Command::UpdateSettings& update,
   if (!update.remove_protection().empty()) by_bucket.erase(update.remove_protection());
   if (update.has_set_protection()) {
     by_bucket.try_emplace("");
-    by_bucket[update.set_protection().bucket()] = update.set_protection();
+    auto& entry = by_bucket[update.set_protection().bucket()] = update.set_protection();
+    if (update.compact()) entry.set_mode(v1::ERASURE_MODE_COMPACT);
   }
   settings.clear_protections();
   for (const auto& [bucket, protection] : by_bucket) *settings.add_protections() = protection;

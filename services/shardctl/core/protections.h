@@ -8,7 +8,11 @@
 // The setting `protections`: one entry for the store, and one for each bucket that differs from it.
 namespace ballast::shardctl {
 
-v1::shardctl_log::Protection ToLogged(const v1::Protection& protection);
+void LogProtection(const v1::Protection& protection,
+                   v1::shardctl_log::Command::UpdateSettings& update);
+// A leader of 0.3 logs any mode and refuses the unknown ones when it applies them, so every member must
+// refuse the same ones. Later modes have fields of their own.
+absl::Status ValidateLoggedMode(const v1::shardctl_log::Command::UpdateSettings& update);
 v1::Protection ToWire(const v1::shardctl_log::Protection& protection);
 
 // Keeps the entries in order. The store's is added with the first entry and never removed, since

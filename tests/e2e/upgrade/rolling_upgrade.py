@@ -6,6 +6,7 @@ Part of ./dev test --full.
 
 import hashlib
 import os
+import subprocess
 import tempfile
 import unittest
 from pathlib import Path
@@ -112,6 +113,7 @@ class From02Test(RollingUpgradeCase):
 
     def test_no_request_fails_and_nothing_is_lost(self):
         cluster = self.cluster
+        self.assertIn("nothing was changed", self.protection("--erasure", "compact").stderr)
         self.upgrade_group(self.controllers)
         self.upgrade_group(self.first)
         cluster.ballast("shard", "move", 1, 1)  # from the old release to the new one
@@ -146,6 +148,10 @@ class From02Test(RollingUpgradeCase):
 class From03Test(RollingUpgradeCase):
     PREVIOUS_LEVEL = 6
 
+    def protection(self, *flags):
+        return subprocess.run([os.path.join(BINARIES, "ballast"), "protection", *flags], env=self.cluster.environment(),
+                              text=True, capture_output=True, check=False)
+
     def test_no_request_fails_and_nothing_is_lost(self):
         cluster = self.cluster
         self.upgrade_group(self.controllers)
@@ -157,6 +163,7 @@ class From03Test(RollingUpgradeCase):
         for name in cluster.names("chunkserver") + ["s3gateway"]:
             self.switch(name, BINARIES)
         self.assertNotIn("\nupgrade ", status_of(cluster))
+        self.assertRegex(self.protection().stdout, r"\(default\) +\d +off", "the refused command must stay refused")
         for name in (self.controllers[0], self.first[0]):
             self.assertIn("feature level", self.run_old_release_until_it_exits(name))
             self.switch(name, BINARIES)

@@ -108,6 +108,8 @@ TEST_F(MachinesStatusTest, SavingsAreNamedUnlessTheOperatorChoseTheLayout) {
     }
     return std::string();
   };
+  EXPECT_EQ(advice(), "") << "the upgrade is not complete";
+  status_.controllers[0].status->set_feature_level(8);
   EXPECT_THAT(advice(), StartsWith("2+1 erasure coding would take 1.50 instead of 3.00 bytes"));
   EXPECT_THAT(advice(), HasSubstr("free up to 3"));
   v1::Protection& protection = *status_.registry.mutable_settings()->add_protections();

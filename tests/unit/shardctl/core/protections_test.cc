@@ -84,6 +84,15 @@ TEST_F(ProtectionsTest, TheNumberOfEntriesIsLimited) {
   EXPECT_THAT(ValidateProtections(settings), HasReason(v1::REASON_INVALID_ARGUMENT));
 }
 
+TEST_F(ProtectionsTest, TheCompactModeIsRefusedAsALeaderOf03LogsIt) {
+  log::Command command = CommandOf(Set("", 0)).value();
+  command.mutable_update_settings()->mutable_set_protection()->set_mode(v1::ERASURE_MODE_COMPACT);
+  EXPECT_THAT(Apply(command), HasReason(v1::REASON_INVALID_ARGUMENT));
+  EXPECT_THAT(Entries(), ::testing::IsEmpty());
+  ASSERT_OK(Do(Set("", 0, v1::ERASURE_MODE_COMPACT)));
+  EXPECT_EQ(machine_.RegistryProto().settings().protections(0).mode(), v1::ERASURE_MODE_COMPACT);
+}
+
 TEST_F(ProtectionsTest, OnlyUpdatesOfProtectionsNeedTheNewFeatureLevel) {
   const auto level = [](const v1::UpdateSettingsRequest& request) {
     return ConfigMachine(1).RequiredLevel(CommandOf(request).value().SerializeAsString()).value();
