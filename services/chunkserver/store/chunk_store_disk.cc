@@ -172,7 +172,7 @@ bool ChunkStore::DropMissing(ChunkHandle handle, uint64_t deletes) {
 }
 
 void ChunkStore::MarkCorrupt(ChunkHandle handle, const absl::Status& why) {
-  LogError("chunk_store.corrupt_chunk", {{"chunk", handle.ToString()}, {"error", why.ToString()}});
+  LogError("chunk_store.corrupt_chunk", {{"chunk", handle.ToString()}, {"error", why.message()}});
   std::shared_ptr<const OpenChunk> dropped;  // closed outside the lock
   {
     absl::MutexLock lock(&mu_);

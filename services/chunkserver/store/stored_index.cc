@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "services/chunkserver/store/container_set.h"
 
@@ -17,6 +18,8 @@ constexpr uint64_t kIndexReadBytes = MiB(8);
 constexpr size_t kIndexPageChunks = 4096;
 // The file is written anew when it is twice as long as necessary, and by this much longer.
 constexpr uint64_t kIndexSlackBytes = KiB(256);
+// A store with more containers starts from its index, and the audit then finds what is missing.
+constexpr size_t kContainersCheckedMax = 64;
 
 // Each append is synced by itself, so that only the last frame can be torn.
 absl::Status WriteFrames(File& file, absl::Span<const IndexEntry> entries, bool sync,
@@ -67,6 +70,27 @@ absl::StatusOr<IndexContents> StoredIndex::Read() {
     }
     for (const IndexEntry& entry : *entries) index.Apply(entry);
     end += kFrameHeaderBytes + entries->size() * kFrameEntryBytes;
+  }
+}
+
+void StoredIndex::LogLosses(const IndexContents& index) {
+  const auto subjects = store_.markers_->Load();
+  if (!subjects.ok()) return;
+  std::set<uint64_t> marked;
+  for (const auto& [container, id] : *subjects) {
+    if (container) marked.insert(id);
+  }
+  for (const auto& [number, container] : index.containers) {
+    if (marked.contains(container.id)) continue;  // it may have been removed on purpose
+    if (!container.active && index.containers.size() > kContainersCheckedMax) continue;
+    const std::string path = ContainerPath(store_.options_.folder, container.id);
+    const absl::StatusOr<uint64_t> bytes = store_.fs_.FileSize(path);
+    if (absl::IsNotFound(bytes.status())) {
+      LogError("containers.missing", {{"file", path}});
+    } else if (bytes.ok() && *bytes + kRecordHeaderBytes < container.file_bytes) {
+      LogError("containers.damaged",
+               {{"file", path}, {"missing_bytes", container.file_bytes - *bytes}});
+    }
   }
 }
 

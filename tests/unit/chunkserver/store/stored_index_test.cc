@@ -93,6 +93,24 @@ absl::Status RunIndexedWorkload(IndexedStore& disk, std::set<uint64_t>& deleted)
   return absl::OkStatus();
 }
 
+TEST(StoredIndexTest, AStartNamesTheContainersThatVanishedOrShrank) {
+  IndexedStore disk;
+  ASSERT_OK(disk.PutMixed(1, 30));
+  ASSERT_OK(disk.Save());
+  const auto log_of_start = [&] {
+    ::testing::internal::CaptureStderr();
+    EXPECT_OK(disk.Resume());
+    return ::testing::internal::GetCapturedStderr();
+  };
+  EXPECT_THAT(log_of_start(), ::testing::Not(::testing::HasSubstr("containers.")));
+  const std::vector<std::string> files = disk.FilesIn("containers");
+  ASSERT_OK(disk.fs.Remove(files[0]));
+  ASSERT_OK(disk.fs.Open(files[1], OpenMode::kReadWrite).value()->Truncate(kContainerPrefixBytes));
+  const std::string log = log_of_start();
+  EXPECT_THAT(log, ::testing::HasSubstr("containers.missing file=" + files[0]));
+  EXPECT_THAT(log, ::testing::HasSubstr("containers.damaged file=" + files[1]));
+}
+
 TEST(StoredIndexTest, EveryCrashPointKeepsAcknowledgedWritesAndDeletes) {
   SetLogLevel(LogLevel::kError);
   for (uint64_t step = 1; !HasFailure(); ++step) {
