@@ -6,7 +6,7 @@ if(BALLAST_GRPC)
   ballast_library(node_cluster SOURCES enrollment.cc join.cc node_keeper.cc recovery.cc start_wait.cc supervisor.cc
     DEPS chunkserver_server client common_cli common_mirror master_server node_plan shardctl_server)
   ballast_binary(ballastd SOURCES backup_keeper.cc disk_access.cc disk_entries.cc disk_keeper.cc disk_keeper_add.cc
-    disk_prefetch.cc disk_service.cc disk_survey.cc main.cc metadata_format.cc options.cc provisioning.cc start_settings.cc store.cc
+    disk_prefetch.cc disk_service.cc disk_survey.cc main.cc metadata_format.cc options.cc provisioning.cc start_settings.cc store.cc store_settling.cc
     disk_keeper_metadata.cc former_member.cc metadata_directories.cc metadata_repair.cc peer_monitor.cc
     health_metrics.cc node_metrics.cc
     DEPS backup_cli chunkserver_server client common_disk_arguments common_mirror master_server node_cluster node_restart s3_console s3_endpoint_flags shardctl_server

@@ -86,7 +86,10 @@ void PeerMonitor::Tick() {
     }
     std::erase_if(missing,
                   [this](const std::string& port) { return !absl::c_linear_search(nodes_, port); });
-    if (shardctl::FindUnreachable(missing, kMonitorInterval, kMemberCall) != missing) {
+    // A node that has just returned opens the ports of its disks last.
+    const std::vector<std::string> others = missing.empty() ? unreachable() : decltype(missing)();
+    if (shardctl::FindUnreachable(missing, kMonitorInterval, kMemberCall) != missing ||
+        shardctl::FindUnreachable(others, kMonitorInterval) != others) {
       next_test_ = SteadyTime();
     }
   }

@@ -41,9 +41,6 @@ constexpr uint32_t kReplicasAtFirstMax = 3;
 // Those of a group of three may start one after another.
 constexpr absl::Duration kAwaitControllers = absl::Minutes(1);
 constexpr absl::Duration kAwaitMajorityStep = absl::Seconds(5);
-// A chunk server that takes longer goes on behind.
-constexpr absl::Duration kAwaitDisks = absl::Seconds(10);
-constexpr absl::Duration kLookAgainAfter = absl::Milliseconds(5);
 
 uint32_t ReplicasAtFirst(size_t disks) {
   return static_cast<uint32_t>(std::min<size_t>(disks, kReplicasAtFirstMax));
@@ -459,39 +456,6 @@ absl::Status Store::JoinMasters() {
   // A node of a secured cluster may have been down while the members changed.
   wanted &= members.members_size() == 1 || !trust_->store().Get().has_certificate();
   return wanted ? client_->controller().Join(request).status() : absl::OkStatus();
-}
-
-client::Redundancy Store::AwaitRedundancy() const {
-  client::Pacer& pacer = client::RealPacer();
-  const SteadyTime begin = pacer.Now();
-  client::Redundancy redundancy = client::GetRedundancy(*client_);
-  for (absl::Duration pause = kLookAgainAfter;
-       !redundancy.known && pacer.Now() - begin < kAwaitDisks;
-       pause = std::min(2 * pause, absl::Milliseconds(200))) {
-    pacer.Wait(pause, nullptr);
-    redundancy = client::GetRedundancy(*client_);
-  }
-  return redundancy;
-}
-
-void Store::AwaitDisks() {
-  const client::RetryLimits limits = {.total = absl::Seconds(1)};
-  const auto in_use = [&] {
-    const std::set<std::string> ours = WorkingServers();
-    const auto status = client_->metadata().AskAnyGroup<v1::ListServersResponse>(
-        v1::ListServersRequest(), client::CallControl{nullptr, limits});
-    return status.ok() && std::count_if(status->servers().begin(), status->servers().end(),
-                                        [&](const v1::ServerStatus& server) {
-                                          return ours.contains(server.server_id()) &&
-                                                 !server.loading() &&
-                                                 server.liveness() == v1::LIVENESS_ALIVE;
-                                        }) == static_cast<int64_t>(ours.size());
-  };
-  client::Pacer& pacer = client::RealPacer();
-  const SteadyTime begin = pacer.Now();
-  while (!in_use() && pacer.Now() - begin < kAwaitDisks) {
-    pacer.Wait(kLookAgainAfter, nullptr);
-  }
 }
 
 }  // namespace ballast::standalone

@@ -6,6 +6,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/local_channel.h"
+#include "client/admin/machines.h"
 #include "client/admin/verbs.h"
 #include "client/cli/text_output.h"
 #include "common/base/printable.h"
@@ -18,7 +19,17 @@
 namespace ballast::client {
 namespace {
 
-std::string AddedText(const v1::AddDiskResponse& added) {
+// Other machines may have a disk at the same path.
+std::string NameOfOwnDisk(Command& command, const std::string& path) {
+  const v1::Registry registry = command.client->Registry(&command.cancel).value_or(v1::Registry());
+  for (const v1::RegisteredServer& server : registry.servers()) {
+    if (server.name() == path && IsOwnHost(server.address()))
+      return QualifiedName(registry, server);
+  }
+  return path;
+}
+
+std::string AddedText(Command& command, const v1::AddDiskResponse& added) {
   const std::string path = PrintableText(added.path());
   switch (added.outcome()) {
     case v1::AddDiskResponse::OUTCOME_REPLACED:
@@ -26,7 +37,8 @@ std::string AddedText(const v1::AddDiskResponse& added) {
       return absl::StrCat(path,
                           ": replaces the previous disk; when 'ballast status --check' passes, run "
                           "'ballast servers remove ",
-                          ShellWord(added.path()), "' to forget that one\n");
+                          ShellWord(NameOfOwnDisk(command, added.path())),
+                          "' to forget that one\n");
     case v1::AddDiskResponse::OUTCOME_RETURNED:
       return absl::StrCat(path, ": in use again, with its data\n");
     case v1::AddDiskResponse::OUTCOME_UNCHANGED:
@@ -73,7 +85,7 @@ absl::Status RunDiskAdd(Command& command, const std::vector<std::string>& argume
   bool grown = false;
   for (const std::string& directory : directories) {
     ASSIGN_OR_RETURN(const v1::AddDiskResponse added, CallAddDisk(command, directory));
-    RETURN_IF_ERROR(PrintEither(command, added, AddedText(added)));
+    RETURN_IF_ERROR(PrintEither(command, added, AddedText(command, added)));
     unnamed |= !added.named();
     grown |= added.outcome() == v1::AddDiskResponse::OUTCOME_ADDED;
   }

@@ -2,6 +2,7 @@
 #include "client/cli/server_names.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -66,12 +67,11 @@ absl::StatusOr<v1::RegisteredServer> FindServer(const v1::Registry& registry,
   });
   if (!found.empty() && found.front().name() == found.back().name() &&
       QualifiedName(registry, found.front()) != QualifiedName(registry, found.back())) {
-    const std::string names = absl::StrJoin(found, ", ", [&](std::string* out, const auto& server) {
-      out->append(QualifiedName(registry, server));
-    });
+    std::set<std::string> names;
+    for (const v1::RegisteredServer& server : found) names.insert(QualifiedName(registry, server));
     return absl::NotFoundError(absl::StrCat(found.size(), " chunk servers match '", what,
-                                            "': name the machine (", names, ") or use the id (",
-                                            ids, ")"));
+                                            "': name the machine (", absl::StrJoin(names, ", "),
+                                            ") or use the id (", ids, ")"));
   }
   return absl::NotFoundError(found.empty()
                                  ? absl::StrCat("no chunk server matches '", what,

@@ -42,7 +42,7 @@ absl::Status UnknownAge() {
 // Whether `path` is a data disk, and the metadata is on metadata directories alone, as was asked for.
 bool HasMovedOff(const DiskSet& disks, const std::string& path) {
   const Record record = disks.record();
-  return record.UseOf(path) == Use::kData && absl::c_all_of(disks.members(), [&](size_t member) {
+  return record.UseOf(path) == Use::kData && absl::c_any_of(disks.members(), [&](size_t member) {
            return record.UseOf(disks.path(member)) == Use::kMetadata;
          });
 }
