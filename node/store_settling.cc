@@ -13,8 +13,8 @@ namespace {
 
 // A chunk server that takes longer continues in the background.
 constexpr absl::Duration kAwaitDisks = absl::Seconds(10);
-// The other nodes find the ports of this one open within that time.
-constexpr absl::Duration kAwaitPortTests = absl::Seconds(1);
+// Within that time a node has usually caught up, and the others have found its ports open.
+constexpr absl::Duration kAwaitPeers = absl::Seconds(1);
 constexpr absl::Duration kLookAgainAfter = absl::Milliseconds(5);
 
 }  // namespace
@@ -26,9 +26,10 @@ client::Redundancy Store::AwaitRedundancy() const {
   const auto is_unsettled = [&] {
     const absl::Duration waited = pacer.Now() - begin;
     if (!redundancy.known) return waited < kAwaitDisks;
-    return waited < kAwaitPortTests &&
+    return waited < kAwaitPeers &&
            absl::c_any_of(redundancy.findings, [](const v1::Finding& finding) {
-             return finding.code() == v1::Finding::CODE_PORT_UNREACHABLE;
+             return finding.code() == v1::Finding::CODE_PORT_UNREACHABLE ||
+                    finding.code() == v1::Finding::CODE_VOTER_BEHIND;
            });
   };
   for (absl::Duration pause = kLookAgainAfter; is_unsettled();
