@@ -39,7 +39,7 @@ absl::Status UnknownAge() {
       "'master' and 'shardctl' out of it");
 }
 
-// Whether `path` is a data disk, and the metadata is on metadata directories alone, as was asked for.
+// Whether `path` is a data disk, and a metadata directory has the metadata, as was asked for.
 bool HasMovedOff(const DiskSet& disks, const std::string& path) {
   const Record record = disks.record();
   return record.UseOf(path) == Use::kData && absl::c_any_of(disks.members(), [&](size_t member) {
