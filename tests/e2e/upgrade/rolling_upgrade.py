@@ -113,7 +113,6 @@ class From02Test(RollingUpgradeCase):
 
     def test_no_request_fails_and_nothing_is_lost(self):
         cluster = self.cluster
-        self.assertIn("nothing was changed", self.protection("--erasure", "compact").stderr)
         self.upgrade_group(self.controllers)
         self.upgrade_group(self.first)
         cluster.ballast("shard", "move", 1, 1)  # from the old release to the new one
@@ -154,6 +153,7 @@ class From03Test(RollingUpgradeCase):
 
     def test_no_request_fails_and_nothing_is_lost(self):
         cluster = self.cluster
+        self.assertIn("nothing was changed", self.protection("--erasure", "compact").stderr)
         self.upgrade_group(self.controllers)
         self.upgrade_group(self.first)
         cluster.ballast("shard", "move", 1, 1)  # from the old release to the new one
