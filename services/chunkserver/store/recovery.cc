@@ -371,7 +371,6 @@ absl::StatusOr<RecoveryReport> RecoverFromIndex(ChunkStore& store, const std::at
                                                 const std::function<void(Task)>& post) {
   absl::StatusOr<IndexContents> index = store.stored_index().Read();
   if (index.ok()) {
-    store.stored_index().LogLosses(*index);
     uint64_t unsealed_bytes = 0;
     for (const auto& [number, container] : index->containers) {
       if (!container.sealed) unsealed_bytes += container.file_bytes;

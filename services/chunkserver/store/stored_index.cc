@@ -38,7 +38,7 @@ absl::Status WriteFrames(File& file, absl::Span<const IndexEntry> entries, bool 
 absl::StatusOr<IndexContents> StoredIndex::Read() {
   if (!store_.options_.keeps_index) return absl::NotFoundError("the store keeps no index");
   absl::MutexLock lock(&mu_);
-  RETURN_IF_ERROR(store_.markers_->Load().status());
+  ASSIGN_OR_RETURN(const auto subjects, store_.markers_->Load());
   const std::string path = IndexPath(store_.options_.folder);
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file, store_.fs_.Open(path, OpenMode::kRead));
   // A killed process may have left its last frame unsynced. On a disk that refuses, so does the next save.
@@ -65,23 +65,23 @@ absl::StatusOr<IndexContents> StoredIndex::Read() {
     ASSIGN_OR_RETURN(const absl::string_view rest, read_from(end));
     const std::optional<std::vector<IndexEntry>> entries = DecodeIndexFrame(end, rest);
     if (!entries.has_value()) {
-      if (end >= snapshot_bytes && IsTornFrame(end, rest)) return index;
-      return absl::DataLossError(absl::StrCat(path, " is damaged at byte ", end));
+      if (end < snapshot_bytes || !IsTornFrame(end, rest)) {
+        return absl::DataLossError(absl::StrCat(path, " is damaged at byte ", end));
+      }
+      LogLosses(index, subjects);
+      return index;
     }
     for (const IndexEntry& entry : *entries) index.Apply(entry);
     end += kFrameHeaderBytes + entries->size() * kFrameEntryBytes;
   }
 }
 
-void StoredIndex::LogLosses(const IndexContents& index) {
-  const auto subjects = store_.markers_->Load();
-  if (!subjects.ok()) return;
-  std::set<uint64_t> marked;
-  for (const auto& [container, id] : *subjects) {
-    if (container) marked.insert(id);
-  }
+void StoredIndex::LogLosses(const IndexContents& index,
+                            absl::Span<const ChangeMarkers::Subject> subjects) {
+  const std::set<ChangeMarkers::Subject> marked(subjects.begin(), subjects.end());
   for (const auto& [number, container] : index.containers) {
-    if (marked.contains(container.id)) continue;  // it may have been removed on purpose
+    // A marked one may have been removed on purpose.
+    if (marked.contains({.container = true, .id = container.id})) continue;
     if (!container.active && index.containers.size() > kContainersCheckedMax) continue;
     const std::string path = ContainerPath(store_.options_.folder, container.id);
     const absl::StatusOr<uint64_t> bytes = store_.fs_.FileSize(path);

@@ -27,8 +27,6 @@ class StoredIndex {
   // --- start (store/recovery.h) ---
   //   NOT_FOUND: there is none; DATA_LOSS: it is damaged
   absl::StatusOr<IndexContents> Read();
-  // Logs the containers that have vanished or shrunk, unless the audit will still know of them.
-  void LogLosses(const IndexContents& index);
   // Gives the store these chunks, after its BeginScan, and reads the containers that may have changed.
   // `examine` is to adopt the file of a chunk, if there is one. After a failure the store must be scanned.
   absl::Status Install(IndexContents index, absl::Span<const ChunkHandle> damaged,
@@ -41,6 +39,8 @@ class StoredIndex {
   absl::Status Save();
 
  private:
+  // Logs the containers that have vanished or shrunk, unless the audit will still know of them.
+  void LogLosses(const IndexContents& index, absl::Span<const ChangeMarkers::Subject> subjects);
   void RefreshContainers(const std::map<uint32_t, IndexedContainer>& changed,
                          const std::map<uint32_t, std::vector<ContainerRecord>>& known,
                          std::vector<uint64_t> added, absl::Span<const ChunkHandle> damaged,
