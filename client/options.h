@@ -72,7 +72,8 @@ struct ClientOptions {
   uint64_t stream_chunk_bytes = MiB(16);
   // Beyond so much memory for such chunks in the whole process, they wait in files (chunk_buffer.h).
   uint64_t stream_memory_bytes = UINT64_MAX;
-  // Chunks of one Put that are on their way at once.
+  // Chunks of one Put that are on their way at once. More than two only while a quarter of
+  // stream_memory_bytes stays free.
   int puts_in_flight = 3;
   // Times one chunk is tried before its Put fails, each on a new handle, the servers that failed
   // avoided, with growing waits: some 20 s with these limits.

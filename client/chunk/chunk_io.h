@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -88,6 +89,11 @@ struct ChunkWriteResult {
   std::vector<std::string> server_ids;  // on each of these it is durable: the whole chain
 };
 
+struct UpcomingRead {
+  std::string server_id;
+  ChunkRange range;
+};
+
 struct ChunkReadRequest {
   ChunkHandle handle;
   v1::ReplicaLocation replica;  // `address` is where to ask
@@ -99,6 +105,9 @@ struct ChunkReadRequest {
   char* destination = nullptr;
   bool leave_if_silent = false;  // as for a write
   bool stored_only = false;      // the server is not to assemble an erasure-coded chunk
+  // If set, it is called on this thread when the read has to wait for a disk of this process. The other
+  // disks of this process then start to read what it returns.
+  std::function<std::vector<UpcomingRead>()> upcoming = nullptr;
 };
 
 // Marks the error of a request that was given up because its server did not respond to probes

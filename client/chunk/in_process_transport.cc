@@ -53,6 +53,14 @@ class DiskCall {
   const std::shared_ptr<State> state_ = std::make_shared<State>();
 };
 
+void ReadAhead(const OwnChunkServers& servers, const ChunkReadRequest& request) {
+  for (UpcomingRead& read : request.upcoming()) {
+    if (read.range.handle == request.handle) continue;
+    read.range.ahead = true;
+    servers.LoadOwnChunk(read.server_id, read.range, [](const absl::Status&) {});
+  }
+}
+
 class CallbackServers final : public OwnChunkServers {
  public:
   explicit CallbackServers(ChunkIoOptions options) : options_(std::move(options)) {}
@@ -149,6 +157,7 @@ absl::StatusOr<ChunkRoute::ReadEnd> InProcessTransport::ContinueRead(
     if (!servers_->LoadOwnChunk(server_id, range, call.Done())) {
       return chunk.has_value() ? ReadEnd::kNeedsServer : ReadEnd::kNotReached;
     }
+    if (request.upcoming) ReadAhead(*servers_, request);
     std::vector<std::string> watched;
     if (request.leave_if_silent) watched.push_back(request.replica.address());
     const std::optional<absl::Status> status = call.Wait(watched, request.timeout);

@@ -72,6 +72,18 @@ uint64_t ChunkPages::CountPieces(uint64_t begin, uint64_t end, uint64_t piece_by
   return all ? count : count + 2;
 }
 
+std::vector<v1::ChunkInfo> ChunkPages::AtHand(uint64_t begin, uint64_t end) const {
+  Page chunks;
+  absl::MutexLock lock(&mu_);
+  for (uint64_t at = begin; at < end;) {
+    const v1::ChunkInfo* const chunk = Find(page_, at);
+    if (chunk == nullptr) break;
+    chunks.push_back(*chunk);
+    at = chunk->offset_bytes() + chunk->length_bytes();
+  }
+  return chunks;
+}
+
 absl::StatusOr<v1::ChunkInfo> ChunkPages::Holding(uint64_t offset) {
   {
     absl::MutexLock lock(&mu_);

@@ -34,6 +34,9 @@ class ChunkPages {
   // `piece_bytes` in their chunk; more than 1 if they do not hold all of it.
   uint64_t CountPieces(uint64_t begin, uint64_t end, uint64_t piece_bytes) const;
 
+  // The chunks at hand that hold some of a range of the object.
+  std::vector<v1::ChunkInfo> AtHand(uint64_t begin, uint64_t end) const;
+
   // The chunk that holds this byte of the object, from the page at hand or a new one.
   absl::StatusOr<v1::ChunkInfo> Holding(uint64_t offset);
 

@@ -122,6 +122,7 @@ void ChunkReader::TryReplica(const Piece& piece, const v1::ReplicaLocation& repl
   request.stored_only = true;
   request.leave_if_silent = attempt.has_alternative;
   request.destination = piece.destination == nullptr ? nullptr : piece.destination + offset;
+  if (read_ahead_ != nullptr) request.upcoming = [this] { return read_ahead_->Take(); };
   const ChunkReadResult result = transport_.ReadChunk(request, sink);
 
   if (!sink_status.ok()) {

@@ -13,6 +13,7 @@
 #include "client/chunk/chunk_transport.h"
 #include "client/master/metadata_client.h"
 #include "client/object/chunk_pages.h"
+#include "client/object/read_ahead.h"
 #include "client/options.h"
 #include "common/base/crc32c.h"
 #include "common/base/rng.h"
@@ -48,14 +49,15 @@ class ChunkReader {
 
   ChunkReader(MetadataClient& metadata, ChunkTransport& transport, ServerHealth& health,
               const ClientOptions& options, ReplicaChoice choice, ChunkPages& pages,
-              Cancellation& stop)
+              Cancellation& stop, ReadAhead* read_ahead = nullptr)
       : metadata_(metadata),
         transport_(transport),
         health_(health),
         options_(options),
         choice_(choice),
         pages_(pages),
-        stop_(stop) {}
+        stop_(stop),
+        read_ahead_(read_ahead) {}
 
   // Returns the checksum of the piece's bytes. Blocks. Errors of `deliver` are returned as they
   // are.
@@ -97,6 +99,7 @@ class ChunkReader {
   const ReplicaChoice choice_;
   ChunkPages& pages_;
   Cancellation& stop_;
+  ReadAhead* const read_ahead_;  // may be null
 };
 
 }  // namespace ballast::client

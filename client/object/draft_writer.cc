@@ -25,6 +25,9 @@ constexpr uint64_t kUncancellableBytesMax = MiB(8);
 // Tries of one chunk that are given up as soon as a server is silent.
 constexpr int kImpatientTries = 4;
 
+// Further workers of a Put need memory to spare: beyond the limit, chunks would wait in files.
+constexpr size_t kWorkersAssured = 2;
+
 // Cleaning up must not keep anyone waiting: what is not aborted expires.
 constexpr RetryLimits kAbortLimits = {
     .total = absl::Seconds(5), .first_wait = absl::Milliseconds(50), .wait_max = absl::Seconds(1)};
@@ -150,8 +153,10 @@ absl::Status DraftWriter::RunWorkers() {
   }
   std::vector<std::thread> threads;
   const bool needs_threads = count > 1 || renew_every_ <= kChunkTimeout;
-  while (needs_threads && threads.size() < count &&
-         TryStartThread(threads, [this] { WorkerMain(); })) {
+  while (needs_threads && threads.size() < count) {
+    const bool optional = threads.size() >= kWorkersAssured;
+    if (optional && !HasMemoryToSpare(chunk_bytes_)) break;
+    if (!TryStartThread(threads, [this, optional] { WorkerMain(optional); })) break;
   }
   const bool works_itself = threads.empty() && count > 0;
   {
@@ -159,7 +164,7 @@ absl::Status DraftWriter::RunWorkers() {
     workers_ += works_itself ? 1 : static_cast<int>(threads.size());  // some may have ended
   }
   if (works_itself) {
-    WorkerMain();
+    WorkerMain(/*optional=*/false);
   } else {
     RenewUntilWorkersEnd();
   }
@@ -170,9 +175,13 @@ absl::Status DraftWriter::RunWorkers() {
   return failure_;
 }
 
-void DraftWriter::WorkerMain() {
+bool DraftWriter::HasMemoryToSpare(uint64_t bytes) const {
+  return StreamMemory::in_use_bytes() + bytes <= options_.stream_memory_bytes / 4 * 3;
+}
+
+void DraftWriter::WorkerMain(bool optional) {
   std::optional<ChunkBuffer> buffer;
-  while (true) {
+  while (!optional || HasMemoryToSpare(buffer.has_value() ? 0 : chunk_bytes_)) {
     auto job = NextJob(buffer);
     if (!job.ok()) {
       Fail(job.status());

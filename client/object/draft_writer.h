@@ -90,7 +90,9 @@ class DraftWriter {
   void Describe(const PutResult& result, Request& request) const;
   void Abort();
 
-  void WorkerMain();
+  // An optional worker ends as soon as memory is short.
+  void WorkerMain(bool optional);
+  bool HasMemoryToSpare(uint64_t bytes) const;
   uint64_t ChunkBytes() const;
   // The next chunk, or nothing at the end or after a failure. `buffer` is this worker's.
   absl::StatusOr<std::unique_ptr<Job>> NextJob(std::optional<ChunkBuffer>& buffer);

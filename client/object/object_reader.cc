@@ -37,7 +37,9 @@ class RangeReader {
         get_(get),
         end_(end),
         pages_(metadata, object, CallControl{&stop_, {}}),
-        reader_(metadata, transport, health, options, get.replica_choice, pages_, stop_),
+        read_ahead_(pages_, end),
+        reader_(metadata, transport, health, options, get.replica_choice, pages_, stop_,
+                &read_ahead_),
         begin_(begin),
         next_(begin) {}
 
@@ -88,6 +90,7 @@ class RangeReader {
       return false;
     }
     ASSIGN_OR_RETURN(piece->chunk, pages_.Holding(next_));
+    read_ahead_.MoveTo(next_);
     piece->begin = next_ - piece->chunk.offset_bytes();
     // Pieces end at multiples of their size in the chunk, so that they are whole blocks.
     const uint64_t boundary = (piece->begin / PieceBytes() + 1) * PieceBytes();
@@ -254,6 +257,7 @@ class RangeReader {
 
   Cancellation stop_;  // the caller's cancellation, or the first failure
   ChunkPages pages_;
+  ReadAhead read_ahead_;
   ChunkReader reader_;
 
   absl::Mutex plan_mu_;  // held while a page of the chunk list is fetched

@@ -25,6 +25,9 @@ class StreamMemory {
     return true;
   }
 
+  // By the whole process.
+  static uint64_t in_use_bytes() { return in_use_; }
+
  private:
   static inline std::atomic<uint64_t> in_use_{0};
   uint64_t bytes_ = 0;

@@ -55,6 +55,7 @@ struct ChunkRange {
   ChunkHandle handle;
   uint64_t offset_bytes = 0;
   uint64_t length_bytes = 0;  // may reach beyond the chunk
+  bool ahead = false;         // nobody waits for it yet, so a busy disk may ignore it
 };
 
 // The chunk servers of this process, for a client in it. Thread-safe; never waits for a disk.

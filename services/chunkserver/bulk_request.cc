@@ -149,8 +149,8 @@ class BulkRequest {
     context_.OnServed(ForegroundMonitor::Kind::kWrite, begin);
     if (!part.has_finish()) return absl::OkStatus();
     buffer_.reset();
-    RETURN_IF_ERROR(writer_->Prepare(part.finish().length_bytes(), Crc32c{part.finish().crc32c()}));
-    return std::exchange(writer_, nullptr)->Commit();
+    return std::exchange(writer_, nullptr)
+        ->Finish(part.finish().length_bytes(), Crc32c{part.finish().crc32c()});
   }
 
   absl::StatusOr<BlockRange> BeginRead(const v1::ReadChunkRequest& request) {

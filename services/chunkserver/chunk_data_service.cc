@@ -72,8 +72,7 @@ absl::Status StoreFromMemory(ChunkStore& store, const ChunkInMemory& chunk) {
   if (chunk.rarely_read) writer->KeepOutOfCache();
   ASSIGN_OR_RETURN(const VerifiedBlocks blocks, VerifiedBlocks::Verify({data}, chunk.blocks));
   RETURN_IF_ERROR(writer->Append(blocks));
-  RETURN_IF_ERROR(writer->Prepare(chunk.length_bytes, chunk.crc32c));
-  return writer->Commit();
+  return writer->Finish(chunk.length_bytes, chunk.crc32c);
 }
 
 }  // namespace
@@ -146,12 +145,28 @@ bool ChunkDataService::WriteOwnChunk(ChunkStore& store, const ChunkInMemory& chu
 
 bool ChunkDataService::LoadOwnChunk(ChunkStore& store, const ChunkRange& range,
                                     const WriteDone& done) {
+  if (range.ahead) return ReadAhead(store, range, done);
   if (!context_.TryEnter(DataContext::Caller::kClient)) return false;
   context_.disk.Post([this, &store, range, done, begin = RealClock().SteadyNow()] {
     const absl::Status status = store.Load(range.handle, range.offset_bytes, range.length_bytes);
     if (status.ok()) context_.OnServed(ForegroundMonitor::Kind::kRead, begin);
     done(status);
     context_.Leave(DataContext::Caller::kClient);
+  });
+  return true;
+}
+
+bool ChunkDataService::ReadAhead(ChunkStore& store, const ChunkRange& range,
+                                 const WriteDone& done) {
+  if (++context_.reads_ahead > DataContext::kReadsAheadMax ||
+      !context_.TryEnter(DataContext::Caller::kOther)) {
+    --context_.reads_ahead;
+    return false;
+  }
+  context_.disk.Post([this, &store, range, done] {
+    done(store.StartLoad(range.handle, range.offset_bytes, range.length_bytes).status());
+    --context_.reads_ahead;
+    context_.Leave(DataContext::Caller::kOther);
   });
   return true;
 }

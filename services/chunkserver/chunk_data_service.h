@@ -68,6 +68,7 @@ class ChunkDataService final
                                             v1::GetServerStatusResponse* response) override;
 
  private:
+  bool ReadAhead(ChunkStore& store, const ChunkRange& range, const WriteDone& done);
   // What holds for every call: cluster and, for streams, deadline. OK: the call has entered.
   absl::Status Enter(const grpc::CallbackServerContext& call, bool is_stream,
                      DataContext::Caller caller);

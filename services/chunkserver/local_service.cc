@@ -208,8 +208,7 @@ absl::Status LocalService::Write(ChunkStore& store, ChunkHandle handle, const v1
   RETURN_IF_ERROR(incoming.writer->Append(verified));
   if (part.has_finish()) {
     RETURN_IF_ERROR(
-        incoming.writer->Prepare(part.finish().length_bytes(), Crc32c{part.finish().crc32c()}));
-    RETURN_IF_ERROR(incoming.writer->Commit());
+        incoming.writer->Finish(part.finish().length_bytes(), Crc32c{part.finish().crc32c()}));
     incoming.writer = nullptr;
   }
   return absl::OkStatus();

@@ -149,7 +149,10 @@ void CommandRunner::RunCopy(QueuedCommand queued) {
     const v1::Command& command = queued.command;
     if (result.status.ok() && command.replicate().has_label()) {
       // The copy counts without it: the other fragments have the same label, and the scrub stores it again.
-      labels->Put(ChunkHandle(command.handle()), command.replicate().label()).IgnoreError();
+      const auto durable = IsRebuild(command.replicate()) ? LabelStore::Durable::kEventually
+                                                          : LabelStore::Durable::kOnReturn;
+      labels->Put(ChunkHandle(command.handle()), command.replicate().label(), durable)
+          .IgnoreError();
     }
     if (result.bytes > 0 && IsRebuild(command.replicate())) {
       // The master would ask for this next. Damage is reported like any other.

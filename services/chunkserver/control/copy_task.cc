@@ -410,12 +410,12 @@ void CopyTask::CloseSource() {
         MakeError(v1::REASON_CHECKSUM_MISMATCH, "the decoded data does not have its checksum");
   } else if (failure.status.ok()) {
     // All of it came, so how the stream ended is of no interest.
-    const absl::Status prepared =
-        writer_->Prepare(order_.length_bytes, order_.crc32c.value_or(written_crc_));
-    if (ReasonOf(prepared) == v1::REASON_CHECKSUM_MISMATCH) {
-      failure.status = prepared;
+    const absl::Status finished =
+        writer_->Finish(order_.length_bytes, order_.crc32c.value_or(written_crc_));
+    if (ReasonOf(finished) == v1::REASON_CHECKSUM_MISMATCH) {
+      failure.status = finished;
     } else {
-      fatal_ = prepared.ok() ? writer_->Commit() : prepared;
+      fatal_ = finished;
       if (fatal_.ok()) {
         writer_.reset();
         EndWith(absl::OkStatus(), order_.length_bytes);

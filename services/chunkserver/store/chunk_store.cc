@@ -93,19 +93,18 @@ absl::Status ChunkStore::Reserve(uint64_t more_bytes, Backing backing) {
   return absl::OkStatus();
 }
 
+bool ChunkStore::HasDurableFolder(ChunkHandle handle) {
+  absl::MutexLock lock(&mu_);
+  return durable_folders_.test(handle.value() & 0xff);
+}
+
 absl::Status ChunkStore::EnsureFolder(ChunkHandle handle) {
-  const size_t number = handle.value() & 0xff;
-  {
-    absl::MutexLock lock(&mu_);
-    if (durable_folders_.test(number)) {
-      return absl::OkStatus();
-    }
-  }
+  if (HasDurableFolder(handle)) return absl::OkStatus();
   // Also when it exists: another writer may have made it and not have synced it yet.
   RETURN_IF_ERROR(DiskError(fs_.CreateDir(layout_.ChunkFolder(handle))));
   RETURN_IF_ERROR(DiskError(fs_.SyncDir(layout_.ChunksFolder())));
   absl::MutexLock lock(&mu_);
-  durable_folders_.set(number);
+  durable_folders_.set(handle.value() & 0xff);
   return absl::OkStatus();
 }
 
@@ -177,8 +176,7 @@ absl::Status ChunkStore::CreateZeroChunk(ChunkHandle handle, uint64_t length_byt
   RETURN_IF_ERROR(Reserve(bytes, Backing::kNone));
   writer->reserved_bytes_ = bytes;
   RETURN_IF_ERROR(writer->AppendZeros(length_bytes));
-  RETURN_IF_ERROR(writer->Prepare(length_bytes, CombineBlocks(writer->blocks_, length_bytes)));
-  return writer->Commit();
+  return writer->Finish(length_bytes, CombineBlocks(writer->blocks_, length_bytes));
 }
 
 absl::StatusOr<ReplicaFacts> ChunkStore::FindForUse(ChunkHandle handle) {

@@ -29,6 +29,7 @@
 #include "services/chunkserver/core/container_format.h"
 #include "services/chunkserver/core/report_builder.h"
 #include "services/chunkserver/store/chunk_writer.h"
+#include "services/chunkserver/store/file_commits.h"
 #include "services/chunkserver/store/store_counters.h"
 
 namespace ballast::chunkserver {
@@ -209,6 +210,10 @@ class ChunkStore {
   // Reads a range into the page cache without verifying it, and leaves the chunk open. Errors: those of
   // Open and of the file system.
   absl::Status Load(ChunkHandle handle, uint64_t offset_bytes, uint64_t length_bytes);
+  // The same without waiting for the data.
+  absl::StatusOr<std::shared_ptr<const OpenChunk>> StartLoad(ChunkHandle handle,
+                                                             uint64_t offset_bytes,
+                                                             uint64_t length_bytes);
   // A hint. It does nothing for a chunk in a file of its own.
   void DropPackedFromCache(ChunkHandle handle);
 
@@ -315,6 +320,7 @@ class ChunkStore {
   absl::Status Reserve(uint64_t more_bytes, Backing backing);
   StoreUsage UsageLocked(const std::optional<SpaceInfo>& space) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  bool HasDurableFolder(ChunkHandle handle) ABSL_LOCKS_EXCLUDED(mu_);
   absl::Status EnsureFolder(ChunkHandle handle) ABSL_LOCKS_EXCLUDED(mu_);
   void ReleaseWrite(ChunkHandle handle, uint64_t reserved_bytes);
   void Publish(ChunkHandle handle, const ReplicaFacts& facts, uint64_t reserved_bytes,
@@ -413,6 +419,7 @@ class ChunkStore {
   const std::unique_ptr<ChangeMarkers> markers_;
   const std::unique_ptr<ContainerSet> containers_;
   const std::unique_ptr<StoredIndex> stored_index_;
+  FileCommits file_commits_;
   // Held over I/O by a scan of the containers. Taken before containers_mu_.
   absl::Mutex container_scan_mu_;
   std::set<uint64_t> containers_logged_ ABSL_GUARDED_BY(container_scan_mu_);  // as not loaded

@@ -19,22 +19,42 @@ constexpr uint64_t kAdviceBytes = KiB(128);
 constexpr uint64_t kSequentialBytesMin = KiB(512);
 constexpr uint64_t kRunBytes = MiB(4);
 
+struct Blocks {
+  uint64_t begin_bytes = 0;
+  uint64_t end_bytes = 0;
+};
+
+// The blocks of a range, as far as the chunk has them. None if its file has no page cache.
+Blocks BlocksOf(const OpenChunk& chunk, uint64_t offset_bytes, uint64_t length_bytes) {
+  const uint64_t chunk_bytes = chunk.header.length_bytes;
+  if (chunk.file->descriptor() < 0 || offset_bytes >= chunk_bytes) return {};
+  const uint64_t wanted = std::min(length_bytes, chunk_bytes - offset_bytes);
+  return {offset_bytes / kBlockBytes * kBlockBytes,
+          std::min(BlockCount(offset_bytes + wanted) * kBlockBytes, chunk_bytes)};
+}
+
 }  // namespace
 
-absl::Status ChunkStore::Load(ChunkHandle handle, uint64_t offset_bytes, uint64_t length_bytes) {
-  ASSIGN_OR_RETURN(const std::shared_ptr<const OpenChunk> chunk, Open(handle));
-  const uint64_t chunk_bytes = chunk->header.length_bytes;
-  const int descriptor = chunk->file->descriptor();
-  if (descriptor < 0 || offset_bytes >= chunk_bytes) return absl::OkStatus();
-  const uint64_t begin = offset_bytes / kBlockBytes * kBlockBytes;
-  const uint64_t wanted = std::min(length_bytes, chunk_bytes - offset_bytes);
-  const uint64_t end = std::min(BlockCount(offset_bytes + wanted) * kBlockBytes, chunk_bytes);
+absl::StatusOr<std::shared_ptr<const OpenChunk>> ChunkStore::StartLoad(ChunkHandle handle,
+                                                                       uint64_t offset_bytes,
+                                                                       uint64_t length_bytes) {
+  ASSIGN_OR_RETURN(std::shared_ptr<const OpenChunk> chunk, Open(handle));
+  const auto [begin, end] = BlocksOf(*chunk, offset_bytes, length_bytes);
   const uint64_t ahead =
-      wanted < kSequentialBytesMin ? end : std::clamp(begin + kRunBytes, end, chunk_bytes);
+      end - begin < kSequentialBytesMin
+          ? end
+          : std::clamp<uint64_t>(begin + kRunBytes, end, chunk->header.length_bytes);
   for (uint64_t at = begin; at < ahead; at += kAdviceBytes) {
-    posix_fadvise(descriptor, static_cast<off_t>(chunk->data_offset_bytes + at),
+    posix_fadvise(chunk->file->descriptor(), static_cast<off_t>(chunk->data_offset_bytes + at),
                   static_cast<off_t>(std::min(kAdviceBytes, ahead - at)), POSIX_FADV_WILLNEED);
   }
+  return chunk;
+}
+
+absl::Status ChunkStore::Load(ChunkHandle handle, uint64_t offset_bytes, uint64_t length_bytes) {
+  ASSIGN_OR_RETURN(const std::shared_ptr<const OpenChunk> chunk,
+                   StartLoad(handle, offset_bytes, length_bytes));
+  const auto [begin, end] = BlocksOf(*chunk, offset_bytes, length_bytes);
   // Only a read waits for every page, and some of them may have been cached all along.
   const auto scratch = std::make_unique_for_overwrite<char[]>(kAdviceBytes);
   for (uint64_t at = begin; at < end; at += kAdviceBytes) {

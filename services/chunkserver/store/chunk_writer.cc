@@ -205,6 +205,18 @@ absl::Status ChunkWriter::AppendZeros(uint64_t bytes) {
 }
 
 absl::Status ChunkWriter::Prepare(uint64_t length_bytes, Crc32c crc32c) {
+  RETURN_IF_ERROR(Complete(length_bytes, crc32c));
+  return packing_ ? absl::OkStatus() : SyncFile();
+}
+
+absl::Status ChunkWriter::Finish(uint64_t length_bytes, Crc32c crc32c) {
+  RETURN_IF_ERROR(Complete(length_bytes, crc32c));
+  if (packing_) return Commit();
+  const ChangeMarkers::Change change(*store_.markers_);
+  return store_.file_commits_.Commit(*this);
+}
+
+absl::Status ChunkWriter::Complete(uint64_t length_bytes, Crc32c crc32c) {
   CHECK(!prepared_);
   if (length_ == 0 || length_bytes != length_) {
     return InvalidArgument(absl::StrCat("finish declares ", length_bytes, " bytes, ", length_,
@@ -236,6 +248,18 @@ absl::Status ChunkWriter::Prepare(uint64_t length_bytes, Crc32c crc32c) {
   if (*size != kChunkPrefixBytes + length_) {
     RETURN_IF_ERROR(store_.DiskError(file_->Truncate(kChunkPrefixBytes + length_)));
   }
+  return absl::OkStatus();
+}
+
+void ChunkWriter::StartSync() {
+  // Now, so that a new directory needs no journal commit of its own. SyncFile reports a failure.
+  if (!store_.HasDurableFolder(handle_)) {
+    store_.fs_.CreateDir(store_.layout_.ChunkFolder(handle_)).IgnoreError();
+  }
+  file_->StartWriteback(0, kChunkPrefixBytes + length_);
+}
+
+absl::Status ChunkWriter::SyncFile() {
   RETURN_IF_ERROR(store_.DiskError(file_->Sync()));
   if (uncached_) file_->DropCached();
   RETURN_IF_ERROR(store_.EnsureFolder(handle_));
@@ -253,10 +277,14 @@ absl::Status ChunkWriter::Commit() {
     if (uncached_) store_.DropPackedFromCache(handle_);
     return absl::OkStatus();
   }
+  RETURN_IF_ERROR(RenameFile());
+  return SyncNameAndPublish();
+}
+
+absl::Status ChunkWriter::RenameFile() {
   file_.reset();
   RETURN_IF_ERROR(store_.DiskError(store_.markers_->Mark({.id = handle_.value()})));
-  const std::string final_path = store_.layout_.ChunkFile(handle_);
-  const absl::Status renamed = store_.fs_.RenameExclusive(path_, final_path);
+  const absl::Status renamed = store_.fs_.RenameExclusive(path_, store_.layout_.ChunkFile(handle_));
   if (absl::IsAlreadyExists(renamed)) {
     // Not in the index, so it is a file that recovery could not adopt; it stays.
     return MakeError(v1::REASON_CHUNK_EXISTS, absl::StrCat("a file of chunk ", handle_.ToString(),
@@ -267,7 +295,10 @@ absl::Status ChunkWriter::Commit() {
     absl::MutexLock lock(&store_.mu_);
     store_.durable_folders_.reset();
   }
-  RETURN_IF_ERROR(store_.DiskError(renamed));
+  return store_.DiskError(renamed);
+}
+
+absl::Status ChunkWriter::SyncNameAndPublish() {
   // The markers first: concurrent commits share that sync, and a journal writes their renames with it.
   // After the name, it would be one more whenever another writer has added a marker in between.
   absl::Status synced = store_.markers_->Sync();
@@ -276,7 +307,7 @@ absl::Status ChunkWriter::Commit() {
   if (!synced.ok()) {
     // Whether the name survives a crash is open; the whole chunk, unacknowledged, would be garbage
     // that the masters collect.
-    store_.fs_.Remove(final_path).IgnoreError();
+    store_.fs_.Remove(store_.layout_.ChunkFile(handle_)).IgnoreError();
     return synced;
   }
   committed_ = true;

@@ -65,13 +65,17 @@ class ChunkWriter {
   // visible, though a restart may find it.
   absl::Status Commit();
 
-  // Drops the chunk from the page cache once it is durable. Call it before Prepare.
+  // Prepare and Commit in one, with their errors. Concurrent calls share the syncs.
+  absl::Status Finish(uint64_t length_bytes, Crc32c crc32c);
+
+  // Drops the chunk from the page cache once it is durable. Call it before Prepare or Finish.
   void KeepOutOfCache() { uncached_ = true; }
 
   uint64_t length_bytes() const { return length_; }
 
  private:
   friend class ChunkStore;
+  friend class FileCommits;
   ChunkWriter(ChunkStore& store, ChunkHandle handle);
   absl::Status CreateFile();
   // From now on the chunk is written to a file of its own.
@@ -81,6 +85,14 @@ class ChunkWriter {
   absl::Status WriteBlocks(const VerifiedBlocks& blocks);
   absl::Status AppendZeros(uint64_t bytes);
   void NoteZeros(uint64_t offset, uint64_t bytes);
+
+  // The steps of Prepare and Commit, in order. StartSync is optional, and all but the first are only
+  // for a file. The last two need a ChangeMarkers::Change.
+  absl::Status Complete(uint64_t length_bytes, Crc32c crc32c);
+  void StartSync();
+  absl::Status SyncFile();
+  absl::Status RenameFile();
+  absl::Status SyncNameAndPublish();
 
   // Data that reads as zero because it was never written.
   struct ZeroRun {

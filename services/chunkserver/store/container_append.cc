@@ -18,9 +18,10 @@ constexpr uint64_t kDiskShareOfLargeContainer = 256;
 constexpr uint32_t kLoneSyncsMin = 4;
 constexpr absl::Duration kSlowSync = absl::Milliseconds(3);
 constexpr uint64_t kLoneRecordBytesMax = KiB(512);
-constexpr uint64_t kZeroedRecords = 16;
+constexpr uint64_t kZeroedRecords = 32;
+constexpr uint64_t kRecordsPerTopUp = 16;
 constexpr uint64_t kZeroedBytesMin = KiB(256);
-constexpr uint64_t kZeroedBytesMax = MiB(4);
+constexpr uint64_t kZeroedBytesMax = MiB(8);
 constexpr uint64_t kFreeBytesForZerosMin = GiB(2);
 
 uint64_t EndOf(const ContainerRecord& record) {
@@ -152,7 +153,7 @@ absl::Status ContainerSet::SyncActive(Lane& lane, absl::Span<const ContainerReco
   const bool lone =
       clock != nullptr && written.size() == 1 && written[0].length_bytes <= kLoneRecordBytesMax;
   if (lone && lane.slow_lone_syncs >= kLoneSyncsMin) {
-    ZeroAhead(active, RecordBytes(written[0].length_bytes));
+    ZeroAhead(active, written[0]);
   }
   const SteadyTime begin = lone ? clock->SteadyNow() : SteadyTime();
   absl::Status durable = active.file->Sync();
@@ -166,17 +167,22 @@ absl::Status ContainerSet::SyncActive(Lane& lane, absl::Span<const ContainerReco
 
 // A sync that lengthens the file also writes the file system's journal: a second seek and a second
 // flush. Records that overwrite zeros leave that to one in many, but write each byte twice.
-void ContainerSet::ZeroAhead(Active& active, uint64_t record_bytes) {
-  if (active.end_bytes + kRecordHeaderBytes <= active.zeroed_bytes) return;
-  const uint64_t wanted =
-      std::clamp(kZeroedRecords * record_bytes, kZeroedBytesMin, kZeroedBytesMax);
+//
+// A write waits for its slowest replica. So the handle chooses the records at which the zeros are topped
+// up, and the disks of all replicas do that at the same time.
+void ContainerSet::ZeroAhead(Active& active, const ContainerRecord& record) {
+  const bool tops_up = Rng(record.handle.value()).Below(kRecordsPerTopUp) == 0;
+  if (!tops_up && active.end_bytes + kRecordHeaderBytes <= active.zeroed_bytes) return;
+  const uint64_t wanted = std::clamp(kZeroedRecords * RecordBytes(record.length_bytes),
+                                     kZeroedBytesMin, kZeroedBytesMax);
+  const uint64_t begin = std::max<uint64_t>(active.end_bytes, active.zeroed_bytes);
   const uint64_t end = std::min(active.end_bytes + wanted, active.bytes_max);
-  if (end <= active.end_bytes ||
+  if (end <= begin ||
       fs_.Space(options_.folder).value_or(SpaceInfo()).free_bytes < kFreeBytesForZerosMin) {
     return;
   }
   // The sync tells of a bad disk.
-  active.file->WriteAt(active.end_bytes, std::string(end - active.end_bytes, '\0')).IgnoreError();
+  active.file->WriteAt(begin, std::string(end - begin, '\0')).IgnoreError();
   active.zeroed_bytes = end;
 }
 

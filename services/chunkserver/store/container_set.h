@@ -152,7 +152,7 @@ class ContainerSet {
   absl::Status WriteRecords(Lane& lane, absl::Span<NewRecord* const> records,
                             absl::Span<const ContainerRecord> places);
   absl::Status SyncActive(Lane& lane, absl::Span<const ContainerRecord> written);
-  void ZeroAhead(Active& active, uint64_t record_bytes);
+  void ZeroAhead(Active& active, const ContainerRecord& record);
   absl::Status Extend(Lane& lane, absl::Span<const absl::string_view> pieces);
   absl::Status CreateActive(Lane& lane);
   void SealActive(Lane& lane);

@@ -52,31 +52,40 @@ absl::StatusOr<std::string> LabelStore::WithoutDeleted(const std::string& record
   return kept;
 }
 
-absl::Status LabelStore::Put(ChunkHandle fragment, const v1::StripeLabel& label) {
-  absl::MutexLock lock(&LockOf(fragment));
+absl::Status LabelStore::Put(ChunkHandle fragment, const v1::StripeLabel& label, Durable durable) {
+  Files& files = FilesOf(fragment);
+  absl::MutexLock lock(&files.mu);
   FileSystem& fs = store_.file_system();
   const std::string path = LabelFile(directory_, fragment.shard());
   const std::string record = EncodeLabel(fragment, label);
   ASSIGN_OR_RETURN(const std::string records, Load(fragment));
-  if (const auto stored = FindLabel(records, fragment);
-      stored.has_value() && EncodeLabel(fragment, *stored) == record) {
-    return absl::OkStatus();
-  }
-  if (records.size() % (kRecordsPerCleanUp * kLabelRecordBytes) == 0) {
+  const auto stored = FindLabel(records, fragment);
+  const bool is_stored = stored.has_value() && EncodeLabel(fragment, *stored) == record;
+  if (is_stored && files.durable.contains(fragment.shard())) return absl::OkStatus();
+  const bool name_is_durable = files.durable.erase(fragment.shard()) > 0 && !records.empty();
+  if (!is_stored && !records.empty() &&
+      records.size() % (kRecordsPerCleanUp * kLabelRecordBytes) == 0) {
     ASSIGN_OR_RETURN(const std::string kept, WithoutDeleted(records));
     if (2 * kept.size() <= records.size()) {
-      RETURN_IF_ERROR(fs.CreateDir(ParentPath(path)));
       RETURN_IF_ERROR(fs.SyncDir(directory_));
       return WriteFileAtomically(fs, path, kept + record);
     }
   }
-  ASSIGN_OR_RETURN(const std::unique_ptr<File> file, fs.Open(path, OpenMode::kReadWrite));
-  RETURN_IF_ERROR(file->WriteAt(records.size(), record));
-  return file->Sync();
+  if (records.empty()) RETURN_IF_ERROR(fs.CreateDir(ParentPath(path)));
+  ASSIGN_OR_RETURN(const std::unique_ptr<File> file, fs.Open(path, OpenMode::kCreate));
+  if (!is_stored) RETURN_IF_ERROR(file->WriteAt(records.size(), record));
+  if (durable == Durable::kEventually) return absl::OkStatus();
+  RETURN_IF_ERROR(file->Sync());
+  if (!name_is_durable) {
+    RETURN_IF_ERROR(fs.SyncDir(ParentPath(path)));
+    RETURN_IF_ERROR(fs.SyncDir(directory_));
+  }
+  files.durable.insert(fragment.shard());
+  return absl::OkStatus();
 }
 
 absl::StatusOr<std::optional<v1::StripeLabel>> LabelStore::Get(ChunkHandle fragment) {
-  absl::MutexLock lock(&LockOf(fragment));
+  absl::MutexLock lock(&FilesOf(fragment).mu);
   ASSIGN_OR_RETURN(const std::string records, Load(fragment));
   return FindLabel(records, fragment);
 }

@@ -3,6 +3,7 @@
 
 #include <array>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -24,22 +25,28 @@ class LabelStore {
  public:
   explicit LabelStore(ChunkStore& store);
 
-  // Durable on return. Requires: ValidateLabel.
-  absl::Status Put(ChunkHandle fragment, const v1::StripeLabel& label);
+  enum class Durable : bool { kEventually, kOnReturn };
+  // Requires: ValidateLabel.
+  absl::Status Put(ChunkHandle fragment, const v1::StripeLabel& label,
+                   Durable durable = Durable::kOnReturn);
   // Nothing if it has no intact label.
   absl::StatusOr<std::optional<v1::StripeLabel>> Get(ChunkHandle fragment);
 
  private:
-  absl::Mutex& LockOf(ChunkHandle fragment) {
-    return locks_[fragment.shard().value() % locks_.size()];
-  }
+  // Of the shards that share a lock.
+  struct Files {
+    absl::Mutex mu;  // held over I/O
+    // Shards whose file is known to be durable, with its name and all its records.
+    std::set<ShardId> durable ABSL_GUARDED_BY(mu);
+  };
+  Files& FilesOf(ChunkHandle fragment) { return files_[fragment.shard().value() % files_.size()]; }
   // The whole records of the fragment's shard.
   absl::StatusOr<std::string> Load(ChunkHandle fragment);
   absl::StatusOr<std::string> WithoutDeleted(const std::string& records);
 
   ChunkStore& store_;
   const std::string directory_;
-  std::array<absl::Mutex, 32> locks_;  // held over I/O; the shards are divided among them
+  std::array<Files, 32> files_;
 };
 
 }  // namespace ballast::chunkserver
