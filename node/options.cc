@@ -6,6 +6,7 @@
 #include <cstdlib>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "common/base/printable.h"
@@ -251,6 +252,20 @@ void DeclareFlags(CommandLine& command_line, Options& options) {
   AddMetricsAddressFlag(flags, &options.metrics_address);
 }
 
+// The list after --metadata also takes the disks that follow it.
+bool MetadataTookTheDisks(const std::vector<std::string>& arguments) {
+  if (std::ranges::count(arguments, "--metadata") == 0) return false;
+  Options options;
+  CommandLine command_line("ballastd", kDescription, "BALLASTD");
+  DeclareFlags(command_line, options);
+  return absl::StrContains(command_line.Parse(arguments).text, "DISK is missing");
+}
+
+[[noreturn]] void ExitWithUsageError(absl::string_view message) {
+  WriteAll(STDERR_FILENO, absl::StrCat("ballastd: ", PrintableText(message), "\n"));
+  std::exit(2);
+}
+
 }  // namespace
 
 absl::StatusOr<std::vector<std::string>> ReadDisksAgain(const Options& options) {
@@ -273,10 +288,13 @@ Options ParseOptionsOrExit(int argc, char** argv) {
   options.s3.allow_v2 = HasMinioCredentials(argc > 1 && absl::string_view(argv[1]) == "server");
   std::vector<char*> words = {argv[0]};
   for (std::string& argument : options.arguments) words.push_back(argument.data());
+  if (MetadataTookTheDisks(options.arguments)) {
+    ExitWithUsageError(
+        "DISK is missing: --metadata takes all directories after it, so name the disks first");
+  }
   command_line.ParseOrExit(static_cast<int>(words.size()), words.data());
   if (const absl::Status status = Resolve(options); !status.ok()) {
-    WriteAll(STDERR_FILENO, absl::StrCat("ballastd: ", PrintableText(status.message()), "\n"));
-    std::exit(2);
+    ExitWithUsageError(status.message());
   }
   return options;
 }

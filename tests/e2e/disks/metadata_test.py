@@ -102,6 +102,10 @@ class MetadataTest(DiskCase):
         self.restart()
         self.assertEqual(self.get("late"), b"value")
 
+    def test_disks_after_the_metadata_directories_get_an_explanation(self) -> None:
+        self.assertIn("name the disks first", self.call("ballastd", "--metadata", *self.ssds, *self.disks, status=2))
+        self.assertFalse(any(directory.exists() for directory in self.ssds))
+
     def test_a_missing_directory_needs_degraded_and_is_used_again_when_it_returns(self) -> None:
         first, second, away = self.ssds
         self.create(self.disks, "--metadata", first, second)

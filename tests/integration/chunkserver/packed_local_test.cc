@@ -86,6 +86,7 @@ class OwnChunkReadTest : public ::testing::Test, public OwnChunkServers {
     request.replica.set_address("127.0.0.1:0");
     request.offset_bytes = offset;
     request.timeout = timeout;
+    request.upcoming = [this] { return upcoming_; };
     return client::ChunkIo(options).ReadChunk(request,
                                               [](absl::string_view) { return absl::OkStatus(); });
   }
@@ -106,12 +107,17 @@ class OwnChunkReadTest : public ::testing::Test, public OwnChunkServers {
   }
   bool LoadOwnChunk(const std::string&, const ChunkRange& range,
                     const WriteDone& done) const override {
+    if (range.ahead) {
+      done(store_->StartLoad(range.handle, range.offset_bytes, range.length_bytes).status());
+      return true;
+    }
     if (!hangs_) done(store_->Load(range.handle, range.offset_bytes, range.length_bytes));
     return true;
   }
 
   const ScopedFolder folder_;
   std::unique_ptr<ChunkStore> store_;
+  std::vector<client::UpcomingRead> upcoming_;
   bool hangs_ = false;
 };
 
@@ -124,6 +130,20 @@ TEST_F(OwnChunkReadTest, AChunkThatIsNeitherOpenNorCachedNeedsNoConnection) {
     EXPECT_OK(read.status) << length;
     EXPECT_EQ(read.crc32c, ComputeCrc32c(bytes.substr(length / 5))) << length;
   }
+}
+
+TEST_F(OwnChunkReadTest, OnlyAReadThatWaitsForTheDiskReadsAhead) {
+  const ChunkHandle first(ShardId(1), 1);
+  const ChunkHandle second(ShardId(1), 2);
+  const ChunkHandle third(ShardId(1), 3);
+  for (const ChunkHandle handle : {first, second, third})
+    WriteUncached(handle, RandomBytes(KiB(200), 1));
+  upcoming_ = {{"", {second, 0, KiB(200)}}};
+  EXPECT_OK(Read(first, 0, absl::Minutes(1)).status);
+  EXPECT_NE(store_->FindOpen(second), nullptr);
+  upcoming_ = {{"", {third, 0, KiB(200)}}};
+  EXPECT_OK(Read(first, 0, absl::Minutes(1)).status);
+  EXPECT_EQ(store_->FindOpen(third), nullptr);
 }
 
 TEST_F(OwnChunkReadTest, ADiskThatHangsEndsTheReadAtItsTimeout) {

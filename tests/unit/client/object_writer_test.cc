@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <thread>
 
+#include "client/object/stream_memory.h"
 #include "common/types/error.h"
 #include "tests/unit/client/client_fixture.h"
 
@@ -106,6 +107,21 @@ TEST_F(ObjectWriterTest, SendsSeveralChunksAtOnceButNoMoreThanAllowed) {
   chunks_.HoldWritesUntil(options_.puts_in_flight);
   ASSERT_OK(Put("k", RandomBytes(KiB(128) * 40)));
   EXPECT_EQ(chunks_.writes_at_once_max(), options_.puts_in_flight);
+}
+
+TEST_F(ObjectWriterTest, SendsOnlyTwoChunksAtOnceWhileMemoryIsShort) {
+  options_.puts_in_flight = 4;
+  options_.stream_memory_bytes = MiB(8);
+  {
+    StreamMemory of_others;
+    ASSERT_TRUE(of_others.TryTake(MiB(6), MiB(8)));
+    chunks_.HoldWritesUntil(2);
+    ASSERT_OK(Put("k", RandomBytes(KiB(128) * 40)));
+    EXPECT_EQ(chunks_.writes_at_once_max(), 2);
+  }
+  chunks_.HoldWritesUntil(4);
+  ASSERT_OK(Put("k", RandomBytes(KiB(128) * 40)));
+  EXPECT_EQ(chunks_.writes_at_once_max(), 4);
 }
 
 TEST_F(ObjectWriterTest, NoChunkWaitsToBeSealedWhileOthersAreWritten) {

@@ -58,5 +58,26 @@ TEST(LabelStoreTest, ConcurrentLabelsOfOneShardAndOfSeveralAreAllDurable) {
   }
 }
 
+TEST(LabelStoreTest, StoringALabelAgainMakesOneWithoutASyncDurable) {
+  const ChunkHandle handle(ShardId(1), 10);
+  testing::MemFileSystem fs;
+  ASSERT_OK(FormatFolder(fs, kFolder, kCluster, kServer));
+  {
+    ASSERT_OK_AND_ASSIGN(const auto store, OpenStore(fs));
+    LabelStore labels(*store);
+    ASSERT_OK(WriteChunk(*store, handle, "fragment"));
+    ASSERT_OK(labels.Put(handle, LabelOf(handle), LabelStore::Durable::kEventually));
+    EXPECT_TRUE(labels.Get(handle).value().has_value());
+    EXPECT_EQ(fs.DurableContent(LabelFile(kFolder, handle.shard())), std::nullopt);
+    ASSERT_OK(labels.Put(handle, LabelOf(handle)));
+    const uint64_t operations = fs.operations();
+    ASSERT_OK(labels.Put(handle, LabelOf(handle)));
+    EXPECT_EQ(fs.operations(), operations);
+  }
+  fs.Crash(nullptr);
+  ASSERT_OK_AND_ASSIGN(const auto store, OpenStore(fs));
+  EXPECT_TRUE(LabelStore(*store).Get(handle).value().has_value());
+}
+
 }  // namespace
 }  // namespace ballast::chunkserver

@@ -58,8 +58,7 @@ inline absl::Status WriteChunk(ChunkStore& store, ChunkHandle handle, absl::stri
   for (size_t at = 0; at < data.size(); at += step) {
     RETURN_IF_ERROR(writer->Append(Blocks(data.substr(at, step))));
   }
-  RETURN_IF_ERROR(writer->Prepare(data.size(), ComputeCrc32c(data)));
-  return writer->Commit();
+  return writer->Finish(data.size(), ComputeCrc32c(data));
 }
 
 inline absl::StatusOr<std::string> ReadWhole(ChunkStore& store, ChunkHandle handle) {

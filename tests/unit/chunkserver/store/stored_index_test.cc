@@ -358,6 +358,34 @@ TEST(LargeRecordTest, LoneWritesToASlowDiskOverwriteZeros) {
   disk.ExpectExactly();
 }
 
+// The chunks in [first, last] whose write changed the length of their container.
+std::set<uint64_t> WritesThatZeroAhead(uint64_t first, uint64_t last) {
+  SlowDiskClock clock;
+  PackedStore disk(MiB(8));
+  disk.options.packing.clock = &clock;
+  CHECK_OK(disk.Start());
+  std::set<uint64_t> found;
+  uint64_t bytes = 0;
+  for (uint64_t n = first; n <= last; ++n) {
+    CHECK_OK(disk.Put(n, KiB(8)));
+    const uint64_t now = *disk.fs.FileSize(disk.FilesIn("containers").front());
+    if (std::exchange(bytes, now) != now) found.insert(n);
+  }
+  disk.fs.Crash(nullptr);
+  CHECK_OK(disk.Start());
+  disk.ExpectExactly();
+  return found;
+}
+
+TEST(LargeRecordTest, TheReplicasOfAChunkZeroAheadAtTheSameWrites) {
+  std::set<uint64_t> early = WritesThatZeroAhead(1, 300);
+  std::set<uint64_t> late = WritesThatZeroAhead(8, 300);
+  for (auto* writes : {&early, &late}) std::erase_if(*writes, [](uint64_t n) { return n < 100; });
+  EXPECT_EQ(early, late);
+  EXPECT_GT(early.size(), 5u);
+  EXPECT_LT(early.size(), 30u);
+}
+
 TEST(SeekBudgetTest, AWalkPausesOnlyWhileClientsUseTheDisk) {
   SeekBudget budget(10);
   EXPECT_EQ(budget.PauseAfter(absl::Milliseconds(8), 0), absl::ZeroDuration());
