@@ -72,8 +72,7 @@ struct ClientOptions {
   uint64_t stream_chunk_bytes = MiB(16);
   // Beyond so much memory for such chunks in the whole process, they wait in files (chunk_buffer.h).
   uint64_t stream_memory_bytes = UINT64_MAX;
-  // Chunks of one Put that are on their way at once. More than two only while a quarter of
-  // stream_memory_bytes stays free.
+  // Chunks of one Put that are on their way at once.
   int puts_in_flight = 3;
   // Times one chunk is tried before its Put fails, each on a new handle, the servers that failed
   // avoided, with growing waits: some 20 s with these limits.
@@ -121,6 +120,9 @@ struct ClientOptions {
   const OwnChunkServers* own_servers = nullptr;
   // Moves chunks with the bulk transport where a server offers it, which takes less processor time than gRPC.
   bool bulk_transport = false;
+  // A Put from a source that cannot be read twice sends up to so many chunks more than puts_in_flight,
+  // while a quarter of stream_memory_bytes stays free.
+  uint32_t extra_puts_in_flight = 0;
 };
 
 }  // namespace ballast::client

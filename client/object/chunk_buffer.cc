@@ -53,6 +53,9 @@ ChunkBuffer::ChunkBuffer(uint64_t capacity_bytes, uint64_t memory_bytes_max)
   memory_.reset(new char[file_.get() < 0 ? capacity_bytes : kFillStepBytes]);
 }
 
+ChunkBuffer::ChunkBuffer(uint64_t capacity_bytes)
+    : capacity_bytes_(capacity_bytes), memory_(new char[capacity_bytes]) {}
+
 ChunkBuffer::~ChunkBuffer() = default;
 
 absl::StatusOr<uint64_t> ChunkBuffer::Fill(ChunkSource source) {

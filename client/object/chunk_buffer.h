@@ -20,6 +20,8 @@ namespace ballast::client {
 class ChunkBuffer {
  public:
   ChunkBuffer(uint64_t capacity_bytes, uint64_t memory_bytes_max);
+  // In memory that the caller has counted.
+  explicit ChunkBuffer(uint64_t capacity_bytes);
   ~ChunkBuffer();
 
   // Replaces what it holds by what `source` gives, up to the capacity; returns how much that is.

@@ -25,9 +25,6 @@ constexpr uint64_t kUncancellableBytesMax = MiB(8);
 // Tries of one chunk that are given up as soon as a server is silent.
 constexpr int kImpatientTries = 4;
 
-// Further workers of a Put need memory to spare: beyond the limit, chunks would wait in files.
-constexpr size_t kWorkersAssured = 2;
-
 // Cleaning up must not keep anyone waiting: what is not aborted expires.
 constexpr RetryLimits kAbortLimits = {
     .total = absl::Seconds(5), .first_wait = absl::Milliseconds(50), .wait_max = absl::Seconds(1)};
@@ -147,24 +144,25 @@ uint64_t DraftWriter::ChunksLeftAtMost() {
 
 absl::Status DraftWriter::RunWorkers() {
   uint64_t count = static_cast<uint64_t>(std::max(options_.puts_in_flight, 1));
+  uint64_t extra = source_.rereadable() ? 0 : options_.extra_puts_in_flight;
   {
     absl::MutexLock lock(&mu_);
     count = std::min(count, ChunksLeftAtMost());
+    extra = std::min(extra, ChunksLeftAtMost() - count);
   }
   std::vector<std::thread> threads;
   const bool needs_threads = count > 1 || renew_every_ <= kChunkTimeout;
-  while (needs_threads && threads.size() < count) {
-    const bool optional = threads.size() >= kWorkersAssured;
-    if (optional && !HasMemoryToSpare(chunk_bytes_)) break;
-    if (!TryStartThread(threads, [this, optional] { WorkerMain(optional); })) break;
+  while (needs_threads && threads.size() < count &&
+         TryStartThread(threads, [this] { WorkerMain(); })) {
   }
+  if (!threads.empty()) StartExtraWorkers(extra, threads);
   const bool works_itself = threads.empty() && count > 0;
   {
     absl::MutexLock lock(&mu_);
     workers_ += works_itself ? 1 : static_cast<int>(threads.size());  // some may have ended
   }
   if (works_itself) {
-    WorkerMain(/*optional=*/false);
+    WorkerMain();
   } else {
     RenewUntilWorkersEnd();
   }
@@ -175,13 +173,28 @@ absl::Status DraftWriter::RunWorkers() {
   return failure_;
 }
 
-bool DraftWriter::HasMemoryToSpare(uint64_t bytes) const {
-  return StreamMemory::in_use_bytes() + bytes <= options_.stream_memory_bytes / 4 * 3;
+uint64_t DraftWriter::MemoryForExtraWorkers() const {
+  const uint64_t all = options_.stream_memory_bytes;
+  // The other workers of this Put may not have their buffers yet.
+  const uint64_t of_others = static_cast<uint64_t>(options_.puts_in_flight) * chunk_bytes_;
+  return all - std::min(all, std::max(all / 4, of_others));
 }
 
-void DraftWriter::WorkerMain(bool optional) {
+void DraftWriter::StartExtraWorkers(uint64_t count, std::vector<std::thread>& threads) {
+  for (uint64_t i = 0; i < count; ++i) {
+    auto memory = std::make_shared<StreamMemory>();
+    if (!memory->TryTakeExtra(chunk_bytes_, MemoryForExtraWorkers()) ||
+        !TryStartThread(threads,
+                        [this, memory = std::move(memory)] { WorkerMain(memory.get()); })) {
+      return;
+    }
+  }
+}
+
+void DraftWriter::WorkerMain(const StreamMemory* memory) {
   std::optional<ChunkBuffer> buffer;
-  while (!optional || HasMemoryToSpare(buffer.has_value() ? 0 : chunk_bytes_)) {
+  if (memory != nullptr) buffer.emplace(chunk_bytes_);
+  while (memory == nullptr || StreamMemory::in_use_bytes() <= MemoryForExtraWorkers()) {
     auto job = NextJob(buffer);
     if (!job.ok()) {
       Fail(job.status());

@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -90,9 +91,10 @@ class DraftWriter {
   void Describe(const PutResult& result, Request& request) const;
   void Abort();
 
-  // An optional worker ends as soon as memory is short.
-  void WorkerMain(bool optional);
-  bool HasMemoryToSpare(uint64_t bytes) const;
+  // An extra worker has its `memory` in advance, and ends when the process is short of it.
+  void WorkerMain(const StreamMemory* memory = nullptr);
+  void StartExtraWorkers(uint64_t count, std::vector<std::thread>& threads);
+  uint64_t MemoryForExtraWorkers() const;
   uint64_t ChunkBytes() const;
   // The next chunk, or nothing at the end or after a failure. `buffer` is this worker's.
   absl::StatusOr<std::unique_ptr<Job>> NextJob(std::optional<ChunkBuffer>& buffer);

@@ -87,7 +87,7 @@ absl::Status DraftWriter::ReadStream(std::optional<ChunkBuffer>& buffer, Job& jo
   if (stream_ended_) {
     return absl::OkStatus();
   }
-  if (!buffer.has_value()) {
+  if (!buffer.has_value() || buffer->memory() == nullptr) {  // memory may have become free
     // One byte more than there should be shows the end.
     const uint64_t all =
         std::max<uint64_t>(source_.size_bytes().value_or(chunk_bytes_), head_.size()) + 1;

@@ -50,7 +50,10 @@ ReadShape ChooseOrderedShape(const ClientOptions& options, ChunkTransport& trans
   const uint64_t pieces = wide.in_flight == 1 ? 1 : wide.in_flight + 1;
   const uint64_t bytes = std::min(pieces * wide.piece_bytes, range_bytes) *
                          (100 + std::min<uint64_t>(aside_pct, 100)) / 100;
-  return memory.TryTake(bytes, options.stream_memory_bytes / 2) ? wide : usual;
+  const uint64_t limit =
+      std::min(options.stream_memory_bytes / 2 + StreamMemory::extra_in_use_bytes(),
+               options.stream_memory_bytes);
+  return memory.TryTake(bytes, limit) ? wide : usual;
 }
 
 }  // namespace ballast::client

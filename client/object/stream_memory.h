@@ -11,7 +11,10 @@ namespace ballast::client {
 class StreamMemory {
  public:
   StreamMemory() = default;
-  ~StreamMemory() { in_use_ -= bytes_; }
+  ~StreamMemory() {
+    in_use_ -= bytes_;
+    extra_in_use_ -= extra_bytes_;
+  }
   StreamMemory(const StreamMemory&) = delete;
   StreamMemory& operator=(const StreamMemory&) = delete;
 
@@ -25,12 +28,23 @@ class StreamMemory {
     return true;
   }
 
-  // By the whole process.
+  // The same for memory that its user can do without, and returns soon after the limit is exceeded.
+  bool TryTakeExtra(uint64_t bytes, uint64_t limit_bytes) {
+    if (!TryTake(bytes, limit_bytes)) return false;
+    extra_in_use_ += bytes;
+    extra_bytes_ += bytes;
+    return true;
+  }
+
+  // By the whole process. The first includes the second.
   static uint64_t in_use_bytes() { return in_use_; }
+  static uint64_t extra_in_use_bytes() { return extra_in_use_; }
 
  private:
   static inline std::atomic<uint64_t> in_use_{0};
+  static inline std::atomic<uint64_t> extra_in_use_{0};
   uint64_t bytes_ = 0;
+  uint64_t extra_bytes_ = 0;
 };
 
 }  // namespace ballast::client

@@ -63,6 +63,10 @@ class File {
   // device's own cache, are beyond it. Never fails.
   virtual void DropCached() {}
 
+  // Starts reading [offset, offset + bytes) into the cache: a hint. It waits only while the device's
+  // queue is full.
+  virtual void StartRead(uint64_t /*offset*/, uint64_t /*bytes*/) {}
+
   // Descriptor for readahead and sendfile, or -1 where there is none (simulated files).
   virtual int descriptor() const { return -1; }
 };

@@ -114,6 +114,10 @@ class PosixFile final : public File {
                     SYNC_FILE_RANGE_WRITE);
   }
 
+  void StartRead(uint64_t offset, uint64_t bytes) override {
+    posix_fadvise(fd_, static_cast<off_t>(offset), static_cast<off_t>(bytes), POSIX_FADV_WILLNEED);
+  }
+
   absl::Status Truncate(uint64_t bytes) override {
     return ftruncate(fd_, static_cast<off_t>(bytes)) == 0 ? absl::OkStatus()
                                                           : ErrnoStatus(errno, "truncate", path_);

@@ -34,7 +34,8 @@ void PrepareClient(client::ClientOptions& options) {
   options.stream_chunk_bytes = MiB(8);
   options.stream_memory_bytes = MiB(128);
   options.allocate_ahead_bytes = MiB(64);
-  options.puts_in_flight = 4;
+  options.puts_in_flight = 2;
+  options.extra_puts_in_flight = 2;
   options.prefer_local_replicas = true;
   options.widen_pieces = true;
   options.bulk_transport = true;

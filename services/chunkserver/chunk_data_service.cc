@@ -158,7 +158,7 @@ bool ChunkDataService::LoadOwnChunk(ChunkStore& store, const ChunkRange& range,
 
 bool ChunkDataService::ReadAhead(ChunkStore& store, const ChunkRange& range,
                                  const WriteDone& done) {
-  if (++context_.reads_ahead > DataContext::kReadsAheadMax ||
+  if (++context_.reads_ahead > context_.options.bulk_disk_slots / 2 ||
       !context_.TryEnter(DataContext::Caller::kOther)) {
     --context_.reads_ahead;
     return false;

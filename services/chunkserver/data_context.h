@@ -83,9 +83,8 @@ class DataContext {
   // Reads that assemble a chunk. Each takes up to k messages of memory and of streams elsewhere.
   static constexpr int kAssembliesMax = 32;
   std::atomic<int> assemblies{0};
-  // Loads that nobody waits for yet. They must not fill the disk's queue.
-  static constexpr int kReadsAheadMax = 8;
-  std::atomic<int> reads_ahead{0};
+  // Loads that nobody waits for yet. They get at most half of the disk's threads.
+  std::atomic<uint32_t> reads_ahead{0};
 
   enum class Caller { kClient, kOther };
   static Caller CallerOf(const v1::ReadChunkRequest& request) {

@@ -45,8 +45,7 @@ absl::StatusOr<std::shared_ptr<const OpenChunk>> ChunkStore::StartLoad(ChunkHand
           ? end
           : std::clamp<uint64_t>(begin + kRunBytes, end, chunk->header.length_bytes);
   for (uint64_t at = begin; at < ahead; at += kAdviceBytes) {
-    posix_fadvise(chunk->file->descriptor(), static_cast<off_t>(chunk->data_offset_bytes + at),
-                  static_cast<off_t>(std::min(kAdviceBytes, ahead - at)), POSIX_FADV_WILLNEED);
+    chunk->file->StartRead(chunk->data_offset_bytes + at, std::min(kAdviceBytes, ahead - at));
   }
   return chunk;
 }

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // The store's operations on chunks in containers.
-#include <fcntl.h>
-
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -137,10 +135,8 @@ absl::StatusOr<std::shared_ptr<const OpenChunk>> ChunkStore::OpenPacked(
   if (!IsLargeRecord(chunk.facts.length_bytes)) return open;
   ASSIGN_OR_RETURN(const uint64_t id, containers_->IdOf(chunk.place.container));
   // One request for the record. The kernel's own read-ahead takes several, and goes on into others.
-  if (const int descriptor = open->file->descriptor(); descriptor >= 0 && !from_disk) {
-    posix_fadvise(descriptor, chunk.place.offset_bytes,
-                  static_cast<off_t>(RecordBytes(chunk.facts.length_bytes)), POSIX_FADV_WILLNEED);
-  }
+  if (!from_disk)
+    open->file->StartRead(chunk.place.offset_bytes, RecordBytes(chunk.facts.length_bytes));
   std::string head(RecordDataOffset(chunk.facts.length_bytes), '\0');
   RETURN_IF_ERROR(open->file->ReadAt(chunk.place.offset_bytes, head.size(), head.data()).status());
   auto blocks = DecodeRecordBlocks({options_.cluster_id, id}, RecordOf(chunk), head);

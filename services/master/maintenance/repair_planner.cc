@@ -179,7 +179,7 @@ absl::StatusOr<PlannedCopy> PlanCopy(const ClusterView& view, const CopyLoads& l
     if (!targets.any_may && chunk.stripe.has_value()) {
       return MakeError(v1::REASON_TOO_FEW_SERVERS,
                        "every disk holds another fragment of the stripe: add or replace a disk, or "
-                       "remove one, and the stripe is converted to a shorter one");
+                       "remove the lost one, and the stripe is converted to a shorter one");
     }
     return targets.any_may
                ? MakeError(v1::REASON_NO_SPACE, "no eligible disk has enough space")

@@ -109,19 +109,30 @@ TEST_F(ObjectWriterTest, SendsSeveralChunksAtOnceButNoMoreThanAllowed) {
   EXPECT_EQ(chunks_.writes_at_once_max(), options_.puts_in_flight);
 }
 
-TEST_F(ObjectWriterTest, SendsOnlyTwoChunksAtOnceWhileMemoryIsShort) {
-  options_.puts_in_flight = 4;
+TEST_F(ObjectWriterTest, SendsExtraChunksOfAStreamOnlyWithMemoryToSpare) {
+  options_.puts_in_flight = 2;
+  options_.extra_puts_in_flight = 2;
   options_.stream_memory_bytes = MiB(8);
+  const std::string bytes = RandomBytes(KiB(128) * 40);
+  const auto put_stream = [&](int in_flight) {
+    chunks_.HoldWritesUntil(in_flight);
+    size_t at = 0;
+    const auto source = MakeCallbackSource([&](char* out, size_t wanted) -> absl::StatusOr<size_t> {
+      const size_t got = bytes.copy(out, wanted, at);
+      at += got;
+      return got;
+    });
+    ASSERT_OK(writer_.Put("k", *source, {}, 4096));
+    EXPECT_EQ(chunks_.writes_at_once_max(), in_flight);
+    EXPECT_TRUE(Get("k").value_or("") == bytes);
+  };
   {
     StreamMemory of_others;
     ASSERT_TRUE(of_others.TryTake(MiB(6), MiB(8)));
-    chunks_.HoldWritesUntil(2);
-    ASSERT_OK(Put("k", RandomBytes(KiB(128) * 40)));
-    EXPECT_EQ(chunks_.writes_at_once_max(), 2);
+    put_stream(2);
   }
-  chunks_.HoldWritesUntil(4);
-  ASSERT_OK(Put("k", RandomBytes(KiB(128) * 40)));
-  EXPECT_EQ(chunks_.writes_at_once_max(), 4);
+  put_stream(4);
+  EXPECT_EQ(StreamMemory::in_use_bytes(), 0u);
 }
 
 TEST_F(ObjectWriterTest, NoChunkWaitsToBeSealedWhileOthersAreWritten) {
