@@ -1,4 +1,4 @@
-# Client library and the ballast CLI.
+# The C++ client library.
 
 # What the logic and the transports share.
 ballast_library(client_upload SOURCES chunk/chunk_upload.cc DEPS common_types)
@@ -13,18 +13,11 @@ ballast_library(client_logic
           master/request_identity.cc master/retry_loop.cc master/retry_policy.cc master/routing_cache.cc admin/shard_arrival.cc master/shardctl_source.cc sink.cc source.cc object/uploads.cc
           admin/capacity.cc admin/findings.cc admin/maintenance_findings.cc admin/metadata_findings.cc
           admin/node_findings.cc
-          admin/protection.cc admin/savings.cc admin/users.cc object/versions.cc
+          admin/protection.cc admin/savings.cc admin/server_names.cc admin/status_words.cc admin/users.cc object/versions.cc
   DEPS client_upload common_cli common_env common_retry common_routing common_security common_types)
 
-# The command line: what its verbs do, print and take.
-ballast_library(client_cli
-  SOURCES cli/check_verbs.cc cli/cli_options.cc cli/cluster_verbs.cc cli/command.cc cli/folder_transfer.cc cli/group_text.cc
-          cli/group_verbs.cc cli/json_output.cc cli/key_verbs.cc cli/object_verbs.cc cli/s3_names.cc
-          cli/pool_verbs.cc cli/progress_bar.cc cli/protection_text.cc cli/protection_verb.cc
-          cli/purge_all.cc cli/rebalance_verbs.cc cli/server_names.cc cli/server_verbs.cc
-          cli/check_text.cc cli/server_lookup.cc cli/text_output.cc
-          cli/upgrade_text.cc cli/version_list.cc
-  DEPS client_logic common_cli)
+# The backup file, and how a running cluster's metadata gets into one.
+ballast_library(client_backup SOURCES backup/backup_file.cc backup/save.cc DEPS client_logic)
 
 if(BALLAST_GRPC)
   # Bytes of single chunks; the object layer stands on it.
@@ -38,14 +31,4 @@ if(BALLAST_GRPC)
   ballast_library(client
     SOURCES master/cluster_follower.cc connect.cc credentials.cc master/group_leader.cc master/grpc_master_api.cc admin/health_check.cc pool/pool_router.cc
     DEPS client_logic client_chunk_io common_rpc)
-
-  ballast_library(client_admin
-    SOURCES admin/disk_verbs.cc admin/member_verbs.cc admin/node_verbs.cc admin/secure.cc admin/security_verbs.cc
-    DEPS client client_cli common_disk_arguments)
-
-  ballast_binary(ballast SOURCES cli/commands.cc cli/main.cc DEPS backup_cli s3_admin s3_import s3_trace_verb client client_admin client_cli)
-  # Scripts start it once for each object. The servers keep the shared libraries, and so the system's updates of them.
-  if(BALLAST_HAS_LLD AND NOT BALLAST_SANITIZE)
-    set_target_properties(ballast PROPERTIES CXX_LINKER_LAUNCHER ${CMAKE_SOURCE_DIR}/cmake/link_archives.sh)
-  endif()
 endif()

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/cancellation.h"
+#include "client/public/cancellation.h"
 
 #include <utility>
 

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/client.h"
+#include "client/public/client.h"
 
 #include <future>
 #include <utility>
 
+#include "client/admin/member_status.h"
 #include "client/client_state.h"
+#include "client/object/object_copier.h"
 #include "common/base/crc32c.h"
 #include "common/base/status_macros.h"
 #include "common/rpc/controller_route.h"

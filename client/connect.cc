@@ -197,6 +197,7 @@ absl::StatusOr<std::unique_ptr<Client>> Client::Connect(ClientOptions options,
   ShardctlClientOptions controller_options;
   controller_options.addresses = options.cluster;
   controller_options.cluster_id = options.cluster_id;
+  controller_options.dial = options.dial;
   controller_options.total_timeout = options.connect_timeout;
   auto controller = std::make_unique<ShardctlClient>(controller_options);
   KnownCluster known;
@@ -229,7 +230,7 @@ absl::StatusOr<std::unique_ptr<Client>> Client::Connect(ClientOptions options,
   const bool answers = known.configuration.version() == 0;
   const std::string cluster_id = known.facts.cluster_id();
   auto chunks = std::make_unique<ChunkIoTransport>(cluster_id, options);
-  auto masters = MakeGatheringMasterApi(MakeGrpcMasterApi(cluster_id));
+  auto masters = MakeGatheringMasterApi(MakeGrpcMasterApi(cluster_id, options.dial));
   if (options.direct_call) {
     masters = std::make_unique<DirectMasterApi>(options, std::move(masters));
   }

@@ -2,8 +2,10 @@
 #include "client/credentials.h"
 
 #include "absl/strings/str_cat.h"
+#include "client/admin/local_channel.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "common/rpc/dialing.h"
 #include "common/rpc/own_address.h"
 #include "common/rpc/process_security.h"
 #include "common/rpc/server_call.h"
@@ -28,8 +30,8 @@ absl::Status UseCredentialsDirectory(const std::string& directory) {
   return UseCredentials(credentials);
 }
 
-absl::Status UseLocalCredentials(const std::vector<std::string>& controllers,
-                                 const std::string& cluster_id) {
+absl::StatusOr<security::Credentials> FetchLocalCredentials(
+    const std::vector<std::string>& controllers, const std::string& cluster_id) {
   constexpr absl::Duration kTimeout = absl::Seconds(3);
   absl::Status failure = absl::PermissionDeniedError(
       "the cluster is secured: specify --credentials DIR or BALLAST_CREDENTIALS, which 'ballast "
@@ -37,15 +39,33 @@ absl::Status UseLocalCredentials(const std::vector<std::string>& controllers,
   for (const std::string& address : controllers) {
     if (!IsOwnHost(address)) continue;
     const auto local = CallServer<v1::GetLocalCredentialsResponse>(
-        *MakeChannel(address), cluster_id, v1::GetLocalCredentialsRequest(), kTimeout);
+        *MakeLocalChannel(address), cluster_id, v1::GetLocalCredentialsRequest(), kTimeout);
     if (local.ok()) {
-      return UseCredentials({.authority = local->authority(),
-                             .certificate = local->certificate(),
-                             .key = local->key()});
+      return security::Credentials{.authority = local->authority(),
+                                   .certificate = local->certificate(),
+                                   .key = local->key()};
     }
     if (absl::IsNotFound(local.status())) failure = local.status();
   }
   return failure;
+}
+
+absl::Status UseLocalCredentials(const std::vector<std::string>& controllers,
+                                 const std::string& cluster_id) {
+  ASSIGN_OR_RETURN(const security::Credentials credentials,
+                   FetchLocalCredentials(controllers, cluster_id));
+  return UseCredentials(credentials);
+}
+
+decltype(ClientOptions::dial) AdministratorDialer(std::vector<std::string> controllers,
+                                                  std::string cluster_id) {
+  return [controllers = std::move(controllers),
+          cluster_id = std::move(cluster_id)](const std::string& address) {
+    if (!CurrentSecurity()->dials_tls) return MakeChannel(address);
+    const auto credentials = FetchLocalCredentials(controllers, cluster_id);
+    return credentials.ok() ? DialAs(address, *credentials, ControlChannelArguments())
+                            : MakeChannel(address);
+  };
 }
 
 }  // namespace ballast::client

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "client/public/options.h"
 #include "common/security/certificates.h"
 
 // How a client process gets its certificate. The result applies to the whole process
@@ -22,5 +23,13 @@ absl::Status UseCredentialsDirectory(const std::string& directory);
 // machine. NOT_FOUND: one of them would, but has none yet. PERMISSION_DENIED: none would.
 absl::Status UseLocalCredentials(const std::vector<std::string>& controllers,
                                  const std::string& cluster_id);
+// The same, but it returns them and leaves the process as it is.
+absl::StatusOr<security::Credentials> FetchLocalCredentials(
+    const std::vector<std::string>& controllers, const std::string& cluster_id);
+
+// For a server, which otherwise calls with the role node: connects with the local credentials of an
+// administrator where it can get them, and else with those of the process.
+decltype(ClientOptions::dial) AdministratorDialer(std::vector<std::string> controllers,
+                                                  std::string cluster_id);
 
 }  // namespace ballast::client

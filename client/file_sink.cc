@@ -20,7 +20,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "client/sink.h"
+#include "client/public/sink.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/sink.h"
+#include "client/public/sink.h"
 
 #include <unistd.h>
 

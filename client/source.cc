@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/source.h"
+#include "client/public/source.h"
 
 #include <fcntl.h>
 #include <poll.h>

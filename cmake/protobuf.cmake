@@ -31,7 +31,7 @@ function(ballast_generated target)
   target_sources(${target} PRIVATE ${unit})
 endfunction()
 
-# ballast_protos(MESSAGES lib SERVICES lib FILES a.proto ...)
+# ballast_protos(MESSAGES lib [SERVICES lib] FILES a.proto ...)
 # Generated headers are included as "protos/a.pb.h" and "protos/a.grpc.pb.h".
 function(ballast_protos)
   cmake_parse_arguments(arg "" "MESSAGES;SERVICES" "FILES" ${ARGN})
@@ -48,7 +48,7 @@ function(ballast_protos)
       DEPENDS ${CMAKE_SOURCE_DIR}/protos/${file} COMMENT "protoc ${file}" VERBATIM)
     list(APPEND messages ${stem}.pb)
     list(APPEND generated ${base}.pb.cc ${base}.pb.h)
-    if(BALLAST_GRPC AND file MATCHES "_service.proto$")
+    if(BALLAST_GRPC AND arg_SERVICES AND file MATCHES "_service.proto$")
       add_custom_command(
         OUTPUT ${base}.grpc.pb.cc ${base}.grpc.pb.h
         COMMAND protobuf::protoc -I${CMAKE_SOURCE_DIR} --grpc_out=${out}
@@ -71,7 +71,7 @@ function(ballast_protos)
   add_dependencies(${arg_MESSAGES} ${arg_MESSAGES}_generated)
   target_include_directories(${arg_MESSAGES} SYSTEM PUBLIC ${out})
   target_link_libraries(${arg_MESSAGES} PUBLIC protobuf::libprotobuf Threads::Threads)
-  if(BALLAST_GRPC)
+  if(BALLAST_GRPC AND arg_SERVICES)
     ballast_generated(${arg_SERVICES} ${services})
     target_link_libraries(${arg_SERVICES} PUBLIC ${arg_MESSAGES} gRPC::grpc++)
     # Stubs of every method in three styles, most of them never called; the others do little but call the library.

@@ -9,6 +9,6 @@ if(BALLAST_GRPC)
     disk_prefetch.cc disk_service.cc disk_survey.cc main.cc metadata_format.cc options.cc provisioning.cc start_settings.cc store.cc store_settling.cc
     disk_keeper_metadata.cc former_member.cc metadata_directories.cc metadata_repair.cc peer_monitor.cc
     health_metrics.cc node_metrics.cc
-    DEPS backup_cli chunkserver_server client common_disk_arguments common_mirror master_server node_cluster node_restart s3_console s3_endpoint_flags shardctl_server
+    DEPS backup_core chunkserver_server client common_disk_arguments common_mirror gateway_rpc master_server node_cluster node_restart s3_console s3_endpoint_flags shardctl_server
          common_metrics_exporter ballast_allocator)
 endif()

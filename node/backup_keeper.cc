@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/strip.h"
+#include "client/backup/save.h"
 #include "client/master/grpc_master_api.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
@@ -20,8 +21,6 @@
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/dialing.h"
 #include "common/rpc/process_security.h"
-#include "common/rpc/unary_call.h"
-#include "services/backup/save.h"
 
 namespace ballast::standalone {
 namespace {
@@ -54,31 +53,6 @@ absl::Duration AgeOf(const std::string& path) {
   if (stat(path.c_str(), &info) != 0) return absl::InfiniteDuration();
   return absl::AbsDuration(RealClock().WallNow() - absl::TimeFromTimespec(info.st_mtim));
 }
-
-// Only administrators may export the metadata, and the process calls with the role node. So a backup
-// uses the node's second certificate, as `ballast backup` does on this machine. Not thread-safe.
-class AdministratorApi final : public client::MasterApi {
- public:
-  explicit AdministratorApi(const security::StoredSecurity& stored)
-      : cluster_id_(stored.cluster_id), credentials_(stored.credentials) {
-    credentials_.certificate = stored.administrator;
-  }
-
-  absl::Status Run(const std::string& address, const client::CallContext& context,
-                   const MethodCall& call) override {
-    std::shared_ptr<grpc::Channel>& channel = channels_[address];
-    if (channel == nullptr) channel = DialAs(address, credentials_, ControlChannelArguments());
-    grpc::ClientContext grpc_context;
-    PrepareContext(grpc_context, cluster_id_, context.timeout);
-    const client::Cancellation::Hook hook(context.cancel, [&] { grpc_context.TryCancel(); });
-    return CallMethod(*channel, grpc_context, call);
-  }
-
- private:
-  const std::string cluster_id_;
-  security::Credentials credentials_;
-  std::map<std::string, std::shared_ptr<grpc::Channel>> channels_;
-};
 
 }  // namespace
 
@@ -148,9 +122,14 @@ absl::Status BackupKeeper::TakeIfDue() {
   save.controllers = source_.controllers;
   save.timeout = kBackupRetryLimit;
   save.cancel = &cancel_;
-  const std::unique_ptr<client::MasterApi> api =
-      GetProcessSecurity().dials_tls ? std::make_unique<AdministratorApi>(source_.security.Get())
-                                     : client::MakeGrpcMasterApi(source_.cluster_id);
+  // Only administrators may export the metadata, and the process calls with the role node.
+  const auto api =
+      client::MakeGrpcMasterApi(source_.cluster_id, [this](const std::string& address) {
+        if (!GetProcessSecurity().dials_tls) return MakeChannel(address);
+        security::StoredSecurity stored = source_.security.Get();
+        stored.credentials.certificate = stored.administrator;
+        return DialAs(address, stored.credentials, ControlChannelArguments());
+      });
   RETURN_IF_ERROR(backup::SaveBackup(fs_, *api, save).status());
   next_backup_ = RealClock().SteadyNow() + options_.interval;
   LogInfo("ballastd.backup_taken", {{"path", save.path}});

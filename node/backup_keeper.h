@@ -9,7 +9,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
-#include "client/cancellation.h"
+#include "client/public/cancellation.h"
 #include "common/base/steady_time.h"
 #include "common/env/executor.h"
 #include "common/env/file_system.h"

@@ -11,7 +11,7 @@
 #include "common/env/private_files.h"
 #include "common/security/security_directory.h"
 #include "node/backup_keeper.h"
-#include "services/backup/added_disks.h"
+#include "tools/backup/added_disks.h"
 
 namespace ballast::standalone {
 namespace {

@@ -11,7 +11,9 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
 #include "absl/synchronization/mutex.h"
-#include "client/client.h"
+#include "client/admin/disk_states.h"
+#include "client/admin/node_findings.h"
+#include "client/public/client.h"
 #include "common/env/executor.h"
 #include "common/metrics/source.h"
 #include "common/mirror/mirror.h"
@@ -20,8 +22,8 @@
 #include "common/types/node_storage.h"
 #include "node/disk_survey.h"
 #include "protos/node_service.pb.h"
-#include "services/backup/added_disks.h"
 #include "services/chunkserver/server.h"
+#include "tools/backup/added_disks.h"
 
 namespace ballast::standalone {
 

@@ -24,6 +24,7 @@
 #include "node/start_wait.h"
 #include "services/chunkserver/store/server_identity.h"
 #include "services/shardctl/core/cluster_rules.h"
+#include "tools/backup/disk_survey.h"
 
 namespace ballast::standalone {
 namespace {

@@ -3,6 +3,7 @@
 #include <memory>
 #include <string>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -14,6 +15,7 @@
 #include "common/env/file_system.h"
 #include "common/metrics/exporter.h"
 #include "common/rpc/bulk_channel.h"
+#include "gateway/rpc/services.h"
 #include "gateway/s3/console/console.h"
 #include "gateway/s3/console/waiting_console.h"
 #include "gateway/s3/endpoint.h"
@@ -29,7 +31,7 @@
 #include "node/restart.h"
 #include "node/start_wait.h"
 #include "node/store.h"
-#include "services/backup/added_disks.h"
+#include "tools/backup/added_disks.h"
 
 // Read by jemalloc: threads keep the buffers of objects of a block or two, and an idle process
 // returns the memory that it has freed. Buffers of whole chunks are reused like all others; by default
@@ -152,7 +154,8 @@ void Reload(Store& store, const Options& options) {
   }
 }
 
-absl::StatusOr<int> Serve(Store& store, const Options& options, const s3::EndpointOptions& s3) {
+absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, const Options& options,
+                          const s3::EndpointOptions& s3) {
   for (const std::string& disk : WithMetadata(options.store.disks, options.store.metadata)) {
     MakeDiskPrivate(disk);
   }
@@ -171,17 +174,22 @@ absl::StatusOr<int> Serve(Store& store, const Options& options, const s3::Endpoi
   }
   ASSIGN_OR_RETURN(const std::unique_ptr<s3::Endpoint> endpoint,
                    s3::Endpoint::Start(s3, store.client()));
+  services.Start(store.client(), store.controllers_from_here(), *endpoint,
+                 options.console.ServesAdminApi(options.s3));
+  const absl::Cleanup stop_services = [&services] { services.Stop(absl::ZeroDuration()); };
   if (!secret_supplied) {
     ASSIGN_OR_RETURN(key, ProvisionOwnKey(store, options));
   }
-  const OptionalConsole console = s3::console::Console::Start(
-      options.console, options.s3, *endpoint, store.client(), store.ClientAddresses());
+  const OptionalConsole console =
+      s3::console::Console::Start(options.console, options.s3, *endpoint, store.client(),
+                                  absl::StrJoin(store.controllers_from_here(), ","));
   std::string addresses = ConsoleLine(console);
   if (const std::string url = options.s3.WebsiteUrl(*endpoint); !url.empty())
     absl::StrAppend(&addresses, "websites     ", url, "\n");
   std::cout << Greeting(store, options, endpoint->port(), addresses, key) << std::flush;
   const HealthMetrics health_metrics(store.client());
   const int exit_code = WaitForStop([&] { Reload(store, options); });
+  services.Stop(kStopGrace);
   if (console.ok() && *console != nullptr) (*console)->Stop(kStopGrace);
   endpoint->Stop(kStopGrace);
   return exit_code;
@@ -228,6 +236,8 @@ absl::StatusOr<int> Run(Options options) {
     waiting->Show();
     waiting_console->Show(reason);
   };
+  gateway_rpc::Services services;
+  options.store.services = services.grpc_services();
   ASSIGN_OR_RETURN(const std::unique_ptr<Store> store,
                    Store::Start(PosixFileSystem(), options.store, [](const absl::Status& status) {
                      LogError("ballastd.failed", {{"error", status.message()}});
@@ -236,7 +246,7 @@ absl::StatusOr<int> Run(Options options) {
   waiting.reset();
   waiting_console.reset();
   stop_guard.reset();
-  const absl::StatusOr<int> exit_code = Serve(*store, options, s3);
+  const absl::StatusOr<int> exit_code = Serve(*store, services, options, s3);
   if (!exit_code.ok()) return store->NoteFailure(exit_code.status());
   return exit_code;
 }

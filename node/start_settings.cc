@@ -6,8 +6,9 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/protection.h"
-#include "client/cancellation.h"
+#include "client/public/cancellation.h"
 #include "common/base/status_macros.h"
+#include "common/rpc/shardctl_client.h"
 #include "common/types/error.h"
 
 namespace ballast::standalone {

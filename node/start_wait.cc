@@ -8,7 +8,7 @@
 #include <optional>
 #include <system_error>
 
-#include "client/cancellation.h"
+#include "client/public/cancellation.h"
 #include "common/base/log.h"
 #include "common/cli/stop_signal.h"
 #include "common/rpc/retry_policy.h"

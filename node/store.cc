@@ -10,7 +10,7 @@
 #include "absl/strings/str_join.h"
 #include "client/admin/cluster_nodes.h"
 #include "client/admin/protection.h"
-#include "client/cancellation.h"
+#include "client/public/cancellation.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/raft/member_folder.h"
@@ -232,6 +232,12 @@ std::string Store::ClientAddresses() const {
   return IsLoopbackAddress(address_) ? address_ : WithHost(address_, "127.0.0.1");
 }
 
+std::vector<std::string> Store::controllers_from_here() const {
+  std::vector<std::string> addresses = controllers_;
+  if (!IsLoopbackAddress(address_)) addresses.front() = WithHost(address_, "127.0.0.1");
+  return addresses;
+}
+
 Store::~Store() {
   if (keeper_ == nullptr) {
     if (mirror_ != nullptr) mirror_->Seal();
@@ -326,7 +332,8 @@ absl::Status Store::StartMetadata(const StoreOptions& options, const OnFailure& 
   shardctl::Options shardctl;
   shardctl.folder = JoinPath(mirror_->root(), "shardctl");
   shardctl.security = &trust_->store();
-  shardctl.node_services = {disk_service_.get()};
+  shardctl.node_services = options.services;
+  shardctl.node_services.push_back(disk_service_.get());
   master::Options master;
   master.folder = JoinPath(mirror_->root(), "master");
   master.node_storage = [this] { return DescribeStorage(); };

@@ -12,7 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "client/admin/redundancy.h"
-#include "client/client.h"
+#include "client/public/client.h"
 #include "common/env/file_system.h"
 #include "common/types/erasure_profile.h"
 #include "node/backup_keeper.h"
@@ -51,6 +51,8 @@ struct StoreOptions {
   std::vector<std::string> controllers;  // tried in addition to the remembered ones
   std::string standing_secret;           // with it, the node secures its cluster and admits peers
   uint64_t pack_bytes = chunkserver::kPackBytesDefault;  // as in chunkserver::Options
+  std::vector<grpc::Service*> services =
+      {};  // also served on the controller's port; they outlive the store
 };
 
 // A whole cluster in one process: a shard controller, a master, a chunk server for each disk, and a client
@@ -83,6 +85,8 @@ class Store {
   const std::vector<std::string>& controllers() const { return controllers_; }
   // What `ballast --cluster` needs on this machine.
   std::string ClientAddresses() const;
+  // controllers(), with the own one first and at its loopback address.
+  std::vector<std::string> controllers_from_here() const;
   // True if the node was added to a cluster that existed.
   bool joined() const { return trust_->store().Get().shard_count != 0; }
   // For a failure of client(): see TrustAgent::NoteFailure.

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "absl/algorithm/container.h"
-#include "client/cancellation.h"
+#include "client/public/cancellation.h"
 #include "node/store.h"
 
 namespace ballast::standalone {

@@ -2,8 +2,11 @@
 #include "node/supervisor.h"
 
 #include "client/admin/cluster_nodes.h"
+#include "client/admin/maintenance_client.h"
+#include "client/master/metadata_client.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
+#include "common/rpc/shardctl_client.h"
 #include "common/types/node_addresses.h"
 #include "node/cluster_plan.h"
 

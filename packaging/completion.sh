@@ -2,7 +2,7 @@
 # shellcheck shell=bash
 # Bash completion for Ballast's programs. Subcommands and flags come from --help; anything else is a file name.
 
-_ballast_subcommands() { sed -n '/^Subcommands:/,/^$/s/^  \([a-z][^ ]*\).*/\1/p' <<<"$1"; }
+_ballast_subcommands() { sed -n '/^Subcommands.*:$/,/^$/s/^  \([a-z][^ ]*\).*/\1/p' <<<"$1"; }
 
 _ballast() {
   local command=("$1") current="${COMP_WORDS[COMP_CWORD]}" help all word candidates is_value=

@@ -39,8 +39,8 @@ def describe(program: Path, words: list[str]) -> Iterator[str]:
     subcommands = []
     for block in blocks:
         entries = [((long or short).strip(), text) for long, short, text in ENTRY.findall(block)]
-        if block.startswith("Subcommands:"):
-            subcommands = [name for name, _ in entries]
+        if block.startswith("Subcommands"):
+            subcommands += [name for name, _ in entries]
         elif block.startswith(("Positionals:", "Options:")):
             for name, text in entries:
                 if not words or name != "-h,--help":

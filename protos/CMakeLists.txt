@@ -27,3 +27,15 @@ ballast_protos(MESSAGES ballast_protos SERVICES ballast_grpc
     shardctl_log.proto
     master_parts_log.proto
     master_log.proto)
+
+# The services of gateway/, which are served from their descriptors and need no stubs.
+ballast_protos(MESSAGES gateway_protos
+  FILES
+    admin_options.proto
+    admin_cluster.proto
+    admin_machines.proto
+    admin_s3.proto
+    admin_service.proto
+    object_service.proto)
+target_link_libraries(gateway_protos PUBLIC ballast_protos)
+target_compile_options(gateway_protos PRIVATE -O1)

@@ -41,8 +41,8 @@ def help_of(folder, program, verb):
 
 def verbs_in(text):
     """Names under "Subcommands:" of a help text."""
-    match = re.search(r"^Subcommands:\n((?:  .*\n?)+)", text, re.M)
-    return re.findall(r"^  (\S+)", match.group(1), re.M) if match else []
+    sections = re.findall(r"^Subcommands.*:\n((?:  .*\n?)+)", text, re.M)
+    return re.findall(r"^  (\S+)", "".join(sections), re.M)
 
 
 def section(folder, program, verb, depth):

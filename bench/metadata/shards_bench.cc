@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "client/cancellation.h"
+#include "client/public/cancellation.h"
 #include "client/client.h"
 #include "common/base/byte_units.h"
 #include "common/base/rng.h"

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
+#include "common/rpc/shardctl_client.h"
 #include "common/security/crypto.h"
 #include "common/types/error.h"
 #include "common/types/reserved_keys.h"

@@ -3,7 +3,8 @@
 
 #include <vector>
 
-#include "client/client.h"
+#include "client/admin/maintenance_client.h"
+#include "client/public/client.h"
 #include "protos/findings.pb.h"
 
 namespace ballast::client {

@@ -8,6 +8,7 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "client/admin/member_status.h"
 
 namespace ballast::client {
 namespace {

@@ -7,7 +7,7 @@
 #include <set>
 #include <string>
 
-#include "client/client.h"
+#include "client/public/client.h"
 
 // Which machines a cluster has, and what runs where. Pure.
 

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "client/admin/member_status.h"
 #include "common/base/printable.h"
 
 namespace ballast::client {

@@ -5,6 +5,7 @@
 
 #include "client/admin/disk_states.h"
 #include "client/admin/findings.h"
+#include "client/admin/maintenance_client.h"
 
 namespace ballast::client {
 

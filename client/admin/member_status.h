@@ -8,8 +8,9 @@
 
 #include "absl/status/statusor.h"
 #include "absl/types/span.h"
-#include "client/cancellation.h"
 #include "client/master/master_api.h"
+#include "client/public/cancellation.h"
+#include "client/public/cluster_status.h"
 #include "protos/master_service.pb.h"
 #include "protos/shardctl_service.pb.h"
 
@@ -17,29 +18,6 @@
 // or behind is seen while the others still make up for it.
 
 namespace ballast::client {
-
-enum class MemberRole {
-  kVoter,
-  kLearner,  // receives the log and does not vote
-  kSpare,    // still listed somewhere, but no member of its group
-};
-
-const char* MemberRoleName(MemberRole role);
-
-// One member of a group of masters, or why it could not be asked.
-struct MemberStatus {
-  uint32_t group = 0;
-  std::string address;
-  absl::StatusOr<v1::GetGroupStatusResponse> status;
-  MemberRole role = MemberRole::kVoter;
-};
-
-// The same of a shard controller.
-struct ControllerStatus {
-  std::string address;
-  absl::StatusOr<v1::GetControllerStatusResponse> status;
-  MemberRole role = MemberRole::kVoter;
-};
 
 // All masters, group by group. Everybody is asked at the same time, once, for at most 2 s.
 std::vector<MemberStatus> AskMasters(MasterApi& api, const v1::Configuration& configuration,

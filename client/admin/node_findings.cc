@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/admin/cluster_nodes.h"
+#include "client/admin/member_status.h"
 #include "common/types/server_place.h"
 
 namespace ballast::client {

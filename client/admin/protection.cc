@@ -6,6 +6,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/admin/maintenance_client.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/rpc/shardctl_client.h"

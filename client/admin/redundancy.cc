@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/admin/disk_states.h"
 #include "client/admin/findings.h"
+#include "client/admin/member_status.h"
 #include "client/admin/redundancy_rules.h"
 #include "common/base/printable.h"
 #include "common/types/metadata_disks.h"

@@ -6,7 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "client/client.h"
+#include "client/admin/maintenance_client.h"
+#include "client/public/client.h"
 #include "protos/findings.pb.h"
 
 namespace ballast::client {

@@ -17,6 +17,7 @@
 #include "client/admin/machine_losses.h"
 #include "client/admin/machines.h"
 #include "client/admin/maintenance_findings.h"
+#include "client/admin/member_status.h"
 #include "client/admin/metadata_findings.h"
 #include "client/admin/node_findings.h"
 #include "client/admin/savings.h"

@@ -14,7 +14,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "client/sink.h"
+#include "client/public/sink.h"
 #include "common/base/crc32c.h"
 #include "common/base/uuid.h"
 #include "common/routing/shard_router.h"

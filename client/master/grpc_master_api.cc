@@ -16,7 +16,8 @@ namespace {
 
 class GrpcMasterApi final : public MasterApi {
  public:
-  explicit GrpcMasterApi(std::string cluster_id) : cluster_id_(std::move(cluster_id)) {}
+  GrpcMasterApi(std::string cluster_id, Dialer dial)
+      : cluster_id_(std::move(cluster_id)), channels_(std::move(dial)) {}
 
   absl::Status Run(const std::string& address, const CallContext& context,
                    const MethodCall& call) override {
@@ -45,7 +46,11 @@ class GrpcMasterApi final : public MasterApi {
 }  // namespace
 
 std::unique_ptr<MasterApi> MakeGrpcMasterApi(const std::string& cluster_id) {
-  return std::make_unique<GrpcMasterApi>(cluster_id);
+  return MakeGrpcMasterApi(cluster_id, nullptr);
+}
+
+std::unique_ptr<MasterApi> MakeGrpcMasterApi(const std::string& cluster_id, Dialer dial) {
+  return std::make_unique<GrpcMasterApi>(cluster_id, std::move(dial));
 }
 
 }  // namespace ballast::client

@@ -5,7 +5,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "client/cancellation.h"
+#include "client/public/cancellation.h"
 #include "common/types/rpc_method.h"
 #include "protos/master_service.pb.h"
 

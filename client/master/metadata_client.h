@@ -14,23 +14,19 @@
 #include "absl/strings/string_view.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/types/span.h"
-#include "client/cancellation.h"
 #include "client/master/master_api.h"
 #include "client/master/request_identity.h"
 #include "client/master/retry_loop.h"
 #include "client/master/routing_cache.h"
+#include "client/public/cancellation.h"
+#include "client/public/operations.h"
 #include "common/base/status_macros.h"
+#include "common/routing/shard_router.h"
 #include "common/types/error.h"
 #include "common/types/ids.h"
 #include "protos/master_service.pb.h"
 
 namespace ballast::client {
-
-// What became of one move of a replica.
-struct MoveOutcome {
-  absl::Status status;
-  uint64_t bytes_copied = 0;  // received by the target, also if the move failed later
-};
 
 // How one operation wants its calls made.
 struct CallControl {

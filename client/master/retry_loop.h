@@ -8,7 +8,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "client/cancellation.h"
+#include "client/public/cancellation.h"
 #include "client/master/retry_policy.h"
 #include "common/base/rng.h"
 

@@ -3,24 +3,13 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "client/public/options.h"
 #include "common/base/rng.h"
 
 // When and whether to try a failed call again. Pure: no clock, no waiting, no channel; the caller
 // says how many tries it made and how long ago it began, and does the waiting itself.
 
 namespace ballast::client {
-
-struct RetryLimits {
-  // From the first try on. A session's replies are kept long enough for exactly this: nobody
-  // retries a mutation later than 10 minutes after its first try.
-  absl::Duration total = absl::Minutes(10);
-  // Upper bound of the wait after the first failure; doubled with each further one up to
-  // `wait_max`.
-  absl::Duration first_wait = absl::Milliseconds(20);
-  absl::Duration wait_max = absl::Seconds(5);
-  // 0: only time limits.
-  int tries_max = 0;
-};
 
 // What one try tells about the operation.
 enum class TryOutcome {

@@ -10,7 +10,7 @@
 #include "absl/synchronization/mutex.h"
 #include "client/master/cluster_memory.h"
 #include "client/master/routing_cache.h"
-#include "client/options.h"
+#include "client/public/options.h"
 #include "common/rpc/shardctl_client.h"
 
 namespace ballast::client {

@@ -14,7 +14,7 @@
 #include "client/master/metadata_client.h"
 #include "client/object/chunk_pages.h"
 #include "client/object/read_ahead.h"
-#include "client/options.h"
+#include "client/public/options.h"
 #include "common/base/crc32c.h"
 #include "common/base/rng.h"
 

@@ -13,12 +13,13 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
+#include "client/admin/node_findings.h"
 #include "client/chunk/chunk_transport.h"
 #include "client/master/metadata_client.h"
 #include "client/object/chunk_buffer.h"
 #include "client/object/object_writer.h"
-#include "client/options.h"
-#include "client/source.h"
+#include "client/public/options.h"
+#include "client/public/source.h"
 #include "common/env/steady_condition.h"
 
 namespace ballast::client {

@@ -11,19 +11,6 @@
 
 namespace ballast::client {
 
-struct CopyOptions {
-  uint32_t replicas = 0;  // wanted of the copy; 0: the cluster's default
-  // Of the target. 0: it must not exist; n: its generation must be n.
-  std::optional<uint64_t> if_generation_match;
-  Cancellation* cancel = nullptr;
-  Progress* progress = nullptr;
-};
-
-struct CopyResult {
-  uint64_t source_generation = 0;  // the one that was copied
-  PutResult put;
-};
-
 // Copies an object within the cluster: bytes and user metadata. Chunk servers fetch the bytes
 // from each other (object_source.h).
 //

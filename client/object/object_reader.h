@@ -11,32 +11,10 @@
 #include "client/chunk/chunk_transport.h"
 #include "client/master/metadata_client.h"
 #include "client/object/object_writer.h"
-#include "client/options.h"
-#include "client/sink.h"
+#include "client/public/options.h"
+#include "client/public/sink.h"
 
 namespace ballast::client {
-
-struct ByteRange {
-  uint64_t offset_bytes = 0;
-  std::optional<uint64_t> length_bytes;  // absent: to the end; cut at the end
-};
-
-struct GetOptions {
-  uint64_t offset_bytes = 0;
-  std::optional<uint64_t> length_bytes;  // absent: to the end; cut at the end
-  // Asked, if set, when the object has been found and before a byte is read: which range it is to be. An error
-  // ends the Get. offset_bytes is then a guess that saves a call for very long objects.
-  std::function<absl::StatusOr<ByteRange>(const v1::ObjectInfo&)> choose_range;
-  ReplicaChoice replica_choice = ReplicaChoice::kPreferred;
-  Cancellation* cancel = nullptr;
-  Progress* progress = nullptr;
-  std::optional<uint64_t> version_id = std::nullopt;  // absent: the current version
-};
-
-struct GetResult {
-  v1::ObjectInfo object;  // of the generation that was read
-  uint64_t delivered_bytes = 0;
-};
 
 // Reads objects: ranges of several chunks at once, verified, from whichever replica works.
 //

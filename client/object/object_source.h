@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "client/object/chunk_reader.h"
-#include "client/source.h"
+#include "client/public/source.h"
 
 namespace ballast::client {
 

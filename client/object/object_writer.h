@@ -13,20 +13,12 @@
 #include "client/chunk/chunk_transport.h"
 #include "client/master/metadata_client.h"
 #include "client/object/write_guard.h"
-#include "client/options.h"
-#include "client/source.h"
+#include "client/public/operations.h"
+#include "client/public/options.h"
+#include "client/public/source.h"
 #include "common/base/crc32c.h"
 
 namespace ballast::client {
-
-// Bytes done so far, for progress bars; read from any thread while the operation runs. May go back
-// when a chunk is sent again.
-struct Progress {
-  std::atomic<uint64_t> bytes_done{0};
-  std::atomic<uint64_t> bytes_total{0};  // 0: not known
-};
-
-using MetadataPairs = std::vector<std::pair<std::string, std::string>>;  // name, value
 
 // To any message with `metadata`.
 template <typename Message>
@@ -61,32 +53,6 @@ void AddPrecondition(const Options& options, Request& request) {
     }
   }
 }
-
-struct PutOptions {
-  uint32_t replicas = 0;  // wanted; 0: the cluster's default
-  // 0: the object must not exist; n: its generation must be n.
-  std::optional<uint64_t> if_generation_match;
-  MetadataPairs metadata;
-  // Asked when the source has been read to its end, for more of them: what only the bytes tell, such as a
-  // hash of them. May be asked again.
-  std::function<MetadataPairs()> metadata_at_end;
-  Cancellation* cancel = nullptr;
-  Progress* progress = nullptr;
-  // With if_generation_match > 0: the object must also have this modification time.
-  std::optional<uint64_t> if_modified_unix_ms = std::nullopt;
-  WriteGuard guard = nullptr;
-  std::optional<v1::NewVersion> new_version = std::nullopt;
-};
-
-struct PutResult {
-  uint64_t generation = 0;
-  uint64_t size_bytes = 0;
-  Crc32c crc32c;
-  uint64_t chunk_count = 0;      // 0: stored inline
-  uint32_t wanted_replicas = 0;  // 0: stored inline, as often as its group has masters
-  uint32_t least_replicas = 0;   // of the chunk that has the fewest; < wanted: worth a warning
-  uint64_t version_id = 0;       // 0: the null version
-};
 
 // Stores objects: small values with one call, larger ones as chunks of a draft that becomes visible
 // as a whole, or not at all.

@@ -5,7 +5,7 @@
 
 #include "client/chunk/chunk_transport.h"
 #include "client/object/stream_memory.h"
-#include "client/options.h"
+#include "client/public/options.h"
 #include "protos/master_service.pb.h"
 
 namespace ballast::client {

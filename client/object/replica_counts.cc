@@ -6,6 +6,8 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/master/metadata_client.h"
+#include "client/object/object_lister.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "common/types/reserved_keys.h"

@@ -12,8 +12,8 @@
 #include "client/chunk/chunk_transport.h"
 #include "client/master/metadata_client.h"
 #include "client/object/object_writer.h"
-#include "client/options.h"
-#include "client/source.h"
+#include "client/public/options.h"
+#include "client/public/source.h"
 #include "protos/master_service.pb.h"
 
 namespace ballast::client {

@@ -5,6 +5,8 @@
 #include <set>
 #include <utility>
 
+#include "client/object/object_writer.h"
+#include "client/object/write_guard.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"

@@ -7,7 +7,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "client/client.h"
+#include "client/master/metadata_client.h"
+#include "client/public/client.h"
 
 namespace ballast::client {
 

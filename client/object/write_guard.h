@@ -7,16 +7,13 @@
 
 #include "absl/status/statusor.h"
 #include "client/master/metadata_client.h"
+#include "client/public/operations.h"
 #include "common/types/error.h"
 
 // Orders a write against a change to other objects that permit it, such as the deletion of its
 // bucket. docs/internals/decisions/0020-write-epochs.md has the protocol.
 
 namespace ballast::client {
-
-// Checks that a write may proceed, and returns a write epoch of at least `epoch_min` that was known
-// before the check began. Its error ends the write. Called just before each attempt to commit.
-using WriteGuard = std::function<absl::StatusOr<uint64_t>(uint64_t epoch_min)>;
 
 // Makes every guarded write check again unless its guard began after this call did. `known` is the
 // highest epoch that the caller has seen. Returns the new epoch.

@@ -324,6 +324,10 @@ FlagSet& CommandLine::Verb(const std::string& name, const std::string& help) {
   return *set;
 }
 
+void CommandLine::Section(const std::string& heading, std::vector<std::string> verbs) {
+  state_->root.sections.emplace_back(heading, std::move(verbs));
+}
+
 void CommandLine::IgnoreEnvironment() {
   for (const std::unique_ptr<FlagSet>& set : state_->sets) {
     for (cli::Flag& flag : set->verb_->flags) flag.environment.clear();

@@ -92,6 +92,9 @@ class CommandLine {
   // A verb, "run", or of two words, "group join". With verbs declared, exactly one is required.
   FlagSet& Verb(const std::string& name, const std::string& help);
 
+  // Lists these verbs in --help under "Subcommands for HEADING".
+  void Section(const std::string& heading, std::vector<std::string> verbs);
+
   // The flags declared so far take no value from environment variables.
   void IgnoreEnvironment();
 

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/cli/verb.h"
 
+#include <set>
+
 #include "absl/strings/str_cat.h"
+#include "common/base/check.h"
 
 namespace ballast::cli {
 namespace {
@@ -34,6 +37,25 @@ std::string FlagLine(const Flag& flag) {
     absl::StrAppend(&name, " (Env:", flag.environment, ")");
   }
   return Line(name, flag.help);
+}
+
+std::string SubcommandsText(const Verb& verb) {
+  std::string text;
+  std::set<std::string> listed;
+  for (const auto& [heading, names] : verb.sections) {
+    absl::StrAppend(&text, "\nSubcommands for ", heading, ":\n");
+    for (const std::string& name : names) {
+      const Verb* const below = verb.Find(name);
+      CHECK(below != nullptr) << name;
+      text += Line(name, below->help);
+      listed.insert(name);
+    }
+  }
+  if (listed.size() < verb.verbs.size()) text += "\nSubcommands:\n";
+  for (const std::unique_ptr<Verb>& below : verb.verbs) {
+    if (!listed.contains(below->name)) text += Line(below->name, below->help);
+  }
+  return text;
 }
 
 }  // namespace
@@ -87,12 +109,7 @@ std::string HelpText(const Verb& verb) {
   for (const Flag& flag : verb.flags) {
     text += FlagLine(flag);
   }
-  if (!verb.verbs.empty()) {
-    text += "\nSubcommands:\n";
-    for (const std::unique_ptr<Verb>& below : verb.verbs) {
-      text += Line(below->name, below->help);
-    }
-  }
+  text += SubcommandsText(verb);
   if (!verb.footer.empty()) {
     absl::StrAppend(&text, "\n", verb.footer, "\n");
   }

@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 // What command_line.h's declarations become: a tree of verbs with their flags.
@@ -40,6 +41,9 @@ struct Verb {
   std::deque<Flag> flags;        // a deque: they are pointed to
   std::deque<Flag> positionals;  // only the last one may be repeated
   std::vector<std::unique_ptr<Verb>> verbs;
+
+  // Sections of --help: a heading and the names of `verbs`. The others follow the last section.
+  std::vector<std::pair<std::string, std::vector<std::string>>> sections;
 
   Verb* Find(const std::string& wanted) const;
   // The flag or positional argument that a config file calls `setting`; null if there is none.

@@ -64,7 +64,7 @@ std::shared_ptr<grpc::Channel> ChannelPool::Get(const std::string& address) {
   }
   std::shared_ptr<grpc::Channel>& channel = channels_[address];
   if (channel == nullptr) {
-    channel = MakeChannel(address);
+    channel = dial_ ? dial_(address) : MakeChannel(address);
   }
   ConnectNow(*channel);
   return channel;

@@ -6,6 +6,7 @@
 #include <grpcpp/support/channel_arguments.h>
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -18,15 +19,23 @@
 
 namespace ballast {
 
+// Makes a channel to "host:port".
+using Dialer = std::function<std::shared_ptr<grpc::Channel>(const std::string& address)>;
+
 // One channel per address, with keepalive, for calls about metadata. Bulk bytes, heartbeats and
 // Raft use connections of their own (bulk_channel.h and their modules). Thread-safe.
 // The channels are replaced when the process's security setting changes, so do not keep them.
 class ChannelPool {
  public:
+  ChannelPool() = default;
+  // `dial` replaces MakeChannel, unless it is null.
+  explicit ChannelPool(Dialer dial) : dial_(std::move(dial)) {}
+
   // The channel to "host:port", made at first use, for a call now; connecting happens in the background.
   std::shared_ptr<grpc::Channel> Get(const std::string& address);
 
  private:
+  const Dialer dial_;
   absl::Mutex mu_;
   uint64_t dial_generation_ ABSL_GUARDED_BY(mu_) = 0;
   std::map<std::string, std::shared_ptr<grpc::Channel>, std::less<>> channels_ ABSL_GUARDED_BY(mu_);

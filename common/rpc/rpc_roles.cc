@@ -135,6 +135,13 @@ constexpr MethodRule kRules[] = {
     {"/ballast.v1.ShardControl/CancelMove", kAdministrators},
 };
 
+// The services of gateway/. Admin checks the role that each of its methods declares.
+constexpr MethodRule kGatewayRules[] = {
+    {"/ballast.v1.admin.Admin/AddDisk", kLocalUser},
+    {"/ballast.v1.admin.Admin/", kAllRoles},
+    {"/ballast.v1.objects.Objects/", kAllRoles},
+};
+
 // What a node needs to renew an expired certificate, also if the controllers' own have expired.
 constexpr absl::string_view kRenewalMethods[] = {
     "/ballast.v1.Cluster/GetTrust",       "/ballast.v1.Cluster/RenewCertificate",
@@ -181,7 +188,11 @@ const MethodRule* FindMethodRule(absl::string_view path) {
     return rules;
   }();
   const auto found = by_path->find(path);
-  return found == by_path->end() ? nullptr : found->second;
+  if (found != by_path->end()) return found->second;
+  for (const MethodRule& rule : kGatewayRules) {
+    if (absl::StartsWith(path, rule.path)) return &rule;
+  }
+  return nullptr;
 }
 
 absl::Status Authenticate(const Peer& peer, const ProcessSecurity& security, absl::Time now) {

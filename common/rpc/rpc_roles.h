@@ -30,7 +30,7 @@ struct MethodRule {
 };
 
 absl::Span<const MethodRule> MethodRules();
-// Null for an unknown method.
+// Null for an unknown method. Also knows the services of gateway/, which have one rule each.
 const MethodRule* FindMethodRule(absl::string_view path);
 
 enum class Transport {

@@ -50,7 +50,7 @@ struct ShardctlClient::State {
   }
 
   const ShardctlClientOptions options;
-  ChannelPool channels;
+  ChannelPool channels{options.dial};
 
   absl::Mutex mu;
   bool stopped ABSL_GUARDED_BY(mu) = false;

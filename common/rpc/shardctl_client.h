@@ -15,6 +15,10 @@
 #include "protos/pool_service.pb.h"
 #include "protos/shardctl_service.pb.h"
 
+namespace grpc {
+class Channel;
+}  // namespace grpc
+
 namespace ballast {
 
 struct ShardctlClientOptions {
@@ -32,6 +36,8 @@ struct ShardctlClientOptions {
   absl::Duration backoff_max = absl::Seconds(1);
   // `addresses` have just failed: begin with the other known controllers.
   bool given_last = false;
+  // As for ChannelPool.
+  std::function<std::shared_ptr<grpc::Channel>(const std::string& address)> dial = nullptr;
 };
 
 // Blocking calls to the shard controller.

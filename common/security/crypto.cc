@@ -9,13 +9,14 @@
 #include <memory>
 
 #include "common/base/check.h"
+#include "common/security/aes_gcm.h"
 
 namespace ballast::security {
 namespace {
 
 constexpr size_t kDigestBytes = 32;
-constexpr size_t kNonceBytes = 12;
-constexpr size_t kTagBytes = 16;
+constexpr size_t kNonceBytes = AesGcm::kNonceBytes;
+constexpr size_t kTagBytes = AesGcm::kTagBytes;
 constexpr int kStretchRounds = 200'000;
 constexpr absl::string_view kStretchSalt = "ballast cluster secret";
 
@@ -23,31 +24,11 @@ constexpr absl::string_view kStretchSalt = "ballast cluster secret";
 // The option counts only in the first call to the library.
 [[maybe_unused]] const int kInitialized = OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
 
-using Cipher = std::unique_ptr<EVP_CIPHER_CTX, decltype(&EVP_CIPHER_CTX_free)>;
-
 const unsigned char* In(absl::string_view text) {
   return reinterpret_cast<const unsigned char*>(text.data());
 }
 unsigned char* Out(std::string& text) { return reinterpret_cast<unsigned char*>(text.data()); }
 int Length(absl::string_view text) { return static_cast<int>(text.size()); }
-
-// Transforms `text` in place; the caller finishes the returned cipher.
-Cipher RunGcm(bool encrypt, absl::string_view key, absl::string_view nonce,
-              absl::string_view context, std::string& text) {
-  Cipher cipher(EVP_CIPHER_CTX_new(), EVP_CIPHER_CTX_free);
-  int written = 0;
-  CHECK(EVP_CipherInit_ex(cipher.get(), EVP_aes_256_gcm(), nullptr, In(key), In(nonce),
-                          encrypt ? 1 : 0) == 1);
-  CHECK(EVP_CipherUpdate(cipher.get(), nullptr, &written, In(context), Length(context)) == 1);
-  CHECK(EVP_CipherUpdate(cipher.get(), Out(text), &written, In(text), Length(text)) == 1);
-  return cipher;
-}
-
-bool FinishGcm(const Cipher& cipher) {
-  unsigned char unused[EVP_MAX_BLOCK_LENGTH];
-  int written = 0;
-  return EVP_CipherFinal_ex(cipher.get(), unused, &written) == 1;
-}
 
 }  // namespace
 
@@ -82,25 +63,25 @@ std::string StretchSecret(absl::string_view secret) {
 }
 
 std::string Seal(absl::string_view key, absl::string_view context, absl::string_view plain) {
-  CHECK_EQ(key.size(), kSealingKeyBytes);
-  const std::string nonce = RandomBytes(kNonceBytes);
-  std::string text(plain);
-  std::string tag(kTagBytes, '\0');
-  const Cipher cipher = RunGcm(/*encrypt=*/true, key, nonce, context, text);
-  CHECK(FinishGcm(cipher));
-  CHECK(EVP_CIPHER_CTX_ctrl(cipher.get(), EVP_CTRL_GCM_GET_TAG, Length(tag), tag.data()) == 1);
-  return nonce + text + tag;
+  std::string sealed = RandomBytes(kNonceBytes);
+  AesGcm gcm(AesGcm::Direction::kEncrypt);
+  gcm.SetKey(key);
+  gcm.Begin(sealed, context);
+  sealed.resize(kNonceBytes + plain.size());
+  gcm.Update(plain.data(), plain.size(), sealed.data() + kNonceBytes);
+  gcm.AppendTag(sealed);
+  return sealed;
 }
 
 absl::StatusOr<std::string> Unseal(absl::string_view key, absl::string_view context,
                                    absl::string_view sealed) {
   if (key.size() == kSealingKeyBytes && sealed.size() >= kNonceBytes + kTagBytes) {
     std::string text(sealed.substr(kNonceBytes, sealed.size() - kNonceBytes - kTagBytes));
-    std::string tag(sealed.substr(sealed.size() - kTagBytes));
-    const Cipher cipher =
-        RunGcm(/*encrypt=*/false, key, sealed.substr(0, kNonceBytes), context, text);
-    CHECK(EVP_CIPHER_CTX_ctrl(cipher.get(), EVP_CTRL_GCM_SET_TAG, Length(tag), tag.data()) == 1);
-    if (FinishGcm(cipher)) return text;
+    AesGcm gcm(AesGcm::Direction::kDecrypt);
+    gcm.SetKey(key);
+    gcm.Begin(sealed.substr(0, kNonceBytes), context);
+    gcm.Update(text.data(), text.size(), text.data());
+    if (gcm.VerifyTag(sealed.substr(sealed.size() - kTagBytes))) return text;
   }
   return absl::DataLossError("it was encrypted with another sealing key, or is damaged");
 }

@@ -15,7 +15,7 @@ ballast_library(s3_http
 # Keys and the stored form of encrypted objects. No cluster and no gRPC.
 ballast_library(s3_crypto
   SOURCES crypto/cipher.cc crypto/envelope.cc crypto/frames.cc crypto/key_ring.cc crypto/segments.cc
-  DEPS common_base common_types OpenSSL::Crypto)
+  DEPS common_base common_security common_types OpenSSL::Crypto)
 
 # Policies, grants and the evaluator. Pure.
 ballast_library(s3_policy
@@ -39,6 +39,7 @@ ballast_library(s3_request_log
   DEPS s3_http s3_policy)
 
 if(BALLAST_GRPC)
+  ballast_library(s3_curl SOURCES http/curl_handles.cc DEPS common_env PkgConfig::CURL)
   ballast_library(s3_endpoint
     SOURCES api/access.cc api/arguments.cc api/bucket.cc api/call.cc api/copy.cc api/delete.cc api/get.cc api/list.cc
             api/multipart.cc api/multipart_complete.cc api/object_writes.cc api/put.cc api/rights.cc api/streams.cc
@@ -54,18 +55,9 @@ if(BALLAST_GRPC)
             api/permissions.cc api/request_context.cc api/sts.cc model/stored_access.cc
 
             api/encrypted_content.cc api/encryption.cc model/key_ring_store.cc
-    DEPS s3_crypto s3_documents s3_metrics s3_request_log s3_traffic client PkgConfig::CURL)
-  ballast_library(s3_admin
-    SOURCES admin/access_verbs.cc admin/effective_rights.cc admin/explain_access.cc
-
-            admin/bucket_verbs.cc admin/rewind_verb.cc admin/webhook_verbs.cc
-
-            admin/encryption_verbs.cc
-    DEPS s3_endpoint client_cli)
-  ballast_library(s3_trace_verb SOURCES admin/trace_verb.cc DEPS s3_import s3_request_log)
+    DEPS s3_crypto s3_documents s3_metrics s3_request_log s3_traffic client s3_curl)
   ballast_library(s3_endpoint_flags SOURCES endpoint_flags.cc DEPS s3_endpoint common_cli)
-  ballast_binary(s3gateway SOURCES main.cc DEPS s3_console s3_endpoint_flags client common_metrics_exporter)
+  ballast_binary(s3gateway SOURCES main.cc DEPS gateway_rpc s3_console s3_endpoint_flags client common_metrics_exporter)
 endif()
 
 add_subdirectory(console)
-add_subdirectory(import)

@@ -112,12 +112,17 @@ void EndpointFlags::AddTo(FlagSet& flags) {
               "Append a JSON line for every request to this file; - is standard output")
       .String("--audit-log", &audit_log,
               "The same, only for changes, denied requests and administrative actions")
+      .String("--admin-api", &admin_api,
+              "on or off: whether the store's access keys can administer it on the S3 port "
+              "(default: on, unless the console is off)")
       .String("--encryption-key-file", &encryption_key_file,
               "File with the master keys of SSE-S3, to keep off the data disks (default: use the "
               "cluster's sealing key)");
 }
 
 absl::StatusOr<EndpointOptions> EndpointFlags::ToOptions() const {
+  if (!admin_api.empty() && admin_api != "on" && admin_api != "off")
+    return absl::InvalidArgumentError("--admin-api must be on or off");
   EndpointOptions options;
   RETURN_IF_ERROR(ParseListenAddress("--listen", listen, options.http));
   ASSIGN_OR_RETURN(options.http.trusted_proxies, ParseProxies(trusted_proxies));

@@ -28,6 +28,7 @@ struct EndpointFlags {
   std::vector<std::string> trusted_proxies = {};
   std::string website_address = "";
   std::vector<std::string> website_domains = {};
+  std::string admin_api = "";  // "on", "off", or empty: as the console
 
   void AddTo(FlagSet& flags);
   // INVALID_ARGUMENT with one line that names the flag.

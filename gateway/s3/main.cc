@@ -4,8 +4,9 @@
 #include <string>
 #include <vector>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_join.h"
-#include "client/client.h"
+#include "client/public/client.h"
 #include "common/base/log.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
@@ -14,8 +15,10 @@
 #include "common/cli/metrics_flag.h"
 #include "common/cli/stop_signal.h"
 #include "common/metrics/exporter.h"
+#include "common/rpc/grpc_server.h"
 #include "common/rpc/process_security.h"
 #include "common/rpc/trust_agent.h"
+#include "gateway/rpc/services.h"
 #include "gateway/s3/console/console.h"
 #include "gateway/s3/endpoint.h"
 #include "gateway/s3/endpoint_flags.h"
@@ -29,7 +32,7 @@ constexpr absl::Duration kStopGrace = absl::Seconds(5);
 
 absl::StatusOr<int> Run(const EndpointFlags& flags, const console::ConsoleFlags& console_flags,
                         const std::vector<std::string>& cluster, const std::string& credentials,
-                        const std::string& metrics_address) {
+                        const std::string& metrics_address, const std::string& grpc_address) {
   RETURN_IF_ERROR(metrics::StartExporter("s3gateway", metrics_address));
   ASSIGN_OR_RETURN(const EndpointOptions options, flags.ToOptions());
   RETURN_IF_ERROR(console_flags.Validate());
@@ -63,6 +66,23 @@ absl::StatusOr<int> Run(const EndpointFlags& flags, const console::ConsoleFlags&
   ASSIGN_OR_RETURN(const std::unique_ptr<Endpoint> endpoint, Endpoint::Start(options, *client));
   if (credentials.empty() && trust != nullptr)
     start_trust("s3gateway " + flags.Url(endpoint->port()));
+  gateway_rpc::Services services;
+  services.Start(*client, cluster, *endpoint, console_flags.ServesAdminApi(flags));
+  std::unique_ptr<GrpcServer> grpc_server;
+  const absl::Cleanup stop_services = [&] {
+    services.Stop(absl::ZeroDuration());
+    endpoint->Stop(absl::ZeroDuration());
+  };
+  if (!grpc_address.empty()) {
+    // It would otherwise lend its rights to callers whom the cluster refuses.
+    if (!client->cluster().accepts_anyone() && GetProcessSecurity().accepts_anyone) {
+      return absl::InvalidArgumentError(
+          "--grpc-address needs --credentials with the role node, because this cluster does not "
+          "accept everyone");
+    }
+    ASSIGN_OR_RETURN(grpc_server, GrpcServer::Start(grpc_address, services.grpc_services()));
+    LogInfo("s3gateway.grpc", {{"address", grpc_server->address()}});
+  }
   const auto web = console::Console::Start(console_flags, flags, *endpoint, *client,
                                            absl::StrJoin(cluster, ","));
   if (!web.ok()) {
@@ -75,6 +95,7 @@ absl::StatusOr<int> Run(const EndpointFlags& flags, const console::ConsoleFlags&
   const bool has_console = web.ok() && *web != nullptr;
   if (has_console) LogInfo("s3gateway.console", {{"url", (*web)->url()}});
   const int exit_code = WaitForStop();
+  services.Stop(kStopGrace);
   if (has_console) (*web)->Stop(kStopGrace);
   endpoint->Stop(kStopGrace);
   LogInfo("s3gateway.stopped");
@@ -101,13 +122,17 @@ int main(int argc, char** argv) {
   flags.AddTo(command_line.global());
   ballast::s3::console::ConsoleFlags console;
   console.AddTo(command_line.global());
+  std::string grpc_address;
+  command_line.global().Address(
+      "--grpc-address", &grpc_address,
+      "HOST:PORT on which to serve the gRPC services Objects and Admin (default: none)");
   std::string metrics_address;
   ballast::AddMetricsAddressFlag(command_line.global(), &metrics_address);
   command_line.ParseOrExit(argc, argv);
   ballast::BlockStopSignals();
   ballast::AllowManyDescriptors();
   const absl::StatusOr<int> ended =
-      ballast::s3::Run(flags, console, cluster, credentials, metrics_address);
+      ballast::s3::Run(flags, console, cluster, credentials, metrics_address, grpc_address);
   if (ended.ok()) {
     return *ended;
   }

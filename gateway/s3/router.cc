@@ -108,8 +108,15 @@ Router::Router(const EndpointOptions& options, client::Client& client, Buckets& 
       next_request_id_(absl::ToUnixNanos(RealClock().WallNow())) {}
 
 void Router::Handle(const Request& request, Response& response) {
-  Run(request, nullptr, !BucketOfHost(request.Get("host"), options_.website_domains).empty(),
-      response);
+  const absl::string_view host = request.Get("host");
+  const bool of_website = !BucketOfHost(host, options_.website_domains).empty();
+  if (absl::StartsWith(request.target, "/.ballast/admin/") && !of_website &&
+      BucketOfHost(host, options_.domains).empty()) {
+    const Handler* const admin = admin_;
+    return admin != nullptr ? (*admin)(request, response)
+                            : response.Send(kServiceUnavailable.http_status).IgnoreError();
+  }
+  Run(request, nullptr, of_website, response);
 }
 
 void Router::HandleWebsite(const Request& request, Response& response) {

@@ -3,10 +3,11 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
-#include "client/client.h"
+#include "client/public/client.h"
 #include "gateway/s3/api/encryption.h"
 #include "gateway/s3/api/options.h"
 #include "gateway/s3/api/rights.h"
@@ -35,12 +36,17 @@ class Router {
   // For the console, which has authenticated the key itself. The request is path-style.
   void HandleAs(const std::string& access_key_id, const Request& request, Response& response);
 
+  // `handler` gets the requests below /.ballast/admin/ from now on. It outlives the last request.
+  using Handler = std::function<void(const Request&, Response&)>;
+  void ServeAdmin(const Handler& handler) { admin_ = &handler; }
+
   // `observer` sees every finished request. Call it before the first request.
   void AddObserver(RequestObserver& observer) { observers_.push_back(&observer); }
   void Observe(const RequestRecord& record);
   std::string NextRequestId();
   Rights& rights() { return rights_; }
   Tracer& tracer() { return tracer_; }
+  Authenticator& authenticator() { return authenticator_; }
 
  private:
   struct Exchange;
@@ -71,6 +77,7 @@ class Router {
   HealthChecks health_;
   Tracer tracer_;
   std::vector<RequestObserver*> observers_ = {&tracer_};
+  std::atomic<const Handler*> admin_ = nullptr;
   std::atomic<uint64_t> next_request_id_;
   const uint64_t requests_max_ = RequestsInFlightMax();
   std::atomic<uint64_t> requests_in_flight_ = 0;

@@ -1,90 +1,58 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <iostream>
-#include <memory>
 
 #include "common/base/log.h"
-#include "common/base/printable.h"
-#include "common/cli/descriptors.h"
-#include "common/cli/stop_signal.h"
+#include "common/base/status_macros.h"
 #include "common/env/file_system.h"
-#include "common/env/private_files.h"
-#include "common/metrics/exporter.h"
 #include "common/rpc/bulk_channel.h"
-#include "common/rpc/trust_agent.h"
 #include "services/chunkserver/options.h"
 #include "services/chunkserver/server.h"
+#include "services/server_main.h"
 
 namespace ballast::chunkserver {
 namespace {
 
-// One line; 2 if the caller did something wrong, 1 if the world did.
-int Fail(const absl::Status& status) {
-  std::cerr << "chunkserver: " << PrintableText(status.message()) << "\n";
-  return status.code() == absl::StatusCode::kInvalidArgument ||
-                 status.code() == absl::StatusCode::kNotFound
-             ? 2
-             : 1;
+constexpr char kProgram[] = "chunkserver";
+
+absl::Status RunFormat(const Options& options) {
+  ASSIGN_OR_RETURN(const auto trust,
+                   TrustAgent::OpenForServer(PosixFileSystem(), "", options.credentials));
+  ASSIGN_OR_RETURN(const std::string server_id, Format(PosixFileSystem(), options));
+  std::cout << server_id << std::endl;
+  return absl::OkStatus();
 }
 
-int RunFormat(const Options& options) {
-  const auto trust = TrustAgent::OpenForServer(PosixFileSystem(), "", options.credentials);
-  if (!trust.ok()) {
-    return Fail(trust.status());
-  }
-  const auto server_id = Format(PosixFileSystem(), options);
-  if (!server_id.ok()) {
-    return Fail(server_id.status());
-  }
-  std::cout << *server_id << std::endl;
-  return 0;
+absl::StatusOr<RunningServer> Start(const Options& options,
+                                    const ServerProcess::OnFailure& on_failure) {
+  ASSIGN_OR_RETURN(const std::shared_ptr<Server> server,
+                   Server::Start(PosixFileSystem(), options, on_failure));
+  const auto log_serving = [server, folder = options.folder] {
+    LogInfo("chunkserver.serving", {{"address", server->address()},
+                                    {"server", server->identity().server_id()},
+                                    {"cluster", server->identity().cluster_id()},
+                                    {"boot_epoch", server->identity().boot_epoch()},
+                                    {"folder", folder}});
+  };
+  return RunningServer{server,
+                       {.id = server->identity().cluster_id(),
+                        .controllers = options.shardctl,
+                        .name = "chunkserver " + server->address()},
+                       log_serving};
 }
 
-int RunServer(const Options& options) {
-  BlockStopSignals();
-  AllowManyDescriptors();
+int Main(const Options& options) {
+  if (options.verb == Options::Verb::kFormat) return ExitCodeOf(kProgram, RunFormat(options));
   TuneBulkMemory();
-  if (const absl::Status status = metrics::StartExporter("chunkserver", options.metrics_address);
-      !status.ok()) {
-    return Fail(status);
-  }
-  const auto trust =
-      TrustAgent::OpenForServer(PosixFileSystem(), options.folder, options.credentials);
-  if (!trust.ok()) {
-    return Fail(trust.status());
-  }
-  auto server = Server::Start(PosixFileSystem(), options, [](const absl::Status& status) {
-    LogError("chunkserver.failed", {{"error", std::string(status.message())}});
-    RequestStop(1);
-  });
-  if (!server.ok()) {
-    return Fail(server.status());
-  }
-  MakeTreePrivate(options.folder);
-  (*trust)->Start({.id = (*server)->identity().cluster_id(),
-                   .controllers = options.shardctl,
-                   .name = "chunkserver " + (*server)->address(),
-                   .on_locked_out = [](const absl::Status& status) {
-                     LogError("chunkserver.failed", {{"error", status.message()}});
-                     RequestStop(2);
-                   }});
-  LogInfo("chunkserver.serving", {{"address", (*server)->address()},
-                                  {"server", (*server)->identity().server_id()},
-                                  {"cluster", (*server)->identity().cluster_id()},
-                                  {"boot_epoch", (*server)->identity().boot_epoch()},
-                                  {"folder", options.folder}});
-  const int exit_code = WaitForStop();
-  (*trust)->Stop();
-  server->reset();
-  LogInfo("chunkserver.stopped");
-  return exit_code;
+  const auto start = [&](TrustAgent&, const ServerProcess::OnFailure& on_failure) {
+    return Start(options, on_failure);
+  };
+  return ServeUntilStopped(
+      {kProgram, options.folder, options.credentials, options.metrics_address, start});
 }
 
 }  // namespace
 }  // namespace ballast::chunkserver
 
 int main(int argc, char** argv) {
-  using ballast::chunkserver::Options;
-  const Options options = ballast::chunkserver::ParseOptionsOrExit(argc, argv);
-  return options.verb == Options::Verb::kFormat ? ballast::chunkserver::RunFormat(options)
-                                                : ballast::chunkserver::RunServer(options);
+  return ballast::chunkserver::Main(ballast::chunkserver::ParseOptionsOrExit(argc, argv));
 }

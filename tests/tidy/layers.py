@@ -23,6 +23,7 @@ ANY = r""
 MASTER_ROOMS = ("metadata", "fleet", "maintenance")
 # Directories of gateway/s3, lowest first.
 S3_LAYERS = ("http", "policy", "crypto", "model", "auth", "body", "api")
+S3_CORE = r"gateway/s3/(?!console/)"
 # The gateway's messages but for what waits and reads; what its clusters only remember or translate.
 GATEWAY_PURE = (r"gateway/json/(protocol/(?!dispatcher|message_queue|standard_streams)|"
                 r"embedded/(adopted_chunks|config_history|reported_usage|shard_owners)|"
@@ -42,13 +43,13 @@ ONLY_IN = [
     (r"^raft(/|\.h$)", r"common/raft/craft_shim|tests/.*craft"),
     (r"^spdlog/", r"common/base/log\.cc"),
     (r"^isa-l", r"common/base/(crc32c?|reed_solomon)\.cc"),
-    (r"^(boost|openssl)/", r"gateway/s3/(http|crypto|auth|body|import)/|common/security/|bench/|tests/"),
-    (r"^curl/", r"gateway/s3/(import|notify)/"),
+    (r"^(boost|openssl)/", r"gateway/s3/(http|crypto|auth|body)/|tools/import/|common/security/|bench/|tests/"),
+    (r"^curl/", r"gateway/s3/(http/curl_handles|notify/)|tools/import/"),
     (r"^rocksdb/", r"common/store/rocks_"),
-    (r"^pugixml", r"gateway/s3/"),
+    (r"^pugixml", r"gateway/s3/|tools/"),
     (r"^xxhash\.h$", r"common/routing/|gateway/s3/body/checksum\.cc"),
     (r"^(grpc|grpcpp)/|\.grpc\.pb\.h$",
-     rf"(?!{PURE})(common/rpc/|common/raft/|services/|client/|gateway/|node/|bench/|tests/|cmake/)"),
+     rf"(?!{PURE})(common/rpc/|common/raft/|services/|client/|gateway/|tools/|node/|bench/|tests/|cmake/)"),
 ]
 
 RULES = [
@@ -78,12 +79,16 @@ RULES = [
     *[(rf"services/{s}/(control|store)/",
        [r"common/(?!cli/)", MESSAGES, STUBS, rf"services/{s}/(core|control|store)/"])
       for s in SERVICES],
-    *[(rf"services/{s}/", [r"common/", MESSAGES, STUBS, rf"services/{s}/"]) for s in SERVICES],
-    (r"services/backup/", [r"common/", r"client/", r"services/", MESSAGES]),
-    (r"client/cli/main\.cc", [r"common/", r"client/", r"services/backup/verbs\.h", r"gateway/s3/admin/verbs\.h"]),
+    *[(rf"services/{s}/", [r"common/", MESSAGES, STUBS, rf"services/({s}/|server_main)"]) for s in SERVICES],
+    (r"services/server_main", [r"common/", r"services/server_main"]),
+    (r"tools/backup/", [r"common/", r"client/", r"services/", r"tools/", MESSAGES]),
+    (r"tools/", [r"common/", r"client/", r"gateway/(admin|s3)/", r"tools/", MESSAGES]),
     (r"node/",
      [r"common/", r"client/", r"services/", MESSAGES, STUBS, r"node/", r"gateway/s3/\w+\.h", r"gateway/s3/model/",
-      r"gateway/s3/console/(waiting_)?console\.h"]),
+      r"gateway/s3/console/(waiting_)?console\.h", r"gateway/rpc/services\.h", r"tools/backup/"]),
+    (r"gateway/rpc/", [r"common/", r"client/", MESSAGES, r"gateway/(rpc|admin)/", S3_CORE]),
+    (r"gateway/admin/", [r"common/", r"client/", MESSAGES, r"gateway/admin/", S3_CORE]),
+    (r"gateway/s3/(console/|main\.cc)", [r"common/", r"client/", MESSAGES, r"gateway/(s3|admin|rpc)/"]),
     (GATEWAY_PURE,
      [BASE, TYPES, ROUTING, MESSAGES, GATEWAY_PURE, r"gateway/json/(cluster_backend|cut_text)\.h"]),
     (r"gateway/s3/http/", [BASE, ENV, r"gateway/s3/http/"]),
@@ -98,6 +103,7 @@ RULES = [
      [r"common/", r"client/", r"services/", MESSAGES, STUBS, r"gateway/json/(embedded|remote)/",
       r"gateway/json/\w+\.h"]),
     (r"gateway/json/", [r"common/", r"client/", r"services/", MESSAGES, STUBS, r"gateway/json/"]),
+    (r"client/public/", [r"client/public/", BASE, TYPES, r"common/env/(clock|steady_condition)\.h", MESSAGES]),
     (r"client/", [r"common/", MESSAGES, STUBS, r"client/"]),
     (r"cmake/precompiled/", [MESSAGES, STUBS]),
     (r"packaging/", []),
@@ -105,7 +111,7 @@ RULES = [
     (r"bench/", [ANY]),
     (r"tests/", [ANY]),
 ]
-OWN = re.compile(r"^(common|services|client|gateway|node|protos|bench|tests|examples)/")
+OWN = re.compile(r"^(common|services|client|gateway|tools|node|protos|bench|tests|examples)/")
 
 
 def violations(path, include_list):

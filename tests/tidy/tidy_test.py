@@ -154,14 +154,14 @@ class PlantedViolationsTest(unittest.TestCase):
             ("services/master/maintenance/a.cc", "services/master/leader/a.h", True),
             ("services/master/leader/a.cc", "services/master/server.h", True),
             ("services/master/server.cc", "services/chunkserver/core/a.h", True),
-            ("services/master/server.cc", "client/client.h", True),
+            ("services/master/server.cc", "client/public/client.h", True),
             ("node/a.cc", "gateway/json/embedded/a.h", True),
             ("services/master/server.cc", "tests/support/local_log.h", True),
             ("client/a.cc", "services/master/options.h", True),
             ("common/types/a.cc", "xxhash.h", False),
             ("common/raft/wal.cc", "raft.h", False),
             ("gateway/json/protocol/request.cc", "thread", False),
-            ("gateway/json/protocol/dispatcher.cc", "client/client.h", True),
+            ("gateway/json/protocol/dispatcher.cc", "client/public/client.h", True),
             ("gateway/json/remote/a.cc", "gateway/json/embedded/a.h", True),
             ("services/backup/a.cc", "node/store.h", True),
             ("gateway/s3/model/a.cc", "gateway/s3/api/a.h", True),
@@ -179,7 +179,7 @@ class PlantedViolationsTest(unittest.TestCase):
             ("client/a.cc", "common/rpc/channel_pool.h", True),
             ("gateway/json/embedded/a.cc", "gateway/json/remote/a.h", True),
             ("bench/a.cc", "services/master/server.h", True),
-            ("tests/unit/a_test.cc", "client/client.h", True),
+            ("tests/unit/a_test.cc", "client/public/client.h", True),
         ]
         for path, header, quoted in good:
             self.assertEqual(self.included(path, header, quoted), [])

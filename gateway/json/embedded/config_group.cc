@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/cancellation.h"
+#include "client/public/cancellation.h"
 #include "client/master/grpc_master_api.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"

@@ -13,6 +13,7 @@
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
 #include "common/env/clock.h"
+#include "common/rpc/shardctl_client.h"
 #include "common/rpc/status_bridge.h"
 #include "common/types/error.h"
 #include "gateway/json/cut_text.h"

@@ -8,6 +8,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/object/uploads.h"
 #include "client/object/versions.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"

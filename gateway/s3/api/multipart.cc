@@ -4,6 +4,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "client/object/uploads.h"
 #include "common/base/status_macros.h"
 #include "common/types/limits.h"
 #include "gateway/s3/api/encrypted_content.h"

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
+#include "client/object/uploads.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"

@@ -6,6 +6,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "client/master/metadata_client.h"
 #include "common/base/status_macros.h"
 #include "common/types/events.h"
 #include "gateway/s3/api/request_context.h"

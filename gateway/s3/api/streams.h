@@ -5,7 +5,7 @@
 #include <memory>
 #include <optional>
 
-#include "client/source.h"
+#include "client/public/source.h"
 #include "gateway/s3/http/body_reader.h"
 
 namespace ballast::s3 {

@@ -7,6 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/strip.h"
+#include "client/object/uploads.h"
 #include "common/base/status_macros.h"
 #include "common/types/limits.h"
 #include "gateway/s3/model/acl.h"

@@ -106,6 +106,18 @@ absl::StatusOr<Caller> Authenticator::AuthenticateSts(const Request& request,
   return AuthenticateV4(request, claimed, now);
 }
 
+absl::StatusOr<Caller> Authenticator::AuthenticateWithBody(const Request& request,
+                                                           absl::string_view body, absl::Time now) {
+  if (!absl::StartsWith(request.Get("authorization"), "AWS4")) {
+    return MakeError(
+        kAccessDenied,
+        "sign the request and its body with AWS Signature Version 4, in the Authorization header");
+  }
+  ASSIGN_OR_RETURN(const SignatureV4 claimed,
+                   ParseHeaderV4(request, absl::BytesToHexString(Sha256(body))));
+  return AuthenticateV4(request, claimed, now);
+}
+
 absl::StatusOr<Caller> Authenticator::AuthenticateV4(const Request& request,
                                                      const SignatureV4& claimed, absl::Time now) {
   RETURN_IF_ERROR(CheckSkew(claimed.signed_at, now));

@@ -14,6 +14,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "absl/types/span.h"
+#include "common/rpc/rpc_roles.h"
 #include "gateway/s3/auth/post_policy.h"
 #include "gateway/s3/auth/signature_v2.h"
 #include "gateway/s3/auth/signature_v4.h"
@@ -85,6 +86,10 @@ class Authenticator {
   // For the Security Token Service: V4 in the header, for the service "sts" and over this body.
   absl::StatusOr<Caller> AuthenticateSts(const Request& request, absl::string_view body,
                                          absl::Time now);
+
+  // The same for the admin API, with any service name.
+  absl::StatusOr<Caller> AuthenticateWithBody(const Request& request, absl::string_view body,
+                                              absl::Time now);
 
   // For POST with multipart/form-data to `bucket`. Anonymous without a policy.
   absl::StatusOr<FormCaller> AuthenticateForm(absl::Span<const FormField> fields,

@@ -1,89 +1,121 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/console/commands.h"
 
-#include <cstddef>
-
-#include "absl/algorithm/container.h"
-#include "absl/strings/str_cat.h"
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <utility>
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
 #include "gateway/s3/http/s3_error.h"
+#include "protos/admin_options.pb.h"
 
 namespace ballast::s3::console {
 namespace {
 
+// The route is closed to additions: new pages call /api/admin/METHOD.
 struct CommandRow {
   absl::string_view name;
-  Role role;  // kViewer only if it changes nothing
-  size_t arguments_max = 0;
-  absl::string_view flags = "";  // separated by spaces
-  absl::string_view fixed = "";  // always appended
+  absl::string_view method;
+  // The fields for the arguments, separated by spaces. The last may be repeated.
+  absl::string_view arguments = "";
+  // FLAG, whose field has the same name with underscores; FLAG=FIELD; or FLAG=, which is ignored.
+  absl::string_view flags = "";
+  absl::string_view omitted = "";
 };
 
-constexpr size_t kMany = 1024;
-
-constexpr absl::string_view kAdministratorCommands[] = {"invite", "rebalance run", "rebalance stop",
-                                                        "repair all"};
-
-// The first row that fits decides. No flag here names a file or takes a secret, because requests are
-// written to the audit log.
+// The first row that fits decides.
 constexpr CommandRow kCommandRows[] = {
-    {"status", Role::kViewer},
-    {"servers", Role::kViewer, 0, "removed"},
-    {"copies", Role::kViewer, 0, "ended"},
-    {"migrations", Role::kViewer},
-    {"shards", Role::kViewer, kMany},
-    {"group list", Role::kViewer},
-    {"rebalance check", Role::kViewer},
-    {"node list", Role::kViewer, 0, "all"},
-    {"explain", Role::kViewer, 1, "shard"},
-    {"explain access", Role::kViewer, 2, "user key context"},
-    {"settings", Role::kViewer},
-    {"protection", Role::kViewer},
-    {"key list", Role::kViewer},
-    {"user list", Role::kViewer},
-    {"policy get", Role::kViewer, 0, "user bucket"},
-    {"bucket list", Role::kViewer},
-    {"bucket usage", Role::kViewer, 1},
-    {"bucket quota", Role::kViewer, 1},
-
-    {"servers remove", Role::kAdmin, kMany, "force"},
-    {"drain", Role::kAdmin, kMany},
-    {"undrain", Role::kAdmin, kMany},
-    {"rebalance run", Role::kAdmin, 0, "no-wait", "--no-wait"},
-    {"rebalance stop", Role::kAdmin},
-    {"repair all", Role::kAdmin},
-    {"node remove", Role::kAdmin, 1, "force no-wait", "--no-wait"},
-    {"invite", Role::kAdmin, 0, "address valid"},
-    {"protection", Role::kAdmin, 1, "survive erasure inherit"},
-    {"key create", Role::kAdmin, 0, "user expires read-only bucket id"},
-    {"key remove", Role::kAdmin, 1},
-    {"user create", Role::kAdmin, 1, "display-name email create-buckets"},
-    {"user remove", Role::kAdmin, 1},
-    {"user assign", Role::kAdmin, 2},
-    {"policy set", Role::kAdmin, 0, "user bucket", "-"},
-    {"policy remove", Role::kAdmin, 0, "user bucket"},
-    {"bucket quota", Role::kAdmin, 2},
+    {"status", "GetStatus"},
+    {"servers", "ListServers", "", "removed"},
+    {"servers remove", "RemoveServers", "servers", "force"},
+    {"drain", "DrainServers", "servers"},
+    {"undrain", "UndrainServers", "servers"},
+    {"copies", "ListCopies", "", "ended"},
+    {"migrations", "ListMigrations"},
+    {"shards", "GetShardMap", "shards", "", "groups"},
+    {"group list", "GetShardMap", "", "", "shards"},
+    {"rebalance check", "CheckBalance"},
+    {"rebalance run", "StartRebalance", "", "no-wait="},
+    {"rebalance stop", "StopRebalance"},
+    {"repair all", "RepairAll"},
+    {"node list", "ListNodes", "", "all"},
+    {"node remove", "RemoveNode", "node", "force no-wait="},
+    {"invite", "Invite", "", "address valid"},
+    {"explain", "Explain", "subject"},
+    {"explain", "ExplainShard", "", "shard"},
+    {"explain access", "ExplainAccess", "action resource", "user key context"},
+    {"settings", "GetSettings"},
+    {"protection", "GetProtection", "bucket"},
+    {"protection", "SetProtection", "bucket", "survive erasure inherit"},
+    {"key list", "ListKeys"},
+    {"key create", "CreateKey", "", "user expires read-only bucket=buckets id"},
+    {"key remove", "RemoveKey", "id"},
+    {"user list", "ListUsers"},
+    {"user create", "CreateUser", "name", "display-name email create-buckets"},
+    {"user remove", "RemoveUser", "name"},
+    {"user assign", "AssignBucket", "user bucket"},
+    {"policy get", "GetPolicy", "", "user bucket"},
+    {"policy set", "SetPolicy", "", "user bucket"},
+    {"policy remove", "RemovePolicy", "", "user bucket"},
+    {"bucket list", "ListBuckets"},
+    {"bucket usage", "ListBuckets", "bucket"},
+    {"bucket quota", "GetBucket", "bucket"},
+    {"bucket quota", "SetQuota", "bucket quota"},
 };
 
-constexpr absl::string_view kStatusCommands[] = {"status", "servers",    "copies",   "migrations",
-                                                 "shards", "group list", "node list"};
+// False if the field takes one value and has it already.
+bool AddValue(const admin::Method& method, const std::string& name, const std::string& text,
+              nlohmann::json& request) {
+  const auto& field = *method.descriptor().input_type()->FindFieldByName(name);
+  if (field.is_repeated()) {
+    request[name].push_back(text);
+    return true;
+  }
+  const bool is_switch = field.type() == google::protobuf::FieldDescriptor::TYPE_BOOL &&
+                         (text == "true" || text == "false");
+  return request.emplace(name, is_switch ? nlohmann::json(text == "true") : nlohmann::json(text))
+      .second;
+}
 
-bool Fits(const CommandRow& row, const CommandRequest& request) {
-  const std::vector<std::string> allowed = absl::StrSplit(row.flags, ' ', absl::SkipEmpty());
-  return row.name == request.name && request.arguments.size() <= row.arguments_max &&
-         absl::c_all_of(request.flags, [&](const auto& flag) {
-           return absl::c_linear_search(allowed, flag.first);
-         });
+std::optional<std::string> FieldOfFlag(const CommandRow& row, const std::string& flag) {
+  for (const absl::string_view entry : absl::StrSplit(row.flags, ' ', absl::SkipEmpty())) {
+    const std::pair<std::string, std::string> parts = absl::StrSplit(entry, '=');
+    if (parts.first == flag)
+      return entry == flag ? absl::StrReplaceAll(flag, {{"-", "_"}}) : parts.second;
+  }
+  return std::nullopt;
+}
+
+std::optional<CommandPlan> Fit(const CommandRow& row, const CommandRequest& wanted,
+                               const std::string& input) {
+  const admin::Method method = *admin::Method::Named(row.method);
+  nlohmann::json request = nlohmann::json::object();
+  const std::vector<std::string> fields = absl::StrSplit(row.arguments, ' ', absl::SkipEmpty());
+  for (size_t i = 0; i < wanted.arguments.size(); ++i) {
+    if (fields.empty() ||
+        !AddValue(method, fields[std::min(i, fields.size() - 1)], wanted.arguments[i], request))
+      return std::nullopt;
+  }
+  for (const auto& [flag, values] : wanted.flags) {
+    const std::optional<std::string> field = FieldOfFlag(row, flag);
+    if (!field.has_value()) return std::nullopt;
+    if (field->empty()) continue;
+    for (const std::string& value : values.empty() ? std::vector<std::string>{"true"} : values) {
+      if (!AddValue(method, *field, value, request)) return std::nullopt;
+    }
+  }
+  if (row.method == "SetPolicy") request["policy"] = input;
+  return CommandPlan{method, request.dump(), std::string(row.omitted)};
 }
 
 }  // namespace
 
 Role RoleOf(const iam::Principal& principal) {
-  if (!principal.is_store() || !principal.buckets.empty() || principal.in_session) {
-    return Role::kUser;
-  }
-  return principal.read_only ? Role::kViewer : Role::kAdmin;
+  const api::Access::Key key = admin::KeyOf(principal);
+  if (key == api::Access::KEY_UNRESTRICTED) return Role::kAdmin;
+  return key == api::Access::KEY_READ_ONLY ? Role::kViewer : Role::kUser;
 }
 
 const char* RoleName(Role role) {
@@ -91,31 +123,12 @@ const char* RoleName(Role role) {
   return role == Role::kViewer ? "viewer" : "user";
 }
 
-absl::StatusOr<CommandPlan> PlanCommand(const CommandRequest& request, Role role) {
-  const auto* const row =
-      absl::c_find_if(kCommandRows, [&](const CommandRow& one) { return Fits(one, request); });
-  if (row == std::end(kCommandRows)) {
-    return MakeError(kInvalidRequest, "the console does not run this command with these arguments");
+absl::StatusOr<CommandPlan> PlanCommand(const CommandRequest& request, const std::string& input) {
+  for (const CommandRow& row : kCommandRows) {
+    if (row.name != request.name) continue;
+    if (std::optional<CommandPlan> plan = Fit(row, request, input)) return *std::move(plan);
   }
-  if (role < row->role) {
-    return MakeError(kAccessDenied, "this needs an unrestricted key of the store's own account");
-  }
-  CommandPlan plan{absl::StrSplit(row->name, ' '), row->role == Role::kAdmin,
-                   absl::c_linear_search(kStatusCommands, row->name),
-                   absl::c_linear_search(kAdministratorCommands, row->name)};
-  std::vector<std::string>& line = plan.command_line;
-  line.emplace_back("--json");
-  if (!row->fixed.empty()) line.emplace_back(row->fixed);
-  // A flag that lacks its value would take the next word as one, so all are written as --flag=VALUE.
-  for (const auto& [name, values] : request.flags) {
-    const std::string flag = absl::StrCat("--", name);
-    if (flag == row->fixed) continue;
-    if (values.empty()) line.push_back(flag + "=true");
-    for (const std::string& value : values) line.push_back(absl::StrCat(flag, "=", value));
-  }
-  line.emplace_back("--");
-  line.insert(line.end(), request.arguments.begin(), request.arguments.end());
-  return plan;
+  return MakeError(kInvalidRequest, "the console does not run this command with these arguments");
 }
 
 }  // namespace ballast::s3::console

@@ -6,9 +6,10 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "gateway/admin/contract.h"
 #include "gateway/s3/policy/evaluator.h"
 
-// Which subcommands of `ballast` the console may run, and for whom. Pure.
+// The console's roles, and its older route /api/command as calls of the admin service. Pure.
 
 namespace ballast::s3::console {
 
@@ -25,14 +26,12 @@ struct CommandRequest {
 };
 
 struct CommandPlan {
-  std::vector<std::string> command_line;
-  bool changes = false;
-  bool is_status = false;  // it reports the state of servers, and nothing about users or objects
-  bool needs_administrator = false;  // a server's own certificate does not allow its RPCs
+  admin::Method method;
+  std::string request;  // JSON
+  std::string omitted;  // as for admin::CommandJson
 };
 
-// No value in `request` can become a flag or name a file. AccessDenied if `role` may not run it;
-// InvalidRequest if nobody may.
-absl::StatusOr<CommandPlan> PlanCommand(const CommandRequest& request, Role role);
+// InvalidRequest unless the route has the command with these arguments. `input` is its file's content.
+absl::StatusOr<CommandPlan> PlanCommand(const CommandRequest& request, const std::string& input);
 
 }  // namespace ballast::s3::console

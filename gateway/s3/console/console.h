@@ -7,8 +7,9 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "client/client.h"
+#include "client/public/client.h"
 #include "common/cli/command_line.h"
+#include "gateway/s3/console/routes.h"
 #include "gateway/s3/endpoint.h"
 #include "gateway/s3/endpoint_flags.h"
 
@@ -22,6 +23,12 @@ struct ConsoleFlags {
   void AddTo(FlagSet& flags);
   // INVALID_ARGUMENT with one line that names the flag.
   absl::Status Validate() const;
+  // Whether the S3 port serves the admin API. An operator who turned the console off does not want
+  // access keys to administer the store.
+  bool ServesAdminApi(const EndpointFlags& s3) const {
+    return s3.admin_api.empty() ? address != "off" : s3.admin_api == "on";
+  }
+
   // `s3` with the console's address.
   EndpointFlags ListenerOf(EndpointFlags s3) const;
 };

@@ -12,6 +12,7 @@
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
+#include "gateway/admin/service.h"
 
 namespace ballast::s3::console {
 namespace {
@@ -40,28 +41,6 @@ absl::Status SendJsonText(int http_status, absl::string_view text, Response& res
   response.AddHeader("Content-Type", "application/json");
   response.AddHeader("Cache-Control", "no-store");
   return response.Send(http_status, text);
-}
-
-S3Error ErrorOfCommand(const absl::Status& status) {
-  switch (status.code()) {
-    case absl::StatusCode::kInvalidArgument:
-    case absl::StatusCode::kOutOfRange:
-      return {"InvalidArgument", 400};
-    case absl::StatusCode::kNotFound:
-      return {"NotFound", 404};
-    case absl::StatusCode::kAlreadyExists:
-    case absl::StatusCode::kFailedPrecondition:
-    case absl::StatusCode::kAborted:
-      return {"Conflict", 409};
-    case absl::StatusCode::kPermissionDenied:
-      return {"AccessDenied", 403};
-    case absl::StatusCode::kUnavailable:
-    case absl::StatusCode::kDeadlineExceeded:
-    case absl::StatusCode::kCancelled:
-      return {"ServiceUnavailable", 503};
-    default:
-      return {"InternalError", 500};
-  }
 }
 
 }  // namespace
@@ -121,8 +100,7 @@ absl::Status SendJson(const nlohmann::json& body, Response& response) {
 }
 
 S3Error SendJsonError(const absl::Status& status, Response& response) {
-  S3Error error = ErrorOf(status);
-  if (error.http_status == 500) error = ErrorOfCommand(status);
+  S3Error error = admin::HttpErrorOf(status);
   if (!response.begun()) {
     const nlohmann::json body = {{"error", error.name},
                                  {"message", PrintableText(status.message())}};

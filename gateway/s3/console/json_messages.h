@@ -6,7 +6,6 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "gateway/s3/console/command_runner.h"
 #include "gateway/s3/console/commands.h"
 #include "gateway/s3/http/request.h"
 #include "gateway/s3/http/response.h"
@@ -21,6 +20,11 @@ absl::StatusOr<nlohmann::json> ReadJsonObject(const Request& request);
 absl::StatusOr<std::string> StringField(const nlohmann::json& object, const char* name);
 absl::StatusOr<CommandRequest> ParseCommandRequest(const nlohmann::json& object);
 
+struct CommandOutput {
+  std::string lines;  // of JSON
+  std::string notes;
+  bool failed = false;  // although it has a result
+};
 absl::Status SendCommandOutput(const CommandOutput& output, Response& response);
 absl::Status SendJson(const nlohmann::json& body, Response& response);
 // Returns the error's code and status. Sends nothing if the response has begun.

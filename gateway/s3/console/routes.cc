@@ -10,13 +10,17 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/cli/command_line.h"
 #include "common/env/clock.h"
 #include "common/metrics/exposition.h"
 #include "common/security/crypto.h"
-#include "gateway/s3/console/command_runner.h"
+#include "gateway/admin/command_json.h"
+#include "gateway/admin/http_api.h"
+#include "gateway/admin/message_json.h"
 #include "gateway/s3/console/commands.h"
 #include "gateway/s3/console/json_messages.h"
 #include "gateway/s3/console/local_clients.h"
@@ -71,7 +75,9 @@ struct Routes::Exchange {
   const Request& request;
   Response& response;
   const RawTarget target;
+  const std::string id;
   Visitor visitor = {};
+  bool audited = false;  // by the admin service
   // For the logs. A request without an operation is not recorded here.
   std::string operation = "";
   std::string detail = "";
@@ -81,8 +87,8 @@ struct Routes::Exchange {
 Routes::Routes(ConsoleOptions options, Endpoint& endpoint, client::Client& client)
     : options_(std::move(options)),
       endpoint_(endpoint),
-      client_(client),
-      logins_(endpoint.router().rights()) {}
+      logins_(endpoint.router().rights()),
+      admin_(client, absl::StrSplit(options_.cluster, ','), endpoint.router()) {}
 
 void Routes::Handle(const Request& request, Response& response) {
   const SteadyTime started = RealClock().SteadyNow();
@@ -91,11 +97,12 @@ void Routes::Handle(const Request& request, Response& response) {
   const std::string id = endpoint_.router().NextRequestId();
   response.AddHeader("x-amz-request-id", id);
   response.FilterHeaders(AddIsolationHeaders);
-  Exchange exchange{request, response, SplitTarget(request.target)};
+  Exchange exchange{request, response, SplitTarget(request.target), id};
   S3Error error;
   if (const absl::Status status = Dispatch(exchange); !status.ok()) {
     error = SendJsonError(status, response);
   }
+  if (exchange.audited) return;
   if (exchange.operation.empty() && error.name == kAccessDenied.name) {
     exchange.operation = "ConsoleRequest";
     exchange.detail = std::string(exchange.target.path);
@@ -136,8 +143,11 @@ absl::Status Routes::DispatchApi(Exchange& exchange) {
   const std::string route = absl::StrCat(request.method, " ", exchange.target.path);
   RETURN_IF_ERROR(CheckSameOrigin(request));
   if (route == "POST /api/login") return HandleLogin(exchange);
-  const bool for_status = route == "GET /api/session" || route == "GET /api/traffic" ||
-                          route == "POST /api/command" || route == "POST /api/logout";
+  absl::string_view method = route;
+  const bool is_admin_call = absl::ConsumePrefix(&method, "POST /api/admin/");
+  const bool for_status = is_admin_call || route == "GET /api/session" ||
+                          route == "GET /api/traffic" || route == "POST /api/command" ||
+                          route == "POST /api/logout";
   ASSIGN_OR_RETURN(exchange.visitor, logins_.Find(request, for_status));
   if (!IsRead(request) &&
       !security::SecretsEqual(request.Get(kCsrfHeader), exchange.visitor.login.csrf)) {
@@ -146,6 +156,7 @@ absl::Status Routes::DispatchApi(Exchange& exchange) {
   if (exchange.target.path == "/api/s3") return HandleS3(exchange);
   if (route == "GET /api/session") return SendSession(exchange);
   if (route == "GET /api/traffic") return HandleTraffic(exchange);
+  if (is_admin_call) return HandleAdmin(exchange, method);
   if (route == "POST /api/command") return HandleCommand(exchange);
   if (route == "POST /api/share") return HandleShare(exchange);
   if (route != "POST /api/logout") return absl::NotFoundError("there is no such route");
@@ -249,35 +260,63 @@ absl::Status Routes::HandleShare(Exchange& exchange) {
                   exchange.response);
 }
 
+absl::StatusOr<admin::Requester> Routes::RequesterFor(const admin::Method& method,
+                                                      Exchange& exchange) {
+  if (!method.access().during_outage() && !exchange.visitor.verified) {
+    ASSIGN_OR_RETURN(exchange.visitor, logins_.Find(exchange.request, /*for_status=*/false));
+  }
+  admin::Requester requester =
+      admin::RequesterOf(exchange.request, RequestRecord::Origin::kConsole, exchange.id);
+  requester.grant.key = admin::KeyOf(exchange.visitor.principal);
+  requester.access_key_id = exchange.visitor.login.access_key_id;
+  requester.account = exchange.visitor.principal.account;
+  requester.recheck = [this, &exchange] {
+    return logins_.Find(exchange.request, /*for_status=*/true).status();
+  };
+  exchange.audited = true;
+  return requester;
+}
+
+absl::Status Routes::HandleAdmin(Exchange& exchange, absl::string_view name) {
+  ASSIGN_OR_RETURN(const admin::Method method, admin::Method::Named(name));
+  ASSIGN_OR_RETURN(const std::string body, admin::ReadRequestBody(exchange.request));
+  ASSIGN_OR_RETURN(const admin::Requester requester, RequesterFor(method, exchange));
+  return admin::ServeJsonCall(admin_, method, requester, body, exchange.response);
+}
+
 absl::Status Routes::HandleCommand(Exchange& exchange) {
   ASSIGN_OR_RETURN(const nlohmann::json body, ReadJsonObject(exchange.request));
   ASSIGN_OR_RETURN(const CommandRequest wanted, ParseCommandRequest(body));
-  ASSIGN_OR_RETURN(std::string input, StringField(body, "input"));
-  absl::StatusOr<CommandPlan> plan = PlanCommand(wanted, RoleOf(exchange.visitor.principal));
-  if (plan.ok() && !plan->is_status && !exchange.visitor.verified) {
-    ASSIGN_OR_RETURN(exchange.visitor, logins_.Find(exchange.request, /*for_status=*/false));
-    plan = PlanCommand(wanted, RoleOf(exchange.visitor.principal));
+  ASSIGN_OR_RETURN(const std::string input, StringField(body, "input"));
+  ASSIGN_OR_RETURN(const CommandPlan plan, PlanCommand(wanted, input));
+  ASSIGN_OR_RETURN(admin::Requester requester, RequesterFor(plan.method, exchange));
+  std::vector<std::string> words = wanted.arguments;
+  for (const auto& [name, values] : wanted.flags) {
+    words.push_back(
+        absl::StrCat("--", name, values.empty() ? "" : "=", absl::StrJoin(values, ",")));
   }
-  // Pages poll, so commands that only read are recorded only if they are denied.
-  if (plan.ok() ? plan->changes : ErrorOf(plan.status()).name == kAccessDenied.name) {
-    exchange.operation = "ballast " + wanted.name;
-    std::vector<std::string> words = wanted.arguments;
-    for (const auto& [name, values] : wanted.flags) {
-      words.push_back(
-          absl::StrCat("--", name, values.empty() ? "" : "=", absl::StrJoin(values, ",")));
+  requester.detail = absl::StrJoin(words, " ");
+
+  const auto read = [&plan](admin::Message& request) {
+    return admin::FromJson(nlohmann::json::parse(plan.request), admin::UnknownFields::kReject,
+                           request);
+  };
+  CommandOutput output;
+  const auto collect = [&](const admin::Message& response) -> absl::Status {
+    if (const std::string lines = admin::CommandJson(response, plan.omitted); !lines.empty())
+      absl::StrAppend(&output.lines, lines, "\n");
+    for (const std::string& warning : admin::WarningsOf(response)) {
+      absl::StrAppend(&output.notes, "ballast: ", PrintableText(warning), "\n");
+      output.failed |= plan.method.name() == "ListMigrations";
     }
-    exchange.detail = absl::StrJoin(words, " ");
-  }
-  RETURN_IF_ERROR(plan.status());
-  ASSIGN_OR_RETURN(const CommandOutput output,
-                   plan->needs_administrator
-                       ? RunInChild(plan->command_line, options_.cluster, cancel_)
-                       : RunInProcess(plan->command_line, std::move(input), client_, cancel_));
-  if (wanted.name == "key create") {
-    const auto key = nlohmann::json::parse(output.lines, nullptr, /*allow_exceptions=*/false);
-    absl::StrAppend(&exchange.detail, exchange.detail.empty() ? "" : " ", "created ",
-                    StringField(key, "id").value_or(""));
-  }
+    if (plan.method.name() != "GetStatus") return absl::OkStatus();
+    const auto& status = static_cast<const api::GetStatusResponse&>(response);
+    return status.has_outage() ? admin::FromError(status.outage()) : absl::OkStatus();
+  };
+  const absl::Status status = admin_.Run(plan.method, requester, read, nullptr, collect);
+  if (output.lines.empty()) RETURN_IF_ERROR(status);
+  absl::StrAppend(&output.notes, status.message());
+  output.failed |= !status.ok();
   return SendCommandOutput(output, exchange.response);
 }
 

@@ -4,8 +4,8 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "client/cancellation.h"
-#include "client/client.h"
+#include "client/public/client.h"
+#include "gateway/admin/service.h"
 #include "gateway/s3/console/logins.h"
 #include "gateway/s3/console/options.h"
 #include "gateway/s3/endpoint.h"
@@ -22,7 +22,7 @@ class Routes {
 
   void Handle(const Request& request, Response& response);
   // Ends the commands that are waiting.
-  void Cancel() { cancel_.Cancel(); }
+  void Cancel() { admin_.Stop(); }
 
  private:
   struct Exchange;
@@ -32,6 +32,8 @@ class Routes {
   absl::Status HandleLogin(Exchange& exchange);
   absl::Status HandleS3(Exchange& exchange);
   absl::Status HandleShare(Exchange& exchange);
+  absl::StatusOr<admin::Requester> RequesterFor(const admin::Method& method, Exchange& exchange);
+  absl::Status HandleAdmin(Exchange& exchange, absl::string_view name);
   absl::Status HandleCommand(Exchange& exchange);
   absl::Status HandleTraffic(Exchange& exchange);
   absl::Status HandleMetrics(Exchange& exchange) const;
@@ -40,9 +42,8 @@ class Routes {
 
   const ConsoleOptions options_;
   Endpoint& endpoint_;
-  client::Client& client_;
   Logins logins_;
-  client::Cancellation cancel_;
+  admin::Service admin_;
 };
 
 }  // namespace ballast::s3::console

@@ -10,23 +10,17 @@
 
 #include "absl/strings/escaping.h"
 #include "common/base/check.h"
+#include "common/security/crypto.h"
 
 namespace ballast::s3::crypto {
 namespace {
 
-constexpr size_t kNonceBytes = 12;
 constexpr size_t kFingerprintBytes = 8;
 
 const unsigned char* In(const char* bytes) { return reinterpret_cast<const unsigned char*>(bytes); }
 unsigned char* Out(char* bytes) { return reinterpret_cast<unsigned char*>(bytes); }
 
-// Looking an algorithm up takes a global lock and costs more than encrypting a small object, so both
-// are looked up once.
-const EVP_CIPHER* AesGcm() {
-  static const EVP_CIPHER* const kCipher = EVP_CIPHER_fetch(nullptr, "AES-256-GCM", nullptr);
-  return kCipher;
-}
-
+// Looking the algorithm up takes a global lock and costs more than encrypting a small object.
 const EVP_MAC_CTX* HmacPrototype() {
   static const EVP_MAC_CTX* const kPrototype = [] {
     EVP_MAC* const hmac = EVP_MAC_fetch(nullptr, "HMAC", nullptr);
@@ -46,11 +40,7 @@ const EVP_MAC_CTX* HmacPrototype() {
 
 }  // namespace
 
-std::string RandomBytes(size_t count) {
-  std::string bytes(count, '\0');
-  CHECK(RAND_bytes(Out(bytes.data()), static_cast<int>(count)) == 1);
-  return bytes;
-}
+std::string RandomBytes(size_t count) { return security::RandomBytes(count); }
 
 Key Key::Random() {
   Key key;
@@ -85,45 +75,11 @@ std::string Key::Fingerprint() const {
   return absl::BytesToHexString(Derive("fingerprint", "").Reveal().substr(0, kFingerprintBytes));
 }
 
-Gcm::Gcm(Direction direction) : context_(EVP_CIPHER_CTX_new(), EVP_CIPHER_CTX_free) {
-  CHECK(EVP_CipherInit_ex2(context_.get(), AesGcm(), nullptr, nullptr,
-                           direction == Direction::kEncrypt ? 1 : 0, nullptr) == 1);
-}
-
-void Gcm::SetKey(const Key& key) {
-  CHECK(EVP_CipherInit_ex2(context_.get(), nullptr, In(key.Reveal().data()), nullptr, -1,
-                           nullptr) == 1);
-}
-
 void Gcm::Begin(uint64_t index) {
-  unsigned char nonce[kNonceBytes] = {};
-  for (size_t i = 0; i < sizeof(index); ++i) {
-    nonce[kNonceBytes - 1 - i] = static_cast<unsigned char>(index >> (8 * i));
-  }
-  CHECK(EVP_CipherInit_ex2(context_.get(), nullptr, nullptr, nonce, -1, nullptr) == 1);
-}
-
-void Gcm::Update(const char* in, size_t bytes, char* out) {
-  if (bytes == 0) return;
-  CHECK(bytes <= INT_MAX);
-  int written = 0;
-  CHECK(EVP_CipherUpdate(context_.get(), Out(out), &written, In(in), static_cast<int>(bytes)) == 1);
-}
-
-void Gcm::AppendTag(std::string& out) {
-  char tag[kTagBytes];
-  int written = 0;
-  CHECK(EVP_CipherFinal_ex(context_.get(), Out(tag), &written) == 1);
-  CHECK(EVP_CIPHER_CTX_ctrl(context_.get(), EVP_CTRL_GCM_GET_TAG, kTagBytes, tag) == 1);
-  out.append(tag, kTagBytes);
-}
-
-bool Gcm::VerifyTag(absl::string_view tag) {
-  char buffer[kTagBytes];
-  CHECK_EQ(tag.copy(buffer, kTagBytes), kTagBytes);
-  CHECK(EVP_CIPHER_CTX_ctrl(context_.get(), EVP_CTRL_GCM_SET_TAG, kTagBytes, buffer) == 1);
-  int written = 0;
-  return EVP_CipherFinal_ex(context_.get(), Out(buffer), &written) == 1;
+  char nonce[kNonceBytes] = {};
+  for (size_t i = 0; i < sizeof(index); ++i)
+    nonce[kNonceBytes - 1 - i] = static_cast<char>(index >> (8 * i));
+  AesGcm::Begin({nonce, kNonceBytes});
 }
 
 std::string Wrap(const Key& key, absl::string_view purpose, absl::string_view plain) {

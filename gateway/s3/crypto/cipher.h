@@ -9,8 +9,7 @@
 #include <string>
 
 #include "absl/strings/string_view.h"
-
-struct evp_cipher_ctx_st;
+#include "common/security/aes_gcm.h"
 
 // The primitives of docs/internals/formats/encrypted_object.md. All strings are raw bytes.
 
@@ -46,22 +45,16 @@ class Key {
 
 // AES-256-GCM over a series of messages. A message's nonce is its index, so a key must encrypt only
 // one series. Concurrency: none.
-class Gcm {
+class Gcm : private security::AesGcm {
  public:
-  enum class Direction { kEncrypt, kDecrypt };
-  explicit Gcm(Direction direction);
+  using AesGcm::AesGcm;
+  using AesGcm::AppendTag;
+  using AesGcm::Direction;
+  using AesGcm::Update;
+  using AesGcm::VerifyTag;
 
-  void SetKey(const Key& key);
+  void SetKey(const Key& key) { AesGcm::SetKey(key.Reveal()); }
   void Begin(uint64_t index);
-  // `in` and `out` are equal or do not overlap.
-  void Update(const char* in, size_t bytes, char* out);
-  // Ends an encrypted message and appends its tag to `out`.
-  void AppendTag(std::string& out);
-  // Ends a decrypted message. If false, its output must not be used.
-  [[nodiscard]] bool VerifyTag(absl::string_view tag);
-
- private:
-  std::unique_ptr<evp_cipher_ctx_st, void (*)(evp_cipher_ctx_st*)> context_;
 };
 
 // Encrypts a short value under a key that is derived from a new random salt.

@@ -11,9 +11,10 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "client/client.h"
 #include "client/master/recent_values.h"
+#include "client/public/client.h"
 #include "gateway/s3/model/lifecycle_rules.h"
+#include "gateway/s3/policy/evaluator.h"
 
 namespace ballast::s3 {
 

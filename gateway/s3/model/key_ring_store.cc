@@ -7,6 +7,7 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/env/file_system.h"
+#include "common/rpc/shardctl_client.h"
 #include "common/types/error.h"
 #include "gateway/s3/model/object_facts.h"
 
@@ -155,10 +156,15 @@ absl::StatusOr<KeyRingStore::Snapshot> KeyRingStore::Refresh() {
   return ring;
 }
 
+absl::StatusOr<std::vector<crypto::Key>> KeyRingStore::FileKeys() const {
+  if (given_keys_.empty()) return ReadKeyFile(key_file_);
+  return given_keys_;
+}
+
 absl::StatusOr<crypto::KeyRing> KeyRingStore::Open(const WrappedRing& ring) {
   const std::string& wanted = ring.master_fingerprint;
   absl::StatusOr<std::vector<crypto::Key>> in_file = std::vector<crypto::Key>();
-  if (!key_file_.empty()) in_file = ReadKeyFile(key_file_);
+  if (!key_file_.empty()) in_file = FileKeys();
   for (const crypto::Key& key : in_file.value_or(std::vector<crypto::Key>())) {
     if (key.Fingerprint() == wanted) return ring.Open(key);
   }
@@ -180,7 +186,7 @@ absl::StatusOr<crypto::KeyRing> KeyRingStore::Open(const WrappedRing& ring) {
 
 absl::StatusOr<MasterKey> KeyRingStore::MasterKeyForWrapping(bool sealing_key) {
   if (!sealing_key) {
-    ASSIGN_OR_RETURN(const std::vector<crypto::Key> keys, ReadKeyFile(key_file_));
+    ASSIGN_OR_RETURN(const std::vector<crypto::Key> keys, FileKeys());
     return MasterKey{MasterKey::Source::kKeyFile, keys.front()};
   }
   ASSIGN_OR_RETURN(const std::optional<crypto::Key> key, SealingKey());

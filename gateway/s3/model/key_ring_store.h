@@ -13,7 +13,7 @@
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "client/client.h"
+#include "client/public/client.h"
 #include "common/base/steady_time.h"
 #include "gateway/s3/crypto/key_ring.h"
 
@@ -34,6 +34,9 @@ class KeyRingStore {
   // `key_file` is empty if there is none.
   KeyRingStore(client::Client& client, std::string key_file)
       : client_(client), key_file_(std::move(key_file)) {}
+  // With the keys of a file on another machine, which is never opened. `keys` is not empty.
+  KeyRingStore(client::Client& client, std::string file_name, std::vector<crypto::Key> keys)
+      : client_(client), key_file_(std::move(file_name)), given_keys_(std::move(keys)) {}
 
   // The key for new objects, as of at most a second ago. Creates the ring if there is none.
   absl::StatusOr<crypto::RingKey> CurrentKey();
@@ -61,6 +64,7 @@ class KeyRingStore {
   };
   using Snapshot = std::shared_ptr<const OpenRing>;
 
+  absl::StatusOr<std::vector<crypto::Key>> FileKeys() const;
   absl::StatusOr<Record> Load();
   // False if the record's generation is another one.
   absl::StatusOr<bool> Store(const std::string& text, uint64_t generation);
@@ -72,6 +76,7 @@ class KeyRingStore {
 
   client::Client& client_;
   const std::string key_file_;
+  const std::vector<crypto::Key> given_keys_;
   std::atomic<bool> warned_{false};  // that the key file does not protect the ring
   absl::Mutex mu_;
   Snapshot ring_ ABSL_GUARDED_BY(mu_);

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "absl/status/status.h"
-#include "client/client.h"
+#include "client/public/client.h"
 #include "gateway/s3/model/buckets.h"
 
 namespace ballast::s3 {

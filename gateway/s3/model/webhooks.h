@@ -6,7 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "client/admin/access_keys.h"
-#include "client/client.h"
+#include "client/public/client.h"
 
 namespace ballast::s3 {
 

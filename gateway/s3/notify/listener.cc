@@ -8,6 +8,8 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "client/master/metadata_client.h"
+#include "client/master/routing_cache.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
 #include "common/env/clock.h"

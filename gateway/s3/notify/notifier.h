@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/client.h"
+#include "client/public/client.h"
 #include "gateway/s3/model/webhooks.h"
 
 namespace ballast::s3 {

@@ -9,15 +9,12 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "common/base/check.h"
 #include "common/env/clock.h"
-#include "common/env/system_authorities.h"
+#include "gateway/s3/http/curl_handles.h"
 #include "gateway/s3/notify/event_record.h"
 
 namespace ballast::s3 {
 namespace {
-
-using CurlLong = long;  // NOLINT(google-runtime-int)
 
 constexpr size_t kWebhookUrlBytesMax = 4096;
 constexpr int kSenderPollMs = 1000;
@@ -29,74 +26,42 @@ size_t DiscardResponse(char* /*data*/, size_t /*one*/, size_t size, void* /*cont
 // One request, which is in flight from its construction.
 class EventPost {
  public:
-  EventPost(CURLM* multi, const Webhook& webhook, const v1::Event& event, const std::string& body)
-      : multi_(multi), event_(event) {
-    CHECK(easy_ != nullptr);
-    AddHeader("Content-Type: application/json");
-    AddHeader("Expect:");
+  EventPost(CurlConnections& connections, const Webhook& webhook, const v1::Event& event,
+            const std::string& body)
+      : request_(connections, webhook.url, /*use_proxy=*/false), event_(event) {
+    request_.AddHeader("Content-Type: application/json");
+    request_.AddHeader("Expect:");
     if (!webhook.token.empty()) {
       // As in MinIO, a token with a space names its own scheme.
-      AddHeader(
+      request_.AddHeader(
           absl::StrCat("Authorization: ", absl::StrContains(webhook.token, ' ') ? "" : "Bearer ",
                        webhook.token));
     }
-    Set(CURLOPT_URL, webhook.url.c_str());
-    Set(CURLOPT_PROTOCOLS_STR, "http,https");
-    Set(CURLOPT_PROXY, "");
-    Set(CURLOPT_NOSIGNAL, CurlLong{1});
-    Set(CURLOPT_TIMEOUT_MS, CurlLong{absl::ToInt64Milliseconds(DeliveryRound::kRequestTimeout)});
-    Set(CURLOPT_USERAGENT, "ballast");
-    Set(CURLOPT_HTTPHEADER, headers_);
-    Set(CURLOPT_POSTFIELDSIZE, static_cast<CurlLong>(body.size()));
-    Set(CURLOPT_COPYPOSTFIELDS, body.c_str());
-    Set(CURLOPT_WRITEFUNCTION, &DiscardResponse);
-    if (!webhook.certificates.empty()) {
-      std::string pem = webhook.certificates;
-      curl_blob blob{pem.data(), pem.size(), CURL_BLOB_COPY};
-      Set(CURLOPT_CAINFO_BLOB, &blob);
-      Set(CURLOPT_CAINFO, static_cast<const char*>(nullptr));
-      Set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));
-    } else if (static const std::string kFile = SystemAuthoritiesFile(); !kFile.empty()) {
-      Set(CURLOPT_CAINFO, kFile.c_str());
-    }
-    CHECK(curl_multi_add_handle(multi_, easy_) == CURLM_OK);
-  }
-  EventPost(const EventPost&) = delete;
-  EventPost& operator=(const EventPost&) = delete;
-  ~EventPost() {
-    curl_multi_remove_handle(multi_, easy_);
-    curl_easy_cleanup(easy_);
-    curl_slist_free_all(headers_);
+    request_.Set(CURLOPT_TIMEOUT_MS,
+                 CurlNumber{absl::ToInt64Milliseconds(DeliveryRound::kRequestTimeout)});
+    request_.Set(CURLOPT_USERAGENT, "ballast");
+    request_.Set(CURLOPT_POSTFIELDSIZE, static_cast<CurlNumber>(body.size()));
+    request_.Set(CURLOPT_COPYPOSTFIELDS, body.c_str());
+    request_.Set(CURLOPT_WRITEFUNCTION, &DiscardResponse);
+    if (!webhook.certificates.empty()) request_.TrustCertificates(webhook.certificates);
+    request_.Start();
   }
 
-  CURL* handle() const { return easy_; }
+  CURL* handle() const { return request_.handle(); }
 
   // Reports the outcome to the round, and returns it.
   absl::Status Finish(CURLcode code, DeliveryRound& round) const {
-    CurlLong status = 0;
-    if (code == CURLE_OK) curl_easy_getinfo(easy_, CURLINFO_RESPONSE_CODE, &status);
-    round.OnResponse(event_, static_cast<int>(status));
+    const int status = code == CURLE_OK ? request_.http_status() : 0;
+    round.OnResponse(event_, status);
     if (code != CURLE_OK) return absl::UnavailableError(curl_easy_strerror(code));
-    return AcceptsEvent(static_cast<int>(status))
-               ? absl::OkStatus()
-               : absl::UnavailableError(
-                     absl::StrCat("HTTP status ", status, " for ", event_.key()));
+    return AcceptsEvent(status) ? absl::OkStatus()
+                                : absl::UnavailableError(
+                                      absl::StrCat("HTTP status ", status, " for ", event_.key()));
   }
 
  private:
-  template <typename Value>
-  void Set(CURLoption option, Value value) {
-    curl_easy_setopt(easy_, option, value);
-  }
-  void AddHeader(const std::string& line) {
-    headers_ = curl_slist_append(headers_, line.c_str());
-    CHECK(headers_ != nullptr);
-  }
-
-  CURLM* const multi_;
+  CurlRequest request_;
   const v1::Event& event_;
-  CURL* const easy_ = curl_easy_init();
-  curl_slist* headers_ = nullptr;
 };
 
 }  // namespace
@@ -121,30 +86,25 @@ absl::StatusOr<std::string> WebhookOrigin(const std::string& url) {
                       part(CURLUPART_PORT));
 }
 
-struct WebhookSender::Connections {
-  CURLM* multi = nullptr;
-};
+struct WebhookSender::Connections : CurlConnections {};
 
 WebhookSender::WebhookSender() : connections_(std::make_unique<Connections>()) {
-  static const CURLcode kInitialized = curl_global_init(CURL_GLOBAL_DEFAULT);
-  connections_->multi = curl_multi_init();
-  CHECK(kInitialized == CURLE_OK && connections_->multi != nullptr);
-  curl_multi_setopt(connections_->multi, CURLMOPT_MAXCONNECTS,
-                    CurlLong{DeliveryRound::kInFlightMax});
+  curl_multi_setopt(connections_->handle(), CURLMOPT_MAXCONNECTS,
+                    CurlNumber{DeliveryRound::kInFlightMax});
 }
 
-WebhookSender::~WebhookSender() { curl_multi_cleanup(connections_->multi); }
+WebhookSender::~WebhookSender() = default;
 
 absl::Status WebhookSender::Send(const Webhook& webhook, absl::string_view region,
                                  DeliveryRound& round, client::Cancellation& stop) {
-  CURLM* const multi = connections_->multi;
+  CURLM* const multi = connections_->handle();
   const client::Cancellation::Hook wake(&stop, [multi] { curl_multi_wakeup(multi); });
   const SteadyTime begun = RealClock().SteadyNow();
   std::map<CURL*, std::unique_ptr<EventPost>> posts;
   absl::Status first;
   while (!stop.cancelled()) {
     while (const v1::Event* event = round.Next(RealClock().SteadyNow() - begun)) {
-      auto post = std::make_unique<EventPost>(multi, webhook, *event,
+      auto post = std::make_unique<EventPost>(*connections_, webhook, *event,
                                               EventBody(*event, region, webhook.aws_format));
       CURL* const handle = post->handle();
       posts[handle] = std::move(post);

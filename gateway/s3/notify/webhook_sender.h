@@ -6,7 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "client/cancellation.h"
+#include "client/public/cancellation.h"
 #include "gateway/s3/model/webhooks.h"
 #include "gateway/s3/notify/delivery_round.h"
 

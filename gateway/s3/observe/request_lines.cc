@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/observe/request_lines.h"
 
+#include <array>
 #include <nlohmann/json.hpp>
 
 #include "common/base/printable.h"
@@ -10,6 +11,7 @@ namespace {
 
 constexpr size_t kNameBytesMax = 2048;  // more than any valid key
 constexpr size_t kLabelBytesMax = 256;
+constexpr std::array kOriginNames = {"s3", "console", "api", "grpc"};
 
 std::string LineTime(absl::Time time) {
   return absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", time, absl::UTCTimeZone());
@@ -60,7 +62,7 @@ std::string RequestLine(const RequestRecord& record) {
   line["time"] = LineTime(record.begun);
   line["event"] = "request";
   add_text("id", record.id);
-  line["origin"] = record.origin == RequestRecord::Origin::kConsole ? "console" : "s3";
+  line["origin"] = kOriginNames.at(static_cast<size_t>(record.origin));
   add_text("operation", record.operation);
   add_text("method", record.method);
   add_text("bucket", record.bucket);

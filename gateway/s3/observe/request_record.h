@@ -13,7 +13,7 @@ namespace ballast::s3 {
 // A finished request to the S3 endpoint or the console. It has no secret, signature or query string.
 // The strings are valid only during OnRequest. Those marked "input" are arbitrary bytes from the client.
 struct RequestRecord {
-  enum class Origin { kS3, kConsole };
+  enum class Origin { kS3, kConsole, kAdminHttp, kAdminGrpc };
 
   absl::string_view id;  // the x-amz-request-id of the response
   Origin origin = Origin::kS3;
@@ -26,8 +26,8 @@ struct RequestRecord {
   absl::string_view bucket;      // input
   absl::string_view key;         // input
   absl::string_view version_id;  // input
-  absl::string_view detail;      // input: the arguments of an action of the console
-  bool administrative = false;   // an action of the console, not an S3 operation
+  absl::string_view detail;      // input: the arguments of an administrative action
+  bool administrative = false;   // not an S3 operation
   int http_status = 0;
   absl::string_view error;  // the S3 error code; empty on success
   uint64_t received_bytes = 0;

@@ -48,6 +48,28 @@ struct Tracer::Subscription {
 absl::StatusOr<std::shared_ptr<Tracer::Subscription>> Tracer::Subscribe(const Query& query,
                                                                         Response& response) {
   ASSIGN_OR_RETURN(TraceFilter filter, TraceFilter::Parse(query));
+  ASSIGN_OR_RETURN(auto subscription, Subscribe(std::move(filter)));
+  response.AddHeader("Content-Type", "application/x-ndjson");
+  response.AddHeader("Cache-Control", "no-store");
+  response.AddHeader("X-Accel-Buffering", "no");  // for nginx
+  response.BeginUnsized(200).IgnoreError();       // Stream notices a failed connection
+  return subscription;
+}
+
+void Tracer::Stream(const std::shared_ptr<Subscription>& subscription, Response& response,
+                    absl::FunctionRef<bool()> authorized) {
+  response.MarkInterruptible();
+  SteadyTime authorized_until = RealClock().SteadyNow() + kTraceAuthorizationInterval;
+  Follow(subscription, [&](absl::string_view lines) {
+    if (response.failed() || !response.Write(lines).ok()) return false;
+    if (RealClock().SteadyNow() < authorized_until) return true;
+    authorized_until = RealClock().SteadyNow() + kTraceAuthorizationInterval;
+    return authorized();
+  });
+  if (!response.failed()) response.End().IgnoreError();
+}
+
+absl::StatusOr<std::shared_ptr<Tracer::Subscription>> Tracer::Subscribe(TraceFilter filter) {
   auto subscription = std::make_shared<Subscription>(std::move(filter));
   subscription->queue.Push(kKeepaliveLine);  // the head is sent with the first line
   {
@@ -60,27 +82,17 @@ absl::StatusOr<std::shared_ptr<Tracer::Subscription>> Tracer::Subscribe(const Qu
     subscriptions_.push_back(subscription);
     active_ = true;
   }
-  response.AddHeader("Content-Type", "application/x-ndjson");
-  response.AddHeader("Cache-Control", "no-store");
-  response.AddHeader("X-Accel-Buffering", "no");  // for nginx
-  response.BeginUnsized(200).IgnoreError();       // Stream notices a failed connection
   return subscription;
 }
 
-void Tracer::Stream(const std::shared_ptr<Subscription>& subscription, Response& response,
-                    absl::FunctionRef<bool()> authorized) {
-  response.MarkInterruptible();
+void Tracer::Follow(const std::shared_ptr<Subscription>& subscription,
+                    absl::FunctionRef<bool(absl::string_view lines)> send) {
   LineQueue& queue = subscription->queue;
-  SteadyTime authorized_until = RealClock().SteadyNow() + kTraceAuthorizationInterval;
-  while (!response.failed()) {
+  while (true) {
     const std::string lines = queue.Take(kTraceKeepaliveInterval);
-    if (!response.Write(lines.empty() ? kKeepaliveLine : lines).ok()) break;
-    if (queue.WaitUntilClosed(kTraceBatchInterval)) break;
-    if (RealClock().SteadyNow() < authorized_until) continue;
-    if (!authorized()) break;
-    authorized_until = RealClock().SteadyNow() + kTraceAuthorizationInterval;
+    if (!send(lines.empty() ? kKeepaliveLine : lines) || queue.WaitUntilClosed(kTraceBatchInterval))
+      break;
   }
-  if (!response.failed()) response.End().IgnoreError();
   const absl::MutexLock lock(&mu_);
   std::erase(subscriptions_, subscription);
   active_ = !subscriptions_.empty();

@@ -13,6 +13,7 @@
 #include "gateway/s3/http/response.h"
 #include "gateway/s3/model/target.h"
 #include "gateway/s3/observe/request_record.h"
+#include "gateway/s3/observe/trace_filter.h"
 #include "gateway/s3/policy/evaluator.h"
 
 namespace ballast::s3 {
@@ -34,6 +35,11 @@ class Tracer final : public RequestObserver {
   // Sends lines until the client leaves, `authorized` returns false, or Stop is called.
   void Stream(const std::shared_ptr<Subscription>& subscription, Response& response,
               absl::FunctionRef<bool()> authorized);
+  // The same two without HTTP. `send` also gets a keepalive line now and then, and returns false to end.
+  absl::StatusOr<std::shared_ptr<Subscription>> Subscribe(TraceFilter filter);
+  void Follow(const std::shared_ptr<Subscription>& subscription,
+              absl::FunctionRef<bool(absl::string_view lines)> send);
+
   // Ends all streams and refuses new ones.
   void Stop();
 

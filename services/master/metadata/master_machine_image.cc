@@ -10,6 +10,7 @@
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
 #include "common/types/limits.h"
+#include "common/types/shard_image_name.h"
 #include "services/master/metadata/image_records.h"
 #include "services/master/metadata/master_machine.h"
 
@@ -29,7 +30,7 @@ bool ParseShardImageName(absl::string_view name, ShardId& id) {
 
 }  // namespace
 
-std::string ShardImageName(ShardId id) { return absl::StrFormat("shard-%05u", id.value()); }
+std::string ShardImageName(ShardId id) { return ImageNameOfShard(id); }
 
 std::vector<std::string> MasterMachine::ImageNames() const {
   std::vector<std::string> names = {kGroupImage};

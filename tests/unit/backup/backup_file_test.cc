@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/backup/backup_file.h"
+#include "client/backup/backup_file.h"
 
-#include "services/backup/verify.h"
+#include "tools/backup/verify.h"
 #include "tests/support/hex_example.h"
 #include "tests/unit/backup/sample_backup.h"
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/backup/restore.h"
+#include "tools/backup/restore.h"
 
 #include <map>
 

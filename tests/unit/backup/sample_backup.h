@@ -4,7 +4,7 @@
 #include <string>
 
 #include "common/base/status_macros.h"
-#include "services/backup/backup_file.h"
+#include "client/backup/backup_file.h"
 #include "services/shardctl/core/config_machine.h"
 #include "tests/support/mem_file_system.h"
 #include "tests/support/status_matchers.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "services/backup/shard_rebase.h"
+#include "tools/backup/shard_rebase.h"
 
 #include "tests/unit/backup/sample_backup.h"
 

@@ -9,7 +9,7 @@
 #include "client/master/metadata_client.h"
 #include "client/object/object_reader.h"
 #include "client/object/object_writer.h"
-#include "client/options.h"
+#include "client/public/options.h"
 #include "common/base/rng.h"
 #include "gtest/gtest.h"
 #include "tests/support/status_matchers.h"

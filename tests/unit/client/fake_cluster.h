@@ -9,7 +9,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
-#include "client/cancellation.h"
+#include "client/public/cancellation.h"
 #include "client/master/routing_cache.h"
 
 namespace ballast::client {

@@ -11,8 +11,8 @@
 #include <sstream>
 #include <thread>
 
-#include "client/sink.h"
-#include "client/source.h"
+#include "client/public/sink.h"
+#include "client/public/source.h"
 #include "gtest/gtest.h"
 #include "tests/support/status_matchers.h"
 

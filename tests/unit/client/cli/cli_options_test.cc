@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/cli/cli_options.h"
+#include "tools/ballast/cli_options.h"
 
 #include <stdlib.h>
 

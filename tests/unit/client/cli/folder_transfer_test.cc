@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/cli/folder_transfer.h"
+#include "tools/ballast/objects/folder_transfer.h"
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/cli/group_text.h"
+#include "tools/ballast/output/group_text.h"
 
-#include "client/cli/json_output.h"
+#include "tools/ballast/output/json_output.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 

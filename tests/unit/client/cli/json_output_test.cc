@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/cli/json_output.h"
+#include "tools/ballast/output/json_output.h"
 
 #include "common/types/error.h"
 #include "gmock/gmock.h"

@@ -2,7 +2,7 @@
 // The subcommand `protection`, and the updates of the settings that it makes.
 #include "client/admin/protection.h"
 
-#include "client/cli/cli_options.h"
+#include "tools/ballast/cli_options.h"
 #include "tests/support/status_matchers.h"
 
 namespace ballast::client {

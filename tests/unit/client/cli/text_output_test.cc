@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/cli/text_output.h"
+#include "tools/ballast/output/text_output.h"
 
 #include "common/base/byte_units.h"
 #include "common/types/error.h"

@@ -4,7 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/admin/findings.h"
 #include "client/admin/redundancy_rules.h"
-#include "client/cli/server_lookup.h"
+#include "gateway/admin/methods/server_lookup.h"
 #include "gmock/gmock.h"
 
 namespace ballast::client {

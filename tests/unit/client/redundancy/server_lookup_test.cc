@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/cli/server_lookup.h"
+#include "client/admin/server_names.h"
 
 #include "gmock/gmock.h"
 

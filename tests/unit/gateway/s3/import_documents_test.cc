@@ -7,10 +7,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
-#include "gateway/s3/import/etags.h"
-#include "gateway/s3/import/listing_page.h"
-#include "gateway/s3/import/selection.h"
-#include "gateway/s3/import/setting_documents.h"
+#include "tools/import/etags.h"
+#include "tools/import/listing_page.h"
+#include "tools/import/selection.h"
+#include "tools/import/setting_documents.h"
 
 namespace ballast::s3::importer {
 namespace {

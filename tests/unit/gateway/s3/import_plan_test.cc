@@ -5,7 +5,7 @@
 #include <random>
 #include <string>
 
-#include "gateway/s3/import/key_plan.h"
+#include "tools/import/key_plan.h"
 
 namespace ballast::s3::importer {
 namespace {

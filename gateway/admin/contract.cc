@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/admin/contract.h"
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "common/base/check.h"
+
+namespace ballast::admin {
+namespace {
+
+std::unique_ptr<Message> NewMessage(const google::protobuf::Descriptor* type) {
+  return std::unique_ptr<Message>(
+      google::protobuf::MessageFactory::generated_factory()->GetPrototype(type)->New());
+}
+
+std::string RoleWord(api::Access::Role role) {
+  return absl::AsciiStrToLower(absl::StripPrefix(api::Access::Role_Name(role), "ROLE_"));
+}
+
+}  // namespace
+
+const google::protobuf::ServiceDescriptor& Method::Service() {
+  return *api::DescribeRequest::descriptor()->file()->service(0);
+}
+
+absl::StatusOr<Method> Method::Named(absl::string_view name) {
+  const auto* const found = Service().FindMethodByName(std::string(name));
+  if (found != nullptr) return Method(*found);
+  return absl::UnimplementedError(
+      absl::StrCat("this server has no method '", name.substr(0, kQuotedNameBytesMax), "'"));
+}
+
+Method Method::Of(const Message& request) {
+  const google::protobuf::ServiceDescriptor& service = Service();
+  int index = 0;
+  while (service.method(index)->input_type() != request.GetDescriptor()) {
+    ++index;
+    CHECK(index < service.method_count()) << request.GetTypeName();
+  }
+  return Method(*service.method(index));
+}
+
+std::unique_ptr<Message> Method::NewRequest() const {
+  return NewMessage(descriptor_->input_type());
+}
+
+std::unique_ptr<Message> Method::NewResponse() const {
+  return NewMessage(descriptor_->output_type());
+}
+
+api::Access::Key KeyOf(const s3::iam::Principal& principal) {
+  // A session could otherwise create a key that outlives it.
+  if (!principal.is_store() || !principal.buckets.empty() || principal.in_session)
+    return api::Access::KEY_UNSPECIFIED;
+  return principal.read_only ? api::Access::KEY_READ_ONLY : api::Access::KEY_UNRESTRICTED;
+}
+
+absl::Status Authorize(const Method& method, const Grant& grant) {
+  const api::Access& needed = method.access();
+  const bool allowed =
+      grant.role.has_value()
+          ? needed.role() != api::Access::ROLE_UNSPECIFIED && *grant.role >= needed.role()
+          : needed.key() != api::Access::KEY_UNSPECIFIED && grant.key >= needed.key();
+  if (allowed) return absl::OkStatus();
+  if (needed.role() == api::Access::ROLE_LOCAL_USER) {
+    return absl::PermissionDeniedError(
+        absl::StrCat(method.name(), " is only for root and the server's own user on its machine"));
+  }
+  if (grant.role.has_value()) {
+    return absl::PermissionDeniedError(absl::StrCat("role ", RoleWord(*grant.role),
+                                                    " may not call ", method.name(),
+                                                    "; use credentials with role administrator"));
+  }
+  return absl::PermissionDeniedError(
+      absl::StrCat(method.name(), " needs ",
+                   needed.key() == api::Access::KEY_READ_ONLY ? "a read-only or" : "an",
+                   " unrestricted key of the store's own account"));
+}
+
+}  // namespace ballast::admin

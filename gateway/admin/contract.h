@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <google/protobuf/descriptor.h>
+#include <google/protobuf/message.h>
+
+#include <memory>
+#include <optional>
+#include <string>
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "common/base/byte_units.h"
+#include "gateway/s3/policy/evaluator.h"
+#include "protos/admin_options.pb.h"
+#include "protos/admin_service.pb.h"
+
+// The methods of protos/admin_service.proto, and who may call them. Pure.
+
+namespace ballast {
+
+namespace api = v1::admin;
+
+}  // namespace ballast
+
+namespace ballast::admin {
+
+using google::protobuf::Message;
+
+inline constexpr size_t kRequestBytesMax = MiB(1);
+inline constexpr size_t kQuotedNameBytesMax = 64;  // of an unknown name in an error
+// Of a method's URL on the S3 port. No bucket can have this name.
+inline constexpr absl::string_view kHttpPrefix = "/.ballast/admin/v1/";
+// The header or metadata entry with the time for which the server may retry, in milliseconds.
+inline constexpr char kTimeoutHeader[] = "x-ballast-timeout-ms";
+// A trailer of every gRPC response of a handler. An error without it is one of the transport.
+inline constexpr char kServedTrailer[] = "ballast-served";
+
+// One method of the service. Each has a request type of its own.
+class Method {
+ public:
+  explicit Method(const google::protobuf::MethodDescriptor& descriptor)
+      : descriptor_(&descriptor) {}
+
+  static const google::protobuf::ServiceDescriptor& Service();
+  // UNIMPLEMENTED if there is none.
+  static absl::StatusOr<Method> Named(absl::string_view name);
+  // Requires: `request` is that of a method.
+  static Method Of(const Message& request);
+
+  const google::protobuf::MethodDescriptor& descriptor() const { return *descriptor_; }
+  std::string name() const { return std::string(descriptor_->name()); }
+  const api::Access& access() const { return descriptor_->options().GetExtension(api::access); }
+  bool streams() const { return descriptor_->server_streaming(); }
+  bool audited() const { return access().effect() != api::Access::EFFECT_READ; }
+  bool repeatable() const { return access().effect() != api::Access::EFFECT_CHANGE; }
+
+  std::unique_ptr<Message> NewRequest() const;
+  std::unique_ptr<Message> NewResponse() const;
+
+ private:
+  const google::protobuf::MethodDescriptor* descriptor_;
+};
+
+// Receives each response of a call. Its error ends the call.
+using Emit = absl::FunctionRef<absl::Status(const Message&)>;
+
+// What a caller has shown: a role by gRPC, or else an access key.
+struct Grant {
+  std::optional<api::Access::Role> role = std::nullopt;
+  api::Access::Key key = api::Access::KEY_UNSPECIFIED;
+};
+
+api::Access::Key KeyOf(const s3::iam::Principal& principal);
+
+// PERMISSION_DENIED names what the method needs.
+absl::Status Authorize(const Method& method, const Grant& grant);
+
+}  // namespace ballast::admin

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/admin/methods/call.h"
+
+#include <utility>
+#include "common/base/check.h"
+#include "common/base/steady_time.h"
+#include "common/env/clock.h"
+
+namespace ballast::admin {
+
+absl::Status Call::Await(absl::Duration limit, absl::FunctionRef<absl::Status()> check) const {
+  constexpr absl::Duration kPause = absl::Milliseconds(100);
+  const SteadyTime deadline = RealClock().SteadyNow() + limit;
+  while (true) {
+    absl::Status status = check();
+    const bool transient = absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
+    if (!transient || RealClock().SteadyNow() >= deadline || cancel.WaitFor(kPause)) return status;
+  }
+}
+
+void Handlers::Insert(const Message& request, const Message& response, bool streams,
+                      Handler handler) {
+  const Method method = Method::Of(request);
+  CHECK(method.descriptor().output_type() == response.GetDescriptor() &&
+        method.streams() == streams)
+      << method.name();
+  by_request_[request.GetDescriptor()] = std::move(handler);
+}
+
+absl::Status RunMethod(Call& call, const Message& request, Emit emit) {
+  static const Handlers* const kHandlers = [] {
+    auto* const handlers = new Handlers;
+    for (const auto add :
+         {AddStatusMethods, AddServerMethods, AddProtectionMethods, AddMaintenanceMethods,
+          AddCheckMethods, AddShardMethods, AddPoolMethods, AddNodeMethods, AddMemberMethods,
+          AddSecurityMethods, AddIdentityMethods, AddExplainAccessMethod, AddBucketMethods,
+          AddRewindMethod, AddWebhookMethods, AddEncryptionMethods})
+      add(*handlers);
+    CHECK_EQ(static_cast<int>(handlers->by_request_.size()), Method::Service().method_count());
+    return handlers;
+  }();
+  return kHandlers->by_request_.at(request.GetDescriptor())(call, request, emit);
+}
+
+}  // namespace ballast::admin

@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "client/admin/maintenance_client.h"
+#include "client/master/metadata_client.h"
+#include "client/public/cancellation.h"
+#include "client/public/client.h"
+#include "client/public/options.h"
+#include "common/base/status_macros.h"
+#include "common/rpc/shardctl_client.h"
+#include "gateway/admin/contract.h"
+#include "gateway/s3/http/request.h"
+#include "gateway/s3/http/response.h"
+#include "gateway/s3/observe/tracer.h"
+
+namespace ballast::s3 {
+class Tracer;
+}  // namespace ballast::s3
+
+namespace ballast::admin {
+
+// One call of a method, which has been authorized.
+struct Call {
+  client::Client& client;
+  client::Cancellation& cancel;
+  absl::Duration timeout;                // for waiting and retrying, except in Watch methods
+  std::vector<std::string> controllers;  // as in ClientOptions::cluster
+  decltype(client::ClientOptions::dial) dial = nullptr;  // of `client`
+  bool may_change_reserved_keys = true;
+  s3::Tracer* tracer = nullptr;  // null outside an S3 endpoint
+  // Called by Secure once certificates can be issued. Null in a server, which gets its own.
+  std::function<absl::Status()> obtain_credentials = nullptr;
+
+  client::CallControl control() const { return {&cancel, std::nullopt}; }
+  const std::string& cluster_id() const { return client.cluster().cluster_id(); }
+
+  template <typename Response, typename Request>
+  absl::StatusOr<Response> AskController(const Request& request) const {
+    return client.controller().Call<Response>(request);
+  }
+
+  // Repeats `check` while it is UNAVAILABLE or DEADLINE_EXCEEDED. After `limit`, or when the call is
+  // cancelled, returns the last error.
+  absl::Status Await(absl::Duration limit, absl::FunctionRef<absl::Status()> check) const;
+};
+
+template <typename Response>
+using Stream = absl::FunctionRef<absl::Status(const Response&)>;
+
+// The code of each method, by the type of its request.
+class Handlers {
+ public:
+  template <typename Request, typename Response>
+  void Add(absl::StatusOr<Response> (*run)(Call&, const Request&)) {
+    Insert(Request::default_instance(), Response::default_instance(), /*streams=*/false,
+           [run](Call& call, const Message& request, Emit emit) {
+             const absl::StatusOr<Response> response =
+                 run(call, static_cast<const Request&>(request));
+             return response.ok() ? emit(*response) : response.status();
+           });
+  }
+
+  template <typename Request, typename Response>
+  void Add(absl::Status (*run)(Call&, const Request&, Stream<Response>)) {
+    Insert(Request::default_instance(), Response::default_instance(), /*streams=*/true,
+           [run](Call& call, const Message& request, Emit emit) {
+             return run(call, static_cast<const Request&>(request), emit);
+           });
+  }
+
+ private:
+  using Handler = std::function<absl::Status(Call&, const Message&, Emit)>;
+  friend absl::Status RunMethod(Call& call, const Message& request, Emit emit);
+
+  void Insert(const Message& request, const Message& response, bool streams, Handler handler);
+
+  std::map<const google::protobuf::Descriptor*, Handler> by_request_;
+};
+
+void AddStatusMethods(Handlers& handlers);
+void AddServerMethods(Handlers& handlers);
+void AddProtectionMethods(Handlers& handlers);
+void AddMaintenanceMethods(Handlers& handlers);
+void AddCheckMethods(Handlers& handlers);
+void AddShardMethods(Handlers& handlers);
+void AddPoolMethods(Handlers& handlers);
+void AddNodeMethods(Handlers& handlers);
+void AddMemberMethods(Handlers& handlers);
+void AddSecurityMethods(Handlers& handlers);
+void AddIdentityMethods(Handlers& handlers);
+void AddExplainAccessMethod(Handlers& handlers);
+void AddBucketMethods(Handlers& handlers);
+void AddRewindMethod(Handlers& handlers);
+void AddWebhookMethods(Handlers& handlers);
+void AddEncryptionMethods(Handlers& handlers);
+
+// Runs the method that takes `request`, on this thread. It checks no rights of its own: the cluster
+// checks those of `call.client`.
+absl::Status RunMethod(Call& call, const Message& request, Emit emit);
+
+}  // namespace ballast::admin

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "gateway/s3/model/buckets.h"
+#include "gateway/s3/policy/evaluator.h"
+
+// Summaries of what the evaluator allows. Pure.
+
+namespace ballast::s3 {
+
+// What a principal may do in one bucket, for a request without TLS, tags or a source address.
+struct BucketRights {
+  std::string bucket;
+  std::vector<std::string> everywhere;  // of "list", "read", "write" and "delete"
+  std::vector<std::string> in_part;     // allowed only for some keys
+};
+
+// Leaves out the buckets in which it may do nothing. `policy` is the text of the user's policy. The
+// ACLs of single objects are not considered.
+std::vector<BucketRights> EffectiveRights(const iam::Principal& principal,
+                                          const std::string& policy,
+                                          const std::vector<Bucket>& buckets, absl::Time now);
+
+// Whether anonymous clients may do something in it, possibly under a condition.
+bool IsPublicBucket(const Bucket& bucket, absl::Time now);
+
+}  // namespace ballast::s3

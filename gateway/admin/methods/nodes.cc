@@ -1,0 +1,274 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+#include <string>
+#include <vector>
+#include "absl/algorithm/container.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "client/admin/cluster_nodes.h"
+#include "client/master/group_leader.h"
+#include "client/public/options.h"
+#include "common/rpc/channel_pool.h"
+#include "common/rpc/own_address.h"
+#include "common/rpc/shardctl_client.h"
+#include "common/security/certificates.h"
+#include "common/security/crypto.h"
+#include "common/security/join_token.h"
+#include "common/types/node_addresses.h"
+#include "gateway/admin/methods/call.h"
+#include "gateway/admin/methods/secure.h"
+#include "gateway/admin/request_checks.h"
+#include "protos/admin_machines.pb.h"
+#include "protos/cluster_service.pb.h"
+#include "protos/maintenance.pb.h"
+#include "protos/master_status.pb.h"
+#include "protos/membership_service.pb.h"
+#include "protos/shardctl_service.pb.h"
+
+namespace ballast::admin {
+namespace {
+
+constexpr absl::Duration kMoveLimit = absl::Seconds(30);
+constexpr absl::Duration kServerListLimit = absl::Seconds(5);
+constexpr absl::Duration kRemovalPoll = absl::Milliseconds(250);
+
+absl::StatusOr<v1::ListNodesResponse> ReadNodes(Call& call) {
+  auto nodes = call.client.controller().Call<v1::ListNodesResponse>(v1::ListNodesRequest());
+  if (!absl::IsUnimplemented(nodes.status())) return nodes;
+  return absl::FailedPreconditionError("the cluster runs an older release; upgrade it first");
+}
+
+absl::StatusOr<v1::ListServersResponse> ListNodeServers(Call& call) {
+  return call.client.metadata().AskAnyGroup<v1::ListServersResponse>(
+      v1::ListServersRequest(), {&call.cancel, client::RetryLimits{.total = kServerListLimit}});
+}
+
+std::vector<v1::Node> ActiveNodes(const v1::ListNodesResponse& cluster) {
+  std::vector<v1::Node> active;
+  absl::c_copy_if(cluster.nodes(), std::back_inserter(active),
+                  [](const v1::Node& node) { return node.state() == v1::NODE_STATE_ACTIVE; });
+  return active;
+}
+
+// OK once the cluster names the node's controller, master and live disks by its address.
+absl::Status CheckMoved(Call& call, const v1::Node& node) {
+  ShardctlClient& controller = call.client.controller();
+  ASSIGN_OR_RETURN(const v1::QueryResponse current, controller.Query(v1::QueryRequest()));
+  ASSIGN_OR_RETURN(const v1::ListServersResponse servers, ListNodeServers(call));
+  const auto moved = [&](const v1::ServerStatus& server) {
+    return server.liveness() != v1::LIVENESS_ALIVE ||
+           HostOfAddress(server.address()) == HostOfAddress(node.address());
+  };
+  if (absl::c_linear_search(current.controllers(), node.address()) &&
+      absl::c_linear_search(client::NodeGroupAddresses(current.configuration()),
+                            WithPortOffset(node.address(), kMasterPortOffset)) &&
+      absl::c_all_of(client::ServersOfNode(node, servers), moved)) {
+    return absl::OkStatus();
+  }
+  return absl::UnavailableError(
+      absl::StrCat("the node has not moved to ", node.address(), "; check its log"));
+}
+
+// Secures a store that only its own machine could reach so far, and opens it to others.
+absl::Status OpenPrivateStore(Call& call, const std::string& address, bool secured) {
+  std::string host = address;
+  if (host.empty()) {
+    host = DefaultHost().value_or("");
+  } else if (!IsOwnHost(absl::StrCat(host, ":1")) || host == "0.0.0.0" || host == "[::]") {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "--address: ", host, " is not an address of this machine; give a host without a port"));
+  }
+  if (!secured) RETURN_IF_ERROR(SecureCluster(call, api::SecureRequest()));
+  std::vector<v1::Node> nodes;
+  RETURN_IF_ERROR(call.Await(kMoveLimit, [&]() -> absl::Status {
+    ASSIGN_OR_RETURN(const v1::ListNodesResponse cluster, ReadNodes(call));
+    nodes = ActiveNodes(cluster);
+    return nodes.empty() ? absl::UnavailableError("the node has not registered; check its log")
+                         : absl::OkStatus();
+  }));
+  v1::Node node = nodes.front();
+  const bool moves = !address.empty() || (!host.empty() && IsLoopbackAddress(node.address()));
+  if (moves && WithHost(node.address(), host) != node.address()) {
+    if (!IsLoopbackAddress(node.address())) {
+      return absl::FailedPreconditionError(
+          absl::StrCat("this node is already reached at ", node.address(),
+                       "; to change that, restart it with --cluster-address"));
+    }
+    v1::UpdateNodeRequest request;
+    request.set_node_id(node.node_id());
+    request.set_address(WithHost(node.address(), host));
+    ASSIGN_OR_RETURN(const auto updated,
+                     call.client.controller().Call<v1::UpdateNodeResponse>(request));
+    node = updated.node();
+  }
+  return call.Await(kMoveLimit, [&] { return CheckMoved(call, node); });
+}
+
+absl::StatusOr<api::InviteResponse> Invite(Call& call, const api::InviteRequest& wanted) {
+  ASSIGN_OR_RETURN(const absl::Duration valid, InvitationLifetime(wanted));
+  ASSIGN_OR_RETURN(const v1::ListNodesResponse cluster, ReadNodes(call));
+  const bool secured = cluster.mode() == v1::SECURITY_MODE_ENFORCED;
+  if (!secured && call.client.cluster().accepts_anyone())
+    return absl::FailedPreconditionError("the cluster is not secured; run 'ballast secure' first");
+  api::InviteResponse response;
+  const std::vector<v1::Node> nodes = ActiveNodes(cluster);
+  if (!secured || (nodes.size() == 1 && IsOwnHost(nodes.front().address()))) {
+    RETURN_IF_ERROR(OpenPrivateStore(call, wanted.address(), secured));
+  } else {
+    response.set_address_ignored(!wanted.address().empty());
+  }
+  v1::CreateInvitationRequest request;
+  request.set_secret(security::RandomBytes(security::kInvitationSecretBytes));
+  request.set_valid_ms(static_cast<uint64_t>(absl::ToInt64Milliseconds(valid)));
+  ASSIGN_OR_RETURN(const auto invitation,
+                   call.AskController<v1::CreateInvitationResponse>(request));
+  v1::JoinToken token;
+  *token.mutable_addresses() = invitation.controllers();
+  token.set_secret(request.secret());
+  ASSIGN_OR_RETURN(*token.mutable_authority_sha256(),
+                   security::FingerprintOf(invitation.authority()));
+  response.set_token(security::EncodeJoinToken(token));
+  response.set_expires_unix_ms(invitation.expires_unix_ms());
+  *response.mutable_controllers() = invitation.controllers();
+  return response;
+}
+
+const char* NodeStateName(v1::NodeState state) {
+  if (state == v1::NODE_STATE_ACTIVE) return "active";
+  return state == v1::NODE_STATE_LEAVING ? "leaving" : "removed";
+}
+
+const char* SeatName(const absl::StatusOr<v1::GetMembersResponse>& group, uint32_t node_id) {
+  if (!group.ok()) return "unknown";
+  const v1::GroupMember* const member = client::FindMember(*group, node_id);
+  if (member == nullptr) return "none";
+  if (group->node_id() == node_id) return "leader";
+  return member->voter() ? "voter" : "learner";
+}
+
+// Names take precedence over ids, and nodes that were not removed over those that were.
+absl::StatusOr<v1::Node> LookUpNode(const v1::ListNodesResponse& cluster, const std::string& what) {
+  for (const v1::Node& node : cluster.nodes()) {
+    if (node.name() == what && node.state() != v1::NODE_STATE_REMOVED) return node;
+  }
+  for (const v1::Node& node : cluster.nodes()) {
+    if (node.name() == what || absl::StrCat(node.node_id()) == what) return node;
+  }
+  return absl::NotFoundError(
+      absl::StrCat("there is no node '", what, "'; see 'ballast node list'"));
+}
+
+// Refuses a removal that could not finish, or would lose data.
+absl::Status CheckNodeRemoval(Call& call, const v1::Node& node) {
+  ASSIGN_OR_RETURN(const v1::ListServersResponse servers, ListNodeServers(call));
+  ASSIGN_OR_RETURN(const v1::Registry registry, call.client.Registry(&call.cancel));
+  if (client::HasLiveServer(node, servers)) {
+    const auto stays = [&](const v1::ServerStatus& server) {
+      return server.admin_state() == v1::SERVER_STATE_ACTIVE &&
+             server.liveness() != v1::LIVENESS_DEAD &&
+             !absl::c_linear_search(node.server_ids(), server.server_id());
+    };
+    const auto remaining = static_cast<uint32_t>(absl::c_count_if(servers.servers(), stays));
+    if (remaining == 0 || remaining >= registry.settings().default_replicas()) {
+      return absl::OkStatus();
+    }
+    return absl::FailedPreconditionError(absl::StrCat(
+        "objects have ", registry.settings().default_replicas(), " copies, and only ", remaining,
+        remaining == 1 ? " disk" : " disks",
+        " would remain: add a machine first, or run 'ballast settings --default-replicas ",
+        remaining, " --min-replicas ", std::max(remaining, 2u) - 1, "'"));
+  }
+  for (const v1::ServerStatus& server : client::ServersOfNode(node, servers)) {
+    ASSIGN_OR_RETURN(const v1::CheckRemovalResponse cost,
+                     call.client.maintenance().CheckRemoval(server.server_id(), call.control()));
+    if (cost.chunks_lost() > 0) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          node.name(), " is down and holds the last copy of parts of ", cost.objects_lost(),
+          " objects: start it, or use --force to accept their loss"));
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<api::ListNodesResponse> ListNodes(Call& call, const api::ListNodesRequest& request) {
+  ASSIGN_OR_RETURN(const v1::ListNodesResponse cluster, ReadNodes(call));
+  ASSIGN_OR_RETURN(const auto current, call.client.controller().Query(v1::QueryRequest()));
+  const v1::ListServersResponse servers = ListNodeServers(call).value_or(v1::ListServersResponse());
+  ChannelPool channels;
+  const auto controllers =
+      client::GroupLeader(channels, call.cluster_id())
+          .Members({current.controllers().begin(), current.controllers().end()});
+  const auto masters = client::GroupLeader(channels, call.cluster_id())
+                           .Members(client::NodeGroupAddresses(current.configuration()));
+  api::ListNodesResponse response;
+  for (const v1::Node& node : cluster.nodes()) {
+    if (node.state() == v1::NODE_STATE_REMOVED && !request.all()) continue;
+    // A group's leader notices silence sooner than the heartbeats do.
+    const v1::GroupMember* const seat =
+        controllers.ok() ? client::FindMember(*controllers, node.node_id()) : nullptr;
+    api::Machine& machine = *response.add_nodes();
+    machine.set_id(node.node_id());
+    machine.set_name(node.name());
+    machine.set_address(node.address());
+    machine.set_zone(node.zone());
+    machine.set_state(NodeStateName(node.state()));
+    machine.set_alive(seat != nullptr ? seat->responds() : client::HasLiveServer(node, servers));
+    machine.set_controller(SeatName(controllers, node.node_id()));
+    machine.set_master(SeatName(masters, node.node_id()));
+    machine.set_disks(client::ServersOfNode(node, servers).size());
+  }
+  return response;
+}
+
+api::NodeRemoval RemovalOf(const v1::Node& node, v1::NodeState state) {
+  api::NodeRemoval removal;
+  removal.set_id(node.node_id());
+  removal.set_name(node.name());
+  removal.set_state(NodeStateName(state));
+  return removal;
+}
+
+absl::StatusOr<api::NodeRemoval> RemoveNode(Call& call, const api::RemoveNodeRequest& wanted) {
+  ASSIGN_OR_RETURN(const v1::ListNodesResponse cluster, ReadNodes(call));
+  ASSIGN_OR_RETURN(const v1::Node node, LookUpNode(cluster, wanted.node()));
+  if (node.state() == v1::NODE_STATE_ACTIVE && !wanted.force())
+    RETURN_IF_ERROR(CheckNodeRemoval(call, node));
+  v1::SetNodeStateRequest request;
+  request.set_node_id(node.node_id());
+  request.set_state(v1::NODE_STATE_LEAVING);
+  request.set_force(wanted.force());
+  RETURN_IF_ERROR(call.AskController<v1::SetNodeStateResponse>(request).status());
+  return RemovalOf(node, v1::NODE_STATE_LEAVING);
+}
+
+absl::Status WatchNodeRemoval(Call& call, const api::WatchNodeRemovalRequest& request,
+                              Stream<api::NodeRemoval> stream) {
+  while (true) {
+    v1::ListNodesResponse cluster;
+    RETURN_IF_ERROR(call.Await(call.timeout, [&]() -> absl::Status {
+      ASSIGN_OR_RETURN(cluster, ReadNodes(call));
+      return absl::OkStatus();
+    }));
+    const v1::Node* const node = client::FindNode(cluster, request.id());
+    if (node == nullptr)
+      return absl::NotFoundError(absl::StrCat("there is no node ", request.id()));
+    if (node->state() == v1::NODE_STATE_ACTIVE)
+      return absl::FailedPreconditionError(absl::StrCat(node->name(), " is not leaving"));
+    RETURN_IF_ERROR(stream(RemovalOf(*node, node->state())));
+    if (node->state() == v1::NODE_STATE_REMOVED) return absl::OkStatus();
+    if (call.cancel.WaitFor(kRemovalPoll)) return absl::CancelledError("cancelled");
+  }
+}
+
+}  // namespace
+
+void AddNodeMethods(Handlers& handlers) {
+  handlers.Add(Invite);
+  handlers.Add(ListNodes);
+  handlers.Add(RemoveNode);
+  handlers.Add(WatchNodeRemoval);
+}
+
+}  // namespace ballast::admin

@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/admin/protection.h"
+#include <string>
+#include "absl/algorithm/container.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "client/object/replica_counts.h"
+#include "common/base/printable.h"
+#include "common/base/status_macros.h"
+#include "common/types/erasure_profile.h"
+#include "common/types/error.h"
+#include "common/types/limits.h"
+#include "common/types/reserved_keys.h"
+#include "gateway/admin/methods/call.h"
+#include "gateway/admin/request_checks.h"
+#include "gateway/admin/views.h"
+#include "protos/admin_cluster.pb.h"
+#include "protos/errors.pb.h"
+#include "protos/protection.pb.h"
+#include "protos/shardctl_service.pb.h"
+
+namespace ballast::admin {
+namespace {
+
+constexpr absl::Duration kConversionPoll = absl::Milliseconds(250);
+
+// A profile that does not fit must not silently become more replicas than there are now.
+absl::Status CheckFit(const v1::Protection& protection, const v1::Registry& registry) {
+  const ErasureProfile profile = ErasureProfile::Of(protection);
+  const auto disks = absl::c_count_if(registry.servers(), [](const v1::RegisteredServer& server) {
+    return server.state() != v1::SERVER_STATE_REMOVED;
+  });
+  if (protection.mode() != v1::ERASURE_MODE_FIXED || profile.fragments() <= disks ||
+      profile.parity < registry.settings().default_replicas()) {
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(
+      absl::StrCat(profile.ToString(), " needs ", profile.fragments(), " disks, and there are ",
+                   disks, "; add disks first, or add --survive ", profile.parity, " to keep up to ",
+                   profile.parity + 1, " replicas until then"));
+}
+
+// Only a warning, because disks may be about to be added.
+void WarnOfTooFewDisks(uint32_t failures, const v1::Registry& registry,
+                       api::ProtectionReport& report) {
+  const auto disks = static_cast<uint32_t>(
+      absl::c_count_if(registry.servers(), [](const v1::RegisteredServer& server) {
+        return server.state() == v1::SERVER_STATE_ACTIVE;
+      }));
+  if (disks > failures) return;
+  report.add_warnings(absl::StrCat(
+      "warning: that needs ", failures + 1, " disks, and the store has ", disks,
+      disks < failures
+          ? absl::StrCat("; until it has ", failures, ", writes of more than a few KiB can fail")
+          : "",
+      "; add disks with 'ballast disk add'"));
+}
+
+// Only a warning: the rule also covers keys "NAME/..." that are written without S3.
+void WarnOfMissingBucket(Call& call, const std::string& bucket, bool has_rule,
+                         api::ProtectionReport& report) {
+  const std::string record = absl::StrCat(kReservedPrefix, "s3/buckets/", bucket);
+  if (bucket.empty() || !absl::IsNotFound(call.client.Stat(record, &call.cancel).status())) return;
+  report.add_warnings(absl::StrCat("warning: there is no bucket '", bucket, "'",
+                                   has_rule
+                                       ? absl::StrCat("; the rule applies once it is created. To "
+                                                      "remove the rule, run: ballast protection ",
+                                                      ShellWord(bucket), " --inherit")
+                                       : ""));
+}
+
+absl::StatusOr<api::ProtectionReport> ReadProtection(Call& call) {
+  ASSIGN_OR_RETURN(const client::ProtectionStatus status,
+                   client::GetProtection(call.client, &call.cancel));
+  return ReportOf(status);
+}
+
+absl::StatusOr<api::ProtectionReport> GetProtection(Call& call,
+                                                    const api::GetProtectionRequest& request) {
+  ASSIGN_OR_RETURN(api::ProtectionReport report, ReadProtection(call));
+  WarnOfMissingBucket(call, request.bucket(), /*has_rule=*/false, report);
+  return report;
+}
+
+absl::StatusOr<api::ProtectionReport> SetProtection(Call& call,
+                                                    const api::SetProtectionRequest& request) {
+  RETURN_IF_ERROR(CheckProtectionRequest(request));
+  ASSIGN_OR_RETURN(const auto known, call.client.controller().Watch(v1::WatchRequest()));
+  v1::UpdateSettingsRequest update;
+  if (request.inherit()) {
+    update.set_remove_protection(request.bucket());
+  } else {
+    ASSIGN_OR_RETURN(update, PlanProtectionRequest(request, known.registry().settings()));
+    if (!request.has_survive())
+      RETURN_IF_ERROR(CheckFit(update.set_protection(), known.registry()));
+  }
+  RETURN_IF_ERROR(client::UpdateProtection(call.client, update));
+  ASSIGN_OR_RETURN(api::ProtectionReport report, ReadProtection(call));
+  if (request.has_survive()) WarnOfTooFewDisks(request.survive(), known.registry(), report);
+  if (!request.inherit()) WarnOfMissingBucket(call, request.bucket(), /*has_rule=*/true, report);
+  return report;
+}
+
+absl::Status WatchProtection(Call& call, const api::WatchProtectionRequest&,
+                             Stream<api::ProtectionReport> stream) {
+  // Objects whose number of replicas is still changing show up as work a moment later.
+  constexpr int kIdlePollsNeeded = 3;
+  for (int idle = 0;;) {
+    ASSIGN_OR_RETURN(const api::ProtectionReport report, ReadProtection(call));
+    RETURN_IF_ERROR(stream(report));
+    idle = report.state().converting() ? 0 : idle + 1;
+    if (idle == kIdlePollsNeeded) return absl::OkStatus();
+    if (call.cancel.WaitFor(kConversionPoll)) return absl::CancelledError("cancelled");
+  }
+}
+
+absl::StatusOr<api::SetReplicasResponse> SetReplicas(Call& call,
+                                                     const api::SetReplicasRequest& request) {
+  const std::string& key = request.key();
+  if (request.replicas() > kReplicasMax)
+    return InvalidArgument(absl::StrCat("'replicas' must be at most ", kReplicasMax));
+  if (IsReservedKey(key) && !call.may_change_reserved_keys) {
+    return absl::PermissionDeniedError(absl::StrCat("role client may not change objects below ",
+                                                    kReservedPrefix,
+                                                    "; use credentials with role administrator"));
+  }
+  api::SetReplicasResponse response;
+  if (!request.prefix()) {
+    const absl::Status set =
+        client::SetObjectReplicas(call.client, key, request.replicas(), &call.cancel);
+    // S3 clients mark a directory with an empty object, which is inline.
+    const bool is_directory =
+        absl::EndsWith(key, "/") &&
+        (ReasonOf(set) == v1::REASON_OBJECT_NOT_FOUND || ReasonOf(set) == v1::REASON_OBJECT_INLINE);
+    if (!is_directory) {
+      RETURN_IF_ERROR(set);
+      response.set_objects(1);
+      return response;
+    }
+  }
+  ASSIGN_OR_RETURN(const client::PrefixReplicas done,
+                   client::SetPrefixReplicas(call.client, key, request.replicas(), &call.cancel));
+  if (done.objects + done.inline_objects == 0)
+    return MakeError(v1::REASON_OBJECT_NOT_FOUND, "no object has this prefix");
+  response.set_prefix(true);
+  response.set_objects(done.objects);
+  response.set_inline_objects(done.inline_objects);
+  return response;
+}
+
+}  // namespace
+
+void AddProtectionMethods(Handlers& handlers) {
+  handlers.Add(GetProtection);
+  handlers.Add(SetProtection);
+  handlers.Add(WatchProtection);
+  handlers.Add(SetReplicas);
+}
+
+}  // namespace ballast::admin

@@ -1,0 +1,233 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+#include <set>
+#include <string>
+#include <vector>
+#include "absl/algorithm/container.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "client/admin/disk_states.h"
+#include "client/admin/findings.h"
+#include "client/admin/local_channel.h"
+#include "client/admin/machines.h"
+#include "client/admin/server_names.h"
+#include "client/public/cluster_status.h"
+#include "common/base/printable.h"
+#include "common/base/status_macros.h"
+#include "common/base/steady_time.h"
+#include "common/env/clock.h"
+#include "common/rpc/own_address.h"
+#include "common/rpc/server_call.h"
+#include "common/types/error.h"
+#include "common/types/metadata_disks.h"
+#include "gateway/admin/methods/call.h"
+#include "gateway/admin/methods/server_lookup.h"
+#include "gateway/admin/views.h"
+#include "protos/admin_cluster.pb.h"
+#include "protos/maintenance.pb.h"
+#include "protos/master_status.pb.h"
+#include "protos/node_service.pb.h"
+#include "protos/shardctl_service.pb.h"
+
+namespace ballast::admin {
+namespace {
+
+// Why the server should not be removed; empty: nothing speaks against it.
+std::string WhyNotRemove(const std::string& name, const v1::CheckRemovalResponse& check,
+                         bool lives) {
+  if (check.chunks_lost() > 0) {
+    return absl::StrCat(
+        name, " holds the last copy of ", client::Quantity(check.chunks_lost(), "chunk", "chunks"),
+        " of ", client::Quantity(check.objects_lost(), "object", "objects"), " (",
+        client::LostKeysText(check), "): start it, or use --force to accept their loss");
+  }
+  if (check.shards_unsettled() > 0) {
+    return absl::StrCat("the contents of ", name,
+                        " are not known yet: some disks have not reported; try again soon");
+  }
+  if (lives && check.chunks_short() > 0) {
+    return absl::StrCat(name, " is alive, and ", check.chunks_short(),
+                        " chunks would have fewer copies than configured: run 'ballast drain ",
+                        name, "' first");
+  }
+  return "";
+}
+
+// Fails if removing `servers` leaves a ballastd without a disk that holds its metadata.
+absl::Status CheckMetadataStays(const client::ClusterStatus& status,
+                                const std::vector<v1::RegisteredServer>& servers) {
+  std::set<std::string> removing;
+  for (const v1::RegisteredServer& server : servers) removing.insert(server.server_id());
+  std::set<std::string> removed;
+  for (const v1::RegisteredServer& server : status.registry.servers()) {
+    if (server.state() == v1::SERVER_STATE_REMOVED) removed.insert(server.server_id());
+  }
+  for (const client::MemberStatus& member : status.members) {
+    if (!member.status.ok()) continue;
+    std::string leaving;
+    bool stays = false;
+    for (const v1::NodeStorageStatus::Disk& disk : member.status->node_storage().disks()) {
+      if (!HoldsCurrentMetadata(disk) || removed.contains(disk.server_id())) continue;
+      if (removing.contains(disk.server_id())) {
+        leaving = client::Machines(status).NameOfDisk(member.address, disk);
+      } else {
+        stays = true;
+      }
+    }
+    if (!leaving.empty() && !stays) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          leaving,
+          " holds the last copy of the metadata; first move it to another disk: ballast drain ",
+          ShellWord(leaving)));
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<api::ListServersResponse> ListServers(Call& call,
+                                                     const api::ListServersRequest& request) {
+  client::ClusterStatus status;
+  if (request.registered_only()) {
+    ASSIGN_OR_RETURN(status.registry, call.client.Registry(&call.cancel));
+    status.servers = std::vector<v1::ServerStatus>();
+  } else {
+    ASSIGN_OR_RETURN(status, call.client.Status(&call.cancel));
+  }
+  return ServersResponse(status, request.removed());
+}
+
+absl::StatusOr<v1::RegisteredServer> SetServerState(Call& call, const std::string& id,
+                                                    v1::ServerState state) {
+  v1::SetServerStateRequest request;
+  request.set_server_id(id);
+  request.set_state(state);
+  ASSIGN_OR_RETURN(const auto response, call.client.controller().SetServerState(request));
+  return response.server();
+}
+
+// A master that has just started waits three heartbeat intervals for a missing server, and cannot
+// judge a removal before. Updates `status` until that is over for `server`.
+absl::Status AwaitLiveness(Call& call, const v1::RegisteredServer& server,
+                           client::ClusterStatus& status,
+                           Stream<api::RemoveServersResponse> stream) {
+  const auto is_unheard = [&](const v1::ServerStatus& other) {
+    return other.server_id() == server.server_id() && other.liveness() == v1::LIVENESS_UNKNOWN;
+  };
+  if (absl::c_none_of(*status.servers, is_unheard)) return absl::OkStatus();
+  api::RemoveServersResponse waiting;
+  waiting.set_waiting("waiting for the master to declare the server dead");
+  RETURN_IF_ERROR(stream(waiting));
+  const absl::Duration interval =
+      absl::Milliseconds(status.registry.settings().heartbeat_interval_ms());
+  const SteadyTime deadline = RealClock().SteadyNow() + std::min(call.timeout, interval * 10);
+  while (absl::c_any_of(*status.servers, is_unheard) && RealClock().SteadyNow() < deadline &&
+         !call.cancel.WaitFor(interval / 10)) {
+    ASSIGN_OR_RETURN(status, call.client.Status(&call.cancel));
+    RETURN_IF_ERROR(status.servers.status());
+  }
+  return absl::OkStatus();
+}
+
+bool IsWorking(const client::ClusterStatus& status, const std::string& id) {
+  const auto lives = [&](const v1::ServerStatus& server) {
+    return server.server_id() == id && server.liveness() != v1::LIVENESS_DEAD;
+  };
+  const auto failed = [&](const client::DiskState& disk) {
+    return disk.server_id == id && disk.lost();
+  };
+  return absl::c_any_of(*status.servers, lives) &&
+         absl::c_none_of(client::DiskStates(status), failed);
+}
+
+absl::Status RemoveServers(Call& call, const api::RemoveServersRequest& request,
+                           Stream<api::RemoveServersResponse> stream) {
+  if (request.servers().empty()) return InvalidArgument("'servers' is empty");
+  ASSIGN_OR_RETURN(client::ClusterStatus status, call.client.Status(&call.cancel));
+  RETURN_IF_ERROR(status.servers.status());
+  std::vector<v1::RegisteredServer> servers;  // all are known before any is removed
+  for (const std::string& what : request.servers()) {
+    ASSIGN_OR_RETURN(const client::NamedServers named, LookUpServers(call, status.registry, what));
+    if (named.replaced.empty()) servers.push_back(named.current);
+    servers.insert(servers.end(), named.replaced.begin(), named.replaced.end());
+  }
+  RETURN_IF_ERROR(CheckMetadataStays(status, servers));
+  for (const v1::RegisteredServer& server : servers) {
+    if (!request.force()) RETURN_IF_ERROR(AwaitLiveness(call, server, status, stream));
+    api::RemoveServersResponse removed;
+    removed.set_server_id(server.server_id());
+    removed.set_name(client::QualifiedName(status.registry, server));
+    ASSIGN_OR_RETURN(*removed.mutable_cost(),
+                     call.client.maintenance().CheckRemoval(server.server_id(), call.control()));
+    const std::string against =
+        WhyNotRemove(removed.name(), removed.cost(), IsWorking(status, server.server_id()));
+    if (!against.empty() && !request.force()) return absl::FailedPreconditionError(against);
+    RETURN_IF_ERROR(SetServerState(call, server.server_id(), v1::SERVER_STATE_REMOVED).status());
+    RETURN_IF_ERROR(stream(removed));
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<api::ChangedServers> SetStates(
+    Call& call, const google::protobuf::RepeatedPtrField<std::string>& names,
+    v1::ServerState state) {
+  if (names.empty()) return InvalidArgument("'servers' is empty");
+  ASSIGN_OR_RETURN(const v1::Registry registry, call.client.Registry(&call.cancel));
+  api::ChangedServers changed;  // all are known before any is changed
+  for (const std::string& what : names) {
+    ASSIGN_OR_RETURN(*changed.add_servers(), LookUpServer(call, registry, what));
+  }
+  for (v1::RegisteredServer& server : *changed.mutable_servers()) {
+    ASSIGN_OR_RETURN(server, SetServerState(call, server.server_id(), state));
+  }
+  return changed;
+}
+
+absl::StatusOr<api::ChangedServers> DrainServers(Call& call,
+                                                 const api::DrainServersRequest& request) {
+  return SetStates(call, request.servers(), v1::SERVER_STATE_DRAINING);
+}
+
+absl::StatusOr<api::ChangedServers> UndrainServers(Call& call,
+                                                   const api::UndrainServersRequest& request) {
+  return SetStates(call, request.servers(), v1::SERVER_STATE_ACTIVE);
+}
+
+absl::StatusOr<v1::FreeDoomedResponse> ReclaimSpace(Call& call, const api::ReclaimSpaceRequest&) {
+  return call.client.maintenance().FreeDoomed(call.control());
+}
+
+absl::StatusOr<v1::AddDiskResponse> AddDisk(Call& call, const api::AddDiskRequest& request) {
+  const auto local = absl::c_find_if(call.controllers,
+                                     [](const std::string& address) { return IsOwnHost(address); });
+  if (local == call.controllers.end()) {
+    return absl::FailedPreconditionError(
+        "run this on the machine that has the disk, with that machine's address in --cluster");
+  }
+  v1::AddDiskRequest add;
+  add.set_path(request.path());
+  add.set_force(request.force());
+  auto added = CallServer<v1::AddDiskResponse>(*client::MakeLocalChannel(*local), call.cluster_id(),
+                                               add, call.timeout);
+  if (absl::IsUnimplemented(added.status())) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        *local, " is not a ballastd, or runs a release that needs a restart to add a disk"));
+  }
+  if (absl::IsUnauthenticated(added.status()))
+    return absl::PermissionDeniedError("only root and the user of ballastd can add a disk");
+  return added;
+}
+
+}  // namespace
+
+void AddServerMethods(Handlers& handlers) {
+  handlers.Add(ListServers);
+  handlers.Add(RemoveServers);
+  handlers.Add(DrainServers);
+  handlers.Add(UndrainServers);
+  handlers.Add(ReclaimSpace);
+  handlers.Add(AddDisk);
+}
+
+}  // namespace ballast::admin

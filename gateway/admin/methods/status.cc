@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/admin/methods/call.h"
+
+#include <algorithm>
+#include <map>
+#include <string>
+#include <utility>
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "absl/types/span.h"
+#include "client/admin/member_status.h"
+#include "client/admin/redundancy.h"
+#include "client/backup/save.h"
+#include "client/master/grpc_master_api.h"
+#include "client/public/cluster_status.h"
+#include "client/public/options.h"
+#include "common/base/crc32c.h"
+#include "common/base/status_macros.h"
+#include "common/cli/command_line.h"
+#include "common/types/buckets.h"
+#include "common/types/reserved_keys.h"
+#include "gateway/admin/message_json.h"
+#include "gateway/admin/views.h"
+#include "gateway/s3/observe/trace_filter.h"
+#include "protos/admin_cluster.pb.h"
+#include "protos/admin_machines.pb.h"
+#include "protos/admin_s3.pb.h"
+#include "protos/admin_service.pb.h"
+#include "protos/shardctl_service.pb.h"
+#include "protos/versions.pb.h"
+
+namespace ballast::admin {
+namespace {
+
+// Buckets, users and access keys are stored as objects. Older masters cannot count them.
+void DiscountOwnRecords(Call& call, client::ClusterStatus& status) {
+  v1::GetUsageRequest request;
+  request.add_buckets(std::string(BucketOfKey(kReservedPrefix)));
+  std::map<uint32_t, uint64_t> records;
+  for (const absl::Span<const client::MemberStatus> group : client::ByGroup(status.members)) {
+    if (client::LeaderOf(group) == nullptr) continue;
+    const auto response = call.client.metadata().Ask<v1::GetUsageResponse>(
+        GroupId(group.front().group), request,
+        {&call.cancel, client::RetryLimits{.total = absl::Seconds(2)}});
+    if (response.ok() && response->usage_size() == 1) {
+      records[group.front().group] = response->usage(0).objects();
+    }
+  }
+  for (client::MemberStatus& member : status.members) {
+    if (!member.status.ok()) continue;
+    const uint64_t all = member.status->object_count();
+    member.status->set_object_count(all - std::min(all, records[member.group]));
+  }
+}
+
+absl::StatusOr<api::DescribeResponse> Describe(Call& call, const api::DescribeRequest&) {
+  api::DescribeResponse response;
+  response.set_version(VersionText());
+  response.set_cluster_id(call.cluster_id());
+  return response;
+}
+
+absl::StatusOr<api::GetStatusResponse> GetStatus(Call& call, const api::GetStatusRequest&) {
+  ASSIGN_OR_RETURN(client::ClusterStatus status, call.client.Status(&call.cancel));
+  DiscountOwnRecords(call, status);
+  const auto groups = client::GetMaintenance(call.client, status, &call.cancel);
+  const client::Redundancy redundancy =
+      client::GetRedundancy(call.client, status, groups, &call.cancel);
+  return StatusResponse(status, groups, &redundancy);
+}
+
+absl::StatusOr<v1::Settings> GetSettings(Call& call, const api::GetSettingsRequest&) {
+  ASSIGN_OR_RETURN(const auto response, call.client.controller().Watch(v1::WatchRequest()));
+  return response.registry().settings();
+}
+
+absl::StatusOr<v1::Settings> UpdateSettings(Call& call, const v1::UpdateSettingsRequest& request) {
+  ASSIGN_OR_RETURN(const auto response, call.client.controller().UpdateSettings(request));
+  return response.settings();
+}
+
+absl::Status Backup(Call& call, const api::BackupRequest&, Stream<api::BackupResponse> stream) {
+  backup::SaveOptions options;
+  options.controllers = call.controllers;
+  options.timeout = call.timeout;
+  options.cancel = &call.cancel;
+  options.on_waiting = call.client.metadata().environment().on_waiting;
+  const auto send = [&](uint64_t offset, absl::string_view bytes) {
+    api::BackupResponse piece;
+    piece.set_offset_bytes(offset);
+    piece.set_data(std::string(bytes));
+    piece.set_crc32c(ComputeCrc32c(bytes).value);
+    return stream(piece);
+  };
+  ASSIGN_OR_RETURN(
+      const backup::SavedBackup saved,
+      backup::SendBackup(*client::MakeGrpcMasterApi(call.cluster_id(), call.dial), options, send));
+  api::BackupResponse last;
+  last.set_size_bytes(saved.size_bytes);
+  last.set_cluster_id(saved.header.cluster_id());
+  last.set_shard_count(saved.header.shard_count());
+  last.set_created_unix_ms(saved.header.created_unix_ms());
+  return stream(last);
+}
+
+absl::Status Trace(Call& call, const api::TraceRequest& request,
+                   Stream<api::TraceResponse> stream) {
+  if (call.tracer == nullptr) return absl::UnimplementedError("only an S3 endpoint can be traced");
+  const s3::TraceFilter filter{
+      request.bucket(), request.prefix(), request.errors(),
+      absl::Milliseconds(1) * static_cast<double>(request.slower_than_ms())};
+  ASSIGN_OR_RETURN(const auto subscription, call.tracer->Subscribe(filter));
+  absl::Status status = absl::UnavailableError("the endpoint is stopping");
+  call.tracer->Follow(subscription, [&](absl::string_view lines) {
+    for (const absl::string_view line : absl::StrSplit(lines, '\n', absl::SkipEmpty())) {
+      api::TraceResponse event;
+      const auto json = ParseJson(line);
+      if (!json.ok() || !FromJson(*json, UnknownFields::kIgnore, event).ok()) continue;
+      if (absl::Status sent = stream(event); !sent.ok()) {
+        status = std::move(sent);
+        return false;
+      }
+    }
+    return !call.cancel.cancelled();
+  });
+  return status;
+}
+
+}  // namespace
+
+void AddStatusMethods(Handlers& handlers) {
+  handlers.Add(Describe);
+  handlers.Add(GetStatus);
+  handlers.Add(GetSettings);
+  handlers.Add(UpdateSettings);
+  handlers.Add(Backup);
+  handlers.Add(Trace);
+}
+
+}  // namespace ballast::admin

@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/admin/methods/call.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+#include "absl/algorithm/container.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "client/master/metadata_client.h"
+#include "client/master/routing_cache.h"
+#include "common/base/printable.h"
+#include "common/base/status_macros.h"
+#include "common/types/ids.h"
+#include "gateway/s3/model/buckets.h"
+#include "gateway/s3/model/notification_rules.h"
+#include "gateway/s3/model/webhooks.h"
+#include "gateway/s3/notify/acknowledge.h"
+#include "gateway/s3/notify/webhook_sender.h"
+#include "protos/admin_s3.pb.h"
+#include "protos/events.pb.h"
+
+namespace ballast::admin {
+namespace {
+
+constexpr size_t kWebhookTokenBytesMax = 8192;
+
+struct WebhookUse {
+  std::set<std::string> buckets;
+  uint64_t events = 0;
+  uint64_t oldest_unix_ms = 0;
+  uint32_t full_shards = 0;
+};
+
+// By the name of the webhook.
+absl::StatusOr<std::map<std::string, WebhookUse>> FindWebhookUses(Call& call) {
+  std::map<std::string, WebhookUse> uses;
+  ASSIGN_OR_RETURN(const std::vector<s3::Bucket> buckets, s3::Buckets(call.client).List());
+  for (const s3::Bucket& bucket : buckets) {
+    const auto notifications = s3::ParseNotifications(bucket.notification);
+    if (!notifications.ok()) continue;
+    for (const v1::Subscription& one : notifications->subscriptions()) {
+      uses[one.target()].buckets.insert(bucket.name);
+    }
+  }
+  client::MetadataClient& metadata = call.client.metadata();
+  RETURN_IF_ERROR(metadata.ForEachGroup([&](GroupId group) {
+    const auto response = metadata.Ask<v1::GetEventBacklogResponse>(
+        client::Target(group), v1::GetEventBacklogRequest(), call.control());
+    // An older release has no events.
+    if (absl::IsUnimplemented(response.status())) return absl::OkStatus();
+    if (!response.ok()) return response.status();
+    for (const auto& backlog : response->backlogs()) {
+      WebhookUse& use = uses[backlog.target()];
+      use.oldest_unix_ms = use.events == 0 ? backlog.oldest_unix_ms()
+                                           : std::min(use.oldest_unix_ms, backlog.oldest_unix_ms());
+      use.events += backlog.events();
+      use.full_shards += backlog.full_shards();
+    }
+    return absl::OkStatus();
+  }));
+  return uses;
+}
+
+// Returns their number. s3::Buckets may go on adding events, so it gives up after twice `expected`.
+absl::StatusOr<uint64_t> DiscardEvents(Call& call, const std::string& name, uint64_t expected) {
+  client::MetadataClient& metadata = call.client.metadata();
+  v1::FetchEventsRequest fetch;
+  fetch.set_target(name);
+  uint64_t total = 0;
+  RETURN_IF_ERROR(metadata.ForEachGroup([&](GroupId group) -> absl::Status {
+    const client::Target target(group);
+    for (const uint64_t limit = total + 2 * expected; total < limit;) {
+      ASSIGN_OR_RETURN(const auto fetched,
+                       metadata.Ask<v1::FetchEventsResponse>(target, fetch, call.control()));
+      if (fetched.events().empty()) break;
+      std::vector<const v1::Event*> events;
+      for (const v1::Event& event : fetched.events()) events.push_back(&event);
+      RETURN_IF_ERROR(s3::AcknowledgeEvents(call.client, group, name, events, call.control()));
+      total += fetched.events().size();
+    }
+    return absl::OkStatus();
+  }));
+  return total;
+}
+
+absl::StatusOr<api::AddWebhookResponse> AddWebhook(Call& call,
+                                                   const api::AddWebhookRequest& request) {
+  if (!request.format().empty() && request.format() != "minio" && request.format() != "aws")
+    return absl::InvalidArgumentError("--format must be minio or aws");
+  s3::Webhook webhook{
+      .name = request.name(), .aws_format = request.format() == "aws", .url = request.url()};
+  ASSIGN_OR_RETURN(webhook.origin, s3::WebhookOrigin(request.url()));
+  webhook.token = request.token();
+  webhook.certificates = request.authorities();
+  if (request.has_token() &&
+      (webhook.token.empty() || webhook.token.size() > kWebhookTokenBytesMax ||
+       !absl::c_all_of(webhook.token, absl::ascii_isprint))) {
+    return absl::InvalidArgumentError(
+        "--token-file must hold one line of 1 to 8192 printable ASCII characters");
+  }
+  if (request.has_authorities() &&
+      (!absl::StrContains(webhook.certificates, "-----BEGIN CERTIFICATE-----") ||
+       absl::StrContains(webhook.certificates, "PRIVATE KEY-----"))) {
+    return absl::InvalidArgumentError("--ca-file must hold PEM certificates and no private key");
+  }
+  s3::Webhooks webhooks(call.client);
+  api::AddWebhookResponse response;
+  if (request.replace() && absl::IsNotFound(webhooks.Describe(request.name()).status())) {
+    response.add_warnings(
+        absl::StrCat("there is no webhook '", request.name(), "' to replace; adding a new one"));
+  }
+  RETURN_IF_ERROR(webhooks.Add(webhook, request.replace()));
+  response.set_name(request.name());
+  response.set_arn(s3::WebhookArn(request.name()));
+  return response;
+}
+
+absl::StatusOr<api::ListWebhooksResponse> ListWebhooks(Call& call,
+                                                       const api::ListWebhooksRequest&) {
+  s3::Webhooks webhooks(call.client);
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, webhooks.Names());
+  ASSIGN_OR_RETURN(auto uses, FindWebhookUses(call));
+  api::ListWebhooksResponse response;
+  for (const std::string& name : names) {
+    const absl::StatusOr<s3::Webhook> read = webhooks.Describe(name);
+    if (!read.ok()) {
+      response.add_warnings(PrintableText(read.status().message()));
+      continue;
+    }
+    const WebhookUse& use = uses[name];
+    api::Webhook& webhook = *response.add_webhooks();
+    webhook.set_name(name);
+    webhook.set_arn(s3::WebhookArn(name));
+    webhook.set_origin(read->origin);
+    webhook.set_format(read->aws_format ? "aws" : "minio");
+    for (const std::string& bucket : use.buckets) webhook.add_buckets(bucket);
+    webhook.set_backlog_events(use.events);
+    webhook.set_oldest_unix_ms(use.oldest_unix_ms);
+    webhook.set_full_shards(use.full_shards);
+  }
+  return response;
+}
+
+absl::StatusOr<api::RemoveWebhookResponse> RemoveWebhook(Call& call,
+                                                         const api::RemoveWebhookRequest& request) {
+  const std::string& name = request.name();
+  ASSIGN_OR_RETURN(auto uses, FindWebhookUses(call));
+  const WebhookUse& use = uses[name];
+  if (!request.force() && (!use.buckets.empty() || use.events > 0)) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "webhook '", name, "' has ", use.events, " undelivered event(s) and is used by ",
+        use.buckets.empty() ? "no bucket" : absl::StrJoin(use.buckets, ", "),
+        "; --force removes it and discards its events"));
+  }
+  const absl::Status removed = s3::Webhooks(call.client).Remove(name);
+  // With its reason, the error would be printed as that of a missing object.
+  RETURN_IF_ERROR(absl::IsNotFound(removed) ? absl::NotFoundError(removed.message()) : removed);
+  // An endpoint may have discarded some of them meanwhile.
+  ASSIGN_OR_RETURN(const uint64_t here, DiscardEvents(call, name, use.events));
+  api::RemoveWebhookResponse response;
+  response.set_removed(name);
+  response.set_discarded_events(std::max(here, use.events));
+  return response;
+}
+
+}  // namespace
+
+void AddWebhookMethods(Handlers& handlers) {
+  handlers.Add(AddWebhook);
+  handlers.Add(ListWebhooks);
+  handlers.Add(RemoveWebhook);
+}
+
+}  // namespace ballast::admin

@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/admin/service.h"
+
+#include <algorithm>
+#include <memory>
+#include "absl/cleanup/cleanup.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "client/public/options.h"
+#include "common/base/status_macros.h"
+#include "common/base/steady_time.h"
+#include "common/rpc/shardctl_client.h"
+#include "common/types/error.h"
+#include "gateway/admin/message_json.h"
+#include "gateway/admin/methods/call.h"
+#include "protos/admin_machines.pb.h"
+#include "protos/admin_options.pb.h"
+#include "protos/admin_s3.pb.h"
+#include "protos/errors.pb.h"
+
+namespace ballast::admin {
+namespace {
+
+constexpr int kRunningCallsMax = 64;
+constexpr absl::Duration kCallTimeoutMax = absl::Minutes(10);
+constexpr absl::Duration kControllerTimeout = absl::Seconds(10);
+constexpr absl::Duration kRecheckInterval = absl::Seconds(1);
+
+// What the audit log must know of a response.
+std::string OutcomeDetail(const Message& response) {
+  if (response.GetDescriptor() == api::AccessKey::descriptor())
+    return "created " + static_cast<const api::AccessKey&>(response).id();
+  if (response.GetDescriptor() == api::IssueCredentialsResponse::descriptor())
+    return "issued " +
+           static_cast<const api::IssueCredentialsResponse&>(response).credential().id();
+  return "";
+}
+
+}  // namespace
+
+absl::StatusOr<absl::Duration> ParseTimeout(absl::string_view milliseconds) {
+  uint32_t value = 0;
+  if (milliseconds.empty()) return Requester::kTimeoutDefault;
+  if (!absl::SimpleAtoi(milliseconds, &value))
+    return InvalidArgument(absl::StrCat(kTimeoutHeader, " must be a whole number"));
+  return std::min(absl::Milliseconds(value), kCallTimeoutMax);
+}
+
+s3::S3Error HttpErrorOf(const absl::Status& status) {
+  if (s3::S3Error error = s3::ErrorOf(status); error.http_status != 500) return error;
+  switch (status.code()) {
+    case absl::StatusCode::kInvalidArgument:
+    case absl::StatusCode::kOutOfRange:
+      return {"InvalidArgument", 400};
+    case absl::StatusCode::kNotFound:
+      return {"NotFound", 404};
+    case absl::StatusCode::kAlreadyExists:
+    case absl::StatusCode::kFailedPrecondition:
+    case absl::StatusCode::kAborted:
+      return {"Conflict", 409};
+    case absl::StatusCode::kPermissionDenied:
+    case absl::StatusCode::kUnauthenticated:
+      return {"AccessDenied", 403};
+    case absl::StatusCode::kUnavailable:
+    case absl::StatusCode::kDeadlineExceeded:
+    case absl::StatusCode::kCancelled:
+      return {"ServiceUnavailable", 503};
+    case absl::StatusCode::kResourceExhausted:
+      return ReasonOf(status) == v1::REASON_OVERLOADED ? s3::S3Error{"SlowDown", 429}
+                                                       : s3::S3Error{"StorageFull", 507};
+    case absl::StatusCode::kUnimplemented:
+      return {"NotImplemented", 501};
+    default:
+      return {"InternalError", 500};
+  }
+}
+
+absl::Status Service::Run(const Method& method, const Requester& requester, ReadRequest read,
+                          client::Cancellation* cancel, Emit emit) {
+  const SteadyTime started = RealClock().SteadyNow();
+  const std::unique_ptr<Message> request = method.NewRequest();
+  // The one response of a change is held back, so that the log has its outcome even if the caller has left.
+  std::unique_ptr<Message> held;
+  bool logged = false;
+  const auto log = [&](const absl::Status& outcome) {
+    if (std::exchange(logged, true)) return;
+    std::string detail = requester.detail.value_or(RedactedText(*request));
+    if (const std::string more = held == nullptr ? "" : OutcomeDetail(*held); !more.empty())
+      absl::StrAppend(&detail, detail.empty() ? "" : " ", more);
+    Audit(requester, "ballast " + method.access().command(), detail,
+          RealClock().SteadyNow() - started, outcome);
+  };
+  SteadyTime checked = started;
+  const auto send = [&](const Message& response) -> absl::Status {
+    if (method.audited() && !method.streams()) {
+      held = method.NewResponse();
+      held->CopyFrom(response);
+      return absl::OkStatus();
+    }
+    if (method.access().effect() == api::Access::EFFECT_READ_SECRETS) log(absl::OkStatus());
+    if (method.streams() && requester.recheck &&
+        RealClock().SteadyNow() - checked > kRecheckInterval) {
+      RETURN_IF_ERROR(requester.recheck());
+      checked = RealClock().SteadyNow();
+    }
+    return emit(response);
+  };
+
+  absl::Status status = Authorize(method, requester.grant);
+  if (status.ok()) status = read(*request);
+  if (status.ok()) status = Execute(method, requester, *request, cancel, send);
+  if (absl::IsCancelled(status) && stop_.cancelled())
+    status = absl::UnavailableError("the server is stopping");
+  if (method.audited() || absl::IsPermissionDenied(status)) log(status);
+  return status.ok() && held != nullptr ? emit(*held) : status;
+}
+
+absl::Status Service::Execute(const Method& method, const Requester& requester,
+                              const Message& request, client::Cancellation* cancel, Emit emit) {
+  std::atomic<int>& running = method.audited() ? changes_ : reads_;
+  const absl::Cleanup done = [&running] { --running; };
+  if (++running > kRunningCallsMax)
+    return MakeError(v1::REASON_OVERLOADED,
+                     "too many administrative calls are running; retry later");
+  client::Cancellation stop;
+  const client::Cancellation::Hook on_stop(&stop_, [&stop] { stop.Cancel(); });
+  const client::Cancellation::Hook on_cancel(cancel, [&stop] { stop.Cancel(); });
+
+  // A change has a client of its own, with the caller's time limit and an administrator's certificate.
+  client::ClientOptions options;
+  std::unique_ptr<client::Client> own;
+  if (method.audited()) {
+    options.cluster = controllers_;
+    options.cluster_id = client_.cluster().cluster_id();
+    options.credentials_directory = "";
+    options.retry.total = requester.timeout;
+    options.connect_timeout = std::min(requester.timeout, kControllerTimeout);
+    if (method.access().role() >= api::Access::ROLE_ADMINISTRATOR)
+      options.dial = client::AdministratorDialer(controllers_, options.cluster_id);
+    ASSIGN_OR_RETURN(own, client::Client::Connect(options, &stop));
+  }
+  const client::Cancellation::Hook interrupt(own == nullptr ? nullptr : &stop,
+                                             [&own] { own->controller().Shutdown(); });
+  Call call{.client = own == nullptr ? client_ : *own,
+            .cancel = stop,
+            .timeout = requester.timeout,
+            .controllers = controllers_,
+            .dial = options.dial,
+            .may_change_reserved_keys = requester.grant.role != api::Access::ROLE_CLIENT,
+            .tracer = &router_.tracer()};
+  return RunMethod(call, request, emit);
+}
+
+void Service::Audit(const Requester& requester, const std::string& operation,
+                    const std::string& detail, absl::Duration elapsed,
+                    const absl::Status& outcome) {
+  const s3::S3Error error = outcome.ok() ? s3::S3Error{"", 200} : HttpErrorOf(outcome);
+  s3::RequestRecord record;
+  record.id = requester.request_id;
+  record.origin = requester.origin;
+  record.begun = RealClock().WallNow() - elapsed;
+  record.elapsed = elapsed;
+  record.method = "POST";
+  record.operation = operation;
+  record.detail = detail;
+  record.administrative = true;
+  record.http_status = error.http_status;
+  record.error = error.name;
+  record.peer = requester.peer;
+  record.user_agent = requester.user_agent;
+  record.access_key_id = requester.access_key_id;
+  record.account = requester.account;
+  router_.Observe(record);
+}
+
+}  // namespace ballast::admin

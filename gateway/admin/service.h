@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "client/public/cancellation.h"
+#include "gateway/admin/contract.h"
+#include "gateway/s3/http/s3_error.h"
+#include "gateway/s3/observe/request_record.h"
+#include "gateway/s3/router.h"
+
+namespace ballast::admin {
+
+// Who makes a call, as its transport has verified it.
+struct Requester {
+  s3::RequestRecord::Origin origin = s3::RequestRecord::Origin::kAdminHttp;
+  Grant grant;
+  absl::Duration timeout = kTimeoutDefault;
+  // Asked now and then during a stream, which ends with its error. May be null.
+  std::function<absl::Status()> recheck;
+  // For the audit log.
+  std::string request_id;
+  std::string access_key_id;
+  std::string account;
+  std::string peer;
+  std::string user_agent;
+  std::optional<std::string> detail;  // replaces the request's JSON
+
+  static constexpr absl::Duration kTimeoutDefault = absl::Seconds(30);
+};
+
+// From the value of kTimeoutHeader, which may be empty.
+absl::StatusOr<absl::Duration> ParseTimeout(absl::string_view milliseconds);
+
+// How a failure is named in HTTP responses and logs.
+s3::S3Error HttpErrorOf(const absl::Status& status);
+
+// The admin service of one server, behind all its transports: it authorizes, runs and audits calls.
+// Thread-safe; `client` and `router` outlive it.
+class Service {
+ public:
+  // `controllers` are what `ballast --cluster` needs on this machine.
+  Service(client::Client& client, std::vector<std::string> controllers, s3::Router& router)
+      : client_(client), controllers_(std::move(controllers)), router_(router) {}
+
+  // Blocks until the call has ended. `read` fills in the request, and is called only if the requester
+  // may call the method. `cancel` may be null. OVERLOADED if too many calls are running.
+  using ReadRequest = absl::FunctionRef<absl::Status(Message&)>;
+  absl::Status Run(const Method& method, const Requester& requester, ReadRequest read,
+                   client::Cancellation* cancel, Emit emit);
+
+  // Writes a line to the audit log.
+  void Audit(const Requester& requester, const std::string& operation, const std::string& detail,
+             absl::Duration elapsed, const absl::Status& outcome);
+
+  // Cancels running and later calls.
+  void Stop() { stop_.Cancel(); }
+
+  s3::Router& router() { return router_; }
+
+ private:
+  absl::Status Execute(const Method& method, const Requester& requester, const Message& request,
+                       client::Cancellation* cancel, Emit emit);
+
+  client::Client& client_;
+  const std::vector<std::string> controllers_;
+  s3::Router& router_;
+  client::Cancellation stop_;
+  // Separate, so that readers cannot keep an administrator out.
+  std::atomic<int> reads_ = 0;
+  std::atomic<int> changes_ = 0;
+};
+
+}  // namespace ballast::admin

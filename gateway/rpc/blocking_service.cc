@@ -1,0 +1,213 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/rpc/blocking_service.h"
+
+#include <grpcpp/impl/codegen/proto_utils.h>
+
+#include <atomic>
+#include <thread>
+#include <utility>
+#include "absl/strings/str_cat.h"
+#include "common/base/byte_units.h"
+#include "common/base/status_macros.h"
+#include "common/base/steady_time.h"
+#include "common/env/clock.h"
+#include "common/rpc/status_bridge.h"
+#include "common/types/error.h"
+#include "gateway/admin/contract.h"
+#include "gateway/admin/message_json.h"
+#include "protos/errors.pb.h"
+
+namespace ballast::gateway_rpc {
+namespace {
+
+constexpr absl::Duration kCallerSilenceMax = absl::Minutes(10);
+constexpr absl::Duration kStopPoll = absl::Milliseconds(100);
+
+using Bytes = grpc::ByteBuffer;
+using Traits = grpc::SerializationTraits<google::protobuf::Message>;
+
+}  // namespace
+
+absl::Status BlockingCall::ReadOnly(google::protobuf::Message& message, size_t bytes_max) {
+  ASSIGN_OR_RETURN(const bool received, Read(message, bytes_max, nullptr));
+  return received ? absl::OkStatus() : InvalidArgument("the call has no request");
+}
+
+std::string BlockingCall::Header(const char* name) {
+  const auto& metadata = context().client_metadata();
+  const auto found = metadata.find(name);
+  return found == metadata.end() ? "" : std::string(found->second.data(), found->second.size());
+}
+
+// Every kind of method looks like a bidirectional stream on the wire. Deletes itself after Finish.
+class BlockingService::Reactor final : public grpc::ServerBidiReactor<Bytes, Bytes>,
+                                       public BlockingCall {
+ public:
+  Reactor(const google::protobuf::MethodDescriptor& method, grpc::CallbackServerContext& context)
+      : method_(method), context_(context) {}
+
+  const google::protobuf::MethodDescriptor& method() const override { return method_; }
+  grpc::CallbackServerContext& context() override { return context_; }
+  client::Cancellation& cancel() override { return cancel_; }
+
+  absl::StatusOr<bool> Read(google::protobuf::Message& message, size_t bytes_max,
+                            const client::Cancellation* stop) override {
+    if (!std::exchange(read_started_, true)) BeginRead();
+    RETURN_IF_ERROR(AwaitCleared(reading_, stop));
+    if (at_end_) return false;
+    Bytes bytes;
+    bytes.Swap(&received_);
+    read_started_ = method_.client_streaming();
+    if (read_started_) BeginRead();  // the next message arrives while this one is handled
+    if (bytes.Length() > bytes_max)
+      return InvalidArgument(absl::StrCat("the request is larger than ", FormatBytes(bytes_max)));
+    if (!Traits::Deserialize(&bytes, &message).ok())
+      return InvalidArgument(absl::StrCat("the request is not a valid ", message.GetTypeName()));
+    RETURN_IF_ERROR(admin::CheckKnownFields(message));
+    return true;
+  }
+
+  absl::Status Write(const google::protobuf::Message& message) override {
+    Bytes bytes;
+    bool owned = false;
+    if (!Traits::Serialize(message, &bytes, &owned).ok())
+      return absl::InternalError("a response cannot be serialized");
+    RETURN_IF_ERROR(AwaitCleared(writing_, nullptr));
+    if (write_failed_) return absl::CancelledError("the caller has left");
+    unsent_.Swap(&bytes);
+    writing_ = true;
+    StartWrite(&unsent_);
+    return absl::OkStatus();
+  }
+
+  // Makes sure that no write is in flight, as Finish requires.
+  void Flush() {
+    if (AwaitCleared(writing_, nullptr).ok()) return;
+    context_.TryCancel();
+    const absl::MutexLock lock(&mu_);
+    changed_.WaitFor(mu_, absl::InfiniteDuration(), [this] { return !writing_; });
+  }
+
+  void OnReadDone(bool ok) override {
+    at_end_ = !ok;
+    Clear(reading_);
+  }
+  void OnWriteDone(bool ok) override {
+    write_failed_ = !ok;
+    Clear(writing_);
+  }
+  void OnCancel() override { cancel_.Cancel(); }
+  void OnDone() override { delete this; }
+
+ private:
+  void BeginRead() {
+    reading_ = true;
+    StartRead(&received_);
+  }
+
+  void Clear(std::atomic<bool>& flag) {
+    const absl::MutexLock lock(&mu_);
+    flag = false;
+    changed_.NotifyAll();
+  }
+
+  absl::Status AwaitCleared(const std::atomic<bool>& flag, const client::Cancellation* stop) {
+    const SteadyTime deadline = RealClock().SteadyNow() + kCallerSilenceMax;
+    while (true) {
+      {
+        const absl::MutexLock lock(&mu_);
+        if (changed_.WaitFor(mu_, kStopPoll, [&flag] { return !flag; })) return absl::OkStatus();
+      }
+      if (cancel_.cancelled() || (stop != nullptr && stop->cancelled()))
+        return absl::CancelledError("cancelled");
+      if (RealClock().SteadyNow() > deadline)
+        return absl::DeadlineExceededError("the caller has been silent for too long");
+    }
+  }
+
+  const google::protobuf::MethodDescriptor& method_;
+  grpc::CallbackServerContext& context_;
+  client::Cancellation cancel_;
+  absl::Mutex mu_;
+  SteadyCondition changed_;  // `reading_` or `writing_` was cleared
+  // Each flag, while it is set, gives the fields below it to gRPC.
+  std::atomic<bool> reading_ = false;
+  Bytes received_;
+  bool at_end_ = false;
+  std::atomic<bool> writing_ = false;
+  Bytes unsent_;
+  bool write_failed_ = false;
+  bool read_started_ = false;  // of the reader
+};
+
+BlockingService::BlockingService(const google::protobuf::ServiceDescriptor& descriptor,
+                                 size_t calls_max)
+    : calls_max_(calls_max) {
+  // As the code that protoc generates for raw callback methods does.
+  for (int i = 0; i < descriptor.method_count(); ++i) {
+    const google::protobuf::MethodDescriptor& method = *descriptor.method(i);
+    const std::string& path =
+        paths_.emplace_back(absl::StrCat("/", descriptor.full_name(), "/", method.name()));
+    AddMethod(new grpc::internal::RpcServiceMethod(
+        path.c_str(), grpc::internal::RpcMethod::BIDI_STREAMING, nullptr));
+    MarkMethodRawCallback(i, new grpc::internal::CallbackBidiHandler<Bytes, Bytes>(
+                                 [this, &method](grpc::CallbackServerContext* context) {
+                                   return Begin(method, *context);
+                                 }));
+  }
+}
+
+BlockingService::Reactor* BlockingService::Begin(const google::protobuf::MethodDescriptor& method,
+                                                 grpc::CallbackServerContext& context) {
+  auto* const reactor = new Reactor(method, context);
+  Handler handler;
+  absl::Status refusal;
+  {
+    const absl::MutexLock lock(&mu_);
+    handler = handler_;
+    if (handler == nullptr) {
+      refusal = NotReadyError("the server is starting or stopping", kStopPoll);
+    } else if (running_.size() >= calls_max_) {
+      refusal = MakeError(v1::REASON_OVERLOADED, "too many calls are running; retry later");
+    } else {
+      running_.insert(reactor);
+    }
+  }
+  if (!refusal.ok()) {
+    reactor->Finish(ToGrpc(refusal));
+    return reactor;
+  }
+  std::thread([this, reactor, handler = std::move(handler)] {
+    absl::Status status = handler(*reactor);
+    if (absl::IsCancelled(status)) {
+      status =
+          absl::UnavailableError("the server is stopping");  // a caller who cancelled never sees it
+    } else {
+      reactor->context().AddTrailingMetadata(admin::kServedTrailer, "1");
+    }
+    reactor->Flush();
+    {
+      const absl::MutexLock lock(&mu_);
+      running_.erase(reactor);
+      ended_.NotifyAll();
+    }
+    reactor->Finish(ToGrpc(status));
+  }).detach();
+  return reactor;
+}
+
+void BlockingService::Start(Handler handler) {
+  const absl::MutexLock lock(&mu_);
+  handler_ = std::move(handler);
+}
+
+void BlockingService::Stop(absl::Duration grace) {
+  const absl::MutexLock lock(&mu_);
+  handler_ = nullptr;
+  if (ended_.WaitFor(mu_, grace, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { return IsIdle(); }))
+    return;
+  for (Reactor* const reactor : running_) reactor->cancel().Cancel();
+  mu_.Await(absl::Condition(this, &BlockingService::IsIdle));
+}
+
+}  // namespace ballast::gateway_rpc

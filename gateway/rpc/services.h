@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+#include "absl/time/time.h"
+#include "gateway/admin/service.h"
+#include "gateway/rpc/blocking_service.h"
+#include "gateway/s3/endpoint.h"
+#include "gateway/s3/router.h"
+
+namespace ballast::gateway_rpc {
+
+// The services Admin and Objects of a process with an S3 endpoint. They can be registered with a gRPC
+// server before the endpoint exists, and must outlive that server.
+class Services {
+ public:
+  Services();
+
+  std::vector<grpc::Service*> grpc_services() { return {&admin_rpcs_, &object_rpcs_}; }
+
+  // Once. With `http`, the admin service is also served on the S3 port. `controllers` are as for
+  // admin::Service.
+  void Start(client::Client& client, const std::vector<std::string>& controllers,
+             s3::Endpoint& endpoint, bool http);
+  // Must precede the stop of the endpoint, and the end of it and of the client. Idempotent.
+  void Stop(absl::Duration grace);
+
+ private:
+  BlockingService admin_rpcs_;
+  BlockingService object_rpcs_;
+  std::optional<admin::Service> admin_;
+  s3::Router::Handler http_handler_;
+};
+
+}  // namespace ballast::gateway_rpc

@@ -1,0 +1,4 @@
+# SPDX-License-Identifier: Apache-2.0
+add_subdirectory(ballast)
+add_subdirectory(backup)
+add_subdirectory(import)

@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/backup/disk_survey.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "common/base/status_macros.h"
+#include "common/raft/member_folder.h"
+#include "services/chunkserver/core/fence_table.h"
+#include "services/chunkserver/store/chunk_store.h"
+#include "services/chunkserver/store/container_file.h"
+#include "services/chunkserver/store/sealed_text.h"
+
+namespace ballast::backup {
+namespace {
+
+constexpr uint64_t kSmallFileBytesMax = MiB(2);
+
+bool IsGroupDirectory(const std::string& name) {
+  uint32_t group = 0;
+  return name == GroupDirectoryName(0) || name == GroupDirectoryName(1) ||
+         (absl::SimpleAtoi(absl::StripPrefix(name, "master-"), &group) &&
+          name == GroupDirectoryName(group));
+}
+
+// Empty if it is lost: a restore has to expect that of any file.
+absl::StatusOr<std::string> ReadIfPresent(FileSystem& fs, const std::string& path) {
+  absl::StatusOr<std::string> content = ReadFile(fs, path, kSmallFileBytesMax);
+  if (absl::IsNotFound(content.status()) || absl::IsDataLoss(content.status())) return "";
+  return content;
+}
+
+absl::Status CheckStore(const std::string& directory, absl::string_view cluster_id,
+                        const format::Header& backup) {
+  if (cluster_id == backup.cluster_id()) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(directory, " belongs to another store (",
+                                                    cluster_id, "); the backup is of ",
+                                                    backup.cluster_id()));
+}
+
+absl::Status CheckMember(FileSystem& fs, const std::string& directory,
+                         const format::Header& backup) {
+  const std::string path = JoinPath(directory, "identity");
+  ASSIGN_OR_RETURN(const std::string text, ReadIfPresent(fs, path));
+  const absl::StatusOr<MemberIdentity> identity = DecodeMemberIdentity(path, text);
+  return identity.ok() ? CheckStore(directory, identity->cluster_id, backup) : absl::OkStatus();
+}
+
+absl::StatusOr<std::string> ReadServerId(FileSystem& fs, const std::string& directory,
+                                         const format::Header& backup) {
+  const std::string path = JoinPath(directory, "identity");
+  ASSIGN_OR_RETURN(const std::string text, ReadIfPresent(fs, path));
+  const std::string title = text.substr(0, text.find('\n') + 1);
+  const auto lines = chunkserver::UnsealText(path, title, text);
+  std::string server_id;
+  if (!lines.ok()) return server_id;
+  for (absl::string_view line : *lines) {
+    if (absl::ConsumePrefix(&line, "server_id ")) {
+      server_id = std::string(line);
+    } else if (absl::ConsumePrefix(&line, "cluster_id ")) {
+      RETURN_IF_ERROR(CheckStore(directory, line, backup));
+    }
+  }
+  return server_id;
+}
+
+absl::StatusOr<std::vector<ChunkHandle>> ListChunks(FileSystem& fs, const std::string& directory,
+                                                    absl::string_view cluster_id) {
+  const chunkserver::StoreLayout layout(directory);
+  ASSIGN_OR_RETURN(std::vector<ChunkHandle> handles,
+                   chunkserver::ListPackedChunks(fs, directory, cluster_id));
+  for (uint64_t last_byte = 0; last_byte <= 0xff; ++last_byte) {
+    const auto names = fs.List(layout.ChunkFolder(ChunkHandle(last_byte)));
+    if (absl::IsNotFound(names.status())) continue;
+    RETURN_IF_ERROR(names.status());
+    for (const std::string& name : *names) {
+      uint64_t value = 0;
+      if (absl::SimpleHexAtoi(name, &value) && ChunkHandle(value).ToString() == name) {
+        handles.emplace_back(value);
+      }
+    }
+  }
+  // A chunk that was being moved has two copies.
+  std::sort(handles.begin(), handles.end());
+  handles.erase(std::unique(handles.begin(), handles.end()), handles.end());
+  return handles;
+}
+
+absl::Status SurveyChunks(FileSystem& fs, const std::string& directory,
+                          const format::Header& backup, DiskSurvey& survey) {
+  ASSIGN_OR_RETURN(const std::vector<ChunkHandle> handles,
+                   ListChunks(fs, directory, backup.cluster_id()));
+  survey.chunks.Add(handles);
+  ASSIGN_OR_RETURN(const std::string bytes, ReadIfPresent(fs, JoinPath(directory, "fences")));
+  const auto fences = chunkserver::FenceTable::Decode(bytes);
+  for (uint32_t shard = 0; fences.ok() && shard < backup.shard_count(); ++shard) {
+    survey.highest_fence =
+        std::max(survey.highest_fence, fences->Highest(ShardId(shard)).config_version.value());
+  }
+  return absl::OkStatus();
+}
+
+absl::Status LockDirectory(FileSystem& fs, const std::string& directory, DiskSurvey& survey) {
+  auto lock = fs.Lock(JoinPath(directory, "lock"));
+  if (absl::IsFailedPrecondition(lock.status())) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(directory, " is in use; stop the store first"));
+  }
+  RETURN_IF_ERROR(lock.status());
+  survey.locks.push_back(*std::move(lock));
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+std::string GroupDirectoryName(uint32_t group) {
+  if (group == 0) return "shardctl";
+  return group == 1 ? "master" : absl::StrCat("master-", group);
+}
+
+absl::StatusOr<DiskSurvey> SurveyDisks(FileSystem& fs, const std::vector<std::string>& paths,
+                                       const format::Header& backup, bool lock) {
+  DiskSurvey survey;
+  for (const std::string& path : paths) {
+    Disk& disk = survey.disks.emplace_back();
+    disk.path = path;
+    ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(path));
+    for (const std::string& name : names) {
+      const std::string entry = JoinPath(path, name);
+      if (name == "chunkserver") {
+        ASSIGN_OR_RETURN(disk.server_id, ReadServerId(fs, entry, backup));
+        if (lock) RETURN_IF_ERROR(LockDirectory(fs, entry, survey));
+        RETURN_IF_ERROR(SurveyChunks(fs, entry, backup, survey));
+      } else if (IsGroupDirectory(name)) {
+        RETURN_IF_ERROR(CheckMember(fs, entry, backup));
+        if (lock) RETURN_IF_ERROR(LockDirectory(fs, entry, survey));
+        disk.replaced.push_back(name);
+        disk.has_metadata = true;
+      } else if (name == "mirror") {
+        disk.replaced.push_back(name);
+      } else if (name == kRestoreMarker) {
+        disk.interrupted = true;
+      }
+    }
+  }
+  return survey;
+}
+
+}  // namespace ballast::backup

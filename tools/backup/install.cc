@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/backup/install.h"
+
+#include "absl/cleanup/cleanup.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
+
+namespace ballast::backup {
+namespace {
+
+constexpr char kStagingLock[] = "lock";
+
+// Tries the path itself first, so that a symbolic link is removed and not followed.
+absl::Status RemoveRecursively(FileSystem& fs, const std::string& path) {
+  if (fs.Remove(path).ok()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(path));
+  for (const std::string& name : names) {
+    RETURN_IF_ERROR(RemoveRecursively(fs, JoinPath(path, name)));
+  }
+  RETURN_IF_ERROR(fs.SyncDir(path));
+  return fs.Remove(path);
+}
+
+// In name order, which puts "shardctl" last.
+absl::StatusOr<std::vector<std::string>> ListStaged(FileSystem& fs, const std::string& staging) {
+  ASSIGN_OR_RETURN(std::vector<std::string> names, fs.List(staging));
+  std::erase(names, kStagingLock);
+  return names;
+}
+
+absl::Status MoveEntries(FileSystem& fs, const std::vector<std::string>& names,
+                         const std::string& from, const std::string& to) {
+  for (const std::string& name : names) {
+    const std::string source = JoinPath(from, name);
+    const std::string target = JoinPath(to, name);
+    if (ParentPath(target) != to) {
+      RETURN_IF_ERROR(fs.CreateDir(ParentPath(target)));
+      RETURN_IF_ERROR(fs.SyncDir(to));
+    }
+    RETURN_IF_ERROR(fs.RenameExclusive(source, target));
+    RETURN_IF_ERROR(fs.SyncDir(ParentPath(target)));
+    RETURN_IF_ERROR(fs.SyncDir(ParentPath(source)));
+  }
+  return absl::OkStatus();
+}
+
+// A new directory, or the one that an interrupted restore began to fill.
+absl::StatusOr<std::string> ChooseAsideDirectory(FileSystem& fs, const Disk& disk) {
+  const auto numbered = [&disk](int n) {
+    return JoinPath(disk.path, absl::StrCat("metadata.before-restore-", n));
+  };
+  int latest = 0;
+  for (;; ++latest) {
+    ASSIGN_OR_RETURN(const bool exists, fs.Exists(numbered(latest + 1)));
+    if (!exists) break;
+  }
+  bool resume = disk.interrupted && latest > 0;
+  for (const std::string& name : disk.replaced) {
+    ASSIGN_OR_RETURN(const bool taken, fs.Exists(JoinPath(numbered(latest), name)));
+    resume = resume && !taken;
+  }
+  return numbered(resume ? latest : latest + 1);
+}
+
+absl::Status SetMarker(FileSystem& fs, const std::string& disk, bool present) {
+  const std::string path = JoinPath(disk, kRestoreMarker);
+  RETURN_IF_ERROR(present ? fs.Open(path, OpenMode::kCreate).status() : fs.Remove(path));
+  return fs.SyncDir(disk);
+}
+
+absl::StatusOr<std::vector<std::string>> SwitchOver(FileSystem& fs, const std::vector<Disk>& disks,
+                                                    const std::string& home,
+                                                    const std::string& staging) {
+  RETURN_IF_ERROR(SetMarker(fs, home, true));
+  for (const Disk& disk : disks) {
+    if (disk.path != home) RETURN_IF_ERROR(SetMarker(fs, disk.path, true));
+  }
+  std::vector<std::string> kept;
+  for (const Disk& disk : disks) {
+    if (disk.replaced.empty()) continue;
+    ASSIGN_OR_RETURN(const std::string aside, ChooseAsideDirectory(fs, disk));
+    RETURN_IF_ERROR(fs.CreateDir(aside));
+    RETURN_IF_ERROR(fs.SyncDir(disk.path));
+    RETURN_IF_ERROR(MoveEntries(fs, disk.replaced, disk.path, aside));
+    kept.push_back(aside);
+  }
+  ASSIGN_OR_RETURN(const std::vector<std::string> staged, ListStaged(fs, staging));
+  RETURN_IF_ERROR(MoveEntries(fs, staged, staging, home));
+  for (const Disk& disk : disks) {
+    if (disk.path != home) RETURN_IF_ERROR(SetMarker(fs, disk.path, false));
+  }
+  RETURN_IF_ERROR(SetMarker(fs, home, false));
+  return kept;
+}
+
+}  // namespace
+
+absl::StatusOr<std::vector<std::string>> InstallMetadata(
+    FileSystem& fs, const std::vector<Disk>& disks, const std::string& home,
+    absl::FunctionRef<absl::Status(const std::string& staging)> build) {
+  const std::string staging = JoinPath(home, "restore.tmp");
+  RETURN_IF_ERROR(fs.CreateDir(staging));
+  RETURN_IF_ERROR(fs.SyncDir(home));
+  ASSIGN_OR_RETURN(const auto lock, fs.Lock(JoinPath(staging, kStagingLock)));
+  const absl::Cleanup remove = [&] { RemoveRecursively(fs, staging).IgnoreError(); };
+  ASSIGN_OR_RETURN(const std::vector<std::string> leftovers, ListStaged(fs, staging));
+  for (const std::string& name : leftovers) {
+    RETURN_IF_ERROR(RemoveRecursively(fs, JoinPath(staging, name)));
+  }
+  RETURN_IF_ERROR(build(staging));
+  auto kept = SwitchOver(fs, disks, home, staging);
+  if (kept.ok()) return kept;
+  return absl::Status(
+      kept.status().code(),
+      absl::StrCat(kept.status().message(),
+                   "; the restore is incomplete: fix or omit that disk and run it again"));
+}
+
+}  // namespace ballast::backup

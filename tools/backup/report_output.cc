@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/backup/report_output.h"
+
+#include <nlohmann/json.hpp>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/byte_units.h"
+#include "common/base/printable.h"
+#include "tools/backup/disk_survey.h"
+
+namespace ballast::backup {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+constexpr size_t kKeysShownMax = 20;
+
+std::string Counted(uint64_t count, absl::string_view noun) {
+  return absl::StrCat(count, " ", noun, count == 1 ? "" : "s");
+}
+
+Json HeaderJson(const format::Header& header) {
+  Json json;
+  json["cluster_id"] = header.cluster_id();
+  json["shard_count"] = header.shard_count();
+  json["created_unix_ms"] = header.created_unix_ms();
+  return json;
+}
+
+std::string Dump(const Json& json) {
+  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+}
+
+absl::string_view MissingAdvice(const RestoreReport& report, const RestoreOptions& options) {
+  if (options.drop_missing && !options.dry_run) {
+    return "these objects were left out; their remaining chunks stay in quarantine until 'ballast "
+           "fsck --purge all'";
+  }
+  if (report.has_other_machines) {
+    return "these objects may be intact on the other machines: join those again with their disks "
+           "(docs/operations/backup.md) before you delete anything";
+  }
+  if (!report.absent_servers.empty()) {
+    return "these objects may be intact on an absent disk: mount it and restore with all disks";
+  }
+  return "these objects are listed but unreadable: delete them, or restore with --drop-missing. If "
+         "a disk was added after the backup and is not among these, first restore again with it";
+}
+
+std::string MissingText(const std::set<std::string>& keys, absl::string_view advice) {
+  if (keys.empty()) return "";
+  std::string text = absl::StrCat("the data of ", Counted(keys.size(), "object"),
+                                  " is not on these disks (deleted, replaced or converted after "
+                                  "the backup, or on another disk):\n");
+  size_t shown = 0;
+  for (const std::string& key : keys) {
+    if (shown++ == kKeysShownMax) {
+      absl::StrAppend(&text, "  and ", keys.size() - kKeysShownMax,
+                      " more; --dry-run --json lists all\n");
+      break;
+    }
+    absl::StrAppend(&text, "  ", PrintableKey(key), "\n");
+  }
+  return absl::StrCat(text, advice, "\n");
+}
+
+}  // namespace
+
+std::string SavedText(const SavedBackup& saved, const std::string& path) {
+  return absl::StrCat("saved the metadata of store ", saved.header.cluster_id(), " to ",
+                      PrintableKey(path), " (", FormatBytes(saved.size_bytes), ")\n");
+}
+
+std::string SavedJson(const SavedBackup& saved, const std::string& path) {
+  Json json = HeaderJson(saved.header);
+  json["file"] = path;
+  json["size_bytes"] = saved.size_bytes;
+  return Dump(json);
+}
+
+std::string RestoreText(const RestoreReport& report, const RestoreOptions& options) {
+  const absl::Time created =
+      absl::FromUnixMillis(static_cast<int64_t>(report.header.created_unix_ms()));
+  std::string text =
+      absl::StrCat(options.dry_run ? "verified" : "restored", " the backup of store ",
+                   report.header.cluster_id(),
+                   absl::FormatTime(" from %Y-%m-%d %H:%M:%S UTC: ", created, absl::UTCTimeZone()),
+                   Counted(report.objects, "object"), "\n");
+  if (!options.dry_run) {
+    for (const format::Group& group : report.groups) {
+      absl::StrAppend(&text, "  ",
+                      PrintableKey(JoinPath(report.home, GroupDirectoryName(group.group_id()))),
+                      ": node ", group.node_id(), " at ", group.address(), "\n");
+    }
+  }
+  for (const std::string& directory : report.moved_aside) {
+    absl::StrAppend(&text, "replaced files moved to ", PrintableKey(directory), "\n");
+  }
+  if (report.unsecured) {
+    text +=
+        "the store was not secured at the backup, so its certificates were moved there too; after "
+        "the start, 'ballast invite' secures it again, or 'ballast secure' on a network address\n";
+  }
+  for (const std::string& server : report.absent_servers) {
+    absl::StrAppend(&text, "the disk that was ", PrintableKey(server),
+                    " is not among these disks; if it is gone for good, run 'ballast servers "
+                    "remove' after the start\n");
+  }
+  if (report.newer_chunks > 0) {
+    absl::StrAppend(
+        &text, Counted(report.newer_chunks, "chunk"),
+        " written after the backup will stay in quarantine until 'ballast fsck --purge all'\n");
+  }
+  return text + MissingText(report.missing_objects, MissingAdvice(report, options));
+}
+
+std::string RestoreJson(const RestoreReport& report) {
+  Json json = HeaderJson(report.header);
+  json["object_count"] = report.objects;
+  json["restored_to"] = report.home;
+  json["moved_aside"] = report.moved_aside;
+  json["absent_servers"] = report.absent_servers;
+  json["newer_chunk_count"] = report.newer_chunks;
+  json["missing_objects"] = report.missing_objects;
+  return Dump(json);
+}
+
+}  // namespace ballast::backup

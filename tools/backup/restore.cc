@@ -1,0 +1,275 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/backup/restore.h"
+
+#include <algorithm>
+#include <map>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "common/base/status_macros.h"
+#include "common/raft/level_rules.h"
+#include "common/raft/log_import.h"
+#include "common/security/security_directory.h"
+#include "common/types/node_addresses.h"
+#include "common/types/reserved_keys.h"
+#include "tools/backup/converted_chunks.h"
+#include "tools/backup/disk_survey.h"
+#include "tools/backup/install.h"
+#include "tools/backup/shard_rebase.h"
+#include "tools/backup/verify.h"
+#include "services/master/leader/registry_file.h"
+#include "services/master/metadata/master_machine.h"
+
+namespace ballast::backup {
+namespace {
+
+// Between the machine that took the backup and this one.
+constexpr absl::Duration kClockSkewMax = absl::Minutes(5);
+// Introduced the image fields that RebaseShard sets.
+constexpr FeatureLevel kRebasedLevel = 1;
+
+// The chunks that cannot be read from the disks in any layout.
+std::set<uint64_t> MissingChunks(FileSystem& fs, const DiskSurvey& survey,
+                                 const master::Shard& shard) {
+  const std::map<uint64_t, master::LostChunk> lost =
+      master::FindLostChunks(shard.chunks(), 1, ChunkHandle::kSequenceMax, [&](uint64_t sequence) {
+        return survey.chunks.Count(shard.id(), sequence - 1, sequence) > 0;
+      });
+  const std::set<uint64_t> converted = FindConvertedChunks(fs, survey, shard, lost);
+  std::set<uint64_t> missing;
+  for (const auto& [sequence, chunk] : lost) {
+    if (!converted.contains(sequence)) missing.insert(sequence);
+  }
+  return missing;
+}
+
+// `survey` is null if the disks say nothing about the chunks.
+void ReportShard(FileSystem& fs, const master::Shard& shard, const DiskSurvey* survey,
+                 RestoreReport& report) {
+  const ChunkInventory* const chunks = survey == nullptr ? nullptr : &survey->chunks;
+  const std::set<uint64_t> missing =
+      survey == nullptr ? std::set<uint64_t>() : MissingChunks(fs, *survey, shard);
+  const auto present = [&](const master::Run& run) {
+    return missing.lower_bound(run.first) == missing.lower_bound(run.end());
+  };
+  shard.objects().Scan("", "", [&](const master::ObjectRecord& object) {
+    if (!IsReservedKey(object.key())) ++report.objects;
+    if (!absl::c_all_of(object.chunks(), present)) report.missing_objects.emplace(object.key());
+    return true;
+  });
+  shard.versions().records().Scan("", "", [&](const master::ObjectRecord& version) {
+    if (!absl::c_all_of(version.chunks(), present)) {
+      report.missing_objects.insert(master::VersionLabel(version.key(), version.version_id()));
+    }
+    return true;
+  });
+  if (chunks != nullptr) report.newer_chunks += chunks->Count(shard.id(), shard.allocated_mark());
+}
+
+bool IsAbsent(const v1::RegisteredServer& server, const std::vector<Disk>& disks) {
+  return server.state() != v1::SERVER_STATE_REMOVED &&
+         absl::c_none_of(disks,
+                         [&](const Disk& disk) { return disk.server_id == server.server_id(); });
+}
+
+v1::Registry WithoutAbsentServers(const v1::Registry& registry, const std::vector<Disk>& disks) {
+  v1::Registry present = registry;
+  present.clear_servers();
+  for (const v1::RegisteredServer& server : registry.servers()) {
+    if (!IsAbsent(server, disks)) *present.add_servers() = server;
+  }
+  return present;
+}
+
+std::vector<std::string> AbsentServers(const v1::Registry& registry,
+                                       const std::vector<Disk>& disks) {
+  std::vector<std::string> absent;
+  for (const v1::RegisteredServer& server : registry.servers()) {
+    if (IsAbsent(server, disks)) {
+      absent.push_back(server.name().empty() ? server.address() : server.name());
+    }
+  }
+  return absent;
+}
+
+absl::Status CheckRestorable(const BackupContents& contents, const std::vector<Disk>& disks,
+                             const RestoreOptions& options) {
+  const absl::Time created =
+      absl::FromUnixMillis(static_cast<int64_t>(contents.header.created_unix_ms()));
+  if (options.now + kClockSkewMax < created) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("the system clock is behind the backup, which was taken at ",
+                     absl::FormatTime(created, absl::UTCTimeZone()), "; set the clock first"));
+  }
+  if (!options.separate && contents.groups[1].group_id() != 1) {
+    return absl::FailedPreconditionError(
+        "the backup has no master group 1, which ballastd needs; restore it with --separate");
+  }
+  for (const Disk& disk : disks) {
+    if (disk.has_metadata && !disk.interrupted && !options.force) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          disk.path,
+          " already holds metadata, which may be newer than the backup; --force moves it aside"));
+    }
+  }
+  return absl::OkStatus();
+}
+
+// Prefers a disk that is known to be the store's: an empty directory may be a bare mount point.
+absl::StatusOr<std::string> ChooseHome(const std::vector<Disk>& disks,
+                                       const RestoreOptions& options) {
+  for (const Disk& disk : disks) {
+    if (!disk.server_id.empty()) return disk.path;
+  }
+  if (options.separate || options.force) return disks.front().path;
+  return absl::FailedPreconditionError(
+      "none of the directories is a disk of this store; check that the disks are mounted, or use "
+      "--force to restore without them (--separate for a cluster of the separate programs)");
+}
+
+// A node that the restored cluster does not know could neither register nor renew its certificate.
+absl::Status CheckNodeIsKnown(const BackupContents& contents,
+                              const security::StoredSecurity& node) {
+  const auto certificate = security::ReadCertificate(node.credentials.certificate);
+  if (contents.nodes.empty() || !certificate.ok() ||
+      contents.principals.contains(certificate->holder.id)) {
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(
+      absl::StrCat("this machine joined after the backup was taken. Restore it on ",
+                   absl::StrJoin(contents.nodes, " or "),
+                   ", or to an empty directory with a copy of security/sealing.key; this machine "
+                   "can then join with its data"));
+}
+
+// Has InstallMetadata move aside all that is in the security directory but the sealing key. The
+// authority goes last, so that a repeated restore finds the rest. Returns whether there was any.
+bool ReplaceCredentials(FileSystem& fs, std::vector<Disk>& disks) {
+  bool found = false;
+  for (Disk& disk : disks) {
+    if (!fs.Exists(JoinPath(disk.path, "security/ca.pem")).value_or(false)) continue;
+    found = true;
+    for (const char* name : {"cert.pem", "administrator.pem", "key.pem", "state", "ca.pem"}) {
+      const std::string entry = JoinPath(security::kSecurityDirectoryName, name);
+      if (fs.Exists(JoinPath(disk.path, entry)).value_or(false)) disk.replaced.push_back(entry);
+    }
+  }
+  return found;
+}
+
+// `node`: the ballastd that the disks belong to, which need not be the one that led at the backup.
+MemberIdentity IdentityOf(const format::Header& header, const format::Group& group,
+                          const security::StoredSecurity& node) {
+  MemberIdentity identity;
+  identity.service = group.group_id() == 0 ? "shardctl" : "master";
+  identity.cluster_id = header.cluster_id();
+  identity.shard_count = header.shard_count();
+  identity.group = GroupId(group.group_id());
+  identity.node = NodeId(group.node_id());
+  identity.voters = {{identity.node, group.address()}};
+  if (node.node_id != 0 && node.cluster_id == header.cluster_id() && group.group_id() <= 1) {
+    identity.node = NodeId(node.node_id);
+    identity.voters = {
+        {identity.node,
+         WithPortOffset(node.address, group.group_id() == 0 ? 0 : kMasterPortOffset)}};
+  }
+  return identity;
+}
+
+using Rebase = absl::FunctionRef<absl::StatusOr<std::string>(ShardId, absl::string_view image)>;
+
+absl::Status CopyImages(BackupReader& reader, GroupId group, const std::vector<GroupId>& owners,
+                        Rebase rebase, ImageSink sink) {
+  std::map<std::string, ShardId> owned;
+  for (uint32_t shard = 0; shard < owners.size(); ++shard) {
+    if (owners[shard] == group) owned[master::ShardImageName(ShardId(shard))] = ShardId(shard);
+  }
+  return reader.ReadImages([&](const std::string& name, absl::string_view image) -> absl::Status {
+    const auto shard = owned.find(name);
+    if (shard == owned.end()) return sink(name, image);
+    ASSIGN_OR_RETURN(const std::string rebased, rebase(shard->second, image));
+    RETURN_IF_ERROR(
+        master::Shard::Import(shard->second, reader.header().shard_count(), rebased).status());
+    return sink(name, rebased);
+  });
+}
+
+absl::Status BuildGroups(FileSystem& fs, const std::string& staging, BackupReader& reader,
+                         const std::vector<GroupId>& owners, Rebase rebase,
+                         const security::StoredSecurity& node) {
+  while (true) {
+    ASSIGN_OR_RETURN(const std::optional<format::Group> group, reader.NextGroup());
+    if (!group.has_value()) return absl::OkStatus();
+    const MemberIdentity identity = IdentityOf(reader.header(), *group, node);
+    RETURN_IF_ERROR(FormatMemberFromImages(
+        fs, JoinPath(staging, GroupDirectoryName(group->group_id())), identity,
+        SnapshotId{group->applied_index(), group->term()}, [&](ImageSink sink) -> absl::Status {
+          RETURN_IF_ERROR(sink(kLevelImageName,
+                               EncodeLevelRecord(std::max(group->feature_level(), kRebasedLevel))));
+          return CopyImages(reader, identity.group, owners, rebase, sink);
+        }));
+  }
+}
+
+}  // namespace
+
+absl::Status ValidateRestoreOptions(const RestoreOptions& options) {
+  if (options.disks.empty() && !options.dry_run) {
+    return absl::InvalidArgumentError(
+        "specify the disks of the store, or use --dry-run to verify the file");
+  }
+  if (options.separate && (options.disks.size() > 1 || options.drop_missing)) {
+    return absl::InvalidArgumentError("--separate takes one directory and excludes --drop-missing");
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const RestoreOptions& options) {
+  RETURN_IF_ERROR(ValidateRestoreOptions(options));
+  ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(backup));
+  ASSIGN_OR_RETURN(DiskSurvey survey,
+                   SurveyDisks(fs, options.disks, reader.header(), !options.dry_run));
+  const bool compare = !options.separate && !options.disks.empty();
+  RestoreReport report;
+  const auto visit = [&](const master::Shard& shard) {
+    ReportShard(fs, shard, compare ? &survey : nullptr, report);
+  };
+  ASSIGN_OR_RETURN(const BackupContents contents, VerifyBackup(backup, visit));
+  report.header = contents.header;
+  report.groups = contents.groups;
+  if (compare) report.absent_servers = AbsentServers(contents.registry, survey.disks);
+  for (const std::string& disk : options.disks) {
+    const auto found =
+        security::SecurityStore::Open(fs, {JoinPath(disk, security::kSecurityDirectoryName)});
+    report.has_other_machines |= compare && found.ok() && (*found)->Get().controllers.size() > 1;
+  }
+  if (options.dry_run) return report;
+
+  RETURN_IF_ERROR(CheckRestorable(contents, survey.disks, options));
+  ASSIGN_OR_RETURN(report.home, ChooseHome(survey.disks, options));
+  const auto drop = [&](const std::string& key) {
+    return options.drop_missing && report.missing_objects.contains(key);
+  };
+  const auto rebase = [&](ShardId shard, absl::string_view image) {
+    return RebaseShard(
+        image, {options.now, survey.chunks.HighestSequence(shard), survey.highest_fence}, drop);
+  };
+  const auto credentials =
+      security::SecurityStore::Open(fs, {JoinPath(report.home, security::kSecurityDirectoryName)});
+  report.unsecured = !options.separate && !contents.secured && ReplaceCredentials(fs, survey.disks);
+  const security::StoredSecurity node =
+      credentials.ok() && !report.unsecured ? (*credentials)->Get() : security::StoredSecurity();
+  if (!options.separate) RETURN_IF_ERROR(CheckNodeIsKnown(contents, node));
+  const auto build = [&](const std::string& staging) -> absl::Status {
+    RETURN_IF_ERROR(BuildGroups(fs, staging, reader, contents.owners, rebase, node));
+    if (options.separate) return absl::OkStatus();
+    // ballastd checks its disks against this file. The master replaces it once shardctl responds.
+    return master::WriteRegistryFile(fs, JoinPath(staging, "master/registry"),
+                                     WithoutAbsentServers(contents.registry, survey.disks));
+  };
+  ASSIGN_OR_RETURN(report.moved_aside, InstallMetadata(fs, survey.disks, report.home, build));
+  return report;
+}
+
+}  // namespace ballast::backup

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "common/env/file_system.h"
+#include "client/backup/backup_file.h"
+
+namespace ballast::backup {
+
+struct RestoreOptions {
+  std::vector<std::string> disks;  // existing, distinct directories; none only for a dry run
+  bool force = false;              // move existing metadata aside; accept disks without chunks
+  bool dry_run = false;            // only verify and report
+  bool drop_missing = false;       // delete the objects of RestoreReport::missing_objects
+  bool separate = false;           // one directory, for a cluster whose chunk servers are elsewhere
+  absl::Time now;
+};
+
+struct RestoreReport {
+  format::Header header;
+  std::vector<format::Group> groups;
+  uint64_t objects = 0;
+  std::string home;                      // the disk with the restored metadata; empty for a dry run
+  std::vector<std::string> moved_aside;  // directories
+  // The rest compares the backup with the disks, and is empty if there are none or with `separate`.
+  std::set<std::string> missing_objects;    // keys with a chunk that none of the disks holds
+  std::vector<std::string> absent_servers;  // registered in the backup, but not among the disks
+  uint64_t newer_chunks = 0;
+  bool has_other_machines = false;  // according to the disks, whatever the backup says
+  bool unsecured =
+      false;  // the backup is older than the disks' credentials, which were moved aside
+};
+
+// Recreates the metadata of a stopped store from a backup (docs/operations/backup.md). Everything is verified
+// before anything is changed. Durable on return; crash safety: see InstallMetadata.
+//   INVALID_ARGUMENT      the options contradict each other
+//   FAILED_PRECONDITION   see `force`; the clock is behind the backup
+//   the errors of BackupReader, SurveyDisks and the file system
+absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const RestoreOptions& options);
+
+// The INVALID_ARGUMENT of Restore.
+absl::Status ValidateRestoreOptions(const RestoreOptions& options);
+
+}  // namespace ballast::backup

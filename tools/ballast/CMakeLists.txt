@@ -1,0 +1,35 @@
+# SPDX-License-Identifier: Apache-2.0
+# The program `ballast`.
+
+# Its flags, its output, and the subcommands that need no gRPC of their own.
+ballast_library(client_cli
+  SOURCES cli_options.cc command.cc
+          cluster/check_verbs.cc cluster/cluster_verbs.cc cluster/group_verbs.cc cluster/key_verbs.cc cluster/pool_verbs.cc
+          cluster/protection_verb.cc cluster/rebalance_verbs.cc cluster/server_arguments.cc cluster/server_verbs.cc
+          objects/folder_transfer.cc objects/object_verbs.cc objects/s3_names.cc objects/version_list.cc
+          output/check_text.cc output/group_text.cc output/json_output.cc output/progress_bar.cc
+          output/protection_text.cc output/text_output.cc output/upgrade_text.cc
+  DEPS admin_messages client_logic common_cli)
+target_compile_options(client_cli PRIVATE -O1)
+
+if(BALLAST_GRPC)
+  ballast_library(client_admin
+    SOURCES connection/cluster_admin.cc connection/endpoint_admin.cc connection/endpoint_settings.cc
+            machines/disk_verbs.cc machines/member_verbs.cc machines/node_verbs.cc machines/secure.cc
+            machines/security_verbs.cc
+    DEPS admin_methods client client_cli common_disk_arguments s3_import)
+  ballast_library(s3_admin
+    SOURCES s3/access_verbs.cc s3/bucket_verbs.cc s3/encryption_verbs.cc s3/explain_access.cc s3/rewind_verb.cc
+            s3/trace_verb.cc s3/webhook_verbs.cc
+    DEPS admin_methods client_cli s3_import)
+  ballast_library(cli_endpoint_objects SOURCES objects/endpoint_objects.cc DEPS client_cli s3_import)
+  foreach(library client_admin s3_admin)
+    target_compile_options(${library} PRIVATE -O1)
+  endforeach()
+
+  ballast_binary(ballast SOURCES commands.cc main.cc DEPS backup_cli cli_endpoint_objects client_admin s3_admin)
+  # Scripts start it once for each object. The servers keep the shared libraries, and so the system's updates of them.
+  if(BALLAST_HAS_LLD AND NOT BALLAST_SANITIZE)
+    set_target_properties(ballast PROPERTIES CXX_LINKER_LAUNCHER ${CMAKE_SOURCE_DIR}/cmake/link_archives.sh)
+  endif()
+endif()

@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <memory>
+#include <string>
+#include <vector>
+
+#include <set>
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "client/admin/access_keys.h"
+#include "common/base/status_macros.h"
+#include "common/env/clock.h"
+#include "gateway/admin/request_checks.h"
+#include "protos/admin_s3.pb.h"
+#include "tools/ballast/command.h"
+#include "tools/ballast/verbs.h"
+
+// The verbs about access keys of the S3 endpoint.
+
+namespace ballast::client {
+namespace {
+
+absl::Status RunKeyCreate(Command& command, const AccessKey& wanted) {
+  api::CreateKeyRequest request;
+  if (!wanted.user.empty()) request.set_user(wanted.user);
+  if (wanted.expires_unix_ms != 0) request.set_expires_unix_ms(wanted.expires_unix_ms);
+  request.set_read_only(wanted.read_only);
+  request.mutable_buckets()->Add(wanted.buckets.begin(), wanted.buckets.end());
+  request.set_id(wanted.id);
+  request.set_secret(wanted.secret);
+  ASSIGN_OR_RETURN(const auto key, command.Call<api::AccessKey>(request));
+  // A supplied secret is never printed.
+  if (key.secret().empty())
+    return PrintEither(command, key, absl::StrCat("access key  ", key.id(), "\n"));
+  RETURN_IF_ERROR(PrintEither(
+      command, key, absl::StrCat("access key  ", key.id(), "\nsecret      ", key.secret(), "\n")));
+  if (command.notes_wanted()) {
+    Note("the secret is not shown again");
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+void AddKeyVerbs(Verbs& verbs) {
+  verbs.Add("key", "Create, list and remove S3 access keys");
+  const auto wanted = std::make_shared<AccessKey>();
+  const auto expires = std::make_shared<FlagText>();
+  verbs
+      .Add(
+          "key create", "Create an access key; a generated secret is shown once",
+          [wanted](Command& command) { return RunKeyCreate(command, *wanted); },
+          [wanted, expires](const std::set<std::string>& given) -> absl::Status {
+            // An unset shell variable must not create a key with all rights.
+            if (given.contains("--user") && wanted->user.empty()) {
+              return Misuse("--user must not be empty");
+            }
+            if (!expires->has_value()) return absl::OkStatus();
+            ASSIGN_OR_RETURN(wanted->expires_unix_ms,
+                             admin::ParseKeyExpiry(**expires, RealClock().WallNow()));
+            return absl::OkStatus();
+          })
+      .String("--user", &wanted->user,
+              "The user whose rights the key has (default: the store's own account)")
+      .Environment("")
+      .String("--expires", expires.get(),
+              "A duration such as 12h or 90d, a date, or an RFC 3339 time (default: never)")
+      .Environment("")
+      .Bool("--read-only", &wanted->read_only, "Allow only read access")
+      .Environment("")
+      .Texts("--bucket", &wanted->buckets,
+             "Restrict the key to this bucket; may be repeated (default: all buckets, including "
+             "new ones)")
+      .Environment("")
+      .String("--id", &wanted->id, "3 to 128 letters, digits and -_.@+ (default: generated)")
+      .Environment("")
+      .Secret("--secret", &wanted->secret,
+              "8 to 128 printable characters without spaces; never printed (default: generated)")
+      .Footer("Example: ballast key create --read-only --bucket films");
+  const auto id = std::make_shared<std::string>();
+  verbs
+      .Add("key remove", "Remove an access key; takes effect within a second",
+           [id](Command& command) {
+             api::RemoveKeyRequest request;
+             request.set_id(*id);
+             return command.Call<api::RemoveKeyResponse>(request).status();
+           })
+      .Positional("ID", id.get(), "Access key id, as shown by 'key list'")
+      .Footer("Example: ballast key remove GZ3KQ5XN7M2DPA4RWT6B");
+}
+
+}  // namespace ballast::client

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "tools/ballast/command.h"
+
+#include <memory>
+#include "absl/status/status.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "gateway/admin/contract.h"
+
+namespace ballast::client {
+
+// For a command with a client. A change is made by a ballastd, which has the audit log. What only
+// reads, and everything in a cluster where no server offers the service, runs in this process.
+std::shared_ptr<AdminClient> MakeClusterAdmin(Command& command);
+
+// For a command with an endpoint. `patience` is how long it may be unreachable.
+std::shared_ptr<AdminClient> MakeEndpointAdmin(Command& command, absl::Duration patience);
+
+// Whether an error of the latter says that something responded which is not the admin API.
+bool IsForeignResponse(const absl::Status& status);
+
+// Whether a call that lost its connection may be made again. `responded`: its stream had begun.
+inline bool MayRepeat(const admin::Method& method, bool responded) {
+  return method.repeatable() &&
+         (!responded || absl::StartsWith(method.name(), "Watch") || method.name() == "Backup");
+}
+
+// The error for one that may not.
+inline absl::Status LostCall(const admin::Method& method, const absl::Status& status) {
+  return method.audited() ? absl::UnavailableError(absl::StrCat(
+                                "the change may or may not have been made: ", status.message()))
+                          : status;
+}
+
+}  // namespace ballast::client

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "tools/ballast/command.h"
+#include "tools/ballast/verbs.h"
+
+// The subcommands about machines and credentials.
+
+namespace ballast::client {
+
+void AddNodeVerbs(Verbs& verbs);      // machine, invite, node
+void AddDiskVerbs(Verbs& verbs);      // disk
+void AddMemberVerbs(Verbs& verbs);    // member
+void AddSecurityVerbs(Verbs& verbs);  // secure, credentials
+
+}  // namespace ballast::client

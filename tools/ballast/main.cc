@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <signal.h>
+#include <unistd.h>
+
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "client/public/cancellation.h"
+#include "common/cli/descriptors.h"
+#include "common/cli/inherited_state.h"
+#include "tools/backup/verbs.h"
+#include "tools/ballast/cli_options.h"
+#include "tools/ballast/commands.h"
+#include "tools/ballast/machines/verbs.h"
+#include "tools/ballast/s3/verbs.h"
+
+namespace {
+
+// The first Ctrl-C asks the command to stop and clean up; the second one ends the process.
+void CancelOnSignals(ballast::client::Cancellation& cancel) {
+  sigset_t signals;
+  sigemptyset(&signals);
+  sigaddset(&signals, SIGINT);
+  sigaddset(&signals, SIGTERM);
+  pthread_sigmask(SIG_BLOCK, &signals, nullptr);  // inherited by every thread from here on
+  std::thread([&cancel, signals] {
+    int signal = 0;
+    sigwait(&signals, &signal);
+    cancel.Cancel();
+    sigwait(&signals, &signal);
+    ::_exit(128 + signal);
+  }).detach();
+}
+
+void AddOuterVerbs(ballast::client::Verbs& verbs) {
+  ballast::s3::AddBucketVerbs(verbs);
+  ballast::s3::AddRewindVerb(verbs);
+  ballast::s3::AddWebhookVerbs(verbs);
+  ballast::s3::AddAccessVerbs(verbs);
+  ballast::s3::AddEncryptionVerbs(verbs);
+  ballast::s3::AddImportVerb(verbs);
+  ballast::s3::AddTraceVerb(verbs);
+  ballast::client::AddDiskVerbs(verbs);
+  ballast::client::AddNodeVerbs(verbs);
+  ballast::client::AddMemberVerbs(verbs);
+  ballast::client::AddSecurityVerbs(verbs);
+  ballast::backup::AddBackupVerbs(verbs);
+
+  verbs.Section("everyday use", {"status", "disk", "machine", "key", "bucket", "protection"});
+  verbs.Section("objects", {"put", "get", "ls", "stat", "cp", "rm", "replicas"});
+  verbs.Section("access", {"user", "policy", "encryption", "credentials", "secure"});
+  verbs.Section("moving and recovering data", {"import", "rewind", "backup", "restore", "webhook"});
+  verbs.Section("diagnosis", {"explain", "trace", "fsck", "copies", "health"});
+  verbs.Section("tuning", {"settings", "rebalance", "repair", "free"});
+  verbs.Section("groups, shards and routing",
+                {"group", "shards", "shard", "migrations", "member", "pool"});
+  verbs.Section("disks and machines, by their older names",
+                {"servers", "drain", "undrain", "node", "invite"});
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  ballast::HoldStandardDescriptors();
+  ballast::ResetInheritedState();
+  ::signal(SIGPIPE, SIG_IGN);  // a closed pipe is a failed write
+  const ballast::client::CliParse parse =
+      ballast::client::ParseCliWith(std::vector<std::string>(argv + 1, argv + argc), AddOuterVerbs);
+  if (!parse.proceed) {
+    ballast::WriteAll(parse.exit_code == 0 ? STDOUT_FILENO : STDERR_FILENO, parse.text);
+    return parse.exit_code;
+  }
+  // Lives as long as the process: the signal thread is never joined.
+  auto* const cancel = new ballast::client::Cancellation;
+  CancelOnSignals(*cancel);
+  return ballast::client::RunCommand(parse, *cancel);
+}

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "absl/status/status.h"
+#include "absl/strings/string_view.h"
+#include "tools/ballast/command.h"
+
+// What the subcommands for objects know of S3's buckets.
+
+namespace ballast::client {
+
+bool IsObjectSubcommand(absl::string_view name);
+
+// Rewrites arguments of the form s3://BUCKET/KEY as BUCKET/KEY, unless the store has keys that start with "s3://".
+absl::Status ResolveS3Urls(Command& command, CliOptions& options);
+
+// False also if the lookup fails.
+bool IsMissingBucket(Command& command, absl::string_view bucket);
+
+// In a store that is used through S3, warns that S3 clients will not see the key.
+void WarnIfOutsideBuckets(Command& command, absl::string_view key);
+
+}  // namespace ballast::client

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/ballast/output/check_text.h"
+
+#include <array>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "client/admin/findings.h"
+#include "common/base/byte_units.h"
+#include "common/base/printable.h"
+#include "common/types/buckets.h"
+#include "common/types/error.h"
+#include "common/types/ids.h"
+#include "tools/ballast/output/text_output.h"
+
+namespace ballast::client {
+namespace {
+
+// `indent` is empty for a chunk, and not for the fragments of one.
+std::string ChunkText(const v1::ChunkExplanation& chunk, const std::string& indent,
+                      const ServerNames& names) {
+  std::string text = absl::StrCat(indent, indent.empty() ? "chunk " : "",
+                                  ChunkHandle(chunk.handle()).ToString(), ": ", chunk.standing());
+  if (!chunk.fragments().empty()) {
+    absl::StrAppend(&text, "; ", FormatBytes(chunk.length_bytes()), ", erasure-coded as ",
+                    chunk.data_fragments(), "+", chunk.parity_fragments());
+  } else if (!indent.empty()) {
+    absl::StrAppend(&text, "; ", FormatBytes(chunk.length_bytes()));
+  } else if (chunk.length_bytes() > 0) {
+    absl::StrAppendFormat(&text, "; %s, %s wanted, heat %.1f", FormatBytes(chunk.length_bytes()),
+                          Quantity(chunk.wanted_replicas(), "replica", "replicas"), chunk.heat());
+  }
+  text += "\n";
+  for (const auto& replica : chunk.replicas()) {
+    const std::string name = names(replica.server_id());
+    absl::StrAppend(&text, indent, "  ",
+                    PrintableText(name == replica.server_id() ? replica.name() : name), "  ",
+                    StateOfCopy(replica.standing()).text, "\n");
+  }
+  if (!chunk.need().empty()) absl::StrAppend(&text, indent, "  ", chunk.need(), "\n");
+  for (const std::string& line : chunk.history()) absl::StrAppend(&text, indent, "  ", line, "\n");
+  for (const v1::ChunkExplanation& fragment : chunk.fragments()) {
+    text += ChunkText(fragment, "  ", names);
+  }
+  return text;
+}
+
+}  // namespace
+
+std::string FsckFindingText(const v1::FsckResponse::Finding& finding, const ServerNames& names) {
+  static constexpr std::array kKinds = {"?",         "lost",        "short",
+                                        "corrupt",   "quarantined", "surplus",
+                                        "misplaced", "missing",     "unchecked"};
+  const auto kind = static_cast<size_t>(finding.kind());
+  std::string text = absl::StrCat(ChunkHandle(finding.handle()).ToString(), "  ",
+                                  kKinds[kind < kKinds.size() ? kind : 0]);
+  if (!finding.key().empty()) absl::StrAppend(&text, "  ", PrintableKey(finding.key()));
+  if (finding.version_id() != 0) {
+    absl::StrAppend(&text, " (version ", VersionIdText(finding.version_id()), ")");
+  }
+  if (!finding.server_id().empty()) {
+    absl::StrAppend(&text, "  on ", PrintableText(names(finding.server_id())));
+  }
+  return absl::StrCat(text, "  ", finding.text(), "\n");
+}
+
+std::string ExplanationText(const v1::ExplainResponse& explanation, const ServerNames& names) {
+  std::string text;
+  if (explanation.has_object()) {
+    const v1::ObjectInfo& object = explanation.object();
+    const bool coded = absl::c_any_of(explanation.chunks(), [](const v1::ChunkExplanation& chunk) {
+      return chunk.parity_fragments() > 0;
+    });
+    const std::string wanted =
+        coded ? "erasure-coded"
+              : Quantity(object.wanted_replicas(), "replica wanted", "replicas wanted");
+    absl::StrAppend(
+        &text, PrintableKey(object.key()), ": generation ", object.generation(), ", ",
+        FormatBytes(object.size_bytes()),
+        object.is_inline()
+            ? std::string(", kept with the metadata")
+            : absl::StrCat(" in ", Quantity(object.chunk_count(), "chunk", "chunks"), ", ", wanted),
+        "\n");
+  }
+  if (explanation.has_server()) {
+    const v1::ServerStatus& server = explanation.server();
+    absl::StrAppend(&text, server.name().empty() ? server.server_id() : names(server.server_id()),
+                    " at ", server.address(), ": ", LivenessName(server.liveness()), ", ",
+                    Quantity(server.chunk_count(), "chunk", "chunks"), ", ",
+                    FormatBytes(server.used_bytes()), " of ", FormatBytes(server.capacity_bytes()),
+                    server.quarantined_count() > 0
+                        ? absl::StrCat(", ", server.quarantined_count(), " quarantined")
+                        : std::string(),
+                    "\n");
+  }
+  for (const std::string& note : explanation.notes()) {
+    absl::StrAppend(&text, explanation.has_server() ? "  " : "", note, "\n");
+  }
+  for (const v1::ChunkExplanation& chunk : explanation.chunks())
+    text += ChunkText(chunk, "", names);
+  return text;
+}
+
+}  // namespace ballast::client

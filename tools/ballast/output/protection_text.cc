@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/ballast/output/protection_text.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "common/base/byte_units.h"
+#include "common/base/printable.h"
+#include "common/types/erasure_profile.h"
+#include "common/types/profile_choice.h"
+#include "gateway/admin/command_json.h"
+#include "gateway/admin/views.h"
+#include "protos/protection.pb.h"
+
+namespace ballast::client {
+
+std::string ConversionText(const v1::ProtectionState& state) {
+  if (!state.converting() || state.shards_left() == 0) return "";
+  const uint32_t total = std::max(state.shards_total(), state.shards_left());
+  return absl::StrCat(
+      "converting: ", FormatBytes(state.bytes_converted()), " done, ",
+      100 * (total - state.shards_left()) / total, "% of the objects checked",
+      state.waiting_for().empty() ? "" : "; waiting: ", PrintableText(state.waiting_for()));
+}
+
+std::string ProtectionText(const ProtectionStatus& status) {
+  std::string text = absl::StrFormat("%-20s  %-7s  %-7s  %-13s  %-6s  %s\n", "BUCKET", "SURVIVE",
+                                     "ERASURE", "LARGE OBJECTS", "COPIES", "DISK PER BYTE");
+  std::string notes;
+  for (const admin::ProtectionRow& row : admin::ProtectionRows(status)) {
+    absl::StrAppendFormat(&text, "%-20s  %-7d  %-7s  %-13s  %-6d  %.2f\n",
+                          row.bucket.empty() ? "(default)" : PrintableText(row.bucket),
+                          row.failures, row.setting, admin::LayoutName(row.profile),
+                          row.failures + 1, DiskBytesPerByte(row.profile, row.failures + 1));
+    if (row.profile.coded() && row.profile.parity < row.failures) {
+      absl::StrAppend(&notes, "note: ", row.profile.ToString(),
+                      " survives one disk or machine, as the metadata of this cluster does; with "
+                      "'--erasure auto', the data survives ",
+                      row.failures, "\n");
+    }
+    if (ErasureProfile::Parse(row.setting).value_or(row.profile) != row.profile) {
+      absl::StrAppend(&notes, "note: ", row.setting,
+                      " is not used while it has more fragments than there are disks, or less "
+                      "parity than the failures to survive\n");
+    }
+  }
+  for (const v1::LayoutUsage& usage : status.state.layouts()) {
+    absl::StrAppend(&text, "stored as ", admin::LayoutName(ErasureProfile::Of(usage)), ": ",
+                    FormatBytes(usage.bytes()), " in ", usage.chunks(),
+                    usage.chunks() == 1 ? " chunk\n" : " chunks\n");
+  }
+  const std::string conversion = ConversionText(status.state);
+  if (!conversion.empty()) {
+    absl::StrAppend(&text, conversion, "\n");
+  } else if (!status.state.waiting_for().empty()) {
+    absl::StrAppend(&notes, "note: ", PrintableText(status.state.waiting_for()), "\n");
+  }
+  return text + notes;
+}
+
+std::string ProtectionJson(const ProtectionStatus& status) {
+  return admin::CommandJson(admin::ReportOf(status));
+}
+
+}  // namespace ballast::client

@@ -1,0 +1,222 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <memory>
+#include <string>
+#include <vector>
+
+#include <map>
+#include <set>
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
+#include "absl/time/time.h"
+#include "client/admin/users.h"
+#include "common/base/status_macros.h"
+#include "common/cli/command_line.h"
+#include "common/cli/text_file.h"
+#include "common/env/clock.h"
+#include "gateway/s3/http/request.h"
+#include "protos/admin_s3.pb.h"
+#include "tools/ballast/command.h"
+#include "tools/ballast/output/text_output.h"
+#include "tools/ballast/s3/explain_access.h"
+#include "tools/ballast/s3/verbs.h"
+#include "tools/ballast/verbs.h"
+
+// `ballast user`, `ballast policy` and `ballast key list`.
+
+namespace ballast::s3 {
+namespace {
+
+// "films, music: list, read; logs: write (some keys)", "all buckets: list, read" or "nothing".
+std::string RightsText(const google::protobuf::RepeatedPtrField<api::BucketRights>& rights,
+                       size_t all_buckets) {
+  std::map<std::string, std::vector<std::string>> buckets_by_rights;
+  for (const api::BucketRights& one : rights) {
+    std::vector<std::string> words(one.all_keys().begin(), one.all_keys().end());
+    for (const std::string& word : one.some_keys()) words.push_back(word + " (some keys)");
+    buckets_by_rights[absl::StrJoin(words, ", ")].push_back(one.bucket());
+  }
+  std::vector<std::string> parts;
+  parts.reserve(buckets_by_rights.size());
+  for (const auto& [words, buckets] : buckets_by_rights) {
+    const bool all = buckets.size() == all_buckets && all_buckets > 1;
+    parts.push_back(absl::StrCat(all ? "all buckets" : absl::StrJoin(buckets, ", "), ": ", words));
+  }
+  if (all_buckets == 0) return "no buckets yet";
+  return parts.empty() ? "nothing" : absl::StrJoin(parts, "; ");
+}
+
+absl::Status RunUserCreate(client::Command& command, const client::User& wanted) {
+  api::CreateUserRequest request;
+  request.set_name(wanted.name);
+  request.set_display_name(wanted.display_name);
+  request.set_email(wanted.email);
+  request.set_create_buckets(wanted.creates_buckets);
+  ASSIGN_OR_RETURN(const auto user, command.Call<api::User>(request));
+  return PrintEither(command, user, absl::StrCat("created user ", user.name(), "\n"));
+}
+
+std::string KeyExpiryText(const api::AccessKey& key) {
+  if (key.expires_unix_ms() == 0) return "never";
+  const absl::Time time = absl::FromUnixMillis(static_cast<int64_t>(key.expires_unix_ms()));
+  return absl::StrCat(absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", time, absl::UTCTimeZone()),
+                      time <= RealClock().WallNow() ? " (expired)" : "");
+}
+
+absl::Status RunKeyList(client::Command& command) {
+  ASSIGN_OR_RETURN(const auto response,
+                   command.Call<api::ListKeysResponse>(api::ListKeysRequest()));
+  client::Table table(std::vector(5, client::Table::Align::kLeft));
+  table.Row({"access key", "user", "expires", "limits", "may"});
+  for (const api::AccessKey& key : response.keys()) {
+    std::vector<std::string> limits;
+    if (key.read_only()) limits.emplace_back("read-only");
+    if (!key.buckets().empty()) limits.push_back("only " + absl::StrJoin(key.buckets(), " "));
+    table.Row({key.id(), key.has_user() ? key.user() : "-", KeyExpiryText(key),
+               limits.empty() ? "-" : absl::StrJoin(limits, ", "),
+               RightsText(key.rights(), response.bucket_count())});
+  }
+  return PrintEither(command, response, table.ToString());
+}
+
+absl::Status RunUserList(client::Command& command) {
+  ASSIGN_OR_RETURN(const auto response,
+                   command.Call<api::ListUsersResponse>(api::ListUsersRequest()));
+  client::Table table(std::vector(7, client::Table::Align::kLeft));
+  table.Row({"user", "display name", "email", "policy", "creates buckets", "owns", "may"});
+  for (const api::User& user : response.users()) {
+    table.Row({user.name(), user.display_name(), user.email().empty() ? "-" : user.email(),
+               user.has_policy() ? "yes" : "no", user.creates_buckets() ? "yes" : "no",
+               user.buckets().empty() ? "-" : absl::StrJoin(user.buckets(), " "),
+               RightsText(user.rights(), response.bucket_count())});
+  }
+  return PrintEither(command, response, table.ToString());
+}
+
+absl::Status RunUserRemove(client::Command& command, const std::string& name) {
+  api::RemoveUserRequest request;
+  request.set_name(name);
+  ASSIGN_OR_RETURN(const auto response, command.Call<api::RemoveUserResponse>(request));
+  return PrintEither(command, response, "");
+}
+
+absl::Status RunUserAssign(client::Command& command, const std::string& name,
+                           const std::string& bucket) {
+  api::AssignBucketRequest request;
+  request.set_user(name);
+  request.set_bucket(bucket);
+  ASSIGN_OR_RETURN(const auto response, command.Call<api::AssignBucketResponse>(request));
+  return PrintEither(command, response, absl::StrCat(name, " owns ", bucket, "\n"));
+}
+
+// Whose policy a subcommand is about. Exactly one of `user` and `bucket` is set.
+struct PolicyHolder {
+  std::string user;
+  std::string bucket;
+  std::string file;
+};
+
+template <typename Request>
+Request PolicyRequest(const PolicyHolder& holder) {
+  Request request;
+  holder.user.empty() ? request.set_bucket(holder.bucket) : request.set_user(holder.user);
+  return request;
+}
+
+absl::Status RunPolicySet(client::Command& command, const PolicyHolder& holder) {
+  absl::StatusOr<std::string> text =
+      cli::ReadTextFile(holder.file == "-" ? "/dev/stdin" : holder.file);
+  if (text.ok() && text->empty()) text = absl::InvalidArgumentError("the file is empty");
+  if (!text.ok())
+    return absl::InvalidArgumentError(absl::StrCat(holder.file, ": ", text.status().message()));
+  auto request = PolicyRequest<api::SetPolicyRequest>(holder);
+  request.set_policy(*text);
+  ASSIGN_OR_RETURN(const auto changed, command.Call<api::ChangedPolicy>(request));
+  return PrintEither(command, changed, "");
+}
+
+absl::Status RunPolicyGet(client::Command& command, const PolicyHolder& holder) {
+  ASSIGN_OR_RETURN(const auto response, command.Call<api::GetPolicyResponse>(
+                                            PolicyRequest<api::GetPolicyRequest>(holder)));
+  return PrintEither(command, response,
+                     absl::StrCat(absl::StripSuffix(response.policy(), "\n"), "\n"));
+}
+
+absl::Status RunPolicyRemove(client::Command& command, const PolicyHolder& holder) {
+  ASSIGN_OR_RETURN(const auto changed, command.Call<api::ChangedPolicy>(
+                                           PolicyRequest<api::RemovePolicyRequest>(holder)));
+  return PrintEither(command, changed, "");
+}
+
+void AddUserVerbs(client::Verbs& verbs) {
+  verbs.Add("user", "Create, list and remove S3 users");
+  const auto user = std::make_shared<client::User>();
+  verbs
+      .Add("user create", "Create a user, who has no rights until some are granted",
+           [user](client::Command& command) { return RunUserCreate(command, *user); })
+      .Positional("NAME", &user->name, "1 to 128 letters, digits and -_.@+$; also the id in ACLs")
+      .String("--display-name", &user->display_name, "Shown in ACLs and listings (default: NAME)")
+      .Environment("")
+      .String("--email", &user->email, "Address by which ACLs may name the user")
+      .Environment("")
+      .Bool("--create-buckets", &user->creates_buckets, "Allow the user to create and own buckets")
+      .Environment("")
+      .Footer("Example: ballast user create alice --create-buckets");
+  verbs.Add("user list", "List the users and their buckets", RunUserList)
+      .Footer("Example: ballast user list");
+  verbs
+      .Add("user remove", "Remove a user with all keys and sessions; takes effect within a second",
+           [user](client::Command& command) { return RunUserRemove(command, user->name); })
+      .Positional("NAME", &user->name, "A user who owns no bucket")
+      .Footer("Example: ballast user remove alice");
+  const auto bucket = std::make_shared<std::string>();
+  verbs
+      .Add("user assign", "Make a user the owner of a bucket",
+           [user, bucket](client::Command& command) {
+             return RunUserAssign(command, user->name, *bucket);
+           })
+      .Positional("NAME", &user->name, "The new owner; 'ballast' is the store's own account")
+      .Positional("BUCKET", bucket.get(), "An existing bucket")
+      .Footer("Example: ballast user assign alice photos");
+}
+
+void AddPolicyVerbs(client::Verbs& verbs) {
+  verbs.Add("policy", "Set, show and remove the policies of S3 users and buckets");
+  const auto holder = std::make_shared<PolicyHolder>();
+  const auto add = [&](const std::string& name, const std::string& help, auto run) -> FlagSet& {
+    return verbs
+        .Add(
+            name, help, [holder, run](client::Command& command) { return run(command, *holder); },
+            [holder](const std::set<std::string>& given) {
+              return holder->user.empty() == holder->bucket.empty() ||
+                             given.contains("--user") == given.contains("--bucket")
+                         ? client::Misuse("give either --user or --bucket")
+                         : absl::OkStatus();
+            })
+        .String("--user", &holder->user, "The user whose policy it is")
+        .Environment("")
+        .String("--bucket", &holder->bucket, "The bucket whose policy it is")
+        .Environment("");
+  };
+  add("policy set", "Validate and store a policy; takes effect within a second", RunPolicySet)
+      .Positional("FILE", &holder->file, "The policy in JSON; - for standard input")
+      .Footer("Example: ballast policy set --user alice policy.json");
+  add("policy get", "Print a policy", RunPolicyGet)
+      .Footer("Example: ballast policy get --bucket photos");
+  add("policy remove", "Remove a policy", RunPolicyRemove)
+      .Footer("Example: ballast policy remove --user alice");
+}
+
+}  // namespace
+
+void AddAccessVerbs(client::Verbs& verbs) {
+  verbs.Add("key list", "List the access keys, without their secrets", RunKeyList)
+      .Footer("Example: ballast key list");
+  AddUserVerbs(verbs);
+  AddPolicyVerbs(verbs);
+  AddExplainAccessVerb(verbs);
+}
+
+}  // namespace ballast::s3

@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <memory>
+#include <string>
+#include <vector>
+
+#include <set>
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/string_view.h"
+#include "absl/strings/strip.h"
+#include "common/base/byte_units.h"
+#include "common/base/status_macros.h"
+#include "common/env/file_system.h"
+#include "common/types/node_addresses.h"
+#include "gateway/admin/message_json.h"
+#include "gateway/s3/crypto/cipher.h"
+#include "gateway/s3/crypto/key_ring.h"
+#include "gateway/s3/http/request.h"
+#include "gateway/s3/model/object_facts.h"
+#include "protos/admin_s3.pb.h"
+#include "tools/ballast/command.h"
+#include "tools/ballast/s3/verbs.h"
+#include "tools/ballast/verbs.h"
+#include "tools/import/remote_store.h"
+
+namespace ballast::s3 {
+namespace {
+
+struct EncryptionFlags {
+  client::FlagText key_file;
+  bool to_sealing_key = false;
+};
+
+constexpr uint64_t kMasterKeyFileBytesMax = KiB(64);
+
+template <typename Request>
+absl::Status AttachKeyFile(const client::Command& command, const EncryptionFlags& flags,
+                           Request& request) {
+  if (!flags.key_file.has_value()) return absl::OkStatus();
+  absl::string_view url = command.endpoint == nullptr ? absl::string_view() : command.endpoint->url;
+  if (absl::ConsumePrefix(&url, "http://") && !IsLoopbackAddress(std::string(url))) {
+    return absl::FailedPreconditionError(
+        "a master key is not sent without TLS; use an https:// endpoint, or run this on a node");
+  }
+  const absl::StatusOr<std::string> content =
+      ReadFile(PosixFileSystem(), *flags.key_file, kMasterKeyFileBytesMax);
+  const absl::StatusOr<std::vector<crypto::Key>> keys =
+      content.ok() ? crypto::ParseKeyFile(*content) : content.status();
+  if (!keys.ok())
+    return absl::FailedPreconditionError(absl::StrCat(
+        "cannot use the encryption key file ", *flags.key_file, ": ", keys.status().message()));
+  request.mutable_key_file()->set_name(*flags.key_file);
+  // Only the keys are sent: comments may be in any encoding.
+  for (const crypto::Key& key : *keys) {
+    absl::StrAppend(request.mutable_key_file()->mutable_content(),
+                    absl::BytesToHexString(key.Reveal()), "\n");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status PrintKeyRing(client::Command& command, const api::KeyRing& ring) {
+  const api::KeyRing::MasterKey& master = ring.master_key();
+  std::string text =
+      absl::StrCat("master key  ", master.fingerprint(), "  ",
+                   master.source() == "key_file" ? "from a key file" : "the sealing key",
+                   master.verified() ? ", verified\n" : ", not verified\n");
+  for (const api::KeyRing::Key& key : ring.ring_keys()) {
+    absl::StrAppend(&text, "ring key    ", key.id(), "  ", ListedDate(key.created_unix_ms()),
+                    key.current() ? ", for new objects\n" : "\n");
+  }
+  return client::PrintEither(
+      command, ring,
+      ring.has_master_key() ? text : "no key ring yet; the first use of SSE-S3 creates it\n");
+}
+
+absl::Status RunEncryptionStatus(client::Command& command, const EncryptionFlags& flags) {
+  api::GetEncryptionRequest request;
+  RETURN_IF_ERROR(AttachKeyFile(command, flags, request));
+  ASSIGN_OR_RETURN(const auto ring, command.Call<api::KeyRing>(request));
+  RETURN_IF_ERROR(PrintKeyRing(command, ring));
+  return ring.has_error() ? admin::FromError(ring.error()) : absl::OkStatus();
+}
+
+absl::Status RunEncryptionRotate(client::Command& command, const EncryptionFlags& flags) {
+  api::RotateEncryptionRequest request;
+  RETURN_IF_ERROR(AttachKeyFile(command, flags, request));
+  request.set_to_sealing_key(flags.to_sealing_key);
+  ASSIGN_OR_RETURN(const auto ring, command.Call<api::KeyRing>(request));
+  RETURN_IF_ERROR(PrintKeyRing(command, ring));
+  if (ring.master_key().source() == "key_file" && command.notes_wanted())
+    client::Note("every endpoint needs this master key in its --encryption-key-file");
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+void AddEncryptionVerbs(client::Verbs& verbs) {
+  const auto flags = std::make_shared<EncryptionFlags>();
+  const auto check = [flags](const std::set<std::string>&) {
+    return flags->key_file == "" ? client::Misuse("--encryption-key-file must not be empty")
+                                 : absl::OkStatus();
+  };
+  verbs.Add("encryption", "Show and rotate the keys of SSE-S3");
+  verbs
+      .Add(
+          "encryption status", "Show the key ring, and verify that the master key opens it",
+          [flags](client::Command& command) { return RunEncryptionStatus(command, *flags); }, check)
+      .String("--encryption-key-file", &flags->key_file, "Key file to verify")
+      .Footer("Example: ballast encryption status");
+  verbs
+      .Add(
+          "encryption rotate",
+          "Add a key for new objects and wrap the key ring anew; objects are not rewritten",
+          [flags](client::Command& command) { return RunEncryptionRotate(command, *flags); }, check)
+      .String("--encryption-key-file", &flags->key_file,
+              "Key file whose first key wraps the ring from now on; it must also hold the present "
+              "master key, unless that is the sealing key")
+      .Bool("--to-sealing-key", &flags->to_sealing_key,
+            "Wrap the ring with the sealing key instead of the file's first key")
+      .Environment("")
+      .Footer("Example: ballast encryption rotate --encryption-key-file /etc/ballast/master.key");
+}
+
+}  // namespace ballast::s3

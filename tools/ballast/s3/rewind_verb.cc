@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <memory>
+#include <string>
+#include <vector>
+
+#include <set>
+#include "absl/status/status.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "common/base/printable.h"
+#include "common/base/status_macros.h"
+#include "common/env/clock.h"
+#include "gateway/admin/message_json.h"
+#include "gateway/s3/model/rewind_planner.h"
+#include "protos/admin_s3.pb.h"
+#include "tools/ballast/command.h"
+#include "tools/ballast/output/text_output.h"
+#include "tools/ballast/s3/verbs.h"
+#include "tools/ballast/verbs.h"
+
+namespace ballast::s3 {
+namespace {
+
+struct RewindFlags {
+  std::string target;
+  std::string to;
+  bool dry_run = false;
+  absl::Time time;
+};
+
+absl::Status PrintChange(client::Command& command, const api::RewindResponse::Change& change) {
+  const std::string key = PrintableKey(change.key());
+  if (!change.has_error()) {
+    return client::PrintEither(
+        command, change,
+        change.has_version_id()
+            ? absl::StrCat("restore  ", key, "  from version ", change.version_id(), "\n")
+            : absl::StrCat("delete   ", key, "\n"));
+  }
+  command.failed = true;
+  if (command.options.json)
+    return client::Print(
+        admin::JsonText({{"key", change.key()}, {"error", change.error().text()}}) + "\n");
+  client::Complain(client::ErrorText("rewind " + key, admin::FromError(change.error())));
+  return absl::OkStatus();
+}
+
+absl::Status PrintRewindResult(client::Command& command, const RewindFlags& flags,
+                               const api::RewindResponse::Totals& totals) {
+  const std::string time =
+      absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", flags.time, absl::UTCTimeZone());
+  admin::Json json = {{"to", time}, {"dry_run", flags.dry_run}};
+  json.update(admin::ToJson(totals));
+  json.erase("examined");
+  return client::PrintEither(
+      command, admin::JsonText(json),
+      absl::StrCat(flags.dry_run ? "dry run to " : "rewound to ", time, ": ", totals.restored(),
+                   " restored (", FormatBytes(totals.copied_bytes()), "), ", totals.deleted(),
+                   " deleted, ", totals.unchanged(), " unchanged, ", totals.failed(), " failed",
+                   flags.dry_run ? "; nothing was changed\n" : "\n"));
+}
+
+absl::Status RunRewind(client::Command& command, const RewindFlags& flags) {
+  api::RewindRequest request;
+  request.set_target(flags.target);
+  request.set_to_unix_ms(absl::ToUnixMillis(flags.time));
+  request.set_dry_run(flags.dry_run);
+  const absl::Status ended =
+      command.Follow<api::RewindResponse>(request, [&](const api::RewindResponse& response) {
+        if (response.has_change()) return PrintChange(command, response.change());
+        if (response.has_result()) return PrintRewindResult(command, flags, response.result());
+        if (!command.options.quiet && !command.options.json) {
+          client::Note(absl::StrCat(response.progress().examined(), " keys examined, ",
+                                    FormatBytes(response.progress().copied_bytes()),
+                                    flags.dry_run ? " to copy" : " copied"));
+        }
+        return absl::OkStatus();
+      });
+  return absl::IsCancelled(ended)
+             ? absl::CancelledError("interrupted; run it again with the same time to continue")
+             : ended;
+}
+
+}  // namespace
+
+void AddRewindVerb(client::Verbs& verbs) {
+  const auto flags = std::make_shared<RewindFlags>();
+  const auto check = [flags](const std::set<std::string>&) -> absl::Status {
+    if (absl::StartsWith(flags->target, "s3://")) {
+      return absl::InvalidArgumentError("write BUCKET[/PREFIX] without s3://");
+    }
+    ASSIGN_OR_RETURN(flags->time,
+                     ParseRewindTime(flags->to, RealClock().WallNow(), absl::LocalTimeZone()));
+    return absl::OkStatus();
+  };
+  verbs
+      .Add(
+          "rewind", "Restore a versioned bucket to an earlier time, as new versions",
+          [flags](client::Command& command) { return RunRewind(command, *flags); }, check)
+      .Positional("BUCKET[/PREFIX]", &flags->target,
+                  "The bucket, or the keys in it that start with PREFIX")
+      .String("--to", &flags->to,
+              "Time: 2026-12-24T18:00:00Z, local '2026-12-24 19:00', or an age such as 90m or 2d")
+      .Environment("")
+      .Required()
+      .Bool("--dry-run", &flags->dry_run, "List the changes without making them")
+      .Environment("")
+      .Footer(
+          "No version is removed, so a rewind can be undone by another.\n"
+          "Example: ballast rewind photos/2026/ --to 2h --dry-run");
+}
+
+}  // namespace ballast::s3

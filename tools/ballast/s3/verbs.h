@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "tools/ballast/verbs.h"
+
+// The subcommands of `ballast` that work on the records of the S3 endpoint.
+
+namespace ballast::s3 {
+
+void AddBucketVerbs(client::Verbs& verbs);
+void AddRewindVerb(client::Verbs& verbs);
+void AddAccessVerbs(client::Verbs& verbs);
+void AddWebhookVerbs(client::Verbs& verbs);
+void AddEncryptionVerbs(client::Verbs& verbs);
+void AddImportVerb(client::Verbs& verbs);
+void AddTraceVerb(client::Verbs& verbs);
+
+}  // namespace ballast::s3

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "absl/status/status.h"
+#include "absl/strings/string_view.h"
+#include "tools/import/job.h"
+
+// The settings of a bucket. A dry run only counts the changes.
+
+namespace ballast::s3::importer {
+
+// Reads the state of both buckets into `job`, creates the destination's if it is missing, and
+// copies the settings that must precede the objects: the ACL and default encryption.
+absl::Status PrepareBucket(BucketJob& job);
+
+absl::Status SetVersioning(BucketJob& job, Versioning state);
+
+// Without a default retention, which would lock versions that have none.
+absl::Status EnableObjectLock(BucketJob& job);
+
+// Copies the other settings, and notes in the report those that it cannot copy. If `objection` is
+// not empty, it is the reason to withhold settings that delete or publish objects.
+void CopyRemainingSettings(const BucketJob& job, absl::string_view objection);
+
+}  // namespace ballast::s3::importer

@@ -1,0 +1,239 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <memory>
+#include <set>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/byte_units.h"
+#include "common/base/printable.h"
+#include "common/base/status_macros.h"
+#include "common/cli/text_file.h"
+#include "gateway/s3/model/xml.h"
+#include "tools/ballast/command.h"
+#include "tools/ballast/output/progress_bar.h"
+#include "tools/ballast/s3/verbs.h"
+#include "tools/import/bucket_import.h"
+#include "tools/import/selection.h"
+#include "tools/import/temporary_key.h"
+
+namespace ballast::s3 {
+namespace importer {
+namespace {
+
+constexpr uint32_t kParallelKeysMax = 256;
+constexpr absl::Duration kProgressLineInterval = absl::Seconds(10);
+
+struct ImportArguments {
+  StoreOptions source;
+  StoreOptions destination;
+  bool destination_given = false;
+  std::string source_secret_file;
+  std::string destination_secret_file;
+  std::vector<std::string> names;
+  Selection selection;
+  ImportOptions options;
+};
+
+absl::Status ResolveSecret(StoreOptions& store, const std::string& file) {
+  const std::string flag = absl::StrCat("--", store.name);
+  if (!file.empty()) {
+    if (!store.secret.empty()) {
+      return client::Misuse(
+          absl::StrCat("give ", flag, "-secret or ", flag, "-secret-file, not both"));
+    }
+    const absl::StatusOr<std::string> text = cli::ReadTextFile(file);
+    if (!text.ok())
+      return client::Misuse(absl::StrCat(flag, "-secret-file: ", text.status().message()));
+    store.secret = std::string(absl::StripAsciiWhitespace(*text));
+  }
+  if (store.key_id.empty() == store.secret.empty() && !(store.is_source && store.key_id.empty())) {
+    return absl::OkStatus();
+  }
+  const std::string variable = absl::StrCat("BALLAST_", absl::AsciiStrToUpper(store.name));
+  return client::Misuse(absl::StrCat("the ", store.name,
+                                     " needs an access key and its secret: set ", variable,
+                                     "_KEY and ", variable, "_SECRET"));
+}
+
+absl::Status CheckImport(ImportArguments& arguments, client::CliOptions& cli) {
+  RETURN_IF_ERROR(CheckStoreUrl("SOURCE", arguments.source.url));
+  RETURN_IF_ERROR(CheckStoreUrl("--destination", arguments.destination.url));
+  RETURN_IF_ERROR(ResolveSecret(arguments.source, arguments.source_secret_file));
+  RETURN_IF_ERROR(ResolveSecret(arguments.destination, arguments.destination_secret_file));
+  if (arguments.options.parallel < 1 || arguments.options.parallel > kParallelKeysMax) {
+    return client::Misuse(absl::StrCat("--parallel must be 1 to ", kParallelKeysMax));
+  }
+  ASSIGN_OR_RETURN(arguments.selection, ParseSelection(arguments.names));
+  cli.offline = !arguments.destination.key_id.empty();
+  return absl::OkStatus();
+}
+
+absl::StatusOr<Selection> SelectAllBuckets(RemoteStore& source) {
+  ASSIGN_OR_RETURN(const StoreReply reply, source.CallWithRetries({}));
+  pugi::xml_document document;
+  const auto root = ParseRoot(document, reply.body, "ListAllMyBucketsResult");
+  if (!root.ok()) {
+    return absl::InvalidArgumentError(
+        "source: the response is not a list of buckets; is this the S3 port, not the console's?");
+  }
+  Selection selection;
+  for (const pugi::xml_node bucket : root->child("Buckets").children("Bucket")) {
+    selection[TextOf(bucket, "Name")] = {""};
+  }
+  return selection;
+}
+
+absl::Status CheckDestination(RemoteStore& destination, const ImportArguments& arguments,
+                              bool key_is_temporary) {
+  const absl::Status status = destination.CallWithRetries({}).status();
+  const std::string code = ErrorCodeOf(status);
+  if (code == "AccessDenied") return absl::OkStatus();  // a key for some buckets may not list all
+  if (code != "InvalidAccessKeyId" || !key_is_temporary) return status;
+  return absl::FailedPreconditionError(
+      absl::StrCat(arguments.destination.url,
+                   " is not an S3 endpoint of this cluster; set --destination or --cluster"));
+}
+
+// Shows a bar on a terminal, and otherwise a line now and then, for logs.
+absl::Status ImportWithProgress(const client::Command& command, const BucketJob& job,
+                                const std::vector<std::string>& prefixes) {
+  const Report::Counts& counts = job.report.counts;
+  const uint64_t read_before = counts.bytes_read;
+  const client::ProgressBar bar(command.notes_wanted(), PrintableText(job.bucket), [&] {
+    return std::pair<uint64_t, uint64_t>(counts.bytes_read - read_before, 0);
+  });
+  client::Cancellation done;
+  std::thread lines([&] {
+    if (command.notes_wanted() || command.options.quiet || command.options.json) return;
+    while (!done.WaitFor(kProgressLineInterval)) {
+      client::Note(absl::StrCat("importing ", job.bucket, "; so far ", counts.versions.load(),
+                                " versions, ", FormatBytes(counts.bytes_read), " read"));
+    }
+  });
+  absl::Status status = ImportBucket(job, prefixes);
+  done.Cancel();
+  lines.join();
+  return status;
+}
+
+absl::Status ImportSelection(client::Command& command, const ImportArguments& arguments,
+                             bool key_is_temporary) {
+  const ImportOptions& options = arguments.options;
+  RemoteStore source(arguments.source, options.retries, command.cancel);
+  RemoteStore destination(arguments.destination, options.retries, command.cancel);
+  RETURN_IF_ERROR(CheckDestination(destination, arguments, key_is_temporary));
+  Selection selection = arguments.selection;
+  if (selection.empty()) {
+    ASSIGN_OR_RETURN(selection, SelectAllBuckets(source));
+  }
+  Report report(options.dry_run);
+  report.AddNote("", "users, access keys and quotas",
+                 "S3 does not expose them; see 'ballast key create --id ID --secret SECRET'");
+  absl::Status status;
+  for (const auto& [bucket, prefixes] : selection) {
+    // After these errors the remaining buckets are only listed.
+    if (!IsUnreachable(status) && !command.cancel.cancelled()) {
+      status = ImportWithProgress(
+          command, {options, source, destination, report, command.cancel, bucket}, prefixes);
+    }
+    if (command.cancel.cancelled())
+      status = absl::CancelledError("interrupted; run it again to continue");
+    if (!status.ok()) report.AddFailure(bucket, "", "", status.message());
+  }
+  command.failed = !report.complete();
+  return client::PrintEither(command, report.Json(), report.Text());
+}
+
+absl::Status RunImport(client::Command& command, ImportArguments arguments) {
+  if (command.endpoint != nullptr) {
+    const StoreOptions given = arguments.destination;
+    arguments.destination = *command.endpoint;
+    arguments.destination.name = given.name;
+    if (arguments.destination_given) arguments.destination.url = given.url;
+    if (!given.ca_file.empty()) arguments.destination.ca_file = given.ca_file;
+  }
+  if (command.client == nullptr)
+    return ImportSelection(command, arguments, /*key_is_temporary=*/false);
+  ASSIGN_OR_RETURN(const api::AccessKey key, CreateTemporaryKey(command));
+  arguments.destination.key_id = key.id();
+  arguments.destination.secret = key.secret();
+  absl::Status status = ImportSelection(command, arguments, /*key_is_temporary=*/true);
+  if (const absl::Status removed = RemoveTemporaryKey(command, key.id()); !removed.ok()) {
+    client::Note(absl::StrCat("the temporary access key remains (", removed.message(),
+                              "); run 'ballast key remove ", key.id(), "'"));
+  }
+  return status;
+}
+
+void AddStoreFlags(FlagSet& flags, StoreOptions& store, std::string& secret_file) {
+  const std::string flag = absl::StrCat("--", store.name);
+  flags
+      .String(flag + "-key", &store.key_id,
+              store.is_source ? "Access key id for the source; read access is enough"
+                              : "Access key id for the destination (default: a temporary key, "
+                                "created through --cluster)")
+      .Secret(flag + "-secret", &store.secret, "Secret of that key; prefer the variable or a file")
+      .String(flag + "-secret-file", &secret_file, "File that contains the secret")
+      .String(flag + "-ca", &store.ca_file,
+              absl::StrCat("PEM file of the authority that signed the ", store.name,
+                           "'s certificate (default: the system's authorities)"));
+}
+
+}  // namespace
+}  // namespace importer
+
+void AddImportVerb(client::Verbs& verbs) {
+  const auto arguments = std::make_shared<importer::ImportArguments>();
+  importer::StoreOptions& source = arguments->source;
+  importer::StoreOptions& destination = arguments->destination;
+  importer::ImportOptions& options = arguments->options;
+  source.name = "source";
+  source.is_source = true;
+  destination.name = "destination";
+  destination.url = "http://127.0.0.1:9000";
+  FlagSet& flags = verbs.Add(
+      "import", "Copy buckets from another S3 store, with their versions and settings",
+      [arguments](client::Command& command) { return importer::RunImport(command, *arguments); },
+      [arguments, &cli = verbs.options](const std::set<std::string>& given) {
+        arguments->destination_given = given.contains("--destination");
+        return importer::CheckImport(*arguments, cli);
+      });
+  flags.Positional("SOURCE", &source.url, "URL of the other store, such as https://minio:9000")
+      .Positionals("BUCKET[/PREFIX]", &arguments->names, "What to copy (default: all buckets)",
+                   /*required=*/false);
+  importer::AddStoreFlags(flags, source, arguments->source_secret_file);
+  flags.Secret("--source-session-token", &source.session_token, "Token of temporary credentials")
+      .String("--source-region", &source.region,
+              "Region to sign for, unless the source names its own")
+      .String("--destination", &destination.url, "URL of Ballast's S3 endpoint");
+  importer::AddStoreFlags(flags, destination, arguments->destination_secret_file);
+  const auto add_switch = [&flags](const char* name, bool& value, const char* help) {
+    flags.Bool(name, &value, help).Environment("");
+  };
+  add_switch("--dry-run", options.dry_run, "Report what would be copied, and copy nothing");
+  add_switch("--prune", options.prune, "Delete imported versions that the source no longer has");
+  add_switch("--refresh-tags", options.refresh_tags,
+             "Replace the tags of versions that were copied before with the source's");
+  add_switch("--object-acls", options.object_acls,
+             "Copy the ACLs of objects in private buckets too");
+  add_switch(
+      "--ignore-etags", options.ignore_etags,
+      "For a source whose ETags look like MD5s but are not: verify only sizes and checksums");
+  add_switch("--force-settings", options.force_settings,
+             "Copy bucket settings even if the destination has other settings or objects");
+  flags.Uint("--parallel", &options.parallel, "Keys to copy at a time")
+      .Environment("")
+      .Uint("--retries", &options.retries, "Retries after a temporary error, with growing delays")
+      .Environment("")
+      .Footer(
+          "Run it again to resume or to catch up. The exit status is 1 if any data was not "
+          "copied.\n"
+          "Example: BALLAST_SOURCE_KEY=ID BALLAST_SOURCE_SECRET=SECRET ballast import "
+          "http://minio:9000");
+}
+
+}  // namespace ballast::s3

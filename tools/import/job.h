@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "client/public/cancellation.h"
+#include "tools/import/key_plan.h"
+#include "tools/import/remote_store.h"
+#include "tools/import/report.h"
+
+namespace ballast::s3::importer {
+
+struct ImportOptions {
+  uint32_t parallel = 16;
+  uint32_t retries = 6;
+  bool dry_run = false;
+  bool prune = false;
+  bool refresh_tags = false;
+  bool object_acls = false;
+  bool ignore_etags = false;
+  bool force_settings = false;
+};
+
+// The import of one bucket. Changes only between passes over its keys.
+struct BucketJob {
+  const ImportOptions& options;
+  RemoteStore& source;
+  RemoteStore& destination;
+  Report& report;
+  const client::Cancellation& cancel;
+  std::string bucket;
+
+  Versioning source_versioning = Versioning::kOff;
+  bool source_locks = false;
+  bool copies_acls = false;
+  bool destination_exists = false;  // stays false only in a dry run
+  PlanOptions versioning = {};      // of the destination
+  bool destination_locks = false;
+  bool destination_retains = false;  // it has a default retention
+
+  StoreRequest Request(const std::string& key = "") const {
+    StoreRequest request;
+    request.bucket = bucket;
+    request.key = key;
+    return request;
+  }
+  StoreRequest VersionRequest(const std::string& key, const Entry& entry) const {
+    return Request(key).With("GET", {{"versionId", entry.version_id}});
+  }
+  // Stores without versioning may refuse a version id.
+  StoreRequest SourceRequest(const std::string& key, const Entry& entry) const {
+    return source_versioning == Versioning::kOff ? Request(key) : VersionRequest(key, entry);
+  }
+};
+
+}  // namespace ballast::s3::importer

@@ -1,0 +1,200 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/import/key_import.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
+#include "tools/import/key_lister.h"
+#include "tools/import/version_attributes.h"
+#include "tools/import/version_copy.h"
+
+namespace ballast::s3::importer {
+namespace {
+
+// Wrong bytes that come twice are wrong in the source.
+constexpr uint32_t kDataLossRetries = 1;
+
+class KeyImport {
+ public:
+  KeyImport(const BucketJob& job, KeyWork work) : job_(job), work_(std::move(work)) {}
+
+  KeyOutcome Run() {
+    uint32_t attempt = 0;
+    while (true) {
+      const size_t reached_before = reached_;
+      outcome_.status = Attempt();
+      if (reached_ > reached_before) attempt = 0;
+      if (!IsWorthRetrying(outcome_.status, attempt) || !job_.source.AwaitRetry(attempt++)) break;
+      work_.must_list_again = true;
+    }
+    if (!outcome_.status.ok() && !job_.cancel.cancelled()) {
+      Fail(active_version_,
+           absl::StrCat(
+               outcome_.status.message(),
+               waiting_ == 0 ? "" : absl::StrCat("; newer versions held back: ", waiting_)));
+    }
+    return outcome_;
+  }
+
+ private:
+  static bool IsWorthRetrying(const absl::Status& status, uint32_t attempt) {
+    return absl::IsUnavailable(status) || absl::IsAborted(status) || absl::IsNotFound(status) ||
+           (absl::IsDataLoss(status) && attempt < kDataLossRetries);
+  }
+
+  void Fail(const std::string& version_id, absl::string_view reason) {
+    job_.report.AddFailure(job_.bucket, work_.key, version_id, reason);
+  }
+
+  absl::Status ListAgain() {
+    // A key that the source's listing skipped, and later shows, belongs to that later work.
+    const bool only_prunes = work_.source.empty();
+    ASSIGN_OR_RETURN(History source, ListKey(job_.source, job_.bucket, work_.key,
+                                             job_.source_versioning != Versioning::kOff));
+    if (only_prunes && !source.empty()) {
+      work_.destination.clear();
+      return absl::OkStatus();
+    }
+    work_.source = std::move(source);
+    if (!job_.destination_exists) return absl::OkStatus();
+    ASSIGN_OR_RETURN(work_.destination, ListKey(job_.destination, job_.bucket, work_.key, true));
+    return absl::OkStatus();
+  }
+
+  // Listings suffice for a key that is up to date. Other versions need their origin.
+  absl::StatusOr<KeyPlan> Plan() {
+    KeyPlan plan = PlanKey(work_.source, work_.destination, job_.versioning);
+    if (work_.source.empty() && !job_.options.prune) return plan;
+    std::vector<size_t> unknown = plan.extra;
+    for (const auto& [original, copy] : plan.present) {
+      // Equal content with another time: another tool's copy, or an outdated one of an import.
+      if (work_.source[original].modified_unix_ms / 1000 !=
+          work_.destination[copy].modified_unix_ms / 1000) {
+        unknown.push_back(copy);
+      }
+    }
+    if (unknown.empty()) return plan;
+    for (const size_t index : unknown) {
+      Entry& entry = work_.destination[index];
+      if (entry.is_marker) continue;
+      const auto reply = job_.destination.Call(job_.VersionRequest(work_.key, entry).With("HEAD"));
+      if (absl::IsInvalidArgument(reply.status())) continue;  // SSE-C, so not an import's
+      RETURN_IF_ERROR(reply.status());
+      ApplyOrigin(HeaderOf(reply->headers, kOriginHeader), entry);
+    }
+    return PlanKey(work_.source, work_.destination, job_.versioning);
+  }
+
+  // Removals need the latest listings: a null marker may have no condition to protect it.
+  bool Removes(const KeyPlan& plan) const {
+    const auto is_imported = [&](size_t i) { return work_.destination[i].origin_etag.has_value(); };
+    const auto is_marker = [&](size_t i) { return work_.source[i].is_marker; };
+    return (job_.options.prune && std::any_of(plan.extra.begin(), plan.extra.end(), is_imported)) ||
+           (job_.versioning.now == Versioning::kSuspended &&
+            std::any_of(plan.copy.begin(), plan.copy.end(), is_marker));
+  }
+
+  absl::Status Attempt() {
+    if (work_.must_list_again) RETURN_IF_ERROR(ListAgain());
+    ASSIGN_OR_RETURN(KeyPlan plan, Plan());
+    if (!work_.must_list_again && Removes(plan)) {
+      RETURN_IF_ERROR(ListAgain());
+      ASSIGN_OR_RETURN(plan, Plan());
+    }
+    if (!std::exchange(planned_, true)) outcome_.present = plan.present.size();
+    outcome_.deferred_version =
+        plan.deferred.empty() ? "" : work_.source[plan.deferred.front()].version_id;
+    // The first write of a null version replaces the destination's.
+    if (!plan.copy.empty() && job_.versioning.now != Versioning::kEnabled) {
+      std::erase_if(plan.extra, [&](size_t i) { return work_.destination[i].is_null(); });
+    }
+    outcome_.extra = plan.extra.size();
+    if (!plan.conflict.empty()) Fail(work_.source.back().version_id, plan.conflict);
+    for (const size_t index : plan.too_old) ReportTooOld(work_.source[index]);
+    RETURN_IF_ERROR(Copy(plan));
+    RETURN_IF_ERROR(Refresh(plan));
+    return job_.options.prune && plan.deferred.empty() ? Prune(plan) : absl::OkStatus();
+  }
+
+  void ReportTooOld(const Entry& entry) {
+    const absl::Status probe = ProbeEntry(job_, work_.key, entry);
+    if (absl::IsNotFound(probe)) return;
+    Fail(entry.version_id, NeedsCustomerKey(probe)
+                               ? probe.message()
+                               : "the destination lacks it but has a newer version, and versions "
+                                 "cannot be inserted");
+  }
+
+  absl::Status Copy(const KeyPlan& plan) {
+    std::optional<Entry> current;
+    if (!work_.destination.empty()) current = work_.destination.back();
+    for (const size_t index : plan.copy) {
+      const Entry& entry = work_.source[index];
+      active_version_ = entry.version_id;
+      waiting_ = work_.source.size() - index - 1;
+      reached_ = std::max(reached_, index);
+      absl::StatusOr<Entry> copy =
+          CopyEntry(job_, work_.key, entry, current.has_value() ? &*current : nullptr);
+      if (NeedsCustomerKey(copy.status())) {
+        Fail(entry.version_id, copy.status().message());  // no later run could copy it either
+        continue;
+      }
+      ASSIGN_OR_RETURN(current, std::move(copy));
+      job_.report.RemoveFailure(job_.bucket, work_.key, entry.version_id);
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Refresh(const KeyPlan& plan) {
+    for (const auto& [original, copy] : plan.present) {
+      const Entry& entry = work_.source[original];
+      if (entry.is_marker) continue;
+      active_version_ = entry.version_id;
+      waiting_ = 0;
+      ASSIGN_OR_RETURN(const bool changed,
+                       RefreshAttributes(job_, work_.key, entry, work_.destination[copy]));
+      if (changed) ++job_.report.counts.updated;
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Prune(const KeyPlan& plan) {
+    for (const size_t index : plan.extra) {
+      const Entry& entry = work_.destination[index];
+      if (!entry.origin_etag.has_value()) continue;
+      StoreRequest request = job_.VersionRequest(work_.key, entry).With("DELETE");
+      request.headers["if-match"] = absl::StrCat("\"", entry.etag, "\"");
+      const absl::Status status =
+          job_.options.dry_run ? absl::OkStatus() : job_.destination.Call(request).status();
+      if (absl::IsPermissionDenied(status)) {
+        job_.report.AddNote(job_.bucket, absl::StrCat("removal of ", work_.key),
+                            std::string(status.message()));
+        continue;
+      }
+      RETURN_IF_ERROR(status);
+      ++job_.report.counts.pruned;
+      --outcome_.extra;
+    }
+    return absl::OkStatus();
+  }
+
+  const BucketJob& job_;
+  KeyWork work_;
+  KeyOutcome outcome_;
+  bool planned_ = false;
+  size_t reached_ = 0;          // the newest source entry tried; each entry has its own retries
+  std::string active_version_;  // to which a failure is attributed
+  uint64_t waiting_ = 0;        // versions that are newer than that one
+};
+
+}  // namespace
+
+KeyOutcome ImportKey(const BucketJob& job, KeyWork work) {
+  return KeyImport(job, std::move(work)).Run();
+}
+
+}  // namespace ballast::s3::importer

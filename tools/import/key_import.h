@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "absl/status/status.h"
+#include "tools/import/job.h"
+
+namespace ballast::s3::importer {
+
+// A key as the two listings showed it.
+struct KeyWork {
+  std::string key;
+  History source;
+  History destination;
+  bool must_list_again = false;
+};
+
+struct KeyOutcome {
+  uint64_t present = 0;  // before anything was copied
+  uint64_t extra = 0;
+  std::string deferred_version;  // the first that waits for another versioning state, if any
+  absl::Status status;           // why the history is unfinished; it is in the report already
+};
+
+// Copies what the destination lacks, oldest first, and stops at a version that fails, so that the
+// next run can continue in order. A retry starts from new listings of the key, because the failed
+// write may have taken effect.
+KeyOutcome ImportKey(const BucketJob& job, KeyWork work);
+
+}  // namespace ballast::s3::importer

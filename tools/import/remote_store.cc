@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/import/remote_store.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/cord.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "absl/time/time.h"
+#include "common/base/byte_units.h"
+#include "common/base/check.h"
+#include "common/base/status_macros.h"
+#include "common/env/clock.h"
+#include "gateway/s3/auth/digest.h"
+#include "gateway/s3/auth/signature_v4.h"
+#include "gateway/s3/body/checksum.h"
+#include "gateway/s3/http/uri_coding.h"
+#include "gateway/s3/model/xml.h"
+
+namespace ballast::s3::importer {
+namespace {
+
+constexpr char kErrorCodePayload[] = "ballast/import-error-code";
+constexpr char kSigningAlgorithm[] = "AWS4-HMAC-SHA256";
+constexpr size_t kReplyBytesMax = MiB(32);
+constexpr size_t kQuotedBytesMax = 300;
+
+absl::string_view HostOfUrl(absl::string_view url) {
+  if (!absl::ConsumePrefix(&url, "http://") && !absl::ConsumePrefix(&url, "https://")) return "";
+  return absl::StripSuffix(url, "/");
+}
+
+absl::StatusOr<std::string> ReadWholeBody(HttpResponse& response) {
+  for (std::string body; body.size() <= kReplyBytesMax;) {
+    ASSIGN_OR_RETURN(const absl::string_view bytes, response.Read());
+    if (bytes.empty()) return body;
+    absl::StrAppend(&body, bytes);
+  }
+  return absl::InvalidArgumentError("a response is larger than 32 MiB");
+}
+
+absl::StatusCode CodeOfHttpStatus(int status) {
+  if (status == 403) return absl::StatusCode::kPermissionDenied;
+  if (status == 404) return absl::StatusCode::kNotFound;
+  if (status == 409 || status == 412) return absl::StatusCode::kAborted;
+  if (status == 405 || status == 501) return absl::StatusCode::kUnimplemented;
+  const bool passes = status == 408 || status == 429 || (status >= 500 && status != 507);
+  return passes ? absl::StatusCode::kUnavailable : absl::StatusCode::kInvalidArgument;
+}
+
+// Quotes only the code and the message: other elements may repeat the request's headers.
+absl::Status RefusalOf(absl::string_view store, int status, absl::string_view body) {
+  const std::string code = RootText(body, "Code").substr(0, kQuotedBytesMax);
+  const std::string message = RootText(body, "Message").substr(0, kQuotedBytesMax);
+  absl::Status error(
+      code == "RequestTimeout" ? absl::StatusCode::kUnavailable : CodeOfHttpStatus(status),
+      absl::StrCat(store, ": HTTP ", status, code.empty() ? "" : " ", code,
+                   message.empty() ? "" : ": ", message));
+  error.SetPayload(kErrorCodePayload, absl::Cord(code));
+  return error;
+}
+
+std::string CanonicalQuery(QueryPairs query) {
+  for (auto& parameter : query) parameter.second = UriEncode(parameter.second, Slash::kEncoded);
+  std::sort(query.begin(), query.end());
+  return absl::StrJoin(query, "&", absl::PairFormatter("="));
+}
+
+}  // namespace
+
+absl::Status CheckStoreUrl(absl::string_view what, absl::string_view url) {
+  const absl::string_view host = HostOfUrl(url);
+  const auto allowed = [](char c) {
+    return absl::ascii_isalnum(c) || absl::StrContains("-._:[]", c);
+  };
+  if (!host.empty() && std::all_of(host.begin(), host.end(), allowed)) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat(
+      what, " must be http://HOST[:PORT] or https://HOST[:PORT], without credentials or a path"));
+}
+
+StoreRequest StoreRequest::With(std::string other_method, QueryPairs more) const {
+  StoreRequest request = *this;
+  request.method = std::move(other_method);
+  request.query.insert(request.query.end(), more.begin(), more.end());
+  return request;
+}
+
+RemoteStore::RemoteStore(StoreOptions options, uint32_t retries, const client::Cancellation& cancel)
+    : options_(std::move(options)),
+      retries_(retries),
+      cancel_(cancel),
+      http_({options_.name, options_.ca_file, options_.is_source || options_.use_proxy}),
+      region_(options_.region) {}
+
+HttpRequest RemoteStore::Sign(const StoreRequest& request, const std::string& region) const {
+  std::string path = absl::StrCat("/", UriEncode(request.bucket, Slash::kEncoded));
+  if (!request.key.empty()) absl::StrAppend(&path, "/", UriEncode(request.key, Slash::kKept));
+  const std::string query = CanonicalQuery(request.query);
+  HttpRequest http{.method = request.method,
+                   .url = absl::StrCat(absl::StripSuffix(options_.url, "/"), path,
+                                       query.empty() ? "" : "?", query),
+                   .headers = request.headers,
+                   .body = request.stream,
+                   .body_bytes = request.stream_bytes,
+                   .at_most_once = request.at_most_once,
+                   .silence_max = request.silence_max};
+  if (request.stream == nullptr && (request.method == "PUT" || request.method == "POST")) {
+    http.body_bytes = request.document.size();
+    http.body = [text = request.document, sent = false]() mutable {
+      return std::exchange(sent, true) ? absl::string_view() : absl::string_view(text);
+    };
+  }
+  if (!request.document.empty()) {
+    http.headers["content-md5"] =
+        absl::Base64Escape(ComputeChecksum(ChecksumKind::kMd5, request.document));
+  }
+  const std::string time =
+      absl::FormatTime("%Y%m%dT%H%M%SZ", RealClock().WallNow(), absl::UTCTimeZone());
+  const std::string payload = request.stream != nullptr
+                                  ? "UNSIGNED-PAYLOAD"
+                                  : absl::BytesToHexString(Sha256(request.document));
+  http.headers["host"] = std::string(HostOfUrl(options_.url));
+  http.headers["x-amz-date"] = time;
+  http.headers["x-amz-content-sha256"] = payload;
+  if (!options_.session_token.empty())
+    http.headers["x-amz-security-token"] = options_.session_token;
+  std::string lines;
+  std::string names;
+  for (const auto& [name, value] : http.headers) {
+    absl::StrAppend(&lines, name, ":",
+                    absl::StrJoin(absl::StrSplit(value, ' ', absl::SkipEmpty()), " "), "\n");
+    absl::StrAppend(&names, names.empty() ? "" : ";", name);
+  }
+  const CredentialV4 credential{options_.key_id, time.substr(0, 8), region, "s3"};
+  const std::string hash = Sha256(absl::StrCat(request.method, "\n", path, "\n", query, "\n", lines,
+                                               "\n", names, "\n", payload));
+  http.headers["authorization"] =
+      absl::StrCat(kSigningAlgorithm, " Credential=", options_.key_id, "/", credential.Scope(),
+                   ", SignedHeaders=", names, ", Signature=",
+                   SignTextV4(DeriveKeyV4(options_.secret, credential), kSigningAlgorithm, time,
+                              credential.Scope(), absl::BytesToHexString(hash)));
+  return http;
+}
+
+absl::StatusOr<std::unique_ptr<HttpResponse>> RemoteStore::Send(const StoreRequest& request) {
+  return http_.Send(Sign(request, options_.region), &cancel_);
+}
+
+absl::StatusOr<std::unique_ptr<HttpResponse>> RemoteStore::Open(const StoreRequest& request) {
+  CHECK(!options_.is_source || request.method == "GET" || request.method == "HEAD");
+  for (bool may_repeat = request.stream == nullptr;; may_repeat = false) {
+    std::string region;
+    {
+      const absl::MutexLock lock(&mu_);
+      region = region_;
+    }
+    ASSIGN_OR_RETURN(std::unique_ptr<HttpResponse> response,
+                     http_.Send(Sign(request, region), request.is_cleanup ? nullptr : &cancel_));
+    if (response->status() / 100 == 2) return response;
+    const std::string body = ReadWholeBody(*response).value_or("");
+    const std::string wanted = RootText(body, "Region");
+    if (!may_repeat || response->status() != 400 || wanted.empty() || wanted == region) {
+      return RefusalOf(options_.name, response->status(), body);
+    }
+    const absl::MutexLock lock(&mu_);
+    region_ = wanted;
+  }
+}
+
+absl::StatusOr<StoreReply> RemoteStore::Call(const StoreRequest& request) {
+  ASSIGN_OR_RETURN(const std::unique_ptr<HttpResponse> response, Open(request));
+  ASSIGN_OR_RETURN(std::string body, ReadWholeBody(*response));
+  return StoreReply{response->headers(), std::move(body)};
+}
+
+absl::StatusOr<StoreReply> RemoteStore::CallWithRetries(const StoreRequest& request) {
+  for (uint32_t attempt = 0;; ++attempt) {
+    absl::StatusOr<StoreReply> reply = Call(request);
+    if (!absl::IsUnavailable(reply.status()) || !AwaitRetry(attempt)) return reply;
+  }
+}
+
+bool RemoteStore::AwaitRetry(uint32_t attempt) const {
+  return attempt < retries_ &&
+         !cancel_.WaitFor(absl::Milliseconds(250) * (1 << std::min<uint32_t>(attempt, 6)));
+}
+
+std::string ErrorCodeOf(const absl::Status& status) {
+  return std::string(status.GetPayload(kErrorCodePayload).value_or(absl::Cord()));
+}
+
+std::string RootText(absl::string_view xml, const char* child) {
+  pugi::xml_document document;
+  document.load_buffer(xml.data(), xml.size());
+  return TextOf(document.document_element(), child);
+}
+
+}  // namespace ballast::s3::importer

@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/import/version_attributes.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "common/base/status_macros.h"
+#include "common/env/clock.h"
+#include "tools/import/setting_documents.h"
+#include "gateway/s3/model/tags.h"
+#include "gateway/s3/model/xml.h"
+
+namespace ballast::s3::importer {
+namespace {
+
+constexpr absl::string_view kCopiedHeaders[] = {"cache-control",
+                                                "content-disposition",
+                                                "content-encoding",
+                                                "content-language",
+                                                "content-type",
+                                                "expires",
+                                                "x-amz-website-redirect-location"};
+
+// Longer than the clock skew that signatures allow, so the destination sees a future date.
+constexpr absl::Duration kPlaceholderRetention = absl::Minutes(20);
+// A retention that ends sooner might be in the past when it arrives.
+constexpr absl::Duration kRetentionMin = absl::Seconds(2);
+
+struct VersionLock {
+  std::string mode;  // empty: no retention, or one that has ended
+  absl::Time until = absl::InfinitePast();
+  bool held = false;
+};
+
+std::string RetentionDate(absl::Time time) {
+  return absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", time, absl::UTCTimeZone());
+}
+
+absl::StatusOr<std::string> ReadLockDocument(RemoteStore& store, const StoreRequest& version,
+                                             const char* subresource) {
+  absl::StatusOr<StoreReply> reply = store.Call(version.With("GET", {{subresource, ""}}));
+  if (ErrorCodeOf(reply.status()) == "NoSuchObjectLockConfiguration") return "";
+  RETURN_IF_ERROR(reply.status());
+  return std::move(reply->body);
+}
+
+// Not from the headers of GET, which silently lack the lock if the key may not read it.
+absl::StatusOr<VersionLock> ReadLock(RemoteStore& store, const StoreRequest& version) {
+  ASSIGN_OR_RETURN(const std::string retention, ReadLockDocument(store, version, "retention"));
+  ASSIGN_OR_RETURN(const std::string hold, ReadLockDocument(store, version, "legal-hold"));
+  VersionLock lock;
+  lock.held = RootText(hold, "Status") == "ON";
+  const std::string mode = RootText(retention, "Mode");
+  if (mode.empty()) return lock;
+  absl::Time until;
+  if (!absl::ParseTime(absl::RFC3339_full, RootText(retention, "RetainUntilDate"), &until,
+                       nullptr)) {
+    return absl::InvalidArgumentError("its retention has an invalid date");
+  }
+  if (until > RealClock().WallNow() + kRetentionMin) {
+    lock.mode = mode;
+    lock.until = absl::FromUnixMillis(absl::ToUnixMillis(until));
+  }
+  return lock;
+}
+
+absl::StatusOr<Tags> ReadTags(RemoteStore& store, const StoreRequest& version) {
+  const absl::StatusOr<StoreReply> reply = store.Call(version.With("GET", {{"tagging", ""}}));
+  if (absl::IsUnimplemented(reply.status())) return Tags();
+  RETURN_IF_ERROR(reply.status());
+  pugi::xml_document document;
+  const auto root = ParseRoot(document, reply->body, "Tagging");
+  if (!root.ok()) return absl::InvalidArgumentError("its tags are not a Tagging document");
+  Tags tags;
+  for (const pugi::xml_node tag : root->child("TagSet").children("Tag")) {
+    tags[tag.child_value("Key")] = tag.child_value("Value");
+  }
+  return tags;
+}
+
+absl::Status PutAttribute(const BucketJob& job, const StoreRequest& version,
+                          const char* subresource, std::string document) {
+  if (job.options.dry_run) return absl::OkStatus();
+  StoreRequest request = version.With("PUT", {{subresource, ""}});
+  request.document = std::move(document);
+  return job.destination.Call(request).status();
+}
+
+absl::StatusOr<bool> RefreshLock(const BucketJob& job, const StoreRequest& original,
+                                 StoreRequest copy) {
+  ASSIGN_OR_RETURN(const VersionLock wanted, ReadLock(job.source, original));
+  ASSIGN_OR_RETURN(const VersionLock found, ReadLock(job.destination, copy));
+  if ((found.held && !wanted.held) || found.until > wanted.until) {
+    job.report.AddNote(job.bucket, absl::StrCat("lock of ", copy.key),
+                       "it is stronger in the destination, and an import never weakens a lock");
+  }
+  const bool holds = wanted.held && !found.held;
+  if (holds) {
+    RETURN_IF_ERROR(
+        PutAttribute(job, copy, "legal-hold", "<LegalHold><Status>ON</Status></LegalHold>"));
+  }
+  const std::string mode = found.mode == "COMPLIANCE" ? found.mode : wanted.mode;
+  if (wanted.mode.empty() || (wanted.until <= found.until && mode == found.mode)) return holds;
+  pugi::xml_document document;
+  const pugi::xml_node root = AddRoot(document, "Retention");
+  AddText(root, "Mode", mode);
+  AddText(root, "RetainUntilDate", RetentionDate(std::max(wanted.until, found.until)));
+  if (mode != found.mode) copy.headers["x-amz-bypass-governance-retention"] = "true";
+  RETURN_IF_ERROR(PutAttribute(job, copy, "retention", ToText(document)));
+  return true;
+}
+
+absl::Status AddLock(const BucketJob& job, const StoreRequest& original,
+                     NewAttributes& attributes) {
+  VersionLock lock;
+  if (job.source_locks && job.destination_locks) {
+    ASSIGN_OR_RETURN(lock, ReadLock(job.source, original));
+    // A default that only the destination has is meant for what is imported, too.
+    attributes.has_placeholder = lock.mode.empty() && job.destination_retains;
+  }
+  if (attributes.has_placeholder) {
+    lock.mode = "GOVERNANCE";
+    lock.until = RealClock().WallNow() + kPlaceholderRetention;
+  }
+  if (!lock.mode.empty()) {
+    attributes.headers["x-amz-object-lock-mode"] = lock.mode;
+    attributes.headers["x-amz-object-lock-retain-until-date"] = RetentionDate(lock.until);
+  }
+  if (lock.held) attributes.headers["x-amz-object-lock-legal-hold"] = "ON";
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<NewAttributes> ReadAttributes(const BucketJob& job, const std::string& key,
+                                             const Entry& entry, const Headers& described,
+                                             bool from_head) {
+  const StoreRequest original = job.SourceRequest(key, entry);
+  NewAttributes attributes;
+  Headers& headers = attributes.headers;
+  for (const auto& [name, value] : described) {
+    if (absl::StartsWith(name, "x-amz-meta-") || absl::c_linear_search(kCopiedHeaders, name)) {
+      headers[name] = value;
+    }
+  }
+  if (headers.erase("x-amz-meta-snowball-auto-extract") != 0) {
+    job.report.AddNote(job.bucket, absl::StrCat("metadata of ", key),
+                       "snowball-auto-extract is a request to extract, and was left out");
+  }
+  if (described.contains("x-amz-missing-meta")) {
+    job.report.AddNote(job.bucket, absl::StrCat("metadata of ", key),
+                       "the source cannot send some of it as headers");
+  }
+  if (const std::string name = HeaderOf(described, "x-amz-storage-class");
+      !name.empty() && name != "STANDARD") {
+    job.report.AddNote(job.bucket, "storage classes", "imported objects are STANDARD");
+  }
+  if (const std::string kind = HeaderOf(described, "x-amz-server-side-encryption"); !kind.empty()) {
+    headers["x-amz-server-side-encryption"] = "AES256";
+    if (kind != "AES256") {
+      job.report.AddNote(job.bucket, "KMS keys", "their objects are encrypted with Ballast's key");
+    }
+  }
+  // Not every store counts the tags in its response to HEAD.
+  if (from_head || described.contains("x-amz-tagging-count")) {
+    ASSIGN_OR_RETURN(const Tags tags, ReadTags(job.source, original));
+    if (!tags.empty()) headers["x-amz-tagging"] = EncodeTags(tags);
+  }
+  if (job.copies_acls) {
+    ASSIGN_OR_RETURN(const StoreReply reply, job.source.Call(original.With("GET", {{"acl", ""}})));
+    const Translation acl = TranslateAcl(reply.body);
+    headers["x-amz-acl"] = acl.text;
+    for (const std::string& reason : acl.dropped)
+      job.report.AddNote(job.bucket, "object ACLs", reason);
+  }
+  RETURN_IF_ERROR(AddLock(job, original, attributes));
+  headers["x-amz-ballast-modified-ms"] = absl::StrCat(entry.modified_unix_ms);
+  headers[kOriginHeader] = OriginOf(entry);
+  return attributes;
+}
+
+absl::Status RemovePlaceholder(const BucketJob& job, const std::string& key, const Entry& copy) {
+  StoreRequest request = job.VersionRequest(key, copy);
+  request.headers["x-amz-bypass-governance-retention"] = "true";
+  return PutAttribute(job, request, "retention", "<Retention/>");
+}
+
+absl::StatusOr<bool> RefreshAttributes(const BucketJob& job, const std::string& key,
+                                       const Entry& entry, const Entry& copy) {
+  const StoreRequest original = job.SourceRequest(key, entry);
+  const StoreRequest target = job.VersionRequest(key, copy);
+  bool changed = false;
+  if (job.source_locks && job.destination_locks) {
+    ASSIGN_OR_RETURN(changed, RefreshLock(job, original, target));
+  }
+  if (!job.options.refresh_tags) return changed;
+  ASSIGN_OR_RETURN(const Tags wanted, ReadTags(job.source, original));
+  ASSIGN_OR_RETURN(const Tags found, ReadTags(job.destination, target));
+  if (wanted == found) return changed;
+  RETURN_IF_ERROR(PutAttribute(job, target, "tagging", TaggingDocument(wanted)));
+  return true;
+}
+
+}  // namespace ballast::s3::importer
