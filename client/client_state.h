@@ -7,7 +7,6 @@
 
 #include "client/admin/maintenance_client.h"
 #include "client/chunk/chunk_transport.h"
-#include "client/master/cluster_follower.h"
 #include "client/master/master_api.h"
 #include "client/master/shardctl_source.h"
 #include "client/object/object_reader.h"

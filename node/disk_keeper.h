@@ -11,8 +11,6 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
 #include "absl/synchronization/mutex.h"
-#include "client/admin/disk_states.h"
-#include "client/admin/node_findings.h"
 #include "client/public/client.h"
 #include "common/env/executor.h"
 #include "common/metrics/source.h"

@@ -24,7 +24,6 @@
 #include "node/start_wait.h"
 #include "services/chunkserver/store/server_identity.h"
 #include "services/shardctl/core/cluster_rules.h"
-#include "tools/backup/disk_survey.h"
 
 namespace ballast::standalone {
 namespace {

@@ -10,7 +10,6 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "client/admin/disk_states.h"
 #include "common/base/status_macros.h"
 #include "common/cli/disk_arguments.h"
 #include "common/mirror/restore_advice.h"

@@ -21,7 +21,6 @@
 #include "client/public/cancellation.h"
 #include "client/public/operations.h"
 #include "common/base/status_macros.h"
-#include "common/routing/shard_router.h"
 #include "common/types/error.h"
 #include "common/types/ids.h"
 #include "protos/master_service.pb.h"

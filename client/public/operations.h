@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "client/public/cancellation.h"
 #include "client/public/options.h"
 #include "common/base/crc32c.h"
 #include "protos/master_service.pb.h"

@@ -13,7 +13,6 @@
 #include "common/base/byte_units.h"
 #include "common/types/limits.h"
 #include "common/types/local_chunk.h"
-#include "common/types/rpc_method.h"
 
 namespace grpc {
 class Channel;

@@ -10,7 +10,6 @@
 
 #include "common/base/byte_units.h"
 #include "common/base/log.h"
-#include "common/rpc/raw_block_codec.h"
 #include "gateway/json/protocol/bad_input_log.h"
 #include "gateway/json/protocol/dispatcher.h"
 #include "gateway/json/protocol/message_reader.h"

@@ -7,8 +7,6 @@
 #include "absl/time/time.h"
 #include "client/public/client.h"
 #include "gateway/s3/api/options.h"
-#include "gateway/s3/observe/traffic_history.h"
-#include "gateway/s3/router.h"
 
 namespace ballast::s3 {
 

@@ -8,7 +8,6 @@
 #include "client/admin/disk_states.h"
 #include "client/admin/health_check.h"
 #include "client/master/metadata_client.h"
-#include "client/master/routing_cache.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/rpc/shardctl_client.h"

@@ -13,7 +13,6 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
-#include "gateway/s3/http/connection.h"
 #include "gateway/s3/http/curl_handles.h"
 
 namespace ballast::s3::importer {

@@ -10,7 +10,6 @@
 
 #include "absl/strings/string_view.h"
 #include "absl/synchronization/mutex.h"
-#include "gateway/admin/message_json.h"
 
 namespace ballast::s3::importer {
 

@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "client/master/routing_cache.h"
 #include "common/rpc/shardctl_client.h"
 #include "protos/pool_service.pb.h"
 

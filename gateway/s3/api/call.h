@@ -10,7 +10,6 @@
 #include "client/public/client.h"
 #include "common/types/buckets.h"
 #include "gateway/s3/api/arguments.h"
-#include "gateway/s3/api/encryption.h"
 #include "gateway/s3/api/entry_outcome.h"
 #include "gateway/s3/api/options.h"
 #include "gateway/s3/api/rights.h"

@@ -9,7 +9,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "client/admin/server_names.h"
 #include "client/object/uploads.h"
 #include "client/object/versions.h"
 #include "common/base/status_macros.h"

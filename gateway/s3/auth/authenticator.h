@@ -14,7 +14,6 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "absl/types/span.h"
-#include "common/rpc/rpc_roles.h"
 #include "gateway/s3/auth/post_policy.h"
 #include "gateway/s3/auth/signature_v2.h"
 #include "gateway/s3/auth/signature_v4.h"

@@ -12,7 +12,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "gateway/s3/http/s3_error.h"
-#include "gateway/s3/policy/condition.h"
 
 namespace ballast::s3 {
 namespace {

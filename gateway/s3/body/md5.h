@@ -8,7 +8,6 @@
 
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
-#include "common/types/limits.h"
 #include "gateway/s3/body/checksum.h"
 
 namespace ballast::s3 {

@@ -9,7 +9,6 @@
 #include "absl/time/time.h"
 #include "client/public/client.h"
 #include "common/cli/command_line.h"
-#include "gateway/s3/console/routes.h"
 #include "gateway/s3/endpoint.h"
 #include "gateway/s3/endpoint_flags.h"
 

@@ -14,7 +14,6 @@
 #include "client/master/recent_values.h"
 #include "client/public/client.h"
 #include "gateway/s3/model/lifecycle_rules.h"
-#include "gateway/s3/policy/evaluator.h"
 
 namespace ballast::s3 {
 

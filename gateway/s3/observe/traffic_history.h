@@ -10,7 +10,6 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "common/metrics/samples.h"
 #include "gateway/s3/observe/request_record.h"
 
 namespace ballast::s3 {
