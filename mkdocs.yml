@@ -69,6 +69,7 @@ nav:
       - source/examples/python/README.md
       - source/examples/node/README.md
       - Examples: source/examples/README.md
+      - reference/admin_methods.md
       - reference/grpc.md
       - reference/gateway_messages.md
       - source/CHANGELOG.md

@@ -13,6 +13,8 @@ if(NOT BALLAST_SANITIZE)
   add_subdirectory(watchdog)
   ballast_add_test(tidy_test LABEL unit
     COMMAND ${BALLAST_PYTHON} ${CMAKE_SOURCE_DIR}/tests/tidy/tidy_test.py)
+  ballast_add_test(admin_schema LABEL unit
+    COMMAND ${BALLAST_PYTHON} ${CMAKE_SOURCE_DIR}/scripts/admin_schema.py --check)
 endif()
 
 # What tests/e2e/install/emulated_unit_test.py runs of a build for another architecture.

@@ -31,7 +31,7 @@ def mypy(files: list[Path]) -> str:
     config = BUILD / "lint/mypy.ini"
     config.parent.mkdir(parents=True, exist_ok=True)
     untyped = sorted({Path(name).stem for name in EXEMPT if name.endswith(".py")})
-    untyped += [f"{library}.*" for library in ("boto3", "botocore", "grpc", "matplotlib")]
+    untyped += [f"{library}.*" for library in ("boto3", "botocore", "google", "grpc", "matplotlib")]
     config.write_text(f"[mypy]\nmypy_path = tests/harness:bench/common\n[mypy-{','.join(untyped)}]\n"
                       "follow_imports = skip\nignore_missing_imports = True\n")
     command = [PYTHON, "-m", "mypy", "--strict", "--scripts-are-modules", f"--config-file={config}",
