@@ -4,7 +4,8 @@ import { randomBytes } from "node:crypto";
 import { rename } from "node:fs/promises";
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
-import type { Server, Status } from "../src/cluster/status";
+import type { Server } from "../src/api/admin_types";
+import { editResponses } from "./support/admin";
 import { Api } from "./support/api";
 import { expect, test } from "./support/fixtures";
 import { rootKey, type Store } from "./support/store";
@@ -126,20 +127,19 @@ test("an invited machine joins, and can be removed", async ({ page, startStore, 
 
 test("a thousand disks are searchable, and rebalancing shows its time left", async ({ page, open }) => {
   // The real status, with many copies of its first server and a rebalancing plan.
-  await page.route("**/api/command", async (route) => {
-    if (route.request().postDataJSON().command !== "status") return route.continue();
-    const json = await (await route.fetch()).json();
-    const status: Status = json.output[0];
+  await editResponses(page, "GetStatus", (status) => {
+    const first = status.servers[0] as Required<Server>;
     status.servers = Array.from({ length: 1000 }, (_, i) => ({
-      ...(status.servers[0] as Server),
-      server_id: `id${i}`,
-      name: `/srv/disk${i % 10}`,
-      address: `host${Math.floor(i / 10)}:${7600 + (i % 10)}`,
-      liveness: i === 987 ? "dead" : "alive",
+      registered: {
+        ...first.registered,
+        server_id: `id${i}`,
+        name: `/srv/disk${i % 10}`,
+        address: `host${Math.floor(i / 10)}:${7600 + (i % 10)}`,
+      },
+      status: { ...first.status, liveness: i === 987 ? "LIVENESS_DEAD" : "LIVENESS_ALIVE" },
     }));
     const plan = { phase: "PHASE_MOVING", bytes_planned: 4 << 20, bytes_moved: 1 << 20, eta_ms: 300_000 };
-    Object.assign(status.maintenance[0]?.rebalance ?? {}, plan);
-    await route.fulfill({ json });
+    Object.assign(status.maintenance[0]?.state?.rebalance ?? {}, plan);
   });
   await open("/disks");
   await expect(page.getByText("1,000 disks on 100 machines")).toBeVisible();

@@ -1,18 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import type { Page } from "@playwright/test";
-import type { Status } from "../src/cluster/status";
+import { editResponses } from "./support/admin";
 import { expect, test } from "./support/fixtures";
-
-/** Lets `change` edit or delay each real status before the page gets it. */
-function editStatus(page: Page, change: (status: Status) => unknown) {
-  return page.route("**/api/command", async (route) => {
-    if (route.request().postDataJSON().command !== "status") return route.continue();
-    const json = await (await route.fetch()).json();
-    await change(json.output[0]);
-    await route.fulfill({ json });
-  });
-}
 
 test.afterEach(({ page }) => page.unrouteAll({ behavior: "ignoreErrors" }));
 
@@ -40,14 +29,15 @@ test("the overview shows redundancy, capacity and traffic", async ({ page, store
 
 test("a draining disk is not free space, and work that cannot go on says so", async ({ page, open }) => {
   let repair = { chunks_one_left: 2, bytes_short: 1024, copies_under_way: 0, blocked: ["no disk has room"] };
-  await editStatus(page, (status) => {
+  await editResponses(page, "GetStatus", (status) => {
     // Each directory then counts as a device of its own.
-    for (const member of status.members) member.node_storage = undefined;
+    for (const member of status.members) delete member.status?.node_storage;
     for (const [i, server] of status.servers.entries()) {
-      Object.assign(server, { capacity_bytes: 4 << 20, used_bytes: 1 << 20, state: i === 0 ? "draining" : "active" });
+      Object.assign(server.status ?? {}, { capacity_bytes: 4 << 20, used_bytes: 1 << 20 });
+      if (i === 0 && server.registered) server.registered.state = "SERVER_STATE_DRAINING";
     }
-    Object.assign(status.maintenance[0]?.repair ?? {}, repair);
-    Object.assign(status.maintenance[0]?.rebalance ?? {}, {
+    Object.assign(status.maintenance[0]?.state?.repair ?? {}, repair);
+    Object.assign(status.maintenance[0]?.state?.rebalance ?? {}, {
       note: "no more data can move",
     });
   });
@@ -68,8 +58,8 @@ test("without a leader, the store is unavailable and the disks keep their last v
   const responded = new Promise<void>((resolve) => {
     respond = resolve;
   });
-  await editStatus(page, (status) => {
-    for (const member of status.members) member.is_leader = false;
+  await editResponses(page, "GetStatus", (status) => {
+    for (const member of status.members) Object.assign(member.status ?? {}, { is_leader: false });
     Object.assign(status, { servers: [], maintenance: [], controller_error: { text: "no leader" } });
     return responded;
   });
@@ -84,27 +74,28 @@ test("without a leader, the store is unavailable and the disks keep their last v
 
 test("every page says that the cluster waits for a majority, until it has one", async ({ page, open }) => {
   let lost = true;
-  await editStatus(page, (status) => {
-    const subject = { kind: "KIND_GROUP", server_id: "" } as const;
-    if (lost) status.findings = [{ code: "CODE_NO_LEADER", severity: "SEVERITY_CRITICAL", subject, text: "" }];
+  await editResponses(page, "GetStatus", (status) => {
+    if (!lost) return;
+    status.findings = [{ code: "CODE_NO_LEADER", severity: "SEVERITY_CRITICAL", text: "" }];
+    status.outage = { code: "UNAVAILABLE", reason: "UNSPECIFIED", text: "group 1 has no leader" };
   });
   await open("/buckets");
   const alert = page.getByRole("alert", { name: "The cluster waits for a majority" });
-  await expect(alert).toBeVisible();
+  await expect(alert).toContainText("group 1 has no leader");
   lost = false;
   await expect(alert).toBeHidden();
 });
 
 test("a finding shows its remedy and links to its subject", async ({ page, open }) => {
-  await editStatus(page, (status) => {
-    status.redundancy.objects_unavailable = 5;
+  await editResponses(page, "GetStatus", (status) => {
+    Object.assign(status.redundancy ?? {}, { objects_unavailable: 5 });
     status.findings = [
       {
         code: "CODE_DISK_FAILED",
         severity: "SEVERITY_DEGRADED",
-        subject: { kind: "KIND_DISK", server_id: "id4" },
+        subject: { kind: "KIND_DISK", name: "d4", server_id: "id4", address: "" },
         text: "d4 has failed (gone)",
-        remedy: { text: "do not remove it; see", command: "ballast fsck" },
+        remedy: { text: "do not remove it; see", command: "ballast fsck", destructive: false },
       },
     ];
   });

@@ -3,7 +3,8 @@
 import { NativeSelect } from "@mantine/core";
 import { useInputState } from "@mantine/hooks";
 import { modals } from "@mantine/modals";
-import { runCommand } from "../api";
+import { callAdmin } from "../api";
+import { notifyWarnings } from "../ui";
 import { AccountSelect } from "./AccountSelect";
 import { DialogButtons } from "./forms/DialogButtons";
 import { Form } from "./forms/Form";
@@ -19,7 +20,8 @@ function AssignBucket({ initial }: { initial: { owner: string; bucket: string } 
   const buckets = useBucketNames();
   const current = useUsers().data?.find((user) => user.buckets.includes(bucket))?.name ?? STORE_ACCOUNT;
   const assign = useAccessChange(async () => {
-    await runCommand("user assign", { arguments: [owner, bucket] });
+    const { warnings } = await callAdmin("AssignBucket", { user: owner, bucket });
+    notifyWarnings(warnings);
     modals.closeAll();
   });
   return (

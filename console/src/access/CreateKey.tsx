@@ -4,17 +4,13 @@ import { Alert, Button, Checkbox, Stack, TagsInput, TextInput } from "@mantine/c
 import { useInputState } from "@mantine/hooks";
 import { modals } from "@mantine/modals";
 import { useLayoutEffect, useState } from "react";
-import { runCommand, useSession } from "../api";
+import { callAdmin, useSession } from "../api";
+import type { AccessKey } from "../api/admin_types";
 import { AccountSelect } from "./AccountSelect";
 import { CopyField } from "./forms/CopyField";
 import { DialogButtons } from "./forms/DialogButtons";
 import { Form } from "./forms/Form";
 import { STORE_ACCOUNT, useAccessChange, useBucketNames } from "./queries";
-
-interface NewKey {
-  id: string;
-  secret: string;
-}
 
 const modalId = "create-key";
 const labels = { "--user": "Account", "--bucket": "Limit to buckets", "--expires": "Expires" };
@@ -30,14 +26,9 @@ function CreateKey({ initialAccount }: { initialAccount: string }) {
   const [expires, setExpires] = useInputState("");
   const [readOnly, setReadOnly] = useInputState(false);
   const names = useBucketNames().data;
-  const create = useAccessChange(async () => {
-    const flags = {
-      user: account === STORE_ACCOUNT ? undefined : account,
-      bucket: buckets.length > 0 ? buckets : undefined,
-      expires: expires.trim() || undefined,
-      "read-only": readOnly || undefined,
-    };
-    return (await runCommand<NewKey>("key create", { flags, labels })).output[0];
+  const create = useAccessChange(() => {
+    const user = account === STORE_ACCOUNT ? undefined : account;
+    return callAdmin("CreateKey", { user, buckets, expires: expires.trim() || undefined, read_only: readOnly }, labels);
   });
   if (create.data) return <Secret created={create.data} />;
   return (
@@ -69,14 +60,14 @@ function CreateKey({ initialAccount }: { initialAccount: string }) {
   );
 }
 
-function Secret({ created }: { created: NewKey }) {
+function Secret({ created }: { created: AccessKey }) {
   // Only "Done" closes the dialog, because the secret is then gone.
   useLayoutEffect(() => modals.updateModal({ modalId, closeOnEscape: false, withCloseButton: false }), []);
   return (
     <Stack gap="sm">
       <Alert color="orange">Copy the secret key now. It cannot be shown again.</Alert>
       <CopyField label="Access key" value={created.id} />
-      <CopyField label="Secret key" value={created.secret} />
+      <CopyField label="Secret key" value={created.secret ?? ""} />
       <CopyField label="S3 endpoint" value={useSession().s3_url} />
       <Button ml="auto" mt="xs" onClick={() => modals.closeAll()}>
         Done

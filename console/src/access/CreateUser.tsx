@@ -3,7 +3,7 @@
 import { Checkbox, TextInput } from "@mantine/core";
 import { useInputState } from "@mantine/hooks";
 import { modals } from "@mantine/modals";
-import { runCommand } from "../api";
+import { callAdmin } from "../api";
 import { DialogButtons } from "./forms/DialogButtons";
 import { Form } from "./forms/Form";
 import { useAccessChange } from "./queries";
@@ -18,13 +18,9 @@ function CreateUser() {
   const [email, setEmail] = useInputState("");
   const [createsBuckets, setCreatesBuckets] = useInputState(false);
   const create = useAccessChange(async () => {
-    const flags = {
-      "display-name": displayName || undefined,
-      email: email || undefined,
-      "create-buckets": createsBuckets || undefined,
-    };
+    const request = { name: name.trim(), display_name: displayName, email, create_buckets: createsBuckets };
     const labels = { NAME: "User name", "--display-name": "Display name", "--email": "Email" };
-    await runCommand("user create", { arguments: [name.trim()], flags, labels });
+    await callAdmin("CreateUser", request, labels);
     modals.closeAll();
   });
   return (

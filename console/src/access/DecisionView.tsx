@@ -2,19 +2,10 @@
 
 import { Alert, Stack, Text } from "@mantine/core";
 import { IconShieldCheck, IconShieldX } from "@tabler/icons-react";
+import type { ExplainAccessResponse } from "../api/admin_types";
 import { Facts } from "../ui/Facts";
 
-/** The output of `ballast explain access`. */
-export interface Decision {
-  allowed: boolean;
-  principal: string;
-  action: string;
-  resource: string;
-  reason: string;
-  object_missing?: boolean;
-}
-
-export function DecisionView({ decision }: { decision: Decision }) {
+export function DecisionView({ decision }: { decision: ExplainAccessResponse }) {
   const { allowed, reason } = decision;
   return (
     <Stack gap="sm">

@@ -3,9 +3,9 @@
 import { Autocomplete, Button, NativeSelect, SimpleGrid, Text, Textarea, TextInput } from "@mantine/core";
 import { useInputState } from "@mantine/hooks";
 import { useMutation } from "@tanstack/react-query";
-import { runCommand } from "../api";
+import { callAdmin } from "../api";
 import { ErrorAlert, Panel } from "../ui";
-import { type Decision, DecisionView } from "./DecisionView";
+import { DecisionView } from "./DecisionView";
 import { Form } from "./forms/Form";
 import { STORE_ACCOUNT, useKeys, useUsers } from "./queries";
 
@@ -26,24 +26,27 @@ const COMMON_OPERATIONS = [
 export function Explainer() {
   const users = [...(useUsers().data ?? []).map(({ name }) => name), STORE_ACCOUNT];
   const keys = useKeys().data ?? [];
-  // The flag that names the caller, and its value: "user alice" or "key ID".
+  // The field that names the caller, and its value: "user alice" or "key ID".
   const [caller, setCaller] = useInputState("");
   const [action, setAction] = useInputState("");
   const [resource, setResource] = useInputState("");
   const [version, setVersion] = useInputState("");
   const [conditions, setConditions] = useInputState("");
   const explain = useMutation({
-    mutationFn: async () => {
-      const [flag, name] = caller.split(" ");
-      const context = conditions.split("\n").filter((line) => line.trim());
-      const flags = {
-        ...(flag && { [flag]: name }),
-        "version-id": version.trim() || undefined,
-        context: context.length > 0 ? context : undefined,
-      };
-      const positional = [action.trim(), resource].filter(Boolean);
-      const labels = { "--version-id": "Version id", "--context": "Condition keys" };
-      return (await runCommand<Decision>("explain access", { arguments: positional, flags, labels })).output[0];
+    mutationFn: () => {
+      const [field, name] = caller.split(" ");
+      return callAdmin(
+        "ExplainAccess",
+        {
+          action: action.trim(),
+          resource,
+          user: field === "user" ? name : undefined,
+          key: field === "key" ? name : undefined,
+          version_id: version.trim() || undefined,
+          context: conditions.split("\n").filter((line) => line.trim()),
+        },
+        { "--version-id": "Version id", "--context": "Condition keys" },
+      );
     },
   });
   const callers = [

@@ -2,17 +2,18 @@
 
 import { ActionIcon, Badge, Button, Group, Table, Text } from "@mantine/core";
 import { IconPlus, IconTrash } from "@tabler/icons-react";
-import { runCommand, useSession } from "../api";
+import { callAdmin, useSession } from "../api";
+import type { AccessKey } from "../api/admin_types";
 import { confirm, ErrorAlert, formatTime, Panel } from "../ui";
 import { openCreateKey } from "./CreateKey";
 import { Loaded } from "./forms/Loaded";
-import { type AccessKey, STORE_ACCOUNT, useAccessChange, useKeys } from "./queries";
+import { STORE_ACCOUNT, useAccessChange, useKeys } from "./queries";
 
 export function Keys() {
   const { role, access_key: ownId } = useSession();
   const admin = role === "admin";
   const keys = useKeys();
-  const remove = useAccessChange((id: string) => runCommand("key remove", { arguments: [id] }));
+  const remove = useAccessChange((id: string) => callAdmin("RemoveKey", { id }));
   const askToRemove = async (id: string) => {
     const own = id === ownId ? " You are logged in with this key, and will be logged out." : "";
     const message = `Clients and shared links that use ${id} stop working.${own}`;

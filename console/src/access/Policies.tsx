@@ -4,9 +4,10 @@ import { Grid, NavLink, Paper, Text } from "@mantine/core";
 import { IconBucket, IconUser } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { Link, useSearchParams } from "react-router-dom";
-import { ApiError, runCommand } from "../api";
+import { ApiError, callAdmin } from "../api";
+import type { GetPolicyResponse } from "../api/admin_types";
 import { getBucketPolicy, putBucketPolicy } from "../s3/buckets";
-import { ErrorAlert, Panel } from "../ui";
+import { ErrorAlert, Panel, WarningAlerts } from "../ui";
 import { PolicyEditor } from "./PolicyEditor";
 import { bucketExamples, userExamples } from "./policyExamples";
 import { ACCESS, useBucketNames, useUsers } from "./queries";
@@ -67,30 +68,39 @@ export function Policies() {
   );
 }
 
-async function getUserPolicy(user: string): Promise<string> {
+async function getUserPolicy(user: string): Promise<GetPolicyResponse> {
   try {
-    return JSON.stringify((await runCommand("policy get", { flags: { user } })).output[0]);
+    return await callAdmin("GetPolicy", { user });
   } catch (error) {
-    if (error instanceof ApiError && error.code === "NotFound") return "";
+    if (error instanceof ApiError && error.code === "NotFound") return { policy: "", warnings: [] };
     throw error;
   }
 }
 
-function putUserPolicy(user: string, input: string): Promise<unknown> {
-  return input
-    ? runCommand("policy set", { flags: { user }, input })
-    : runCommand("policy remove", { flags: { user } });
+function putUserPolicy(user: string, policy: string): Promise<unknown> {
+  return policy ? callAdmin("SetPolicy", { user, policy }) : callAdmin("RemovePolicy", { user });
+}
+
+function UserPolicy({ name }: { name: string }) {
+  const query = { queryKey: [ACCESS, "policy", "user", name], queryFn: () => getUserPolicy(name) };
+  const stored = useQuery({ ...query, select: ({ policy }) => policy });
+  return (
+    <>
+      <WarningAlerts warnings={useQuery(query).data?.warnings} />
+      <PolicyEditor stored={stored} store={(text) => putUserPolicy(name, text)} examples={userExamples} />
+    </>
+  );
+}
+
+function BucketPolicy({ name }: { name: string }) {
+  const stored = useQuery({ queryKey: [ACCESS, "policy", "bucket", name], queryFn: () => getBucketPolicy(name) });
+  return <PolicyEditor stored={stored} store={(text) => putBucketPolicy(name, text)} examples={bucketExamples(name)} />;
 }
 
 function HolderPolicy({ kind, name }: Holder) {
-  const [get, put, examples] =
-    kind === "user"
-      ? [getUserPolicy, putUserPolicy, userExamples]
-      : [getBucketPolicy, putBucketPolicy, bucketExamples(name)];
-  const stored = useQuery({ queryKey: [ACCESS, "policy", kind, name], queryFn: () => get(name) });
   return (
     <Panel title={`Policy of the ${kind} ${name}`}>
-      <PolicyEditor stored={stored} store={(text) => put(name, text)} examples={examples} />
+      {kind === "user" ? <UserPolicy name={name} /> : <BucketPolicy name={name} />}
     </Panel>
   );
 }

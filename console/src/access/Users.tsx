@@ -3,19 +3,20 @@
 import { ActionIcon, Anchor, Avatar, Badge, Button, Group, Menu, Table, Text } from "@mantine/core";
 import { IconDots, IconPlus } from "@tabler/icons-react";
 import { Link } from "react-router-dom";
-import { runCommand, useSession } from "../api";
+import { callAdmin, useSession } from "../api";
+import type { User } from "../api/admin_types";
 import { confirm, ErrorAlert, formatCount, Panel } from "../ui";
 import { openAssignBucket } from "./AssignBucket";
 import { openCreateKey } from "./CreateKey";
 import { openCreateUser } from "./CreateUser";
 import { Loaded } from "./forms/Loaded";
-import { STORE_ACCOUNT, type User, useAccessChange, useKeys, useUsers } from "./queries";
+import { STORE_ACCOUNT, useAccessChange, useKeys, useUsers } from "./queries";
 
 export function Users() {
   const admin = useSession().role === "admin";
   const users = useUsers();
   const keys = useKeys().data;
-  const remove = useAccessChange((name: string) => runCommand("user remove", { arguments: [name] }));
+  const remove = useAccessChange((name: string) => callAdmin("RemoveUser", { name }));
   const askToRemove = async (name: string) => {
     const message = `All keys and sessions of ${name} stop working. Policies and grants that name this user will apply to a later user of the same name.`;
     if (await confirm({ title: "Remove this user?", message, action: "Remove" })) remove.mutate(name);

@@ -47,11 +47,15 @@ export async function apiFetch(path: string, init: RequestInit = {}): Promise<Re
   return response;
 }
 
-/** GETs `path`, or POSTs `body` to it. Throws an ApiError unless the status is 2xx. */
-export async function apiJson<T>(path: string, body?: unknown): Promise<T> {
+/** GETs `path`, or POSTs `body` to it as JSON. Throws an ApiError unless the status is 2xx. */
+export async function apiRequest(path: string, body?: unknown): Promise<Response> {
   const post = { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(body) };
   const response = await apiFetch(path, body === undefined ? {} : post);
-  if (response.ok) return response.json();
+  if (response.ok) return response;
   const failure = await response.json().catch(() => ({}));
   throw new ApiError(response.status, failure.error ?? "Failed", failure.message ?? `HTTP status ${response.status}`);
+}
+
+export async function apiJson<T>(path: string, body?: unknown): Promise<T> {
+  return (await apiRequest(path, body)).json();
 }

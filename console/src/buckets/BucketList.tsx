@@ -7,6 +7,7 @@ import { useState } from "react";
 import { Link } from "react-router-dom";
 import { Loaded } from "../access/forms/Loaded";
 import { useSession } from "../api";
+import type { Bucket as Usage } from "../api/admin_types";
 import { type Bucket, listBuckets } from "../s3/buckets";
 import { isDenied } from "../s3/error";
 import { ErrorAlert, formatBytes, formatCount, formatTime, PageHeader } from "../ui";
@@ -15,7 +16,7 @@ import { Empty } from "./Empty";
 import { Name } from "./Name";
 import { OpenByName } from "./OpenByName";
 import { bucketPath } from "./paths";
-import { BUCKETS, type Usage, useUsage } from "./queries";
+import { BUCKETS, useUsage } from "./queries";
 import { FeatureBadges, QuotaBar } from "./UsageParts";
 
 const FILTER_FROM = 10;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { Badge, Progress } from "@mantine/core";
-import type { Usage } from "./queries";
+import type { Bucket } from "../api/admin_types";
 
-export function FeatureBadges({ usage }: { usage: Usage }) {
+export function FeatureBadges({ usage }: { usage: Bucket }) {
   return (
     <>
       {usage.public && <Badge color="red">Public</Badge>}
@@ -16,7 +16,7 @@ export function FeatureBadges({ usage }: { usage: Usage }) {
 }
 
 /** Renders nothing without a quota. */
-export function QuotaBar({ usage }: { usage: Usage }) {
+export function QuotaBar({ usage }: { usage: Bucket }) {
   if (usage.quota_bytes === 0) return null;
   const percent = Math.min(100, (100 * usage.used_bytes) / usage.quota_bytes);
   const color = percent >= 100 ? "red" : percent >= 85 ? "orange" : undefined;

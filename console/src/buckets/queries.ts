@@ -1,30 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { type QueryClient, useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
-import { runCommand, useSession } from "../api";
+import { callAdmin, useSession } from "../api";
 import { getVersioning } from "../s3/buckets";
 import { getBucketLock } from "../s3/lock";
 
 /** The first element of every query key of these pages. */
 export const BUCKETS = "buckets";
-
-export interface Usage {
-  name: string;
-  versioning: "off" | "enabled" | "suspended";
-  object_lock: boolean;
-  default_encryption: boolean;
-  /** Anonymous clients may do something in it. */
-  public: boolean;
-  /** 0 if there is no quota. */
-  quota_bytes: number;
-  used_bytes: number;
-  objects: number;
-  object_bytes: number;
-  noncurrent_versions: number;
-  noncurrent_bytes: number;
-  uploads: number;
-  upload_bytes: number;
-}
 
 export function refreshBuckets(queries: QueryClient): Promise<void> {
   return queries.invalidateQueries({ queryKey: [BUCKETS] });
@@ -36,14 +18,11 @@ export function useChange<Input = void>(change: (input: Input) => Promise<unknow
   return useMutation({ mutationFn: change, onSettled: () => refreshBuckets(queries) });
 }
 
-/** Of one bucket or all. It never has data for the role `user`, which may not run commands. */
+/** Of one bucket or all. It never has data for the role `user`, which may not call the admin service. */
 export function useUsage(bucket?: string) {
   return useQuery({
     queryKey: [BUCKETS, bucket, "usage"],
-    queryFn: async () => {
-      const result = await runCommand<{ buckets: Usage[] }>("bucket usage", { arguments: bucket ? [bucket] : [] });
-      return result.output[0]?.buckets ?? [];
-    },
+    queryFn: async () => (await callAdmin("ListBuckets", { bucket })).buckets,
     enabled: useSession().role !== "user",
   });
 }

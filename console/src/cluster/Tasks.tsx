@@ -3,6 +3,7 @@
 import { Group, Progress, Stack, Text, ThemeIcon } from "@mantine/core";
 import { IconArrowBarUp, IconBandage, IconCheck, IconScale, IconTransform } from "@tabler/icons-react";
 import { ShortList } from "../ui/ShortList";
+import { maintenanceOf } from "./status";
 import type { Cluster } from "./useCluster";
 import { rebalanceNote, type Task } from "./work";
 
@@ -43,10 +44,10 @@ function TaskRow({ task }: { task: Task }) {
 /** What the store is repairing or moving, why, and for how long. */
 export function Tasks({ cluster: { tasks, status } }: { cluster: Cluster }) {
   if (tasks.length > 0) return <ShortList items={tasks.map((task) => <TaskRow key={task.key} task={task} />)} />;
-  if (status.maintenance.length === 0 || status.maintenance.some((group) => group.repair?.shards_unsettled)) {
+  if (status.maintenance.length === 0 || maintenanceOf(status).some((group) => group.repair?.shards_unsettled)) {
     return <Text size="sm">Not known yet: waiting for masters and disks to report.</Text>;
   }
-  if (status.redundancy.objects_unavailable > 0) {
+  if (status.redundancy?.objects_unavailable) {
     return (
       <Text size="sm" fw={600} c="red">
         Some data cannot be repaired until the failed disks return.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import type { Drain, NodeDisk, Server, Status } from "./status";
+import type { DrainState, NodeStorageStatusDisk, RegisteredServer, ServerStatus } from "../api/admin_types";
+import { maintenanceOf, type Status } from "./status";
 
 export type Condition = "healthy" | "starting" | "draining" | "drained" | "unhealthy" | "failed";
 
@@ -18,7 +19,9 @@ export interface Disk {
   id: string;
   /** With its machine, if there are several. */
   name: string;
-  server: Server;
+  server: RegisteredServer;
+  /** Absent if no master has reported on it. */
+  report?: ServerStatus;
   condition: Condition;
   /** Why it is unhealthy or failed. */
   problem: string;
@@ -26,7 +29,7 @@ export interface Disk {
   /** Its usage after the rebalancing that is in progress. */
   plannedPct?: number;
   /** The total over all groups. */
-  drain?: Drain;
+  drain?: DrainState;
   /** Equal for directories that share their free space. */
   device: string;
   hasMetadata: boolean;
@@ -42,14 +45,15 @@ export function laterEta(aMs: number, bMs: number): number {
   return aMs < 0 || bMs < 0 ? -1 : Math.max(aMs, bMs);
 }
 
-function drainsByServer(status: Status): Map<string, Drain> {
+function drainsByServer(status: Status): Map<string, DrainState> {
   // A group that did not report may still have chunks on the disk.
   const allReported = new Set(status.members.map((member) => member.group_id)).size === status.maintenance.length;
-  const drains = new Map<string, Drain>();
-  for (const drain of status.maintenance.flatMap((group) => group.drains)) {
-    const total = drains.get(drain.server_id) ?? { ...drain, bytes_left: 0, done: allReported };
+  const drains = new Map<string, DrainState>();
+  for (const drain of maintenanceOf(status).flatMap((group) => group.drains)) {
+    const total = drains.get(drain.server_id) ?? { ...drain, chunks_left: 0, bytes_left: 0, done: allReported };
     drains.set(drain.server_id, {
-      server_id: drain.server_id,
+      ...drain,
+      chunks_left: total.chunks_left + drain.chunks_left,
       bytes_left: total.bytes_left + drain.bytes_left,
       progress_pct: Math.min(total.progress_pct, drain.progress_pct),
       eta_ms: laterEta(total.eta_ms, drain.eta_ms),
@@ -60,18 +64,25 @@ function drainsByServer(status: Status): Map<string, Drain> {
   return drains;
 }
 
-function conditionOf(server: Server, directory?: NodeDisk, drain?: Drain): [Condition, string] {
-  const complaint = server.health === "ok" || server.loading ? "" : server.health;
+function conditionOf(
+  { state }: RegisteredServer,
+  report?: ServerStatus,
+  directory?: NodeStorageStatusDisk,
+  drain?: DrainState,
+): [Condition, string] {
   if (directory?.problem) return ["failed", directory.problem];
-  if (server.liveness === "dead") return ["failed", complaint || "does not respond"];
-  if (server.liveness === "suspect" || complaint) return ["unhealthy", complaint || "missed a heartbeat"];
-  if (server.liveness === "unknown" || server.loading) return ["starting", ""];
-  if (server.state === "draining") return [drain?.done ? "drained" : "draining", ""];
+  if (!report) return ["starting", ""];
+  const { health, liveness, loading } = report;
+  const complaint = health === "ok" || loading ? "" : health;
+  if (liveness === "LIVENESS_DEAD") return ["failed", complaint || "does not respond"];
+  if (liveness === "LIVENESS_SUSPECT" || complaint) return ["unhealthy", complaint || "missed a heartbeat"];
+  if (liveness !== "LIVENESS_ALIVE" || loading) return ["starting", ""];
+  if (state === "SERVER_STATE_DRAINING") return [drain?.done ? "drained" : "draining", ""];
   return ["healthy", ""];
 }
 
 /** Names servers as `ballast` does: a path is prefixed with its zone if that is one machine, and else with its host. */
-function namerFor(servers: Server[]): (server: Server) => string {
+function namerFor(servers: RegisteredServer[]): (server: RegisteredServer) => string {
   const hostsByZone = new Map<string, Set<string>>();
   for (const { zone, address } of servers) {
     hostsByZone.set(zone, (hostsByZone.get(zone) ?? new Set<string>()).add(splitAddress(address).host));
@@ -85,31 +96,34 @@ function namerFor(servers: Server[]): (server: Server) => string {
 
 export function disksOf(status: Status): Disk[] {
   // By server id, or by host and path if the directory's server is not running.
-  const directories = new Map<string, NodeDisk>();
+  const directories = new Map<string, NodeStorageStatusDisk>();
   for (const member of status.members) {
-    for (const disk of member.node_storage?.disks ?? []) {
+    for (const disk of member.status?.node_storage?.disks ?? []) {
       directories.set(disk.server_id || splitAddress(member.address).host + disk.path, disk);
     }
   }
   const drains = drainsByServer(status);
   const planned = new Map(
-    status.maintenance
+    maintenanceOf(status)
       .flatMap(({ rebalance }) => (rebalance?.phase === "PHASE_MOVING" ? rebalance.servers : []))
       .map((server) => [server.server_id, server.planned_pct]),
   );
-  const servers = status.servers.filter((server) => !server.no_placement);
-  const nameOf = namerFor(servers);
-  return servers.map((server) => {
+  const servers = status.servers.flatMap(({ registered: server, status: report }) =>
+    server && !server.no_placement ? [{ server, report }] : [],
+  );
+  const nameOf = namerFor(servers.map(({ server }) => server));
+  return servers.map(({ server, report }) => {
     const id = server.server_id;
     const directory = directories.get(id) ?? directories.get(splitAddress(server.address).host + server.name);
-    const [condition, problem] = conditionOf(server, directory, drains.get(id));
+    const [condition, problem] = conditionOf(server, report, directory, drains.get(id));
     return {
       id,
       name: nameOf(server),
       server,
+      report,
       condition,
       problem,
-      usedPct: server.capacity_bytes ? (100 * (server.used_bytes ?? 0)) / server.capacity_bytes : 0,
+      usedPct: report?.capacity_bytes ? (100 * report.used_bytes) / report.capacity_bytes : 0,
       plannedPct: planned.get(id),
       drain: drains.get(id),
       device: String(directory?.device_id || id),
@@ -120,16 +134,16 @@ export function disksOf(status: Status): Disk[] {
 
 /** Whether the disk's space is available to the store. */
 export function inService(disk: Disk): boolean {
-  return disk.condition !== "failed" && disk.server.state !== "draining";
+  return disk.condition !== "failed" && disk.server.state !== "SERVER_STATE_DRAINING";
 }
 
 /** The space of the disks in service. A device with several directories counts once. */
 export function capacityOf(disks: Disk[]): { usedBytes: number; totalBytes: number } {
-  const devices = new Map(disks.filter(inService).map((disk) => [disk.device, disk.server]));
+  const devices = new Map(disks.filter(inService).map((disk) => [disk.device, disk.report]));
   const capacity = { usedBytes: 0, totalBytes: 0 };
-  for (const server of devices.values()) {
-    capacity.usedBytes += server.used_bytes ?? 0;
-    capacity.totalBytes += server.capacity_bytes ?? 0;
+  for (const report of devices.values()) {
+    capacity.usedBytes += report?.used_bytes ?? 0;
+    capacity.totalBytes += report?.capacity_bytes ?? 0;
   }
   return capacity;
 }

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import type { Machine as ClusterNode, Master, NodeStorageStatusDisk } from "../api/admin_types";
 import { type Disk, splitAddress } from "./disks";
-import type { ClusterNode, Master, NodeDisk, Status } from "./status";
+import type { Status } from "./status";
 
 export interface Machine {
   key: string;
@@ -12,7 +13,7 @@ export interface Machine {
   node?: ClusterNode;
   disks: Disk[];
   /** Those given with `--metadata`. Empty while the machine does not respond. */
-  metadataDirectories: NodeDisk[];
+  metadataDirectories: NodeStorageStatusDisk[];
 }
 
 export const byName = new Intl.Collator("en", { numeric: true }).compare;
@@ -24,8 +25,8 @@ function nodeAt(address: string, nodesByHost: Map<string, ClusterNode[]>): Clust
 }
 
 /** A data disk has no server id either while its chunk server is not running. */
-function metadataDirectoriesOf(master: Master, disks: Disk[]): NodeDisk[] {
-  return (master.node_storage?.disks ?? [])
+function metadataDirectoriesOf(master: Master, disks: Disk[]): NodeStorageStatusDisk[] {
+  return (master.status?.node_storage?.disks ?? [])
     .filter(({ server_id, path }) => !server_id && !disks.some((disk) => disk.server.name === path))
     .sort((a, b) => byName(a.path, b.path));
 }

@@ -2,35 +2,45 @@
 
 import { useIsFetching, useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { useEffect, useRef, useState } from "react";
-import { type CommandOptions, runCommand } from "../api";
-import type { ClusterNode, Copy, Status } from "./status";
+import { callAdmin } from "../api";
+import type {
+  AdminRequest,
+  AdminResponse,
+  CopyInfo,
+  GetStatusResponse,
+  Machine,
+  UnaryMethod,
+} from "../api/admin_types";
+import type { Status } from "./status";
 
 const pollMinMs = 2000;
 const pollMaxMs = 30_000;
 const overdueMs = 4000;
-// The pause after a command is this multiple of its duration, so that an open page does not keep a large store busy.
+// The pause after a call is this multiple of its duration, so that an open page does not keep a large store busy.
 const pauseFactor = 5;
 
-/**
- * The first line of a command's output, kept current while the page is visible.
- * `merge` can fill in what an output lacks from the previous one. `slowdown` multiplies the pause after an output.
- */
-export function useLiveCommand<T>(
-  command: string,
-  options: CommandOptions = {},
-  enabled = true,
-  merge = (next: T, _previous?: T) => next,
-  slowdown = (_output?: T) => 1,
+interface LiveOptions<Response, Data> {
+  enabled?: boolean;
+  /** Can fill in what a response lacks from the previous one. */
+  merge?: (next: Response, previous?: Data) => Data;
+  /** Multiplies the pause after a response. */
+  slowdown?: (data?: Data) => number;
+}
+
+/** The response of a method, kept current while the page is visible. */
+export function useLiveCall<M extends UnaryMethod, Data = AdminResponse<M>>(
+  method: M,
+  request: AdminRequest<M> = {},
+  { enabled = true, merge = (next) => next as Data, slowdown = () => 1 }: LiveOptions<AdminResponse<M>, Data> = {},
 ) {
   const durationMs = useRef(0);
-  return useQuery<T>({
-    queryKey: ["cluster", command, options],
+  return useQuery<Data>({
+    queryKey: ["cluster", method, request],
     queryFn: async ({ client, queryKey }) => {
       const start = performance.now();
-      const { output, notes } = await runCommand<T>(command, options);
+      const response = await callAdmin(method, request);
       durationMs.current = performance.now() - start;
-      if (output[0] === undefined) throw new Error(notes || `'${command}' returned nothing`);
-      return merge(output[0], client.getQueryData<T>(queryKey));
+      return merge(response, client.getQueryData<Data>(queryKey));
     },
     refetchInterval: ({ state }) =>
       Math.min(pollMaxMs, slowdown(state.data) * Math.max(pollMinMs, pauseFactor * durationMs.current)),
@@ -39,28 +49,32 @@ export function useLiveCommand<T>(
 }
 
 /** A status lists no servers while no leader responds, which does not mean that they are gone. */
-function withLastKnownServers(next: Status, previous?: Status): Status {
+function withLastKnownServers(next: GetStatusResponse, previous?: Status): Status {
   const unlisted = next.servers.length === 0 && (next.controller_error || next.servers_error);
   return unlisted && previous?.servers.length ? { ...next, servers: previous.servers, serversOutdated: true } : next;
 }
 
 export function useStatus() {
-  return useLiveCommand<Status>("status", {}, true, withLastKnownServers);
+  return useLiveCall("GetStatus", {}, { merge: withLastKnownServers });
 }
 
 function lacksMajority(status?: Status): boolean {
   return status?.findings.some(({ code }) => code === "CODE_NO_LEADER") ?? false;
 }
 
-/** For pages that show nothing else of the status, so it asks less often while all is well. */
-export function useLacksMajority(): boolean {
+/**
+ * Set while a group has no leader; `outage` is the server's description. For pages that show nothing else of the
+ * status, so it asks less often while all is well.
+ */
+export function useLostMajority(): Pick<Status, "outage"> | undefined {
   const slowdown = (status?: Status) => (lacksMajority(status) ? 1 : 5);
-  return lacksMajority(useLiveCommand<Status>("status", {}, true, withLastKnownServers, slowdown).data);
+  const { data } = useLiveCall("GetStatus", {}, { merge: withLastKnownServers, slowdown });
+  return lacksMajority(data) ? data : undefined;
 }
 
 /** Whether a request for the status has had no response for an unusually long time. */
 export function useStatusOverdue(): boolean {
-  const fetching = useIsFetching({ queryKey: ["cluster", "status"] }) > 0;
+  const fetching = useIsFetching({ queryKey: ["cluster", "GetStatus"] }) > 0;
   const [overdue, setOverdue] = useState(false);
   useEffect(() => {
     const timer = setTimeout(() => setOverdue(fetching), fetching ? overdueMs : 0);
@@ -72,29 +86,25 @@ export function useStatusOverdue(): boolean {
 const none: never[] = [];
 
 export function useNodeList() {
-  return useLiveCommand<{ nodes: ClusterNode[] }>("node list");
+  return useLiveCall("ListNodes");
 }
 
 /** Empty for a single ballastd and for the separate programs. */
-export function useNodes(): ClusterNode[] {
+export function useNodes(): Machine[] {
   return useNodeList().data?.nodes ?? none;
 }
 
 /** The chunks that are being copied. Asks only while `busy`. */
-export function useCopies(busy: boolean): Copy[] {
-  const copies = useLiveCommand<{ copies: Copy[] }>("copies", {}, busy).data?.copies;
+export function useCopies(busy: boolean): CopyInfo[] {
+  const copies = useLiveCall("ListCopies", {}, { enabled: busy }).data?.copies;
   return busy && copies ? copies : none;
 }
 
-/** Runs a command that changes the cluster, and then refreshes what the page shows. */
-export function useClusterChange<T = unknown>() {
+/** Makes a change to the cluster, and then refreshes what the page shows. */
+export function useClusterChange<Result>(change: () => Promise<Result>) {
   const queries = useQueryClient();
   return useMutation({
-    mutationFn: async ({ command, ...options }: CommandOptions & { command: string }) => {
-      const { output, failed, notes } = await runCommand<T>(command, options);
-      if (failed) throw new Error(notes || `'${command}' failed`);
-      return output;
-    },
+    mutationFn: change,
     onSuccess: () => void queries.invalidateQueries({ queryKey: ["cluster"] }),
   });
 }

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { useMemo } from "react";
+import type { CopyInfo } from "../api/admin_types";
 import { type Disk, disksOf } from "./disks";
 import { type Machine, machinesOf } from "./machines";
 import { useCopies, useNodes, useStatus } from "./queries";
-import type { Copy, Status } from "./status";
+import type { Status } from "./status";
 import { type Task, tasksOf } from "./work";
 
 export interface Cluster {
@@ -12,7 +13,7 @@ export interface Cluster {
   disks: Disk[];
   machines: Machine[];
   tasks: Task[];
-  copies: Copy[];
+  copies: CopyInfo[];
 }
 
 /** The live state of the store. After a failed refresh, `cluster` is the last known state. */

@@ -2,7 +2,7 @@
 
 import { formatBytes, formatCount, formatDuration } from "../ui";
 import { type Disk, laterEta } from "./disks";
-import type { Status } from "./status";
+import { maintenanceOf, type Status } from "./status";
 
 /** Something that the store is doing in the background. */
 export interface Task {
@@ -26,7 +26,7 @@ function timeLeft(etasMs: number[]): string {
 }
 
 function repairTasks(status: Status, disks: Disk[]): Task[] {
-  const repairs = status.maintenance.flatMap((group) => group.repair ?? []);
+  const repairs = maintenanceOf(status).flatMap((group) => group.repair ?? []);
   const chunks = sum(repairs, (repair) => repair.chunks_one_left + repair.chunks_two_left + repair.chunks_more_left);
   if (chunks === 0) return [];
   const failed = disks.filter((disk) => disk.condition === "failed");
@@ -66,7 +66,7 @@ function drainTasks({ id, name, drain }: Disk): Task[] {
 }
 
 function rebalanceTasks(status: Status): Task[] {
-  const plans = status.maintenance.flatMap(({ rebalance }) =>
+  const plans = maintenanceOf(status).flatMap(({ rebalance }) =>
     rebalance && rebalance.phase !== "PHASE_IDLE" ? [rebalance] : [],
   );
   if (plans.length === 0) return [];
@@ -88,11 +88,11 @@ function rebalanceTasks(status: Status): Task[] {
 
 /** How the last rebalancing ended. */
 export function rebalanceNote(status: Status): string | undefined {
-  return status.maintenance.find((group) => group.rebalance?.note)?.rebalance?.note;
+  return maintenanceOf(status).find((group) => group.rebalance?.note)?.rebalance?.note;
 }
 
 function conversionTasks(status: Status): Task[] {
-  const groups = status.maintenance.flatMap((group) => group.protection ?? []);
+  const groups = maintenanceOf(status).flatMap((group) => group.protection ?? []);
   const left = sum(groups, (group) => (group.converting ? group.shards_left : 0));
   if (left === 0) return [];
   const waiting = groups.find((group) => group.waiting_for)?.waiting_for;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { Alert, Badge, Button, Group, List, Stack, Title } from "@mantine/core";
-import { useSession } from "../api";
+import { callAdmin, useSession } from "../api";
 import { conditions, type Disk } from "../cluster/disks";
-import { useClusterChange, useLiveCommand } from "../cluster/queries";
+import { useClusterChange, useLiveCall } from "../cluster/queries";
 import { Tasks } from "../cluster/Tasks";
 import type { Cluster } from "../cluster/useCluster";
 import { confirm, ErrorAlert, formatBytes, formatCount, formatDuration } from "../ui";
@@ -15,8 +15,8 @@ const drainEffects =
   "You can return the disk to service at any time.";
 
 function DiskFacts({ disk, cluster }: { disk: Disk; cluster: Cluster }) {
-  const { server } = disk;
-  const heardMs = server.last_heartbeat_ms_ago ?? -1;
+  const { server, report } = disk;
+  const heardMs = report?.last_heartbeat_ms_ago ?? -1;
   const sharing = cluster.disks.filter((other) => other.device === disk.device).length - 1;
   const copies = (end: "source" | "target") => {
     const own = cluster.copies.filter((copy) => copy[end]?.server_id === disk.id);
@@ -30,12 +30,12 @@ function DiskFacts({ disk, cluster }: { disk: Disk; cluster: Cluster }) {
       facts={{
         State: <Badge color={conditions[disk.condition].color}>{conditions[disk.condition].label}</Badge>,
         Used:
-          !!server.capacity_bytes &&
-          `${formatBytes(server.used_bytes ?? 0)} of ${formatBytes(server.capacity_bytes)} (${Math.round(disk.usedPct)}%)`,
+          !!report?.capacity_bytes &&
+          `${formatBytes(report.used_bytes)} of ${formatBytes(report.capacity_bytes)} (${Math.round(disk.usedPct)}%)`,
         "After rebalancing": disk.plannedPct !== undefined && `${Math.round(disk.plannedPct)}%`,
         Device: sharing > 0 && `shared with ${sharing} other ${sharing === 1 ? "directory" : "directories"}`,
         // A failed disk reports no chunks, whatever was stored on it.
-        Chunks: disk.condition !== "failed" && server.chunk_count !== undefined && formatCount(server.chunk_count),
+        Chunks: disk.condition !== "failed" && report !== undefined && formatCount(report.chunk_count),
         Receiving: copies("target"),
         Sending: copies("source"),
         Metadata: disk.hasMetadata && "holds a copy",
@@ -50,15 +50,17 @@ function DiskFacts({ disk, cluster }: { disk: Disk; cluster: Cluster }) {
 
 export function DiskDetails({ disk, cluster, onRemove }: { disk: Disk; cluster: Cluster; onRemove: () => void }) {
   const { role } = useSession();
-  const change = useClusterChange();
-  const notes = useLiveCommand<{ notes: string[] }>("explain", { arguments: [disk.id] }).data?.notes ?? [];
+  const draining = disk.server.state === "SERVER_STATE_DRAINING";
+  const change = useClusterChange(() =>
+    callAdmin(draining ? "UndrainServers" : "DrainServers", { servers: [disk.id] }),
+  );
+  const notes = useLiveCall("Explain", { subject: disk.id }).data?.notes ?? [];
   const tasks = cluster.tasks.filter(
     (task) => task.key === disk.id || (task.kind === "repair" && disk.condition === "failed"),
   );
-  const draining = disk.server.state === "draining";
   const toggleDrain = async () => {
     if (draining || (await confirm({ title: `Drain ${disk.name}?`, message: drainEffects, action: "Drain disk" }))) {
-      change.mutate({ command: draining ? "undrain" : "drain", arguments: [disk.id] });
+      change.mutate();
     }
   };
   return (
@@ -66,7 +68,7 @@ export function DiskDetails({ disk, cluster, onRemove }: { disk: Disk; cluster: 
       {disk.problem && (
         <Alert color={conditions[disk.condition].color} title={`Problem: ${disk.problem}`} className="wrap">
           Check the disk and its server's log.{" "}
-          {cluster.status.redundancy.objects_unavailable > 0
+          {cluster.status.redundancy?.objects_unavailable
             ? "Do not remove it: some objects cannot be read until failed disks return."
             : "If it will not return, remove it."}
         </Alert>

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { useNavigate } from "react-router-dom";
+import type { CopyInfo } from "../api/admin_types";
 import type { Disk } from "../cluster/disks";
 import type { Machine } from "../cluster/machines";
-import type { Copy } from "../cluster/status";
 import { moveFocusInGrid } from "../ui/arrowKeys";
 import { flowsByDisk } from "./flows";
 import { describeDisk, Tank } from "./Tank";
@@ -31,7 +31,7 @@ function sectionsOf(machines: Machine[]): { key: string; name: string; disks: Di
 }
 
 /** Every disk in little space. It uses plain elements, because there can be thousands. */
-export function DiskMap({ machines, copies }: { machines: Machine[]; copies: Copy[] }) {
+export function DiskMap({ machines, copies }: { machines: Machine[]; copies: CopyInfo[] }) {
   const navigate = useNavigate();
   const flows = flowsByDisk(copies);
   const large = machines.flatMap((machine) => machine.disks).length <= largeDisksMax;

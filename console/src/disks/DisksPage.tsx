@@ -6,11 +6,10 @@ import { notifications } from "@mantine/notifications";
 import { IconPlus, IconScale } from "@tabler/icons-react";
 import { useState } from "react";
 import { useNavigate, useParams } from "react-router-dom";
-import { useSession } from "../api";
+import { callAdmin, useSession } from "../api";
 import type { Machine } from "../cluster/machines";
 import { Pending } from "../cluster/Pending";
 import { useClusterChange } from "../cluster/queries";
-import type { Rebalance } from "../cluster/status";
 import { Tasks } from "../cluster/Tasks";
 import { useCluster } from "../cluster/useCluster";
 import { formatCount, notifyError, PageHeader, Panel } from "../ui";
@@ -20,9 +19,9 @@ import { MachineList } from "./MachineList";
 import { type Removal, RemoveDialog } from "./RemoveDialog";
 
 function RebalanceButton({ running }: { running: boolean }) {
-  const change = useClusterChange<Rebalance>();
+  const change = useClusterChange(() => callAdmin(running ? "StopRebalance" : "StartRebalance"));
   const toggle = () =>
-    change.mutate(running ? { command: "rebalance stop" } : { command: "rebalance run", flags: { "no-wait": true } }, {
+    change.mutate(undefined, {
       onSuccess: () => notifications.show({ message: running ? "Rebalancing stops." : "Rebalancing was requested." }),
       onError: (error) => notifyError(error),
     });
@@ -43,7 +42,7 @@ export function DisksPage() {
   const dialogOpen = useModals().modals.length > 0;
   const selected = cluster?.disks.find((disk) => disk.id === id);
   // Only a ballastd can be joined; the separate programs are added by starting them.
-  const invitable = cluster?.status.members.some((member) => member.node_storage);
+  const invitable = cluster?.status.members.some((member) => member.status?.node_storage);
   const removeMachine = ({ name }: Machine) => setRemoval({ kind: "machine", id: name, name });
   return (
     <>

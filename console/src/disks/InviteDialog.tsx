@@ -2,14 +2,11 @@
 
 import { Alert, Button, Code, CopyButton, Group, Modal, NativeSelect, Stack, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
+import { callAdmin } from "../api";
+import type { InviteResponse } from "../api/admin_types";
 import { splitAddress } from "../cluster/disks";
 import { useClusterChange, useNodeList } from "../cluster/queries";
 import { ErrorAlert, formatTime } from "../ui";
-
-interface Invitation {
-  token: string;
-  expires_unix_ms: number;
-}
 
 const validities = [
   { value: "1h", label: "1 hour" },
@@ -37,7 +34,7 @@ function LoopbackWarning() {
   );
 }
 
-function JoinCommand({ invitation }: { invitation: Invitation }) {
+function JoinCommand({ invitation }: { invitation: InviteResponse }) {
   const command = `ballastd --join ${invitation.token} /srv/disk1`;
   return (
     <Stack gap="sm">
@@ -61,10 +58,12 @@ function JoinCommand({ invitation }: { invitation: Invitation }) {
 
 /** `first` says that the store has only one machine. */
 export function InviteDialog({ first, onClose }: { first: boolean; onClose: () => void }) {
-  const change = useClusterChange<Invitation>();
   const [address, setAddress] = useState("");
   const [valid, setValid] = useState("1h");
-  const invitation = change.data?.[0];
+  const change = useClusterChange(() =>
+    callAdmin("Invite", { valid, address: address.trim() }, { "--address": "Address" }),
+  );
+  const invitation = change.data;
   return (
     <Modal opened onClose={onClose} title="Add a machine" size="lg">
       {invitation ? (
@@ -73,11 +72,7 @@ export function InviteDialog({ first, onClose }: { first: boolean; onClose: () =
         <form
           onSubmit={(event) => {
             event.preventDefault();
-            change.mutate({
-              command: "invite",
-              flags: { valid, address: address.trim() || undefined },
-              labels: { "--address": "Address" },
-            });
+            change.mutate();
           }}
         >
           <Stack gap="sm">

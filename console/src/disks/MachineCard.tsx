@@ -14,7 +14,7 @@ const flowLabels = { in: "Filling", out: "Emptying" };
 
 function DiskLink({ disk, flow }: { disk: Disk; flow?: Flow }) {
   const healthy = disk.condition === "healthy";
-  const activity = flow ? flowLabels[flow.direction] : formatBytes(disk.server.capacity_bytes ?? 0);
+  const activity = flow ? flowLabels[flow.direction] : formatBytes(disk.report?.capacity_bytes ?? 0);
   const description = describeDisk(disk, flow);
   return (
     <Link

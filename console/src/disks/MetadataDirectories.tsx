@@ -2,21 +2,22 @@
 
 import { Badge, Group, Stack, Text } from "@mantine/core";
 import { IconDatabase } from "@tabler/icons-react";
+import type { NodeStorageStatusDisk } from "../api/admin_types";
 import { conditions } from "../cluster/disks";
-import type { NodeDisk } from "../cluster/status";
 
-const copyStates: Record<NodeDisk["metadata"], { label: string; color: string }> = {
+const copyStates: Record<NodeStorageStatusDisk["metadata"], { label: string; color: string }> = {
   METADATA_CURRENT: { label: "Current", color: "sea" },
   METADATA_SYNCING: { label: "Copying", color: "indigo" },
   METADATA_NONE: { label: "No copy", color: "gray" },
+  METADATA_UNSPECIFIED: { label: "Unknown", color: "gray" },
 };
 
-export function stateOf(directory: NodeDisk): { label: string; color: string } {
+export function stateOf(directory: NodeStorageStatusDisk): { label: string; color: string } {
   return directory.problem ? conditions.failed : copyStates[directory.metadata];
 }
 
 /** The directories of one machine that hold only metadata. */
-export function MetadataDirectories({ directories }: { directories: NodeDisk[] }) {
+export function MetadataDirectories({ directories }: { directories: NodeStorageStatusDisk[] }) {
   return (
     <Stack component="ul" aria-label="Metadata directories" gap={6} p={0} mt="md" mb={0}>
       {directories.map((directory) => (

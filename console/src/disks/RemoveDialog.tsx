@@ -3,6 +3,7 @@
 import { Button, Checkbox, Group, Modal, Stack, Text } from "@mantine/core";
 import { notifications } from "@mantine/notifications";
 import { useState } from "react";
+import { callAdmin, collectAdmin } from "../api";
 import { useClusterChange } from "../cluster/queries";
 import { ErrorAlert } from "../ui";
 
@@ -14,14 +15,12 @@ export interface Removal {
 
 const kinds = {
   disk: {
-    command: "servers remove",
-    flags: {},
+    remove: (id: string, force: boolean) => collectAdmin("RemoveServers", { servers: [id], force }),
     text: "The store stops using this disk and rebuilds what is left on it from the others. It refuses if that would lose data.",
     done: "was removed",
   },
   machine: {
-    command: "node remove",
-    flags: { "no-wait": true },
+    remove: (node: string, force: boolean) => callAdmin("RemoveNode", { node, force }),
     text: "Its data and votes move to the other machines, and it is then locked out. This cannot be undone.",
     done: "is leaving the cluster",
   },
@@ -29,15 +28,13 @@ const kinds = {
 
 /** Offers to force a removal only after the store has refused it and said why. */
 export function RemoveDialog({ removal, onClose }: { removal: Removal; onClose: () => void }) {
-  const { command, flags, text, done } = kinds[removal.kind];
-  const change = useClusterChange();
+  const { remove, text, done } = kinds[removal.kind];
   const [force, setForce] = useState(false);
+  const change = useClusterChange<unknown>(() => remove(removal.id, force));
   const onSuccess = () => {
     notifications.show({ message: `${removal.name} ${done}.` });
     onClose();
   };
-  const remove = () =>
-    change.mutate({ command, arguments: [removal.id], flags: force ? { ...flags, force } : flags }, { onSuccess });
   return (
     <Modal opened onClose={onClose} title={`Remove ${removal.name}?`}>
       <Stack gap="sm">
@@ -55,7 +52,7 @@ export function RemoveDialog({ removal, onClose }: { removal: Removal; onClose: 
           <Button variant="default" onClick={onClose}>
             Cancel
           </Button>
-          <Button color="red" loading={change.isPending} onClick={remove}>
+          <Button color="red" loading={change.isPending} onClick={() => change.mutate(undefined, { onSuccess })}>
             Remove {removal.kind}
           </Button>
         </Group>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import type { Copy } from "../cluster/status";
+import type { CopyInfo } from "../api/admin_types";
 
 /** Whether a disk is gaining or losing chunks now, and why. */
 export interface Flow {
@@ -8,7 +8,7 @@ export interface Flow {
   purpose: string;
 }
 
-export function flowsByDisk(copies: Copy[]): Map<string, Flow> {
+export function flowsByDisk(copies: CopyInfo[]): Map<string, Flow> {
   const flows = new Map<string, Flow>();
   for (const { trimmed, purpose } of copies) {
     if (trimmed) flows.set(trimmed.server_id, { direction: "out", purpose });

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { Badge, ColorSwatch, Group, SimpleGrid, Stack, Text } from "@mantine/core";
+import type { Master } from "../api/admin_types";
 import { Pending } from "../cluster/Pending";
 import { useStatus } from "../cluster/queries";
-import type { Master } from "../cluster/status";
 import { formatCount, PageHeader, Panel } from "../ui";
 import { groupColor } from "./colors";
 import { Members } from "./Members";
@@ -13,7 +13,7 @@ import { ShardMap } from "./ShardMap";
 const noLeader = <Badge color="red">No leader</Badge>;
 
 function GroupPanel({ id, masters }: { id: number; masters: Master[] }) {
-  const leader = masters.find((master) => master.is_leader);
+  const leader = masters.find((master) => master.status?.is_leader)?.status;
   const { shard_count = 0, object_count = 0, chunk_count = 0 } = leader ?? {};
   const contents = [
     formatCount(shard_count, "shard"),

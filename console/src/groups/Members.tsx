@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { Badge, Table } from "@mantine/core";
-import type { Member } from "../cluster/status";
+import type { Controller, Master } from "../api/admin_types";
 import { formatCount } from "../ui";
+
+type Member = Controller | Master;
 
 // Fewer entries than this are in flight in any busy group.
 const entriesBehindMax = 1000;
 
 function troubleOf(member: Member): string {
   if (member.error) return "Does not respond";
-  if (member.trouble) return member.trouble;
+  if (member.status?.trouble) return member.status.trouble;
   if (member.role === "spare") return "";
-  if (member.catching_up) return "Catching up";
+  if (member.status?.catching_up) return "Catching up";
   const behind = member.entries_behind ?? 0;
   return behind > entriesBehindMax ? `${formatCount(behind)} entries behind` : "";
 }
@@ -32,7 +34,9 @@ export function Members({ members }: { members: Member[] }) {
           <Table.Tr key={member.address}>
             <Table.Td>{member.address}</Table.Td>
             <Table.Td>
-              <Badge color={member.is_leader ? "sea" : "gray"}>{member.is_leader ? "leader" : member.role}</Badge>
+              <Badge color={member.status?.is_leader ? "sea" : "gray"}>
+                {member.status?.is_leader ? "leader" : member.role}
+              </Badge>
             </Table.Td>
             <Table.Td c={troubleOf(member) ? "red" : "dimmed"}>{troubleOf(member) || "Up"}</Table.Td>
           </Table.Tr>

@@ -1,29 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { Group, Progress, Stack, Text } from "@mantine/core";
-import { useLiveCommand } from "../cluster/queries";
-import { ErrorAlert, formatBytes, formatDuration, Panel } from "../ui";
+import type { MigrationInfo, MigrationInfoPhase } from "../api/admin_types";
+import { useLiveCall } from "../cluster/queries";
+import { ErrorAlert, formatBytes, formatDuration, Panel, WarningAlerts } from "../ui";
 import { ShortList } from "../ui/ShortList";
 
-interface Migration {
-  shard: number;
-  config_version: number;
-  from_group: number;
-  to_group: number;
-  phase: string;
-  bytes: number;
-  image_bytes: number;
-  since_ms: number;
-  waiting_for: string;
-}
-
-const phases: Record<string, string> = {
+const phases: Partial<Record<MigrationInfoPhase, string>> = {
   PHASE_COPYING: "Copying",
   PHASE_CATCHING_UP: "Catching up",
   PHASE_INSTALLED: "Installed",
 };
 
-function MigrationRow({ migration }: { migration: Migration }) {
+function MigrationRow({ migration }: { migration: MigrationInfo }) {
   const { shard, from_group, to_group, phase, bytes, image_bytes, since_ms, waiting_for } = migration;
   const title = `Shard ${shard}: group ${from_group} to group ${to_group}`;
   const state = waiting_for ? `Waiting for ${waiting_for}` : (phases[phase] ?? "Waiting");
@@ -44,13 +33,14 @@ function MigrationRow({ migration }: { migration: Migration }) {
 }
 
 export function Migrations() {
-  const { data, error } = useLiveCommand<{ migrations: Migration[] }>("migrations");
-  const isWaiting = (migration: Migration) => Number(!phases[migration.phase]);
+  const { data, error } = useLiveCall("ListMigrations");
+  const isWaiting = (migration: MigrationInfo) => Number(!phases[migration.phase]);
   const migrations = [...(data?.migrations ?? [])].sort((a, b) => isWaiting(a) - isWaiting(b));
   return (
     <Panel title="Migrations">
       <ErrorAlert error={error} />
-      {data && migrations.length === 0 && (
+      <WarningAlerts warnings={data?.warnings} />
+      {data?.warnings.length === 0 && migrations.length === 0 && (
         <Text size="sm" c="dimmed">
           No shard is migrating. Shards migrate when a group joins or leaves.
         </Text>

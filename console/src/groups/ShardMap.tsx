@@ -4,28 +4,18 @@ import "./groups.css";
 
 import { Text } from "@mantine/core";
 import { useState } from "react";
-import { useLiveCommand } from "../cluster/queries";
+import type { ShardMapShard } from "../api/admin_types";
+import { useLiveCall } from "../cluster/queries";
 import { ErrorAlert, formatCount, Panel } from "../ui";
 import { moveFocusInGrid } from "../ui/arrowKeys";
 import { groupColor } from "./colors";
 
-interface Shard {
-  shard: number;
-  group_id: number;
-  /** Set while it migrates. */
-  from_group?: number;
-}
-
-function describeShard({ shard, group_id, from_group }: Shard): string {
+function describeShard({ shard, group_id, from_group }: ShardMapShard): string {
   return `Shard ${shard}: group ${group_id}${from_group ? `, migrating from group ${from_group}` : ""}`;
 }
 
-function ShardContents({ shard }: { shard: Shard }) {
-  const options = { flags: { shard: String(shard.shard) } };
-  const { data, error } = useLiveCommand<{ serving_group: number; object_count: number; chunk_count: number }>(
-    "explain",
-    options,
-  );
+function ShardContents({ shard }: { shard: ShardMapShard }) {
+  const { data, error } = useLiveCall("ExplainShard", { shard: shard.shard });
   const contents = data?.serving_group
     ? `${formatCount(data.object_count, "object")}, ${formatCount(data.chunk_count, "chunk")}`
     : "no group serves it";
@@ -34,7 +24,7 @@ function ShardContents({ shard }: { shard: Shard }) {
 
 /** A cell for each shard, in the color of its group. A shard that migrates has the colors of both groups. */
 export function ShardMap() {
-  const { data, error } = useLiveCommand<{ shards: Shard[] }>("shards");
+  const { data, error } = useLiveCall("GetShardMap");
   const [number, setNumber] = useState<number>();
   const selected = data?.shards.find((shard) => shard.shard === number);
   return (

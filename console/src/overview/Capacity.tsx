@@ -2,6 +2,7 @@
 
 import { Progress, Text } from "@mantine/core";
 import { capacityOf, inService } from "../cluster/disks";
+import { maintenanceOf } from "../cluster/status";
 import type { Cluster } from "../cluster/useCluster";
 import { formatBytes, formatCount, Panel } from "../ui";
 import { Facts } from "../ui/Facts";
@@ -16,11 +17,11 @@ export function Capacity({ cluster: { status, disks } }: { cluster: Cluster }) {
     );
   }
   const excluded = disks.filter((disk) => !inService(disk)).length;
-  const profile = status.maintenance[0]?.protection?.profiles.find(({ bucket }) => bucket === "");
+  const profile = maintenanceOf(status)[0]?.protection?.profiles.find(({ bucket }) => bucket === "");
   const copies = status.settings?.default_replicas;
   const replicas = copies && (copies === 1 ? "1 copy" : `${copies} copies`);
-  const usable = status.capacity.usable_bytes;
-  const deleted = status.maintenance.reduce((total, group) => total + group.doomed_bytes, 0);
+  const usable = status.capacity?.usable_bytes;
+  const deleted = maintenanceOf(status).reduce((total, group) => total + group.doomed_bytes, 0);
   return (
     <Panel title="Capacity">
       <Text size="sm" c="dimmed">

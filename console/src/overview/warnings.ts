@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import type { Finding, Status } from "../cluster/status";
+import type { FindingCode, FindingSubject } from "../api/admin_types";
+import type { Status } from "../cluster/status";
 
 export interface Warning {
   severe?: boolean;
@@ -12,9 +13,14 @@ export interface Warning {
   link?: { to: string; label: string };
 }
 
-const severeCodes = new Set(["CODE_DISK_FAILED", "CODE_MACHINE_DOWN", "CODE_VOTER_DOWN", "CODE_NOT_SECURED"]);
+const severeCodes = new Set<FindingCode>([
+  "CODE_DISK_FAILED",
+  "CODE_MACHINE_DOWN",
+  "CODE_VOTER_DOWN",
+  "CODE_NOT_SECURED",
+]);
 
-function linkTo({ kind, server_id }: Finding["subject"]): Warning["link"] {
+function linkTo({ kind, server_id }: FindingSubject): Warning["link"] {
   if (server_id) return { to: `/disks/${encodeURIComponent(server_id)}`, label: "Show disk" };
   if (kind === "KIND_DISK" || kind === "KIND_MACHINE") return { to: "/disks", label: "Show disks" };
   return kind === "KIND_STORE" ? undefined : { to: "/groups", label: "Show groups" };
@@ -29,12 +35,12 @@ export function warningsOf({ findings }: Status): Warning[] {
   return findings.flatMap(({ code, severity, subject, text, remedy }) => {
     if (!remedy) return [];
     // A disk's name keeps its case.
-    const problem = subject.kind === "KIND_DISK" ? text : capitalized(text);
+    const problem = subject?.kind === "KIND_DISK" ? text : capitalized(text);
     return {
       severe: severity === "SEVERITY_CRITICAL" || severeCodes.has(code),
       text: `${problem}. ${capitalized(remedy.text)}${remedy.command ? ":" : "."}`,
       command: remedy.command,
-      link: linkTo(subject),
+      link: subject && linkTo(subject),
     };
   });
 }

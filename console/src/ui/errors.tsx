@@ -2,7 +2,7 @@
 
 import { Alert } from "@mantine/core";
 import { notifications } from "@mantine/notifications";
-import { IconAlertCircle } from "@tabler/icons-react";
+import { IconAlertCircle, IconAlertTriangle } from "@tabler/icons-react";
 
 function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
@@ -16,6 +16,26 @@ export function ErrorAlert({ error, title }: { error: unknown; title?: string })
       {messageOf(error)}
     </Alert>
   );
+}
+
+function sentenceOf(warning: string): string {
+  const text = warning.replace(/^warning: /, "");
+  return text.charAt(0).toUpperCase() + text.slice(1);
+}
+
+/** The `warnings` of a response of the admin service. */
+export function WarningAlerts({ warnings = [] }: { warnings?: string[] }) {
+  return [...new Set(warnings)].map((warning) => (
+    <Alert key={warning} color="orange" icon={<IconAlertTriangle />} my="sm" style={{ overflowWrap: "anywhere" }}>
+      {sentenceOf(warning)}
+    </Alert>
+  ));
+}
+
+/** For the warnings of a change whose dialog closes. They stay until they are dismissed. */
+export function notifyWarnings(warnings: string[]) {
+  for (const warning of warnings)
+    notifications.show({ color: "orange", message: sentenceOf(warning), autoClose: false });
 }
 
 export function notifyError(error: unknown, title?: string) {

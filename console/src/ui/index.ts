@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 export { confirm } from "./confirm";
-export { ErrorAlert, notifyError } from "./errors";
+export { ErrorAlert, notifyError, notifyWarnings, WarningAlerts } from "./errors";
 export { formatBytes, formatCount, formatDuration, formatTime } from "./format";
 export { PageHeader } from "./PageHeader";
 export { Panel } from "./Panel";

@@ -89,6 +89,9 @@ test("a user's policy is validated and saved, and the explainer names its statem
   await page.getByLabel("Condition keys").fill("s3:prefix=paul/");
   await button(page, "Explain").click();
   await expect(panel(page, "Decision")).toContainText(/Allowed.*statement 2 \(OwnListing\)/);
+  await page.getByLabel("Version id").fill("not a version");
+  await button(page, "Explain").click();
+  await expect(panel(page, "Decision")).toContainText("Version id is not a version id");
 
   await page.goBack();
   await button(page, "Remove policy").click();

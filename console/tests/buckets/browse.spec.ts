@@ -74,7 +74,7 @@ test("the listing waits for neither the session nor the usage", async ({ page, o
   await fillBucket(api, "prompt", ["a.txt"]);
   const listed = page.waitForResponse(/list-type/);
   await page.route("**/api/session", (route) => listed.then(() => route.continue()));
-  await page.route("**/api/command", () => {});
+  await page.route("**/api/admin/*", () => {});
   await open("/buckets/prompt");
   await expect(rows(page)).toHaveText(["a.txt"]);
 });

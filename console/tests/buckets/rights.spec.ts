@@ -20,8 +20,8 @@ test("a user who may only read one prefix reaches it, and is told what is denied
   ];
   await writeFile(join(store.directory, "rita.json"), JSON.stringify({ Version: "2012-10-17", Statement }));
   await store.ballast("policy", "set", "--user", "rita", "rita.json");
-  let commands = 0;
-  page.on("request", (request) => request.url().endsWith("/api/command") && commands++);
+  let adminCalls = 0;
+  page.on("request", (request) => request.url().includes("/api/admin/") && adminCalls++);
   await open("/buckets", { key: await createKey(store, "--user", "rita") });
 
   await page.getByLabel("Bucket and prefix").fill("homes/rita/");
@@ -51,7 +51,7 @@ test("a user who may only read one prefix reaches it, and is told what is denied
   await expect(dialog(page, "other/private.txt").getByRole("alert")).toContainText("Access denied");
   await page.goto(`${store.url}/#/buckets/homes/settings`);
   await expect(panel(page, "Bucket policy").getByRole("alert")).toContainText("Access denied");
-  expect(commands).toBe(0);
+  expect(adminCalls).toBe(0);
 });
 
 test("a read-only key sees usage and keys, and is offered no changes", async ({ page, open, api, store }) => {

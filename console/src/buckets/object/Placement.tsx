@@ -4,34 +4,19 @@ import { Box, Group, Stack, Text } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router-dom";
 import { Loaded } from "../../access/forms/Loaded";
-import { runCommand } from "../../api";
+import { callAdmin } from "../../api";
+import type { ChunkExplanation, ExplainResponse } from "../../api/admin_types";
 import type { ObjectRef } from "../../s3/target";
 import { formatBytes, formatCount } from "../../ui";
 import { BUCKETS } from "../queries";
+import { stateOfCopy } from "./copyState";
 import { useDiskLabels } from "./useDiskLabels";
-
-/** A fragment is described as a chunk with one replica. */
-interface Chunk {
-  handle: string;
-  length_bytes: number;
-  wanted_replicas: number;
-  replicas: { server_id: string; name: string; healthy: boolean; text: string }[];
-  need: string;
-  data_fragments: number;
-  parity_fragments: number;
-  fragments: Chunk[];
-}
-
-interface Explanation {
-  object: { is_inline: boolean; chunk_count: number };
-  chunks: Chunk[];
-}
 
 /** The disks that hold the copies or fragments of an object's current version. */
 export function Placement({ object: { bucket, key } }: { object: ObjectRef }) {
   const explanation = useQuery({
     queryKey: [BUCKETS, bucket, "placement", key],
-    queryFn: async () => (await runCommand<Explanation>("explain", { arguments: [`${bucket}/${key}`] })).output[0],
+    queryFn: () => callAdmin("Explain", { key: `${bucket}/${key}` }),
     refetchInterval: 5000,
   });
   const labels = useDiskLabels();
@@ -51,8 +36,8 @@ export function Placement({ object: { bucket, key } }: { object: ObjectRef }) {
   );
 }
 
-function summaryOf({ object, chunks }: Explanation): string {
-  if (object.is_inline || object.chunk_count === 0) {
+function summaryOf({ object, chunks }: ExplainResponse): string {
+  if (!object || object.is_inline || object.chunk_count === 0) {
     return "This object is small, so it is stored with its metadata, on every master of its group.";
   }
   const coded = chunks.find((chunk) => chunk.fragments.length > 0);
@@ -65,7 +50,7 @@ function summaryOf({ object, chunks }: Explanation): string {
     .join(" ");
 }
 
-function ChunkRow({ chunk, number, labels }: { chunk: Chunk; number: number; labels: Map<string, string> }) {
+function ChunkRow({ chunk, number, labels }: { chunk: ChunkExplanation; number: number; labels: Map<string, string> }) {
   const { fragments, data_fragments: data } = chunk;
   const layout =
     fragments.length > 0
@@ -113,14 +98,15 @@ function ChunkRow({ chunk, number, labels }: { chunk: Chunk; number: number; lab
 interface TilesProps {
   kind: string;
   color: string;
-  holder: Chunk;
+  /** A chunk, or a fragment, which is described as a chunk with one replica. */
+  holder: ChunkExplanation;
   labels: Map<string, string>;
 }
 
 function Tiles({ kind, color, holder, labels }: TilesProps) {
-  const replicas =
-    holder.replicas.length > 0 ? holder.replicas : [{ server_id: "", name: "", healthy: false, text: "missing" }];
-  return replicas.map(({ server_id, name, healthy, text }) => {
+  const replicas = holder.replicas.length > 0 ? holder.replicas : [{ server_id: "", name: "", standing: "missing" }];
+  return replicas.map(({ server_id, name, standing }) => {
+    const { healthy, text } = stateOfCopy(standing);
     const shade = healthy ? color : "red";
     return (
       <Box

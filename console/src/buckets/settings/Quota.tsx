@@ -5,10 +5,11 @@ import { useState } from "react";
 import { Form } from "../../access/forms/Form";
 import { Loaded } from "../../access/forms/Loaded";
 import { SaveButton } from "../../access/forms/SaveButton";
-import { runCommand, useSession } from "../../api";
+import { callAdmin, useSession } from "../../api";
+import type { Bucket } from "../../api/admin_types";
 import { formatBytes, formatCount, Panel } from "../../ui";
 import { Facts } from "../../ui/Facts";
-import { type Usage, useChange, useUsage } from "../queries";
+import { useChange, useUsage } from "../queries";
 import { QuotaBar } from "../UsageParts";
 
 const units = Object.entries({ TiB: 2 ** 40, TB: 1e12, GiB: 2 ** 30, GB: 1e9, MiB: 2 ** 20, MB: 1e6, KiB: 2 ** 10 });
@@ -29,7 +30,7 @@ export function Quota({ bucket }: { bucket: string }) {
   );
 }
 
-function QuotaForm({ usage }: { usage: Usage }) {
+function QuotaForm({ usage }: { usage: Bucket }) {
   const { role } = useSession();
   const [draft, setDraft] = useState<string>();
   const quota = draft ?? sizeText(usage.quota_bytes);
@@ -37,7 +38,7 @@ function QuotaForm({ usage }: { usage: Usage }) {
     const size = quota.replaceAll(" ", "") || "none";
     if (/^[0.]+[a-z]*$/i.test(size))
       throw new Error("A quota must be more than 0. Leave the field empty for no limit.");
-    await runCommand("bucket quota", { arguments: [usage.name, size], labels: { SIZE: "Quota" } });
+    await callAdmin("SetQuota", { bucket: usage.name, quota: size }, { SIZE: "Quota" });
   });
   const part = (count: number, bytes: number) => `${formatCount(count)} (${formatBytes(bytes)})`;
   const limit = usage.quota_bytes > 0 ? ` of ${formatBytes(usage.quota_bytes)}` : "";
