@@ -85,6 +85,7 @@ absl::Status TransferAll(Command& command, const std::vector<FileAndKey>& files,
       return std::pair(done, bytes_total);
     });
     std::vector<std::thread> threads;
+    threads.reserve(count);
     for (Progress& progress : under_way) {
       threads.emplace_back(work, &progress);
     }
@@ -142,7 +143,7 @@ absl::StatusOr<std::string> PathBelow(const std::string& folder, absl::string_vi
   return (fs::path(folder) / std::string(name)).string();
 }
 
-absl::Status PutFolder(Command& command) {
+absl::Status PutFolder(Command& command, const PutOne& put) {
   const CliOptions& options = command.options;
   const std::string prefix = WithSlash(options.key);
   std::vector<FileAndKey> files;
@@ -166,42 +167,31 @@ absl::Status PutFolder(Command& command) {
   return TransferAll(
       command, files,
       [&](const FileAndKey& file, Progress* progress) -> absl::StatusOr<std::string> {
-        PutOptions put = PutOptionsOf(command);
-        put.progress = progress;
         ASSIGN_OR_RETURN(const std::unique_ptr<Source> source, OpenFileSource(file.file));
-        const SteadyTime begin = RealClock().SteadyNow();
-        ASSIGN_OR_RETURN(const PutResult result, command.client->Put(file.key, *source, put));
-        return PutJson(file.key, result, RealClock().SteadyNow() - begin);
+        return put(file.key, *source, progress);
       });
 }
 
-absl::Status GetFolder(Command& command) {
+absl::Status GetFolder(Command& command, const ListPrefix& list, const GetOne& get) {
   const CliOptions& options = command.options;
-  ListOptions list;
-  list.prefix = WithSlash(options.key);
-  list.cancel = &command.cancel;
-  ObjectLister lister = command.client->Lister(list);
+  const std::string prefix = WithSlash(options.key);
   std::vector<FileAndKey> files;
-  bool more = true;
-  size_t found = 0;
-  while (more) {
-    ASSIGN_OR_RETURN(const auto objects, lister.Next(kNamesAtOnce));
-    more = objects.size() == kNamesAtOnce;
-    found += objects.size();
-    for (const v1::ObjectInfo& object : objects) {
-      // Some programs mark folders by empty objects with a slash at the end.
-      if (object.size_bytes() == 0 && absl::EndsWith(object.key(), "/")) {
-        continue;
-      }
-      const auto path = PathBelow(options.file, object.key().substr(list.prefix.size()));
-      if (path.ok()) {
-        files.push_back({*path, object.key(), object.size_bytes()});
-      } else {
-        Failed(command, object.key(), path.status());
-      }
+  bool found = false;
+  RETURN_IF_ERROR(list(prefix, [&](const v1::ObjectInfo& object) {
+    found = true;
+    // Some programs mark folders by empty objects with a slash at the end.
+    if (object.size_bytes() == 0 && absl::EndsWith(object.key(), "/")) {
+      return absl::OkStatus();
     }
-  }
-  if (found == 0) {
+    const auto path = PathBelow(options.file, object.key().substr(prefix.size()));
+    if (path.ok()) {
+      files.push_back({*path, object.key(), object.size_bytes()});
+    } else {
+      Failed(command, object.key(), path.status());
+    }
+    return absl::OkStatus();
+  }));
+  if (!found) {
     return MakeError(v1::REASON_OBJECT_NOT_FOUND, "no such object");
   }
   return TransferAll(
@@ -213,13 +203,45 @@ absl::Status GetFolder(Command& command) {
           return absl::ErrnoToStatus(error.value(),
                                      absl::StrCat("creating the directory for ", file.file));
         }
-        GetOptions get = GetOptionsOf(command);
-        get.progress = progress;
         ASSIGN_OR_RETURN(const std::unique_ptr<Sink> sink, CreateFileSink(file.file));
-        const SteadyTime begin = RealClock().SteadyNow();
-        ASSIGN_OR_RETURN(const GetResult result, command.client->Get(file.key, *sink, get));
-        return GetJson(result, file.file, RealClock().SteadyNow() - begin);
+        return get(file.key, file.file, *sink, progress);
       });
+}
+
+absl::Status PutFolder(Command& command) {
+  const auto put_one = [&](const std::string& key, Source& source,
+                           Progress* progress) -> absl::StatusOr<std::string> {
+    PutOptions put = PutOptionsOf(command);
+    put.progress = progress;
+    const SteadyTime begin = RealClock().SteadyNow();
+    ASSIGN_OR_RETURN(const PutResult result, command.client->Put(key, source, put));
+    return PutJson(key, result, RealClock().SteadyNow() - begin);
+  };
+  return PutFolder(command, put_one);
+}
+
+absl::Status GetFolder(Command& command) {
+  const auto list_prefix = [&](const std::string& prefix,
+                               const VisitObject& visit) -> absl::Status {
+    ListOptions list;
+    list.prefix = prefix;
+    list.cancel = &command.cancel;
+    ObjectLister lister = command.client->Lister(list);
+    while (true) {
+      ASSIGN_OR_RETURN(const auto objects, lister.Next(kNamesAtOnce));
+      for (const v1::ObjectInfo& object : objects) RETURN_IF_ERROR(visit(object));
+      if (objects.size() < kNamesAtOnce) return absl::OkStatus();
+    }
+  };
+  const auto get_one = [&](const std::string& key, const std::string& file, Sink& sink,
+                           Progress* progress) -> absl::StatusOr<std::string> {
+    GetOptions get = GetOptionsOf(command);
+    get.progress = progress;
+    const SteadyTime begin = RealClock().SteadyNow();
+    ASSIGN_OR_RETURN(const GetResult result, command.client->Get(key, sink, get));
+    return GetJson(result, file, RealClock().SteadyNow() - begin);
+  };
+  return GetFolder(command, list_prefix, get_one);
 }
 
 }  // namespace ballast::client

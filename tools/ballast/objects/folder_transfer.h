@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <string>
 
 #include "absl/status/status.h"
@@ -18,6 +19,17 @@ absl::Status PutFolder(Command& command);
 
 // Every object whose key begins with options.key and a slash becomes a file below options.file.
 absl::Status GetFolder(Command& command);
+
+// The same by other means than command.client. A transfer is called from several threads at once, and
+// returns what --json prints of it.
+using PutOne =
+    std::function<absl::StatusOr<std::string>(const std::string& key, Source&, Progress*)>;
+using GetOne = std::function<absl::StatusOr<std::string>(
+    const std::string& key, const std::string& file, Sink&, Progress*)>;
+using VisitObject = std::function<absl::Status(const v1::ObjectInfo&)>;
+using ListPrefix = std::function<absl::Status(const std::string& prefix, const VisitObject&)>;
+absl::Status PutFolder(Command& command, const PutOne& put);
+absl::Status GetFolder(Command& command, const ListPrefix& list, const GetOne& get);
 
 // What the command line says of each object, whole folder or not.
 PutOptions PutOptionsOf(Command& command);
