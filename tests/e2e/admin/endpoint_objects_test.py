@@ -51,18 +51,33 @@ class Relay(http.server.BaseHTTPRequestHandler):
     do_GET = do_HEAD = do_PUT = do_POST = do_DELETE = relay
 
 
-class EndpointObjectsTest(StoreCase):
+class EndpointObjectsTest(unittest.TestCase):
+
+    @classmethod
+    def setUpClass(cls):
+        cls.store = StoreCase()  # shared, because its start takes longer than a test
+        cls.addClassCleanup(cls.store.doCleanups)
+        cls.store.setUp()
+        cls.store.start(BALLASTD, "data")
+        cls.client, cls.url = cls.store.s3(), cls.store.url
 
     def setUp(self):
-        super().setUp()
-        self.start(BALLASTD, "data")
-        self.client = self.s3()
+        self.scratch = self.store.scratch / self._testMethodName
+        self.scratch.mkdir()
         self.client.create_bucket(Bucket="files")
         self.endpoint = self.url
-        self.key = (self.exported["ACCESS_KEY_ID"], self.exported["SECRET_ACCESS_KEY"])
+        self.key = (self.store.exported["ACCESS_KEY_ID"], self.store.exported["SECRET_ACCESS_KEY"])
+
+    def tearDown(self):
+        for bucket in (bucket["Name"] for bucket in self.client.list_buckets()["Buckets"]):
+            listed = self.client.list_object_versions(Bucket=bucket)
+            for entry in listed.get("Versions", []) + listed.get("DeleteMarkers", []):
+                self.client.delete_object(Bucket=bucket, Key=entry["Key"], VersionId=entry["VersionId"],
+                                          BypassGovernanceRetention=True)
+            self.client.delete_bucket(Bucket=bucket)
 
     def spawn(self, *arguments):
-        environment = {"HOME": str(self.scratch), "PATH": self.environment["PATH"],
+        environment = {"HOME": str(self.scratch), "PATH": self.store.environment["PATH"],
                        "AWS_ACCESS_KEY_ID": self.key[0], "AWS_SECRET_ACCESS_KEY": self.key[1]}
         process = subprocess.Popen(["ballast", "--endpoint", self.endpoint, *arguments], cwd=self.scratch,
                                    env=environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
@@ -79,7 +94,7 @@ class EndpointObjectsTest(StoreCase):
         return error.decode() if status else out
 
     def direct(self, *arguments):
-        return self.call("ballast", "--cluster", self.addresses["BALLAST_CLUSTER"], *arguments)
+        return self.store.call("ballast", "--cluster", self.store.addresses["BALLAST_CLUSTER"], *arguments)
 
     def assert_fails(self, text, *arguments, data=b""):
         self.assertIn(text, self.remote(*arguments, data=data, status=1))
