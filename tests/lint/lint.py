@@ -31,11 +31,14 @@ def mypy(files: list[Path]) -> str:
     config = BUILD / "lint/mypy.ini"
     config.parent.mkdir(parents=True, exist_ok=True)
     untyped = sorted({Path(name).stem for name in EXEMPT if name.endswith(".py")})
-    untyped += [f"{library}.*" for library in ("boto3", "botocore", "google", "grpc", "matplotlib")]
-    config.write_text(f"[mypy]\nmypy_path = tests/harness:bench/common\n[mypy-{','.join(untyped)}]\n"
+    untyped += [f"{library}.*" for library in ("boto3", "botocore", "crc32c", "google", "grpc", "matplotlib", "xxhash")]
+    config.write_text("[mypy]\nmypy_path = tests/harness:bench/common:client/python/src\n"
+                      f"[mypy-{','.join(untyped)}]\n"
                       "follow_imports = skip\nignore_missing_imports = True\n")
     command = [PYTHON, "-m", "mypy", "--strict", "--scripts-are-modules", f"--config-file={config}",
                f"--cache-dir={config.with_name('mypy')}"]
+    # A module that is named on the command line would hide its stub file.
+    files = [stub if (stub := file.with_suffix(".pyi")).exists() else file for file in files]
     # One run for each directory, because two of them can have modules with the same name.
     return "".join(failure_of(*command, *[file for file in files if file.parent == directory])
                    for directory in sorted({file.parent for file in files}))

@@ -1,0 +1,145 @@
+# SPDX-License-Identifier: Apache-2.0
+"""gRPC channels to the machines of one cluster, and single attempts of calls."""
+
+import os
+import threading
+import time
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any, Callable, Generator, Iterator, Sequence
+
+import grpc
+
+from ._failover import Addresses, Effect, Failover
+from ._schema import types_of
+from .errors import BallastError, not_executed
+from .tls import channel_factory
+
+OBJECTS = "/ballast.v1.objects.Objects/"
+ADMIN = "/ballast.v1.admin.Admin/"
+wire = SimpleNamespace(**types_of("ballast.v1.objects"))
+Headers = tuple[tuple[str, str], ...]
+
+_PROBE_SECONDS = 5.0
+_ATTEMPT_SECONDS = 15.0  # then another machine is tried, as this one may be cut off from the rest
+_DISCOVERY_INTERVAL_SECONDS = 60.0
+_DISCOVERY_RETRY_SECONDS = 5.0
+_CHANNEL_OPTIONS = (
+    ("grpc.enable_http_proxy", 0),
+    ("grpc.enable_retries", 0),
+    ("grpc.use_local_subchannel_pool", 1),
+    ("grpc.max_receive_message_length", 64 << 20),
+    ("grpc.initial_reconnect_backoff_ms", 100),
+    ("grpc.max_reconnect_backoff_ms", 1000),
+    ("grpc.min_reconnect_backoff_ms", 3000),  # in spite of its name, the timeout of a connection attempt
+    ("grpc.keepalive_time_ms", 2000),
+    ("grpc.keepalive_timeout_ms", 4000),
+    ("grpc.http2.ping_timeout_ms", 4000),  # what newer versions use instead
+    ("grpc.http2.max_pings_without_data", 0),
+)
+
+
+class Connection:
+    """Thread-safe. Attempts fail with a BallastError."""
+
+    def __init__(self, cluster: str | Sequence[str], credentials: str | Path | None, seconds: float,
+                 discover: bool) -> None:
+        # Between calls, only this poller reads from sockets and reconnects. Its default is 5 s.
+        os.environ.setdefault("GRPC_CLIENT_CHANNEL_BACKUP_POLL_INTERVAL_MS", "100")
+        self.addresses = Addresses(cluster)
+        self.seconds = seconds
+        self._open = channel_factory(credentials, _CHANNEL_OPTIONS)
+        self._lock = threading.Lock()
+        self._channels: dict[str, Any] = {}
+        self._closed = False
+        self._headers: Headers = ()
+        self._discovery_due = 0.0 if discover else float("inf")
+
+    def close(self) -> None:
+        with self._lock:
+            self._closed = True
+            channels, self._channels = self._channels, {}
+        for channel in channels.values():
+            channel.close()
+
+    def failover(self, effect: Effect) -> Failover:
+        return Failover(self.addresses, self.seconds, effect)
+
+    def call(self, method: str, request: Any, effect: Effect) -> bytes:
+        """A unary call of the Objects service, with all its attempts."""
+        failover = self.failover(effect)
+
+        def attempt(address: str) -> bytes:
+            self.prepare(address, probe=effect == "once")
+            seconds = self.seconds if effect == "once" else min(failover.seconds_left(), _ATTEMPT_SECONDS)
+            return self.unary(address, OBJECTS + method, request.SerializeToString(), seconds)
+        return failover.run(attempt)
+
+    def prepare(self, address: str, probe: bool) -> None:
+        """Precedes each attempt, and discovers the other machines when that is due.
+
+        gRPC does not say whether a failed call was sent. A call that cannot be repeated therefore asks for a probe, so
+        that a machine that was already down does not leave its outcome unknown.
+        """
+        try:
+            if time.monotonic() >= self._discovery_due:
+                self._discover(address)
+            elif probe:
+                self.unary(address, ADMIN + "Describe", b"", min(self.seconds, _PROBE_SECONDS))
+        except BallastError as error:
+            if not error.served or error.reason_name == "WRONG_CLUSTER":
+                raise not_executed(error) from None
+
+    def unary(self, address: str, path: str, request: bytes, seconds: float, headers: Headers = ()) -> bytes:
+        try:
+            return bytes(self._start(address, lambda channel: channel.unary_unary(path)(
+                request, timeout=seconds, metadata=self._headers + headers)))
+        except grpc.RpcError as error:
+            raise self.error(error, address) from None
+
+    def stream(self, address: str, path: str, request: bytes, headers: Headers = ()) -> Generator[bytes, None, None]:
+        """Has no deadline; keepalives end it if the machine goes silent. Closing it cancels the call."""
+        call = self._start(address, lambda channel: channel.unary_stream(path)(
+            request, metadata=self._headers + headers))
+        try:
+            yield from call
+        except grpc.RpcError as error:
+            raise self.error(error, address) from None
+        finally:
+            call.cancel()
+
+    def start_upload(self, address: str, requests: Iterator[bytes]) -> Any:
+        """The future of a Put."""
+        return self._start(address, lambda channel: channel.stream_unary(OBJECTS + "Put").future(
+            requests, metadata=self._headers))
+
+    def error(self, failure: Any, address: str) -> BallastError:
+        error = BallastError.of(failure, address)
+        if error.reason_name == "WRONG_CLUSTER" and len(self.addresses.all()) > 1:
+            error.outcome = "not executed"  # the address has been reused, and the others may still be right
+        return error
+
+    def _start(self, address: str, start: Callable[[Any], Any]) -> Any:
+        with self._lock:
+            if not self._closed and address not in self._channels:
+                self._channels[address] = self._open(address)
+            channel = self._channels.get(address)
+        try:
+            if channel is not None:
+                return start(channel)
+        except ValueError:  # how gRPC refuses a channel that another thread has just closed
+            if not self._closed:
+                raise
+        raise BallastError.made_here(0, grpc.StatusCode.FAILED_PRECONDITION, "the client is closed")
+
+    def _discover(self, address: str) -> None:
+        try:
+            found = wire.ListEndpointsResponse.FromString(
+                self.unary(address, OBJECTS + "ListEndpoints", b"", min(self.seconds, _PROBE_SECONDS)))
+        except BallastError as error:
+            if error.served:
+                self._discovery_due = time.monotonic() + _DISCOVERY_RETRY_SECONDS
+            raise
+        self._headers = (("ballast-cluster-id", found.cluster_id),)
+        self.addresses.learn(found.endpoints)
+        self._discovery_due = time.monotonic() + _DISCOVERY_INTERVAL_SECONDS

@@ -1,0 +1,83 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A get that continues at another machine."""
+
+import contextlib
+from typing import Any, Generator
+
+from crc32c import crc32c
+
+from ._connection import OBJECTS, Connection, wire
+from .errors import BallastError, checksum_mismatch
+from .objects import ObjectInfo, object_info
+
+
+class Download:
+    """An iterator over the content of one generation, in pieces of up to 1 MiB. For one thread.
+
+    If the whole object is read, its CRC32C is verified before the last piece is returned. Use `with`, or call close(),
+    to stop early.
+    """
+
+    info: ObjectInfo
+
+    def __init__(self, connection: Connection, request: Any) -> None:
+        self._items = _receive(connection, request)
+        self.info = next(self._items)
+
+    def __iter__(self) -> "Download":
+        return self
+
+    def __next__(self) -> bytes:
+        piece: bytes = next(self._items)
+        return piece
+
+    def close(self) -> None:
+        self._items.close()
+
+    def __enter__(self) -> "Download":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+def _receive(connection: Connection, request: Any) -> Generator[Any, None, None]:
+    """Yields the ObjectInfo, and then the pieces. `request` always describes what is still missing."""
+    failover = connection.failover("read")
+    info = None
+    whole = False
+    crc = 0
+    while True:
+        address = failover.address()
+        try:
+            connection.prepare(address, probe=False)
+            with contextlib.closing(connection.stream(address, OBJECTS + "Get", request.SerializeToString())) as stream:
+                for response in map(wire.GetResponse.FromString, stream):
+                    if info is None:
+                        info = object_info(response.object)
+                        available = max(info.size - request.offset_bytes, 0)
+                        wanted = request.length_bytes if request.HasField("length_bytes") else available
+                        request.length_bytes = min(wanted, available)
+                        request.if_generation_match = info.generation
+                        whole = request.length_bytes == info.size
+                        failover.progressed()
+                        yield info
+                    if not (data := response.data):
+                        continue
+                    if len(data) > request.length_bytes:
+                        raise checksum_mismatch(f"{address}: sent more bytes than were requested")
+                    request.offset_bytes += len(data)
+                    request.length_bytes -= len(data)
+                    if whole:
+                        crc = crc32c(data, crc)
+                        if request.length_bytes == 0 and crc != info.crc32c:
+                            raise checksum_mismatch(f"{address}: the content does not match its CRC32C")
+                    failover.progressed()
+                    yield data
+            if info is None or request.length_bytes:
+                raise checksum_mismatch(f"{address}: the content ended early")
+            return
+        except BallastError as error:
+            if info is not None and request.length_bytes == 0 and error.outcome != "final":
+                return  # only the status was lost
+            failover.failed(address, error)
