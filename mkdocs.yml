@@ -37,6 +37,7 @@ nav:
       - operations/README.md
       - operations/cluster.md
       - operations/console.md
+      - operations/remote.md
       - operations/proxy.md
       - operations/security.md
       - operations/host.md
@@ -69,6 +70,7 @@ nav:
       - source/examples/python/README.md
       - source/examples/node/README.md
       - Examples: source/examples/README.md
+      - reference/admin_api.md
       - reference/admin_methods.md
       - reference/grpc.md
       - reference/gateway_messages.md
@@ -144,6 +146,7 @@ nav:
           - internals/decisions/0034-compact-profile.md
           - internals/decisions/0035-bulk-transport.md
           - internals/decisions/0036-stored-index.md
+          - internals/decisions/0037-admin-service.md
   - Development:
       - source/CONTRIBUTING.md
       - source/STYLE.md

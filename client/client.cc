@@ -7,6 +7,7 @@
 #include "client/admin/member_status.h"
 #include "client/client_state.h"
 #include "client/object/object_copier.h"
+#include "client/object/object_lister.h"
 #include "common/base/crc32c.h"
 #include "common/base/status_macros.h"
 #include "common/rpc/controller_route.h"

@@ -87,6 +87,7 @@ run_docs() {
   setup
   build release
   "$PYTHON" scripts/configuration_docs.py build/release/bin docs/reference/configuration.md
+  "$PYTHON" scripts/admin_schema.py
 }
 
 run_clean() {

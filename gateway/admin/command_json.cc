@@ -37,7 +37,7 @@ void Flatten(Json& json, const char* name) {
   if (!json.contains(name)) return;
   const Json inner = Without(json[name], {"group_id", "members"});
   json.erase(name);
-  for (const auto& entry : inner.items()) json.emplace(entry.key(), entry.value());
+  for (const auto& entry : inner.items()) json.emplace(entry.key(), Json(entry.value()));
 }
 
 Json FlatServers(const google::protobuf::RepeatedPtrField<api::Server>& servers) {
@@ -73,7 +73,7 @@ Json FlatStatus(const api::GetStatusResponse& status) {
   if (status.has_settings()) json["settings"] = FlatSettings(status.settings());
   if (!status.has_redundancy()) return Without(json, {"findings"});
   for (const char* const name : {"disk_losses", "directory_losses", "machine_losses"})
-    json["redundancy"].emplace(name, nullptr);
+    json["redundancy"].emplace(name, Json());
   return json;
 }
 

@@ -6,6 +6,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "client/credentials.h"
 #include "client/public/options.h"
 #include "common/base/status_macros.h"
 #include "common/base/steady_time.h"
@@ -73,6 +74,22 @@ s3::S3Error HttpErrorOf(const absl::Status& status) {
     default:
       return {"InternalError", 500};
   }
+}
+
+s3::RequestRecord RecordOf(const Requester& requester, absl::Duration elapsed,
+                           const s3::S3Error& error) {
+  s3::RequestRecord record;
+  record.id = requester.request_id;
+  record.origin = requester.origin;
+  record.begun = RealClock().WallNow() - elapsed;
+  record.elapsed = elapsed;
+  record.http_status = error.http_status;
+  record.error = error.name;
+  record.peer = requester.peer;
+  record.user_agent = requester.user_agent;
+  record.access_key_id = requester.access_key_id;
+  record.account = requester.account;
+  return record;
 }
 
 absl::Status Service::Run(const Method& method, const Requester& requester, ReadRequest read,
@@ -155,21 +172,11 @@ void Service::Audit(const Requester& requester, const std::string& operation,
                     const std::string& detail, absl::Duration elapsed,
                     const absl::Status& outcome) {
   const s3::S3Error error = outcome.ok() ? s3::S3Error{"", 200} : HttpErrorOf(outcome);
-  s3::RequestRecord record;
-  record.id = requester.request_id;
-  record.origin = requester.origin;
-  record.begun = RealClock().WallNow() - elapsed;
-  record.elapsed = elapsed;
+  s3::RequestRecord record = RecordOf(requester, elapsed, error);
   record.method = "POST";
   record.operation = operation;
   record.detail = detail;
   record.administrative = true;
-  record.http_status = error.http_status;
-  record.error = error.name;
-  record.peer = requester.peer;
-  record.user_agent = requester.user_agent;
-  record.access_key_id = requester.access_key_id;
-  record.account = requester.account;
   router_.Observe(record);
 }
 

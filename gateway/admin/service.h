@@ -44,6 +44,10 @@ absl::StatusOr<absl::Duration> ParseTimeout(absl::string_view milliseconds);
 // How a failure is named in HTTP responses and logs.
 s3::S3Error HttpErrorOf(const absl::Status& status);
 
+// The fields that any call has. The result refers to the arguments.
+s3::RequestRecord RecordOf(const Requester& requester, absl::Duration elapsed,
+                           const s3::S3Error& error);
+
 // The admin service of one server, behind all its transports: it authorizes, runs and audits calls.
 // Thread-safe; `client` and `router` outlive it.
 class Service {

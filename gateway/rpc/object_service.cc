@@ -134,10 +134,13 @@ class RequestSource final : public client::Source {
   std::optional<uint32_t> expected_crc_;
 };
 
-absl::Status HandlePut(client::Client& client, BlockingCall& call) {
+absl::Status HandlePut(client::Client& client, BlockingCall& call, ObjectCallSummary& summary) {
+  summary.method = "PUT";
+  summary.operation = "PutObject";
   wire::PutRequest first;
   RETURN_IF_ERROR(call.ReadOnly(first, kMessageBytesMax));
   const std::string key = first.key();
+  summary.key = key;
   RETURN_IF_ERROR(CheckNotReserved(key));
   client::PutOptions put;
   put.replicas = first.replicas();
@@ -148,6 +151,7 @@ absl::Status HandlePut(client::Client& client, BlockingCall& call) {
   RequestSource source(call, std::move(first));
   RETURN_IF_ERROR(source.Begin());
   ASSIGN_OR_RETURN(const client::PutResult stored, client.Put(key, source, put));
+  summary.received_bytes = stored.size_bytes;
   wire::PutResponse response;
   response.set_generation(stored.generation);
   response.set_size_bytes(stored.size_bytes);
@@ -168,9 +172,12 @@ absl::Status CheckReadable(const wire::GetRequest& request, const v1::ObjectInfo
              : absl::OkStatus();
 }
 
-absl::Status HandleGet(client::Client& client, BlockingCall& call) {
+absl::Status HandleGet(client::Client& client, BlockingCall& call, ObjectCallSummary& summary) {
+  summary.method = "GET";
+  summary.operation = "GetObject";
   wire::GetRequest request;
   RETURN_IF_ERROR(call.ReadOnly(request, kMessageBytesMax));
+  summary.key = request.key();
   RETURN_IF_ERROR(CheckNotReserved(request.key()));
   wire::GetResponse response;
   client::GetOptions get;
@@ -184,6 +191,7 @@ absl::Status HandleGet(client::Client& client, BlockingCall& call) {
     return range;
   };
   const auto flush = [&] {
+    summary.sent_bytes += response.data().size();
     absl::Status sent = call.Write(response);
     response.Clear();
     return sent;
@@ -201,17 +209,23 @@ absl::Status HandleGet(client::Client& client, BlockingCall& call) {
   return response.has_object() || !response.data().empty() ? flush() : absl::OkStatus();
 }
 
-absl::Status HandleStat(client::Client& client, BlockingCall& call) {
+absl::Status HandleStat(client::Client& client, BlockingCall& call, ObjectCallSummary& summary) {
+  summary.method = "HEAD";
+  summary.operation = "HeadObject";
   wire::StatRequest request;
   RETURN_IF_ERROR(call.ReadOnly(request, kMessageBytesMax));
+  summary.key = request.key();
   RETURN_IF_ERROR(CheckNotReserved(request.key()));
   ASSIGN_OR_RETURN(const v1::ObjectInfo object, client.Stat(request.key(), &call.cancel()));
   return call.Write(ObjectMessage(object));
 }
 
-absl::Status HandleList(client::Client& client, BlockingCall& call) {
+absl::Status HandleList(client::Client& client, BlockingCall& call, ObjectCallSummary& summary) {
+  summary.method = "GET";
+  summary.operation = "ListObjectsV2";
   wire::ListRequest request;
   RETURN_IF_ERROR(call.ReadOnly(request, kMessageBytesMax));
+  summary.key = request.prefix();
   RETURN_IF_ERROR(CheckNotReserved(request.prefix()));
   if (request.limit() > kPageEntriesMax) return InvalidArgument("'limit' must be at most 1000");
   const size_t limit = request.limit() == 0 ? kPageEntriesMax : request.limit();
@@ -247,9 +261,12 @@ absl::Status HandleList(client::Client& client, BlockingCall& call) {
   return call.Write(response);
 }
 
-absl::Status HandleDelete(client::Client& client, BlockingCall& call) {
+absl::Status HandleDelete(client::Client& client, BlockingCall& call, ObjectCallSummary& summary) {
+  summary.method = "DELETE";
+  summary.operation = "DeleteObject";
   wire::DeleteRequest request;
   RETURN_IF_ERROR(call.ReadOnly(request, kMessageBytesMax));
+  summary.key = request.key();
   RETURN_IF_ERROR(CheckNotReserved(request.key()));
   client::DeleteOptions options;
   options.cancel = &call.cancel();
@@ -282,13 +299,14 @@ const google::protobuf::ServiceDescriptor& ObjectServiceDescriptor() {
   return *wire::PutRequest::descriptor()->file()->service(0);
 }
 
-absl::Status HandleObjectCall(client::Client& client, BlockingCall& call) {
+absl::Status HandleObjectCall(client::Client& client, BlockingCall& call,
+                              ObjectCallSummary& summary) {
   const std::string name(call.method().name());
-  if (name == "Put") return HandlePut(client, call);
-  if (name == "Get") return HandleGet(client, call);
-  if (name == "Stat") return HandleStat(client, call);
-  if (name == "List") return HandleList(client, call);
-  if (name == "Delete") return HandleDelete(client, call);
+  if (name == "Put") return HandlePut(client, call, summary);
+  if (name == "Get") return HandleGet(client, call, summary);
+  if (name == "Stat") return HandleStat(client, call, summary);
+  if (name == "List") return HandleList(client, call, summary);
+  if (name == "Delete") return HandleDelete(client, call, summary);
   CHECK(name == "ListEndpoints") << name;
   return HandleListEndpoints(client, call);
 }

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
+#include <string>
 #include "absl/status/status.h"
+#include "absl/strings/string_view.h"
 #include "client/public/client.h"
 #include "gateway/rpc/blocking_service.h"
 
@@ -9,7 +12,17 @@ namespace ballast::gateway_rpc {
 
 const google::protobuf::ServiceDescriptor& ObjectServiceDescriptor();
 
+// What the logs say of a call.
+struct ObjectCallSummary {
+  absl::string_view method;     // of the like S3 request
+  absl::string_view operation;  // the same; empty for a call that is not logged
+  std::string key;
+  uint64_t received_bytes = 0;
+  uint64_t sent_bytes = 0;
+};
+
 // Serves one call of the service Objects with the endpoint's client, whose limits on memory apply.
-absl::Status HandleObjectCall(client::Client& client, BlockingCall& call);
+absl::Status HandleObjectCall(client::Client& client, BlockingCall& call,
+                              ObjectCallSummary& summary);
 
 }  // namespace ballast::gateway_rpc

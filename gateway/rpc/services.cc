@@ -1,11 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/rpc/services.h"
 
+#include <utility>
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/string_view.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
+#include "common/base/steady_time.h"
+#include "common/env/clock.h"
 #include "common/env/usable_memory.h"
 #include "common/rpc/grpc_server.h"
 #include "common/rpc/process_security.h"
@@ -15,6 +20,7 @@
 #include "gateway/rpc/object_service.h"
 #include "gateway/s3/http/request.h"
 #include "gateway/s3/http/response.h"
+#include "gateway/s3/http/s3_error.h"
 #include "gateway/s3/observe/request_record.h"
 #include "protos/admin_options.pb.h"
 
@@ -50,17 +56,12 @@ api::Access::Role DeclaredRoleOf(Role role) {
   return api::Access::ROLE_UNSPECIFIED;
 }
 
-absl::Status HandleAdminCall(admin::Service& service, BlockingCall& call) {
-  const admin::Method method(call.method());
+admin::Requester RequesterOf(BlockingCall& call, s3::Router& router) {
   const Caller caller = CallerOf(call.context());
   admin::Requester requester;
-  requester.origin = s3::RequestRecord::Origin::kAdminGrpc;
-  // The port's gate admits only local users to a method that has a rule of its own for them.
-  const MethodRule* const rule =
-      FindMethodRule(absl::StrCat("/", call.method().service()->full_name(), "/", method.name()));
-  requester.grant.role = rule->audience == Audience::kLocalUser ? api::Access::ROLE_LOCAL_USER
-                                                                : DeclaredRoleOf(caller.role);
-  requester.request_id = service.router().NextRequestId();
+  requester.origin = s3::RequestRecord::Origin::kGrpc;
+  requester.grant.role = DeclaredRoleOf(caller.role);
+  requester.request_id = router.NextRequestId();
   requester.account = caller.principal_id.empty()
                           ? "no certificate"
                           : absl::StrCat(RoleName(caller.role), " ", caller.principal_id);
@@ -68,6 +69,37 @@ absl::Status HandleAdminCall(admin::Service& service, BlockingCall& call) {
   requester.peer =
       absl::StrReplaceAll(peer.substr(peer.find(':') + 1), {{"%5B", "["}, {"%5D", "]"}});
   requester.user_agent = call.Header("user-agent");
+  return requester;
+}
+
+absl::Status HandleAndLogObjectCall(client::Client& client, s3::Router& router,
+                                    BlockingCall& call) {
+  const SteadyTime started = RealClock().SteadyNow();
+  ObjectCallSummary summary;
+  absl::Status status = HandleObjectCall(client, call, summary);
+  if (summary.operation.empty()) return status;
+  const admin::Requester requester = RequesterOf(call, router);
+  const s3::S3Error error = status.ok() ? s3::S3Error{"", 200} : admin::HttpErrorOf(status);
+  const std::pair<absl::string_view, absl::string_view> name =
+      absl::StrSplit(summary.key, absl::MaxSplits('/', 1));
+  s3::RequestRecord record = admin::RecordOf(requester, RealClock().SteadyNow() - started, error);
+  record.method = summary.method;
+  record.operation = summary.operation;
+  record.bucket = name.first;
+  record.key = name.second;
+  record.received_bytes = summary.received_bytes;
+  record.sent_bytes = summary.sent_bytes;
+  router.Observe(record);
+  return status;
+}
+
+absl::Status HandleAdminCall(admin::Service& service, BlockingCall& call) {
+  const admin::Method method(call.method());
+  admin::Requester requester = RequesterOf(call, service.router());
+  // The port's gate admits only local users to a method that has a rule of its own for them.
+  const MethodRule* const rule =
+      FindMethodRule(absl::StrCat("/", call.method().service()->full_name(), "/", method.name()));
+  if (rule->audience == Audience::kLocalUser) requester.grant.role = api::Access::ROLE_LOCAL_USER;
   ASSIGN_OR_RETURN(requester.timeout, admin::ParseTimeout(call.Header(admin::kTimeoutHeader)));
   return service.Run(
       method, requester,
@@ -92,9 +124,9 @@ void Services::Start(client::Client& client, const std::vector<std::string>& con
     RETURN_IF_ERROR(CheckOptionalClusterId(call, client));
     return HandleAdminCall(service, call);
   });
-  object_rpcs_.Start([&client](BlockingCall& call) {
+  object_rpcs_.Start([&client, &service](BlockingCall& call) {
     RETURN_IF_ERROR(CheckOptionalClusterId(call, client));
-    return HandleObjectCall(client, call);
+    return HandleAndLogObjectCall(client, service.router(), call);
   });
 }
 

@@ -163,7 +163,9 @@ class PlantedViolationsTest(unittest.TestCase):
             ("gateway/json/protocol/request.cc", "thread", False),
             ("gateway/json/protocol/dispatcher.cc", "client/public/client.h", True),
             ("gateway/json/remote/a.cc", "gateway/json/embedded/a.h", True),
-            ("services/backup/a.cc", "node/store.h", True),
+            ("tools/backup/a.cc", "node/store.h", True),
+            ("client/public/a.h", "client/master/master_api.h", True),
+            ("client/a.cc", "tools/ballast/command.h", True),
             ("gateway/s3/model/a.cc", "gateway/s3/api/a.h", True),
             ("drawer/a.cc", "vector", False),
         ]

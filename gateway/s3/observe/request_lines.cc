@@ -46,6 +46,7 @@ bool IsAudited(const RequestRecord& record) {
   if (record.operation == "Health" || record.operation == "Preflight") return false;
   if (record.method != "GET" && record.method != "HEAD") return true;
   if (record.http_status < 400) return false;
+  if (record.origin == RequestRecord::Origin::kGrpc) return record.http_status == 403;
   // Malformed signatures and expired tokens have the status 400.
   return record.http_status == 401 || record.http_status == 403 || record.access_key_id.empty() ||
          record.error == "ExpiredToken";

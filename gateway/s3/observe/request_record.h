@@ -13,7 +13,7 @@ namespace ballast::s3 {
 // A finished request to the S3 endpoint or the console. It has no secret, signature or query string.
 // The strings are valid only during OnRequest. Those marked "input" are arbitrary bytes from the client.
 struct RequestRecord {
-  enum class Origin { kS3, kConsole, kAdminHttp, kAdminGrpc };
+  enum class Origin { kS3, kConsole, kAdminHttp, kGrpc };
 
   absl::string_view id;  // the x-amz-request-id of the response
   Origin origin = Origin::kS3;

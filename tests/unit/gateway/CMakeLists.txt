@@ -43,3 +43,4 @@ ballast_test(s3_import_test LABEL unit
 ballast_test(s3_request_log_test LABEL unit
   SOURCES s3/request_lines_test.cc s3/request_log_test.cc
   DEPS s3_request_log)
+ballast_test(admin_messages_test LABEL unit SOURCES admin/message_json_test.cc DEPS admin_messages)

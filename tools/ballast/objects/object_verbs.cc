@@ -460,8 +460,7 @@ void AddObjectVerbs(Verbs& verbs) {
               "Require DST to have this generation; 0: require that it does not exist")
       .Uint("--parallel", &options.parallel,
             "Number of ranges and chunks to transfer concurrently, 1 to 16")
-      .Footer(
-          "The data passes through this client. Example: ballast cp films/film.mkv old/film.mkv");
+      .Footer("The servers copy the data. Example: ballast cp films/film.mkv old/film.mkv");
   verbs
       .Add("replicas", "Set the number of copies of an object, or of all objects under a prefix",
            RunReplicas, after_shared(CheckReplicaCount))

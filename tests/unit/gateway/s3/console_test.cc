@@ -78,19 +78,20 @@ TEST(LoginTableTest, AKeyDisplacesOnlyItsOwnOldestLogins) {
   EXPECT_TRUE(table.Find("1", now).has_value());
 }
 
-TEST(ConsoleCommandsTest, ValuesNeverBecomeFlags) {
-  const auto plan = PlanCommand(
-      {"user create", {"--config"}, {{"email", {}}, {"display-name", {"--help"}}}}, Role::kAdmin);
+TEST(ConsoleCommandsTest, ArgumentsAndFlagsBecomeFields) {
+  const auto plan =
+      PlanCommand({"key create", {}, {{"read-only", {}}, {"bucket", {"a", "--help"}}}}, "");
   ASSERT_TRUE(plan.ok());
-  EXPECT_THAT(plan->command_line, ElementsAre("user", "create", "--json", "--display-name=--help",
-                                              "--email=true", "--", "--config"));
+  EXPECT_EQ(plan->method.name(), "CreateKey");
+  EXPECT_EQ(plan->request, R"({"buckets":["a","--help"],"read_only":true})");
 }
 
-TEST(ConsoleCommandsTest, ArgumentsThatChangeSomethingNeedAnAdmin) {
-  EXPECT_TRUE(PlanCommand({"bucket quota", {"photos"}}, Role::kViewer).ok());
-  const CommandRequest change{"bucket quota", {"photos", "none"}};
-  EXPECT_EQ(ErrorOf(PlanCommand(change, Role::kViewer).status()).name, "AccessDenied");
-  EXPECT_TRUE(PlanCommand(change, Role::kAdmin).ok());
+TEST(ConsoleCommandsTest, ArgumentsChooseBetweenReadingAndChanging) {
+  EXPECT_EQ(PlanCommand({"bucket quota", {"photos"}}, "")->method.name(), "GetBucket");
+  EXPECT_EQ(PlanCommand({"bucket quota", {"photos", "none"}}, "")->method.name(), "SetQuota");
+  EXPECT_EQ(ErrorOf(PlanCommand({"bucket quota", {"a", "b", "c"}}, "").status()).name,
+            "InvalidRequest");
+  EXPECT_FALSE(PlanCommand({"key create", {}, {{"secret", {"12345678"}}}}, "").ok());
 }
 
 // tests/e2e/console checks the signature against the endpoint.
