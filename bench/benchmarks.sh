@@ -21,6 +21,13 @@ etcd_program() { command -v etcd || { unpack etcd etcd-server && echo build/deps
 
 bench_build() { run_script development/build.py "$@"; }
 
+bench_clients() {
+  local script
+  install_packages <(echo 'python3-boto3 boto3') >&2
+  build_unless_given ballastd
+  for script in bench/clients/*_transfer.py; do (run_script "${script#bench/}" "$@"); done
+}
+
 bench_cluster() {
   unpack_wrk
   build_unless_given ballast ballastd shardctl master chunkserver s3gateway
