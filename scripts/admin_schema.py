@@ -24,6 +24,7 @@ TOP = Path(__file__).resolve().parent.parent
 OPENAPI_PATH = "protos/admin_openapi.json"
 METHODS_PAGE_PATH = "docs/reference/admin_methods.md"
 TYPESCRIPT_PATHS = [
+    "client/node/types/admin_types.d.ts",
     "console/src/api/admin_types.ts",
 ]
 

@@ -65,6 +65,7 @@ lint_changes() {
   [ "${#files[@]}" -gt 0 ] || return 0
   "$PYTHON" tests/lint/lint.py --changed "${files[@]}"
   if [[ " ${files[*]}" = *" console/"* ]]; then lint_console; fi
+  if [[ " ${files[*]}" = *" client/node/"* ]]; then lint_node_package; fi
 }
 
 run_lint() {
@@ -75,6 +76,8 @@ run_lint() {
       lint_files
       . scripts/console.sh
       lint_console
+      . scripts/node_package.sh
+      lint_node_package
       [ $# = 0 ] || lint_everything
       ;;
     -*) die "lint takes file names or --all, not '$*'" ;;

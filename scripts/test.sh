@@ -2,6 +2,7 @@
 # shellcheck shell=bash
 # ./dev test and ./dev check.
 . scripts/console.sh
+. scripts/node_package.sh
 . scripts/release_tests.sh
 . scripts/run.sh
 . scripts/site.sh
@@ -62,6 +63,7 @@ static_checks() {
   renice -n 19 -p "$BASHPID" >/dev/null
   stage "lint" lint_files
   stage "lint, console" lint_console
+  stage "lint, Node package" lint_node_package
   stage "tests, lint" watched lint_test 1800 "$PYTHON" tests/lint/lint_test.py
   stage "site" build_site
 }

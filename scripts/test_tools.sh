@@ -26,6 +26,7 @@ install_node_clients() {
 download_test_tools() {
   install_node_modules all
   install_node_clients
+  install_node_package_modules
   command -v helm >/dev/null || install_from_conda helm helm kubernetes-helm
   if [ "$TOOLCHAIN" = debian ]; then # installed, these would start services
     unpack prometheus prometheus

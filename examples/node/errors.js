@@ -3,13 +3,11 @@
 // What a failed call says, and what to do about it (docs/internals/protocols/errors.md).
 
 const {status} = require('@grpc/grpc-js');
+const {TRANSPORT_CODES, backoffMs} = require('../../client/node/src/retry');
 
 // Refused before anything happened; another try, here or elsewhere, may succeed.
 const NOT_EXECUTED = new Set(['NOT_LEADER', 'WRONG_GROUP', 'NOT_READY', 'OVERLOADED',
   'CHUNK_UNAVAILABLE', 'PEER_UNREACHABLE', 'CHAIN_FAILED']);
-// Codes that the transport makes too: without a reason, the operation may have happened.
-const TRANSPORT = new Set([status.UNAVAILABLE, status.DEADLINE_EXCEEDED, status.CANCELLED,
-  status.UNKNOWN, status.INTERNAL, status.RESOURCE_EXHAUSTED]);
 
 /** code: of grpc.status. reason: such as OBJECT_NOT_FOUND, '' if the transport failed. detail: an
  *  ErrorDetail with at most one hint. outcome: 'final', 'not executed' or 'unknown'. */
@@ -20,7 +18,7 @@ class BallastError extends Error {
     this.detail = detail;
     this.reason = String(detail.reason).replace(/^REASON_(UNSPECIFIED)?/, '');
     this.outcome = NOT_EXECUTED.has(this.reason) ? 'not executed'
-      : this.reason === 'OUTCOME_UNKNOWN' || (!this.reason && TRANSPORT.has(code)) ? 'unknown'
+      : this.reason === 'OUTCOME_UNKNOWN' || (!this.reason && TRANSPORT_CODES.has(status[code])) ? 'unknown'
         : 'final';
   }
 
@@ -59,8 +57,7 @@ class Retry {
     const left = this.end - performance.now() - 200;  // some time for the last try
     if (error.outcome === 'final' || left <= 0) return false;
     const knowsBetter = error.reason === 'WRONG_GROUP' || error.detail.leader_address;
-    const full = Math.min(20 * 2 ** Math.min(this.tries - 1, 30), 5000);
-    const pause = knowsBetter && this.tries <= 3 ? 0 : full * (0.5 + Math.random() / 2);
+    const pause = knowsBetter && this.tries <= 3 ? 0 : backoffMs(this.tries);
     await new Promise((resolve) => setTimeout(
       resolve, Math.min(Math.max(pause, error.detail.retry_after_ms ?? 0), left)));
     return true;

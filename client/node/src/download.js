@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+"use strict";
+
+const { Reader } = require("protobufjs");
+const { crc32c } = require("./checksums");
+const { decodeResponse, objectCallSettings } = require("./cluster");
+const { ChecksumError, ObjectChangedError, checkWholeNumbers } = require("./errors");
+const { lengthOf } = require("./grpc_call");
+const { dataTagOf, objectMethod } = require("./protos");
+const { Failure } = require("./retry");
+
+const FIELD_PREFIX_BYTES_MAX = 6;
+const REPLACED = new Set(["GENERATION_MISMATCH", "GENERATION_GONE", "OBJECT_NOT_FOUND"]);
+
+/**
+ * @param {ReturnType<typeof decodeResponse>} message An Object of the protos.
+ * @returns {import("../types").ObjectInfo}
+ */
+function objectInfoOf(message) {
+  /** @type {{name: string, value: string}[]} */
+  const entries = message.metadata;
+  return {
+    key: message.key,
+    generation: message.generation,
+    size: message.size_bytes,
+    crc32c: message.crc32c,
+    modified: new Date(message.modified_unix_ms),
+    metadata: Object.fromEntries(entries.map(({ name, value }) => [name, value])),
+  };
+}
+
+/**
+ * A GetResponse. One that has only content, as nearly all do, is not copied.
+ * @param {import("./protos").Method} method
+ * @param {Buffer[]} parts
+ * @returns {{object?: ReturnType<typeof decodeResponse>, data: Buffer[]}}
+ */
+function contentOf(method, parts) {
+  const [first, ...others] = parts;
+  if (first && first.length >= FIELD_PREFIX_BYTES_MAX && first[0] === dataTagOf(method.response)) {
+    const reader = new Reader(first).skip(1);
+    const length = reader.uint32();
+    if (reader.pos + length === lengthOf(parts)) return { data: [first.subarray(reader.pos), ...others] };
+  }
+  const { object, data } = decodeResponse(method, parts);
+  return { object, data: data.length > 0 ? [data] : [] };
+}
+
+/**
+ * Reads one generation, and continues at another machine after a failure. Yields at least once. The last piece of
+ * a whole object is withheld unless the checksum matches.
+ * @param {import("./cluster").ClusterInstance} cluster
+ * @param {string} key
+ * @param {import("../types").GetOptions} options
+ * @returns {AsyncGenerator<{object: import("../types").ObjectInfo, length: number, data: Buffer[]}, void>}
+ */
+async function* download(cluster, key, options) {
+  const { offset = 0, length: lengthMax, ifGenerationMatch } = options;
+  checkWholeNumbers({ offset, length: lengthMax, ifGenerationMatch });
+  const method = objectMethod("Get");
+  const retry = cluster.retry(options);
+  /** @type {import("../types").ObjectInfo | undefined} */
+  let object;
+  let length = lengthMax;
+  let received = 0;
+  let crc = 0;
+  for (;;) {
+    const { address } = retry;
+    const request = method.request.encode({
+      key,
+      offset_bytes: offset + received,
+      length_bytes: length === undefined ? undefined : length - received,
+      if_generation_match: object?.generation ?? ifGenerationMatch,
+    });
+    try {
+      for await (const parts of cluster.call(address, method, [[request.finish()]], objectCallSettings(retry))) {
+        const { object: attributes, data } = contentOf(method, parts);
+        object ??= attributes && objectInfoOf(attributes);
+        if (!object) throw new Failure(address, "the response has no attributes", { code: "INTERNAL" });
+        length = Math.min(lengthMax ?? Infinity, object.size - offset);
+        received += lengthOf(data);
+        if (length === object.size) for (const part of data) crc = crc32c(part, crc);
+        if (received > length || (received === object.size && crc !== object.crc32c)) {
+          throw new ChecksumError(`${address}: the content of '${key}' does not match its size or checksum`, {
+            code: "DATA_LOSS",
+            reason: "CHECKSUM_MISMATCH",
+          });
+        }
+        yield { object, length, data };
+        if (data.length > 0) retry.progressed();
+      }
+      if (object && received === length) return;
+      throw new Failure(address, `the content of '${key}' ended early`, { code: "INTERNAL" });
+    } catch (error) {
+      if (object && error instanceof Failure) {
+        if (received === length && error.outcome !== "final") return;
+        if (REPLACED.has(error.reason)) {
+          throw new ObjectChangedError(`'${key}' was replaced or deleted while it was read`, {
+            code: "ABORTED",
+            reason: "GENERATION_GONE",
+          });
+        }
+      }
+      await retry.recover(error);
+    }
+  }
+}
+
+module.exports = { download, objectInfoOf };

@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: Apache-2.0
+// Failures at exact moments, which a scripted server produces. MANIFEST names the package.json of the checkout.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import http from "node:http";
+import { createRequire } from "node:module";
+import { buffer } from "node:stream/consumers";
+import { test } from "node:test";
+import * as ballast from "ballast-store";
+
+const grpc = createRequire(process.env.MANIFEST)("@grpc/grpc-js");
+const internal = createRequire(createRequire(import.meta.url).resolve("ballast-store"));
+const { adminMethods, objectMethod } = internal("./protos");
+const { crc32c, portableCrc32c } = internal("./checksums");
+
+const MIB = 1 << 20;
+const LOST = { code: grpc.status.UNAVAILABLE, details: "lost" };
+const object = { key: "k", generation: 7, size_bytes: 6, crc32c: crc32c(Buffer.from("abcdef")) };
+
+function refusal(code, reason) {
+  const type = (name) => adminMethods()[0].request.root.lookupType(`ballast.v1.${name}`);
+  const value = type("ErrorDetail")
+    .encode(type("ErrorDetail").fromObject({ reason: `REASON_${reason}` }))
+    .finish();
+  const details = [{ type_url: "type.googleapis.com/ballast.v1.ErrorDetail", value }];
+  const metadata = new grpc.Metadata();
+  metadata.set("grpc-status-details-bin", type("StatusDetails").encode({ code, details }).finish());
+  return { code, details: reason, metadata };
+}
+
+/** Each call of the method takes the next list of responses, in which one with a `code` ends the call. */
+async function scripted(context, name, ...script) {
+  const server = new grpc.Server();
+  const calls = [];
+  const serve = (method, handler) => {
+    const encode = (message) => method.response.encode(message).finish();
+    server.register(method.path, handler, encode, (bytes) => method.request.decode(bytes), "bidi");
+  };
+  serve(objectMethod("ListEndpoints"), (call) => {
+    call.write({});
+    call.end();
+  });
+  serve(objectMethod(name) ?? adminMethods().find((method) => method.name === name), async (call) => {
+    const requests = [];
+    const responses = script[calls.push(requests) - 1];
+    if (responses === "silent") return;
+    await once(
+      call.on("data", (request) => requests.push(request)),
+      "end",
+    );
+    for (const response of responses) {
+      if (response.code) return call.emit("error", response);
+      await new Promise((resolve) => call.write(response, resolve));
+    }
+    call.end();
+  });
+  const port = await new Promise((resolve) =>
+    server.bindAsync("127.0.0.1:0", grpc.ServerCredentials.createInsecure(), (_error, bound) => resolve(bound)),
+  );
+  const client = new ballast.Client({ endpoints: `127.0.0.1:${port}`, credentials: "" });
+  context.after(() => {
+    client.close();
+    server.forceShutdown();
+  });
+  return { client, calls };
+}
+
+test("the portable checksum equals the native one", () => {
+  assert.equal(portableCrc32c(Buffer.from("def"), portableCrc32c(Buffer.from("abc"))), object.crc32c);
+});
+
+test("a lost put is repeated only without a precondition", async (t) => {
+  const { client, calls } = await scripted(t, "Put", [LOST], [{ generation: 2 }], [LOST]);
+  assert.equal((await client.put("k", ["abc", "def"].values())).generation, 2);
+  assert.deepEqual([String(calls[1][0].data), calls[1][0].crc32c], ["abcdef", object.crc32c]);
+  await assert.rejects(client.put("k", "x", { ifGenerationMatch: 0 }), ballast.OutcomeUnknownError);
+  assert.equal(calls.length, 3);
+});
+
+test("a refusal after a lost put leaves the outcome unknown", async (t) => {
+  const { client } = await scripted(t, "Put", [LOST], [refusal(grpc.status.RESOURCE_EXHAUSTED, "NO_SPACE")]);
+  await assert.rejects(client.put("k", "x"), ballast.OutcomeUnknownError);
+});
+
+test("a long stream is not restarted", async (t) => {
+  const { client, calls } = await scripted(t, "Put", [LOST]);
+  await assert.rejects(client.put("k", [Buffer.alloc(6 * MIB)].values()), ballast.OutcomeUnknownError);
+  assert.equal(calls.length, 1);
+});
+
+test("a server that does not read holds the source back", async (t) => {
+  const { client } = await scripted(t, "Put", ...Array(9).fill("silent"));
+  let produced = 0;
+  function* long() {
+    for (; produced < 100; ++produced) yield Buffer.alloc(MIB);
+  }
+  await assert.rejects(client.put("k", long(), { timeoutMs: 2000 }), ballast.UnavailableError);
+  assert.ok(produced < 40, `${produced} MiB`);
+});
+
+test("a delete is repeated after a refusal, but not after a lost response", async (t) => {
+  const { client, calls } = await scripted(t, "Delete", [refusal(grpc.status.UNAVAILABLE, "NOT_READY")], [LOST]);
+  await assert.rejects(client.delete("k"), ballast.OutcomeUnknownError);
+  assert.equal(calls.length, 2);
+});
+
+test("a get resumes at its offset, in the same generation", async (t) => {
+  const { client, calls } = await scripted(
+    t,
+    "Get",
+    [{ object, data: Buffer.from("ab") }, LOST],
+    [{ object, data: Buffer.from("cdef") }, LOST],
+  );
+  assert.equal(String((await client.get("k")).data), "abcdef");
+  assert.deepEqual([calls[1][0].offset_bytes, calls[1][0].if_generation_match].map(Number), [2, 7]);
+});
+
+test("a replaced object fails a stream, and restarts a get", async (t) => {
+  const broken = [
+    [{ object, data: Buffer.from("xy") }, LOST],
+    [refusal(grpc.status.FAILED_PRECONDITION, "GENERATION_MISMATCH")],
+  ];
+  const { client } = await scripted(t, "Get", ...broken, ...broken, [{ object, data: Buffer.from("abcdef") }]);
+  await assert.rejects(buffer((await client.getStream("k")).stream), ballast.ObjectChangedError);
+  assert.equal(String((await client.get("k")).data), "abcdef");
+});
+
+test("damaged content is detected", async (t) => {
+  const { client } = await scripted(t, "Get", [{ object, data: Buffer.from("abcdeX") }]);
+  await assert.rejects(client.get("k"), ballast.ChecksumError);
+});
+
+test("a method's effect decides whether a lost call is repeated", async (t) => {
+  const idempotent = await scripted(t, "CreatePool", [LOST], [{ name: "p" }]);
+  assert.equal((await idempotent.client.admin.createPool({ pool: "p" })).name, "p");
+  const change = await scripted(t, "CreateKey", [refusal(grpc.status.RESOURCE_EXHAUSTED, "OVERLOADED")], [LOST]);
+  await assert.rejects(change.client.admin.createKey(), ballast.OutcomeUnknownError);
+  assert.equal(change.calls.length, 2);
+});
+
+test("a watch continues after a failure, and another stream does not", async (t) => {
+  const watch = (await scripted(t, "WatchMaintenance", [{}, LOST], [{ done: true }])).client.admin.watchMaintenance();
+  assert.deepEqual([(await watch.next()).value.done, (await watch.next()).value.done], [false, true]);
+  const fsck = (await scripted(t, "Fsck", [{}, LOST])).client.admin.fsck();
+  await fsck.next();
+  await assert.rejects(fsck.next(), ballast.UnavailableError);
+});
+
+test("without a connection nothing has changed, and over HTTP a lost change is not repeated", async (t) => {
+  let requests = 0;
+  const server = http.createServer((request) => request.destroy(void ++requests)).listen(0, "127.0.0.1");
+  t.after(() => server.close());
+  await once(server, "listening");
+  const address = `127.0.0.1:${server.address().port}`;
+  const admin = ballast.createAdmin({ endpoints: `http://${address}`, accessKeyId: "id", secretAccessKey: "secret" });
+  await assert.rejects(admin.createKey(), ballast.OutcomeUnknownError);
+  assert.equal(requests, 1);
+  await once(server.close(), "close");
+  await assert.rejects(admin.createKey({}, { timeoutMs: 100 }), ballast.UnavailableError);
+  const client = new ballast.Client({ endpoints: address, credentials: "", timeoutMs: 100 });
+  await assert.rejects(client.delete("k"), { name: "UnavailableError", message: /ECONNREFUSED/ });
+});

@@ -1,0 +1,2098 @@
+// SPDX-License-Identifier: Apache-2.0
+// Generated from the protos by `./dev python scripts/admin_schema.py`. Do not edit: a test checks that it is current.
+// biome-ignore-all format: generated
+
+/** The methods of ballast.v1.admin.Admin. The `response` of a stream is each of its results. */
+export interface AdminMethods {
+  /** The server's version and cluster. A cheap test of the connection and the credentials. */
+  Describe: { request: DescribeRequest; response: DescribeResponse; streams: false };
+  /** The store's health. Succeeds during an outage too, and then says what does not respond. */
+  GetStatus: { request: GetStatusRequest; response: GetStatusResponse; streams: false };
+  /** The cluster's settings. */
+  GetSettings: { request: GetSettingsRequest; response: Settings; streams: false };
+  /** Changes the settings that are present in the request, and returns all. */
+  UpdateSettings: { request: UpdateSettingsRequest; response: Settings; streams: false };
+  /** What data survives and how it is coded, for the store and for each bucket with a rule. */
+  GetProtection: { request: GetProtectionRequest; response: ProtectionReport; streams: false };
+  /** Changes the store's or a bucket's protection. Stored data is converted in the background. */
+  SetProtection: { request: SetProtectionRequest; response: ProtectionReport; streams: false };
+  /** Reports the conversion of stored data until it is complete. */
+  WatchProtection: { request: WatchProtectionRequest; response: ProtectionReport; streams: true };
+  /** Sets the number of copies of existing objects. Copies change in the background. */
+  SetReplicas: { request: SetReplicasRequest; response: SetReplicasResponse; streams: false };
+  /** A backup of the metadata, with everything acknowledged before the call. Waits for migrations. */
+  Backup: { request: BackupRequest; response: BackupResponse; streams: true };
+  /** The S3 and console requests of this server as they finish, until the caller leaves. */
+  Trace: { request: TraceRequest; response: TraceResponse; streams: true };
+  /** The disks with their state and usage. */
+  ListServers: { request: ListServersRequest; response: ListServersResponse; streams: false };
+  /** Starts to use a directory of the server's machine as a disk. Errors are as in NodeDisks.AddDisk. */
+  AddDisk: { request: AddDiskRequest; response: AddDiskResponse; streams: false };
+  /** Starts to move all chunks off the disks; WatchMaintenance follows it. NOT_FOUND changes none. */
+  DrainServers: { request: DrainServersRequest; response: ChangedServers; streams: false };
+  /** Returns drained or removed disks to service. NOT_FOUND changes none. */
+  UndrainServers: { request: UndrainServersRequest; response: ChangedServers; streams: false };
+  /** Removes disks one by one. FAILED_PRECONDITION stops at one whose removal would lose redundancy. */
+  RemoveServers: { request: RemoveServersRequest; response: RemoveServersResponse; streams: true };
+  /** Ends the grace period of all deleted and replaced objects. */
+  ReclaimSpace: { request: ReclaimSpaceRequest; response: FreeDoomedResponse; streams: false };
+  /** The overloaded and underloaded disks. */
+  CheckBalance: { request: CheckBalanceRequest; response: CheckBalanceResponse; streams: false };
+  /** What rebalancing would do now. */
+  PlanRebalance: { request: PlanRebalanceRequest; response: RebalanceReport; streams: false };
+  /** Starts rebalancing; WatchMaintenance follows it. */
+  StartRebalance: { request: StartRebalanceRequest; response: RebalanceReport; streams: false };
+  /** Stops scheduling new moves. */
+  StopRebalance: { request: StopRebalanceRequest; response: RebalanceReport; streams: false };
+  /** Reports repair, drains and rebalancing every second, until the named task is done. */
+  WatchMaintenance: { request: WatchMaintenanceRequest; response: WatchMaintenanceResponse; streams: true };
+  /** The chunks that are being copied or moved, and why. */
+  ListCopies: { request: ListCopiesRequest; response: ListCopiesResponse; streams: false };
+  /** Resumes full repair after many disks stopped responding at once. */
+  RepairAll: { request: RepairAllRequest; response: RepairAllResponse; streams: false };
+  /** Examines all chunks, a page for each response. UNAVAILABLE at the end if disks have not reported. */
+  Fsck: { request: FsckRequest; response: FsckResponse; streams: true };
+  /** Deletes chunks that the metadata does not know. This cannot be undone. */
+  PurgeQuarantined: { request: PurgeQuarantinedRequest; response: PurgeQuarantinedResponse; streams: false };
+  /** The state of an object, a chunk or a disk. */
+  Explain: { request: ExplainRequest; response: ExplainResponse; streams: false };
+  /** The state of a shard, as far as its groups respond. */
+  ExplainShard: { request: ExplainShardRequest; response: ShardExplanation; streams: false };
+  /** A token that adds a machine. The first one secures the store and opens its cluster ports. */
+  Invite: { request: InviteRequest; response: InviteResponse; streams: false };
+  /** The machines of a cluster of ballastd. */
+  ListNodes: { request: ListNodesRequest; response: ListNodesResponse; streams: false };
+  /** Starts to remove a machine for good. FAILED_PRECONDITION if that could not finish or loses data. */
+  RemoveNode: { request: RemoveNodeRequest; response: NodeRemoval; streams: false };
+  /** Reports a leaving machine until it is removed. FAILED_PRECONDITION if it is not leaving. */
+  WatchNodeRemoval: { request: WatchNodeRemovalRequest; response: NodeRemoval; streams: true };
+  /** The members of a group of masters, or the shard controllers. */
+  ListMembers: { request: ListMembersRequest; response: GetMembersResponse; streams: false };
+  /** Changes one member of a group of the separate programs, and returns the members. */
+  ChangeMember: { request: ChangeMemberRequest; response: GetMembersResponse; streams: false };
+  /** Converts the running cluster to mutual TLS and roles. This cannot be undone. */
+  Secure: { request: SecureRequest; response: SecureResponse; streams: false };
+  /** Issues a certificate for a key of the caller. FAILED_PRECONDITION if the cluster is not secured. */
+  IssueCredentials: { request: IssueCredentialsRequest; response: IssueCredentialsResponse; streams: false };
+  /** The holders of certificates, and the cluster's authority. */
+  ListCredentials: { request: ListCredentialsRequest; response: ListCredentialsResponse; streams: false };
+  /** Makes every server refuse a holder's certificates within seconds, for good. */
+  RevokeCredentials: { request: RevokeCredentialsRequest; response: RevokeCredentialsResponse; streams: false };
+  /** The master groups, and the owner of each shard. */
+  GetShardMap: { request: GetShardMapRequest; response: ShardMap; streams: false };
+  /**
+   * Adds a group or changes its addresses. This and the next four start shard migrations, which WatchMigrations
+   * follows, and fail with SHARDS_MOVING while a shard that they need is migrating.
+   */
+  JoinGroup: { request: JoinGroupRequest; response: ShardChange; streams: false };
+  /** Assigns a group's shards to the others. Its masters must run until they have migrated. */
+  RemoveGroup: { request: RemoveGroupRequest; response: ShardChange; streams: false };
+  /** Changes a group's share of the shards. */
+  SetGroupWeight: { request: SetGroupWeightRequest; response: ShardChange; streams: false };
+  /** Assigns a shard to a group. */
+  MoveShard: { request: MoveShardRequest; response: ShardChange; streams: false };
+  /** Returns a migrating shard to its source group. */
+  CancelShardMove: { request: CancelShardMoveRequest; response: ShardChange; streams: false };
+  /** The shards that are migrating. */
+  ListMigrations: { request: ListMigrationsRequest; response: ListMigrationsResponse; streams: false };
+  /** Reports migrating shards until they have arrived. DEADLINE_EXCEEDED after the timeout. */
+  WatchMigrations: { request: WatchMigrationsRequest; response: WatchMigrationsResponse; streams: true };
+  /** Creates an empty pool. POOL_EXISTS if a different one has the name. */
+  CreatePool: { request: CreatePoolRequest; response: Pool; streams: false };
+  /** Deletes a pool. */
+  DeletePool: { request: DeletePoolRequest; response: DeletePoolResponse; streams: false };
+  /** All pools. */
+  ListPools: { request: ListPoolsRequest; response: ListPoolsResponse; streams: false };
+  /** A pool with its servers. */
+  GetPool: { request: GetPoolRequest; response: Pool; streams: false };
+  /** Adds servers one by one, or changes their weight. */
+  AddPoolServers: { request: AddPoolServersRequest; response: Pool; streams: false };
+  /** Removes servers one by one. */
+  RemovePoolServers: { request: RemovePoolServersRequest; response: Pool; streams: false };
+  /** Stops routing to servers, and keeps their weights. NOT_FOUND changes none. */
+  DrainPoolServers: { request: DrainPoolServersRequest; response: Pool; streams: false };
+  /** Resumes routing to servers. NOT_FOUND changes none. */
+  UndrainPoolServers: { request: UndrainPoolServersRequest; response: Pool; streams: false };
+  /** The servers of keys, by consistent hashing. */
+  RouteKeys: { request: RouteKeysRequest; response: RouteKeysResponse; streams: false };
+  /** Creates an access key. A generated secret is returned this once. ALREADY_EXISTS. */
+  CreateKey: { request: CreateKeyRequest; response: AccessKey; streams: false };
+  /** The access keys with their rights, without secrets. */
+  ListKeys: { request: ListKeysRequest; response: ListKeysResponse; streams: false };
+  /** Removes an access key. NOT_FOUND. */
+  RemoveKey: { request: RemoveKeyRequest; response: RemoveKeyResponse; streams: false };
+  /** Creates a user, who has no rights until some are granted. ALREADY_EXISTS. */
+  CreateUser: { request: CreateUserRequest; response: User; streams: false };
+  /** The users with their buckets and rights. */
+  ListUsers: { request: ListUsersRequest; response: ListUsersResponse; streams: false };
+  /** Removes a user with all keys and sessions. FAILED_PRECONDITION while the user owns buckets. */
+  RemoveUser: { request: RemoveUserRequest; response: RemoveUserResponse; streams: false };
+  /** Makes a user the owner of a bucket. */
+  AssignBucket: { request: AssignBucketRequest; response: AssignBucketResponse; streams: false };
+  /** The policy of a user or bucket. NOT_FOUND if it has none. */
+  GetPolicy: { request: GetPolicyRequest; response: GetPolicyResponse; streams: false };
+  /** Validates and stores a policy. */
+  SetPolicy: { request: SetPolicyRequest; response: ChangedPolicy; streams: false };
+  /** Removes a policy. */
+  RemovePolicy: { request: RemovePolicyRequest; response: ChangedPolicy; streams: false };
+  /** The statement or grant that allows or denies an S3 request. */
+  ExplainAccess: { request: ExplainAccessRequest; response: ExplainAccessResponse; streams: false };
+  /** The buckets with their usage and settings. */
+  ListBuckets: { request: ListBucketsRequest; response: ListBucketsResponse; streams: false };
+  /** One bucket with its usage and settings. NOT_FOUND. */
+  GetBucket: { request: GetBucketRequest; response: Bucket; streams: false };
+  /** Sets the most that S3 clients may store in a bucket. */
+  SetQuota: { request: SetQuotaRequest; response: Bucket; streams: false };
+  /**
+   * Restores a versioned bucket to an earlier time, as new versions. It stops if the caller leaves; the same
+   * request continues it.
+   */
+  Rewind: { request: RewindRequest; response: RewindResponse; streams: true };
+  /** Adds a receiver of bucket notifications. */
+  AddWebhook: { request: AddWebhookRequest; response: AddWebhookResponse; streams: false };
+  /** The webhooks with their buckets and backlog. */
+  ListWebhooks: { request: ListWebhooksRequest; response: ListWebhooksResponse; streams: false };
+  /** Removes a webhook. FAILED_PRECONDITION while it has buckets or a backlog. */
+  RemoveWebhook: { request: RemoveWebhookRequest; response: RemoveWebhookResponse; streams: false };
+  /** The key ring of SSE-S3, and whether the master key opens it. */
+  GetEncryption: { request: GetEncryptionRequest; response: KeyRing; streams: false };
+  /** Adds a key for new objects and wraps the ring again. Objects are not rewritten. */
+  RotateEncryption: { request: RotateEncryptionRequest; response: KeyRing; streams: false };
+}
+
+export type AdminMethod = keyof AdminMethods;
+export type AdminRequest<M extends AdminMethod> = AdminMethods[M]["request"];
+export type AdminResponse<M extends AdminMethod> = AdminMethods[M]["response"];
+export type StreamingMethod = {
+  [M in AdminMethod]: AdminMethods[M]["streams"] extends true ? M : never;
+}[AdminMethod];
+export type UnaryMethod = Exclude<AdminMethod, StreamingMethod>;
+
+export interface AccessKey {
+  id: string;
+  read_only: boolean;
+  /** empty: all */
+  buckets: string[];
+  created_unix_ms: number;
+  /** absent: the store's own account */
+  user?: string;
+  /** absent: never */
+  expires_unix_ms?: number;
+  /** only from CreateKey; empty if the caller supplied it */
+  secret?: string;
+  /** only from ListKeys */
+  rights: BucketRights[];
+}
+
+export interface AddDiskRequest {
+  /** absolute; created if it is missing */
+  path?: string;
+  /** accept the device of another disk, or the root file system */
+  force?: boolean;
+}
+
+export interface AddDiskResponse {
+  outcome: AddDiskResponseOutcome;
+  /** with links resolved */
+  path: string;
+  /** of its chunk server */
+  server_id: string;
+  /** the node's command line or configuration names it */
+  named: boolean;
+}
+
+export type AddDiskResponseOutcome =
+  | "OUTCOME_UNSPECIFIED"
+  | "OUTCOME_ADDED"
+  /** it takes the place of another disk at this path */
+  | "OUTCOME_REPLACED"
+  /** it is used again, with its data */
+  | "OUTCOME_RETURNED"
+  /** it was in use already */
+  | "OUTCOME_UNCHANGED";
+
+export interface AddPoolServersRequest {
+  pool?: string;
+  /** at least one */
+  servers?: string[];
+  /** 0 to 1000; absent: unchanged, and 1 for new servers */
+  weight?: number;
+}
+
+export interface AddWebhookRequest {
+  /** 1 to 64 letters, digits, - and _ */
+  name?: string;
+  /** http or https. Never logged. */
+  url?: string;
+  /** 1 to 8192 printable ASCII characters. Never logged. */
+  token?: string;
+  /** PEM; absent: those of the system. Never logged. */
+  authorities?: string;
+  /** "minio" or "aws"; empty: "minio" */
+  format?: string;
+  /** a webhook of this name; its backlog stays */
+  replace?: boolean;
+}
+
+export interface AddWebhookResponse {
+  name: string;
+  arn: string;
+  warnings: string[];
+}
+
+/** A failure, as the body of an HTTP error and where a part of a response is missing. */
+export interface AdminError {
+  /** of gRPC, such as "NOT_FOUND" */
+  code: string;
+  /** of errors.proto without "REASON_"; "UNSPECIFIED" if there is none */
+  reason: string;
+  text: string;
+}
+
+export interface AssignBucketRequest {
+  /** "ballast" is the store's own account */
+  user?: string;
+  bucket?: string;
+}
+
+export interface AssignBucketResponse {
+  bucket: string;
+  owner: string;
+  warnings: string[];
+}
+
+export type BackupRequest = Record<string, never>;
+
+/** A piece of the backup file. After a server's failure, the pieces start again at offset 0. */
+export interface BackupResponse {
+  offset_bytes: number;
+  /** In base64. */
+  data: string;
+  /** of `data`. 8 hexadecimal digits. */
+  crc32c: string;
+  /** Only in the last response, which has no data: the file is complete at this size. */
+  size_bytes?: number;
+  cluster_id: string;
+  shard_count: number;
+  created_unix_ms: number;
+}
+
+/** Sizes are those of one copy. */
+export interface Bucket {
+  name: string;
+  created_unix_ms: number;
+  /** "off", "enabled" or "suspended" */
+  versioning: string;
+  object_lock: boolean;
+  default_encryption: boolean;
+  public: boolean;
+  /** 0: none */
+  quota_bytes: number;
+  used_bytes: number;
+  objects: number;
+  object_bytes: number;
+  noncurrent_versions: number;
+  noncurrent_bytes: number;
+  delete_markers: number;
+  uploads: number;
+  upload_bytes: number;
+  /** such as "compliance 30d" */
+  default_retention?: string;
+}
+
+/** What a key or user may do in one bucket: any of "list", "read", "write" and "delete". */
+export interface BucketRights {
+  bucket: string;
+  all_keys: string[];
+  some_keys: string[];
+}
+
+export interface CancelShardMoveRequest {
+  shard?: number;
+}
+
+export interface Capacity {
+  /** Of the disks that have not failed and are not draining. A file system counts once. */
+  total_bytes: number;
+  used_bytes: number;
+  /**
+   * The size of the large objects that still fit with full redundancy, in buckets without a protection of their
+   * own. Absent: not known.
+   */
+  usable_bytes?: number;
+  /** How they would be stored; 1 + m stands for m + 1 copies. Set with usable_bytes. */
+  data_fragments: number;
+  parity_fragments: number;
+}
+
+export interface ChangeMemberRequest {
+  /** 0: the shard controllers */
+  group?: number;
+  change?: ChangeMembersRequestChange;
+  node_id?: number;
+  /** for CHANGE_ADD_LEARNER and CHANGE_SET_ADDRESS */
+  address?: string;
+  /** do not promote an added member once it has caught up */
+  learner?: boolean;
+}
+
+export type ChangeMembersRequestChange =
+  | "CHANGE_UNSPECIFIED"
+  | "CHANGE_ADD_LEARNER"
+  | "CHANGE_PROMOTE"
+  | "CHANGE_DEMOTE"
+  /** a voter or a learner */
+  | "CHANGE_REMOVE"
+  | "CHANGE_SET_ADDRESS";
+
+export interface ChangedPolicy {
+  user?: string;
+  bucket?: string;
+  has_policy: boolean;
+  warnings: string[];
+}
+
+export interface ChangedServers {
+  servers: RegisteredServer[];
+}
+
+export type CheckBalanceRequest = Record<string, never>;
+
+export interface CheckBalanceResponse {
+  /** mean over live servers that are not draining; 0 if none */
+  average_utilization_pct: number;
+  /** 20 */
+  threshold_points: number;
+  /** above average + threshold, fullest first */
+  overloaded: ServerUtilization[];
+  /** below average - threshold, emptiest first */
+  underloaded: ServerUtilization[];
+}
+
+export interface CheckRemovalResponse {
+  /** no replica that counts is elsewhere; doomed ones not counted */
+  chunks_lost: number;
+  /** would be left with fewer replicas than wanted */
+  chunks_short: number;
+  /** with at least one such lost chunk */
+  objects_lost: number;
+  /** some of them, at most 10 */
+  keys_lost: string[];
+  /** not judged: servers have not reported them yet */
+  shards_unsettled: number;
+}
+
+export interface ChunkExplanation {
+  /** 16 hexadecimal digits. */
+  handle: string;
+  length_bytes: number;
+  wanted_replicas: number;
+  heat: number;
+  replicas: ChunkExplanationReplica[];
+  /** what it lacks and what that waits for; empty: nothing */
+  need: string;
+  /** copies and trims of this term, latest last */
+  history: string[];
+  /** "object KEY", "draft", "doomed", "garbage", "unaccounted" */
+  standing: string;
+  /** of an erasure-coded chunk, which has no replicas */
+  data_fragments: number;
+  parity_fragments: number;
+  fragments: ChunkExplanation[];
+}
+
+export interface ChunkExplanationReplica {
+  server_id: string;
+  name: string;
+  /** "counts, verified", "trimmed", "on a dead server", ... */
+  standing: string;
+}
+
+export interface Controller {
+  address: string;
+  /** "voter", "learner" or "spare" */
+  role: string;
+  /** absent if it did not respond */
+  status?: GetControllerStatusResponse;
+  /** why it did not */
+  error?: AdminError;
+  /** absent without a leader */
+  entries_behind?: number;
+}
+
+export interface ControllerAddress {
+  /** the controller's number among all, 1 and up */
+  node_id: number;
+  /** host:port */
+  address: string;
+}
+
+export interface CopyInfo {
+  /** 16 hexadecimal digits. */
+  handle: string;
+  state: CopyInfoState;
+  /** "repair", "rebalance", "drain", "spread over zones" or "requested" */
+  purpose: string;
+  /** sends the bytes; absent if not chosen yet, and of copies that ended */
+  source?: CopyInfoServer;
+  /** gets them */
+  target?: CopyInfoServer;
+  /** loses its replica afterwards; absent: a copy, not a move */
+  trimmed?: CopyInfoServer;
+  /** in this state */
+  age_ms: number;
+  /** STATE_FAILED */
+  error: string;
+}
+
+export interface CopyInfoServer {
+  server_id: string;
+  name: string;
+}
+
+export type CopyInfoState =
+  | "STATE_UNSPECIFIED"
+  /** for limits, or for servers that have not reported yet */
+  | "STATE_WAITING"
+  /** the target fetches the bytes */
+  | "STATE_COPYING"
+  /** copied; waits for reports of the new replica and of others */
+  | "STATE_CHECKING"
+  /** the new location is being logged */
+  | "STATE_LOGGING"
+  | "STATE_DONE"
+  | "STATE_FAILED";
+
+export interface CreateKeyRequest {
+  /** absent: the store's own account; must not be empty */
+  user?: string;
+  /** Absent: never. Excludes `expires`. */
+  expires_unix_ms?: number;
+  /** a duration such as "12h" or "90d", a date, or an RFC 3339 time. Absent: never. Excludes `expires_unix_ms`. */
+  expires?: string;
+  read_only?: boolean;
+  /** empty: all, including new ones */
+  buckets?: string[];
+  /** 3 to 128 letters, digits and -_.@+; empty: generated */
+  id?: string;
+  /** 8 to 128 printable characters; empty: generated. Never logged. */
+  secret?: string;
+}
+
+export interface CreatePoolRequest {
+  pool?: string;
+  /** 1 to 65536; 0: 1024 */
+  points_per_weight?: number;
+}
+
+export interface CreateUserRequest {
+  /** 1 to 128 letters, digits and -_.@+$ */
+  name?: string;
+  /** empty: the name */
+  display_name?: string;
+  email?: string;
+  create_buckets?: boolean;
+}
+
+export interface Credential {
+  id: string;
+  name: string;
+  role: string;
+  expires_unix_ms: number;
+  revoked: boolean;
+}
+
+export interface DeletePoolRequest {
+  pool?: string;
+}
+
+export type DeletePoolResponse = Record<string, never>;
+
+export type DescribeRequest = Record<string, never>;
+
+export interface DescribeResponse {
+  /** "ballast 0.4.0" */
+  version: string;
+  cluster_id: string;
+}
+
+export interface DrainPoolServersRequest {
+  pool?: string;
+  servers?: string[];
+}
+
+export interface DrainServersRequest {
+  /** at least one */
+  servers?: string[];
+}
+
+export interface DrainState {
+  server_id: string;
+  name: string;
+  chunks_left: number;
+  bytes_left: number;
+  /** never goes back while it drains */
+  progress_pct: number;
+  /** -1: unknown */
+  eta_ms: number;
+  /** It can be taken away: alive, its lists are complete, and no chunk of this group lies on it. */
+  done: boolean;
+  /** why it cannot end now ("no other server has room"); empty: nothing */
+  blocked: string;
+}
+
+export type ErasureMode =
+  /** replicas only */
+  | "ERASURE_MODE_UNSPECIFIED"
+  /** the profile that stores most and survives as much as the replicas would */
+  | "ERASURE_MODE_AUTO"
+  /** the given profile; as AUTO while it has too few disks or too little parity */
+  | "ERASURE_MODE_FIXED"
+  /** The profile that stores most and survives as much as the store's metadata does; at least as compact as AUTO. */
+  | "ERASURE_MODE_COMPACT";
+
+export interface ExplainAccessRequest {
+  /** an operation such as "HeadObject", or an action such as "s3:GetObject" */
+  action?: string;
+  /** BUCKET or BUCKET/KEY */
+  resource?: string;
+  /** Who asks; neither: an anonymous client. */
+  user?: string;
+  key?: string;
+  /** if `key` is that of a session. Never logged. */
+  session_token?: string;
+  version_id?: string;
+  /** condition keys, as KEY=VALUE */
+  context?: string[];
+}
+
+export interface ExplainAccessResponse {
+  allowed: boolean;
+  principal: string;
+  action: string;
+  /** an ARN */
+  resource: string;
+  /** docs/s3/access.md lists them */
+  basis: string;
+  reason: string;
+  /** that decided, if any */
+  statement?: ExplainAccessResponseStatement;
+  /** that decided, if any */
+  grant?: ExplainAccessResponseGrant;
+  /** judged without an ACL or tags */
+  object_missing?: boolean;
+}
+
+export interface ExplainAccessResponseGrant {
+  grantee: string;
+  permission: string;
+}
+
+export interface ExplainAccessResponseStatement {
+  number: number;
+  sid: string;
+}
+
+export interface ExplainRequest {
+  /** a disk, else a chunk handle of 16 hexadecimal digits, else a key. Excludes `key`. */
+  subject?: string;
+  /** Excludes `subject`. */
+  key?: string;
+}
+
+export interface ExplainResponse {
+  /** of a key */
+  object?: ObjectInfo;
+  chunks: ChunkExplanation[];
+  /** of a server */
+  server?: ServerStatus;
+  /** about the server */
+  notes: string[];
+  /** of a shard */
+  shard?: ShardExplanation;
+}
+
+export interface ExplainShardRequest {
+  shard?: number;
+}
+
+export interface Finding {
+  code: FindingCode;
+  severity: FindingSeverity;
+  subject?: FindingSubject;
+  /** absent: the store corrects it, or another finding names the cause */
+  remedy?: FindingRemedy;
+  /** one line of printable text */
+  text: string;
+}
+
+/** Stable: programs match this, never the text. */
+export type FindingCode =
+  | "CODE_UNSPECIFIED"
+  | "CODE_REDUNDANCY_UNKNOWN"
+  | "CODE_NO_LEADER"
+  | "CODE_METADATA_DAMAGED"
+  | "CODE_OBJECTS_UNREADABLE"
+  | "CODE_OBJECTS_LACK_COPIES"
+  | "CODE_OBJECTS_ON_ONE_MACHINE"
+  | "CODE_NEW_OBJECTS_LACK_COPIES"
+  | "CODE_METADATA_LACKS_COPIES"
+  | "CODE_METADATA_SYNCING"
+  | "CODE_MACHINE_DOWN"
+  | "CODE_PORT_UNREACHABLE"
+  | "CODE_TOO_FEW_VOTERS"
+  | "CODE_VOTER_DOWN"
+  | "CODE_VOTER_BEHIND"
+  | "CODE_VOTER_IMPAIRED"
+  | "CODE_DISK_FAILED"
+  | "CODE_DISK_UNHEALTHY"
+  | "CODE_DISK_FULL"
+  | "CODE_DISK_NEARLY_FULL"
+  | "CODE_DISK_GONE"
+  | "CODE_DISK_DRAINED"
+  | "CODE_DRAIN_BLOCKED"
+  | "CODE_REPAIR_LIMITED"
+  | "CODE_REPAIR_BLOCKED"
+  | "CODE_REBALANCE_BLOCKED"
+  | "CODE_DATA_QUARANTINED"
+  | "CODE_NOT_REDUNDANT"
+  | "CODE_TWO_MACHINES"
+  | "CODE_WRITES_NEED_MACHINE"
+  | "CODE_CLOCK_SKEW"
+  | "CODE_BACKUP_FAILED"
+  | "CODE_NOT_SECURED"
+  | "CODE_SPACE_SAVINGS"
+  | "CODE_FEW_METADATA_DIRECTORIES";
+
+export interface FindingRemedy {
+  /** what to do; it leads up to the command, if there is one */
+  text: string;
+  /** for a shell; empty: none */
+  command: string;
+  /** the command gives up data; offered only while every object is known to be readable */
+  destructive: boolean;
+}
+
+/** In increasing order. `ballast status --check` fails from SEVERITY_UNKNOWN on. */
+export type FindingSeverity =
+  | "SEVERITY_UNSPECIFIED"
+  /** follows from the configuration, or concerns background work */
+  | "SEVERITY_NOTICE"
+  /** needs attention, but redundancy is as configured */
+  | "SEVERITY_WARNING"
+  /** redundancy cannot be determined */
+  | "SEVERITY_UNKNOWN"
+  /** the store survives less than it is set to */
+  | "SEVERITY_DEGRADED"
+  /** something is unavailable now */
+  | "SEVERITY_CRITICAL";
+
+export interface FindingSubject {
+  kind: FindingSubjectKind;
+  /** as in the text; empty for the store */
+  name: string;
+  /** of a disk, if it has one */
+  server_id: string;
+  /** host:port, if the finding concerns one */
+  address: string;
+}
+
+export type FindingSubjectKind =
+  | "KIND_UNSPECIFIED"
+  | "KIND_STORE"
+  | "KIND_MACHINE"
+  | "KIND_DISK"
+  /** of masters, or the shard controllers */
+  | "KIND_GROUP"
+  /** a master or shard controller that no ballastd runs */
+  | "KIND_MEMBER";
+
+export interface FreeDoomedResponse {
+  /** that become garbage now */
+  chunks: number;
+  /** of their replicas, as last known */
+  bytes: number;
+}
+
+export interface FsckRequest {
+  /** read and verify every copy */
+  deep?: boolean;
+}
+
+export interface FsckResponse {
+  /** at most 1000 */
+  findings: FsckResponseFinding[];
+  chunks_examined: number;
+  /** go on with after_handle = next_after */
+  more: boolean;
+  next_after: number;
+  /** passed over: servers have not reported them yet, so nothing is known */
+  shards_unsettled: number;
+  /** deep */
+  replicas_read: number;
+  /** deep */
+  bytes_read: number;
+  /** of this group, for showing progress */
+  chunks_total: number;
+}
+
+export interface FsckResponseFinding {
+  /** 16 hexadecimal digits. */
+  handle: string;
+  /** empty: about the chunk as a whole */
+  server_id: string;
+  kind: FsckResponseFindingKind;
+  text: string;
+  /** of the object that has the chunk; empty: none, or not known */
+  key: string;
+  /** of that object; 0: the null version */
+  version_id: number;
+}
+
+export type FsckResponseFindingKind =
+  | "KIND_UNSPECIFIED"
+  /** no live replica */
+  | "KIND_LOST"
+  /** fewer than wanted */
+  | "KIND_SHORT"
+  /** a replica with bad bytes */
+  | "KIND_CORRUPT"
+  /** the metadata cannot account for it */
+  | "KIND_QUARANTINED"
+  | "KIND_SURPLUS"
+  /** two replicas in one zone although there are enough zones */
+  | "KIND_MISPLACED"
+  /** deep: its server does not have the replica that it reported */
+  | "KIND_MISSING"
+  /** deep: its server gave no answer */
+  | "KIND_UNCHECKED";
+
+export interface GetBucketRequest {
+  bucket?: string;
+}
+
+/** Fields of the same names mean what they do in GetGroupStatusResponse of the masters. */
+export interface GetControllerStatusResponse {
+  node_id: number;
+  is_leader: boolean;
+  leader_address: string;
+  term: number;
+  committed_index: number;
+  applied_index: number;
+  durable_index: number;
+  catching_up: boolean;
+  wal_syncs: number;
+  device_id: number;
+  process_id: number;
+  trouble: string;
+  disk_free_bytes: number;
+  /** all controllers, this one included, by node_id */
+  members: ControllerAddress[];
+  feature_level: number;
+  feature_level_supported: number;
+}
+
+export interface GetEncryptionRequest {
+  /** to verify; absent: the sealing key is verified, if it is the master key */
+  key_file?: KeyFile;
+}
+
+export interface GetGroupStatusResponse {
+  group_id: number;
+  node_id: number;
+  is_leader: boolean;
+  /** empty if unknown */
+  leader_address: string;
+  term: number;
+  committed_index: number;
+  applied_index: number;
+  config_version: number;
+  /** shards owned now */
+  shard_count: number;
+  object_count: number;
+  chunk_count: number;
+  draft_count: number;
+  doomed_count: number;
+  session_count: number;
+  /** memory of this process */
+  resident_bytes: number;
+  /** fdatasync calls of its log since start */
+  wal_syncs: number;
+  chunks_without_live_replica: number;
+  chunks_below_wanted: number;
+  /** What keeps this member from doing all it should, for people ("disk nearly full: ..."); empty: nothing. */
+  trouble: string;
+  /** where its log and snapshots are */
+  disk_free_bytes: number;
+  /** of its directory, as in Heartbeat; 0: unknown */
+  device_id: number;
+  /** random; equal for the servers of one process; 0: unknown */
+  process_id: number;
+  /** only from the master of a ballastd */
+  node_storage?: NodeStorageStatus;
+  /**
+   * Of the owned shards, as the leader sees them: servers have not reported them yet, so the chunks that lack
+   * replicas are not known.
+   */
+  shards_unsettled: number;
+  /** up to here the log is on this member's own disk */
+  durable_index: number;
+  /**
+   * Its folder is new, and it does not hold yet what the group relies on its having: until it does, a further lost
+   * disk may be one too many.
+   */
+  catching_up: boolean;
+  /**
+   * The group's feature level as this member has applied it, and the highest that its program supports
+   * (docs/operations/upgrading.md). Releases without feature levels report 0 for both.
+   */
+  feature_level: number;
+  feature_level_supported: number;
+  /** its machine's clock; 0: unknown */
+  unix_ms: number;
+}
+
+export interface GetMaintenanceResponse {
+  repair?: RepairState;
+  rebalance?: RebalanceState;
+  drains: DrainState[];
+  /** logged and not finished */
+  trims: number;
+  /**
+   * Chunks of deleted and replaced objects in their grace period: bytes on disks that deleting will free, and when
+   * the first and the last of them may be deleted, from now; -1: there are none.
+   */
+  doomed_bytes: number;
+  doomed_first_ms: number;
+  doomed_last_ms: number;
+  /** absent while no Protection has ever been set */
+  protection?: ProtectionState;
+}
+
+export interface GetMembersResponse {
+  /** of this process */
+  node_id: number;
+  is_leader: boolean;
+  /** empty: unknown */
+  leader_address: string;
+  /** grows with every change; 0: this process was never added */
+  version: number;
+  /** by node_id */
+  members: GroupMember[];
+  /** `members` is not committed yet */
+  change_in_flight: boolean;
+  /** 0: the shard controllers */
+  group_id: number;
+}
+
+/** Each names either a user or a bucket. */
+export interface GetPolicyRequest {
+  user?: string;
+  bucket?: string;
+}
+
+export interface GetPolicyResponse {
+  policy: string;
+  warnings: string[];
+}
+
+export interface GetPoolRequest {
+  pool?: string;
+}
+
+export interface GetProtectionRequest {
+  /** only to warn if it does not exist */
+  bucket?: string;
+}
+
+export type GetSettingsRequest = Record<string, never>;
+
+export interface GetShardMapRequest {
+  /** to list; empty: all */
+  shards?: number[];
+}
+
+export type GetStatusRequest = Record<string, never>;
+
+export interface GetStatusResponse {
+  cluster_id: string;
+  shard_count: number;
+  /** 0: no group has joined, or no controller responds */
+  config_version: number;
+  controllers: Controller[];
+  members: Master[];
+  /** without the removed ones */
+  servers: Server[];
+  /** empty unless all groups respond */
+  maintenance: GroupMaintenance[];
+  /** absent with controller_error */
+  settings?: Settings;
+  controller_error?: AdminError;
+  /** why no server has a status */
+  servers_error?: AdminError;
+  redundancy?: Redundancy;
+  /** most severe first */
+  findings: Finding[];
+  capacity?: Capacity;
+  security?: Security;
+  /** set if a group or the controllers have no leader */
+  outage?: AdminError;
+}
+
+export interface GroupInfo {
+  /** 1 and up */
+  group_id?: number;
+  /** 1, 3 or 5, by node_id */
+  masters?: MasterAddressInput[];
+  /** 1..1000: its part of the shards is in proportion. In a Join 0 leaves a member's as it is, and is 1 for others. */
+  weight?: number;
+}
+
+export interface GroupMaintenance {
+  group: number;
+  state?: GetMaintenanceResponse;
+}
+
+export interface GroupMember {
+  /** 1 and up */
+  node_id: number;
+  /** host:port */
+  address: string;
+  /** false: a learner, which receives the log and does not vote */
+  voter: boolean;
+  /** From the leader only. within the last few election timeouts */
+  responds: boolean;
+  /** close enough to the end of the log to be promoted */
+  caught_up: boolean;
+  /** since its last message, or since this leader was elected */
+  silent_ms: number;
+}
+
+export interface InviteRequest {
+  /** At the first invitation, the host at which other machines reach this one. Empty: that of the default route. */
+  address?: string;
+  /** 1 s to 7 days. Absent: one hour. Excludes `valid`. */
+  valid_ms?: number;
+  /** such as "30m". 1 s to 7 days. Absent: one hour. Excludes `valid_ms`. */
+  valid?: string;
+}
+
+export interface InviteResponse {
+  /** for `ballastd --join`; admits one machine */
+  token: string;
+  expires_unix_ms: number;
+  /** which the new machine must reach */
+  controllers: string[];
+  address_ignored: boolean;
+}
+
+export interface IssueCredentialsRequest {
+  /** PEM, P-256; a known key is renewed */
+  public_key?: string;
+  /** "client", "node" or "administrator" */
+  role?: string;
+  /** a label; empty: the role */
+  name?: string;
+  /** 0: one year; for a node, the cluster's certificate lifetime */
+  valid_ms?: number;
+}
+
+export interface IssueCredentialsResponse {
+  credential?: Credential;
+  /** PEM */
+  authority: string;
+  /** PEM */
+  certificate: string;
+}
+
+export interface JoinGroupRequest {
+  group?: GroupInfo;
+  /** even if its masters do not respond */
+  force?: boolean;
+}
+
+/** The content of a file for --encryption-key-file. */
+export interface KeyFile {
+  /** for messages */
+  name?: string;
+  /** Never logged. */
+  content?: string;
+}
+
+export interface KeyRing {
+  /** absent before the first use of SSE-S3 */
+  master_key?: KeyRingMasterKey;
+  ring_keys: KeyRingKey[];
+  /** why the verification failed */
+  error?: AdminError;
+  warnings: string[];
+}
+
+export interface KeyRingKey {
+  id: string;
+  created_unix_ms: number;
+  /** for new objects */
+  current: boolean;
+}
+
+export interface KeyRingMasterKey {
+  /** "key_file" or "sealing_key" */
+  source: string;
+  fingerprint: string;
+  verified: boolean;
+}
+
+/** The chunks of at least 1 MiB that are stored in one way. 1+0 stands for replicas. */
+export interface LayoutUsage {
+  data_fragments: number;
+  parity_fragments: number;
+  chunks: number;
+  /** of the chunks, without their redundancy */
+  bytes: number;
+}
+
+export type LegalHold =
+  /** never set */
+  | "LEGAL_HOLD_UNSPECIFIED"
+  | "LEGAL_HOLD_OFF"
+  | "LEGAL_HOLD_ON";
+
+export interface ListBucketsRequest {
+  /** empty: all */
+  bucket?: string;
+}
+
+export interface ListBucketsResponse {
+  buckets: Bucket[];
+}
+
+export interface ListCopiesRequest {
+  /** finished copies to list for each group, 0 to 1000 */
+  ended?: number;
+}
+
+export interface ListCopiesResponse {
+  copies: CopyInfo[];
+}
+
+export type ListCredentialsRequest = Record<string, never>;
+
+export interface ListCredentialsResponse {
+  credentials: Credential[];
+  /** PEM; empty if the cluster is not secured */
+  authority: string;
+  mode: SecurityMode;
+  cluster_id: string;
+  /** the ids that servers refuse */
+  revoked: string[];
+}
+
+export type ListKeysRequest = Record<string, never>;
+
+export interface ListKeysResponse {
+  keys: AccessKey[];
+  /** of the store */
+  bucket_count: number;
+}
+
+export interface ListMembersRequest {
+  /** 0: the shard controllers */
+  group?: number;
+}
+
+export type ListMigrationsRequest = Record<string, never>;
+
+export interface ListMigrationsResponse {
+  migrations: MigrationInfo[];
+  /** one for each group that did not respond */
+  warnings: string[];
+}
+
+export interface ListNodesRequest {
+  /** include removed machines */
+  all?: boolean;
+}
+
+export interface ListNodesResponse {
+  nodes: Machine[];
+}
+
+export type ListPoolsRequest = Record<string, never>;
+
+export interface ListPoolsResponse {
+  pools: ListPoolsResponseEntry[];
+}
+
+export interface ListPoolsResponseEntry {
+  name: string;
+  version: number;
+  server_count: number;
+}
+
+export interface ListServersRequest {
+  /** include removed servers */
+  removed?: boolean;
+  /** ask no master, and return no status */
+  registered_only?: boolean;
+}
+
+export interface ListServersResponse {
+  servers: Server[];
+  servers_error?: AdminError;
+}
+
+export type ListUsersRequest = Record<string, never>;
+
+export interface ListUsersResponse {
+  users: User[];
+  /** of the store */
+  bucket_count: number;
+}
+
+export type ListWebhooksRequest = Record<string, never>;
+
+export interface ListWebhooksResponse {
+  webhooks: Webhook[];
+  /** one for each webhook that cannot be read */
+  warnings: string[];
+}
+
+export type Liveness =
+  | "LIVENESS_UNSPECIFIED"
+  /** registered, not heard of since this leader began */
+  | "LIVENESS_UNKNOWN"
+  | "LIVENESS_ALIVE"
+  /** stream broken or one heartbeat late: no new placement, read last */
+  | "LIVENESS_SUSPECT"
+  /** 3 heartbeats missed: its replicas do not count */
+  | "LIVENESS_DEAD";
+
+export interface Machine {
+  id: number;
+  name: string;
+  address: string;
+  zone: string;
+  /** "active", "leaving" or "removed" */
+  state: string;
+  alive: boolean;
+  /** Its seat in each group: "leader", "voter", "learner", "none" or "unknown". */
+  controller: string;
+  master: string;
+  disks: number;
+}
+
+/** A master. Fields are as in Controller. */
+export interface Master {
+  group_id: number;
+  address: string;
+  role: string;
+  status?: GetGroupStatusResponse;
+  error?: AdminError;
+  entries_behind?: number;
+}
+
+export interface MasterAddress {
+  /** the master's number in its group, 1 and up, unique there */
+  node_id: number;
+  /** host:port */
+  address: string;
+}
+
+export interface MasterAddressInput {
+  /** the master's number in its group, 1 and up, unique there */
+  node_id?: number;
+  /** host:port */
+  address?: string;
+}
+
+export interface MigrationInfo {
+  shard: number;
+  /** that moves it */
+  config_version: number;
+  from_group: number;
+  to_group: number;
+  phase: MigrationInfoPhase;
+  /** received so far */
+  bytes: number;
+  /** in all; 0: not known yet */
+  image_bytes: number;
+  /** how long the answering leader has known of it */
+  since_ms: number;
+  /** for people; empty: nothing */
+  waiting_for: string;
+}
+
+export type MigrationInfoPhase =
+  | "PHASE_UNSPECIFIED"
+  /** its turn has not come, or the other group does not answer */
+  | "PHASE_WAITING"
+  /** the image is being fetched; the sender serves the shard */
+  | "PHASE_COPYING"
+  /** what was changed since; at the end the shard is not served for some ms */
+  | "PHASE_CATCHING_UP"
+  /** served by the receiver; the sender has still to let it go */
+  | "PHASE_INSTALLED";
+
+export interface MoveShardRequest {
+  shard?: number;
+  group?: number;
+}
+
+export interface NodeRemoval {
+  id: number;
+  name: string;
+  /** "leaving" or "removed" */
+  state: string;
+}
+
+/** The directories of a ballastd process. */
+export interface NodeStorageStatus {
+  disks: NodeStorageStatusDisk[];
+  metadata_copies_wanted: number;
+  /** why its last automatic backup failed; empty: it did not */
+  backup_problem: string;
+  /** host:port of the cluster's servers that it cannot connect to */
+  unreachable: string[];
+}
+
+export interface NodeStorageStatusDisk {
+  /** also the name of its chunk server */
+  path: string;
+  /** empty: its chunk server is not running */
+  server_id: string;
+  /** as in Heartbeat; 0: unknown */
+  device_id: number;
+  metadata: NodeStorageStatusDiskMetadata;
+  /** why it is failed or missing; empty: healthy */
+  problem: string;
+}
+
+export type NodeStorageStatusDiskMetadata =
+  | "METADATA_UNSPECIFIED"
+  | "METADATA_NONE"
+  /** is receiving a copy */
+  | "METADATA_SYNCING"
+  /** holds every acknowledged change of the master and the controller */
+  | "METADATA_CURRENT";
+
+export interface ObjectInfo {
+  key: string;
+  /** > 0; grows whenever the bytes are replaced */
+  generation: number;
+  size_bytes: number;
+  /** of the whole value. 8 hexadecimal digits. */
+  crc32c: string;
+  /** 1..5; 0 for inline values, whose copies are the group's */
+  wanted_replicas: number;
+  /** 0 for inline values */
+  chunk_count: number;
+  is_inline: boolean;
+  /** leader's wall clock at the change; for people, orders nothing */
+  modified_unix_ms: number;
+  metadata: UserMetadata[];
+  /**
+   * Only in a list: a folder. It stands for all objects whose keys begin with `key`, which ends with the delimiter;
+   * no other field is set.
+   */
+  is_folder: boolean;
+  /**
+   * wanted_replicas follows the setting default_replicas, up and down. False for inline values, for a number that
+   * was requested, and for objects of releases that did not record the difference.
+   */
+  follows_default_replicas: boolean;
+  /** wanted_replicas is known to have been requested */
+  explicit_replicas: boolean;
+  /** the generation, or 0 for the null version */
+  version_id: number;
+  /** only in ListVersions */
+  is_delete_marker: boolean;
+  /** When its successor was created; 0 for the newest entry of a key. */
+  noncurrent_unix_ms: number;
+  /** absent: it never had one */
+  lock?: ObjectLock;
+}
+
+export interface ObjectLock {
+  /** in a request, absent: unchanged, or the bucket's default */
+  retention?: Retention;
+  /** in a request, unspecified: unchanged */
+  legal_hold: LegalHold;
+}
+
+export interface PlanRebalanceRequest {
+  /** to list, 0 to 1000 */
+  moves?: number;
+}
+
+export interface Pool {
+  /** 1..64 characters of [A-Za-z0-9._-] */
+  name: string;
+  /** grows with every change; also over deletion and re-creation */
+  version: number;
+  /** 1..65536, default 1024; fixed */
+  points_per_weight: number;
+  /** by id, bytewise */
+  servers: PoolServer[];
+}
+
+export interface PoolServer {
+  /** 1..256 bytes of UTF-8 without control characters */
+  id: string;
+  /** 0..1000 */
+  weight: number;
+  /** keeps its weight for later, and has no points meanwhile */
+  draining: boolean;
+  /** on the ring: by weight, 0 while it drains. Ignored in requests. */
+  points: number;
+}
+
+/** Applies to objects that do not request a number of replicas. */
+export interface Protection {
+  /** empty: the store */
+  bucket: string;
+  /** Of a bucket: the losses that its objects survive, 0..4. The store's is default_replicas - 1. */
+  failures: number;
+  mode: ErasureMode;
+  /** FIXED: 2..8, otherwise 0 */
+  data_fragments: number;
+  /** FIXED: 1..4 and at most data_fragments, otherwise 0 */
+  parity_fragments: number;
+}
+
+/** Applies to objects that do not request a number of replicas. */
+export interface ProtectionInput {
+  /** empty: the store */
+  bucket?: string;
+  /** Of a bucket: the losses that its objects survive, 0..4. The store's is default_replicas - 1. */
+  failures?: number;
+  mode?: ErasureMode;
+  /** FIXED: 2..8, otherwise 0 */
+  data_fragments?: number;
+  /** FIXED: 1..4 and at most data_fragments, otherwise 0 */
+  parity_fragments?: number;
+}
+
+export interface ProtectionReport {
+  rules: ProtectionReportRule[];
+  state?: ProtectionState;
+  settings?: Settings;
+  warnings: string[];
+}
+
+export interface ProtectionReportRule {
+  /** empty: the default */
+  bucket: string;
+  survive: number;
+  /** as it was set */
+  erasure: string;
+  /** of large objects with the present disks: "K+M" or "replicas" */
+  layout: string;
+}
+
+export interface ProtectionState {
+  /** what each Protection means with the present disks */
+  profiles: ProtectionStateProfile[];
+  layouts: LayoutUsage[];
+  /** chunks are being converted, or have yet to be examined */
+  converting: boolean;
+  /** to examine */
+  shards_left: number;
+  shards_total: number;
+  /** in this leader's term */
+  chunks_converted: number;
+  bytes_converted: number;
+  /** these are retried */
+  conversions_failed: number;
+  /** why conversion does not advance, for people; empty: it does */
+  waiting_for: string;
+  /** of the settings that this reflects */
+  registry_version: number;
+}
+
+export interface ProtectionStateProfile {
+  /** as in Protection */
+  bucket: string;
+  data_fragments: number;
+  parity_fragments: number;
+}
+
+export interface PurgeQuarantinedRequest {
+  /** 16 hexadecimal digits, or "all" */
+  chunk?: string;
+  /** the one that holds the chunk; with "all", none means all */
+  servers?: string[];
+}
+
+export type PurgeQuarantinedResponse = Record<string, never>;
+
+export interface RebalanceReport {
+  groups: RebalanceState[];
+}
+
+export interface RebalanceServer {
+  server_id: string;
+  name: string;
+  /** used / capacity when the plan was made */
+  utilization_pct: number;
+  /** after it */
+  planned_pct: number;
+  shed_bytes: number;
+  gain_bytes: number;
+}
+
+export interface RebalanceState {
+  phase: RebalanceStatePhase;
+  /** a server is further than the threshold from the mean */
+  triggered: boolean;
+  /** of the servers' utilisation */
+  mean_pct: number;
+  /** all used / all capacity */
+  target_pct: number;
+  /** fullest - emptiest, when the plan was made */
+  spread_points: number;
+  /** after it */
+  planned_spread_points: number;
+  moves_planned: number;
+  bytes_planned: number;
+  moves_done: number;
+  moves_failed: number;
+  bytes_moved: number;
+  moves_under_way: number;
+  /** by the limits or the measured rate, whichever is slower; -1: unknown */
+  eta_ms: number;
+  /** those that shed or gain */
+  servers: RebalanceServer[];
+  blocked: RebalanceStateBlocked[];
+  /** the next ones, coldest first; at most as asked for */
+  moves: RebalanceStateMove[];
+  /** why nothing happens, if so */
+  note: string;
+}
+
+export interface RebalanceStateBlocked {
+  server_id: string;
+  name: string;
+  /** that it should shed and cannot */
+  bytes: number;
+  why: string;
+}
+
+export interface RebalanceStateMove {
+  /** 16 hexadecimal digits. */
+  handle: string;
+  from_server_id: string;
+  to_server_id: string;
+  length_bytes: number;
+  /** decayed reads */
+  heat: number;
+}
+
+export type RebalanceStatePhase =
+  | "PHASE_UNSPECIFIED"
+  /** no episode; the numbers are of the last one, if any */
+  | "PHASE_IDLE"
+  | "PHASE_PLANNING"
+  | "PHASE_MOVING";
+
+export type ReclaimSpaceRequest = Record<string, never>;
+
+/** What the store survives now (docs/operations/status.md). */
+export interface Redundancy {
+  /** `headline` and `details` in one line */
+  summary: string;
+  /** false: `summary` says what is missing */
+  known: boolean;
+  /** less redundancy than configured, or a failed disk or server */
+  degraded: boolean;
+  /** How many may be lost at once. Absent if unknown; machine_losses also with one machine. */
+  disk_losses?: number;
+  directory_losses?: number;
+  objects_unavailable: number;
+  objects_with_one_copy: number;
+  objects_below_wanted: number;
+  metadata_disks: string[];
+  warnings: string[];
+  machine_losses?: number;
+  objects_on_one_machine: number;
+  /** with two machines: what the loss of each means */
+  two_machines: string;
+  headline: string;
+  details: string[];
+  /** "machine" or "zone" */
+  failure_domain: string;
+}
+
+export interface RegisteredServer {
+  /** UUID made at format */
+  server_id: string;
+  /** dense short number, 1..65535, never reused */
+  server_index: number;
+  /** host:port of its RPC port */
+  address: string;
+  /** failure domain; empty counts as a domain of its own, shared by all empty */
+  zone: string;
+  state: ServerState;
+  /** highest registered */
+  boot_epoch: number;
+  /** For people and gateways; need not be unique. UTF-8 without control characters, at most 256 bytes. */
+  name: string;
+  /**
+   * Nothing is ever placed on it, and it takes no part in repair and rebalancing: a server that somebody else
+   * speaks for, whose bytes this cluster cannot reach.
+   */
+  no_placement: boolean;
+}
+
+export interface RemoveGroupRequest {
+  group?: number;
+}
+
+export interface RemoveKeyRequest {
+  id?: string;
+}
+
+export type RemoveKeyResponse = Record<string, never>;
+
+export interface RemoveNodeRequest {
+  /** name or id */
+  node?: string;
+  /** do not wait for its data to move, even if some is lost */
+  force?: boolean;
+}
+
+export interface RemovePolicyRequest {
+  user?: string;
+  bucket?: string;
+}
+
+export interface RemovePoolServersRequest {
+  pool?: string;
+  servers?: string[];
+}
+
+export interface RemoveServersRequest {
+  /** at least one; of a replaced disk and its successor, the former */
+  servers?: string[];
+  /** even if data is lost */
+  force?: boolean;
+}
+
+/** Either `waiting` or the other fields are set. */
+export interface RemoveServersResponse {
+  waiting: string;
+  /** has been removed */
+  server_id: string;
+  name: string;
+  cost?: CheckRemovalResponse;
+}
+
+export interface RemoveUserRequest {
+  name?: string;
+}
+
+export interface RemoveUserResponse {
+  removed: string;
+}
+
+export interface RemoveWebhookRequest {
+  name?: string;
+  /** although buckets use it; its events are discarded */
+  force?: boolean;
+}
+
+export interface RemoveWebhookResponse {
+  removed: string;
+  discarded_events: number;
+}
+
+export type RepairAllRequest = Record<string, never>;
+
+export type RepairAllResponse = Record<string, never>;
+
+export interface RepairState {
+  /** no replica counts or is expected */
+  chunks_lost: number;
+  /** of those that want more */
+  chunks_one_left: number;
+  chunks_two_left: number;
+  chunks_more_left: number;
+  /** that repair has to write */
+  bytes_short: number;
+  /** more replicas than wanted */
+  chunks_surplus: number;
+  copies_under_way: number;
+  /** in this leader's term */
+  copies_done: number;
+  copies_failed: number;
+  bytes_copied: number;
+  /** over the last seconds */
+  bytes_per_second: number;
+  /** -1: unknown */
+  eta_ms: number;
+  /** not judged yet: servers have not reported them */
+  shards_unsettled: number;
+  /** many servers fell silent together */
+  only_last_copies: boolean;
+  only_last_copies_ends_ms: number;
+  /** why some chunks cannot be repaired now, with their number */
+  blocked: string[];
+  /** enough replicas, and a damaged one beside them that is to go */
+  chunks_damaged: number;
+  /** enough replicas, in fewer zones than there could be */
+  chunks_misplaced: number;
+  /** What is kept since an old copy of this group's metadata was brought back, for people; empty: nothing. */
+  quarantined: string;
+}
+
+export interface Retention {
+  mode: RetentionMode;
+  /** before the year 10000; 0 with RETENTION_MODE_UNSPECIFIED */
+  until_unix_ms: number;
+}
+
+export type RetentionMode =
+  /** no retention */
+  | "RETENTION_MODE_UNSPECIFIED"
+  /** yields to bypass_governance */
+  | "RETENTION_MODE_GOVERNANCE"
+  /** can only be extended */
+  | "RETENTION_MODE_COMPLIANCE";
+
+export interface RevokeCredentialsRequest {
+  id?: string;
+}
+
+export interface RevokeCredentialsResponse {
+  revoked: string;
+}
+
+export interface RewindRequest {
+  /** BUCKET or BUCKET/PREFIX */
+  target?: string;
+  /** in the past; required */
+  to_unix_ms?: number;
+  dry_run?: boolean;
+}
+
+export interface RewindResponse {
+  /** Excludes `progress`, `result`. */
+  change?: RewindResponseChange;
+  /** Excludes `change`, `result`. */
+  progress?: RewindResponseTotals;
+  /** the last response. Excludes `change`, `progress`. */
+  result?: RewindResponseTotals;
+}
+
+export interface RewindResponseChange {
+  key: string;
+  /** "restore" or "delete"; absent with an error */
+  action?: string;
+  /** that was restored */
+  version_id?: string;
+  error?: AdminError;
+}
+
+export interface RewindResponseTotals {
+  examined: number;
+  restored: number;
+  deleted: number;
+  /** only in the result */
+  unchanged: number;
+  failed: number;
+  copied_bytes: number;
+}
+
+export interface RotateEncryptionRequest {
+  /**
+   * Its first key wraps the ring from now on. It must also hold the present master key, unless that is the sealing
+   * key. Absent: the sealing key.
+   */
+  key_file?: KeyFile;
+  /** wrap the ring with the sealing key in any case */
+  to_sealing_key?: boolean;
+}
+
+export interface RouteKeysRequest {
+  pool?: string;
+  /** at most 1000 */
+  keys?: string[];
+  /** servers for each key: its owner, then the fallbacks; 0: one */
+  count?: number;
+}
+
+export interface RouteKeysResponse {
+  /** in the order of `keys` */
+  routes: RouteResponse[];
+}
+
+export interface RouteResponse {
+  /** the owner first, then where to go when it is away */
+  servers: string[];
+  pool_version: number;
+}
+
+export interface SecureRequest {
+  stop?: SecureRequestStop;
+  /** lock out servers that are down */
+  force?: boolean;
+  /** of servers, 10 s to 10 years; 0: unchanged */
+  certificate_lifetime_ms?: number;
+}
+
+export type SecureRequestStop =
+  /** when plain text is refused */
+  | "STOP_UNSPECIFIED"
+  /** when certificates can be issued */
+  | "STOP_ENROLLED"
+  /** when servers use TLS, and still accept plain text */
+  | "STOP_PREPARED";
+
+export interface SecureResponse {
+  /** plain text is refused */
+  secured: boolean;
+}
+
+export interface Security {
+  /** "open", "enrolling", "encrypting" or "enforced" */
+  mode: string;
+  /** plain-text callers of any user and machine are served */
+  accepts_anyone: boolean;
+  warning: string;
+}
+
+/** Stable numbers: they are stored. */
+export type SecurityMode =
+  /** a cluster that names no mode is open */
+  | "SECURITY_MODE_UNSPECIFIED"
+  /** plain text, no authority */
+  | "SECURITY_MODE_OPEN"
+  /** servers obtain certificates and also accept TLS */
+  | "SECURITY_MODE_ENROLLING"
+  /** servers connect with TLS and still accept plain text */
+  | "SECURITY_MODE_ENCRYPTING"
+  /** plain text only from the server's own user and root */
+  | "SECURITY_MODE_ENFORCED";
+
+export interface Server {
+  registered?: RegisteredServer;
+  /** absent if no master has reported on it */
+  status?: ServerStatus;
+}
+
+export type ServerState =
+  | "SERVER_STATE_UNSPECIFIED"
+  | "SERVER_STATE_ACTIVE"
+  /** gets no new replicas; existing ones are moved away */
+  | "SERVER_STATE_DRAINING"
+  /** its replicas do not count; refused until an operator sets another state */
+  | "SERVER_STATE_REMOVED";
+
+export interface ServerStatus {
+  server_id: string;
+  server_index: number;
+  address: string;
+  zone: string;
+  liveness: Liveness;
+  /** ballast.v1.ServerState */
+  admin_state: number;
+  capacity_bytes: number;
+  used_bytes: number;
+  /** 0..100 */
+  utilization_pct: number;
+  /** replicas reported by it, all groups */
+  chunk_count: number;
+  /** -1: never heard */
+  last_heartbeat_ms_ago: number;
+  /** "ok" or the server's own words */
+  health: string;
+  boot_epoch: number;
+  /** its start-up scan is still running */
+  loading: boolean;
+  /** handles this group cannot account for */
+  quarantined_count: number;
+  /** as registered; may be empty */
+  name: string;
+  /** as registered */
+  no_placement: boolean;
+  /** as in Heartbeat; 0: unknown */
+  device_id: number;
+  /** as in Heartbeat */
+  available_bytes?: number;
+}
+
+export interface ServerUtilization {
+  server_id: string;
+  name: string;
+  /** 0..100, as the server said */
+  utilization_pct: number;
+}
+
+export interface SetGroupWeightRequest {
+  group?: number;
+  /** 1 to 1000 */
+  weight?: number;
+}
+
+export interface SetPolicyRequest {
+  user?: string;
+  bucket?: string;
+  /** JSON */
+  policy?: string;
+}
+
+export interface SetProtectionRequest {
+  /** absent: the store's default */
+  bucket?: string;
+  /** lost disks or machines, 0 to 4 */
+  survive?: number;
+  /** "compact", "auto", "off" or "K+M" */
+  erasure?: string;
+  /** instead of the two: the bucket follows the default again */
+  inherit?: boolean;
+}
+
+export interface SetQuotaRequest {
+  bucket?: string;
+  /** 0: none. One is required. Excludes `quota`. */
+  quota_bytes?: number;
+  /** such as "500GiB", or "none". One is required. Excludes `quota_bytes`. */
+  quota?: string;
+}
+
+export interface SetReplicasRequest {
+  /** an object; or a prefix, if it ends with "/" and names no stored data */
+  key?: string;
+  /** treat `key` as a prefix in any case */
+  prefix?: boolean;
+  /** 1 to 5; 0: follow the store's setting */
+  replicas?: number;
+}
+
+export interface SetReplicasResponse {
+  /** `key` was treated as a prefix */
+  prefix: boolean;
+  /** that have the new count */
+  objects: number;
+  /** skipped: they are stored with the metadata */
+  inline_objects: number;
+}
+
+/** Cluster settings, one set for all. Masters and chunk servers get them by Watch. */
+export interface Settings {
+  /** wanted replicas of objects that name none; 1..5, default 3 */
+  default_replicas: number;
+  /** durable replicas a write needs; 1..default, default 2 */
+  min_replicas: number;
+  /** values up to this size live in the metadata; 0..65536, default 4096 */
+  inline_bytes: number;
+  /** 100..60000, default 5000; dead after 3 missed */
+  heartbeat_interval_ms: number;
+  /** 1000..86400000, default 3600000 (1 h) */
+  draft_expiry_ms: number;
+  /** doomed chunks stay readable; 0..86400000, default 600000 (10 min) */
+  grace_ms: number;
+  /** 1000..86400000, default 3600000 (1 h) */
+  session_idle_ms: number;
+  /** MB/s (10^6 bytes/s) of repair that one server receives, and that one sends; 0 = no limit; default 1000. */
+  repair_server_mbps: number;
+  /** MB/s of repair in the whole cluster; 0 = no limit, the default. */
+  repair_total_mbps: number;
+  /** as repair_server_mbps, for rebalancing, draining and requested moves; default 50. */
+  rebalance_server_mbps: number;
+  /** as repair_total_mbps, for these. */
+  rebalance_total_mbps: number;
+  /** 1: rebalance in the background when a server is beyond the threshold (the default); 2: only when asked. */
+  rebalance_auto: number;
+  /** every chunk is read and checked within so many days; 1..365, default 7. */
+  scrub_days: number;
+  /** By bucket, the store's first; at most 1000. Empty until one is set, and never again afterwards. */
+  protections: Protection[];
+}
+
+export interface ShardChange {
+  /** that has the change */
+  config_version: number;
+}
+
+export interface ShardExplanation {
+  shard: number;
+  /** 0: nobody says so */
+  serving_group: number;
+  /** that group got it by this configuration */
+  since_version: number;
+  object_count: number;
+  chunk_count: number;
+  /** Clients fill these in, since no group knows both. by the newest configuration */
+  owner_group: number;
+  /** absent: it is where it belongs */
+  moving?: MigrationInfo;
+}
+
+export interface ShardMap {
+  /** 0: no group has joined */
+  config_version: number;
+  groups: ShardMapGroup[];
+  shards: ShardMapShard[];
+}
+
+export interface ShardMapGroup {
+  group_id: number;
+  shard_count: number;
+  weight: number;
+  masters: MasterAddress[];
+  leaving: boolean;
+  shards_coming: number;
+  shards_going: number;
+}
+
+export interface ShardMapShard {
+  shard: number;
+  group_id: number;
+  /** until it has migrated */
+  from_group?: number;
+}
+
+export type StartRebalanceRequest = Record<string, never>;
+
+export type StopRebalanceRequest = Record<string, never>;
+
+export interface TraceRequest {
+  /** empty: any */
+  bucket?: string;
+  /** of the key */
+  prefix?: string;
+  /** only requests that failed */
+  errors?: boolean;
+  slower_than_ms?: number;
+}
+
+/** A line of the access log (docs/operations/logging.md). */
+export interface TraceResponse {
+  time: string;
+  /** "request", "lines_lost" with `count`, or "keepalive" */
+  event: string;
+  id: string;
+  origin: string;
+  operation: string;
+  method: string;
+  bucket: string;
+  key: string;
+  version_id: string;
+  detail: string;
+  status: number;
+  error: string;
+  duration_us: number;
+  received_bytes: number;
+  sent_bytes: number;
+  peer: string;
+  access_key: string;
+  account: string;
+  user_agent: string;
+  truncated: boolean;
+  count: number;
+}
+
+export interface UndrainPoolServersRequest {
+  pool?: string;
+  servers?: string[];
+}
+
+export interface UndrainServersRequest {
+  /** at least one */
+  servers?: string[];
+}
+
+export interface UpdateSettingsRequest {
+  default_replicas?: number;
+  min_replicas?: number;
+  inline_bytes?: number;
+  heartbeat_interval_ms?: number;
+  draft_expiry_ms?: number;
+  grace_ms?: number;
+  session_idle_ms?: number;
+  repair_server_mbps?: number;
+  repair_total_mbps?: number;
+  rebalance_server_mbps?: number;
+  rebalance_total_mbps?: number;
+  rebalance_auto?: number;
+  scrub_days?: number;
+  /** These two require feature level 5. */
+  set_protection?: ProtectionInput;
+  /** of this bucket, which then follows the store */
+  remove_protection?: string;
+}
+
+export interface User {
+  name: string;
+  display_name: string;
+  email: string;
+  creates_buckets: boolean;
+  has_policy: boolean;
+  created_unix_ms: number;
+  /** that the user owns */
+  buckets: string[];
+  /** only from ListUsers */
+  rights: BucketRights[];
+}
+
+/** A name and value kept with an object for its user. Together <= 8 KiB an object, names unique, in the order given. */
+export interface UserMetadata {
+  name: string;
+  value: string;
+}
+
+export interface WatchMaintenanceRequest {
+  /** whose end ends the stream */
+  task?: WatchMaintenanceRequestTask;
+}
+
+export type WatchMaintenanceRequestTask =
+  /** one response */
+  | "TASK_UNSPECIFIED"
+  | "TASK_REBALANCE"
+  | "TASK_DRAIN"
+  | "TASK_REPAIR";
+
+export interface WatchMaintenanceResponse {
+  groups: GroupMaintenance[];
+  /** in the last response */
+  done: boolean;
+}
+
+/** Follows the shards that match any of the first four fields; all, if none is set. */
+export interface WatchMigrationsRequest {
+  config_version?: number;
+  from_group?: number;
+  to_group?: number;
+  shard?: number;
+  /** absent: none */
+  timeout_ms?: number;
+}
+
+export interface WatchMigrationsResponse {
+  shards: number;
+  arrived: number;
+  /** of the others; some may be missing */
+  migrations: MigrationInfo[];
+  /** only in the last response */
+  map?: ShardMap;
+}
+
+export interface WatchNodeRemovalRequest {
+  id?: number;
+}
+
+export type WatchProtectionRequest = Record<string, never>;
+
+export interface Webhook {
+  name: string;
+  arn: string;
+  /** of its URL */
+  origin: string;
+  format: string;
+  buckets: string[];
+  backlog_events: number;
+  oldest_unix_ms: number;
+  /** which refuse changes */
+  full_shards: number;
+}
