@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """gRPC channels to the machines of one cluster, and single attempts of calls."""
 
+import contextlib
 import os
 import threading
 import time
@@ -10,6 +11,7 @@ from typing import Any, Callable, Generator, Iterator, Sequence
 
 import grpc
 
+from ._direct_get import direct_get
 from ._failover import Addresses, Effect, Failover
 from ._schema import types_of
 from .errors import BallastError, not_executed
@@ -48,6 +50,7 @@ class Connection:
         os.environ.setdefault("GRPC_CLIENT_CHANNEL_BACKUP_POLL_INTERVAL_MS", "100")
         self.addresses = Addresses(cluster)
         self.seconds = seconds
+        self._credentials = credentials
         self._open = channel_factory(credentials, _CHANNEL_OPTIONS)
         self._lock = threading.Lock()
         self._channels: dict[str, Any] = {}
@@ -107,6 +110,18 @@ class Connection:
             raise self.error(error, address) from None
         finally:
             call.cancel()
+
+    def direct_get(self, address: str, request: Any) -> Generator[bytes, None, None]:
+        """The content for a GetRequest with an exact length. Any failure is transient, as its cause is not known."""
+        try:
+            with contextlib.closing(direct_get(address, self._credentials, OBJECTS + "Get", self._headers,
+                                               request.SerializeToString(), request.length_bytes)) as pieces:
+                for piece in pieces:
+                    if self._closed:
+                        raise ConnectionError("the client is closed")
+                    yield piece
+        except (OSError, ValueError) as error:
+            raise BallastError.made_here(0, grpc.StatusCode.UNAVAILABLE, f"{address}: {error}") from None
 
     def start_upload(self, address: str, requests: Iterator[bytes]) -> Any:
         """The future of a Put."""

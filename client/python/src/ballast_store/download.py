@@ -10,6 +10,8 @@ from ._connection import OBJECTS, Connection, wire
 from .errors import BallastError, checksum_mismatch
 from .objects import ObjectInfo, object_info
 
+_DIRECT_BYTES_MIN = 16 << 20  # below it, another connection and call cost more than they save
+
 
 class Download:
     """An iterator over the content of one generation, in pieces of up to 1 MiB. For one thread.
@@ -41,6 +43,27 @@ class Download:
         self.close()
 
 
+def _attempt(connection: Connection, address: str, request: Any) -> Generator[Any, None, None]:
+    """Yields the ObjectInfo, and then the pieces. The caller advances `request` after each item."""
+    connection.prepare(address, probe=False)
+    with contextlib.closing(connection.stream(address, OBJECTS + "Get", request.SerializeToString())) as stream:
+        for number, response in enumerate(map(wire.GetResponse.FromString, stream)):
+            if number == 0:
+                yield object_info(response.object)
+            if data := response.data:
+                yield data
+            if number == 0 and request.length_bytes >= _DIRECT_BYTES_MIN:
+                with contextlib.closing(connection.direct_get(address, request)) as direct:
+                    try:
+                        first = next(direct)
+                    except BallastError:
+                        continue  # the first call is still open, even if the object has been replaced
+                    stream.close()
+                    yield first
+                    yield from direct
+                    return
+
+
 def _receive(connection: Connection, request: Any) -> Generator[Any, None, None]:
     """Yields the ObjectInfo, and then the pieces. `request` always describes what is still missing."""
     failover = connection.failover("read")
@@ -50,21 +73,19 @@ def _receive(connection: Connection, request: Any) -> Generator[Any, None, None]
     while True:
         address = failover.address()
         try:
-            connection.prepare(address, probe=False)
-            with contextlib.closing(connection.stream(address, OBJECTS + "Get", request.SerializeToString())) as stream:
-                for response in map(wire.GetResponse.FromString, stream):
-                    if info is None:
-                        info = object_info(response.object)
-                        available = max(info.size - request.offset_bytes, 0)
-                        wanted = request.length_bytes if request.HasField("length_bytes") else available
-                        request.length_bytes = min(wanted, available)
-                        request.if_generation_match = info.generation
-                        whole = request.length_bytes == info.size
-                        failover.progressed()
-                        yield info
-                    if not (data := response.data):
-                        continue
-                    if len(data) > request.length_bytes:
+            with contextlib.closing(_attempt(connection, address, request)) as items:
+                described = next(items, None)
+                if info is None and described is not None:
+                    info = described
+                    available = max(info.size - request.offset_bytes, 0)
+                    wanted = request.length_bytes if request.HasField("length_bytes") else available
+                    request.length_bytes = min(wanted, available)
+                    request.if_generation_match = info.generation
+                    whole = request.length_bytes == info.size
+                    failover.progressed()
+                    yield info
+                for data in items:
+                    if info is None or len(data) > request.length_bytes:
                         raise checksum_mismatch(f"{address}: sent more bytes than were requested")
                     request.offset_bytes += len(data)
                     request.length_bytes -= len(data)

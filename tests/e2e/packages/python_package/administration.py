@@ -19,6 +19,12 @@ class Cases:
         self.assertIsInstance(self.admin.get_settings(), messages.Settings)
         self.assertEqual(self.admin.list_credentials().mode, self.client.admin.list_credentials().mode)
 
+    def test_every_report_can_be_read(self):
+        names = [name for name in dir(self.admin) if name.startswith(("get_", "list_", "check_", "plan_"))]
+        arguments = {"get_bucket": {"bucket": "files"}}
+        for name in set(names) - {"get_policy", "get_pool"}:
+            self.assertIsNotNone(getattr(self.admin, name)(**arguments.get(name, {})).DESCRIPTOR, name)
+
     def test_users_keys_and_policies(self):
         name = type(self).__name__
         self.admin.create_user(name=name)

@@ -94,13 +94,16 @@ class MachineFailureTest(unittest.TestCase):
         idle.stat(prefix + "old")
         self.assertEqual((len(client.endpoints), client.endpoints[0], idle.endpoints[0]), (3, victim, victim))
 
-        with Load(client, prefix + "load/").running(), client.stream(prefix + "old") as download:
-            first = next(download)
+        with Load(client, prefix + "load/").running():
+            # A large get moves to a connection of its own after its first piece.
+            downloads = [self.enterContext(client.stream(prefix + "old")) for _ in range(2)]
+            starts = [b"".join(itertools.islice(download, count)) for download, count in zip(downloads, (1, 4))]
             source = FileWithEvent(data, lambda: os.kill(int(os.environ["VICTIM"]), int(os.environ["SIGNAL"])))
             # It cannot have been committed, so even a conditional put starts again.
             self.assertEqual(client.put(prefix + "new", source, if_generation_match=0).size, len(data))
             self.assertGreater(source.bytes_read, len(data))
-            self.assertTrue(first + b"".join(download) == data)
+            for start, download in zip(starts, downloads):
+                self.assertTrue(start + b"".join(download) == data)
             generation = idle.put(prefix + "once", b"once", if_generation_match=0).generation
             self.assertEqual(client.delete(prefix + "once", if_generation_match=generation), generation)
 

@@ -18,7 +18,8 @@ from ballast_store import messages
 from ballast_store._connection import wire
 from crc32c import crc32c
 
-DATA = os.urandom(5 << 20)
+MIB = 1 << 20
+DATA = os.urandom(5 * MIB)
 
 
 def refuse(context, code=grpc.StatusCode.UNAVAILABLE, reason="REASON_UNSPECIFIED"):
@@ -145,6 +146,25 @@ class GrpcFaultsTest(unittest.TestCase):
             self.assertEqual(self.client.get("k"), b"new")
         with self.steps(responds(content(b"abcd"), then=lost), replaced, raises=ballast.GenerationMismatch):
             list(self.client.stream("k"))
+
+    def test_a_large_get_survives_the_failure_of_either_connection(self):
+        whole = DATA * 4
+        header = content(b"", whole).object
+
+        def sends(count=None, then=None):
+            def step(requests, context):
+                offset = wire.GetRequest.FromString(next(requests)).offset_bytes
+                for start in range(offset, len(whole), MIB)[:count]:
+                    yield wire.GetResponse(object=header if start == offset else None, data=whole[start:start + MIB])
+                if then:
+                    then(requests, context)
+            return step
+        for steps in ((sends(1), sends()), (sends(), not_found), (sends(1), sends(9, then=lost), sends()),
+                      (sends(2, then=lost), not_ready, sends(1), sends())):
+            with self.steps(*steps):
+                self.assertTrue(self.client.get("k") == whole)
+        with self.steps(sends(1), sends(9, then=not_found), not_found, raises=ballast.NotFound):
+            self.client.get("k")
 
     def test_damaged_content_leaves_no_file(self):
         directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
