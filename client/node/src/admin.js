@@ -51,8 +51,10 @@ async function* responsesOf(transport, method, request, options) {
       // A handler may fail with NOT_READY after some of its steps.
       const refused = !started && error.outcome === "not executed" && !(error.served && error.reason === "NOT_READY");
       const changes = !reads && !refused && error.outcome !== "final" && error.reason !== "SHARDS_MOVING";
-      // A handler has already retried within the cluster. A Watch reports states, so it may start again.
-      const lost = !error.served || error.outcome === "not executed";
+      // A handler's error is the response, unless its server is stopping or cannot reach the cluster.
+      const away = !error.reason && (error.code === "UNAVAILABLE" || error.code === "CANCELLED");
+      const lost = !error.served || away || error.outcome === "not executed";
+      // A Watch reports states, so it may start again.
       const repeatable = (reads || effect === "EFFECT_IDEMPOTENT") && (!started || method.name.startsWith("Watch"));
       await retry.recover(error, { changes, repeat: refused || (lost && repeatable) });
     }

@@ -156,7 +156,7 @@ test("without a connection nothing has changed, and over HTTP a lost change is n
   const admin = ballast.createAdmin({ endpoints: `http://${address}`, accessKeyId: "id", secretAccessKey: "secret" });
   await assert.rejects(admin.createKey(), ballast.OutcomeUnknownError);
   assert.equal(requests, 1);
-  await once(server.close(), "close");
+  await new Promise((resolve) => server.close(resolve));
   await assert.rejects(admin.createKey({}, { timeoutMs: 100 }), ballast.UnavailableError);
   const client = new ballast.Client({ endpoints: address, credentials: "", timeoutMs: 100 });
   await assert.rejects(client.delete("k"), { name: "UnavailableError", message: /ECONNREFUSED/ });
