@@ -7,12 +7,12 @@
 
 #include "client/admin/maintenance_client.h"
 #include "client/chunk/chunk_transport.h"
+#include "client/client_parts.h"
 #include "client/master/master_api.h"
 #include "client/master/shardctl_source.h"
 #include "client/object/object_reader.h"
 #include "client/object/object_writer.h"
 #include "client/object/uploads.h"
-#include "client/public/client.h"
 #include "common/base/uuid.h"
 #include "common/rpc/shardctl_client.h"
 #include "common/types/limits.h"

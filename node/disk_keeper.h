@@ -11,7 +11,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
 #include "absl/synchronization/mutex.h"
-#include "client/public/client.h"
+#include "client/client_parts.h"
 #include "common/env/executor.h"
 #include "common/metrics/source.h"
 #include "common/mirror/mirror.h"

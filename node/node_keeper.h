@@ -10,7 +10,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "client/admin/access_keys.h"
-#include "client/public/client.h"
+#include "client/client_parts.h"
 #include "common/env/executor.h"
 #include "common/rpc/trust_agent.h"
 #include "node/disk_keeper.h"

@@ -12,7 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "client/admin/redundancy.h"
-#include "client/public/client.h"
+#include "client/client_parts.h"
 #include "common/env/file_system.h"
 #include "common/types/erasure_profile.h"
 #include "node/backup_keeper.h"

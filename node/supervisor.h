@@ -4,7 +4,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "client/public/client.h"
+#include "client/client_parts.h"
 #include "client/master/group_leader.h"
 #include "node/cluster_plan.h"
 

@@ -8,7 +8,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/synchronization/mutex.h"
-#include "client/public/client.h"
+#include "client/client_parts.h"
 #include "client/master/recent_values.h"
 #include "common/env/clock.h"
 

@@ -7,7 +7,7 @@
 #include <set>
 #include <string>
 
-#include "client/public/client.h"
+#include "client/client_parts.h"
 
 // Which machines a cluster has, and what runs where. Pure.
 

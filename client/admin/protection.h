@@ -6,7 +6,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "client/public/client.h"
+#include "client/client_parts.h"
 #include "protos/protection.pb.h"
 
 // Setting how data is protected, and following the conversion to it (docs/operations/erasure.md).

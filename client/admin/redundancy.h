@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "client/admin/maintenance_client.h"
-#include "client/public/client.h"
+#include "client/client_parts.h"
 #include "protos/findings.pb.h"
 
 namespace ballast::client {

@@ -8,7 +8,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "client/public/client.h"
+#include "client/client_parts.h"
 
 namespace ballast::client {
 

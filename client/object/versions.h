@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "client/client_parts.h"
 #include "client/master/metadata_client.h"
-#include "client/public/client.h"
 
 namespace ballast::client {
 

@@ -5,7 +5,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "client/public/client.h"
+#include "client/client_parts.h"
 #include "gateway/s3/api/options.h"
 
 namespace ballast::s3 {

@@ -8,7 +8,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "client/public/client.h"
+#include "client/client_parts.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/expiry_clock.h"
 #include "gateway/s3/model/lifecycle_rules.h"

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "client/public/client.h"
+#include "client/client_parts.h"
 #include "gateway/s3/api/encryption.h"
 #include "gateway/s3/api/options.h"
 #include "gateway/s3/api/rights.h"

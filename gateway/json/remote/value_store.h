@@ -7,7 +7,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "client/public/client.h"
+#include "client/client_parts.h"
 
 namespace ballast::gateway {
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "client/public/client.h"
+#include "client/client_parts.h"
 #include "common/types/buckets.h"
 #include "gateway/s3/api/arguments.h"
 #include "gateway/s3/api/entry_outcome.h"

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "client/public/client.h"
+#include "client/client_parts.h"
 #include "gateway/admin/service.h"
 #include "gateway/s3/console/logins.h"
 #include "gateway/s3/console/options.h"

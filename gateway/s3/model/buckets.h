@@ -11,8 +11,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "client/client_parts.h"
 #include "client/master/recent_values.h"
-#include "client/public/client.h"
 #include "gateway/s3/model/lifecycle_rules.h"
 
 namespace ballast::s3 {

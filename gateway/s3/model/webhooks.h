@@ -6,7 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "client/admin/access_keys.h"
-#include "client/public/client.h"
+#include "client/client_parts.h"
 
 namespace ballast::s3 {
 

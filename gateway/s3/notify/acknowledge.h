@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "client/client_parts.h"
 #include "client/master/metadata_client.h"
-#include "client/public/client.h"
 #include "protos/events.pb.h"
 
 namespace ballast::s3 {

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/public/client.h"
+#include "client/client_parts.h"
 #include "gateway/s3/model/webhooks.h"
 
 namespace ballast::s3 {

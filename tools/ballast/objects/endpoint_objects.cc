@@ -20,6 +20,7 @@
 #include "tools/ballast/objects/endpoint_client.h"
 #include "tools/ballast/objects/endpoint_listing.h"
 #include "tools/ballast/objects/folder_transfer.h"
+#include "tools/ballast/objects/s3_names.h"
 #include "tools/ballast/output/json_output.h"
 #include "tools/ballast/output/progress_bar.h"
 #include "tools/ballast/output/text_output.h"
@@ -66,20 +67,6 @@ absl::Status CheckEndpointFlags(const CliOptions& options) {
       {options.if_generation_match.value_or(0) != 0, "--if-generation-match other than 0"}};
   for (const auto& [given, flag] : flags) {
     if (given) return InvalidArgument(absl::StrCat(flag, " needs --cluster; S3 has no equivalent"));
-  }
-  return absl::OkStatus();
-}
-
-absl::Status RemoveS3Schemes(CliOptions& options) {
-  std::vector<std::string*> names = {&options.key, &options.target_key, &options.prefix};
-  for (std::string& key : options.keys) names.push_back(&key);
-  for (std::string* name : names) {
-    absl::string_view rest = *name;
-    if (!absl::ConsumePrefix(&rest, "s3://")) continue;
-    *name = absl::StrCat(rest, rest.empty() || absl::StrContains(rest, '/') ? "" : "/");
-    const bool stores = options.verb == "put" ? !options.recursive : name == &options.target_key;
-    if (stores && absl::EndsWith(*name, "/"))
-      return absl::InvalidArgumentError("name the object too, as in s3://BUCKET/KEY");
   }
   return absl::OkStatus();
 }

@@ -28,6 +28,15 @@ absl::StatusOr<bool> HasKeyBelow(Command& command, absl::string_view prefix) {
   return !page.objects.empty();
 }
 
+std::vector<std::string*> S3UrlsIn(CliOptions& options) {
+  std::vector<std::string*> names = {&options.key, &options.target_key, &options.prefix};
+  for (std::string& key : options.keys) names.push_back(&key);
+  std::erase_if(names, [](const std::string* name) {
+    return !absl::StartsWith(*name, kS3Scheme) || IsReservedKey(name->substr(kS3Scheme.size()));
+  });
+  return names;
+}
+
 bool IsUsedThroughS3(Command& command) {
   return HasKeyBelow(command, absl::StrCat(kReservedPrefix, "s3/")).value_or(false) ||
          HasKeyBelow(command, kAccessKeysPrefix).value_or(false);
@@ -40,19 +49,17 @@ bool IsObjectSubcommand(absl::string_view name) {
 }
 
 absl::Status ResolveS3Urls(Command& command, CliOptions& options) {
-  if (!IsObjectSubcommand(options.verb)) return absl::OkStatus();
-  std::vector<std::string*> names = {&options.key, &options.target_key, &options.prefix};
-  for (std::string& key : options.keys) names.push_back(&key);
-  std::erase_if(names, [](const std::string* name) {
-    return !absl::StartsWith(*name, kS3Scheme) || IsReservedKey(name->substr(kS3Scheme.size()));
-  });
-  if (names.empty()) return absl::OkStatus();
+  if (!IsObjectSubcommand(options.verb) || S3UrlsIn(options).empty()) return absl::OkStatus();
   ASSIGN_OR_RETURN(const bool literal, HasKeyBelow(command, kS3Scheme));
   if (literal) {
     Note("warning: the store has keys that start with s3://, so that is taken as part of the key");
     return absl::OkStatus();
   }
-  for (std::string* name : names) {
+  return RemoveS3Schemes(options);
+}
+
+absl::Status RemoveS3Schemes(CliOptions& options) {
+  for (std::string* name : S3UrlsIn(options)) {
     name->erase(0, kS3Scheme.size());
     if (!name->empty() && !absl::StrContains(*name, '/')) name->push_back('/');
     const bool stores = options.verb == "put" ? !options.recursive : name == &options.target_key;

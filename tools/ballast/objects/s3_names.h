@@ -13,6 +13,8 @@ bool IsObjectSubcommand(absl::string_view name);
 
 // Rewrites arguments of the form s3://BUCKET/KEY as BUCKET/KEY, unless the store has keys that start with "s3://".
 absl::Status ResolveS3Urls(Command& command, CliOptions& options);
+// The same, whatever keys the store has.
+absl::Status RemoveS3Schemes(CliOptions& options);
 
 // False also if the lookup fails.
 bool IsMissingBucket(Command& command, absl::string_view bucket);

@@ -7,8 +7,8 @@
 
 #include "client/admin/access_keys.h"
 #include "client/admin/redundancy.h"
+#include "client/client_parts.h"
 #include "client/object/replica_counts.h"
-#include "client/public/client.h"
 #include "google/protobuf/message.h"
 
 namespace ballast::client {

@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+// Client, and the classes that it hands out. Released headers include this one, because programs rely
+// on what they have always brought in.
+
+#include "client/admin/maintenance_client.h"
+#include "client/admin/member_status.h"
+#include "client/object/object_copier.h"
+#include "client/object/object_lister.h"
+#include "client/object/uploads.h"
+#include "client/public/client.h"
+#include "common/rpc/shardctl_client.h"
