@@ -47,7 +47,8 @@ class Source:
     def __init__(self, content: Buffer | Readable | Iterable[Buffer], size: int | None) -> None:
         if isinstance(content, str):
             raise TypeError("the content is a str: encode it, or pass a pathlib.Path for a file")
-        self._content: Any = [content] if isinstance(content, (bytes, bytearray, memoryview)) else content
+        parts: Any = [content] if isinstance(content, (bytes, bytearray, memoryview)) else content
+        self._content = parts
         self._start: int | None = None
         self.size = size
         if isinstance(self._content, (list, tuple)):
@@ -55,7 +56,7 @@ class Source:
             if size is None:
                 self.size = sum(memoryview(part).nbytes for part in self._content)
         elif hasattr(content, "read") and getattr(content, "seekable", bool)():
-            self._start = self._content.tell()
+            self._start = parts.tell()
             # Other files, such as compressed ones, may have to be read to find their end.
             if size is None and isinstance(getattr(content, "raw", content), (io.FileIO, io.BytesIO)):
                 self.size = self._measure()
