@@ -66,6 +66,10 @@ def measure(directory: Path, client: Client, s3: Any, mib: int, rounds: int) -> 
         for row, calls in rows.items():
             for name, call in list(zip(("ballast", "boto3"), calls))[::-1 if number % 2 else 1]:
                 os.sync()
+                # In a virtual machine, memory that has not been used recently is several times slower to fill, and
+                # whichever client runs first would pay for it.
+                target.write_bytes(data)
+                target.unlink()
                 begin, cpu = time.monotonic(), time.process_time()
                 result = call()
                 seconds, cpu = time.monotonic() - begin, time.process_time() - cpu
@@ -84,7 +88,7 @@ def measure(directory: Path, client: Client, s3: Any, mib: int, rounds: int) -> 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--mib", type=int, default=512, help="the size of the object")
-    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--rounds", type=int, default=6)
     parser.add_argument("--directory", type=Path, default=TOP / "build", help="for the store and the files")
     arguments = parser.parse_args()
     os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
