@@ -347,6 +347,7 @@ CommandLine::Outcome CommandLine::Parse(const std::vector<std::string>& argument
     outcome.text = VersionText() + "\n";
     return outcome;
   }
+  for (const Flag* flag : parser.given()) outcome.on_command_line.insert(flag->name);
   for (const auto step : {&Parser::ConfigFile, &Parser::Environment}) {
     if (wrong.empty()) {
       wrong = (parser.*step)();

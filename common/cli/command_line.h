@@ -105,6 +105,7 @@ class CommandLine {
     std::string verb;  // the one given, words separated by one space
     std::set<std::string>
         given;  // names of flags and arguments that got a value: "--listen", "KEY"
+    std::set<std::string> on_command_line;  // those that got it there
   };
   // `arguments` without the program's name. Misuse: exit_code 2 and a text of one line.
   Outcome Parse(const std::vector<std::string>& arguments);

@@ -40,6 +40,13 @@ void Flatten(Json& json, const char* name) {
   for (const auto& entry : inner.items()) json.emplace(entry.key(), Json(entry.value()));
 }
 
+void MoveToEnd(Json& json, const char* name) {
+  if (!json.contains(name)) return;
+  const Json value = json[name];
+  json.erase(name);
+  json[name] = value;
+}
+
 Json FlatServers(const google::protobuf::RepeatedPtrField<api::Server>& servers) {
   Json all = Json::array();
   for (const api::Server& server : servers) {
@@ -66,7 +73,10 @@ Json FlatSettings(const v1::Settings& settings) {
 Json FlatStatus(const api::GetStatusResponse& status) {
   Json json = Without(ToJson(status), {"outage"});
   for (const char* const list : {"controllers", "members"}) {
-    for (Json& member : json[list]) Flatten(member, "status");
+    for (Json& member : json[list]) {
+      Flatten(member, "status");
+      for (const char* const name : {"role", "entries_behind"}) MoveToEnd(member, name);
+    }
   }
   for (Json& group : json["maintenance"]) Flatten(group, "state");
   json["servers"] = FlatServers(status.servers());

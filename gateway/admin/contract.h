@@ -34,6 +34,8 @@ inline constexpr size_t kQuotedNameBytesMax = 64;  // of an unknown name in an e
 inline constexpr absl::string_view kHttpPrefix = "/.ballast/admin/v1/";
 // The header or metadata entry with the time for which the server may retry, in milliseconds.
 inline constexpr char kTimeoutHeader[] = "x-ballast-timeout-ms";
+// The same for calls to the shard controllers, by gRPC, if it differs.
+inline constexpr char kControllerTimeoutHeader[] = "x-ballast-controller-timeout-ms";
 // A trailer of every gRPC response of a handler. An error without it is one of the transport.
 inline constexpr char kServedTrailer[] = "ballast-served";
 

@@ -228,6 +228,24 @@ absl::Status CheckOwnFields(const Message& message) {
                                       message.GetTypeName(), "; the server may need an upgrade"));
 }
 
+// The parser could check this with a callback, but then takes quadratic time.
+bool IsNestedTooDeeply(absl::string_view text) {
+  int depth = 0;
+  bool in_string = false;
+  for (size_t i = 0; i < text.size() && depth <= kJsonNestingMax; ++i) {
+    const char c = text[i];
+    if (c == '"') in_string = !in_string;
+    if (in_string) {
+      i += c == '\\' ? 1 : 0;
+    } else if (c == '{' || c == '[') {
+      ++depth;
+    } else if (c == '}' || c == ']') {
+      --depth;
+    }
+  }
+  return depth > kJsonNestingMax;
+}
+
 Json Redacted(const Message& message) {
   const google::protobuf::Reflection& from = *message.GetReflection();
   std::vector<const Field*> fields;
@@ -268,16 +286,9 @@ std::string JsonText(const Json& json) {
 }
 
 absl::StatusOr<nlohmann::json> ParseJson(absl::string_view text) {
-  bool too_deep = false;
-  const auto limit_depth = [&](int depth, nlohmann::json::parse_event_t, nlohmann::json&) {
-    too_deep = too_deep || depth > kJsonNestingMax;
-    return !too_deep;
-  };
-  auto json =
-      nlohmann::json::parse(text.begin(), text.end(), limit_depth, /*allow_exceptions=*/false);
-  if (too_deep || json.is_discarded())
-    return InvalidArgument(too_deep ? "the JSON is nested too deeply"
-                                    : "the body is not valid JSON");
+  if (IsNestedTooDeeply(text)) return InvalidArgument("the JSON is nested too deeply");
+  auto json = nlohmann::json::parse(text.begin(), text.end(), nullptr, /*allow_exceptions=*/false);
+  if (json.is_discarded()) return InvalidArgument("the body is not valid JSON");
   return absl::StatusOr<nlohmann::json>(absl::in_place, std::move(json));
 }
 

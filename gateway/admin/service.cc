@@ -24,7 +24,9 @@ namespace {
 
 constexpr int kRunningCallsMax = 64;
 constexpr absl::Duration kCallTimeoutMax = absl::Minutes(10);
-constexpr absl::Duration kControllerTimeout = absl::Seconds(10);
+// Nothing interrupts a call to the controllers by the shared client.
+constexpr absl::Duration kReadControllerTimeout = absl::Seconds(5);
+constexpr size_t kLoggedRequestBytesMax = 1900;  // leaves space for OutcomeDetail in a log line
 constexpr absl::Duration kRecheckInterval = absl::Seconds(1);
 
 // What the audit log must know of a response.
@@ -102,6 +104,8 @@ absl::Status Service::Run(const Method& method, const Requester& requester, Read
   const auto log = [&](const absl::Status& outcome) {
     if (std::exchange(logged, true)) return;
     std::string detail = requester.detail.value_or(RedactedText(*request));
+    if (detail.size() > kLoggedRequestBytesMax)
+      detail = detail.substr(0, kLoggedRequestBytesMax) + "...";
     if (const std::string more = held == nullptr ? "" : OutcomeDetail(*held); !more.empty())
       absl::StrAppend(&detail, detail.empty() ? "" : " ", more);
     Audit(requester, "ballast " + method.access().command(), detail,
@@ -136,7 +140,8 @@ absl::Status Service::Execute(const Method& method, const Requester& requester,
                               const Message& request, client::Cancellation* cancel, Emit emit) {
   std::atomic<int>& running = method.audited() ? changes_ : reads_;
   const absl::Cleanup done = [&running] { --running; };
-  if (++running > kRunningCallsMax)
+  const bool is_probe = request.GetDescriptor() == api::DescribeRequest::descriptor();
+  if (++running > kRunningCallsMax && !is_probe)
     return MakeError(v1::REASON_OVERLOADED,
                      "too many administrative calls are running; retry later");
   client::Cancellation stop;
@@ -151,7 +156,7 @@ absl::Status Service::Execute(const Method& method, const Requester& requester,
     options.cluster_id = client_.cluster().cluster_id();
     options.credentials_directory = "";
     options.retry.total = requester.timeout;
-    options.connect_timeout = std::min(requester.timeout, kControllerTimeout);
+    options.connect_timeout = requester.controller_timeout.value_or(requester.timeout);
     if (method.access().role() >= api::Access::ROLE_ADMINISTRATOR)
       options.dial = client::AdministratorDialer(controllers_, options.cluster_id);
     ASSIGN_OR_RETURN(own, client::Client::Connect(options, &stop));
@@ -165,6 +170,7 @@ absl::Status Service::Execute(const Method& method, const Requester& requester,
             .dial = options.dial,
             .may_change_reserved_keys = requester.grant.role != api::Access::ROLE_CLIENT,
             .tracer = &router_.tracer()};
+  if (own == nullptr) call.controller_timeout = std::min(requester.timeout, kReadControllerTimeout);
   return RunMethod(call, request, emit);
 }
 

@@ -25,6 +25,7 @@ struct Requester {
   s3::RequestRecord::Origin origin = s3::RequestRecord::Origin::kAdminHttp;
   Grant grant;
   absl::Duration timeout = kTimeoutDefault;
+  std::optional<absl::Duration> controller_timeout;  // absent: `timeout`
   // Asked now and then during a stream, which ends with its error. May be null.
   std::function<absl::Status()> recheck;
   // For the audit log.

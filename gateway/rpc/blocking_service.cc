@@ -1,16 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/rpc/blocking_service.h"
 
+#include <google/protobuf/io/coded_stream.h>
+#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 #include <grpcpp/impl/codegen/proto_utils.h>
 
+#include <array>
 #include <atomic>
 #include <thread>
 #include <utility>
+#include <vector>
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/base/steady_time.h"
 #include "common/env/clock.h"
+#include "common/env/optional_thread.h"
 #include "common/rpc/status_bridge.h"
 #include "common/types/error.h"
 #include "gateway/admin/contract.h"
@@ -25,6 +30,13 @@ constexpr absl::Duration kStopPoll = absl::Milliseconds(100);
 
 using Bytes = grpc::ByteBuffer;
 using Traits = grpc::SerializationTraits<google::protobuf::Message>;
+
+grpc::Slice SliceOf(std::string bytes) {
+  if (bytes.empty()) return {};
+  auto* const owner = new std::string(std::move(bytes));
+  return {owner->data(), owner->size(),
+          [](void* string) { delete static_cast<std::string*>(string); }, owner};
+}
 
 }  // namespace
 
@@ -67,11 +79,18 @@ class BlockingService::Reactor final : public grpc::ServerBidiReactor<Bytes, Byt
     return true;
   }
 
-  absl::Status Write(const google::protobuf::Message& message) override {
-    Bytes bytes;
-    bool owned = false;
-    if (!Traits::Serialize(message, &bytes, &owned).ok())
-      return absl::InternalError("a response cannot be serialized");
+  absl::Status WriteWithData(const google::protobuf::Message& message, int data_field,
+                             std::string data) override {
+    constexpr uint32_t kLengthDelimited = 2;
+    std::string head = message.SerializeAsString();
+    if (!data.empty()) {
+      google::protobuf::io::StringOutputStream stream(&head);
+      google::protobuf::io::CodedOutputStream out(&stream);
+      out.WriteTag(static_cast<uint32_t>(data_field) << 3 | kLengthDelimited);
+      out.WriteVarint64(data.size());
+    }
+    const std::array<grpc::Slice, 2> slices = {SliceOf(std::move(head)), SliceOf(std::move(data))};
+    Bytes bytes(slices.data(), slices.size());
     RETURN_IF_ERROR(AwaitCleared(writing_, nullptr));
     if (write_failed_) return absl::CancelledError("the caller has left");
     unsent_.Swap(&bytes);
@@ -177,8 +196,7 @@ BlockingService::Reactor* BlockingService::Begin(const google::protobuf::MethodD
     reactor->Finish(ToGrpc(refusal));
     return reactor;
   }
-  std::thread([this, reactor, handler = std::move(handler)] {
-    absl::Status status = handler(*reactor);
+  const auto end = [this, reactor](absl::Status status) {
     if (absl::IsCancelled(status)) {
       status =
           absl::UnavailableError("the server is stopping");  // a caller who cancelled never sees it
@@ -192,7 +210,14 @@ BlockingService::Reactor* BlockingService::Begin(const google::protobuf::MethodD
       ended_.NotifyAll();
     }
     reactor->Finish(ToGrpc(status));
-  }).detach();
+  };
+  std::vector<std::thread> thread;
+  if (TryStartThread(thread,
+                     [end, reactor, handler = std::move(handler)] { end(handler(*reactor)); })) {
+    thread.front().detach();
+  } else {
+    end(MakeError(v1::REASON_OVERLOADED, "the server cannot start a thread; retry later"));
+  }
   return reactor;
 }
 

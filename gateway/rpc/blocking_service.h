@@ -31,8 +31,13 @@ class BlockingCall {
   // that is malformed, above `bytes_max` or has unknown fields; CANCELLED after `stop`, which may be null.
   virtual absl::StatusOr<bool> Read(google::protobuf::Message& message, size_t bytes_max,
                                     const client::Cancellation* stop) = 0;
-  // Waits for the previous message to be sent.
-  virtual absl::Status Write(const google::protobuf::Message& message) = 0;
+  // Waits for the previous message to be sent. Unless `data` is empty, it is sent without a copy as the
+  // bytes field with the number `data_field`.
+  virtual absl::Status WriteWithData(const google::protobuf::Message& message, int data_field,
+                                     std::string data) = 0;
+  absl::Status Write(const google::protobuf::Message& message) {
+    return WriteWithData(message, 0, "");
+  }
 
   // Read, for a method that takes one request.
   absl::Status ReadOnly(google::protobuf::Message& message, size_t bytes_max);

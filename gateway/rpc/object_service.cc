@@ -106,7 +106,11 @@ class RequestSource final : public client::Source {
       }
       RETURN_IF_ERROR(Accept());
     }
-    return absl::OkStatus();
+    if (!unread_.empty()) return absl::OkStatus();
+    wire::PutRequest surplus;
+    ASSIGN_OR_RETURN(const bool more, call_.Read(surplus, kMessageBytesMax, stop));
+    return more ? InvalidArgument("a message follows the one with 'last'; nothing was stored")
+                : absl::OkStatus();
   }
 
   absl::Status Accept() {
@@ -190,23 +194,27 @@ absl::Status HandleGet(client::Client& client, BlockingCall& call, ObjectCallSum
     if (request.has_length_bytes()) range.length_bytes = request.length_bytes();
     return range;
   };
+  std::string data;
   const auto flush = [&] {
-    summary.sent_bytes += response.data().size();
-    absl::Status sent = call.Write(response);
+    summary.sent_bytes += data.size();
+    absl::Status sent =
+        call.WriteWithData(response, wire::GetResponse::kDataFieldNumber, std::exchange(data, {}));
     response.Clear();
     return sent;
   };
   const auto sink = client::MakeCallbackSink([&](absl::string_view bytes) {
     while (!bytes.empty()) {
-      const absl::string_view piece = bytes.substr(0, kPieceBytes - response.data().size());
-      response.mutable_data()->append(piece.data(), piece.size());
+      const absl::string_view piece = bytes.substr(0, kPieceBytes - data.size());
+      if (data.empty() && (summary.sent_bytes > 0 || response.object().size_bytes() > kPieceBytes))
+        data.reserve(kPieceBytes);
+      data.append(piece.data(), piece.size());
       bytes.remove_prefix(piece.size());
-      if (response.data().size() == kPieceBytes) RETURN_IF_ERROR(flush());
+      if (data.size() == kPieceBytes) RETURN_IF_ERROR(flush());
     }
     return absl::OkStatus();
   });
   RETURN_IF_ERROR(client.Get(request.key(), *sink, get).status());
-  return response.has_object() || !response.data().empty() ? flush() : absl::OkStatus();
+  return response.has_object() || !data.empty() ? flush() : absl::OkStatus();
 }
 
 absl::Status HandleStat(client::Client& client, BlockingCall& call, ObjectCallSummary& summary) {

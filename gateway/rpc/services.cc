@@ -101,6 +101,9 @@ absl::Status HandleAdminCall(admin::Service& service, BlockingCall& call) {
       FindMethodRule(absl::StrCat("/", call.method().service()->full_name(), "/", method.name()));
   if (rule->audience == Audience::kLocalUser) requester.grant.role = api::Access::ROLE_LOCAL_USER;
   ASSIGN_OR_RETURN(requester.timeout, admin::ParseTimeout(call.Header(admin::kTimeoutHeader)));
+  if (const std::string text = call.Header(admin::kControllerTimeoutHeader); !text.empty()) {
+    ASSIGN_OR_RETURN(requester.controller_timeout, admin::ParseTimeout(text));
+  }
   return service.Run(
       method, requester,
       [&call](admin::Message& request) { return call.ReadOnly(request, admin::kRequestBytesMax); },

@@ -54,7 +54,8 @@ class ShardsTest(ClusterCase):
             poll_until(lambda: clients.calls > CALLS, 30, "clients do nothing")
         self.assertEqual(clients.failures, [])
         self.check({**objects, **clients.last})
-        self.assertEqual(self.cluster.ballast("fsck").returncode, 0)
+        # A shard that has just arrived cannot be examined until the disks have reported it.
+        poll_until(lambda: self.cluster.ballast("fsck", check=False).returncode == 0, 30, "fsck fails")
 
 
 class ShardFaultsTest(ClusterCase):

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/ballast/cli_options.h"
 
-#include <cstdlib>
 #include <set>
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "absl/strings/string_view.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
@@ -71,28 +69,22 @@ absl::Status CheckGlobalFlags(const CliOptions& options) {
   return options.timeout > kTimeoutMax ? Misuse("--timeout: at most 10m") : absl::OkStatus();
 }
 
-// Whether a flag has a value that does not come from its variable.
-bool IsOnCommandLine(const std::set<std::string>& given, const char* flag, const char* variable,
-                     const std::string& value) {
-  const char* const inherited = std::getenv(variable);
-  return given.contains(flag) && (inherited == nullptr || value != inherited);
-}
-
 // A flag outranks a variable; two of the same rank would leave it open which store is changed.
-absl::Status ChooseTarget(const std::set<std::string>& given, CliOptions& options) {
+absl::Status ChooseTarget(const CommandLine::Outcome& outcome, CliOptions& options) {
+  const std::set<std::string>& given = outcome.given;
   options.cluster_given = given.contains("--cluster") || given.contains("--credentials");
   if ((given.contains("--endpoint") && options.endpoint.empty()) ||
       (given.contains("--profile") && options.profile.empty())) {
     return Misuse("--endpoint and --profile must not be empty");
   }
+  const bool endpoint = outcome.on_command_line.contains("--endpoint");
+  const bool profile = outcome.on_command_line.contains("--profile");
+  if (profile && !endpoint) options.endpoint.clear();
   if (!given.contains("--cluster") || (options.endpoint.empty() && options.profile.empty()))
     return absl::OkStatus();
-  const bool cluster =
-      IsOnCommandLine(given, "--cluster", "BALLAST_CLUSTER", absl::StrJoin(options.cluster, ","));
-  const bool endpoint =
-      IsOnCommandLine(given, "--endpoint", "BALLAST_ENDPOINT", options.endpoint) ||
-      IsOnCommandLine(given, "--profile", "BALLAST_PROFILE", options.profile);
-  if (cluster == endpoint) return Misuse("give either --cluster, or --endpoint or --profile");
+  const bool cluster = outcome.on_command_line.contains("--cluster");
+  if (cluster == (endpoint || profile))
+    return Misuse("give either --cluster, or --endpoint or --profile");
   if (cluster) options.endpoint = options.profile = "";
   return absl::OkStatus();
 }
@@ -148,7 +140,7 @@ CliParse ParseCliWith(const std::vector<std::string>& arguments, void (*add_verb
   options.timeout_given = outcome.given.contains("--timeout");
   const Verbs::Code& code = verbs.Find(options.verb);
   absl::Status status = CheckGlobalFlags(options);
-  if (status.ok()) status = ChooseTarget(outcome.given, options);
+  if (status.ok()) status = ChooseTarget(outcome, options);
   if (status.ok() && code.check) {
     status = code.check(outcome.given);
   }

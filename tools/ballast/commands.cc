@@ -98,10 +98,20 @@ bool PrefersAmbientEndpoint(Command& command, absl::Duration patience) {
                                            v1::GetClusterRequest(), kConnectTimeout)
             .status();
     if (!absl::IsUnavailable(local) && !absl::IsUnauthenticated(local)) return false;
-    const absl::Status remote =
-        command.Call<api::DescribeResponse>(api::DescribeRequest()).status();
-    if (IsForeignResponse(remote)) return false;
-    if (!s3::importer::IsUnreachable(remote)) return true;
+    const auto remote = command.Call<api::DescribeResponse>(api::DescribeRequest());
+    if (IsForeignResponse(remote.status())) return false;
+    if (!s3::importer::IsUnreachable(remote.status())) {
+      // A store that was used here may only be restarting.
+      const auto known =
+          ClusterMemory(ClusterMemory::DefaultFolder()).Recall(command.options.cluster);
+      if (!known.has_value() || (remote.ok() && remote->cluster_id() == known->facts.cluster_id()))
+        return true;
+      if (!command.options.quiet) {
+        Note(absl::StrCat("a store ran on this machine before, so ", command.endpoint->url,
+                          " is used only with --endpoint or --profile"));
+      }
+      return false;
+    }
     if (RealClock().SteadyNow() < deadline && !command.cancel.WaitFor(kPause)) continue;
     if (!command.options.quiet)
       Note(absl::StrCat("the endpoint ", command.endpoint->url, " does not respond either"));
@@ -119,7 +129,7 @@ absl::Status Run(const CliParse& parse, CliOptions& options, Command& command) {
   const SteadyTime begin = RealClock().SteadyNow();
   if (chosen || PrefersAmbientEndpoint(command, patience)) {
     RETURN_IF_ERROR(UseEndpoint(command, patience));
-    if (!chosen && command.notes_wanted()) Note("using the endpoint " + command.endpoint->url);
+    if (!chosen && !options.quiet) Note("using the endpoint " + command.endpoint->url);
     return IsObjectSubcommand(options.verb) ? RunAtEndpoint(command, options, parse.run)
                                             : parse.run(command);
   }
@@ -128,7 +138,7 @@ absl::Status Run(const CliParse& parse, CliOptions& options, Command& command) {
   if (RealClock().SteadyNow() - begin >= patience)
     client.connect_timeout = std::min(patience, absl::Seconds(1));
   ASSIGN_OR_RETURN(command.client, Client::Connect(client, &command.cancel));
-  command.admin = MakeClusterAdmin(command);
+  command.admin = MakeClusterAdmin(command, patience);
   const Cancellation::Hook hook(&command.cancel, [&] { command.client->controller().Shutdown(); });
   RETURN_IF_ERROR(ResolveS3Urls(command, options));
   return parse.run(command);

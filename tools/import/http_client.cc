@@ -173,7 +173,10 @@ class HttpClient::Transfer final : public HttpResponse {
         code == CURLE_SSL_CONNECT_ERROR ? text + "; if the port has no TLS, use http://" : text);
     if (code == CURLE_COULDNT_CONNECT || code == CURLE_COULDNT_RESOLVE_HOST ||
         code == CURLE_OPERATION_TIMEDOUT) {
-      status.SetPayload(kUnreachablePayload, absl::Cord());
+      curl_off_t ready_us = 0;
+      curl_easy_getinfo(curl_->handle(), CURLINFO_PRETRANSFER_TIME_T, &ready_us);
+      const bool stalled = code == CURLE_OPERATION_TIMEDOUT && ready_us != 0;
+      status.SetPayload(kUnreachablePayload, absl::Cord(stalled ? "stalled" : ""));
     }
     return status;
   }
@@ -208,6 +211,10 @@ absl::StatusOr<std::unique_ptr<HttpResponse>> HttpClient::Send(HttpRequest reque
 std::string HeaderOf(const Headers& headers, const std::string& name) {
   const auto found = headers.find(name);
   return found == headers.end() ? "" : found->second;
+}
+
+bool WasNotSent(const absl::Status& status) {
+  return status.GetPayload(kUnreachablePayload).value_or(absl::Cord("other")).empty();
 }
 
 bool IsUnreachable(const absl::Status& status) {

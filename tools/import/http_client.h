@@ -74,7 +74,9 @@ class HttpClient {
   std::vector<std::unique_ptr<Connection>> idle_ ABSL_GUARDED_BY(mu_);
 };
 
-// Whether the error says that no connection could be made.
+// Whether the error says that no connection could be made, or that one stalled.
 bool IsUnreachable(const absl::Status& status);
+// Whether it says the former, so that the server has not seen the request.
+bool WasNotSent(const absl::Status& status);
 
 }  // namespace ballast::s3::importer

@@ -39,13 +39,15 @@ struct Call {
   s3::Tracer* tracer = nullptr;  // null outside an S3 endpoint
   // Called by Secure once certificates can be issued. Null in a server, which gets its own.
   std::function<absl::Status()> obtain_credentials = nullptr;
+  // Shortens the time for which `client` retries a call of AskController.
+  absl::Duration controller_timeout = absl::InfiniteDuration();
 
   client::CallControl control() const { return {&cancel, std::nullopt}; }
   const std::string& cluster_id() const { return client.cluster().cluster_id(); }
 
   template <typename Response, typename Request>
   absl::StatusOr<Response> AskController(const Request& request) const {
-    return client.controller().Call<Response>(request);
+    return client.controller().Call<Response>(request, controller_timeout);
   }
 
   // Repeats `check` while it is UNAVAILABLE or DEADLINE_EXCEEDED. After `limit`, or when the call is

@@ -136,7 +136,7 @@ absl::StatusOr<v1::ShardExplanation> ExplainShard(Call& call,
                                                   const api::ExplainShardRequest& wanted) {
   const uint32_t number = wanted.shard();
   ASSIGN_OR_RETURN(const v1::QueryResponse cluster,
-                   call.client.controller().Query(v1::QueryRequest()));
+                   call.AskController<v1::QueryResponse>(v1::QueryRequest()));
   const auto& owners = cluster.configuration().shard_owner();
   if (number >= static_cast<uint32_t>(owners.size())) {
     return absl::InvalidArgumentError(absl::StrCat("the cluster has ", owners.size(), " shards"));

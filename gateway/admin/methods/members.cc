@@ -92,7 +92,8 @@ class MemberCalls {
   }
 
   absl::StatusOr<v1::GetMembersResponse> Members() {
-    ASSIGN_OR_RETURN(const auto cluster, call_.client.controller().Query(v1::QueryRequest()));
+    ASSIGN_OR_RETURN(const auto cluster,
+                     call_.AskController<v1::QueryResponse>(v1::QueryRequest()));
     std::vector<std::string> addresses;
     if (group_ == 0) {
       addresses = call_.controllers;

@@ -35,7 +35,7 @@ constexpr absl::Duration kServerListLimit = absl::Seconds(5);
 constexpr absl::Duration kRemovalPoll = absl::Milliseconds(250);
 
 absl::StatusOr<v1::ListNodesResponse> ReadNodes(Call& call) {
-  auto nodes = call.client.controller().Call<v1::ListNodesResponse>(v1::ListNodesRequest());
+  auto nodes = call.AskController<v1::ListNodesResponse>(v1::ListNodesRequest());
   if (!absl::IsUnimplemented(nodes.status())) return nodes;
   return absl::FailedPreconditionError("the cluster runs an older release; upgrade it first");
 }
@@ -99,8 +99,7 @@ absl::Status OpenPrivateStore(Call& call, const std::string& address, bool secur
     v1::UpdateNodeRequest request;
     request.set_node_id(node.node_id());
     request.set_address(WithHost(node.address(), host));
-    ASSIGN_OR_RETURN(const auto updated,
-                     call.client.controller().Call<v1::UpdateNodeResponse>(request));
+    ASSIGN_OR_RETURN(const auto updated, call.AskController<v1::UpdateNodeResponse>(request));
     node = updated.node();
   }
   return call.Await(kMoveLimit, [&] { return CheckMoved(call, node); });
@@ -194,7 +193,7 @@ absl::Status CheckNodeRemoval(Call& call, const v1::Node& node) {
 
 absl::StatusOr<api::ListNodesResponse> ListNodes(Call& call, const api::ListNodesRequest& request) {
   ASSIGN_OR_RETURN(const v1::ListNodesResponse cluster, ReadNodes(call));
-  ASSIGN_OR_RETURN(const auto current, call.client.controller().Query(v1::QueryRequest()));
+  ASSIGN_OR_RETURN(const auto current, call.AskController<v1::QueryResponse>(v1::QueryRequest()));
   const v1::ListServersResponse servers = ListNodeServers(call).value_or(v1::ListServersResponse());
   ChannelPool channels;
   const auto controllers =

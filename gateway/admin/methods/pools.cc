@@ -18,7 +18,7 @@ using ServerList = google::protobuf::RepeatedPtrField<std::string>;
 absl::StatusOr<v1::Pool> ReadPool(Call& call, const std::string& name) {
   v1::GetPoolRequest request;
   request.set_name(name);
-  ASSIGN_OR_RETURN(const auto response, call.client.controller().GetPool(request));
+  ASSIGN_OR_RETURN(const auto response, call.AskController<v1::GetPoolResponse>(request));
   return response.pool();
 }
 
@@ -66,7 +66,7 @@ absl::StatusOr<v1::DeletePoolResponse> DeletePool(Call& call,
 }
 
 absl::StatusOr<v1::ListPoolsResponse> ListPools(Call& call, const api::ListPoolsRequest&) {
-  return call.client.controller().ListPools();
+  return call.AskController<v1::ListPoolsResponse>(v1::ListPoolsRequest());
 }
 
 absl::StatusOr<v1::Pool> GetPool(Call& call, const api::GetPoolRequest& request) {
@@ -112,7 +112,7 @@ absl::StatusOr<api::RouteKeysResponse> RouteKeys(Call& call, const api::RouteKey
   api::RouteKeysResponse response;
   for (const std::string& key : wanted.keys()) {
     request.set_key(key);
-    ASSIGN_OR_RETURN(*response.add_routes(), call.client.controller().Route(request));
+    ASSIGN_OR_RETURN(*response.add_routes(), call.AskController<v1::RouteResponse>(request));
   }
   return response;
 }

@@ -88,7 +88,7 @@ absl::StatusOr<api::ProtectionReport> GetProtection(Call& call,
 absl::StatusOr<api::ProtectionReport> SetProtection(Call& call,
                                                     const api::SetProtectionRequest& request) {
   RETURN_IF_ERROR(CheckProtectionRequest(request));
-  ASSIGN_OR_RETURN(const auto known, call.client.controller().Watch(v1::WatchRequest()));
+  ASSIGN_OR_RETURN(const auto known, call.AskController<v1::WatchResponse>(v1::WatchRequest()));
   v1::UpdateSettingsRequest update;
   if (request.inherit()) {
     update.set_remove_protection(request.bucket());

@@ -13,6 +13,7 @@
 #include "client/public/operations.h"
 #include "common/base/steady_time.h"
 #include "common/env/clock.h"
+#include "common/env/optional_thread.h"
 #include "common/types/buckets.h"
 #include "gateway/admin/message_json.h"
 #include "gateway/admin/methods/call.h"
@@ -111,12 +112,12 @@ class Rewinder {
         if (reports) ReportProgress();
       }
     };
-    {
-      std::vector<std::jthread> threads;
-      for (size_t i = 1; i < std::min(kRewindThreads, steps.size()); ++i)
-        threads.emplace_back(work, false);
-      work(true);
+    std::vector<std::thread> threads;
+    while (threads.size() + 1 < std::min(kRewindThreads, steps.size()) &&
+           TryStartThread(threads, [&work] { work(false); })) {
     }
+    work(true);
+    for (std::thread& thread : threads) thread.join();
     if (call_.cancel.cancelled())
       return absl::CancelledError("interrupted; run it again with the same time to continue");
     for (size_t i = 0; i < steps.size(); ++i) RETURN_IF_ERROR(Report(steps[i], results[i]));

@@ -34,7 +34,7 @@ constexpr absl::Duration kModeStepLimit = absl::Seconds(30);
 constexpr absl::Duration kModeSpreadTime = absl::Seconds(3);
 
 absl::StatusOr<v1::GetTrustResponse> GetTrust(Call& call) {
-  auto trust = call.client.controller().Call<v1::GetTrustResponse>(v1::GetTrustRequest());
+  auto trust = call.AskController<v1::GetTrustResponse>(v1::GetTrustRequest());
   if (!absl::IsUnimplemented(trust.status())) return trust;
   return absl::FailedPreconditionError("the cluster runs an older release; upgrade it first");
 }
@@ -111,7 +111,7 @@ class Conversion {
     v1::SetSecurityModeRequest request;
     request.set_mode(mode);
     request.set_certificate_lifetime_ms(options_.certificate_lifetime_ms());
-    return call_.client.controller().Call<v1::SetSecurityModeResponse>(request).status();
+    return call_.AskController<v1::SetSecurityModeResponse>(request).status();
   }
 
   absl::Status Advance(v1::SecurityMode mode) {

@@ -27,7 +27,7 @@ std::string WithoutFinalSlash(const v1::Registry& registry, const std::string& w
 std::string WithHostOfNode(Call& call, const std::string& what) {
   const size_t colon = what.find(":/");
   if (colon == std::string::npos) return what;
-  const auto listed = call.client.controller().Call<v1::ListNodesResponse>(v1::ListNodesRequest());
+  const auto listed = call.AskController<v1::ListNodesResponse>(v1::ListNodesRequest());
   if (!listed.ok()) return what;
   for (const v1::Node& node : listed->nodes()) {
     if (node.state() != v1::NODE_STATE_REMOVED && node.name() == what.substr(0, colon)) {

@@ -52,7 +52,7 @@ absl::Status CheckAnswers(Call& call, const v1::GroupInfo& group) {
 }
 
 absl::StatusOr<v1::QueryResponse> QueryShards(Call& call) {
-  return call.client.controller().Query(v1::QueryRequest());
+  return call.AskController<v1::QueryResponse>(v1::QueryRequest());
 }
 
 absl::StatusOr<api::ShardMap> GetShardMap(Call& call, const api::GetShardMapRequest& request) {

@@ -73,7 +73,7 @@ absl::StatusOr<api::GetStatusResponse> GetStatus(Call& call, const api::GetStatu
 }
 
 absl::StatusOr<v1::Settings> GetSettings(Call& call, const api::GetSettingsRequest&) {
-  ASSIGN_OR_RETURN(const auto response, call.client.controller().Watch(v1::WatchRequest()));
+  ASSIGN_OR_RETURN(const auto response, call.AskController<v1::WatchResponse>(v1::WatchRequest()));
   return response.registry().settings();
 }
 

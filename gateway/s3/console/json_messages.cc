@@ -12,13 +12,13 @@
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
+#include "gateway/admin/message_json.h"
 #include "gateway/admin/service.h"
 
 namespace ballast::s3::console {
 namespace {
 
 constexpr size_t kJsonBytesMax = KiB(64);
-constexpr int kJsonDepthMax = 4;
 
 absl::Status AppendValues(const nlohmann::json& value, std::vector<std::string>& values) {
   if (value.is_array()) {
@@ -47,16 +47,10 @@ absl::Status SendJsonText(int http_status, absl::string_view text, Response& res
 
 absl::StatusOr<nlohmann::json> ReadJsonObject(const Request& request) {
   ASSIGN_OR_RETURN(const std::string text, ReadAll(*request.body, kJsonBytesMax));
-  bool too_deep = false;
-  const auto limit_depth = [&](int depth, nlohmann::json::parse_event_t, nlohmann::json&) {
-    too_deep = too_deep || depth > kJsonDepthMax;
-    return !too_deep;
-  };
-  nlohmann::json body = nlohmann::json::parse(text, limit_depth, /*allow_exceptions=*/false);
-  if (too_deep || !body.is_object()) {
+  absl::StatusOr<nlohmann::json> body = admin::ParseJson(text);
+  if (!body.ok() || !body->is_object())
     return MakeError(kInvalidRequest, "the body must be a JSON object");
-  }
-  return absl::StatusOr<nlohmann::json>(absl::in_place, std::move(body));
+  return body;
 }
 
 absl::StatusOr<std::string> StringField(const nlohmann::json& object, const char* name) {

@@ -104,7 +104,7 @@ class MethodsTest(AdminCase):
         for body, text in (('{"name": "alice", "emial": "a@b"}', "unknown field 'emial'"), ('{"name": 3}', "'name' must be a string"),
                            ('{"name": "alice", "create_buckets": "yes"}', "true or false"), ('["alice"]', "JSON object"),
                            ('{"name": "alice"', "not valid JSON"), ("[" * 100000, "nested too deeply"),
-                           (b'{"name": "\xff"}', "not valid JSON"),
+                           (b'{"name": "\xff"}', "not valid JSON"), ('{"x": [' + "{}," * 300000 + "{}]}", "unknown field 'x'"),
                            (json.dumps({"name": "alice", "email": "a" * (1 << 20)}), "larger than 1 MiB")):
             outcome = self.root.post("CreateUser", body)
             self.assertEqual(outcome.code, "INVALID_ARGUMENT", text)

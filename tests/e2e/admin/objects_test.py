@@ -78,6 +78,7 @@ class ObjectsTest(AdminCase):
                                    ([{**first, "size_bytes": len(data)}, {"data": b"more"}], "'size_bytes' is"),
                                    ([{**first, "size_bytes": len(data)}, {"crc32c": 1}], "does not match"),
                                    ([first, {"key": "b", "last": True}], "only the first message"),
+                                   ([{**first, "last": True}, {"data": b"more"}], "a message follows"),
                                    ([first, {"data": bytes(4 * MIB), "last": True}], "larger than max")):
                 self.assertIn(text, self.send("Put", *requests).text)
         self.assertIn("unknown field", self.caller.send(METHODS["Put"], [encode("Put", {"key": "a", "last": True}) + b"\xf8\x7f\x01"]).text)

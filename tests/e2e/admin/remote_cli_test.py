@@ -5,7 +5,7 @@ import json
 import re
 import unittest
 
-from admin_case import AdminCase
+from admin_case import AdminCase, admin_methods
 
 READS = ("settings", "protection", "group list", "shards 0 3", "migrations", "copies", "key list", "user list", "bucket list",
          "bucket usage files", "bucket quota files", "policy get --user alice", "pool list", "pool show caches",
@@ -50,6 +50,18 @@ class RemoteCliTest(AdminCase):
         self.assertEqual([(line["origin"], line["operation"]) for line in self.audited("marker")],
                          [("grpc", "ballast user create"), ("grpc", "ballast disk add")])
 
+    def test_readers_cannot_keep_a_change_out_of_the_audit_log(self):
+        self.store_files(self.s3())
+        self.call("ballast", "drain", "disk2")  # cannot end, because its copies have nowhere to go
+        caller = self.grpc()
+        request = b"\x08\x02"  # TASK_DRAIN
+        for stream in [caller.open(admin_methods()["WatchMaintenance"], [request]) for _ in range(64)]:
+            next(stream)
+            self.addCleanup(stream.cancel)
+        self.assertEqual(self.root.admin("GetSettings").code, "RESOURCE_EXHAUSTED")
+        self.assertEqual(self.call("ballast", "user", "create", "alice"), "created user alice\n")
+        self.assertEqual(self.audited("marker")[-1]["operation"], "ballast user create")
+
     def test_disk_has_the_subcommands_of_the_older_names(self):
         self.call("ballast", "disk", "add", "disk3")
         self.store_files(self.s3())
@@ -71,6 +83,7 @@ class RemoteCliTest(AdminCase):
         # The profile's key counts, not the unrestricted one of the variables.
         self.assertIn("unrestricted key", self.call("ballast", "--profile", "office", "user", "create", "a", status=1, **self.key))
         self.assertIn("survive the loss", self.call("ballast", "--profile", "office", "status"))
+        self.call("ballast", "--profile", "office", "status", BALLAST_ENDPOINT="http://127.0.0.1:1")
         self.assertIn("there is no profile 'home'", self.call("ballast", "--profile", "home", "status", status=1))
         self.assertIn("has no endpoint_url", self.call("ballast", "--profile", "bare", "status", status=1))
 

@@ -83,6 +83,7 @@ std::map<std::string, std::string> AllMethods() {
     if (entry.path().extension() != ".proto") continue;
     google::protobuf::FileDescriptorProto file;
     CHECK(sources.FindFileByName("protos/" + entry.path().filename().string(), &file));
+    if (file.package() != "ballast.v1") continue;  // tests/e2e/admin has the services of gateway/
     for (const auto& service : file.service()) {
       for (const auto& method : service.method()) {
         methods[absl::StrCat(service.name(), ".", method.name())] =

@@ -13,8 +13,9 @@
 namespace ballast::client {
 
 // For a command with a client. A change is made by a ballastd, which has the audit log. What only
-// reads, and everything in a cluster where no server offers the service, runs in this process.
-std::shared_ptr<AdminClient> MakeClusterAdmin(Command& command);
+// reads, and everything in a cluster where no server offers the service, runs in this process. `patience` is
+// how long the controllers may be without a leader.
+std::shared_ptr<AdminClient> MakeClusterAdmin(Command& command, absl::Duration patience);
 
 // For a command with an endpoint. `patience` is how long it may be unreachable.
 std::shared_ptr<AdminClient> MakeEndpointAdmin(Command& command, absl::Duration patience);

@@ -36,21 +36,23 @@ namespace ballast::client {
 namespace {
 
 constexpr absl::Duration kProbeTimeout = absl::Seconds(2);
-// For a server that says that it is starting.
+// For a server that is starting or busy.
 constexpr absl::Duration kServerAllowance = absl::Seconds(3);
 constexpr absl::Duration kProbePause = absl::Milliseconds(100);
 
 class ClusterAdmin final : public AdminClient {
  public:
-  explicit ClusterAdmin(Command& command)
-      : command_(command), cluster_id_(command.client->cluster().cluster_id()) {}
+  ClusterAdmin(Command& command, absl::Duration patience)
+      : command_(command),
+        patience_(patience),
+        cluster_id_(command.client->cluster().cluster_id()) {}
 
   absl::Status Invoke(const admin::Message& request, admin::Emit emit) override {
     const admin::Method method = admin::Method::Of(request);
     if (!method.audited()) return RunHere(request, emit);
     const SteadyTime deadline = RealClock().SteadyNow() + command_.options.timeout;
     while (true) {
-      const std::shared_ptr<grpc::Channel> server = FindServer(method);
+      const std::shared_ptr<grpc::Channel> server = FindServer(request);
       if (server == nullptr) return RunHere(request, emit);
       RETURN_IF_ERROR(admin::CheckUtf8Fields(request, /*also_bytes=*/false));
       const Attempt attempt = Send(*server, request, command_.options.timeout, emit);
@@ -84,9 +86,16 @@ class ClusterAdmin final : public AdminClient {
     return admin::RunMethod(call, request, emit);
   }
 
-  // Null if no server offers the method's service.
-  std::shared_ptr<grpc::Channel> FindServer(const admin::Method& method) {
-    const bool local = method.access().role() == api::Access::ROLE_LOCAL_USER;
+  // In plain text, a master key must not leave this machine.
+  static bool MustStayOnMachine(const admin::Message& request) {
+    return request.GetDescriptor() == api::RotateEncryptionRequest::descriptor() &&
+           static_cast<const api::RotateEncryptionRequest&>(request).has_key_file() &&
+           !GetProcessSecurity().dials_tls;
+  }
+
+  // Null if no server that may have the request offers the service.
+  std::shared_ptr<grpc::Channel> FindServer(const admin::Message& request) {
+    const bool local = admin::Method::Of(request).access().role() == api::Access::ROLE_LOCAL_USER;
     std::vector<std::string> addresses = command_.options.cluster;
     if (local) {
       addresses.erase(addresses.begin(), absl::c_find_if(addresses, [](const std::string& address) {
@@ -97,8 +106,8 @@ class ClusterAdmin final : public AdminClient {
       absl::c_copy(command_.client->cluster().controllers(), std::back_inserter(addresses));
     }
     const SteadyTime deadline = RealClock().SteadyNow() + kServerAllowance;
-    while (true) {
-      bool starting = false;
+    bool offered = false;  // a server has the service, or is connected and too busy to say
+    do {
       for (const std::string& address : addresses) {
         std::shared_ptr<grpc::Channel> channel =
             local ? MakeLocalChannel(address) : MakeChannel(address);
@@ -106,16 +115,17 @@ class ClusterAdmin final : public AdminClient {
             Send(*channel, api::DescribeRequest(), absl::ZeroDuration(), [](const admin::Message&) {
               return absl::OkStatus();
             }).status;
-        if (probe.ok()) return channel;
-        if (!IsRetryable(probe)) return nullptr;
-        starting |= ReasonOf(probe) != v1::REASON_UNSPECIFIED;
+        if (probe.ok() && (!MustStayOnMachine(request) || IsOwnHost(address))) return channel;
+        if (!probe.ok() && !IsRetryable(probe) && !absl::IsResourceExhausted(probe)) return nullptr;
+        offered |= channel->GetState(/*try_to_connect=*/false) == GRPC_CHANNEL_READY;
       }
-      if (!starting || command_.cancel.WaitFor(kProbePause)) return nullptr;
-      if (RealClock().SteadyNow() < deadline) continue;
-      if (!command_.options.quiet)
-        Note("no machine has finished starting, so no audit log will have this change");
-      return nullptr;
-    }
+    } while (offered && RealClock().SteadyNow() < deadline &&
+             !command_.cancel.WaitFor(kProbePause));
+    if (offered)
+      Note(
+          "warning: no server can take this change now, so it is made from here, and no audit log "
+          "has it");
+    return nullptr;
   }
 
   // `timeout` is for how long the server may retry.
@@ -128,6 +138,8 @@ class ClusterAdmin final : public AdminClient {
     PrepareContext(context, cluster_id_,
                    method.audited() ? absl::InfiniteDuration() : kProbeTimeout);
     context.AddMetadata(admin::kTimeoutHeader, absl::StrCat(absl::ToInt64Milliseconds(timeout)));
+    context.AddMetadata(admin::kControllerTimeoutHeader,
+                        absl::StrCat(absl::ToInt64Milliseconds(patience_)));
     const Cancellation::Hook hook(&command_.cancel, [&context] { context.TryCancel(); });
     const std::string path =
         absl::StrCat("/", admin::Method::Service().full_name(), "/", method.name());
@@ -153,13 +165,14 @@ class ClusterAdmin final : public AdminClient {
   }
 
   Command& command_;
+  const absl::Duration patience_;
   const std::string cluster_id_;
 };
 
 }  // namespace
 
-std::shared_ptr<AdminClient> MakeClusterAdmin(Command& command) {
-  return std::make_shared<ClusterAdmin>(command);
+std::shared_ptr<AdminClient> MakeClusterAdmin(Command& command, absl::Duration patience) {
+  return std::make_shared<ClusterAdmin>(command, patience);
 }
 
 }  // namespace ballast::client

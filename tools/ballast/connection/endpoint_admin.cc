@@ -119,7 +119,7 @@ class EndpointAdmin final : public AdminClient {
   absl::Status Try(const admin::Method& method, const s3::importer::StoreRequest& http,
                    Stage& progress, admin::Emit emit) {
     const auto response = store_.Send(http);
-    progress.sent = !s3::importer::IsUnreachable(response.status());
+    progress.sent = !s3::importer::WasNotSent(response.status());
     RETURN_IF_ERROR(response.status());
     const std::string type = s3::importer::HeaderOf((*response)->headers(), "content-type");
     if (type != "application/json" && type != "application/x-ndjson")

@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/ballast/connection/endpoint_settings.h"
 
+#include <arpa/inet.h>
 #include <unistd.h>
 
 #include <utility>
 #include "absl/status/status.h"
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "common/base/status_macros.h"
 #include "common/cli/text_file.h"
+#include "common/types/node_addresses.h"
 
 namespace ballast::client {
 namespace {
@@ -73,6 +76,14 @@ std::optional<ProfileSettings> ParseProfile(absl::string_view text, const std::s
   return settings;
 }
 
+bool IsLoopbackUrl(absl::string_view url) {
+  url = absl::StripSuffix(url.substr(url.find("://") + 3), "/");
+  if (!absl::EndsWith(url, "]")) url = HostOfAddress(url);
+  in_addr address = {};
+  const bool is_ipv4 = ::inet_pton(AF_INET, std::string(url).c_str(), &address) == 1;
+  return is_ipv4 ? absl::StartsWith(url, "127.") : url == "localhost" || url == "[::1]";
+}
+
 absl::StatusOr<s3::importer::StoreOptions> FindEndpoint(const CliOptions& options,
                                                         const Variables& variables) {
   const bool named = !options.profile.empty();
@@ -84,7 +95,6 @@ absl::StatusOr<s3::importer::StoreOptions> FindEndpoint(const CliOptions& option
   };
   s3::importer::StoreOptions store;
   store.name = "endpoint";
-  store.use_proxy = true;
   store.url = FirstNonEmpty(
       {options.endpoint,
        choose(FirstNonEmpty({variables("AWS_ENDPOINT_URL_S3"), variables("AWS_ENDPOINT_URL")}),
@@ -103,6 +113,7 @@ absl::StatusOr<s3::importer::StoreOptions> FindEndpoint(const CliOptions& option
     return absl::InvalidArgumentError(
         absl::StrCat("the profile '", name, "' has no endpoint_url; add one, or give --endpoint"));
   RETURN_IF_ERROR(s3::importer::CheckStoreUrl("the endpoint", store.url));
+  store.use_proxy = !IsLoopbackUrl(store.url);
   if (store.key_id.empty() || store.secret.empty()) {
     return absl::InvalidArgumentError(
         named ? absl::StrCat("the profile '", name,

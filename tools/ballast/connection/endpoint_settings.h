@@ -19,6 +19,9 @@ using Variables = std::function<std::string(const char* name)>;
 std::optional<std::map<std::string, std::string>> ParseProfile(absl::string_view text,
                                                                const std::string& profile);
 
+// Requires: `url` passes CheckStoreUrl.
+bool IsLoopbackUrl(absl::string_view url);
+
 // The endpoint and the key that the flags, the variables AWS_* and the profiles name, in that order.
 // A profile that --profile names precedes the variables. INVALID_ARGUMENT says what is missing.
 absl::StatusOr<s3::importer::StoreOptions> FindEndpoint(const CliOptions& options,

@@ -250,7 +250,7 @@ EndpointClient::Reply EndpointClient::Write(const Request& request,
           copies ? "the destination exists, or the source has changed" : "the object exists");
     }
     if (!absl::IsUnavailable(status) || !store_.AwaitRetry(attempt)) return WithReason(status);
-    may_have_happened |= !s3::importer::IsUnreachable(status);
+    may_have_happened |= !s3::importer::WasNotSent(status);
   }
 }
 

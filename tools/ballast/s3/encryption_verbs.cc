@@ -7,13 +7,13 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "common/env/file_system.h"
-#include "common/types/node_addresses.h"
 #include "gateway/admin/message_json.h"
 #include "gateway/s3/crypto/cipher.h"
 #include "gateway/s3/crypto/key_ring.h"
@@ -21,6 +21,7 @@
 #include "gateway/s3/model/object_facts.h"
 #include "protos/admin_s3.pb.h"
 #include "tools/ballast/command.h"
+#include "tools/ballast/connection/endpoint_settings.h"
 #include "tools/ballast/s3/verbs.h"
 #include "tools/ballast/verbs.h"
 #include "tools/import/remote_store.h"
@@ -39,8 +40,8 @@ template <typename Request>
 absl::Status AttachKeyFile(const client::Command& command, const EncryptionFlags& flags,
                            Request& request) {
   if (!flags.key_file.has_value()) return absl::OkStatus();
-  absl::string_view url = command.endpoint == nullptr ? absl::string_view() : command.endpoint->url;
-  if (absl::ConsumePrefix(&url, "http://") && !IsLoopbackAddress(std::string(url))) {
+  if (command.endpoint != nullptr && absl::StartsWith(command.endpoint->url, "http://") &&
+      !client::IsLoopbackUrl(command.endpoint->url)) {
     return absl::FailedPreconditionError(
         "a master key is not sent without TLS; use an https:// endpoint, or run this on a node");
   }
