@@ -149,9 +149,9 @@ Lines LinesOf(const Message& response) {
   if (const auto* report = As<api::RebalanceReport>(response)) return LineForEach(report->groups());
   if (const auto* routed = As<api::RouteKeysResponse>(response))
     return LineForEach(routed->routes());
-  Json line = LineOf(response);
+  const Json line = LineOf(response);
   if (line.is_null() || As<api::RemoveKeyResponse>(response) != nullptr) return {};
-  return Lines(1, std::move(line));
+  return Lines(1, line);
 }
 
 }  // namespace

@@ -24,9 +24,10 @@ void AddJsonHeaders(const char* content_type, s3::Response& response) {
 
 // An outage of the metadata must not look like a wrong key.
 absl::Status AuthenticationError(const absl::Status& status) {
-  if (s3::ErrorOf(status).http_status >= 500)
+  if (s3::ErrorOf(status).http_status >= 500) {
     return absl::UnavailableError(
         absl::StrCat("the access key cannot be read: ", status.message()));
+  }
   return absl::UnauthenticatedError(status.message());
 }
 
@@ -111,14 +112,15 @@ absl::Status ServeJsonCall(Service& service, const Method& method, const Request
     return response.Write(JsonText(line) + "\n");
   };
   const auto send = [&](const Message& message) {
-    if (method.streams())
+    if (method.streams()) {
       return send_line("result", ToJson(message)).ok()
                  ? absl::OkStatus()
                  : absl::CancelledError("the caller has left");
+    }
     AddJsonHeaders("application/json", response);
     return response.Send(200, JsonText(ToJson(message)) + "\n");
   };
-  absl::Status status = service.Run(method, requester, read, nullptr, send);
+  absl::Status status = BlameServer(service.Run(method, requester, read, nullptr, send));
   if (!method.streams() || response.failed() || (!status.ok() && !response.begun())) return status;
   RETURN_IF_ERROR(status.ok() ? send_line("done", true)
                               : send_line("error", ToJson(ToError(status))));

@@ -33,9 +33,10 @@ constexpr absl::Duration kRecheckInterval = absl::Seconds(1);
 std::string OutcomeDetail(const Message& response) {
   if (response.GetDescriptor() == api::AccessKey::descriptor())
     return "created " + static_cast<const api::AccessKey&>(response).id();
-  if (response.GetDescriptor() == api::IssueCredentialsResponse::descriptor())
+  if (response.GetDescriptor() == api::IssueCredentialsResponse::descriptor()) {
     return "issued " +
            static_cast<const api::IssueCredentialsResponse&>(response).credential().id();
+  }
   return "";
 }
 
@@ -47,6 +48,12 @@ absl::StatusOr<absl::Duration> ParseTimeout(absl::string_view milliseconds) {
   if (!absl::SimpleAtoi(milliseconds, &value))
     return InvalidArgument(absl::StrCat(kTimeoutHeader, " must be a whole number"));
   return std::min(absl::Milliseconds(value), kCallTimeoutMax);
+}
+
+absl::Status BlameServer(const absl::Status& status) {
+  return absl::IsUnauthenticated(status)
+             ? absl::UnavailableError("this machine is locked out of its cluster; call another")
+             : status;
 }
 
 s3::S3Error HttpErrorOf(const absl::Status& status) {
@@ -141,9 +148,10 @@ absl::Status Service::Execute(const Method& method, const Requester& requester,
   std::atomic<int>& running = method.audited() ? changes_ : reads_;
   const absl::Cleanup done = [&running] { --running; };
   const bool is_probe = request.GetDescriptor() == api::DescribeRequest::descriptor();
-  if (++running > kRunningCallsMax && !is_probe)
+  if (++running > kRunningCallsMax && !is_probe) {
     return MakeError(v1::REASON_OVERLOADED,
                      "too many administrative calls are running; retry later");
+  }
   client::Cancellation stop;
   const client::Cancellation::Hook on_stop(&stop_, [&stop] { stop.Cancel(); });
   const client::Cancellation::Hook on_cancel(cancel, [&stop] { stop.Cancel(); });

@@ -42,6 +42,10 @@ struct Requester {
 // From the value of kTimeoutHeader, which may be empty.
 absl::StatusOr<absl::Duration> ParseTimeout(absl::string_view milliseconds);
 
+// A handler's UNAUTHENTICATED is about this server's own certificate, not the caller's. This makes it
+// UNAVAILABLE, so that the caller tries another machine.
+absl::Status BlameServer(const absl::Status& status);
+
 // How a failure is named in HTTP responses and logs.
 s3::S3Error HttpErrorOf(const absl::Status& status);
 

@@ -20,6 +20,7 @@
 #include "common/types/error.h"
 #include "gateway/admin/contract.h"
 #include "gateway/admin/message_json.h"
+#include "gateway/admin/service.h"
 #include "protos/errors.pb.h"
 
 namespace ballast::gateway_rpc {
@@ -200,6 +201,8 @@ BlockingService::Reactor* BlockingService::Begin(const google::protobuf::MethodD
     if (absl::IsCancelled(status)) {
       status =
           absl::UnavailableError("the server is stopping");  // a caller who cancelled never sees it
+    } else if (absl::IsUnauthenticated(status)) {
+      status = admin::BlameServer(status);
     } else {
       reactor->context().AddTrailingMetadata(admin::kServedTrailer, "1");
     }

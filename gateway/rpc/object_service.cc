@@ -93,9 +93,10 @@ class RequestSource final : public client::Source {
   absl::Status Refill(const client::Cancellation* stop) {
     while (unread_.empty() && !message_.last()) {
       ASSIGN_OR_RETURN(const bool more, call_.Read(message_, kMessageBytesMax, stop));
-      if (!more && !size_.has_value())
+      if (!more && !size_.has_value()) {
         return InvalidArgument(
             "the stream ended without 'last' or 'size_bytes'; nothing was stored");
+      }
       if (!more) {
         message_.Clear();
         message_.set_last(true);

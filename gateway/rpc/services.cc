@@ -63,7 +63,7 @@ admin::Requester RequesterOf(BlockingCall& call, s3::Router& router) {
   requester.grant.role = DeclaredRoleOf(caller.role);
   requester.request_id = router.NextRequestId();
   requester.account = caller.principal_id.empty()
-                          ? "no certificate"
+                          ? (GetProcessSecurity().accepts_anyone ? "plain text" : "local user")
                           : absl::StrCat(RoleName(caller.role), " ", caller.principal_id);
   const std::string peer = call.context().peer();
   requester.peer =

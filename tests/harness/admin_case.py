@@ -22,8 +22,18 @@ PREFIX = "/.ballast/admin/v1/"
 @functools.cache
 def pool():
     with tempfile.NamedTemporaryFile() as out:
-        subprocess.run(["protoc", f"-I{TOP}", "--include_imports", f"-o{out.name}", "protos/admin_service.proto",
-                        "protos/object_service.proto"], cwd=TOP, check=True)
+        subprocess.run(
+            [
+                "protoc",
+                f"-I{TOP}",
+                "--include_imports",
+                f"-o{out.name}",
+                "protos/admin_service.proto",
+                "protos/object_service.proto",
+            ],
+            cwd=TOP,
+            check=True,
+        )
         files = descriptor_pb2.FileDescriptorSet.FromString(Path(out.name).read_bytes())
     result = descriptor_pool.DescriptorPool()
     for file in files.file:
@@ -69,9 +79,12 @@ class GrpcCaller:
         if credentials is None:
             self.channel = grpc.insecure_channel(address, options)
         else:
-            tls = grpc.ssl_channel_credentials(*(Path(credentials, name).read_bytes()
-                                                 for name in ("ca.pem", "key.pem", "cert.pem")))
-            self.channel = grpc.secure_channel(address, tls, [*options, ("grpc.ssl_target_name_override", "ballast-node")])
+            tls = grpc.ssl_channel_credentials(
+                *(Path(credentials, name).read_bytes() for name in ("ca.pem", "key.pem", "cert.pem"))
+            )
+            self.channel = grpc.secure_channel(
+                address, tls, [*options, ("grpc.ssl_target_name_override", "ballast-node")]
+            )
 
     def open(self, method, requests):
         """Starts a call with serialized requests."""
@@ -101,7 +114,6 @@ class GrpcCaller:
 
 
 class HttpCaller:
-
     def __init__(self, url, key=None, secret=None, token=None):
         self.client = RawClient(url, key, secret)
         self.headers = {"x-amz-security-token": token} if token else {}
@@ -123,11 +135,11 @@ class HttpCaller:
 
 
 class AdminCase(StoreCase):
-
     def start_store(self, *flags, disks=1):
         self.audit_log = self.scratch / "audit.log"
-        greeting = self.start(BALLASTD, *(f"disk{number}" for number in range(1, disks + 1)), "--audit-log",
-                              self.audit_log, *flags)
+        greeting = self.start(
+            BALLASTD, *(f"disk{number}" for number in range(1, disks + 1)), "--audit-log", self.audit_log, *flags
+        )
         self.root = self.http(self.exported["ACCESS_KEY_ID"], self.exported.get("SECRET_ACCESS_KEY", ""))
         return greeting
 

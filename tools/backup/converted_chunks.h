@@ -6,9 +6,9 @@
 #include <set>
 
 #include "common/env/file_system.h"
-#include "tools/backup/disk_survey.h"
 #include "services/master/maintenance/stripe_search.h"
 #include "services/master/metadata/shard.h"
+#include "tools/backup/disk_survey.h"
 
 namespace ballast::backup {
 

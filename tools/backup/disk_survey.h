@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "common/env/file_system.h"
 #include "client/backup/backup_file.h"
+#include "common/env/file_system.h"
 #include "tools/backup/chunk_inventory.h"
 
 namespace ballast::backup {

@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "tools/backup/restore.h"
 #include "client/backup/save.h"
+#include "tools/backup/restore.h"
 
 // What the subcommands print. Pure. JSON is one line without its newline.
 

@@ -13,13 +13,13 @@
 #include "common/security/security_directory.h"
 #include "common/types/node_addresses.h"
 #include "common/types/reserved_keys.h"
+#include "services/master/leader/registry_file.h"
+#include "services/master/metadata/master_machine.h"
 #include "tools/backup/converted_chunks.h"
 #include "tools/backup/disk_survey.h"
 #include "tools/backup/install.h"
 #include "tools/backup/shard_rebase.h"
 #include "tools/backup/verify.h"
-#include "services/master/leader/registry_file.h"
-#include "services/master/metadata/master_machine.h"
 
 namespace ballast::backup {
 namespace {

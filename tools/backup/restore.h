@@ -8,8 +8,8 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "common/env/file_system.h"
 #include "client/backup/backup_file.h"
+#include "common/env/file_system.h"
 
 namespace ballast::backup {
 

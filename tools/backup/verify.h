@@ -8,8 +8,8 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
-#include "protos/shardctl_service.pb.h"
 #include "client/backup/backup_file.h"
+#include "protos/shardctl_service.pb.h"
 #include "services/master/metadata/shard.h"
 
 namespace ballast::backup {

@@ -155,7 +155,8 @@ int RunCommand(const CliParse& parse, Cancellation& cancel) {
     status = absl::UnavailableError(
         absl::StrCat(status.message(),
                      "; is the store running? Start it with ballastd, or select "
-                     "another with --cluster or BALLAST_CLUSTER"));
+                     "another with --cluster or BALLAST_CLUSTER",
+                     options.cluster_given ? "" : ", or with --endpoint and an access key"));
   }
   if (IsReaderGone(status)) {
     status = absl::OkStatus();  // it has had what it wanted: `ballast ls | head -1`

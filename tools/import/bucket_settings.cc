@@ -8,8 +8,8 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
-#include "tools/import/setting_documents.h"
 #include "gateway/s3/model/object_lock.h"
+#include "tools/import/setting_documents.h"
 
 namespace ballast::s3::importer {
 namespace {

@@ -10,9 +10,9 @@
 #include "absl/time/time.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
-#include "tools/import/setting_documents.h"
 #include "gateway/s3/model/tags.h"
 #include "gateway/s3/model/xml.h"
+#include "tools/import/setting_documents.h"
 
 namespace ballast::s3::importer {
 namespace {

@@ -13,9 +13,9 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/body/checksum.h"
+#include "gateway/s3/model/xml.h"
 #include "tools/import/etags.h"
 #include "tools/import/version_attributes.h"
-#include "gateway/s3/model/xml.h"
 
 namespace ballast::s3::importer {
 namespace {

@@ -3,6 +3,7 @@
 // The Admin service as JSON on the S3 port, for callers with an access key.
 
 const { createHash, createHmac } = require("node:crypto");
+const { readFileSync } = require("node:fs");
 const http = require("node:http");
 const https = require("node:https");
 const { adminOver } = require("./admin");
@@ -65,6 +66,10 @@ function post(url, body, options, stallMs) {
     );
     request.on("error", (error) => {
       clearTimeout(connecting);
+      if (request.socket && Reflect.get(request.socket, "authorizationError")) {
+        const text = `${error.message}; name a private certificate authority with 'ca' or AWS_CA_BUNDLE`;
+        return reject(new Failure(url.origin, text, { code: "UNAUTHENTICATED", served: true }));
+      }
       reject(
         new Failure(url.origin, error.message || String(Reflect.get(error, "code")), { code: "UNAVAILABLE", sent }),
       );
@@ -108,7 +113,7 @@ function createAdmin({
   endpoints: given = process.env.AWS_ENDPOINT_URL ?? "",
   accessKeyId = process.env.AWS_ACCESS_KEY_ID,
   secretAccessKey = process.env.AWS_SECRET_ACCESS_KEY,
-  ca,
+  ca = process.env.AWS_CA_BUNDLE ? readFileSync(process.env.AWS_CA_BUNDLE) : undefined,
   timeoutMs = 60_000,
 } = {}) {
   if (!accessKeyId || !secretAccessKey) throw invalidArgument("'accessKeyId' and 'secretAccessKey' are required");

@@ -60,9 +60,10 @@ absl::StatusOr<AccessQuestion> ParseQuestion(const api::ExplainAccessRequest& re
     question.context["s3:versionid"] = {request.version_id()};
   }
   question.action = ActionNamed(request.action(), question.version_id.has_value());
-  if (question.action == nullptr)
+  if (question.action == nullptr) {
     return absl::InvalidArgumentError(
         absl::StrCat("unknown operation or action '", request.action(), "'"));
+  }
   const std::pair<std::string, std::string> parts =
       absl::StrSplit(request.resource(), absl::MaxSplits('/', 1));
   question.name = {parts.first, parts.second};

@@ -167,10 +167,11 @@ absl::StatusOr<api::AssignBucketResponse> AssignBucket(Call& call,
   api::AssignBucketResponse response;
   response.set_bucket(request.bucket());
   response.set_owner(request.user());
-  if (publishes)
+  if (publishes) {
     response.add_warnings(
         "the bucket is public: anyone can read its objects, new ones too, until its ACL is set to "
         "private");
+  }
   return response;
 }
 
@@ -229,9 +230,10 @@ absl::StatusOr<api::GetPolicyResponse> GetPolicy(Call& call, const api::GetPolic
     ASSIGN_OR_RETURN(const client::User user, client::Users(call.client).Find(request.user()));
     response.set_policy(user.policy);
   }
-  if (response.policy().empty())
+  if (response.policy().empty()) {
     return absl::NotFoundError(
         absl::StrCat("'", request.user(), request.bucket(), "' has no policy"));
+  }
   AddPolicyWarnings(response.policy(), request.bucket(), response);
   return response;
 }

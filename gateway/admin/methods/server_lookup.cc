@@ -41,9 +41,10 @@ std::string WithHostOfNode(Call& call, const std::string& what) {
 
 absl::StatusOr<client::NamedServers> LookUpServers(Call& call, const v1::Registry& registry,
                                                    const std::string& what) {
-  if (what.empty())
+  if (what.empty()) {
     return absl::NotFoundError(
         "no chunk server matches ''; 'ballast servers' lists ids and addresses");
+  }
   std::string name = WithoutFinalSlash(registry, what);
   if (client::MatchServers(registry, name).empty())
     name = WithoutFinalSlash(registry, WithHostOfNode(call, what));

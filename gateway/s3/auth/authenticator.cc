@@ -108,7 +108,8 @@ absl::StatusOr<Caller> Authenticator::AuthenticateSts(const Request& request,
 
 absl::StatusOr<Caller> Authenticator::AuthenticateWithBody(const Request& request,
                                                            absl::string_view body, absl::Time now) {
-  if (!absl::StartsWith(request.Get("authorization"), "AWS4")) {
+  if (!absl::StartsWith(request.Get("authorization"), "AWS4") ||
+      request.Get("x-amz-content-sha256") == "UNSIGNED-PAYLOAD") {
     return MakeError(
         kAccessDenied,
         "sign the request and its body with AWS Signature Version 4, in the Authorization header");

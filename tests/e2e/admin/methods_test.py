@@ -21,38 +21,82 @@ TOKEN = "a-webhook-token"
 def scenario(disk, public_key):
     """(method, request, code). Those that fail need more than one machine, and have tests of their own."""
     return [
-        ("Describe", {}), ("GetStatus", {}), ("GetSettings", {}), ("UpdateSettings", {"scrub_days": 9}),
-        ("SetProtection", {"bucket": "files", "survive": 1}), ("GetProtection", {}), ("WatchProtection", {}),
-        ("SetReplicas", {"key": "files/", "replicas": 1}), ("Backup", {}), ("ListServers", {}),
-        ("DrainServers", {"servers": [disk]}), ("UndrainServers", {"servers": [disk]}),
-        ("RemoveServers", {"servers": ["nowhere"]}, "NOT_FOUND"), ("ReclaimSpace", {}), ("CheckBalance", {}),
-        ("PlanRebalance", {"moves": 3}), ("StartRebalance", {}), ("WatchMaintenance", {"task": "TASK_REBALANCE"}),
-        ("StopRebalance", {}), ("ListCopies", {}), ("RepairAll", {}), ("Fsck", {"deep": True}),
-        ("PurgeQuarantined", {"chunk": "all"}), ("Explain", {"key": "files/large"}), ("ExplainShard", {"shard": 1}),
-        ("Secure", {}), ("Invite", {"address": "127.0.0.1", "valid": "5m"}), ("ListNodes", {}),
-        ("RemoveNode", {"node": "1"}, "FAILED_PRECONDITION"), ("WatchNodeRemoval", {"id": 1}, "FAILED_PRECONDITION"),
-        ("ListMembers", {"group": 1}), ("ChangeMember", {"group": 9, "change": "CHANGE_REMOVE", "node_id": 2}, "NOT_FOUND"),
-        ("IssueCredentials", {"public_key": public_key, "role": "client"}), ("ListCredentials", {}),
-        ("RevokeCredentials", {"id": "nobody"}, "NOT_FOUND"), ("GetShardMap", {"shards": [0]}),
-        ("JoinGroup", {"group": {"group_id": 2}}, "INVALID_ARGUMENT"), ("RemoveGroup", {"group": 1}, "FAILED_PRECONDITION"),
-        ("SetGroupWeight", {"group": 1, "weight": 2}), ("MoveShard", {"shard": 0, "group": 1}),
-        ("CancelShardMove", {"shard": 0}, "FAILED_PRECONDITION"), ("ListMigrations", {}), ("WatchMigrations", {}),
-        ("CreatePool", {"pool": "caches"}), ("AddPoolServers", {"pool": "caches", "servers": ["a", "b"], "weight": 2}),
-        ("DrainPoolServers", {"pool": "caches", "servers": ["a"]}), ("UndrainPoolServers", {"pool": "caches", "servers": ["a"]}),
-        ("RemovePoolServers", {"pool": "caches", "servers": ["b"]}), ("RouteKeys", {"pool": "caches", "keys": ["k"]}),
-        ("GetPool", {"pool": "caches"}), ("ListPools", {}), ("DeletePool", {"pool": "caches"}),
-        ("CreateUser", {"name": "alice"}), ("CreateKey", {"user": "alice", "id": "alices", "secret": SECRET, "expires": "2d"}),
-        ("SetPolicy", {"user": "alice", "policy": POLICY}), ("GetPolicy", {"user": "alice"}), ("ListKeys", {}),
-        ("ListUsers", {}), ("ExplainAccess", {"action": "GetObject", "resource": "files/small", "user": "alice"}),
-        ("RemovePolicy", {"user": "alice"}), ("RemoveKey", {"id": "alices"}), ("RemoveUser", {"name": "alice"}),
-        ("AssignBucket", {"user": "ballast", "bucket": "files"}), ("SetQuota", {"bucket": "files", "quota": "1GiB"}),
-        ("GetBucket", {"bucket": "files"}), ("ListBuckets", {}), ("Rewind", {"target": "files", "to_unix_ms": 1}),
-        ("AddWebhook", {"name": "hook", "url": f"http://127.0.0.1:1/{TOKEN}", "token": TOKEN}), ("ListWebhooks", {}),
-        ("RemoveWebhook", {"name": "hook"}), ("RotateEncryption", {}), ("GetEncryption", {})]
+        ("Describe", {}),
+        ("GetStatus", {}),
+        ("GetSettings", {}),
+        ("UpdateSettings", {"scrub_days": 9}),
+        ("SetProtection", {"bucket": "files", "survive": 1}),
+        ("GetProtection", {}),
+        ("WatchProtection", {}),
+        ("SetReplicas", {"key": "files/", "replicas": 1}),
+        ("Backup", {}),
+        ("ListServers", {}),
+        ("DrainServers", {"servers": [disk]}),
+        ("UndrainServers", {"servers": [disk]}),
+        ("RemoveServers", {"servers": ["nowhere"]}, "NOT_FOUND"),
+        ("ReclaimSpace", {}),
+        ("CheckBalance", {}),
+        ("PlanRebalance", {"moves": 3}),
+        ("StartRebalance", {}),
+        ("WatchMaintenance", {"task": "TASK_REBALANCE"}),
+        ("StopRebalance", {}),
+        ("ListCopies", {}),
+        ("RepairAll", {}),
+        ("Fsck", {"deep": True}),
+        ("PurgeQuarantined", {"chunk": "all"}),
+        ("Explain", {"key": "files/large"}),
+        ("ExplainShard", {"shard": 1}),
+        ("Secure", {}),
+        ("Invite", {"address": "127.0.0.1", "valid": "5m"}),
+        ("ListNodes", {}),
+        ("RemoveNode", {"node": "1"}, "FAILED_PRECONDITION"),
+        ("WatchNodeRemoval", {"id": 1}, "FAILED_PRECONDITION"),
+        ("ListMembers", {"group": 1}),
+        ("ChangeMember", {"group": 9, "change": "CHANGE_REMOVE", "node_id": 2}, "NOT_FOUND"),
+        ("IssueCredentials", {"public_key": public_key, "role": "client"}),
+        ("ListCredentials", {}),
+        ("RevokeCredentials", {"id": "nobody"}, "NOT_FOUND"),
+        ("GetShardMap", {"shards": [0]}),
+        ("JoinGroup", {"group": {"group_id": 2}}, "INVALID_ARGUMENT"),
+        ("RemoveGroup", {"group": 1}, "FAILED_PRECONDITION"),
+        ("SetGroupWeight", {"group": 1, "weight": 2}),
+        ("MoveShard", {"shard": 0, "group": 1}),
+        ("CancelShardMove", {"shard": 0}, "FAILED_PRECONDITION"),
+        ("ListMigrations", {}),
+        ("WatchMigrations", {}),
+        ("CreatePool", {"pool": "caches"}),
+        ("AddPoolServers", {"pool": "caches", "servers": ["a", "b"], "weight": 2}),
+        ("DrainPoolServers", {"pool": "caches", "servers": ["a"]}),
+        ("UndrainPoolServers", {"pool": "caches", "servers": ["a"]}),
+        ("RemovePoolServers", {"pool": "caches", "servers": ["b"]}),
+        ("RouteKeys", {"pool": "caches", "keys": ["k"]}),
+        ("GetPool", {"pool": "caches"}),
+        ("ListPools", {}),
+        ("DeletePool", {"pool": "caches"}),
+        ("CreateUser", {"name": "alice"}),
+        ("CreateKey", {"user": "alice", "id": "alices", "secret": SECRET, "expires": "2d"}),
+        ("SetPolicy", {"user": "alice", "policy": POLICY}),
+        ("GetPolicy", {"user": "alice"}),
+        ("ListKeys", {}),
+        ("ListUsers", {}),
+        ("ExplainAccess", {"action": "GetObject", "resource": "files/small", "user": "alice"}),
+        ("RemovePolicy", {"user": "alice"}),
+        ("RemoveKey", {"id": "alices"}),
+        ("RemoveUser", {"name": "alice"}),
+        ("AssignBucket", {"user": "ballast", "bucket": "files"}),
+        ("SetQuota", {"bucket": "files", "quota": "1GiB"}),
+        ("GetBucket", {"bucket": "files"}),
+        ("ListBuckets", {}),
+        ("Rewind", {"target": "files", "to_unix_ms": 1}),
+        ("AddWebhook", {"name": "hook", "url": f"http://127.0.0.1:1/{TOKEN}", "token": TOKEN}),
+        ("ListWebhooks", {}),
+        ("RemoveWebhook", {"name": "hook"}),
+        ("RotateEncryption", {}),
+        ("GetEncryption", {}),
+    ]
 
 
 class MethodsTest(AdminCase):
-
     def setUp(self):
         super().setUp()
         self.start_store(disks=2)
@@ -61,7 +105,9 @@ class MethodsTest(AdminCase):
         s3 = self.s3()
         self.store_files(s3)
         s3.put_bucket_versioning(Bucket="files", VersioningConfiguration={"Status": "Enabled"})
-        key = subprocess.run(["openssl", "ecparam", "-name", "prime256v1", "-genkey"], capture_output=True, check=True).stdout
+        key = subprocess.run(
+            ["openssl", "ecparam", "-name", "prime256v1", "-genkey"], capture_output=True, check=True
+        ).stdout
         public_key = subprocess.run(["openssl", "pkey", "-pubout"], input=key, capture_output=True, check=True).stdout
         steps = scenario(str(self.scratch / "disk2"), public_key.decode())
         self.assertEqual({step[0] for step in steps} | {"AddDisk", "Trace"}, set(admin_methods()))
@@ -74,8 +120,9 @@ class MethodsTest(AdminCase):
         reads = ("Describe", "Get", "List", "Watch", "Explain", "Check", "Plan", "Route", "Fsck")
         changes = [step for step in steps if not step[0].startswith(reads)]
         lines = [line for line in self.audited("marker") if line["origin"] != "s3"]
-        self.assertEqual([(line["origin"], line["status"] == 200) for line in lines],
-                         [(origin, len(step) == 2) for step in changes])
+        self.assertEqual(
+            [(line["origin"], line["status"] == 200) for line in lines], [(origin, len(step) == 2) for step in changes]
+        )
         created = next(line for line in lines if line["operation"] == "ballast key create")
         self.assertEqual(created["detail"], '{"user":"alice","expires":"2d","id":"alices"} created alices')
         self.assertNotRegex(self.audit_log.read_text(), f"{SECRET}|{TOKEN}")
@@ -101,23 +148,34 @@ class MethodsTest(AdminCase):
         self.assertIn("3 objects", self.call("ballast", "restore", backup, "--dry-run"))
 
     def test_bad_requests_get_a_clear_error_and_change_nothing(self):
-        for body, text in (('{"name": "alice", "emial": "a@b"}', "unknown field 'emial'"), ('{"name": 3}', "'name' must be a string"),
-                           ('{"name": "alice", "create_buckets": "yes"}', "true or false"), ('["alice"]', "JSON object"),
-                           ('{"name": "alice"', "not valid JSON"), ("[" * 100000, "nested too deeply"),
-                           (b'{"name": "\xff"}', "not valid JSON"), ('{"x": [' + "{}," * 300000 + "{}]}", "unknown field 'x'"),
-                           (json.dumps({"name": "alice", "email": "a" * (1 << 20)}), "larger than 1 MiB")):
+        for body, text in (
+            ('{"name": "alice", "emial": "a@b"}', "unknown field 'emial'"),
+            ('{"name": 3}', "'name' must be a string"),
+            ('{"name": "alice", "create_buckets": "yes"}', "true or false"),
+            ('["alice"]', "JSON object"),
+            ('{"name": "alice"', "not valid JSON"),
+            ("[" * 100000, "nested too deeply"),
+            (b'{"name": "\xff"}', "not valid JSON"),
+            ('{"x": [' + "{}," * 300000 + "{}]}", "unknown field 'x'"),
+            (json.dumps({"name": "alice", "email": "a" * (1 << 20)}), "larger than 1 MiB"),
+        ):
             outcome = self.root.post("CreateUser", body)
             self.assertEqual(outcome.code, "INVALID_ARGUMENT", text)
             self.assertIn(text, outcome.text)
-        for name, request, text in (("UpdateSettings", {"scrub_days": -1}, "whole number from 0"),
-                                    ("UpdateSettings", {"scrub_days": 1.5}, "whole number from 0"),
-                                    ("JoinGroup", {"group": {"masters": [{"port": 1}]}}, "unknown field 'group.masters.port'"),
-                                    ("SetQuota", {"bucket": "b", "quota": "1", "quota_bytes": 2}, "excludes"),
-                                    ("WatchMaintenance", {"task": "REST"}, "one of TASK_UNSPECIFIED"),
-                                    ("CreateKey", {"user": ""}, "must not be empty"), ("Rewind", {"target": "b"}, "to_unix_ms")):
+        for name, request, text in (
+            ("UpdateSettings", {"scrub_days": -1}, "whole number from 0"),
+            ("UpdateSettings", {"scrub_days": 1.5}, "whole number from 0"),
+            ("JoinGroup", {"group": {"masters": [{"port": 1}]}}, "unknown field 'group.masters.port'"),
+            ("SetQuota", {"bucket": "b", "quota": "1", "quota_bytes": 2}, "excludes"),
+            ("WatchMaintenance", {"task": "REST"}, "one of TASK_UNSPECIFIED"),
+            ("CreateKey", {"user": ""}, "must not be empty"),
+            ("Rewind", {"target": "b"}, "to_unix_ms"),
+        ):
             self.assertIn(text, self.root.admin(name, request).text)
         self.assertEqual(self.root.admin("CreateUsers").code, "UNIMPLEMENTED")
-        self.assertIn("larger than 1", self.grpc().admin("CreateUser", {"name": "alice", "email": "a" * (1 << 20)}).text)
+        self.assertIn(
+            "larger than 1", self.grpc().admin("CreateUser", {"name": "alice", "email": "a" * (1 << 20)}).text
+        )
         self.assertIn("not a valid", self.grpc().send(admin_methods()["CreateUser"], [b"\x0a\x7f"]).text)
         self.assertEqual(self.root.admin("ListUsers").responses[0]["users"], [])
         self.assertEqual(len(self.root.admin("ListKeys").responses[0]["keys"]), 1)

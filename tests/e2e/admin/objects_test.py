@@ -21,7 +21,6 @@ def encode(name, fields):
 
 
 class ObjectsTest(AdminCase):
-
     def setUp(self):
         super().setUp()
         self.start_store("--erasure", "2+1", disks=3)
@@ -36,7 +35,7 @@ class ObjectsTest(AdminCase):
         return outcome.responses
 
     def put(self, key, data, **fields):
-        pieces = [{"data": data[at:at + MIB]} for at in range(0, len(data), MIB)]
+        pieces = [{"data": data[at : at + MIB]} for at in range(0, len(data), MIB)]
         return self.ok("Put", {"key": key, **fields}, *pieces, {"last": True})[0]
 
     def get(self, key, **fields):
@@ -52,36 +51,52 @@ class ObjectsTest(AdminCase):
                 self.assertTrue(s3.get_object(Bucket="files", Key="a")["Body"].read() == data, size)
             s3.put_object(Bucket="files", Key="b", Body=data)
             self.assertTrue(self.get("files/b") == data, size)
-        self.assertTrue(self.get("files/a", offset_bytes=MIB - 1, length_bytes=2 * MIB) == data[MIB - 1:3 * MIB - 1])
+        self.assertTrue(self.get("files/a", offset_bytes=MIB - 1, length_bytes=2 * MIB) == data[MIB - 1 : 3 * MIB - 1])
         self.assertIn("erasure-coded as 2+1", self.call("ballast", "stat", "files/a"))
         s3.put_object(Bucket="files", Key="c", Body=b"secret", ServerSideEncryption="AES256")
         self.assertEqual(self.send("Get", {"key": "files/c"})[::2], ("FAILED_PRECONDITION", []))
 
     def test_preconditions_metadata_and_deletion(self):
-        stored = self.put("a", b"123456789", if_generation_match=0, crc32c=0xE3069283, metadata=[{"name": "n", "value": "v"}])
+        stored = self.put(
+            "a", b"123456789", if_generation_match=0, crc32c=0xE3069283, metadata=[{"name": "n", "value": "v"}]
+        )
         self.assertEqual(self.ok("Stat", {"key": "a"})[0].metadata[0].value, "v")
         for name, fields in (("Put", {"last": True}), ("Get", {}), ("Delete", {})):
-            self.assertEqual(self.send(name, {"key": "a", "if_generation_match": stored.generation + 1, **fields}).code,
-                             "FAILED_PRECONDITION")
+            self.assertEqual(
+                self.send(name, {"key": "a", "if_generation_match": stored.generation + 1, **fields}).code,
+                "FAILED_PRECONDITION",
+            )
         self.assertEqual(self.send("Get", {"key": "a", "offset_bytes": 10}).code, "OUT_OF_RANGE")
         self.assertEqual(self.ok("Delete", {"key": "a"})[0].generation, stored.generation)
         self.assertEqual(self.send("Stat", {"key": "a"}).code, "NOT_FOUND")
-        self.assertEqual([(line["origin"], line["operation"], line["status"]) for line in self.audited("marker")],
-                         [("grpc", "PutObject", 200), ("grpc", "PutObject", 409), ("grpc", "DeleteObject", 409),
-                          ("grpc", "DeleteObject", 200)])
+        self.assertEqual(
+            [(line["origin"], line["operation"], line["status"]) for line in self.audited("marker")],
+            [
+                ("grpc", "PutObject", 200),
+                ("grpc", "PutObject", 409),
+                ("grpc", "DeleteObject", 409),
+                ("grpc", "DeleteObject", 200),
+            ],
+        )
 
     def test_a_stream_that_is_not_whole_stores_nothing(self):
         self.put("a", b"old")
         for data in (b"new", os.urandom(MIB)):
             first = {"key": "a", "data": data}
-            for requests, text in (([first], "without 'last'"), ([{**first, "size_bytes": len(data) + 1}], "'size_bytes' is"),
-                                   ([{**first, "size_bytes": len(data)}, {"data": b"more"}], "'size_bytes' is"),
-                                   ([{**first, "size_bytes": len(data)}, {"crc32c": 1}], "does not match"),
-                                   ([first, {"key": "b", "last": True}], "only the first message"),
-                                   ([{**first, "last": True}, {"data": b"more"}], "a message follows"),
-                                   ([first, {"data": bytes(4 * MIB), "last": True}], "larger than max")):
+            for requests, text in (
+                ([first], "without 'last'"),
+                ([{**first, "size_bytes": len(data) + 1}], "'size_bytes' is"),
+                ([{**first, "size_bytes": len(data)}, {"data": b"more"}], "'size_bytes' is"),
+                ([{**first, "size_bytes": len(data)}, {"crc32c": 1}], "does not match"),
+                ([first, {"key": "b", "last": True}], "only the first message"),
+                ([{**first, "last": True}, {"data": b"more"}], "a message follows"),
+                ([first, {"data": bytes(4 * MIB), "last": True}], "larger than max"),
+            ):
                 self.assertIn(text, self.send("Put", *requests).text)
-        self.assertIn("unknown field", self.caller.send(METHODS["Put"], [encode("Put", {"key": "a", "last": True}) + b"\xf8\x7f\x01"]).text)
+        self.assertIn(
+            "unknown field",
+            self.caller.send(METHODS["Put"], [encode("Put", {"key": "a", "last": True}) + b"\xf8\x7f\x01"]).text,
+        )
 
         cancelled = threading.Event()
 
@@ -94,7 +109,9 @@ class ObjectsTest(AdminCase):
         poll_until(lambda: "unfinished write" in self.call("ballast", "status"), CALL_SECONDS, "the write has begun")
         call.cancel()
         cancelled.set()
-        poll_until(lambda: "unfinished write" not in self.call("ballast", "status"), CALL_SECONDS, "the write has ended")
+        poll_until(
+            lambda: "unfinished write" not in self.call("ballast", "status"), CALL_SECONDS, "the write has ended"
+        )
         self.assertEqual(self.get("a"), b"old")
 
     def test_listing_pages_skip_the_stores_own_records(self):
@@ -115,8 +132,13 @@ class ObjectsTest(AdminCase):
         self.assertEqual((list(page.prefixes), [entry.key for entry in page.objects]), (["-/", "a/"], ["!", "b"]))
         self.assertFalse(self.ok("List", {"prefix": ".b"})[0].objects)
         record = ".ballast/access_keys/" + self.exported["ACCESS_KEY_ID"]
-        for name, fields in (("Get", {"key": record}), ("Stat", {"key": record}), ("Delete", {"key": record}),
-                             ("Put", {"key": record, "last": True}), ("List", {"prefix": ".ballast/"})):
+        for name, fields in (
+            ("Get", {"key": record}),
+            ("Stat", {"key": record}),
+            ("Delete", {"key": record}),
+            ("Put", {"key": record, "last": True}),
+            ("List", {"prefix": ".ballast/"}),
+        ):
             self.assertEqual(self.send(name, fields).code, "PERMISSION_DENIED")
 
     @unittest.skipIf(os.environ.get("BALLAST_SANITIZE"), "sanitizers keep freed memory")
@@ -133,6 +155,7 @@ class ObjectsTest(AdminCase):
                 for _ in range(64):
                     peaks.append(resident_mib())
                     yield piece
+
             return self.grpc().send(METHODS["Put"], requests()).code
 
         before = resident_mib()

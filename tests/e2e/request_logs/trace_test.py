@@ -98,7 +98,8 @@ class TraceTest(LoggingCase):
         self.assertEqual(process.wait(CALL_SECONDS), 1)
         self.wait_for_text("trace.err", "InvalidAccessKeyId")
         self.stop()
-        self.assertCountEqual([(line["operation"], line["status"]) for line in self.lines("audit")],
+        self.assertCountEqual([(line["operation"], line["status"]) for line in self.lines("audit")
+                               if line["origin"] == "s3"],
                               [("Trace", status) for status in (403, 403, 403, 403, 403, 400, 200, 403)])
 
     def test_a_slow_reader_is_told_what_it_missed(self):

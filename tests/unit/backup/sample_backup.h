@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "common/base/status_macros.h"
 #include "client/backup/backup_file.h"
+#include "common/base/status_macros.h"
 #include "services/shardctl/core/config_machine.h"
 #include "tests/support/mem_file_system.h"
 #include "tests/support/status_matchers.h"

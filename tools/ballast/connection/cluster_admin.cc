@@ -121,10 +121,11 @@ class ClusterAdmin final : public AdminClient {
       }
     } while (offered && RealClock().SteadyNow() < deadline &&
              !command_.cancel.WaitFor(kProbePause));
-    if (offered)
+    if (offered) {
       Note(
           "warning: no server can take this change now, so it is made from here, and no audit log "
           "has it");
+    }
     return nullptr;
   }
 

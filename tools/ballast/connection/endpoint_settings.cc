@@ -43,9 +43,10 @@ absl::StatusOr<ProfileSettings> ReadProfile(const std::string& name, bool requir
     if (std::optional<ProfileSettings> found = ParseProfile(*text, name))
       (all.has_value() ? *all : all.emplace()).merge(*found);
   }
-  if (!all.has_value() && required)
+  if (!all.has_value() && required) {
     return absl::InvalidArgumentError(
         absl::StrCat("there is no profile '", name, "' in ", config, " or ", credentials));
+  }
   return all.value_or(ProfileSettings());
 }
 
@@ -104,14 +105,21 @@ absl::StatusOr<s3::importer::StoreOptions> FindEndpoint(const CliOptions& option
        store.region});
   store.ca_file =
       FirstNonEmpty({options.endpoint_ca, choose(variables("AWS_CA_BUNDLE"), "ca_bundle")});
+  if (absl::StartsWith(store.ca_file, "~/")) store.ca_file.replace(0, 1, variables("HOME"));
+  if (!store.ca_file.empty() && absl::StartsWith(store.url, "https://") &&
+      ::access(store.ca_file.c_str(), R_OK) != 0) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("cannot read the certificate authority ", store.ca_file));
+  }
   // The parts of a key never come from two places.
   const bool of_profile = named || variables("AWS_ACCESS_KEY_ID").empty();
   store.key_id = of_profile ? profile["aws_access_key_id"] : variables("AWS_ACCESS_KEY_ID");
   store.secret = of_profile ? profile["aws_secret_access_key"] : variables("AWS_SECRET_ACCESS_KEY");
   store.session_token = of_profile ? profile["aws_session_token"] : variables("AWS_SESSION_TOKEN");
-  if (store.url.empty())
+  if (store.url.empty()) {
     return absl::InvalidArgumentError(
         absl::StrCat("the profile '", name, "' has no endpoint_url; add one, or give --endpoint"));
+  }
   RETURN_IF_ERROR(s3::importer::CheckStoreUrl("the endpoint", store.url));
   store.use_proxy = !IsLoopbackUrl(store.url);
   if (store.key_id.empty() || store.secret.empty()) {

@@ -54,9 +54,10 @@ std::string AddedText(Command& command, const v1::AddDiskResponse& added) {
 }
 
 absl::StatusOr<v1::AddDiskResponse> CallAddDisk(Command& command, const std::string& directory) {
-  if (command.endpoint != nullptr)
+  if (command.endpoint != nullptr) {
     return absl::FailedPreconditionError(
         "run this on the machine that has the disk, as root or the user of ballastd");
+  }
   std::error_code error;
   api::AddDiskRequest request;
   request.set_path(std::filesystem::absolute(directory, error).string());

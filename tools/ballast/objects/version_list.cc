@@ -5,12 +5,12 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "tools/ballast/output/json_output.h"
-#include "tools/ballast/output/text_output.h"
 #include "client/object/versions.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/types/reserved_keys.h"
+#include "tools/ballast/output/json_output.h"
+#include "tools/ballast/output/text_output.h"
 
 namespace ballast::client {
 

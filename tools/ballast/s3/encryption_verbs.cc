@@ -49,9 +49,10 @@ absl::Status AttachKeyFile(const client::Command& command, const EncryptionFlags
       ReadFile(PosixFileSystem(), *flags.key_file, kMasterKeyFileBytesMax);
   const absl::StatusOr<std::vector<crypto::Key>> keys =
       content.ok() ? crypto::ParseKeyFile(*content) : content.status();
-  if (!keys.ok())
+  if (!keys.ok()) {
     return absl::FailedPreconditionError(absl::StrCat(
         "cannot use the encryption key file ", *flags.key_file, ": ", keys.status().message()));
+  }
   request.mutable_key_file()->set_name(*flags.key_file);
   // Only the keys are sent: comments may be in any encoding.
   for (const crypto::Key& key : *keys) {

@@ -39,9 +39,10 @@ absl::Status PrintChange(client::Command& command, const api::RewindResponse::Ch
             : absl::StrCat("delete   ", key, "\n"));
   }
   command.failed = true;
-  if (command.options.json)
+  if (command.options.json) {
     return client::Print(
         admin::JsonText({{"key", change.key()}, {"error", change.error().text()}}) + "\n");
+  }
   client::Complain(client::ErrorText("rewind " + key, admin::FromError(change.error())));
   return absl::OkStatus();
 }

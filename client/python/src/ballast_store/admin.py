@@ -27,11 +27,12 @@ class Admin(AdminMethods):
                         timeout: float = 30) -> "Admin":
         """Uses the S3 port, at one URL or several. `ca_file` replaces the system's authorities for HTTPS.
 
-        The defaults are $AWS_ENDPOINT_URL, $AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY.
+        The defaults are $AWS_ENDPOINT_URL, $AWS_ACCESS_KEY_ID, $AWS_SECRET_ACCESS_KEY and $AWS_CA_BUNDLE.
         """
         return cls(HttpTransport(endpoint or _variable("AWS_ENDPOINT_URL"),
                                  access_key or _variable("AWS_ACCESS_KEY_ID"),
-                                 secret_key or _variable("AWS_SECRET_ACCESS_KEY"), ca_file, timeout))
+                                 secret_key or _variable("AWS_SECRET_ACCESS_KEY"),
+                                 ca_file or os.environ.get("AWS_CA_BUNDLE") or None, timeout))
 
     def router(self, pool: str, *, max_age: float = 5) -> PoolRouter:
         """Fetches a routing pool, to route keys locally."""

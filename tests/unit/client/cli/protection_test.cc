@@ -2,8 +2,8 @@
 // The subcommand `protection`, and the updates of the settings that it makes.
 #include "client/admin/protection.h"
 
-#include "tools/ballast/cli_options.h"
 #include "tests/support/status_matchers.h"
+#include "tools/ballast/cli_options.h"
 
 namespace ballast::client {
 namespace {

@@ -15,8 +15,6 @@
 namespace ballast::s3::console {
 namespace {
 
-using ::testing::ElementsAre;
-
 constexpr SteadyTime kStart = SteadyTime::FromOrigin(absl::Hours(1));
 
 int AttemptsAllowed(LoginLimiter& limiter, const std::string& peer, SteadyTime now) {
