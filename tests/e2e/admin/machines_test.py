@@ -57,7 +57,8 @@ class LaptopTest(MachinesCase):
         finally:
             removed.set()
             reader.join()
-        self.assertEqual(codes - {"UNAVAILABLE"}, {"NOT_FOUND"})
+        # CANCELLED is from gRPC, for a call that arrives while the server stops. Clients fail over on both.
+        self.assertEqual(codes - {"UNAVAILABLE", "CANCELLED"}, {"NOT_FOUND"})
 
 
 if __name__ == "__main__":

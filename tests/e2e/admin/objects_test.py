@@ -35,7 +35,7 @@ class ObjectsTest(AdminCase):
         return outcome.responses
 
     def put(self, key, data, **fields):
-        pieces = [{"data": data[at : at + MIB]} for at in range(0, len(data), MIB)]
+        pieces = [{"data": data[at:at + MIB]} for at in range(0, len(data), MIB)]
         return self.ok("Put", {"key": key, **fields}, *pieces, {"last": True})[0]
 
     def get(self, key, **fields):
@@ -51,7 +51,7 @@ class ObjectsTest(AdminCase):
                 self.assertTrue(s3.get_object(Bucket="files", Key="a")["Body"].read() == data, size)
             s3.put_object(Bucket="files", Key="b", Body=data)
             self.assertTrue(self.get("files/b") == data, size)
-        self.assertTrue(self.get("files/a", offset_bytes=MIB - 1, length_bytes=2 * MIB) == data[MIB - 1 : 3 * MIB - 1])
+        self.assertTrue(self.get("files/a", offset_bytes=MIB - 1, length_bytes=2 * MIB) == data[MIB - 1:3 * MIB - 1])
         self.assertIn("erasure-coded as 2+1", self.call("ballast", "stat", "files/a"))
         s3.put_object(Bucket="files", Key="c", Body=b"secret", ServerSideEncryption="AES256")
         self.assertEqual(self.send("Get", {"key": "files/c"})[::2], ("FAILED_PRECONDITION", []))

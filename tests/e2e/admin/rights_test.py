@@ -134,7 +134,7 @@ class RightsTest(AdminCase):
         self.expect("no login", ConsoleCaller(console, (root[0], "not the secret")), set(), "UNAUTHENTICATED")
         self.wait_for_revocation()
 
-        lines = self.audited("after")[len(before) + 1 :]
+        lines = self.audited("after")[len(before) + 1:]
         self.assertEqual([line for line in lines if line["status"] == 200 and line["operation"] != "ConsoleLogin"], [])
         viewer = [
             line for line in lines if line.get("access_key") == keys["read-only"][0][0] and line["origin"] == "api"
