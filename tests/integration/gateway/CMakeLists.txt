@@ -11,3 +11,6 @@ ballast_test(gateway_remote_test LABEL integration
 ballast_test(gateway_chunk_adopter_test LABEL integration
   SOURCES chunk_adopter_test.cc
   DEPS gateway_backends test_support)
+ballast_test(cli_released_test LABEL integration
+  SOURCES cli_released_test.cc
+  DEPS client_admin gateway_backends test_support)

@@ -17,6 +17,11 @@ namespace ballast::client {
 // how long the controllers may be without a leader.
 std::shared_ptr<AdminClient> MakeClusterAdmin(Command& command, absl::Duration patience);
 
+// A program written for release 0.3 gives a command only a client.
+inline void EnsureAdmin(Command& command) {
+  if (command.admin == nullptr) command.admin = MakeClusterAdmin(command, command.options.timeout);
+}
+
 // For a command with an endpoint. `patience` is how long it may be unreachable.
 std::shared_ptr<AdminClient> MakeEndpointAdmin(Command& command, absl::Duration patience);
 

@@ -9,6 +9,7 @@
 #include "common/security/security_directory.h"
 #include "protos/cluster_service.pb.h"
 #include "protos/shardctl_service.pb.h"
+#include "tools/ballast/connection/admin_clients.h"
 
 namespace ballast::client {
 namespace {
@@ -34,12 +35,13 @@ bool WouldLockOut(const Command& command) {
 }  // namespace
 
 absl::Status SecureCluster(Command& command, const SecureOptions& options) {
+  EnsureAdmin(command);
   if (!options.out.empty()) {
     RETURN_IF_ERROR(CallSecure(command, options, api::SecureRequest::STOP_ENROLLED));
-    RETURN_IF_ERROR(WriteCredentials(command, {.out = options.out,
-                                               .role = Role::kAdministrator,
-                                               .name = "ballast secure",
-                                               .valid = kUserCredentialsLifetime})
+    RETURN_IF_ERROR(IssueCredentialsInto(command, {.out = options.out,
+                                                   .role = Role::kAdministrator,
+                                                   .name = "ballast secure",
+                                                   .valid = kUserCredentialsLifetime})
                         .status());
     if (command.client != nullptr) RETURN_IF_ERROR(UseCredentialsDirectory(options.out));
   } else if (WouldLockOut(command)) {
@@ -51,8 +53,8 @@ absl::Status SecureCluster(Command& command, const SecureOptions& options) {
       options.prepare ? api::SecureRequest::STOP_PREPARED : api::SecureRequest::STOP_UNSPECIFIED);
 }
 
-absl::StatusOr<api::Credential> WriteCredentials(Command& command,
-                                                 const CredentialsOptions& options) {
+absl::StatusOr<api::Credential> IssueCredentialsInto(Command& command,
+                                                     const CredentialsOptions& options) {
   ASSIGN_OR_RETURN(const auto trust,
                    command.Call<api::ListCredentialsResponse>(api::ListCredentialsRequest()));
   if (trust.mode() == v1::SECURITY_MODE_OPEN)

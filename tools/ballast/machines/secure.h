@@ -33,7 +33,7 @@ struct CredentialsOptions {
 };
 
 // Writes credentials to `options.out`. If it holds a key already, that key's certificate is renewed.
-absl::StatusOr<api::Credential> WriteCredentials(Command& command,
-                                                 const CredentialsOptions& options);
+absl::StatusOr<api::Credential> IssueCredentialsInto(Command& command,
+                                                     const CredentialsOptions& options);
 
 }  // namespace ballast::client

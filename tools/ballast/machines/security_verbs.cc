@@ -82,7 +82,7 @@ absl::Status RunCredentials(Command& command, const CredentialsFlags& flags) {
     return PrintEither(command, response,
                        "revoked; servers refuse these credentials within a few seconds\n");
   }
-  ASSIGN_OR_RETURN(const api::Credential principal, WriteCredentials(command, flags.issue));
+  ASSIGN_OR_RETURN(const api::Credential principal, IssueCredentialsInto(command, flags.issue));
   return PrintEither(command, principal,
                      absl::StrCat("directory  ", flags.issue.out, " (ca.pem, cert.pem, key.pem)\n",
                                   "id         ", principal.id(), "\nrole       ", principal.role(),
