@@ -17,6 +17,7 @@
 #include "common/rpc/channel_pool.h"
 #include "common/rpc/controller_route.h"
 #include "common/rpc/known_controllers.h"
+#include "common/rpc/process_security.h"
 #include "common/rpc/retry_policy.h"
 #include "common/rpc/unary_call.h"
 #include "common/types/error.h"
@@ -108,10 +109,11 @@ struct ShardctlClient::State {
   }
 
   // Checks an address that was not given. Whatever is wrong with it, others are worth a try.
+  // Only this cluster can say that the caller was revoked, and every controller would say the same.
   absl::Status Probe(const std::string& address, absl::Duration timeout) {
     v1::GetClusterResponse facts;
     if (const absl::Status status = Identify(address, timeout, &facts); !status.ok()) {
-      return absl::IsCancelled(status)
+      return absl::IsCancelled(status) || IsRevokedError(status)
                  ? status
                  : absl::UnavailableError(absl::StrCat(address, ": ", status.message()));
     }

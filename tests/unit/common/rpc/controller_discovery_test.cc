@@ -11,6 +11,7 @@
 #include "common/env/executor.h"
 #include "common/rpc/grpc_server.h"
 #include "common/rpc/known_controllers.h"
+#include "common/rpc/process_security.h"
 #include "common/rpc/shardctl_client.h"
 #include "common/rpc/shardctl_watcher.h"
 #include "common/rpc/status_bridge.h"
@@ -38,6 +39,9 @@ class FakeController final : public v1::ShardControl::Service {
 
   grpc::Status GetCluster(grpc::ServerContext*, const v1::GetClusterRequest*,
                           v1::GetClusterResponse* response) override {
+    if (refuses_as_revoked.HasBeenNotified()) {
+      return ToGrpc(absl::UnauthenticatedError("the caller's certificate was revoked"));
+    }
     response->set_cluster_id(cluster_id_);
     response->set_shard_count(1);
     AddControllers(*response);
@@ -59,6 +63,7 @@ class FakeController final : public v1::ShardControl::Service {
   }
 
   absl::Notification watched;
+  absl::Notification refuses_as_revoked;
 
  private:
   grpc::Status Check(const grpc::ServerContext& context) const {
@@ -102,6 +107,19 @@ TEST(ControllerDiscoveryTest, AClientFindsTheLeaderThroughASpareAndPassesOverOth
   spare.Name({foreign.address(), leader.address()});
   ShardctlClient client({.addresses = {spare.address()}, .cluster_id = id});
   EXPECT_EQ(client.Query({}).status(), absl::OkStatus());
+}
+
+TEST(ControllerDiscoveryTest, AClientHearsOfItsRevocationFromALearnedController) {
+  const std::string id = MakeUuid();
+  FakeController removed(id, true);
+  FakeController remaining(id, true);
+  removed.Name({removed.address(), remaining.address()});
+  ShardctlClient client({.addresses = {removed.address()}, .cluster_id = id});
+  ASSERT_EQ(client.Query({}).status(), absl::OkStatus());
+  remaining.refuses_as_revoked.Notify();
+  removed.Stop();
+  const absl::Status status = client.Query({}).status();
+  EXPECT_TRUE(IsRevokedError(status)) << status;
 }
 
 TEST(ControllerDiscoveryTest, AGivenAddressOfAnotherClusterIsAnError) {
