@@ -9,7 +9,7 @@ from pathlib import Path
 
 TOP = Path(__file__).resolve().parents[3]
 REPLACED = ("install_test_packages", "download_test_tools", "build", "lint_files", "lint_console", "watched", "tests",
-            "build_site")
+            "build_site", "lint_node_package")
 
 
 class StagesTest(unittest.TestCase):
