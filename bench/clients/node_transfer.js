@@ -18,7 +18,7 @@ async function count(stream) {
   return bytes;
 }
 
-/** Both clients have their default settings, except that neither syncs a downloaded file. */
+/** Both clients have their default settings, with which only the package syncs a downloaded file. One row turns that off. */
 function transfersOf(ballast, data, source, target) {
   const key = `${BUCKET}/ballast`;
   const s3 = new S3Client({forcePathStyle: true});
@@ -42,6 +42,11 @@ function transfersOf(ballast, data, source, target) {
       check: (bytes) => data.equals(bytes),
     },
     'get into a file': {
+      ballast: () => ballast.getFile(key, target),
+      'aws-sdk': async () => pipeline(await body(), fs.createWriteStream(target)),
+      check: () => data.equals(fs.readFileSync(target)),
+    },
+    'get into a file, not synced': {
       ballast: () => ballast.getFile(key, target, {sync: false}),
       'aws-sdk': async () => pipeline(await body(), fs.createWriteStream(target)),
       check: () => data.equals(fs.readFileSync(target)),
