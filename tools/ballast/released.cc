@@ -9,13 +9,6 @@
 #include "tools/ballast/connection/admin_clients.h"
 
 namespace ballast::client {
-namespace {
-
-admin::Call CallOf(Command& command) {
-  return {*command.client, command.cancel, command.options.timeout, command.options.cluster};
-}
-
-}  // namespace
 
 absl::Status AwaitOk(Command& command, absl::Duration limit,
                      absl::FunctionRef<absl::Status()> check) {
