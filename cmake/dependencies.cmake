@@ -26,6 +26,10 @@ pkg_check_modules(ROCKSDB REQUIRED IMPORTED_TARGET rocksdb)   # objects on disk 
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)  # stable hashes (common/routing), checksums of S3
 pkg_check_modules(PROMETHEUS REQUIRED IMPORTED_TARGET prometheus-cpp-pull)  # metrics
 
+find_package(msgpack-cxx CONFIG REQUIRED NAMES msgpack-cxx msgpack msgpackc-cxx)  # MinIO's xl.meta, headers alone
+pkg_check_modules(ZIP REQUIRED IMPORTED_TARGET libzip)        # MinIO's archive of identities
+include(${CMAKE_CURRENT_LIST_DIR}/small_libraries.cmake)      # Argon2, cjose and HighwayHash
+
 # The allocator of master and ballastd. AddressSanitizer brings its own.
 add_library(ballast_allocator INTERFACE)
 if(NOT BALLAST_SANITIZE)

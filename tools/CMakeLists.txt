@@ -2,3 +2,4 @@
 add_subdirectory(ballast)
 add_subdirectory(backup)
 add_subdirectory(import)
+add_subdirectory(apply)

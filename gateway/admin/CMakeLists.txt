@@ -28,3 +28,5 @@ absl::string_view OpenApiDocument() { return R"json(@document@)json"; }
     target_compile_options(${library} PRIVATE -O1)
   endforeach()
 endif()
+
+add_subdirectory(minio)

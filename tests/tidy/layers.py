@@ -22,7 +22,7 @@ ANY = r""
 # Rooms of services/master, lowest first; `leader/`, which drives them, comes after them.
 MASTER_ROOMS = ("metadata", "fleet", "maintenance")
 # Directories of gateway/s3, lowest first.
-S3_LAYERS = ("http", "policy", "crypto", "model", "auth", "body", "api")
+S3_LAYERS = ("http", "policy", "crypto", "model", "auth", "body", "oidc", "api")
 S3_CORE = r"gateway/s3/(?!console/)"
 # The gateway's messages but for what waits and reads; what its clusters only remember or translate.
 GATEWAY_PURE = (r"gateway/json/(protocol/(?!dispatcher|message_queue|standard_streams)|"
@@ -42,12 +42,16 @@ IMPURE = re.compile(
 ONLY_IN = [
     (r"^raft(/|\.h$)", r"common/raft/craft_shim|tests/.*craft"),
     (r"^spdlog/", r"common/base/log\.cc"),
-    (r"^isa-l", r"common/base/(crc32c?|reed_solomon)\.cc"),
-    (r"^(boost|openssl)/", r"gateway/s3/(http|crypto|auth|body)/|tools/import/|common/security/|bench/|tests/"),
-    (r"^curl/", r"gateway/s3/(http/curl_handles|notify/)|tools/import/"),
+    (r"^isa-l", r"common/base/(crc32c?|reed_solomon)\.cc|tools/import/"),
+    (r"^(boost|openssl)/",
+     r"gateway/s3/(http|crypto|auth|body|oidc)/|gateway/admin/minio/|tools/import/|common/security/|bench/|tests/"),
+    (r"^(argon2|zip)\.h$", r"gateway/admin/minio/|tests/"),
+    (r"^cjose/", r"gateway/s3/oidc/|tests/"),
+    (r"^(highwayhash/|msgpack)", r"tools/import/|tests/"),
+    (r"^curl/", r"gateway/s3/(http/curl_handles|notify/|oidc/)|tools/import/"),
     (r"^rocksdb/", r"common/store/rocks_"),
     (r"^pugixml", r"gateway/s3/|tools/"),
-    (r"^xxhash\.h$", r"common/routing/|gateway/s3/body/checksum\.cc"),
+    (r"^xxhash\.h$", r"common/routing/|gateway/s3/body/checksum\.cc|tools/import/|tests/"),
     (r"^(grpc|grpcpp)/|\.grpc\.pb\.h$",
      rf"(?!{PURE})(common/rpc/|common/raft/|services/|client/|gateway/|tools/|node/|bench/|tests/|cmake/)"),
 ]
@@ -85,7 +89,7 @@ RULES = [
     (r"tools/", [r"common/", r"client/", r"gateway/(admin|s3)/", r"tools/", MESSAGES]),
     (r"node/",
      [r"common/", r"client/", r"services/", MESSAGES, STUBS, r"node/", r"gateway/s3/\w+\.h", r"gateway/s3/model/",
-      r"gateway/s3/console/(waiting_)?console\.h", r"gateway/rpc/services\.h", r"tools/backup/"]),
+      r"gateway/s3/console/(waiting_)?console\.h", r"gateway/rpc/services\.h", r"tools/(apply|backup|import)/"]),
     (r"gateway/rpc/", [r"common/", r"client/", MESSAGES, r"gateway/(rpc|admin)/", S3_CORE]),
     (r"gateway/admin/", [r"common/", r"client/", MESSAGES, r"gateway/admin/", S3_CORE]),
     (r"gateway/s3/(console/|main\.cc)", [r"common/", r"client/", MESSAGES, r"gateway/(s3|admin|rpc)/"]),

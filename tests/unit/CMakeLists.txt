@@ -10,6 +10,10 @@ add_subdirectory(events)
 add_subdirectory(gateway)
 add_subdirectory(upgrade)
 add_subdirectory(versions)
+add_subdirectory(apply)
+add_subdirectory(oidc)
+add_subdirectory(minio_disks)
+add_subdirectory(minio_admin)
 
 # Under sanitizers, optimising these takes longer than all their tests do without it.
 if(BALLAST_SANITIZE AND NOT BALLAST_FUZZ)
