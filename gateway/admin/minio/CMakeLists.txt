@@ -1,2 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 # MinIO's admin API.
+
+# Its encrypted bodies. No gRPC.
+ballast_library(minio_encrypted_body SOURCES encrypted_body.cc DEPS common_base ballast_argon2 OpenSSL::Crypto)

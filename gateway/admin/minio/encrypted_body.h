@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+
+// The encryption of MinIO's admin messages, and of the configuration on the disks of its older
+// releases (docs/s3/minio_admin.md#encrypted-bodies).
+//
+// Concurrency: thread-safe. Argon2id needs 64 MiB, so the process derives one key at a time.
+
+namespace ballast::admin::minio {
+
+// The values are those of the format.
+enum class BodyCipher : uint8_t {
+  kArgon2idAesGcm = 0,  // the only one that every client reads
+  kArgon2idChaCha20 = 1,
+  kPbkdf2AesGcm = 2,
+};
+
+// RESOURCE_EXHAUSTED if the memory for the key cannot be allocated.
+absl::StatusOr<std::string> EncryptBody(absl::string_view password, absl::string_view plain,
+                                        BodyCipher cipher = BodyCipher::kArgon2idAesGcm);
+
+// The result is shorter than `body`. INVALID_ARGUMENT for a wrong password, and for a body that is
+// damaged, truncated or not encrypted; RESOURCE_EXHAUSTED as above.
+absl::StatusOr<std::string> DecryptBody(absl::string_view password, absl::string_view body);
+
+}  // namespace ballast::admin::minio
