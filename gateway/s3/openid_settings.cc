@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/openid_settings.h"
+
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "common/base/log.h"
+#include "common/base/printable.h"
+#include "common/base/status_macros.h"
+#include "gateway/s3/oidc/provider_store.h"
+
+namespace ballast::s3 {
+namespace {
+
+constexpr absl::string_view kOpenIdPrefix = "MINIO_IDENTITY_OPENID_";
+constexpr char kConsoleUrlVariable[] = "MINIO_BROWSER_REDIRECT_URL";
+constexpr char kUnnamedProvider[] = "default";
+
+// The settings of one provider: the variables that end with the same suffix.
+class ProviderVariables {
+ public:
+  ProviderVariables(const std::map<std::string, std::string>& variables, std::string suffix,
+                    std::set<std::string>& understood)
+      : variables_(variables), suffix_(std::move(suffix)), understood_(understood) {}
+
+  std::string NameOf(absl::string_view setting) const {
+    return absl::StrCat(kOpenIdPrefix, setting, suffix_);
+  }
+  std::string Text(absl::string_view setting) { return Variable(NameOf(setting)); }
+  std::string Variable(const std::string& name) {
+    const auto found = variables_.find(name);
+    if (found == variables_.end()) return "";
+    understood_.insert(name);
+    return std::string(absl::StripAsciiWhitespace(found->second));
+  }
+  absl::StatusOr<bool> Switch(absl::string_view setting, bool fallback) {
+    const std::string value = absl::AsciiStrToLower(Text(setting));
+    if (value.empty()) return fallback;
+    for (const absl::string_view word : {"on", "true", "t", "1", "enabled"}) {
+      if (value == word) return true;
+    }
+    for (const absl::string_view word : {"off", "false", "f", "0", "disabled"}) {
+      if (value == word) return false;
+    }
+    return Error(setting, "must be on or off");
+  }
+  absl::Status Error(absl::string_view setting, absl::string_view problem) const {
+    return absl::InvalidArgumentError(absl::StrCat(PrintableText(NameOf(setting)), " ", problem));
+  }
+
+ private:
+  const std::map<std::string, std::string>& variables_;
+  const std::string suffix_;
+  std::set<std::string>& understood_;
+};
+
+// Returns a provider without a URL if it is turned off.
+absl::StatusOr<oidc::Provider> ReadProvider(ProviderVariables& given) {
+  oidc::Provider provider;
+  provider.config_url = given.Text("CONFIG_URL");
+  provider.client_id = given.Text("CLIENT_ID");
+  provider.client_secret = given.Text("CLIENT_SECRET");
+  provider.display_name = given.Text("DISPLAY_NAME");
+  provider.scopes = oidc::SplitList(given.Text("SCOPES"), ", ");
+  provider.role_policies = oidc::SplitList(given.Text("ROLE_POLICY"), ",");
+  provider.redirect_uri = given.Text("REDIRECT_URI");
+  const std::string claim_prefix = given.Text("CLAIM_PREFIX");
+  const std::string claim = given.Text("CLAIM_NAME");
+  given.Text("COMMENT");
+  ASSIGN_OR_RETURN(provider.claim_userinfo, given.Switch("CLAIM_USERINFO", false));
+  ASSIGN_OR_RETURN(const bool enabled, given.Switch("ENABLE", !provider.config_url.empty()));
+  if (!enabled) return oidc::Provider();
+
+  if (!oidc::IsHttpUrl(provider.config_url))
+    return given.Error("CONFIG_URL", "must be the http or https URL of a discovery document");
+  if (provider.client_id.empty()) return given.Error("CLIENT_ID", "is missing");
+  // MinIO's variable has no conditions, so it stands for the waiver.
+  provider.any_subject = !provider.role_policies.empty();
+  if (!provider.any_subject) {
+    provider.policy_claim = claim_prefix + (claim.empty() ? oidc::kDefaultPolicyClaim : claim);
+  } else if (!claim.empty() && claim != oidc::kDefaultPolicyClaim) {
+    return given.Error("CLAIM_NAME", "cannot be combined with ROLE_POLICY");
+  }
+  if (provider.redirect_uri.empty()) {
+    const std::string console = given.Variable(kConsoleUrlVariable);
+    if (console.empty()) return provider;
+    provider.redirect_uri = absl::StrCat(absl::StripSuffix(console, "/"), oidc::kCallbackPath);
+    if (!oidc::IsRedirectUri(provider.redirect_uri)) {
+      return absl::InvalidArgumentError(
+          absl::StrCat(kConsoleUrlVariable, " must be the console's http or https URL"));
+    }
+  } else if (!oidc::IsRedirectUri(provider.redirect_uri)) {
+    return given.Error("REDIRECT_URI", "must be the console's URL followed by /oauth_callback");
+  }
+  return provider;
+}
+
+// The suffixes, such as "" and "_KEYCLOAK", that have a URL or a switch.
+std::set<std::string> ProviderSuffixes(const std::map<std::string, std::string>& variables) {
+  std::set<std::string> suffixes;
+  for (const auto& variable : variables) {
+    absl::string_view rest = variable.first;
+    if (absl::ConsumePrefix(&rest, kOpenIdPrefix) &&
+        (absl::ConsumePrefix(&rest, "CONFIG_URL") || absl::ConsumePrefix(&rest, "ENABLE")) &&
+        (rest.empty() || rest[0] == '_')) {
+      suffixes.emplace(rest);
+    }
+  }
+  return suffixes;
+}
+
+}  // namespace
+
+absl::StatusOr<OpenIdSettings> ReadOpenIdSettings(
+    const std::map<std::string, std::string>& variables) {
+  OpenIdSettings settings;
+  std::map<std::string, oidc::Provider> providers;
+  for (const std::string& suffix : ProviderSuffixes(variables)) {
+    ProviderVariables given(variables, suffix, settings.understood);
+    ASSIGN_OR_RETURN(oidc::Provider provider, ReadProvider(given));
+    if (provider.config_url.empty()) continue;
+    provider.name = suffix.empty() ? kUnnamedProvider : suffix.substr(1);
+    if (const absl::Status valid = oidc::ValidateProvider(provider); !valid.ok())
+      return given.Error("*", absl::StrCat("is invalid: ", valid.message()));
+    if (provider.any_subject) {
+      settings.warnings.push_back(absl::StrCat(
+          given.NameOf("ROLE_POLICY"),
+          " applies to everybody who gets a token for this client id; to limit it, use "
+          "'ballast openid add --require' instead"));
+    }
+    if (provider.redirect_uri.empty()) {
+      settings.warnings.push_back(absl::StrCat("the console offers no login at OpenID provider '",
+                                               provider.name, "' until ", kConsoleUrlVariable,
+                                               " or ", given.NameOf("REDIRECT_URI"), " is set"));
+    }
+    if (!providers.emplace(provider.name, provider).second)
+      return given.Error("CONFIG_URL", "has the name of the provider without a suffix");
+  }
+  if (providers.size() > oidc::kProvidersMax) {
+    return absl::InvalidArgumentError(
+        absl::StrCat(kOpenIdPrefix, "* describes more than ", oidc::kProvidersMax, " providers"));
+  }
+  for (auto& entry : providers) settings.providers.push_back(std::move(entry.second));
+  return settings;
+}
+
+absl::Status StoreOpenIdSettings(const OpenIdSettings& settings, const std::string& node,
+                                 client::Client& client) {
+  oidc::ProviderStore store(client);
+  ASSIGN_OR_RETURN(const std::vector<std::string> stored, store.Names());
+  for (const std::string& name : stored) {
+    if (absl::c_any_of(settings.providers,
+                       [&](const oidc::Provider& provider) { return provider.name == name; })) {
+      continue;
+    }
+    ASSIGN_OR_RETURN(const bool removed, store.Withdraw(name, node));
+    if (removed) LogWarning("openid.provider_removed", {{"provider", name}});
+  }
+  for (const oidc::Provider& provider : settings.providers) {
+    const absl::Status status = store.Declare(provider, node);
+    if (!absl::IsAlreadyExists(status)) {
+      RETURN_IF_ERROR(status);
+    } else {
+      LogWarning("openid.variables_ignored",
+                 {{"provider", provider.name}, {"reason", status.message()}});
+    }
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace ballast::s3

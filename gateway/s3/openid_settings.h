@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "client/client_parts.h"
+#include "gateway/s3/oidc/provider.h"
+
+// OpenID providers that MinIO's environment variables describe (docs/s3/openid.md).
+
+namespace ballast::s3 {
+
+struct OpenIdSettings {
+  std::vector<oidc::Provider> providers;  // by name
+  std::set<std::string> understood;       // the names of the variables that were used
+  std::vector<std::string> warnings;      // one line each, without secrets
+};
+
+// Reads MINIO_IDENTITY_OPENID_* and MINIO_BROWSER_REDIRECT_URL from `variables`, which may hold the whole
+// environment. INVALID_ARGUMENT with one line that names the variable. Pure.
+absl::StatusOr<OpenIdSettings> ReadOpenIdSettings(
+    const std::map<std::string, std::string>& variables);
+
+// Stores the providers without contacting them, and writes nothing if they are unchanged. Call it at every
+// start, also with no provider: one that came from variables is removed with its users and their keys once no
+// node's variables describe it. `node` identifies this node across restarts. A provider that was added by a
+// command is kept as it is, with a warning in the log. Failure: the client's; the same call completes it.
+absl::Status StoreOpenIdSettings(const OpenIdSettings& settings, const std::string& node,
+                                 client::Client& client);
+
+}  // namespace ballast::s3
