@@ -5,7 +5,7 @@ ballast_library(client_upload SOURCES chunk/chunk_upload.cc DEPS common_types)
 
 # The client over the seams MasterApi, ChunkTransport and ClusterSource: no gRPC.
 ballast_library(client_logic
-  SOURCES admin/access_keys.cc cancellation.cc object/chunk_buffer.cc object/chunk_pages.cc object/chunk_reader.cc chunk/chunk_transport.cc client.cc master/cluster_memory.cc
+  SOURCES cancellation.cc object/chunk_buffer.cc object/chunk_pages.cc object/chunk_reader.cc chunk/chunk_transport.cc client.cc master/cluster_memory.cc
           object/draft_writer.cc object/draft_writer_jobs.cc object/draft_writer_stripes.cc
           object/chunk_reader_stripes.cc object/read_ahead.cc object/read_shape.cc object/stripe_writer.cc file_sink.cc master/gathering_master_api.cc
           admin/maintenance_client.cc admin/member_status.cc master/metadata_batch.cc master/metadata_client.cc master/metadata_moves.cc master/metadata_sessions.cc object/object_copier.cc object/object_lister.cc object/object_reader.cc object/object_source.cc object/object_writer.cc pool/pool_ring.cc
@@ -13,8 +13,13 @@ ballast_library(client_logic
           master/request_identity.cc master/retry_loop.cc master/retry_policy.cc master/routing_cache.cc admin/shard_arrival.cc master/shardctl_source.cc sink.cc source.cc object/uploads.cc
           admin/capacity.cc admin/findings.cc admin/maintenance_findings.cc admin/metadata_findings.cc
           admin/node_findings.cc
-          admin/protection.cc admin/savings.cc admin/server_names.cc admin/status_words.cc admin/users.cc object/versions.cc
+          admin/protection.cc admin/savings.cc admin/server_names.cc admin/status_words.cc object/versions.cc
   DEPS client_upload common_cli common_env common_retry common_routing common_security common_types)
+
+# Access keys, users, groups and named policies.
+ballast_library(client_identities
+  SOURCES admin/access_keys.cc admin/named_policies.cc admin/records.cc admin/user_groups.cc admin/users.cc
+  DEPS client_logic)
 
 # The backup file, and how a running cluster's metadata gets into one.
 ballast_library(client_backup SOURCES backup/backup_file.cc backup/save.cc DEPS client_logic)
@@ -30,5 +35,5 @@ if(BALLAST_GRPC)
   # What callers link: the logic with its adapters.
   ballast_library(client
     SOURCES master/cluster_follower.cc connect.cc credentials.cc master/group_leader.cc master/grpc_master_api.cc admin/health_check.cc pool/pool_router.cc
-    DEPS client_logic client_chunk_io common_rpc)
+    DEPS client_identities client_logic client_chunk_io common_rpc)
 endif()

@@ -9,6 +9,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/admin/records.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
 #include "common/rpc/shardctl_client.h"
@@ -30,7 +31,11 @@ constexpr size_t kDrawnSecretLength = 40;
 constexpr absl::string_view kLetters = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567abcdefghijklmnopqrstuvwxyz";
 constexpr size_t kCapitals = 32;  // of them, digits included
 
-std::string Prefix() { return absl::StrCat(kReservedPrefix, "access_keys/"); }
+constexpr size_t kKeyTextBytesMax = 256;
+// The metadata entry with the key's user after a colon, so that a listing finds a user's keys.
+constexpr char kKeyUserEntry[] = "user";
+
+Records KeyRecords(Client& client) { return {client, "access_keys"}; }
 
 std::string Draw(size_t length, size_t letters) {
   std::string text;
@@ -58,7 +63,12 @@ absl::Status NoSuchKey(absl::string_view id) {
 
 std::string SealingContext(const std::string& id) { return absl::StrCat("access key ", id); }
 
-std::string Encode(const AccessKey& key, const std::string& sealing_key) {
+Json LimitFields(const AccessKey& key) {
+  return {
+      {"disabled", key.disabled}, {"policy", key.policy}, {"expires_unix_ms", key.expires_unix_ms}};
+}
+
+Json Encode(const AccessKey& key, const std::string& sealing_key) {
   Json json = {{"secret", key.secret},
                {"read_only", key.read_only},
                {"buckets", key.buckets},
@@ -69,9 +79,17 @@ std::string Encode(const AccessKey& key, const std::string& sealing_key) {
     // Older releases require the field, and would accept an empty or constant secret.
     json["secret"] = Draw(kDrawnSecretLength, kLetters.size());
   }
-  if (!key.user.empty() || key.expires_unix_ms != 0) {
+  if (!key.name.empty()) json["name"] = key.name;
+  if (!key.description.empty()) json["description"] = key.description;
+  const bool limited = key.disabled || !key.policy.empty();
+  if (limited || !key.user.empty() || key.expires_unix_ms != 0) {
     json["user"] = key.user;
     json["expires_unix_ms"] = key.expires_unix_ms;
+    if (limited) {
+      // Release 0.3 would ignore the limits. It sees a key that has expired.
+      json["limits"] = LimitFields(key);
+      json["expires_unix_ms"] = 1u;
+    }
     // Older releases would ignore both fields. They see a key with an unknown secret and no rights.
     json = {{"secret", Draw(kDrawnSecretLength, kLetters.size())},
             {"read_only", true},
@@ -79,7 +97,7 @@ std::string Encode(const AccessKey& key, const std::string& sealing_key) {
             {"created_unix_ms", key.created_unix_ms},
             {"scoped", json}};
   }
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+  return json;
 }
 
 // Sets `sealed_secret`, in base64, if there is one.
@@ -97,11 +115,13 @@ absl::StatusOr<AccessKey> Decode(const std::string& id, const std::string& text,
   const Json created = field("created_unix_ms");
   const Json user = scoped ? field("user") : Json("");
   const Json expires = scoped ? field("expires_unix_ms") : Json(0u);
+  const Json limits = field("limits");
   const bool sound = secret.is_string() && read_only.is_boolean() && buckets.is_array() &&
                      std::all_of(buckets.begin(), buckets.end(),
                                  [](const Json& bucket) { return bucket.is_string(); }) &&
                      created.is_number_unsigned() && user.is_string() &&
-                     expires.is_number_unsigned();
+                     expires.is_number_unsigned() &&
+                     (limits.is_null() || HasShapeOf(limits, LimitFields({})));
   if (!sound) {
     return absl::DataLossError(
         absl::StrCat("access key '", id, "' is stored in an unrecognized format"));
@@ -109,31 +129,54 @@ absl::StatusOr<AccessKey> Decode(const std::string& id, const std::string& text,
   if (const Json sealed = field("sealed_secret"); !sealed.is_null()) {
     sealed_secret = sealed.is_string() ? sealed.get<std::string>() : "";
   }
-  return AccessKey{id, secret, read_only, buckets, created, user, expires};
+  AccessKey key{id, secret, read_only, buckets, created, user, expires};
+  if (!limits.is_null()) {
+    key.disabled = limits["disabled"];
+    key.policy = limits["policy"];
+    key.expires_unix_ms = limits["expires_unix_ms"];
+  }
+  if (const Json name = field("name"); name.is_string()) key.name = name;
+  if (const Json about = field("description"); about.is_string()) key.description = about;
+  return key;
 }
 
 }  // namespace
 
 absl::Status ValidateAccessKey(const AccessKey& key) {
+  if ((key.id.empty() || IsId(key.id)) && !key.secret.empty() && !IsSecret(key.secret)) {
+    return InvalidArgument("a secret must be 8 to 128 printable ASCII characters without spaces");
+  }
+  return ValidateAdoptedKey(key);
+}
+
+absl::Status ValidateAdoptedKey(const AccessKey& key) {
   if (!key.id.empty() && !IsId(key.id)) {
     return InvalidArgument(
         "an access key id must be 3 to 128 letters and digits; -_.@+ are allowed after the first "
         "character");
   }
-  if (!key.secret.empty() && !IsSecret(key.secret)) {
-    return InvalidArgument("a secret must be 8 to 128 printable ASCII characters without spaces");
+  if (!key.secret.empty() && (key.secret.size() < 8 || !IsOneLine(key.secret, 128))) {
+    return InvalidArgument("a secret must be one line of 8 to 128 bytes");
+  }
+  if (!IsOneLine(key.name, kKeyTextBytesMax) || !IsOneLine(key.description, kKeyTextBytesMax)) {
+    return InvalidArgument("a key's name or description must be one line of at most 256 bytes");
   }
   return absl::OkStatus();
 }
 
 absl::StatusOr<AccessKey> AccessKeys::Create(AccessKey wanted) {
+  RETURN_IF_ERROR(ValidateAccessKey(wanted));
+  return Adopt(std::move(wanted));
+}
+
+absl::StatusOr<AccessKey> AccessKeys::Adopt(AccessKey wanted) {
   if (wanted.id.empty()) {
     wanted.id = Draw(kDrawnIdLength, kCapitals);
   }
   if (wanted.secret.empty()) {
     wanted.secret = Draw(kDrawnSecretLength, kLetters.size());
   }
-  RETURN_IF_ERROR(ValidateAccessKey(wanted));
+  RETURN_IF_ERROR(ValidateAdoptedKey(wanted));
   wanted.created_unix_ms = static_cast<uint64_t>(absl::ToUnixMillis(clock_.WallNow()));
   const absl::Status status = Write(wanted, 0);
   if (ReasonOf(status) == v1::REASON_GENERATION_MISMATCH) {
@@ -153,19 +196,42 @@ absl::Status AccessKeys::SetSecret(const std::string& id, const std::string& sec
   return Write(stored.key, stored.generation);
 }
 
+absl::StatusOr<AccessKey> AccessKeys::Change(const std::string& id,
+                                             absl::FunctionRef<absl::Status(AccessKey&)> change) {
+  AccessKey key;
+  RETURN_IF_ERROR(RepeatOnConflict([&]() -> absl::Status {
+    ASSIGN_OR_RETURN(const Stored before, Read(id));
+    key = before.key;
+    RETURN_IF_ERROR(change(key));
+    if (key == before.key) return absl::OkStatus();
+    if (key.secret.empty()) {
+      return before.key.secret.empty() ? absl::FailedPreconditionError(
+                                             "the key's secret cannot be decrypted; set a new one")
+                                       : InvalidArgument("the secret is empty");
+    }
+    RETURN_IF_ERROR(ValidateAdoptedKey(key));
+    return Write(key, before.generation);
+  }));
+  return key;
+}
+
+absl::StatusOr<AccessKey> AccessKeys::Get(const std::string& id) {
+  ASSIGN_OR_RETURN(Stored stored, Read(id));
+  return std::move(stored.key);
+}
+
 absl::Status AccessKeys::Write(const AccessKey& key, uint64_t generation) {
   absl::StatusOr<std::string> sealing_key = SealingKey();
   // Keys of an open cluster can be changed while its controllers are down.
   if (!sealing_key.ok() && client_.cluster().security_mode() != v1::SECURITY_MODE_OPEN) {
     return sealing_key.status();
   }
-  const std::string value = Encode(key, sealing_key.value_or(""));
-  if (value.size() > kValueBytesMax) {
+  const Json record = Encode(key, sealing_key.value_or(""));
+  if (record.dump(-1, ' ', false, Json::error_handler_t::replace).size() > kValueBytesMax) {
     return InvalidArgument("too many buckets for one access key");
   }
-  PutOptions put;
-  put.if_generation_match = generation;
-  absl::Status status = client_.Put(Prefix() + key.id, *MakeStringSource(value), put).status();
+  absl::Status status =
+      KeyRecords(client_).Write(key.id, record, generation, {{kKeyUserEntry, ":" + key.user}});
   found_.Forget(key.id);
   return status;
 }
@@ -189,23 +255,27 @@ absl::StatusOr<std::string> AccessKeys::SealingKey() {
   return sealing_key_ = response->key();
 }
 
-absl::StatusOr<std::vector<AccessKeys::Stored>> AccessKeys::ReadAll() {
+absl::StatusOr<std::vector<AccessKeys::Stored>> AccessKeys::ReadAll(const std::string* user) {
+  const auto may_fit = [user](const v1::ObjectInfo& object) {
+    return user == nullptr || std::ranges::none_of(object.metadata(), [user](const auto& entry) {
+             return entry.name() == kKeyUserEntry && entry.value() != ":" + *user;
+           });
+  };
+  ASSIGN_OR_RETURN(const auto records, KeyRecords(client_).ReadAll(may_fit));
   std::vector<Stored> keys;
-  ListOptions options;
-  options.prefix = Prefix();
-  ListResult page;
-  do {
-    ASSIGN_OR_RETURN(page, client_.List(options));
-    for (const v1::ObjectInfo& object : page.objects) {
-      options.start_after = object.key();
-      absl::StatusOr<Stored> key = Read(object.key().substr(options.prefix.size()));
-      if (key.ok()) {
-        keys.push_back(*std::move(key));
-      } else if (!absl::IsNotFound(key.status())) {  // else it was removed meanwhile
-        return key.status();
-      }
-    }
-  } while (page.more);
+  for (const auto& [id, record] : records) {
+    if (!IsId(id)) continue;
+    ASSIGN_OR_RETURN(Stored stored, Open(id, record.text, record.generation));
+    if (user == nullptr || stored.key.user == *user) keys.push_back(std::move(stored));
+  }
+  return keys;
+}
+
+absl::StatusOr<std::vector<AccessKey>> AccessKeys::ListOf(const std::string& user) {
+  ASSIGN_OR_RETURN(std::vector<Stored> all, ReadAll(&user));
+  std::vector<AccessKey> keys;
+  keys.reserve(all.size());
+  for (Stored& stored : all) keys.push_back(std::move(stored.key));
   return keys;
 }
 
@@ -230,7 +300,7 @@ absl::Status AccessKeys::SealAll() {
 }
 
 absl::Status AccessKeys::Remove(const std::string& id) {
-  const absl::Status status = IsId(id) ? client_.Delete(Prefix() + id, {}).status() : NoSuchKey(id);
+  const absl::Status status = IsId(id) ? KeyRecords(client_).Remove(id) : NoSuchKey(id);
   found_.Forget(id);
   return absl::IsNotFound(status) ? NoSuchKey(id) : status;
 }
@@ -253,17 +323,17 @@ absl::StatusOr<AccessKeys::Stored> AccessKeys::Read(const std::string& id) {
   if (!IsId(id)) {
     return NoSuchKey(id);
   }
-  std::string value;
-  const std::unique_ptr<Sink> sink = MakeStringSink(&value, kValueBytesMax);
-  const absl::StatusOr<GetResult> got = client_.Get(Prefix() + id, *sink, {});
-  if (absl::IsNotFound(got.status())) {
-    return NoSuchKey(id);
-  }
-  RETURN_IF_ERROR(got.status());
+  const absl::StatusOr<Records::Record> record = KeyRecords(client_).Read(id);
+  if (record.ok()) return Open(id, record->text, record->generation);
+  return absl::IsNotFound(record.status()) ? NoSuchKey(id) : record.status();
+}
+
+absl::StatusOr<AccessKeys::Stored> AccessKeys::Open(const std::string& id, const std::string& text,
+                                                    uint64_t generation) {
   Stored stored;
-  stored.generation = got->object.generation();
+  stored.generation = generation;
   std::optional<std::string> sealed_secret;
-  ASSIGN_OR_RETURN(stored.key, Decode(id, value, sealed_secret));
+  ASSIGN_OR_RETURN(stored.key, Decode(id, text, sealed_secret));
   stored.sealed = sealed_secret.has_value();
   if (stored.sealed) {
     ASSIGN_OR_RETURN(const std::string sealing_key, SealingKey());

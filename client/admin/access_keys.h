@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
@@ -24,10 +25,18 @@ struct AccessKey {
   uint64_t created_unix_ms = 0;
   std::string user = "";         // empty: the store's own account
   uint64_t expires_unix_ms = 0;  // 0: never
+  bool disabled = false;
+  std::string policy = "";  // JSON that narrows the key, not interpreted here; empty: none
+  std::string name = "";
+  std::string description = "";
+
+  bool operator==(const AccessKey&) const = default;
 };
 
 // INVALID_ARGUMENT if the id or the secret is neither empty nor as above. Quotes neither.
 absl::Status ValidateAccessKey(const AccessKey& key);
+// The same for a key that may come from another store: its secret is any line of 8 to 128 bytes.
+absl::Status ValidateAdoptedKey(const AccessKey& key);
 
 // The cluster's access keys: one small object each, below kReservedPrefix, as JSON. If the
 // cluster has a sealing key, the secret is encrypted with it before it leaves this process.
@@ -42,6 +51,16 @@ class AccessKeys {
   // Stores a key. An empty id or secret is drawn. ALREADY_EXISTS: there is one of this id. INVALID_ARGUMENT:
   // id or secret are not as above, or there are too many buckets.
   absl::StatusOr<AccessKey> Create(AccessKey wanted);
+  // The same with the rules of ValidateAdoptedKey.
+  absl::StatusOr<AccessKey> Adopt(AccessKey wanted);
+  // Reads the key, lets `change` edit all but its id and user, and writes it if it differs. Repeats that if
+  // the key was changed meanwhile. NOT_FOUND, INVALID_ARGUMENT, and the error of `change`.
+  absl::StatusOr<AccessKey> Change(const std::string& id,
+                                   absl::FunctionRef<absl::Status(AccessKey&)> change);
+  // Not cached. A secret that cannot be decrypted is empty. NOT_FOUND.
+  absl::StatusOr<AccessKey> Get(const std::string& id);
+  // The keys of a user, or with an empty name those of the store's own account.
+  absl::StatusOr<std::vector<AccessKey>> ListOf(const std::string& user);
   // Replaces a key's secret in one step and keeps its permissions. NOT_FOUND, INVALID_ARGUMENT;
   // GENERATION_MISMATCH if the key was changed or removed meanwhile.
   absl::Status SetSecret(const std::string& id, const std::string& secret);
@@ -65,7 +84,9 @@ class AccessKeys {
   };
 
   absl::StatusOr<Stored> Read(const std::string& id);
-  absl::StatusOr<std::vector<Stored>> ReadAll();
+  absl::StatusOr<Stored> Open(const std::string& id, const std::string& text, uint64_t generation);
+  // Null: of all users.
+  absl::StatusOr<std::vector<Stored>> ReadAll(const std::string* user = nullptr);
   // `generation`: the one to replace; 0: none.
   absl::Status Write(const AccessKey& key, uint64_t generation);
 

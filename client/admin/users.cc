@@ -9,33 +9,28 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/access_keys.h"
+#include "client/admin/records.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/error.h"
-#include "common/types/key.h"
-#include "common/types/reserved_keys.h"
 
 namespace ballast::client {
 namespace {
 
-constexpr uint64_t kUserRecordBytesMax = KiB(256);
 constexpr size_t kUserNameBytesMax = 128;
 constexpr size_t kUserTextBytesMax = 256;
 
-std::string UserKey(absl::string_view name) {
-  return absl::StrCat(kReservedPrefix, "s3/users/", name);
-}
+Records UserRecords(Client& client) { return {client, "s3/users"}; }
 
 absl::Status NoSuchUser(absl::string_view name) {
   return absl::NotFoundError(absl::StrCat("no such user: '", name, "'"));
 }
 
-bool IsUserText(absl::string_view text) {
-  return text.size() <= kUserTextBytesMax && IsValidUtf8(text) &&
-         std::none_of(text.begin(), text.end(), absl::ascii_iscntrl);
+absl::Status UserExists(absl::string_view name) {
+  return absl::AlreadyExistsError(absl::StrCat("user '", name, "' already exists"));
 }
 
-nlohmann::json UserRecord(const User& user) {
+nlohmann::json BasicFields(const User& user) {
   return {{"display_name", user.display_name},
           {"email", user.email},
           {"creates_buckets", user.creates_buckets},
@@ -43,20 +38,54 @@ nlohmann::json UserRecord(const User& user) {
           {"created_unix_ms", user.created_unix_ms}};
 }
 
-absl::StatusOr<User> DecodeUser(const std::string& name, const std::string& text) {
-  const auto record = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
-  const nlohmann::json expected = UserRecord(User{});
-  for (const auto& field : expected.items()) {
-    if (!record.contains(field.key()) || record[field.key()].type() != field.value().type()) {
-      return absl::DataLossError(absl::StrCat("the record of user '", name, "' is damaged"));
-    }
+nlohmann::json AccessFields(const User& user) {
+  return {{"disabled", user.disabled},           {"minio_rules", user.minio_rules},
+          {"policies", user.policies},           {"groups", user.groups},
+          {"provider", user.provider},           {"subject", user.subject},
+          {"login_unix_ms", user.login_unix_ms}, {"claims", user.claims}};
+}
+
+// Release 0.3 would ignore the access fields, so a user who has any is wrapped, and refused by it.
+nlohmann::json UserRecord(const User& user) {
+  nlohmann::json record = BasicFields(user);
+  if (user.manages_keys) record["manages_keys"] = true;
+  const nlohmann::json access = AccessFields(user);
+  if (access == AccessFields({})) return record;
+  record.update(access);
+  return {{"extended", record}};
+}
+
+absl::StatusOr<User> DecodeUser(const std::string& name, const Records::Record& stored) {
+  const auto outer = nlohmann::json::parse(stored.text, nullptr, /*allow_exceptions=*/false);
+  const bool extended = outer.contains("extended");
+  const nlohmann::json& record = extended ? outer["extended"] : outer;
+  const auto damaged = [&name] {
+    return absl::DataLossError(absl::StrCat("the record of user '", name, "' is damaged"));
+  };
+  static const auto* const kBasic = new nlohmann::json(BasicFields({}));
+  static const auto* const kAccess = new nlohmann::json(AccessFields({}));
+  if (!HasShapeOf(record, *kBasic) || (extended && !HasShapeOf(record, *kAccess))) return damaged();
+  User user{name,
+            record["display_name"],
+            record["email"],
+            record["creates_buckets"],
+            record["policy"],
+            record["created_unix_ms"],
+            stored.generation};
+  user.manages_keys = record.value("manages_keys", nlohmann::json()) == true;
+  if (!extended) return user;
+  user.disabled = record["disabled"];
+  user.minio_rules = record["minio_rules"];
+  user.policies = record["policies"];
+  user.groups = record["groups"];
+  user.provider = record["provider"];
+  user.subject = record["subject"];
+  user.login_unix_ms = record["login_unix_ms"];
+  for (const auto& claim : record["claims"].items()) {
+    if (!HasShapeOf(record["claims"], {{claim.key(), nlohmann::json::array()}})) return damaged();
+    user.claims[claim.key()] = claim.value();
   }
-  return User{name,
-              record["display_name"],
-              record["email"],
-              record["creates_buckets"],
-              record["policy"],
-              record["created_unix_ms"]};
+  return user;
 }
 
 }  // namespace
@@ -68,69 +97,96 @@ bool IsUserName(absl::string_view name) {
          });
 }
 
-absl::StatusOr<User> Users::Create(User wanted) {
-  if (!IsUserName(wanted.name)) {
+absl::Status ValidateUser(const User& user) {
+  if (!IsUserName(user.name)) {
     return InvalidArgument(
         "a user name must be 1 to 128 letters and digits; -_.@+$ are allowed after the first "
         "character");
   }
-  if (wanted.name == "ballast" || wanted.name == "anonymous") {
-    return InvalidArgument(absl::StrCat("the name '", wanted.name, "' is reserved"));
+  if (user.name == "ballast" || user.name == "anonymous") {
+    return InvalidArgument(absl::StrCat("the name '", user.name, "' is reserved"));
   }
-  if (!IsUserText(wanted.display_name) || !IsUserText(wanted.email)) {
+  if (!IsOneLine(user.display_name, kUserTextBytesMax) ||
+      !IsOneLine(user.email, kUserTextBytesMax)) {
     return InvalidArgument("a display name or email address must be one line of at most 256 bytes");
   }
-  const absl::Status taken =
-      absl::AlreadyExistsError(absl::StrCat("user '", wanted.name, "' already exists"));
+  return absl::OkStatus();
+}
+
+absl::StatusOr<User> Users::Create(User wanted) {
+  RETURN_IF_ERROR(ValidateUser(wanted));
+  // Keys that an interrupted removal left behind must not become valid again. They are listed first, so that
+  // those of a concurrent creation are not among them.
+  AccessKeys keys(client_);
+  ASSIGN_OR_RETURN(const std::vector<AccessKey> left, keys.ListOf(wanted.name));
   if (const absl::Status found = Find(wanted.name).status(); !absl::IsNotFound(found)) {
-    return found.ok() ? taken : found;
+    return found.ok() ? UserExists(wanted.name) : found;
   }
-  if (!wanted.email.empty()) {
-    ASSIGN_OR_RETURN(const std::vector<User> users, List());
-    for (const User& other : users) {
-      if (!absl::EqualsIgnoreCase(other.email, wanted.email)) continue;
-      return absl::AlreadyExistsError(
-          absl::StrCat("user '", other.name, "' already has this email address"));
-    }
+  for (const AccessKey& key : left) {
+    if (const absl::Status status = keys.Remove(key.id); !absl::IsNotFound(status))
+      RETURN_IF_ERROR(status);
   }
-  // Keys that an interrupted removal left behind must not become valid again.
-  RETURN_IF_ERROR(RemoveKeys(wanted.name));
+  return CreateWithoutKeys(std::move(wanted));
+}
+
+absl::StatusOr<User> Users::CreateWithoutKeys(User wanted) {
+  RETURN_IF_ERROR(ValidateUser(wanted));
+  RETURN_IF_ERROR(CheckEmailFree(wanted));
   if (wanted.display_name.empty()) wanted.display_name = wanted.name;
+  NormalizeNames(wanted.policies);
+  NormalizeNames(wanted.groups);
   wanted.created_unix_ms = static_cast<uint64_t>(absl::ToUnixMillis(RealClock().WallNow()));
   wanted.generation = 0;
   const absl::Status status = Write(wanted);
-  if (ReasonOf(status) == v1::REASON_GENERATION_MISMATCH) return taken;
+  if (ReasonOf(status) == v1::REASON_GENERATION_MISMATCH) return UserExists(wanted.name);
   RETURN_IF_ERROR(status);
   return wanted;
 }
 
+absl::Status Users::CheckEmailFree(const User& user) {
+  if (user.email.empty()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const std::vector<User> users, List());
+  for (const User& other : users) {
+    if (other.name == user.name || !absl::EqualsIgnoreCase(other.email, user.email)) continue;
+    return absl::AlreadyExistsError(
+        absl::StrCat("user '", other.name, "' already has this email address"));
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<User> Users::Find(const std::string& name) {
   if (!IsUserName(name)) return NoSuchUser(name);
-  std::string text;
-  const auto sink = MakeStringSink(&text, kUserRecordBytesMax);
-  const absl::StatusOr<GetResult> got = client_.Get(UserKey(name), *sink, {});
-  if (absl::IsNotFound(got.status())) return NoSuchUser(name);
-  RETURN_IF_ERROR(got.status());
-  ASSIGN_OR_RETURN(User user, DecodeUser(name, text));
-  user.generation = got->object.generation();
-  return user;
+  const absl::StatusOr<Records::Record> stored = UserRecords(client_).Read(name);
+  if (stored.ok()) return DecodeUser(name, *stored);
+  return absl::IsNotFound(stored.status()) ? NoSuchUser(name) : stored.status();
 }
 
 absl::StatusOr<std::vector<User>> Users::List() {
+  ASSIGN_OR_RETURN(const auto stored, UserRecords(client_).ReadAll());
   std::vector<User> users;
-  ListOptions options;
-  options.prefix = UserKey("");
-  ListResult page;
-  do {
-    ASSIGN_OR_RETURN(page, client_.List(options));
-    for (const v1::ObjectInfo& object : page.objects) {
-      options.start_after = object.key();
-      absl::StatusOr<User> user = Find(object.key().substr(options.prefix.size()));
-      if (absl::IsNotFound(user.status())) continue;
-      ASSIGN_OR_RETURN(users.emplace_back(), std::move(user));
-    }
-  } while (page.more);
+  for (const auto& [name, record] : stored) {
+    if (!IsUserName(name)) continue;
+    ASSIGN_OR_RETURN(users.emplace_back(), DecodeUser(name, record));
+  }
   return users;
+}
+
+absl::StatusOr<User> Users::Change(const std::string& name,
+                                   absl::FunctionRef<absl::Status(User&)> change) {
+  User user;
+  RETURN_IF_ERROR(RepeatOnConflict([&]() -> absl::Status {
+    ASSIGN_OR_RETURN(const User before, Find(name));
+    user = before;
+    RETURN_IF_ERROR(change(user));
+    if (user.display_name.empty()) user.display_name = name;
+    NormalizeNames(user.policies);
+    NormalizeNames(user.groups);
+    if (user == before) return absl::OkStatus();
+    RETURN_IF_ERROR(ValidateUser(user));
+    if (user.email != before.email) RETURN_IF_ERROR(CheckEmailFree(user));
+    return Write(user);
+  }));
+  return user;
 }
 
 absl::Status Users::SetPolicy(const std::string& name, const std::string& policy) {
@@ -142,26 +198,21 @@ absl::Status Users::SetPolicy(const std::string& name, const std::string& policy
 absl::Status Users::Remove(const std::string& name) {
   if (!IsUserName(name)) return NoSuchUser(name);
   // The record goes first: without it, no key of the user works.
-  const absl::Status status = client_.Delete(UserKey(name), {}).status();
+  const absl::Status status = UserRecords(client_).Remove(name);
   if (!absl::IsNotFound(status)) RETURN_IF_ERROR(status);
   RETURN_IF_ERROR(RemoveKeys(name));
   return status.ok() ? status : NoSuchUser(name);
 }
 
 absl::Status Users::Write(const User& user) {
-  const std::string text =
-      UserRecord(user).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-  if (text.size() > kUserRecordBytesMax) return InvalidArgument("the policy is too large");
-  PutOptions put;
-  put.if_generation_match = user.generation;
-  return client_.Put(UserKey(user.name), *MakeStringSource(text), put).status();
+  return UserRecords(client_).Write(user.name, UserRecord(user), user.generation);
 }
 
 absl::Status Users::RemoveKeys(const std::string& name) {
   AccessKeys keys(client_);
-  ASSIGN_OR_RETURN(const std::vector<AccessKey> all, keys.List());
+  ASSIGN_OR_RETURN(const std::vector<AccessKey> all, keys.ListOf(name));
   for (const AccessKey& key : all) {
-    const absl::Status status = key.user == name ? keys.Remove(key.id) : absl::OkStatus();
+    const absl::Status status = keys.Remove(key.id);
     if (!absl::IsNotFound(status)) RETURN_IF_ERROR(status);
   }
   return absl::OkStatus();

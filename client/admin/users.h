@@ -2,9 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
@@ -21,10 +23,25 @@ struct User {
   std::string policy;  // JSON, not interpreted here; empty: none
   uint64_t created_unix_ms = 0;
   uint64_t generation = 0;  // of the record that was read
+  bool disabled = false;
+  bool manages_keys = false;
+  bool minio_rules = false;                // see iam::Principal
+  std::vector<std::string> policies = {};  // named ones, sorted; unknown names are ignored
+  std::vector<std::string> groups = {};    // likewise
+  // Of a user whom the login at an OpenID provider created.
+  std::string provider = "";
+  std::string subject = "";
+  uint64_t login_unix_ms = 0;                                   // of the latest one
+  std::map<std::string, std::vector<std::string>> claims = {};  // by lower-case name, for jwt: keys
+
+  bool operator==(const User&) const = default;
 };
 
 // 1 to 128 letters, digits and -_.@+$, the first a letter or digit.
 bool IsUserName(absl::string_view name);
+
+// INVALID_ARGUMENT for a name, display name or email address that Users::Create refuses.
+absl::Status ValidateUser(const User& user);
 
 // The cluster's users: one small object each, below kReservedPrefix, as JSON. Nothing is cached.
 // Thread-safe. Failure: Client's, and NOT_FOUND for a user who does not exist.
@@ -34,15 +51,22 @@ class Users {
 
   // ALREADY_EXISTS if the name or the email address is taken. INVALID_ARGUMENT.
   absl::StatusOr<User> Create(User wanted);
+  // The same for a caller who has seen that no key names this user, which saves a listing of all keys.
+  absl::StatusOr<User> CreateWithoutKeys(User wanted);
   absl::StatusOr<User> Find(const std::string& name);
   // By name.
   absl::StatusOr<std::vector<User>> List();
+  // Reads the user, lets `change` edit all but the name, and writes the record if it differs. Repeats that
+  // if the user was changed meanwhile. INVALID_ARGUMENT, and the error of `change`.
+  absl::StatusOr<User> Change(const std::string& name,
+                              absl::FunctionRef<absl::Status(User&)> change);
   // GENERATION_MISMATCH if the user was changed meanwhile.
   absl::Status SetPolicy(const std::string& name, const std::string& policy);
   // Also removes the user's access keys.
   absl::Status Remove(const std::string& name);
 
  private:
+  absl::Status CheckEmailFree(const User& user);
   absl::Status Write(const User& user);
   absl::Status RemoveKeys(const std::string& name);
 

@@ -3,15 +3,19 @@
 
 # Its contract, and its messages as JSON. No gRPC.
 ballast_library(admin_messages SOURCES command_json.cc contract.cc message_json.cc request_checks.cc views.cc
-  DEPS client_logic gateway_protos s3_policy)
+  DEPS client_identities gateway_protos s3_policy)
 
 if(BALLAST_GRPC)
   ballast_library(admin_methods
-    SOURCES methods/buckets.cc methods/call.cc methods/checks.cc methods/effective_rights.cc methods/encryption.cc
-            methods/explain_access.cc methods/identities.cc methods/maintenance.cc methods/members.cc methods/nodes.cc
+    SOURCES methods/buckets.cc methods/call.cc methods/checks.cc methods/encryption.cc
+            methods/maintenance.cc methods/members.cc methods/nodes.cc
             methods/pools.cc methods/protection.cc methods/rewind.cc methods/secure.cc methods/server_lookup.cc
             methods/servers.cc methods/shards.cc methods/status.cc methods/webhooks.cc
-    DEPS admin_messages client client_backup s3_endpoint)
+    DEPS admin_identity_methods admin_messages client client_backup s3_endpoint)
+  ballast_library(admin_identity_methods
+    SOURCES methods/effective_rights.cc methods/explain_access.cc methods/identities.cc methods/identity_plan.cc
+            methods/identity_transfer.cc methods/keys.cc methods/named_policies.cc methods/user_groups.cc
+    DEPS admin_messages admin_methods client s3_endpoint)
 
   set(openapi ${CMAKE_SOURCE_DIR}/protos/admin_openapi.json)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${openapi})
@@ -24,7 +28,7 @@ absl::string_view OpenApiDocument() { return R"json(@document@)json"; }
 ]])
   ballast_library(admin_service SOURCES http_api.cc service.cc ALONE ${CMAKE_CURRENT_BINARY_DIR}/openapi.cc
     DEPS admin_methods)
-  foreach(library admin_messages admin_methods admin_service)  # not on the path of any object
+  foreach(library admin_identity_methods admin_messages admin_methods admin_service)  # not on the path of any object
     target_compile_options(${library} PRIVATE -O1)
   endforeach()
 endif()

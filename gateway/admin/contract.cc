@@ -51,18 +51,23 @@ std::unique_ptr<Message> Method::NewResponse() const {
 
 api::Access::Key KeyOf(const s3::iam::Principal& principal) {
   // A session could otherwise create a key that outlives it.
-  if (!principal.is_store() || !principal.buckets.empty() || principal.in_session)
+  if (!principal.is_store() || !principal.buckets.empty() || principal.in_session ||
+      principal.key_policy != nullptr)
     return api::Access::KEY_UNSPECIFIED;
   return principal.read_only ? api::Access::KEY_READ_ONLY : api::Access::KEY_UNRESTRICTED;
 }
 
 absl::Status Authorize(const Method& method, const Grant& grant) {
+  return ReachOf(method, grant).status();
+}
+
+absl::StatusOr<Reach> ReachOf(const Method& method, const Grant& grant) {
   const api::Access& needed = method.access();
   const bool allowed =
       grant.role.has_value()
           ? needed.role() != api::Access::ROLE_UNSPECIFIED && *grant.role >= needed.role()
           : needed.key() != api::Access::KEY_UNSPECIFIED && grant.key >= needed.key();
-  if (allowed) return absl::OkStatus();
+  if (allowed) return Reach::kStore;
   if (needed.role() == api::Access::ROLE_LOCAL_USER) {
     return absl::PermissionDeniedError(
         absl::StrCat(method.name(), " is only for root and the server's own user on its machine"));
@@ -72,10 +77,23 @@ absl::Status Authorize(const Method& method, const Grant& grant) {
                                                     " may not call ", method.name(),
                                                     "; use credentials with role administrator"));
   }
-  return absl::PermissionDeniedError(
+  std::string text =
       absl::StrCat(method.name(), " needs ",
                    needed.key() == api::Access::KEY_READ_ONLY ? "a read-only or" : "an",
-                   " unrestricted key of the store's own account"));
+                   " unrestricted key of the store's own account");
+  if (grant.principal == nullptr || needed.action().empty())
+    return absl::PermissionDeniedError(text);
+  const s3::iam::Principal& principal = *grant.principal;
+  // The new key, or one whose secret or limits it changes, could have more rights than these credentials.
+  if (needed.own_keys() && method.audited() && principal.narrowed())
+    return absl::PermissionDeniedError(
+        absl::StrCat(text, "; a session or a key with limits manages no keys"));
+  const std::string action(grant.action.empty() ? needed.action() : grant.action);
+  const s3::iam::Decision decision = s3::iam::EvaluateAdmin(principal, action, grant.context);
+  if (decision.allowed) return Reach::kUsers;
+  if (needed.own_keys() && principal.manages_keys && !principal.narrowed() && !decision.forbidden())
+    return Reach::kOwnKeys;
+  return absl::PermissionDeniedError(absl::StrCat(text, ", or a policy that allows ", action));
 }
 
 }  // namespace ballast::admin

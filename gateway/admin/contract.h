@@ -72,11 +72,24 @@ using Emit = absl::FunctionRef<absl::Status(const Message&)>;
 struct Grant {
   std::optional<api::Access::Role> role = std::nullopt;
   api::Access::Key key = api::Access::KEY_UNSPECIFIED;
+  // With an access key, whose policies may allow what `key` does not.
+  std::shared_ptr<const s3::iam::Principal> principal = nullptr;
+  s3::iam::Context context = {};  // the request's condition keys
+  // Replaces the action that the method declares, for a transport that has actions of its own.
+  std::string action = "";
+};
+
+// How much of a method a caller may use.
+enum class Reach {
+  kOwnKeys,  // only the keys of the caller's user
+  kUsers,    // everything but the keys of the store's own account
+  kStore,
 };
 
 api::Access::Key KeyOf(const s3::iam::Principal& principal);
 
 // PERMISSION_DENIED names what the method needs.
 absl::Status Authorize(const Method& method, const Grant& grant);
+absl::StatusOr<Reach> ReachOf(const Method& method, const Grant& grant);
 
 }  // namespace ballast::admin

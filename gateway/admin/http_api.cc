@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/admin/http_api.h"
 
+#include <memory>
 #include <nlohmann/json.hpp>
 #include <utility>
 #include "absl/strings/str_cat.h"
@@ -8,6 +9,7 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "gateway/admin/message_json.h"
+#include "gateway/s3/api/request_context.h"
 #include "gateway/s3/http/body_reader.h"
 #include "gateway/s3/http/s3_error.h"
 #include "gateway/s3/model/errors.h"
@@ -32,7 +34,8 @@ absl::Status AuthenticationError(const absl::Status& status) {
 }
 
 absl::Status AuthenticateRequester(s3::Router& router, const s3::Request& request,
-                                   const std::string& body, Requester& requester) {
+                                   const std::string& body, absl::string_view name,
+                                   Requester& requester) {
   const auto caller =
       router.authenticator().AuthenticateWithBody(request, body, RealClock().WallNow());
   if (!caller.ok()) return AuthenticationError(caller.status());
@@ -44,11 +47,11 @@ absl::Status AuthenticateRequester(s3::Router& router, const s3::Request& reques
   if (!principal.ok()) return AuthenticationError(principal.status());
   requester.access_key_id = caller->access_key_id;
   requester.account = principal->account;
-  requester.grant.key = KeyOf(*principal);
-  requester.recheck = [identify, key = requester.grant.key] {
+  requester.grant = GrantOf(*principal, request);
+  requester.recheck = [identify, &request, name = std::string(name)] {
     const absl::StatusOr<s3::iam::Principal> now = identify();
-    const bool lost =
-        now.ok() ? KeyOf(*now) < key : absl::IsUnauthenticated(AuthenticationError(now.status()));
+    const bool lost = now.ok() ? !Authorize(*Method::Named(name), GrantOf(*now, request)).ok()
+                               : absl::IsUnauthenticated(AuthenticationError(now.status()));
     return lost ? absl::PermissionDeniedError("the access key is no longer valid")
                 : absl::OkStatus();
   };
@@ -66,13 +69,21 @@ absl::Status DispatchHttp(Service& service, const s3::Request& request, Requeste
   }
   if (request.method != "POST") return s3::MakeError(s3::kMethodNotAllowed, "use POST");
   ASSIGN_OR_RETURN(const std::string body, ReadRequestBody(request));
-  RETURN_IF_ERROR(AuthenticateRequester(service.router(), request, body, requester));
+  RETURN_IF_ERROR(AuthenticateRequester(service.router(), request, body, name, requester));
   ASSIGN_OR_RETURN(const Method method, Method::Named(name));
   ASSIGN_OR_RETURN(requester.timeout, ParseTimeout(request.Get(kTimeoutHeader)));
   return ServeJsonCall(service, method, requester, body, response);
 }
 
 }  // namespace
+
+Grant GrantOf(const s3::iam::Principal& principal, const s3::Request& request) {
+  Grant grant{.key = KeyOf(principal),
+              .principal = std::make_shared<s3::iam::Principal>(principal)};
+  s3::iam::AddTimeKeys(RealClock().WallNow(), grant.context);
+  s3::AddConnectionKeys(request, grant.context);
+  return grant;
+}
 
 Requester RequesterOf(const s3::Request& request, s3::RequestRecord::Origin origin,
                       std::string request_id) {

@@ -16,6 +16,9 @@
 
 namespace ballast::admin {
 
+// What the principal may do with this request.
+Grant GrantOf(const s3::iam::Principal& principal, const s3::Request& request);
+
 // The fields that an HTTP request gives. The grant, the key and `recheck` are left to the caller.
 Requester RequesterOf(const s3::Request& request, s3::RequestRecord::Origin origin,
                       std::string request_id);

@@ -31,7 +31,8 @@ constexpr absl::Duration kRecheckInterval = absl::Seconds(1);
 
 // What the audit log must know of a response.
 std::string OutcomeDetail(const Message& response) {
-  if (response.GetDescriptor() == api::AccessKey::descriptor())
+  if (response.GetDescriptor() == api::AccessKey::descriptor() &&
+      static_cast<const api::AccessKey&>(response).has_secret())
     return "created " + static_cast<const api::AccessKey&>(response).id();
   if (response.GetDescriptor() == api::IssueCredentialsResponse::descriptor()) {
     return "issued " +
@@ -178,6 +179,9 @@ absl::Status Service::Execute(const Method& method, const Requester& requester,
             .dial = options.dial,
             .may_change_reserved_keys = requester.grant.role != api::Access::ROLE_CLIENT,
             .tracer = &router_.tracer()};
+  ASSIGN_OR_RETURN(call.reach, ReachOf(method, requester.grant));
+  call.account = requester.account;
+  call.access_key_id = requester.access_key_id;
   if (own == nullptr) call.controller_timeout = std::min(requester.timeout, kReadControllerTimeout);
   return RunMethod(call, request, emit);
 }

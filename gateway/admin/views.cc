@@ -254,6 +254,10 @@ api::AccessKey KeyMessage(const client::AccessKey& key, bool with_secret) {
   message.set_created_unix_ms(key.created_unix_ms);
   if (!key.user.empty()) message.set_user(key.user);
   if (key.expires_unix_ms != 0) message.set_expires_unix_ms(key.expires_unix_ms);
+  if (key.disabled) message.set_disabled(true);
+  if (!key.name.empty()) message.set_name(key.name);
+  if (!key.description.empty()) message.set_description(key.description);
+  if (!key.policy.empty()) message.set_policy(key.policy);
   if (with_secret) message.set_secret(key.secret);
   return message;
 }

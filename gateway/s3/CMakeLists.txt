@@ -52,7 +52,7 @@ if(BALLAST_GRPC)
             notify/delivery_round.cc notify/event_record.cc notify/acknowledge.cc notify/notifier.cc notify/webhook_sender.cc
             notify/listener.cc
 
-            api/permissions.cc api/request_context.cc api/sts.cc model/stored_access.cc
+            api/permissions.cc api/request_context.cc api/user_cache.cc api/sts.cc model/stored_access.cc
 
             api/encrypted_content.cc api/encryption.cc model/key_ring_store.cc
     DEPS s3_crypto s3_documents s3_metrics s3_request_log s3_traffic client s3_curl)

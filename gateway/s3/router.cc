@@ -68,6 +68,14 @@ absl::Status RunHandler(const Operation& operation, Call& call) {
   return operation.handler(call);
 }
 
+// MinIO's admin clients sign with an empty region. Any other request can be for a bucket named "minio".
+bool IsAdminRequest(const Request& request) {
+  return absl::StartsWith(request.target, "/.ballast/admin/") ||
+         (absl::StartsWith(request.target, "/minio/admin/v") &&
+          (absl::StrContains(request.Get("authorization"), "//s3/aws4_request") ||
+           absl::StrContains(request.Get("user-agent"), "madmin-go")));
+}
+
 std::string OriginOf(const Request& request) {
   const bool tls = request.over_tls || request.Get("x-forwarded-proto") == "https";
   return absl::StrCat(tls ? "https://" : "http://", PrintableText(request.Get("host")));
@@ -110,8 +118,7 @@ Router::Router(const EndpointOptions& options, client::Client& client, Buckets& 
 void Router::Handle(const Request& request, Response& response) {
   const absl::string_view host = request.Get("host");
   const bool of_website = !BucketOfHost(host, options_.website_domains).empty();
-  if (absl::StartsWith(request.target, "/.ballast/admin/") && !of_website &&
-      BucketOfHost(host, options_.domains).empty()) {
+  if (IsAdminRequest(request) && !of_website && BucketOfHost(host, options_.domains).empty()) {
     const Handler* const admin = admin_;
     return admin != nullptr ? (*admin)(request, response)
                             : response.Send(kServiceUnavailable.http_status).IgnoreError();
@@ -250,12 +257,6 @@ absl::Status Router::Dispatch(Exchange& exchange) {
     exchange.operation = "Health";
     return health_.Respond(*check, exchange.query, exchange.response);
   }
-  if (absl::StartsWith(target.path, "/minio/admin/v3/") &&
-      absl::StrContains(request.Get("user-agent"), "madmin-go")) {
-    return MakeError(kNotImplemented,
-                     "Ballast has no MinIO admin API; use `ballast status`, `ballast user`, "
-                     "`ballast policy` and `ballast bucket quota`");
-  }
   const absl::Cleanup done = [this] { --requests_in_flight_; };
   RETURN_IF_ERROR(CountRequest());
   if (!of_console && IsTraceRequest(request, exchange.name)) {
@@ -324,7 +325,7 @@ absl::Status Router::Admit(Exchange& exchange, const Operation& operation, const
     return DenialOf(exchange.principal, *denial);
   if (operation.resource == Resource::kService || operation.action == "s3:CreateBucket") {
     exchange.bucket.name = name;
-    exchange.bucket.owner = exchange.principal.account;
+    exchange.bucket.owner = std::string(iam::OwnerOfNewBucket(exchange.principal));
     return absl::OkStatus();
   }
   // Operations on objects are frequent, and the guard of a write makes up for the cache. Parts have

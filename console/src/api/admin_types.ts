@@ -119,10 +119,18 @@ export interface AdminMethods {
   CreateKey: { request: CreateKeyRequest; response: AccessKey; streams: false };
   /** The access keys with their rights, without secrets. */
   ListKeys: { request: ListKeysRequest; response: ListKeysResponse; streams: false };
+  /** One access key, without its secret. NOT_FOUND. */
+  GetKey: { request: GetKeyRequest; response: AccessKey; streams: false };
+  /** Changes or disables an access key. NOT_FOUND. */
+  UpdateKey: { request: UpdateKeyRequest; response: AccessKey; streams: false };
   /** Removes an access key. NOT_FOUND. */
   RemoveKey: { request: RemoveKeyRequest; response: RemoveKeyResponse; streams: false };
   /** Creates a user, who has no rights until some are granted. ALREADY_EXISTS. */
   CreateUser: { request: CreateUserRequest; response: User; streams: false };
+  /** One user. NOT_FOUND. */
+  GetUser: { request: GetUserRequest; response: User; streams: false };
+  /** Changes or disables a user. NOT_FOUND; ALREADY_EXISTS if the id of the primary key is taken. */
+  UpdateUser: { request: UpdateUserRequest; response: User; streams: false };
   /** The users with their buckets and rights. */
   ListUsers: { request: ListUsersRequest; response: ListUsersResponse; streams: false };
   /** Removes a user with all keys and sessions. FAILED_PRECONDITION while the user owns buckets. */
@@ -135,6 +143,34 @@ export interface AdminMethods {
   SetPolicy: { request: SetPolicyRequest; response: ChangedPolicy; streams: false };
   /** Removes a policy. */
   RemovePolicy: { request: RemovePolicyRequest; response: ChangedPolicy; streams: false };
+  /** Creates or replaces a named policy. */
+  PutNamedPolicy: { request: PutNamedPolicyRequest; response: NamedPolicy; streams: false };
+  /** One named policy. NOT_FOUND. */
+  GetNamedPolicy: { request: GetNamedPolicyRequest; response: NamedPolicy; streams: false };
+  /** The named policies, including the built-in ones. */
+  ListNamedPolicies: { request: ListNamedPoliciesRequest; response: ListNamedPoliciesResponse; streams: false };
+  /** Removes a named policy. NOT_FOUND; FAILED_PRECONDITION while it is attached, or if it is built in. */
+  RemoveNamedPolicy: { request: RemoveNamedPolicyRequest; response: RemoveNamedPolicyResponse; streams: false };
+  /** Attaches and detaches the named policies of a user or group. NOT_FOUND. */
+  AttachPolicies: { request: AttachPoliciesRequest; response: AttachPoliciesResponse; streams: false };
+  /** Creates a group of users, changes its members or disables it. NOT_FOUND for the group or a member. */
+  PutUserGroup: { request: PutUserGroupRequest; response: PutUserGroupResponse; streams: false };
+  /** One group of users. NOT_FOUND. */
+  GetUserGroup: { request: GetUserGroupRequest; response: UserGroup; streams: false };
+  /** The groups of users. */
+  ListUserGroups: { request: ListUserGroupsRequest; response: ListUserGroupsResponse; streams: false };
+  /** Removes a group of users. NOT_FOUND; FAILED_PRECONDITION while it has members. */
+  RemoveUserGroup: { request: RemoveUserGroupRequest; response: RemoveUserGroupResponse; streams: false };
+  /**
+   * All stored policies, groups, users and keys, with secrets. The keys of the store's own account are included
+   * only for that account, and the users of OpenID providers never.
+   */
+  ExportIdentities: { request: ExportIdentitiesRequest; response: Identities; streams: false };
+  /**
+   * Creates and updates policies, groups, users and keys, and removes none. It validates all of them first, and
+   * writes only what differs. If it is interrupted, the same request completes it.
+   */
+  ImportIdentities: { request: ImportIdentitiesRequest; response: ImportIdentitiesResponse; streams: false };
   /** The statement or grant that allows or denies an S3 request. */
   ExplainAccess: { request: ExplainAccessRequest; response: ExplainAccessResponse; streams: false };
   /** The buckets with their usage and settings. */
@@ -182,6 +218,11 @@ export interface AccessKey {
   secret?: string;
   /** only from ListKeys */
   rights: BucketRights[];
+  disabled?: boolean;
+  name?: string;
+  description?: string;
+  /** JSON; the key may do only what this allows too */
+  policy?: string;
 }
 
 export interface AddDiskRequest {
@@ -259,6 +300,25 @@ export interface AssignBucketResponse {
   bucket: string;
   owner: string;
   warnings: string[];
+}
+
+/** Names either a user or a group. */
+export interface AttachPoliciesRequest {
+  user?: string;
+  group?: string;
+  /** each must exist */
+  attach?: string[];
+  detach?: string[];
+  /** afterwards exactly `attach` is attached */
+  detach_others?: boolean;
+}
+
+export interface AttachPoliciesResponse {
+  /** now attached */
+  policies: string[];
+  /** What this call changed. */
+  attached: string[];
+  detached: string[];
 }
 
 export type BackupRequest = Record<string, never>;
@@ -477,6 +537,12 @@ export interface CreateKeyRequest {
   id?: string;
   /** 8 to 128 printable characters; empty: generated. Never logged. */
   secret?: string;
+  /** for people; one line of at most 256 bytes */
+  name?: string;
+  /** likewise */
+  description?: string;
+  /** JSON that narrows the key; empty: none */
+  policy?: string;
 }
 
 export interface CreatePoolRequest {
@@ -492,6 +558,10 @@ export interface CreateUserRequest {
   display_name?: string;
   email?: string;
   create_buckets?: boolean;
+  minio_rules?: boolean;
+  /** Also creates the user's primary key, whose id is the user's name. 8 to 128 bytes in one line. Never logged. */
+  secret?: string;
+  disabled?: boolean;
 }
 
 export interface Credential {
@@ -581,6 +651,10 @@ export interface ExplainAccessResponse {
   grant?: ExplainAccessResponseGrant;
   /** judged without an ACL or tags */
   object_missing?: boolean;
+  /** the named policy that decided, if any */
+  policy?: string;
+  /** through which the user has that policy, if any */
+  group?: string;
 }
 
 export interface ExplainAccessResponseGrant {
@@ -615,6 +689,8 @@ export interface ExplainResponse {
 export interface ExplainShardRequest {
   shard?: number;
 }
+
+export type ExportIdentitiesRequest = Record<string, never>;
 
 export interface Finding {
   code: FindingCode;
@@ -852,6 +928,10 @@ export interface GetGroupStatusResponse {
   unix_ms: number;
 }
 
+export interface GetKeyRequest {
+  id?: string;
+}
+
 export interface GetMaintenanceResponse {
   repair?: RepairState;
   rebalance?: RebalanceState;
@@ -883,6 +963,11 @@ export interface GetMembersResponse {
   change_in_flight: boolean;
   /** 0: the shard controllers */
   group_id: number;
+}
+
+export interface GetNamedPolicyRequest {
+  name?: string;
+  with_holders?: boolean;
 }
 
 /** Each names either a user or a bucket. */
@@ -939,6 +1024,14 @@ export interface GetStatusResponse {
   outage?: AdminError;
 }
 
+export interface GetUserGroupRequest {
+  name?: string;
+}
+
+export interface GetUserRequest {
+  name?: string;
+}
+
 export interface GroupInfo {
   /** 1 and up */
   group_id?: number;
@@ -966,6 +1059,163 @@ export interface GroupMember {
   caught_up: boolean;
   /** since its last message, or since this leader was elected */
   silent_ms: number;
+}
+
+/**
+ * Policies, groups, users and keys. In an import, an absent field leaves an existing entry's value as it is, and
+ * has its default in a new entry.
+ */
+export interface Identities {
+  policies: IdentitiesPolicy[];
+  groups: IdentitiesGroup[];
+  users: IdentitiesUser[];
+  keys: IdentitiesKey[];
+}
+
+export interface IdentitiesGroup {
+  name: string;
+  disabled?: boolean;
+  /** replaces the attached ones */
+  policies?: IdentitiesNames;
+  /** are added */
+  members: string[];
+}
+
+export interface IdentitiesGroupInput {
+  name?: string;
+  disabled?: boolean;
+  /** replaces the attached ones */
+  policies?: IdentitiesNamesInput;
+  /** are added */
+  members?: string[];
+}
+
+/**
+ * Policies, groups, users and keys. In an import, an absent field leaves an existing entry's value as it is, and
+ * has its default in a new entry.
+ */
+export interface IdentitiesInput {
+  policies?: IdentitiesPolicyInput[];
+  groups?: IdentitiesGroupInput[];
+  users?: IdentitiesUserInput[];
+  keys?: IdentitiesKeyInput[];
+}
+
+export interface IdentitiesKey {
+  id: string;
+  /** required; "ballast" is the store's own account */
+  user: string;
+  /** required for a new key. Never logged. */
+  secret?: string;
+  disabled?: boolean;
+  name?: string;
+  description?: string;
+  /** empty: none */
+  policy?: string;
+  /** 0: never; may be in the past */
+  expires_unix_ms?: number;
+  read_only?: boolean;
+  buckets?: IdentitiesNames;
+}
+
+export interface IdentitiesKeyInput {
+  id?: string;
+  /** required; "ballast" is the store's own account */
+  user?: string;
+  /** required for a new key. Never logged. */
+  secret?: string;
+  disabled?: boolean;
+  name?: string;
+  description?: string;
+  /** empty: none */
+  policy?: string;
+  /** 0: never; may be in the past */
+  expires_unix_ms?: number;
+  read_only?: boolean;
+  buckets?: IdentitiesNamesInput;
+}
+
+export interface IdentitiesNames {
+  names: string[];
+}
+
+export interface IdentitiesNamesInput {
+  names?: string[];
+}
+
+export interface IdentitiesPolicy {
+  name: string;
+  policy: string;
+}
+
+export interface IdentitiesPolicyInput {
+  name?: string;
+  policy?: string;
+}
+
+export interface IdentitiesUser {
+  name: string;
+  disabled?: boolean;
+  /** replaces the attached ones */
+  policies?: IdentitiesNames;
+  /** replaces the user's groups */
+  groups?: IdentitiesNames;
+  /** of the primary key. Never logged. */
+  secret?: string;
+  minio_rules?: boolean;
+  create_buckets?: boolean;
+  /** default: true */
+  manage_keys?: boolean;
+  display_name?: string;
+  email?: string;
+  /** the user's own; empty: none */
+  policy?: string;
+}
+
+export interface IdentitiesUserInput {
+  name?: string;
+  disabled?: boolean;
+  /** replaces the attached ones */
+  policies?: IdentitiesNamesInput;
+  /** replaces the user's groups */
+  groups?: IdentitiesNamesInput;
+  /** of the primary key. Never logged. */
+  secret?: string;
+  minio_rules?: boolean;
+  create_buckets?: boolean;
+  /** default: true */
+  manage_keys?: boolean;
+  display_name?: string;
+  email?: string;
+  /** the user's own; empty: none */
+  policy?: string;
+}
+
+export interface ImportIdentitiesRequest {
+  identities?: IdentitiesInput;
+  dry_run?: boolean;
+  /**
+   * Imports the entries that have no problem. No right is widened by that: whoever holds a policy or is in a group
+   * that was left out is left out too. Without it, one problem prevents every change.
+   */
+  skip_problems?: boolean;
+}
+
+export interface ImportIdentitiesResponse {
+  /** With `dry_run`: what would happen. */
+  created: ImportIdentitiesResponseEntry[];
+  updated: ImportIdentitiesResponseEntry[];
+  unchanged: number;
+  /** without `skip_problems`, nothing was changed if there are any */
+  problems: ImportIdentitiesResponseEntry[];
+}
+
+export interface ImportIdentitiesResponseEntry {
+  /** "policy", "group", "user" or "key" */
+  kind: string;
+  name: string;
+  /** only in `problems` */
+  problem: string;
 }
 
 export interface InviteRequest {
@@ -1087,7 +1337,12 @@ export interface ListCredentialsResponse {
   revoked: string[];
 }
 
-export type ListKeysRequest = Record<string, never>;
+export interface ListKeysRequest {
+  /** only this user's; "ballast" is the store's own account */
+  user?: string;
+  /** much faster with many keys or buckets */
+  omit_rights?: boolean;
+}
 
 export interface ListKeysResponse {
   keys: AccessKey[];
@@ -1106,6 +1361,14 @@ export interface ListMigrationsResponse {
   migrations: MigrationInfo[];
   /** one for each group that did not respond */
   warnings: string[];
+}
+
+export interface ListNamedPoliciesRequest {
+  with_holders?: boolean;
+}
+
+export interface ListNamedPoliciesResponse {
+  policies: NamedPolicy[];
 }
 
 export interface ListNodesRequest {
@@ -1141,7 +1404,16 @@ export interface ListServersResponse {
   servers_error?: AdminError;
 }
 
-export type ListUsersRequest = Record<string, never>;
+export type ListUserGroupsRequest = Record<string, never>;
+
+export interface ListUserGroupsResponse {
+  groups: UserGroup[];
+}
+
+export interface ListUsersRequest {
+  /** much faster with many users or buckets */
+  omit_rights?: boolean;
+}
 
 export interface ListUsersResponse {
   users: User[];
@@ -1236,6 +1508,22 @@ export type MigrationInfoPhase =
 export interface MoveShardRequest {
   shard?: number;
   group?: number;
+}
+
+export interface NamedPolicy {
+  name: string;
+  /** JSON */
+  policy: string;
+  /** as the release defines it, not stored */
+  built_in: boolean;
+  /** 0 if built in */
+  created_unix_ms: number;
+  updated_unix_ms: number;
+  /** Who has it attached; only with `with_holders`. */
+  users: string[];
+  groups: string[];
+  /** only from PutNamedPolicy */
+  warnings: string[];
 }
 
 export interface NodeRemoval {
@@ -1425,6 +1713,26 @@ export interface PurgeQuarantinedRequest {
 
 export type PurgeQuarantinedResponse = Record<string, never>;
 
+export interface PutNamedPolicyRequest {
+  /** 1 to 128 printable ASCII characters without spaces and commas */
+  name?: string;
+  /** JSON */
+  policy?: string;
+}
+
+export interface PutUserGroupRequest {
+  /** 1 to 128 bytes in one line, without commas */
+  name?: string;
+  /** if it does not exist */
+  create?: boolean;
+  add_members?: string[];
+  remove_members?: string[];
+  /** absent: unchanged */
+  disabled?: boolean;
+}
+
+export type PutUserGroupResponse = Record<string, never>;
+
 export interface RebalanceReport {
   groups: RebalanceState[];
 }
@@ -1553,6 +1861,12 @@ export interface RemoveKeyRequest {
 
 export type RemoveKeyResponse = Record<string, never>;
 
+export interface RemoveNamedPolicyRequest {
+  name?: string;
+}
+
+export type RemoveNamedPolicyResponse = Record<string, never>;
+
 export interface RemoveNodeRequest {
   /** name or id */
   node?: string;
@@ -1585,6 +1899,12 @@ export interface RemoveServersResponse {
   name: string;
   cost?: CheckRemovalResponse;
 }
+
+export interface RemoveUserGroupRequest {
+  name?: string;
+}
+
+export type RemoveUserGroupResponse = Record<string, never>;
 
 export interface RemoveUserRequest {
   name?: string;
@@ -2002,6 +2322,22 @@ export interface UndrainServersRequest {
   servers?: string[];
 }
 
+/** An absent field stays as it is. */
+export interface UpdateKeyRequest {
+  id?: string;
+  disabled?: boolean;
+  /** ends the key's sessions. Never logged. */
+  secret?: string;
+  name?: string;
+  description?: string;
+  /** empty: none */
+  policy?: string;
+  /** 0: never. Excludes `expires`. */
+  expires_unix_ms?: number;
+  /** as in CreateKeyRequest, or "never". Excludes `expires_unix_ms`. */
+  expires?: string;
+}
+
 export interface UpdateSettingsRequest {
   default_replicas?: number;
   min_replicas?: number;
@@ -2022,6 +2358,18 @@ export interface UpdateSettingsRequest {
   remove_protection?: string;
 }
 
+/** An absent field stays as it is. */
+export interface UpdateUserRequest {
+  name?: string;
+  disabled?: boolean;
+  display_name?: string;
+  create_buckets?: boolean;
+  manage_keys?: boolean;
+  minio_rules?: boolean;
+  /** of the primary key, which is created if missing. Never logged. */
+  secret?: string;
+}
+
 export interface User {
   name: string;
   display_name: string;
@@ -2033,6 +2381,31 @@ export interface User {
   buckets: string[];
   /** only from ListUsers */
   rights: BucketRights[];
+  /** none of the user's keys and sessions works */
+  disabled: boolean;
+  /** the attached named policies */
+  policies: string[];
+  groups: string[];
+  /** the user may create, change and remove keys of their own */
+  manages_keys: boolean;
+  /**
+   * Only the user's policies give rights, they are read as MinIO reads them, and what the user creates belongs to
+   * the store.
+   */
+  minio_rules: boolean;
+  /** the OpenID provider whose login created the user */
+  provider?: string;
+  /** the user's id there */
+  subject?: string;
+}
+
+export interface UserGroup {
+  name: string;
+  /** its policies do not count */
+  disabled: boolean;
+  members: string[];
+  policies: string[];
+  created_unix_ms: number;
 }
 
 /** A name and value kept with an object for its user. Together <= 8 KiB an object, names unique, in the order given. */

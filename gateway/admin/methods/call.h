@@ -41,6 +41,10 @@ struct Call {
   std::function<absl::Status()> obtain_credentials = nullptr;
   // Shortens the time for which `client` retries a call of AskController.
   absl::Duration controller_timeout = absl::InfiniteDuration();
+  Reach reach = Reach::kStore;
+  // Of the caller; used only with Reach::kOwnKeys.
+  std::string account = "";
+  std::string access_key_id = "";
 
   client::CallControl control() const { return {&cancel, std::nullopt}; }
   const std::string& cluster_id() const { return client.cluster().cluster_id(); }
@@ -99,6 +103,10 @@ void AddNodeMethods(Handlers& handlers);
 void AddMemberMethods(Handlers& handlers);
 void AddSecurityMethods(Handlers& handlers);
 void AddIdentityMethods(Handlers& handlers);
+void AddKeyMethods(Handlers& handlers);
+void AddNamedPolicyMethods(Handlers& handlers);
+void AddUserGroupMethods(Handlers& handlers);
+void AddIdentityTransferMethods(Handlers& handlers);
 void AddExplainAccessMethod(Handlers& handlers);
 void AddBucketMethods(Handlers& handlers);
 void AddRewindMethod(Handlers& handlers);

@@ -80,12 +80,28 @@ std::vector<BucketRights> EffectiveRights(const iam::Principal& principal,
   iam::AddTimeKeys(now, context);
   std::set<std::string> keys = {kUnnamedKey};
   AddSampleKeys(policy, principal.account, keys);
+  if (principal.key_policy != nullptr)
+    AddSampleKeys(principal.key_policy->text, principal.account, keys);
+  for (const iam::AttachedPolicy& one : principal.attached)
+    AddSampleKeys(one.policy->text, principal.account, keys);
   std::vector<BucketRights> all;
   for (const Bucket& bucket : buckets) {
     BucketRights rights = RightsIn(principal, bucket, keys, context);
     if (!rights.everywhere.empty() || !rights.in_part.empty()) all.push_back(std::move(rights));
   }
   return all;
+}
+
+void AddRightsMessages(const iam::Principal& principal, const std::vector<Bucket>& buckets,
+                       absl::Time now,
+                       google::protobuf::RepeatedPtrField<v1::admin::BucketRights>& out) {
+  const std::string own = principal.policy == nullptr ? "" : principal.policy->text;
+  for (const BucketRights& one : EffectiveRights(principal, own, buckets, now)) {
+    v1::admin::BucketRights& message = *out.Add();
+    message.set_bucket(one.bucket);
+    message.mutable_all_keys()->Add(one.everywhere.begin(), one.everywhere.end());
+    message.mutable_some_keys()->Add(one.in_part.begin(), one.in_part.end());
+  }
 }
 
 bool IsPublicBucket(const Bucket& bucket, absl::Time now) {

@@ -7,6 +7,7 @@
 #include "absl/time/time.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/policy/evaluator.h"
+#include "protos/admin_s3.pb.h"
 
 // Summaries of what the evaluator allows. Pure.
 
@@ -27,5 +28,10 @@ std::vector<BucketRights> EffectiveRights(const iam::Principal& principal,
 
 // Whether anonymous clients may do something in it, possibly under a condition.
 bool IsPublicBucket(const Bucket& bucket, absl::Time now);
+
+// Appends the principal's EffectiveRights.
+void AddRightsMessages(const iam::Principal& principal, const std::vector<Bucket>& buckets,
+                       absl::Time now,
+                       google::protobuf::RepeatedPtrField<v1::admin::BucketRights>& out);
 
 }  // namespace ballast::s3

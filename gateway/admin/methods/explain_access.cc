@@ -32,18 +32,22 @@ namespace ballast::admin {
 namespace {
 
 struct AccessQuestion {
-  const s3::iam::Action* action = nullptr;
+  std::optional<s3::iam::Action> action;  // its name may point into the request
   s3::ObjectName name;
   std::optional<uint64_t> version_id;
   s3::iam::Context context;
 };
 
-const s3::iam::Action* ActionNamed(absl::string_view name, bool names_version) {
+std::optional<s3::iam::Action> ActionNamed(absl::string_view name, bool names_version) {
+  if (absl::StrContains(name, '*')) return std::nullopt;
+  if (absl::StartsWith(name, s3::iam::kAdminPrefix))
+    return s3::iam::Action{name, s3::iam::Action::Scope::kService};
   for (const s3::Operation& operation : s3::Operations()) {
     if (operation.handler && absl::EqualsIgnoreCase(operation.name, name))
-      return s3::iam::FindAction(operation.action, names_version);
+      return *s3::iam::FindAction(operation.action, names_version);
   }
-  return absl::StrContains(name, '*') ? nullptr : s3::iam::FindAction(name, names_version);
+  const s3::iam::Action* const action = s3::iam::FindAction(name, names_version);
+  return action == nullptr ? std::nullopt : std::optional(*action);
 }
 
 absl::StatusOr<AccessQuestion> ParseQuestion(const api::ExplainAccessRequest& request) {
@@ -60,7 +64,7 @@ absl::StatusOr<AccessQuestion> ParseQuestion(const api::ExplainAccessRequest& re
     question.context["s3:versionid"] = {request.version_id()};
   }
   question.action = ActionNamed(request.action(), question.version_id.has_value());
-  if (question.action == nullptr) {
+  if (!question.action.has_value()) {
     return absl::InvalidArgumentError(
         absl::StrCat("unknown operation or action '", request.action(), "'"));
   }
@@ -102,7 +106,12 @@ absl::StatusOr<s3::iam::Principal> PrincipalOf(Call& call,
 }
 
 api::ExplainAccessResponse Decide(const s3::iam::AccessRequest& request) {
-  const s3::iam::Decision decision = s3::iam::Evaluate(request);
+  const bool of_admin = absl::StartsWith(request.action.name, s3::iam::kAdminPrefix);
+  const s3::iam::Decision decision =
+      !of_admin ? s3::iam::Evaluate(request)
+      : KeyOf(request.principal) == api::Access::KEY_UNRESTRICTED
+          ? s3::iam::Decision{true, s3::iam::Decision::Basis::kStore}
+          : s3::iam::EvaluateAdmin(request.principal, request.action.name, request.context);
   api::ExplainAccessResponse response;
   response.set_allowed(decision.allowed);
   response.set_principal(request.principal.anonymous() ? "anonymous" : request.principal.account);
@@ -113,6 +122,10 @@ api::ExplainAccessResponse Decide(const s3::iam::AccessRequest& request) {
   if (const s3::iam::Statement* const statement = decision.statement) {
     response.mutable_statement()->set_number(statement->number);
     response.mutable_statement()->set_sid(statement->sid);
+  }
+  if (const s3::iam::AttachedPolicy* const attached = decision.attached) {
+    response.set_policy(attached->name);
+    if (!attached->group.empty()) response.set_group(attached->group);
   }
   if (const s3::iam::Grant* const grant = decision.grant) {
     response.mutable_grant()->set_grantee(grant->grantee.substr(grant->is_group() ? 1 : 0));

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <map>
 #include <string>
 #include <vector>
 #include "absl/status/status.h"
@@ -13,8 +12,7 @@
 #include "common/env/clock.h"
 #include "gateway/admin/methods/call.h"
 #include "gateway/admin/methods/effective_rights.h"
-#include "gateway/admin/request_checks.h"
-#include "gateway/admin/views.h"
+#include "gateway/admin/methods/identity_plan.h"
 #include "gateway/s3/api/rights.h"
 #include "gateway/s3/http/request.h"
 #include "gateway/s3/http/response.h"
@@ -38,66 +36,25 @@ std::vector<std::string> BucketsOf(const std::vector<s3::Bucket>& buckets,
   return names;
 }
 
-void AddRights(const std::vector<s3::BucketRights>& rights,
-               google::protobuf::RepeatedPtrField<api::BucketRights>& out) {
-  for (const s3::BucketRights& one : rights) {
-    api::BucketRights& message = *out.Add();
-    message.set_bucket(one.bucket);
-    message.mutable_all_keys()->Add(one.everywhere.begin(), one.everywhere.end());
-    message.mutable_some_keys()->Add(one.in_part.begin(), one.in_part.end());
-  }
+// Whether the user can have a primary key with this secret.
+absl::Status CheckPrimaryKey(Call& call, const std::string& name, const std::string& secret) {
+  if (secret.empty()) return absl::InvalidArgumentError("the secret is empty");
+  RETURN_IF_ERROR(client::ValidateAdoptedKey({.id = name, .secret = secret, .buckets = {}}));
+  const absl::StatusOr<client::AccessKey> key = client::AccessKeys(call.client).Get(name);
+  if (key.ok()) return key->user == name ? absl::OkStatus() : KeyOfAnotherAccount(name);
+  return absl::IsNotFound(key.status()) ? absl::OkStatus() : key.status();
 }
 
-absl::StatusOr<api::AccessKey> CreateKey(Call& call, const api::CreateKeyRequest& request) {
-  // An unset variable must not create a key with all rights.
-  if (request.has_user() && request.user().empty())
-    return absl::InvalidArgumentError("--user must not be empty");
-  client::AccessKey wanted{.id = request.id(),
-                           .secret = request.secret(),
-                           .read_only = request.read_only(),
-                           .buckets = {request.buckets().begin(), request.buckets().end()},
-                           .user = request.user(),
-                           .expires_unix_ms = request.expires_unix_ms()};
-  const absl::Time now = RealClock().WallNow();
-  if (request.has_expires()) {
-    ASSIGN_OR_RETURN(wanted.expires_unix_ms, ParseKeyExpiry(request.expires(), now));
-  } else if (request.has_expires_unix_ms()) {
-    RETURN_IF_ERROR(
-        CheckKeyExpiry(absl::FromUnixMillis(static_cast<int64_t>(wanted.expires_unix_ms)), now));
-  }
-  if (request.has_user()) RETURN_IF_ERROR(client::Users(call.client).Find(wanted.user).status());
-  ASSIGN_OR_RETURN(client::AccessKey key, client::AccessKeys(call.client).Create(wanted));
-  if (!request.secret().empty()) key.secret.clear();
-  return KeyMessage(key, /*with_secret=*/true);
-}
-
-absl::StatusOr<api::ListKeysResponse> ListKeys(Call& call, const api::ListKeysRequest&) {
-  ASSIGN_OR_RETURN(const auto keys, client::AccessKeys(call.client).List());
-  ASSIGN_OR_RETURN(const std::vector<client::User> users, client::Users(call.client).List());
-  ASSIGN_OR_RETURN(const std::vector<s3::Bucket> buckets, s3::Buckets(call.client).List());
-  std::map<std::string, std::string> policies;
-  for (const client::User& user : users) policies[user.name] = user.policy;
-  s3::Rights accounts(call.client);
-  const absl::Time now = RealClock().WallNow();
-  api::ListKeysResponse response;
-  response.set_bucket_count(buckets.size());
-  for (const client::AccessKey& key : keys) {
-    api::AccessKey& message = *response.add_keys() = KeyMessage(key, /*with_secret=*/false);
-    const absl::StatusOr<s3::iam::Principal> principal = accounts.IdentifyKey(key, now);
-    // An expired key, or one of a removed user, may do nothing.
-    if (principal.ok()) {
-      AddRights(s3::EffectiveRights(*principal, policies[key.user], buckets, now),
-                *message.mutable_rights());
-    } else if (s3::ErrorOf(principal.status()).http_status >= 500) {
-      return principal.status();
-    }
-  }
-  return response;
-}
-
-absl::StatusOr<api::RemoveKeyResponse> RemoveKey(Call& call, const api::RemoveKeyRequest& request) {
-  RETURN_IF_ERROR(client::AccessKeys(call.client).Remove(request.id()));
-  return api::RemoveKeyResponse();
+absl::Status SetPrimaryKey(Call& call, const std::string& name, const std::string& secret) {
+  client::AccessKeys keys(call.client);
+  const absl::Status created =
+      keys.Adopt({.id = name, .secret = secret, .buckets = {}, .user = name}).status();
+  if (!absl::IsAlreadyExists(created)) return created;
+  const auto change = [&](client::AccessKey& key) {
+    key.secret = secret;
+    return key.user == name ? absl::OkStatus() : KeyOfAnotherAccount(name);
+  };
+  return keys.Change(name, change).status();
 }
 
 api::User UserMessage(const client::User& user) {
@@ -108,6 +65,15 @@ api::User UserMessage(const client::User& user) {
   message.set_creates_buckets(user.creates_buckets);
   message.set_has_policy(!user.policy.empty());
   message.set_created_unix_ms(user.created_unix_ms);
+  message.set_disabled(user.disabled);
+  message.mutable_policies()->Add(user.policies.begin(), user.policies.end());
+  message.mutable_groups()->Add(user.groups.begin(), user.groups.end());
+  message.set_manages_keys(user.manages_keys);
+  message.set_minio_rules(user.minio_rules);
+  if (!user.provider.empty()) {
+    message.set_provider(user.provider);
+    message.set_subject(user.subject);
+  }
   return message;
 }
 
@@ -117,24 +83,53 @@ absl::StatusOr<api::User> CreateUser(Call& call, const api::CreateUserRequest& r
   wanted.display_name = request.display_name();
   wanted.email = request.email();
   wanted.creates_buckets = request.create_buckets();
+  wanted.minio_rules = request.minio_rules();
+  wanted.disabled = request.disabled();
+  wanted.manages_keys = true;
+  if (request.has_secret()) RETURN_IF_ERROR(CheckPrimaryKey(call, wanted.name, request.secret()));
   ASSIGN_OR_RETURN(const client::User user, client::Users(call.client).Create(wanted));
+  if (request.has_secret()) RETURN_IF_ERROR(SetPrimaryKey(call, user.name, request.secret()));
   return UserMessage(user);
 }
 
-absl::StatusOr<api::ListUsersResponse> ListUsers(Call& call, const api::ListUsersRequest&) {
+absl::StatusOr<api::User> GetUser(Call& call, const api::GetUserRequest& request) {
+  ASSIGN_OR_RETURN(const client::User user, client::Users(call.client).Find(request.name()));
+  ASSIGN_OR_RETURN(const std::vector<s3::Bucket> buckets, s3::Buckets(call.client).List());
+  api::User message = UserMessage(user);
+  for (const std::string& name : BucketsOf(buckets, user.name)) message.add_buckets(name);
+  return message;
+}
+
+absl::StatusOr<api::User> UpdateUser(Call& call, const api::UpdateUserRequest& request) {
+  const auto change = [&](client::User& user) {
+    if (request.has_disabled()) user.disabled = request.disabled();
+    if (request.has_display_name()) user.display_name = request.display_name();
+    if (request.has_create_buckets()) user.creates_buckets = request.create_buckets();
+    if (request.has_manage_keys()) user.manages_keys = request.manage_keys();
+    if (request.has_minio_rules()) user.minio_rules = request.minio_rules();
+    if (!request.has_secret()) return absl::OkStatus();
+    return user.provider.empty()
+               ? CheckPrimaryKey(call, user.name, request.secret())
+               : absl::FailedPreconditionError("the user of an OpenID provider has no primary key");
+  };
+  ASSIGN_OR_RETURN(const client::User user,
+                   client::Users(call.client).Change(request.name(), change));
+  if (request.has_secret()) RETURN_IF_ERROR(SetPrimaryKey(call, user.name, request.secret()));
+  return UserMessage(user);
+}
+
+absl::StatusOr<api::ListUsersResponse> ListUsers(Call& call, const api::ListUsersRequest& request) {
   ASSIGN_OR_RETURN(const std::vector<client::User> users, client::Users(call.client).List());
   ASSIGN_OR_RETURN(const std::vector<s3::Bucket> buckets, s3::Buckets(call.client).List());
   s3::Rights accounts(call.client);
   api::ListUsersResponse response;
   response.set_bucket_count(buckets.size());
   for (const client::User& user : users) {
-    const absl::StatusOr<s3::iam::Principal> principal = accounts.IdentifyUser(user.name);
-    if (absl::IsNotFound(principal.status())) continue;  // removed meanwhile
-    RETURN_IF_ERROR(principal.status());
     api::User& message = *response.add_users() = UserMessage(user);
     for (const std::string& name : BucketsOf(buckets, user.name)) message.add_buckets(name);
-    AddRights(s3::EffectiveRights(*principal, user.policy, buckets, RealClock().WallNow()),
-              *message.mutable_rights());
+    if (request.omit_rights() || user.disabled) continue;
+    ASSIGN_OR_RETURN(const s3::iam::Principal principal, accounts.PrincipalOf(user));
+    s3::AddRightsMessages(principal, buckets, RealClock().WallNow(), *message.mutable_rights());
   }
   return response;
 }
@@ -241,10 +236,9 @@ absl::StatusOr<api::GetPolicyResponse> GetPolicy(Call& call, const api::GetPolic
 }  // namespace
 
 void AddIdentityMethods(Handlers& handlers) {
-  handlers.Add(CreateKey);
-  handlers.Add(ListKeys);
-  handlers.Add(RemoveKey);
   handlers.Add(CreateUser);
+  handlers.Add(GetUser);
+  handlers.Add(UpdateUser);
   handlers.Add(ListUsers);
   handlers.Add(RemoveUser);
   handlers.Add(AssignBucket);

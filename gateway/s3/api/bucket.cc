@@ -52,7 +52,7 @@ absl::Status StoreLifecycle(Call& call, const std::string& text, int status) {
 
 absl::Status CreateBucket(Call& call) {
   ASSIGN_OR_RETURN(const std::optional<RequestedAcl> acl, ParseAclHeaders(call.request));
-  const std::string& account = call.principal.account;
+  const std::string account(iam::OwnerOfNewBucket(call.principal));
   Bucket fresh;
   fresh.name = call.name.bucket;
   SetOwner(fresh, account);
@@ -69,7 +69,7 @@ absl::Status CreateBucket(Call& call) {
   RETURN_IF_ERROR(AuthorizeBucketSettings(call, fresh));
   fresh.created_unix_ms = NowUnixMs();
   ASSIGN_OR_RETURN(const Bucket bucket, call.buckets.FindOrCreate(fresh));
-  if (!IsCallersBucket(call, bucket)) {
+  if (!IsCallersBucket(call, bucket) && OwnerOf(bucket) != account) {
     return MakeError(kBucketAlreadyExists, "the bucket exists and belongs to another account");
   }
   if (!fresh.ownership.empty() && bucket.ownership != fresh.ownership) {

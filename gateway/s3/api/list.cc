@@ -199,7 +199,8 @@ absl::Status ListBuckets(Call& call) {
                    DecodeToken(call.arguments.Text(param::kContinuationToken)));
   const absl::string_view prefix = call.arguments.Text(param::kPrefix);
   const absl::string_view region = call.arguments.Text(param::kBucketRegion);
-  ASSIGN_OR_RETURN(const std::vector<Bucket> buckets, call.buckets.List());
+  ASSIGN_OR_RETURN(std::vector<Bucket> buckets, call.buckets.List());
+  ASSIGN_OR_RETURN(buckets, VisibleBuckets(call, std::move(buckets)));
   pugi::xml_document document;
   pugi::xml_node root = AddRoot(document, "ListAllMyBucketsResult");
   AddOwner(call, root, call.principal.account);
@@ -211,7 +212,6 @@ absl::Status ListBuckets(Call& call) {
         (!region.empty() && region != call.options.region)) {
       continue;
     }
-    if (!IsCallersBucket(call, bucket)) continue;
     if (++count > limit) {
       AddText(root, "ContinuationToken",
               absl::WebSafeBase64Escape(list.last_child().child_value("Name")));

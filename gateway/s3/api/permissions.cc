@@ -33,7 +33,7 @@ iam::AccessRequest Question(const Call& call, const iam::Action& action,
                             const ObjectTarget& target) {
   iam::AccessRequest request{call.principal, action, SettingsOf(target.bucket), target.bucket.name,
                              target.key};
-  if (!iam::InvolvesPolicy(call.principal, request.access)) return request;
+  if (!iam::NeedsContext(call.principal, request.access)) return request;
   request.context = ContextOf(call);
   request.continues_upload =
       call.subresource == param::kUploadId.name && action.name == "s3:PutObject";
@@ -56,25 +56,33 @@ iam::Decision Decide(const Call& call, const iam::Action& action, const ObjectTa
   return iam::Evaluate(std::move(request));
 }
 
+bool IsDenied(const iam::Decision& decision) {
+  return decision.statement != nullptr && !decision.statement->allows;
+}
+
 absl::Status Check(const Call& call, const iam::Action& action, const ObjectTarget& target,
                    const Tags& new_tags = {}) {
   return DenialOf(call.principal, Decide(call, action, target, new_tags));
 }
 
 // For an error about an object on which the action has not been checked. Only those who may list a key
-// learn that it is missing.
+// learn that it is missing, or under MinIO's rules those who may read it.
 absl::Status CheckMayLearn(const Call& call, const iam::Action& action, const ObjectTarget& target,
                            bool missing) {
   const iam::Decision decision = iam::Evaluate(Question(call, action, target));
-  if (decision.forbidden() || (decision.allowed && !missing))
+  if (decision.forbidden() || (decision.allowed && (!missing || call.principal.minio_rules)))
     return DenialOf(call.principal, decision);
   return AuthorizeListing(call, target);
 }
 
 // For the ACL or the tags of a new object. `inherited` are tags that the request does not name.
 absl::Status CheckSetting(const Call& call, absl::string_view action, const Tags& inherited = {}) {
-  return DenialOf(call.principal, Decide(call, *iam::FindAction(action),
-                                         {call.bucket, RequestedKey(call)}, inherited, true));
+  const iam::Decision decision =
+      Decide(call, *iam::FindAction(action), {call.bucket, RequestedKey(call)}, inherited, true);
+  // In MinIO, the right to write an object includes its first tags.
+  const bool implied =
+      call.principal.minio_rules && action == "s3:PutObjectTagging" && !IsDenied(decision);
+  return implied ? absl::OkStatus() : DenialOf(call.principal, decision);
 }
 
 absl::Status AddRequestedAcl(Call& call, const RequestedAcl& acl, client::MetadataPairs& metadata) {
@@ -104,6 +112,10 @@ absl::Status AddRequestedAcl(Call& call, const RequestedAcl& acl, client::Metada
                          absl::StrCat("metadata, tags and grants may have at most ",
                                       kMetadataWithAclBytesMax, " bytes in all"))
              : absl::OkStatus();
+}
+
+bool ListsAsMinio(const iam::Principal& principal) {
+  return principal.minio_rules || principal.key_policy != nullptr;
 }
 
 }  // namespace
@@ -138,9 +150,7 @@ absl::Status CheckNotDenied(const Call& call, absl::string_view action,
   if (!iam::InvolvesPolicy(call.principal, SettingsOf(target.bucket))) return absl::OkStatus();
   const iam::Decision decision =
       Decide(call, *iam::FindAction(action, target.version_id.has_value()), target);
-  return decision.statement != nullptr && !decision.statement->allows
-             ? DenialOf(call.principal, decision)
-             : absl::OkStatus();
+  return IsDenied(decision) ? DenialOf(call.principal, decision) : absl::OkStatus();
 }
 
 absl::Status AuthorizeListing(const Call& call, const ObjectTarget& target) {
@@ -167,6 +177,8 @@ absl::Status AuthorizeChange(Call& call, const v1::ObjectInfo& object, const Tag
 
 absl::Status AuthorizeOperation(Call& call, bool per_entry) {
   const iam::BucketAccess& access = SettingsOf(call.bucket);
+  if (call.action.name == "s3:ListAllMyBuckets" && ListsAsMinio(call.principal))
+    return absl::OkStatus();
   call.checks_object = iam::DependsOnObject(call.principal, call.action, access);
   if (call.checks_object || (per_entry && iam::InvolvesPolicy(call.principal, access)))
     return absl::OkStatus();
@@ -203,7 +215,8 @@ absl::Status AddObjectAccess(Call& call, client::MetadataPairs& metadata) {
 absl::Status AuthorizeCopiedTags(Call& call, const ObjectTarget& source) {
   const Tags tags = DecodeTags(MetadataOf(*source.object, kTaggingName));
   if (tags.empty()) return absl::OkStatus();
-  RETURN_IF_ERROR(Authorize(call, "s3:GetObjectTagging", source));
+  RETURN_IF_ERROR(call.principal.minio_rules ? CheckNotDenied(call, "s3:GetObjectTagging", source)
+                                             : Authorize(call, "s3:GetObjectTagging", source));
   RETURN_IF_ERROR(CheckSetting(call, "s3:PutObjectTagging", tags));
   return Check(call, call.action, {call.bucket, call.name.key}, tags);
 }
@@ -248,10 +261,25 @@ absl::Status AclsDisabled() {
   return MakeError(kAclsNotSupported, "the bucket's ownership setting disables ACLs");
 }
 
+absl::StatusOr<std::vector<Bucket>> VisibleBuckets(const Call& call, std::vector<Bucket> buckets) {
+  const iam::Principal& principal = call.principal;
+  const absl::Status listing =
+      ListsAsMinio(principal) ? Check(call, call.action, {call.bucket, ""}) : absl::OkStatus();
+  const bool sees_all = listing.ok() && (principal.minio_rules || principal.is_store());
+  std::erase_if(buckets, [&](const Bucket& bucket) {
+    return sees_all ? iam::CheckKeyLimits(principal, *iam::FindAction("s3:ListBucket"), bucket.name)
+                          .has_value()
+                    : !IsCallersBucket(call, bucket);
+  });
+  if (buckets.empty()) RETURN_IF_ERROR(listing);
+  return buckets;
+}
+
 bool IsCallersBucket(const Call& call, const Bucket& bucket) {
   const iam::Principal& principal = call.principal;
   if (iam::CheckKeyLimits(principal, *iam::FindAction("s3:ListBucket"), bucket.name)) return false;
-  if (principal.is_store() || principal.account == bucket.owner) return true;
+  if (!ListsAsMinio(principal) && (principal.is_store() || principal.account == bucket.owner))
+    return true;
   for (const absl::string_view action : {"s3:ListBucket", "s3:GetBucketLocation"}) {
     const iam::Decision decision =
         iam::Evaluate(Question(call, *iam::FindAction(action), {bucket, ""}));

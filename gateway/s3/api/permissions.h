@@ -67,5 +67,8 @@ absl::Status AuthorizeOperation(Call& call, bool per_entry);
 // Replaces a handler's error with AccessDenied if the caller must not learn it.
 absl::Status ConcealFailure(Call& call, absl::Status status);
 absl::Status DenialOf(const iam::Principal& principal, const iam::Decision& decision);
+// Those that ListBuckets shows. Under MinIO's rules, or with a key's policy, a caller without s3:ListAllMyBuckets
+// sees the caller's buckets, and is denied if there is none.
+absl::StatusOr<std::vector<Bucket>> VisibleBuckets(const Call& call, std::vector<Bucket> buckets);
 
 }  // namespace ballast::s3

@@ -15,17 +15,6 @@
 namespace ballast::s3 {
 namespace {
 
-void AddConnectionKeys(const Request& request, iam::Context& context) {
-  if (const absl::string_view address = SourceAddressOf(request); !address.empty())
-    context["aws:sourceip"] = {std::string(address)};
-  context["aws:securetransport"] = {request.over_tls ? "true" : "false"};
-  if (!request.tls_version.empty()) context["s3:tlsversion"] = {std::string(request.tls_version)};
-  for (const auto& [key, header] :
-       {std::pair("aws:referer", "referer"), std::pair("aws:useragent", "user-agent")}) {
-    if (const auto value = request.Find(header)) context[key] = {std::string(*value)};
-  }
-}
-
 void AddSignatureKeys(const Call& call, iam::Context& context) {
   if (call.caller.anonymous()) return;
   const bool in_header = !call.received.Get("authorization").empty();
@@ -45,11 +34,23 @@ void AddSignatureKeys(const Call& call, iam::Context& context) {
 
 absl::string_view SourceAddressOf(const Request& request) { return AddressOfPeer(request.peer); }
 
+void AddConnectionKeys(const Request& request, iam::Context& context) {
+  if (const absl::string_view address = SourceAddressOf(request); !address.empty())
+    context["aws:sourceip"] = {std::string(address)};
+  context["aws:securetransport"] = {request.over_tls ? "true" : "false"};
+  if (!request.tls_version.empty()) context["s3:tlsversion"] = {std::string(request.tls_version)};
+  for (const auto& [key, header] :
+       {std::pair("aws:referer", "referer"), std::pair("aws:useragent", "user-agent")}) {
+    if (const auto value = request.Find(header)) context[key] = {std::string(*value)};
+  }
+}
+
 iam::Context ContextOf(const Call& call) {
   iam::Context context;
   iam::AddTimeKeys(absl::FromUnixMillis(static_cast<int64_t>(call.begun_unix_ms)), context);
   AddConnectionKeys(call.received, context);
   AddSignatureKeys(call, context);
+  context["s3:locationconstraint"] = {call.options.region};
   // Only parameters that the operation acts on, so that an ignored header satisfies no condition.
   const Arguments& given = call.arguments;
   for (const HeaderField& header : call.request.headers) {

@@ -20,5 +20,7 @@ void AddRequestTags(const Tags& tags, iam::Context& context);
 
 // For the lock that a request sets. A part of a day counts as a day.
 void AddLockKeys(const v1::ObjectLock& lock, uint64_t now_unix_ms, iam::Context& context);
+// The keys that every HTTP request has.
+void AddConnectionKeys(const Request& request, iam::Context& context);
 
 }  // namespace ballast::s3

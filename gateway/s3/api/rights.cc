@@ -75,6 +75,7 @@ absl::StatusOr<iam::Principal> Rights::Identify(absl::string_view id, absl::stri
 absl::StatusOr<iam::Principal> Rights::IdentifyKey(client::AccessKey key, absl::Time now) {
   if (key.expires_unix_ms != 0 && HasPassed(key.expires_unix_ms, now))
     return MakeError(kInvalidAccessKeyId, "the access key has expired");
+  if (key.disabled) return MakeError(kInvalidAccessKeyId, "the access key is disabled");
   iam::Principal principal;
   principal.account = iam::kStoreAccount;
   if (!key.user.empty()) {
@@ -84,32 +85,19 @@ absl::StatusOr<iam::Principal> Rights::IdentifyKey(client::AccessKey key, absl::
   }
   principal.read_only = key.read_only;
   principal.buckets = std::move(key.buckets);
+  principal.key_policy = known_users_.KeyPolicy(key.policy);
   return principal;
 }
 
 absl::StatusOr<iam::Principal> Rights::IdentifyUser(absl::string_view name) {
-  ASSIGN_OR_RETURN(const auto user, FindUser(name));
-  if (user == nullptr) return absl::NotFoundError(absl::StrCat("no such user: '", name, "'"));
-  return user->principal;
+  ASSIGN_OR_RETURN(const auto entry, known_users_.Find(name));
+  if (entry == nullptr) return absl::NotFoundError(absl::StrCat("no such user: '", name, "'"));
+  if (entry->user.disabled) return MakeError(kInvalidAccessKeyId, "the user is disabled");
+  return known_users_.PrincipalOf(*entry);
 }
 
-absl::StatusOr<std::shared_ptr<const Rights::KnownUser>> Rights::FindUser(absl::string_view name) {
-  if (!client::IsUserName(name)) return std::shared_ptr<const KnownUser>();
-  const SteadyTime now = RealClock().SteadyNow();
-  if (auto known = known_users_.Find(name, now)) return *std::move(known);
-  const absl::StatusOr<client::User> user = users_.Find(std::string(name));
-  std::shared_ptr<KnownUser> known;
-  if (user.ok()) {
-    known = std::make_shared<KnownUser>();
-    known->display_name = user->display_name;
-    known->principal.account = user->name;
-    known->principal.creates_buckets = user->creates_buckets;
-    known->principal.policy = iam::LoadPolicy(user->policy);
-  } else if (!absl::IsNotFound(user.status())) {
-    return user.status();
-  }
-  known_users_.Keep(name, now, known);
-  return known;
+absl::StatusOr<iam::Principal> Rights::PrincipalOf(const client::User& user) {
+  return known_users_.PrincipalOf({user, iam::LoadPolicy(user.policy)});
 }
 
 std::shared_ptr<const iam::Policy> Rights::SessionPolicy(const std::string& text) {
@@ -139,8 +127,9 @@ absl::StatusOr<SessionCredentials> Rights::StartSession(Session& session) {
 }
 
 std::string Rights::DisplayName(absl::string_view account) {
-  const auto user = account == iam::kStoreAccount ? nullptr : FindUser(account).value_or(nullptr);
-  return user == nullptr ? std::string(account) : user->display_name;
+  const auto user =
+      account == iam::kStoreAccount ? nullptr : known_users_.Find(account).value_or(nullptr);
+  return user == nullptr ? std::string(account) : user->user.display_name;
 }
 
 absl::StatusOr<iam::Grants> Rights::Resolve(const RequestedAcl& acl, absl::string_view owner,
@@ -163,9 +152,9 @@ absl::StatusOr<iam::Grants> Rights::Resolve(const RequestedAcl& acl, absl::strin
         return MakeError(kUnresolvableEmail, "no user has the email address of a grantee");
       grant.grantee = found->name;
     } else if (!grant.is_group() && grant.grantee != owner && grant.grantee != iam::kStoreAccount) {
-      const absl::Status found = IdentifyUser(grant.grantee).status();
-      if (absl::IsNotFound(found)) return MakeError(kInvalidArgument, found.message());
-      RETURN_IF_ERROR(found);
+      ASSIGN_OR_RETURN(const auto user, known_users_.Find(grant.grantee));
+      if (user == nullptr)
+        return MakeError(kInvalidArgument, absl::StrCat("no such user: '", grant.grantee, "'"));
     }
   }
   return grants;

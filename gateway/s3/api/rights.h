@@ -9,6 +9,7 @@
 #include "client/admin/access_keys.h"
 #include "client/admin/users.h"
 #include "client/master/recent_values.h"
+#include "gateway/s3/api/user_cache.h"
 #include "gateway/s3/auth/sessions.h"
 #include "gateway/s3/model/acl.h"
 #include "gateway/s3/policy/evaluator.h"
@@ -19,18 +20,20 @@ namespace ballast::s3 {
 // most a second old. Thread-safe; `client` outlives it.
 class Rights {
  public:
-  explicit Rights(client::Client& client) : keys_(client), users_(client) {}
+  explicit Rights(client::Client& client) : keys_(client), users_(client), known_users_(client) {}
 
   // NOT_FOUND if there is no such key. InvalidToken.
   absl::StatusOr<std::string> SecretOf(absl::string_view access_key_id, absl::string_view token);
-  // An empty id is anonymous. InvalidAccessKeyId, also for an expired key or a removed user;
+  // An empty id is anonymous. InvalidAccessKeyId, also for an expired or disabled key or user;
   // InvalidToken, ExpiredToken.
   absl::StatusOr<iam::Principal> Identify(absl::string_view access_key_id, absl::string_view token,
                                           absl::Time now);
   // The same for a key that has been read.
   absl::StatusOr<iam::Principal> IdentifyKey(client::AccessKey key, absl::Time now);
-  // NOT_FOUND.
+  // NOT_FOUND; InvalidAccessKeyId if the user is disabled.
   absl::StatusOr<iam::Principal> IdentifyUser(absl::string_view name);
+  // A principal with this user's attributes, named policies and groups. The user need not be stored.
+  absl::StatusOr<iam::Principal> PrincipalOf(const client::User& user);
   // When the access key expires; the infinite future if it never does.
   absl::StatusOr<absl::Time> ExpiryOf(absl::string_view access_key_id);
   // Draws the session's id, and shortens it to the lifetime of its parent key.
@@ -44,24 +47,18 @@ class Rights {
                                       absl::string_view bucket_owner);
 
  private:
-  struct KnownUser {
-    std::string display_name;
-    iam::Principal principal;
-  };
   struct OpenedSession {
     Session session;
     client::AccessKey parent;
     std::string secret;
   };
 
-  // Null if there is none.
-  absl::StatusOr<std::shared_ptr<const KnownUser>> FindUser(absl::string_view name);
   absl::StatusOr<OpenedSession> OpenSession(absl::string_view id, absl::string_view token);
   std::shared_ptr<const iam::Policy> SessionPolicy(const std::string& text);
 
   client::AccessKeys keys_;
   client::Users users_;
-  client::RecentValues<std::shared_ptr<const KnownUser>> known_users_;
+  UserCache known_users_;
   client::RecentValues<std::shared_ptr<const iam::Policy>> session_policies_;  // by their text
 };
 

@@ -32,7 +32,7 @@ bool IsTraceRequest(const Request& request, const ObjectName& name) {
 
 absl::Status AuthorizeTrace(const iam::Principal& principal) {
   if (principal.is_store() && !principal.read_only && principal.buckets.empty() &&
-      principal.session_policy == nullptr) {
+      principal.session_policy == nullptr && principal.key_policy == nullptr) {
     return absl::OkStatus();
   }
   return MakeError(kAccessDenied, "a trace needs an unrestricted key of the store's own account");

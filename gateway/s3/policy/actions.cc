@@ -141,6 +141,7 @@ bool MatchesSomeAction(absl::string_view text) {
   for (const absl::string_view name : absl::StrSplit(kUnusedActions, ' ')) {
     if (pattern.Matches(absl::StrCat("s3:", name), {})) return true;
   }
+  if (pattern.Matches("sts:AssumeRoleWithWebIdentity", {})) return true;
   return absl::c_any_of(kActions, [&](const Action& one) { return pattern.Matches(one.name, {}); });
 }
 

@@ -14,7 +14,7 @@ namespace {
 enum KeyTrait { kFromHeader = 1, kOfNewObject = 2, kOfCaller = 4 };
 
 struct KnownKey {
-  absl::string_view name;  // ends with "/": followed by the name of a tag
+  absl::string_view name;  // ends with "/" or ":": followed by the name of a tag or claim
   int traits = 0;
   absl::string_view actions = "*";  // patterns of those that can have it
 };
@@ -29,6 +29,7 @@ constexpr absl::string_view kConditionalActions =
 constexpr KnownKey kKnownKeys[] = {
     {"aws:currenttime"},
     {"aws:epochtime"},
+    {"aws:groups"},
     {"aws:principalaccount", kOfCaller},
     {"aws:principalarn", kOfCaller},
     {kPrincipalTagPrefix},
@@ -42,8 +43,10 @@ constexpr KnownKey kKnownKeys[] = {
     {"aws:useragent"},
     {"aws:userid", kOfCaller},
     {"aws:username", kOfCaller},
+    {kClaimPrefix},
     {"s3:authtype"},
     {"s3:delimiter", 0, "s3:ListBucket*"},
+    {"s3:locationconstraint"},
     {"s3:max-keys", 0, "s3:ListBucket s3:ListBucketVersions"},
     {"s3:objectcreationoperation", 0, kWriteActions},
     {"s3:prefix", 0, "s3:ListBucket* s3:ListAllMyBuckets s3:Listen*"},
@@ -87,7 +90,7 @@ constexpr KnownKey kKnownKeys[] = {
 
 const KnownKey* FindKey(absl::string_view key) {
   for (const KnownKey& known : kKnownKeys) {
-    if (known.name.back() == '/'
+    if (known.name.back() == '/' || known.name.back() == ':'
             ? key.size() > known.name.size() && absl::StartsWith(key, known.name)
             : key == known.name) {
       return &known;

@@ -21,6 +21,7 @@ using Context = std::map<std::string, std::vector<std::string>, std::less<>>;
 inline constexpr char kExistingTagPrefix[] = "s3:existingobjecttag/";
 inline constexpr char kRequestTagPrefix[] = "s3:requestobjecttag/";
 inline constexpr char kPrincipalTagPrefix[] = "aws:principaltag/";
+inline constexpr char kClaimPrefix[] = "jwt:";
 inline constexpr char kSessionTagPrefix[] = "aws:requesttag/";
 
 // The key in lower case. INVALID_ARGUMENT if it is not supported: a Deny that depends on it would

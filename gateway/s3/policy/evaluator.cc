@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "gateway/s3/policy/principal_names.h"
 
@@ -23,6 +24,10 @@ void AddPrincipalKeys(const Principal& principal, Context& context) {
   context["aws:username"] = {principal.account};
   context["aws:principalarn"] = {ArnOfAccount(principal.account)};
   AddTagKeys(kPrincipalTagPrefix, principal.session_tags, context);
+  if (!principal.groups.empty()) context["aws:groups"] = principal.groups;
+  for (const auto& [name, values] : principal.claims) {
+    if (!values.empty()) context[absl::StrCat(kClaimPrefix, name)] = values;
+  }
 }
 
 bool NamesPrincipal(const std::string& name, const Principal& principal) {
@@ -36,13 +41,17 @@ bool MatchesAny(const std::vector<Pattern>& patterns, absl::string_view text,
 }
 
 // A Deny also covers the action's form for versions. An Allow covers backdating only through a
-// pattern that singles it out, which "s3:*" does not.
-bool CoversAction(const Statement& statement, const AccessRequest& request) {
+// pattern that singles it out, which "s3:*" does not. In MinIO, an Allow covers the form for versions too.
+bool CoversAction(const Statement& statement, const AccessRequest& request, bool as_minio) {
   const Action& action = request.action;
   const auto covers = [&](absl::string_view name) {
     return MatchesAny(statement.actions, name, request.context) != statement.not_action;
   };
-  if (!statement.allows) {
+  if (as_minio && statement.allows && !statement.not_action && action.name == "s3:GetObject" &&
+      covers(action.for_version)) {
+    return true;
+  }
+  if (!statement.allows || (as_minio && !statement.not_action && action.backdates().empty())) {
     const absl::string_view plain = action.without_version();
     return covers(action.name) || (!plain.empty() && covers(plain));
   }
@@ -53,17 +62,36 @@ bool CoversAction(const Statement& statement, const AccessRequest& request) {
   });
 }
 
-bool Applies(const Statement& statement, const AccessRequest& request, absl::string_view arn) {
+bool ConditionsHold(const Statement& statement, const AccessRequest& request) {
+  return absl::c_all_of(statement.conditions, [&](const Condition& condition) {
+    return request.continues_upload && DescribesNewObject(condition.key())
+               ? statement.allows
+               : condition.Holds(request.context, statement.allows);
+  });
+}
+
+// In MinIO, BUCKET/* also names the bucket.
+bool CoversResource(const Statement& statement, const AccessRequest& request,
+                    const std::string& arn, bool as_minio) {
+  const bool matches = MatchesAny(statement.resources, arn, request.context) ||
+                       (as_minio && request.action.scope == Action::Scope::kBucket &&
+                        MatchesAny(statement.resources, arn + "/", request.context));
+  return matches != statement.not_resource;
+}
+
+bool Applies(const Statement& statement, const AccessRequest& request, const std::string& arn,
+             bool as_minio) {
   const bool named = absl::c_any_of(statement.principals, [&](const std::string& name) {
     return NamesPrincipal(name, request.principal);
   });
-  return named != statement.not_principal && CoversAction(statement, request) &&
-         MatchesAny(statement.resources, arn, request.context) != statement.not_resource &&
-         absl::c_all_of(statement.conditions, [&](const Condition& condition) {
-           return request.continues_upload && DescribesNewObject(condition.key())
-                      ? statement.allows
-                      : condition.Holds(request.context, statement.allows);
-         });
+  if (named == statement.not_principal) return false;
+  if (absl::StartsWith(request.action.name, kAdminPrefix)) {
+    if (MatchesAny(statement.admin_actions, request.action.name, request.context))
+      return ConditionsHold(statement, request);
+    if (statement.allows) return false;
+  }
+  return CoversAction(statement, request, as_minio) &&
+         CoversResource(statement, request, arn, as_minio) && ConditionsHold(statement, request);
 }
 
 // The first statements of each effect that apply.
@@ -72,15 +100,45 @@ struct Verdict {
   const Statement* allow = nullptr;
 };
 
-Verdict Judge(const Policy* policy, const AccessRequest& request) {
+Verdict Judge(const Policy* policy, const AccessRequest& request, bool as_minio) {
   Verdict verdict;
   if (policy == nullptr) return verdict;
   const std::string arn = ResourceArn(request.action, request.bucket, request.key);
   for (const Statement& statement : policy->statements) {
     const Statement*& first = statement.allows ? verdict.allow : verdict.deny;
-    if (first == nullptr && Applies(statement, request, arn)) first = &statement;
+    if (first == nullptr && Applies(statement, request, arn, as_minio)) first = &statement;
   }
   return verdict;
+}
+
+// What the user's own policy and the named ones say. The basis is kNothing if no statement applies.
+Decision JudgeIdentity(const AccessRequest& request) {
+  const Principal& principal = request.principal;
+  const Verdict own = Judge(principal.policy.get(), request, principal.minio_rules);
+  if (own.deny != nullptr) return {false, Basis::kUserPolicy, own.deny};
+  Decision decision;
+  if (own.allow != nullptr) decision = {true, Basis::kUserPolicy, own.allow};
+  for (const AttachedPolicy& attached : principal.attached) {
+    const Verdict named = Judge(attached.policy.get(), request, principal.minio_rules);
+    if (named.deny != nullptr) return {false, Basis::kNamedPolicy, named.deny, nullptr, &attached};
+    if (named.allow != nullptr && !decision.allowed)
+      decision = {true, Basis::kNamedPolicy, named.allow, nullptr, &attached};
+  }
+  return decision;
+}
+
+// The denial, unless the policies of the key and of the session both allow the request.
+std::optional<Decision> CheckNarrowingPolicies(const AccessRequest& request) {
+  const Principal& principal = request.principal;
+  // The store's keys with a policy are the service accounts of MinIO's root user.
+  const Verdict key =
+      Judge(principal.key_policy.get(), request, principal.minio_rules || principal.is_store());
+  if (principal.key_policy != nullptr && (key.deny != nullptr || key.allow == nullptr))
+    return Decision{false, Basis::kKeyPolicy, key.deny};
+  const Verdict session = Judge(principal.session_policy.get(), request, principal.minio_rules);
+  if (principal.session_policy != nullptr && (session.deny != nullptr || session.allow == nullptr))
+    return Decision{false, Basis::kSessionPolicy, session.deny};
+  return std::nullopt;
 }
 
 // Otherwise a Deny could lock everybody out for good.
@@ -109,6 +167,8 @@ Basis InherentRight(const AccessRequest& request) {
   if (principal.is_store()) return Basis::kStore;
   // Tags can satisfy conditions that the user does not.
   if (action.name == "sts:TagSession") return Basis::kNothing;
+  if (principal.minio_rules)
+    return action.name == "sts:AssumeRole" ? Basis::kEveryUser : Basis::kNothing;
   if (action.scope == Action::Scope::kService) return Basis::kEveryUser;
   if (action.name == "s3:CreateBucket")
     return principal.creates_buckets ? Basis::kCreatesBuckets : Basis::kNothing;
@@ -179,6 +239,8 @@ constexpr BasisText kBasisTexts[] = {
     {"object_acl", "the object's ACL"},
     {"ignore_public_acls", "IgnorePublicAcls disables the public ACL"},
     {"restrict_public_buckets", "RestrictPublicBuckets disables the bucket's public policy"},
+    {"named_policy", "a named policy"},
+    {"key_policy", "the access key's policy"},
 };
 
 }  // namespace
@@ -190,7 +252,18 @@ bool Decision::forbidden() const {
 
 bool InvolvesPolicy(const Principal& principal, const BucketAccess& access) {
   return access.policy != nullptr || principal.policy != nullptr ||
-         principal.session_policy != nullptr;
+         principal.session_policy != nullptr || principal.key_policy != nullptr ||
+         !principal.attached.empty();
+}
+
+bool NeedsContext(const Principal& principal, const BucketAccess& access) {
+  const auto needs = [](const std::shared_ptr<const Policy>& policy) {
+    return policy != nullptr && policy->needs_context;
+  };
+  return needs(access.policy) || needs(principal.policy) || needs(principal.session_policy) ||
+         needs(principal.key_policy) ||
+         absl::c_any_of(principal.attached,
+                        [&](const AttachedPolicy& one) { return needs(one.policy); });
 }
 
 bool DependsOnObject(const Principal& principal, const Action& action, const BucketAccess& access) {
@@ -212,7 +285,7 @@ Decision Evaluate(AccessRequest request) {
   const Principal& principal = request.principal;
   const BucketAccess& access = request.access;
   if (const auto denial = CheckKeyLimits(principal, request.action, request.bucket)) return *denial;
-  if (InvolvesPolicy(principal, access)) {
+  if (NeedsContext(principal, access)) {
     AddPrincipalKeys(principal, request.context);
     if (!access.owner.empty()) {
       request.context["s3:resourceaccount"] = {access.owner};
@@ -221,22 +294,40 @@ Decision Evaluate(AccessRequest request) {
     if (request.object != nullptr)
       AddTagKeys(kExistingTagPrefix, request.object->tags, request.context);
   }
-  const Verdict user = Judge(principal.policy.get(), request);
-  const Verdict session = Judge(principal.session_policy.get(), request);
-  const Verdict bucket = Judge(access.policy.get(), request);
-  if (user.deny != nullptr) return {false, Basis::kUserPolicy, user.deny};
+  const Decision identity = JudgeIdentity(request);
+  if (identity.forbidden()) return identity;
+  const Verdict bucket = Judge(access.policy.get(), request, /*as_minio=*/false);
   if (bucket.deny != nullptr && !RepairsPolicy(request))
     return {false, Basis::kBucketPolicy, bucket.deny};
-  if (principal.session_policy != nullptr && (session.deny != nullptr || session.allow == nullptr))
-    return {false, Basis::kSessionPolicy, session.deny};
+  if (const auto denial = CheckNarrowingPolicies(request)) return *denial;
 
   if (const Basis right = InherentRight(request); right != Basis::kNothing) return {true, right};
-  if (user.allow != nullptr) return {true, Basis::kUserPolicy, user.allow};
+  if (identity.allowed || principal.minio_rules) return identity;
   const Decision granted = JudgeGrants(request);
   if (bucket.allow == nullptr) return granted;
   if (!access.block.restrict_policy || !access.policy->is_public)
     return {true, Basis::kBucketPolicy, bucket.allow};
   return granted.allowed ? granted : Decision{false, Basis::kRestrictedPolicy, bucket.allow};
+}
+
+Decision EvaluateAdmin(const Principal& principal, absl::string_view name, Context context) {
+  if (principal.read_only) return {false, Basis::kReadOnlyKey};
+  if (!principal.buckets.empty()) return {false, Basis::kKeyBuckets};
+  if (!absl::StartsWith(name, kAdminPrefix)) return {};
+  const Action action{name, Action::Scope::kService};
+  const BucketAccess no_bucket;
+  AccessRequest request{principal, action, no_bucket};
+  request.context = std::move(context);
+  AddPrincipalKeys(principal, request.context);
+  const Decision identity = JudgeIdentity(request);
+  if (identity.forbidden()) return identity;
+  if (const auto denial = CheckNarrowingPolicies(request)) return *denial;
+  return principal.is_store() && principal.key_policy != nullptr ? Decision{true, Basis::kStore}
+                                                                 : identity;
+}
+
+absl::string_view OwnerOfNewBucket(const Principal& principal) {
+  return principal.minio_rules ? absl::string_view(kStoreAccount) : principal.account;
 }
 
 absl::string_view OwnerOfNewObject(const Principal& principal, const BucketAccess& access,
@@ -246,8 +337,9 @@ absl::string_view OwnerOfNewObject(const Principal& principal, const BucketAcces
       access.ownership == Ownership::kObjectWriter ||
       (access.ownership == Ownership::kUnset && access.owner != kStoreAccount) ||
       (access.ownership == Ownership::kBucketOwnerPreferred && !gives_owner_full_control);
-  return writer_owns && !principal.anonymous() && !principal.is_store() ? principal.account
-                                                                        : access.owner;
+  return writer_owns && !principal.anonymous() && !principal.is_store() && !principal.minio_rules
+             ? principal.account
+             : access.owner;
 }
 
 std::string ResourceArn(const Action& action, absl::string_view bucket, absl::string_view key) {
@@ -261,7 +353,13 @@ absl::string_view BasisName(Basis basis) { return kBasisTexts[static_cast<size_t
 std::string Describe(const Decision& decision, bool details) {
   std::string text(kBasisTexts[static_cast<size_t>(decision.basis)].phrase);
   const Statement* const statement = decision.statement;
-  if (decision.basis == Basis::kSessionPolicy && statement == nullptr)
+  if (details && decision.attached != nullptr) {
+    const AttachedPolicy& attached = *decision.attached;
+    text = absl::StrCat("policy '", attached.name, "'");
+    if (!attached.group.empty()) absl::StrAppend(&text, " of group '", attached.group, "'");
+  }
+  if ((decision.basis == Basis::kSessionPolicy || decision.basis == Basis::kKeyPolicy) &&
+      statement == nullptr)
     return text + " does not allow it";
   if (statement != nullptr && statement->number == 0) return text + " cannot be read";
   if (statement != nullptr && decision.basis != Basis::kRestrictedPolicy)

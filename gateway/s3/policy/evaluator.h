@@ -17,6 +17,13 @@
 
 namespace ballast::s3::iam {
 
+// A named policy that a principal has.
+struct AttachedPolicy {
+  std::string name;
+  std::string group;  // through which it has it; empty: directly
+  std::shared_ptr<const Policy> policy;
+};
+
 // Who makes a request.
 struct Principal {
   std::string account;  // a user or kStoreAccount; empty: anonymous
@@ -31,9 +38,23 @@ struct Principal {
   std::shared_ptr<const Policy> session_policy;
   std::string session_id = "";
   std::map<std::string, std::string> session_tags = {};
+  // Of the user or of an OpenID session.
+  std::vector<AttachedPolicy> attached = {};
+  std::vector<std::string> groups = {};                         // the enabled ones
+  std::map<std::string, std::vector<std::string>> claims = {};  // by lower-case name, for jwt: keys
+  bool manages_keys = false;
+  // Only the principal's own policies give it rights, their actions and resources match as in MinIO, and
+  // what it creates belongs to the store.
+  bool minio_rules = false;
+  // Narrows the access key, as a session's policy does.
+  std::shared_ptr<const Policy> key_policy = nullptr;
 
   bool anonymous() const { return account.empty(); }
   bool is_store() const { return account == kStoreAccount; }
+  // Whether the credentials have fewer rights, or a shorter life, than their account.
+  bool narrowed() const {
+    return read_only || !buckets.empty() || key_policy != nullptr || in_session;
+  }
 };
 
 enum class Ownership { kUnset, kObjectWriter, kBucketOwnerPreferred, kBucketOwnerEnforced };
@@ -75,7 +96,7 @@ struct AccessRequest {
   bool creates_object = false;
   // The request continues an upload, whose start satisfied the conditions on the new object.
   bool continues_upload = false;
-  // Needed only if InvolvesPolicy(). The keys of the principal and the object are added here.
+  // Needed only if NeedsContext(). The keys of the principal and the object are added here.
   Context context = {};
 };
 
@@ -96,6 +117,8 @@ struct Decision {
     kObjectGrant,
     kIgnoredAcls,
     kRestrictedPolicy,
+    kNamedPolicy,
+    kKeyPolicy,  // without a statement: none of them allows it
   };
 
   bool allowed = false;
@@ -103,12 +126,15 @@ struct Decision {
   // They point into the request's policies and ACLs.
   const Statement* statement = nullptr;
   const Grant* grant = nullptr;
+  const AttachedPolicy* attached = nullptr;
 
   // Whether a statement or a limit forbids the request, so that no grant could allow it.
   bool forbidden() const;
 };
 
 bool InvolvesPolicy(const Principal& principal, const BucketAccess& access);
+// Whether the decision needs AccessRequest::context.
+bool NeedsContext(const Principal& principal, const BucketAccess& access);
 // Whether the decision needs AccessRequest::object.
 bool DependsOnObject(const Principal& principal, const Action& action, const BucketAccess& access);
 
@@ -116,7 +142,13 @@ bool DependsOnObject(const Principal& principal, const Action& action, const Buc
 std::optional<Decision> CheckKeyLimits(const Principal& principal, const Action& action,
                                        absl::string_view bucket);
 Decision Evaluate(AccessRequest request);
+// Whether the principal's policies allow an action such as "admin:CreateUser". Only a pattern that starts
+// with "admin:" allows one. A key that is read-only or limited to buckets has none, and the store's own account only those
+// that the policy of its key allows.
+Decision EvaluateAdmin(const Principal& principal, absl::string_view action, Context context);
 
+// The account that owns a bucket which this principal creates.
+absl::string_view OwnerOfNewBucket(const Principal& principal);
 // The account that owns an object which this principal writes.
 absl::string_view OwnerOfNewObject(const Principal& principal, const BucketAccess& access,
                                    bool gives_owner_full_control);

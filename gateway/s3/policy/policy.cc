@@ -110,8 +110,8 @@ class StatementParser {
     if (effect != "Allow" && effect != "Deny") return Malformed("Effect must be Allow or Deny");
     statement.allows = effect == "Allow";
     RETURN_IF_ERROR(ParsePrincipals(json, statement));
-    RETURN_IF_ERROR(ParseActions(json, statement));
-    RETURN_IF_ERROR(ParseResources(json, statement));
+    ASSIGN_OR_RETURN(const size_t s3_actions, ParseActions(json, statement));
+    if (s3_actions > 0 || statement.not_action) RETURN_IF_ERROR(ParseResources(json, statement));
     return json.contains("Condition") ? ParseConditions(json["Condition"], statement)
                                       : absl::OkStatus();
   }
@@ -147,14 +147,26 @@ class StatementParser {
     return absl::OkStatus();
   }
 
-  static absl::Status ParseActions(const Json& json, Statement& statement) {
+  // Returns how many of them are actions of S3.
+  absl::StatusOr<size_t> ParseActions(const Json& json, Statement& statement) const {
     ASSIGN_OR_RETURN(const Json* const given, EitherMember(json, "Action", statement.not_action));
     ASSIGN_OR_RETURN(const auto names, Strings(*given, "Action"));
+    size_t of_s3 = 0;
     for (const std::string& name : names) {
-      if (!MatchesSomeAction(name)) return Malformed("unknown action '", name, "'");
+      const auto of_service = [&](absl::string_view prefix) {
+        return bucket_.empty() && name.size() > prefix.size() &&
+               absl::StartsWithIgnoreCase(name, prefix);
+      };
+      const bool of_admin = of_service(kAdminPrefix);
+      if (!of_admin && !of_service("kms:")) {
+        if (!MatchesSomeAction(name)) return Malformed("unknown action '", name, "'");
+        ++of_s3;
+      }
       statement.actions.push_back(Pattern::Plain(name, {.wildcards = true, .ignores_case = true}));
+      if (of_admin && !statement.not_action)
+        statement.admin_actions.push_back(statement.actions.back());
     }
-    return absl::OkStatus();
+    return of_s3;
   }
 
   absl::Status ParseResources(const Json& json, Statement& statement) const {
@@ -220,25 +232,31 @@ struct Defect {
 
 // Looks for defects only if `defects` is not null.
 absl::StatusOr<Policy> ParseDocument(absl::string_view text, absl::string_view bucket,
-                                     std::vector<Defect>* defects) {
+                                     std::vector<Defect>* defects, bool named = false) {
   if (text.size() > kPolicyBytesMax)
     return Malformed("a policy has at most ", kPolicyBytesMax, " bytes");
   ASSIGN_OR_RETURN(const Json json, ParseJson(text));
   RETURN_IF_ERROR(CheckMembers(json, "the policy", {"Version", "Id", "ID", "Statement"}));
   RETURN_IF_ERROR(StringMember(json, "Id").status());
   ASSIGN_OR_RETURN(const std::string version, StringMember(json, "Version"));
-  if (json.contains("Version") && version != "2012-10-17" && version != "2008-10-17")
+  if (json.contains("Version") && !(named && version.empty()) && version != "2012-10-17" &&
+      version != "2008-10-17")
     return Malformed("Version must be 2012-10-17 or 2008-10-17");
+  Policy policy;
+  policy.text = std::string(text);
+  policy.needs_context = absl::StrContains(json.dump(), "${");
+  if (named && json.contains("Statement") && json["Statement"].empty()) return policy;
   if (!json.contains("Statement") || json["Statement"].empty())
     return Malformed("the policy has no statement");
-  const StatementParser parser(bucket, /*variables=*/version == "2012-10-17");
-  Policy policy;
+  const StatementParser parser(bucket,
+                               /*variables=*/version == "2012-10-17" || (named && version.empty()));
   for (const Json* item : OneOrMany(json["Statement"])) {
     Statement& statement = policy.statements.emplace_back();
     statement.number = policy.statements.size();
     if (const absl::Status status = parser.Parse(*item, statement); !status.ok())
       return Malformed("statement ", statement.number, ": ", status.message());
-    if (defects == nullptr || statement.not_action) continue;
+    policy.needs_context |= !statement.conditions.empty();
+    if (defects == nullptr || statement.not_action || statement.resources.empty()) continue;
     ASSIGN_OR_RETURN(const auto actions, Strings((*item)["Action"], "Action"));
     ASSIGN_OR_RETURN(const auto resources, Strings(item->value("Resource", Json("*")), "Resource"));
     if (const std::string why = FindDefect(statement, actions, resources); !why.empty()) {
@@ -247,6 +265,14 @@ absl::StatusOr<Policy> ParseDocument(absl::string_view text, absl::string_view b
     }
   }
   policy.is_public = !bucket.empty() && AreTogetherPublic(policy.statements);
+  return policy;
+}
+
+std::shared_ptr<const Policy> SharedOrDenial(absl::StatusOr<Policy> parsed) {
+  if (parsed.ok()) return std::make_shared<Policy>(*std::move(parsed));
+  auto policy = std::make_shared<Policy>();
+  Statement& denial = policy->statements.emplace_back();
+  denial.not_principal = denial.not_action = denial.not_resource = true;
   return policy;
 }
 
@@ -276,13 +302,15 @@ std::vector<std::string> PolicyWarnings(absl::string_view text, absl::string_vie
 }
 
 std::shared_ptr<const Policy> LoadPolicy(absl::string_view text, absl::string_view bucket) {
-  if (text.empty()) return nullptr;
-  absl::StatusOr<Policy> parsed = ParseDocument(text, bucket, nullptr);
-  if (parsed.ok()) return std::make_shared<Policy>(*std::move(parsed));
-  auto policy = std::make_shared<Policy>();
-  Statement& denial = policy->statements.emplace_back();
-  denial.not_principal = denial.not_action = denial.not_resource = true;
-  return policy;
+  return text.empty() ? nullptr : SharedOrDenial(ParseDocument(text, bucket, nullptr));
+}
+
+absl::StatusOr<Policy> ParseNamedPolicy(absl::string_view text) {
+  return ParseDocument(text, "", nullptr, /*named=*/true);
+}
+
+std::shared_ptr<const Policy> LoadNamedPolicy(absl::string_view text) {
+  return text.empty() ? nullptr : SharedOrDenial(ParseNamedPolicy(text));
 }
 
 }  // namespace ballast::s3::iam

@@ -17,6 +17,7 @@ namespace ballast::s3::iam {
 
 inline constexpr size_t kPolicyBytesMax = 20 * 1024;
 inline constexpr absl::string_view kArnPrefix = "arn:aws:s3:::";
+inline constexpr absl::string_view kAdminPrefix = "admin:";
 
 struct Statement {
   size_t number = 0;  // from 1; 0 stands for a stored policy that cannot be read
@@ -24,7 +25,8 @@ struct Statement {
   bool allows = false;
   std::vector<std::string> principals;  // accounts, or "*"
   std::vector<Pattern> actions;
-  std::vector<Pattern> resources;
+  std::vector<Pattern> admin_actions;  // those of `actions` that start with "admin:"
+  std::vector<Pattern> resources;      // empty if all actions are of admin: or kms:
   bool not_principal = false;
   bool not_action = false;
   bool not_resource = false;
@@ -36,7 +38,9 @@ struct Statement {
 
 struct Policy {
   std::vector<Statement> statements;
-  bool is_public = false;  // some statement IsPublic(), or their networks together are
+  bool is_public = false;      // some statement IsPublic(), or their networks together are
+  bool needs_context = false;  // it has conditions or variables
+  std::string text;
 };
 
 // The policy of `bucket`, whose statements name principals, or without one that of a user or session.
@@ -47,6 +51,12 @@ absl::StatusOr<Policy> ParsePolicy(absl::string_view text, absl::string_view buc
 // The same for a stored text, which may have such a Deny. Null if it is empty. A text that cannot be parsed
 // denies everything.
 std::shared_ptr<const Policy> LoadPolicy(absl::string_view text, absl::string_view bucket = "");
+
+// For a named policy or that of a key, which may have been written for MinIO: it may have no statement or
+// a Deny that never matches, and it has variables without a Version.
+absl::StatusOr<Policy> ParseNamedPolicy(absl::string_view text);
+// As LoadPolicy.
+std::shared_ptr<const Policy> LoadNamedPolicy(absl::string_view text);
 
 // A sentence for each statement with an action that it can never match.
 std::vector<std::string> PolicyWarnings(absl::string_view text, absl::string_view bucket = "");

@@ -321,18 +321,36 @@ class AdminMethods(AdminCalls):
     def create_key(
             self, *, user: str | None = None, expires_unix_ms: int | None = None, expires: str | None = None,
             read_only: bool | None = None, buckets: Sequence[str] | None = None, id: str | None = None,
-            secret: str | None = None) -> m.AccessKey:
+            secret: str | None = None, name: str | None = None, description: str | None = None,
+            policy: bytes | str | None = None) -> m.AccessKey:
         """Creates an access key. A generated secret is returned this once. ALREADY_EXISTS. `user`: absent: the store's
         own account; must not be empty. `expires`: a duration such as "12h" or "90d", a date, or an RFC 3339 time.
         `buckets`: empty: all, including new ones. `id`: 3 to 128 letters, digits and -_.@+; empty: generated. `secret`:
-        8 to 128 printable characters; empty: generated."""
+        8 to 128 printable characters; empty: generated. `name`: for people; one line of at most 256 bytes.
+        `description`: likewise. `policy`: JSON that narrows the key; empty: none."""
         return self._call("CreateKey", "EFFECT_CHANGE", m.CreateKeyRequest, m.AccessKey, user=user,
                           expires_unix_ms=expires_unix_ms, expires=expires, read_only=read_only, buckets=buckets, id=id,
-                          secret=secret)
+                          secret=secret, name=name, description=description, policy=policy)
 
-    def list_keys(self) -> m.ListKeysResponse:
-        """The access keys with their rights, without secrets."""
-        return self._call("ListKeys", "EFFECT_READ", m.ListKeysRequest, m.ListKeysResponse)
+    def list_keys(self, *, user: str | None = None, omit_rights: bool | None = None) -> m.ListKeysResponse:
+        """The access keys with their rights, without secrets. `user`: only this user's; "ballast" is the store's own
+        account. `omit_rights`: much faster with many keys or buckets."""
+        return self._call("ListKeys", "EFFECT_READ", m.ListKeysRequest, m.ListKeysResponse, user=user,
+                          omit_rights=omit_rights)
+
+    def get_key(self, *, id: str | None = None) -> m.AccessKey:
+        """One access key, without its secret. NOT_FOUND."""
+        return self._call("GetKey", "EFFECT_READ", m.GetKeyRequest, m.AccessKey, id=id)
+
+    def update_key(
+            self, *, id: str | None = None, disabled: bool | None = None, secret: str | None = None,
+            name: str | None = None, description: str | None = None, policy: bytes | str | None = None,
+            expires_unix_ms: int | None = None, expires: str | None = None) -> m.AccessKey:
+        """Changes or disables an access key. NOT_FOUND. `secret`: ends the key's sessions. `policy`: empty: none.
+        `expires_unix_ms`: 0: never. `expires`: as in CreateKeyRequest, or "never"."""
+        return self._call("UpdateKey", "EFFECT_IDEMPOTENT", m.UpdateKeyRequest, m.AccessKey, id=id, disabled=disabled,
+                          secret=secret, name=name, description=description, policy=policy,
+                          expires_unix_ms=expires_unix_ms, expires=expires)
 
     def remove_key(self, *, id: str | None = None) -> m.RemoveKeyResponse:
         """Removes an access key. NOT_FOUND."""
@@ -340,15 +358,32 @@ class AdminMethods(AdminCalls):
 
     def create_user(
             self, *, name: str | None = None, display_name: str | None = None, email: str | None = None,
-            create_buckets: bool | None = None) -> m.User:
+            create_buckets: bool | None = None, minio_rules: bool | None = None, secret: str | None = None,
+            disabled: bool | None = None) -> m.User:
         """Creates a user, who has no rights until some are granted. ALREADY_EXISTS. `name`: 1 to 128 letters, digits
-        and -_.@+$. `display_name`: empty: the name."""
+        and -_.@+$. `display_name`: empty: the name. `secret`: Also creates the user's primary key, whose id is the
+        user's name. 8 to 128 bytes in one line."""
         return self._call("CreateUser", "EFFECT_CHANGE", m.CreateUserRequest, m.User, name=name,
-                          display_name=display_name, email=email, create_buckets=create_buckets)
+                          display_name=display_name, email=email, create_buckets=create_buckets,
+                          minio_rules=minio_rules, secret=secret, disabled=disabled)
 
-    def list_users(self) -> m.ListUsersResponse:
-        """The users with their buckets and rights."""
-        return self._call("ListUsers", "EFFECT_READ", m.ListUsersRequest, m.ListUsersResponse)
+    def get_user(self, *, name: str | None = None) -> m.User:
+        """One user. NOT_FOUND."""
+        return self._call("GetUser", "EFFECT_READ", m.GetUserRequest, m.User, name=name)
+
+    def update_user(
+            self, *, name: str | None = None, disabled: bool | None = None, display_name: str | None = None,
+            create_buckets: bool | None = None, manage_keys: bool | None = None, minio_rules: bool | None = None,
+            secret: str | None = None) -> m.User:
+        """Changes or disables a user. NOT_FOUND; ALREADY_EXISTS if the id of the primary key is taken. `secret`: of the
+        primary key, which is created if missing."""
+        return self._call("UpdateUser", "EFFECT_IDEMPOTENT", m.UpdateUserRequest, m.User, name=name, disabled=disabled,
+                          display_name=display_name, create_buckets=create_buckets, manage_keys=manage_keys,
+                          minio_rules=minio_rules, secret=secret)
+
+    def list_users(self, *, omit_rights: bool | None = None) -> m.ListUsersResponse:
+        """The users with their buckets and rights. `omit_rights`: much faster with many users or buckets."""
+        return self._call("ListUsers", "EFFECT_READ", m.ListUsersRequest, m.ListUsersResponse, omit_rights=omit_rights)
 
     def remove_user(self, *, name: str | None = None) -> m.RemoveUserResponse:
         """Removes a user with all keys and sessions. FAILED_PRECONDITION while the user owns buckets."""
@@ -374,6 +409,72 @@ class AdminMethods(AdminCalls):
         """Removes a policy."""
         return self._call("RemovePolicy", "EFFECT_IDEMPOTENT", m.RemovePolicyRequest, m.ChangedPolicy, user=user,
                           bucket=bucket)
+
+    def put_named_policy(self, *, name: str | None = None, policy: bytes | str | None = None) -> m.NamedPolicy:
+        """Creates or replaces a named policy. `name`: 1 to 128 printable ASCII characters without spaces and commas.
+        `policy`: JSON."""
+        return self._call("PutNamedPolicy", "EFFECT_IDEMPOTENT", m.PutNamedPolicyRequest, m.NamedPolicy, name=name,
+                          policy=policy)
+
+    def get_named_policy(self, *, name: str | None = None, with_holders: bool | None = None) -> m.NamedPolicy:
+        """One named policy. NOT_FOUND."""
+        return self._call("GetNamedPolicy", "EFFECT_READ", m.GetNamedPolicyRequest, m.NamedPolicy, name=name,
+                          with_holders=with_holders)
+
+    def list_named_policies(self, *, with_holders: bool | None = None) -> m.ListNamedPoliciesResponse:
+        """The named policies, including the built-in ones."""
+        return self._call("ListNamedPolicies", "EFFECT_READ", m.ListNamedPoliciesRequest, m.ListNamedPoliciesResponse,
+                          with_holders=with_holders)
+
+    def remove_named_policy(self, *, name: str | None = None) -> m.RemoveNamedPolicyResponse:
+        """Removes a named policy. NOT_FOUND; FAILED_PRECONDITION while it is attached, or if it is built in."""
+        return self._call("RemoveNamedPolicy", "EFFECT_CHANGE", m.RemoveNamedPolicyRequest, m.RemoveNamedPolicyResponse,
+                          name=name)
+
+    def attach_policies(
+            self, *, user: str | None = None, group: str | None = None, attach: Sequence[str] | None = None,
+            detach: Sequence[str] | None = None, detach_others: bool | None = None) -> m.AttachPoliciesResponse:
+        """Attaches and detaches the named policies of a user or group. NOT_FOUND. `attach`: each must exist.
+        `detach_others`: afterwards exactly `attach` is attached."""
+        return self._call("AttachPolicies", "EFFECT_IDEMPOTENT", m.AttachPoliciesRequest, m.AttachPoliciesResponse,
+                          user=user, group=group, attach=attach, detach=detach, detach_others=detach_others)
+
+    def put_user_group(
+            self, *, name: str | None = None, create: bool | None = None, add_members: Sequence[str] | None = None,
+            remove_members: Sequence[str] | None = None, disabled: bool | None = None) -> m.PutUserGroupResponse:
+        """Creates a group of users, changes its members or disables it. NOT_FOUND for the group or a member. `name`: 1
+        to 128 bytes in one line, without commas. `create`: if it does not exist. `disabled`: absent: unchanged."""
+        return self._call("PutUserGroup", "EFFECT_IDEMPOTENT", m.PutUserGroupRequest, m.PutUserGroupResponse, name=name,
+                          create=create, add_members=add_members, remove_members=remove_members, disabled=disabled)
+
+    def get_user_group(self, *, name: str | None = None) -> m.UserGroup:
+        """One group of users. NOT_FOUND."""
+        return self._call("GetUserGroup", "EFFECT_READ", m.GetUserGroupRequest, m.UserGroup, name=name)
+
+    def list_user_groups(self) -> m.ListUserGroupsResponse:
+        """The groups of users."""
+        return self._call("ListUserGroups", "EFFECT_READ", m.ListUserGroupsRequest, m.ListUserGroupsResponse)
+
+    def remove_user_group(self, *, name: str | None = None) -> m.RemoveUserGroupResponse:
+        """Removes a group of users. NOT_FOUND; FAILED_PRECONDITION while it has members."""
+        return self._call("RemoveUserGroup", "EFFECT_CHANGE", m.RemoveUserGroupRequest, m.RemoveUserGroupResponse,
+                          name=name)
+
+    def export_identities(self) -> m.Identities:
+        """All stored policies, groups, users and keys, with secrets. The keys of the store's own account are included
+        only for that account, and the users of OpenID providers never."""
+        return self._call("ExportIdentities", "EFFECT_READ_SECRETS", m.ExportIdentitiesRequest, m.Identities)
+
+    def import_identities(
+            self, *, identities: m.Identities | dict[str, Any] | None = None, dry_run: bool | None = None,
+            skip_problems: bool | None = None) -> m.ImportIdentitiesResponse:
+        """Creates and updates policies, groups, users and keys, and removes none. It validates all of them first, and
+        writes only what differs. If it is interrupted, the same request completes it. `skip_problems`: Imports the
+        entries that have no problem. No right is widened by that: whoever holds a policy or is in a group that was left
+        out is left out too. Without it, one problem prevents every change."""
+        return self._call("ImportIdentities", "EFFECT_IDEMPOTENT", m.ImportIdentitiesRequest,
+                          m.ImportIdentitiesResponse, identities=identities, dry_run=dry_run,
+                          skip_problems=skip_problems)
 
     def explain_access(
             self, *, action: str | None = None, resource: bytes | str | None = None, user: str | None = None,

@@ -830,7 +830,11 @@ class AccessKey(_Message):
     expires_unix_ms: int
     secret: str
     rights: Sequence[BucketRights]
-    def __init__(self, *, id: str | None = ..., read_only: bool | None = ..., buckets: Sequence[str] | None = ..., created_unix_ms: int | None = ..., user: str | None = ..., expires_unix_ms: int | None = ..., secret: str | None = ..., rights: Sequence[BucketRights | dict[str, Any]] | None = ...) -> None: ...
+    disabled: bool
+    name: str
+    description: str
+    policy: builtins.bytes
+    def __init__(self, *, id: str | None = ..., read_only: bool | None = ..., buckets: Sequence[str] | None = ..., created_unix_ms: int | None = ..., user: str | None = ..., expires_unix_ms: int | None = ..., secret: str | None = ..., rights: Sequence[BucketRights | dict[str, Any]] | None = ..., disabled: bool | None = ..., name: str | None = ..., description: str | None = ..., policy: builtins.bytes | None = ...) -> None: ...
 
 class AddDiskRequest(_Message):
     path: builtins.bytes
@@ -868,6 +872,20 @@ class AssignBucketResponse(_Message):
     owner: str
     warnings: Sequence[str]
     def __init__(self, *, bucket: str | None = ..., owner: str | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
+
+class AttachPoliciesRequest(_Message):
+    user: str
+    group: str
+    attach: Sequence[str]
+    detach: Sequence[str]
+    detach_others: bool
+    def __init__(self, *, user: str | None = ..., group: str | None = ..., attach: Sequence[str] | None = ..., detach: Sequence[str] | None = ..., detach_others: bool | None = ...) -> None: ...
+
+class AttachPoliciesResponse(_Message):
+    policies: Sequence[str]
+    attached: Sequence[str]
+    detached: Sequence[str]
+    def __init__(self, *, policies: Sequence[str] | None = ..., attached: Sequence[str] | None = ..., detached: Sequence[str] | None = ...) -> None: ...
 
 class BackupRequest(_Message):
     def __init__(self) -> None: ...
@@ -949,7 +967,10 @@ class CreateKeyRequest(_Message):
     buckets: Sequence[str]
     id: str
     secret: str
-    def __init__(self, *, user: str | None = ..., expires_unix_ms: int | None = ..., expires: str | None = ..., read_only: bool | None = ..., buckets: Sequence[str] | None = ..., id: str | None = ..., secret: str | None = ...) -> None: ...
+    name: str
+    description: str
+    policy: builtins.bytes
+    def __init__(self, *, user: str | None = ..., expires_unix_ms: int | None = ..., expires: str | None = ..., read_only: bool | None = ..., buckets: Sequence[str] | None = ..., id: str | None = ..., secret: str | None = ..., name: str | None = ..., description: str | None = ..., policy: builtins.bytes | None = ...) -> None: ...
 
 class CreatePoolRequest(_Message):
     pool: str
@@ -961,7 +982,10 @@ class CreateUserRequest(_Message):
     display_name: str
     email: str
     create_buckets: bool
-    def __init__(self, *, name: str | None = ..., display_name: str | None = ..., email: str | None = ..., create_buckets: bool | None = ...) -> None: ...
+    minio_rules: bool
+    secret: str
+    disabled: bool
+    def __init__(self, *, name: str | None = ..., display_name: str | None = ..., email: str | None = ..., create_buckets: bool | None = ..., minio_rules: bool | None = ..., secret: str | None = ..., disabled: bool | None = ...) -> None: ...
 
 class Credential(_Message):
     id: str
@@ -1026,7 +1050,9 @@ class ExplainAccessResponse(_Message):
     statement: ExplainAccessResponse.Statement
     grant: ExplainAccessResponse.Grant
     object_missing: bool
-    def __init__(self, *, allowed: bool | None = ..., principal: str | None = ..., action: str | None = ..., resource: builtins.bytes | None = ..., basis: str | None = ..., reason: builtins.bytes | None = ..., statement: ExplainAccessResponse.Statement | dict[str, Any] | None = ..., grant: ExplainAccessResponse.Grant | dict[str, Any] | None = ..., object_missing: bool | None = ...) -> None: ...
+    policy: str
+    group: str
+    def __init__(self, *, allowed: bool | None = ..., principal: str | None = ..., action: str | None = ..., resource: builtins.bytes | None = ..., basis: str | None = ..., reason: builtins.bytes | None = ..., statement: ExplainAccessResponse.Statement | dict[str, Any] | None = ..., grant: ExplainAccessResponse.Grant | dict[str, Any] | None = ..., object_missing: bool | None = ..., policy: str | None = ..., group: str | None = ...) -> None: ...
 
 class ExplainRequest(_Message):
     subject: builtins.bytes
@@ -1036,6 +1062,9 @@ class ExplainRequest(_Message):
 class ExplainShardRequest(_Message):
     shard: int
     def __init__(self, *, shard: int | None = ...) -> None: ...
+
+class ExportIdentitiesRequest(_Message):
+    def __init__(self) -> None: ...
 
 class FsckRequest(_Message):
     deep: bool
@@ -1048,6 +1077,15 @@ class GetBucketRequest(_Message):
 class GetEncryptionRequest(_Message):
     key_file: KeyFile
     def __init__(self, *, key_file: KeyFile | dict[str, Any] | None = ...) -> None: ...
+
+class GetKeyRequest(_Message):
+    id: str
+    def __init__(self, *, id: str | None = ...) -> None: ...
+
+class GetNamedPolicyRequest(_Message):
+    name: str
+    with_holders: bool
+    def __init__(self, *, name: str | None = ..., with_holders: bool | None = ...) -> None: ...
 
 class GetPolicyRequest(_Message):
     user: str
@@ -1095,10 +1133,81 @@ class GetStatusResponse(_Message):
     outage: Error
     def __init__(self, *, cluster_id: str | None = ..., shard_count: int | None = ..., config_version: int | None = ..., controllers: Sequence[Controller | dict[str, Any]] | None = ..., members: Sequence[Master | dict[str, Any]] | None = ..., servers: Sequence[Server | dict[str, Any]] | None = ..., maintenance: Sequence[GroupMaintenance | dict[str, Any]] | None = ..., settings: Settings | dict[str, Any] | None = ..., controller_error: Error | dict[str, Any] | None = ..., servers_error: Error | dict[str, Any] | None = ..., redundancy: Redundancy | dict[str, Any] | None = ..., findings: Sequence[Finding | dict[str, Any]] | None = ..., capacity: Capacity | dict[str, Any] | None = ..., security: Security | dict[str, Any] | None = ..., outage: Error | dict[str, Any] | None = ...) -> None: ...
 
+class GetUserGroupRequest(_Message):
+    name: str
+    def __init__(self, *, name: str | None = ...) -> None: ...
+
+class GetUserRequest(_Message):
+    name: str
+    def __init__(self, *, name: str | None = ...) -> None: ...
+
 class GroupMaintenance(_Message):
     group: int
     state: GetMaintenanceResponse
     def __init__(self, *, group: int | None = ..., state: GetMaintenanceResponse | dict[str, Any] | None = ...) -> None: ...
+
+class Identities(_Message):
+    class Names(_Message):
+        names: Sequence[str]
+        def __init__(self, *, names: Sequence[str] | None = ...) -> None: ...
+    class Policy(_Message):
+        name: str
+        policy: builtins.bytes
+        def __init__(self, *, name: str | None = ..., policy: builtins.bytes | None = ...) -> None: ...
+    class Group(_Message):
+        name: str
+        disabled: bool
+        policies: Identities.Names
+        members: Sequence[str]
+        def __init__(self, *, name: str | None = ..., disabled: bool | None = ..., policies: Identities.Names | dict[str, Any] | None = ..., members: Sequence[str] | None = ...) -> None: ...
+    class User(_Message):
+        name: str
+        disabled: bool
+        policies: Identities.Names
+        groups: Identities.Names
+        secret: str
+        minio_rules: bool
+        create_buckets: bool
+        manage_keys: bool
+        display_name: str
+        email: str
+        policy: builtins.bytes
+        def __init__(self, *, name: str | None = ..., disabled: bool | None = ..., policies: Identities.Names | dict[str, Any] | None = ..., groups: Identities.Names | dict[str, Any] | None = ..., secret: str | None = ..., minio_rules: bool | None = ..., create_buckets: bool | None = ..., manage_keys: bool | None = ..., display_name: str | None = ..., email: str | None = ..., policy: builtins.bytes | None = ...) -> None: ...
+    class Key(_Message):
+        id: str
+        user: str
+        secret: str
+        disabled: bool
+        name: str
+        description: str
+        policy: builtins.bytes
+        expires_unix_ms: int
+        read_only: bool
+        buckets: Identities.Names
+        def __init__(self, *, id: str | None = ..., user: str | None = ..., secret: str | None = ..., disabled: bool | None = ..., name: str | None = ..., description: str | None = ..., policy: builtins.bytes | None = ..., expires_unix_ms: int | None = ..., read_only: bool | None = ..., buckets: Identities.Names | dict[str, Any] | None = ...) -> None: ...
+    policies: Sequence[Identities.Policy]
+    groups: Sequence[Identities.Group]
+    users: Sequence[Identities.User]
+    keys: Sequence[Identities.Key]
+    def __init__(self, *, policies: Sequence[Identities.Policy | dict[str, Any]] | None = ..., groups: Sequence[Identities.Group | dict[str, Any]] | None = ..., users: Sequence[Identities.User | dict[str, Any]] | None = ..., keys: Sequence[Identities.Key | dict[str, Any]] | None = ...) -> None: ...
+
+class ImportIdentitiesRequest(_Message):
+    identities: Identities
+    dry_run: bool
+    skip_problems: bool
+    def __init__(self, *, identities: Identities | dict[str, Any] | None = ..., dry_run: bool | None = ..., skip_problems: bool | None = ...) -> None: ...
+
+class ImportIdentitiesResponse(_Message):
+    class Entry(_Message):
+        kind: str
+        name: str
+        problem: str
+        def __init__(self, *, kind: str | None = ..., name: str | None = ..., problem: str | None = ...) -> None: ...
+    created: Sequence[ImportIdentitiesResponse.Entry]
+    updated: Sequence[ImportIdentitiesResponse.Entry]
+    unchanged: int
+    problems: Sequence[ImportIdentitiesResponse.Entry]
+    def __init__(self, *, created: Sequence[ImportIdentitiesResponse.Entry | dict[str, Any]] | None = ..., updated: Sequence[ImportIdentitiesResponse.Entry | dict[str, Any]] | None = ..., unchanged: int | None = ..., problems: Sequence[ImportIdentitiesResponse.Entry | dict[str, Any]] | None = ...) -> None: ...
 
 class InviteRequest(_Message):
     address: str
@@ -1177,7 +1286,9 @@ class ListCredentialsResponse(_Message):
     def __init__(self, *, credentials: Sequence[Credential | dict[str, Any]] | None = ..., authority: str | None = ..., mode: int | str | None = ..., cluster_id: str | None = ..., revoked: Sequence[str] | None = ...) -> None: ...
 
 class ListKeysRequest(_Message):
-    def __init__(self) -> None: ...
+    user: str
+    omit_rights: bool
+    def __init__(self, *, user: str | None = ..., omit_rights: bool | None = ...) -> None: ...
 
 class ListKeysResponse(_Message):
     keys: Sequence[AccessKey]
@@ -1195,6 +1306,14 @@ class ListMigrationsResponse(_Message):
     migrations: Sequence[MigrationInfo]
     warnings: Sequence[str]
     def __init__(self, *, migrations: Sequence[MigrationInfo | dict[str, Any]] | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
+
+class ListNamedPoliciesRequest(_Message):
+    with_holders: bool
+    def __init__(self, *, with_holders: bool | None = ...) -> None: ...
+
+class ListNamedPoliciesResponse(_Message):
+    policies: Sequence[NamedPolicy]
+    def __init__(self, *, policies: Sequence[NamedPolicy | dict[str, Any]] | None = ...) -> None: ...
 
 class ListNodesRequest(_Message):
     all: bool
@@ -1217,8 +1336,16 @@ class ListServersResponse(_Message):
     servers_error: Error
     def __init__(self, *, servers: Sequence[Server | dict[str, Any]] | None = ..., servers_error: Error | dict[str, Any] | None = ...) -> None: ...
 
-class ListUsersRequest(_Message):
+class ListUserGroupsRequest(_Message):
     def __init__(self) -> None: ...
+
+class ListUserGroupsResponse(_Message):
+    groups: Sequence[UserGroup]
+    def __init__(self, *, groups: Sequence[UserGroup | dict[str, Any]] | None = ...) -> None: ...
+
+class ListUsersRequest(_Message):
+    omit_rights: bool
+    def __init__(self, *, omit_rights: bool | None = ...) -> None: ...
 
 class ListUsersResponse(_Message):
     users: Sequence[User]
@@ -1259,6 +1386,17 @@ class MoveShardRequest(_Message):
     group: int
     def __init__(self, *, shard: int | None = ..., group: int | None = ...) -> None: ...
 
+class NamedPolicy(_Message):
+    name: str
+    policy: builtins.bytes
+    built_in: bool
+    created_unix_ms: int
+    updated_unix_ms: int
+    users: Sequence[str]
+    groups: Sequence[str]
+    warnings: Sequence[str]
+    def __init__(self, *, name: str | None = ..., policy: builtins.bytes | None = ..., built_in: bool | None = ..., created_unix_ms: int | None = ..., updated_unix_ms: int | None = ..., users: Sequence[str] | None = ..., groups: Sequence[str] | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
+
 class NodeRemoval(_Message):
     id: int
     name: str
@@ -1288,6 +1426,22 @@ class PurgeQuarantinedRequest(_Message):
     def __init__(self, *, chunk: str | None = ..., servers: Sequence[builtins.bytes] | None = ...) -> None: ...
 
 class PurgeQuarantinedResponse(_Message):
+    def __init__(self) -> None: ...
+
+class PutNamedPolicyRequest(_Message):
+    name: str
+    policy: builtins.bytes
+    def __init__(self, *, name: str | None = ..., policy: builtins.bytes | None = ...) -> None: ...
+
+class PutUserGroupRequest(_Message):
+    name: str
+    create: bool
+    add_members: Sequence[str]
+    remove_members: Sequence[str]
+    disabled: bool
+    def __init__(self, *, name: str | None = ..., create: bool | None = ..., add_members: Sequence[str] | None = ..., remove_members: Sequence[str] | None = ..., disabled: bool | None = ...) -> None: ...
+
+class PutUserGroupResponse(_Message):
     def __init__(self) -> None: ...
 
 class RebalanceReport(_Message):
@@ -1327,6 +1481,13 @@ class RemoveKeyRequest(_Message):
 class RemoveKeyResponse(_Message):
     def __init__(self) -> None: ...
 
+class RemoveNamedPolicyRequest(_Message):
+    name: str
+    def __init__(self, *, name: str | None = ...) -> None: ...
+
+class RemoveNamedPolicyResponse(_Message):
+    def __init__(self) -> None: ...
+
 class RemoveNodeRequest(_Message):
     node: str
     force: bool
@@ -1353,6 +1514,13 @@ class RemoveServersResponse(_Message):
     name: builtins.bytes
     cost: CheckRemovalResponse
     def __init__(self, *, waiting: str | None = ..., server_id: str | None = ..., name: builtins.bytes | None = ..., cost: CheckRemovalResponse | dict[str, Any] | None = ...) -> None: ...
+
+class RemoveUserGroupRequest(_Message):
+    name: str
+    def __init__(self, *, name: str | None = ...) -> None: ...
+
+class RemoveUserGroupResponse(_Message):
+    def __init__(self) -> None: ...
 
 class RemoveUserRequest(_Message):
     name: str
@@ -1561,6 +1729,27 @@ class UndrainServersRequest(_Message):
     servers: Sequence[builtins.bytes]
     def __init__(self, *, servers: Sequence[builtins.bytes] | None = ...) -> None: ...
 
+class UpdateKeyRequest(_Message):
+    id: str
+    disabled: bool
+    secret: str
+    name: str
+    description: str
+    policy: builtins.bytes
+    expires_unix_ms: int
+    expires: str
+    def __init__(self, *, id: str | None = ..., disabled: bool | None = ..., secret: str | None = ..., name: str | None = ..., description: str | None = ..., policy: builtins.bytes | None = ..., expires_unix_ms: int | None = ..., expires: str | None = ...) -> None: ...
+
+class UpdateUserRequest(_Message):
+    name: str
+    disabled: bool
+    display_name: str
+    create_buckets: bool
+    manage_keys: bool
+    minio_rules: bool
+    secret: str
+    def __init__(self, *, name: str | None = ..., disabled: bool | None = ..., display_name: str | None = ..., create_buckets: bool | None = ..., manage_keys: bool | None = ..., minio_rules: bool | None = ..., secret: str | None = ...) -> None: ...
+
 class User(_Message):
     name: str
     display_name: str
@@ -1570,7 +1759,22 @@ class User(_Message):
     created_unix_ms: int
     buckets: Sequence[str]
     rights: Sequence[BucketRights]
-    def __init__(self, *, name: str | None = ..., display_name: str | None = ..., email: str | None = ..., creates_buckets: bool | None = ..., has_policy: bool | None = ..., created_unix_ms: int | None = ..., buckets: Sequence[str] | None = ..., rights: Sequence[BucketRights | dict[str, Any]] | None = ...) -> None: ...
+    disabled: bool
+    policies: Sequence[str]
+    groups: Sequence[str]
+    manages_keys: bool
+    minio_rules: bool
+    provider: str
+    subject: str
+    def __init__(self, *, name: str | None = ..., display_name: str | None = ..., email: str | None = ..., creates_buckets: bool | None = ..., has_policy: bool | None = ..., created_unix_ms: int | None = ..., buckets: Sequence[str] | None = ..., rights: Sequence[BucketRights | dict[str, Any]] | None = ..., disabled: bool | None = ..., policies: Sequence[str] | None = ..., groups: Sequence[str] | None = ..., manages_keys: bool | None = ..., minio_rules: bool | None = ..., provider: str | None = ..., subject: str | None = ...) -> None: ...
+
+class UserGroup(_Message):
+    name: str
+    disabled: bool
+    members: Sequence[str]
+    policies: Sequence[str]
+    created_unix_ms: int
+    def __init__(self, *, name: str | None = ..., disabled: bool | None = ..., members: Sequence[str] | None = ..., policies: Sequence[str] | None = ..., created_unix_ms: int | None = ...) -> None: ...
 
 class WatchMaintenanceRequest(_Message):
     class Task(_Enum):

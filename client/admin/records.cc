@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/admin/records.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
+#include "common/types/error.h"
+#include "common/types/key.h"
+#include "common/types/reserved_keys.h"
+
+namespace ballast::client {
+namespace {
+
+constexpr uint64_t kRecordBytesMax = KiB(256);
+constexpr size_t kRecordsPerBatch = 200;
+constexpr int kConflictAttemptsMax = 100;
+
+}  // namespace
+
+Records::Records(Client& client, absl::string_view directory)
+    : client_(client), prefix_(absl::StrCat(kReservedPrefix, directory, "/")) {}
+
+absl::StatusOr<Records::Record> Records::Read(absl::string_view name) const {
+  Record record;
+  ASSIGN_OR_RETURN(
+      const GetResult got,
+      client_.Get(absl::StrCat(prefix_, name), *MakeStringSink(&record.text, kRecordBytesMax), {}));
+  record.generation = got.object.generation();
+  return record;
+}
+
+absl::StatusOr<std::map<std::string, Records::Record>> Records::ReadAll(
+    absl::FunctionRef<bool(const v1::ObjectInfo&)> wanted) const {
+  std::vector<BatchOperation> gets;
+  ListOptions options;
+  options.prefix = prefix_;
+  ListResult page;
+  do {
+    ASSIGN_OR_RETURN(page, client_.List(options));
+    for (const v1::ObjectInfo& object : page.objects) {
+      options.start_after = object.key();
+      if (wanted(object)) gets.emplace_back().key = object.key();
+    }
+  } while (page.more);
+  std::map<std::string, Record> records;
+  for (size_t begin = 0; begin < gets.size(); begin += kRecordsPerBatch) {
+    const auto first = gets.begin() + static_cast<ptrdiff_t>(begin);
+    const auto count = static_cast<ptrdiff_t>(std::min(kRecordsPerBatch, gets.size() - begin));
+    std::vector<absl::StatusOr<BatchResult>> results = client_.Batch({first, first + count});
+    for (size_t i = 0; i < results.size(); ++i) {
+      const std::string name = gets[begin + i].key.substr(prefix_.size());
+      absl::StatusOr<Record> record =
+          results[i].ok() && results[i]->is_inline
+              ? Record{std::move(results[i]->value), results[i]->generation}
+              : Read(name);
+      if (absl::IsNotFound(record.status())) continue;  // removed meanwhile
+      ASSIGN_OR_RETURN(records[name], std::move(record));
+    }
+  }
+  return records;
+}
+
+absl::StatusOr<std::map<std::string, Records::Record>> Records::ReadAll() const {
+  return ReadAll([](const v1::ObjectInfo&) { return true; });
+}
+
+absl::Status Records::Write(absl::string_view name, const nlohmann::json& record,
+                            uint64_t generation, const MetadataPairs& metadata) const {
+  const std::string text = record.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  if (text.size() > kRecordBytesMax)
+    return InvalidArgument(absl::StrCat("the record of '", name, "' is too large"));
+  PutOptions put;
+  put.if_generation_match = generation;
+  put.metadata = metadata;
+  return client_.Put(absl::StrCat(prefix_, name), *MakeStringSource(text), put).status();
+}
+
+absl::Status Records::Remove(absl::string_view name) const {
+  return client_.Delete(absl::StrCat(prefix_, name), {}).status();
+}
+
+absl::Status RepeatOnConflict(absl::FunctionRef<absl::Status()> attempt) {
+  for (int left = kConflictAttemptsMax;; --left) {
+    absl::Status status = attempt();
+    if (left == 1 || ReasonOf(status) != v1::REASON_GENERATION_MISMATCH) return status;
+  }
+}
+
+bool HasShapeOf(const nlohmann::json& record, const nlohmann::json& example) {
+  const auto is_string = [](const nlohmann::json& item) { return item.is_string(); };
+  for (const auto& member : example.items()) {
+    const auto found = record.find(member.key());
+    if (found == record.end() || found->type() != member.value().type() ||
+        (found->is_array() && !std::all_of(found->begin(), found->end(), is_string))) {
+      return false;
+    }
+  }
+  return true;
+}
+
+bool IsOneLine(absl::string_view text, size_t bytes_max) {
+  return text.size() <= bytes_max && IsValidUtf8(text) &&
+         std::none_of(text.begin(), text.end(), absl::ascii_iscntrl);
+}
+
+void NormalizeNames(std::vector<std::string>& names) {
+  std::sort(names.begin(), names.end());
+  names.erase(std::unique(names.begin(), names.end()), names.end());
+}
+
+}  // namespace ballast::client

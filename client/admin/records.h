@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "client/client_parts.h"
+
+namespace ballast::client {
+
+// The small objects below one reserved prefix, by name. Thread-safe. Failure: Client's.
+class Records {
+ public:
+  struct Record {
+    std::string text;
+    uint64_t generation = 0;
+  };
+
+  Records(Client& client, absl::string_view directory);
+
+  // NOT_FOUND.
+  absl::StatusOr<Record> Read(absl::string_view name) const;
+  // Reads those that `wanted` selects by their attributes.
+  absl::StatusOr<std::map<std::string, Record>> ReadAll(
+      absl::FunctionRef<bool(const v1::ObjectInfo&)> wanted) const;
+  absl::StatusOr<std::map<std::string, Record>> ReadAll() const;
+  // `generation` is the one to replace, or 0 for a new record; GENERATION_MISMATCH otherwise.
+  // INVALID_ARGUMENT if it is too large.
+  absl::Status Write(absl::string_view name, const nlohmann::json& record, uint64_t generation,
+                     const MetadataPairs& metadata = {}) const;
+  // NOT_FOUND.
+  absl::Status Remove(absl::string_view name) const;
+
+ private:
+  Client& client_;
+  const std::string prefix_;
+};
+
+// Runs a read and a conditional write again while another writer was faster, a bounded number of times.
+absl::Status RepeatOnConflict(absl::FunctionRef<absl::Status()> attempt);
+
+// Whether `record` has every member of `example` with the same type, and only strings in those that are arrays.
+bool HasShapeOf(const nlohmann::json& record, const nlohmann::json& example);
+
+// UTF-8 without control characters.
+bool IsOneLine(absl::string_view text, size_t bytes_max);
+
+// Sorts, and removes repetitions.
+void NormalizeNames(std::vector<std::string>& names);
+
+}  // namespace ballast::client

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "client/admin/access_keys.h"
+#include "client/admin/named_policies.h"
+#include "client/admin/user_groups.h"
+#include "client/admin/users.h"
+#include "gateway/admin/contract.h"
+#include "protos/admin_identities.pb.h"
+
+// What an import of identities changes, and the rules that it shares with the methods for single ones. Pure.
+
+namespace ballast::admin {
+
+// After the user's latest login at an OpenID provider.
+inline constexpr absl::Duration kProviderKeyLifetime = absl::Hours(30 * 24);
+
+// An empty text is none.
+absl::Status CheckKeyPolicy(const std::string& text);
+absl::Status KeyOfAnotherAccount(const std::string& id);
+absl::Status SetByProvider(const client::User& user);
+absl::Status StoreKeyDenied();
+
+struct StoredIdentities {
+  std::map<std::string, client::NamedPolicy> policies;
+  std::map<std::string, client::UserGroup> groups;
+  std::map<std::string, client::User> users;
+  std::map<std::string, client::AccessKey> keys;
+};
+
+struct IdentityPlan {
+  // The entries that differ from the stored ones, to be written in this order. Primary keys are among `keys`, and
+  // each new member of a group is among `users`.
+  api::Identities changes;
+  api::ImportIdentitiesResponse report;
+};
+
+IdentityPlan PlanIdentities(const api::Identities& wanted, const StoredIdentities& stored,
+                            Reach reach);
+
+// Each sets the fields that the entry has.
+void ApplyEntry(const api::Identities::Group& entry, client::UserGroup& group);
+void ApplyEntry(const api::Identities::User& entry, client::User& user);
+void ApplyEntry(const api::Identities::Key& entry, client::AccessKey& key);
+
+// What a new entry is applied to.
+client::User NewUser(const std::string& name);
+client::AccessKey NewKey(const api::Identities::Key& entry);
+
+// Without the keys of the store's own account, unless `reach` includes them.
+api::Identities DescribeIdentities(const StoredIdentities& stored, Reach reach);
+
+}  // namespace ballast::admin

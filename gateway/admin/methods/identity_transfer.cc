@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <set>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "common/base/status_macros.h"
+#include "gateway/admin/methods/call.h"
+#include "gateway/admin/methods/identity_plan.h"
+#include "protos/admin_identities.pb.h"
+
+// ExportIdentities and ImportIdentities.
+
+namespace ballast::admin {
+namespace {
+
+absl::StatusOr<StoredIdentities> ReadIdentities(client::Client& client) {
+  StoredIdentities stored;
+  ASSIGN_OR_RETURN(const auto policies, client::NamedPolicies(client).List());
+  for (const client::NamedPolicy& policy : policies) stored.policies[policy.name] = policy;
+  ASSIGN_OR_RETURN(const auto groups, client::UserGroups(client).List());
+  for (const client::UserGroup& group : groups) stored.groups[group.name] = group;
+  // Before the users, so that a key without a user is one that a removal left behind.
+  ASSIGN_OR_RETURN(const auto keys, client::AccessKeys(client).List());
+  for (const client::AccessKey& key : keys) stored.keys[key.id] = key;
+  ASSIGN_OR_RETURN(const auto users, client::Users(client).List());
+  for (const client::User& user : users) stored.users[user.name] = user;
+  return stored;
+}
+
+absl::StatusOr<api::Identities> ExportIdentities(Call& call, const api::ExportIdentitiesRequest&) {
+  ASSIGN_OR_RETURN(const StoredIdentities stored, ReadIdentities(call.client));
+  return DescribeIdentities(stored, call.reach);
+}
+
+// Here and below, another machine may be applying the same request.
+absl::Status WriteUser(client::Users& users, const api::Identities::User& entry, bool exists,
+                       bool has_keys) {
+  if (!exists) {
+    client::User user = NewUser(entry.name());
+    ApplyEntry(entry, user);
+    absl::Status created = (has_keys ? users.Create(user) : users.CreateWithoutKeys(user)).status();
+    if (!absl::IsAlreadyExists(created) || !users.Find(entry.name()).ok()) return created;
+  }
+  const auto change = [&entry](client::User& user) {
+    ApplyEntry(entry, user);
+    return absl::OkStatus();
+  };
+  return users.Change(entry.name(), change).status();
+}
+
+absl::Status WriteKey(client::AccessKeys& keys, const api::Identities::Key& entry) {
+  client::AccessKey fresh = NewKey(entry);
+  const auto change = [&](client::AccessKey& key) {
+    ApplyEntry(entry, key);
+    return key.user == fresh.user ? absl::OkStatus() : KeyOfAnotherAccount(key.id);
+  };
+  absl::Status status = keys.Change(entry.id(), change).status();
+  if (!absl::IsNotFound(status) || !entry.has_secret()) return status;
+  ApplyEntry(entry, fresh);
+  status = keys.Adopt(fresh).status();
+  return absl::IsAlreadyExists(status) ? keys.Change(entry.id(), change).status() : status;
+}
+
+// In an order in which no key works before all that restricts it is stored.
+absl::Status WriteIdentities(Call& call, const api::Identities& changes,
+                             const StoredIdentities& stored) {
+  const auto go_on = [&call] {
+    return call.cancel.cancelled() ? absl::CancelledError("the import was interrupted")
+                                   : absl::OkStatus();
+  };
+  for (const auto& entry : changes.policies())
+    RETURN_IF_ERROR(client::NamedPolicies(call.client).Put(entry.name(), entry.policy()).status());
+  for (const auto& entry : changes.groups()) {
+    const auto change = [&entry](client::UserGroup& group) { ApplyEntry(entry, group); };
+    RETURN_IF_ERROR(
+        client::UserGroups(call.client).Change(entry.name(), /*create=*/true, change).status());
+  }
+  std::set<std::string> key_holders;
+  for (const auto& [id, key] : stored.keys) key_holders.insert(key.user);
+  client::Users users(call.client);
+  for (const auto& entry : changes.users()) {
+    RETURN_IF_ERROR(go_on());
+    RETURN_IF_ERROR(WriteUser(users, entry, stored.users.contains(entry.name()),
+                              key_holders.contains(entry.name())));
+  }
+  client::AccessKeys keys(call.client);
+  for (const auto& entry : changes.keys()) {
+    RETURN_IF_ERROR(go_on());
+    RETURN_IF_ERROR(WriteKey(keys, entry));
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<api::ImportIdentitiesResponse> ImportIdentities(
+    Call& call, const api::ImportIdentitiesRequest& request) {
+  ASSIGN_OR_RETURN(const StoredIdentities stored, ReadIdentities(call.client));
+  IdentityPlan plan = PlanIdentities(request.identities(), stored, call.reach);
+  if (!plan.report.problems().empty() && !request.skip_problems()) {
+    plan.report.clear_created();
+    plan.report.clear_updated();
+  } else if (!request.dry_run()) {
+    RETURN_IF_ERROR(WriteIdentities(call, plan.changes, stored));
+  }
+  return std::move(plan.report);
+}
+
+}  // namespace
+
+void AddIdentityTransferMethods(Handlers& handlers) {
+  handlers.Add(ExportIdentities);
+  handlers.Add(ImportIdentities);
+}
+
+}  // namespace ballast::admin

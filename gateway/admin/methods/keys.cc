@@ -1,0 +1,205 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "client/admin/access_keys.h"
+#include "client/admin/users.h"
+#include "common/base/status_macros.h"
+#include "common/env/clock.h"
+#include "gateway/admin/methods/call.h"
+#include "gateway/admin/methods/effective_rights.h"
+#include "gateway/admin/methods/identity_plan.h"
+#include "gateway/admin/request_checks.h"
+#include "gateway/admin/views.h"
+#include "gateway/s3/api/rights.h"
+#include "gateway/s3/http/s3_error.h"
+#include "gateway/s3/model/buckets.h"
+#include "gateway/s3/policy/grants.h"
+#include "protos/admin_s3.pb.h"
+
+// The methods for access keys, and who may use them for which key.
+
+namespace ballast::admin {
+namespace {
+
+// `user` is empty for the store's own account.
+absl::Status CheckMayManage(const Call& call, const std::string& user) {
+  if (call.reach == Reach::kOwnKeys && user != call.account)
+    return absl::PermissionDeniedError(
+        "without an admin: action, users manage only their own keys");
+  return call.reach != Reach::kStore && user.empty() ? StoreKeyDenied() : absl::OkStatus();
+}
+
+// The latest expiry that the caller may give a key of this user; 0: any. A key that expires must not make one that
+// outlives it, and a user who has left the provider must not keep access.
+absl::StatusOr<uint64_t> LatestExpiry(Call& call, const std::string& name) {
+  if (name.empty()) return 0;
+  ASSIGN_OR_RETURN(const client::User user, client::Users(call.client).Find(name));
+  if (!user.provider.empty()) {
+    return std::max(user.login_unix_ms, user.created_unix_ms) +
+           static_cast<uint64_t>(absl::ToInt64Milliseconds(kProviderKeyLifetime));
+  }
+  if (call.reach != Reach::kOwnKeys) return 0;
+  ASSIGN_OR_RETURN(const client::AccessKey own,
+                   client::AccessKeys(call.client).Get(call.access_key_id));
+  return own.expires_unix_ms;
+}
+
+bool Outlives(const client::AccessKey& key, uint64_t latest_unix_ms) {
+  return latest_unix_ms != 0 && (key.expires_unix_ms == 0 || key.expires_unix_ms > latest_unix_ms);
+}
+
+template <typename Request>
+absl::StatusOr<uint64_t> RequestedExpiry(const Request& request) {
+  const absl::Time now = RealClock().WallNow();
+  if (request.has_expires()) return ParseKeyExpiry(request.expires(), now);
+  if (request.has_expires_unix_ms()) {
+    RETURN_IF_ERROR(
+        CheckKeyExpiry(absl::FromUnixMillis(static_cast<int64_t>(request.expires_unix_ms())), now));
+  }
+  return request.expires_unix_ms();
+}
+
+// A user's name is kept for that user's primary key. Only the store's own account may use the name of a user who
+// has no use for one.
+absl::Status CheckIdIsNoUser(Call& call, const client::AccessKey& key) {
+  const absl::StatusOr<client::User> user = client::Users(call.client).Find(key.id);
+  if (!user.ok()) return absl::IsNotFound(user.status()) ? absl::OkStatus() : user.status();
+  const bool allowed = key.user == key.id ? call.reach != Reach::kOwnKeys
+                                          : call.reach == Reach::kStore && !user->minio_rules;
+  return allowed ? absl::OkStatus()
+                 : absl::AlreadyExistsError(absl::StrCat("'", key.id, "' is the name of a user"));
+}
+
+absl::StatusOr<api::AccessKey> CreateKey(Call& call, const api::CreateKeyRequest& request) {
+  RETURN_IF_ERROR(CheckMayManage(call, request.user()));
+  // An unset variable must not create a key with all rights.
+  if (request.has_user() && request.user().empty())
+    return absl::InvalidArgumentError("--user must not be empty");
+  client::AccessKey wanted{.id = request.id(),
+                           .secret = request.secret(),
+                           .read_only = request.read_only(),
+                           .buckets = {request.buckets().begin(), request.buckets().end()},
+                           .user = request.user(),
+                           .policy = request.policy(),
+                           .name = request.name(),
+                           .description = request.description()};
+  ASSIGN_OR_RETURN(wanted.expires_unix_ms, RequestedExpiry(request));
+  RETURN_IF_ERROR(CheckKeyPolicy(wanted.policy));
+  ASSIGN_OR_RETURN(const uint64_t latest, LatestExpiry(call, wanted.user));
+  if (Outlives(wanted, latest)) wanted.expires_unix_ms = latest;
+  RETURN_IF_ERROR(CheckIdIsNoUser(call, wanted));
+  ASSIGN_OR_RETURN(client::AccessKey key, client::AccessKeys(call.client).Create(wanted));
+  if (!request.secret().empty()) key.secret.clear();
+  return KeyMessage(key, /*with_secret=*/true);
+}
+
+absl::StatusOr<api::AccessKey> GetKey(Call& call, const api::GetKeyRequest& request) {
+  ASSIGN_OR_RETURN(const client::AccessKey key, client::AccessKeys(call.client).Get(request.id()));
+  RETURN_IF_ERROR(CheckMayManage(call, key.user));
+  return KeyMessage(key, /*with_secret=*/false);
+}
+
+// A key does not change itself or the primary key, except that the primary key changes its own secret.
+absl::Status CheckOwnChange(const Call& call, const client::AccessKey& before,
+                            client::AccessKey after) {
+  const bool itself = before.id == call.access_key_id;
+  const bool primary = before.id == before.user;
+  after.secret = before.secret;
+  return (!itself && !primary) || (itself && primary && after == before)
+             ? absl::OkStatus()
+             : absl::PermissionDeniedError("a key cannot change itself or its user's primary key");
+}
+
+absl::StatusOr<api::AccessKey> UpdateKey(Call& call, const api::UpdateKeyRequest& request) {
+  RETURN_IF_ERROR(CheckKeyPolicy(request.policy()));
+  const bool sets_expiry = request.expiry_case() != api::UpdateKeyRequest::EXPIRY_NOT_SET;
+  uint64_t expiry = 0;
+  if (request.has_expires() ? request.expires() != "never" : request.expires_unix_ms() != 0) {
+    ASSIGN_OR_RETURN(expiry, RequestedExpiry(request));
+  }
+  const auto change = [&](client::AccessKey& key) -> absl::Status {
+    RETURN_IF_ERROR(CheckMayManage(call, key.user));
+    const client::AccessKey before = key;
+    ASSIGN_OR_RETURN(const uint64_t latest, LatestExpiry(call, key.user));
+    if (call.reach == Reach::kOwnKeys && Outlives(key, latest))
+      return absl::PermissionDeniedError("a key cannot change one that outlives it");
+    if (request.has_disabled()) key.disabled = request.disabled();
+    if (request.has_secret()) key.secret = request.secret();
+    if (request.has_name()) key.name = request.name();
+    if (request.has_description()) key.description = request.description();
+    if (request.has_policy()) key.policy = request.policy();
+    if (sets_expiry) key.expires_unix_ms = expiry;
+    if (sets_expiry && Outlives(key, latest)) key.expires_unix_ms = latest;
+    return call.reach == Reach::kOwnKeys ? CheckOwnChange(call, before, key) : absl::OkStatus();
+  };
+  ASSIGN_OR_RETURN(const client::AccessKey key,
+                   client::AccessKeys(call.client).Change(request.id(), change));
+  return KeyMessage(key, /*with_secret=*/false);
+}
+
+absl::StatusOr<std::vector<client::AccessKey>> RequestedKeys(Call& call,
+                                                             const api::ListKeysRequest& request) {
+  client::AccessKeys store(call.client);
+  if (!request.has_user()) {
+    if (call.reach == Reach::kOwnKeys) return CheckMayManage(call, "");
+    ASSIGN_OR_RETURN(std::vector<client::AccessKey> keys, store.List());
+    std::erase_if(
+        keys, [&](const client::AccessKey& key) { return !CheckMayManage(call, key.user).ok(); });
+    return keys;
+  }
+  const bool of_store = request.user() == s3::iam::kStoreAccount;
+  RETURN_IF_ERROR(CheckMayManage(call, of_store ? "" : request.user()));
+  if (!of_store) RETURN_IF_ERROR(client::Users(call.client).Find(request.user()).status());
+  return store.ListOf(of_store ? "" : request.user());
+}
+
+absl::StatusOr<api::ListKeysResponse> ListKeys(Call& call, const api::ListKeysRequest& request) {
+  ASSIGN_OR_RETURN(const std::vector<client::AccessKey> keys, RequestedKeys(call, request));
+  ASSIGN_OR_RETURN(const std::vector<s3::Bucket> buckets, s3::Buckets(call.client).List());
+  s3::Rights accounts(call.client);
+  const absl::Time now = RealClock().WallNow();
+  api::ListKeysResponse response;
+  if (call.reach != Reach::kOwnKeys) response.set_bucket_count(buckets.size());
+  for (const client::AccessKey& key : keys) {
+    api::AccessKey& message = *response.add_keys() = KeyMessage(key, /*with_secret=*/false);
+    if (request.omit_rights()) continue;
+    const absl::StatusOr<s3::iam::Principal> principal = accounts.IdentifyKey(key, now);
+    // An expired or disabled key, or one of a removed user, may do nothing.
+    if (principal.ok()) {
+      s3::AddRightsMessages(*principal, buckets, now, *message.mutable_rights());
+    } else if (s3::ErrorOf(principal.status()).http_status >= 500) {
+      return principal.status();
+    }
+  }
+  return response;
+}
+
+absl::StatusOr<api::RemoveKeyResponse> RemoveKey(Call& call, const api::RemoveKeyRequest& request) {
+  client::AccessKeys keys(call.client);
+  if (call.reach != Reach::kStore) {
+    ASSIGN_OR_RETURN(const client::AccessKey key, keys.Get(request.id()));
+    RETURN_IF_ERROR(CheckMayManage(call, key.user));
+    if (call.reach == Reach::kOwnKeys && key.id == key.user)
+      return absl::PermissionDeniedError("users cannot remove their primary key");
+  }
+  RETURN_IF_ERROR(keys.Remove(request.id()));
+  return api::RemoveKeyResponse();
+}
+
+}  // namespace
+
+void AddKeyMethods(Handlers& handlers) {
+  handlers.Add(CreateKey);
+  handlers.Add(GetKey);
+  handlers.Add(UpdateKey);
+  handlers.Add(ListKeys);
+  handlers.Add(RemoveKey);
+}
+
+}  // namespace ballast::admin

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "client/admin/users.h"
+#include "client/master/recent_values.h"
+#include "gateway/s3/policy/evaluator.h"
+
+namespace ballast::client {
+struct UserGroup;
+}  // namespace ballast::client
+
+namespace ballast::s3 {
+
+// Users, groups and named policies, each at most a second old. A principal is put together for each request, so
+// that their ages do not add up. Thread-safe; `client` outlives it.
+class UserCache {
+ public:
+  struct Entry {
+    client::User user;
+    std::shared_ptr<const iam::Policy> policy;  // the user's own
+  };
+
+  explicit UserCache(client::Client& client) : client_(client) {}
+
+  // Null if there is none.
+  absl::StatusOr<std::shared_ptr<const Entry>> Find(absl::string_view name);
+  // Names of policies and groups that do not exist are ignored.
+  absl::StatusOr<iam::Principal> PrincipalOf(const Entry& entry);
+  // Null for an empty text.
+  std::shared_ptr<const iam::Policy> KeyPolicy(const std::string& text);
+
+ private:
+  absl::Status Attach(const std::string& name, const std::string& group, iam::Principal& principal);
+
+  client::Client& client_;
+  client::RecentValues<std::shared_ptr<const Entry>> users_;
+  client::RecentValues<std::shared_ptr<const client::UserGroup>> groups_;
+  client::RecentValues<std::shared_ptr<const iam::Policy>> policies_;
+  client::RecentValues<std::shared_ptr<const iam::Policy>> key_policies_;  // by their text
+};
+
+}  // namespace ballast::s3
