@@ -28,6 +28,7 @@ pkg_check_modules(PROMETHEUS REQUIRED IMPORTED_TARGET prometheus-cpp-pull)  # me
 
 find_package(msgpack-cxx CONFIG REQUIRED NAMES msgpack-cxx msgpack msgpackc-cxx)  # MinIO's xl.meta, headers alone
 pkg_check_modules(ZIP REQUIRED IMPORTED_TARGET libzip)        # MinIO's archive of identities
+pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-cpp)     # provisioning files (tools/apply only)
 include(${CMAKE_CURRENT_LIST_DIR}/small_libraries.cmake)      # Argon2, cjose and HighwayHash
 
 # The allocator of master and ballastd. AddressSanitizer brings its own.

@@ -12,12 +12,12 @@
 #include "client/object/versions.h"
 #include "client/public/sink.h"
 #include "client/public/source.h"
-#include "common/base/ip_network.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/error.h"
 #include "common/types/reserved_keys.h"
+#include "gateway/s3/model/bucket_name.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/expiry_clock.h"
 #include "gateway/s3/model/notification_rules.h"
@@ -34,30 +34,6 @@ constexpr int kTriesMax = 100;
 
 std::string Folder() { return absl::StrCat(kReservedPrefix, "s3/buckets/"); }
 std::string KeyOf(const std::string& name) { return Folder() + name; }
-
-absl::Status CheckName(absl::string_view name) {
-  const auto allowed = [](char c) {
-    return absl::ascii_islower(c) || absl::ascii_isdigit(c) || c == '-' || c == '.' || c == '_' ||
-           absl::ascii_isupper(c);
-  };
-  if (name.size() < 1 || name.size() > 63 || !std::all_of(name.begin(), name.end(), allowed) ||
-      !absl::ascii_isalnum(name.front()) || !absl::ascii_isalnum(name.back())) {
-    return MakeError(kInvalidBucketName,
-                     "a bucket name has 1 to 63 letters, digits, dots, hyphens and underscores, "
-                     "and starts and ends with a letter or digit");
-  }
-  return absl::OkStatus();
-}
-
-// Such names cannot be part of a host name. Buckets that have them stay usable.
-absl::Status CheckNewName(absl::string_view name) {
-  const bool malformed = absl::StrContains(name, "..") || absl::StrContains(name, ".-") ||
-                         absl::StrContains(name, "-.") || IpNetwork::Parse(name).has_value();
-  return malformed ? MakeError(kInvalidBucketName,
-                               "a bucket name must not be an IP address, or have a dot next to "
-                               "another dot or a hyphen")
-                   : absl::OkStatus();
-}
 
 absl::Status NoSuchBucket(const std::string& name) {
   return WithElement(
@@ -168,7 +144,7 @@ void BeginClockHistory(client::Client& client) {
 }  // namespace
 
 absl::StatusOr<Bucket> Buckets::Load(const std::string& name) {
-  RETURN_IF_ERROR(CheckName(name));
+  RETURN_IF_ERROR(CheckBucketName(name));
   const uint64_t epoch = epoch_;
   std::string text;
   const auto sink = client::MakeStringSink(&text, kRecordBytesMax);
@@ -242,7 +218,7 @@ absl::StatusOr<std::vector<Bucket>> Buckets::List() {
         buckets.push_back(*std::move(bucket));
       } else if (absl::IsDataLoss(bucket.status())) {
         buckets.emplace_back().name = name;  // one damaged record hides no other bucket
-      } else if (!IsNoSuchBucket(bucket.status()) && CheckName(name).ok()) {
+      } else if (!IsNoSuchBucket(bucket.status()) && CheckBucketName(name).ok()) {
         return bucket.status();
       }
     }
@@ -262,7 +238,7 @@ absl::StatusOr<Bucket> Buckets::FindOrCreate(const Bucket& fresh) {
     } else if (!IsNoSuchBucket(found.status())) {
       return found.ok() && found->rules_pending ? SettleRules(fresh.name) : found;
     }
-    RETURN_IF_ERROR(CheckNewName(fresh.name));
+    RETURN_IF_ERROR(CheckNewBucketName(fresh.name));
     // A user must not gain the objects that gRPC clients have stored under this name.
     if (const absl::Status empty = fresh.owner.empty() ? absl::OkStatus() : CheckEmpty(fresh.name);
         !empty.ok()) {

@@ -1,0 +1,273 @@
+// SPDX-License-Identifier: Apache-2.0
+// Turns a bucket's fields into the documents of S3, which are then checked as a client's are.
+#include <nlohmann/json.hpp>
+#include <pugixml.hpp>
+#include <string>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "common/cli/command_line.h"
+#include "gateway/s3/model/bucket_name.h"
+#include "gateway/s3/model/cors.h"
+#include "gateway/s3/model/lifecycle_rules.h"
+#include "gateway/s3/model/object_lock.h"
+#include "gateway/s3/model/tags.h"
+#include "gateway/s3/model/xml.h"
+#include "gateway/s3/policy/policy.h"
+#include "tools/apply/document.h"
+
+namespace ballast::apply {
+namespace {
+
+using Setting = WantedBucket::Setting;
+using s3::AddText;
+
+std::optional<uint64_t> ReadBytes(const Fields& fields, absl::string_view name) {
+  const std::optional<std::string> text = fields.Text(name);
+  if (!text.has_value()) return std::nullopt;
+  // "500 gib" and "500Gi" become "500GiB".
+  const std::string size =
+      absl::StrReplaceAll(absl::AsciiStrToUpper(*text), {{" ", ""}, {"IB", "iB"}, {"I", "iB"}});
+  if (uint64_t bytes = 0; ParseBytes(size, &bytes)) return bytes;
+  fields.Refuse(name, "must be a size such as 500GiB, 10GB or 4096");
+  return std::nullopt;
+}
+
+// Adds `element` to the child `parent` of `rule`, if the field is present.
+void AddCount(const Fields& fields, absl::string_view name, pugi::xml_node rule, const char* parent,
+              const char* element) {
+  const std::optional<std::string> text = fields.Text(name);
+  if (!text.has_value()) return;
+  uint64_t count = 1;
+  if (!ParseNumber(*text, &count)) fields.Refuse(name, "must be a whole number");
+  if (parent != nullptr) rule = rule.child(parent) ? rule.child(parent) : rule.append_child(parent);
+  s3::AddNumber(rule, element, count);
+}
+
+void AddFilter(const Fields& fields, pugi::xml_node rule) {
+  const auto prefix = fields.Text("prefix");
+  const s3::Tags tags = fields.TextMap("tags").value_or(s3::Tags());
+  const auto above = ReadBytes(fields, "size_above");
+  const auto below = ReadBytes(fields, "size_below");
+  pugi::xml_node filter = rule.append_child("Filter");
+  if (tags.size() + prefix.has_value() + above.has_value() + below.has_value() > 1)
+    filter = filter.append_child("And");
+  if (prefix.has_value()) AddText(filter, "Prefix", *prefix);
+  for (const auto& [key, value] : tags) {
+    const pugi::xml_node tag = filter.append_child("Tag");
+    AddText(tag, "Key", key);
+    AddText(tag, "Value", value);
+  }
+  if (above.has_value()) s3::AddNumber(filter, "ObjectSizeGreaterThan", *above);
+  if (below.has_value()) s3::AddNumber(filter, "ObjectSizeLessThan", *below);
+}
+
+void AddLifecycleRule(const Node& node, Problems& problems, pugi::xml_node root) {
+  const Fields fields(
+      node, "a lifecycle rule",
+      {"id", "disabled", "prefix", "tags", "size_above", "size_below", "expire_days", "expire_date",
+       "expire_delete_markers", "noncurrent_days", "noncurrent_versions", "abort_uploads_days"},
+      problems);
+  pugi::xml_node rule = root.append_child("Rule");
+  if (const auto id = fields.Text("id")) AddText(rule, "ID", *id);
+  AddText(rule, "Status", fields.Flag("disabled") == true ? "Disabled" : "Enabled");
+  AddFilter(fields, rule);
+  if (const auto date = fields.Text("expire_date")) {
+    AddText(rule.append_child("Expiration"), "Date",
+            absl::StrContains(*date, 'T') ? *date : *date + "T00:00:00Z");
+  }
+  AddCount(fields, "expire_days", rule, "Expiration", "Days");
+  if (fields.Flag("expire_delete_markers") == true) {
+    AddText(rule.child("Expiration") ? rule.child("Expiration") : rule.append_child("Expiration"),
+            "ExpiredObjectDeleteMarker", "true");
+  }
+  AddCount(fields, "noncurrent_days", rule, "NoncurrentVersionExpiration", "NoncurrentDays");
+  AddCount(fields, "noncurrent_versions", rule, "NoncurrentVersionExpiration",
+           "NewerNoncurrentVersions");
+  AddCount(fields, "abort_uploads_days", rule, "AbortIncompleteMultipartUpload",
+           "DaysAfterInitiation");
+}
+
+void AddCorsRule(const Node& node, Problems& problems, pugi::xml_node root) {
+  const Fields fields(node, "a CORS rule",
+                      {"origins", "methods", "headers", "expose_headers", "max_age_seconds", "id"},
+                      problems);
+  const pugi::xml_node rule = root.append_child("CORSRule");
+  if (const auto id = fields.Text("id")) AddText(rule, "ID", *id);
+  const std::pair<absl::string_view, const char*> lists[] = {{"origins", "AllowedOrigin"},
+                                                             {"methods", "AllowedMethod"},
+                                                             {"headers", "AllowedHeader"},
+                                                             {"expose_headers", "ExposeHeader"}};
+  for (const auto& [name, element] : lists) {
+    for (const std::string& text : fields.Texts(name).value_or(std::vector<std::string>()))
+      AddText(rule, element, name == "methods" ? absl::AsciiStrToUpper(text) : text);
+  }
+  AddCount(fields, "max_age_seconds", rule, nullptr, "MaxAgeSeconds");
+}
+
+// Checks each rule alone first, so that its problem has its line.
+Setting ReadRules(const Fields& fields, absl::string_view name, const char* root_name,
+                  void (*add)(const Node&, Problems&, pugi::xml_node),
+                  absl::Status (*check)(pugi::xml_node)) {
+  const std::optional<std::vector<const Node*>> rules = fields.List(name);
+  if (!rules.has_value()) return std::nullopt;
+  if (rules->empty()) return {{"", fields.LineOf(name)}};
+  Problems& problems = fields.problems();
+  const size_t count_before = problems.count();
+  pugi::xml_document all;
+  pugi::xml_node root = s3::AddRoot(all, root_name);
+  for (const Node* const rule : *rules) {
+    const size_t count = problems.count();
+    pugi::xml_document alone;
+    const pugi::xml_node own_root = s3::AddRoot(alone, root_name);
+    add(*rule, problems, own_root);
+    if (problems.count() == count) problems.Check(rule->line, name, check(own_root));
+    root.append_copy(own_root.first_child());
+  }
+  if (problems.count() == count_before) problems.Check(fields.LineOf(name), name, check(root));
+  return {{s3::ToText(all), fields.LineOf(name)}};
+}
+
+Setting ReadTagging(const Fields& fields) {
+  const std::optional<s3::Tags> tags = fields.TextMap("tags");
+  if (!tags.has_value()) return std::nullopt;
+  const std::string text = s3::TaggingDocument(*tags);
+  pugi::xml_document document;
+  const absl::StatusOr<pugi::xml_node> root = s3::ParseRoot(document, text, "Tagging");
+  fields.problems().Check(
+      fields.LineOf("tags"), "tags",
+      root.ok() ? s3::ParseTagging(*root, s3::kBucketTagsMax).status() : root.status());
+  return {{tags->empty() ? "" : text, fields.LineOf("tags")}};
+}
+
+Setting ReadRetention(const Fields& bucket) {
+  const Node* const node = bucket.Find("retention");
+  if (node == nullptr) return std::nullopt;
+  const int line = bucket.LineOf("retention");
+  if (absl::EqualsIgnoreCase(node->text, "none")) return {{s3::LockEnabledDocument(), line}};
+  const size_t count = bucket.problems().count();
+  const Fields fields(*node, "'retention'", {"mode", "days", "years"}, bucket.problems());
+  pugi::xml_document document;
+  pugi::xml_node root = s3::AddRoot(document, "ObjectLockConfiguration");
+  AddText(root, "ObjectLockEnabled", "Enabled");
+  const pugi::xml_node retention = root.append_child("Rule").append_child("DefaultRetention");
+  AddText(retention, "Mode",
+          absl::AsciiStrToUpper(fields.Keyword("mode", {"governance", "compliance"}).value_or("")));
+  AddCount(fields, "days", retention, nullptr, "Days");
+  AddCount(fields, "years", retention, nullptr, "Years");
+  const std::string text = s3::ToText(document);
+  if (bucket.problems().count() == count)
+    bucket.problems().Check(line, "retention", s3::RulesOf(s3::kVersioningEnabled, text).status());
+  return {{text, line}};
+}
+
+void ReadVersioningAndLock(const Fields& fields, WantedBucket& bucket) {
+  if (const auto word = fields.Keyword("versioning", {"true", "false", "suspended"})) {
+    const char* const other = *word == "true" ? s3::kVersioningEnabled : s3::kVersioningSuspended;
+    bucket.versioning = {*word == "false" ? "" : other, fields.LineOf("versioning")};
+  }
+  if (const auto flag = fields.Flag("object_lock"))
+    bucket.locked = {*flag, fields.LineOf("object_lock")};
+  bucket.retention = ReadRetention(fields);
+  // Object lock cannot be undone, so nothing else turns it on.
+  if (!bucket.locked.has_value() || !bucket.locked->value) {
+    if (bucket.retention.has_value()) fields.Refuse("retention", "needs 'object_lock: true'");
+  } else if (!bucket.versioning.has_value()) {
+    bucket.versioning = {s3::kVersioningEnabled, bucket.locked->line};
+  } else if (bucket.versioning->value != s3::kVersioningEnabled) {
+    fields.Refuse("versioning", "must be true in a bucket with object lock");
+  }
+}
+
+std::string AnonymousPolicy(const std::string& bucket, absl::string_view access) {
+  if (access == "none") return "";
+  std::vector<std::string> on_bucket = {"s3:GetBucketLocation"};
+  std::vector<std::string> on_objects;
+  if (access != "upload") on_objects.emplace_back("s3:GetObject");
+  if (access == "download" || access == "public") on_bucket.emplace_back("s3:ListBucket");
+  if (access == "upload" || access == "public") {
+    on_bucket.emplace_back("s3:ListBucketMultipartUploads");
+    on_objects.insert(on_objects.end(), {"s3:AbortMultipartUpload", "s3:DeleteObject",
+                                         "s3:ListMultipartUploadParts", "s3:PutObject"});
+  }
+  const auto statement = [&](const std::vector<std::string>& actions, absl::string_view keys) {
+    using nlohmann::json;
+    return json{{"Effect", "Allow"},
+                {"Principal", {{"AWS", json::array({"*"})}}},
+                {"Action", actions},
+                {"Resource", json::array({absl::StrCat(s3::iam::kArnPrefix, bucket, keys)})}};
+  };
+  return nlohmann::json{{"Version", "2012-10-17"},
+                        {"Statement", {statement(on_bucket, ""), statement(on_objects, "/*")}}}
+      .dump();
+}
+
+void ReadAccess(const Fields& fields, WantedBucket& bucket) {
+  const absl::string_view name = fields.OneOf({"anonymous", "policy", "policy_file"});
+  std::optional<std::string> policy;
+  if (name != "anonymous") {
+    policy = fields.Policy();
+  } else if (const auto access =
+                 fields.Keyword(name, {"none", "read", "download", "upload", "public"})) {
+    policy = AnonymousPolicy(bucket.name, *access);
+    bucket.closes_acl = true;
+  }
+  if (!policy.has_value()) return;
+  bucket.policy = {*policy, fields.LineOf(name)};
+  if (!policy->empty() && s3::CheckBucketName(bucket.name).ok())
+    fields.problems().Check(fields.LineOf(name), name,
+                            s3::iam::ParsePolicy(*policy, bucket.name).status());
+}
+
+std::string EncryptionDocument() {
+  pugi::xml_document document;
+  pugi::xml_node rule =
+      s3::AddRoot(document, "ServerSideEncryptionConfiguration").append_child("Rule");
+  AddText(rule.append_child("ApplyServerSideEncryptionByDefault"), "SSEAlgorithm", "AES256");
+  return s3::ToText(document);
+}
+
+void ReadSettings(const Fields& fields, WantedBucket& bucket) {
+  ReadVersioningAndLock(fields, bucket);
+  ReadAccess(fields, bucket);
+  if (const auto flag = fields.Flag("encryption"))
+    bucket.encryption = {*flag ? EncryptionDocument() : "", fields.LineOf("encryption")};
+  bucket.tags = ReadTagging(fields);
+  bucket.cors = ReadRules(fields, "cors", "CORSConfiguration", AddCorsRule, s3::CheckCors);
+  bucket.lifecycle = ReadRules(fields, "lifecycle", "LifecycleConfiguration", AddLifecycleRule,
+                               s3::CheckLifecycle);
+  if (const auto owner = fields.Text("owner")) bucket.owner = {*owner, fields.LineOf("owner")};
+  if (const Node* const quota = fields.Find("quota");
+      quota != nullptr && absl::EqualsIgnoreCase(quota->text, "none")) {
+    bucket.quota_bytes = {0, fields.LineOf("quota")};
+  } else if (const auto bytes = ReadBytes(fields, "quota")) {
+    if (*bytes == 0) fields.Refuse("quota", "must be above zero, or 'none'");
+    bucket.quota_bytes = {*bytes, fields.LineOf("quota")};
+  }
+}
+
+}  // namespace
+
+WantedBucket ReadBucketEntry(const Node& node, Problems& problems) {
+  WantedBucket bucket;
+  bucket.line = node.line;
+  if (node.kind == Node::Kind::kScalar) {
+    bucket.name = node.text;
+  } else {
+    const Fields fields(
+        node, "a bucket",
+        {"name", "versioning", "object_lock", "retention", "quota", "anonymous", "policy",
+         "policy_file", "lifecycle", "cors", "tags", "encryption", "owner"},
+        problems);
+    bucket.name = fields.RequiredText("name");
+    ReadSettings(fields, bucket);
+    if (bucket.name.empty()) return bucket;
+  }
+  problems.Check(node.line, "name", s3::CheckBucketName(bucket.name));
+  return bucket;
+}
+
+}  // namespace ballast::apply

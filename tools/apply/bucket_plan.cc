@@ -1,0 +1,203 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/apply/bucket_plan.h"
+
+#include <pugixml.hpp>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
+#include "gateway/s3/model/bucket_name.h"
+#include "gateway/s3/model/object_lock.h"
+#include "gateway/s3/model/stored_access.h"
+#include "gateway/s3/model/xml.h"
+#include "protos/admin_s3.pb.h"
+
+namespace ballast::apply {
+namespace {
+
+pugi::xml_node LoadXml(pugi::xml_document& document, const std::string& text) {
+  document.load_string(text.c_str(), pugi::parse_default | pugi::parse_ws_pcdata_single);
+  return document.document_element();
+}
+
+// The form in which documents are compared. JSON stays as it is.
+std::string Comparable(const std::string& text) {
+  pugi::xml_document document;
+  return absl::StartsWith(text, "<") && LoadXml(document, text) ? s3::ToText(document) : text;
+}
+
+class BucketPlanner {
+ public:
+  BucketPlanner(const WantedBucket& wanted, BucketApi& api, const AdminCall& admin,
+                Problems& problems)
+      : wanted_(wanted), api_(api), admin_(admin), problems_(problems) {}
+
+  // What protects objects comes before what lets anybody write them.
+  absl::StatusOr<BucketPlan> Plan() {
+    const absl::StatusOr<std::string> versioning = api_.Send("GET", wanted_.name, "versioning", "");
+    exists_ = !absl::IsNotFound(versioning.status());
+    if (exists_) {
+      RETURN_IF_ERROR(versioning.status());
+    } else {
+      problems_.Check(wanted_.line, "name", s3::CheckNewBucketName(wanted_.name));
+      AddRequest("", wanted_.line, "PUT", "", "");
+    }
+    RETURN_IF_ERROR(PlanEncryption());
+    RETURN_IF_ERROR(PlanVersioningAndLock(versioning.value_or("")));
+    RETURN_IF_ERROR(PlanQuota());
+    RETURN_IF_ERROR(PlanDocument("tags", "tagging", wanted_.tags).status());
+    RETURN_IF_ERROR(PlanDocument("cors", "cors", wanted_.cors).status());
+    RETURN_IF_ERROR(PlanDocument("lifecycle", "lifecycle", wanted_.lifecycle).status());
+    RETURN_IF_ERROR(PlanPolicy());
+    RETURN_IF_ERROR(PlanAclAndOwner());
+    return std::move(plan_);
+  }
+
+ private:
+  // Empty if the bucket has no such setting.
+  absl::StatusOr<std::string> Read(const char* subresource) {
+    if (!exists_) return "";
+    absl::StatusOr<std::string> text = api_.Send("GET", wanted_.name, subresource, "");
+    if (absl::IsNotFound(text.status())) return "";
+    return text;
+  }
+
+  void AddRequest(const char* setting, int line, const char* method, const char* subresource,
+                  const std::string& body) {
+    plan_.steps.push_back(
+        {setting, line, [&api = api_, &name = wanted_.name, method, subresource, body] {
+           return api.Send(method, name, subresource, body).status();
+         }});
+  }
+
+  template <typename Response, typename Request>
+  void AddCall(const char* setting, int line, const Request& request) {
+    plan_.steps.push_back({setting, line, [&admin = admin_, request] {
+                             Response response;
+                             return admin(request, response);
+                           }});
+  }
+
+  void AddWrite(const char* setting, const char* subresource, const AtLine<std::string>& document) {
+    AddRequest(setting, document.line, document.value.empty() ? "DELETE" : "PUT", subresource,
+               document.value);
+  }
+
+  // Returns whether it differs.
+  absl::StatusOr<bool> PlanDocument(const char* setting, const char* subresource,
+                                    const WantedBucket::Setting& document) {
+    if (!document.has_value()) return false;
+    ASSIGN_OR_RETURN(const std::string stored, Read(subresource));
+    if (Comparable(stored) == Comparable(document->value)) return false;
+    AddWrite(setting, subresource, *document);
+    return true;
+  }
+
+  absl::Status PlanEncryption() {
+    if (!wanted_.encryption.has_value()) return absl::OkStatus();
+    ASSIGN_OR_RETURN(const std::string stored, Read("encryption"));
+    if (stored.empty() == wanted_.encryption->value.empty()) return absl::OkStatus();
+    AddWrite("encryption", "encryption", *wanted_.encryption);
+    absl::Status usable = stored.empty() ? api_.CheckEncryption() : absl::OkStatus();
+    if (!absl::IsFailedPrecondition(usable)) return usable;
+    problems_.Check(wanted_.encryption->line, "encryption", usable);
+    return absl::OkStatus();
+  }
+
+  absl::Status PlanVersioningAndLock(const std::string& stored_versioning) {
+    if (!wanted_.versioning.has_value() && !wanted_.locked.has_value()) return absl::OkStatus();
+    ASSIGN_OR_RETURN(const std::string lock, Read("object-lock"));
+    pugi::xml_document stored;
+    if (const auto& state = wanted_.versioning;
+        state.has_value() &&
+        state->value != s3::TextOf(LoadXml(stored, stored_versioning), "Status")) {
+      if (!lock.empty()) {
+        problems_.Add(state->line, "the bucket has object lock, so versioning must stay enabled");
+      } else if (state->value.empty()) {
+        problems_.Add(state->line, "the bucket has been versioned; use 'versioning: suspended'");
+      }
+      pugi::xml_document document;
+      s3::AddText(s3::AddRoot(document, "VersioningConfiguration"), "Status", state->value);
+      AddWrite("versioning", "versioning", {s3::ToText(document), state->line});
+    }
+    if (!wanted_.locked.has_value()) return absl::OkStatus();
+    if (!wanted_.locked->value) {
+      if (!lock.empty())
+        problems_.Add(wanted_.locked->line,
+                      "the bucket has object lock, which cannot be turned off");
+    } else if (lock.empty()) {
+      AddWrite("object_lock", "object-lock",
+               wanted_.retention.value_or(
+                   AtLine<std::string>{s3::LockEnabledDocument(), wanted_.locked->line}));
+    } else {
+      return PlanDocument("retention", "object-lock", wanted_.retention).status();
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status PlanQuota() {
+    if (!wanted_.quota_bytes.has_value()) return absl::OkStatus();
+    v1::admin::Bucket stored;
+    if (exists_) {
+      v1::admin::GetBucketRequest get;
+      get.set_bucket(wanted_.name);
+      RETURN_IF_ERROR(admin_(get, stored));
+    }
+    if (stored.quota_bytes() == wanted_.quota_bytes->value) return absl::OkStatus();
+    v1::admin::SetQuotaRequest request;
+    request.set_bucket(wanted_.name);
+    request.set_quota_bytes(wanted_.quota_bytes->value);
+    AddCall<v1::admin::Bucket>("quota", wanted_.quota_bytes->line, request);
+    return absl::OkStatus();
+  }
+
+  absl::Status PlanPolicy() {
+    const char* const setting = wanted_.closes_acl ? "anonymous" : "policy";
+    ASSIGN_OR_RETURN(const bool differs, PlanDocument(setting, "policy", wanted_.policy));
+    if (!differs) return absl::OkStatus();
+    s3::Bucket trial;
+    trial.name = wanted_.name;
+    ASSIGN_OR_RETURN(trial.public_access_block, Read("publicAccessBlock"));
+    problems_.Check(wanted_.policy->line, setting, s3::SetPolicy(trial, wanted_.policy->value));
+    return absl::OkStatus();
+  }
+
+  absl::Status PlanAclAndOwner() {
+    if (!wanted_.closes_acl && !wanted_.owner.has_value()) return absl::OkStatus();
+    ASSIGN_OR_RETURN(const std::string text, Read("acl"));
+    pugi::xml_document document;
+    const pugi::xml_node acl = LoadXml(document, text);
+    pugi::xml_node grants = acl.child("AccessControlList");
+    const auto is_public = [](pugi::xml_node grant) {
+      return absl::EndsWith(s3::TextOf(grant.child("Grantee"), "URI"), "/AllUsers");
+    };
+    if (wanted_.closes_acl && grants.find_child(is_public)) {
+      while (const pugi::xml_node grant = grants.find_child(is_public)) grants.remove_child(grant);
+      AddWrite("acl", "acl", {s3::ToText(document), wanted_.policy->line});
+    }
+    if (wanted_.owner.has_value() && wanted_.owner->value != s3::TextOf(acl.child("Owner"), "ID")) {
+      v1::admin::AssignBucketRequest request;
+      request.set_bucket(wanted_.name);
+      request.set_user(wanted_.owner->value);
+      AddCall<v1::admin::AssignBucketResponse>("owner", wanted_.owner->line, request);
+    }
+    return absl::OkStatus();
+  }
+
+  const WantedBucket& wanted_;
+  BucketApi& api_;
+  const AdminCall& admin_;
+  Problems& problems_;
+  bool exists_ = false;
+  BucketPlan plan_;
+};
+
+}  // namespace
+
+absl::StatusOr<BucketPlan> PlanBucket(const WantedBucket& wanted, BucketApi& api,
+                                      const AdminCall& admin, Problems& problems) {
+  return BucketPlanner(wanted, api, admin, problems).Plan();
+}
+
+}  // namespace ballast::apply

@@ -1,0 +1,293 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/apply/fields.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <filesystem>
+#include <nlohmann/json.hpp>
+#include <numeric>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
+#include "common/base/printable.h"
+#include "common/base/status_macros.h"
+#include "common/cli/text_file.h"
+#include "common/types/key.h"
+
+namespace ballast::apply {
+namespace {
+
+constexpr size_t kProblemsShownMax = 50;
+constexpr size_t kFieldNameBytesMax = 40;
+
+std::string Folded(absl::string_view name) {
+  return absl::StrReplaceAll(absl::AsciiStrToLower(name), {{"_", ""}, {"-", ""}, {" ", ""}});
+}
+
+size_t EditDistance(absl::string_view a, absl::string_view b) {
+  std::vector<size_t> row(b.size() + 1);
+  std::iota(row.begin(), row.end(), 0);
+  for (const char c : a) {
+    size_t diagonal = row[0]++;
+    for (size_t j = 1; j < row.size(); ++j) {
+      const size_t replaced = diagonal + (c == b[j - 1] ? 0 : 1);
+      diagonal = std::exchange(row[j], std::min({replaced, row[j] + 1, row[j - 1] + 1}));
+    }
+  }
+  return row.back();
+}
+
+std::string UnknownField(const Node::Entry& entry, absl::string_view what, Fields::Names known) {
+  const std::string given = Folded(entry.key.substr(0, kFieldNameBytesMax));
+  const auto distance = [&](absl::string_view name) { return EditDistance(given, Folded(name)); };
+  const absl::string_view nearest = *absl::c_min_element(
+      known, [&](absl::string_view a, absl::string_view b) { return distance(a) < distance(b); });
+  const bool is_near = distance(nearest) <= std::max<size_t>(2, given.size() / 3);
+  // A name without a value may be the rest of a secret with a comma.
+  const bool quotable = entry.key.size() <= kFieldNameBytesMax &&
+                        (is_near || (entry.value->kind != Node::Kind::kNull &&
+                                     absl::c_all_of(given, absl::ascii_isalpha)));
+  return absl::StrCat("unknown field ", quotable ? absl::StrCat("'", entry.key, "' ") : "", "in ",
+                      what,
+                      is_near ? absl::StrCat("; did you mean '", nearest, "'?")
+                              : "; the fields are " + absl::StrJoin(known, ", "));
+}
+
+std::filesystem::path Beside(const std::string& path, const std::string& name) {
+  return path == "/dev/stdin" ? std::filesystem::path(name)
+                              : std::filesystem::path(path).parent_path() / name;
+}
+
+// The policy language takes text wherever it takes a number or a truth value.
+absl::StatusOr<nlohmann::ordered_json> PolicyJson(const Node& node) {
+  if (node.kind == Node::Kind::kScalar) return nlohmann::ordered_json(node.text);
+  if (node.kind == Node::Kind::kNull) return nlohmann::ordered_json();
+  auto json = node.kind == Node::Kind::kList ? nlohmann::ordered_json::array()
+                                             : nlohmann::ordered_json::object();
+  for (const auto& item : node.items) {
+    ASSIGN_OR_RETURN(json.emplace_back(), PolicyJson(*item));
+  }
+  for (const Node::Entry& entry : node.entries) {
+    if (json.contains(entry.key))
+      return absl::InvalidArgumentError(
+          absl::StrCat(entry.line, ": '", entry.key, "' is given twice"));
+    ASSIGN_OR_RETURN(json[entry.key], PolicyJson(*entry.value));
+  }
+  return json;
+}
+
+absl::StatusOr<std::string> PolicyText(const Node& node) {
+  if (node.kind != Node::Kind::kMap)
+    return absl::InvalidArgumentError(
+        absl::StrCat(node.line, ": expected a document with Version and Statement"));
+  ASSIGN_OR_RETURN(const nlohmann::ordered_json json, PolicyJson(node));
+  return json.dump();
+}
+
+}  // namespace
+
+std::string Located(absl::string_view path, int line, absl::string_view text) {
+  return PrintableText(absl::StrCat(path, ":", line, ": ", text));
+}
+
+bool Problems::Check(int line, absl::string_view subject, const absl::Status& status) {
+  if (!status.ok()) Add(line, absl::StrCat(subject, ": ", status.message()));
+  return status.ok();
+}
+
+absl::Status Problems::ToStatus() const {
+  std::vector<std::string> shown;
+  for (const auto& [line, text] : lines_) {
+    if (shown.size() == kProblemsShownMax) {
+      shown.push_back(absl::StrCat("and ", lines_.size() - kProblemsShownMax, " more problems"));
+      break;
+    }
+    shown.push_back(text);
+  }
+  return shown.empty() ? absl::OkStatus() : absl::InvalidArgumentError(absl::StrJoin(shown, "\n"));
+}
+
+Fields::Fields(const Node& node, absl::string_view what, Names known, Problems& problems)
+    : node_(node), problems_(problems) {
+  if (node.kind != Node::Kind::kMap)
+    problems.Add(node.line, absl::StrCat(what, " must consist of fields, such as '", *known.begin(),
+                                         ": ...'"));
+  for (const Node::Entry& entry : node.entries) {
+    const std::string given = Folded(entry.key);
+    const auto* const name =
+        absl::c_find_if(known, [&](absl::string_view one) { return Folded(one) == given; });
+    if (name == known.end()) {
+      problems.Add(entry.line, UnknownField(entry, what, known));
+    } else if (const auto [first, added] = found_.emplace(*name, &entry); !added) {
+      problems.Add(entry.line,
+                   absl::StrCat("'", *name, "' is already given in line ", first->second->line,
+                                "; remove one, or start a new entry with '- '"));
+    }
+  }
+}
+
+int Fields::LineOf(absl::string_view name) const {
+  const auto found = found_.find(name);
+  return found == found_.end() ? node_.line : found->second->line;
+}
+
+void Fields::Refuse(absl::string_view name, absl::string_view problem) const {
+  problems_.Add(LineOf(name), absl::StrCat("'", name, "' ", problem));
+}
+
+const Node* Fields::Find(absl::string_view name) const {
+  const auto found = found_.find(name);
+  return found == found_.end() ? nullptr : found->second->value.get();
+}
+
+absl::string_view Fields::OneOf(Names names) const {
+  absl::string_view present;
+  for (const absl::string_view name : names) {
+    if (Find(name) == nullptr) continue;
+    if (!present.empty()) Refuse(name, absl::StrCat("cannot be combined with '", present, "'"));
+    present = name;
+  }
+  return present;
+}
+
+std::optional<std::string> Fields::TextOf(absl::string_view name, const Node& value) const {
+  if (value.kind == Node::Kind::kScalar) return value.text;
+  Refuse(name, value.kind == Node::Kind::kNull
+                   ? "lacks a value; put 'null' and a value that starts with '#' or '&' in quotes"
+                   : "needs a plain value; put one that starts with '[' or '{' in quotes");
+  return std::nullopt;
+}
+
+std::optional<std::string> Fields::Text(absl::string_view name) const {
+  const Node* const value = Find(name);
+  return value == nullptr ? std::nullopt : TextOf(name, *value);
+}
+
+std::string Fields::RequiredText(absl::string_view name) const {
+  const std::optional<std::string> text = Text(name);
+  if (node_.kind == Node::Kind::kMap && (Find(name) == nullptr || text == ""))
+    Refuse(name, "is required");
+  return text.value_or("");
+}
+
+std::optional<bool> Fields::Flag(absl::string_view name) const {
+  const std::optional<std::string> word = Keyword(name, {"true", "false"});
+  return word.has_value() ? std::optional(*word == "true") : std::nullopt;
+}
+
+std::optional<std::string> Fields::Keyword(absl::string_view name, Names choices) const {
+  const std::optional<std::string> text = Text(name);
+  if (!text.has_value()) return std::nullopt;
+  std::string word = absl::AsciiStrToLower(absl::StripAsciiWhitespace(*text));
+  if (word == "yes" || word == "on" || (word == "enabled" && name != "disabled")) word = "true";
+  if (word == "no" || word == "off" || (word == "disabled" && name != "disabled")) word = "false";
+  if (absl::c_linear_search(choices, word)) return word;
+  Refuse(name, "must be one of " + absl::StrJoin(choices, ", "));
+  return std::nullopt;
+}
+
+std::optional<std::vector<std::string>> Fields::Texts(absl::string_view name) const {
+  const Node* const value = Find(name);
+  if (value == nullptr) return std::nullopt;
+  std::vector<std::string> texts;
+  if (value->kind == Node::Kind::kScalar) {
+    for (const absl::string_view part : absl::StrSplit(value->text, ',', absl::SkipWhitespace()))
+      texts.emplace_back(absl::StripAsciiWhitespace(part));
+    if (!texts.empty()) return texts;
+  }
+  const std::optional<std::vector<const Node*>> items = List(name);
+  if (!items.has_value()) return std::nullopt;
+  for (const Node* const item : *items) texts.push_back(TextOf(name, *item).value_or(""));
+  return texts;
+}
+
+std::optional<std::map<std::string, std::string>> Fields::TextMap(absl::string_view name) const {
+  const Node* const value = Find(name);
+  if (value == nullptr) return std::nullopt;
+  if (value->kind != Node::Kind::kMap) {
+    Refuse(name, "must have the form {key: value}, or be {} for none");
+    return std::nullopt;
+  }
+  std::map<std::string, std::string> texts;
+  for (const Node::Entry& entry : value->entries) {
+    if (!texts.emplace(entry.key, TextOf(name, *entry.value).value_or("")).second)
+      problems_.Add(entry.line, absl::StrCat("'", entry.key, "' is given twice"));
+  }
+  return texts;
+}
+
+std::optional<std::vector<const Node*>> Fields::List(absl::string_view name) const {
+  const Node* const value = Find(name);
+  if (value == nullptr) return std::nullopt;
+  if (value->kind != Node::Kind::kList) {
+    Refuse(name, "must be a list whose entries start with '- ', or [] for none");
+    return std::nullopt;
+  }
+  std::vector<const Node*> items;
+  items.reserve(value->items.size());
+  for (const auto& item : value->items) items.push_back(item.get());
+  return items;
+}
+
+std::optional<std::string> Fields::FileText(absl::string_view name) const {
+  const std::optional<std::string> file = Text(name);
+  if (!file.has_value()) return std::nullopt;
+  absl::StatusOr<std::string> text = cli::ReadTextFile(Beside(problems_.path(), *file));
+  if (!problems_.Check(LineOf(name), name, text.status())) return std::nullopt;
+  return *std::move(text);
+}
+
+// Nothing is quoted here: people also put the secret itself into `secret_env` and `secret_file`.
+std::optional<std::string> Fields::Secret() const {
+  const absl::string_view name = OneOf({"secret", "secret_env", "secret_file"});
+  std::optional<std::string> secret = name == "secret_file" ? FileText(name) : Text(name);
+  if (!secret.has_value()) return std::nullopt;
+  if (name == "secret_env") {
+    secret = std::string(absl::NullSafeStringView(std::getenv(secret->c_str())));
+  } else if (name == "secret" && absl::StartsWith(*secret, "${") && absl::EndsWith(*secret, "}")) {
+    Refuse(name, "does not expand variables; use 'secret_env: NAME'");
+  }
+  secret->erase(secret->find_last_not_of("\r\n") + 1);
+  if (secret->empty()) {
+    Refuse(name, name == "secret_env" ? "names a variable that is not set, or empty" : "is empty");
+  } else if (!IsValidUtf8(*secret)) {
+    Refuse(name, "is not UTF-8");
+  }
+  return secret;
+}
+
+std::optional<std::string> Fields::Policy() const {
+  const absl::string_view name = OneOf({"policy", "policy_file"});
+  const Node* const value = Find(name);
+  if (value == nullptr) return std::nullopt;
+  absl::StatusOr<std::string> json;
+  std::string place = "in line ";
+  if (name == "policy" && value->kind == Node::Kind::kMap) {
+    json = PolicyText(*value);
+  } else {
+    const std::optional<std::string> text = name == "policy" ? Text(name) : FileText(name);
+    if (!text.has_value()) return std::nullopt;
+    if (name == "policy" && absl::EqualsIgnoreCase(*text, "none")) return "";
+    const auto tree = ParseYaml(*text);
+    if (name == "policy" && tree.ok() && (*tree)->kind == Node::Kind::kScalar) {
+      Refuse(name,
+             "must be a document or 'none'; use 'policies' for names and 'policy_file' for a file");
+      return std::nullopt;
+    }
+    json = tree.ok() ? PolicyText(**tree) : tree.status();
+    place = name == "policy"
+                ? "in its line "
+                : absl::StrCat("at ", Beside(problems_.path(), value->text).string(), ":");
+  }
+  if (json.ok()) return *std::move(json);
+  Refuse(name, absl::StrCat("is invalid ", place, json.status().message()));
+  return std::nullopt;
+}
+
+}  // namespace ballast::apply
