@@ -1,17 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { NativeSelect, type NativeSelectProps } from "@mantine/core";
-import { STORE_ACCOUNT, useUsers } from "./queries";
+import { Choice, type ChoiceProps } from "./forms/Choice";
+import { namesOf, STORE_ACCOUNT, useUsers } from "./queries";
 
-/** Selects a user or the store's own account. */
-export function AccountSelect(props: NativeSelectProps) {
+/** Selects a user or, unless `usersOnly`, the store's own account. */
+export function AccountSelect({ usersOnly, ...props }: ChoiceProps & { usersOnly?: boolean }) {
   const users = useUsers();
-  const store = { value: STORE_ACCOUNT, label: `${STORE_ACCOUNT} (the store's own account)` };
-  return (
-    <NativeSelect
-      data={[store, ...(users.data ?? []).map(({ name }) => name)]}
-      error={users.error?.message}
-      {...props}
-    />
-  );
+  const store = usersOnly ? [] : [{ value: STORE_ACCOUNT, label: `${STORE_ACCOUNT} (the store's own account)` }];
+  return <Choice data={[...store, ...namesOf(users.data)]} error={users.error?.message} {...props} />;
 }

@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Alert, Button, Checkbox, Stack, TagsInput, TextInput } from "@mantine/core";
+import { Alert, Button, Checkbox, Stack, TagsInput, Text } from "@mantine/core";
 import { useInputState } from "@mantine/hooks";
 import { modals } from "@mantine/modals";
 import { useLayoutEffect, useState } from "react";
 import { callAdmin, useSession } from "../api";
 import type { AccessKey } from "../api/admin_types";
+import { formatTime } from "../ui";
 import { AccountSelect } from "./AccountSelect";
 import { CopyField } from "./forms/CopyField";
 import { DialogButtons } from "./forms/DialogButtons";
 import { Form } from "./forms/Form";
-import { STORE_ACCOUNT, useAccessChange, useBucketNames } from "./queries";
+import { type KeyDetails, KeyFields, keyLabels } from "./KeyFields";
+import { STORE_ACCOUNT, useAccessChange, useBucketNames, useIsStore } from "./queries";
 
 const modalId = "create-key";
-const labels = { "--user": "Account", "--bucket": "Limit to buckets", "--expires": "Expires" };
 
 export function openCreateKey(account: string) {
   const children = <CreateKey initialAccount={account} />;
@@ -23,36 +24,39 @@ export function openCreateKey(account: string) {
 function CreateKey({ initialAccount }: { initialAccount: string }) {
   const [account, setAccount] = useInputState(initialAccount);
   const [buckets, setBuckets] = useState<string[]>([]);
-  const [expires, setExpires] = useInputState("");
+  const [details, setDetails] = useState<KeyDetails>({ name: "", description: "", expires: "", policy: "" });
+  const admin = useSession().role === "admin";
+  const isStore = useIsStore();
   const [readOnly, setReadOnly] = useInputState(false);
   const names = useBucketNames().data;
   const create = useAccessChange(() => {
     const user = account === STORE_ACCOUNT ? undefined : account;
-    return callAdmin("CreateKey", { user, buckets, expires: expires.trim() || undefined, read_only: readOnly }, labels);
+    const expires = details.expires.trim().replace(/^never$/i, "") || undefined;
+    const request = { ...details, policy: details.policy.trim(), user, buckets, expires, read_only: readOnly };
+    return callAdmin("CreateKey", request, keyLabels);
   });
   if (create.data) return <Secret created={create.data} />;
   return (
     <Form onSubmit={create.mutate}>
-      <AccountSelect
-        label="Account"
-        description={account === STORE_ACCOUNT ? "This account may do everything." : "The key has this user's rights."}
-        data-autofocus
-        value={account}
-        onChange={setAccount}
-      />
+      {admin && (
+        <AccountSelect
+          usersOnly={!isStore}
+          label="Account"
+          description={
+            account === STORE_ACCOUNT ? "This account may do everything." : "The key has this user's rights."
+          }
+          data-autofocus
+          value={account}
+          onChange={setAccount}
+        />
+      )}
+      <KeyFields details={details} onChange={setDetails} expiresPlaceholder="Never" />
       <TagsInput
         label="Limit to buckets"
         placeholder={buckets.length > 0 ? "" : "All buckets, including new ones"}
         data={names}
         value={buckets}
         onChange={setBuckets}
-      />
-      <TextInput
-        label="Expires"
-        description="A duration such as 12h or 90d, or a date such as 2030-01-31."
-        placeholder="Never"
-        value={expires}
-        onChange={setExpires}
       />
       <Checkbox label="Read-only" checked={readOnly} onChange={setReadOnly} />
       <DialogButtons action="Create" mutation={create} />
@@ -69,6 +73,11 @@ function Secret({ created }: { created: AccessKey }) {
       <CopyField label="Access key" value={created.id} />
       <CopyField label="Secret key" value={created.secret ?? ""} />
       <CopyField label="S3 endpoint" value={useSession().s3_url} />
+      {created.expires_unix_ms && (
+        <Text size="sm" c="dimmed">
+          It expires on {formatTime(created.expires_unix_ms)}.
+        </Text>
+      )}
       <Button ml="auto" mt="xs" onClick={() => modals.closeAll()}>
         Done
       </Button>

@@ -4,6 +4,7 @@ import { Alert, Stack, Text } from "@mantine/core";
 import { IconShieldCheck, IconShieldX } from "@tabler/icons-react";
 import type { ExplainAccessResponse } from "../api/admin_types";
 import { Facts } from "../ui/Facts";
+import { PolicyLinks } from "./PolicyLinks";
 
 export function DecisionView({ decision }: { decision: ExplainAccessResponse }) {
   const { allowed, reason } = decision;
@@ -21,6 +22,8 @@ export function DecisionView({ decision }: { decision: ExplainAccessResponse }) 
           Principal: decision.principal,
           Action: decision.action,
           Resource: decision.resource,
+          Policy: decision.policy && <PolicyLinks names={[decision.policy]} />,
+          "Through group": decision.group,
         }}
       />
       {decision.object_missing && (

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Autocomplete, Button, NativeSelect, SimpleGrid, Text, Textarea, TextInput } from "@mantine/core";
+import { Autocomplete, Button, SimpleGrid, Text, Textarea, TextInput } from "@mantine/core";
 import { useInputState } from "@mantine/hooks";
 import { useMutation } from "@tanstack/react-query";
 import { callAdmin } from "../api";
 import { ErrorAlert, Panel } from "../ui";
 import { DecisionView } from "./DecisionView";
+import { Choice } from "./forms/Choice";
 import { Form } from "./forms/Form";
 import { STORE_ACCOUNT, useKeys, useUsers } from "./queries";
 
@@ -61,7 +62,7 @@ export function Explainer() {
     <SimpleGrid cols={{ base: 1, md: 2 }} style={{ alignItems: "start" }}>
       <Panel title="Request">
         <Form onSubmit={explain.mutate}>
-          <NativeSelect label="Caller" data={callers} value={caller} onChange={setCaller} />
+          <Choice label="Caller" data={callers} value={caller} onChange={setCaller} />
           <Autocomplete
             label="Operation or action"
             placeholder="GetObject or s3:GetObject"

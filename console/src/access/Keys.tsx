@@ -1,24 +1,69 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { ActionIcon, Badge, Button, Group, Table, Text } from "@mantine/core";
-import { IconPlus, IconTrash } from "@tabler/icons-react";
+import { IconPencil, IconPlayerPause, IconPlayerPlay, IconPlus, IconTrash } from "@tabler/icons-react";
 import { callAdmin, useSession } from "../api";
 import type { AccessKey } from "../api/admin_types";
-import { confirm, ErrorAlert, formatTime, Panel } from "../ui";
+import { confirm, ErrorAlert, formatTime, PageHeader, Panel } from "../ui";
 import { openCreateKey } from "./CreateKey";
+import { openEditKey } from "./EditKey";
 import { Loaded } from "./forms/Loaded";
-import { STORE_ACCOUNT, useAccessChange, useKeys } from "./queries";
+import { Paged } from "./forms/Paged";
+import { STORE_ACCOUNT, useAccessChange, useIsStore, useKeys } from "./queries";
+
+/** The page of a user who is no administrator. */
+export function OwnKeysPage() {
+  return (
+    <>
+      <PageHeader
+        title="My keys"
+        description="Give each application a key of its own. A key has at most your rights."
+      />
+      <Keys />
+    </>
+  );
+}
 
 export function Keys() {
-  const { role, access_key: ownId } = useSession();
-  const admin = role === "admin";
-  const keys = useKeys();
-  const remove = useAccessChange((id: string) => callAdmin("RemoveKey", { id }));
-  const askToRemove = async (id: string) => {
+  const { role, account, access_key: ownId, manages_keys } = useSession();
+  const isStore = useIsStore();
+  const keys = useKeys(role === "user" ? account : undefined);
+  const creates = role === "admin" || manages_keys === true;
+  const change = useAccessChange((call: () => Promise<unknown>) => call());
+  const ask = (id: string, action: string) => {
     const own = id === ownId ? " You are logged in with this key, and will be logged out." : "";
     const message = `Clients and shared links that use ${id} stop working.${own}`;
-    if (await confirm({ title: "Remove this key?", message, action: "Remove" })) remove.mutate(id);
+    return confirm({ title: `${action} this key?`, message, action });
   };
+  const remove = async ({ id }: AccessKey) => {
+    if (await ask(id, "Remove")) change.mutate(() => callAdmin("RemoveKey", { id }));
+  };
+  const toggle = async ({ id, disabled }: AccessKey) => {
+    if (disabled || (await ask(id, "Disable")))
+      change.mutate(() => callAdmin("UpdateKey", { id, disabled: !disabled }));
+  };
+  const mayChange = ({ user }: AccessKey) =>
+    role === "admin" ? isStore || user !== undefined : creates && user === account;
+
+  const actions = (key: AccessKey) =>
+    [
+      { label: "Edit", Icon: IconPencil, color: "gray", run: openEditKey },
+      key.disabled
+        ? { label: "Enable", Icon: IconPlayerPlay, color: "gray", run: toggle }
+        : { label: "Disable", Icon: IconPlayerPause, color: "gray", run: toggle },
+      { label: "Remove", Icon: IconTrash, color: "red", run: remove },
+    ].map(({ label, Icon, color, run }) => (
+      <ActionIcon
+        key={label}
+        variant="subtle"
+        color={color}
+        title={label}
+        aria-label={`${label} ${key.id}`}
+        onClick={() => run(key)}
+      >
+        <Icon size={16} />
+      </ActionIcon>
+    ));
 
   const row = (key: AccessKey) => (
     <Table.Tr key={key.id}>
@@ -30,7 +75,9 @@ export function Keys() {
           {key.id === ownId && <Badge>This session</Badge>}
         </Group>
         <Text size="xs" c="dimmed">
-          {key.user ?? `${STORE_ACCOUNT} (the store's own account)`}
+          {[role !== "user" && (key.user ?? `${STORE_ACCOUNT} (the store's own account)`), key.name, key.description]
+            .filter(Boolean)
+            .join(" · ")}
         </Text>
       </Table.Td>
       <Table.Td>
@@ -42,51 +89,71 @@ export function Keys() {
       <Table.Td c="dimmed" visibleFrom="sm">
         {key.expires_unix_ms ? formatTime(key.expires_unix_ms) : "Never"}
       </Table.Td>
-      {admin && (
-        <Table.Td w={48}>
-          <ActionIcon variant="subtle" color="red" aria-label={`Remove ${key.id}`} onClick={() => askToRemove(key.id)}>
-            <IconTrash size={16} />
-          </ActionIcon>
+      {creates && (
+        <Table.Td w={{ base: 48, xs: 112 }}>
+          <Group gap={0} justify="flex-end">
+            {mayChange(key) && actions(key)}
+          </Group>
         </Table.Td>
       )}
     </Table.Tr>
   );
 
   const create = (
-    <Button size="xs" leftSection={<IconPlus size={14} />} onClick={() => openCreateKey(STORE_ACCOUNT)}>
+    <Button size="xs" leftSection={<IconPlus size={14} />} onClick={() => openCreateKey(account)}>
       Create key
     </Button>
   );
   return (
-    <Panel title="Access keys" aside={admin && create}>
-      <ErrorAlert error={remove.error} />
+    <Panel title="Access keys" aside={creates && create}>
+      {role !== "user" && !isStore && (
+        <Text size="sm" c="dimmed" mb="sm">
+          Only the store's own account can see and change its own keys.
+        </Text>
+      )}
+      <ErrorAlert error={change.error} />
       <Loaded query={keys}>
         {(all) => (
-          <Table aria-label="Access keys" style={{ overflowWrap: "anywhere" }}>
-            <Table.Thead>
-              <Table.Tr>
-                <Table.Th>Key and account</Table.Th>
-                <Table.Th miw={104}>Limits</Table.Th>
-                <Table.Th visibleFrom="sm">Created</Table.Th>
-                <Table.Th visibleFrom="sm">Expires</Table.Th>
-                {admin && <Table.Th aria-label="Actions" />}
-              </Table.Tr>
-            </Table.Thead>
-            <Table.Tbody>{all.map(row)}</Table.Tbody>
-          </Table>
+          <Paged
+            items={all}
+            plural="keys"
+            textsOf={(key) => [key.id, key.user ?? STORE_ACCOUNT, key.name, key.description]}
+          >
+            {(shown) => (
+              <Table aria-label="Access keys" style={{ overflowWrap: "anywhere" }}>
+                <Table.Thead>
+                  <Table.Tr>
+                    <Table.Th>{role === "user" ? "Key" : "Key and account"}</Table.Th>
+                    <Table.Th miw={104}>Limits</Table.Th>
+                    <Table.Th visibleFrom="sm">Created</Table.Th>
+                    <Table.Th visibleFrom="sm">Expires</Table.Th>
+                    {creates && <Table.Th aria-label="Actions" />}
+                  </Table.Tr>
+                </Table.Thead>
+                <Table.Tbody>{shown.map(row)}</Table.Tbody>
+              </Table>
+            )}
+          </Paged>
         )}
       </Loaded>
     </Panel>
   );
 }
 
-function Limits({ accessKey: { user, read_only, buckets, expires_unix_ms } }: { accessKey: AccessKey }) {
+function Limits({
+  accessKey: { user, read_only, buckets, expires_unix_ms, disabled, policy },
+}: {
+  accessKey: AccessKey;
+}) {
   if (expires_unix_ms && expires_unix_ms <= Date.now()) return <Badge color="red">Expired</Badge>;
+  if (disabled) return <Badge color="red">Disabled</Badge>;
+  const unlimited = !read_only && !policy && buckets.length === 0;
   return (
     <Group gap="4px 8px">
       {read_only && <Badge color="blue">Read-only</Badge>}
+      {policy && <Badge color="blue">Policy</Badge>}
       {buckets.length > 0 && `Only ${buckets.join(", ")}`}
-      {!read_only && buckets.length === 0 && (user ? "The user's rights" : <Badge color="orange">Full access</Badge>)}
+      {unlimited && (user ? "The user's rights" : <Badge color="orange">Full access</Badge>)}
     </Group>
   );
 }

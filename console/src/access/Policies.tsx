@@ -1,65 +1,91 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Grid, NavLink, Paper, Text } from "@mantine/core";
-import { IconBucket, IconUser } from "@tabler/icons-react";
+import { Box, Button, Grid, NavLink, Paper, Text } from "@mantine/core";
+import { IconBucket, IconFileCertificate, IconPlus, IconUser } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
-import { Link, useSearchParams } from "react-router-dom";
-import { ApiError, callAdmin } from "../api";
+import { Link, useNavigate, useSearchParams } from "react-router-dom";
+import { ApiError, callAdmin, useSession } from "../api";
 import type { GetPolicyResponse } from "../api/admin_types";
 import { getBucketPolicy, putBucketPolicy } from "../s3/buckets";
 import { ErrorAlert, Panel, WarningAlerts } from "../ui";
+import { openCreatePolicy } from "./CreatePolicy";
+import { Paged } from "./forms/Paged";
+import { NamedPolicyView } from "./NamedPolicyView";
 import { PolicyEditor } from "./PolicyEditor";
+import { type PolicyKind, policyPath } from "./PolicyLinks";
 import { bucketExamples, userExamples } from "./policyExamples";
-import { ACCESS, useBucketNames, useUsers } from "./queries";
+import { ACCESS, namesOf, useBucketNames, useNamedPolicies, useUsers } from "./queries";
 
-interface Holder {
-  kind: "user" | "bucket";
+interface Entry {
+  kind: PolicyKind;
   name: string;
 }
 
+const ICONS = { policy: IconFileCertificate, bucket: IconBucket, user: IconUser };
+
 export function Policies() {
   const [query] = useSearchParams();
+  const navigate = useNavigate();
+  const admin = useSession().role === "admin";
+  const named = useNamedPolicies();
   const users = useUsers();
   const buckets = useBucketNames();
-  const holders: Holder[] = [
-    ...(users.data ?? []).map(({ name }) => ({ kind: "user" as const, name })),
+  const entries: Entry[] = [
+    ...namesOf(named.data).map((name) => ({ kind: "policy" as const, name })),
     ...(buckets.data ?? []).map((name) => ({ kind: "bucket" as const, name })),
+    ...namesOf(users.data).map((name) => ({ kind: "user" as const, name })),
   ];
-  const chosen = holders.find(({ kind, name }) => query.get(kind) === name);
+  const chosen = entries.find(({ kind, name }) => query.get(kind) === name);
+  const policy = named.data?.find(({ name }) => chosen?.kind === "policy" && name === chosen.name);
+  const link = (entry: Entry) => {
+    const Icon = ICONS[entry.kind];
+    return (
+      <NavLink
+        key={`${entry.kind} ${entry.name}`}
+        component={Link}
+        to={policyPath(entry.kind, entry.name)}
+        label={entry.name}
+        aria-label={`${entry.kind} ${entry.name}`}
+        aria-current={entry === chosen && "page"}
+        leftSection={<Icon size={16} />}
+        bdrs="sm"
+        py={6}
+      />
+    );
+  };
   return (
     <Grid>
       <Grid.Col span={{ base: 12, sm: 4, lg: 3 }}>
-        <Paper
-          component="nav"
-          aria-label="Users and buckets"
-          withBorder
-          p={6}
-          mah={{ base: 200, sm: "70vh" }}
-          style={{ overflowY: "auto" }}
-        >
-          <ErrorAlert error={users.error ?? buckets.error} />
-          {holders.map((holder) => (
-            <NavLink
-              key={`${holder.kind} ${holder.name}`}
-              component={Link}
-              to={`/access/policies?${new URLSearchParams({ [holder.kind]: holder.name })}`}
-              label={holder.name}
-              aria-label={`${holder.kind} ${holder.name}`}
-              aria-current={holder === chosen && "page"}
-              leftSection={holder.kind === "user" ? <IconUser size={16} /> : <IconBucket size={16} />}
-              bdrs="sm"
-              py={6}
-            />
-          ))}
+        <Paper component="nav" aria-label="Policies, buckets and users" withBorder p={6}>
+          {admin && (
+            <Button
+              size="xs"
+              fullWidth
+              mb={6}
+              leftSection={<IconPlus size={14} />}
+              onClick={() => openCreatePolicy((name) => navigate(policyPath("policy", name)))}
+            >
+              Create policy
+            </Button>
+          )}
+          <ErrorAlert error={named.error ?? users.error ?? buckets.error} />
+          <Paged items={entries} plural="names" textsOf={({ name }) => [name]}>
+            {(shown) => (
+              <Box mah={{ base: 200, sm: "60vh" }} style={{ overflowY: "auto" }}>
+                {shown.map(link)}
+              </Box>
+            )}
+          </Paged>
         </Paper>
       </Grid.Col>
       <Grid.Col span={{ base: 12, sm: 8, lg: 9 }}>
-        {chosen ? (
-          <HolderPolicy key={`${chosen.kind} ${chosen.name}`} {...chosen} />
-        ) : (
+        {policy && <NamedPolicyView key={policy.name} policy={policy} />}
+        {chosen && !policy && <HolderPolicy key={`${chosen.kind} ${chosen.name}`} {...chosen} />}
+        {!chosen && (
           <Panel title="Policies">
             <Text size="sm" c="dimmed">
-              Each user and each bucket has at most one policy. Select one to see or edit it.
+              A named policy can be attached to any number of users and groups. Each bucket and each user can also have
+              one policy of its own. Select one to see or edit it.
             </Text>
           </Panel>
         )}
@@ -97,7 +123,7 @@ function BucketPolicy({ name }: { name: string }) {
   return <PolicyEditor stored={stored} store={(text) => putBucketPolicy(name, text)} examples={bucketExamples(name)} />;
 }
 
-function HolderPolicy({ kind, name }: Holder) {
+function HolderPolicy({ kind, name }: Entry) {
   return (
     <Panel title={`Policy of the ${kind} ${name}`}>
       {kind === "user" ? <UserPolicy name={name} /> : <BucketPolicy name={name} />}

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { ActionIcon, Anchor, Avatar, Badge, Button, Group, Menu, Table, Text } from "@mantine/core";
-import { IconDots, IconPlus } from "@tabler/icons-react";
+import { Anchor, Avatar, Badge, Button, Group, Menu, Table, Text } from "@mantine/core";
+import { IconPlus } from "@tabler/icons-react";
 import { Link } from "react-router-dom";
 import { callAdmin, useSession } from "../api";
 import type { User } from "../api/admin_types";
@@ -9,17 +9,35 @@ import { confirm, ErrorAlert, formatCount, Panel } from "../ui";
 import { openAssignBucket } from "./AssignBucket";
 import { openCreateKey } from "./CreateKey";
 import { openCreateUser } from "./CreateUser";
+import { openEditUser } from "./EditUser";
 import { Loaded } from "./forms/Loaded";
+import { Paged } from "./forms/Paged";
+import { RowMenu } from "./forms/RowMenu";
+import { PolicyLinks, policyPath } from "./PolicyLinks";
 import { STORE_ACCOUNT, useAccessChange, useKeys, useUsers } from "./queries";
 
 export function Users() {
-  const admin = useSession().role === "admin";
+  const { role, account } = useSession();
+  const admin = role === "admin";
   const users = useUsers();
   const keys = useKeys().data;
-  const remove = useAccessChange((name: string) => callAdmin("RemoveUser", { name }));
-  const askToRemove = async (name: string) => {
-    const message = `All keys and sessions of ${name} stop working. Policies and grants that name this user will apply to a later user of the same name.`;
-    if (await confirm({ title: "Remove this user?", message, action: "Remove" })) remove.mutate(name);
+  const keyCounts = new Map<string | undefined, number>();
+  for (const { user } of keys ?? []) keyCounts.set(user, (keyCounts.get(user) ?? 0) + 1);
+  const change = useAccessChange((call: () => Promise<unknown>) => call());
+  const ask = (name: string, action: string, more: string) => {
+    const own = name === account ? " You are logged in as this user, and will be logged out." : "";
+    const message = `All keys and sessions of ${name} stop working. ${more}${own}`;
+    return confirm({ title: `${action} this user?`, message, action });
+  };
+  const remove = async ({ name }: User) => {
+    if (
+      await ask(name, "Remove", "Policies and grants that name this user will apply to a later user of the same name.")
+    )
+      change.mutate(() => callAdmin("RemoveUser", { name }));
+  };
+  const toggle = async ({ name, disabled }: User) => {
+    if (disabled || (await ask(name, "Disable", "The keys work again when the user is enabled.")))
+      change.mutate(() => callAdmin("UpdateUser", { name, disabled: !disabled }));
   };
 
   const row = (user: User) => (
@@ -28,9 +46,17 @@ export function Users() {
         <Group gap="sm" wrap="nowrap">
           <Avatar name={user.display_name} color="initials" size={32} visibleFrom="xs" aria-hidden />
           <div>
-            <Text size="sm" fw={600}>
-              {user.name}
-            </Text>
+            <Group gap="2px 8px">
+              <Text size="sm" fw={600}>
+                {user.name}
+              </Text>
+              {user.disabled && <Badge color="red">Disabled</Badge>}
+              {user.provider && (
+                <Badge color="gray" title={`Subject: ${user.subject}`}>
+                  OpenID: {user.provider}
+                </Badge>
+              )}
+            </Group>
             <Text size="xs" c="dimmed">
               {[user.display_name !== user.name && user.display_name, user.email].filter(Boolean).join(" · ")}
             </Text>
@@ -52,38 +78,35 @@ export function Users() {
         </Group>
       </Table.Td>
       <Table.Td miw={64}>
-        <Anchor
-          component={Link}
-          to={`/access/policies?${new URLSearchParams({ user: user.name })}`}
-          size="sm"
-          c={user.has_policy ? undefined : "dimmed"}
-        >
-          {user.has_policy ? "Policy" : "No policy"}
-        </Anchor>
+        <Group gap="4px 8px">
+          <PolicyLinks names={user.policies} />
+          {(user.has_policy || user.policies.length === 0) && (
+            <Anchor
+              component={Link}
+              to={policyPath("user", user.name)}
+              size="sm"
+              c={user.has_policy ? undefined : "dimmed"}
+            >
+              {user.has_policy ? "Own policy" : "No policy"}
+            </Anchor>
+          )}
+        </Group>
       </Table.Td>
-      <Table.Td visibleFrom="sm">{keys && formatCount(keys.filter((key) => key.user === user.name).length)}</Table.Td>
+      <Table.Td visibleFrom="sm">{user.groups.join(", ")}</Table.Td>
+      <Table.Td visibleFrom="sm">{keys && formatCount(keyCounts.get(user.name) ?? 0)}</Table.Td>
       {admin && (
-        <Table.Td w={48}>
-          <Menu position="bottom-end">
-            <Menu.Target>
-              <ActionIcon variant="subtle" color="gray" aria-label={`Actions for ${user.name}`}>
-                <IconDots size={16} />
-              </ActionIcon>
-            </Menu.Target>
-            <Menu.Dropdown>
-              <Menu.Item onClick={() => openCreateKey(user.name)}>Create key</Menu.Item>
-              <Menu.Item onClick={() => openAssignBucket(user.name)}>Assign a bucket</Menu.Item>
-              {user.buckets.length > 0 && (
-                <Menu.Item onClick={() => openAssignBucket(STORE_ACCOUNT, user.buckets[0])}>
-                  Reassign a bucket
-                </Menu.Item>
-              )}
-              <Menu.Item color="red" onClick={() => askToRemove(user.name)}>
-                Remove
-              </Menu.Item>
-            </Menu.Dropdown>
-          </Menu>
-        </Table.Td>
+        <RowMenu name={user.name}>
+          <Menu.Item onClick={() => openEditUser(user)}>Edit</Menu.Item>
+          <Menu.Item onClick={() => openCreateKey(user.name)}>Create key</Menu.Item>
+          <Menu.Item onClick={() => openAssignBucket(user.name)}>Assign a bucket</Menu.Item>
+          {user.buckets.length > 0 && (
+            <Menu.Item onClick={() => openAssignBucket(STORE_ACCOUNT, user.buckets[0])}>Reassign a bucket</Menu.Item>
+          )}
+          <Menu.Item onClick={() => toggle(user)}>{user.disabled ? "Enable" : "Disable"}</Menu.Item>
+          <Menu.Item color="red" onClick={() => remove(user)}>
+            Remove
+          </Menu.Item>
+        </RowMenu>
       )}
     </Table.Tr>
   );
@@ -95,7 +118,7 @@ export function Users() {
   );
   return (
     <Panel title="Users" aside={admin && create}>
-      <ErrorAlert error={remove.error} />
+      <ErrorAlert error={change.error} />
       <Loaded query={users}>
         {(all) =>
           all.length === 0 ? (
@@ -103,18 +126,34 @@ export function Users() {
               No users. A user starts without rights, and gets them through policies or by owning buckets.
             </Text>
           ) : (
-            <Table aria-label="Users" style={{ overflowWrap: "anywhere" }}>
-              <Table.Thead>
-                <Table.Tr>
-                  <Table.Th>Name</Table.Th>
-                  <Table.Th>Own buckets</Table.Th>
-                  <Table.Th>Policy</Table.Th>
-                  <Table.Th visibleFrom="sm">Keys</Table.Th>
-                  {admin && <Table.Th aria-label="Actions" />}
-                </Table.Tr>
-              </Table.Thead>
-              <Table.Tbody>{all.map(row)}</Table.Tbody>
-            </Table>
+            <Paged
+              items={all}
+              plural="users"
+              textsOf={(user) => [
+                user.name,
+                user.display_name,
+                user.email,
+                user.provider,
+                ...user.policies,
+                ...user.groups,
+              ]}
+            >
+              {(shown) => (
+                <Table aria-label="Users" style={{ overflowWrap: "anywhere" }}>
+                  <Table.Thead>
+                    <Table.Tr>
+                      <Table.Th>Name</Table.Th>
+                      <Table.Th>Own buckets</Table.Th>
+                      <Table.Th>Policies</Table.Th>
+                      <Table.Th visibleFrom="sm">Groups</Table.Th>
+                      <Table.Th visibleFrom="sm">Keys</Table.Th>
+                      {admin && <Table.Th aria-label="Actions" />}
+                    </Table.Tr>
+                  </Table.Thead>
+                  <Table.Tbody>{shown.map(row)}</Table.Tbody>
+                </Table>
+              )}
+            </Paged>
           )
         }
       </Loaded>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
-import { callAdmin } from "../api";
+import { callAdmin, useSession } from "../api";
 import { listBuckets } from "../s3/buckets";
 
 /** The first element of every query key of these pages. */
@@ -9,12 +9,44 @@ export const ACCESS = "access";
 /** The account of keys that have no user. */
 export const STORE_ACCOUNT = "ballast";
 
-export function useUsers() {
-  return useQuery({ queryKey: [ACCESS, "users"], queryFn: async () => (await callAdmin("ListUsers")).users });
+/** Whether the session is the store's own account. A user lacks some rights even with `admin:*`. */
+export function useIsStore(): boolean {
+  return useSession().account === STORE_ACCOUNT;
 }
 
-export function useKeys() {
-  return useQuery({ queryKey: [ACCESS, "keys"], queryFn: async () => (await callAdmin("ListKeys")).keys });
+export function useUsers() {
+  return useQuery({
+    queryKey: [ACCESS, "users"],
+    queryFn: async () => (await callAdmin("ListUsers", { omit_rights: true })).users,
+  });
+}
+
+/** All keys, or those of one user. */
+export function useKeys(user?: string) {
+  return useQuery({
+    queryKey: [ACCESS, "keys", user],
+    queryFn: async () => (await callAdmin("ListKeys", { user, omit_rights: true })).keys,
+  });
+}
+
+export function useGroups() {
+  return useQuery({ queryKey: [ACCESS, "groups"], queryFn: async () => (await callAdmin("ListUserGroups")).groups });
+}
+
+export function useNamedPolicies() {
+  return useQuery({
+    queryKey: [ACCESS, "named policies"],
+    queryFn: async () => (await callAdmin("ListNamedPolicies")).policies,
+  });
+}
+
+export function namesOf(records: { name: string }[] = []): string[] {
+  return records.map(({ name }) => name);
+}
+
+/** The names that are only in the first list. */
+export function without(names: string[], others: string[]): string[] {
+  return names.filter((name) => !others.includes(name));
 }
 
 export function useBucketNames() {

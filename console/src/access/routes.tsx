@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { Tabs } from "@mantine/core";
-import { IconFileCertificate, IconKey, IconShieldQuestion, IconUsers } from "@tabler/icons-react";
+import { IconFileCertificate, IconKey, IconShieldQuestion, IconUsers, IconUsersGroup } from "@tabler/icons-react";
 import { Navigate, useNavigate, useParams } from "react-router-dom";
 import { PageHeader } from "../ui";
 import { Explainer } from "./Explainer";
 import { Keys } from "./Keys";
 import { Policies } from "./Policies";
+import { UserGroups } from "./UserGroups";
 import { Users } from "./Users";
 
 const TABS = [
   { path: "users", label: "Users", Icon: IconUsers, Page: Users },
+  { path: "groups", label: "Groups", Icon: IconUsersGroup, Page: UserGroups },
   { path: "keys", label: "Keys", Icon: IconKey, Page: Keys },
   { path: "policies", label: "Policies", Icon: IconFileCertificate, Page: Policies },
   { path: "explain", label: "Explain", Icon: IconShieldQuestion, Page: Explainer },

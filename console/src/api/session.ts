@@ -5,6 +5,8 @@ import { createContext, useContext } from "react";
 export interface Session {
   access_key: string;
   account: string;
+  /** The user's name at an OpenID provider, after a login there. */
+  openid_name?: string;
   role: "admin" | "viewer" | "user";
   csrf: string;
   version: string;
@@ -12,6 +14,8 @@ export interface Session {
   read_only: boolean;
   /** The buckets that the key is limited to, if any. */
   buckets: string[];
+  /** Whether the account is a user who may create and change keys of their own. */
+  manages_keys?: boolean;
 }
 
 export const SessionContext = createContext<Session | null>(null);

@@ -6,6 +6,7 @@ import { notifications } from "@mantine/notifications";
 import { IconPlus, IconScale } from "@tabler/icons-react";
 import { useState } from "react";
 import { useNavigate, useParams } from "react-router-dom";
+import { useIsStore } from "../access/queries";
 import { callAdmin, useSession } from "../api";
 import type { Machine } from "../cluster/machines";
 import { Pending } from "../cluster/Pending";
@@ -35,6 +36,7 @@ function RebalanceButton({ running }: { running: boolean }) {
 export function DisksPage() {
   const { cluster, error } = useCluster();
   const admin = useSession().role === "admin";
+  const isStore = useIsStore();
   const navigate = useNavigate();
   const { id } = useParams();
   const [inviting, setInviting] = useState(false);
@@ -56,7 +58,12 @@ export function DisksPage() {
       >
         {admin && cluster && <RebalanceButton running={cluster.tasks.some((task) => task.kind === "rebalance")} />}
         {admin && invitable && (
-          <Button leftSection={<IconPlus size={16} />} onClick={() => setInviting(true)}>
+          <Button
+            leftSection={<IconPlus size={16} />}
+            disabled={!isStore}
+            title={isStore ? undefined : "Only a key of the store's own account can add a machine."}
+            onClick={() => setInviting(true)}
+          >
             Add a machine
           </Button>
         )}

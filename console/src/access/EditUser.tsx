@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import { Alert, Checkbox, TextInput } from "@mantine/core";
+import { useInputState } from "@mantine/hooks";
+import { modals } from "@mantine/modals";
+import { useState } from "react";
+import { callAdmin } from "../api";
+import type { User } from "../api/admin_types";
+import { DialogButtons } from "./forms/DialogButtons";
+import { Form } from "./forms/Form";
+import { NamesField } from "./forms/NamesField";
+import { useAccessChange, useGroups, useNamedPolicies, without } from "./queries";
+
+export function openEditUser(user: User) {
+  modals.open({ title: `Edit the user ${user.name}`, size: "lg", children: <EditUser stored={user} /> });
+}
+
+function changed<T>(value: T, stored: T): T | undefined {
+  return value === stored ? undefined : value;
+}
+
+function EditUser({ stored }: { stored: User }) {
+  const { name } = stored;
+  const [displayName, setDisplayName] = useInputState(stored.display_name);
+  const [policies, setPolicies] = useState(stored.policies);
+  const [groups, setGroups] = useState(stored.groups);
+  const [createsBuckets, setCreatesBuckets] = useInputState(stored.creates_buckets);
+  const [managesKeys, setManagesKeys] = useInputState(stored.manages_keys);
+  // Only differences are sent, so that what others have changed meanwhile stays.
+  const save = useAccessChange(async () => {
+    const settings = {
+      display_name: changed(displayName, stored.display_name),
+      create_buckets: changed(createsBuckets, stored.creates_buckets),
+      manage_keys: changed(managesKeys, stored.manages_keys),
+    };
+    if (Object.values(settings).some((value) => value !== undefined))
+      await callAdmin("UpdateUser", { name, ...settings }, { "--display-name": "Display name" });
+    for (const group of without(groups, stored.groups))
+      await callAdmin("PutUserGroup", { name: group, add_members: [name] });
+    const attach = without(policies, stored.policies);
+    const detach = without(stored.policies, policies);
+    if (attach.length + detach.length > 0) await callAdmin("AttachPolicies", { user: name, attach, detach });
+    for (const group of without(stored.groups, groups))
+      await callAdmin("PutUserGroup", { name: group, remove_members: [name] });
+    modals.closeAll();
+  });
+  return (
+    <Form onSubmit={save.mutate}>
+      {stored.provider && (
+        <Alert color="blue">
+          This user logs in at the provider {stored.provider}. Each login replaces the policies and groups.
+        </Alert>
+      )}
+      <TextInput label="Display name" data-autofocus value={displayName} onChange={setDisplayName} />
+      <NamesField label="Policies" from={useNamedPolicies()} value={policies} onChange={setPolicies} />
+      <NamesField label="Groups" from={useGroups()} value={groups} onChange={setGroups} />
+      <Checkbox label="May create buckets" checked={createsBuckets} onChange={setCreatesBuckets} />
+      <Checkbox label="May manage their own keys" checked={managesKeys} onChange={setManagesKeys} />
+      <DialogButtons action="Save" mutation={save} />
+    </Form>
+  );
+}
