@@ -5,10 +5,26 @@ ballast_library(s3_import_logic
   SOURCES etags.cc key_plan.cc listing_page.cc selection.cc setting_documents.cc
   DEPS s3_documents)
 
+# The reader of MinIO's disks.
+ballast_library(minio_disks
+  SOURCES minio/deployment.cc minio/directory.cc minio/identity_files.cc minio/key_removal.cc minio/key_walker.cc
+          minio/packed.cc minio/quorum.cc minio/shards.cc minio/stored_key.cc minio/system_files.cc
+          minio/version_headers.cc minio/version_reader.cc minio/xl_meta.cc
+  DEPS common_env absl::inlined_vector ballast_highwayhash nlohmann_json::nlohmann_json PkgConfig::ISAL PkgConfig::XXHASH)
+target_compile_definitions(minio_disks PUBLIC MSGPACK_NO_BOOST)
+
 if(BALLAST_GRPC)
-  ballast_library(s3_import
+  # Copies from one store to another.
+  ballast_library(s3_import_core
     SOURCES bucket_import.cc bucket_pass.cc bucket_settings.cc http_client.cc key_import.cc key_lister.cc
-            remote_store.cc report.cc version_attributes.cc version_copy.cc
+            remote_store.cc report.cc store.cc version_attributes.cc version_copy.cc
+    DEPS s3_import_logic client s3_curl)
+  # MinIO's disks as a source; identities and quotas.
+  ballast_library(disk_conversion
+    SOURCES disk_conversion.cc disk_identities.cc disk_import.cc disk_store.cc disk_versions.cc identity_import.cc
+            store_import.cc
+    DEPS admin_methods minio_disks minio_encrypted_body minio_iam_archive s3_import_core)
+  ballast_library(s3_import
     ALONE import_verb.cc temporary_key.cc
-    DEPS s3_import_logic client client_cli s3_curl)
+    DEPS client_cli common_disk_arguments disk_conversion)
 endif()

@@ -18,6 +18,7 @@ absl::StatusOr<PassOutcome> RunPasses(BucketJob& job, const std::vector<std::str
     ASSIGN_OR_RETURN(const PassOutcome outcome, RunPass(job, prefixes, is_last));
     if (!last.has_value()) job.report.counts.present += outcome.present;
     last = outcome;
+    job.is_first_pass = false;
     return absl::OkStatus();
   };
   if (job.source_versioning == Versioning::kOff) {

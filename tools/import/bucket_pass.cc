@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/import/bucket_pass.h"
 
+#include <memory>
 #include <optional>
 #include <thread>
 #include <utility>
@@ -8,7 +9,6 @@
 #include "absl/synchronization/mutex.h"
 #include "common/base/status_macros.h"
 #include "tools/import/key_import.h"
-#include "tools/import/key_lister.h"
 
 namespace ballast::s3::importer {
 namespace {
@@ -17,13 +17,13 @@ namespace {
 class ListingJoin {
  public:
   ListingJoin(const BucketJob& job, const std::string& prefix)
-      : source_(job.source, job.bucket, prefix, job.source_versioning != Versioning::kOff),
-        destination_(job.destination, job.bucket, prefix, /*versions=*/true),
+      : source_(job.source.ListKeys(job.bucket, prefix, job.source_versioning != Versioning::kOff)),
+        destination_(job.destination.ListKeys(job.bucket, prefix, /*versions=*/true)),
         destination_ended_(!job.destination_exists) {}
 
   absl::StatusOr<std::optional<KeyWork>> Next() {
-    RETURN_IF_ERROR(Refill(source_, original_, source_ended_));
-    RETURN_IF_ERROR(Refill(destination_, copy_, destination_ended_));
+    RETURN_IF_ERROR(Refill(*source_, original_, source_ended_));
+    RETURN_IF_ERROR(Refill(*destination_, copy_, destination_ended_));
     if (!original_.has_value() && !copy_.has_value()) return std::nullopt;
     KeyWork work;
     const bool source_first =
@@ -40,15 +40,15 @@ class ListingJoin {
   }
 
  private:
-  static absl::Status Refill(KeyLister& lister, std::optional<KeyHistory>& next, bool& ended) {
+  static absl::Status Refill(KeyStream& lister, std::optional<KeyHistory>& next, bool& ended) {
     if (next.has_value() || ended) return absl::OkStatus();
     ASSIGN_OR_RETURN(next, lister.Next());
     ended = !next.has_value();
     return absl::OkStatus();
   }
 
-  KeyLister source_;
-  KeyLister destination_;
+  const std::unique_ptr<KeyStream> source_;
+  const std::unique_ptr<KeyStream> destination_;
   std::optional<KeyHistory> original_;
   std::optional<KeyHistory> copy_;
   bool source_ended_ = false;
@@ -101,7 +101,11 @@ class KeyWorkers {
       const std::string key = work->key;
       const KeyOutcome outcome = ImportKey(job_, *std::move(work));
       const bool deferred = !outcome.deferred_version.empty();
-      if (deferred && is_last_) {
+      if (deferred && is_last_ && job_.source.is_on_disks()) {
+        job_.report.AddFailure(job_.bucket, key, outcome.deferred_version,
+                               "it is a version, but its bucket has no versioning",
+                               Report::Failure::kUnconvertible);
+      } else if (deferred && is_last_) {
         job_.report.AddFailure(job_.bucket, key, outcome.deferred_version,
                                "the source changed during the import; run it again");
       }
@@ -109,7 +113,8 @@ class KeyWorkers {
       total_.present += outcome.present;
       total_.extra += outcome.extra;
       total_.deferred_keys += deferred ? 1 : 0;
-      total_.failed_keys += outcome.status.ok() && !(deferred && is_last_) ? 0 : 1;
+      total_.failed_keys +=
+          outcome.status.ok() && !outcome.is_held_back && !(deferred && is_last_) ? 0 : 1;
       if (IsUnreachable(outcome.status)) fatal_.Update(outcome.status);
       --busy_;
       room_.Signal();

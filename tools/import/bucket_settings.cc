@@ -37,7 +37,7 @@ constexpr Setting kUnsupportedSettings[] = {{"notification", "notifications"},
                                             {"logging", "access logging"}};
 
 // Empty if the bucket or the store has no such setting.
-absl::StatusOr<std::string> ReadSetting(const BucketJob& job, RemoteStore& store,
+absl::StatusOr<std::string> ReadSetting(const BucketJob& job, Store& store,
                                         const char* subresource) {
   if (!store.is_source() && !job.destination_exists) return "";
   absl::StatusOr<StoreReply> reply =

@@ -7,16 +7,21 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
+#include "common/cli/disk_arguments.h"
 #include "common/cli/text_file.h"
+#include "common/env/file_system.h"
 #include "gateway/s3/model/xml.h"
 #include "tools/ballast/command.h"
 #include "tools/ballast/output/progress_bar.h"
 #include "tools/ballast/s3/verbs.h"
 #include "tools/import/bucket_import.h"
+#include "tools/import/disk_import.h"
+#include "tools/import/identity_import.h"
 #include "tools/import/selection.h"
 #include "tools/import/temporary_key.h"
 
@@ -36,6 +41,13 @@ struct ImportArguments {
   std::vector<std::string> names;
   Selection selection;
   ImportOptions options;
+  bool identities = false;
+  bool no_identities = false;
+  bool from_disks = false;
+  std::vector<std::string> buckets;
+  MinioDisks disks;
+
+  bool copies_identities() const { return identities || (selection.empty() && !no_identities); }
 };
 
 absl::Status ResolveSecret(StoreOptions& store, const std::string& file) {
@@ -59,16 +71,43 @@ absl::Status ResolveSecret(StoreOptions& store, const std::string& file) {
                                      "_KEY and ", variable, "_SECRET"));
 }
 
-absl::Status CheckImport(ImportArguments& arguments, client::CliOptions& cli) {
+// Takes the positional arguments as disks.
+absl::Status CheckDisks(ImportArguments& arguments) {
+  if (arguments.options.prune) {
+    return client::Misuse(
+        "--prune cannot be used with --from-disks: it would delete the copies of keys that are "
+        "damaged or consumed");
+  }
+  std::vector<std::string> paths = std::exchange(arguments.names, {});
+  paths.insert(paths.begin(), arguments.source.url);
+  if (absl::StrContains(paths.front(), "://"))
+    return client::Misuse("--from-disks takes MinIO's directories, not a URL");
+  ASSIGN_OR_RETURN(arguments.disks.paths, ExpandDisks(paths, [](const std::string& path) {
+                     return PosixFileSystem().Exists(path).value_or(false);
+                   }));
+  return absl::OkStatus();
+}
+
+absl::Status CheckSource(ImportArguments& arguments) {
+  if (arguments.from_disks) return CheckDisks(arguments);
+  if (arguments.options.consume) return client::Misuse("--consume needs --from-disks");
   RETURN_IF_ERROR(CheckStoreUrl("SOURCE", arguments.source.url));
+  return ResolveSecret(arguments.source, arguments.source_secret_file);
+}
+
+absl::Status CheckImport(ImportArguments& arguments, client::CliOptions& cli) {
+  RETURN_IF_ERROR(CheckSource(arguments));
+  if (arguments.identities && arguments.no_identities)
+    return client::Misuse("give --identities or --no-identities, not both");
   RETURN_IF_ERROR(CheckStoreUrl("--destination", arguments.destination.url));
-  RETURN_IF_ERROR(ResolveSecret(arguments.source, arguments.source_secret_file));
   RETURN_IF_ERROR(ResolveSecret(arguments.destination, arguments.destination_secret_file));
   if (arguments.options.parallel < 1 || arguments.options.parallel > kParallelKeysMax) {
     return client::Misuse(absl::StrCat("--parallel must be 1 to ", kParallelKeysMax));
   }
+  arguments.names.insert(arguments.names.end(), arguments.buckets.begin(), arguments.buckets.end());
   ASSIGN_OR_RETURN(arguments.selection, ParseSelection(arguments.names));
-  cli.offline = !arguments.destination.key_id.empty();
+  cli.offline =
+      !arguments.destination.key_id.empty() || (arguments.from_disks && arguments.options.dry_run);
   return absl::OkStatus();
 }
 
@@ -110,8 +149,9 @@ absl::Status ImportWithProgress(const client::Command& command, const BucketJob&
   std::thread lines([&] {
     if (command.notes_wanted() || command.options.quiet || command.options.json) return;
     while (!done.WaitFor(kProgressLineInterval)) {
-      client::Note(absl::StrCat("importing ", job.bucket, "; so far ", counts.versions.load(),
-                                " versions, ", FormatBytes(counts.bytes_read), " read"));
+      client::Note(absl::StrCat(job.options.dry_run ? "examining " : "importing ", job.bucket,
+                                "; so far ", counts.versions.load(), " versions, ",
+                                FormatBytes(counts.bytes_read), " read"));
     }
   });
   absl::Status status = ImportBucket(job, prefixes);
@@ -120,35 +160,76 @@ absl::Status ImportWithProgress(const client::Command& command, const BucketJob&
   return status;
 }
 
+BucketImporter ImporterWithProgress(const client::Command& command) {
+  return [&command](const BucketJob& job, const std::vector<std::string>& prefixes) {
+    return ImportWithProgress(command, job, prefixes);
+  };
+}
+
+AdminCall AdminOf(client::Command& command) {
+  if (command.admin == nullptr) return nullptr;
+  return [&command](const admin::Message& request, admin::Message& response) {
+    return command.CallInto(request, response);
+  };
+}
+
+absl::Status PrintReport(client::Command& command, const Report& report) {
+  command.failed = !report.complete();
+  return client::PrintEither(command, report.Json(), report.Text());
+}
+
+DiskImport DiskImportOf(const client::Command& command, const ImportArguments& arguments) {
+  return {arguments.disks,
+          arguments.options,
+          command.cancel,
+          arguments.selection,
+          arguments.copies_identities(),
+          ImporterWithProgress(command)};
+}
+
+absl::Status ImportFromDisks(client::Command& command, const ImportArguments& arguments,
+                             Store& destination) {
+  const DiskImport import = DiskImportOf(command, arguments);
+  Report survey(/*dry_run=*/true);
+  RETURN_IF_ERROR(import.Survey(survey).status());
+  if (!command.options.quiet) {
+    for (const std::string& line : survey.FailureLines()) client::Note("cannot convert " + line);
+  }
+  Report report(/*dry_run=*/false);
+  RETURN_IF_ERROR(import.Run(destination, AdminOf(command), report));
+  return PrintReport(command, report);
+}
+
 absl::Status ImportSelection(client::Command& command, const ImportArguments& arguments,
                              bool key_is_temporary) {
   const ImportOptions& options = arguments.options;
-  RemoteStore source(arguments.source, options.retries, command.cancel);
   RemoteStore destination(arguments.destination, options.retries, command.cancel);
   RETURN_IF_ERROR(CheckDestination(destination, arguments, key_is_temporary));
+  if (arguments.from_disks) return ImportFromDisks(command, arguments, destination);
+  RemoteStore source(arguments.source, options.retries, command.cancel);
   Selection selection = arguments.selection;
   if (selection.empty()) {
     ASSIGN_OR_RETURN(selection, SelectAllBuckets(source));
   }
   Report report(options.dry_run);
-  report.AddNote("", "users, access keys and quotas",
-                 "S3 does not expose them; see 'ballast key create --id ID --secret SECRET'");
-  absl::Status status;
-  for (const auto& [bucket, prefixes] : selection) {
-    // After these errors the remaining buckets are only listed.
-    if (!IsUnreachable(status) && !command.cancel.cancelled()) {
-      status = ImportWithProgress(
-          command, {options, source, destination, report, command.cancel, bucket}, prefixes);
-    }
-    if (command.cancel.cancelled())
-      status = absl::CancelledError("interrupted; run it again to continue");
-    if (!status.ok()) report.AddFailure(bucket, "", "", status.message());
-  }
-  command.failed = !report.complete();
-  return client::PrintEither(command, report.Json(), report.Text());
+  const StoreJob job{options,
+                     source,
+                     destination,
+                     report,
+                     command.cancel,
+                     AdminOf(command),
+                     ImporterWithProgress(command)};
+  if (arguments.copies_identities()) ImportSourceIdentities(job, arguments.source);
+  ImportBuckets(job, selection).IgnoreError();  // it is in the report
+  return PrintReport(command, report);
 }
 
 absl::Status RunImport(client::Command& command, ImportArguments arguments) {
+  if (arguments.from_disks && arguments.options.dry_run) {
+    Report report(/*dry_run=*/true);
+    RETURN_IF_ERROR(DiskImportOf(command, arguments).Survey(report).status());
+    return PrintReport(command, report);
+  }
   if (command.endpoint != nullptr) {
     const StoreOptions given = arguments.destination;
     arguments.destination = *command.endpoint;
@@ -196,14 +277,17 @@ void AddImportVerb(client::Verbs& verbs) {
   destination.name = "destination";
   destination.url = "http://127.0.0.1:9000";
   FlagSet& flags = verbs.Add(
-      "import", "Copy buckets from another S3 store, with their versions and settings",
+      "import", "Copy buckets and users from another S3 store or from MinIO's disks",
       [arguments](client::Command& command) { return importer::RunImport(command, *arguments); },
       [arguments, &cli = verbs.options](const std::set<std::string>& given) {
         arguments->destination_given = given.contains("--destination");
         return importer::CheckImport(*arguments, cli);
       });
-  flags.Positional("SOURCE", &source.url, "URL of the other store, such as https://minio:9000")
-      .Positionals("BUCKET[/PREFIX]", &arguments->names, "What to copy (default: all buckets)",
+  flags
+      .Positional("SOURCE", &source.url,
+                  "URL of the other store, such as https://minio:9000; with --from-disks, a disk")
+      .Positionals("BUCKET[/PREFIX]", &arguments->names,
+                   "What to copy (default: all buckets); with --from-disks, the other disks",
                    /*required=*/false);
   importer::AddStoreFlags(flags, source, arguments->source_secret_file);
   flags.Secret("--source-session-token", &source.session_token, "Token of temporary credentials")
@@ -223,8 +307,28 @@ void AddImportVerb(client::Verbs& verbs) {
   add_switch(
       "--ignore-etags", options.ignore_etags,
       "For a source whose ETags look like MD5s but are not: verify only sizes and checksums");
-  add_switch("--force-settings", options.force_settings,
-             "Copy bucket settings even if the destination has other settings or objects");
+  add_switch(
+      "--force-settings", options.force_settings,
+      "Copy settings and identities even if the destination has other ones, or other objects");
+  add_switch("--identities", arguments->identities,
+             "Copy users, keys, groups and policies even if buckets are named");
+  add_switch("--no-identities", arguments->no_identities,
+             "Do not copy users, keys, groups and policies");
+  add_switch("--skip-damaged", options.skip_damaged,
+             "Copy the newer versions of a key even if an older one is damaged");
+  add_switch("--from-disks", arguments->from_disks, "Read the disks of a stopped MinIO");
+  add_switch(
+      "--consume", options.consume,
+      "With --from-disks: delete each key from the disks once its copy is verified; irreversible");
+  flags.Texts("--bucket", &arguments->buckets, "BUCKET[/PREFIX] to copy; may be repeated")
+      .Environment("")
+      .String(
+          "--minio-root-user", &arguments->disks.root_user,
+          "With --from-disks: MinIO's root user, whose service accounts become keys of the store")
+      .Environment("MINIO_ROOT_USER")
+      .Secret("--minio-root-password", &arguments->disks.root_password,
+              "Its password, if MinIO encrypted its users with it")
+      .Environment("MINIO_ROOT_PASSWORD");
   flags.Uint("--parallel", &options.parallel, "Keys to copy at a time")
       .Environment("")
       .Uint("--retries", &options.retries, "Retries after a temporary error, with growing delays")
@@ -233,7 +337,8 @@ void AddImportVerb(client::Verbs& verbs) {
           "Run it again to resume or to catch up. The exit status is 1 if any data was not "
           "copied.\n"
           "Example: BALLAST_SOURCE_KEY=ID BALLAST_SOURCE_SECRET=SECRET ballast import "
-          "http://minio:9000");
+          "http://minio:9000\n"
+          "Example: ballast import --from-disks /mnt/disk{1...4} --dry-run");
 }
 
 }  // namespace ballast::s3

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 
 #include "client/public/cancellation.h"
@@ -20,13 +21,15 @@ struct ImportOptions {
   bool object_acls = false;
   bool ignore_etags = false;
   bool force_settings = false;
+  bool skip_damaged = false;  // a damaged version does not hold back the newer ones
+  bool consume = false;       // the source may lack keys because an earlier run has deleted them
 };
 
 // The import of one bucket. Changes only between passes over its keys.
 struct BucketJob {
   const ImportOptions& options;
-  RemoteStore& source;
-  RemoteStore& destination;
+  Store& source;
+  Store& destination;
   Report& report;
   const client::Cancellation& cancel;
   std::string bucket;
@@ -38,6 +41,9 @@ struct BucketJob {
   PlanOptions versioning = {};      // of the destination
   bool destination_locks = false;
   bool destination_retains = false;  // it has a default retention
+  bool is_first_pass = true;
+  // Deletes a key of the source, given its history. Null unless ImportOptions::consume.
+  std::function<absl::Status(const History&)> consume = nullptr;
 
   StoreRequest Request(const std::string& key = "") const {
     StoreRequest request;
@@ -50,7 +56,10 @@ struct BucketJob {
   }
   // Stores without versioning may refuse a version id.
   StoreRequest SourceRequest(const std::string& key, const Entry& entry) const {
-    return source_versioning == Versioning::kOff ? Request(key) : VersionRequest(key, entry);
+    StoreRequest request =
+        source_versioning == Versioning::kOff ? Request(key) : VersionRequest(key, entry);
+    request.stored = entry.stored;
+    return request;
   }
 };
 

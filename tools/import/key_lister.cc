@@ -10,7 +10,7 @@
 
 namespace ballast::s3::importer {
 
-KeyLister::KeyLister(RemoteStore& store, std::string bucket, std::string prefix, bool versions,
+KeyLister::KeyLister(Store& store, std::string bucket, std::string prefix, bool versions,
                      size_t page_entries)
     : store_(store), versions_(versions) {
   request_.bucket = std::move(bucket);
@@ -53,8 +53,8 @@ absl::StatusOr<std::optional<KeyHistory>> KeyLister::Next() {
   return found;
 }
 
-absl::StatusOr<History> ListKey(RemoteStore& store, const std::string& bucket,
-                                const std::string& key, bool versions) {
+absl::StatusOr<History> ListKey(Store& store, const std::string& bucket, const std::string& key,
+                                bool versions) {
   // A key sorts before all others that start with it.
   ASSIGN_OR_RETURN(std::optional<KeyHistory> first,
                    KeyLister(store, bucket, key, versions, /*page_entries=*/100).Next());

@@ -11,25 +11,19 @@
 
 namespace ballast::s3::importer {
 
-struct KeyHistory {
-  std::string key;
-  History history;
-};
-
 // Reads a bucket's listing key by key. Holds one page and the versions of one key. For one thread.
-class KeyLister {
+class KeyLister final : public KeyStream {
  public:
   // Without `versions` it uses ListObjectsV2, which every store has.
-  KeyLister(RemoteStore& store, std::string bucket, std::string prefix, bool versions,
+  KeyLister(Store& store, std::string bucket, std::string prefix, bool versions,
             size_t page_entries = 1000);
 
-  // Absent at the end.
-  absl::StatusOr<std::optional<KeyHistory>> Next();
+  absl::StatusOr<std::optional<KeyHistory>> Next() override;
 
  private:
   absl::Status ReadPage();
 
-  RemoteStore& store_;
+  Store& store_;
   const bool versions_;
   StoreRequest request_;
   ListingPage page_;
@@ -38,7 +32,7 @@ class KeyLister {
 };
 
 // The present history of one key.
-absl::StatusOr<History> ListKey(RemoteStore& store, const std::string& bucket,
-                                const std::string& key, bool versions);
+absl::StatusOr<History> ListKey(Store& store, const std::string& bucket, const std::string& key,
+                                bool versions);
 
 }  // namespace ballast::s3::importer

@@ -3,11 +3,13 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 
 // What remains to be copied of one key, given its versions in both stores. Pure.
@@ -20,6 +22,8 @@ enum class Versioning { kOff, kEnabled, kSuspended };
 
 inline constexpr char kNullVersion[] = "null";
 
+struct StoredVersion;
+
 // A version or delete marker.
 struct Entry {
   std::string version_id = kNullVersion;
@@ -29,6 +33,9 @@ struct Entry {
   std::string etag;  // without quotes
   // In the destination, after ApplyOrigin: the ETag in the source, if an import wrote the version.
   std::optional<std::string> origin_etag;
+  // Only from MinIO's disks: where it is, and why it cannot be copied (DATA_LOSS, or IsUnconvertible).
+  std::shared_ptr<const StoredVersion> stored = nullptr;
+  absl::Status obstacle = absl::OkStatus();
 
   bool is_null() const { return version_id == kNullVersion; }
 };

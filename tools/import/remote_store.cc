@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/cord.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -13,7 +12,6 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "absl/time/time.h"
-#include "common/base/byte_units.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
@@ -26,23 +24,12 @@
 namespace ballast::s3::importer {
 namespace {
 
-constexpr char kErrorCodePayload[] = "ballast/import-error-code";
 constexpr char kSigningAlgorithm[] = "AWS4-HMAC-SHA256";
-constexpr size_t kReplyBytesMax = MiB(32);
 constexpr size_t kQuotedBytesMax = 300;
 
 absl::string_view HostOfUrl(absl::string_view url) {
   if (!absl::ConsumePrefix(&url, "http://") && !absl::ConsumePrefix(&url, "https://")) return "";
   return absl::StripSuffix(url, "/");
-}
-
-absl::StatusOr<std::string> ReadWholeBody(HttpResponse& response) {
-  for (std::string body; body.size() <= kReplyBytesMax;) {
-    ASSIGN_OR_RETURN(const absl::string_view bytes, response.Read());
-    if (bytes.empty()) return body;
-    absl::StrAppend(&body, bytes);
-  }
-  return absl::InvalidArgumentError("a response is larger than 32 MiB");
 }
 
 absl::StatusCode CodeOfHttpStatus(int status) {
@@ -62,8 +49,7 @@ absl::Status RefusalOf(absl::string_view store, int status, absl::string_view bo
       code == "RequestTimeout" ? absl::StatusCode::kUnavailable : CodeOfHttpStatus(status),
       absl::StrCat(store, ": HTTP ", status, code.empty() ? "" : " ", code,
                    message.empty() ? "" : ": ", message));
-  error.SetPayload(kErrorCodePayload, absl::Cord(code));
-  return error;
+  return WithErrorCode(std::move(error), code);
 }
 
 std::string CanonicalQuery(QueryPairs query) {
@@ -84,23 +70,16 @@ absl::Status CheckStoreUrl(absl::string_view what, absl::string_view url) {
       what, " must be http://HOST[:PORT] or https://HOST[:PORT], without credentials or a path"));
 }
 
-StoreRequest StoreRequest::With(std::string other_method, QueryPairs more) const {
-  StoreRequest request = *this;
-  request.method = std::move(other_method);
-  request.query.insert(request.query.end(), more.begin(), more.end());
-  return request;
-}
-
 RemoteStore::RemoteStore(StoreOptions options, uint32_t retries, const client::Cancellation& cancel)
-    : options_(std::move(options)),
-      retries_(retries),
-      cancel_(cancel),
+    : Store(retries, cancel),
+      options_(std::move(options)),
       http_({options_.name, options_.ca_file, options_.is_source || options_.use_proxy}),
       region_(options_.region) {}
 
 HttpRequest RemoteStore::Sign(const StoreRequest& request, const std::string& region) const {
   std::string path = absl::StrCat("/", UriEncode(request.bucket, Slash::kEncoded));
   if (!request.key.empty()) absl::StrAppend(&path, "/", UriEncode(request.key, Slash::kKept));
+  if (!request.admin_route.empty()) path = absl::StrCat("/minio/admin/v3/", request.admin_route);
   const std::string query = CanonicalQuery(request.query);
   HttpRequest http{.method = request.method,
                    .url = absl::StrCat(absl::StripSuffix(options_.url, "/"), path,
@@ -149,11 +128,24 @@ HttpRequest RemoteStore::Sign(const StoreRequest& request, const std::string& re
 }
 
 absl::StatusOr<std::unique_ptr<HttpResponse>> RemoteStore::Send(const StoreRequest& request) {
-  return http_.Send(Sign(request, options_.region), &cancel_);
+  return http_.Send(Sign(request, options_.region), &cancel());
+}
+
+absl::StatusOr<std::unique_ptr<HttpResponse>> RemoteStore::OpenAdminRoute(
+    const StoreRequest& request) {
+  ASSIGN_OR_RETURN(std::unique_ptr<HttpResponse> response,
+                   http_.Send(Sign(request, /*region=*/""), &cancel()));
+  if (response->status() != 200) return RefusalOf(options_.name, response->status(), "");
+  // In another store, this path is an object that whoever may write to a bucket "minio" can supply.
+  if (response->headers().contains("etag") || response->headers().contains("last-modified")) {
+    return absl::UnimplementedError(absl::StrCat(options_.name, ": it has no admin API"));
+  }
+  return response;
 }
 
 absl::StatusOr<std::unique_ptr<HttpResponse>> RemoteStore::Open(const StoreRequest& request) {
   CHECK(!options_.is_source || request.method == "GET" || request.method == "HEAD");
+  if (!request.admin_route.empty()) return OpenAdminRoute(request);
   for (bool may_repeat = request.stream == nullptr;; may_repeat = false) {
     std::string region;
     {
@@ -161,7 +153,7 @@ absl::StatusOr<std::unique_ptr<HttpResponse>> RemoteStore::Open(const StoreReque
       region = region_;
     }
     ASSIGN_OR_RETURN(std::unique_ptr<HttpResponse> response,
-                     http_.Send(Sign(request, region), request.is_cleanup ? nullptr : &cancel_));
+                     http_.Send(Sign(request, region), request.is_cleanup ? nullptr : &cancel()));
     if (response->status() / 100 == 2) return response;
     const std::string body = ReadWholeBody(*response).value_or("");
     const std::string wanted = RootText(body, "Region");
@@ -171,28 +163,6 @@ absl::StatusOr<std::unique_ptr<HttpResponse>> RemoteStore::Open(const StoreReque
     const absl::MutexLock lock(&mu_);
     region_ = wanted;
   }
-}
-
-absl::StatusOr<StoreReply> RemoteStore::Call(const StoreRequest& request) {
-  ASSIGN_OR_RETURN(const std::unique_ptr<HttpResponse> response, Open(request));
-  ASSIGN_OR_RETURN(std::string body, ReadWholeBody(*response));
-  return StoreReply{response->headers(), std::move(body)};
-}
-
-absl::StatusOr<StoreReply> RemoteStore::CallWithRetries(const StoreRequest& request) {
-  for (uint32_t attempt = 0;; ++attempt) {
-    absl::StatusOr<StoreReply> reply = Call(request);
-    if (!absl::IsUnavailable(reply.status()) || !AwaitRetry(attempt)) return reply;
-  }
-}
-
-bool RemoteStore::AwaitRetry(uint32_t attempt) const {
-  return attempt < retries_ &&
-         !cancel_.WaitFor(absl::Milliseconds(250) * (1 << std::min<uint32_t>(attempt, 6)));
-}
-
-std::string ErrorCodeOf(const absl::Status& status) {
-  return std::string(status.GetPayload(kErrorCodePayload).value_or(absl::Cord()));
 }
 
 std::string RootText(absl::string_view xml, const char* child) {

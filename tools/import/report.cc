@@ -17,11 +17,12 @@ constexpr size_t kListedMax = 10'000;
 }  // namespace
 
 void Report::AddFailure(const std::string& bucket, const std::string& key,
-                        const std::string& version_id, absl::string_view reason) {
+                        const std::string& version_id, absl::string_view reason, Failure kind) {
   const absl::MutexLock lock(&mu_);
+  ++failures_by_kind_[kind];
   // The failure of a whole bucket is always listed.
   if (failures_.size() < kListedMax || key.empty()) {
-    failures_.emplace(Item(bucket, key, version_id), reason);
+    failures_.emplace(Item(bucket, key, version_id), std::pair(std::string(reason), kind));
   } else if (!failures_.contains({bucket, key, version_id})) {
     ++unlisted_failures_;
   }
@@ -43,9 +44,44 @@ void Report::AddNote(const std::string& bucket, const std::string& subject,
   }
 }
 
-bool Report::complete() const {
+bool Report::HasFailure(const std::string& bucket, const std::string& key,
+                        const std::string& version_id, Failure kind) const {
   const absl::MutexLock lock(&mu_);
-  return failures_.empty() && unlisted_failures_ == 0;
+  const auto found = failures_.find({bucket, key, version_id});
+  return found != failures_.end() && found->second.second == kind;
+}
+
+uint64_t Report::failures_of(Failure kind) const {
+  const absl::MutexLock lock(&mu_);
+  return failures_by_kind_.contains(kind) ? failures_by_kind_.at(kind) : 0;
+}
+
+uint64_t Report::failure_count() const {
+  const absl::MutexLock lock(&mu_);
+  return failures_.size() + unlisted_failures_;
+}
+
+std::vector<std::string> Report::FailureLines() const {
+  const absl::MutexLock lock(&mu_);
+  std::vector<std::string> lines;
+  for (const auto& [item, failure] : failures_) {
+    const auto& [bucket, key, version] = item;
+    std::string line = key.empty() ? bucket : absl::StrCat(bucket, "/", key);
+    if (!version.empty() && version != kNullVersion) absl::StrAppend(&line, " (", version, ")");
+    lines.push_back(PrintableText(absl::StrCat(line, line.empty() ? "" : ": ", failure.first)));
+  }
+  return lines;
+}
+
+std::vector<std::string> Report::NoteLines() const {
+  const absl::MutexLock lock(&mu_);
+  std::vector<std::string> lines;
+  lines.reserve(notes_.size());
+  for (const auto& [bucket, subject, reason] : notes_) {
+    lines.push_back(
+        PrintableText(absl::StrCat(bucket, bucket.empty() ? "" : ": ", subject, ": ", reason)));
+  }
+  return lines;
 }
 
 std::string Report::Text() const {
@@ -61,26 +97,23 @@ std::string Report::Text() const {
   row("  with a new ETag", counts.new_etags);
   row(absl::StrCat("delete markers", copied), counts.markers);
   row(absl::StrCat("settings", copied), counts.settings);
+  row(absl::StrCat("identities", copied), counts.identities);
   row("already present", counts.present, true);
   row("  with new tags or locks", counts.updated);
   row(dry_run_ ? "to prune" : "pruned", counts.pruned);
   row("only in the destination", counts.extra);
+  row("keys deleted from the disks", counts.consumed);
+  const std::vector<std::string> notes = NoteLines();
+  const std::vector<std::string> failures = FailureLines();
+  const auto list = [&text](const char* title, const std::vector<std::string>& lines,
+                            uint64_t more) {
+    if (!lines.empty()) absl::StrAppend(&text, "\n", title, ":\n");
+    for (const std::string& line : lines) absl::StrAppend(&text, "  ", line, "\n");
+    if (more != 0) absl::StrAppend(&text, "  and ", more, " more\n");
+  };
   const absl::MutexLock lock(&mu_);
-  if (!notes_.empty()) text += "\nNot carried over:\n";
-  for (const auto& [bucket, subject, reason] : notes_) {
-    const std::string line =
-        absl::StrCat(bucket, bucket.empty() ? "" : ": ", subject, ": ", reason);
-    absl::StrAppend(&text, "  ", PrintableText(line), "\n");
-  }
-  if (unlisted_notes_ != 0) absl::StrAppend(&text, "  and ", unlisted_notes_, " more\n");
-  if (!failures_.empty()) text += "\nData that is missing from the destination:\n";
-  for (const auto& [item, reason] : failures_) {
-    const auto& [bucket, key, version] = item;
-    std::string line = key.empty() ? bucket : absl::StrCat(bucket, "/", key);
-    if (!version.empty() && version != kNullVersion) absl::StrAppend(&line, " (", version, ")");
-    absl::StrAppend(&text, "  ", PrintableText(absl::StrCat(line, ": ", reason)), "\n");
-  }
-  if (unlisted_failures_ != 0) absl::StrAppend(&text, "  and ", unlisted_failures_, " more\n");
+  list("Not carried over", notes, unlisted_notes_);
+  list("Data that is missing from the destination", failures, unlisted_failures_);
   return text;
 }
 
@@ -95,6 +128,8 @@ std::string Report::Json() const {
                  {"etags_changed", counts.new_etags.load()},
                  {"delete_markers_copied", counts.markers.load()},
                  {"settings_copied", counts.settings.load()},
+                 {"identities_copied", counts.identities.load()},
+                 {"keys_consumed", counts.consumed.load()},
                  {"already_present", counts.present.load()},
                  {"updated", counts.updated.load()},
                  {"pruned", counts.pruned.load()},
@@ -105,10 +140,10 @@ std::string Report::Json() const {
   for (const auto& [bucket, subject, reason] : notes_) {
     json["notes"].push_back({{"bucket", bucket}, {"subject", subject}, {"reason", reason}});
   }
-  for (const auto& [item, reason] : failures_) {
+  for (const auto& [item, failure] : failures_) {
     const auto& [bucket, key, version] = item;
     json["failures"].push_back(
-        {{"bucket", bucket}, {"key", key}, {"version_id", version}, {"reason", reason}});
+        {{"bucket", bucket}, {"key", key}, {"version_id", version}, {"reason", failure.first}});
   }
   json["unlisted_notes"] = unlisted_notes_;
   json["unlisted_failures"] = unlisted_failures_;

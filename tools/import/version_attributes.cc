@@ -40,7 +40,7 @@ std::string RetentionDate(absl::Time time) {
   return absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", time, absl::UTCTimeZone());
 }
 
-absl::StatusOr<std::string> ReadLockDocument(RemoteStore& store, const StoreRequest& version,
+absl::StatusOr<std::string> ReadLockDocument(Store& store, const StoreRequest& version,
                                              const char* subresource) {
   absl::StatusOr<StoreReply> reply = store.Call(version.With("GET", {{subresource, ""}}));
   if (ErrorCodeOf(reply.status()) == "NoSuchObjectLockConfiguration") return "";
@@ -49,7 +49,7 @@ absl::StatusOr<std::string> ReadLockDocument(RemoteStore& store, const StoreRequ
 }
 
 // Not from the headers of GET, which silently lack the lock if the key may not read it.
-absl::StatusOr<VersionLock> ReadLock(RemoteStore& store, const StoreRequest& version) {
+absl::StatusOr<VersionLock> ReadLock(Store& store, const StoreRequest& version) {
   ASSIGN_OR_RETURN(const std::string retention, ReadLockDocument(store, version, "retention"));
   ASSIGN_OR_RETURN(const std::string hold, ReadLockDocument(store, version, "legal-hold"));
   VersionLock lock;
@@ -68,7 +68,7 @@ absl::StatusOr<VersionLock> ReadLock(RemoteStore& store, const StoreRequest& ver
   return lock;
 }
 
-absl::StatusOr<Tags> ReadTags(RemoteStore& store, const StoreRequest& version) {
+absl::StatusOr<Tags> ReadTags(Store& store, const StoreRequest& version) {
   const absl::StatusOr<StoreReply> reply = store.Call(version.With("GET", {{"tagging", ""}}));
   if (absl::IsUnimplemented(reply.status())) return Tags();
   RETURN_IF_ERROR(reply.status());
@@ -136,6 +136,10 @@ absl::Status AddLock(const BucketJob& job, const StoreRequest& original,
 
 }  // namespace
 
+bool IsCopiedHeader(absl::string_view name) {
+  return absl::StartsWith(name, "x-amz-meta-") || absl::c_linear_search(kCopiedHeaders, name);
+}
+
 absl::StatusOr<NewAttributes> ReadAttributes(const BucketJob& job, const std::string& key,
                                              const Entry& entry, const Headers& described,
                                              bool from_head) {
@@ -143,7 +147,7 @@ absl::StatusOr<NewAttributes> ReadAttributes(const BucketJob& job, const std::st
   NewAttributes attributes;
   Headers& headers = attributes.headers;
   for (const auto& [name, value] : described) {
-    if (absl::StartsWith(name, "x-amz-meta-") || absl::c_linear_search(kCopiedHeaders, name)) {
+    if (IsCopiedHeader(name)) {
       headers[name] = value;
     }
   }

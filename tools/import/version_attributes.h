@@ -17,6 +17,9 @@ struct NewAttributes {
   bool has_placeholder = false;
 };
 
+// Whether a copy keeps the header with this name in lower case as it is.
+bool IsCopiedHeader(absl::string_view name);
+
 // `described` are the headers of the source's response to GET or, with `from_head`, to HEAD.
 absl::StatusOr<NewAttributes> ReadAttributes(const BucketJob& job, const std::string& key,
                                              const Entry& entry, const Headers& described,

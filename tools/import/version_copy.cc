@@ -72,7 +72,8 @@ class VersionCopy {
     Report::Counts& counts = job_.report.counts;
     ++counts.versions;
     counts.bytes += entry_.size_bytes;
-    if (!verifies_etag_ && !checksum_kind_.has_value()) ++counts.size_only;
+    if (!verifies_etag_ && !checksum_kind_.has_value() && !job_.source.is_on_disks())
+      ++counts.size_only;
     if (copy_.etag != entry_.etag) ++counts.new_etags;
     if (attributes_.has_placeholder) RETURN_IF_ERROR(RemovePlaceholder(job_, key_, copy_));
     copy_.origin_etag = entry_.etag;
@@ -257,7 +258,9 @@ class VersionCopy {
 
   // Returns the part's MD5 in hex.
   absl::StatusOr<std::string> CopyPart(const StoreRequest& put, uint64_t offset, uint64_t size) {
-    const std::unique_ptr<Hasher> md5 = MakeHasher(ChecksumKind::kMd5);
+    // The object's ETag verifies the destination's MD5s. Only a remote source may be to blame.
+    const std::unique_ptr<Hasher> md5 =
+        verifies_etag_ && job_.source.is_on_disks() ? nullptr : MakeHasher(ChecksumKind::kMd5);
     StoreReply reply;
     if (size == 0) {
       ASSIGN_OR_RETURN(reply, job_.destination.Call(put));
@@ -267,8 +270,8 @@ class VersionCopy {
       ASSIGN_OR_RETURN(const auto response, job_.source.Open(get));
       ASSIGN_OR_RETURN(reply, Pipe(*response, size, put, md5.get()));
     }
-    std::string hex = absl::BytesToHexString(md5->Finish());
-    if (BareEtag(HeaderOf(reply.headers, "etag")) != hex) return ChangedOnTheWay();
+    std::string hex = BareEtag(HeaderOf(reply.headers, "etag"));
+    if (md5 != nullptr && hex != absl::BytesToHexString(md5->Finish())) return ChangedOnTheWay();
     return hex;
   }
 
@@ -315,6 +318,7 @@ absl::StatusOr<Entry> CopyEntry(const BucketJob& job, const std::string& key, co
 }
 
 absl::Status ProbeEntry(const BucketJob& job, const std::string& key, const Entry& entry) {
+  if (entry.stored != nullptr) return entry.obstacle;
   return entry.is_marker ? absl::OkStatus() : HeadSource(job, key, entry).status();
 }
 

@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/import/disk_conversion.h"
+
+#include <algorithm>
+#include <thread>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/synchronization/mutex.h"
+#include "common/base/printable.h"
+#include "common/base/status_macros.h"
+#include "gateway/admin/methods/call.h"
+#include "tools/import/disk_import.h"
+#include "tools/import/remote_store.h"
+
+namespace ballast::s3::importer {
+namespace {
+
+constexpr absl::Duration kProgressInterval = absl::Seconds(1);
+constexpr absl::Duration kAdminTimeout = absl::Minutes(1);
+
+// Calls `progress` from its own thread for as long as it lives.
+class ProgressTicker {
+ public:
+  ProgressTicker(const Report& report, const OnDiskProgress& progress)
+      : thread_([this, &counts = report.counts, &progress] {
+          while (progress != nullptr && !done_.WaitFor(kProgressInterval)) {
+            progress(
+                {bucket(), counts.versions + counts.earlier_versions,
+                 std::max(counts.bytes.load(), counts.bytes_read.load()) + counts.earlier_bytes});
+          }
+        }) {}
+  ~ProgressTicker() {
+    done_.Cancel();
+    thread_.join();
+  }
+
+  BucketImporter Importer() {
+    return [this](const BucketJob& job, const std::vector<std::string>& prefixes) {
+      {
+        const absl::MutexLock lock(&mu_);
+        bucket_ = PrintableText(job.bucket);
+      }
+      return ImportBucket(job, prefixes);
+    };
+  }
+
+ private:
+  std::string bucket() {
+    const absl::MutexLock lock(&mu_);
+    return bucket_;
+  }
+
+  absl::Mutex mu_;
+  std::string bucket_ ABSL_GUARDED_BY(mu_);
+  client::Cancellation done_;
+  std::thread thread_;
+};
+
+AdminCall AdminOf(client::Client& client, client::Cancellation& cancel) {
+  return [&client, &cancel](const admin::Message& request, admin::Message& response) {
+    admin::Call call{client, cancel, kAdminTimeout, {}};
+    return admin::RunMethod(call, request, [&response](const admin::Message& received) {
+      response.CopyFrom(received);
+      return absl::OkStatus();
+    });
+  };
+}
+
+}  // namespace
+
+absl::StatusOr<DiskSurvey> SurveyDisks(const MinioDisks& disks, const client::Cancellation& cancel,
+                                       const OnDiskProgress& progress) {
+  Report report(/*dry_run=*/true);
+  ProgressTicker ticker(report, progress);
+  DiskImport import{disks, {}, cancel};
+  import.import_bucket = ticker.Importer();
+  ASSIGN_OR_RETURN(DiskSurvey survey, import.Survey(report));
+  survey.unconvertible = report.FailureLines();
+  survey.unconvertible_count = report.failure_count();
+  survey.notes = report.NoteLines();
+  return survey;
+}
+
+absl::StatusOr<ConversionResult> ConvertDisks(client::Client& client, const MinioDisks& disks,
+                                              const DiskSurvey& survey,
+                                              const ConversionOptions& options,
+                                              client::Cancellation& cancel,
+                                              const OnDiskProgress& progress) {
+  RETURN_IF_ERROR(CheckStoreUrl("the endpoint", options.endpoint_url));
+  if (survey.unconvertible_count != 0 && !options.accept_unconvertible) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "some of MinIO's data cannot be converted: ", survey.unconvertible_count, " entries"));
+  }
+  Report report(/*dry_run=*/false);
+  ProgressTicker ticker(report, progress);
+  DiskImport import{disks, {}, cancel};
+  import.options.parallel = std::max<uint32_t>(options.parallel, 1);
+  import.options.consume = options.consume;
+  import.options.skip_damaged = options.accept_unconvertible;
+  import.options.ignore_etags = options.ignore_etags;
+  import.import_bucket = ticker.Importer();
+  StoreOptions endpoint;
+  endpoint.name = "destination";
+  endpoint.url = options.endpoint_url;
+  endpoint.key_id = options.key_id;
+  endpoint.secret = options.secret;
+  RemoteStore destination(std::move(endpoint), import.options.retries, cancel);
+  RETURN_IF_ERROR(import.Run(destination, AdminOf(client, cancel), report));
+  if (cancel.cancelled()) return absl::CancelledError("the conversion was interrupted");
+  const bool is_final = report.failures_of(Report::Failure::kTemporary) == 0;
+  const bool found_damage = report.failures_of(Report::Failure::kFinal) != 0 ||
+                            (!options.accept_unconvertible && !report.complete());
+  return ConversionResult{.complete = is_final && !found_damage,
+                          .only_damage_remains = is_final && found_damage,
+                          .versions = report.counts.versions,
+                          .bytes = report.counts.bytes,
+                          .failures = report.FailureLines(),
+                          .failure_count = report.failure_count(),
+                          .notes = report.NoteLines()};
+}
+
+}  // namespace ballast::s3::importer

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "client/public/cancellation.h"
+
+// Converts the disks of a stopped MinIO (docs/internals/formats/minio_disk.md). Both functions block.
+// Texts in their results are single printable lines without secrets.
+// The CMake library is disk_conversion.
+
+namespace ballast::client {
+class Client;
+}  // namespace ballast::client
+
+namespace ballast::s3::importer {
+
+struct MinioDisks {
+  // The directories that contain .minio.sys, of all sets and pools, in any order. One that is missing
+  // or has no format.json counts as a lost disk. A directory `.ballast` in them is ignored.
+  std::vector<std::string> paths;
+  // Needed only if MinIO encrypted its identity files with them.
+  std::string root_user;
+  std::string root_password;
+};
+
+// Sizes are those of the objects, without parity.
+struct DiskProgress {
+  std::string bucket;
+  uint64_t versions = 0;  // surveyed; or converted, also by earlier runs
+  uint64_t bytes = 0;
+};
+// Called about once a second, on another thread, never concurrently or after the return. May be null.
+using OnDiskProgress = std::function<void(const DiskProgress&)>;
+
+struct DiskSurvey {
+  std::string deployment_id;
+  uint64_t buckets = 0;
+  // What can be converted, whether or not an earlier run has copied it.
+  uint64_t versions = 0;
+  uint64_t markers = 0;
+  uint64_t bytes = 0;
+  uint64_t largest_key_bytes = 0;  // of all versions of one key
+  uint64_t users = 0;
+  uint64_t service_accounts = 0;
+  // Data that cannot be converted, as "BUCKET/KEY (VERSION): REASON". At most 10,000 are listed.
+  std::vector<std::string> unconvertible;
+  uint64_t unconvertible_count = 0;
+  // Other things that users should know, such as a lost disk or an identity that is left out.
+  std::vector<std::string> notes;
+};
+
+// Reads all metadata, but not the objects' bytes, and changes nothing.
+//   FAILED_PRECONDITION   not MinIO's disks, disks of two deployments, too few disks of a set, a missing
+//                         pool, or a format that cannot be read at all
+//   PERMISSION_DENIED     this user cannot read MinIO's files, or the root user and password do not
+//                         decrypt the identities
+//   CANCELLED
+absl::StatusOr<DiskSurvey> SurveyDisks(const MinioDisks& disks, const client::Cancellation& cancel,
+                                       const OnDiskProgress& progress = nullptr);
+
+struct ConversionOptions {
+  // Objects are written through S3: http://HOST:PORT of an endpoint of `client`'s cluster that serves
+  // requests while the public one does not, and an unrestricted key of the store's own account.
+  std::string endpoint_url;
+  std::string key_id;
+  std::string secret;
+  // Converts the rest although the survey lists unconvertible data.
+  bool accept_unconvertible = false;
+  // Deletes MinIO's files of each key once all its versions are verified and durable. Irreversible.
+  bool consume = false;
+  // For a MinIO that ran with --no-compat, whose ETags look like MD5s but are random.
+  bool ignore_etags = false;
+  uint32_t parallel = 16;  // keys
+};
+
+struct ConversionResult {
+  // Everything that the survey found convertible is in the store. If not, the conversion can be repeated;
+  // damage that only reading the bytes reveals fails every time.
+  bool complete = false;
+  // Not complete, but only because of damaged data: a repetition would not convert more.
+  bool only_damage_remains = false;
+  uint64_t versions = 0;  // copied by this run
+  uint64_t bytes = 0;
+  std::vector<std::string> failures;  // as DiskSurvey::unconvertible, and including those
+  uint64_t failure_count = 0;
+  std::vector<std::string> notes;  // settings and identities that were left out or changed
+};
+
+// Copies buckets, versions, settings, quotas and identities. `survey` is that of `disks`. Keeps no state
+// outside the two stores: it can be cancelled or killed at any step, and a later call continues. A call
+// after clients have used the store would bring back what they deleted, so the caller records the end.
+// Identities that the store has already are left as they are.
+//   FAILED_PRECONDITION   the survey lists unconvertible data, which is not accepted; nothing was changed
+//   CANCELLED, and the errors of SurveyDisks
+absl::StatusOr<ConversionResult> ConvertDisks(client::Client& client, const MinioDisks& disks,
+                                              const DiskSurvey& survey,
+                                              const ConversionOptions& options,
+                                              client::Cancellation& cancel,
+                                              const OnDiskProgress& progress = nullptr);
+
+}  // namespace ballast::s3::importer

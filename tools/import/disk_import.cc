@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/import/disk_import.h"
+
+#include <unistd.h>
+
+#include <set>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
+#include "tools/import/disk_identities.h"
+#include "tools/import/disk_store.h"
+#include "tools/import/identity_import.h"
+
+namespace ballast::s3::importer {
+namespace {
+
+class EmptyStore final : public Store {
+ public:
+  explicit EmptyStore(const client::Cancellation& cancel) : Store(/*retries=*/0, cancel) {}
+
+  bool is_source() const override { return false; }
+  absl::StatusOr<std::unique_ptr<HttpResponse>> Open(const StoreRequest& /*request*/) override {
+    return WithErrorCode(absl::NotFoundError("no such bucket"), "NoSuchBucket");
+  }
+};
+
+absl::Status CheckConsumable(const minio::Deployment& deployment) {
+  for (const minio::ErasureSet& set : deployment.sets) {
+    for (const std::string& disk : set.disks) {
+      if (::access(disk.c_str(), W_OK) == 0) continue;
+      return absl::PermissionDeniedError(
+          absl::StrCat("cannot delete MinIO's files: this user may not write to ", disk));
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<Selection> SelectBuckets(const Selection& given, const minio::Deployment& deployment,
+                                        DiskStore& source) {
+  if (given.empty()) return source.SelectAllBuckets();
+  ASSIGN_OR_RETURN(const std::set<std::string> names, minio::ListTopDirectories(deployment));
+  for (const auto& [bucket, prefixes] : given) {
+    if (!names.contains(bucket)) {
+      return absl::NotFoundError(absl::StrCat("the disks have no bucket '", bucket, "'"));
+    }
+  }
+  return given;
+}
+
+struct DiskOutcome {
+  DiskSurvey survey;
+  absl::Status unfinished;  // it is in the report
+};
+
+absl::StatusOr<DiskOutcome> ImportDisks(const DiskImport& import, Store& destination,
+                                        const AdminCall& admin, Report& report) {
+  ASSIGN_OR_RETURN(const minio::Deployment deployment, minio::OpenDeployment(import.disks.paths));
+  if (import.options.consume) RETURN_IF_ERROR(CheckConsumable(deployment));
+  for (const std::string& note : deployment.notes) report.AddNote("", "disks", note);
+  DiskStore source(deployment, import.options, report, import.cancel);
+  ASSIGN_OR_RETURN(const Selection selection, SelectBuckets(import.selection, deployment, source));
+  StoreJob job{import.options, source, destination, report, import.cancel, admin};
+  job.import_bucket = import.import_bucket;
+  if (import.options.consume && !import.options.dry_run) job.consume = DiskStore::Consume;
+  DiskOutcome outcome;
+  if (import.copies_identities) {
+    ASSIGN_OR_RETURN(api::Identities identities,
+                     ReadDiskIdentities(deployment, import.disks, report, import.cancel));
+    outcome.survey.users = identities.users_size();
+    outcome.survey.service_accounts = identities.keys_size();
+    ImportIdentities(job, std::move(identities));
+  }
+  outcome.unfinished = ImportBuckets(job, selection);
+  outcome.survey.deployment_id = deployment.id;
+  outcome.survey.largest_key_bytes = source.largest_key_bytes();
+  return outcome;
+}
+
+}  // namespace
+
+absl::StatusOr<DiskSurvey> DiskImport::Survey(Report& report) const {
+  DiskImport dry = *this;
+  dry.options.dry_run = true;
+  dry.options.skip_damaged = true;
+  dry.options.parallel = 1;  // the listing does all the reading
+  EmptyStore nothing(cancel);
+  ASSIGN_OR_RETURN(DiskOutcome outcome, ImportDisks(dry, nothing, nullptr, report));
+  RETURN_IF_ERROR(outcome.unfinished);
+  DiskSurvey& survey = outcome.survey;
+  survey.buckets = report.counts.buckets;
+  survey.versions = report.counts.versions;
+  survey.markers = report.counts.markers;
+  survey.bytes = report.counts.bytes;
+  return std::move(survey);
+}
+
+absl::Status DiskImport::Run(Store& destination, const AdminCall& admin, Report& report) const {
+  return ImportDisks(*this, destination, admin, report).status();
+}
+
+}  // namespace ballast::s3::importer

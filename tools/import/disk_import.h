@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "tools/import/disk_conversion.h"
+#include "tools/import/minio/deployment.h"
+#include "tools/import/store_import.h"
+
+namespace ballast::s3::importer {
+
+// An import from MinIO's disks. What its members refer to outlives it.
+struct DiskImport {
+  const MinioDisks& disks;
+  ImportOptions options;
+  const client::Cancellation& cancel;
+  Selection selection = {};  // empty: all buckets
+  bool copies_identities = true;
+  BucketImporter import_bucket = ImportBucket;
+
+  // A dry run into an empty store: it reads all metadata, and lists in `report` what cannot be
+  // converted. The result's lists are empty. Errors: as SurveyDisks.
+  absl::StatusOr<DiskSurvey> Survey(Report& report) const;
+
+  // An error means that nothing was copied; later failures go to `report`. `admin` may be null.
+  absl::Status Run(Store& destination, const AdminCall& admin, Report& report) const;
+};
+
+}  // namespace ballast::s3::importer

@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/import/disk_store.h"
+
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/check.h"
+#include "common/base/ip_network.h"
+#include "common/base/status_macros.h"
+#include "common/types/limits.h"
+#include "tools/import/disk_versions.h"
+#include "tools/import/minio/directory.h"
+#include "tools/import/minio/key_removal.h"
+#include "tools/import/minio/key_walker.h"
+
+namespace ballast::s3::importer {
+namespace {
+
+absl::Status CheckDiskBucketName(absl::string_view name) {
+  const auto allowed = [](char c) { return absl::ascii_isalnum(c) || absl::StrContains("-._", c); };
+  if (!name.empty() && name.size() <= kBucketNameBytesMax &&
+      std::all_of(name.begin(), name.end(), allowed) && absl::ascii_isalnum(name.front()) &&
+      absl::ascii_isalnum(name.back()) && !absl::StrContains(name, "..") &&
+      !absl::StrContains(name, ".-") && !absl::StrContains(name, "-.") &&
+      !IpNetwork::Parse(name).has_value()) {
+    return absl::OkStatus();
+  }
+  return Unconvertible("a bucket cannot have this name in Ballast");
+}
+
+}  // namespace
+
+class DiskStore::Keys final : public KeyStream {
+ public:
+  Keys(DiskStore& store, const std::string& bucket, const std::string& prefix)
+      : store_(store), bucket_(bucket), walker_(store.deployment_, bucket, prefix) {}
+
+  absl::StatusOr<std::optional<KeyHistory>> Next() override {
+    while (!store_.cancel().cancelled()) {
+      ASSIGN_OR_RETURN(const std::shared_ptr<const minio::StoredKey> stored, walker_.Next());
+      if (stored == nullptr) return std::nullopt;
+      for (const std::string& note : stored->notes) Note(stored->key, note);
+      if (stored->is_consumed && store_.options_.consume && !store_.options_.dry_run) {
+        const absl::Status removed = minio::RemoveKey(*stored);
+        if (!removed.ok()) Note(stored->key, absl::StrCat("not deleted: ", removed.message()));
+      }
+      if (stored->versions.empty()) continue;
+      if (stored->key.empty() && stored->files.empty()) return stored->versions.front().problem;
+      if (stored->key.empty()) continue;  // a file xl.meta in the bucket's own directory
+      KeyHistory found{stored->key, HistoryOf(stored)};
+      uint64_t bytes = 0;
+      for (const Entry& entry : found.history) bytes += entry.obstacle.ok() ? entry.size_bytes : 0;
+      if (bytes > store_.largest_key_bytes_) store_.largest_key_bytes_ = bytes;
+      return found;
+    }
+    return absl::CancelledError("interrupted");
+  }
+
+ private:
+  void Note(const std::string& key, const std::string& text) {
+    store_.report_.AddNote(bucket_, key.empty() ? "its directory" : key, text);
+  }
+
+  DiskStore& store_;
+  const std::string bucket_;
+  minio::KeyWalker walker_;
+};
+
+DiskStore::DiskStore(const minio::Deployment& deployment, const ImportOptions& options,
+                     Report& report, const client::Cancellation& cancel)
+    : Store(options.retries, cancel), deployment_(deployment), options_(options), report_(report) {}
+
+absl::StatusOr<bool> DiskStore::HasObjects(const std::string& bucket) const {
+  minio::KeyWalker walker(deployment_, bucket, "");
+  while (!cancel().cancelled()) {
+    ASSIGN_OR_RETURN(const auto stored, walker.Next());
+    if (stored == nullptr || !stored->versions.empty()) return stored != nullptr;
+  }
+  return absl::CancelledError("interrupted");
+}
+
+absl::StatusOr<Selection> DiskStore::SelectAllBuckets() {
+  ASSIGN_OR_RETURN(const std::set<std::string> names, minio::ListTopDirectories(deployment_));
+  Selection selection;
+  for (const std::string& name : names) {
+    bool is_bucket = true;
+    if (absl::IsNotFound(ReadSettings(name).status())) {
+      ASSIGN_OR_RETURN(is_bucket, HasObjects(name));
+    }
+    if (is_bucket) {
+      selection[name] = {""};
+    } else {
+      report_.AddNote(name, "its directory", "it has neither objects nor the settings of a bucket");
+    }
+  }
+  return selection;
+}
+
+absl::StatusOr<minio::BucketSettings> DiskStore::ReadSettings(const std::string& bucket) const {
+  ASSIGN_OR_RETURN(const std::string file,
+                   minio::ReadSystemObject(deployment_, "buckets/" + bucket + "/.metadata.bin"));
+  return minio::ParseBucketSettings(file);
+}
+
+absl::StatusOr<std::string> DiskStore::ReadSetting(const std::string& bucket,
+                                                   const std::string& name) const {
+  RETURN_IF_ERROR(CheckDiskBucketName(bucket));
+  const absl::StatusOr<minio::BucketSettings> settings = ReadSettings(bucket);
+  const absl::Status& status = settings.status();
+  if (minio::IsDiskFault(status) && !absl::IsNotFound(status)) {
+    return Unconvertible(absl::StrCat("the bucket's settings cannot be read: ", status.message()));
+  }
+  RETURN_IF_ERROR(status);
+  if (!settings->contains(name)) return absl::NotFoundError("the bucket has no such setting");
+  return settings->at(name);
+}
+
+absl::StatusOr<std::unique_ptr<HttpResponse>> DiskStore::Open(const StoreRequest& request) {
+  if (cancel().cancelled()) return absl::CancelledError("interrupted");
+  if (request.stored != nullptr) return OpenVersion(request);
+  CHECK(request.key.empty() && request.query.size() == 1);
+  const auto& [name, value] = request.query.front();
+  ASSIGN_OR_RETURN(std::string document, request.admin_route == kQuotaRoute
+                                             ? ReadSetting(value, "quota")
+                                             : ReadSetting(request.bucket, name));
+  return DocumentResponse(std::move(document));
+}
+
+std::unique_ptr<KeyStream> DiskStore::ListKeys(const std::string& bucket, const std::string& prefix,
+                                               bool /*versions*/) {
+  return std::make_unique<Keys>(*this, bucket, prefix);
+}
+
+absl::StatusOr<History> DiskStore::ListHistory(const std::string& bucket, const std::string& key,
+                                               bool /*versions*/) {
+  ASSIGN_OR_RETURN(const auto stored, minio::LoadKey(deployment_, bucket, key));
+  return HistoryOf(stored);
+}
+
+absl::Status DiskStore::Consume(const History& history) {
+  const minio::StoredKey& stored = *history.front().stored->key;
+  if (stored.has_stale_versions) {
+    return absl::FailedPreconditionError("some disks have a version that was not copied");
+  }
+  return minio::RemoveKey(stored);
+}
+
+}  // namespace ballast::s3::importer

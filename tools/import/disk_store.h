@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "tools/import/job.h"
+#include "tools/import/minio/deployment.h"
+#include "tools/import/minio/system_files.h"
+#include "tools/import/selection.h"
+#include "tools/import/store.h"
+
+namespace ballast::s3::importer {
+
+// MinIO's disks as the source of an import. It responds in this process to the reads that an import
+// makes, and notes in the report the files that are no objects. Its arguments outlive it.
+class DiskStore final : public Store {
+ public:
+  DiskStore(const minio::Deployment& deployment, const ImportOptions& options, Report& report,
+            const client::Cancellation& cancel);
+
+  // All buckets, also those whose settings are damaged.
+  absl::StatusOr<Selection> SelectAllBuckets();
+
+  bool is_source() const override { return true; }
+  bool is_on_disks() const override { return true; }
+  absl::StatusOr<std::unique_ptr<HttpResponse>> Open(const StoreRequest& request) override;
+  // With ImportOptions::consume, a listing finishes the deletions that an earlier run began.
+  std::unique_ptr<KeyStream> ListKeys(const std::string& bucket, const std::string& prefix,
+                                      bool versions) override;
+  absl::StatusOr<History> ListHistory(const std::string& bucket, const std::string& key,
+                                      bool versions) override;
+
+  // Deletes the files of the key that has this history, which is not empty.
+  static absl::Status Consume(const History& history);
+
+  // Of the keys listed so far.
+  uint64_t largest_key_bytes() const { return largest_key_bytes_; }
+
+ private:
+  class Keys;
+
+  // NOT_FOUND if the bucket has no such file.
+  absl::StatusOr<minio::BucketSettings> ReadSettings(const std::string& bucket) const;
+  absl::StatusOr<std::string> ReadSetting(const std::string& bucket, const std::string& name) const;
+  absl::StatusOr<bool> HasObjects(const std::string& bucket) const;
+
+  const minio::Deployment& deployment_;
+  const ImportOptions& options_;
+  Report& report_;
+  std::atomic<uint64_t> largest_key_bytes_ = 0;
+};
+
+}  // namespace ballast::s3::importer

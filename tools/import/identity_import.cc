@@ -1,0 +1,221 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/import/identity_import.h"
+
+#include <map>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/byte_units.h"
+#include "common/base/status_macros.h"
+#include "tools/import/setting_documents.h"
+
+namespace ballast::s3::importer {
+namespace {
+
+using Identities = api::Identities;
+using google::protobuf::RepeatedPtrField;
+
+constexpr char kIdentitiesSubject[] = "users, access keys and policies";
+constexpr size_t kIdentityBatchBytes = KiB(256);  // a request may have 1 MiB, also as JSON
+constexpr int kIdentityBatchEntries = 250;
+
+const std::string& NameOf(const Identities::Key& key) { return key.id(); }
+template <typename Item>
+const std::string& NameOf(const Item& item) {
+  return item.name();
+}
+
+class IdentityImport {
+ public:
+  explicit IdentityImport(const StoreJob& job) : job_(job) {}
+
+  absl::Status Run(Identities& all) {
+    // As a key of its own, a secret that an interrupted run did not store is new and not a conflict.
+    for (Identities::User& user : *all.mutable_users()) {
+      if (!user.has_secret()) continue;
+      Identities::Key& key = *all.add_keys();
+      key.set_id(user.name());
+      key.set_user(user.name());
+      key.set_secret(user.secret());
+      user.clear_secret();
+    }
+    for (Identities::Group& group : *all.mutable_groups())
+      group.clear_members();  // the users say it
+    RETURN_IF_ERROR(CompareBuiltInPolicies(all));
+    RETURN_IF_ERROR(ImportKind("policy", all.policies(), &Identities::mutable_policies));
+    RETURN_IF_ERROR(ImportKind("group", all.groups(), &Identities::mutable_groups));
+    RETURN_IF_ERROR(ImportKind("user", all.users(), &Identities::mutable_users));
+    return ImportKind("key", all.keys(), &Identities::mutable_keys);
+  }
+
+ private:
+  using Name = std::pair<std::string, std::string>;  // with its kind
+
+  // A source may have changed a built-in policy. That is no conflict while nobody has it here.
+  absl::Status CompareBuiltInPolicies(Identities& all) {
+    if (job_.admin == nullptr || all.policies().empty()) return absl::OkStatus();
+    api::ListNamedPoliciesRequest request;
+    request.set_with_holders(true);
+    api::ListNamedPoliciesResponse response;
+    RETURN_IF_ERROR(job_.admin(request, response));
+    std::map<std::string, const api::NamedPolicy*> found;
+    for (const api::NamedPolicy& policy : response.policies()) found[policy.name()] = &policy;
+    for (Identities::Policy& wanted : *all.mutable_policies()) {
+      const api::NamedPolicy* stored = found[wanted.name()];
+      if (stored == nullptr) continue;
+      if (IsSameSetting(wanted.policy(), stored->policy())) wanted.set_policy(stored->policy());
+      if (stored->built_in() && stored->users().empty() && stored->groups().empty()) {
+        replaceable_.emplace("policy", wanted.name());
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  void LeaveOut(const std::string& kind, const std::string& name, const std::string& reason) {
+    left_out_.emplace(kind, name);
+    job_.report.AddNote("", absl::StrCat(kind, " ", name), reason);
+  }
+
+  // The reason why an entry that refers to these must be left out; empty if there is none.
+  template <typename Names>
+  std::string Missing(const char* kind, const Names& names) const {
+    for (const std::string& name : names) {
+      if (left_out_.contains({kind, name}))
+        return absl::StrCat("its ", kind, " ", name, " is left out");
+    }
+    return "";
+  }
+  static std::string Lacks(const Identities::Policy& /*policy*/) { return ""; }
+  std::string Lacks(const Identities::Group& group) const {
+    return Missing("policy", group.policies().names());
+  }
+  std::string Lacks(const Identities::User& user) const {
+    const std::string reason = Missing("policy", user.policies().names());
+    return reason.empty() ? Missing("group", user.groups().names()) : reason;
+  }
+  std::string Lacks(const Identities::Key& key) const {
+    return Missing("user", std::vector{key.user()});
+  }
+
+  template <typename Item>
+  absl::Status ImportKind(const std::string& kind, const RepeatedPtrField<Item>& items,
+                          RepeatedPtrField<Item>* (Identities::*field)()) {
+    api::ImportIdentitiesRequest request;
+    RepeatedPtrField<Item>& batch = *(request.mutable_identities()->*field)();
+    size_t bytes = 0;
+    for (const Item& item : items) {
+      if (const std::string reason = Lacks(item); !reason.empty()) {
+        LeaveOut(kind, NameOf(item), reason);
+        continue;
+      }
+      if (bytes + item.ByteSizeLong() > kIdentityBatchBytes ||
+          batch.size() == kIdentityBatchEntries) {
+        RETURN_IF_ERROR(ImportBatch(kind, request, batch));
+        batch.Clear();
+        bytes = 0;
+      }
+      *batch.Add() = item;
+      bytes += item.ByteSizeLong();
+    }
+    return ImportBatch(kind, request, batch);
+  }
+
+  // `batch` is in `request`.
+  template <typename Item>
+  absl::Status ImportBatch(const std::string& kind, api::ImportIdentitiesRequest& request,
+                           RepeatedPtrField<Item>& batch) {
+    if (batch.empty()) return absl::OkStatus();
+    request.set_skip_problems(true);
+    request.set_dry_run(true);
+    api::ImportIdentitiesResponse response;
+    if (job_.admin != nullptr) RETURN_IF_ERROR(job_.admin(request, response));
+    for (const auto& entry : response.updated()) {
+      if (job_.options.force_settings || replaceable_.contains({kind, entry.name()})) continue;
+      LeaveOut(kind, entry.name(),
+               "the destination has a different one; --force-settings copies it anyway");
+    }
+    // In a dry run, the others seem to have problems because what they refer to is not created.
+    if (!job_.options.dry_run || kind == "policy") {
+      for (const auto& entry : response.problems()) LeaveOut(kind, entry.name(), entry.problem());
+    }
+    for (int i = batch.size(); i-- > 0;) {
+      if (left_out_.contains({kind, NameOf(batch[i])})) batch.DeleteSubrange(i, 1);
+    }
+    const uint64_t changes = batch.size() - std::min<uint64_t>(response.unchanged(), batch.size());
+    if (job_.options.dry_run || changes == 0) {
+      job_.report.counts.identities += changes;
+      return absl::OkStatus();
+    }
+    request.set_dry_run(false);
+    RETURN_IF_ERROR(job_.admin(request, response));
+    for (const auto& entry : response.problems()) LeaveOut(kind, entry.name(), entry.problem());
+    job_.report.counts.identities += response.created_size() + response.updated_size();
+    return absl::OkStatus();
+  }
+
+  const StoreJob& job_;
+  std::set<Name> left_out_;
+  std::set<Name> replaceable_;
+};
+
+// The archive does not name the root user. A key that MinIO accepts and does not list is that user's.
+std::string RootUserOf(const admin::minio::ArchiveFiles& files, const StoreOptions& source) {
+  if (!source.session_token.empty()) return "";
+  for (const char* name : {"users", "svcaccts"}) {
+    if (!files.contains(name)) return "";
+    if (nlohmann::json::parse(files.at(name), nullptr, false).contains(source.key_id)) return "";
+  }
+  return source.key_id;
+}
+
+absl::StatusOr<api::Identities> FetchIdentities(const StoreJob& job, const StoreOptions& source) {
+  StoreRequest request;
+  request.admin_route = "export-iam";
+  const absl::StatusOr<StoreReply> reply = job.source.CallWithRetries(request);
+  if (absl::IsPermissionDenied(reply.status())) {
+    return absl::PermissionDeniedError("the source's key may not export them (admin:ExportIAM)");
+  }
+  if (absl::IsUnavailable(reply.status())) return reply.status();
+  if (!reply.ok()) {
+    return absl::UnimplementedError(
+        "the source does not export them; see 'ballast key create --id ID --secret SECRET'");
+  }
+  ASSIGN_OR_RETURN(const auto files, admin::minio::UnzipArchive(reply->body));
+  return IdentitiesOfFiles(files, RootUserOf(files, source), job.report);
+}
+
+}  // namespace
+
+absl::StatusOr<api::Identities> IdentitiesOfFiles(const admin::minio::ArchiveFiles& files,
+                                                  absl::string_view root_user, Report& report) {
+  ASSIGN_OR_RETURN(auto archive, admin::minio::IdentitiesOfArchive(files, root_user));
+  for (const admin::minio::Omission& omission : archive.omissions) {
+    report.AddNote("", absl::StrCat(omission.kind, " ", omission.name), omission.reason);
+  }
+  return std::move(archive.identities);
+}
+
+void ImportIdentities(const StoreJob& job, api::Identities identities) {
+  if (job.admin == nullptr && !job.options.dry_run) {
+    if (identities.ByteSizeLong() == 0) return;
+    return job.report.AddNote("", kIdentitiesSubject,
+                              "--destination-key cannot create them; use --cluster or --endpoint");
+  }
+  const absl::Status status = IdentityImport(job).Run(identities);
+  if (absl::IsPermissionDenied(status) || absl::IsUnimplemented(status)) {
+    job.report.AddNote("", kIdentitiesSubject, std::string(status.message()));
+  } else if (!status.ok()) {
+    job.report.AddFailure("", "", "", absl::StrCat(kIdentitiesSubject, ": ", status.message()));
+  }
+}
+
+void ImportSourceIdentities(const StoreJob& job, const StoreOptions& source) {
+  absl::StatusOr<api::Identities> identities = FetchIdentities(job, source);
+  if (identities.ok()) return ImportIdentities(job, *std::move(identities));
+  job.report.AddNote("", kIdentitiesSubject, std::string(identities.status().message()));
+}
+
+}  // namespace ballast::s3::importer

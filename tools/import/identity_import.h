@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "gateway/admin/minio/iam_archive.h"
+#include "tools/import/remote_store.h"
+#include "tools/import/store_import.h"
+
+// Policies, groups, users and keys. Whatever is left out is a note in the report.
+
+namespace ballast::s3::importer {
+
+// The service accounts of `root_user`, if it is not empty, become keys of the store's own account.
+absl::StatusOr<api::Identities> IdentitiesOfFiles(const admin::minio::ArchiveFiles& files,
+                                                  absl::string_view root_user, Report& report);
+
+// Creates those that the destination lacks. One that differs there is replaced only with
+// ImportOptions::force_settings. Whoever depends on an entry that is left out is left out too, so no
+// right is widened. Can stop at any step and be repeated; an outage is a failure in the report.
+void ImportIdentities(const StoreJob& job, api::Identities identities);
+
+// The same for those that the source exports through MinIO's admin API. `source` are its options.
+void ImportSourceIdentities(const StoreJob& job, const StoreOptions& source);
+
+}  // namespace ballast::s3::importer

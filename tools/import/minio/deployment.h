@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+
+namespace ballast::s3::importer::minio {
+
+inline constexpr char kSystemBucket[] = ".minio.sys";
+
+struct ErasureSet {
+  size_t size = 0;
+  std::vector<std::string> disks;  // those that were found: at least half
+};
+
+// The disks of one MinIO.
+struct Deployment {
+  std::string id;
+  std::vector<ErasureSet> sets;    // of all pools
+  std::vector<std::string> notes;  // about disks that are missing or not used
+};
+
+// `paths` may be in any order.
+//   FAILED_PRECONDITION   no disk, another format, disks of two deployments, too few disks of a set, or a
+//                         missing pool
+//   PERMISSION_DENIED, UNAVAILABLE
+absl::StatusOr<Deployment> OpenDeployment(const std::vector<std::string>& paths);
+
+// The directories that may be buckets.
+absl::StatusOr<std::set<std::string>> ListTopDirectories(const Deployment& deployment);
+
+// The current version of an object below .minio.sys. NOT_FOUND; the errors of ReadVersion.
+absl::StatusOr<std::string> ReadSystemObject(const Deployment& deployment, const std::string& key);
+
+}  // namespace ballast::s3::importer::minio

@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "absl/status/status.h"
+#include "tools/import/minio/stored_key.h"
+
+namespace ballast::s3::importer::minio {
+
+// Deletes the files of all versions of a key, and directories that become empty, but not the bucket's.
+// Needs no free space. If it stops at any step, the key is either whole or `is_consumed`, and a call
+// for what is then loaded finishes. ABORTED, and nothing is deleted, if the key has changed.
+absl::Status RemoveKey(const StoredKey& stored);
+
+}  // namespace ballast::s3::importer::minio

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/import/minio/key_walker.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
+
+namespace ballast::s3::importer::minio {
+namespace {
+
+constexpr size_t kDirectoriesAhead = 32;
+constexpr size_t kWalkerThreadsMax = 8;
+
+}  // namespace
+
+KeyWalker::KeyWalker(const Deployment& deployment, std::string bucket, std::string prefix)
+    : deployment_(deployment), bucket_(std::move(bucket)), prefix_(std::move(prefix)) {
+  pending_.emplace("", Load{"", AllSets(deployment)});
+}
+
+KeyWalker::~KeyWalker() {
+  {
+    const absl::MutexLock lock(&mu_);
+    closed_ = true;
+    requested_.SignalAll();
+  }
+  for (std::thread& thread : threads_) thread.join();
+}
+
+void KeyWalker::RunLoads() {
+  Load* load = nullptr;
+  std::unique_ptr<absl::StatusOr<KeyDirectory>> result;
+  while (true) {
+    {
+      const absl::MutexLock lock(&mu_);
+      if (load != nullptr) {
+        load->result = std::move(result);
+        loaded_.Signal();
+      }
+      while (queue_.empty() && !closed_) requested_.Wait(&mu_);
+      if (closed_) return;
+      load = queue_.front();
+      queue_.pop_front();
+    }
+    result = std::make_unique<absl::StatusOr<KeyDirectory>>(
+        LoadDirectory(deployment_, load->sets, bucket_, load->path));
+  }
+}
+
+absl::StatusOr<KeyDirectory> KeyWalker::TakeFirst() {
+  while (threads_.size() < std::min(pending_.size(), kWalkerThreadsMax)) {
+    threads_.emplace_back([this] { RunLoads(); });
+  }
+  const absl::MutexLock lock(&mu_);
+  auto next = pending_.begin();
+  for (size_t i = 0; i < kDirectoriesAhead && next != pending_.end(); ++i, ++next) {
+    if (std::exchange(next->second.is_requested, true)) continue;
+    queue_.insert(i == 0 ? queue_.begin() : queue_.end(), &next->second);
+    requested_.Signal();
+  }
+  const Load& first = pending_.begin()->second;
+  while (first.result == nullptr) loaded_.Wait(&mu_);
+  return std::move(*pending_.extract(pending_.begin()).mapped().result);
+}
+
+absl::StatusOr<std::shared_ptr<const StoredKey>> KeyWalker::Next() {
+  while (!pending_.empty()) {
+    ASSIGN_OR_RETURN(KeyDirectory directory, TakeFirst());
+    const StoredKey& stored = *directory.stored;
+    for (auto& [name, sets] : directory.children) {
+      std::string path = stored.path.empty() ? name : absl::StrCat(stored.path, "/", name);
+      std::string key = KeyOfPath(path);
+      if (absl::StartsWith(key, prefix_) || absl::StartsWith(prefix_, path + "/")) {
+        pending_.emplace(std::move(key), Load{std::move(path), std::move(sets)});
+      }
+    }
+    if (absl::StartsWith(stored.key, prefix_)) return std::move(directory.stored);
+    // A directory above the prefix that cannot be listed hides keys.
+    for (const Version& version : stored.versions) {
+      if (stored.files.empty()) RETURN_IF_ERROR(version.problem);
+    }
+  }
+  return nullptr;
+}
+
+}  // namespace ballast::s3::importer::minio

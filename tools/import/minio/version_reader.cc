@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/import/minio/version_reader.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
+#include "tools/import/minio/directory.h"
+#include "tools/import/minio/shards.h"
+
+namespace ballast::s3::importer::minio {
+
+VersionReader::VersionReader(const Version& version, uint64_t offset, uint64_t size_bytes)
+    : version_(version),
+      coding_(version.record.coding),
+      position_(offset),
+      left_(size_bytes),
+      sources_(version.shards.size()),
+      computed_(coding_.data_shards) {}
+
+absl::StatusOr<absl::string_view> VersionReader::Read() {
+  if (pieces_.empty() && left_ != 0) RETURN_IF_ERROR(ReadBlock());
+  if (pieces_.empty()) return absl::string_view();
+  const absl::string_view piece = pieces_.back();
+  pieces_.pop_back();
+  return piece;
+}
+
+absl::StatusOr<absl::string_view> VersionReader::ReadShard(size_t source, uint64_t offset,
+                                                           size_t bytes) {
+  const ShardSource& place = version_.shards[source];
+  const size_t frame_bytes = kShardHashBytes + bytes;
+  absl::string_view frame;
+  if (place.directory.empty()) {
+    if (coding_.parts.size() == 1 && offset <= place.inline_shards.size()) {
+      frame = place.inline_shards.substr(offset, frame_bytes);
+    }
+  } else {
+    const absl::Status status = [&]() -> absl::Status {
+      auto& [file, buffer] = sources_[source];
+      if (file == nullptr) {
+        const std::string path =
+            absl::StrCat(place.directory, "/part.", coding_.parts[part_].number);
+        ASSIGN_OR_RETURN(file, PosixFileSystem().Open(path, OpenMode::kRead));
+      }
+      if (buffer.size() < frame_bytes) buffer.resize(frame_bytes);
+      ASSIGN_OR_RETURN(const size_t read, file->ReadAt(offset, frame_bytes, buffer.data()));
+      frame = absl::string_view(buffer.data(), read);
+      return absl::OkStatus();
+    }();
+    if (!IsDiskFault(status)) RETURN_IF_ERROR(status);
+  }
+  if (frame.size() != frame_bytes) return absl::string_view();
+  const absl::string_view shard = frame.substr(kShardHashBytes);
+  return HashOfShard(shard) == frame.substr(0, kShardHashBytes) ? shard : absl::string_view();
+}
+
+absl::Status VersionReader::ReadBlock() {
+  while (position_ >= coding_.parts[part_].size_bytes) {
+    position_ -= coding_.parts[part_++].size_bytes;
+    for (Source& source : sources_) source.file.reset();
+  }
+  const uint32_t needed = coding_.data_shards;
+  const uint64_t block = position_ / coding_.block_bytes;
+  const uint64_t block_start = block * coding_.block_bytes;
+  const uint64_t block_bytes =
+      std::min<uint64_t>(coding_.block_bytes, coding_.parts[part_].size_bytes - block_start);
+  const size_t shard_bytes = CeilDiv(block_bytes, needed);
+  const uint64_t offset = block * (kShardHashBytes + CeilDiv(coding_.block_bytes, needed));
+  std::vector<KnownShard> known;
+  std::vector<const char*> data(needed);
+  for (size_t source = 0; source < sources_.size() && known.size() < needed; ++source) {
+    ASSIGN_OR_RETURN(const absl::string_view shard, ReadShard(source, offset, shard_bytes));
+    if (shard.empty()) continue;
+    const uint32_t index = version_.shards[source].index;
+    known.push_back({index, shard.data()});
+    if (index < needed) data[index] = shard.data();
+  }
+  if (known.size() < needed) {
+    return absl::DataLossError(absl::StrCat("a block of part ", coding_.parts[part_].number,
+                                            " is intact on ", known.size(), " of the ", needed,
+                                            " disks needed"));
+  }
+  const uint64_t begin = position_ - block_start;
+  const uint64_t end = std::min(block_bytes, begin + left_);
+  for (uint32_t index = needed; index-- > 0;) {
+    const uint64_t shard_start = index * shard_bytes;
+    const uint64_t from = std::max(begin, shard_start);
+    const uint64_t to = std::min(end, shard_start + shard_bytes);
+    if (from >= to) continue;
+    if (data[index] == nullptr) {
+      computed_[index].resize(shard_bytes);
+      ComputeShard(known, index, shard_bytes, computed_[index].data());
+      data[index] = computed_[index].data();
+    }
+    pieces_.emplace_back(data[index] + (from - shard_start), to - from);
+  }
+  position_ += end - begin;
+  left_ -= end - begin;
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::string> ReadVersion(const Version& version, uint64_t bytes_max) {
+  RETURN_IF_ERROR(version.problem);
+  const uint64_t size = version.record.coding.size_bytes;
+  if (size > bytes_max) {
+    return absl::ResourceExhaustedError(absl::StrCat("it is larger than ", FormatBytes(bytes_max)));
+  }
+  VersionReader reader(version, 0, size);
+  std::string bytes;
+  while (bytes.size() < size) {
+    ASSIGN_OR_RETURN(const absl::string_view piece, reader.Read());
+    absl::StrAppend(&bytes, piece);
+  }
+  return bytes;
+}
+
+}  // namespace ballast::s3::importer::minio

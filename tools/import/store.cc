@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/import/store.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/cord.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/byte_units.h"
+#include "common/base/status_macros.h"
+#include "tools/import/key_lister.h"
+
+namespace ballast::s3::importer {
+namespace {
+
+constexpr char kErrorCodePayload[] = "ballast/import-error-code";
+constexpr char kUnconvertibleCode[] = "Unconvertible";
+constexpr size_t kReplyBytesMax = MiB(32);
+
+}  // namespace
+
+StoreRequest StoreRequest::With(std::string other_method, QueryPairs more) const {
+  StoreRequest request = *this;
+  request.method = std::move(other_method);
+  request.query.insert(request.query.end(), more.begin(), more.end());
+  return request;
+}
+
+absl::StatusOr<StoreReply> Store::Call(const StoreRequest& request) {
+  ASSIGN_OR_RETURN(const std::unique_ptr<HttpResponse> response, Open(request));
+  ASSIGN_OR_RETURN(std::string body, ReadWholeBody(*response));
+  return StoreReply{response->headers(), std::move(body)};
+}
+
+absl::StatusOr<StoreReply> Store::CallWithRetries(const StoreRequest& request) {
+  for (uint32_t attempt = 0;; ++attempt) {
+    absl::StatusOr<StoreReply> reply = Call(request);
+    if (!absl::IsUnavailable(reply.status()) || !AwaitRetry(attempt)) return reply;
+  }
+}
+
+std::unique_ptr<KeyStream> Store::ListKeys(const std::string& bucket, const std::string& prefix,
+                                           bool versions) {
+  return std::make_unique<KeyLister>(*this, bucket, prefix, versions);
+}
+
+absl::StatusOr<History> Store::ListHistory(const std::string& bucket, const std::string& key,
+                                           bool versions) {
+  return ListKey(*this, bucket, key, versions);
+}
+
+bool Store::AwaitRetry(uint32_t attempt) const {
+  return attempt < retries_ &&
+         !cancel_.WaitFor(absl::Milliseconds(250) * (1 << std::min<uint32_t>(attempt, 6)));
+}
+
+absl::StatusOr<std::string> ReadWholeBody(HttpResponse& response) {
+  for (std::string body; body.size() <= kReplyBytesMax;) {
+    ASSIGN_OR_RETURN(const absl::string_view bytes, response.Read());
+    if (bytes.empty()) return body;
+    absl::StrAppend(&body, bytes);
+  }
+  return absl::InvalidArgumentError("a response is larger than 32 MiB");
+}
+
+std::string ErrorCodeOf(const absl::Status& status) {
+  return std::string(status.GetPayload(kErrorCodePayload).value_or(absl::Cord()));
+}
+
+absl::Status WithErrorCode(absl::Status status, absl::string_view code) {
+  status.SetPayload(kErrorCodePayload, absl::Cord(code));
+  return status;
+}
+
+absl::Status Unconvertible(absl::string_view reason) {
+  return WithErrorCode(absl::FailedPreconditionError(reason), kUnconvertibleCode);
+}
+
+bool IsUnconvertible(const absl::Status& status) {
+  return absl::IsFailedPrecondition(status) && ErrorCodeOf(status) == kUnconvertibleCode;
+}
+
+}  // namespace ballast::s3::importer

@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/import/store_import.h"
+
+#include <nlohmann/json.hpp>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/byte_units.h"
+#include "common/base/status_macros.h"
+#include "gateway/admin/contract.h"
+#include "protos/admin_s3.pb.h"
+
+namespace ballast::s3::importer {
+namespace {
+
+// 0 if the bucket has none, or if the source does not tell.
+absl::StatusOr<uint64_t> ReadQuota(const StoreJob& job, const std::string& bucket) {
+  StoreRequest request;
+  request.admin_route = kQuotaRoute;
+  request.query = {{"bucket", bucket}};
+  const absl::StatusOr<StoreReply> reply = job.source.CallWithRetries(request);
+  if (absl::IsUnavailable(reply.status())) return reply.status();
+  if (absl::IsPermissionDenied(reply.status())) {
+    job.report.AddNote("", "quotas", "the source's key may not read them (admin:GetBucketQuota)");
+  }
+  if (!reply.ok()) return 0;
+  const auto json = nlohmann::json::parse(reply->body, nullptr, false);
+  for (const char* name : {"size", "quota"}) {
+    const auto bytes = json.find(name);
+    if (bytes == json.end() || !bytes->is_number_unsigned() || *bytes == 0) continue;
+    if (const auto type = json.find("quotatype"); type != json.end() && *type == "fifo") {
+      return absl::UnimplementedError("Ballast has no quota that deletes old objects");
+    }
+    return bytes->get<uint64_t>();
+  }
+  return 0;
+}
+
+absl::Status CopyQuota(const StoreJob& job, const std::string& bucket) {
+  ASSIGN_OR_RETURN(const uint64_t bytes, ReadQuota(job, bucket));
+  if (bytes == 0) return absl::OkStatus();
+  api::Bucket found;
+  if (job.admin != nullptr) {
+    api::GetBucketRequest get;
+    get.set_bucket(bucket);
+    const absl::Status status = job.admin(get, found);
+    if (!job.options.dry_run) RETURN_IF_ERROR(status);
+  } else if (!job.options.dry_run) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "--destination-key cannot set it; run 'ballast bucket quota ", bucket, " ", bytes, "'"));
+  }
+  if (found.quota_bytes() == bytes) return absl::OkStatus();
+  if (found.quota_bytes() != 0 && !job.options.force_settings) {
+    return absl::FailedPreconditionError(
+        "the destination has a different one; --force-settings copies it anyway");
+  }
+  api::SetQuotaRequest set;
+  set.set_bucket(bucket);
+  set.set_quota_bytes(bytes);
+  if (!job.options.dry_run) RETURN_IF_ERROR(job.admin(set, found));
+  ++job.report.counts.settings;
+  return absl::OkStatus();
+}
+
+absl::Status ImportWithQuota(const StoreJob& job, const std::string& bucket,
+                             const std::vector<std::string>& prefixes) {
+  BucketJob bucket_job{job.options, job.source, job.destination, job.report, job.cancel, bucket};
+  bucket_job.consume = job.consume;
+  const uint64_t failures = job.report.failures_of(Report::Failure::kTemporary);
+  RETURN_IF_ERROR(job.import_bucket(bucket_job, prefixes));
+  if (!prefixes.front().empty()) return absl::OkStatus();
+  // A bucket may be above its quota, which would then refuse the rest.
+  if (job.report.failures_of(Report::Failure::kTemporary) != failures) return absl::OkStatus();
+  const absl::Status status = CopyQuota(job, bucket);
+  if (!status.ok()) job.report.AddNote(bucket, "quota", std::string(status.message()));
+  return absl::IsUnavailable(status) ? status : absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status ImportBuckets(const StoreJob& job, const Selection& selection) {
+  absl::Status first;
+  absl::Status status;
+  for (const auto& [bucket, prefixes] : selection) {
+    // After these errors the remaining buckets are only listed.
+    if (!IsUnreachable(status) && !job.cancel.cancelled()) {
+      status = ImportWithQuota(job, bucket, prefixes);
+    }
+    if (job.cancel.cancelled()) {
+      status = absl::CancelledError("interrupted; run it again to continue");
+    }
+    if (status.ok()) continue;
+    const bool is_known = IsUnconvertible(status) || absl::IsDataLoss(status);
+    job.report.AddFailure(bucket, "", "", status.message(),
+                          is_known ? Report::Failure::kUnconvertible : Report::Failure::kTemporary);
+    if (!is_known) first.Update(status);
+  }
+  return first;
+}
+
+}  // namespace ballast::s3::importer
