@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/oidc/fetch.h"
+
+#include <curl/curl.h>
+
+#include "absl/strings/match.h"
+#include "common/base/byte_units.h"
+#include "gateway/s3/http/curl_handles.h"
+
+namespace ballast::s3::oidc {
+namespace {
+
+constexpr size_t kFetchedBytesMax = MiB(1);
+constexpr int kFetchTimeoutMs = 5000;
+
+size_t AppendFetched(char* data, size_t /*one*/, size_t size, void* context) {
+  auto& body = *static_cast<std::string*>(context);
+  if (body.size() + size > kFetchedBytesMax) return 0;
+  body.append(data, size);
+  return size;
+}
+
+// As in MinIO, the proxy variables apply to all other hosts.
+bool IsLoopbackUrl(absl::string_view url) {
+  url.remove_prefix(url.find('/') + 2);
+  return absl::StartsWith(url, "127.") || absl::StartsWith(url, "[::1]") ||
+         url.substr(0, url.find_first_of(":/")) == "localhost";
+}
+
+}  // namespace
+
+absl::StatusOr<FetchResponse> Fetch(const FetchRequest& request) {
+  FetchResponse response;
+  CurlConnections connections;
+  CurlRequest curl(connections, request.url, /*use_proxy=*/!IsLoopbackUrl(request.url));
+  curl.AddHeader("Accept: application/json");
+  curl.AddHeader("Expect:");
+  if (!request.authorization.empty()) curl.AddHeader("Authorization: " + request.authorization);
+  if (!request.form.empty()) curl.Set(CURLOPT_COPYPOSTFIELDS, request.form.c_str());
+  if (!request.certificates.empty()) curl.TrustCertificates(request.certificates);
+  curl.Set(CURLOPT_TIMEOUT_MS, CurlNumber{kFetchTimeoutMs});
+  curl.Set(CURLOPT_USERAGENT, "ballast");
+  curl.Set(CURLOPT_WRITEFUNCTION, &AppendFetched);
+  curl.Set(CURLOPT_WRITEDATA, &response.body);
+  curl.Start();
+  int count = 0;
+  while (curl_multi_perform(connections.handle(), &count) == CURLM_OK) {
+    if (const CURLMsg* const message = curl_multi_info_read(connections.handle(), &count)) {
+      const CURLcode code = message->data.result;
+      if (code == CURLE_WRITE_ERROR) return absl::UnavailableError("the response exceeds 1 MiB");
+      if (code != CURLE_OK) return absl::UnavailableError(curl_easy_strerror(code));
+      response.status = curl.http_status();
+      return response;
+    }
+    curl_multi_poll(connections.handle(), nullptr, 0, kFetchTimeoutMs, nullptr);
+  }
+  return absl::UnavailableError("libcurl failed");
+}
+
+}  // namespace ballast::s3::oidc

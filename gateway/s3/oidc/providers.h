@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "client/client_parts.h"
+#include "client/master/recent_values.h"
+#include "gateway/s3/oidc/provider_store.h"
+#include "gateway/s3/oidc/relying_party.h"
+
+namespace ballast::s3::oidc {
+
+using ProviderPtr = std::shared_ptr<const StoredProvider>;
+
+// The providers of an endpoint, as of a second ago at most. One whose record cannot be decrypted does not
+// exist here. Thread-safe; `client` outlives it. Failure: the client's.
+class Providers {
+ public:
+  explicit Providers(client::Client& client) : store_(client) {}
+
+  // Null if there is none.
+  absl::StatusOr<ProviderPtr> Find(const std::string& name);
+  // By name.
+  absl::StatusOr<std::vector<ProviderPtr>> List();
+
+  RelyingParty& party() { return party_; }
+
+ private:
+  ProviderStore store_;
+  client::RecentValues<ProviderPtr> found_;
+  client::RecentValues<std::vector<std::string>> names_;  // one entry
+  RelyingParty party_{Fetch, RealClock()};
+};
+
+}  // namespace ballast::s3::oidc
