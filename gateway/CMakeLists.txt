@@ -1,5 +1,4 @@
 add_subdirectory(json)
 add_subdirectory(s3)
-add_subdirectory(s3/oidc)
 add_subdirectory(admin)
 add_subdirectory(rpc)

@@ -14,7 +14,8 @@ if(BALLAST_GRPC)
     DEPS admin_identity_methods admin_messages client client_backup s3_endpoint)
   ballast_library(admin_identity_methods
     SOURCES methods/effective_rights.cc methods/explain_access.cc methods/identities.cc methods/identity_plan.cc
-            methods/identity_transfer.cc methods/keys.cc methods/named_policies.cc methods/user_groups.cc
+            methods/identity_transfer.cc methods/keys.cc methods/named_policies.cc methods/openid.cc
+            methods/user_groups.cc
     DEPS admin_messages admin_methods client s3_endpoint)
 
   set(openapi ${CMAKE_SOURCE_DIR}/protos/admin_openapi.json)

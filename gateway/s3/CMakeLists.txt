@@ -55,9 +55,10 @@ if(BALLAST_GRPC)
             api/permissions.cc api/request_context.cc api/user_cache.cc api/sts.cc model/stored_access.cc
 
             api/encrypted_content.cc api/encryption.cc model/key_ring_store.cc
-    DEPS s3_crypto s3_documents s3_metrics s3_request_log s3_traffic client s3_curl)
+    DEPS s3_crypto s3_documents s3_metrics s3_request_log s3_traffic client s3_curl s3_oidc)
   ballast_library(s3_endpoint_flags SOURCES endpoint_flags.cc DEPS s3_endpoint common_cli)
   ballast_binary(s3gateway SOURCES main.cc DEPS gateway_rpc s3_console s3_endpoint_flags client common_metrics_exporter)
 endif()
 
 add_subdirectory(console)
+add_subdirectory(oidc)

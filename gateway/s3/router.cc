@@ -92,6 +92,7 @@ struct Router::Exchange {
   ObjectName name = {};
   Query query = {};
   ErrorFormat format = ErrorFormat::kS3;
+  std::string detail = "";  // for the logs
   // Set by Admit.
   std::string access_key_id = "";
   iam::Principal principal = {};
@@ -175,6 +176,7 @@ void Router::Run(const Request& received, const Caller* console_caller, bool of_
   record.bucket = exchange.name.bucket;
   record.key = exchange.name.key;
   record.version_id = exchange.query.Get("versionId");
+  record.detail = exchange.detail;
   record.http_status = response.status();
   record.error = error;
   record.received_bytes = body.bytes();
@@ -352,10 +354,16 @@ absl::Status Router::ServeSts(Exchange& exchange, const Operation& operation) {
   exchange.format = ErrorFormat::kSts;
   const Request& request = exchange.request;
   ASSIGN_OR_RETURN(const std::string body, ReadAll(*request.body, kStsBodyBytesMax));
+  const absl::StatusOr<Query> given =
+      ParseQuery(absl::StrCat(SplitTarget(request.target).query, "&", body));
+  if (given.ok() && given->Get("Action") == kAssumeRoleWithWebIdentity) {
+    exchange.operation = kAssumeRoleWithWebIdentity;
+    return AssumeRoleWithWebIdentity(*given, exchange.begun, rights_, exchange.principal,
+                                     exchange.detail, exchange.response);
+  }
   ASSIGN_OR_RETURN(const Caller caller,
                    authenticator_.AuthenticateSts(request, body, exchange.begun));
-  ASSIGN_OR_RETURN(exchange.query,
-                   ParseQuery(absl::StrCat(SplitTarget(request.target).query, "&", body)));
+  ASSIGN_OR_RETURN(exchange.query, given);
   RETURN_IF_ERROR(Admit(exchange, operation, caller));
   if (exchange.query.Get("Action") == kGetCallerIdentity) {
     exchange.operation = kGetCallerIdentity;

@@ -171,6 +171,15 @@ export interface AdminMethods {
    * writes only what differs. If it is interrupted, the same request completes it.
    */
   ImportIdentities: { request: ImportIdentitiesRequest; response: ImportIdentitiesResponse; streams: false };
+  /**
+   * Adds or replaces an OpenID provider, whose tokens can name any policy. ALREADY_EXISTS. A provider that does not
+   * respond is added with a warning.
+   */
+  PutOpenIdProvider: { request: PutOpenIdProviderRequest; response: OpenIdProvider; streams: false };
+  /** The OpenID providers, without secrets. */
+  ListOpenIdProviders: { request: ListOpenIdProvidersRequest; response: ListOpenIdProvidersResponse; streams: false };
+  /** Removes an OpenID provider with its sessions, users and their keys. NOT_FOUND. */
+  RemoveOpenIdProvider: { request: RemoveOpenIdProviderRequest; response: RemoveOpenIdProviderResponse; streams: false };
   /** The statement or grant that allows or denies an S3 request. */
   ExplainAccess: { request: ExplainAccessRequest; response: ExplainAccessResponse; streams: false };
   /** The buckets with their usage and settings. */
@@ -1380,6 +1389,14 @@ export interface ListNodesResponse {
   nodes: Machine[];
 }
 
+export type ListOpenIdProvidersRequest = Record<string, never>;
+
+export interface ListOpenIdProvidersResponse {
+  providers: OpenIdProvider[];
+  /** one for each provider that cannot be read */
+  warnings: string[];
+}
+
 export type ListPoolsRequest = Record<string, never>;
 
 export interface ListPoolsResponse {
@@ -1607,6 +1624,41 @@ export interface ObjectLock {
   legal_hold: LegalHold;
 }
 
+/** A claim must have a value that matches one of the patterns, which may contain * and ?. */
+export interface OpenIdCondition {
+  claim: string;
+  patterns: string[];
+}
+
+/** A claim must have a value that matches one of the patterns, which may contain * and ?. */
+export interface OpenIdConditionInput {
+  claim?: string;
+  patterns?: string[];
+}
+
+/** The fields are those of PutOpenIdProviderRequest, without secrets. */
+export interface OpenIdProvider {
+  name: string;
+  /** for AssumeRoleWithWebIdentity */
+  role_arn: string;
+  config_url: string;
+  issuer: string;
+  client_id: string;
+  scopes: string[];
+  redirect_uri: string;
+  display_name: string;
+  policy_claim: string;
+  role_policies: string[];
+  groups_claim: string;
+  conditions: OpenIdCondition[];
+  any_subject: boolean;
+  claim_userinfo: boolean;
+  /** MINIO_IDENTITY_OPENID_* of a node */
+  from_variables: boolean;
+  /** only from PutOpenIdProvider */
+  warnings: string[];
+}
+
 export interface PlanRebalanceRequest {
   /** to list, 0 to 1000 */
   moves?: number;
@@ -1718,6 +1770,40 @@ export interface PutNamedPolicyRequest {
   name?: string;
   /** JSON */
   policy?: string;
+}
+
+export interface PutOpenIdProviderRequest {
+  /** 1 to 64 letters, digits, - and _ */
+  name?: string;
+  /** of the discovery document; excludes `issuer` and `jwks` */
+  config_url?: string;
+  issuer?: string;
+  /** the issuer's public keys as JSON. Never logged. */
+  jwks?: string;
+  /** PEM, besides those of the system. Never logged. */
+  authorities?: string;
+  client_id?: string;
+  /** empty: a public client. Never logged. */
+  client_secret?: string;
+  /** empty: openid, profile and email */
+  scopes?: string[];
+  /** the console's URL and /oauth_callback; empty: no console login */
+  redirect_uri?: string;
+  /** on the login page */
+  display_name?: string;
+  /** empty: "policy", unless there are role policies */
+  policy_claim?: string;
+  /** need `conditions` or `any_subject` */
+  role_policies?: string[];
+  /** empty: none */
+  groups_claim?: string;
+  /** all must hold */
+  conditions?: OpenIdConditionInput[];
+  any_subject?: boolean;
+  /** also take claims from the userinfo endpoint */
+  claim_userinfo?: boolean;
+  /** a provider of this name; its users stay, and its STS sessions end */
+  replace?: boolean;
 }
 
 export interface PutUserGroupRequest {
@@ -1872,6 +1958,16 @@ export interface RemoveNodeRequest {
   node?: string;
   /** do not wait for its data to move, even if some is lost */
   force?: boolean;
+}
+
+export interface RemoveOpenIdProviderRequest {
+  name?: string;
+}
+
+export interface RemoveOpenIdProviderResponse {
+  removed: string;
+  removed_users: number;
+  warnings: string[];
 }
 
 export interface RemovePolicyRequest {

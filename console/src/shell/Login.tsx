@@ -4,6 +4,7 @@ import { Alert, Button, Center, Group, Paper, PasswordInput, Stack, Text, TextIn
 import { useMutation } from "@tanstack/react-query";
 import { apiJson, type Session } from "../api";
 import { ErrorAlert } from "../ui";
+import { OpenIdLogin } from "./OpenIdLogin";
 
 /** `ended` says that the user was logged in, and did not log out. */
 export function Login({ ended, onLogin }: { ended: boolean; onLogin: (session: Session) => void }) {
@@ -34,6 +35,7 @@ export function Login({ ended, onLogin }: { ended: boolean; onLogin: (session: S
                 It timed out, the server restarted, or your access key expired or was changed or removed.
               </Alert>
             )}
+            <OpenIdLogin />
             <TextInput
               name="access_key"
               label="Access key"

@@ -13,8 +13,8 @@ import { pagesFor } from "./pages";
 import { Sidebar } from "./Sidebar";
 
 export function Shell({ onLogout }: { onLogout: () => void }) {
-  const { role } = useSession();
-  const pages = pagesFor(role);
+  const session = useSession();
+  const pages = pagesFor(session);
   const [menuOpen, menu] = useDisclosure();
   const main = useRef<HTMLElement>(null);
   const { pathname } = useLocation();
@@ -44,7 +44,7 @@ export function Shell({ onLogout }: { onLogout: () => void }) {
         </nav>
       </header>
       <main ref={main} tabIndex={-1}>
-        {role !== "user" && <MajorityAlert />}
+        {session.role !== "user" && <MajorityAlert />}
         <PageBoundary key={current?.to}>
           <Routes>
             {pages.map(({ to, rest, Page }) => (

@@ -9,18 +9,20 @@ import { pagesFor } from "./pages";
 const roles = { admin: "Administrator", viewer: "Read-only administrator", user: "User" };
 
 export function Sidebar({ onNavigate, onLogout }: { onNavigate: () => void; onLogout: () => void }) {
-  const { role, access_key, version } = useSession();
+  const session = useSession();
+  const { role, access_key, openid_name, version } = session;
+  const name = openid_name || access_key;
   const { setColorScheme } = useMantineColorScheme({ keepTransitions: true });
   const dark = useComputedColorScheme() === "dark";
   return (
     <>
-      {pagesFor(role).map(({ label, to, Icon }) => (
+      {pagesFor(session).map(({ label, to, Icon }) => (
         <NavLink key={to} to={to} className="plain sidebar-item" onClick={onNavigate}>
           <Icon size={18} /> {label}
         </NavLink>
       ))}
       <div className="sidebar-session wrap">
-        <b title={access_key}>{access_key}</b>
+        <b title={name}>{name}</b>
         {roles[role]}
       </div>
       <button type="button" className="plain sidebar-item" onClick={() => setColorScheme(dark ? "light" : "dark")}>

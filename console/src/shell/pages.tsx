@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { IconBucket, IconGauge, IconKey, IconServer2, IconTopologyStar3 } from "@tabler/icons-react";
+import { OwnKeysPage } from "../access/Keys";
 import { AccessRoutes } from "../access/routes";
 import type { Session } from "../api";
 import { BucketRoutes } from "../buckets/routes";
@@ -15,8 +16,10 @@ const pages = [
   { label: "Groups", to: "/groups", rest: "", Icon: IconTopologyStar3, Page: GroupsPage },
   { label: "Access", to: "/access", rest: "/*", Icon: IconKey, Page: AccessRoutes },
 ];
+const ownKeys = { label: "My keys", to: "/keys", rest: "", Icon: IconKey, Page: OwnKeysPage };
 
-/** The pages that a role can use, its start page first. The server checks every request itself. */
-export function pagesFor(role: Session["role"]) {
-  return role === "user" ? pages.filter((page) => page.to === "/buckets") : pages;
+/** The pages that a session can use, its start page first. The server checks every request itself. */
+export function pagesFor({ role, manages_keys }: Session) {
+  if (role !== "user") return pages;
+  return [...pages.filter((page) => page.to === "/buckets"), ...(manages_keys ? [ownKeys] : [])];
 }

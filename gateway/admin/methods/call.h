@@ -110,6 +110,7 @@ void AddIdentityTransferMethods(Handlers& handlers);
 void AddExplainAccessMethod(Handlers& handlers);
 void AddBucketMethods(Handlers& handlers);
 void AddRewindMethod(Handlers& handlers);
+void AddOpenIdMethods(Handlers& handlers);
 void AddWebhookMethods(Handlers& handlers);
 void AddEncryptionMethods(Handlers& handlers);
 

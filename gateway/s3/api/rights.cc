@@ -14,6 +14,8 @@
 #include "common/security/crypto.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/tags.h"
+#include "gateway/s3/oidc/accounts.h"
+#include "gateway/s3/oidc/providers.h"
 
 namespace ballast::s3 {
 namespace {
@@ -31,12 +33,28 @@ absl::Status AsKeyError(const absl::Status& status) {
 
 }  // namespace
 
+Rights::Rights(client::Client& client)
+    : keys_(client),
+      users_(client),
+      known_users_(client),
+      providers_(std::make_unique<oidc::Providers>(client)) {}
+
+Rights::~Rights() = default;
+
 absl::StatusOr<Rights::OpenedSession> Rights::OpenSession(absl::string_view id,
                                                           absl::string_view token) {
   OpenedSession opened;
   ASSIGN_OR_RETURN(opened.session, ReadSessionToken(token));
   if (opened.session.id != id)
     return MakeError(kInvalidToken, "the session token belongs to another access key");
+  if (absl::StartsWith(opened.session.parent_id, kProviderParent)) {
+    opened.provider = opened.session.parent_id.substr(kProviderParent.size());
+    ASSIGN_OR_RETURN(const oidc::ProviderPtr provider, providers_->Find(opened.provider));
+    if (provider == nullptr) return absl::NotFoundError("no such OpenID provider");
+    ASSIGN_OR_RETURN(opened.secret,
+                     VerifySessionToken(token, opened.session, {provider->session_secret}));
+    return opened;
+  }
   ASSIGN_OR_RETURN(opened.parent, keys_.Find(opened.session.parent_id));
   ASSIGN_OR_RETURN(opened.secret,
                    VerifySessionToken(token, opened.session,
@@ -64,12 +82,34 @@ absl::StatusOr<iam::Principal> Rights::Identify(absl::string_view id, absl::stri
   absl::StatusOr<OpenedSession> opened = OpenSession(id, token);
   if (!opened.ok()) return AsKeyError(opened.status());
   RETURN_IF_ERROR(CheckSessionTime(opened->session, absl::ToUnixMillis(now)));
-  ASSIGN_OR_RETURN(iam::Principal principal, IdentifyKey(std::move(opened->parent), now));
+  ASSIGN_OR_RETURN(iam::Principal principal, IdentifyParent(*opened, now));
   principal.in_session = true;
   principal.session_id = opened->session.id;
   principal.session_tags = DecodeTags(opened->session.tags);
   principal.session_policy = SessionPolicy(opened->session.policy);
   return principal;
+}
+
+absl::StatusOr<iam::Principal> Rights::IdentifyParent(OpenedSession& opened, absl::Time now) {
+  if (opened.provider.empty()) return IdentifyKey(std::move(opened.parent), now);
+  const std::optional<oidc::Identity> identity = oidc::DecodeIdentity(opened.session.identity);
+  if (!identity.has_value()) return MakeError(kInvalidToken, "the session token has no subject");
+  return IdentifySubject(opened.provider, *identity);
+}
+
+absl::StatusOr<iam::Principal> Rights::IdentifySubject(const std::string& provider,
+                                                       const oidc::Identity& identity) {
+  client::User user = oidc::UserOf(provider, identity);
+  ASSIGN_OR_RETURN(const auto stored, known_users_.Find(user.name));
+  if (stored != nullptr) {
+    if (stored->user.disabled)
+      return MakeError(kAccessDenied, "access denied: the user is disabled");
+    // Release 0.3 did not reserve such names.
+    if (stored->user.provider != provider)
+      return MakeError(kAccessDenied, "access denied: a local user has the subject's account name");
+  }
+  // An administrator can give the stored user a policy of its own, such as a Deny.
+  return known_users_.PrincipalOf({std::move(user), stored == nullptr ? nullptr : stored->policy});
 }
 
 absl::StatusOr<iam::Principal> Rights::IdentifyKey(client::AccessKey key, absl::Time now) {
@@ -93,6 +133,11 @@ absl::StatusOr<iam::Principal> Rights::IdentifyUser(absl::string_view name) {
   ASSIGN_OR_RETURN(const auto entry, known_users_.Find(name));
   if (entry == nullptr) return absl::NotFoundError(absl::StrCat("no such user: '", name, "'"));
   if (entry->user.disabled) return MakeError(kInvalidAccessKeyId, "the user is disabled");
+  if (!entry->user.provider.empty()) {
+    ASSIGN_OR_RETURN(const oidc::ProviderPtr provider, providers_->Find(entry->user.provider));
+    if (provider == nullptr)
+      return MakeError(kInvalidAccessKeyId, "the user's OpenID provider has been removed");
+  }
   return known_users_.PrincipalOf(*entry);
 }
 
@@ -124,6 +169,12 @@ absl::StatusOr<SessionCredentials> Rights::StartSession(Session& session) {
   if (parent->expires_unix_ms != 0)
     session.expires_unix_ms = std::min(session.expires_unix_ms, parent->expires_unix_ms);
   return IssueSession(session, {parent->secret, parent->created_unix_ms});
+}
+
+SessionCredentials Rights::StartSession(Session& session, const oidc::StoredProvider& provider) {
+  session.id = MakeSessionId(security::RandomBytes(kSessionIdBytes));
+  session.parent_id = absl::StrCat(kProviderParent, provider.settings.name);
+  return IssueSession(session, {provider.session_secret});
 }
 
 std::string Rights::DisplayName(absl::string_view account) {

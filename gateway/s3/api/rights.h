@@ -15,12 +15,18 @@
 #include "gateway/s3/policy/evaluator.h"
 
 namespace ballast::s3 {
+namespace oidc {
+class Providers;
+struct Identity;
+struct StoredProvider;
+}  // namespace oidc
 
 // Who is behind credentials and grantees: access keys, sessions and users. What it says of them is at
 // most a second old. Thread-safe; `client` outlives it.
 class Rights {
  public:
-  explicit Rights(client::Client& client) : keys_(client), users_(client), known_users_(client) {}
+  explicit Rights(client::Client& client);
+  ~Rights();
 
   // NOT_FOUND if there is no such key. InvalidToken.
   absl::StatusOr<std::string> SecretOf(absl::string_view access_key_id, absl::string_view token);
@@ -34,10 +40,17 @@ class Rights {
   absl::StatusOr<iam::Principal> IdentifyUser(absl::string_view name);
   // A principal with this user's attributes, named policies and groups. The user need not be stored.
   absl::StatusOr<iam::Principal> PrincipalOf(const client::User& user);
+  // The subject of an OpenID provider, with the rights of its claims. AccessDenied if its user is disabled.
+  absl::StatusOr<iam::Principal> IdentifySubject(const std::string& provider,
+                                                 const oidc::Identity& identity);
   // When the access key expires; the infinite future if it never does.
   absl::StatusOr<absl::Time> ExpiryOf(absl::string_view access_key_id);
   // Draws the session's id, and shortens it to the lifetime of its parent key.
   absl::StatusOr<SessionCredentials> StartSession(Session& session);
+  // Draws the id of a session that the provider is the parent of.
+  static SessionCredentials StartSession(Session& session, const oidc::StoredProvider& provider);
+
+  oidc::Providers& providers() { return *providers_; }
 
   // The account's own name if the user cannot be read.
   std::string DisplayName(absl::string_view account);
@@ -49,16 +62,19 @@ class Rights {
  private:
   struct OpenedSession {
     Session session;
+    std::string provider;  // the parent, if it is not a key
     client::AccessKey parent;
     std::string secret;
   };
 
   absl::StatusOr<OpenedSession> OpenSession(absl::string_view id, absl::string_view token);
+  absl::StatusOr<iam::Principal> IdentifyParent(OpenedSession& opened, absl::Time now);
   std::shared_ptr<const iam::Policy> SessionPolicy(const std::string& text);
 
   client::AccessKeys keys_;
   client::Users users_;
   UserCache known_users_;
+  const std::unique_ptr<oidc::Providers> providers_;
   client::RecentValues<std::shared_ptr<const iam::Policy>> session_policies_;  // by their text
 };
 

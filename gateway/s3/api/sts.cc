@@ -4,6 +4,7 @@
 #include <set>
 
 #include "absl/algorithm/container.h"
+#include "absl/functional/function_ref.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
@@ -14,6 +15,7 @@
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/tags.h"
 #include "gateway/s3/model/xml.h"
+#include "gateway/s3/oidc/providers.h"
 #include "gateway/s3/policy/principal_names.h"
 
 namespace ballast::s3 {
@@ -27,6 +29,7 @@ constexpr ErrorCode kSessionPolicyTooLarge{"PackedPolicyTooLarge", 400};
 constexpr size_t kSessionPolicyBytesMax = 2048;
 constexpr size_t kSessionTagsBytesMax = 2048;
 constexpr size_t kSessionTagsMax = 50;
+constexpr size_t kWebSessionTokenBytesMax = 24 * 1024;  // leaves room in a request's head
 constexpr uint64_t kSessionSecondsMin = 900;
 constexpr uint64_t kSessionSecondsDefault = 3600;
 
@@ -70,11 +73,15 @@ bool IsStsParameter(absl::string_view name, size_t tag_count) {
          absl::StartsWith(name, "TransitiveTagKeys");
 }
 
-absl::Status CheckStsParameters(const Query& given, size_t tag_count) {
-  if (given.Get("Action") != "AssumeRole")
-    return MakeError(kInvalidAction, "the supported actions are AssumeRole and GetCallerIdentity");
+bool IsWebIdentityParameter(absl::string_view name) {
+  return absl::c_linear_search(kStsParameters, name) || name == "WebIdentityToken" ||
+         name == "WebIdentityAccessToken";
+}
+
+absl::Status CheckStsParameters(const Query& given,
+                                absl::FunctionRef<bool(absl::string_view)> is_supported) {
   for (const QueryParameter& parameter : given.parameters()) {
-    if (!IsStsParameter(parameter.name, tag_count))
+    if (!is_supported(parameter.name))
       return MakeError(kInvalidParameter, absl::StrCat("'", parameter.name, "' is not supported"));
     if (parameter.value != given.Get(parameter.name))
       return MakeError(kInvalidParameter, absl::StrCat(parameter.name, " is given twice"));
@@ -85,6 +92,28 @@ absl::Status CheckStsParameters(const Query& given, size_t tag_count) {
   if (!given.Has("Policy")) return absl::OkStatus();
   const absl::Status parsed = iam::ParsePolicy(policy).status();
   return parsed.ok() ? parsed : MakeError(kMalformedSessionPolicy, parsed.message());
+}
+
+absl::StatusOr<uint64_t> SessionExpiry(const Query& given, uint64_t now_unix_ms) {
+  uint64_t seconds = kSessionSecondsDefault;
+  if (given.Has("DurationSeconds") &&
+      (!absl::SimpleAtoi(given.Get("DurationSeconds"), &seconds) || seconds < kSessionSecondsMin ||
+       seconds > kSessionSecondsMax)) {
+    return MakeError(kInvalidParameter, "DurationSeconds must be 900 to 604800");
+  }
+  return (now_unix_ms / 1000 + seconds) * 1000;
+}
+
+void AddSession(pugi::xml_node result, const Session& session, const SessionCredentials& issued,
+                const std::string& account) {
+  const pugi::xml_node credentials = result.append_child("Credentials");
+  AddText(credentials, "AccessKeyId", session.id);
+  AddText(credentials, "SecretAccessKey", issued.secret);
+  AddText(credentials, "SessionToken", issued.token);
+  AddText(credentials, "Expiration", XmlDate(session.expires_unix_ms));
+  const pugi::xml_node user = result.append_child("AssumedRoleUser");
+  AddText(user, "Arn", iam::ArnOfSession(account, session.id));
+  AddText(user, "AssumedRoleId", absl::StrCat(account, ":", session.id));
 }
 
 }  // namespace
@@ -100,30 +129,57 @@ absl::Status AssumeRole(Call& call) {
   if (call.sts_parameters == nullptr) return absl::InternalError("the form was not read");
   const Query& given = *call.sts_parameters;
   ASSIGN_OR_RETURN(const Tags tags, ParseSessionTags(given));
-  RETURN_IF_ERROR(CheckStsParameters(given, tags.size()));
-  if (!tags.empty()) RETURN_IF_ERROR(AuthorizeSessionTags(call, tags));
-  uint64_t seconds = kSessionSecondsDefault;
-  if (given.Has("DurationSeconds") &&
-      (!absl::SimpleAtoi(given.Get("DurationSeconds"), &seconds) || seconds < kSessionSecondsMin ||
-       seconds > kSessionSecondsMax)) {
-    return MakeError(kInvalidParameter, "DurationSeconds must be 900 to 604800");
+  if (given.Get("Action") != "AssumeRole") {
+    return MakeError(kInvalidAction,
+                     "the supported actions are AssumeRole, AssumeRoleWithWebIdentity and "
+                     "GetCallerIdentity");
   }
-  Session session{"", call.caller.access_key_id, (call.begun_unix_ms / 1000 + seconds) * 1000,
-                  std::string(given.Get("Policy")), EncodeTags(tags)};
+  RETURN_IF_ERROR(CheckStsParameters(
+      given, [&tags](absl::string_view name) { return IsStsParameter(name, tags.size()); }));
+  if (!tags.empty()) RETURN_IF_ERROR(AuthorizeSessionTags(call, tags));
+  ASSIGN_OR_RETURN(const uint64_t expires_unix_ms, SessionExpiry(given, call.begun_unix_ms));
+  Session session{"", call.caller.access_key_id, expires_unix_ms, std::string(given.Get("Policy")),
+                  EncodeTags(tags)};
   ASSIGN_OR_RETURN(const SessionCredentials issued, call.rights.StartSession(session));
   pugi::xml_document document;
-  pugi::xml_node result =
-      AddStsRoot(document, "AssumeRoleResponse").append_child("AssumeRoleResult");
-  const pugi::xml_node credentials = result.append_child("Credentials");
-  AddText(credentials, "AccessKeyId", session.id);
-  AddText(credentials, "SecretAccessKey", issued.secret);
-  AddText(credentials, "SessionToken", issued.token);
-  AddText(credentials, "Expiration", XmlDate(session.expires_unix_ms));
-  const pugi::xml_node user = result.append_child("AssumedRoleUser");
-  const std::string& account = call.principal.account;
-  AddText(user, "Arn", iam::ArnOfSession(account, session.id));
-  AddText(user, "AssumedRoleId", absl::StrCat(account, ":", session.id));
+  AddSession(AddStsRoot(document, "AssumeRoleResponse").append_child("AssumeRoleResult"), session,
+             issued, call.principal.account);
   return SendXml(call, ToText(document));
+}
+
+absl::Status AssumeRoleWithWebIdentity(const Query& given, absl::Time now, Rights& rights,
+                                       iam::Principal& principal, std::string& detail,
+                                       Response& response) {
+  RETURN_IF_ERROR(CheckStsParameters(given, IsWebIdentityParameter));
+  Session session;
+  session.policy = std::string(given.Get("Policy"));
+  ASSIGN_OR_RETURN(session.expires_unix_ms, SessionExpiry(given, absl::ToUnixMillis(now)));
+  // SDKs send a token's file as it is, with its final newline.
+  ASSIGN_OR_RETURN(const oidc::Token token,
+                   oidc::Token::Parse(absl::StripAsciiWhitespace(given.Get("WebIdentityToken"))));
+  ASSIGN_OR_RETURN(
+      oidc::Subject subject,
+      rights.providers().Verify(token, given.Get("RoleArn"), given.Get("WebIdentityAccessToken")));
+  const oidc::Provider& provider = subject.provider->settings;
+  detail = oidc::DescribeSubject(provider.name, subject.identity.subject);
+  ASSIGN_OR_RETURN(principal, rights.IdentifySubject(provider.name, subject.identity));
+  RETURN_IF_ERROR(oidc::KeepKnownNames(provider, principal, subject.identity));
+  session.identity = oidc::EncodeIdentity(subject.identity);
+  const SessionCredentials issued = Rights::StartSession(session, *subject.provider);
+  if (issued.token.size() > kWebSessionTokenBytesMax)
+    return MakeError(kSessionPolicyTooLarge,
+                     "the token's claims do not fit into a session of 24 KiB");
+  absl::StrAppend(&detail, ", session ", session.id);
+
+  pugi::xml_document document;
+  const pugi::xml_node result = AddStsRoot(document, "AssumeRoleWithWebIdentityResponse")
+                                    .append_child("AssumeRoleWithWebIdentityResult");
+  AddSession(result, session, issued, principal.account);
+  AddText(result, "SubjectFromWebIdentityToken", subject.identity.subject);
+  AddText(result, "Provider", oidc::TextOf(token.claims, "iss"));
+  AddText(result, "Audience", provider.client_id);
+  response.AddHeader("Content-Type", "application/xml");
+  return response.Send(200, ToText(document));
 }
 
 absl::Status GetCallerIdentity(const iam::Principal& principal, Response& response) {

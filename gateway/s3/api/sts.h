@@ -10,13 +10,18 @@
 
 namespace ballast::s3 {
 
-inline constexpr size_t kStsBodyBytesMax = 16 * 1024;
+inline constexpr size_t kStsBodyBytesMax = 64 * 1024;
 inline constexpr absl::string_view kGetCallerIdentity = "GetCallerIdentity";
+inline constexpr absl::string_view kAssumeRoleWithWebIdentity = "AssumeRoleWithWebIdentity";
 
 // Whether a POST to the service is meant for it.
 bool IsStsRequest(const Request& request, const Query& query);
 // Takes its parameters from Call::sts_parameters.
 absl::Status AssumeRole(Call& call);
+// Needs no signature. Sets `principal`, and `detail` for the audit log, once the token has been verified.
+absl::Status AssumeRoleWithWebIdentity(const Query& given, absl::Time now, Rights& rights,
+                                       iam::Principal& principal, std::string& detail,
+                                       Response& response);
 // Needs no permission.
 absl::Status GetCallerIdentity(const iam::Principal& principal, Response& response);
 std::string StsErrorDocument(const S3Error& error, absl::string_view message,

@@ -11,8 +11,8 @@
 #include "absl/strings/str_split.h"
 #include "gateway/s3/auth/digest.h"
 
-// A token is BASE64(ID "\n" PARENT_ID "\n" EXPIRES_UNIX_MS [" " TAGS] "\n" POLICY) "." BASE64(TAG).
-// Releases that know no session tags refuse a token that has some.
+// A token is BASE64(ID "\n" PARENT_ID "\n" EXPIRES_UNIX_MS [" " TAGS [" " IDENTITY]] "\n" POLICY) "."
+// BASE64(TAG). Releases that know no session tags or identities refuse a token that has them.
 
 namespace ballast::s3 {
 namespace {
@@ -37,9 +37,12 @@ std::string MakeSessionId(absl::string_view random_bytes) {
 }
 
 SessionCredentials IssueSession(const Session& session, const SessionParent& parent) {
+  std::string terms = absl::StrCat(session.expires_unix_ms);
+  if (!session.tags.empty() || !session.identity.empty())
+    absl::StrAppend(&terms, " ", session.tags);
+  if (!session.identity.empty()) absl::StrAppend(&terms, " ", session.identity);
   const std::string claims =
-      absl::StrCat(session.id, "\n", session.parent_id, "\n", session.expires_unix_ms,
-                   session.tags.empty() ? "" : " ", session.tags, "\n", session.policy);
+      absl::StrCat(session.id, "\n", session.parent_id, "\n", terms, "\n", session.policy);
   // The prefix keeps this key apart from those that sign requests.
   const std::string key =
       HmacSha256(absl::StrCat("STS ", parent.secret), absl::StrCat(parent.created_unix_ms));
@@ -55,10 +58,11 @@ absl::StatusOr<Session> ReadSessionToken(absl::string_view token) {
     return InvalidSessionToken();
   const std::vector<std::string> fields = absl::StrSplit(claims, absl::MaxSplits('\n', 3));
   if (fields.size() != 4 || fields[1].size() > kParentIdBytesMax) return InvalidSessionToken();
-  const std::pair<std::string, std::string> terms = absl::StrSplit(fields[2], ' ');
+  std::vector<std::string> terms = absl::StrSplit(fields[2], absl::MaxSplits(' ', 2));
+  terms.resize(3);
   uint64_t expires_unix_ms = 0;
-  if (!absl::SimpleAtoi(terms.first, &expires_unix_ms)) return InvalidSessionToken();
-  return Session{fields[0], fields[1], expires_unix_ms, fields[3], terms.second};
+  if (!absl::SimpleAtoi(terms[0], &expires_unix_ms)) return InvalidSessionToken();
+  return Session{fields[0], fields[1], expires_unix_ms, fields[3], terms[1], terms[2]};
 }
 
 absl::Status CheckSessionTime(const Session& session, uint64_t now_unix_ms) {

@@ -9,7 +9,8 @@
 #include "gateway/s3/http/s3_error.h"
 
 // Temporary credentials. Nothing is stored: the token holds the session, and its tag and the session's
-// secret are derived from the parent key, so they are valid only while that key is unchanged. Pure.
+// secret are derived from the parent, an access key or an OpenID provider, so they are valid only while
+// that is unchanged. Pure.
 
 namespace ballast::s3 {
 
@@ -17,13 +18,16 @@ inline constexpr ErrorCode kExpiredToken{"ExpiredToken", 400};
 inline constexpr ErrorCode kInvalidToken{"InvalidToken", 400};
 
 inline constexpr uint64_t kSessionSecondsMax = 7 * 24 * 3600;
+// No access key's id starts with this.
+inline constexpr absl::string_view kProviderParent = "openid:";
 
 struct Session {
   std::string id;         // its access key id
-  std::string parent_id;  // of the access key that created it
+  std::string parent_id;  // of the access key that created it, or kProviderParent and a name
   uint64_t expires_unix_ms = 0;
-  std::string policy;     // empty: none
-  std::string tags = "";  // URL-encoded, as an object's
+  std::string policy;         // empty: none
+  std::string tags = "";      // URL-encoded, as an object's
+  std::string identity = "";  // one line about the subject of an OpenID provider
 };
 
 // What a session's credentials are derived from.

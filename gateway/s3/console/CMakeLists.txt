@@ -2,7 +2,7 @@
 
 # Logins, the older route for commands, links and headers. Pure.
 ballast_library(s3_console_rules
-  SOURCES commands.cc login_limiter.cc login_table.cc object_headers.cc share_link.cc
+  SOURCES commands.cc cookies.cc login_limiter.cc login_table.cc object_headers.cc share_link.cc
   DEPS admin_messages s3_http s3_policy)
 
 if(BALLAST_GRPC)
@@ -18,7 +18,7 @@ if(BALLAST_GRPC)
   add_library(s3_console_assets STATIC ${assets})
   set_target_properties(s3_console_assets PROPERTIES C_COMPILER_LAUNCHER "")  # ccache cannot see what it embeds
   ballast_library(s3_console
-    SOURCES console.cc json_messages.cc local_clients.cc logins.cc pages.cc routes.cc
+    SOURCES console.cc json_messages.cc local_clients.cc logins.cc openid_logins.cc pages.cc routes.cc
             waiting_console.cc
     DEPS admin_service common_metrics s3_console_assets s3_console_rules s3_endpoint_flags)
 endif()

@@ -112,10 +112,15 @@ std::optional<CommandPlan> Fit(const CommandRow& row, const CommandRequest& want
 
 }  // namespace
 
-Role RoleOf(const iam::Principal& principal) {
+Role RoleOf(const iam::Principal& principal, const iam::Context& context) {
   const api::Access::Key key = admin::KeyOf(principal);
+  const auto may = [&](absl::string_view action) {
+    return iam::EvaluateAdmin(principal, action, context).allowed;
+  };
   if (key == api::Access::KEY_UNRESTRICTED) return Role::kAdmin;
-  return key == api::Access::KEY_READ_ONLY ? Role::kViewer : Role::kUser;
+  if (key == api::Access::KEY_READ_ONLY) return Role::kViewer;
+  if (may("admin:*")) return Role::kAdmin;
+  return may("admin:ServerInfo") ? Role::kViewer : Role::kUser;
 }
 
 const char* RoleName(Role role) {

@@ -15,7 +15,8 @@ namespace ballast::s3::console {
 
 enum class Role { kUser, kViewer, kAdmin };
 
-Role RoleOf(const iam::Principal& principal);
+// `context` has the request's condition keys.
+Role RoleOf(const iam::Principal& principal, const iam::Context& context = {});
 const char* RoleName(Role role);
 
 struct CommandRequest {

@@ -4,6 +4,13 @@
 #include <utility>
 
 namespace ballast::s3::console {
+namespace {
+
+const std::string& HolderOf(const Login& login) {
+  return login.openid_name.empty() ? login.access_key_id : login.last_principal.account;
+}
+
+}  // namespace
 
 void LoginTable::Add(const std::string& cookie_hash, Login login, SteadyTime now) {
   std::erase_if(entries_, [now](const auto& entry) { return entry.second.expires <= now; });
@@ -15,7 +22,7 @@ void LoginTable::Add(const std::string& cookie_hash, Login login, SteadyTime now
       return other == entries_.end() || it->second.expires < other->second.expires;
     };
     if (precedes(oldest)) oldest = it;
-    if (it->second.login.access_key_id != login.access_key_id) continue;
+    if (HolderOf(it->second.login) != HolderOf(login)) continue;
     ++of_key;
     if (precedes(oldest_of_key)) oldest_of_key = it;
   }

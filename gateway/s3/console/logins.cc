@@ -5,20 +5,19 @@
 #include <optional>
 #include <utility>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
-#include "absl/strings/strip.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/security/crypto.h"
+#include "gateway/s3/console/cookies.h"
 #include "gateway/s3/model/errors.h"
 
 namespace ballast::s3::console {
 namespace {
 
 constexpr ErrorCode kTooManyAttempts{"TooManyAttempts", 429};
+constexpr Cookie kLoginCookie{"ballast_"};
 constexpr size_t kTokenBytes = 32;
 // A failed lookup takes as long as the client's retries, so it is not repeated for every request.
 constexpr absl::Duration kLookUpPause = absl::Seconds(30);
@@ -26,26 +25,8 @@ constexpr absl::Duration kUnverifiedIdleMax = absl::Minutes(15);
 
 std::string NewToken() { return absl::BytesToHexString(security::RandomBytes(kTokenBytes)); }
 
-// Browsers share cookies among the ports of a host, so each console needs its own name.
-std::string CookieName(const Request& request) {
-  return "ballast_" + absl::BytesToHexString(security::Sha256(request.Get("host")).substr(0, 4));
-}
-
 std::string CookieHash(const Request& request) {
-  const std::string prefix = CookieName(request) + "=";
-  for (absl::string_view cookie : absl::StrSplit(request.Get("cookie"), ';')) {
-    cookie = absl::StripAsciiWhitespace(cookie);
-    if (absl::ConsumePrefix(&cookie, prefix)) return security::Sha256(cookie);
-  }
-  return "";
-}
-
-void SetCookie(const Request& request, absl::string_view value, Response& response) {
-  const bool tls = request.over_tls || request.Get("x-forwarded-proto") == "https";
-  // Without a Path it is valid for the API's directory, under whatever path a proxy serves that.
-  response.AddHeader("Set-Cookie",
-                     absl::StrCat(CookieName(request), "=", value, "; HttpOnly; SameSite=Strict",
-                                  tls ? "; Secure" : "", value.empty() ? "; Max-Age=0" : ""));
+  return security::Sha256(kLoginCookie.ValueIn(request));
 }
 
 absl::Status LoginEnded() { return MakeError(kLoginRequired, "log in with an access key"); }
@@ -69,10 +50,14 @@ absl::StatusOr<Visitor> Logins::Verify(const Login& login) {
   const absl::StatusOr<iam::Principal> principal =
       rights_.Identify(login.access_key_id, "", RealClock().WallNow());
   if (!principal.ok()) return failure(principal.status());
-  return Visitor{
-      {login.access_key_id, login.secret_hash, login.csrf, *principal, RealClock().SteadyNow()},
-      *secret,
-      *principal};
+  return Visitor{{.access_key_id = login.access_key_id,
+                  .secret_hash = login.secret_hash,
+                  .csrf = login.csrf,
+                  .last_principal = *principal,
+                  .used_at = RealClock().SteadyNow(),
+                  .openid_name = login.openid_name},
+                 *secret,
+                 *principal};
 }
 
 absl::StatusOr<Visitor> Logins::LogIn(const std::string& access_key_id, const std::string& secret,
@@ -92,18 +77,35 @@ absl::StatusOr<Visitor> Logins::LogIn(const std::string& access_key_id, const st
   if (IsLoginEnded(visitor.status())) {
     return MakeError(kWrongKey, "the access key or the secret key is wrong");
   }
-  const absl::MutexLock lock(&mu_);
-  limiter_.Refund(request.peer);
-  RETURN_IF_ERROR(visitor.status());
-  const std::string cookie = NewToken();
-  table_.Remove(CookieHash(request));
-  table_.Add(security::Sha256(cookie), visitor->login, RealClock().SteadyNow());
-  SetCookie(request, cookie, response);
+  {
+    const absl::MutexLock lock(&mu_);
+    limiter_.Refund(request.peer);
+  }
+  if (visitor.ok()) Keep(visitor->login, "", request, response);
   return visitor;
 }
 
+absl::StatusOr<Visitor> Logins::Begin(const client::AccessKey& key, const std::string& openid_name,
+                                      absl::string_view api_path, const Request& request,
+                                      Response& response) {
+  Login login{key.id, security::Sha256(key.secret), NewToken()};
+  login.openid_name = openid_name;
+  absl::StatusOr<Visitor> visitor = Verify(login);
+  if (visitor.ok()) Keep(visitor->login, api_path, request, response);
+  return visitor;
+}
+
+void Logins::Keep(const Login& login, absl::string_view api_path, const Request& request,
+                  Response& response) {
+  const std::string cookie = NewToken();
+  kLoginCookie.Set(cookie, api_path, request, response);
+  const absl::MutexLock lock(&mu_);
+  table_.Remove(CookieHash(request));
+  table_.Add(security::Sha256(cookie), login, RealClock().SteadyNow());
+}
+
 void Logins::LogOut(const Request& request, Response& response) {
-  SetCookie(request, "", response);
+  kLoginCookie.Set("", "", request, response);
   const absl::MutexLock lock(&mu_);
   table_.Remove(CookieHash(request));
 }

@@ -37,6 +37,11 @@ class Logins {
   // Adds the cookie to `response`. Status 401 for a wrong key or secret, and 429 after too many.
   absl::StatusOr<Visitor> LogIn(const std::string& access_key_id, const std::string& secret,
                                 const Request& request, Response& response);
+  // The same for a key that was made for a login at an OpenID provider. `api_path` is where the browser
+  // finds /api.
+  absl::StatusOr<Visitor> Begin(const client::AccessKey& key, const std::string& openid_name,
+                                absl::string_view api_path, const Request& request,
+                                Response& response);
   void LogOut(const Request& request, Response& response);
   // kLoginRequired, also within a second after the key was removed, expired or changed.
   // With `for_status`, a login that is in use outlasts an outage of the metadata, as not verified: the
@@ -45,6 +50,8 @@ class Logins {
 
  private:
   absl::StatusOr<Visitor> Verify(const Login& login);
+  void Keep(const Login& login, absl::string_view api_path, const Request& request,
+            Response& response);
 
   Rights& rights_;
   absl::Mutex mu_;

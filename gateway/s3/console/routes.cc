@@ -31,6 +31,7 @@
 #include "gateway/s3/model/target.h"
 #include "gateway/s3/model/xml.h"
 #include "gateway/s3/observe/traffic_history.h"
+#include "gateway/s3/oidc/provider.h"
 #include "gateway/s3/router.h"
 
 namespace ballast::s3::console {
@@ -62,6 +63,10 @@ absl::Status RefuseS3Client(absl::string_view s3_url, Response& response) {
   return response.Send(kInvalidRequest.http_status, ToText(document));
 }
 
+Role RoleIn(const Request& request, const iam::Principal& principal) {
+  return RoleOf(principal, admin::GrantOf(principal, request).context);
+}
+
 void AddIsolationHeaders(Response::Headers& headers) {
   headers.emplace_back("X-Content-Type-Options", "nosniff");
   headers.emplace_back("Cross-Origin-Resource-Policy", "same-origin");
@@ -88,6 +93,7 @@ Routes::Routes(ConsoleOptions options, Endpoint& endpoint, client::Client& clien
     : options_(std::move(options)),
       endpoint_(endpoint),
       logins_(endpoint.router().rights()),
+      openid_(logins_, endpoint.router().rights(), client),
       admin_(client, absl::StrSplit(options_.cluster, ','), endpoint.router()) {}
 
 void Routes::Handle(const Request& request, Response& response) {
@@ -135,6 +141,7 @@ absl::Status Routes::Dispatch(Exchange& exchange) {
   }
   if (!IsRead(request)) return MakeError(kMethodNotAllowed, "use GET");
   if (exchange.target.path == "/metrics") return HandleMetrics(exchange);
+  if (exchange.target.path == oidc::kCallbackPath) return HandleCallback(exchange);
   return SendPage(exchange.target.path, request, exchange.response);
 }
 
@@ -143,6 +150,8 @@ absl::Status Routes::DispatchApi(Exchange& exchange) {
   const std::string route = absl::StrCat(request.method, " ", exchange.target.path);
   RETURN_IF_ERROR(CheckSameOrigin(request));
   if (route == "POST /api/login") return HandleLogin(exchange);
+  if (route == "GET /api/openid") return openid_.SendProviders(request, exchange.response);
+  if (route == "POST /api/openid") return openid_.Start(request, exchange.response);
   absl::string_view method = route;
   const bool is_admin_call = absl::ConsumePrefix(&method, "POST /api/admin/");
   const bool for_status = is_admin_call || route == "GET /api/session" ||
@@ -162,6 +171,7 @@ absl::Status Routes::DispatchApi(Exchange& exchange) {
   if (route != "POST /api/logout") return absl::NotFoundError("there is no such route");
   exchange.operation = "ConsoleLogout";
   logins_.LogOut(request, exchange.response);
+  if (exchange.visitor.verified) openid_.End(exchange.visitor.login);
   return SendJson(nlohmann::json::object(), exchange.response);
 }
 
@@ -181,16 +191,27 @@ absl::Status Routes::HandleLogin(Exchange& exchange) {
   return SendSession(exchange);
 }
 
+// It has responded in any case, so a failure only reaches the audit log.
+absl::Status Routes::HandleCallback(Exchange& exchange) {
+  exchange.operation = "ConsoleLogin";
+  ASSIGN_OR_RETURN(exchange.visitor,
+                   openid_.Finish(exchange.request, exchange.detail, exchange.response));
+  return absl::OkStatus();
+}
+
 absl::Status Routes::SendSession(Exchange& exchange) const {
   const Visitor& visitor = exchange.visitor;
+  const iam::Principal& principal = visitor.principal;
   return SendJson({{"access_key", visitor.login.access_key_id},
                    {"account", visitor.principal.account},
-                   {"role", RoleName(RoleOf(visitor.principal))},
+                   {"role", RoleName(RoleIn(exchange.request, principal))},
                    {"csrf", visitor.login.csrf},
                    {"version", VersionText()},
                    {"s3_url", S3Url(exchange.request)},
                    {"read_only", visitor.principal.read_only},
-                   {"buckets", visitor.principal.buckets}},
+                   {"buckets", visitor.principal.buckets},
+                   {"manages_keys", principal.manages_keys && !principal.narrowed()},
+                   {"openid_name", visitor.login.openid_name}},
                   exchange.response);
 }
 
@@ -267,11 +288,12 @@ absl::StatusOr<admin::Requester> Routes::RequesterFor(const admin::Method& metho
   }
   admin::Requester requester =
       admin::RequesterOf(exchange.request, RequestRecord::Origin::kConsole, exchange.id);
-  requester.grant.key = admin::KeyOf(exchange.visitor.principal);
+  requester.grant = admin::GrantOf(exchange.visitor.principal, exchange.request);
   requester.access_key_id = exchange.visitor.login.access_key_id;
   requester.account = exchange.visitor.principal.account;
-  requester.recheck = [this, &exchange] {
-    return logins_.Find(exchange.request, /*for_status=*/true).status();
+  requester.recheck = [this, &exchange, method]() -> absl::Status {
+    ASSIGN_OR_RETURN(const Visitor visitor, logins_.Find(exchange.request, /*for_status=*/true));
+    return admin::Authorize(method, admin::GrantOf(visitor.principal, exchange.request));
   };
   exchange.audited = true;
   return requester;
@@ -321,8 +343,9 @@ absl::Status Routes::HandleCommand(Exchange& exchange) {
 }
 
 absl::Status Routes::HandleTraffic(Exchange& exchange) {
-  if (RoleOf(exchange.visitor.principal) == Role::kUser) {
-    return MakeError(kAccessDenied, "this needs a key of the store's own account");
+  if (RoleIn(exchange.request, exchange.visitor.principal) == Role::kUser) {
+    return MakeError(kAccessDenied,
+                     "this needs a key of the store's own account, or admin:ServerInfo");
   }
   nlohmann::json samples = nlohmann::json::array();
   for (const TrafficHistory::Sample& sample : endpoint_.traffic().Samples(RealClock().WallNow())) {

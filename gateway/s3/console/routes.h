@@ -7,6 +7,7 @@
 #include "client/client_parts.h"
 #include "gateway/admin/service.h"
 #include "gateway/s3/console/logins.h"
+#include "gateway/s3/console/openid_logins.h"
 #include "gateway/s3/console/options.h"
 #include "gateway/s3/endpoint.h"
 #include "gateway/s3/http/request.h"
@@ -30,6 +31,7 @@ class Routes {
   absl::Status Dispatch(Exchange& exchange);
   absl::Status DispatchApi(Exchange& exchange);
   absl::Status HandleLogin(Exchange& exchange);
+  absl::Status HandleCallback(Exchange& exchange);
   absl::Status HandleS3(Exchange& exchange);
   absl::Status HandleShare(Exchange& exchange);
   absl::StatusOr<admin::Requester> RequesterFor(const admin::Method& method, Exchange& exchange);
@@ -43,6 +45,7 @@ class Routes {
   const ConsoleOptions options_;
   Endpoint& endpoint_;
   Logins logins_;
+  OpenIdLogins openid_;
   admin::Service admin_;
 };
 

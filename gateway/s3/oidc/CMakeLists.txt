@@ -6,6 +6,7 @@ ballast_library(s3_oidc_protocol
   DEPS ballast_cjose common_security s3_http s3_policy)
 
 if(BALLAST_GRPC)
-  ballast_library(s3_oidc SOURCES fetch.cc provider_store.cc providers.cc DEPS client s3_curl s3_oidc_protocol)
+  ballast_library(s3_oidc SOURCES accounts.cc fetch.cc provider_store.cc providers.cc
+    DEPS client common_cli s3_curl s3_oidc_protocol)
   ballast_library(s3_openid_settings SOURCES ../openid_settings.cc DEPS s3_oidc)
 endif()

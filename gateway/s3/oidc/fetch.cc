@@ -4,7 +4,10 @@
 #include <curl/curl.h>
 
 #include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
+#include "common/cli/text_file.h"
+#include "common/env/system_authorities.h"
 #include "gateway/s3/http/curl_handles.h"
 
 namespace ballast::s3::oidc {
@@ -37,7 +40,10 @@ absl::StatusOr<FetchResponse> Fetch(const FetchRequest& request) {
   curl.AddHeader("Expect:");
   if (!request.authorization.empty()) curl.AddHeader("Authorization: " + request.authorization);
   if (!request.form.empty()) curl.Set(CURLOPT_COPYPOSTFIELDS, request.form.c_str());
-  if (!request.certificates.empty()) curl.TrustCertificates(request.certificates);
+  if (!request.certificates.empty()) {
+    const std::string system = cli::ReadTextFile(SystemAuthoritiesFile()).value_or("");
+    curl.TrustCertificates(absl::StrCat(request.certificates, "\n", system));
+  }
   curl.Set(CURLOPT_TIMEOUT_MS, CurlNumber{kFetchTimeoutMs});
   curl.Set(CURLOPT_USERAGENT, "ballast");
   curl.Set(CURLOPT_WRITEFUNCTION, &AppendFetched);

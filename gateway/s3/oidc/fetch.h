@@ -10,7 +10,7 @@ namespace ballast::s3::oidc {
 
 struct FetchRequest {
   std::string url;
-  std::string certificates;        // PEM of the authorities to trust; empty: the system's
+  std::string certificates;        // PEM of the authorities to trust besides the system's
   std::string authorization = "";  // the header's value
   std::string form = "";           // the body of a POST; empty: GET
 };

@@ -95,6 +95,27 @@ absl::StatusOr<Identity> IdentityOf(const Provider& provider, const Json& claims
   return identity;
 }
 
+absl::Status KeepKnownNames(const Provider& provider, const iam::Principal& principal,
+                            Identity& identity) {
+  std::erase_if(identity.policies, [&](const std::string& name) {
+    return absl::c_none_of(principal.attached,
+                           [&](const iam::AttachedPolicy& policy) { return policy.name == name; });
+  });
+  std::erase_if(identity.groups, [&](const std::string& name) {
+    return !absl::c_linear_search(principal.groups, name);
+  });
+  if (!principal.attached.empty()) return absl::OkStatus();
+  return MakeError(kAccessDenied,
+                   provider.policy_claim.empty()
+                       ? "access denied: none of the provider's role policies exists"
+                       : absl::StrCat("access denied: the token's claim '", provider.policy_claim,
+                                      "' names no policy of this store"));
+}
+
+std::string DescribeSubject(absl::string_view provider, absl::string_view subject) {
+  return absl::StrCat("provider ", provider, ", subject ", subject);
+}
+
 std::string DisplayNameOf(const Identity& identity) {
   for (const char* const claim : {"preferred_username", "email", "name"}) {
     const auto found = identity.claims.find(claim);

@@ -10,6 +10,7 @@
 #include "absl/strings/string_view.h"
 #include "gateway/s3/oidc/json_fields.h"
 #include "gateway/s3/oidc/provider.h"
+#include "gateway/s3/policy/evaluator.h"
 
 // What the verified claims of a token mean to the store. Pure.
 
@@ -28,6 +29,12 @@ struct Identity {
 
 // AccessDenied if a condition of the provider does not hold.
 absl::StatusOr<Identity> IdentityOf(const Provider& provider, const Json& claims);
+// Removes the policies and groups that `principal`, which was made from `identity`, does not have.
+// AccessDenied if it has no policy.
+absl::Status KeepKnownNames(const Provider& provider, const iam::Principal& principal,
+                            Identity& identity);
+// For the audit log.
+std::string DescribeSubject(absl::string_view provider, absl::string_view subject);
 // A name for people, in one line of at most 256 bytes.
 std::string DisplayNameOf(const Identity& identity);
 

@@ -25,7 +25,7 @@ struct Provider {
   std::string config_url = "";
   std::string issuer = "";
   std::string jwks = "";
-  std::string certificates = "";  // PEM of the authorities to trust; empty: the system's
+  std::string certificates = "";  // PEM of the authorities to trust besides the system's
 
   std::string client_id = "";
   std::string client_secret = "";        // empty: a public client

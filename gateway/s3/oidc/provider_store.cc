@@ -1,43 +1,35 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/oidc/provider_store.h"
 
-#include <type_traits>
 #include <utility>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "client/admin/users.h"
+#include "client/admin/records.h"
 #include "client/object/object_lister.h"
-#include "client/public/sink.h"
-#include "client/public/source.h"
-#include "common/base/byte_units.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/security/crypto.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "common/types/reserved_keys.h"
+#include "gateway/s3/oidc/accounts.h"
 #include "gateway/s3/oidc/json_fields.h"
 
 namespace ballast::s3::oidc {
 namespace {
 
-constexpr uint64_t kRecordBytesMax = MiB(2);
 constexpr size_t kSessionSecretBytes = 32;
-constexpr int kWriteAttemptsMax = 8;
+// Masters of every release keep role client from reading below access_keys/, and readers of access keys skip a
+// name that starts with a dot.
+constexpr absl::string_view kProviderDirectory = "access_keys/.openid";
 
-// Masters of every release keep role client from reading below kAccessKeysPrefix, and readers of access keys
-// skip a name that starts with a dot.
 std::string RecordKey(absl::string_view name) {
-  return absl::StrCat(kAccessKeysPrefix, ".openid/", name);
+  return absl::StrCat(kReservedPrefix, kProviderDirectory, "/", name);
 }
 
 absl::Status NoSuchProvider(const std::string& name) {
   return absl::NotFoundError(absl::StrCat("no such OpenID provider: '", PrintableText(name), "'"));
-}
-
-bool LostRace(const absl::Status& status) {
-  return ReasonOf(status) == v1::REASON_GENERATION_MISMATCH;
 }
 
 // Calls `visit` with each field that is stored in plain text.
@@ -100,13 +92,11 @@ absl::StatusOr<std::vector<std::string>> ProviderStore::Names() {
 
 absl::StatusOr<StoredProvider> ProviderStore::Read(const std::string& name) {
   if (!IsProviderName(name)) return NoSuchProvider(name);
-  std::string text;
-  const auto sink = client::MakeStringSink(&text, kRecordBytesMax);
-  const absl::StatusOr<client::GetResult> got = client_.Get(RecordKey(name), *sink, {});
+  const auto got = client::Records(client_, kProviderDirectory).Read(name);
   if (absl::IsNotFound(got.status())) return NoSuchProvider(name);
   RETURN_IF_ERROR(got.status());
-  const StoredProvider blank{.settings = {name}, .generation = got->object.generation()};
-  const Json record = ParseObject(text);
+  const StoredProvider blank{.settings = {name}, .generation = got->generation};
+  const Json record = ParseObject(got->text);
   StoredProvider stored = blank;
   if (!ReadFields(record, stored)) return blank;
   stored.sealed = record.contains("sealed_secrets");
@@ -133,41 +123,34 @@ absl::Status ProviderStore::Write(const StoredProvider& provider) {
   std::string secrets = provider.session_secret + provider.settings.client_secret;
   if (!sealing_key.empty()) secrets = security::Seal(sealing_key, key, secrets);
   record[sealing_key.empty() ? "secrets" : "sealed_secrets"] = absl::Base64Escape(secrets);
-  const std::string text = Serialize(record);
-  if (text.size() > kRecordBytesMax) return InvalidArgument("the provider's settings exceed 2 MiB");
-  client::PutOptions put;
-  put.if_generation_match = provider.generation;
-  return client_.Put(key, *client::MakeStringSource(text), put).status();
+  return client::Records(client_, kProviderDirectory)
+      .Write(provider.settings.name, record, provider.generation);
 }
 
 absl::Status ProviderStore::Put(const Provider& provider,
                                 absl::FunctionRef<absl::Status(StoredProvider&)> admit) {
   RETURN_IF_ERROR(ValidateProvider(provider));
-  absl::Status status;
-  for (int attempt = 0; attempt < kWriteAttemptsMax; ++attempt) {
+  return client::RepeatOnConflict([&]() -> absl::Status {
     absl::StatusOr<StoredProvider> present = Read(provider.name);
     if (absl::IsNotFound(present.status())) {
       ASSIGN_OR_RETURN(const std::vector<std::string> names, Names());
       if (names.size() >= kProvidersMax)
         return InvalidArgument(absl::StrCat("a store has at most ", kProvidersMax, " providers"));
       // Users that an interrupted removal left behind must not become valid again.
-      RETURN_IF_ERROR(RemoveUsers(provider.name).status());
+      RETURN_IF_ERROR(Accounts(client_).RemoveAll(provider.name).status());
       present = StoredProvider();
     }
     RETURN_IF_ERROR(present.status());
     StoredProvider next = *present;
     RETURN_IF_ERROR(admit(next));
-    if (next.settings != provider || next.session_secret.empty()) {
-      if (next.generation != 0) RETURN_IF_ERROR(UpdateRole(provider));
-      next.settings = provider;
-      next.session_secret = security::RandomBytes(kSessionSecretBytes);
-    } else if (next.nodes == present->nodes) {
-      return absl::OkStatus();
-    }
-    status = Write(next);
-    if (!LostRace(status)) break;
-  }
-  return status;
+    if (next.settings == provider && !next.session_secret.empty())
+      return next.nodes == present->nodes ? absl::OkStatus() : Write(next);
+    if (!provider.role_policies.empty() && provider.role_policies != next.settings.role_policies)
+      RETURN_IF_ERROR(Accounts(client_).SetRole(provider.name, provider.role_policies));
+    next.settings = provider;
+    next.session_secret = security::RandomBytes(kSessionSecretBytes);
+    return Write(next);
+  });
 }
 
 absl::Status ProviderStore::Add(const Provider& provider, bool replace) {
@@ -191,19 +174,17 @@ absl::Status ProviderStore::Declare(const Provider& provider, const std::string&
 }
 
 absl::StatusOr<bool> ProviderStore::Withdraw(const std::string& name, const std::string& node) {
-  absl::Status status;
-  for (int attempt = 0; attempt < kWriteAttemptsMax; ++attempt) {
-    absl::StatusOr<StoredProvider> stored = Read(name);
-    if (absl::IsNotFound(stored.status())) return false;
-    RETURN_IF_ERROR(stored.status());
-    if (stored->nodes.erase(node) == 0) return false;
-    const bool last = stored->nodes.empty();
-    status = last ? client_.Delete(RecordKey(name), {stored->generation}).status() : Write(*stored);
-    if (status.ok() && last) RETURN_IF_ERROR(RemoveUsers(name).status());
-    if (status.ok()) return last;
-    if (!LostRace(status) && !absl::IsNotFound(status)) break;
-  }
-  return status;
+  bool removed = false;
+  const absl::Status status = client::RepeatOnConflict([&]() -> absl::Status {
+    ASSIGN_OR_RETURN(StoredProvider stored, Read(name));
+    if (stored.nodes.erase(node) == 0) return absl::OkStatus();
+    removed = stored.nodes.empty();
+    return removed ? client_.Delete(RecordKey(name), {stored.generation}).status() : Write(stored);
+  });
+  if (absl::IsNotFound(status)) return false;
+  RETURN_IF_ERROR(status);
+  if (removed) RETURN_IF_ERROR(Accounts(client_).RemoveAll(name).status());
+  return removed;
 }
 
 absl::StatusOr<uint64_t> ProviderStore::Remove(const std::string& name) {
@@ -211,7 +192,7 @@ absl::StatusOr<uint64_t> ProviderStore::Remove(const std::string& name) {
   // The record goes first: without it, no session or user of the provider works.
   const absl::Status status = client_.Delete(RecordKey(name), {}).status();
   if (!absl::IsNotFound(status)) RETURN_IF_ERROR(status);
-  ASSIGN_OR_RETURN(const uint64_t users, RemoveUsers(name));
+  ASSIGN_OR_RETURN(const uint64_t users, Accounts(client_).RemoveAll(name));
   if (!status.ok() && users == 0) return NoSuchProvider(name);
   return users;
 }
@@ -221,15 +202,13 @@ absl::Status ProviderStore::SealAll() {
   if (sealing_key.empty()) return absl::OkStatus();
   ASSIGN_OR_RETURN(const std::vector<std::string> names, Names());
   for (const std::string& name : names) {
-    const absl::StatusOr<StoredProvider> stored = Read(name);
-    absl::Status status = stored.status();
-    if (stored.ok() && !stored->sealed && !stored->session_secret.empty()) status = Write(*stored);
-    if (!LostRace(status) && !absl::IsNotFound(status)) RETURN_IF_ERROR(status);
+    const absl::Status status = client::RepeatOnConflict([&]() -> absl::Status {
+      ASSIGN_OR_RETURN(const StoredProvider stored, Read(name));
+      return stored.sealed || stored.session_secret.empty() ? absl::OkStatus() : Write(stored);
+    });
+    if (!absl::IsNotFound(status)) RETURN_IF_ERROR(status);
   }
   return absl::OkStatus();
 }
-
-absl::StatusOr<uint64_t> ProviderStore::RemoveUsers(const std::string&) { return 0; }
-absl::Status ProviderStore::UpdateRole(const Provider&) { return absl::OkStatus(); }
 
 }  // namespace ballast::s3::oidc

@@ -56,8 +56,6 @@ class ProviderStore {
   absl::Status Put(const Provider& provider,
                    absl::FunctionRef<absl::Status(StoredProvider&)> admit);
   absl::Status Write(const StoredProvider& provider);
-  absl::StatusOr<uint64_t> RemoveUsers(const std::string& name);
-  absl::Status UpdateRole(const Provider& provider);
 
   client::Client& client_;
   client::AccessKeys keys_;  // for the sealing key

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 
@@ -35,6 +36,35 @@ absl::StatusOr<std::vector<ProviderPtr>> Providers::List() {
     if (provider != nullptr) providers.push_back(std::move(provider));
   }
   return providers;
+}
+
+absl::StatusOr<Subject> Providers::Verify(const Token& token, absl::string_view role_arn,
+                                          absl::string_view access_token) {
+  ASSIGN_OR_RETURN(std::vector<ProviderPtr> candidates, List());
+  // The list may not have a provider yet that was just added.
+  if (const size_t slash = role_arn.rfind('/'); slash != absl::string_view::npos) {
+    ASSIGN_OR_RETURN(const ProviderPtr named, Find(std::string(role_arn.substr(slash + 1))));
+    if (named != nullptr && IsRoleOf(named->settings, role_arn)) candidates = {named};
+  }
+  if (candidates.empty())
+    return InvalidToken("cannot be verified: the store has no OpenID provider");
+  const auto has_role = [&](const ProviderPtr& one) { return IsRoleOf(one->settings, role_arn); };
+  const bool known_role = absl::c_any_of(candidates, has_role);
+  std::erase_if(candidates, [&](const ProviderPtr& one) {
+    return known_role ? !has_role(one) : one->settings.policy_claim.empty();
+  });
+  if (candidates.empty()) return InvalidToken("needs a RoleArn that 'ballast openid list' shows");
+  absl::Status failure = InvalidToken("is meant for another client id, or needs another RoleArn");
+  for (const ProviderPtr& provider : candidates) {
+    if (!token.IsFor(provider->settings.client_id, /*or_party=*/true)) continue;
+    const absl::StatusOr<Json> claims = party_.Verify(provider->settings, token, access_token);
+    absl::StatusOr<Identity> identity =
+        claims.ok() ? IdentityOf(provider->settings, *claims) : claims.status();
+    if (identity.ok()) return Subject{provider, *std::move(identity)};
+    // Any other error says more than that the token is not this provider's.
+    if (ErrorOf(failure).name == kInvalidIdentityToken.name) failure = identity.status();
+  }
+  return failure;
 }
 
 }  // namespace ballast::s3::oidc

@@ -8,12 +8,18 @@
 #include "absl/status/statusor.h"
 #include "client/client_parts.h"
 #include "client/master/recent_values.h"
+#include "gateway/s3/oidc/identity.h"
 #include "gateway/s3/oidc/provider_store.h"
 #include "gateway/s3/oidc/relying_party.h"
 
 namespace ballast::s3::oidc {
 
 using ProviderPtr = std::shared_ptr<const StoredProvider>;
+
+struct Subject {
+  ProviderPtr provider;
+  Identity identity;
+};
 
 // The providers of an endpoint, as of a second ago at most. One whose record cannot be decrypted does not
 // exist here. Thread-safe; `client` outlives it. Failure: the client's.
@@ -25,6 +31,11 @@ class Providers {
   absl::StatusOr<ProviderPtr> Find(const std::string& name);
   // By name.
   absl::StatusOr<std::vector<ProviderPtr>> List();
+
+  // The first provider that accepts the token, among those of the role. If no provider has that role, among
+  // those with a policy claim. RelyingParty's errors, and AccessDenied if a condition does not hold.
+  absl::StatusOr<Subject> Verify(const Token& token, absl::string_view role_arn,
+                                 absl::string_view access_token);
 
   RelyingParty& party() { return party_; }
 

@@ -476,6 +476,39 @@ class AdminMethods(AdminCalls):
                           m.ImportIdentitiesResponse, identities=identities, dry_run=dry_run,
                           skip_problems=skip_problems)
 
+    def put_open_id_provider(
+            self, *, name: str | None = None, config_url: str | None = None, issuer: str | None = None,
+            jwks: bytes | str | None = None, authorities: bytes | str | None = None, client_id: str | None = None,
+            client_secret: bytes | str | None = None, scopes: Sequence[str] | None = None,
+            redirect_uri: str | None = None, display_name: str | None = None, policy_claim: str | None = None,
+            role_policies: Sequence[str] | None = None, groups_claim: str | None = None,
+            conditions: Sequence[m.OpenIdCondition | dict[str, Any]] | None = None, any_subject: bool | None = None,
+            claim_userinfo: bool | None = None, replace: bool | None = None) -> m.OpenIdProvider:
+        """Adds or replaces an OpenID provider, whose tokens can name any policy. ALREADY_EXISTS. A provider that does
+        not respond is added with a warning. `name`: 1 to 64 letters, digits, - and _. `config_url`: of the discovery
+        document; excludes `issuer` and `jwks`. `jwks`: the issuer's public keys as JSON. `authorities`: PEM, besides
+        those of the system. `client_secret`: empty: a public client. `scopes`: empty: openid, profile and email.
+        `redirect_uri`: the console's URL and /oauth_callback; empty: no console login. `display_name`: on the login
+        page. `policy_claim`: empty: "policy", unless there are role policies. `role_policies`: need `conditions` or
+        `any_subject`. `groups_claim`: empty: none. `conditions`: all must hold. `claim_userinfo`: also take claims from
+        the userinfo endpoint. `replace`: a provider of this name; its users stay, and its STS sessions end."""
+        return self._call("PutOpenIdProvider", "EFFECT_CHANGE", m.PutOpenIdProviderRequest, m.OpenIdProvider, name=name,
+                          config_url=config_url, issuer=issuer, jwks=jwks, authorities=authorities, client_id=client_id,
+                          client_secret=client_secret, scopes=scopes, redirect_uri=redirect_uri,
+                          display_name=display_name, policy_claim=policy_claim, role_policies=role_policies,
+                          groups_claim=groups_claim, conditions=conditions, any_subject=any_subject,
+                          claim_userinfo=claim_userinfo, replace=replace)
+
+    def list_open_id_providers(self) -> m.ListOpenIdProvidersResponse:
+        """The OpenID providers, without secrets."""
+        return self._call("ListOpenIdProviders", "EFFECT_READ", m.ListOpenIdProvidersRequest,
+                          m.ListOpenIdProvidersResponse)
+
+    def remove_open_id_provider(self, *, name: str | None = None) -> m.RemoveOpenIdProviderResponse:
+        """Removes an OpenID provider with its sessions, users and their keys. NOT_FOUND."""
+        return self._call("RemoveOpenIdProvider", "EFFECT_CHANGE", m.RemoveOpenIdProviderRequest,
+                          m.RemoveOpenIdProviderResponse, name=name)
+
     def explain_access(
             self, *, action: str | None = None, resource: bytes | str | None = None, user: str | None = None,
             key: str | None = None, session_token: str | None = None, version_id: str | None = None,

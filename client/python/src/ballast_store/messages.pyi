@@ -1323,6 +1323,14 @@ class ListNodesResponse(_Message):
     nodes: Sequence[Machine]
     def __init__(self, *, nodes: Sequence[Machine | dict[str, Any]] | None = ...) -> None: ...
 
+class ListOpenIdProvidersRequest(_Message):
+    def __init__(self) -> None: ...
+
+class ListOpenIdProvidersResponse(_Message):
+    providers: Sequence[OpenIdProvider]
+    warnings: Sequence[str]
+    def __init__(self, *, providers: Sequence[OpenIdProvider | dict[str, Any]] | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
+
 class ListPoolsRequest(_Message):
     def __init__(self) -> None: ...
 
@@ -1403,6 +1411,30 @@ class NodeRemoval(_Message):
     state: str
     def __init__(self, *, id: int | None = ..., name: str | None = ..., state: str | None = ...) -> None: ...
 
+class OpenIdCondition(_Message):
+    claim: str
+    patterns: Sequence[str]
+    def __init__(self, *, claim: str | None = ..., patterns: Sequence[str] | None = ...) -> None: ...
+
+class OpenIdProvider(_Message):
+    name: str
+    role_arn: str
+    config_url: str
+    issuer: str
+    client_id: str
+    scopes: Sequence[str]
+    redirect_uri: str
+    display_name: str
+    policy_claim: str
+    role_policies: Sequence[str]
+    groups_claim: str
+    conditions: Sequence[OpenIdCondition]
+    any_subject: bool
+    claim_userinfo: bool
+    from_variables: bool
+    warnings: Sequence[str]
+    def __init__(self, *, name: str | None = ..., role_arn: str | None = ..., config_url: str | None = ..., issuer: str | None = ..., client_id: str | None = ..., scopes: Sequence[str] | None = ..., redirect_uri: str | None = ..., display_name: str | None = ..., policy_claim: str | None = ..., role_policies: Sequence[str] | None = ..., groups_claim: str | None = ..., conditions: Sequence[OpenIdCondition | dict[str, Any]] | None = ..., any_subject: bool | None = ..., claim_userinfo: bool | None = ..., from_variables: bool | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
+
 class PlanRebalanceRequest(_Message):
     moves: int
     def __init__(self, *, moves: int | None = ...) -> None: ...
@@ -1432,6 +1464,26 @@ class PutNamedPolicyRequest(_Message):
     name: str
     policy: builtins.bytes
     def __init__(self, *, name: str | None = ..., policy: builtins.bytes | None = ...) -> None: ...
+
+class PutOpenIdProviderRequest(_Message):
+    name: str
+    config_url: str
+    issuer: str
+    jwks: builtins.bytes
+    authorities: builtins.bytes
+    client_id: str
+    client_secret: builtins.bytes
+    scopes: Sequence[str]
+    redirect_uri: str
+    display_name: str
+    policy_claim: str
+    role_policies: Sequence[str]
+    groups_claim: str
+    conditions: Sequence[OpenIdCondition]
+    any_subject: bool
+    claim_userinfo: bool
+    replace: bool
+    def __init__(self, *, name: str | None = ..., config_url: str | None = ..., issuer: str | None = ..., jwks: builtins.bytes | None = ..., authorities: builtins.bytes | None = ..., client_id: str | None = ..., client_secret: builtins.bytes | None = ..., scopes: Sequence[str] | None = ..., redirect_uri: str | None = ..., display_name: str | None = ..., policy_claim: str | None = ..., role_policies: Sequence[str] | None = ..., groups_claim: str | None = ..., conditions: Sequence[OpenIdCondition | dict[str, Any]] | None = ..., any_subject: bool | None = ..., claim_userinfo: bool | None = ..., replace: bool | None = ...) -> None: ...
 
 class PutUserGroupRequest(_Message):
     name: str
@@ -1492,6 +1544,16 @@ class RemoveNodeRequest(_Message):
     node: str
     force: bool
     def __init__(self, *, node: str | None = ..., force: bool | None = ...) -> None: ...
+
+class RemoveOpenIdProviderRequest(_Message):
+    name: str
+    def __init__(self, *, name: str | None = ...) -> None: ...
+
+class RemoveOpenIdProviderResponse(_Message):
+    removed: str
+    removed_users: int
+    warnings: Sequence[str]
+    def __init__(self, *, removed: str | None = ..., removed_users: int | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
 
 class RemovePolicyRequest(_Message):
     user: str

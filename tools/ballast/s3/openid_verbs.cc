@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/algorithm/container.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "client/master/retry_loop.h"
+#include "common/base/status_macros.h"
+#include "common/cli/text_file.h"
+#include "gateway/s3/oidc/provider.h"
+#include "protos/admin_openid.pb.h"
+#include "tools/ballast/command.h"
+#include "tools/ballast/s3/verbs.h"
+#include "tools/ballast/verbs.h"
+
+namespace ballast::s3 {
+namespace {
+
+struct OpenIdFlags {
+  api::PutOpenIdProviderRequest request;
+  client::FlagText jwks_file;
+  client::FlagText ca_file;
+  client::FlagText secret_file;
+  client::FlagText scopes;
+  client::FlagText role_policies;
+  std::vector<std::string> conditions;
+  bool any_subject = false;
+  bool claim_userinfo = false;
+  bool replace = false;
+};
+
+absl::Status ReadOpenIdFile(absl::string_view flag, const client::FlagText& path,
+                            std::string& text) {
+  if (!path.has_value()) return absl::OkStatus();
+  const absl::StatusOr<std::string> read = cli::ReadTextFile(*path);
+  if (!read.ok()) return client::Annotate(read.status(), absl::StrCat(flag, ": "));
+  text = std::string(absl::StripAsciiWhitespace(*read));
+  return text.empty() ? absl::InvalidArgumentError(absl::StrCat(flag, ": the file is empty"))
+                      : absl::OkStatus();
+}
+
+absl::Status CheckOpenIdFlags(const OpenIdFlags& flags) {
+  for (const std::string& condition : flags.conditions) {
+    const size_t equals = condition.find('=');
+    if (equals == 0 || equals == std::string::npos || equals + 1 == condition.size())
+      return client::Misuse("--require must be CLAIM=PATTERN");
+  }
+  return flags.role_policies.has_value() && oidc::SplitList(*flags.role_policies, ",").empty()
+             ? client::Misuse("--role-policy must name a policy")
+             : absl::OkStatus();
+}
+
+absl::Status RunOpenIdAdd(client::Command& command, const OpenIdFlags& flags) {
+  api::PutOpenIdProviderRequest request = flags.request;
+  RETURN_IF_ERROR(ReadOpenIdFile("--jwks-file", flags.jwks_file, *request.mutable_jwks()));
+  RETURN_IF_ERROR(ReadOpenIdFile("--ca-file", flags.ca_file, *request.mutable_authorities()));
+  RETURN_IF_ERROR(
+      ReadOpenIdFile("--client-secret-file", flags.secret_file, *request.mutable_client_secret()));
+  for (const std::string& scope : oidc::SplitList(flags.scopes.value_or(""), ", "))
+    request.add_scopes(scope);
+  for (const std::string& policy : oidc::SplitList(flags.role_policies.value_or(""), ","))
+    request.add_role_policies(policy);
+  for (const std::string& text : flags.conditions) {
+    const std::pair<std::string, std::string> parts = absl::StrSplit(text, absl::MaxSplits('=', 1));
+    api::OpenIdCondition& condition = *request.add_conditions();
+    condition.set_claim(parts.first);
+    condition.add_patterns(parts.second);
+  }
+  request.set_any_subject(flags.any_subject);
+  request.set_claim_userinfo(flags.claim_userinfo);
+  request.set_replace(flags.replace);
+  ASSIGN_OR_RETURN(const auto response, command.Call<api::OpenIdProvider>(request));
+  return client::PrintEither(command, response, response.role_arn() + "\n");
+}
+
+std::string DescribeOpenIdProvider(const api::OpenIdProvider& provider) {
+  std::string text =
+      absl::StrCat(provider.name(), provider.from_variables() ? " (from variables)" : "", "\n");
+  const auto line = [&text](absl::string_view label, const std::string& value) {
+    if (!value.empty()) absl::StrAppend(&text, "  ", label, value, "\n");
+  };
+  line("role       ", provider.role_arn());
+  line("discovery  ", provider.config_url());
+  line("issuer     ", provider.issuer());
+  line("client id  ", provider.client_id());
+  line("policies   ", provider.role_policies().empty()
+                          ? "from the claim " + provider.policy_claim()
+                          : absl::StrJoin(provider.role_policies(), ", "));
+  line("groups     ",
+       provider.groups_claim().empty() ? "" : "from the claim " + provider.groups_claim());
+  for (const api::OpenIdCondition& condition : provider.conditions()) {
+    line("requires   ",
+         absl::StrCat(condition.claim(), " = ", absl::StrJoin(condition.patterns(), " or ")));
+  }
+  line("console    ", provider.redirect_uri().empty() ? "no login" : provider.redirect_uri());
+  return text;
+}
+
+absl::Status RunOpenIdList(client::Command& command) {
+  ASSIGN_OR_RETURN(const auto response, command.Call<api::ListOpenIdProvidersResponse>(
+                                            api::ListOpenIdProvidersRequest()));
+  command.failed = !response.warnings().empty();
+  std::string text = response.providers().empty() && !command.failed
+                         ? "no OpenID providers; see 'ballast openid add --help'\n"
+                         : "";
+  for (const api::OpenIdProvider& provider : response.providers())
+    text += DescribeOpenIdProvider(provider);
+  return client::PrintEither(command, response, text);
+}
+
+absl::Status RunOpenIdRemove(client::Command& command, const std::string& name) {
+  api::RemoveOpenIdProviderRequest request;
+  request.set_name(name);
+  ASSIGN_OR_RETURN(const auto response, command.Call<api::RemoveOpenIdProviderResponse>(request));
+  return client::PrintEither(command, response,
+                             absl::StrCat("removed OpenID provider ", name, " and its ",
+                                          response.removed_users(), " user(s)\n"));
+}
+
+}  // namespace
+
+void AddOpenIdVerbs(client::Verbs& verbs) {
+  const auto flags = std::make_shared<OpenIdFlags>();
+  api::PutOpenIdProviderRequest& request = flags->request;
+  verbs.Add("openid", "Add, list and remove OpenID Connect providers");
+  auto& add = verbs.Add(
+      "openid add", "Add a provider for the console's login and for STS, and print its role",
+      [flags](client::Command& command) { return RunOpenIdAdd(command, *flags); },
+      [flags](const std::set<std::string>&) { return CheckOpenIdFlags(*flags); });
+  add.Positional("NAME", request.mutable_name(),
+                 "1 to 64 letters, digits, hyphens and underscores");
+  const auto text = [&add](const char* name, auto* value, const char* help) {
+    add.String(name, value, help).Environment("");
+  };
+  text("--config-url", request.mutable_config_url(), "URL of the provider's discovery document");
+  text("--issuer", request.mutable_issuer(),
+       "The tokens' issuer, with --jwks-file instead of --config-url");
+  text("--jwks-file", &flags->jwks_file, "File with the issuer's public keys");
+  text("--ca-file", &flags->ca_file, "PEM certificates to trust besides the system's");
+  text("--client-id", request.mutable_client_id(),
+       "The store's client id, which is the tokens' audience");
+  text("--client-secret-file", &flags->secret_file, "File with the client secret");
+  text("--redirect-uri", request.mutable_redirect_uri(),
+       "The console's URL followed by /oauth_callback; turns on its login");
+  text("--display-name", request.mutable_display_name(), "The provider's name on the login page");
+  text("--scopes", &flags->scopes,
+       "Scopes of a login, separated by commas (default: openid,profile,email)");
+  text("--policy-claim", request.mutable_policy_claim(),
+       "The claim that names policies (default: policy)");
+  text("--groups-claim", request.mutable_groups_claim(), "A claim that names groups");
+  text("--role-policy", &flags->role_policies,
+       "Policies for every accepted token instead of a claim, separated by commas");
+  add.Texts("--require", &flags->conditions,
+            "CLAIM=PATTERN that a token must match, with * and ?; repeat a claim for alternatives")
+      .Environment("")
+      .Bool("--any-subject", &flags->any_subject, "Allow --role-policy without --require")
+      .Environment("")
+      .Bool("--claim-userinfo", &flags->claim_userinfo,
+            "Also take claims from the userinfo endpoint")
+      .Environment("")
+      .Bool("--replace", &flags->replace, "Replace a provider of this name, and keep its users")
+      .Environment("")
+      .Footer(
+          "Example: ballast openid add sso --client-id ballast --config-url "
+          "https://id.example.com/.well-known/openid-configuration");
+  verbs.Add("openid list", "List the providers, without secrets", RunOpenIdList)
+      .Footer("Example: ballast openid list");
+  verbs
+      .Add("openid remove", "Remove a provider with its sessions, users and their keys",
+           [flags](client::Command& command) {
+             return RunOpenIdRemove(command, flags->request.name());
+           })
+      .Positional("NAME", request.mutable_name(), "Its name")
+      .Footer("Example: ballast openid remove sso");
+}
+
+}  // namespace ballast::s3
