@@ -21,6 +21,7 @@ function changed<T>(value: T, stored: T): T | undefined {
 
 function EditUser({ stored }: { stored: User }) {
   const { name } = stored;
+  const provided = Boolean(stored.provider);
   const [displayName, setDisplayName] = useInputState(stored.display_name);
   const [policies, setPolicies] = useState(stored.policies);
   const [groups, setGroups] = useState(stored.groups);
@@ -46,14 +47,20 @@ function EditUser({ stored }: { stored: User }) {
   });
   return (
     <Form onSubmit={save.mutate}>
-      {stored.provider && (
+      {provided && (
         <Alert color="blue">
-          This user logs in at the provider {stored.provider}. Each login replaces the policies and groups.
+          This user logs in at the provider {stored.provider}. The provider sets the policies and groups at each login.
         </Alert>
       )}
       <TextInput label="Display name" data-autofocus value={displayName} onChange={setDisplayName} />
-      <NamesField label="Policies" from={useNamedPolicies()} value={policies} onChange={setPolicies} />
-      <NamesField label="Groups" from={useGroups()} value={groups} onChange={setGroups} />
+      <NamesField
+        label="Policies"
+        from={useNamedPolicies()}
+        disabled={provided}
+        value={policies}
+        onChange={setPolicies}
+      />
+      <NamesField label="Groups" from={useGroups()} disabled={provided} value={groups} onChange={setGroups} />
       <Checkbox label="May create buckets" checked={createsBuckets} onChange={setCreatesBuckets} />
       <Checkbox label="May manage their own keys" checked={managesKeys} onChange={setManagesKeys} />
       <DialogButtons action="Save" mutation={save} />

@@ -90,8 +90,8 @@ export function Keys() {
         {key.expires_unix_ms ? formatTime(key.expires_unix_ms) : "Never"}
       </Table.Td>
       {creates && (
-        <Table.Td w={{ base: 48, xs: 112 }}>
-          <Group gap={0} justify="flex-end">
+        <Table.Td w={104}>
+          <Group gap={0} justify="flex-end" wrap="nowrap">
             {mayChange(key) && actions(key)}
           </Group>
         </Table.Td>

@@ -63,7 +63,7 @@ export function Users() {
           </div>
         </Group>
       </Table.Td>
-      <Table.Td>
+      <Table.Td visibleFrom="xs">
         <Group gap="4px 8px">
           {user.buckets.map((bucket) => (
             <Anchor key={bucket} component={Link} to={`/buckets/${bucket}`} size="sm">
@@ -87,7 +87,7 @@ export function Users() {
               size="sm"
               c={user.has_policy ? undefined : "dimmed"}
             >
-              {user.has_policy ? "Own policy" : "No policy"}
+              {user.has_policy ? "Own policy" : user.groups.length > 0 ? "Only of groups" : "No policy"}
             </Anchor>
           )}
         </Group>
@@ -143,7 +143,7 @@ export function Users() {
                   <Table.Thead>
                     <Table.Tr>
                       <Table.Th>Name</Table.Th>
-                      <Table.Th>Own buckets</Table.Th>
+                      <Table.Th visibleFrom="xs">Own buckets</Table.Th>
                       <Table.Th>Policies</Table.Th>
                       <Table.Th visibleFrom="sm">Groups</Table.Th>
                       <Table.Th visibleFrom="sm">Keys</Table.Th>

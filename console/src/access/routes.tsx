@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Tabs } from "@mantine/core";
+import { Tabs, useMatches } from "@mantine/core";
 import { IconFileCertificate, IconKey, IconShieldQuestion, IconUsers, IconUsersGroup } from "@tabler/icons-react";
 import { Navigate, useNavigate, useParams } from "react-router-dom";
 import { PageHeader } from "../ui";
@@ -20,6 +20,7 @@ const TABS = [
 
 export function AccessRoutes() {
   const navigate = useNavigate();
+  const wide = useMatches({ base: false, xs: true }, { getInitialValueInEffect: false });
   const tab = useParams()["*"];
   if (!TABS.some(({ path }) => path === tab)) return <Navigate to="/access/users" replace />;
   return (
@@ -28,7 +29,7 @@ export function AccessRoutes() {
       <Tabs value={tab} keepMounted={false} onChange={(next) => navigate(`/access/${next}`)}>
         <Tabs.List mb="md">
           {TABS.map(({ path, label, Icon }) => (
-            <Tabs.Tab key={path} value={path} px={{ base: 8, xs: "md" }} leftSection={<Icon size={16} />}>
+            <Tabs.Tab key={path} value={path} px={{ base: 8, xs: "md" }} leftSection={wide && <Icon size={16} />}>
               {label}
             </Tabs.Tab>
           ))}
