@@ -8,11 +8,13 @@
 
 #include <algorithm>
 #include <map>
+#include <nlohmann/json.hpp>
 #include <set>
 #include <sstream>
 #include <utility>
 
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "common/base/byte_units.h"
@@ -166,6 +168,29 @@ class TreeBuilder final : public YAML::EventHandler {
   int last_line_ = 1;
 };
 
+// JSON writes a character above U+FFFF as two escapes, which YAML does not know.
+std::string JoinSurrogates(absl::string_view json) {
+  const auto unit_at = [&](size_t at) {
+    uint32_t unit = 0;
+    return json.substr(at, 2) == "\\u" && absl::SimpleHexAtoi(json.substr(at + 2, 4), &unit) ? unit
+                                                                                             : 0;
+  };
+  std::string yaml;
+  for (size_t at = 0; at < json.size();) {
+    const uint32_t high = unit_at(at);
+    if (high >= 0xD800 && high < 0xDC00) {
+      const uint32_t code = 0x10000 + ((high - 0xD800) << 10) + (unit_at(at + 6) - 0xDC00);
+      absl::StrAppend(&yaml, "\\U", absl::Hex(code, absl::kZeroPad8));
+      at += 12;
+    } else {
+      const size_t bytes = json[at] == '\\' ? 2 : 1;
+      absl::StrAppend(&yaml, json.substr(at, bytes));
+      at += bytes;
+    }
+  }
+  return yaml;
+}
+
 absl::Status SyntaxError(int line, absl::string_view problem) {
   return absl::InvalidArgumentError(absl::StrCat(line, ": ", problem));
 }
@@ -182,7 +207,9 @@ absl::StatusOr<std::shared_ptr<const Node>> ParseYaml(absl::string_view text) {
     if (absl::StrContains(lines[i], '\x04')) return SyntaxError(i + 1, "a control character");
   }
   // Without the comment, yaml-cpp accepts a quote that is never closed, if the text ends with a line end.
-  std::istringstream stream(absl::StrCat(text, absl::EndsWith(text, "\n") ? "#" : "\n#"));
+  std::istringstream stream(
+      absl::StrCat(nlohmann::json::accept(text) ? JoinSurrogates(text) : std::string(text),
+                   absl::EndsWith(text, "\n") ? "#" : "\n#"));
   TreeBuilder builder;
   try {
     YAML::Parser parser(stream);

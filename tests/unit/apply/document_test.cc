@@ -91,6 +91,13 @@ TEST_F(DocumentTest, SecretsStayAsTheyAreWritten) {
   EXPECT_EQ(SecretOf("secretEnv: APPLY_TEST_SECRET"), "from-a-variable");
 }
 
+TEST_F(DocumentTest, TheEscapesOfJsonAreRead) {
+  const Document document =
+      Read(R"({"users": [{"name": "u", "display_name": "\u00e9\/\ud83d\ude00\\ud83d"}]})");
+  ASSERT_EQ(document.identities.users_size(), 1);
+  EXPECT_EQ(document.identities.users(0).display_name(), "\u00e9/\U0001f600\\ud83d");
+}
+
 TEST_F(DocumentTest, ASecretThatYamlWouldAlterIsRefusedAndNotQuoted) {
   for (const std::string field :
        {"secret: !hunter", "secret: *hunter", "secret: &hunter", "secret: #hunter",
