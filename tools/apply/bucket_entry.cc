@@ -217,9 +217,10 @@ void ReadAccess(const Fields& fields, WantedBucket& bucket) {
   }
   if (!policy.has_value()) return;
   bucket.policy = {*policy, fields.LineOf(name)};
-  if (!policy->empty() && s3::CheckBucketName(bucket.name).ok())
+  if (!policy->empty() && s3::CheckBucketName(bucket.name).ok()) {
     fields.problems().Check(fields.LineOf(name), name,
                             s3::iam::ParsePolicy(*policy, bucket.name).status());
+  }
 }
 
 std::string EncryptionDocument() {

@@ -123,9 +123,10 @@ class BucketPlanner {
     }
     if (!wanted_.locked.has_value()) return absl::OkStatus();
     if (!wanted_.locked->value) {
-      if (!lock.empty())
+      if (!lock.empty()) {
         problems_.Add(wanted_.locked->line,
                       "the bucket has object lock, which cannot be turned off");
+      }
     } else if (lock.empty()) {
       AddWrite("object_lock", "object-lock",
                wanted_.retention.value_or(

@@ -63,9 +63,10 @@ class DocumentReader {
 
   std::string Register(const char* kind, const std::string& name, int line) {
     const auto [first, added] = document_.lines.emplace(std::pair(kind, name), line);
-    if (!added && !name.empty())
+    if (!added && !name.empty()) {
       problems_.Add(line,
                     absl::StrCat("the ", kind, " '", name, "' is already in line ", first->second));
+    }
     return name;
   }
 

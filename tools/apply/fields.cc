@@ -74,18 +74,20 @@ absl::StatusOr<nlohmann::ordered_json> PolicyJson(const Node& node) {
     ASSIGN_OR_RETURN(json.emplace_back(), PolicyJson(*item));
   }
   for (const Node::Entry& entry : node.entries) {
-    if (json.contains(entry.key))
+    if (json.contains(entry.key)) {
       return absl::InvalidArgumentError(
           absl::StrCat(entry.line, ": '", entry.key, "' is given twice"));
+    }
     ASSIGN_OR_RETURN(json[entry.key], PolicyJson(*entry.value));
   }
   return json;
 }
 
 absl::StatusOr<std::string> PolicyText(const Node& node) {
-  if (node.kind != Node::Kind::kMap)
+  if (node.kind != Node::Kind::kMap) {
     return absl::InvalidArgumentError(
         absl::StrCat(node.line, ": expected a document with Version and Statement"));
+  }
   ASSIGN_OR_RETURN(const nlohmann::ordered_json json, PolicyJson(node));
   return json.dump();
 }
@@ -115,9 +117,10 @@ absl::Status Problems::ToStatus() const {
 
 Fields::Fields(const Node& node, absl::string_view what, Names known, Problems& problems)
     : node_(node), problems_(problems) {
-  if (node.kind != Node::Kind::kMap)
+  if (node.kind != Node::Kind::kMap) {
     problems.Add(node.line, absl::StrCat(what, " must consist of fields, such as '", *known.begin(),
                                          ": ...'"));
+  }
   for (const Node::Entry& entry : node.entries) {
     const std::string given = Folded(entry.key);
     const auto* const name =

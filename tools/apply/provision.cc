@@ -37,9 +37,10 @@ class Applier {
     RETURN_IF_ERROR(RunSteps(/*owners=*/false));
     if (imported.created_size() + imported.updated_size() > 0) {
       ASSIGN_OR_RETURN(imported, Import(/*dry_run=*/false));
-      if (const absl::Status late = problems_.ToStatus(); !late.ok())
+      if (const absl::Status late = problems_.ToStatus(); !late.ok()) {
         return absl::AbortedError(
             absl::StrCat(late.message(), "\nthe store was changed meanwhile"));
+      }
     }
     RETURN_IF_ERROR(RunSteps(/*owners=*/true));
     return MakeReport(imported);

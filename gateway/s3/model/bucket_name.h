@@ -19,7 +19,7 @@ inline absl::Status CheckBucketName(absl::string_view name) {
     return absl::ascii_islower(c) || absl::ascii_isdigit(c) || c == '-' || c == '.' || c == '_' ||
            absl::ascii_isupper(c);
   };
-  if (name.size() < 1 || name.size() > 63 || !std::all_of(name.begin(), name.end(), allowed) ||
+  if (name.empty() || name.size() > 63 || !std::all_of(name.begin(), name.end(), allowed) ||
       !absl::ascii_isalnum(name.front()) || !absl::ascii_isalnum(name.back())) {
     return MakeError(kInvalidBucketName,
                      "a bucket name has 1 to 63 letters, digits, dots, hyphens and underscores, "

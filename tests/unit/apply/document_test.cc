@@ -56,17 +56,22 @@ TEST_F(DocumentTest, OrdinaryVariantsMeanTheSame) {
   const std::string plain =
       "buckets:\n- name: logs\n  object_lock: true\n  quota: 2GiB\n"
       "  retention:\n    mode: compliance\n    days: 3\n";
-  const std::string variants[] = {
-      plain,
-      "\xef\xbb\xbf" + absl::StrReplaceAll(plain, {{"\n", "\r\n"}}),
-      absl::StrReplaceAll(plain, {{"\n", "  \r"}}),
-      "---\n" + plain + "...\n---\n",
-      "Buckets: [{NAME: logs, objectLock: Yes, Quota: 2 gib, retention: {Mode: COMPLIANCE, days: "
-      "'3'}}]",
-      "{\n\t\"buckets\": [{\"name\": \"logs\", \"object-lock\": true, \"quota\": 2147483648,\n"
-      "\t\t\"retention\": {\"mode\": \"Compliance\", \"days\": 3}}]\n}",
-      "buckets:\n- <<: {name: other, object_lock: on, quota: 2Gi}\n  name: logs\n"
-      "  retention: {mode: compliance, days: 3}\nusers:\n"};
+  const std::string variants[] = {plain,
+                                  "\xef\xbb\xbf" + absl::StrReplaceAll(plain, {{"\n", "\r\n"}}),
+                                  absl::StrReplaceAll(plain, {{"\n", "  \r"}}),
+                                  "---\n" + plain + "...\n---\n",
+                                  R"(Buckets: [{NAME: logs, objectLock: Yes, Quota: 2 gib,
+                    retention: {Mode: COMPLIANCE, days: '3'}}])",
+                                  absl::StrReplaceAll(R"({
+  "buckets": [{"name": "logs", "object-lock": true, "quota": 2147483648,
+    "retention": {"mode": "Compliance", "days": 3}}]
+})",
+                                                      {{"  ", "\t"}}),
+                                  R"(users:
+buckets:
+- <<: {name: other, object_lock: on, quota: 2Gi}
+  name: logs
+  retention: {mode: compliance, days: 3})"};
   for (const std::string& text : variants) {
     SCOPED_TRACE(text);
     const Document document = Read(text);
@@ -155,9 +160,10 @@ TEST_F(DocumentTest, BadSettingsAreRefused) {
       {"name: b, lifecycle: [{prefix: ~, expire_days: 1}]", "lacks a value"},
       {"name: b, lifecycle: [{id: a, expire_days: 1}, {id: a, expire_days: 2}]", "unique"},
       {"name: b, colour: red", "the fields are name, versioning"}};
-  for (const auto& [fields, problem] : cases)
+  for (const auto& [fields, problem] : cases) {
     EXPECT_THAT(ErrorOf("buckets:\n- {" + fields + "}"),
                 ::testing::AllOf(StartsWith("f:2: "), HasSubstr(problem)));
+  }
   EXPECT_THAT(ErrorOf("keys:\n- {id: key, user: u, expires: 90d}"),
               StartsWith("f:2: 'expires' must"));
 }
