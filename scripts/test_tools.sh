@@ -34,6 +34,7 @@ download_test_tools() {
   fi
   if [ -n "$BALLAST_FULL" ]; then
     install_from_conda minio minio minio-server minio-client
+    install_from_conda minio_python python minio
     install_from_conda opentofu tofu opentofu
   fi
 }

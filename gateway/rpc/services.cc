@@ -3,6 +3,7 @@
 
 #include <utility>
 #include "absl/status/status.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
@@ -119,8 +120,13 @@ Services::Services()
 void Services::Start(client::Client& client, const std::vector<std::string>& controllers,
                      s3::Endpoint& endpoint, bool http) {
   admin::Service& service = admin_.emplace(client, controllers, endpoint.router());
-  http_handler_ = [&service, http](const s3::Request& request, s3::Response& response) {
-    admin::HandleHttpRequest(service, http, request, response);
+  const admin::minio::AdminApi& minio = minio_api_.emplace(service, http);
+  http_handler_ = [&service, &minio, http](const s3::Request& request, s3::Response& response) {
+    if (absl::StartsWith(request.target, admin::minio::kPathPrefix)) {
+      minio.Handle(request, response);
+    } else {
+      admin::HandleHttpRequest(service, http, request, response);
+    }
   };
   endpoint.router().ServeAdmin(http_handler_);
   admin_rpcs_.Start([&client, &service](BlockingCall& call) {

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 #include "absl/time/time.h"
+#include "gateway/admin/minio/admin_api.h"
 #include "gateway/admin/service.h"
 #include "gateway/rpc/blocking_service.h"
 #include "gateway/s3/endpoint.h"
@@ -20,7 +21,7 @@ class Services {
 
   std::vector<grpc::Service*> grpc_services() { return {&admin_rpcs_, &object_rpcs_}; }
 
-  // Once. With `http`, the admin service is also served on the S3 port. `controllers` are as for
+  // Once. With `http`, the admin service is also served on the S3 port, in its own form and in MinIO's. `controllers` are as for
   // admin::Service.
   void Start(client::Client& client, const std::vector<std::string>& controllers,
              s3::Endpoint& endpoint, bool http);
@@ -31,6 +32,7 @@ class Services {
   BlockingService admin_rpcs_;
   BlockingService object_rpcs_;
   std::optional<admin::Service> admin_;
+  std::optional<admin::minio::AdminApi> minio_api_;
   s3::Router::Handler http_handler_;
 };
 

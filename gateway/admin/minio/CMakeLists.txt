@@ -7,3 +7,11 @@ ballast_library(minio_encrypted_body SOURCES encrypted_body.cc DEPS common_base 
 # Its archive of identities. No gRPC.
 ballast_library(minio_iam_archive SOURCES archive_export.cc archive_import.cc archive_zip.cc json_fields.cc
   DEPS admin_messages PkgConfig::ZIP)
+
+if(BALLAST_GRPC)
+  ballast_library(minio_admin_api
+    SOURCES admin_api.cc exchange.cc policies.cc routes.cc service_accounts.cc store.cc users.cc
+    DEPS admin_service minio_encrypted_body minio_iam_archive)
+  target_compile_options(minio_admin_api PRIVATE -O1)  # not on the path of any object
+endif()
+target_compile_options(minio_iam_archive PRIVATE -O1)

@@ -76,7 +76,7 @@ class ArchiveWriter {
     for (const api::Identities::User& user : all.users())
       groups_of_[user.name()].insert(user.groups().names().begin(), user.groups().names().end());
     for (const api::Identities::Key& key : all.keys()) {
-      if (key.id() == key.user()) primary_keys_[key.id()] = &key;
+      if (key.id() == key.user()) limited_primary_keys_.insert(key.id());
     }
   }
 
@@ -88,9 +88,9 @@ class ArchiveWriter {
     }
     for (const api::Identities::Group& group : all_.groups()) {
       if (!Omitted("group", group.name(), AddGroup(group))) continue;
-      omitted_groups_[group.name()] = native_.add_groups();
-      *omitted_groups_[group.name()] = group;
-      omitted_groups_[group.name()]->clear_members();
+      api::Identities::Group& copy = *native_.add_groups() = group;
+      copy.clear_members();
+      omitted_groups_.insert(group.name());
     }
     for (api::Identities::User user : all_.users()) {
       if (!Omitted("user", user.name(), AddUser(user))) continue;
@@ -142,19 +142,12 @@ class ArchiveWriter {
     if (!user.policy().empty()) return Because("MinIO's users have no policy of their own");
     if (user.has_manage_keys() && !user.manage_keys())
       return Because("MinIO would let the user create keys");
-    if (user.secret().empty()) return Because("the user has no primary key");
     if (user.name().size() < kMinioUserBytesMin || user.name() == root_user_)
       return Because("MinIO does not accept the name");
-    if (const auto found = primary_keys_.find(user.name()); found != primary_keys_.end()) {
-      const api::Identities::Key& key = *found->second;
-      if (key.disabled() || key.read_only() || !key.buckets().names().empty() ||
-          !key.policy().empty() || key.expires_unix_ms() != 0) {
-        return Because("MinIO cannot limit a user's primary key");
-      }
-    }
+    if (user.secret().empty() || limited_primary_keys_.contains(user.name()))
+      return Because("the user's primary key is missing or has limits");
     for (const std::string& group : groups_of_[user.name()]) {
-      if (omitted_groups_.contains(group) && !omitted_groups_[group]->disabled())
-        return Because("its group '", group, "' is omitted");
+      if (omitted_groups_.contains(group)) return Because("its group '", group, "' is omitted");
     }
     return CheckAttached(user.policies());
   }
@@ -166,7 +159,6 @@ class ArchiveWriter {
     if (!user.policies().names().empty())
       files_["user_mappings"][user.name()] = MappingOf(user.policies());
     for (const std::string& group : groups_of_[user.name()]) {
-      if (omitted_groups_.contains(group)) omitted_groups_[group]->add_members(user.name());
       if (files_["groups"].contains(group))
         files_["groups"][group]["members"].push_back(user.name());
     }
@@ -194,21 +186,20 @@ class ArchiveWriter {
     const std::string parent = of_store ? std::string(root_user_) : key.user();
     if (key.id() == parent) return absl::OkStatus();
     RETURN_IF_ERROR(CheckKey(key));
-    Value policy;
+    Value account = {{"parent", parent},
+                     {"accessKey", key.id()},
+                     {"secretKey", key.secret()},
+                     {"claims", Value::object()},
+                     {"status", "on"},
+                     {"name", key.name()},
+                     {"description", key.description()},
+                     {"expiration", TimeText(key.expires_unix_ms())}};
     if (!key.policy().empty()) {
-      ASSIGN_OR_RETURN(policy, ExportPolicy(key.policy()));
-      if (TextOf(policy).size() > kMinioKeyPolicyBytesMax)
+      ASSIGN_OR_RETURN(account["sessionPolicy"], ExportPolicy(key.policy()));
+      if (TextOf(account["sessionPolicy"]).size() > kMinioKeyPolicyBytesMax)
         return Because("its policy is too long for MinIO");
     }
-    files_["svcaccts"][key.id()] = {{"parent", parent},
-                                    {"accessKey", key.id()},
-                                    {"secretKey", key.secret()},
-                                    {"claims", Value::object()},
-                                    {"sessionPolicy", std::move(policy)},
-                                    {"status", "on"},
-                                    {"name", key.name()},
-                                    {"description", key.description()},
-                                    {"expiration", TimeText(key.expires_unix_ms())}};
+    files_["svcaccts"][key.id()] = std::move(account);
     return absl::OkStatus();
   }
 
@@ -216,12 +207,12 @@ class ArchiveWriter {
   const absl::string_view root_user_;
   const absl::Time now_;
   std::map<std::string, std::set<std::string>> groups_of_;  // by user
-  std::map<std::string, const api::Identities::Key*> primary_keys_;
+  std::set<std::string> limited_primary_keys_;  // a plain one is only the secret of its user
 
   std::map<std::string, Value> files_;
   api::Identities native_;  // the omitted entries
   std::set<std::string> omitted_policies_;
-  std::map<std::string, api::Identities::Group*> omitted_groups_;  // in `native_`
+  std::set<std::string> omitted_groups_;
   ExportedArchive result_;
 };
 

@@ -162,11 +162,6 @@ class ArchiveReader {
     api::Identities native;
     RETURN_IF_ERROR(FromJson(json, UnknownFields::kReject, native));
     for (const api::Identities::Policy& policy : native.policies()) policies_.insert(policy.name());
-    for (const api::Identities::Group& group : native.groups()) {
-      for (const std::string& member : group.members()) {
-        if (users_.contains(member)) users_[member]->mutable_groups()->add_names(group.name());
-      }
-    }
     result_.identities.MergeFrom(native);
     return absl::OkStatus();
   }

@@ -61,7 +61,7 @@ absl::StatusOr<ArchiveFiles> UnzipArchive(absl::string_view zip) {
   if (zip.size() > kArchiveBytesMax) return ArchiveTooLarge();
   const ZipSource source(zip_source_buffer_create(zip.data(), zip.size(), 0, nullptr),
                          zip_source_free);
-  const Zip archive = OpenZip(source, ZIP_RDONLY);
+  const Zip archive = OpenZip(source, ZIP_RDONLY | ZIP_CHECKCONS);
   if (archive == nullptr) return DamagedArchive("it is not a ZIP file, or it is incomplete");
   const zip_int64_t count = zip_get_num_entries(archive.get(), 0);
   if (count > kZipEntriesMax) return DamagedArchive("it has too many files");

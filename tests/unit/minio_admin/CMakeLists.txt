@@ -1,2 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tests of MinIO's admin API.
+ballast_test(minio_admin_test LABEL unit SOURCES encrypted_body_test.cc iam_archive_test.cc
+  DEPS minio_encrypted_body minio_iam_archive)

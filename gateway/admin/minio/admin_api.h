@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "absl/strings/string_view.h"
+#include "common/base/steady_time.h"
+#include "gateway/admin/service.h"
+#include "gateway/s3/http/request.h"
+#include "gateway/s3/http/response.h"
+
+namespace ballast::admin::minio {
+
+inline constexpr absl::string_view kPathPrefix = "/minio/admin/";
+
+// MinIO's admin API (docs/s3/minio_admin.md). It translates requests into calls of the admin service,
+// which authorizes and audits them. Thread-safe; `service` outlives it.
+class AdminApi {
+ public:
+  // Unless `enabled`, it refuses all requests.
+  AdminApi(Service& service, bool enabled);
+
+  // Requires: the target starts with kPathPrefix.
+  void Handle(const s3::Request& request, s3::Response& response) const;
+
+ private:
+  Service& service_;
+  const bool enabled_;
+  const SteadyTime started_;
+};
+
+}  // namespace ballast::admin::minio

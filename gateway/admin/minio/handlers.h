@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "gateway/admin/minio/exchange.h"
+
+// The handlers of the routes in routes.cc. Each returns the body of its response, not yet encrypted.
+
+namespace ballast::admin::minio {
+
+using Body = absl::StatusOr<std::string>;
+
+// users.cc
+Body AddUser(Exchange& exchange);
+Body ChangeOwnSecret(Exchange& exchange);
+Body RemoveUser(Exchange& exchange);
+Body SetUserStatus(Exchange& exchange);
+Body DescribeUser(Exchange& exchange);
+Body ListUsers(Exchange& exchange);
+Body UpdateGroupMembers(Exchange& exchange);
+Body DescribeGroup(Exchange& exchange);
+Body ListGroups(Exchange& exchange);
+Body SetGroupStatus(Exchange& exchange);
+// NoSuchUser and NoSuchGroup.
+absl::StatusOr<api::User> ReadUser(const Exchange& exchange, const std::string& name);
+absl::StatusOr<api::UserGroup> ReadGroup(const Exchange& exchange, const std::string& name);
+absl::StatusOr<api::ListUsersResponse> ReadUsers(const Exchange& exchange);
+
+// policies.cc
+Body AddPolicy(Exchange& exchange);
+Body RemovePolicy(Exchange& exchange);
+Body DescribePolicy(Exchange& exchange);
+Body ListPolicies(Exchange& exchange);
+Body AttachPolicies(Exchange& exchange);
+Body DetachPolicies(Exchange& exchange);
+Body ReplacePolicies(Exchange& exchange);
+Body ListPolicyEntities(Exchange& exchange);
+
+// service_accounts.cc
+Body AddServiceAccount(Exchange& exchange);
+Body UpdateServiceAccount(Exchange& exchange);
+Body RemoveServiceAccount(Exchange& exchange);
+Body DescribeServiceAccount(Exchange& exchange);
+Body DescribeAccessKey(Exchange& exchange);
+Body ListServiceAccounts(Exchange& exchange);
+Body ListAccessKeys(Exchange& exchange);
+
+// store.cc
+Body SetBucketQuota(Exchange& exchange);
+Body GetBucketQuota(Exchange& exchange);
+Body DescribeStore(Exchange& exchange);
+Body ExportArchive(Exchange& exchange);
+Body ImportArchive(Exchange& exchange);
+
+}  // namespace ballast::admin::minio

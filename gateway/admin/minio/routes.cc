@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/admin/minio/routes.h"
+
+namespace ballast::admin::minio {
+namespace {
+
+constexpr Route kRoutes[] = {
+    {"PUT", "add-user", "admin:CreateUser", "CreateUser", AddUser, kEncryptedRequest},
+    {"DELETE", "remove-user", "admin:DeleteUser", "RemoveUser", RemoveUser},
+    {"PUT", "set-user-status", "admin:EnableUser", "UpdateUser", SetUserStatus},
+    {"GET", "user-info", "admin:GetUser", "GetUser", DescribeUser},
+    {"GET", "list-users", "admin:ListUsers", "ListUsers", ListUsers, kEncryptedResponse},
+
+    {"PUT", "update-group-members", "admin:AddUserToGroup", "PutUserGroup", UpdateGroupMembers},
+    {"GET", "group", "admin:GetGroup", "GetUserGroup", DescribeGroup},
+    {"GET", "groups", "admin:ListGroups", "ListUserGroups", ListGroups},
+    {"PUT", "set-group-status", "admin:EnableGroup", "PutUserGroup", SetGroupStatus},
+
+    {"PUT", "add-canned-policy", "admin:CreatePolicy", "PutNamedPolicy", AddPolicy},
+    {"DELETE", "remove-canned-policy", "admin:DeletePolicy", "RemoveNamedPolicy", RemovePolicy},
+    {"GET", "info-canned-policy", "admin:GetPolicy", "GetNamedPolicy", DescribePolicy},
+    {"GET", "list-canned-policies", "admin:ListUserPolicies", "ListNamedPolicies", ListPolicies},
+    {"POST", "idp/builtin/policy/attach", "admin:UpdatePolicyAssociation", "AttachPolicies",
+     AttachPolicies, kEncryptedRequest | kEncryptedResponse},
+    {"POST", "idp/builtin/policy/detach", "admin:UpdatePolicyAssociation", "AttachPolicies",
+     DetachPolicies, kEncryptedRequest | kEncryptedResponse},
+    {"PUT", "set-user-or-group-policy", "admin:AttachUserOrGroupPolicy", "AttachPolicies",
+     ReplacePolicies},
+    {"GET", "idp/builtin/policy-entities", "admin:ListUserPolicies", "ListNamedPolicies",
+     ListPolicyEntities, kEncryptedResponse},
+
+    {"PUT", "add-service-account", "admin:CreateServiceAccount", "CreateKey", AddServiceAccount,
+     kEncryptedRequest | kEncryptedResponse},
+    {"POST", "update-service-account", "admin:UpdateServiceAccount", "UpdateKey",
+     UpdateServiceAccount, kEncryptedRequest | kNoContent},
+    {"DELETE", "delete-service-account", "admin:RemoveServiceAccount", "RemoveKey",
+     RemoveServiceAccount, kNoContent},
+    {"GET", "info-service-account", "admin:ListServiceAccounts", "GetKey", DescribeServiceAccount,
+     kEncryptedResponse},
+    {"GET", "info-access-key", "admin:ListServiceAccounts", "GetKey", DescribeAccessKey,
+     kEncryptedResponse},
+    {"GET", "list-service-accounts", "admin:ListServiceAccounts", "ListKeys", ListServiceAccounts,
+     kEncryptedResponse},
+    {"GET", "list-access-keys-bulk", "admin:ListServiceAccounts", "ListKeys", ListAccessKeys,
+     kEncryptedResponse},
+
+    {"PUT", "set-bucket-quota", "admin:SetBucketQuota", "SetQuota", SetBucketQuota},
+    {"GET", "get-bucket-quota", "admin:GetBucketQuota", "GetBucket", GetBucketQuota},
+    {"GET", "info", "admin:ServerInfo", "GetStatus", DescribeStore},
+    {"GET", "export-iam", "admin:ExportIAM", "ExportIdentities", ExportArchive, kArchiveResponse},
+    {"PUT", "import-iam", "admin:ImportIAM", "ImportIdentities", ImportArchive, kArchiveRequest},
+    {"PUT", "import-iam-v2", "admin:ImportIAM", "ImportIdentities", ImportArchive, kArchiveRequest},
+};
+
+// Replaces add-user if the caller's primary key names itself.
+constexpr Route kOwnSecretRoute = {"PUT",       "add-user",      "admin:CreateUser",
+                                   "UpdateKey", ChangeOwnSecret, kEncryptedRequest};
+
+}  // namespace
+
+const Route* FindRoute(absl::string_view http_method, absl::string_view path,
+                       const Exchange& exchange) {
+  const auto matches = [&](const Route& route) {
+    return route.http_method == http_method && route.path == path;
+  };
+  const Requester& requester = exchange.requester;
+  if (matches(kOwnSecretRoute) && requester.access_key_id == requester.account &&
+      exchange.query.Get("accessKey") == requester.account) {
+    return &kOwnSecretRoute;
+  }
+  for (const Route& route : kRoutes) {
+    if (matches(route)) return &route;
+  }
+  return nullptr;
+}
+
+}  // namespace ballast::admin::minio

@@ -1,0 +1,252 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <openssl/crypto.h>
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "common/base/status_macros.h"
+#include "gateway/admin/minio/errors.h"
+#include "gateway/admin/minio/handlers.h"
+#include "gateway/admin/minio/json_fields.h"
+#include "gateway/s3/policy/grants.h"
+#include "protos/admin_identities.pb.h"
+#include "protos/admin_s3.pb.h"
+
+namespace ballast::admin::minio {
+namespace {
+
+using s3::iam::kStoreAccount;
+
+std::string AccountOf(const api::AccessKey& key) {
+  return key.has_user() ? key.user() : kStoreAccount;
+}
+
+// The name that MinIO would have for the account.
+std::string ParentName(const Exchange& exchange, const std::string& account) {
+  return account == kStoreAccount ? exchange.RootUser() : account;
+}
+
+bool IsServiceAccount(const Exchange& exchange, const api::AccessKey& key) {
+  return key.id() != ParentName(exchange, AccountOf(key));
+}
+
+bool HasAllRightsOfParent(const api::AccessKey& key) {
+  return key.policy().empty() && !key.read_only() && key.buckets().empty();
+}
+
+absl::StatusOr<api::AccessKey> ReadKey(const Exchange& exchange, const std::string& id,
+                                       const absl::Status& not_found) {
+  api::GetKeyRequest request;
+  request.set_id(id);
+  return exchange.Call<api::AccessKey>(request, not_found);
+}
+
+// The one that the parameter "accessKey" names.
+absl::StatusOr<api::AccessKey> ReadServiceAccount(const Exchange& exchange) {
+  ASSIGN_OR_RETURN(api::AccessKey key,
+                   ReadKey(exchange, exchange.Parameter("accessKey"), NoSuchServiceAccount()));
+  if (!IsServiceAccount(exchange, key)) return NoSuchServiceAccount();
+  return key;
+}
+
+// The account that MinIO's name of a parent stands for. An empty name is the caller's.
+absl::StatusOr<std::string> ResolveParent(const Exchange& exchange, const std::string& name) {
+  if (name.empty() || name == exchange.requester.access_key_id) return exchange.requester.account;
+  if (name == kStoreAccount || exchange.reach == Reach::kOwnKeys) return name;
+  const absl::Status as_user = ReadUser(exchange, name).status();
+  if (as_user.ok()) return name;
+  if (s3::ErrorOf(as_user).http_status != 404) return as_user;
+  ASSIGN_OR_RETURN(const api::AccessKey key, ReadKey(exchange, name, as_user));
+  if (key.has_user() || !HasAllRightsOfParent(key)) return as_user;
+  return kStoreAccount;
+}
+
+// Of all accounts that the caller may see, without one.
+absl::StatusOr<api::ListKeysResponse> ReadKeys(const Exchange& exchange,
+                                               const std::optional<std::string>& account) {
+  api::ListKeysRequest request;
+  request.set_omit_rights(true);
+  if (account.has_value()) request.set_user(*account);
+  return exchange.Call<api::ListKeysResponse>(request, NoSuchUser());
+}
+
+Value SummaryOf(const Exchange& exchange, const api::AccessKey& key) {
+  Value summary = {{"accessKey", key.id()},
+                   {"parentUser", ParentName(exchange, AccountOf(key))},
+                   {"accountStatus", key.disabled() ? "off" : "on"},
+                   {"impliedPolicy", HasAllRightsOfParent(key)},
+                   {"expiration", TimeText(key.expires_unix_ms())}};
+  if (!key.name().empty()) summary["name"] = key.name();
+  if (!key.description().empty()) summary["description"] = key.description();
+  return summary;
+}
+
+Value DetailsOf(const Exchange& exchange, const api::AccessKey& key) {
+  Value details = SummaryOf(exchange, key);
+  details["policy"] = key.policy().empty() ? "" : TextOf(PolicyForMinio(key.policy()));
+  if (key.expires_unix_ms() == 0) details.erase("expiration");
+  return details;
+}
+
+absl::StatusOr<Value> SummariesOf(const Exchange& exchange, const std::string& account) {
+  ASSIGN_OR_RETURN(const api::ListKeysResponse all, ReadKeys(exchange, account));
+  Value summaries = Value::array();
+  for (const api::AccessKey& key : all.keys()) {
+    if (IsServiceAccount(exchange, key)) summaries.push_back(SummaryOf(exchange, key));
+  }
+  return summaries;
+}
+
+// The key of an earlier run of the same script: it has the wanted user and secret, and no right or
+// lifetime beyond the wanted ones.
+std::optional<api::AccessKey> FindRepeatedKey(const Exchange& exchange,
+                                              const api::CreateKeyRequest& wanted) {
+  absl::StatusOr<api::AccessKey> key = ReadKey(exchange, wanted.id(), absl::OkStatus());
+  if (!key.ok() || key->user() != wanted.user() || !IsServiceAccount(exchange, *key))
+    return std::nullopt;
+  if (!wanted.policy().empty() &&
+      wanted.policy() != StablePolicyText(PolicyForMinio(key->policy())))
+    return std::nullopt;
+  if (wanted.has_expires_unix_ms() &&
+      (key->expires_unix_ms() == 0 || key->expires_unix_ms() > wanted.expires_unix_ms())) {
+    return std::nullopt;
+  }
+  const std::string secret =
+      exchange.service.router().rights().SecretOf(key->id(), "").value_or("");
+  if (secret.empty() || secret.size() != wanted.secret().size() ||
+      CRYPTO_memcmp(secret.data(), wanted.secret().data(), secret.size()) != 0) {
+    return std::nullopt;
+  }
+  return *std::move(key);
+}
+
+absl::StatusOr<Value> ListAccessKeysOfAll(const Exchange& exchange) {
+  Exchange as_lister = exchange;
+  as_lister.requester.grant.action = "admin:ListUsers";
+  const absl::StatusOr<api::ListUsersResponse> users = ReadUsers(as_lister);
+  if (absl::IsPermissionDenied(users.status())) return ListingDenied();
+  RETURN_IF_ERROR(users.status());
+  ASSIGN_OR_RETURN(const api::ListKeysResponse all, ReadKeys(exchange, std::nullopt));
+  Value by_parent = Value::object();
+  for (const api::User& user : users->users()) by_parent[user.name()] = Value::array();
+  for (const api::AccessKey& key : all.keys()) {
+    Value& summaries = by_parent[ParentName(exchange, AccountOf(key))];
+    if (IsServiceAccount(exchange, key)) summaries.push_back(SummaryOf(exchange, key));
+  }
+  return by_parent;
+}
+
+absl::StatusOr<Value> ListAccessKeysOfSome(const Exchange& exchange) {
+  std::vector<std::string> names;
+  for (const s3::QueryParameter& parameter : exchange.query.parameters()) {
+    if (parameter.name == "users") names.push_back(parameter.value);
+  }
+  if (names.empty()) names.push_back(ParentName(exchange, exchange.requester.account));
+  Value by_parent = Value::object();
+  for (const std::string& name : names) {
+    const absl::StatusOr<std::string> account = ResolveParent(exchange, name);
+    if (s3::ErrorOf(account.status()).http_status == 404) continue;
+    RETURN_IF_ERROR(account.status());
+    ASSIGN_OR_RETURN(by_parent[name], SummariesOf(exchange, *account));
+  }
+  return by_parent;
+}
+
+}  // namespace
+
+Body AddServiceAccount(Exchange& exchange) {
+  ASSIGN_OR_RETURN(const Value body, exchange.JsonBody());
+  Fields fields(body);
+  api::CreateKeyRequest request;
+  request.set_id(fields.Text("accessKey"));
+  request.set_secret(fields.Text("secretKey"));
+  request.set_name(fields.Text("name"));
+  request.set_description(fields.Text("description"));
+  request.set_policy(fields.KeyPolicy("policy").value_or(""));
+  if (const uint64_t expiry = fields.Expiry("expiration").value_or(0); expiry != 0)
+    request.set_expires_unix_ms(expiry);
+  const std::string parent = fields.Text("targetUser");
+  RETURN_IF_ERROR(fields.status());
+  ASSIGN_OR_RETURN(const std::string account, ResolveParent(exchange, parent));
+  if (account != kStoreAccount) request.set_user(account);
+
+  absl::StatusOr<api::AccessKey> key = exchange.Call<api::AccessKey>(request, NoSuchUser());
+  if (absl::IsAlreadyExists(key.status())) {
+    if (auto repeated = FindRepeatedKey(exchange, request)) key = *std::move(repeated);
+  }
+  RETURN_IF_ERROR(Recode(key.status(), absl::StatusCode::kAlreadyExists, kIdTaken));
+  return TextOf({{"credentials",
+                  {{"accessKey", key->id()},
+                   {"secretKey", request.secret().empty() ? key->secret() : request.secret()},
+                   {"expiration", TimeText(key->expires_unix_ms())}}}});
+}
+
+Body UpdateServiceAccount(Exchange& exchange) {
+  ASSIGN_OR_RETURN(const Value body, exchange.JsonBody());
+  Fields fields(body);
+  api::UpdateKeyRequest request;
+  if (const std::string text = fields.Text("newSecretKey"); !text.empty()) request.set_secret(text);
+  if (const std::string text = fields.Text("newName"); !text.empty()) request.set_name(text);
+  if (const std::string text = fields.Text("newDescription"); !text.empty())
+    request.set_description(text);
+  if (const auto disabled = fields.Disabled("newStatus")) request.set_disabled(*disabled);
+  if (const auto policy = fields.KeyPolicy("newPolicy")) request.set_policy(*policy);
+  if (const auto expiry = fields.Expiry("newExpiration")) request.set_expires_unix_ms(*expiry);
+  RETURN_IF_ERROR(fields.status());
+  ASSIGN_OR_RETURN(const api::AccessKey key, ReadServiceAccount(exchange));
+  request.set_id(key.id());
+  RETURN_IF_ERROR(exchange.Call<api::AccessKey>(request, NoSuchServiceAccount()).status());
+  return "";
+}
+
+Body RemoveServiceAccount(Exchange& exchange) {
+  ASSIGN_OR_RETURN(const api::AccessKey key, ReadServiceAccount(exchange));
+  api::RemoveKeyRequest request;
+  request.set_id(key.id());
+  RETURN_IF_ERROR(exchange.Call<api::RemoveKeyResponse>(request, NoSuchServiceAccount()).status());
+  return "";
+}
+
+Body DescribeServiceAccount(Exchange& exchange) {
+  ASSIGN_OR_RETURN(const api::AccessKey key, ReadServiceAccount(exchange));
+  Value info = DetailsOf(exchange, key);
+  info.erase("accessKey");
+  return TextOf(info);
+}
+
+Body DescribeAccessKey(Exchange& exchange) {
+  ASSIGN_OR_RETURN(const api::AccessKey key, ReadServiceAccount(exchange));
+  Value info = DetailsOf(exchange, key);
+  info["userType"] = "Service Account";
+  info["userProvider"] = "builtin";
+  return TextOf(info);
+}
+
+Body ListServiceAccounts(Exchange& exchange) {
+  ASSIGN_OR_RETURN(const std::string account, ResolveParent(exchange, exchange.Parameter("user")));
+  ASSIGN_OR_RETURN(const Value summaries, SummariesOf(exchange, account));
+  return TextOf({{"accounts", summaries}});
+}
+
+Body ListAccessKeys(Exchange& exchange) {
+  const absl::string_view type = exchange.query.Get("listType");
+  if (type != "all" && type != "svcacc-only" && type != "sts-only" && type != "users-only")
+    return s3::MakeError(kInvalidParameter, "'listType' is not valid");
+  const bool of_all = exchange.query.Get("all") == "true";
+  if (of_all && exchange.reach == Reach::kOwnKeys) return ListingDenied();
+  ASSIGN_OR_RETURN(const Value by_parent,
+                   of_all ? ListAccessKeysOfAll(exchange) : ListAccessKeysOfSome(exchange));
+  Value result = Value::object();
+  for (const auto& parent : by_parent.items()) {
+    // Sessions are not stored, so nobody has any to list.
+    if (type == "sts-only" || (type == "svcacc-only" && parent.value().empty())) continue;
+    result[parent.key()] = {{"serviceAccounts", type == "users-only" ? Value() : parent.value()},
+                            {"stsKeys", nullptr}};
+  }
+  return TextOf(result);
+}
+
+}  // namespace ballast::admin::minio

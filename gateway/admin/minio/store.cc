@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
+#include "common/env/clock.h"
+#include "common/types/server_place.h"
+#include "gateway/admin/minio/errors.h"
+#include "gateway/admin/minio/handlers.h"
+#include "gateway/admin/minio/iam_archive.h"
+#include "gateway/admin/minio/json_fields.h"
+#include "protos/admin_cluster.pb.h"
+#include "protos/admin_identities.pb.h"
+#include "protos/admin_s3.pb.h"
+
+namespace ballast::admin::minio {
+namespace {
+
+constexpr int kQuotedProblemsMax = 5;
+
+bool IsOnline(const api::Server& disk) {
+  return disk.status().liveness() == v1::LIVENESS_ALIVE ||
+         disk.status().liveness() == v1::LIVENESS_SUSPECT;
+}
+
+bool IsHealthy(const api::Server& disk) { return IsOnline(disk) && disk.status().health() == "ok"; }
+
+// All disks form one set of one pool.
+Value DriveOf(const api::Server& disk, int index) {
+  const v1::ServerStatus& status = disk.status();
+  const std::string& name =
+      disk.registered().name().empty() ? disk.registered().address() : disk.registered().name();
+  const uint64_t free_bytes =
+      status.capacity_bytes() - std::min(status.capacity_bytes(), status.used_bytes());
+  return {{"endpoint", name},
+          {"path", name},
+          {"state", IsHealthy(disk) ? "ok" : "offline"},
+          {"uuid", disk.registered().server_id()},
+          {"totalspace", status.capacity_bytes()},
+          {"usedspace", status.used_bytes()},
+          {"availspace", status.has_available_bytes() ? status.available_bytes() : free_bytes},
+          {"pool_index", 0},
+          {"set_index", 0},
+          {"disk_index", index}};
+}
+
+Value MachinesOf(const Exchange& exchange, const api::GetStatusResponse& status,
+                 const std::string& version) {
+  Value machines = Value::array();
+  std::vector<const v1::RegisteredServer*> first_disks;  // of each of `machines`
+  for (int index = 0; index < status.servers_size(); ++index) {
+    const api::Server& disk = status.servers(index);
+    size_t at = 0;
+    while (at < first_disks.size() && !OnSameMachine(*first_disks[at], disk.registered())) ++at;
+    if (at == first_disks.size()) {
+      first_disks.push_back(&disk.registered());
+      machines.push_back({{"state", "offline"},
+                          {"endpoint", disk.registered().address()},
+                          {"version", version},
+                          {"poolNumber", 1},
+                          {"poolNumbers", {1}}});
+    }
+    if (IsOnline(disk)) machines[at]["state"] = "online";
+    machines[at]["drives"].push_back(DriveOf(disk, index));
+  }
+  if (machines.size() == 1) {
+    machines[0]["endpoint"] = std::string(exchange.host);
+    machines[0]["uptime"] = absl::ToInt64Seconds(exchange.uptime);
+  }
+  Value network = Value::object();
+  for (const Value& machine : machines)
+    network[machine["endpoint"].get<std::string>()] = machine["state"];
+  for (Value& machine : machines) machine["network"] = network;
+  return machines;
+}
+
+// The member of MinIO's report that lists entries of this kind.
+const char* ListNameOf(absl::string_view kind) {
+  if (kind == "policy") return "policies";
+  if (kind == "group") return "groups";
+  return kind == "user" ? "users" : "serviceAccounts";
+}
+
+absl::Status ImportRefusal(const api::ImportIdentitiesResponse& response) {
+  std::string text = "nothing was imported";
+  for (int index = 0; index < std::min(response.problems_size(), kQuotedProblemsMax); ++index) {
+    const api::ImportIdentitiesResponse::Entry& entry = response.problems(index);
+    absl::StrAppend(&text, "; ", entry.kind(), " '", entry.name(), "': ", entry.problem());
+  }
+  if (response.problems_size() > kQuotedProblemsMax)
+    absl::StrAppend(&text, "; and ", response.problems_size() - kQuotedProblemsMax, " more");
+  return s3::MakeError(kInvalidParameter, text);
+}
+
+}  // namespace
+
+Body SetBucketQuota(Exchange& exchange) {
+  ASSIGN_OR_RETURN(const Value body, exchange.JsonBody());
+  Fields fields(body);
+  const uint64_t size = fields.Number("size");
+  api::SetQuotaRequest request;
+  request.set_bucket(exchange.Parameter("bucket"));
+  request.set_quota_bytes(size != 0 ? size : fields.Number("quota"));
+  const std::string type = fields.Text("quotatype");
+  RETURN_IF_ERROR(fields.status());
+  if (!type.empty() && type != "hard")
+    return s3::MakeError(kInvalidParameter, "'quotatype' must be hard");
+  RETURN_IF_ERROR(exchange.Call<api::Bucket>(request, NoSuchBucket()).status());
+  return "";
+}
+
+Body GetBucketQuota(Exchange& exchange) {
+  api::GetBucketRequest request;
+  request.set_bucket(exchange.Parameter("bucket"));
+  ASSIGN_OR_RETURN(const auto bucket, exchange.Call<api::Bucket>(request, NoSuchBucket()));
+  Value quota = {{"quota", bucket.quota_bytes()}, {"size", bucket.quota_bytes()}};
+  if (bucket.quota_bytes() != 0) quota["quotatype"] = "hard";
+  return TextOf(quota);
+}
+
+Body DescribeStore(Exchange& exchange) {
+  ASSIGN_OR_RETURN(const auto server, exchange.Call<api::DescribeResponse>(api::DescribeRequest()));
+  ASSIGN_OR_RETURN(const auto status,
+                   exchange.Call<api::GetStatusResponse>(api::GetStatusRequest()));
+  ASSIGN_OR_RETURN(const auto all,
+                   exchange.Call<api::ListBucketsResponse>(api::ListBucketsRequest()));
+  uint64_t objects = 0;
+  uint64_t versions = 0;
+  uint64_t markers = 0;
+  uint64_t bytes = 0;
+  for (const api::Bucket& bucket : all.buckets()) {
+    objects += bucket.objects();
+    if (bucket.versioning() != "off") versions += bucket.objects() + bucket.noncurrent_versions();
+    markers += bucket.delete_markers();
+    bytes += bucket.object_bytes() + bucket.noncurrent_bytes();
+  }
+  const auto online = std::count_if(status.servers().begin(), status.servers().end(), IsHealthy);
+  const Value set = {{"id", 0},
+                     {"rawUsage", status.capacity().used_bytes()},
+                     {"rawCapacity", status.capacity().total_bytes()},
+                     {"usage", bytes},
+                     {"objectsCount", objects},
+                     {"versionsCount", versions},
+                     {"deleteMarkersCount", markers}};
+  return TextOf({{"mode", status.has_outage() ? "offline" : "online"},
+                 {"deploymentID", status.cluster_id()},
+                 {"buckets", {{"count", all.buckets_size()}}},
+                 {"objects", {{"count", objects}}},
+                 {"versions", {{"count", versions}}},
+                 {"deletemarkers", {{"count", markers}}},
+                 {"usage", {{"size", bytes}}},
+                 {"backend",
+                  {{"backendType", "Erasure"},
+                   {"onlineDisks", online},
+                   {"offlineDisks", status.servers_size() - online},
+                   {"standardSCParity", status.capacity().parity_fragments()},
+                   {"totalSets", {1}},
+                   {"totalDrivesPerSet", {status.servers_size()}}}},
+                 {"servers", MachinesOf(exchange, status, server.version())},
+                 {"pools", {{"0", {{"0", set}}}}}});
+}
+
+Body ExportArchive(Exchange& exchange) {
+  ASSIGN_OR_RETURN(const auto identities,
+                   exchange.Call<api::Identities>(api::ExportIdentitiesRequest()));
+  return ZipArchive(ArchiveOfIdentities(identities, exchange.RootUser(), RealClock().WallNow()));
+}
+
+Body ImportArchive(Exchange& exchange) {
+  ASSIGN_OR_RETURN(const ArchiveFiles files, UnzipArchive(exchange.body));
+  ASSIGN_OR_RETURN(
+      ArchiveIdentities read,
+      IdentitiesOfArchive(files, exchange.reach == Reach::kStore ? exchange.RootUser() : ""));
+  api::ImportIdentitiesRequest request;
+  *request.mutable_identities() = std::move(read.identities);
+  ASSIGN_OR_RETURN(const auto response, exchange.Call<api::ImportIdentitiesResponse>(request));
+  if (!response.problems().empty()) return ImportRefusal(response);
+  Value report = {{"added", Value::object()}, {"skipped", Value::object()}};
+  for (const auto* entries : {&response.created(), &response.updated()}) {
+    for (const auto& entry : *entries)
+      report["added"][ListNameOf(entry.kind())].push_back(entry.name());
+  }
+  for (const Omission& one : read.omissions)
+    report["skipped"][ListNameOf(one.kind)].push_back(
+        absl::StrCat(one.name, " (", one.reason, ")"));
+  return TextOf(report);
+}
+
+}  // namespace ballast::admin::minio
