@@ -114,6 +114,8 @@ class Method:
     key: str
     effect: str
     command: str
+    action: str
+    own_keys: bool
 
 
 class Source:
@@ -216,7 +218,7 @@ class Service:
             self.methods.append(Method(
                 method.name, source.comment(path), section, method.input_type, method.output_type,
                 method.server_streaming, word("Role", access.role), word("Key", access.key),
-                word("Effect", access.effect), access.command))
+                word("Effect", access.effect), access.command, access.action, access.own_keys))
 
     def reachable(self, roots: list[str]) -> set[str]:
         found: set[str] = set()
@@ -293,6 +295,8 @@ def openapi_operation(service: Service, method: Method) -> Json:
         "description": join_sentences(method.comment, grpc_only),
         "x-ballast-role": method.role,
         "x-ballast-key": method.key,
+        "x-ballast-action": method.action,
+        "x-ballast-own-keys": method.own_keys,
         "x-ballast-effect": method.effect,
         "x-ballast-command": method.command,
         "x-ballast-streams": method.streams,
@@ -424,6 +428,8 @@ and the [OpenAPI document](../../{OPENAPI_PATH}) have their requests, responses 
 | role | the least role of a gRPC caller: `client`, `node`, `administrator`, or `local_user`, which is root or the \
 server's user on its machine |
 | key | the least access key of an HTTP or console caller: `read_only` or `unrestricted`; `none` if no key suffices |
+| action | what a [policy](../s3/access.md#administrators) must allow to any other key. Without one, no policy \
+suffices. Users may call those marked "own" for their own keys |
 | effect | `read`; `read_secrets`; `idempotent`, a change that is safe to repeat; or `change`, whose repetition may \
 fail or make a second change. All but `read` are audited |
 """
@@ -433,9 +439,10 @@ def methods_page(service: Service) -> str:
     lines = [METHODS_PAGE_HEAD.rstrip()]
     for title, note in service.sections.items():
         lines += ["", f"## {title}", "", *([note, ""] if note else []),
-                  "| method | subcommand | role | key | effect | description |", "|---|---|---|---|---|---|"]
+                  "| method | subcommand | role | key | action | effect | description |", "|---" * 7 + "|"]
         lines += [f"| `{method.name}`{' (stream)' if method.streams else ''} | `{method.command}` | {method.role} | "
-                  f"{method.key} | {method.effect} | {first_sentence(method.comment).replace('|', '&#124;')} |"
+                  f"{method.key} | {method.action and f'`{method.action}`'}{', own' if method.own_keys else ''} | "
+                  f"{method.effect} | {first_sentence(method.comment).replace('|', '&#124;')} |"
                   for method in service.methods if method.section == title]
     return "\n".join(lines) + "\n"
 

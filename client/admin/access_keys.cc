@@ -35,7 +35,9 @@ constexpr size_t kKeyTextBytesMax = 256;
 // The metadata entry with the key's user after a colon, so that a listing finds a user's keys.
 constexpr char kKeyUserEntry[] = "user";
 
-Records KeyRecords(Client& client) { return {client, "access_keys"}; }
+constexpr absl::string_view kKeyDirectory = "access_keys";
+
+Records KeyRecords(Client& client) { return {client, kKeyDirectory}; }
 
 std::string Draw(size_t length, size_t letters) {
   std::string text;
@@ -164,6 +166,9 @@ absl::Status ValidateAdoptedKey(const AccessKey& key) {
   return absl::OkStatus();
 }
 
+AccessKeys::AccessKeys(Client& client, Clock& clock)
+    : client_(client), clock_(clock), found_(client, kKeyDirectory) {}
+
 absl::StatusOr<AccessKey> AccessKeys::Create(AccessKey wanted) {
   RETURN_IF_ERROR(ValidateAccessKey(wanted));
   return Adopt(std::move(wanted));
@@ -232,7 +237,7 @@ absl::Status AccessKeys::Write(const AccessKey& key, uint64_t generation) {
   }
   absl::Status status =
       KeyRecords(client_).Write(key.id, record, generation, {{kKeyUserEntry, ":" + key.user}});
-  found_.Forget(key.id);
+  found_.Forget();
   return status;
 }
 
@@ -301,22 +306,21 @@ absl::Status AccessKeys::SealAll() {
 
 absl::Status AccessKeys::Remove(const std::string& id) {
   const absl::Status status = IsId(id) ? KeyRecords(client_).Remove(id) : NoSuchKey(id);
-  found_.Forget(id);
+  found_.Forget();
   return absl::IsNotFound(status) ? NoSuchKey(id) : status;
 }
 
 absl::StatusOr<AccessKey> AccessKeys::Find(absl::string_view id) {
-  const SteadyTime now = clock_.SteadyNow();
-  if (auto found = found_.Find(id, now); found.has_value()) {
-    return *std::move(found);
-  }
-  absl::StatusOr<Stored> stored = Read(std::string(id));
-  absl::StatusOr<AccessKey> key = stored.status().ok() ? NoSuchKey(id) : stored.status();
-  if (stored.ok() && !stored->key.secret.empty()) key = std::move(stored->key);
-  if (key.ok() || absl::IsNotFound(key.status())) {
-    found_.Keep(id, now, key);
-  }
-  return key;
+  if (!IsId(id)) return NoSuchKey(id);
+  const auto read = [&](uint64_t& generation) -> absl::StatusOr<AccessKey> {
+    ASSIGN_OR_RETURN(Stored stored, Read(std::string(id)));
+    if (stored.key.secret.empty()) return NoSuchKey(id);
+    generation = stored.generation;
+    return std::move(stored.key);
+  };
+  ASSIGN_OR_RETURN(const auto key, found_.Find<AccessKey>(id, clock_.SteadyNow(), read));
+  if (key == nullptr) return NoSuchKey(id);
+  return *key;
 }
 
 absl::StatusOr<AccessKeys::Stored> AccessKeys::Read(const std::string& id) {

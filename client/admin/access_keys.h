@@ -9,6 +9,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/synchronization/mutex.h"
+#include "client/admin/record_cache.h"
 #include "client/client_parts.h"
 #include "client/master/recent_values.h"
 #include "common/env/clock.h"
@@ -45,8 +46,7 @@ absl::Status ValidateAdoptedKey(const AccessKey& key);
 // answer for that long, also that there is no such key. Concurrency: thread-safe. Failure: Client's.
 class AccessKeys {
  public:
-  explicit AccessKeys(Client& client, Clock& clock = RealClock())
-      : client_(client), clock_(clock) {}
+  explicit AccessKeys(Client& client, Clock& clock = RealClock());
 
   // Stores a key. An empty id or secret is drawn. ALREADY_EXISTS: there is one of this id. INVALID_ARGUMENT:
   // id or secret are not as above, or there are too many buckets.
@@ -71,6 +71,8 @@ class AccessKeys {
 
   // NOT_FOUND, also if its secret cannot be decrypted. As of a second ago at most.
   absl::StatusOr<AccessKey> Find(absl::string_view id);
+  // Later calls of Find see the changes that were made before this one.
+  void Forget() { found_.Forget(); }
   // Encrypts the secrets that were stored in plain text, if the cluster has a sealing key.
   absl::Status SealAll();
   // Empty if the cluster has none.
@@ -92,7 +94,7 @@ class AccessKeys {
 
   Client& client_;
   Clock& clock_;
-  RecentValues<absl::StatusOr<AccessKey>> found_;
+  RecordCache found_;
   absl::Mutex mu_;
   std::string sealing_key_ ABSL_GUARDED_BY(mu_);  // never changes once it is known
 };

@@ -44,7 +44,7 @@ NamedPolicy PolicyOf(const BuiltInPolicy& built_in) {
           true};
 }
 
-Records PolicyRecords(Client& client) { return {client, "s3/policies"}; }
+Records PolicyRecords(Client& client) { return {client, kNamedPolicyDirectory}; }
 
 absl::Status NoSuchPolicy(absl::string_view name) {
   return absl::NotFoundError(absl::StrCat("no such policy: '", name, "'"));

@@ -15,6 +15,11 @@
 
 namespace ballast::client {
 
+// Below kReservedPrefix.
+inline constexpr absl::string_view kUserDirectory = "s3/users";
+inline constexpr absl::string_view kUserGroupDirectory = "s3/groups";
+inline constexpr absl::string_view kNamedPolicyDirectory = "s3/policies";
+
 // The small objects below one reserved prefix, by name. Thread-safe. Failure: Client's.
 class Records {
  public:

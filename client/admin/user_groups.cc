@@ -15,7 +15,7 @@ namespace {
 
 constexpr size_t kGroupNameBytesMax = 128;
 
-Records GroupRecords(Client& client) { return {client, "s3/groups"}; }
+Records GroupRecords(Client& client) { return {client, kUserGroupDirectory}; }
 
 absl::Status NoSuchGroup(absl::string_view name) {
   return absl::NotFoundError(absl::StrCat("no such group: '", name, "'"));

@@ -20,7 +20,7 @@ namespace {
 constexpr size_t kUserNameBytesMax = 128;
 constexpr size_t kUserTextBytesMax = 256;
 
-Records UserRecords(Client& client) { return {client, "s3/users"}; }
+Records UserRecords(Client& client) { return {client, kUserDirectory}; }
 
 absl::Status NoSuchUser(absl::string_view name) {
   return absl::NotFoundError(absl::StrCat("no such user: '", name, "'"));
@@ -132,6 +132,8 @@ absl::StatusOr<User> Users::Create(User wanted) {
 absl::StatusOr<User> Users::CreateWithoutKeys(User wanted) {
   RETURN_IF_ERROR(ValidateUser(wanted));
   RETURN_IF_ERROR(CheckEmailFree(wanted));
+  if (wanted.provider.empty() && absl::StartsWith(wanted.name, "oidc$"))
+    return InvalidArgument("names that start with 'oidc$' are reserved for OpenID providers");
   if (wanted.display_name.empty()) wanted.display_name = wanted.name;
   NormalizeNames(wanted.policies);
   NormalizeNames(wanted.groups);

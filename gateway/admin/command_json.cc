@@ -129,6 +129,8 @@ Json LineOf(const Message& response) {
   if (As<api::RemoveServersResponse>(response) != nullptr) return json["cost"];
   if (As<api::ListKeysResponse>(response) != nullptr) return json["keys"];
   if (As<api::ListUsersResponse>(response) != nullptr) return json["users"];
+  if (As<api::ListUserGroupsResponse>(response) != nullptr) return json["groups"];
+  if (As<api::ListNamedPoliciesResponse>(response) != nullptr) return json["policies"];
   if (As<api::AccessKey>(response) != nullptr) return Without(json, {"rights"});
   if (As<api::User>(response) != nullptr) return Without(json, {"buckets", "rights"});
   if (As<api::InviteResponse>(response) != nullptr)

@@ -255,8 +255,14 @@ Json Redacted(const Message& message) {
   for (const Field* const field : fields) {
     if (field->options().GetExtension(api::secret)) continue;
     const std::string name(field->name());
-    const bool nested = field->cpp_type() == Field::CPPTYPE_MESSAGE && !field->is_repeated();
-    json[name] = nested ? Redacted(from.GetMessage(message, field)) : all[name];
+    if (field->cpp_type() != Field::CPPTYPE_MESSAGE) {
+      json[name] = all[name];
+    } else if (!field->is_repeated()) {
+      json[name] = Redacted(from.GetMessage(message, field));
+    } else {
+      for (int n = 0; n < from.FieldSize(message, field); ++n)
+        json[name].push_back(Redacted(from.GetRepeatedMessage(message, field, n)));
+    }
   }
   return json;
 }

@@ -138,6 +138,8 @@ absl::Status Service::Run(const Method& method, const Requester& requester, Read
   absl::Status status = Authorize(method, requester.grant);
   if (status.ok()) status = read(*request);
   if (status.ok()) status = Execute(method, requester, *request, cancel, send);
+  // A script's next request can rely on the change.
+  if (status.ok() && method.audited()) router_.rights().Forget();
   if (absl::IsCancelled(status) && stop_.cancelled())
     status = absl::UnavailableError("the server is stopping");
   if (method.audited() || absl::IsPermissionDenied(status)) log(status);

@@ -46,6 +46,7 @@ ONLY_IN = [
     (r"^(boost|openssl)/",
      r"gateway/s3/(http|crypto|auth|body|oidc)/|gateway/admin/minio/|tools/import/|common/security/|bench/|tests/"),
     (r"^(argon2|zip)\.h$", r"gateway/admin/minio/|tests/"),
+    (r"^yaml-cpp/", r"tools/apply/"),
     (r"^cjose/", r"gateway/s3/oidc/|tests/"),
     (r"^(highwayhash/|msgpack)", r"tools/import/|tests/"),
     (r"^curl/", r"gateway/s3/(http/curl_handles|notify/|oidc/)|tools/import/"),

@@ -20,7 +20,8 @@ if(BALLAST_GRPC)
     DEPS admin_methods client client_cli common_disk_arguments s3_import)
   ballast_library(s3_admin
     SOURCES s3/access_verbs.cc s3/bucket_verbs.cc s3/encryption_verbs.cc s3/explain_access.cc s3/rewind_verb.cc
-            s3/trace_verb.cc s3/webhook_verbs.cc
+            s3/identity_change_verbs.cc s3/named_policy_verbs.cc s3/trace_verb.cc s3/user_group_verbs.cc
+            s3/openid_verbs.cc s3/webhook_verbs.cc
     DEPS admin_methods client_admin s3_import)
   ballast_library(cli_endpoint_objects
     SOURCES objects/endpoint_client.cc objects/endpoint_listing.cc objects/endpoint_objects.cc
@@ -29,7 +30,7 @@ if(BALLAST_GRPC)
     target_compile_options(${library} PRIVATE -O1)
   endforeach()
 
-  ballast_binary(ballast SOURCES commands.cc main.cc DEPS backup_cli cli_endpoint_objects client_admin s3_admin)
+  ballast_binary(ballast SOURCES commands.cc main.cc DEPS apply_cli backup_cli cli_endpoint_objects client_admin s3_admin)
   # Scripts start it once for each object. The servers keep the shared libraries, and so the system's updates of them.
   if(BALLAST_HAS_LLD AND NOT BALLAST_SANITIZE)
     set_target_properties(ballast PROPERTIES CXX_LINKER_LAUNCHER ${CMAKE_SOURCE_DIR}/cmake/link_archives.sh)

@@ -9,6 +9,7 @@
 #include "client/public/cancellation.h"
 #include "common/cli/descriptors.h"
 #include "common/cli/inherited_state.h"
+#include "tools/apply/apply_verb.h"
 #include "tools/backup/verbs.h"
 #include "tools/ballast/cli_options.h"
 #include "tools/ballast/commands.h"
@@ -46,10 +47,13 @@ void AddOuterVerbs(ballast::client::Verbs& verbs) {
   ballast::client::AddMemberVerbs(verbs);
   ballast::client::AddSecurityVerbs(verbs);
   ballast::backup::AddBackupVerbs(verbs);
+  ballast::apply::AddApplyVerb(verbs);
+  ballast::s3::AddOpenIdVerbs(verbs);
 
   verbs.Section("everyday use", {"status", "disk", "machine", "key", "bucket", "protection"});
   verbs.Section("objects", {"put", "get", "ls", "stat", "cp", "rm", "replicas"});
-  verbs.Section("access", {"user", "policy", "encryption", "credentials", "secure"});
+  verbs.Section("access",
+                {"user", "policy", "apply", "openid", "encryption", "credentials", "secure"});
   verbs.Section("moving and recovering data", {"import", "rewind", "backup", "restore", "webhook"});
   verbs.Section("diagnosis", {"explain", "trace", "fsck", "copies", "health"});
   verbs.Section("tuning", {"settings", "rebalance", "repair", "free"});

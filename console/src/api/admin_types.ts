@@ -571,6 +571,8 @@ export interface CreateUserRequest {
   /** Also creates the user's primary key, whose id is the user's name. 8 to 128 bytes in one line. Never logged. */
   secret?: string;
   disabled?: boolean;
+  /** default: as minio_rules */
+  manage_keys?: boolean;
 }
 
 export interface Credential {
@@ -1173,7 +1175,7 @@ export interface IdentitiesUser {
   secret?: string;
   minio_rules?: boolean;
   create_buckets?: boolean;
-  /** default: true */
+  /** default: as minio_rules */
   manage_keys?: boolean;
   display_name?: string;
   email?: string;
@@ -1192,7 +1194,7 @@ export interface IdentitiesUserInput {
   secret?: string;
   minio_rules?: boolean;
   create_buckets?: boolean;
-  /** default: true */
+  /** default: as minio_rules */
   manage_keys?: boolean;
   display_name?: string;
   email?: string;

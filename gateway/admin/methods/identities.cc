@@ -85,7 +85,7 @@ absl::StatusOr<api::User> CreateUser(Call& call, const api::CreateUserRequest& r
   wanted.creates_buckets = request.create_buckets();
   wanted.minio_rules = request.minio_rules();
   wanted.disabled = request.disabled();
-  wanted.manages_keys = true;
+  wanted.manages_keys = request.has_manage_keys() ? request.manage_keys() : request.minio_rules();
   if (request.has_secret()) RETURN_IF_ERROR(CheckPrimaryKey(call, wanted.name, request.secret()));
   ASSIGN_OR_RETURN(const client::User user, client::Users(call.client).Create(wanted));
   if (request.has_secret()) RETURN_IF_ERROR(SetPrimaryKey(call, user.name, request.secret()));

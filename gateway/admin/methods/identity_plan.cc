@@ -157,7 +157,7 @@ class IdentityPlanner {
         SetNames(before->groups, *entry.mutable_groups());
       SetNames(*joined, *entry.mutable_groups());
     }
-    client::User after = before == nullptr ? NewUser(name) : *before;
+    client::User after = before == nullptr ? NewUser(entry) : *before;
     ApplyEntry(entry, after);
     RETURN_IF_ERROR(client::ValidateUser(after));
     if (!after.policy.empty() && (before == nullptr || after.policy != before->policy))
@@ -307,10 +307,10 @@ void ApplyEntry(const Identities::Key& entry, client::AccessKey& key) {
     key.buckets.assign(entry.buckets().names().begin(), entry.buckets().names().end());
 }
 
-client::User NewUser(const std::string& name) {
+client::User NewUser(const Identities::User& entry) {
   client::User user;
-  user.name = name;
-  user.manages_keys = true;
+  user.name = entry.name();
+  user.manages_keys = entry.minio_rules();
   return user;
 }
 

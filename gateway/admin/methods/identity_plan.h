@@ -50,7 +50,7 @@ void ApplyEntry(const api::Identities::User& entry, client::User& user);
 void ApplyEntry(const api::Identities::Key& entry, client::AccessKey& key);
 
 // What a new entry is applied to.
-client::User NewUser(const std::string& name);
+client::User NewUser(const api::Identities::User& entry);
 client::AccessKey NewKey(const api::Identities::Key& entry);
 
 // Without the keys of the store's own account, unless `reach` includes them.

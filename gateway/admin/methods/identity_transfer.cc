@@ -38,7 +38,7 @@ absl::StatusOr<api::Identities> ExportIdentities(Call& call, const api::ExportId
 absl::Status WriteUser(client::Users& users, const api::Identities::User& entry, bool exists,
                        bool has_keys) {
   if (!exists) {
-    client::User user = NewUser(entry.name());
+    client::User user = NewUser(entry);
     ApplyEntry(entry, user);
     absl::Status created = (has_keys ? users.Create(user) : users.CreateWithoutKeys(user)).status();
     if (!absl::IsAlreadyExists(created) || !users.Find(entry.name()).ok()) return created;

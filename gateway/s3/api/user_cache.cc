@@ -4,34 +4,34 @@
 #include <utility>
 
 #include "client/admin/named_policies.h"
+#include "client/admin/records.h"
 #include "client/admin/user_groups.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 
 namespace ballast::s3 {
-namespace {
 
-// A value that is NOT_FOUND is kept as null.
-template <typename Value, typename Read>
-absl::StatusOr<std::shared_ptr<const Value>> FindOrRead(
-    client::RecentValues<std::shared_ptr<const Value>>& cache, absl::string_view name, Read read) {
-  const SteadyTime now = RealClock().SteadyNow();
-  if (auto known = cache.Find(name, now)) return *std::move(known);
-  const absl::StatusOr<std::shared_ptr<const Value>> value = read();
-  if (!absl::IsNotFound(value.status())) RETURN_IF_ERROR(value.status());
-  cache.Keep(name, now, value.value_or(nullptr));
-  return value.value_or(nullptr);
+UserCache::UserCache(client::Client& client)
+    : client_(client),
+      users_(client, client::kUserDirectory),
+      groups_(client, client::kUserGroupDirectory),
+      policies_(client, client::kNamedPolicyDirectory) {}
+
+void UserCache::Forget() {
+  users_.Forget();
+  groups_.Forget();
+  policies_.Forget();
 }
-
-}  // namespace
 
 absl::StatusOr<std::shared_ptr<const UserCache::Entry>> UserCache::Find(absl::string_view name) {
   if (!client::IsUserName(name)) return std::shared_ptr<const Entry>();
-  return FindOrRead(users_, name, [&]() -> absl::StatusOr<std::shared_ptr<const Entry>> {
+  const auto read = [&](uint64_t& generation) -> absl::StatusOr<Entry> {
     ASSIGN_OR_RETURN(client::User user, client::Users(client_).Find(std::string(name)));
+    generation = user.generation;
     std::shared_ptr<const iam::Policy> policy = iam::LoadPolicy(user.policy);
-    return std::make_shared<const Entry>(Entry{std::move(user), std::move(policy)});
-  });
+    return Entry{std::move(user), std::move(policy)};
+  };
+  return users_.Find<Entry>(name, RealClock().SteadyNow(), read);
 }
 
 absl::StatusOr<iam::Principal> UserCache::PrincipalOf(const Entry& entry) {
@@ -45,11 +45,14 @@ absl::StatusOr<iam::Principal> UserCache::PrincipalOf(const Entry& entry) {
   principal.minio_rules = user.minio_rules;
   for (const std::string& name : user.policies) RETURN_IF_ERROR(Attach(name, "", principal));
   for (const std::string& name : user.groups) {
-    const auto read = [&]() -> absl::StatusOr<std::shared_ptr<const client::UserGroup>> {
-      ASSIGN_OR_RETURN(client::UserGroup group, client::UserGroups(client_).Find(name));
-      return std::make_shared<const client::UserGroup>(std::move(group));
+    if (!client::ValidateGroupName(name).ok()) continue;
+    const auto read = [&](uint64_t& generation) {
+      absl::StatusOr<client::UserGroup> group = client::UserGroups(client_).Find(name);
+      if (group.ok()) generation = group->generation;
+      return group;
     };
-    ASSIGN_OR_RETURN(const auto group, FindOrRead(groups_, name, read));
+    ASSIGN_OR_RETURN(const auto group,
+                     groups_.Find<client::UserGroup>(name, RealClock().SteadyNow(), read));
     if (group == nullptr || group->disabled) continue;
     principal.groups.push_back(name);
     for (const std::string& policy : group->policies)
@@ -60,18 +63,25 @@ absl::StatusOr<iam::Principal> UserCache::PrincipalOf(const Entry& entry) {
 
 absl::Status UserCache::Attach(const std::string& name, const std::string& group,
                                iam::Principal& principal) {
-  const auto read = [&]() -> absl::StatusOr<std::shared_ptr<const iam::Policy>> {
+  if (!client::ValidatePolicyName(name).ok()) return absl::OkStatus();
+  const auto read = [&](uint64_t& generation) -> absl::StatusOr<iam::Policy> {
     ASSIGN_OR_RETURN(const client::NamedPolicy named, client::NamedPolicies(client_).Find(name));
-    return iam::LoadNamedPolicy(named.text);
+    generation = named.generation;
+    // An empty text cannot be stored. Like any that cannot be parsed, it denies everything.
+    return *iam::LoadNamedPolicy(named.text.empty() ? " " : named.text);
   };
-  ASSIGN_OR_RETURN(auto policy, FindOrRead(policies_, name, read));
+  ASSIGN_OR_RETURN(auto policy, policies_.Find<iam::Policy>(name, RealClock().SteadyNow(), read));
   if (policy != nullptr) principal.attached.push_back({name, group, std::move(policy)});
   return absl::OkStatus();
 }
 
 std::shared_ptr<const iam::Policy> UserCache::KeyPolicy(const std::string& text) {
   if (text.empty()) return nullptr;
-  return *FindOrRead(key_policies_, text, [&] { return iam::LoadNamedPolicy(text); });
+  const SteadyTime now = RealClock().SteadyNow();
+  if (auto known = key_policies_.Find(text, now)) return *std::move(known);
+  std::shared_ptr<const iam::Policy> policy = iam::LoadNamedPolicy(text);
+  key_policies_.Keep(text, now, policy);
+  return policy;
 }
 
 }  // namespace ballast::s3

@@ -6,13 +6,10 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "client/admin/record_cache.h"
 #include "client/admin/users.h"
 #include "client/master/recent_values.h"
 #include "gateway/s3/policy/evaluator.h"
-
-namespace ballast::client {
-struct UserGroup;
-}  // namespace ballast::client
 
 namespace ballast::s3 {
 
@@ -25,7 +22,7 @@ class UserCache {
     std::shared_ptr<const iam::Policy> policy;  // the user's own
   };
 
-  explicit UserCache(client::Client& client) : client_(client) {}
+  explicit UserCache(client::Client& client);
 
   // Null if there is none.
   absl::StatusOr<std::shared_ptr<const Entry>> Find(absl::string_view name);
@@ -33,14 +30,16 @@ class UserCache {
   absl::StatusOr<iam::Principal> PrincipalOf(const Entry& entry);
   // Null for an empty text.
   std::shared_ptr<const iam::Policy> KeyPolicy(const std::string& text);
+  // Later calls see the changes that were made before this one.
+  void Forget();
 
  private:
   absl::Status Attach(const std::string& name, const std::string& group, iam::Principal& principal);
 
   client::Client& client_;
-  client::RecentValues<std::shared_ptr<const Entry>> users_;
-  client::RecentValues<std::shared_ptr<const client::UserGroup>> groups_;
-  client::RecentValues<std::shared_ptr<const iam::Policy>> policies_;
+  client::RecordCache users_;
+  client::RecordCache groups_;
+  client::RecordCache policies_;
   client::RecentValues<std::shared_ptr<const iam::Policy>> key_policies_;  // by their text
 };
 

@@ -16,7 +16,8 @@
 namespace ballast::s3 {
 namespace {
 
-constexpr size_t kKeysMax = 1024;
+constexpr size_t kKeysMax = 32768;
+constexpr size_t kCachedScopeBytesMax = 128;  // the client chooses the scope
 
 absl::string_view ValueOf(absl::Span<const FormField> fields, absl::string_view name) {
   for (const FormField& field : fields) {
@@ -230,6 +231,7 @@ absl::StatusOr<std::string> Authenticator::SigningKey(const CredentialV4& creden
     }
   }
   const std::string key = DeriveKeyV4(secret, credential);
+  if (scope.size() > credential.access_key_id.size() + kCachedScopeBytesMax) return key;
   absl::MutexLock lock(&mu_);
   if (keys_.size() >= kKeysMax) {
     keys_.clear();

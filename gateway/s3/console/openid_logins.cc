@@ -103,6 +103,7 @@ absl::StatusOr<oidc::Identity> AdmitSubject(const oidc::Provider& provider,
   RETURN_IF_ERROR(
       accounts.Update(provider.name, identity,
                       admitted.ok() ? std::optional(RealClock().WallNow()) : std::nullopt));
+  rights.Forget();
   RETURN_IF_ERROR(admitted);
   return identity;
 }

@@ -16,6 +16,8 @@ from cluster_case import CALL_SECONDS, TOP
 POLICY = json.dumps({"Statement": [{"Effect": "Allow", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::files/*"}]})
 SECRET = "a-supplied-secret"
 TOKEN = "a-webhook-token"
+JWKS = """{"keys": [{"kty": "EC", "crv": "P-256", "x": "axfR8uEsQkf4vOblY6RA8ncDfYEt6zOg9KE5RdiYwpY",
+                    "y": "T-NC4v4af5uO5-tKfA-eFivOM1drMV7Oy7ZAaDe_UfU"}]}"""
 
 
 def scenario(disk, public_key):
@@ -91,6 +93,9 @@ def scenario(disk, public_key):
         ("AddWebhook", {"name": "hook", "url": f"http://127.0.0.1:1/{TOKEN}", "token": TOKEN}),
         ("ListWebhooks", {}),
         ("RemoveWebhook", {"name": "hook"}),
+        ("PutOpenIdProvider", {"name": "sso", "issuer": "i", "jwks": JWKS, "client_id": "a", "client_secret": TOKEN}),
+        ("ListOpenIdProviders", {}),
+        ("RemoveOpenIdProvider", {"name": "sso"}),
         ("RotateEncryption", {}),
         ("GetEncryption", {}),
     ]

@@ -44,6 +44,7 @@ CLIENT = {
 }
 ADMINISTRATOR_ONLY = {
     "Backup",
+    "ExportIdentities",
     "Trace",
     "ReclaimSpace",
     "StartRebalance",

@@ -19,7 +19,7 @@ if(BALLAST_GRPC)
   ballast_test(s3_endpoint_test LABEL unit SOURCES s3/object_facts_test.cc s3/operations_test.cc DEPS s3_endpoint)
 endif()
 ballast_test(s3_policy_test LABEL unit
-  SOURCES s3/evaluator_test.cc s3/policy_test.cc s3/sessions_test.cc
+  SOURCES s3/evaluator_test.cc s3/named_policy_test.cc s3/policy_test.cc s3/sessions_test.cc
   DEPS s3_http s3_policy)
 ballast_test(s3_metrics_test LABEL unit SOURCES s3/request_metrics_test.cc DEPS s3_metrics)
 ballast_test(s3_console_test LABEL unit SOURCES s3/console_test.cc DEPS s3_console_rules s3_traffic)

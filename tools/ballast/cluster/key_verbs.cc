@@ -12,6 +12,7 @@
 #include "gateway/admin/request_checks.h"
 #include "protos/admin_s3.pb.h"
 #include "tools/ballast/command.h"
+#include "tools/ballast/policy_file.h"
 #include "tools/ballast/verbs.h"
 
 // The verbs about access keys of the S3 endpoint.
@@ -19,7 +20,7 @@
 namespace ballast::client {
 namespace {
 
-absl::Status RunKeyCreate(Command& command, const AccessKey& wanted) {
+absl::Status RunKeyCreate(Command& command, const AccessKey& wanted, const FlagText& policy_file) {
   api::CreateKeyRequest request;
   if (!wanted.user.empty()) request.set_user(wanted.user);
   if (wanted.expires_unix_ms != 0) request.set_expires_unix_ms(wanted.expires_unix_ms);
@@ -27,6 +28,11 @@ absl::Status RunKeyCreate(Command& command, const AccessKey& wanted) {
   request.mutable_buckets()->Add(wanted.buckets.begin(), wanted.buckets.end());
   request.set_id(wanted.id);
   request.set_secret(wanted.secret);
+  request.set_name(wanted.name);
+  request.set_description(wanted.description);
+  if (policy_file.has_value()) {
+    ASSIGN_OR_RETURN(*request.mutable_policy(), ReadPolicyFile(*policy_file));
+  }
   ASSIGN_OR_RETURN(const auto key, command.Call<api::AccessKey>(request));
   // A supplied secret is never printed.
   if (key.secret().empty())
@@ -42,13 +48,14 @@ absl::Status RunKeyCreate(Command& command, const AccessKey& wanted) {
 }  // namespace
 
 void AddKeyVerbs(Verbs& verbs) {
-  verbs.Add("key", "Create, list and remove S3 access keys");
+  verbs.Add("key", "Create, list, change and remove S3 access keys");
   const auto wanted = std::make_shared<AccessKey>();
+  const auto policy = std::make_shared<FlagText>();
   const auto expires = std::make_shared<FlagText>();
   verbs
       .Add(
           "key create", "Create an access key; a generated secret is shown once",
-          [wanted](Command& command) { return RunKeyCreate(command, *wanted); },
+          [wanted, policy](Command& command) { return RunKeyCreate(command, *wanted, *policy); },
           [wanted, expires](const std::set<std::string>& given) -> absl::Status {
             // An unset shell variable must not create a key with all rights.
             if (given.contains("--user") && wanted->user.empty()) {
@@ -70,6 +77,13 @@ void AddKeyVerbs(Verbs& verbs) {
       .Texts("--bucket", &wanted->buckets,
              "Restrict the key to this bucket; may be repeated (default: all buckets, including "
              "new ones)")
+      .Environment("")
+      .String("--policy", policy.get(),
+              "File with a policy that narrows the key; - for standard input")
+      .Environment("")
+      .String("--name", &wanted->name, "A name for people")
+      .Environment("")
+      .String("--description", &wanted->description, "What the key is for")
       .Environment("")
       .String("--id", &wanted->id, "3 to 128 letters, digits and -_.@+ (default: generated)")
       .Environment("")

@@ -14,13 +14,14 @@
 #include "client/admin/users.h"
 #include "common/base/status_macros.h"
 #include "common/cli/command_line.h"
-#include "common/cli/text_file.h"
 #include "common/env/clock.h"
 #include "gateway/s3/http/request.h"
 #include "protos/admin_s3.pb.h"
 #include "tools/ballast/command.h"
 #include "tools/ballast/output/text_output.h"
+#include "tools/ballast/policy_file.h"
 #include "tools/ballast/s3/explain_access.h"
+#include "tools/ballast/s3/identity_text.h"
 #include "tools/ballast/s3/verbs.h"
 #include "tools/ballast/verbs.h"
 
@@ -48,12 +49,16 @@ std::string RightsText(const google::protobuf::RepeatedPtrField<api::BucketRight
   return parts.empty() ? "nothing" : absl::StrJoin(parts, "; ");
 }
 
-absl::Status RunUserCreate(client::Command& command, const client::User& wanted) {
+absl::Status RunUserCreate(client::Command& command, const client::User& wanted,
+                           const std::string& secret) {
   api::CreateUserRequest request;
   request.set_name(wanted.name);
   request.set_display_name(wanted.display_name);
   request.set_email(wanted.email);
   request.set_create_buckets(wanted.creates_buckets);
+  request.set_minio_rules(wanted.minio_rules);
+  if (wanted.manages_keys) request.set_manage_keys(true);
+  if (!secret.empty()) request.set_secret(secret);
   ASSIGN_OR_RETURN(const auto user, command.Call<api::User>(request));
   return PrintEither(command, user, absl::StrCat("created user ", user.name(), "\n"));
 }
@@ -65,13 +70,16 @@ std::string KeyExpiryText(const api::AccessKey& key) {
                       time <= RealClock().WallNow() ? " (expired)" : "");
 }
 
-absl::Status RunKeyList(client::Command& command) {
-  ASSIGN_OR_RETURN(const auto response,
-                   command.Call<api::ListKeysResponse>(api::ListKeysRequest()));
+absl::Status RunKeyList(client::Command& command, const client::FlagText& user) {
+  api::ListKeysRequest request;
+  if (user.has_value()) request.set_user(*user);
+  ASSIGN_OR_RETURN(const auto response, command.Call<api::ListKeysResponse>(request));
   client::Table table(std::vector(5, client::Table::Align::kLeft));
   table.Row({"access key", "user", "expires", "limits", "may"});
   for (const api::AccessKey& key : response.keys()) {
     std::vector<std::string> limits;
+    if (key.disabled()) limits.emplace_back("disabled");
+    if (key.has_policy()) limits.emplace_back("policy");
     if (key.read_only()) limits.emplace_back("read-only");
     if (!key.buckets().empty()) limits.push_back("only " + absl::StrJoin(key.buckets(), " "));
     table.Row({key.id(), key.has_user() ? key.user() : "-", KeyExpiryText(key),
@@ -81,6 +89,33 @@ absl::Status RunKeyList(client::Command& command) {
   return PrintEither(command, response, table.ToString());
 }
 
+absl::Status RunKeyShow(client::Command& command, const std::string& id) {
+  api::GetKeyRequest request;
+  request.set_id(id);
+  ASSIGN_OR_RETURN(const auto key, command.Call<api::AccessKey>(request));
+  client::Table table(std::vector(2, client::Table::Align::kLeft));
+  table.Row({"access key", key.id()});
+  table.Row({"user", key.has_user() ? key.user() : "-"});
+  table.Row({"name", key.has_name() ? key.name() : "-"});
+  table.Row({"description", key.has_description() ? key.description() : "-"});
+  table.Row({"state", key.disabled() ? "disabled" : "enabled"});
+  table.Row({"expires", KeyExpiryText(key)});
+  table.Row({"read-only", key.read_only() ? "yes" : "no"});
+  table.Row({"buckets", key.buckets().empty() ? "all" : NamesText(key.buckets())});
+  const std::string policy(absl::StripSuffix(key.policy(), "\n"));
+  return PrintEither(command, key,
+                     table.ToString() + (policy.empty() ? "" : "policy\n" + policy + "\n"));
+}
+
+// "yes" stands for the user's own policy.
+std::string PoliciesText(const api::User& user) {
+  std::vector<std::string> parts;
+  if (user.has_policy()) parts.emplace_back("yes");
+  parts.insert(parts.end(), user.policies().begin(), user.policies().end());
+  for (const std::string& group : user.groups()) parts.push_back("group " + group);
+  return parts.empty() ? "no" : absl::StrJoin(parts, ", ");
+}
+
 absl::Status RunUserList(client::Command& command) {
   ASSIGN_OR_RETURN(const auto response,
                    command.Call<api::ListUsersResponse>(api::ListUsersRequest()));
@@ -88,9 +123,10 @@ absl::Status RunUserList(client::Command& command) {
   table.Row({"user", "display name", "email", "policy", "creates buckets", "owns", "may"});
   for (const api::User& user : response.users()) {
     table.Row({user.name(), user.display_name(), user.email().empty() ? "-" : user.email(),
-               user.has_policy() ? "yes" : "no", user.creates_buckets() ? "yes" : "no",
+               PoliciesText(user), user.creates_buckets() ? "yes" : "no",
                user.buckets().empty() ? "-" : absl::StrJoin(user.buckets(), " "),
-               RightsText(user.rights(), response.bucket_count())});
+               user.disabled() ? "nothing (disabled)"
+                               : RightsText(user.rights(), response.bucket_count())});
   }
   return PrintEither(command, response, table.ToString());
 }
@@ -126,13 +162,9 @@ Request PolicyRequest(const PolicyHolder& holder) {
 }
 
 absl::Status RunPolicySet(client::Command& command, const PolicyHolder& holder) {
-  absl::StatusOr<std::string> text =
-      cli::ReadTextFile(holder.file == "-" ? "/dev/stdin" : holder.file);
-  if (text.ok() && text->empty()) text = absl::InvalidArgumentError("the file is empty");
-  if (!text.ok())
-    return absl::InvalidArgumentError(absl::StrCat(holder.file, ": ", text.status().message()));
+  ASSIGN_OR_RETURN(const std::string text, client::ReadPolicyFile(holder.file));
   auto request = PolicyRequest<api::SetPolicyRequest>(holder);
-  request.set_policy(*text);
+  request.set_policy(text);
   ASSIGN_OR_RETURN(const auto changed, command.Call<api::ChangedPolicy>(request));
   return PrintEither(command, changed, "");
 }
@@ -151,17 +183,35 @@ absl::Status RunPolicyRemove(client::Command& command, const PolicyHolder& holde
 }
 
 void AddUserVerbs(client::Verbs& verbs) {
-  verbs.Add("user", "Create, list and remove S3 users");
+  verbs.Add("user", "Manage S3 users and their groups");
   const auto user = std::make_shared<client::User>();
+  const auto secret = std::make_shared<std::string>();
   verbs
-      .Add("user create", "Create a user, who has no rights until some are granted",
-           [user](client::Command& command) { return RunUserCreate(command, *user); })
+      .Add(
+          "user create", "Create a user, who has no rights until some are granted",
+          [user, secret](client::Command& command) {
+            return RunUserCreate(command, *user, *secret);
+          },
+          [secret](const std::set<std::string>& given) {
+            return given.contains("--secret") && secret->empty()
+                       ? client::Misuse("--secret must not be empty")
+                       : absl::OkStatus();
+          })
       .Positional("NAME", &user->name, "1 to 128 letters, digits and -_.@+$; also the id in ACLs")
       .String("--display-name", &user->display_name, "Shown in ACLs and listings (default: NAME)")
       .Environment("")
       .String("--email", &user->email, "Address by which ACLs may name the user")
       .Environment("")
       .Bool("--create-buckets", &user->creates_buckets, "Allow the user to create and own buckets")
+      .Environment("")
+      .Secret("--secret", secret.get(),
+              "Also create an access key with this secret, whose id is NAME")
+      .Environment("")
+      .Bool("--manage-keys", &user->manages_keys,
+            "Allow the user to manage access keys of their own (default: only with --minio-rules)")
+      .Environment("")
+      .Bool("--minio-rules", &user->minio_rules,
+            "Decide the user's requests as MinIO does: by the user's policies alone")
       .Environment("")
       .Footer("Example: ballast user create alice --create-buckets");
   verbs.Add("user list", "List the users and their buckets", RunUserList)
@@ -183,7 +233,7 @@ void AddUserVerbs(client::Verbs& verbs) {
 }
 
 void AddPolicyVerbs(client::Verbs& verbs) {
-  verbs.Add("policy", "Set, show and remove the policies of S3 users and buckets");
+  verbs.Add("policy", "Manage named policies, and the policies of S3 users and buckets");
   const auto holder = std::make_shared<PolicyHolder>();
   const auto add = [&](const std::string& name, const std::string& help, auto run) -> FlagSet& {
     return verbs
@@ -212,10 +262,24 @@ void AddPolicyVerbs(client::Verbs& verbs) {
 }  // namespace
 
 void AddAccessVerbs(client::Verbs& verbs) {
-  verbs.Add("key list", "List the access keys, without their secrets", RunKeyList)
+  const auto user = std::make_shared<client::FlagText>();
+  verbs
+      .Add("key list", "List the access keys, without their secrets",
+           [user](client::Command& command) { return RunKeyList(command, *user); })
+      .String("--user", user.get(), "Only this user's keys; 'ballast' is the store's own account")
+      .Environment("")
       .Footer("Example: ballast key list");
+  const auto id = std::make_shared<std::string>();
+  verbs
+      .Add("key show", "Show an access key and its policy",
+           [id](client::Command& command) { return RunKeyShow(command, *id); })
+      .Positional("ID", id.get(), "Access key id, as shown by 'key list'")
+      .Footer("Example: ballast key show GZ3KQ5XN7M2DPA4RWT6B");
   AddUserVerbs(verbs);
   AddPolicyVerbs(verbs);
+  AddIdentityChangeVerbs(verbs);
+  AddNamedPolicyVerbs(verbs);
+  AddUserGroupVerbs(verbs);
   AddExplainAccessVerb(verbs);
 }
 

@@ -10,6 +10,11 @@ namespace ballast::s3 {
 void AddBucketVerbs(client::Verbs& verbs);
 void AddRewindVerb(client::Verbs& verbs);
 void AddAccessVerbs(client::Verbs& verbs);
+// Below the headings that AddAccessVerbs adds.
+void AddIdentityChangeVerbs(client::Verbs& verbs);
+void AddNamedPolicyVerbs(client::Verbs& verbs);
+void AddUserGroupVerbs(client::Verbs& verbs);
+void AddOpenIdVerbs(client::Verbs& verbs);
 void AddWebhookVerbs(client::Verbs& verbs);
 void AddEncryptionVerbs(client::Verbs& verbs);
 void AddImportVerb(client::Verbs& verbs);

@@ -359,13 +359,13 @@ class AdminMethods(AdminCalls):
     def create_user(
             self, *, name: str | None = None, display_name: str | None = None, email: str | None = None,
             create_buckets: bool | None = None, minio_rules: bool | None = None, secret: str | None = None,
-            disabled: bool | None = None) -> m.User:
+            disabled: bool | None = None, manage_keys: bool | None = None) -> m.User:
         """Creates a user, who has no rights until some are granted. ALREADY_EXISTS. `name`: 1 to 128 letters, digits
         and -_.@+$. `display_name`: empty: the name. `secret`: Also creates the user's primary key, whose id is the
-        user's name. 8 to 128 bytes in one line."""
+        user's name. 8 to 128 bytes in one line. `manage_keys`: default: as minio_rules."""
         return self._call("CreateUser", "EFFECT_CHANGE", m.CreateUserRequest, m.User, name=name,
                           display_name=display_name, email=email, create_buckets=create_buckets,
-                          minio_rules=minio_rules, secret=secret, disabled=disabled)
+                          minio_rules=minio_rules, secret=secret, disabled=disabled, manage_keys=manage_keys)
 
     def get_user(self, *, name: str | None = None) -> m.User:
         """One user. NOT_FOUND."""

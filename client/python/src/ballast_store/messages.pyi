@@ -985,7 +985,8 @@ class CreateUserRequest(_Message):
     minio_rules: bool
     secret: str
     disabled: bool
-    def __init__(self, *, name: str | None = ..., display_name: str | None = ..., email: str | None = ..., create_buckets: bool | None = ..., minio_rules: bool | None = ..., secret: str | None = ..., disabled: bool | None = ...) -> None: ...
+    manage_keys: bool
+    def __init__(self, *, name: str | None = ..., display_name: str | None = ..., email: str | None = ..., create_buckets: bool | None = ..., minio_rules: bool | None = ..., secret: str | None = ..., disabled: bool | None = ..., manage_keys: bool | None = ...) -> None: ...
 
 class Credential(_Message):
     id: str

@@ -1,0 +1,254 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Named policies, groups, key policies, disabling, own keys and admin actions, on one ballastd."""
+
+import json
+import subprocess
+import unittest
+
+import boto3
+from botocore.config import Config
+from botocore.exceptions import ClientError
+
+from access_case import policy, statement
+from admin_case import AdminCase, admin_methods
+from cluster_case import BINARIES, CALL_SECONDS, TOP
+from polling import poll_until
+
+SECRET = "a secret with spaces"
+DENIED = "PERMISSION_DENIED"
+RECORDS = TOP / "tests/e2e/upgrade/fixtures/identity-records.json"
+
+
+def admin_policy(*actions):
+    return policy({"Effect": "Allow", "Action": list(actions)})
+
+
+class IdentitiesTest(AdminCase):
+    def setUp(self):
+        super().setUp()
+        self.start_store("--buckets", "data,other")
+
+    def ok(self, caller, method, **fields):
+        outcome = caller.admin(method, fields)
+        self.assertEqual(outcome.code, "OK", outcome.text)
+        return outcome.responses[0]
+
+    def refused(self, caller, method, code=DENIED, **fields):
+        outcome = caller.admin(method, fields)
+        self.assertEqual(outcome.code, code, f"{method} {fields}: {outcome.text}")
+
+    def cli(self, *arguments, stdin="", status=0):
+        done = subprocess.run([BINARIES / "ballast", "--cluster", self.addresses["BALLAST_CLUSTER"], *arguments],
+                              input=stdin, text=True, capture_output=True, timeout=CALL_SECONDS, check=False)
+        self.assertEqual(done.returncode, status, done.stderr)
+        return done.stdout if status == 0 else done.stderr
+
+    def client(self, key, secret=SECRET, token=None, service="s3"):
+        client = boto3.client(service, endpoint_url=self.url, region_name="us-east-1", aws_access_key_id=key,
+                              aws_secret_access_key=secret, aws_session_token=token,
+                              config=Config(proxies={}, retries={"total_max_attempts": 1}))
+        self.addCleanup(client.close)
+        return client
+
+    def session(self, key, secret=SECRET):
+        given = self.client(key, secret, service="sts").assume_role(
+            RoleArn="arn:aws:iam::0:role/anything", RoleSessionName="test")["Credentials"]
+        return given["AccessKeyId"], given["SecretAccessKey"], given["SessionToken"]
+
+    def writes(self, expected, *key, bucket="data"):
+        client = self.client(*key)
+
+        def outcome():
+            try:
+                client.put_object(Bucket=bucket, Key="k", Body=b"")
+            except ClientError as error:
+                return error.response["Error"]["Code"]
+            return "OK"
+
+        poll_until(lambda: outcome() == expected, CALL_SECONDS, f"{key[0]} gets {expected} in {bucket}")
+
+    def user(self, name, *policies, **fields):
+        self.ok(self.root, "CreateUser", name=name, secret=SECRET, **fields)
+        self.ok(self.root, "AttachPolicies", user=name, attach=list(policies))
+        return self.http(name, SECRET)
+
+    def test_policies_and_groups_from_the_command_line(self):
+        self.cli("user", "create", "alice", "--secret", SECRET)
+        self.writes("AccessDenied", "alice")
+        self.cli("policy", "create", "data", "-", stdin=policy(statement("Allow", "s3:PutObject", "data/*")))
+        self.cli("policy", "create", "frozen", "-", stdin=policy(statement("Deny", "s3:PutObject", "*", Sid="Ice")))
+        self.cli("user", "group", "add", "staff", "alice")
+        self.assertEqual(self.cli("policy", "attach", "data", "--group", "staff"), "policies of staff: data\n")
+        self.writes("OK", "alice")
+        self.writes("AccessDenied", "alice", bucket="other")
+        self.assertIn("allowed: policy 'data' of group 'staff' allows it in statement 1",
+                      self.cli("explain", "access", "PutObject", "data/k", "--user", "alice"))
+        self.assertRegex(self.cli("user", "list"), r"alice .* group staff .* data: write")
+
+        self.cli("policy", "attach", "frozen", "--user", "alice")
+        self.writes("AccessDenied", "alice")
+        decision = json.loads(self.cli("--json", "explain", "access", "PutObject", "data/k", "--key", "alice"))
+        self.assertEqual((decision["basis"], decision["policy"], decision.get("group")), ("named_policy", "frozen", None))
+        self.assertIn("attached to user 'alice'", self.cli("policy", "delete", "frozen", status=1))
+        self.cli("policy", "detach", "frozen", "--user", "alice")
+        self.cli("policy", "delete", "frozen")
+        self.writes("OK", "alice")
+
+        self.cli("user", "group", "disable", "staff")
+        self.cli("user", "create", "bob")
+        self.cli("user", "group", "add", "staff", "bob")
+        self.assertRegex(self.cli("user", "group", "list"), r"staff +disabled +data +alice bob")
+        self.writes("AccessDenied", "alice")
+        self.cli("user", "group", "enable", "staff")
+        self.writes("OK", "alice")
+
+        for arguments, error in (
+            (("user", "group", "delete", "staff"), "has members"),
+            (("user", "group", "add", "new", "alice", "nobody"), "no such user"),
+            (("user", "group", "show", "new"), "no such group"),
+            (("policy", "attach", "readonly", "typo", "--user", "bob"), "no such policy"),
+            (("policy", "delete", "readonly"), "built in"),
+        ):
+            self.assertIn(error, self.cli(*arguments, status=1))
+        self.assertEqual(json.loads(self.cli("--json", "user", "show", "bob"))["policies"], [])
+        self.cli("user", "group", "remove", "staff", "alice", "bob")
+        self.cli("user", "group", "delete", "staff")
+        self.writes("AccessDenied", "alice")
+
+    def test_disabling_ends_keys_and_their_sessions_and_a_change_keeps_the_rest(self):
+        self.user("alice", "readwrite")
+        narrow = policy(statement("Allow", "s3:*", "data/*"))
+        self.cli("key", "create", "--user", "alice", "--id", "app", "--secret", "app-secret", "--policy", "-", stdin=narrow)
+        app = ("app", "app-secret")
+        self.writes("OK", *app)
+        self.cli("key", "set", "app", "--name", "backup")
+        self.assertIn(narrow, self.cli("key", "show", "app"))
+        self.writes("AccessDenied", *app, bucket="other")
+        session = self.session("alice")
+        for noun, ended in (("user", (("alice",), app, session)), ("key", (("alice",), session))):
+            self.cli(noun, "disable", "alice")
+            for key in ended:
+                self.writes("InvalidAccessKeyId", *key)
+            self.cli(noun, "enable", "alice")
+            self.writes("OK", *session)
+        self.cli("key", "set", "app", "--policy", "none")
+        self.writes("OK", *app, bucket="other")
+
+    def test_users_manage_their_own_keys_and_no_others(self):
+        alice = self.user("alice", "readwrite", manage_keys=True)
+        self.user("bob", minio_rules=True)
+        self.refused(self.user("carol", "readwrite"), "CreateKey", user="carol")
+        store_key = self.exported["ACCESS_KEY_ID"]
+        key = self.ok(alice, "CreateKey", user="alice", id="app", secret="app-secret", expires="1h")
+        app = self.http("app", "app-secret")
+        self.assertEqual([one["id"] for one in self.ok(alice, "ListKeys", user="alice")["keys"]], ["alice", "app"])
+
+        for fields in ({}, {"user": ""}, {"user": "ballast"}, {"user": "bob"}):
+            self.refused(alice, "CreateKey", **fields)
+            self.refused(alice, "ListKeys", **fields)
+        for other in ("bob", store_key):
+            for method in ("GetKey", "UpdateKey", "RemoveKey"):
+                self.refused(alice, method, id=other)
+            self.refused(alice, "CreateKey", "ALREADY_EXISTS", user="alice", id=other)
+        self.refused(self.root, "CreateUser", "ALREADY_EXISTS", name="app", secret=SECRET)
+        self.refused(self.root, "GetUser", "NOT_FOUND", name="app")
+
+        self.refused(app, "UpdateKey", id="app", expires="never")
+        self.refused(app, "UpdateKey", id="alice", secret="taken-over")
+        self.refused(app, "RemoveKey", id="alice")
+        self.assertEqual(self.ok(app, "CreateKey", user="alice")["expires_unix_ms"], key["expires_unix_ms"])
+        self.refused(app, "UpdateKey", id=self.ok(alice, "CreateKey", user="alice")["id"], secret="taken-over")
+
+        everything = policy(statement("Allow", "s3:*", "*"), {"Effect": "Allow", "Action": "admin:*"})
+        self.ok(self.root, "AttachPolicies", user="alice", attach=["consoleAdmin"])
+        narrowed = [self.ok(alice, "CreateKey", user="alice", **limit)
+                    for limit in ({"policy": everything}, {"read_only": True}, {"buckets": ["data"]})]
+        for caller in [self.http(one["id"], one["secret"]) for one in narrowed] + [self.http(*self.session("alice"))]:
+            self.refused(caller, "CreateKey", user="alice")
+            self.refused(caller, "UpdateKey", id=narrowed[0]["id"], policy="")
+
+        bob = self.http("bob", SECRET)
+        self.refused(bob, "UpdateKey", id="bob", secret="bob's second", expires="1h")
+        self.ok(bob, "UpdateKey", id="bob", secret="bob's second")
+        self.ok(self.root, "SetPolicy", user="bob", policy=policy({"Effect": "Deny", "Action": "admin:CreateServiceAccount"}))
+        bob = self.http("bob", "bob's second")
+        poll_until(lambda: bob.admin("CreateKey", {"user": "bob"}).code == DENIED, CALL_SECONDS, "the Deny holds")
+
+    def test_an_action_opens_exactly_the_methods_that_declare_it(self):
+        document = json.loads((TOP / "protos/admin_openapi.json").read_text())
+        actions = {path["post"]["operationId"]: path["post"]["x-ballast-action"]
+                   for path in document["paths"].values() if "post" in path}
+        self.assertEqual(set(actions), set(admin_methods()))
+        # They would give the cluster's own credentials or secrets.
+        self.assertEqual({name for name, action in actions.items() if not action},
+                         {"AddDisk", "Backup", "ChangeMember", "Invite", "IssueCredentials", "JoinGroup", "Secure"})
+        for number, allowed in enumerate(("admin:*", "admin:ServerInfo", "admin:CreateUser", "admin:Unknown")):
+            self.ok(self.root, "PutNamedPolicy", name=f"policy{number}", policy=admin_policy(allowed))
+            caller = self.user(f"user{number}", f"policy{number}")
+            opened = {name for name in actions if caller.admin_with_unknown_field(name).code != DENIED}
+            self.assertEqual(opened, {name for name, action in actions.items() if action and allowed in (action, "admin:*")})
+
+    def test_an_administrator_by_policy_does_not_reach_the_stores_own_keys(self):
+        admin = self.user("admin", "consoleAdmin")
+        store_key = self.exported["ACCESS_KEY_ID"]
+        self.ok(admin, "CreateUser", name="bob")
+        self.ok(admin, "CreateKey", user="bob", id="of-bob")
+        self.refused(admin, "CreateKey")
+        self.refused(admin, "UpdateKey", id=store_key, secret="taken-over")
+        self.refused(admin, "RemoveKey", id=store_key)
+        self.refused(admin, "CreateUser", "ALREADY_EXISTS", name=store_key, secret="taken-over")
+        self.assertEqual([key["id"] for key in self.ok(admin, "ListKeys")["keys"]], ["admin", "of-bob"])
+        self.assertNotIn(store_key, json.dumps(self.ok(admin, "ExportIdentities")))
+        for key in ({"id": "new", "user": "ballast"}, {"id": store_key, "user": "bob"}):
+            report = self.ok(admin, "ImportIdentities", identities={"keys": [{**key, "secret": "taken-over"}]})
+            self.assertEqual([problem["name"] for problem in report["problems"]], [key["id"]])
+        self.assertNotIn("taken-over", json.dumps(self.audited("end")))
+
+    def test_an_import_changes_nothing_or_leaves_out_whoever_would_gain_a_right(self):
+        identities = {
+            "policies": [{"name": "broken", "policy": "{"}],
+            "groups": [{"name": "limited", "policies": {"names": ["broken"]}, "members": ["bob"]},
+                       {"name": "staff", "policies": {"names": ["readwrite"]}, "members": ["alice", "bob"]}],
+            "users": [{"name": "alice", "secret": SECRET}, {"name": "bob", "secret": SECRET}],
+            "keys": [{"id": "of-bob", "user": "bob", "secret": SECRET}],
+        }
+        before = self.ok(self.root, "ExportIdentities")
+        for mode in ({}, {"skip_problems": True, "dry_run": True}):
+            report = self.ok(self.root, "ImportIdentities", identities=identities, **mode)
+            self.assertEqual([one["name"] for one in report["problems"]], ["broken", "limited", "bob", "of-bob"])
+            self.assertEqual(self.ok(self.root, "ExportIdentities"), before)
+        report = self.ok(self.root, "ImportIdentities", identities=identities, skip_problems=True)
+        self.assertEqual([one["name"] for one in report["created"]], ["staff", "alice"])
+        self.writes("OK", "alice")
+        self.writes("InvalidAccessKeyId", "bob")
+        again = self.ok(self.root, "ImportIdentities", identities=self.ok(self.root, "ExportIdentities"))
+        self.assertEqual(again, {"created": [], "updated": [], "unchanged": 3, "problems": []})
+
+    def test_what_a_user_with_minio_rules_creates_belongs_to_the_store(self):
+        self.user("alice", "readwrite", minio_rules=True)
+        self.client("alice").create_bucket(Bucket="made")
+        self.writes("OK", "alice", bucket="made")
+        self.ok(self.root, "AttachPolicies", user="alice", detach_others=True)
+        self.writes("AccessDenied", "alice", bucket="made")
+        self.ok(self.root, "RemoveUser", name="alice")
+        self.user("alice", "readwrite")
+        self.assertEqual(len(self.ok(self.root, "ListKeys", user="alice")["keys"]), 1)
+
+    def test_stored_records_keep_their_meaning(self):
+        for key, record in json.loads(RECORDS.read_text()).items():
+            self.cli("put", "-", key, stdin=json.dumps(record))
+        self.writes("OK", "alice")
+        self.writes("OK", "alice", bucket="other")
+        self.writes("OK", "narrow", "narrow-secret")
+        self.writes("AccessDenied", "narrow", "narrow-secret", bucket="other")
+        self.writes("InvalidAccessKeyId", "paused", "paused-secret")
+        self.writes("InvalidAccessKeyId", "bob")
+        self.assertEqual(self.ok(self.root, "GetKey", id="narrow")["name"], "backup")
+        # As release 0.3 wrote it: the user has gained no right.
+        self.refused(self.http("carol", "carol-secret"), "CreateKey", user="carol")
+        self.ok(self.root, "RemoveUser", name="carol")
+        self.refused(self.root, "GetKey", "NOT_FOUND", id="carol")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "gateway/s3/policy/evaluator.h"
+#include "gtest/gtest.h"
+
+namespace ballast::s3::iam {
+namespace {
+
+class NamedPolicyTest : public ::testing::Test {
+ protected:
+  NamedPolicyTest() {
+    caller_.account = "alice";
+    bucket_.owner = kStoreAccount;
+  }
+
+  static std::shared_ptr<const Policy> Of(absl::string_view statements) {
+    return std::make_shared<Policy>(
+        ParseNamedPolicy(absl::StrCat(R"({"Statement": [)", statements, "]}")).value());
+  }
+  void Attach(const std::string& name, absl::string_view statements,
+              const std::string& group = "") {
+    caller_.attached.push_back({name, group, Of(statements)});
+  }
+
+  Decision Decide(absl::string_view action, absl::string_view key = "k") const {
+    return Evaluate({caller_, *FindAction(action), bucket_, "b", key});
+  }
+  bool Administers(absl::string_view action, Context context = {}) const {
+    return EvaluateAdmin(caller_, action, std::move(context)).allowed;
+  }
+
+  static constexpr char kAllOfS3[] = R"({"Effect": "Allow", "Action": "s3:*", "Resource": "*"})";
+  static constexpr char kAllOfAdmin[] = R"({"Effect": "Allow", "Action": "admin:*"})";
+
+  Principal caller_;
+  BucketAccess bucket_;
+};
+
+TEST_F(NamedPolicyTest, ADenyInAnyPolicyWinsAndIsNamed) {
+  Attach("all", kAllOfS3);
+  Attach("keep", R"({"Sid": "No", "Effect": "Deny", "Action": "s3:DeleteObject", "Resource": "*"})",
+         "staff");
+  EXPECT_EQ(Describe(Decide("s3:PutObject"), true), "policy 'all' allows it in statement 1");
+  EXPECT_EQ(Describe(Decide("s3:DeleteObject"), true),
+            "policy 'keep' of group 'staff' denies it in statement 1 (No)");
+  EXPECT_EQ(Describe(Decide("s3:DeleteObject"), false), "a named policy denies it");
+  bucket_.owner = "alice";
+  EXPECT_FALSE(Decide("s3:DeleteObject").allowed);
+}
+
+TEST_F(NamedPolicyTest, OnlyAPatternOfAdminAllowsAnAdminAction) {
+  for (const char* const actions :
+       {R"("Action": "*")", R"("Action": "*:*")", R"("NotAction": "s3:GetObject")",
+        R"("NotAction": "admin:DeleteUser")", R"("Action": ["kms:*", "s3:*"])"}) {
+    caller_.attached.clear();
+    Attach("wide", absl::StrCat(R"({"Effect": "Allow", "Resource": "*", )", actions, "}"));
+    caller_.policy = caller_.attached[0].policy;
+    EXPECT_FALSE(Administers("admin:CreateUser")) << actions;
+  }
+  Attach("users", R"({"Effect": "Allow", "Action": "ADMIN:*User"})");
+  EXPECT_TRUE(Administers("admin:CreateUser"));
+  EXPECT_FALSE(Administers("admin:CreatePolicy"));
+  EXPECT_FALSE(Administers("admin:*"));
+}
+
+TEST_F(NamedPolicyTest, AnAdminActionGivesNothingInS3AndHasNoPlaceInABucketsPolicy) {
+  Attach("admin", kAllOfAdmin);
+  EXPECT_FALSE(Decide("s3:GetObject").allowed);
+  EXPECT_FALSE(
+      ParsePolicy(
+          R"({"Statement": {"Effect": "Allow", "Principal": "*", "Action": "admin:*", "Resource": "*"}})",
+          "b")
+          .ok());
+  EXPECT_FALSE(
+      ParseNamedPolicy(R"({"Statement": {"Effect": "Allow", "Action": ["admin:*", "s3:*"]}})")
+          .ok());
+}
+
+TEST_F(NamedPolicyTest, ADenyOfEverythingAndEveryLimitOfAKeyHoldForAdminActions) {
+  Attach("admin", kAllOfAdmin);
+  Attach(
+      "office",
+      R"({"Effect": "Deny", "Action": "*", "Resource": "*", "Condition": {"NotIpAddress": {"aws:SourceIp": "10.0.0.0/8"}}})");
+  Attach("bucket", R"({"Effect": "Deny", "Action": "*", "Resource": "arn:aws:s3:::b/*"})");
+  const Context office = {{"aws:sourceip", {"10.1.2.3"}}};
+  EXPECT_TRUE(Administers("admin:CreateUser", office));
+  EXPECT_FALSE(Administers("admin:CreateUser", {{"aws:sourceip", {"192.0.2.1"}}}));
+  const Principal full = caller_;
+  caller_.read_only = true;
+  EXPECT_FALSE(Administers("admin:CreateUser", office));
+  (caller_ = full).buckets = {"b"};
+  EXPECT_FALSE(Administers("admin:CreateUser", office));
+  (caller_ = full).key_policy = Of(kAllOfS3);
+  EXPECT_FALSE(Administers("admin:CreateUser", office));
+  (caller_ = full).session_policy = Of(kAllOfS3);
+  EXPECT_FALSE(Administers("admin:CreateUser", office));
+  (caller_ = full).attached.push_back({"damaged", "", LoadNamedPolicy("{")});
+  EXPECT_FALSE(Administers("admin:CreateUser", office));
+}
+
+TEST_F(NamedPolicyTest, AKeysPolicyOnlyNarrows) {
+  caller_.key_policy = Of(absl::StrCat(kAllOfS3, ",", kAllOfAdmin));
+  EXPECT_FALSE(Decide("s3:GetObject").allowed);
+  EXPECT_FALSE(Administers("admin:CreateUser"));
+  caller_.account = kStoreAccount;
+  EXPECT_TRUE(Administers("admin:CreateUser"));
+  caller_.key_policy = Of("");
+  EXPECT_EQ(Describe(Decide("s3:GetObject"), true), "the access key's policy does not allow it");
+}
+
+TEST_F(NamedPolicyTest, GroupsAndClaimsAreConditionKeysAndVariables) {
+  Attach(
+      "home",
+      R"({"Effect": "Allow", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::b/${jwt:preferred_username}/*",
+                     "Condition": {"ForAnyValue:StringEquals": {"aws:groups": "staff"}}})");
+  caller_.claims["preferred_username"] = {"al"};
+  EXPECT_FALSE(Decide("s3:GetObject", "al/x").allowed);
+  caller_.groups = {"guests", "staff"};
+  EXPECT_TRUE(Decide("s3:GetObject", "al/x").allowed);
+  EXPECT_FALSE(Decide("s3:GetObject", "bo/x").allowed);
+}
+
+TEST_F(NamedPolicyTest, OnlyMinioRulesLetAPatternForObjectsNameTheBucket) {
+  Attach("objects", R"({"Effect": "Allow", "Action": "s3:*", "Resource": "arn:aws:s3:::b/*"})");
+  EXPECT_FALSE(Decide("s3:ListBucket", "").allowed);
+  caller_.minio_rules = true;
+  EXPECT_TRUE(Decide("s3:ListBucket", "").allowed);
+}
+
+TEST_F(NamedPolicyTest, UnderMinioRulesNothingButItsPoliciesGivesAUserRights) {
+  caller_.minio_rules = caller_.creates_buckets = true;
+  bucket_.owner = "alice";
+  bucket_.grants = {{kAllUsers, Permission::kFullControl}};
+  for (const Action& action : Actions())
+    EXPECT_EQ(Decide(action.name).allowed, action.name == "sts:AssumeRole") << action.name;
+  EXPECT_EQ(OwnerOfNewBucket(caller_), kStoreAccount);
+}
+
+}  // namespace
+}  // namespace ballast::s3::iam
