@@ -6,57 +6,9 @@ set(raft_sha256 7e45b6f24f3671c9bfd5b146814493f87cb2e560712bd469c1f5969a4b94291a
 set(raft_sha1 b0dbe987c4db8372cab97b3c424435789e72e28e)  # its name in Debian's permanent archive
 set(raft_file raft_${raft_version}.orig.tar.gz)
 
-set(BALLAST_DOWNLOADS ${CMAKE_BINARY_DIR}/downloads CACHE PATH
-    "Where source archives are kept; put ${raft_file} there to build without a network")
+include(${CMAKE_CURRENT_LIST_DIR}/source_archives.cmake)
 set(BALLAST_RAFT_URLS "" CACHE STRING "Addresses of ${raft_file} to try instead of the usual ones")
 option(BALLAST_SYSTEM_RAFT "Link the distribution's libraft if it has the right version" ON)
-
-# The machine's Debian mirror if it has one, the archive from which Debian never deletes, and the authors' release.
-function(ballast_raft_urls out)
-  execute_process(COMMAND apt-get indextargets --no-release-info --format "$(REPO_URI)" "Component: main"
-                  OUTPUT_VARIABLE mirrors ERROR_QUIET)
-  string(REPLACE "\n" ";" urls "${mirrors}")
-  list(FILTER urls INCLUDE REGEX "^https?:.*/debian/$")
-  list(REMOVE_DUPLICATES urls)
-  list(TRANSFORM urls APPEND pool/main/r/raft/${raft_file})
-  set(${out} ${urls} https://snapshot.debian.org/file/${raft_sha1}
-      https://github.com/cowsql/raft/archive/refs/tags/v${raft_version}.tar.gz PARENT_SCOPE)
-endfunction()
-
-# Sets OUT to what went wrong, or to nothing if ARCHIVE is there with the right checksum.
-function(ballast_raft_download out archive)
-  set(problems "")
-  if(EXISTS ${archive})
-    file(SHA256 ${archive} found)
-    if(NOT found STREQUAL raft_sha256)
-      set(problems "\n  ${archive}: wrong checksum")
-    endif()
-    set(${out} "${problems}" PARENT_SCOPE)
-    return()
-  endif()
-  set(urls ${BALLAST_RAFT_URLS})
-  if(NOT urls)
-    ballast_raft_urls(urls)
-  endif()
-  string(RANDOM suffix)
-  set(partial ${archive}.${suffix})
-  foreach(url IN LISTS urls)
-    file(DOWNLOAD ${url} ${partial} STATUS status INACTIVITY_TIMEOUT 30 TLS_VERIFY ON)
-    list(POP_FRONT status code problem)
-    if(code EQUAL 0)
-      file(SHA256 ${partial} found)
-      if(found STREQUAL raft_sha256)
-        file(RENAME ${partial} ${archive})
-        set(${out} "" PARENT_SCOPE)
-        return()
-      endif()
-      set(problem "wrong checksum")
-    endif()
-    file(REMOVE ${partial})
-    string(APPEND problems "\n  ${url}: ${problem}")
-  endforeach()
-  set(${out} "${problems}" PARENT_SCOPE)
-endfunction()
 
 # The I/O-free part of the library, which is all that we call.
 function(ballast_raft_library target source)
@@ -80,7 +32,12 @@ if(TARGET PkgConfig::RAFT)
   endif()
 endif()
 
-ballast_raft_download(raft_problems ${BALLAST_DOWNLOADS}/${raft_file})
+set(raft_urls ${BALLAST_RAFT_URLS})
+if(NOT raft_urls)
+  ballast_debian_urls(raft_urls r/raft/${raft_file} ${raft_sha1})
+  list(APPEND raft_urls https://github.com/cowsql/raft/archive/refs/tags/v${raft_version}.tar.gz)
+endif()
+ballast_download(raft_problems ${BALLAST_DOWNLOADS}/${raft_file} ${raft_sha256} ${raft_urls})
 if(raft_problems)
   string(CONCAT raft_problems "The source of C-Raft ${raft_version} is not available:${raft_problems}\n"
          "Save it as ${BALLAST_DOWNLOADS}/${raft_file}. Its SHA-256 is ${raft_sha256}.")

@@ -1,9 +1,80 @@
 # SPDX-License-Identifier: Apache-2.0
-# Defines `ballast_argon2`, `ballast_cjose` and `ballast_highwayhash`.
-pkg_check_modules(ARGON2 REQUIRED IMPORTED_TARGET GLOBAL libargon2)
-add_library(ballast_argon2 ALIAS PkgConfig::ARGON2)
-pkg_check_modules(CJOSE REQUIRED IMPORTED_TARGET GLOBAL cjose)
-add_library(ballast_cjose ALIAS PkgConfig::CJOSE)
-find_library(HIGHWAYHASH_LIBRARY highwayhash REQUIRED)
-add_library(ballast_highwayhash INTERFACE)
-target_link_libraries(ballast_highwayhash INTERFACE ${HIGHWAYHASH_LIBRARY})
+# Defines `ballast_argon2`, `ballast_cjose` and `ballast_highwayhash`: the installed libraries, or else Debian's source
+# archives of them. conda-forge has none of the three.
+include(${CMAKE_CURRENT_LIST_DIR}/source_archives.cmake)
+option(BALLAST_SYSTEM_SMALL_LIBRARIES "Link the installed Argon2, cjose and HighwayHash if there are any" ON)
+
+# Builds ballast_NAME from SOURCES, and sets NAME_source to the archive's top DIRECTORY.
+function(ballast_archive_library name)
+  cmake_parse_arguments(arg "" "FILE;SHA1;SHA256;DIRECTORY" "SOURCES" ${ARGN})
+  set(archive ${BALLAST_DOWNLOADS}/${arg_FILE})
+  string(SUBSTRING ${name} 0 1 initial)
+  ballast_debian_urls(urls ${initial}/${name}/${arg_FILE} ${arg_SHA1})
+  ballast_download(problems ${archive} ${arg_SHA256} ${urls})
+  if(problems)
+    message(FATAL_ERROR "${name} is not installed, and its source is not available:${problems}\n"
+            "Save it as ${archive}. Its SHA-256 is ${arg_SHA256}.")
+  endif()
+  set(source ${CMAKE_BINARY_DIR}/small_libraries/${arg_DIRECTORY})
+  if(NOT EXISTS ${source}/LICENSE)
+    file(ARCHIVE_EXTRACT INPUT ${archive} DESTINATION ${CMAKE_BINARY_DIR}/small_libraries)
+  endif()
+  list(TRANSFORM arg_SOURCES PREPEND ${source}/)
+  add_library(ballast_${name} STATIC EXCLUDE_FROM_ALL ${arg_SOURCES})
+  set_target_properties(ballast_${name} PROPERTIES ARCHIVE_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/small_libraries)
+  target_compile_options(ballast_${name} PRIVATE -w -O2)
+  install(FILES ${source}/LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR}/licenses RENAME ${name} COMPONENT runtime)
+  set(${name}_source ${source} PARENT_SCOPE)
+endfunction()
+
+if(BALLAST_SYSTEM_SMALL_LIBRARIES)
+  pkg_check_modules(ARGON2 QUIET IMPORTED_TARGET GLOBAL libargon2)
+  pkg_check_modules(CJOSE QUIET IMPORTED_TARGET GLOBAL cjose)
+  # It has no pkg-config file. Beside another library, so that a build with conda-forge's does not take the system's.
+  find_library(HIGHWAYHASH_LIBRARY highwayhash PATHS ${ISAL_LIBDIR} NO_DEFAULT_PATH NO_CMAKE_FIND_ROOT_PATH)
+endif()
+
+if(TARGET PkgConfig::ARGON2)
+  add_library(ballast_argon2 ALIAS PkgConfig::ARGON2)
+else()
+  ballast_archive_library(argon2 FILE argon2_0~20190702+dfsg.orig.tar.xz DIRECTORY phc-winner-argon2-20190702
+    SHA1 69c41ff63d0ee00bc5acbd9b495376260c50d24f
+    SHA256 815f1017b5b0033204778c2e32443257274bc5d9dd16d355c4f7db8189e23dcc
+    SOURCES src/argon2.c src/blake2/blake2b.c src/core.c src/encoding.c src/ref.c src/thread.c)
+  target_include_directories(ballast_argon2 SYSTEM PUBLIC ${argon2_source}/include)
+  target_link_libraries(ballast_argon2 PUBLIC Threads::Threads)
+endif()
+
+if(TARGET PkgConfig::CJOSE)
+  add_library(ballast_cjose ALIAS PkgConfig::CJOSE)
+else()
+  pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET GLOBAL jansson)
+  # Without jwe.c: only signatures are verified.
+  ballast_archive_library(cjose FILE cjose_0.6.2.3.orig.tar.gz DIRECTORY cjose-0.6.2.3
+    SHA1 0519b41ed388c94b1d926c53624e6ec62a98fcd2
+    SHA256 604f9022e8c656a8cccf3872f22a1969859ecd4cd10b4f61d9979c174824958b
+    SOURCES src/base64.c src/error.c src/header.c src/jwk.c src/jws.c src/util.c)
+  set(PACKAGE_VERSION 0.6.2.3)
+  configure_file(${cjose_source}/include/cjose/version.h.in ${cjose_source}/include/cjose/version.h @ONLY)
+  target_include_directories(ballast_cjose SYSTEM PUBLIC ${cjose_source}/include)
+  target_link_libraries(ballast_cjose PUBLIC OpenSSL::Crypto PkgConfig::JANSSON)
+endif()
+
+if(HIGHWAYHASH_LIBRARY)
+  add_library(ballast_highwayhash INTERFACE)
+  target_link_libraries(ballast_highwayhash INTERFACE ${HIGHWAYHASH_LIBRARY})
+else()
+  if(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
+    set(variants highwayhash/hh_neon.cc)
+  else()
+    set(variants highwayhash/hh_avx2.cc highwayhash/hh_sse41.cc)
+  endif()
+  ballast_archive_library(highwayhash FILE highwayhash_0~git20200803.9490b14.orig.tar.xz
+    DIRECTORY highwayhash-0~git20200803.9490b14
+    SHA1 ba2a6767955da3f3462840a667143a40e8066eca
+    SHA256 00e76b3387fdb2941301fb1883b8f3d9f0f6cd74be2e3a3776f8dcfbb4564615
+    SOURCES highwayhash/arch_specific.cc highwayhash/hh_portable.cc highwayhash/instruction_sets.cc ${variants})
+  set_source_files_properties(${highwayhash_source}/highwayhash/hh_avx2.cc PROPERTIES COMPILE_OPTIONS -mavx2)
+  set_source_files_properties(${highwayhash_source}/highwayhash/hh_sse41.cc PROPERTIES COMPILE_OPTIONS -msse4.1)
+  target_include_directories(ballast_highwayhash SYSTEM PUBLIC ${highwayhash_source})
+endif()
