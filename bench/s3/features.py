@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What versioning and encryption cost: ./dev bench features [--only PART] [--quick] [--json]
+"""What versioning, encryption and users cost: ./dev bench features [--only PART] [--quick] [--json]
 
 One ballastd with default settings runs in a network namespace, on this machine's disk. wrk sends presigned requests
 to a bucket with the feature and to one without, in alternating order. A ratio is the median of the ratios of pairs.
 
   versioning  PUTs that replace existing keys, in a versioned bucket and an unversioned one.
   history     GET of one key and ListObjectsV2 of its bucket, when that key has 100,000 versions and when it has one.
-  encryption  PUT and GET in a bucket whose default is SSE-S3, and in one without encryption."""
+  encryption  PUT and GET in a bucket whose default is SSE-S3, and in one without encryption.
+  identities  GETs of 1 KiB by the store's own key, and by users, of whom there are 10,000 with 100 named policies: by 32
+              of them, and by all in turn. Each user has one policy directly and one through a group."""
 
 import argparse
 import contextlib
@@ -28,6 +30,7 @@ from paths import TOP, WRK
 from s3_requests import WRK_SCRIPT, presigned
 
 SIZES = {"1 KiB": (1 << 10, 32, 2000), "4 MiB": (4 << 20, 4, 64)}  # bytes, connections, keys
+POLICIES = 100
 VERSIONING = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
 ENCRYPTION = (b"<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault><SSEAlgorithm>AES256"
               b"</SSEAlgorithm></ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>")
@@ -128,7 +131,35 @@ def encryption(store: Store) -> Rows:
     return store.compare_buckets(["bench", "encrypted"], ["GET", "PUT"])
 
 
-PARTS: dict[str, Callable[[Store], Rows]] = {"versioning": versioning, "history": history, "encryption": encryption}
+def identities(store: Store) -> Rows:
+    def policy(number: int) -> dict[str, object]:
+        arn = f"arn:aws:s3:::bench/{number:02}/*"
+        return {"Version": "2012-10-17", "Statement": [
+            {"Effect": "Allow", "Action": "s3:ListBucket", "Resource": "arn:aws:s3:::bench"},
+            {"Effect": "Allow", "Action": ["s3:GetObject", "s3:PutObject"], "Resource": arn},
+            {"Effect": "Deny", "Action": "s3:DeleteObject", "Resource": arn}]}
+
+    count = store.arguments.users
+    keys = [(f"user{number:05}", f"secret{number:05}") for number in range(count)]
+    file = store.machine.home / "identities.json"
+    file.write_text(json.dumps({
+        "policies": [{"name": f"policy{number}", "policy": policy(number)} for number in range(POLICIES)],
+        "groups": [{"name": f"group{number}", "policies": [f"policy{number}"]} for number in range(POLICIES)],
+        "users": [{"name": name, "secret": secret, "policies": [f"policy{number % POLICIES}"],
+                   "groups": [f"group{(number + 1) % POLICIES}"]} for number, (name, secret) in enumerate(keys)]}))
+    store.machine.stop()
+    store.machine.start("--provision", file, env=FOUNDER)
+    paths = [f"/bench/{number % POLICIES:02}/object" for number in range(count)]
+    store.put([store.sign("PUT", path) for path in paths[:POLICIES]], bytes(1024))
+    own = [store.sign("GET", path) for path in paths]
+    users = [presigned(f"{store.machine.host}:9000", "GET", path, key).removeprefix(store.machine.url)
+             for path, key in zip(paths, keys)]
+    return [row for active in (32, count)
+            for row in store.compare(f"GET by {active:,} users", "GET", [own[:active], users[:active]], 0, 32)]
+
+
+PARTS: dict[str, Callable[[Store], Rows]] = {
+    "versioning": versioning, "history": history, "encryption": encryption, "identities": identities}
 
 
 def main() -> None:
@@ -137,12 +168,13 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=5, help="pairs of measurements")
     parser.add_argument("--seconds", type=int, default=2, help="of each measurement")
     parser.add_argument("--versions", type=int, default=100_000, help="of the key in the part 'history'")
+    parser.add_argument("--users", type=int, default=10_000, help="in the part 'identities'")
     parser.add_argument("--directory", type=Path, default=TOP / "build", help="on the disk to use")
     parser.add_argument("--quick", action="store_true", help="one short round, to check that it runs")
     parser.add_argument("--json", action="store_true")
     arguments = parser.parse_args()
     if arguments.quick:
-        arguments.rounds, arguments.seconds, arguments.versions = 1, 1, 1000
+        arguments.rounds, arguments.seconds, arguments.versions, arguments.users = 1, 1, 1000, 300
     arguments.directory = arguments.directory.resolve()
     if reason := enter_namespaces():
         sys.exit(f"this benchmark needs network namespaces: {reason}")
