@@ -47,6 +47,13 @@ bench_console() {
   run_script console/console.py "$@"
 }
 
+bench_conversion() {
+  unpack_wrk
+  install_minio
+  build_unless_given ballast ballastd
+  run_script conversion/conversion.py "$@"
+}
+
 # export_with_load COMMIT DIRECTORY: that commit's tree, with today's objects_bench as its only benchmark, so that the
 # same load goes through the client library of that time.
 export_with_load() {

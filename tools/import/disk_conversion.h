@@ -75,7 +75,7 @@ struct ConversionOptions {
   bool consume = false;
   // For a MinIO that ran with --no-compat, whose ETags look like MD5s but are random.
   bool ignore_etags = false;
-  uint32_t parallel = 16;  // keys
+  uint32_t parallel = 32;  // keys
 };
 
 struct ConversionResult {

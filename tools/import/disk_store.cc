@@ -1,18 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/import/disk_store.h"
 
-#include <algorithm>
 #include <optional>
 #include <set>
 #include <utility>
 
-#include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
-#include "common/base/ip_network.h"
 #include "common/base/status_macros.h"
-#include "common/types/limits.h"
+#include "gateway/s3/model/bucket_name.h"
 #include "tools/import/disk_versions.h"
 #include "tools/import/minio/directory.h"
 #include "tools/import/minio/key_removal.h"
@@ -22,14 +18,7 @@ namespace ballast::s3::importer {
 namespace {
 
 absl::Status CheckDiskBucketName(absl::string_view name) {
-  const auto allowed = [](char c) { return absl::ascii_isalnum(c) || absl::StrContains("-._", c); };
-  if (!name.empty() && name.size() <= kBucketNameBytesMax &&
-      std::all_of(name.begin(), name.end(), allowed) && absl::ascii_isalnum(name.front()) &&
-      absl::ascii_isalnum(name.back()) && !absl::StrContains(name, "..") &&
-      !absl::StrContains(name, ".-") && !absl::StrContains(name, "-.") &&
-      !IpNetwork::Parse(name).has_value()) {
-    return absl::OkStatus();
-  }
+  if (CheckBucketName(name).ok() && CheckNewBucketName(name).ok()) return absl::OkStatus();
   return Unconvertible("a bucket cannot have this name in Ballast");
 }
 

@@ -56,12 +56,12 @@ class BallastdImportTest(ImportCase):
         self.fill_history("history")
         self.fill_locked("locked")
 
-        planned = self.run_import("--dry-run")
+        planned = self.run_import("--dry-run", "--no-identities")
         self.assertEqual(new.list_buckets()["Buckets"], [])
-        report = self.run_import(source=self.proxy.url)
+        report = self.run_import("--no-identities", source=self.proxy.url)
         self.assertEqual(planned, {**report, "dry_run": True})
         self.assertEqual(self.proxy.methods, {"GET", "HEAD"})
-        self.assertEqual(set(self.notes(report)), {"version ids", "users, access keys and quotas"})
+        self.assertEqual(set(self.notes(report)), {"version ids"})
         self.assert_same("data", "history", "locked")
         for call, bucket in (("get_bucket_lifecycle_configuration", "data"), ("get_bucket_tagging", "data"),
                              ("get_bucket_cors", "data"), ("get_bucket_versioning", "history"),

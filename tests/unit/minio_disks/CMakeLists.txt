@@ -1,2 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tests of the reader of MinIO's disks.
+ballast_test(minio_disks_test LABEL unit
+  SOURCES files_test.cc quorum_test.cc reader_test.cc
+  DEPS minio_disks)

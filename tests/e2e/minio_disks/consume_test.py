@@ -1,0 +1,120 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`ballast import --from-disks --consume` deletes only verified keys, and loses none when it is stopped."""
+
+import itertools
+import os
+import signal
+import subprocess
+import unittest
+
+from cluster_case import CALL_SECONDS
+from conda_tools import needs
+from disks_case import SOURCE_KEY, SOURCE_SECRET, DisksCase, change_byte
+from import_case import put_in_parts
+from store_case import http_status
+
+STEPS = 12
+# Kills the process, or reports a full disk, at the FAULT_STEP-th change of the bucket "data".
+FAULTS = r"""
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+static int fails(const char* path) {
+  static int step;
+  if (!strstr(path, "/data/") || ++step != atoi(getenv("FAULT_STEP"))) return 0;
+  if (!strcmp(getenv("FAULT"), "kill")) raise(SIGKILL);
+  return errno = ENOSPC;
+}
+#define REAL(name) ((__typeof__(name)*)dlsym(RTLD_NEXT, #name))
+int rename(const char* from, const char* to) { return fails(from) ? -1 : REAL(rename)(from, to); }
+int unlink(const char* path) { return fails(path) ? -1 : REAL(unlink)(path); }
+int rmdir(const char* path) { return fails(path) ? -1 : REAL(rmdir)(path); }
+"""
+
+
+@needs("minio")
+class ConsumeTest(DisksCase):
+
+    def test_keeps_what_no_digest_proves_to_be_imported(self):
+        self.start_minio("disk")
+        old = self.old
+        old.create_bucket(Bucket="data")
+        for key in ("earlier/copy", "later/deep/copy", "later", "rotten", "by hand", "other"):
+            old.put_object(Bucket="data", Key=key, Body=key.encode() * 50_000)
+        self.fill_locked("locked")
+        self.fill_history("history")
+        # A MinIO that still runs on port 9000 seems to have every object.
+        report = self.convert("disk", "--consume", "--bucket", "data", BALLAST_DESTINATION=self.source_url,
+                              BALLAST_DESTINATION_KEY=SOURCE_KEY, BALLAST_DESTINATION_SECRET=SOURCE_SECRET)
+        self.assertEqual(report["keys_consumed"], 0)
+        self.stop_minio("locked", "history")
+        change_byte(self.paths("disk/data/rotten/*/part.1")[0], 1000)
+        self.start_destination()
+        self.convert("disk", "--bucket", "data/earlier/")
+        self.new.put_object(Bucket="data", Key="by hand", Body=b"by hand" * 50_000)
+        self.new.put_object(Bucket="data", Key="other", Body=b"written by a client")
+        before = self.fingerprint("disk")
+        self.convert("disk", "--consume", "--dry-run")
+        self.assertEqual(self.fingerprint("disk"), before)
+        report = self.convert("disk", "--consume", status=1)
+        self.assertEqual((report["keys_consumed"], set(self.failures(report))), (9, {"rotten", "other"}))
+        self.assertIn("no digest proves", self.notes(report)["by hand"])
+        self.assertEqual([path.name for path in self.paths("disk/[dlh]*/*")], ["by hand", "other", "rotten"])
+        self.assertEqual(self.new.get_object(Bucket="data", Key="later/deep/copy")["Body"].read(),
+                         b"later/deep/copy" * 50_000)
+        self.assert_converted()
+
+    def fill_two_disks(self):
+        self.start_minio("d{1...2}")
+        self.old.create_bucket(Bucket="data")
+        for step, fault in itertools.product(range(1, STEPS + 1), ("kill", "full")):
+            self.old.put_object(Bucket="data", Key=f"{fault}/{step:02}", Body=os.urandom(200_000))
+        put_in_parts(self.old, "data", "parts", [b"part"])
+        self.fill_history("history")
+        self.mc("anonymous", "set", "download", "m/data")
+
+    def assert_finished(self):
+        self.assertEqual([path for path in self.paths("d?/[dh]*/**/*") if path.is_file()], [])
+        self.assert_converted()
+        self.assertEqual(http_status(self.url, "/data/parts"), 200)
+
+    def test_a_kill_or_an_error_at_any_step_of_a_deletion_loses_nothing(self):
+        self.fill_two_disks()
+        self.stop_minio("data", "history")
+        self.start_destination()
+        subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", self.scratch / "faults.so"], input=FAULTS, text=True,
+                       check=True)
+        # A key with a part file has 2 renames, 4 unlinks and 6 rmdirs. Each of these keys stops at another one.
+        for step, fault in itertools.product(range(1, STEPS + 1), ("kill", "full")):
+            process = self.start_conversion(
+                "d{1...2}", "--consume", "--bucket", f"data/{fault}/{step:02}", FAULT=fault, FAULT_STEP=str(step),
+                LD_PRELOAD=str(self.scratch / "faults.so"), ASAN_OPTIONS="verify_asan_link_order=0")
+            output, errors = process.communicate(timeout=CALL_SECONDS)
+            self.assertEqual(process.returncode, -signal.SIGKILL if fault == "kill" else 0, output + errors)
+        self.assertTrue(self.paths("d?/data/kill/*/xl.meta") and self.paths("d?/data/full/*/xl.meta.consumed"))
+        self.assertEqual(self.convert("d{1...2}", "--dry-run")["failures"], [])
+        self.convert("d{1...2}", "--consume")
+        self.assert_finished()
+
+    def test_a_destination_without_room_loses_nothing(self):
+        self.fill_two_disks()
+        self.stop_minio("data", "history")
+        self.start_destination()
+        self.new.create_bucket(Bucket="data")
+        self.call("ballast", "bucket", "quota", "data", "1MiB")
+        report = self.convert("d{1...2}", "--consume", "--retries", "0", status=1)
+        self.assertTrue(report["failures"])
+        for key in self.failures(report):
+            self.assertEqual(len(self.paths(f"d?/data/{key}/xl.meta")), 2)
+        self.call("ballast", "bucket", "quota", "data", "none")
+        self.convert("d{1...2}", "--consume")
+        self.assert_finished()
+
+
+if __name__ == "__main__":
+    unittest.main()
