@@ -57,6 +57,7 @@ if(BALLAST_GRPC)
             api/encrypted_content.cc api/encryption.cc model/key_ring_store.cc
     DEPS s3_crypto s3_documents s3_metrics s3_request_log s3_traffic client s3_curl s3_oidc)
   ballast_library(s3_endpoint_flags SOURCES endpoint_flags.cc DEPS s3_endpoint common_cli)
+  ballast_library(s3_openid_settings SOURCES openid_settings.cc DEPS s3_oidc)
   ballast_binary(s3gateway SOURCES main.cc DEPS gateway_rpc s3_console s3_endpoint_flags client common_metrics_exporter)
 endif()
 

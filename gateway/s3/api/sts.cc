@@ -75,7 +75,7 @@ bool IsStsParameter(absl::string_view name, size_t tag_count) {
 
 bool IsWebIdentityParameter(absl::string_view name) {
   return absl::c_linear_search(kStsParameters, name) || name == "WebIdentityToken" ||
-         name == "WebIdentityAccessToken";
+         name == "WebIdentityAccessToken" || name == "WebIdentityRefreshToken";
 }
 
 absl::Status CheckStsParameters(const Query& given,
@@ -166,9 +166,10 @@ absl::Status AssumeRoleWithWebIdentity(const Query& given, absl::Time now, Right
   RETURN_IF_ERROR(oidc::KeepKnownNames(provider, principal, subject.identity));
   session.identity = oidc::EncodeIdentity(subject.identity);
   const SessionCredentials issued = Rights::StartSession(session, *subject.provider);
-  if (issued.token.size() > kWebSessionTokenBytesMax)
+  if (issued.token.size() > kWebSessionTokenBytesMax) {
     return MakeError(kSessionPolicyTooLarge,
                      "the token's claims do not fit into a session of 24 KiB");
+  }
   absl::StrAppend(&detail, ", session ", session.id);
 
   pugi::xml_document document;

@@ -8,5 +8,4 @@ ballast_library(s3_oidc_protocol
 if(BALLAST_GRPC)
   ballast_library(s3_oidc SOURCES accounts.cc fetch.cc provider_store.cc providers.cc
     DEPS client common_cli s3_curl s3_oidc_protocol)
-  ballast_library(s3_openid_settings SOURCES ../openid_settings.cc DEPS s3_oidc)
 endif()

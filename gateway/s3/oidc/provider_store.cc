@@ -165,9 +165,10 @@ absl::Status ProviderStore::Add(const Provider& provider, bool replace) {
 
 absl::Status ProviderStore::Declare(const Provider& provider, const std::string& node) {
   return Put(provider, [&](StoredProvider& present) {
-    if (!present.settings.client_id.empty() && present.nodes.empty())
+    if (!present.settings.client_id.empty() && present.nodes.empty()) {
       return absl::AlreadyExistsError(
           "a provider of this name was added with 'ballast openid add'");
+    }
     present.nodes.insert(node);
     return absl::OkStatus();
   });

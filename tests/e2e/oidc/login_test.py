@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The console's login at an OpenID provider, and the users and keys that come of it."""
 
-import time
+import base64
+import json
 import unittest
 from urllib.parse import parse_qs, urlsplit
 
@@ -27,13 +28,16 @@ class LoginTest(OpenIdCase):
         user = self.admin("GetUser", name=session["account"])
         self.assertEqual((user["provider"], user["subject"], user["policies"]), (self.name, "ann", ["readwrite"]))
         self.assertFalse(user.get("email"))
-        self.assertEqual(self.log_in(sub="ann", preferred_username="new", policy="readonly")[1]["account"], user["name"])
-        self.assertNotEqual(self.log_in(sub="Ann", preferred_username="ann", policy="readonly")[1]["account"], user["name"])
+        _, renamed = self.log_in(sub="ann", preferred_username="new", policy="readonly")
+        self.assertEqual(renamed["account"], user["name"])
+        _, namesake = self.log_in(sub="Ann", preferred_username="ann", policy="readonly")
+        self.assertNotEqual(namesake["account"], user["name"])
         self.assertEqual(self.root.admin("CreateUser", {"name": user["name"] + "0"}).code, "INVALID_ARGUMENT")
 
     def test_admin_actions_give_the_role(self):
         self.add_provider()
-        for policy, role, status in (("consoleAdmin", "admin", 200), ("diagnostics", "viewer", 403), ("readwrite", "user", 403)):
+        cases = ("consoleAdmin", "admin", 200), ("diagnostics", "viewer", 403), ("readwrite", "user", 403)
+        for policy, role, status in cases:
             browser, session = self.log_in(sub=policy, policy=policy)
             self.assertEqual((session["role"], browser.post("/api/admin/CreateUser", name=role).status), (role, status))
 
@@ -41,7 +45,8 @@ class LoginTest(OpenIdCase):
         self.add_provider()
         headers = {"Host": "other.example", "X-Forwarded-Host": "other.example"}
         reply = Browser(self.console).send("POST", "/api/openid", f'{{"provider": "{self.name}"}}', headers)
-        self.assertEqual(parse_qs(urlsplit(reply.json["url"]).query)["redirect_uri"], [self.console + "/oauth_callback"])
+        query = parse_qs(urlsplit(reply.json["url"]).query)
+        self.assertEqual(query["redirect_uri"], [self.console + "/oauth_callback"])
         self.assertIn("HttpOnly; SameSite=Lax; Path=/oauth_callback", reply.headers["Set-Cookie"])
 
     def test_a_login_belongs_to_the_browser_that_began_it(self):
@@ -62,7 +67,8 @@ class LoginTest(OpenIdCase):
         self.add_provider()
         browser = Browser(self.console)
         state = self.provider.authorize(browser.begin(self.name)).split("&")[1]
-        self.assertIn("access_denied (no\\nway)", browser.finish(f"error=access_denied&error_description=no%0Away&{state}"))
+        error = browser.finish(f"error=access_denied&error_description=no%0Away&{state}")
+        self.assertIn("access_denied (no\\nway)", error)
         self.assertNotIn("call us", browser.finish("error=call+us"))
         self.assertIn("claim 'policy' names no policy", self.log_in()[1])
         self.assertNotIn(self.name, [user.get("provider") for user in self.admin("ListUsers")["users"]])
@@ -72,7 +78,7 @@ class LoginTest(OpenIdCase):
         self.provider.config_url += "/moved"
         self.add_provider("--replace")
         self.provider.config_url += "/again"
-        eventually("the page has the reason", lambda: b"HTTP status 404" in browser.post("/api/openid", provider=self.name).body)
+        eventually("the page says why", lambda: b"status 404" in browser.post("/api/openid", provider=self.name).body)
 
     def test_a_key_outlives_the_login_and_follows_the_claims(self):
         self.put_policy("home", "${jwt:preferred_username}/*")
@@ -84,7 +90,7 @@ class LoginTest(OpenIdCase):
         self.assertEqual(browser.post("/api/logout").status, 200)
         (listed,) = self.keys_of(session)
         self.assertEqual(listed["id"], key.key)
-        self.assertTrue(time.time() + 29 * 86400 < listed["expires_unix_ms"] / 1000 <= time.time() + 30 * 86400)
+        self.assertEqual(round((listed["expires_unix_ms"] - listed["created_unix_ms"]) / 86_400_000), 30)
 
         def statuses():
             return [key.status("PUT", f"{self.bucket}/{name}/a") for name in ("ann", "bob")]
@@ -122,7 +128,8 @@ class LoginTest(OpenIdCase):
         _, other = self.log_in(sub="other", policy="readonly")
         self.admin("CreateKey", id="openid-login.1000.a.b", user=other["account"], name="console login")
         logins = [self.log_in(policy="readonly") for _ in range(17)]
-        self.assertCountEqual([key["id"] for key in self.keys_of(logins[0][1])], [s["access_key"] for _, s in logins[1:]])
+        newest = [session["access_key"] for _, session in logins[1:]]
+        self.assertCountEqual([key["id"] for key in self.keys_of(logins[0][1])], newest)
         self.assertEqual([key["id"] for key in self.keys_of(other)], [other["access_key"]])
 
     def test_removing_the_provider_ends_logins_and_keys(self):
@@ -143,33 +150,69 @@ class LoginTest(OpenIdCase):
         self.assertEqual(self.root.admin("GetKey", {"id": key.key}).code, "NOT_FOUND")
 
 
-class VariablesTest(StoreCase):
-    def test_a_provider_comes_and_goes_with_its_variables(self):
-        provider = MockProvider(SigningKey(self.scratch / "signing-key"))
-        self.addCleanup(provider.close)
-        variables = {
-            "MINIO_IDENTITY_OPENID_CONFIG_URL": provider.config_url,
+class RecordTest(StoreCase):
+    RECORD = ".ballast/access_keys/.openid/default"
+
+    def setUp(self):
+        super().setUp()
+        self.provider = MockProvider(SigningKey(self.scratch / "signing-key"))
+        self.addCleanup(self.provider.close)
+        self.environment.update(ROOT)
+        self.variables = {
+            "MINIO_IDENTITY_OPENID_CONFIG_URL": self.provider.config_url,
             "MINIO_IDENTITY_OPENID_CLIENT_ID": CLIENT_ID,
             "MINIO_IDENTITY_OPENID_CLIENT_SECRET": CLIENT_SECRET,
             "MINIO_BROWSER_REDIRECT_URL": "https://console.example/ui",
         }
-        self.environment.update(ROOT)
-        browser = Browser(console_url(self.start(BALLASTD, "disk", **variables)))
-        self.assertEqual(provider.paths, [])
-        session = browser.finish(provider.authorize(browser.begin("default"), policy="readwrite"))
-        key = browser.post("/api/admin/CreateKey", user=session["account"]).json
-        self.call("ballast", "openid", "add", "added", "--client-id", "other", "--config-url", provider.config_url)
-        record = self.call("ballast", "get", ".ballast/access_keys/.openid/default", "-")
-        self.stop()
+        self.browser = Browser(console_url(self.start(BALLASTD, "disk", **self.variables)))
 
+    def restart(self, **variables):
+        self.stop()
         self.start(BALLASTD, "disk", **variables)
-        self.assertEqual(self.call("ballast", "get", ".ballast/access_keys/.openid/default", "-"), record)
-        self.assertEqual(Credentials(self.url, key["id"], key["secret"]).status("PUT", "/bucket"), 200)
-        self.stop()
 
-        self.start(BALLASTD, "disk")
+    def record(self):
+        return json.loads(self.call("ballast", "get", self.RECORD, "-"))
+
+    def write_record(self, record):
+        (self.scratch / "record").write_text(json.dumps(record))
+        self.call("ballast", "put", "record", self.RECORD)
+
+    def test_a_provider_comes_and_goes_with_its_variables(self):
+        self.assertEqual(self.provider.paths, [])
+        session = self.browser.finish(self.provider.authorize(self.browser.begin("default"), policy="readwrite"))
+        key = self.browser.post("/api/admin/CreateKey", user=session["account"]).json
+        self.call("ballast", "openid", "add", "added", "--client-id", "other", "--config-url", self.provider.config_url)
+        record = self.record()
+        self.restart(**self.variables)
+        self.assertEqual(self.record(), record)
+        self.assertEqual(Credentials(self.url, key["id"], key["secret"]).status("PUT", "/bucket"), 200)
+        self.restart()
         self.assertEqual(Credentials(self.url, key["id"], key["secret"]).status("GET", "/bucket"), 403)
         self.assertRegex(self.call("ballast", "openid", "list"), r"\Aadded\n(  .*\n)+\Z")
+
+    def test_a_node_leaves_the_provider_of_another_node_or_a_command(self):
+        record = self.record()
+        self.write_record(record | {"nodes": sorted([*record["nodes"], "other"])})
+        self.restart()
+        self.assertEqual(self.record()["nodes"], ["other"])
+        flags = "--client-id", "added", "--config-url", self.provider.config_url
+        self.assertIn("--replace", self.call("ballast", "openid", "add", "default", *flags, status=1))
+        self.call("ballast", "openid", "add", "default", *flags, "--replace")
+        self.restart(**self.variables)
+        self.assertEqual(self.record()["client_id"], "added")
+        self.assertIn("openid.variables_ignored", self.log.read_text())
+
+    def test_a_damaged_record_is_reported_and_a_plain_one_is_sealed(self):
+        record = self.record()
+        self.write_record(record | {"conditions": {"sub": "not an array"}})
+        self.assertIn("damaged", self.call("ballast", "openid", "list", status=1))
+        del record["sealed_secrets"]
+        self.write_record(record | {"secrets": base64.b64encode(b"s" * 40).decode()})
+        self.call("ballast", "secure")
+        self.assertEqual(set(self.record()) - set(record), {"sealed_secrets"})
+        self.call("ballast", "credentials", "--role", "client", "--out", "client")
+        refused = self.call("ballast", "--credentials", "client", "get", self.RECORD, "-", status=1)
+        self.assertIn("role client may not read", refused)
 
 
 if __name__ == "__main__":

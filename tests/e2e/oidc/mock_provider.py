@@ -8,7 +8,6 @@ import secrets
 import ssl
 import subprocess
 import threading
-import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qsl, urlencode, urlsplit
 
@@ -64,7 +63,7 @@ class MockProvider(ThreadingHTTPServer):
         """The store closes connections that are too slow or send too much."""
 
     def claims(self, **claims):
-        return {"iss": self.issuer, "aud": CLIENT_ID, "sub": "subject", "exp": int(time.time()) + 3600, **claims}
+        return {"iss": self.issuer, "aud": CLIENT_ID, "sub": "subject", "exp": 2**40, **claims}
 
     def token(self, **claims):
         self.issued.append(self.key.sign(self.claims(**claims)))

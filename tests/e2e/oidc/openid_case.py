@@ -115,7 +115,8 @@ class OpenIdCase(unittest.TestCase):
     def sts(self, token, **more):
         form = {"Action": "AssumeRoleWithWebIdentity", "Version": "2011-06-15", "WebIdentityToken": token}
         form |= {"RoleArn": "arn:minio:iam:::role/" + self.name, **more}
-        return fetch(self.store.url + "/", "POST", urlencode(form), {"Content-Type": "application/x-www-form-urlencoded"})
+        headers = {"Content-Type": "application/x-www-form-urlencoded"}
+        return fetch(self.store.url + "/", "POST", urlencode(form), headers)
 
     def session(self, token, **more):
         reply = self.sts(token, **more)

@@ -6,14 +6,17 @@ import hashlib
 import hmac
 import json
 import threading
-import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from email.utils import parsedate_to_datetime
+from urllib.parse import urlencode
 
 import boto3
 from botocore.config import Config
 from mock_provider import CLIENT_ID, CLIENT_SECRET, MockProvider, SigningKey, encode, openssl
 from openid_case import Credentials, OpenIdCase, eventually
+
+from console_case import fetch
 
 
 class StsTest(OpenIdCase):
@@ -32,7 +35,8 @@ class StsTest(OpenIdCase):
         )
         self.assertEqual(result["SubjectFromWebIdentityToken"], "a<b>&c")
         keys = result["Credentials"]
-        self.assertLessEqual(keys["Expiration"].timestamp(), time.time() + 900)
+        responded = parsedate_to_datetime(result["ResponseMetadata"]["HTTPHeaders"]["date"])
+        self.assertLessEqual((keys["Expiration"] - responded).total_seconds(), 900)
         session = boto3.Session(keys["AccessKeyId"], keys["SecretAccessKey"], keys["SessionToken"])
         s3 = session.client("s3", **options)
         self.addCleanup(s3.close)
@@ -41,6 +45,13 @@ class StsTest(OpenIdCase):
         with self.assertRaisesRegex(s3.exceptions.ClientError, "AccessDenied"):
             s3.create_bucket(Bucket="another")
         self.assertEqual(self.admin("ListUsers")["users"], [])
+
+    def test_the_parameters_may_be_in_the_query_without_a_role(self):
+        self.add_provider()
+        self.listed_providers()
+        query = {"Action": "AssumeRoleWithWebIdentity", "WebIdentityToken": self.provider.token(policy="readonly")}
+        reply = fetch(f"{self.store.url}/?{urlencode(query)}&WebIdentityRefreshToken=unused", "POST")
+        self.assertIn(b"<SessionToken>", reply.body)
 
     def test_wrong_tokens_get_no_credentials(self):
         self.add_provider()
@@ -69,7 +80,7 @@ class StsTest(OpenIdCase):
         widened = base64.urlsafe_b64decode(text + "==").replace(b"writeonly", b"readwrite")
         changed = Credentials(self.store.url, session.key, session.secret, f"{encode(widened)}.{tag}")
         self.assertEqual(changed.status("GET", self.bucket + "/a"), 400)
-        # The holder of an access key can compute the tokens of its sessions, but an identity in them counts for nothing.
+        # A key's holder can compute the tokens of its sessions, but an identity in them counts for nothing.
         self.admin("CreateUser", name="local")
         key = self.admin("CreateKey", user="local")
         derived = hmac.digest(b"STS " + key["secret"].encode(), str(key["created_unix_ms"]).encode(), "sha256")
@@ -98,7 +109,8 @@ class StsTest(OpenIdCase):
         staff = self.session(self.provider.token(policy="home", preferred_username="ann", groups=["a", "staff"]))
         self.assertEqual([staff.status("PUT", f"{self.bucket}/{name}/a") for name in ("ann", "bob")], [200, 403])
         headers = {"groups": "staff", "preferred_username": "ann", "x-amz-meta-groups": "staff"}
-        for claims in ({"preferred_username": "ann"}, {"groups": "staff"}, {"preferred_username": "*", "groups": "staff"}):
+        wildcard = {"preferred_username": "*", "groups": "staff"}
+        for claims in ({"preferred_username": "ann"}, {"groups": "staff"}, wildcard):
             session = self.session(self.provider.token(policy="home", **claims))
             self.assertEqual(session.status("PUT", self.bucket + "/ann/a", **headers), 403)
 
@@ -124,7 +136,8 @@ class StsTest(OpenIdCase):
         eventually("the endpoint lists the provider", lambda: self.sts(token, RoleArn=minio_role).status == 200)
         session = self.session(token, RoleArn=minio_role)
         self.assertEqual([session.status(method, self.bucket + "/a") for method in ("PUT", "GET")], [200, 403])
-        self.assert_refused(self.sts(token, RoleArn="arn:minio:iam:::role/other"), 400, "InvalidIdentityToken", "RoleArn")
+        unknown_role = self.sts(token, RoleArn="arn:minio:iam:::role/other")
+        self.assert_refused(unknown_role, 400, "InvalidIdentityToken", "RoleArn")
         self.assert_refused(self.sts(self.provider.token(sub="repo:other/app")), 403, "AccessDenied", "'sub'")
         self.assertIn("sub = repo:acme/* or bot", self.store.call("ballast", "openid", "list"))
         self.assertEqual(self.provider.paths, [])
@@ -183,7 +196,8 @@ class StsTest(OpenIdCase):
 
     def test_only_its_own_action_configures_providers(self):
         actions = ["admin:ConfigUpdate", "admin:CreateUser", "admin:ListOpenIdProviders"]
-        self.admin("PutNamedPolicy", name="ops", policy=json.dumps({"Statement": [{"Effect": "Allow", "Action": actions}]}))
+        policy = json.dumps({"Statement": [{"Effect": "Allow", "Action": actions}]})
+        self.admin("PutNamedPolicy", name="ops", policy=policy)
         self.add_provider()
         session = self.session(self.provider.token(policy="ops"))
         self.assertEqual(session.admin("ListOpenIdProviders").responses[0]["providers"][0]["name"], self.name)
@@ -202,8 +216,8 @@ class StsTest(OpenIdCase):
         stored = json.loads(self.store.call("ballast", "get", record, "-"))
         self.assertNotIn(CLIENT_SECRET.encode(), base64.b64decode(stored["sealed_secrets"]))
         self.assertNotIn("openid", self.store.call("ballast", "key", "list").replace("openid-login", ""))
-        audit = self.store.audited("end-of-secrets")
-        self.assertIn(f"provider {self.name}, subject subject, session {session.key}", [line.get("detail") for line in audit])
+        details = [line.get("detail") for line in self.store.audited("end-of-secrets")]
+        self.assertIn(f"provider {self.name}, subject subject, session {session.key}", details)
         texts = [path.read_text() for path in (self.store.log, self.store.audit_log, self.scratch / "access.log")]
         texts += [json.dumps(stored), self.store.call("ballast", "openid", "list", "--json")]
         for secret in (CLIENT_SECRET, session.secret, session.token, *self.provider.issued):

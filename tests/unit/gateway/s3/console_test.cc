@@ -76,6 +76,18 @@ TEST(LoginTableTest, AKeyDisplacesOnlyItsOwnOldestLogins) {
   EXPECT_TRUE(table.Find("1", now).has_value());
 }
 
+TEST(LoginTableTest, TheKeysOfAnOpenIdUserShareOneLimit) {
+  LoginTable table;
+  for (size_t i = 0; i <= LoginTable::kLoginsPerKeyMax; ++i) {
+    Login login{absl::StrCat("key", i), "", ""};
+    login.last_principal.account = "user";
+    login.openid_name = "ann";
+    table.Add(absl::StrCat(i), login, kStart + absl::Seconds(i));
+  }
+  EXPECT_FALSE(table.Find("0", kStart + absl::Hours(1)).has_value());
+  EXPECT_TRUE(table.Find("1", kStart + absl::Hours(1)).has_value());
+}
+
 TEST(ConsoleCommandsTest, ArgumentsAndFlagsBecomeFields) {
   const auto plan =
       PlanCommand({"key create", {}, {{"read-only", {}}, {"bucket", {"a", "--help"}}}}, "");
