@@ -41,6 +41,12 @@ Rights::Rights(client::Client& client)
 
 Rights::~Rights() = default;
 
+void Rights::Forget() {
+  keys_.Forget();
+  known_users_.Forget();
+  providers_->Forget();
+}
+
 absl::StatusOr<Rights::OpenedSession> Rights::OpenSession(absl::string_view id,
                                                           absl::string_view token) {
   OpenedSession opened;

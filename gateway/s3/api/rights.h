@@ -43,11 +43,8 @@ class Rights {
   // The subject of an OpenID provider, with the rights of its claims. AccessDenied if its user is disabled.
   absl::StatusOr<iam::Principal> IdentifySubject(const std::string& provider,
                                                  const oidc::Identity& identity);
-  // Makes earlier changes of keys, users, groups and policies take effect here at once.
-  void Forget() {
-    keys_.Forget();
-    known_users_.Forget();
-  }
+  // Makes earlier changes of keys, users, groups, policies and providers take effect here at once.
+  void Forget();
   // When the access key expires; the infinite future if it never does.
   absl::StatusOr<absl::Time> ExpiryOf(absl::string_view access_key_id);
   // Draws the session's id, and shortens it to the lifetime of its parent key.

@@ -20,9 +20,6 @@ namespace ballast::s3::oidc {
 namespace {
 
 constexpr size_t kSessionSecretBytes = 32;
-// Masters of every release keep role client from reading below access_keys/, and readers of access keys skip a
-// name that starts with a dot.
-constexpr absl::string_view kProviderDirectory = "access_keys/.openid";
 
 std::string RecordKey(absl::string_view name) {
   return absl::StrCat(kReservedPrefix, kProviderDirectory, "/", name);

@@ -9,11 +9,16 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
 #include "client/admin/access_keys.h"
 #include "client/client_parts.h"
 #include "gateway/s3/oidc/provider.h"
 
 namespace ballast::s3::oidc {
+
+// Masters of every release keep role client from reading below access_keys/, and readers of access keys skip a
+// name that starts with a dot.
+inline constexpr absl::string_view kProviderDirectory = "access_keys/.openid";
 
 struct StoredProvider {
   Provider settings;

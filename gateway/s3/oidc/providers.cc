@@ -12,15 +12,18 @@ namespace ballast::s3::oidc {
 
 absl::StatusOr<ProviderPtr> Providers::Find(const std::string& name) {
   if (!IsProviderName(name)) return ProviderPtr();
-  const SteadyTime now = RealClock().SteadyNow();
-  if (auto known = found_.Find(name, now)) return *std::move(known);
-  absl::StatusOr<StoredProvider> stored = store_.Read(name);
-  if (!absl::IsNotFound(stored.status())) RETURN_IF_ERROR(stored.status());
-  ProviderPtr provider;
-  if (stored.ok() && !stored->session_secret.empty())
-    provider = std::make_shared<const StoredProvider>(*std::move(stored));
-  found_.Keep(name, now, provider);
-  return provider;
+  const auto read = [&](uint64_t& generation) -> absl::StatusOr<StoredProvider> {
+    ASSIGN_OR_RETURN(StoredProvider stored, store_.Read(name));
+    if (stored.session_secret.empty()) return absl::NotFoundError("the record is not usable");
+    generation = stored.generation;
+    return stored;
+  };
+  return found_.Find<StoredProvider>(name, RealClock().SteadyNow(), read);
+}
+
+void Providers::Forget() {
+  found_.Forget();
+  names_.Forget("");
 }
 
 absl::StatusOr<std::vector<ProviderPtr>> Providers::List() {

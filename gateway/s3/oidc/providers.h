@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "client/admin/record_cache.h"
 #include "client/client_parts.h"
 #include "client/master/recent_values.h"
 #include "gateway/s3/oidc/identity.h"
@@ -25,7 +26,7 @@ struct Subject {
 // exist here. Thread-safe; `client` outlives it. Failure: the client's.
 class Providers {
  public:
-  explicit Providers(client::Client& client) : store_(client) {}
+  explicit Providers(client::Client& client) : store_(client), found_(client, kProviderDirectory) {}
 
   // Null if there is none.
   absl::StatusOr<ProviderPtr> Find(const std::string& name);
@@ -37,11 +38,14 @@ class Providers {
   absl::StatusOr<Subject> Verify(const Token& token, absl::string_view role_arn,
                                  absl::string_view access_token);
 
+  // Makes earlier changes take effect here at once.
+  void Forget();
+
   RelyingParty& party() { return party_; }
 
  private:
   ProviderStore store_;
-  client::RecentValues<ProviderPtr> found_;
+  client::RecordCache found_;
   client::RecentValues<std::vector<std::string>> names_;  // one entry
   RelyingParty party_{Fetch, RealClock()};
 };
