@@ -17,8 +17,15 @@ function CreateUser() {
   const [displayName, setDisplayName] = useInputState("");
   const [email, setEmail] = useInputState("");
   const [createsBuckets, setCreatesBuckets] = useInputState(false);
+  const [managesKeys, setManagesKeys] = useInputState(false);
   const create = useAccessChange(async () => {
-    const request = { name: name.trim(), display_name: displayName, email, create_buckets: createsBuckets };
+    const request = {
+      name: name.trim(),
+      display_name: displayName,
+      email,
+      create_buckets: createsBuckets,
+      manage_keys: managesKeys,
+    };
     const labels = { NAME: "User name", "--display-name": "Display name", "--email": "Email" };
     await callAdmin("CreateUser", request, labels);
     modals.closeAll();
@@ -37,6 +44,7 @@ function CreateUser() {
       <TextInput label="Display name" value={displayName} onChange={setDisplayName} />
       <TextInput label="Email" type="email" value={email} onChange={setEmail} />
       <Checkbox label="May create buckets, and owns them" checked={createsBuckets} onChange={setCreatesBuckets} />
+      <Checkbox label="May manage their own keys" checked={managesKeys} onChange={setManagesKeys} />
       <DialogButtons action="Create" mutation={create} />
     </Form>
   );

@@ -121,8 +121,8 @@ test("a named policy reaches a user through a group, until either is disabled", 
 });
 
 test("a user manages their own keys, and renaming one keeps its policy", async ({ page, open, store }) => {
-  await createUser(store, "olive", { policies: ["readwrite"] });
-  await createUser(store, "ned", { manage_keys: false });
+  await createUser(store, "olive", { policies: ["readwrite"], manage_keys: true });
+  await createUser(store, "ned");
   await open("/buckets", { key: keyOf("olive") });
   await page.getByRole("link", { name: "My keys" }).click();
   await button(page, "Create key").click();
