@@ -27,6 +27,8 @@
 namespace ballast::admin {
 namespace {
 
+constexpr size_t kOwnKeysMax = 1000;
+
 // `user` is empty for the store's own account.
 absl::Status CheckMayManage(const Call& call, const std::string& user) {
   if (call.reach == Reach::kOwnKeys && user != call.account)
@@ -94,6 +96,12 @@ absl::StatusOr<api::AccessKey> CreateKey(Call& call, const api::CreateKeyRequest
   ASSIGN_OR_RETURN(const uint64_t latest, LatestExpiry(call, wanted.user));
   if (Outlives(wanted, latest)) wanted.expires_unix_ms = latest;
   RETURN_IF_ERROR(CheckIdIsNoUser(call, wanted));
+  if (call.reach == Reach::kOwnKeys) {
+    ASSIGN_OR_RETURN(const auto own, client::AccessKeys(call.client).ListOf(wanted.user));
+    if (own.size() >= kOwnKeysMax)
+      return absl::FailedPreconditionError(
+          absl::StrCat("a user can create up to ", kOwnKeysMax, " keys; remove some first"));
+  }
   ASSIGN_OR_RETURN(client::AccessKey key, client::AccessKeys(call.client).Create(wanted));
   if (!request.secret().empty()) key.secret.clear();
   return KeyMessage(key, /*with_secret=*/true);
