@@ -125,6 +125,11 @@ case "${1:-}" in
     # With arguments of its own it is an ordinary command: `shardctl --help`.
     if [ $# = 1 ]; then
       umask 077
+      # MinIO's buckets may have the names of the servers' directories.
+      if [ ! -f "$DATA/$1/identity" ] && { [ -d "$DATA/.ballast" ] || [ -e "$DATA/.minio.sys" ]; }; then
+        DATA="$DATA/.ballast"
+        mkdir -p "$DATA"
+      fi
       "run_$1"
     fi
     ;;

@@ -1,6 +1,7 @@
 # A whole store in one process.
 ballast_library(node_plan SOURCES cluster_plan.cc DEPS common_types)
 ballast_library(node_restart SOURCES restart.cc)
+ballast_library(node_minio_variables SOURCES minio_variables.cc DEPS common_cli)
 
 if(BALLAST_GRPC)
   ballast_library(node_cluster SOURCES enrollment.cc join.cc node_keeper.cc recovery.cc start_wait.cc supervisor.cc
@@ -9,6 +10,8 @@ if(BALLAST_GRPC)
     disk_prefetch.cc disk_service.cc disk_survey.cc main.cc metadata_format.cc options.cc provisioning.cc start_settings.cc store.cc store_settling.cc
     disk_keeper_metadata.cc former_member.cc metadata_directories.cc metadata_repair.cc peer_monitor.cc
     health_metrics.cc node_metrics.cc
-    DEPS backup_core chunkserver_server client common_disk_arguments common_mirror gateway_rpc master_server node_cluster node_restart s3_console s3_endpoint_flags shardctl_server
+    minio_activity.cc minio_conversion.cc minio_settings.cc root_key.cc start_record.cc
+    DEPS apply_provision disk_conversion node_minio_variables s3_openid_settings
+         backup_core chunkserver_server client common_disk_arguments common_mirror gateway_rpc master_server node_cluster node_restart s3_console s3_endpoint_flags shardctl_server
          common_metrics_exporter ballast_allocator)
 endif()

@@ -15,7 +15,6 @@
 #include "common/base/printable.h"
 #include "common/env/file_system.h"
 #include "common/raft/member_folder.h"
-#include "node/disk_entries.h"
 
 namespace ballast::standalone {
 namespace {
@@ -66,12 +65,6 @@ struct Owners {
 }  // namespace
 
 absl::Status CheckNotForeign(const std::string& disk) {
-  if (HasMinioData(disk) && !HasType(JoinPath(disk, "chunkserver/identity"), S_IFREG)) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        disk,
-        " holds MinIO data, which Ballast cannot read, and was left unchanged; start with an "
-        "empty directory, and copy the data with 'ballast import'"));
-  }
   std::string foreign = HasType(JoinPath(disk, "mirror"), S_IFDIR) ? "mirror" : "";
   for (const char* name : kOwnDirectories) {
     const std::string directory = JoinPath(disk, name);

@@ -10,8 +10,7 @@
 
 namespace ballast::standalone {
 
-// FAILED_PRECONDITION if the directory is a volume of MinIO, or if something that Ballast did not create has
-// one of the names that Ballast uses.
+// FAILED_PRECONDITION if something that Ballast did not create has one of the names that Ballast uses.
 absl::Status CheckNotForeign(const std::string& disk);
 
 // FAILED_PRECONDITION, with the remedy, if this process may not write to the directory or create it.

@@ -71,8 +71,6 @@ absl::Status DiscardMembership(FileSystem& fs, const std::vector<std::string>& d
   return absl::OkStatus();
 }
 
-bool HasMinioData(const std::string& directory) { return HasEntry(directory, ".minio.sys"); }
-
 void MakeDiskPrivate(const std::string& directory) {
   const auto names = PosixFileSystem().List(directory);
   if (!names.ok() || !IsExistingDisk(directory)) {

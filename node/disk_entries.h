@@ -6,6 +6,7 @@
 
 #include "absl/status/status.h"
 #include "common/env/file_system.h"
+#include "tools/backup/store_directory.h"
 
 // What ballastd recognizes in a directory by the names of its entries.
 
@@ -28,7 +29,7 @@ std::vector<std::string> SecurityDirectories(const std::vector<std::string>& dis
 absl::Status DiscardMembership(FileSystem& fs, const std::vector<std::string>& disks);
 
 // True if MinIO has used the directory.
-bool HasMinioData(const std::string& directory);
+using backup::HasMinioData;
 
 // Makes the store's entries private, and the directory itself unless something else uses it too.
 void MakeDiskPrivate(const std::string& directory);

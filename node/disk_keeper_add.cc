@@ -54,7 +54,8 @@ absl::StatusOr<v1::AddDiskResponse> DiskKeeper::Add(const v1::AddDiskRequest& re
   if (!named && !absl::StartsWith(request.path(), "/")) {
     return InvalidArgument("the path of a disk must be absolute");
   }
-  ASSIGN_OR_RETURN(const std::string path, AbsolutePath(request.path()));
+  ASSIGN_OR_RETURN(const std::string path,
+                   AbsolutePath(StoreDirectoryAmong(request.path(), mirror_.places())));
   if (absl::c_any_of(path, absl::ascii_iscntrl)) {
     return InvalidArgument("the path of a disk must not contain control characters");
   }

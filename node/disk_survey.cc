@@ -2,6 +2,7 @@
 #include "node/disk_survey.h"
 
 #include <filesystem>
+#include <iterator>
 #include <map>
 #include <set>
 #include <utility>
@@ -81,7 +82,14 @@ class Surveyor {
     SurveyedDisk& disk = survey_.disks.emplace_back();
     disk.path = path;
     const auto names = fs_.List(path);
-    if (absl::IsNotFound(names.status())) return absl::OkStatus();
+    if (absl::IsNotFound(names.status())) {
+      const std::string enclosing = backup::EnclosingDisk(path);
+      if (!enclosing.empty() && fs_.Exists(enclosing).value_or(false)) {
+        disk.content = Content::kEmpty;
+        uncreated_.insert(path);
+      }
+      return absl::OkStatus();
+    }
     disk.content = Content::kUsed;
     disk.problem = names.status();
     if (!names.ok()) return absl::OkStatus();
@@ -134,7 +142,7 @@ class Surveyor {
     for (SurveyedDisk& disk : survey_.disks) {
       const bool is_new =
           !mounts_.contains(disk.path) && FindServer(survey_.registry, disk) == nullptr;
-      if (disk.content == Content::kAbsent) {
+      if (IsToCreate(disk)) {
         // The parent of a known disk is missing because something is not mounted.
         disk.problem =
             is_new ? CreateWithParents(disk.path) : mirror::EnsureDirectory(fs_, disk.path);
@@ -183,13 +191,18 @@ class Surveyor {
     if (disk.content == Content::kAbsent && is_expected) {
       return refusal("does not exist; mount the disk, or create the directory on its replacement");
     }
-    if (disk.content == Content::kAbsent) disk.problem = CreateWithParents(disk.path);
+    if (IsToCreate(disk)) disk.problem = CreateWithParents(disk.path);
     RETURN_IF_ERROR(disk.problem);
     if (disk.content != Content::kUsed && known != nullptr) disk.content = Content::kReplacement;
     return disk;
   }
 
  private:
+  bool IsToCreate(const SurveyedDisk& disk) const {
+    return disk.content == Content::kAbsent ||
+           (uncreated_.contains(disk.path) && disk.content != Content::kUnmounted);
+  }
+
   absl::Status CreateWithParents(const std::string& path) {
     if (const std::string parent = ParentPath(path); !fs_.Exists(parent).value_or(true)) {
       RETURN_IF_ERROR(CreateWithParents(parent));
@@ -270,7 +283,8 @@ class Surveyor {
     const auto before = mounts_.find(disk.path);
     if (disk.content == Content::kUsed || before == mounts_.end()) return;
     const bool absent = disk.content == Content::kAbsent;
-    const std::string mount = mirror::MountPointOf(fs_, absent ? ParentPath(disk.path) : disk.path);
+    const bool exists = !absent && !uncreated_.contains(disk.path);
+    const std::string mount = mirror::MountPointOf(fs_, exists ? disk.path : ParentPath(disk.path));
     if (mount.size() < before->second.size()) {
       disk.content = Content::kUnmounted;
       disk.problem = absl::NotFoundError(absl::StrCat("nothing is mounted on ", before->second));
@@ -285,6 +299,7 @@ class Surveyor {
   std::string begun_on_;  // by a first start that was interrupted
   std::string cluster_id_;
   std::string cluster_disk_;
+  std::set<std::string> uncreated_;            // DISK/.ballast, of which only DISK exists
   std::set<std::string> recorded_;             // disks with a readable mirror record
   std::set<std::string> holders_;              // of metadata, according to those
   std::map<std::string, std::string> mounts_;  // by the disk's path, as recorded
@@ -310,6 +325,27 @@ absl::StatusOr<std::string> AbsolutePath(const std::string& directory) {
   std::string path = resolved.string();
   if (path.size() > 1 && path.back() == '/') path.pop_back();
   return path;
+}
+
+std::string StoreDirectoryAmong(const std::string& disk, const std::vector<mirror::Place>& places) {
+  std::string directory = backup::StoreDirectory(disk);
+  const absl::StatusOr<std::string> path = AbsolutePath(disk);
+  if (directory != disk || !path.ok() || IsExistingDisk(disk)) return directory;
+  const auto is_place = [&places](const std::string& wanted) {
+    return absl::c_any_of(places, [&](const mirror::Place& place) { return place.path == wanted; });
+  };
+  const bool nested = is_place(JoinPath(*path, backup::kNestedStoreName)) && !is_place(*path);
+  return nested ? JoinPath(disk, backup::kNestedStoreName) : disk;
+}
+
+std::vector<std::string> StoreDirectories(FileSystem& fs, std::vector<std::string> disks) {
+  std::vector<mirror::Place> places;
+  for (const std::string& disk : disks) {
+    const auto stored = mirror::ReadRecord(fs, backup::StoreDirectory(disk));
+    if (stored.ok()) absl::c_copy(stored->record.places, std::back_inserter(places));
+  }
+  for (std::string& disk : disks) disk = StoreDirectoryAmong(disk, places);
+  return disks;
 }
 
 bool Survey::Has(const std::string& path) const {

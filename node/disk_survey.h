@@ -64,6 +64,12 @@ absl::StatusOr<Survey> SurveyDisks(FileSystem& fs, const std::vector<std::string
 // INVALID_ARGUMENT if it is empty. Links are resolved.
 absl::StatusOr<std::string> AbsolutePath(const std::string& directory);
 
+// The directory for the store's files on a disk that the operator names: backup::StoreDirectory, or
+// DISK/.ballast if that is one of the store's `places`, because its replacement is empty.
+std::string StoreDirectoryAmong(const std::string& disk, const std::vector<mirror::Place>& places);
+// The same for all disks of a start, with the places that they have recorded.
+std::vector<std::string> StoreDirectories(FileSystem& fs, std::vector<std::string> disks);
+
 // The refusal to add a disk whose server was removed.
 absl::Status DiskRemoved(const std::string& path, const std::string& server_id);
 

@@ -23,12 +23,15 @@
 #include "node/disk_access.h"
 #include "node/disk_entries.h"
 #include "node/disk_prefetch.h"
+#include "node/disk_survey.h"
 #include "node/enrollment.h"
 #include "node/health_metrics.h"
 #include "node/metadata_directories.h"
+#include "node/minio_conversion.h"
 #include "node/options.h"
 #include "node/provisioning.h"
 #include "node/restart.h"
+#include "node/root_key.h"
 #include "node/start_wait.h"
 #include "node/store.h"
 #include "tools/backup/added_disks.h"
@@ -61,6 +64,17 @@ std::string ClientSetup(const std::string& url, const std::string& region,
                       complete ? " AWS_SECRET_ACCESS_KEY=" : "", key.generated_secret, "\n\n");
 }
 
+std::string WarningLines(const client::Redundancy& redundancy) {
+  std::string text;
+  for (const std::string& warning : redundancy.warnings) {
+    absl::StrAppend(&text, "warning      ", warning, "\n");
+  }
+  if (!redundancy.security_warning.empty()) {
+    absl::StrAppend(&text, "security     ", redundancy.security_warning, "\n");
+  }
+  return text;
+}
+
 // The configured number of copies is stated only when the store has them.
 std::string DataLines(const Store& store) {
   const client::Redundancy redundancy = store.AwaitRedundancy();
@@ -79,13 +93,7 @@ std::string DataLines(const Store& store) {
         Counted(store.disks(), "disk", "disks"),
         store.replicas() == 1 ? ": what a disk holds is lost with it" : "", "\n");
   }
-  for (const std::string& warning : redundancy.warnings) {
-    absl::StrAppend(&text, "warning      ", warning, "\n");
-  }
-  if (!redundancy.security_warning.empty()) {
-    absl::StrAppend(&text, "security     ", redundancy.security_warning, "\n");
-  }
-  return text;
+  return text + WarningLines(redundancy);
 }
 
 using OptionalConsole = absl::StatusOr<std::unique_ptr<s3::console::Console>>;
@@ -105,8 +113,9 @@ std::string ConsoleLine(const OptionalConsole& console) {
 std::string Greeting(const Store& store, const Options& options, int port,
                      const std::string& other_addresses, const ProvisionedKey& key) {
   const std::string url = options.s3.Url(port);
-  std::string text = absl::StrCat("S3 endpoint  ", url, "\n", other_addresses);
-  if (!key.id.empty()) {
+  std::string text = options.quiet ? "" : absl::StrCat("S3 endpoint  ", url, "\n");
+  text += other_addresses;
+  if (!key.id.empty() && (!options.quiet || !key.generated_secret.empty())) {
     absl::StrAppend(&text, "access key   ", key.id, "\n");
   }
   if (!key.generated_secret.empty()) {
@@ -120,6 +129,7 @@ std::string Greeting(const Store& store, const Options& options, int port,
   for (const std::string& note : notes) {
     absl::StrAppend(&text, "note         ", PrintableText(note), "\n");
   }
+  if (options.quiet) return text + WarningLines(store.AwaitRedundancy());
   absl::StrAppend(&text, DataLines(store), "\n");
   const std::string cluster = store.ClientAddresses();
   absl::StrAppend(
@@ -131,13 +141,17 @@ std::string Greeting(const Store& store, const Options& options, int port,
 
 // The keys belong to the cluster. A machine that joins must not replace one with its own setting,
 // and of identical peers only the founder generates one.
-absl::StatusOr<ProvisionedKey> ProvisionOwnKey(Store& store, const Options& options) {
+absl::StatusOr<ProvisionedKey> ProvisionOwnKey(Store& store, const Options& options, bool first) {
   const client::AccessKey& wanted = options.first_key;
-  if (!store.joined()) return ProvisionKey(store.client(), wanted);
+  if (options.minio_root && (!store.joined() || !options.join.peers.empty())) {
+    return ProvisionRootKey(store.client(), wanted, store.NodeKey(), options.store.disks);
+  }
+  if (!store.joined()) return ProvisionKey(store.client(), wanted, first);
   if (options.join.peers.empty() || wanted.id.empty() || wanted.secret.empty()) {
     ProvisionedKey none;
     if (!wanted.secret.empty()) {
-      none.note = "--secret-key was NOT applied: a joined node uses the cluster's access keys";
+      none.note = absl::StrCat(options.minio_root ? "MINIO_ROOT_USER" : "--secret-key",
+                               " was NOT applied: a joined node uses the cluster's access keys");
     }
     return none;
   }
@@ -154,37 +168,75 @@ void Reload(Store& store, const Options& options) {
   }
 }
 
-absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, const Options& options,
-                          const s3::EndpointOptions& s3) {
+// Adds what it did to the notes.
+absl::Status ApplyProvisionFile(Store& store, const s3::EndpointOptions& s3, Options& options) {
+  ASSIGN_OR_RETURN(const apply::Report report,
+                   apply::Provision(*options.provision, store.client(), s3));
+  options.notes.push_back(absl::StrCat(options.provision_file, ": ", apply::Summary(report)));
+  options.notes.insert(options.notes.end(), report.warnings.begin(), report.warnings.end());
+  return absl::OkStatus();
+}
+
+// What stands in for the node until it serves, and lets a signal end the start.
+struct Starting {
+  Starting(const Options& options, const s3::EndpointOptions& s3)
+      : endpoint(s3), console(options.console, options.s3) {}
+
+  s3::WaitingEndpoint endpoint;
+  s3::console::WaitingConsole console;
+  std::unique_ptr<StartStopGuard> stop_guard;
+};
+
+absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, Options& options,
+                          const s3::EndpointOptions& s3, MinioConversion& conversion,
+                          std::unique_ptr<Starting>& starting) {
   for (const std::string& disk : WithMetadata(options.store.disks, options.store.metadata)) {
     MakeDiskPrivate(disk);
   }
+  const auto run = [&store](absl::FunctionRef<absl::Status()> step) {
+    return store.RunStartStep(nullptr, step);
+  };
+  RETURN_IF_ERROR(run([&] { return conversion.Run(store, s3); }));
+  options.notes.insert(options.notes.end(), conversion.notes().begin(), conversion.notes().end());
   // Buckets and a supplied key exist before the first health check passes. A secret is generated
   // only when nothing can fail before it is printed.
   CrashIfTested("provisioning");
-  RETURN_IF_ERROR(store.RunStartStep(
-      nullptr, [&] { return ProvisionBuckets(store.client(), options.buckets); }));
+  RETURN_IF_ERROR(run([&] { return ProvisionBuckets(store.client(), options.buckets); }));
   const bool secret_supplied = !options.first_key.secret.empty();
+  bool first = conversion.awaits_first_key();
   ProvisionedKey key;
   if (secret_supplied) {
-    RETURN_IF_ERROR(store.RunStartStep(nullptr, [&]() -> absl::Status {
-      ASSIGN_OR_RETURN(key, ProvisionOwnKey(store, options));
-      return absl::OkStatus();
+    RETURN_IF_ERROR(run([&]() -> absl::Status {
+      ASSIGN_OR_RETURN(key, ProvisionOwnKey(store, options, first));
+      return conversion.OnFirstKey(store.client());
     }));
   }
+  if (options.provision != nullptr) {
+    RETURN_IF_ERROR(run([&]() -> absl::Status {
+      if (!secret_supplied && !first) {
+        ASSIGN_OR_RETURN(const auto keys, client::AccessKeys(store.client()).List());
+        first = keys.empty();
+      }
+      return ApplyProvisionFile(store, s3, options);
+    }));
+  }
+  RETURN_IF_ERROR(run(
+      [&] { return s3::StoreOpenIdSettings(options.openid, store.NodeKey(), store.client()); }));
+  starting.reset();
   ASSIGN_OR_RETURN(const std::unique_ptr<s3::Endpoint> endpoint,
                    s3::Endpoint::Start(s3, store.client()));
   services.Start(store.client(), store.controllers_from_here(), *endpoint,
                  options.console.ServesAdminApi(options.s3));
   const absl::Cleanup stop_services = [&services] { services.Stop(absl::ZeroDuration()); };
   if (!secret_supplied) {
-    ASSIGN_OR_RETURN(key, ProvisionOwnKey(store, options));
+    ASSIGN_OR_RETURN(key, ProvisionOwnKey(store, options, first));
+    conversion.OnFirstKey(store.client()).IgnoreError();  // the next start generates another key
   }
   const OptionalConsole console =
       s3::console::Console::Start(options.console, options.s3, *endpoint, store.client(),
                                   absl::StrJoin(store.controllers_from_here(), ","));
-  std::string addresses = ConsoleLine(console);
-  if (const std::string url = options.s3.WebsiteUrl(*endpoint); !url.empty())
+  std::string addresses = options.quiet && console.ok() ? "" : ConsoleLine(console);
+  if (const std::string url = options.s3.WebsiteUrl(*endpoint); !url.empty() && !options.quiet)
     absl::StrAppend(&addresses, "websites     ", url, "\n");
   std::cout << Greeting(store, options, endpoint->port(), addresses, key) << std::flush;
   const HealthMetrics health_metrics(store.client());
@@ -229,12 +281,19 @@ absl::StatusOr<int> Run(Options options) {
   RETURN_IF_ERROR(metrics::StartExporter("ballastd", options.metrics_address));
   SetLogLevel(options.verbose ? LogLevel::kInfo : LogLevel::kWarning);
   ASSIGN_OR_RETURN(const s3::EndpointOptions s3, options.s3.ToOptions());
+  auto starting = std::make_unique<Starting>(options, s3);
+  starting->stop_guard = std::move(stop_guard);
+  MinioConversion conversion(
+      options.conversion, options.store.disks, [&starting](const std::string& progress) {
+        starting->console.ShowSentence("This store is converting the data of MinIO: " + progress);
+        return starting->endpoint.Show(
+            "this store is converting the data of MinIO; its log shows the progress");
+      });
+  RETURN_IF_ERROR(conversion.Prepare(!options.join.peers.empty(), !options.join.token.empty()));
   RETURN_IF_ERROR(PrepareJoin(PosixFileSystem(), options.join, options.store));
-  auto waiting = std::make_unique<s3::WaitingEndpoint>(s3);
-  auto waiting_console = std::make_unique<s3::console::WaitingConsole>(options.console, options.s3);
   options.store.on_waiting = [&](absl::string_view reason) {
-    waiting->Show();
-    waiting_console->Show(reason);
+    starting->endpoint.Show();
+    starting->console.Show(reason);
   };
   gateway_rpc::Services services;
   options.store.services = services.grpc_services();
@@ -243,10 +302,7 @@ absl::StatusOr<int> Run(Options options) {
                      LogError("ballastd.failed", {{"error", status.message()}});
                      RequestStop(absl::IsInvalidArgument(status) ? 2 : 1);
                    }));
-  waiting.reset();
-  waiting_console.reset();
-  stop_guard.reset();
-  const absl::StatusOr<int> exit_code = Serve(*store, services, options, s3);
+  const absl::StatusOr<int> exit_code = Serve(*store, services, options, s3, conversion, starting);
   if (!exit_code.ok()) return store->NoteFailure(exit_code.status());
   return exit_code;
 }
@@ -260,6 +316,8 @@ int main(int argc, char** argv) {
   ballast::BlockStopSignals();
   ballast::AllowManyDescriptors();
   ballast::TuneBulkMemory();
+  options.store.disks =
+      ballast::standalone::StoreDirectories(ballast::PosixFileSystem(), options.store.disks);
   ballast::standalone::PrefetchDisks(options.store.disks);
   ballast::standalone::IncludeAddedDisks(options);
   absl::StatusOr<int> ended = ballast::standalone::Run(options);
@@ -271,8 +329,11 @@ int main(int argc, char** argv) {
     if (*ended == ballast::standalone::kRestartExitCode) ballast::standalone::RestartProcess();
     return *ended;
   }
+  const std::string failure = ballast::standalone::FailureText(ended.status(), options);
+  // A file to provision from has a line for each of its problems.
+  const bool lines =
+      options.provision != nullptr && absl::StartsWith(failure, options.provision_file + ":");
   std::cerr << "ballastd: "
-            << ballast::PrintableText(ballast::standalone::FailureText(ended.status(), options))
-            << "\n";
+            << (lines ? ballast::PrintableLines(failure) : ballast::PrintableText(failure)) << "\n";
   return absl::IsInvalidArgument(ended.status()) ? 2 : 1;
 }

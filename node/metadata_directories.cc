@@ -47,7 +47,8 @@ absl::StatusOr<MetadataDirectories> ResolveMetadataDirectories(
     }
     named.emplace();
   } else if (!values.empty()) {
-    ASSIGN_OR_RETURN(const std::vector<std::string> expanded, ExpandDisks(values, IsExistingDisk));
+    ASSIGN_OR_RETURN(std::vector<std::string> expanded, ExpandDisks(values, IsExistingDisk));
+    for (std::string& directory : expanded) directory = backup::StoreDirectory(directory);
     ASSIGN_OR_RETURN(named, AbsolutePaths(expanded));
   }
   ASSIGN_OR_RETURN(const std::vector<std::string> paths, AbsolutePaths(disks));

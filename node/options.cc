@@ -3,29 +3,32 @@
 
 #include <unistd.h>
 
+#include <csignal>
 #include <cstdlib>
+#include <iterator>
+#include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/cli/command_line.h"
 #include "common/cli/descriptors.h"
-#include "common/cli/disk_arguments.h"
+#include "common/cli/inherited_state.h"
 #include "common/cli/metrics_flag.h"
-#include "common/cli/text_file.h"
 #include "common/types/error.h"
 #include "common/types/node_names.h"
 #include "common/types/shard_config.h"
 #include "node/disk_entries.h"
+#include "node/minio_settings.h"
+#include "node/provisioning.h"
 
 namespace ballast::standalone {
 namespace {
-
-// No argument or variable can contain a NUL. An empty --listen must remain an error.
-constexpr absl::string_view kListenNotGiven("\0", 1);
 
 std::string Variable(const std::string& name) {
   const char* const value = std::getenv(name.c_str());
@@ -41,62 +44,13 @@ absl::Status FillFromVariable(const std::string& name, std::string& value) {
   if (!value.empty() || path.empty()) {
     return absl::OkStatus();
   }
-  const absl::StatusOr<std::string> text = cli::ReadTextFile(path);
-  if (!text.ok()) {
-    return InvalidArgument(absl::StrCat(name, "_FILE: ", text.status().message()));
-  }
-  value = std::string(absl::StripAsciiWhitespace(*text));
-  return value.empty() ? InvalidArgument(name + "_FILE: the file is empty") : absl::OkStatus();
-}
-
-absl::Status ResolveKey(bool minio_form, client::AccessKey& key) {
-  RETURN_IF_ERROR(FillFromVariable("BALLASTD_ACCESS_KEY", key.id));
-  RETURN_IF_ERROR(FillFromVariable("BALLASTD_SECRET_KEY", key.secret));
-  client::AccessKey minio;
-  if (key.id.empty() || key.secret.empty()) {
-    RETURN_IF_ERROR(FillFromVariable("MINIO_ROOT_USER", minio.id));
-    RETURN_IF_ERROR(FillFromVariable("MINIO_ROOT_PASSWORD", minio.secret));
-    // Client programs use the older names too, so they count only after "server".
-    if (minio_form && minio.id.empty() && minio.secret.empty()) {
-      RETURN_IF_ERROR(FillFromVariable("MINIO_ACCESS_KEY", minio.id));
-      RETURN_IF_ERROR(FillFromVariable("MINIO_SECRET_KEY", minio.secret));
-    }
-  }
-  if (key.id.empty()) {
-    key.id = minio.id;
-  }
-  // One user's password must not replace the secret of another.
-  if (key.secret.empty() && (minio.id.empty() || minio.id == key.id)) {
-    key.secret = minio.secret;
-  }
-  return client::ValidateAccessKey(key);
-}
-
-bool HasMinioCredentials(bool minio_form) {
-  const auto is_set = [](const std::string& name) {
-    return !Variable(name).empty() || !Variable(name + "_FILE").empty();
-  };
-  return is_set("MINIO_ROOT_USER") || (minio_form && is_set("MINIO_ACCESS_KEY"));
-}
-
-absl::Status ResolveDisks(bool minio_form, std::vector<std::string>& disks) {
-  if (minio_form) {
-    disks.erase(disks.begin());
-  }
-  if (disks.empty()) {
-    disks = absl::StrSplit(Variable("MINIO_VOLUMES"), ' ', absl::SkipEmpty());
-  }
-  if (disks.empty()) {
-    return InvalidArgument(
-        "DISK is missing after 'server'; use ./server for a directory of that name");
-  }
-  ASSIGN_OR_RETURN(disks, ExpandDisks(disks, IsExistingDisk));
+  ASSIGN_OR_RETURN(value, ReadSecretFile(name + "_FILE", path));
   return absl::OkStatus();
 }
 
-std::vector<std::string> SplitBuckets(std::vector<std::string> lists) {
+std::vector<std::string> SplitBuckets(std::vector<std::string> lists, MinioVariables& variables) {
   if (lists.empty()) {
-    lists.push_back(Variable("MINIO_DEFAULT_BUCKETS"));
+    lists.push_back(variables.Take("MINIO_DEFAULT_BUCKETS"));
   }
   std::vector<std::string> names;
   for (const std::string& list : lists) {
@@ -123,35 +77,51 @@ absl::Status ResolveCluster(Options& options) {
   return absl::OkStatus();
 }
 
+// In the root directory of a MinIO's volume, "server" may be a bucket.
 bool IsMinioForm(const Options& options) {
-  return options.store.disks.front() == "server" && !IsExistingDisk("server");
+  return options.store.disks.front() == "server" &&
+         (!IsExistingDisk(backup::StoreDirectory("server")) || HasMinioData("."));
+}
+
+absl::StatusOr<MinioVariables> ReadMinioVariables(bool minio_form) {
+  MinioVariables variables(ProcessMinioVariables());
+  if (minio_form) RETURN_IF_ERROR(variables.ReadConfigFile());
+  return variables;
+}
+
+absl::Status ResolveOpenId(MinioVariables& variables, Options& options) {
+  ASSIGN_OR_RETURN(options.openid, s3::ReadOpenIdSettings(variables.values()));
+  for (const std::string& name : options.openid.understood) variables.Take(name);
+  absl::c_copy(options.openid.warnings, std::back_inserter(options.notes));
+  return absl::OkStatus();
 }
 
 // Adds what MinIO's command line and environment mean to the parsed flags.
-absl::Status Resolve(Options& options) {
+absl::Status Resolve(const CommandLine::Outcome& parsed, const MinioFlags& minio,
+                     Options& options) {
   const bool minio_form = IsMinioForm(options);
-  RETURN_IF_ERROR(ResolveKey(minio_form, options.first_key));
-  RETURN_IF_ERROR(ResolveDisks(minio_form, options.store.disks));
+  ASSIGN_OR_RETURN(MinioVariables variables, ReadMinioVariables(minio_form));
+  RETURN_IF_ERROR(FillFromVariable("BALLASTD_ACCESS_KEY", options.first_key.id));
+  RETURN_IF_ERROR(FillFromVariable("BALLASTD_SECRET_KEY", options.first_key.secret));
+  RETURN_IF_ERROR(ResolveMinioKey(minio_form, parsed, variables, options));
+  RETURN_IF_ERROR(ResolveMinioDisks(minio_form, variables, options));
   RETURN_IF_ERROR(ResolveCluster(options));
   if (options.store.pack_bytes > chunkserver::kLargeChunkBytesMax) {
     return InvalidArgument("--pack-bytes must be at most 4 MiB");
   }
   if (options.store.backups.keep == 0) return InvalidArgument("--backup-keep must be at least 1");
-  options.buckets = SplitBuckets(options.buckets);
-  if (options.s3.listen == kListenNotGiven) {
-    const std::string address = minio_form ? Variable("MINIO_ADDRESS") : "";
-    options.s3.listen = address.empty() ? s3::EndpointFlags().listen : address;
-  }
-  if (minio_form && options.console.address.empty()) {
-    options.console.address = Variable("MINIO_CONSOLE_ADDRESS");
-  }
+  options.buckets = SplitBuckets(options.buckets, variables);
+  RETURN_IF_ERROR(ValidateBucketAccess(options.buckets));
+  RETURN_IF_ERROR(options.conversion.Validate());
   RETURN_IF_ERROR(options.console.Validate());
+  if (minio_form) RETURN_IF_ERROR(ResolveMinioServer(parsed, variables, options));
+  RETURN_IF_ERROR(ResolveOpenId(variables, options));
+  RETURN_IF_ERROR(ResolveMinioCertificates(minio_form, minio, options));
   options.join.s3_address = options.s3.listen;
-  for (const std::string& disk : options.store.disks) {
-    if (HasMinioData(disk)) {
-      options.notes.push_back(
-          disk + " holds MinIO data, which is not served; copy it over S3 (docs/s3/README.md)");
-    }
+  std::vector<std::string> ignored = MinioFlags::IgnoredAmong(parsed.given);
+  absl::c_copy(variables.IgnoredNames(), std::back_inserter(ignored));
+  if (!ignored.empty()) {
+    options.notes.push_back("these settings of MinIO are ignored: " + absl::StrJoin(ignored, ", "));
   }
   return absl::OkStatus();
 }
@@ -180,7 +150,8 @@ std::vector<std::string> RepeatMetadataFlag(const std::vector<std::string>& argu
 constexpr char kDescription[] =
     "Run a store with an S3 endpoint in one process, alone or as a node of a cluster.";
 
-void DeclareFlags(CommandLine& command_line, Options& options) {
+// `minio` is null for the text of --help.
+void DeclareFlags(CommandLine& command_line, Options& options, MinioFlags* minio) {
   FlagSet& flags = command_line.global();
   flags
       .Positionals("DISK", &options.store.disks,
@@ -189,7 +160,9 @@ void DeclareFlags(CommandLine& command_line, Options& options) {
       .Alias("disks")
       .Environment("BALLASTD_DISKS");
   options.s3.AddTo(flags);
-  options.s3.listen = std::string(kListenNotGiven);  // --help has its default by now
+  flags.String("-S,--certs-dir", &options.certificate_directory,
+               "Directory with public.crt and private.key, instead of the two TLS files (default "
+               "after 'server': ~/.minio/certs)");
   options.console.AddTo(flags);
   flags
       .Address("--cluster-address", &options.store.address,
@@ -239,7 +212,19 @@ void DeclareFlags(CommandLine& command_line, Options& options) {
           "--secret-key", &options.first_key.secret,
           "Secret key, applied at every start (default: MINIO_ROOT_PASSWORD, or generated once)")
       .Texts("--buckets", &options.buckets,
-             "Buckets to create if missing, separated by commas (default: MINIO_DEFAULT_BUCKETS)")
+             "Buckets to create if missing, separated by commas; NAME:download, NAME:upload or "
+             "NAME:public allows anonymous access (default: MINIO_DEFAULT_BUCKETS)")
+      .String("--provision", &options.provision_file,
+              "File with buckets, policies, groups, users and keys to create or update at every "
+              "start, as 'ballast apply' does")
+      .String("--minio-data", &options.conversion.mode,
+              "What a first start does with MinIO's data on the disks: convert it, consume it "
+              "(which deletes each converted object, and cannot be undone), or ignore it")
+      .Bool("--skip-unconvertible", &options.conversion.skip_unconvertible,
+            "Convert MinIO's data although some of it is encrypted, damaged or otherwise not "
+            "convertible")
+      .Bool("--quiet", &options.quiet,
+            "At the start, print only notes, warnings and a generated key")
       .Bool("--verbose", &options.verbose,
             "Log informational messages as well as warnings and errors")
       .Footer(
@@ -250,19 +235,27 @@ void DeclareFlags(CommandLine& command_line, Options& options) {
           "new one.\n"
           "MinIO syntax is also accepted: ballastd server --address :9000 /srv/disk{1...4}");
   AddMetricsAddressFlag(flags, &options.metrics_address);
+  if (minio != nullptr) minio->AddTo(flags);
+}
+
+CommandLine::Outcome Parse(const std::vector<std::string>& arguments, Options& options,
+                           MinioFlags* minio) {
+  CommandLine command_line("ballastd", kDescription, "BALLASTD");
+  DeclareFlags(command_line, options, minio);
+  return command_line.Parse(arguments);
 }
 
 // The list after --metadata also takes the disks that follow it.
 bool MetadataTookTheDisks(const std::vector<std::string>& arguments) {
   if (std::ranges::count(arguments, "--metadata") == 0) return false;
   Options options;
-  CommandLine command_line("ballastd", kDescription, "BALLASTD");
-  DeclareFlags(command_line, options);
-  return absl::StrContains(command_line.Parse(arguments).text, "DISK is missing");
+  MinioFlags minio;
+  return absl::StrContains(Parse(arguments, options, &minio).text, "DISK is missing");
 }
 
-[[noreturn]] void ExitWithUsageError(absl::string_view message) {
-  WriteAll(STDERR_FILENO, absl::StrCat("ballastd: ", PrintableText(message), "\n"));
+[[noreturn]] void ExitWithUsageError(absl::string_view message, bool lines = false) {
+  const std::string text = lines ? PrintableLines(message) : PrintableText(message);
+  WriteAll(STDERR_FILENO, absl::StrCat("ballastd: ", text, "\n"));
   std::exit(2);
 }
 
@@ -270,31 +263,43 @@ bool MetadataTookTheDisks(const std::vector<std::string>& arguments) {
 
 absl::StatusOr<std::vector<std::string>> ReadDisksAgain(const Options& options) {
   Options now;
-  CommandLine command_line("ballastd", kDescription, "BALLASTD");
-  DeclareFlags(command_line, now);
-  if (const CommandLine::Outcome parsed = command_line.Parse(options.arguments); !parsed.proceed) {
+  MinioFlags minio;
+  if (const CommandLine::Outcome parsed = Parse(options.arguments, now, &minio); !parsed.proceed) {
     return InvalidArgument(absl::StripAsciiWhitespace(parsed.text));
   }
-  RETURN_IF_ERROR(ResolveDisks(IsMinioForm(now), now.store.disks));
+  const bool minio_form = IsMinioForm(now);
+  ASSIGN_OR_RETURN(MinioVariables variables, ReadMinioVariables(minio_form));
+  RETURN_IF_ERROR(ResolveMinioDisks(minio_form, variables, now));
   return now.store.disks;
 }
 
 Options ParseOptionsOrExit(int argc, char** argv) {
+  HoldStandardDescriptors();
+  ResetInheritedState();
+  AllowLargeFiles();
   Options options;
   options.arguments = RepeatMetadataFlag(std::vector<std::string>(argv + 1, argv + argc));
-  CommandLine command_line("ballastd", kDescription, "BALLASTD");
-  DeclareFlags(command_line, options);
-  // MinIO accepts version 2, with which boto3 presigns by default.
-  options.s3.allow_v2 = HasMinioCredentials(argc > 1 && absl::string_view(argv[1]) == "server");
-  std::vector<char*> words = {argv[0]};
-  for (std::string& argument : options.arguments) words.push_back(argument.data());
   if (MetadataTookTheDisks(options.arguments)) {
     ExitWithUsageError(
         "DISK is missing: --metadata takes all directories after it, so name the disks first");
   }
-  command_line.ParseOrExit(static_cast<int>(words.size()), words.data());
-  if (const absl::Status status = Resolve(options); !status.ok()) {
+  MinioFlags minio;
+  const bool help = absl::c_any_of(options.arguments, [](const std::string& argument) {
+    return argument == "--help" || argument == "-h";
+  });
+  const CommandLine::Outcome parsed = Parse(options.arguments, options, help ? nullptr : &minio);
+  if (!parsed.proceed) {
+    (void)std::signal(SIGPIPE, SIG_IGN);
+    WriteAll(parsed.exit_code == 0 ? STDOUT_FILENO : STDERR_FILENO, parsed.text);
+    std::exit(parsed.exit_code);
+  }
+  if (const absl::Status status = Resolve(parsed, minio, options); !status.ok()) {
     ExitWithUsageError(status.message());
+  }
+  if (!options.provision_file.empty()) {
+    auto document = apply::ReadDocument(options.provision_file);
+    if (!document.ok()) ExitWithUsageError(document.status().message(), /*lines=*/true);
+    options.provision = *std::move(document);
   }
   return options;
 }

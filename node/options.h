@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -8,8 +9,11 @@
 #include "client/admin/access_keys.h"
 #include "gateway/s3/console/console.h"
 #include "gateway/s3/endpoint_flags.h"
+#include "gateway/s3/openid_settings.h"
 #include "node/join.h"
+#include "node/minio_conversion.h"
 #include "node/store.h"
+#include "tools/apply/provision.h"
 
 namespace ballast::standalone {
 
@@ -22,7 +26,14 @@ struct Options {
   s3::EndpointFlags s3;
   s3::console::ConsoleFlags console;
   client::AccessKey first_key;  // created or updated at start; what is empty is generated
+  bool minio_root = false;      // first_key is MinIO's root user and password
+  std::string certificate_directory;
+  ConversionFlags conversion;
+  std::string provision_file;
+  std::shared_ptr<const apply::Document> provision;  // its content; null: none
+  s3::OpenIdSettings openid;
   bool verbose = false;
+  bool quiet = false;
   std::string metrics_address;       // empty: none
   std::vector<std::string> buckets;  // created if missing
   std::vector<std::string> notes;    // for the operator, about options that have no effect

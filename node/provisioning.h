@@ -23,10 +23,14 @@ struct ProvisionedKey {
 
 // Creates the key if the store has none, and applies a changed secret to an existing id. An unknown
 // id, which may have been revoked, or an unknown secret without an id changes nothing and gets a note.
-absl::StatusOr<ProvisionedKey> ProvisionKey(client::Client& client,
-                                            const client::AccessKey& wanted);
+// `first`: the keys that the store has came from a conversion or a file, and do not count.
+absl::StatusOr<ProvisionedKey> ProvisionKey(client::Client& client, const client::AccessKey& wanted,
+                                            bool first = false);
 
-// Creates the missing buckets. INVALID_ARGUMENT: an invalid name; none is created then.
-absl::Status ProvisionBuckets(client::Client& client, const std::vector<std::string>& names);
+// INVALID_ARGUMENT unless each entry is NAME or NAME:ACCESS, with an access of `mc anonymous set`.
+absl::Status ValidateBucketAccess(const std::vector<std::string>& entries);
+
+// Creates the missing buckets, with their anonymous access. INVALID_ARGUMENT: an invalid name; none is created then.
+absl::Status ProvisionBuckets(client::Client& client, const std::vector<std::string>& entries);
 
 }  // namespace ballast::standalone

@@ -20,12 +20,6 @@ namespace {
 constexpr absl::Duration kStartRetryPause = absl::Milliseconds(200);
 constexpr absl::Duration kWaitReportInterval = absl::Seconds(10);
 
-bool StopIsPending() {
-  sigset_t pending;
-  return sigpending(&pending) == 0 &&
-         (sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1);
-}
-
 // Repeats `attempt` while its failure is transient and `time_left` for that failure is positive.
 absl::Status Retry(absl::FunctionRef<absl::Duration(const absl::Status&)> time_left,
                    absl::FunctionRef<absl::Status()> attempt) {
@@ -46,6 +40,12 @@ absl::Status Retry(absl::FunctionRef<absl::Duration(const absl::Status&)> time_l
 }
 
 }  // namespace
+
+bool StopIsPending() {
+  sigset_t pending;
+  return sigpending(&pending) == 0 &&
+         (sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1);
+}
 
 void ExplainThreadShortage() {
   static const std::terminate_handler previous = std::set_terminate([] {

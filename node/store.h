@@ -89,6 +89,8 @@ class Store {
   std::vector<std::string> controllers_from_here() const;
   // True if the node was added to a cluster that existed.
   bool joined() const { return trust_->store().Get().shard_count != 0; }
+  // The same at every start, and unique in the cluster.
+  std::string NodeKey() const { return std::to_string(shardctl_->identity().node.value()); }
   // For a failure of client(): see TrustAgent::NoteFailure.
   absl::Status NoteFailure(const absl::Status& status) { return trust_->NoteFailure(status); }
   // Runs a repeatable step of the start that needs the cluster. A node of a secured cluster repeats it

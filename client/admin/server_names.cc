@@ -21,6 +21,9 @@
 namespace ballast::client {
 namespace {
 
+// A store that took over a disk of MinIO is in a directory of that disk, and named after it.
+constexpr char kNestedStoreSuffix[] = "/.ballast";
+
 bool IsQualifiedNameOf(const v1::RegisteredServer& server, absl::string_view what) {
   return !server.name().empty() && absl::ConsumeSuffix(&what, server.name()) &&
          absl::ConsumeSuffix(&what, ":") && !what.empty() &&
@@ -45,9 +48,11 @@ ServerNames NamesOf(v1::Registry registry) {
 std::vector<v1::RegisteredServer> MatchServers(const v1::Registry& registry,
                                                const std::string& what) {
   std::vector<v1::RegisteredServer> found;
+  const std::string nested = what + kNestedStoreSuffix;
   for (const v1::RegisteredServer& server : registry.servers()) {
     if (server.server_id() == what || server.name() == what || server.address() == what ||
-        IsQualifiedNameOf(server, what) ||
+        IsQualifiedNameOf(server, what) || server.name() == nested ||
+        IsQualifiedNameOf(server, nested) ||
         (what.size() >= kServerIdPrefixMin && absl::StartsWith(server.server_id(), what))) {
       found.push_back(server);
     }

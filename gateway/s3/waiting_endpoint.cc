@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/waiting_endpoint.h"
 
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/target.h"
 
 namespace ballast::s3 {
 namespace {
 
-void RespondWhileWaiting(const Request& request, Response& response) {
+void RespondWhileWaiting(const char* message, const Request& request, Response& response) {
   if (SplitTarget(request.target).path == "/minio/health/live") {
     return response.Send(200).IgnoreError();
   }
@@ -15,18 +17,27 @@ void RespondWhileWaiting(const Request& request, Response& response) {
   response.AddHeader("Retry-After", "1");
   response
       .Send(kServiceUnavailable.http_status,
-            "<Error><Code>ServiceUnavailable</Code><Message>this node waits for a majority of its "
-            "cluster; its log names the other machines</Message></Error>\n")
+            absl::StrCat("<Error><Code>ServiceUnavailable</Code><Message>", message,
+                         "</Message></Error>\n"))
       .IgnoreError();
 }
 
 }  // namespace
 
 void WaitingEndpoint::Show() {
-  if (server_ != nullptr) return;
-  if (auto started = Server::Start(options_, RespondWhileWaiting); started.ok()) {
-    server_ = *std::move(started);
+  Show("this node waits for a majority of its cluster; its log names the other machines")
+      .IgnoreError();
+}
+
+absl::StatusOr<int> WaitingEndpoint::Show(const char* message) {
+  message_ = message;
+  if (server_ == nullptr) {
+    const auto respond = [this](const Request& request, Response& response) {
+      RespondWhileWaiting(message_, request, response);
+    };
+    ASSIGN_OR_RETURN(server_, Server::Start(options_, respond));
   }
+  return server_->port();
 }
 
 }  // namespace ballast::s3

@@ -17,6 +17,7 @@
 #include "common/mirror/metadata_directories.h"
 #include "tools/backup/added_disks.h"
 #include "tools/backup/report_output.h"
+#include "tools/backup/store_directory.h"
 #include "tools/ballast/command.h"
 
 namespace ballast::backup {
@@ -66,7 +67,13 @@ absl::StatusOr<std::vector<std::string>> ResolveDisks(const std::vector<std::str
   const auto exists = [](const std::string& path) { return ::access(path.c_str(), F_OK) == 0; };
   ASSIGN_OR_RETURN(const auto expanded, ExpandDisks(arguments, exists));
   std::vector<std::string> disks;
-  for (const std::string& argument : expanded) {
+  for (const std::string& named : expanded) {
+    const std::string argument = StoreDirectory(named);
+    if (argument != named && !exists(argument)) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("'", named, "' holds MinIO's data and no store; leave it out, or create ",
+                       argument, " to restore there"));
+    }
     std::error_code error;
     const std::string disk = std::filesystem::canonical(argument, error).string();
     if (error || !std::filesystem::is_directory(disk, error)) {

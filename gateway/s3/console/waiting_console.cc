@@ -22,9 +22,13 @@ WaitingConsole::WaitingConsole(const ConsoleFlags& flags, const EndpointFlags& s
 }
 
 void WaitingConsole::Show(absl::string_view reason) {
+  ShowSentence(absl::StrCat("This node waits for its cluster: ", reason));
+}
+
+void WaitingConsole::ShowSentence(absl::string_view sentence) {
   {
     const absl::MutexLock lock(&mu_);
-    reason_ = absl::StrCat("This node waits for its cluster: ", PrintableText(reason));
+    reason_ = PrintableText(sentence);
   }
   if (server_ != nullptr || !options_.has_value()) return;
   auto started = Server::Start(*options_, [this](const Request& request, Response& response) {

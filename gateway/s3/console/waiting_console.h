@@ -22,6 +22,8 @@ class WaitingConsole {
 
   // Listens from the first call on, if the console is not off and its port is free.
   void Show(absl::string_view reason);
+  // The same for a node that is busy with something else, which `sentence` describes.
+  void ShowSentence(absl::string_view sentence);
 
  private:
   absl::Status Respond(const Request& request, Response& response);

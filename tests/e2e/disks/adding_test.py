@@ -128,10 +128,9 @@ class AddingTest(DiskCase):
         self.stop()
         shutil.copytree(disk, twin, ignore=shutil.ignore_patterns("reserve", "master", "shardctl"))
         self.run_on("--degraded", disk)
-        (self.scratch / "minio/.minio.sys").mkdir(parents=True)
         (self.scratch / "file").touch()
         for path, message in ((other, "another store"), (twin, "the same data as"), (diverged, "diverged"),
-                              (self.scratch / "minio", "MinIO data"), (disk / "master/inner", "inside the data"),
+                              (disk / "master/inner", "inside the data"),
                               (self.scratch / "file", "file"), (self.scratch / "line\nfeed", "control characters")):
             before = contents(path)
             self.assertIn(message, self.add(path, status=1))

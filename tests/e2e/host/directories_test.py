@@ -14,8 +14,7 @@ AS_NOBODY = ("setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-group
 class DirectoriesTest(StoreCase):
 
     def test_what_others_have_created_is_refused_and_left_unchanged(self):
-        for path, message in (("minio/.minio.sys/format.json", "holds MinIO data"),
-                              ("a/mirror/object/xl.meta", "mirror was not created by Ballast"),
+        for path, message in (("a/mirror/object/xl.meta", "mirror was not created by Ballast"),
                               ("b/master/photo.jpg", "master was not created by Ballast")):
             (self.scratch / path).parent.mkdir(parents=True)
             (self.scratch / path).write_text("theirs")

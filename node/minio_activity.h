@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+
+// Signs of a MinIO that runs on its disks. It holds no lock on them.
+
+namespace ballast::standalone {
+
+// FAILED_PRECONDITION if a process that this one can see is a MinIO server with one of `disks`.
+// Processes in other containers are not seen.
+absl::Status CheckNoMinioRuns(const std::vector<std::string>& disks);
+
+// When a MinIO last started on one of `disks` or wrote to it, in nanoseconds of Unix time; 0: not known.
+int64_t LastMinioWrite(const std::vector<std::string>& disks);
+
+}  // namespace ballast::standalone

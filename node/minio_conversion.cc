@@ -1,0 +1,361 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/minio_conversion.h"
+
+#include <unistd.h>
+
+#include <cerrno>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "client/admin/access_keys.h"
+#include "common/base/byte_units.h"
+#include "common/base/log.h"
+#include "common/base/status_macros.h"
+#include "common/cli/stop_signal.h"
+#include "common/env/clock.h"
+#include "common/types/error.h"
+#include "gateway/s3/model/buckets.h"
+#include "node/disk_access.h"
+#include "node/disk_entries.h"
+#include "node/enrollment.h"
+#include "node/minio_activity.h"
+#include "node/root_key.h"
+#include "node/start_wait.h"
+#include "tools/backup/store_directory.h"
+
+namespace ballast::standalone {
+namespace {
+
+constexpr char kConversionRecord[] = "minio_conversion";
+constexpr char kConversionState[] = "state";
+constexpr char kStateCopying[] = "copying";
+constexpr char kStateCopied[] = "copied";
+constexpr char kStateDone[] = "done";
+constexpr char kDeploymentField[] = "deployment";
+constexpr char kLastWriteField[] = "last_write_unix_ns";
+constexpr char kConsumedField[] = "consumed";
+
+// Exists only while the public endpoint does not serve.
+constexpr char kConversionKeyId[] = "ballastd-minio-conversion";
+constexpr absl::Duration kProgressLogInterval = absl::Seconds(10);
+constexpr absl::Duration kLongerThanAConversion = absl::Hours(24 * 365);
+constexpr size_t kConversionNotesShown = 10;
+
+absl::Status RemoveConversionKey(client::Client& client) {
+  const absl::Status removed = client::AccessKeys(client).Remove(kConversionKeyId);
+  return absl::IsNotFound(removed) ? absl::OkStatus() : removed;
+}
+
+// A store that has served has a key or a bucket.
+absl::StatusOr<bool> IsUnused(client::Client& client) {
+  ASSIGN_OR_RETURN(const auto keys, client::AccessKeys(client).List());
+  if (!keys.empty()) return false;
+  ASSIGN_OR_RETURN(const auto buckets, s3::Buckets(client).List());
+  return buckets.empty();
+}
+
+void LogEach(const char* event, const std::vector<std::string>& lines) {
+  for (const std::string& line : lines) LogWarning(event, {{"what", line}});
+}
+
+absl::Status RefuseLoss(uint64_t count, const std::vector<std::string>& listed) {
+  return absl::FailedPreconditionError(
+      absl::StrCat("some of MinIO's data cannot be converted (", count, " in all; see the log)",
+                   listed.empty() ? "" : ", such as " + listed.front(),
+                   ". Start with --skip-unconvertible to convert the rest, or copy the data from a "
+                   "running MinIO with "
+                   "'ballast import'"));
+}
+
+absl::Status AsAnotherUser(absl::string_view problem) {
+  return absl::FailedPreconditionError(absl::StrCat(
+      problem,
+      ". Start ballastd as the user that ran MinIO (in a container: --user, or 'user:' with "
+      "Compose); it changes neither modes nor owners of MinIO's files"));
+}
+
+}  // namespace
+
+absl::Status ConversionFlags::Validate() const {
+  if (mode == "convert" || mode == "consume" || mode == "ignore") return absl::OkStatus();
+  return InvalidArgument("--minio-data must be convert, consume or ignore");
+}
+
+MinioConversion::MinioConversion(ConversionFlags flags, std::vector<std::string> directories,
+                                 Show show)
+    : flags_(std::move(flags)), directories_(std::move(directories)), show_(std::move(show)) {
+  source_.root_user = flags_.root_user;
+  source_.root_password = flags_.root_password;
+  for (const std::string& directory : directories_) {
+    const std::string disk = backup::EnclosingDisk(directory);
+    if (!disk.empty() && HasMinioData(disk)) source_.paths.push_back(disk);
+    if (!HasMinioData(directory)) continue;
+    notes_.push_back(
+        directory +
+        " holds MinIO data, which is not served; copy it with 'ballast import --from-disks'");
+  }
+}
+
+absl::Status MinioConversion::Prepare(bool peers, bool joins) {
+  if (source_.paths.empty() || absl::c_any_of(directories_, IsExistingDisk))
+    return absl::OkStatus();
+  for (const std::string& disk : source_.paths) {
+    const std::string directory = JoinPath(disk, backup::kNestedStoreName);
+    if (const absl::Status writable = CheckMayWrite(directory); !writable.ok()) {
+      return absl::FailedPreconditionError(
+          absl::StrCat(writable.message(), ", or start it as the user that ran MinIO"));
+    }
+    if (access(disk.c_str(), W_OK) != 0 && errno == EROFS && access(directory.c_str(), W_OK) != 0) {
+      return absl::FailedPreconditionError(
+          absl::StrCat(disk, " is read-only, but Ballast needs to create ", directory,
+                       "; mount it for writing, or start with other disks and run 'ballast import "
+                       "--from-disks'"));
+    }
+  }
+  if (flags_.mode == "ignore" || joins) return absl::OkStatus();
+  if (!peers) return Survey();
+  return absl::FailedPreconditionError(
+      absl::StrCat(source_.paths.front(),
+                   " holds MinIO data, which is not converted with --peers, because the other "
+                   "nodes would serve partial "
+                   "buckets. Start this node alone first, or pass --minio-data ignore"));
+}
+
+absl::Status MinioConversion::Run(Store& store, const s3::EndpointOptions& endpoint) {
+  client::Client& client = store.client();
+  // The disks of a store that was converted keep their nested directories.
+  const auto is_nested = [](const std::string& path) {
+    return !backup::EnclosingDisk(path).empty();
+  };
+  if (absl::c_none_of(directories_, is_nested)) return absl::OkStatus();
+  if (store.joined()) {
+    NoteUnusedData("was not converted on a node that joined a cluster");
+    return absl::OkStatus();
+  }
+  ASSIGN_OR_RETURN(record_, ReadStartRecord(client, kConversionRecord));
+  const std::string state = record_.Field(kConversionState);
+  if (state.empty()) {
+    ASSIGN_OR_RETURN(const bool unused, IsUnused(client));
+    if (source_.paths.empty() || !unused || flags_.mode == "ignore") {
+      NoteUnusedData("was not converted");
+      return absl::OkStatus();
+    }
+  } else if (state != kStateCopying) {
+    if (!source_.paths.empty()) {
+      notes_.push_back(absl::StrCat("MinIO's files in ", absl::StrJoin(source_.paths, ", "),
+                                    " are no longer read; Ballast needs only ",
+                                    backup::kNestedStoreName, " there"));
+    }
+    return absl::OkStatus();
+  } else if (flags_.mode == "ignore") {
+    notes_.emplace_back("the conversion of MinIO's data was given up; buckets may be incomplete");
+    RETURN_IF_ERROR(RemoveConversionKey(client));
+    return SetState(client, kStateCopied);
+  } else if (source_.paths.empty()) {
+    return absl::FailedPreconditionError(
+        "the conversion of MinIO's data is incomplete, and its files are gone; put them back, or "
+        "start "
+        "with --minio-data ignore to serve what was converted");
+  }
+
+  if (!survey_.has_value()) RETURN_IF_ERROR(Survey());
+  RETURN_IF_ERROR(Begin(store));
+  CrashIfTested("conversion_begun");
+  ASSIGN_OR_RETURN(const s3::importer::ConversionResult result, Copy(client, endpoint));
+  CrashIfTested("conversion_copied");
+  RETURN_IF_ERROR(CheckMinioWasIdle(last_write_));
+  RETURN_IF_ERROR(Judge(result));
+  RETURN_IF_ERROR(RemoveConversionKey(client));
+  RETURN_IF_ERROR(SetState(client, kStateCopied));
+  CrashIfTested("conversion_recorded");
+
+  const std::string summary =
+      absl::StrCat("converted MinIO's data: buckets ", survey_->buckets, ", versions ",
+                   survey_->versions, " (", FormatBytes(survey_->bytes), "), users ",
+                   survey_->users, ", service accounts ", survey_->service_accounts,
+                   result.failure_count == 0
+                       ? ""
+                       : absl::StrCat("; NOT converted: ", result.failure_count, ", see the log"));
+  LogWarning("ballastd.converted", {{"what", summary}});
+  notes_.push_back(summary);
+  for (size_t i = 0; i < result.notes.size() && i <= kConversionNotesShown; ++i) {
+    notes_.push_back(i < kConversionNotesShown ? result.notes[i] : "the log has more notes");
+  }
+  return absl::OkStatus();
+}
+
+bool MinioConversion::awaits_first_key() const {
+  return record_.Field(kConversionState) == kStateCopied;
+}
+
+absl::Status MinioConversion::OnFirstKey(client::Client& client) {
+  return awaits_first_key() ? SetState(client, kStateDone) : absl::OkStatus();
+}
+
+absl::Status MinioConversion::Survey() {
+  RETURN_IF_ERROR(CheckNoMinioRuns(source_.paths));
+  const absl::StatusOr<int> port = show_("reading its metadata");
+  if (!port.ok()) {
+    return absl::Status(port.status().code(),
+                        absl::StrCat(port.status().message(),
+                                     "; nothing was converted. If MinIO still runs, stop it"));
+  }
+  LogWarning("ballastd.conversion_begins",
+             {{"disks", absl::StrJoin(source_.paths, ",")}, {"port", *port}});
+  last_write_ = LastMinioWrite(source_.paths);
+  const auto progress = [this](const s3::importer::DiskProgress& seen) {
+    OnProgress("ballastd.surveying",
+               absl::StrCat(seen.versions, " versions found, now in ", seen.bucket));
+  };
+  auto survey = s3::importer::SurveyDisks(source_, cancel_, progress);
+  if (absl::IsPermissionDenied(survey.status()) &&
+      !absl::StrContains(survey.status().message(), "password")) {
+    return AsAnotherUser(survey.status().message());
+  }
+  RETURN_IF_ERROR(Explain(survey.status()));
+  LogEach("ballastd.conversion_note", survey->notes);
+  LogEach("ballastd.not_convertible", survey->unconvertible);
+  if (survey->unconvertible_count > 0 && !flags_.skip_unconvertible) {
+    return RefuseLoss(survey->unconvertible_count, survey->unconvertible);
+  }
+  survey_ = *std::move(survey);
+  return absl::OkStatus();
+}
+
+absl::Status MinioConversion::Begin(Store& store) {
+  if (record_.generation == 0) {
+    RETURN_IF_ERROR(CheckSpace(store));
+    RETURN_IF_ERROR(BeginRootKeyRecord(store.client()));
+    record_.fields[kDeploymentField] = survey_->deployment_id;
+  } else if (record_.Field(kDeploymentField) != survey_->deployment_id) {
+    return absl::FailedPreconditionError(
+        "the interrupted conversion was of another deployment of MinIO than the one on these "
+        "disks");
+  } else if (int64_t began = 0; absl::SimpleAtoi(record_.Field(kLastWriteField), &began)) {
+    // After consuming, there is no way back: the store has the only copy of some objects.
+    const absl::Status idle = CheckMinioWasIdle(began);
+    if (record_.Field(kConsumedField).empty()) RETURN_IF_ERROR(idle);
+    if (!idle.ok()) {
+      notes_.emplace_back(
+          "MinIO ran during the conversion; what it deleted then may exist in this store");
+    }
+  }
+  record_.fields[kLastWriteField] = absl::StrCat(last_write_);
+  if (flags_.mode == "consume") record_.fields[kConsumedField] = "true";
+  return SetState(store.client(), kStateCopying);
+}
+
+absl::Status MinioConversion::CheckSpace(Store& store) const {
+  const v1::Capacity capacity = store.AwaitRedundancy().capacity;
+  const bool consume = flags_.mode == "consume";
+  const uint64_t needed = consume ? survey_->largest_key_bytes : survey_->bytes;
+  if (!capacity.has_usable_bytes() || needed <= capacity.usable_bytes()) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      consume ? "MinIO's largest key (" : "a copy of MinIO's data (", FormatBytes(needed),
+      ") does not fit: the disks have room for ", FormatBytes(capacity.usable_bytes()),
+      ". Free some space or name further disks",
+      consume
+          ? ""
+          : ", or start with --minio-data consume, which deletes each of MinIO's objects once its "
+            "copy is verified, and cannot be undone"));
+}
+
+// The converter adds and replaces, but cannot tell what MinIO has deleted since it was copied.
+absl::Status MinioConversion::CheckMinioWasIdle(int64_t since) const {
+  if (LastMinioWrite(source_.paths) <= since) return absl::OkStatus();
+  std::string remedy = "start ballastd again";
+  if (record_.generation != 0 && record_.Field(kConsumedField).empty()) {
+    remedy = absl::StrCat("begin again: empty ", absl::StrJoin(directories_, ", "),
+                          " and any metadata directories, which hold only the incomplete copy");
+  }
+  return absl::FailedPreconditionError(
+      "MinIO has written to its disks since the conversion began. Stop it, and " + remedy);
+}
+
+// The converter writes through S3, which the public endpoint refuses meanwhile.
+absl::StatusOr<s3::importer::ConversionResult> MinioConversion::Copy(client::Client& client,
+                                                                     s3::EndpointOptions endpoint) {
+  endpoint.http = {.address = "127.0.0.1"};
+  endpoint.website_http.reset();
+  endpoint.domains = endpoint.website_domains = {};
+  endpoint.access_log = endpoint.audit_log = "";
+  endpoint.request_metrics = false;
+  endpoint.lifecycle_interval = kLongerThanAConversion;
+  RETURN_IF_ERROR(RemoveConversionKey(client));
+  ASSIGN_OR_RETURN(
+      const client::AccessKey key,
+      client::AccessKeys(client).Create({.id = kConversionKeyId, .secret = "", .buckets = {}}));
+  ASSIGN_OR_RETURN(const std::unique_ptr<s3::Endpoint> own, s3::Endpoint::Start(endpoint, client));
+  const s3::importer::ConversionOptions options = {
+      .endpoint_url = absl::StrCat("http://127.0.0.1:", own->port()),
+      .key_id = key.id,
+      .secret = key.secret,
+      .accept_unconvertible = flags_.skip_unconvertible,
+      .consume = flags_.mode == "consume"};
+  const auto progress = [this](const s3::importer::DiskProgress& done) {
+    OnProgress("ballastd.converting",
+               absl::StrCat(done.versions, " of ", survey_->versions, " versions, ",
+                            FormatBytes(done.bytes), " of ", FormatBytes(survey_->bytes)));
+  };
+  next_log_.reset();
+  progress({});
+  auto result = s3::importer::ConvertDisks(client, source_, *survey_, options, cancel_, progress);
+  RETURN_IF_ERROR(Explain(result.status()));
+  return result;
+}
+
+absl::Status MinioConversion::Judge(const s3::importer::ConversionResult& result) const {
+  std::vector<std::string> notes = result.notes;
+  const std::set<std::string> logged(survey_->notes.begin(), survey_->notes.end());
+  std::erase_if(notes, [&logged](const std::string& note) { return logged.contains(note); });
+  LogEach("ballastd.conversion_note", notes);
+  LogEach("ballastd.not_converted", result.failures);
+  if (result.complete || (result.only_damage_remains && flags_.skip_unconvertible)) {
+    return absl::OkStatus();
+  }
+  if (result.only_damage_remains) return RefuseLoss(result.failure_count, result.failures);
+  RETURN_IF_ERROR(cancel_.cancelled() ? Explain(absl::CancelledError("stopped"))
+                                      : absl::OkStatus());
+  return absl::FailedPreconditionError(
+      absl::StrCat("the conversion of MinIO's data is incomplete (", result.failure_count,
+                   " failures; see the log)",
+                   result.failures.empty() ? "" : ", such as " + result.failures.back(),
+                   ". The next start continues it; if the disks are full, free some space or add "
+                   "--minio-data consume"));
+}
+
+void MinioConversion::OnProgress(const char* event, const std::string& text) {
+  if (StopIsPending() || IsStopRequested() || !CheckMinioWasIdle(last_write_).ok())
+    cancel_.Cancel();
+  show_(text).IgnoreError();
+  const SteadyTime now = RealClock().SteadyNow();
+  if (next_log_.has_value() && now < *next_log_) return;
+  next_log_ = now + kProgressLogInterval;
+  LogWarning(event, {{"progress", text}});
+}
+
+absl::Status MinioConversion::Explain(const absl::Status& status) const {
+  if (absl::IsCancelled(status)) RETURN_IF_ERROR(CheckMinioWasIdle(last_write_));
+  return status;
+}
+
+absl::Status MinioConversion::SetState(client::Client& client, const char* state) {
+  record_.fields[kConversionState] = state;
+  return WriteStartRecord(client, record_);
+}
+
+void MinioConversion::NoteUnusedData(const std::string& why) {
+  if (source_.paths.empty()) return;
+  notes_.push_back(absl::StrCat("the data of MinIO in ", absl::StrJoin(source_.paths, ", "), " ",
+                                why, "; 'ballast import --from-disks' copies it"));
+}
+
+}  // namespace ballast::standalone

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "client/public/cancellation.h"
+#include "gateway/s3/endpoint.h"
+#include "node/start_record.h"
+#include "node/store.h"
+#include "tools/import/disk_conversion.h"
+
+namespace ballast::standalone {
+
+struct ConversionFlags {
+  std::string mode = "convert";  // or "consume", or "ignore"
+  bool skip_unconvertible = false;
+  std::string root_user;  // MinIO's, with which it may have encrypted its identities
+  std::string root_password;
+
+  // INVALID_ARGUMENT with one line that names the flag.
+  absl::Status Validate() const;
+};
+
+// Converts MinIO's data at the first start on its disks (docs/start/from_minio.md). The state is a record in
+// the store (docs/internals/formats/start_records.md), so the process may be killed at any step. Not
+// thread-safe. Failures:
+//   FAILED_PRECONDITION   the conversion cannot begin or end as it is; the text has the remedy
+//   CANCELLED             a stop signal is pending
+//   those of the converter and the client
+class MinioConversion {
+ public:
+  // Tells clients what the node is doing, and returns the S3 port. The first call, which is on the
+  // caller's thread, takes the port. Calls are never concurrent.
+  using Show = std::function<absl::StatusOr<int>(const std::string& progress)>;
+
+  // `directories` are those of the store.
+  MinioConversion(ConversionFlags flags, std::vector<std::string> directories, Show show);
+
+  // Before the disks are changed. Checks that MinIO's disks can be used, and on a first start also that
+  // their data can be converted. `peers`: this node is one of several that form a cluster.
+  absl::Status Prepare(bool peers, bool joins);
+  // Converts, continues to, or does nothing. The store must not serve unless this has returned OK.
+  absl::Status Run(Store& store, const s3::EndpointOptions& endpoint);
+
+  // After Run: the store has been converted, and has yet to get its first key.
+  bool awaits_first_key() const;
+  absl::Status OnFirstKey(client::Client& client);
+
+  // For the operator.
+  const std::vector<std::string>& notes() const { return notes_; }
+
+ private:
+  absl::Status Survey();
+  absl::Status Begin(Store& store);
+  absl::Status CheckSpace(Store& store) const;
+  absl::Status CheckMinioWasIdle(int64_t since) const;
+  absl::StatusOr<s3::importer::ConversionResult> Copy(client::Client& client,
+                                                      s3::EndpointOptions endpoint);
+  absl::Status Judge(const s3::importer::ConversionResult& result) const;
+  // Logs it now and then, and cancels the work if it should not continue.
+  void OnProgress(const char* event, const std::string& text);
+  // The reason for a cancellation, if `status` is one.
+  absl::Status Explain(const absl::Status& status) const;
+  absl::Status SetState(client::Client& client, const char* state);
+  void NoteUnusedData(const std::string& why);
+
+  const ConversionFlags flags_;
+  const std::vector<std::string> directories_;
+  const Show show_;
+  s3::importer::MinioDisks source_;
+  std::optional<s3::importer::DiskSurvey> survey_;
+  int64_t last_write_ = 0;  // of MinIO, before the survey
+  StartRecord record_;
+  client::Cancellation cancel_;
+  std::optional<SteadyTime> next_log_;
+  std::vector<std::string> notes_;
+};
+
+}  // namespace ballast::standalone
