@@ -3,9 +3,11 @@
 
 import itertools
 import os
+import shutil
 import signal
 import subprocess
 import unittest
+from pathlib import Path
 
 from cluster_case import CALL_SECONDS
 from conda_tools import needs
@@ -32,7 +34,7 @@ static int fails(const char* path) {
 }
 #define REAL(name) ((__typeof__(name)*)dlsym(RTLD_NEXT, #name))
 int rename(const char* from, const char* to) { return fails(from) ? -1 : REAL(rename)(from, to); }
-int unlink(const char* path) { return fails(path) ? -1 : REAL(unlink)(path); }
+int remove(const char* path) { return fails(path) ? -1 : REAL(remove)(path); }
 int rmdir(const char* path) { return fails(path) ? -1 : REAL(rmdir)(path); }
 """
 
@@ -89,7 +91,7 @@ class ConsumeTest(DisksCase):
         self.start_destination()
         subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", self.scratch / "faults.so"], input=FAULTS, text=True,
                        check=True)
-        # A key with a part file has 2 renames, 4 unlinks and 6 rmdirs. Each of these keys stops at another one.
+        # A key with a part file has 2 renames, 4 removals and 6 rmdirs. Each of these keys stops at another one.
         for step, fault in itertools.product(range(1, STEPS + 1), ("kill", "full")):
             process = self.start_conversion(
                 "d{1...2}", "--consume", "--bucket", f"data/{fault}/{step:02}", FAULT=fault, FAULT_STEP=str(step),
@@ -101,17 +103,26 @@ class ConsumeTest(DisksCase):
         self.convert("d{1...2}", "--consume")
         self.assert_finished()
 
-    def test_a_destination_without_room_loses_nothing(self):
+    def test_a_full_destination_loses_nothing(self):
+        unshare = ["unshare", "--mount", *(["--map-root-user"] if os.geteuid() else [])]
+        if subprocess.run([*unshare, "true"], capture_output=True, check=False).returncode != 0:
+            self.skipTest("needs a mount namespace")
         self.fill_two_disks()
         self.stop_minio("data", "history")
-        self.start_destination()
-        self.new.create_bucket(Bucket="data")
-        self.call("ballast", "bucket", "quota", "data", "1MiB")
-        report = self.convert("d{1...2}", "--consume", "--retries", "0", status=1)
-        self.assertTrue(report["failures"])
-        for key in self.failures(report):
+        self.start(*unshare, "sh", "-ec", "mkdir small; mount -t tmpfs -o size=256m none small; exec ballastd small/new")
+        self.new = self.s3()
+        self.environment["BALLAST_DESTINATION"] = self.url
+        small = Path(f"/proc/{self.process.pid}/root{self.scratch}/small")
+        with open(small / "filler", "wb") as filler:
+            os.posix_fallocate(filler.fileno(), 0, shutil.disk_usage(small).free - (2 << 20))
+        report = self.convert("d{1...2}", "--consume", "--retries", "0", status=1,
+                              BALLAST_DESTINATION_KEY=self.exported["ACCESS_KEY_ID"],
+                              BALLAST_DESTINATION_SECRET=self.exported["SECRET_ACCESS_KEY"])
+        missing = [failure["key"] for failure in report["failures"] if failure["bucket"] == "data"]
+        self.assertTrue(missing and all(missing), report)
+        for key in missing:
             self.assertEqual(len(self.paths(f"d?/data/{key}/xl.meta")), 2)
-        self.call("ballast", "bucket", "quota", "data", "none")
+        (small / "filler").unlink()
         self.convert("d{1...2}", "--consume")
         self.assert_finished()
 

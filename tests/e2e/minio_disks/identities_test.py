@@ -1,17 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
 """Users, keys, groups, policies and quotas move with the data, from MinIO's disks and over S3."""
 
-import hashlib
 import json
-import os
 import shutil
+import sys
 import unittest
+from pathlib import Path
 
 from botocore.exceptions import ClientError
-from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from conda_tools import needs
 from disks_case import SOURCE_KEY, SOURCE_SECRET, DisksCase, allow, change_byte
+
+sys.path.append(str(Path(__file__).parent.parent / "minio_admin"))
+from minio_admin_case import encrypt  # noqa: E402
 
 KEYS = ("reader", "member", "disabled", "nobody", "narrow", "inherits", "switched-off", "of-root", "narrow-root")
 
@@ -25,14 +27,6 @@ def rights(s3):
             return False
     return (allowed(s3.get_object, Key="open"), allowed(s3.get_object, Key="secret"),
             allowed(s3.put_object, Key="open", Body=b"open"), allowed(s3.list_objects_v2))
-
-
-def encrypt(password, plain):
-    """As MinIO's admin messages, with PBKDF2 and one fragment."""
-    salt, nonce = os.urandom(32), os.urandom(8)
-    cipher = AESGCM(hashlib.pbkdf2_hmac("sha256", password.encode(), salt, 8192))
-    associated = b"\x80" + cipher.encrypt(nonce + b"\0\0\0\0", b"", None)
-    return salt + b"\2" + nonce + cipher.encrypt(nonce + b"\1\0\0\0", plain, associated)
 
 
 @needs("minio")
@@ -116,8 +110,7 @@ class IdentitiesTest(DisksCase):
             self.old.create_bucket(Bucket=bucket)
         self.old.put_object(Bucket="data", Key="open", Body=b"open")
         for name, content in files.items():
-            self.old.put_object(Bucket="files", Key=name,
-                                Body=encrypt(f"{SOURCE_KEY}:{SOURCE_SECRET}", json.dumps(content).encode()))
+            self.old.put_object(Bucket="files", Key=name, Body=encrypt(f"{SOURCE_KEY}:{SOURCE_SECRET}", content, 0))
         self.stop_minio()
         shutil.copytree(self.scratch / "disk/files", self.scratch / "disk/.minio.sys/config/iam", dirs_exist_ok=True)
         self.start_destination()
