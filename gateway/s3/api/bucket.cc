@@ -56,7 +56,7 @@ absl::Status CreateBucket(Call& call) {
   Bucket fresh;
   fresh.name = call.name.bucket;
   SetOwner(fresh, account);
-  if (acl.has_value()) {
+  if (acl.has_value() && !call.principal.acts_as_in_minio()) {  // MinIO ignores it
     ASSIGN_OR_RETURN(const iam::Grants grants, call.rights.Resolve(*acl, account, account));
     SetGrants(fresh, grants);
   }

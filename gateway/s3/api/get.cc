@@ -223,8 +223,8 @@ absl::Status GetObjectAttributes(Call& call) {
                                                     absl::StrJoin(known, ", ")));
   }
   ASSIGN_OR_RETURN(v1::ObjectInfo object, StatTarget(call));
-  RETURN_IF_ERROR(CheckNotDenied(call, "s3:GetObjectAttributes",
-                                 {call.bucket, call.name.key, call.version_id(), &object}));
+  RETURN_IF_ERROR(
+      AuthorizeAttributes(call, {call.bucket, call.name.key, call.version_id(), &object}));
   RETURN_IF_ERROR(AdmitRead(call, object, KeyUse::kMetadata).status());
   pugi::xml_document document;
   pugi::xml_node root = AddRoot(document, "GetObjectAttributesResponse");

@@ -25,6 +25,10 @@ const iam::BucketAccess& SettingsOf(const Bucket& bucket) {
   return bucket.access != nullptr ? *bucket.access : *kNoBucket;
 }
 
+bool ListsAsMinio(const iam::Principal& principal) {
+  return principal.minio_rules || principal.key_policy != nullptr;
+}
+
 absl::string_view RequestedKey(const Call& call) {
   return call.file != nullptr ? call.arguments.Text(param::kFormKey) : call.name.key;
 }
@@ -70,7 +74,7 @@ absl::Status Check(const Call& call, const iam::Action& action, const ObjectTarg
 absl::Status CheckMayLearn(const Call& call, const iam::Action& action, const ObjectTarget& target,
                            bool missing) {
   const iam::Decision decision = iam::Evaluate(Question(call, action, target));
-  if (decision.forbidden() || (decision.allowed && (!missing || call.principal.minio_rules)))
+  if (decision.forbidden() || call.principal.acts_as_in_minio() || (decision.allowed && !missing))
     return DenialOf(call.principal, decision);
   return AuthorizeListing(call, target);
 }
@@ -81,7 +85,7 @@ absl::Status CheckSetting(const Call& call, absl::string_view action, const Tags
       Decide(call, *iam::FindAction(action), {call.bucket, RequestedKey(call)}, inherited, true);
   // In MinIO, the right to write an object includes its first tags.
   const bool implied =
-      call.principal.minio_rules && action == "s3:PutObjectTagging" && !IsDenied(decision);
+      call.principal.acts_as_in_minio() && action == "s3:PutObjectTagging" && !IsDenied(decision);
   return implied ? absl::OkStatus() : DenialOf(call.principal, decision);
 }
 
@@ -112,10 +116,6 @@ absl::Status AddRequestedAcl(Call& call, const RequestedAcl& acl, client::Metada
                          absl::StrCat("metadata, tags and grants may have at most ",
                                       kMetadataWithAclBytesMax, " bytes in all"))
              : absl::OkStatus();
-}
-
-bool ListsAsMinio(const iam::Principal& principal) {
-  return principal.minio_rules || principal.key_policy != nullptr;
 }
 
 }  // namespace
@@ -151,6 +151,13 @@ absl::Status CheckNotDenied(const Call& call, absl::string_view action,
   const iam::Decision decision =
       Decide(call, *iam::FindAction(action, target.version_id.has_value()), target);
   return IsDenied(decision) ? DenialOf(call.principal, decision) : absl::OkStatus();
+}
+
+absl::Status AuthorizeAttributes(const Call& call, const ObjectTarget& target) {
+  constexpr absl::string_view kAction = "s3:GetObjectAttributes";
+  return call.principal.acts_as_in_minio()
+             ? Check(call, *iam::FindAction(kAction, target.version_id.has_value()), target)
+             : CheckNotDenied(call, kAction, target);
 }
 
 absl::Status AuthorizeListing(const Call& call, const ObjectTarget& target) {
@@ -207,7 +214,9 @@ absl::Status AddObjectAccess(Call& call, client::MetadataPairs& metadata) {
     RETURN_IF_ERROR(CheckSetting(call, "s3:PutObjectTagging"));
   }
   ASSIGN_OR_RETURN(const std::optional<RequestedAcl> acl, ParseAclHeaders(call.request));
-  if (acl.has_value()) return AddRequestedAcl(call, *acl, metadata);
+  // Applications send an ACL that MinIO ignores: it must neither publish their objects nor fail.
+  if (acl.has_value() && !call.principal.acts_as_in_minio())
+    return AddRequestedAcl(call, *acl, metadata);
   if (owner != bucket.owner) SetEntry(metadata, kObjectOwnerName, owner);
   return absl::OkStatus();
 }
@@ -215,8 +224,9 @@ absl::Status AddObjectAccess(Call& call, client::MetadataPairs& metadata) {
 absl::Status AuthorizeCopiedTags(Call& call, const ObjectTarget& source) {
   const Tags tags = DecodeTags(MetadataOf(*source.object, kTaggingName));
   if (tags.empty()) return absl::OkStatus();
-  RETURN_IF_ERROR(call.principal.minio_rules ? CheckNotDenied(call, "s3:GetObjectTagging", source)
-                                             : Authorize(call, "s3:GetObjectTagging", source));
+  RETURN_IF_ERROR(call.principal.acts_as_in_minio()
+                      ? CheckNotDenied(call, "s3:GetObjectTagging", source)
+                      : Authorize(call, "s3:GetObjectTagging", source));
   RETURN_IF_ERROR(CheckSetting(call, "s3:PutObjectTagging", tags));
   return Check(call, call.action, {call.bucket, call.name.key}, tags);
 }
@@ -281,8 +291,12 @@ bool IsCallersBucket(const Call& call, const Bucket& bucket) {
   if (!ListsAsMinio(principal) && (principal.is_store() || principal.account == bucket.owner))
     return true;
   for (const absl::string_view action : {"s3:ListBucket", "s3:GetBucketLocation"}) {
-    const iam::Decision decision =
-        iam::Evaluate(Question(call, *iam::FindAction(action), {bucket, ""}));
+    iam::AccessRequest request = Question(call, *iam::FindAction(action), {bucket, ""});
+    if (ListsAsMinio(principal)) {
+      request.context["s3:prefix"] = {""};
+      request.context["s3:delimiter"] = {"/"};
+    }
+    const iam::Decision decision = iam::Evaluate(std::move(request));
     const bool is_public =
         (decision.grant != nullptr && decision.grant->is_public()) ||
         (decision.basis == iam::Decision::Basis::kBucketPolicy && decision.statement->IsPublic());

@@ -30,6 +30,9 @@ absl::Status Authorize(Call& call, absl::string_view action, const ObjectTarget&
 // AccessDenied only if a Deny matches, for an action that Amazon or MinIO require and Ballast does not.
 absl::Status CheckNotDenied(const Call& call, absl::string_view action, const ObjectTarget& target);
 
+// Besides the right to read the object: s3:GetObjectAttributes under MinIO's rules, and otherwise no Deny of it.
+absl::Status AuthorizeAttributes(const Call& call, const ObjectTarget& target);
+
 // AccessDenied unless the caller may list the bucket with this key as the prefix.
 absl::Status AuthorizeListing(const Call& call, const ObjectTarget& target);
 

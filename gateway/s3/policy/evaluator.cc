@@ -41,15 +41,17 @@ bool MatchesAny(const std::vector<Pattern>& patterns, absl::string_view text,
 }
 
 // A Deny also covers the action's form for versions. An Allow covers backdating only through a
-// pattern that singles it out, which "s3:*" does not. In MinIO, an Allow covers the form for versions too.
+// pattern that singles it out, which "s3:*" does not. In MinIO, an Allow covers the form for versions too,
+// s3:GetObjectVersion covers s3:GetObject, and only s3:DeleteObject allows deleting a version.
 bool CoversAction(const Statement& statement, const AccessRequest& request, bool as_minio) {
   const Action& action = request.action;
   const auto covers = [&](absl::string_view name) {
     return MatchesAny(statement.actions, name, request.context) != statement.not_action;
   };
-  if (as_minio && statement.allows && !statement.not_action && action.name == "s3:GetObject" &&
-      covers(action.for_version)) {
-    return true;
+  if (as_minio && !statement.not_action) {
+    if (action.name == "s3:GetObject" && covers(action.for_version)) return true;
+    if (action.name == "s3:DeleteObjectVersion" && statement.allows)
+      return covers(action.without_version());
   }
   if (!statement.allows || (as_minio && !statement.not_action && action.backdates().empty())) {
     const absl::string_view plain = action.without_version();
@@ -130,15 +132,23 @@ Decision JudgeIdentity(const AccessRequest& request) {
 // The denial, unless the policies of the key and of the session both allow the request.
 std::optional<Decision> CheckNarrowingPolicies(const AccessRequest& request) {
   const Principal& principal = request.principal;
-  // The store's keys with a policy are the service accounts of MinIO's root user.
-  const Verdict key =
-      Judge(principal.key_policy.get(), request, principal.minio_rules || principal.is_store());
+  const Verdict key = Judge(principal.key_policy.get(), request, principal.acts_as_in_minio());
   if (principal.key_policy != nullptr && (key.deny != nullptr || key.allow == nullptr))
     return Decision{false, Basis::kKeyPolicy, key.deny};
   const Verdict session = Judge(principal.session_policy.get(), request, principal.minio_rules);
   if (principal.session_policy != nullptr && (session.deny != nullptr || session.allow == nullptr))
     return Decision{false, Basis::kSessionPolicy, session.deny};
   return std::nullopt;
+}
+
+// MinIO requires the right to the bucket's policy for any ACL, so "s3:*" on a prefix publishes nothing.
+Decision JudgeAclAsMinio(const AccessRequest& request) {
+  const Action& action =
+      *FindAction(request.action.reads() ? "s3:GetBucketPolicy" : "s3:PutBucketPolicy");
+  AccessRequest of_policy{request.principal, action, request.access, request.bucket};
+  of_policy.context = request.context;
+  if (const auto denial = CheckNarrowingPolicies(of_policy)) return *denial;
+  return request.principal.is_store() ? Decision{true, Basis::kStore} : JudgeIdentity(of_policy);
 }
 
 // Otherwise a Deny could lock everybody out for good.
@@ -301,6 +311,8 @@ Decision Evaluate(AccessRequest request) {
     return {false, Basis::kBucketPolicy, bucket.deny};
   if (const auto denial = CheckNarrowingPolicies(request)) return *denial;
 
+  if (principal.acts_as_in_minio() && absl::EndsWith(request.action.name, "Acl"))
+    return JudgeAclAsMinio(request);
   if (const Basis right = InherentRight(request); right != Basis::kNothing) return {true, right};
   if (identity.allowed || principal.minio_rules) return identity;
   const Decision granted = JudgeGrants(request);

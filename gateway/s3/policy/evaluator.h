@@ -51,6 +51,8 @@ struct Principal {
 
   bool anonymous() const { return account.empty(); }
   bool is_store() const { return account == kStoreAccount; }
+  // The store's keys with a policy are the service accounts of MinIO's root user.
+  bool acts_as_in_minio() const { return minio_rules || (is_store() && key_policy != nullptr); }
   // Whether the credentials have fewer rights, or a shorter life, than their account.
   bool narrowed() const {
     return read_only || !buckets.empty() || key_policy != nullptr || in_session;

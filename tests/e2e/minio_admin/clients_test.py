@@ -32,7 +32,6 @@ admin policy entities m --user auditor --user app --group readers --policy app
 admin user svcacct list m app
 admin user svcacct info m app-reader
 admin user svcacct info m app-off
-admin user svcacct info m app
 admin accesskey list m app
 admin accesskey list m --self
 admin accesskey list m --all
@@ -46,7 +45,7 @@ quota clear m/app
 quota info m/app
 quota info m/absent
 admin policy list m
-admin policy attach m app --user app
+admin policy attach m writeonly --user app
 admin policy attach m absent --user app
 admin policy attach m app --user absent
 admin policy attach m app --group absent
@@ -83,10 +82,9 @@ def comparable(value):
     if not isinstance(value, dict):
         return value
     ignored = set(IGNORED)
-    if value.get("impliedPolicy"):  # MinIO repeats the parent's policies
+    # MinIO repeats the policies of a key's parent, and hides those of a disabled group.
+    if value.get("impliedPolicy") or value.get("status") == "disabled":
         ignored.add("policy")
-    if "disabled" in (value.get("status"), value.get("groupStatus")):  # MinIO hides the policies of such a group
-        ignored |= {"policy", "groupPolicy"}
     return {name: comparable(one) for name, one in value.items() if one and name not in ignored}
 
 
@@ -164,6 +162,7 @@ class ClientsTest(AdminCase):
 
     def test_minio_gives_no_more_rights_from_an_export_and_ballast_restores_all(self):
         source = self.ballast.initialize().store
+        source.call("mc", "admin", "policy", "attach", "m", "readwrite", "--group", "paused")
         source.root.add_user("star", policy(allow("*") | {"Action": "*"}))
         source.root.add_user("negated", policy({"Effect": "Allow", "NotAction": "s3:PutObject", "Resource": "*"}))
         source.call("ballast", "user", "create", "native")

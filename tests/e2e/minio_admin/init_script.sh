@@ -22,7 +22,6 @@ mc admin group add m readers auditor former
 mc admin policy attach m readonly diagnostics --group readers
 mc admin user add m intern intern-secret
 mc admin group add m paused intern
-mc admin policy attach m readwrite --group paused
 mc admin group disable m paused
 mc admin user svcacct add m app --access-key app-reader --secret-key app-reader-secret --policy read.json --name reader
 mc admin accesskey create m app --access-key app-day --secret-key app-day-secret --expiry-duration 24h

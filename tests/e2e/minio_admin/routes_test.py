@@ -186,6 +186,15 @@ class RoutesTest(AdminCase):
             self.await_status(403, client, "GET", "/files/file")
             self.assert_refused(403, client.add_key)
 
+    def test_an_upload_of_a_minio_user_ignores_its_acl_and_a_new_right_holds_at_once(self):
+        user = self.root.add_user("uploader")
+        request = ("PUT", "/files/upload", b"x", {"x-amz-acl": "public-read"})
+        self.assertEqual(user.send(*request).status, 403)
+        for name in ("writeonly", "readwrite"):
+            self.root.call("POST", "idp/builtin/policy/attach", encrypted={"policies": [name], "user": "uploader"})
+            self.assertEqual(user.send(*request).status, 200)
+            self.assertEqual(http_status(user.url, "/files/upload"), 403)
+
     def test_every_algorithm_is_accepted(self):
         for algorithm in range(3):
             body = encrypt(ROOT[1], {"secretKey": "a-secret", "padding": "x" * 40_000}, algorithm)

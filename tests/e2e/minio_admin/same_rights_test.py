@@ -9,6 +9,7 @@ import unittest
 
 from conda_tools import needs
 from minio_admin_case import AdminCase, Store, allow, deny, policy
+from store_case import http_status
 
 OBJECTS = "GetObject PutObject DeleteObject"
 
@@ -57,9 +58,19 @@ POLICIES = {
     "by-address": [policy(allow("*", "data/*", Condition={"IpAddress": {"aws:SourceIp": "192.0.2.0/24"}}))],
     "by-tag": [policy(allow("GetObject", "data/*", Condition={"StringEquals": {"s3:ExistingObjectTag/a": "b"}}))],
 }
+# Each of these also narrows a service account of the root user, and one of the user "readwrite".
+KEY_POLICIES = ("objects-all", "objects-crud", "list-only", "prefix", "prefix-and-top", "versions", "create-bucket")
+
+# Ballast is stricter: it obeys a Deny that MinIO does not look at.
+DENIED_ONLY_BY_BALLAST = {
+    ("deny-tagging", "PutObject tagged"), ("deny-tagging", "CopyObject"),
+    ("deny-prefix", "GetObjectAcl own"), ("deny-prefix", "PutObjectAcl own"),
+    *((user, name) for user in ("deny-version", "deny-list") for name in ("ListObjectVersions", "ListObjectVersions own")),
+}
 
 TAGS = b"<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>"
 VERSIONING = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
+PUBLIC = {"x-amz-acl": "public-read"}
 LOCK = {"x-amz-object-lock-mode": "GOVERNANCE", "x-amz-object-lock-retain-until-date": "2090-01-01T00:00:00Z"}
 
 # By name: the method, the target, and optionally the body and headers. Those that destroy something come last.
@@ -89,6 +100,9 @@ REQUESTS = {
     "GetObject version": ("GET", "/data/home/{user}/file?versionId={version}"),
     "GetObjectAttributes": ("GET", "/data/top?attributes", b"", {"x-amz-object-attributes": "ETag"}),
     "GetObjectAcl": ("GET", "/data/top?acl"),
+    "GetObjectAcl own": ("GET", "/data/home/{user}/file?acl"),
+    "PutObjectAcl own": ("PUT", "/data/home/{user}/file?acl", b"", {"x-amz-acl": "private"}),
+    "PutBucketAcl": ("PUT", "/data?acl", b"", {"x-amz-acl": "private"}),
     "GetObjectTagging": ("GET", "/data/top?tagging"),
     "GetObjectTagging version": ("GET", "/data/home/{user}/file?tagging&versionId={version}"),
     "PutObjectTagging": ("PUT", "/data/top?tagging", TAGS),
@@ -98,8 +112,11 @@ REQUESTS = {
     "PutObject own": ("PUT", "/data/home/{user}/new", b"x"),
     "PutObject tagged": ("PUT", "/data/new", b"x", {"x-amz-tagging": "a=b"}),
     "PutObject private": ("PUT", "/data/new", b"x", {"x-amz-acl": "private"}),
-    "PutObject public": ("PUT", "/data/published", b"x", {"x-amz-acl": "public-read"}),
+    "PutObject public": ("PUT", "/data/home/{user}/published", b"x", PUBLIC),
     "PutObject retained": ("PUT", "/locked/new", b"x", LOCK),
+    "GetObject retained": ("GET", "/locked/{user}"),
+    "GetObjectRetention": ("GET", "/locked/{user}?retention"),
+    "PutObjectLegalHold": ("PUT", "/locked/{user}?legal-hold", b"<LegalHold><Status>OFF</Status></LegalHold>"),
     "CopyObject": ("PUT", "/data/copy", b"", {"x-amz-copy-source": "/data/top"}),
     "CopyObject from public": ("PUT", "/data/copy", b"", {"x-amz-copy-source": "/public/page"}),
     "CreateMultipartUpload": ("POST", "/data/home/{user}/other?uploads"),
@@ -107,7 +124,7 @@ REQUESTS = {
     "ListParts": ("GET", "/data/home/{user}/large?uploadId={upload}"),
     "GetObject public": ("GET", "/public/page"),
     "ListObjects public": ("GET", "/public?list-type=2"),
-    "CreateBucket": ("PUT", "/new-{user}"),
+    "CreateBucket": ("PUT", "/new-{user}", b"", PUBLIC),
     "CreateBucket locked": ("PUT", "/new-locked-{user}", b"", {"x-amz-bucket-object-lock-enabled": "true"}),
     "PutObject in new bucket": ("PUT", "/new-{user}/file", b"x"),
     "AbortMultipartUpload": ("DELETE", "/data/home/{user}/large?uploadId={upload}"),
@@ -117,6 +134,9 @@ REQUESTS = {
     "DeleteObjects version": ("POST", "/data?delete", b"<Delete><Object><Key>home/{user}/file</Key>"
                               b"<VersionId>{second}</VersionId></Object></Delete>"),
     "DeleteObject version": ("DELETE", "/data/home/{user}/file?versionId={version}"),
+    "DeleteObject retained": ("DELETE", "/locked/{user}?versionId={retained}", b"",
+                              {"x-amz-bypass-governance-retention": "true"}),
+    "DeleteBucketPolicy": ("DELETE", "/data?policy"),
     "DeleteBucket": ("DELETE", "/data"),
 }
 
@@ -128,7 +148,8 @@ def send(client, method, target, body=b"", headers=None, **values):
 
 
 def outcome(name, reply):
-    if reply.status == 403 or b"<Code>AccessDenied</Code>" in reply.body:
+    # MinIO answers the deletion of a locked version with InvalidRequest.
+    if reply.status == 403 or re.search(b"<Code>(AccessDenied|NoSuchBucket)<|is WORM protected", reply.body):
         return "denied"
     assert reply.status < 300 or reply.status in (404, 409), (name, reply)
     if name == "ListBuckets":
@@ -144,14 +165,20 @@ def outcomes(root):
                     ("PUT", "/public?policy", json.dumps(public).encode()), ("PUT", "/public/page", b"x"),
                     ("PUT", "/data/top", b"x", {"x-amz-tagging": "a=b"})):
         assert send(root, *request).status < 300, request
+    clients = {user: root.add_user(user, *policies) for user, policies in POLICIES.items()}
+    for name in KEY_POLICIES:
+        clients[f"root-key-{name}"] = root.add_key(policy=POLICIES[name][0])
+        clients[f"user-key-{name}"] = root.add_key(policy=POLICIES[name][0], targetUser="readwrite")
     found = {}
-    for user, policies in POLICIES.items():
-        client = root.add_user(user, *policies)
-        version, second = (root.send("PUT", f"/data/home/{user}/file", b"x").headers["x-amz-version-id"] for _ in "12")
+    for user, client in clients.items():
+        version, second, retained = (send(root, "PUT", path, b"x", headers).headers["x-amz-version-id"] for path, headers
+                                     in [(f"/data/home/{user}/file", {})] * 2 + [(f"/locked/{user}", LOCK)])
         upload = re.search("<UploadId>(.*?)<", root.send("POST", f"/data/home/{user}/large?uploads").body.decode())[1]
         for name, request in REQUESTS.items():
-            reply = send(client, *request, user=user, version=version, second=second, upload=upload)
+            reply = send(client, *request, user=user, version=version, second=second, retained=retained, upload=upload)
             found[user, name] = outcome(name, reply)
+        for path in (f"/data/home/{user}/published", f"/new-{user}"):
+            found[user, f"anonymous {path.split('/')[1][:4]}"] = "allowed" if http_status(root.url, path) == 200 else "denied"
     return found
 
 
@@ -161,6 +188,7 @@ class SameRightsTest(AdminCase):
     def test_ballast_allows_what_minio_allows(self):
         minio = outcomes(Store(type(self)).start_minio().root)
         ballast = outcomes(Store(type(self)).start_ballast().root)
+        minio.update(dict.fromkeys(DENIED_ONLY_BY_BALLAST, "denied"))
         differences = [f"{user}, {name}: MinIO {minio[user, name]}, Ballast {result}"
                        for (user, name), result in ballast.items() if result != minio[user, name]]
         self.assertFalse(differences, "\n".join(differences))

@@ -129,6 +129,36 @@ TEST_F(NamedPolicyTest, OnlyMinioRulesLetAPatternForObjectsNameTheBucket) {
   EXPECT_TRUE(Decide("s3:ListBucket", "").allowed);
 }
 
+TEST_F(NamedPolicyTest, UnderMinioRulesTheActionsForVersionsMatchAsInMinio) {
+  Attach("versions", R"({"Effect": "Allow", "Action": "s3:*ObjectVersion", "Resource": "*"})");
+  EXPECT_TRUE(Decide("s3:DeleteObjectVersion").allowed);
+  EXPECT_FALSE(Decide("s3:GetObject").allowed);
+  caller_.minio_rules = true;
+  EXPECT_FALSE(Decide("s3:DeleteObjectVersion").allowed);
+  EXPECT_TRUE(Decide("s3:GetObject").allowed);
+  Attach("all", kAllOfS3);
+  Attach("none", R"({"Effect": "Deny", "Action": "s3:GetObjectVersion", "Resource": "*"})");
+  EXPECT_FALSE(Decide("s3:GetObject").allowed);
+  caller_.minio_rules = false;
+  EXPECT_TRUE(Decide("s3:GetObject").allowed);
+}
+
+TEST_F(NamedPolicyTest, UnderMinioRulesAnAclNeedsTheRightToTheBucketsPolicy) {
+  constexpr char kPrefix[] =
+      R"({"Effect": "Allow", "Action": "s3:*", "Resource": "arn:aws:s3:::b/a/*"})";
+  Attach("prefix", kPrefix);
+  EXPECT_TRUE(Decide("s3:PutObjectAcl", "a/k").allowed);
+  caller_.minio_rules = true;
+  EXPECT_FALSE(Decide("s3:PutObjectAcl", "a/k").allowed);
+  Attach("policy", R"({"Effect": "Allow", "Action": "s3:PutBucketPolicy", "Resource": "*"})");
+  EXPECT_TRUE(Decide("s3:PutObjectAcl", "a/k").allowed);
+  EXPECT_FALSE(Decide("s3:GetObjectAcl", "a/k").allowed);
+  caller_ = Principal();
+  caller_.account = kStoreAccount;
+  caller_.key_policy = Of(kPrefix);
+  EXPECT_FALSE(Decide("s3:PutObjectAcl", "a/k").allowed);
+}
+
 TEST_F(NamedPolicyTest, UnderMinioRulesNothingButItsPoliciesGivesAUserRights) {
   caller_.minio_rules = caller_.creates_buckets = true;
   bucket_.owner = "alice";
