@@ -115,10 +115,11 @@ class SwitchCase(StoreCase):
     def crash_at(self, step, *arguments, **environment):
         self.call(BALLASTD, *arguments, status=-signal.SIGKILL, BALLAST_TEST_CRASH_AT=step, **environment)
 
-    def client(self, pair=ROOT, region="us-east-1"):
+    def client(self, pair=ROOT, region="us-east-1", attempts=3):
         client = boto3.client("s3", endpoint_url=self.url, region_name=region, aws_access_key_id=pair[0],
                               aws_secret_access_key=pair[1], verify=self.certificate,
-                              config=Config(signature_version="s3v4", proxies={}, retries={"total_max_attempts": 1}))
+                              config=Config(signature_version="s3v4", proxies={},
+                                            retries={"total_max_attempts": attempts}))
         # After an empty upload with "Expect: 100-continue", boto3's next request to MinIO stalls.
         client.meta.events.unregister("before-call.s3", add_expect_header)
         self.addCleanup(client.close)

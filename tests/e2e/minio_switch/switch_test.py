@@ -23,6 +23,7 @@ KEYS = {name: (name, f"{name}-secret") for name in ("gallery", "analyst", "audit
                                                     "thumbnails", "gallery-ci", "backup", "viewer")}
 PROBED = (("photos", "originals/cat"), ("photos", "cat"), ("reports", "analyst/q1"), ("reports", "gallery/q1"),
           ("site", "public/page"), ("site", "draft"), ("security", "state"))
+MEANINGS = {"200": "ok", **dict.fromkeys(("403", "AccessDenied", "InvalidAccessKeyId", "SignatureDoesNotMatch"), "refused")}
 COMPARED = ("ETag", "ContentType", "Metadata", "LastModified", "ObjectLockMode", "ObjectLockRetainUntilDate",
             "ObjectLockLegalHoldStatus", "TagCount")
 
@@ -82,7 +83,7 @@ class SwitchTest(MinioCase):
             s3 = self.client(pair)
             for bucket, key in PROBED:
                 scratch = {"Bucket": bucket, "Key": f"{key}-{name}"}
-                prefix = key.rpartition("/")[0] + "/"
+                prefix = key[:key.rfind("/") + 1]
                 seen[name, "get", bucket, key] = outcome(s3.get_object, Bucket=bucket, Key=key)
                 seen[name, "list", bucket, prefix] = outcome(s3.list_objects_v2, Bucket=bucket, Prefix=prefix)
                 seen[name, "put", bucket, key] = outcome(s3.put_object, **scratch, Body=b"new")
@@ -93,12 +94,12 @@ class SwitchTest(MinioCase):
             seen[name, "versioning"] = outcome(s3.put_bucket_versioning, Bucket="photos",
                                                VersioningConfiguration={"Status": "Enabled"})
             host = self.url.replace("//", f"//{pair[0]}:{pair[1]}@")
-            seen[name, "admin"] = self.call("sh", "-c", "mc admin user list k >/dev/null 2>&1 && printf ok; true",
+            seen[name, "admin"] = self.call("sh", "-c", "mc admin user list k >/dev/null 2>&1 && printf ok || printf 403",
                                             MC_HOST_k=host)
         for bucket, key in PROBED:
             for method, path in (("GET", key), ("GET", ""), ("PUT", f"{key}-anybody")):
-                seen["anybody", method, bucket, path] = "ok" if self.status(f"/{bucket}/{path}", method) == 200 else ""
-        return {request: result == "ok" for request, result in seen.items()}
+                seen["anybody", method, bucket, path] = str(self.status(f"/{bucket}/{path}", method))
+        return {request: MEANINGS.get(result, result) for request, result in seen.items()}
 
     def settings(self):
         s3 = self.client()
@@ -115,7 +116,7 @@ class SwitchTest(MinioCase):
         self.call(*init)
         self.run_applications()
         rights = self.rights()
-        self.assertGreater(min(sum(rights.values()), len(rights) - sum(rights.values())), 50)
+        self.assertGreater(min(list(rights.values()).count(result) for result in ("ok", "refused")), 50)
         stored, settings = versions(self.client()), self.settings()
         self.stop()
         disks = sorted(self.scratch.glob("disk?"))
@@ -124,9 +125,9 @@ class SwitchTest(MinioCase):
         self.assertIn("converted MinIO's data: buckets 7,", self.run_ballastd(*command))
         self.assertEqual(versions(self.client()), stored)
         self.assertEqual(self.settings(), settings)
-        self.assertEqual(self.rights(), rights)
+        self.assertEqual(self.rights().items() ^ rights.items(), set())
         self.call(*init)
-        self.assertEqual(self.rights(), rights)
+        self.assertEqual(self.rights().items() ^ rights.items(), set())
         self.run_applications()
 
         self.client().delete_object(Bucket="site", Key="draft")
@@ -190,7 +191,7 @@ class OneDiskTest(MinioCase):
         stored = self.fill(100)
         self.stop()
         self.launch(BALLASTD, *self.command)
-        s3, seen = self.client(), set()
+        s3, seen = self.client(attempts=1), set()
 
         def listed():
             if not (live := self.status("/minio/health/live")):
