@@ -18,6 +18,10 @@ secretKey: ""      # at least 8 characters
 # Buckets to create if they are missing.
 buckets: []
 
+# Buckets with their settings, policies, groups, users and keys, in the format of docs/operations/provisioning.md.
+# A user or key can take its secret from an existing Secret, with `secretKeyRef: {name: NAME, key: KEY}`.
+provision: {}
+
 storage:
   size: 100Gi
   className: ""  # empty: the default class
@@ -46,6 +50,6 @@ tolerations: []
 # More environment variables for ballastd, as in a container's `env`. With BALLASTD_TLS_CERTIFICATE, the probes use HTTPS.
 extraEnv: []
 # More volumes, such as certificates and key files, as in a pod's `volumes` and a container's `volumeMounts`.
-# The names `data` and `tmp` are taken. docs/operations/cluster.md has an example.
+# The names `data`, `tmp` and `provision` are taken. docs/operations/cluster.md has an example.
 extraVolumes: []
 extraVolumeMounts: []

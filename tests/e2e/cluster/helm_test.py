@@ -12,6 +12,7 @@ from cluster_case import TOP
 from helm_chart import VALUES, documented_values, helm, needs_helm, pod_environment, render
 
 PROBES = ("startupProbe", "livenessProbe", "readinessProbe")
+REFERENCE = {"name": "app", "key": "password"}
 
 
 def pod_template(*flags, **values):
@@ -59,14 +60,17 @@ class HelmTest(unittest.TestCase):
         [cls.container] = cls.pod["containers"]
 
     def test_lint_finds_nothing(self):
-        for values in ({}, documented_values(), {"existingSecret": "mine", "metrics": {"enabled": False}}):
+        for values in ({}, documented_values(), {"existingSecret": "mine", "metrics": {"enabled": False}},
+                       {"provision": {"users": [{"name": "app", "secretKeyRef": REFERENCE}]}}):
             done = helm("lint", "--strict", **values)
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
     def test_missing_or_unsafe_values_are_refused(self):
         for name, value in (("image", ""), ("clusterSecret", ""), ("clusterSecret", "short"), ("secretKey", ""),
                             ("secretKey", "short"), ("replicas", 2), ("antiAffinity", "none"),
-                            ("extraVolumes", [{"name": "tmp"}]), ("extraVolumeMounts", [{"name": "tls"}])):
+                            ("extraVolumes", [{"name": "tmp"}]), ("extraVolumeMounts", [{"name": "tls"}]),
+                            ("provision", {"user": []}), ("provision", {"users": [{"name": "a", "secret": 12345678}]}),
+                            ("provision", {"keys": [{"id": "a", "secretKeyRef": {"name": "app"}}]})):
             done = helm("template", "ballast", **{name: value})
             self.assertNotEqual(done.returncode, 0, name)
             self.assertIn(name, done.stderr)
@@ -129,12 +133,36 @@ class HelmTest(unittest.TestCase):
         self.assertEqual(len(set(sums)), 4)
         self.assertEqual(checksum(metrics={"enabled": False}), sums[0])
 
-    def test_an_existing_secret_has_a_checksum_if_helm_can_read_it(self):
-        self.assertIsNone(checksum(existingSecret="mine"))
+    def start_api(self):
         server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), KubernetesApi)
         threading.Thread(target=server.serve_forever).start()
         self.addCleanup(server.server_close)
         self.addCleanup(server.shutdown)
+        return server
+
+    def test_a_change_of_what_is_provisioned_replaces_the_pods(self):
+        server = self.start_api()
+
+        def checksum_with(password, bucket="logs", other="unrelated"):
+            server.secrets = {"app": {"password": password, "other": other}}
+            provision = {"buckets": [bucket], "users": [{"name": "app", "secretKeyRef": REFERENCE}]}
+            template = pod_template("--dry-run=server", f"--kube-apiserver=http://127.0.0.1:{server.server_port}",
+                                    provision=provision)
+            return template["metadata"]["annotations"]["checksum/provision"]
+
+        first = checksum_with("first-secret")
+        self.assertEqual(checksum_with("first-secret", other="changed"), first)
+        self.assertEqual(len({first, checksum_with("second-secret"), checksum_with("first-secret", "more")}), 3)
+
+    def test_provisioned_secrets_are_only_in_a_secret(self):
+        self.assertNotIn("provision", str(self.objects))
+        objects = render(provision={"users": [{"name": "app", "secret": "inline-secret"}]})
+        self.assertEqual([name for name, item in objects.items() if "inline-secret" in str(item)],
+                         [("Secret", "ballast-provision")])
+
+    def test_an_existing_secret_has_a_checksum_if_helm_can_read_it(self):
+        self.assertIsNone(checksum(existingSecret="mine"))
+        server = self.start_api()
 
         def checksum_with(**secrets):
             server.secrets = secrets

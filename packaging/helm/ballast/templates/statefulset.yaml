@@ -24,11 +24,14 @@ spec:
     metadata:
       labels:
         {{- include "ballast.labels" . | nindent 8 }}
-      {{- if or $checksum .Values.metrics.enabled }}
+      {{- if or $checksum .Values.provision .Values.metrics.enabled }}
       annotations:
         {{- with $checksum }}
         # Pods read the Secret only when they start, so a change has to replace them.
         checksum/secret: {{ quote . }}
+        {{- end }}
+        {{- if .Values.provision }}
+        checksum/provision: {{ include "ballast.provisionChecksum" . | quote }}
         {{- end }}
         {{- if .Values.metrics.enabled }}
         prometheus.io/scrape: "true"
@@ -87,6 +90,10 @@ spec:
             - name: BALLASTD_BUCKETS
               value: {{ join "," . | quote }}
             {{- end }}
+            {{- if .Values.provision }}
+            - name: BALLASTD_PROVISION
+              value: /run/provision/provision.json
+            {{- end }}
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -121,12 +128,25 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: tmp, mountPath: /var/tmp}
+            {{- if .Values.provision }}
+            - {name: provision, mountPath: /run/provision, readOnly: true}
+            {{- end }}
             {{- with .Values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
       volumes:
         # Uploads beyond the memory budget are buffered here. It is on the node's disk: a tmpfs would count as memory.
         - {name: tmp, emptyDir: {}}
+        {{- if .Values.provision }}
+        - name: provision
+          projected:
+            defaultMode: 0440
+            sources:
+              - secret: {name: {{ $name }}-provision, items: [{key: provision.json, path: provision.json}]}
+              {{- range $path, $reference := include "ballast.provisionReferences" . | fromJson }}
+              - secret: {name: {{ quote $reference.name }}, items: [{key: {{ quote $reference.key }}, path: {{ quote $path }}}]}
+              {{- end }}
+        {{- end }}
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
