@@ -50,7 +50,7 @@ absl::Status ConfineActions(Value& statement) {
 
 absl::StatusOr<Value> ExportPolicy(const std::string& text) {
   Value policy = PolicyForMinio(text);
-  if (LacksStatements(policy)) return Because("the policy cannot be read");
+  if (LacksStatements(policy)) return Because("the policy has no statement");
   if (policy["Version"] != "2012-10-17" && absl::StrContains(TextOf(policy), "${"))
     return Because("MinIO would replace variables, which the policy's Version does not have");
   policy["Version"] = "2012-10-17";

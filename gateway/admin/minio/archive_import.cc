@@ -136,8 +136,8 @@ class ArchiveReader {
     key.set_user(fields.Text("parent"));
     key.set_secret(fields.Text("secretKey"));
     key.set_disabled(fields.Disabled("status").value_or(false));
-    key.set_name(fields.Text("name"));
-    key.set_description(fields.Text("description"));
+    key.set_name(fields.Line("name"));
+    key.set_description(fields.Line("description"));
     key.set_expires_unix_ms(fields.Expiry("expiration").value_or(0));
     key.set_policy(fields.KeyPolicy("sessionPolicy").value_or(""));
     RETURN_IF_ERROR(fields.status());

@@ -54,6 +54,12 @@ std::string Fields::Text(const char* name) {
   return value == nullptr ? "" : value->get<std::string>();
 }
 
+std::string Fields::Line(const char* name) {
+  std::string text = Text(name);
+  std::replace_if(text.begin(), text.end(), absl::ascii_iscntrl, ' ');
+  return text;
+}
+
 std::vector<std::string> Fields::Texts(const char* name) {
   constexpr absl::string_view kExpected = "a list of strings";
   const Value* const list = Find(name, Value::value_t::array, kExpected);

@@ -26,6 +26,7 @@ class Fields {
 
   // Empty, false or 0 if absent.
   std::string Text(const char* name);
+  std::string Line(const char* name);  // with spaces for control characters
   std::vector<std::string> Texts(const char* name);
   bool Flag(const char* name);
   uint64_t Number(const char* name);

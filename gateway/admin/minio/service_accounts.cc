@@ -163,8 +163,8 @@ Body AddServiceAccount(Exchange& exchange) {
   api::CreateKeyRequest request;
   request.set_id(fields.Text("accessKey"));
   request.set_secret(fields.Text("secretKey"));
-  request.set_name(fields.Text("name"));
-  request.set_description(fields.Text("description"));
+  request.set_name(fields.Line("name"));
+  request.set_description(fields.Line("description"));
   request.set_policy(fields.KeyPolicy("policy").value_or(""));
   if (const uint64_t expiry = fields.Expiry("expiration").value_or(0); expiry != 0)
     request.set_expires_unix_ms(expiry);
@@ -189,8 +189,8 @@ Body UpdateServiceAccount(Exchange& exchange) {
   Fields fields(body);
   api::UpdateKeyRequest request;
   if (const std::string text = fields.Text("newSecretKey"); !text.empty()) request.set_secret(text);
-  if (const std::string text = fields.Text("newName"); !text.empty()) request.set_name(text);
-  if (const std::string text = fields.Text("newDescription"); !text.empty())
+  if (const std::string text = fields.Line("newName"); !text.empty()) request.set_name(text);
+  if (const std::string text = fields.Line("newDescription"); !text.empty())
     request.set_description(text);
   if (const auto disabled = fields.Disabled("newStatus")) request.set_disabled(*disabled);
   if (const auto policy = fields.KeyPolicy("newPolicy")) request.set_policy(*policy);

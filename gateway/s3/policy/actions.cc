@@ -102,7 +102,7 @@ constexpr absl::string_view kUnusedActions =
     "ObjectOwnerOverrideToBucketOwner PutAccelerateConfiguration PutAccountPublicAccessBlock "
     "PutAnalyticsConfiguration PutBucketLogging PutBucketRequestPayment "
     "PutIntelligentTieringConfiguration PutInventoryConfiguration "
-    "PutMetricsConfiguration PutReplicationConfiguration ReplicateTags "
+    "PutMetricsConfiguration PutObjectFanOut PutReplicationConfiguration ReplicateTags "
     "ResetBucketReplicationState RestoreObject TagResource UntagResource";
 
 }  // namespace

@@ -86,6 +86,8 @@ constexpr KnownKey kKnownKeys[] = {
     {"aws:sourcearn", kOfCaller},
     {"aws:sourcevpc", kOfCaller},
     {"aws:sourcevpce", kOfCaller},
+    // Only MinIO's LDAP users have these.
+    {"ldap:"},
 };
 
 const KnownKey* FindKey(absl::string_view key) {

@@ -247,6 +247,16 @@ class RoutesTest(AdminCase):
             status = Client(self.store.url, name, "timeless-secret").send("GET", "/files/file").status
             self.assertEqual(status, 403 if name == "past" else 200, name)
 
+    def test_imports_the_leftovers_that_minio_accepts(self):
+        leftover = policy(allow("PutObjectFanOut GetObject", "files/${ldap:username}*", Principal="*"))
+        key = {"parent": "leftover", "secretKey": "leftover-secret", "description": "two\nlines"}
+        reply = self.root.request("PUT", "import-iam", archive(
+            policies={"leftover": leftover}, users={"leftover": {"secretKey": "leftover-secret"}},
+            user_mappings={"leftover": {"policy": "leftover,removed"}}, svcaccts={"leftover-key": key}))
+        self.assertEqual(reply.status, 200, reply)
+        self.assertEqual(self.root.call("GET", "info-access-key", accessKey="leftover-key")["description"], "two lines")
+        self.assertEqual(Client(self.store.url, "leftover", "leftover-secret").send("GET", "/files/file").status, 403)
+
     def test_other_versions_and_routes_and_a_bucket_named_minio(self):
         self.assertEqual(self.root.send("GET", "/minio/admin/v4/info", region="").status, 426)
         self.assert_refused(501, self.root.call, "POST", "service", action="restart")
@@ -258,6 +268,8 @@ class RoutesTest(AdminCase):
 
     def test_changes_and_refusals_are_audited_without_secrets(self):
         self.assert_refused(403, self.root.add_user("audited").call, "GET", "export-iam")
+        imported = archive(users={"audited": {"secretKey": "audited-secret"}})
+        self.assertEqual(self.root.request("PUT", "import-iam", imported).status, 200)
         self.root.add_key(targetUser="audited", accessKey="audited-key", secretKey="audited-key-secret")
         log = self.store.scratch / "audit.log"
         poll_until(lambda: "audited-key" in log.read_text(), CALL_SECONDS, "the key is in the audit log")
