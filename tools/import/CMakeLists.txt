@@ -22,8 +22,8 @@ if(BALLAST_GRPC)
   # MinIO's disks as a source; identities and quotas.
   ballast_library(disk_conversion
     SOURCES disk_conversion.cc disk_identities.cc disk_import.cc disk_store.cc disk_versions.cc identity_import.cc
-            store_import.cc
-    DEPS admin_methods minio_disks minio_encrypted_body minio_iam_archive s3_import_core)
+            local_store.cc store_import.cc
+    DEPS admin_methods minio_disks minio_encrypted_body minio_iam_archive s3_endpoint s3_import_core)
   ballast_library(s3_import
     ALONE import_verb.cc temporary_key.cc
     DEPS client_cli common_disk_arguments disk_conversion)

@@ -11,7 +11,7 @@
 #include "common/base/status_macros.h"
 #include "gateway/admin/methods/call.h"
 #include "tools/import/disk_import.h"
-#include "tools/import/remote_store.h"
+#include "tools/import/local_store.h"
 
 namespace ballast::s3::importer {
 namespace {
@@ -87,7 +87,6 @@ absl::StatusOr<ConversionResult> ConvertDisks(client::Client& client, const Mini
                                               const ConversionOptions& options,
                                               client::Cancellation& cancel,
                                               const OnDiskProgress& progress) {
-  RETURN_IF_ERROR(CheckStoreUrl("the endpoint", options.endpoint_url));
   if (survey.unconvertible_count != 0 && !options.accept_unconvertible) {
     return absl::FailedPreconditionError(absl::StrCat(
         "some of MinIO's data cannot be converted: ", survey.unconvertible_count, " entries"));
@@ -100,12 +99,7 @@ absl::StatusOr<ConversionResult> ConvertDisks(client::Client& client, const Mini
   import.options.skip_damaged = options.accept_unconvertible;
   import.options.ignore_etags = options.ignore_etags;
   import.import_bucket = ticker.Importer();
-  StoreOptions endpoint;
-  endpoint.name = "destination";
-  endpoint.url = options.endpoint_url;
-  endpoint.key_id = options.key_id;
-  endpoint.secret = options.secret;
-  RemoteStore destination(std::move(endpoint), import.options.retries, cancel);
+  LocalStore destination(*options.router, options.key_id, import.options.retries, cancel);
   RETURN_IF_ERROR(import.Run(destination, AdminOf(client, cancel), report));
   if (cancel.cancelled()) return absl::CancelledError("the conversion was interrupted");
   const bool is_final = report.failures_of(Report::Failure::kTemporary) == 0;

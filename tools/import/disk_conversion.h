@@ -17,6 +17,10 @@ namespace ballast::client {
 class Client;
 }  // namespace ballast::client
 
+namespace ballast::s3 {
+class Router;
+}  // namespace ballast::s3
+
 namespace ballast::s3::importer {
 
 struct MinioDisks {
@@ -64,11 +68,10 @@ absl::StatusOr<DiskSurvey> SurveyDisks(const MinioDisks& disks, const client::Ca
                                        const OnDiskProgress& progress = nullptr);
 
 struct ConversionOptions {
-  // Objects are written through S3: http://HOST:PORT of an endpoint of `client`'s cluster that serves
-  // requests while the public one does not, and an unrestricted key of the store's own account.
-  std::string endpoint_url;
+  // Objects are written through this endpoint of `client`'s cluster, in this process, with an
+  // unrestricted key of the store's own account. Not null.
+  Router* router = nullptr;
   std::string key_id;
-  std::string secret;
   // Converts the rest although the survey lists unconvertible data.
   bool accept_unconvertible = false;
   // Deletes MinIO's files of each key once all its versions are verified and durable. Irreversible.

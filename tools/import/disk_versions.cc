@@ -32,29 +32,24 @@ constexpr size_t kStorableMetadataBytesMax = kUserMetadataBytesMax - KiB(2);
 
 class DiskResponse final : public HttpResponse {
  public:
-  DiskResponse(Headers headers, std::string document)
-      : headers_(std::move(headers)), document_(std::move(document)) {}
   DiskResponse(Headers headers, std::shared_ptr<const StoredVersion> stored, uint64_t offset,
                uint64_t size_bytes)
-      : headers_(std::move(headers)), stored_(std::move(stored)) {
-    reader_.emplace(stored_->version, offset, size_bytes);
-  }
+      : headers_(std::move(headers)),
+        stored_(std::move(stored)),
+        reader_(stored_->version, offset, size_bytes) {}
 
   int status() const override { return 200; }
   const Headers& headers() const override { return headers_; }
   absl::StatusOr<absl::string_view> Read() override {
-    if (!reader_.has_value()) return std::exchange(unread_, {});
-    absl::StatusOr<absl::string_view> bytes = reader_->Read();
+    absl::StatusOr<absl::string_view> bytes = reader_.Read();
     RETURN_IF_ERROR(minio::ExplainAccess(bytes.status()));
     return bytes;
   }
 
  private:
   const Headers headers_;
-  const std::string document_;
-  absl::string_view unread_ = document_;
   const std::shared_ptr<const StoredVersion> stored_;
-  std::optional<minio::VersionReader> reader_;
+  minio::VersionReader reader_;
 };
 
 absl::Status CheckStorable(const std::string& key, const minio::Record& record,
@@ -148,12 +143,11 @@ absl::StatusOr<std::unique_ptr<HttpResponse>> OpenVersion(const StoreRequest& re
     if (!absl::SimpleAtoi(value, &number) || number < 1 || number > coding.parts.size()) {
       return absl::InvalidArgumentError("it has no such part");
     }
-    return std::make_unique<DiskResponse>(
-        Headers{{"content-length", absl::StrCat(coding.parts[number - 1].size_bytes)},
-                {"x-amz-mp-parts-count", absl::StrCat(coding.parts.size())}},
-        "");
+    return DocumentResponse("",
+                            {{"content-length", absl::StrCat(coding.parts[number - 1].size_bytes)},
+                             {"x-amz-mp-parts-count", absl::StrCat(coding.parts.size())}});
   }
-  if (request.method == "HEAD") return std::make_unique<DiskResponse>(HeadersOfRecord(record), "");
+  if (request.method == "HEAD") return DocumentResponse("", HeadersOfRecord(record));
   RETURN_IF_ERROR(request.stored->version.problem);
   uint64_t first = 0;
   uint64_t size = coding.size_bytes;
@@ -167,10 +161,6 @@ absl::StatusOr<std::unique_ptr<HttpResponse>> OpenVersion(const StoreRequest& re
     size = last - first + 1;
   }
   return std::make_unique<DiskResponse>(HeadersOfRecord(record), request.stored, first, size);
-}
-
-std::unique_ptr<HttpResponse> DocumentResponse(std::string document) {
-  return std::make_unique<DiskResponse>(Headers(), std::move(document));
 }
 
 }  // namespace ballast::s3::importer

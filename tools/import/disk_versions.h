@@ -24,6 +24,4 @@ History HistoryOf(const std::shared_ptr<const minio::StoredKey>& key);
 // retention, its legal hold or its ACL.
 absl::StatusOr<std::unique_ptr<HttpResponse>> OpenVersion(const StoreRequest& request);
 
-std::unique_ptr<HttpResponse> DocumentResponse(std::string document);
-
 }  // namespace ballast::s3::importer

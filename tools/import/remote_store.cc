@@ -41,6 +41,21 @@ absl::StatusCode CodeOfHttpStatus(int status) {
   return passes ? absl::StatusCode::kUnavailable : absl::StatusCode::kInvalidArgument;
 }
 
+std::string PathOf(const StoreRequest& request) {
+  if (!request.admin_route.empty()) return absl::StrCat("/minio/admin/v3/", request.admin_route);
+  std::string path = absl::StrCat("/", UriEncode(request.bucket, Slash::kEncoded));
+  if (!request.key.empty()) absl::StrAppend(&path, "/", UriEncode(request.key, Slash::kKept));
+  return path;
+}
+
+std::string CanonicalQuery(QueryPairs query) {
+  for (auto& parameter : query) parameter.second = UriEncode(parameter.second, Slash::kEncoded);
+  std::sort(query.begin(), query.end());
+  return absl::StrJoin(query, "&", absl::PairFormatter("="));
+}
+
+}  // namespace
+
 // Quotes only the code and the message: other elements may repeat the request's headers.
 absl::Status RefusalOf(absl::string_view store, int status, absl::string_view body) {
   const std::string code = RootText(body, "Code").substr(0, kQuotedBytesMax);
@@ -52,13 +67,10 @@ absl::Status RefusalOf(absl::string_view store, int status, absl::string_view bo
   return WithErrorCode(std::move(error), code);
 }
 
-std::string CanonicalQuery(QueryPairs query) {
-  for (auto& parameter : query) parameter.second = UriEncode(parameter.second, Slash::kEncoded);
-  std::sort(query.begin(), query.end());
-  return absl::StrJoin(query, "&", absl::PairFormatter("="));
+std::string TargetOf(const StoreRequest& request) {
+  const std::string query = CanonicalQuery(request.query);
+  return absl::StrCat(PathOf(request), query.empty() ? "" : "?", query);
 }
-
-}  // namespace
 
 absl::Status CheckStoreUrl(absl::string_view what, absl::string_view url) {
   const absl::string_view host = HostOfUrl(url);
@@ -77,9 +89,7 @@ RemoteStore::RemoteStore(StoreOptions options, uint32_t retries, const client::C
       region_(options_.region) {}
 
 HttpRequest RemoteStore::Sign(const StoreRequest& request, const std::string& region) const {
-  std::string path = absl::StrCat("/", UriEncode(request.bucket, Slash::kEncoded));
-  if (!request.key.empty()) absl::StrAppend(&path, "/", UriEncode(request.key, Slash::kKept));
-  if (!request.admin_route.empty()) path = absl::StrCat("/minio/admin/v3/", request.admin_route);
+  const std::string path = PathOf(request);
   const std::string query = CanonicalQuery(request.query);
   HttpRequest http{.method = request.method,
                    .url = absl::StrCat(absl::StripSuffix(options_.url, "/"), path,

@@ -56,6 +56,12 @@ class RemoteStore final : public Store {
   std::string region_ ABSL_GUARDED_BY(mu_);  // follows what the store asks for
 };
 
+// The encoded path and query.
+std::string TargetOf(const StoreRequest& request);
+
+// The error for a response of the store with this name.
+absl::Status RefusalOf(absl::string_view store, int status, absl::string_view body);
+
 // The text of a child of the document's root; empty if there is none.
 std::string RootText(absl::string_view xml, const char* child);
 

@@ -17,6 +17,21 @@ constexpr char kErrorCodePayload[] = "ballast/import-error-code";
 constexpr char kUnconvertibleCode[] = "Unconvertible";
 constexpr size_t kReplyBytesMax = MiB(32);
 
+class BufferedResponse final : public HttpResponse {
+ public:
+  BufferedResponse(std::string document, Headers headers)
+      : document_(std::move(document)), headers_(std::move(headers)) {}
+
+  int status() const override { return 200; }
+  const Headers& headers() const override { return headers_; }
+  absl::StatusOr<absl::string_view> Read() override { return std::exchange(unread_, {}); }
+
+ private:
+  const std::string document_;
+  const Headers headers_;
+  absl::string_view unread_ = document_;
+};
+
 }  // namespace
 
 StoreRequest StoreRequest::With(std::string other_method, QueryPairs more) const {
@@ -52,6 +67,10 @@ absl::StatusOr<History> Store::ListHistory(const std::string& bucket, const std:
 bool Store::AwaitRetry(uint32_t attempt) const {
   return attempt < retries_ &&
          !cancel_.WaitFor(absl::Milliseconds(250) * (1 << std::min<uint32_t>(attempt, 6)));
+}
+
+std::unique_ptr<HttpResponse> DocumentResponse(std::string document, Headers headers) {
+  return std::make_unique<BufferedResponse>(std::move(document), std::move(headers));
 }
 
 absl::StatusOr<std::string> ReadWholeBody(HttpResponse& response) {

@@ -88,6 +88,9 @@ class Store {
   const client::Cancellation& cancel_;
 };
 
+// A successful response that is in memory.
+std::unique_ptr<HttpResponse> DocumentResponse(std::string document, Headers headers = {});
+
 // INVALID_ARGUMENT if it is larger than 32 MiB.
 absl::StatusOr<std::string> ReadWholeBody(HttpResponse& response);
 

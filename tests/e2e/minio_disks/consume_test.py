@@ -89,8 +89,8 @@ class ConsumeTest(DisksCase):
         self.fill_two_disks()
         self.stop_minio("data", "history")
         self.start_destination()
-        subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", self.scratch / "faults.so"], input=FAULTS, text=True,
-                       check=True)
+        subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", self.scratch / "faults.so"], input=FAULTS,
+                       text=True, check=True)
         # A key with a part file has 2 renames, 4 removals and 6 rmdirs. Each of these keys stops at another one.
         for step, fault in itertools.product(range(1, STEPS + 1), ("kill", "full")):
             process = self.start_conversion(
@@ -109,7 +109,7 @@ class ConsumeTest(DisksCase):
             self.skipTest("needs a mount namespace")
         self.fill_two_disks()
         self.stop_minio("data", "history")
-        self.start(*unshare, "sh", "-ec", "mkdir small; mount -t tmpfs -o size=256m none small; exec ballastd small/new")
+        self.start(*unshare, "sh", "-ec", "mkdir small; mount -t tmpfs -o size=256m none small; exec ballastd small/d")
         self.new = self.s3()
         self.environment["BALLAST_DESTINATION"] = self.url
         small = Path(f"/proc/{self.process.pid}/root{self.scratch}/small")
