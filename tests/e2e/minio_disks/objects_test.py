@@ -89,6 +89,12 @@ class OneDiskTest(DisksCase):
                          [0, 0, 0])
         self.assertEqual(self.fingerprint("disk"), before)
 
+        # ballastd writes the same without HTTP.
+        shutil.rmtree(self.scratch / "disk/.ballast")
+        self.new = self.start_ballastd("disk")
+        self.assert_converted(but={"big/child"})
+        self.assertEqual((self.checksums(self.new), self.quota("data")), (checksums, 1 << 20))
+
     def test_names_what_it_cannot_convert_before_it_copies_the_rest(self):
         self.start_minio("disk", MINIO_KMS_SECRET_KEY="key:" + base64.b64encode(os.urandom(32)).decode(),
                          MINIO_COMPRESSION_ENABLE="on", MINIO_COMPRESSION_EXTENSIONS=".log",
@@ -140,6 +146,21 @@ class OneDiskTest(DisksCase):
         notes = json.dumps(report["notes"])
         for text in ("lost record/", "no xl.meta refers to", "'loop' and 1 more", "chunkserver"):
             self.assertIn(text, notes)
+
+    def test_intact_shards_of_another_object_never_become_a_version(self):
+        self.start_minio("disk")
+        self.old.create_bucket(Bucket="data")
+        for key in ("whole", "other"):
+            self.old.put_object(Bucket="data", Key=key, Body=os.urandom(200_000))
+        put_in_parts(self.old, "data", "parts", [os.urandom(200_000)])
+        self.stop_minio()
+        for part in self.paths("disk/data/[wp]*/*/part.1"):
+            shutil.copy(self.paths("disk/data/other/*/part.1")[0], part)
+        self.start_destination()
+        self.assertEqual(set(self.failures(self.convert("disk", status=1))), {"whole", "parts"})
+        self.assertEqual(self.keys("data"), ["other"])
+        self.new = self.start_ballastd("disk", "--skip-unconvertible")
+        self.assertEqual(self.keys("data"), ["other"])
 
     def test_refuses_other_directories_and_flags(self):
         self.start_destination()
