@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
-#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -73,13 +72,6 @@ absl::Status RefuseLoss(uint64_t count, const std::vector<std::string>& listed) 
                    ". Start with --skip-unconvertible to convert the rest, or copy the data from a "
                    "running MinIO with "
                    "'ballast import'"));
-}
-
-absl::Status AsAnotherUser(absl::string_view problem) {
-  return absl::FailedPreconditionError(absl::StrCat(
-      problem,
-      ". Start ballastd as the user that ran MinIO (in a container: --user, or 'user:' with "
-      "Compose); it changes neither modes nor owners of MinIO's files"));
 }
 
 }  // namespace
@@ -216,10 +208,6 @@ absl::Status MinioConversion::Survey() {
                absl::StrCat(seen.versions, " versions found, now in ", seen.bucket));
   };
   auto survey = s3::importer::SurveyDisks(source_, cancel_, progress);
-  if (absl::IsPermissionDenied(survey.status()) &&
-      !absl::StrContains(survey.status().message(), "password")) {
-    return AsAnotherUser(survey.status().message());
-  }
   RETURN_IF_ERROR(Explain(survey.status()));
   LogEach("ballastd.conversion_note", survey->notes);
   LogEach("ballastd.not_convertible", survey->unconvertible);

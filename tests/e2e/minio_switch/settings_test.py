@@ -90,6 +90,20 @@ class SettingsTest(SwitchCase):
         self.run_ballastd(*self.server("data"), **root_variables(default))
         self.assertEqual(self.working(default, generated), [default, generated])
 
+    def test_a_file_and_a_provider_are_applied_before_the_first_health_check_passes(self):
+        (self.scratch / "store.yaml").write_text(
+            "buckets: [files]\nusers:\n  - {name: app, secret: app-secret, policies: [readwrite]}\n")
+        self.serve(BALLASTD, *self.server("data", "--provision", "store.yaml"), MINIO_IDENTITY_OPENID_CLIENT_ID="console",
+                   MINIO_IDENTITY_OPENID_CONFIG_URL=f"{self.url}/.well-known/openid-configuration")
+        self.assertEqual(self.buckets(("app", "app-secret")), ["files"])
+        self.assertIn("default", self.call("ballast", "openid", "list"))
+        self.stop()
+        greeting = self.output.read_text()
+        self.assertEqual(ignored(greeting), {"MINIO_UPDATE"})
+        self.assertRegex(greeting, r"secret key +\S+  \(shown this once\)")
+        self.assertNotIn("secret key", self.run_ballastd(*self.server("data", "--provision", "store.yaml")))
+        self.assertNotIn("default", self.call("ballast", "openid", "list"))
+
     def test_mistakes_are_named_before_anything_is_formatted(self):
         (self.scratch / "bad.env").write_text("# comment\nswordfish\n")
         (self.scratch / "bad.yaml").write_text("buckets:\n  - name: a/b\n")

@@ -190,8 +190,10 @@ class OneDiskTest(MinioCase):
     def test_clients_get_503_until_the_end(self):
         stored = self.fill(100)
         self.stop()
-        self.launch(BALLASTD, *self.command)
-        s3, seen = self.client(attempts=1), set()
+        (self.scratch / "store.yaml").write_text(
+            "buckets: [files]\nusers:\n  - {name: auditor, secret: auditor-secret, policies: [readwrite]}\n")
+        self.launch(BALLASTD, *self.command, "--provision", "store.yaml")
+        s3, seen = self.client(KEYS["auditor"], attempts=1), set()
 
         def listed():
             if not (live := self.status("/minio/health/live")):

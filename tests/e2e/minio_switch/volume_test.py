@@ -107,7 +107,7 @@ class VolumeTest(SwitchCase):
                    *self.server("data"))
         self.assertIn(f"install -d -o {NOBODY} data/.ballast", self.call(*command, status=1))
         self.call("install", "-d", "-o", str(NOBODY), "data/.ballast")
-        self.assertIn("as the user that ran MinIO", self.call(*command, status=1))
+        self.assertIn("run it as their owner", self.call(*command, status=1))
         self.serve(*command, "--minio-data", "ignore")
         self.stop()
         self.assertIn("switched to the owner", self.run_ballastd(*self.server("data")))
