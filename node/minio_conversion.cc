@@ -287,7 +287,8 @@ absl::StatusOr<s3::importer::ConversionResult> MinioConversion::Copy(client::Cli
       .key_id = key.id,
       .secret = key.secret,
       .accept_unconvertible = flags_.skip_unconvertible,
-      .consume = flags_.mode == "consume"};
+      .consume = flags_.mode == "consume",
+      .ignore_etags = flags_.random_etags};
   const auto progress = [this](const s3::importer::DiskProgress& done) {
     OnProgress("ballastd.converting",
                absl::StrCat(done.versions, " of ", survey_->versions, " versions, ",

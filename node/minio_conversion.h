@@ -20,7 +20,8 @@ namespace ballast::standalone {
 struct ConversionFlags {
   std::string mode = "convert";  // or "consume", or "ignore"
   bool skip_unconvertible = false;
-  std::string root_user;  // MinIO's, with which it may have encrypted its identities
+  bool random_etags = false;  // MinIO ran with --no-compat
+  std::string root_user;      // MinIO's, with which it may have encrypted its identities
   std::string root_password;
 
   // INVALID_ARGUMENT with one line that names the flag.

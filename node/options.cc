@@ -113,6 +113,7 @@ absl::Status Resolve(const CommandLine::Outcome& parsed, const MinioFlags& minio
   options.buckets = SplitBuckets(options.buckets, variables);
   RETURN_IF_ERROR(ValidateBucketAccess(options.buckets));
   RETURN_IF_ERROR(options.conversion.Validate());
+  options.conversion.random_etags = parsed.given.contains("--no-compat");
   RETURN_IF_ERROR(options.console.Validate());
   if (minio_form) RETURN_IF_ERROR(ResolveMinioServer(parsed, variables, options));
   RETURN_IF_ERROR(ResolveOpenId(variables, options));

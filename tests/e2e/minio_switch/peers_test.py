@@ -24,8 +24,8 @@ class PeersTest(machines_case.MachinesCase):
     def restart(self, machine, pair):
         machine.stop()
         self.launch(pair, machine)
-        clients = {pair: boto3.client("s3", endpoint_url=machine.url, region_name="us-east-1", config=Config(proxies={}),
-                                      aws_access_key_id=pair[0], aws_secret_access_key=pair[1])
+        settings = {"endpoint_url": machine.url, "region_name": "us-east-1", "config": Config(proxies={})}
+        clients = {pair: boto3.client("s3", aws_access_key_id=pair[0], aws_secret_access_key=pair[1], **settings)
                    for pair in (OLD, NEW, APPLICATION)}
         return [pair for pair, s3 in clients.items() if outcome(s3.list_objects_v2, Bucket="files") == "ok"]
 

@@ -24,7 +24,7 @@ class SettingsTest(SwitchCase):
 
     def test_variables_apply_and_the_others_are_named_without_their_values(self):
         greeting = self.run_ballastd(
-            "--json", "--compat", *self.server("data", "--ftp", "address=:8021", "--ftp=x=y", "--console-address", ":0"),
+            "--json", "--compat", *self.server("data", "--ftp", "address=:8021", "--ftp=x", "--console-address", ":0"),
             **root_variables(), MINIO_SITE_REGION="eu-home-1", MINIO_REGION_NAME="other", MINIO_DOMAIN="a.test,b.test",
             MINIO_SERVER_URL="https://s3.test", MINIO_OPTS="--console-address :0", MINIO_KMS_SECRET_KEY="k:swordfish",
             MINIO_DEFAULT_BUCKETS="closed,site:download,drop:upload,open:public")
@@ -93,7 +93,7 @@ class SettingsTest(SwitchCase):
     def test_a_file_and_a_provider_are_applied_before_the_first_health_check_passes(self):
         (self.scratch / "store.yaml").write_text(
             "buckets: [files]\nusers:\n  - {name: app, secret: app-secret, policies: [readwrite]}\n")
-        self.serve(BALLASTD, *self.server("data", "--provision", "store.yaml"), MINIO_IDENTITY_OPENID_CLIENT_ID="console",
+        self.serve(BALLASTD, *self.server("data", "--provision", "store.yaml"), MINIO_IDENTITY_OPENID_CLIENT_ID="web",
                    MINIO_IDENTITY_OPENID_CONFIG_URL=f"{self.url}/.well-known/openid-configuration")
         self.assertEqual(self.buckets(("app", "app-secret")), ["files"])
         self.assertIn("default", self.call("ballast", "openid", "list"))

@@ -23,7 +23,8 @@ KEYS = {name: (name, f"{name}-secret") for name in ("gallery", "analyst", "audit
                                                     "thumbnails", "gallery-ci", "backup", "viewer")}
 PROBED = (("photos", "originals/cat"), ("photos", "cat"), ("reports", "analyst/q1"), ("reports", "gallery/q1"),
           ("site", "public/page"), ("site", "draft"), ("security", "state"))
-MEANINGS = {"200": "ok", **dict.fromkeys(("403", "AccessDenied", "InvalidAccessKeyId", "SignatureDoesNotMatch"), "refused")}
+MEANINGS = {"200": "ok",
+            **dict.fromkeys(("403", "AccessDenied", "InvalidAccessKeyId", "SignatureDoesNotMatch"), "refused")}
 COMPARED = ("ETag", "ContentType", "Metadata", "LastModified", "ObjectLockMode", "ObjectLockRetainUntilDate",
             "ObjectLockLegalHoldStatus", "TagCount")
 
@@ -94,8 +95,8 @@ class SwitchTest(MinioCase):
             seen[name, "versioning"] = outcome(s3.put_bucket_versioning, Bucket="photos",
                                                VersioningConfiguration={"Status": "Enabled"})
             host = self.url.replace("//", f"//{pair[0]}:{pair[1]}@")
-            seen[name, "admin"] = self.call("sh", "-c", "mc admin user list k >/dev/null 2>&1 && printf ok || printf 403",
-                                            MC_HOST_k=host)
+            seen[name, "admin"] = self.call(
+                "sh", "-c", "mc admin user list k >/dev/null 2>&1 && printf ok || printf 403", MC_HOST_k=host)
         for bucket, key in PROBED:
             for method, path in (("GET", key), ("GET", ""), ("PUT", f"{key}-anybody")):
                 seen["anybody", method, bucket, path] = str(self.status(f"/{bucket}/{path}", method))
@@ -146,9 +147,9 @@ class SwitchTest(MinioCase):
 @needs("minio")
 class OneDiskTest(MinioCase):
 
-    def fill(self, objects, pair=ROOT):
+    def fill(self, objects, pair=ROOT, flags=()):
         """Leaves MinIO running."""
-        self.command = self.server("data")
+        self.command = (*flags, *self.server("data"))
         self.data = self.scratch / "data"
         self.run_minio(*self.command)
         s3 = self.client(pair)
@@ -208,6 +209,13 @@ class OneDiskTest(MinioCase):
             return True
         self.wait_until(listed, "the bucket is served")
         self.assertEqual(seen - {None}, {(200, 503, "ServiceUnavailable")})
+
+    def test_random_etags_are_not_taken_for_damage(self):
+        stored = self.fill(4, flags=["--no-compat"])
+        self.stop()
+        self.run_ballastd(*self.command)
+        self.assertEqual([version["body"] for version in versions(self.client())["files"]],
+                         [version["body"] for version in stored["files"]])
 
     def test_damage_is_named_and_needs_the_flag(self):
         del self.environment["MINIO_ROOT_USER"], self.environment["MINIO_ROOT_PASSWORD"]
