@@ -18,7 +18,7 @@ constexpr char kDenyAll[] =
 
 bool LacksVersion(const Value& policy) {
   const Value version = policy.value("Version", Value());
-  return version.is_null() || version == "";
+  return version.is_null() || (version.is_string() && version.get<std::string>().empty());
 }
 
 // Those that are objects; the parser of policies reports the others.

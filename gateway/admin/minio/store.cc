@@ -184,9 +184,10 @@ Body ImportArchive(Exchange& exchange) {
     for (const auto& entry : *entries)
       report["added"][ListNameOf(entry.kind())].push_back(entry.name());
   }
-  for (const Omission& one : read.omissions)
+  for (const Omission& one : read.omissions) {
     report["skipped"][ListNameOf(one.kind)].push_back(
         absl::StrCat(one.name, " (", one.reason, ")"));
+  }
   return TextOf(report);
 }
 

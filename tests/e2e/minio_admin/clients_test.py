@@ -174,7 +174,8 @@ class ClientsTest(AdminCase):
         exported = self.ballast.export()
         with zipfile.ZipFile(exported) as archive:
             omitted = {line.split(":")[0].split()[1] for line in archive.read("omitted.txt").decode().splitlines()}
-        self.assertEqual(omitted, {"paused", "intern", "app-off", "negated-0", "negated", "native", *(one["id"] for one in keys)})
+        self.assertEqual(omitted, {"paused", "intern", "app-off", "negated-0", "negated", "native",
+                                   *(one["id"] for one in keys)})
 
         def rights(store):
             for bucket in ("/app", "/shared"):
@@ -182,8 +183,8 @@ class ClientsTest(AdminCase):
                 store.root.send("PUT", f"{bucket}/file", b"x")
             clients = [Client(store.url, *pair) for pair in secrets.items()]
             requests = [(method, f"/{bucket}/file") for method in ("GET", "PUT") for bucket in ("app", "shared")]
-            return ({(one.key, *request) for one in clients for request in requests if one.send(*request).status == 200} |
-                    {(one.key, "groups") for one in clients if one.request("GET", "groups").status == 200})
+            found = {(one.key, *sent) for one in clients for sent in requests if one.send(*sent).status == 200}
+            return found | {(one.key, "groups") for one in clients if one.request("GET", "groups").status == 200}
 
         restored = Side(Store(type(self)).start_ballast())
         for side in (self.minio, restored):

@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# An ordinary init script for the store with the alias "m".
+# An ordinary init script for the store with the alias "m". The alias "app" has the key of that user.
 set -e
 cat >app.json <<'JSON'
 {"Version": "2012-10-17", "Statement": [
@@ -28,4 +28,4 @@ mc admin accesskey create m app --access-key app-day --secret-key app-day-secret
 mc admin accesskey create m app --access-key app-off --secret-key app-off-secret --description 'not in use'
 mc admin accesskey disable m app-off
 mc admin accesskey create m --access-key of-root --secret-key of-root-secret
-MC_HOST_app="http://app:app-secret@${MC_HOST_m##*@}" mc cp --quiet app.json app/app/
+mc cp --quiet app.json app/app/

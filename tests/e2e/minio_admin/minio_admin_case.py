@@ -29,7 +29,7 @@ PBKDF2 = 2
 
 
 def fragment_cipher(password, header):
-    """A function of a fragment's index and whether it is the last, which gives the cipher, nonce and associated data."""
+    """The cipher, and a function that gives a fragment's nonce and associated data."""
     salt, algorithm, nonce = header[:32], header[32], header[33:]
     if algorithm == PBKDF2:
         key = hashlib.pbkdf2_hmac("sha256", password, salt, 8192)
@@ -114,7 +114,9 @@ class Client:
 
     def call(self, method, route, plain=None, encrypted=None, **query):
         """The response's JSON, if it has any."""
-        body = encrypt(self.secret, encrypted) if encrypted is not None else json.dumps(plain).encode() if plain else b""
+        body = json.dumps(plain).encode() if plain else b""
+        if encrypted is not None:
+            body = encrypt(self.secret, encrypted)
         reply = self.request(method, route, body, **query)
         if reply.status >= 300:
             raise AdminError(reply)

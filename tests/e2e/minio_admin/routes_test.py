@@ -145,7 +145,8 @@ class RoutesTest(AdminCase):
         key = self.root.add_key(targetUser="victim", policy=READ, description="kept", expiration="2090-01-01T00:00:00Z")
         before = self.root.call("GET", "info-service-account", accessKey=key.key)
         self.root.call("POST", "update-service-account", encrypted={"newName": "renamed"}, accessKey=key.key)
-        self.assertEqual(self.root.call("GET", "info-service-account", accessKey=key.key), {**before, "name": "renamed"})
+        after = self.root.call("GET", "info-service-account", accessKey=key.key)
+        self.assertEqual(after, {**before, "name": "renamed"})
         self.assertEqual((json.loads(before["policy"]), before["expiration"]), (READ, "2090-01-01T00:00:00Z"))
 
     def test_a_taken_id_replaces_nothing(self):
@@ -223,10 +224,11 @@ class RoutesTest(AdminCase):
         before = export(self.root)
         files = {"policies": {"imported": READ}, "users": {"imported": {"secretKey": "imported-secret"}}}
         good = archive(**files)
-        for body, reason in ((good[:-30], "not a ZIP file"), (good.replace(b"imported-secret", b"imported-secreT"), "CRC"),
-                             (b"", "archive"), (archive(**files, groups="{"), "groups.json"),
-                             (archive(**files, svcaccts={"key": {"parent": "imported", "secretKey": "x"}}), "key 'key'"),
-                             (archive(**{**files, "policies": {"odd": policy(allow("Fly"))}}), "policy 'odd'")):
+        for body, reason in (
+                (good[:-30], "not a ZIP file"), (good.replace(b"imported-secret", b"imported-secreT"), "CRC"),
+                (b"", "archive"), (archive(**files, groups="{"), "groups.json"),
+                (archive(**files, svcaccts={"key": {"parent": "imported", "secretKey": "x"}}), "key 'key'"),
+                (archive(**{**files, "policies": {"odd": policy(allow("Fly"))}}), "policy 'odd'")):
             reply = self.root.request("PUT", "import-iam-v2", body)
             self.assertEqual(reply.status, 400, reply)
             self.assertIn(reason, json.loads(reply.body)["Message"])

@@ -65,7 +65,8 @@ KEY_POLICIES = ("objects-all", "objects-crud", "list-only", "prefix", "prefix-an
 DENIED_ONLY_BY_BALLAST = {
     ("deny-tagging", "PutObject tagged"), ("deny-tagging", "CopyObject"),
     ("deny-prefix", "GetObjectAcl own"), ("deny-prefix", "PutObjectAcl own"),
-    *((user, name) for user in ("deny-version", "deny-list") for name in ("ListObjectVersions", "ListObjectVersions own")),
+    *((user, name) for user in ("deny-version", "deny-list")
+      for name in ("ListObjectVersions", "ListObjectVersions own")),
 }
 
 TAGS = b"<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>"
@@ -171,14 +172,15 @@ def outcomes(root):
         clients[f"user-key-{name}"] = root.add_key(policy=POLICIES[name][0], targetUser="readwrite")
     found = {}
     for user, client in clients.items():
-        version, second, retained = (send(root, "PUT", path, b"x", headers).headers["x-amz-version-id"] for path, headers
-                                     in [(f"/data/home/{user}/file", {})] * 2 + [(f"/locked/{user}", LOCK)])
+        writes = [(f"/data/home/{user}/file", {})] * 2 + [(f"/locked/{user}", LOCK)]
+        version, second, retained = (send(root, "PUT", path, b"x", headers).headers["x-amz-version-id"]
+                                     for path, headers in writes)
         upload = re.search("<UploadId>(.*?)<", root.send("POST", f"/data/home/{user}/large?uploads").body.decode())[1]
         for name, request in REQUESTS.items():
             reply = send(client, *request, user=user, version=version, second=second, retained=retained, upload=upload)
             found[user, name] = outcome(name, reply)
-        for path in (f"/data/home/{user}/published", f"/new-{user}"):
-            found[user, f"anonymous {path.split('/')[1][:4]}"] = "allowed" if http_status(root.url, path) == 200 else "denied"
+        for name, path in (("anonymous read", f"/data/home/{user}/published"), ("anonymous list", f"/new-{user}")):
+            found[user, name] = "allowed" if http_status(root.url, path) == 200 else "denied"
     return found
 
 

@@ -65,17 +65,19 @@ class TerraformCallsTest(AdminCase):
             call("PUT", "add-canned-policy", document, name="tf-policy")
             info = call("GET", "info-canned-policy", name="tf-policy", v=2)
             self.assertEqual((info["PolicyName"], info["Policy"]), ("tf-policy", document))
-        for holder, read in (({"user": "tf-holder"}, lambda: call("GET", "user-info", accessKey="tf-holder").get("policyName")),
-                             ({"group": "tf-holders"}, lambda: call("GET", "group", group="tf-holders")["policy"])):
+        for holder, route, query, field in (
+                ({"user": "tf-holder"}, "user-info", {"accessKey": "tf-holder"}, "policyName"),
+                ({"group": "tf-holders"}, "group", {"group": "tf-holders"}, "policy")):
             change = {"policies": ["tf-policy"], **holder}
-            self.assertEqual(call("POST", "idp/builtin/policy/attach", encrypted=change)["policiesAttached"], ["tf-policy"])
-            self.assertEqual(read(), "tf-policy")
+            attached = call("POST", "idp/builtin/policy/attach", encrypted=change)["policiesAttached"]
+            self.assertEqual((attached, call("GET", route, **query)[field]), (["tf-policy"], "tf-policy"))
             self.assertEqual(self.refusal(call, "DELETE", "remove-canned-policy", name="tf-policy").code,
                              "XMinioIAMPolicyInUse")
-            self.assertEqual(call("POST", "idp/builtin/policy/detach", encrypted=change)["policiesDetached"], ["tf-policy"])
-            self.assertFalse(read())
+            detached = call("POST", "idp/builtin/policy/detach", encrypted=change)["policiesDetached"]
+            self.assertEqual((detached, call("GET", route, **query).get(field, "")), (["tf-policy"], ""))
         call("DELETE", "remove-canned-policy", name="tf-policy")
-        self.assert_gone("XMinioAdminNoSuchPolicy", "policy does not exist", "info-canned-policy", name="tf-policy", v=2)
+        self.assert_gone("XMinioAdminNoSuchPolicy", "policy does not exist", "info-canned-policy",
+                         name="tf-policy", v=2)
 
     def test_service_account(self):
         call = self.root.call
@@ -87,12 +89,14 @@ class TerraformCallsTest(AdminCase):
             return call("GET", "info-service-account", accessKey=key)
 
         info = update(newStatus="off", newPolicy=NO_POLICY)
-        self.assertEqual([info.get(name) for name in ("parentUser", "accountStatus", "impliedPolicy", "name", "expiration")],
-                         ["tf-parent", "off", True, "one", None])
+        names = ("parentUser", "accountStatus", "impliedPolicy", "name", "expiration")
+        self.assertEqual([info.get(name) for name in names], ["tf-parent", "off", True, "one", None])
         info = update(newPolicy=READ, newSecretKey="rotated-secret", newDescription="text")
-        self.assertEqual((info["impliedPolicy"], json.loads(info["policy"]), info["description"]), (False, READ, "text"))
+        self.assertEqual((info["impliedPolicy"], json.loads(info["policy"]), info["description"]),
+                         (False, READ, "text"))
         self.assertTrue(update(newPolicy=NO_POLICY)["impliedPolicy"])
-        self.assertEqual([one["accessKey"] for one in call("GET", "list-service-accounts", user="tf-parent")["accounts"]], [key])
+        listed = call("GET", "list-service-accounts", user="tf-parent")["accounts"]
+        self.assertEqual([one["accessKey"] for one in listed], [key])
         call("DELETE", "delete-service-account", accessKey=key)
         self.assert_gone("XMinioInvalidIAMCredentials",
                          r"^The specified service account is not found \(Specified service account does not exist\)$",

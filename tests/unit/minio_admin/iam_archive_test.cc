@@ -120,9 +120,10 @@ TEST(IamArchiveTest, AMalformedEntryIsNamedWithoutItsValue) {
     EXPECT_THAT(std::string(status.message()), HasSubstr("svcaccts.json: 'key'"));
     EXPECT_THAT(std::string(status.message()), Not(HasSubstr("hidden")));
   }
-  for (const char* text : {"", "[]", "{", R"({"alice": 1})"})
+  for (const char* text : {"", "[]", "{", R"({"alice": 1})"}) {
     EXPECT_TRUE(absl::IsInvalidArgument(IdentitiesOfArchive({{"users", text}}, "").status()))
         << text;
+  }
 }
 
 TEST(IamArchiveTest, AnExportOmitsWhatMinioWouldWidenAndWhatDependsOnIt) {
