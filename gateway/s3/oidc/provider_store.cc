@@ -73,6 +73,15 @@ bool ReadFields(const Json& record, StoredProvider& stored) {
   return sound;
 }
 
+// A start without its variables is often a mistake, so a provider's users wait for it to return.
+client::Records WithdrawnProviders(client::Client& client) {
+  return {client, "s3/withdrawn_openid"};
+}
+
+Json SourceOfUsers(const Provider& provider) {
+  return {{"config_url", provider.config_url}, {"client_id", provider.client_id}};
+}
+
 }  // namespace
 
 absl::StatusOr<std::vector<std::string>> ProviderStore::Names() {
@@ -133,8 +142,11 @@ absl::Status ProviderStore::Put(const Provider& provider,
       ASSIGN_OR_RETURN(const std::vector<std::string> names, Names());
       if (names.size() >= kProvidersMax)
         return InvalidArgument(absl::StrCat("a store has at most ", kProvidersMax, " providers"));
-      // Users that an interrupted removal left behind must not become valid again.
-      RETURN_IF_ERROR(Accounts(client_).RemoveAll(provider.name).status());
+      // Users that an interrupted removal or another provider left behind must not become valid again.
+      const auto withdrawn = WithdrawnProviders(client_).Read(provider.name);
+      if (!absl::IsNotFound(withdrawn.status())) RETURN_IF_ERROR(withdrawn.status());
+      if (!withdrawn.ok() || ParseObject(withdrawn->text) != SourceOfUsers(provider))
+        RETURN_IF_ERROR(Accounts(client_).RemoveAll(provider.name).status());
       present = StoredProvider();
     }
     RETURN_IF_ERROR(present.status());
@@ -177,16 +189,22 @@ absl::StatusOr<bool> ProviderStore::Withdraw(const std::string& name, const std:
     ASSIGN_OR_RETURN(StoredProvider stored, Read(name));
     if (stored.nodes.erase(node) == 0) return absl::OkStatus();
     removed = stored.nodes.empty();
-    return removed ? client_.Delete(RecordKey(name), {stored.generation}).status() : Write(stored);
+    if (!removed) return Write(stored);
+    const client::Records withdrawn = WithdrawnProviders(client_);
+    const uint64_t generation = withdrawn.Read(name).value_or(client::Records::Record()).generation;
+    RETURN_IF_ERROR(withdrawn.Write(name, SourceOfUsers(stored.settings), generation));
+    return client_.Delete(RecordKey(name), {stored.generation}).status();
   });
   if (absl::IsNotFound(status)) return false;
   RETURN_IF_ERROR(status);
-  if (removed) RETURN_IF_ERROR(Accounts(client_).RemoveAll(name).status());
   return removed;
 }
 
 absl::StatusOr<uint64_t> ProviderStore::Remove(const std::string& name) {
   if (!IsProviderName(name)) return NoSuchProvider(name);
+  if (const absl::Status status = WithdrawnProviders(client_).Remove(name);
+      !absl::IsNotFound(status))
+    RETURN_IF_ERROR(status);
   // The record goes first: without it, no session or user of the provider works.
   const absl::Status status = client_.Delete(RecordKey(name), {}).status();
   if (!absl::IsNotFound(status)) RETURN_IF_ERROR(status);

@@ -50,7 +50,8 @@ class ProviderStore {
 
   // Records that the variables of `node` describe the provider. ALREADY_EXISTS if a command added it.
   absl::Status Declare(const Provider& provider, const std::string& node);
-  // Records that they do not, and returns whether that removed the provider.
+  // Records that they do not, and returns whether that removed the provider. Its users stay, without rights,
+  // for a provider with the same name, URL and client id.
   absl::StatusOr<bool> Withdraw(const std::string& name, const std::string& node);
 
   // Encrypts the secrets that were stored in plain text, if the cluster has a sealing key.

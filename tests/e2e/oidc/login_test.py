@@ -189,6 +189,11 @@ class RecordTest(StoreCase):
         self.restart()
         self.assertEqual(Credentials(self.url, key["id"], key["secret"]).status("GET", "/bucket"), 403)
         self.assertRegex(self.call("ballast", "openid", "list"), r"\Aadded\n(  .*\n)+\Z")
+        self.restart(**self.variables)
+        self.assertEqual(Credentials(self.url, key["id"], key["secret"]).status("GET", "/bucket"), 200)
+        self.restart()
+        self.restart(**self.variables | {"MINIO_IDENTITY_OPENID_CLIENT_ID": "another"})
+        self.assertEqual(Credentials(self.url, key["id"], key["secret"]).status("GET", "/bucket"), 403)
 
     def test_a_node_leaves_the_provider_of_another_node_or_a_command(self):
         record = self.record()
