@@ -25,11 +25,14 @@ nav:
   - Getting started:
       - start/install.md
       - start/tutorial.md
+      - start/from_minio.md
       - start/import.md
   - S3:
       - Clients and operations: s3/README.md
       - s3/versioning.md
       - s3/access.md
+      - s3/openid.md
+      - s3/minio_admin.md
       - s3/encryption.md
       - s3/notifications.md
       - s3/websites.md
@@ -38,6 +41,7 @@ nav:
       - operations/cluster.md
       - operations/console.md
       - operations/remote.md
+      - operations/provisioning.md
       - operations/proxy.md
       - operations/security.md
       - operations/host.md
@@ -101,9 +105,12 @@ nav:
           - internals/formats/chunk_index_file.md
           - internals/formats/encrypted_object.md
           - internals/formats/event_queue.md
+          - internals/formats/identity_records.md
           - internals/formats/master_folder.md
           - internals/formats/metadata_database.md
+          - internals/formats/minio_disk.md
           - internals/formats/mirror.md
+          - internals/formats/openid.md
           - internals/formats/raft_storage.md
           - internals/formats/security_directory.md
           - internals/formats/stripe.md
@@ -147,6 +154,7 @@ nav:
           - internals/decisions/0035-bulk-transport.md
           - internals/decisions/0036-stored-index.md
           - internals/decisions/0037-admin-service.md
+          - internals/decisions/0038-identities.md
   - Development:
       - source/CONTRIBUTING.md
       - source/STYLE.md
