@@ -145,17 +145,20 @@ absl::StatusOr<AccessKey> Decode(const std::string& id, const std::string& text,
 }  // namespace
 
 absl::Status ValidateAccessKey(const AccessKey& key) {
-  if ((key.id.empty() || IsId(key.id)) && !key.secret.empty() && !IsSecret(key.secret)) {
+  if (!key.id.empty() && !IsId(key.id)) {
+    return InvalidArgument(
+        "an access key id must be 3 to 128 letters and digits; -_.@+ are allowed after the first "
+        "character");
+  }
+  if (!key.secret.empty() && !IsSecret(key.secret)) {
     return InvalidArgument("a secret must be 8 to 128 printable ASCII characters without spaces");
   }
   return ValidateAdoptedKey(key);
 }
 
 absl::Status ValidateAdoptedKey(const AccessKey& key) {
-  if (!key.id.empty() && !IsId(key.id)) {
-    return InvalidArgument(
-        "an access key id must be 3 to 128 letters and digits; -_.@+ are allowed after the first "
-        "character");
+  if (!key.id.empty() && !IsAdoptedName(key.id)) {
+    return InvalidArgument(absl::StrCat("an access key id must have ", kAdoptedNameRule));
   }
   if (!key.secret.empty() && (key.secret.size() < 8 || !IsOneLine(key.secret, 128))) {
     return InvalidArgument("a secret must be one line of 8 to 128 bytes");
@@ -269,7 +272,7 @@ absl::StatusOr<std::vector<AccessKeys::Stored>> AccessKeys::ReadAll(const std::s
   ASSIGN_OR_RETURN(const auto records, KeyRecords(client_).ReadAll(may_fit));
   std::vector<Stored> keys;
   for (const auto& [id, record] : records) {
-    if (!IsId(id)) continue;
+    if (!IsAdoptedName(id)) continue;
     ASSIGN_OR_RETURN(Stored stored, Open(id, record.text, record.generation));
     if (user == nullptr || stored.key.user == *user) keys.push_back(std::move(stored));
   }
@@ -305,13 +308,13 @@ absl::Status AccessKeys::SealAll() {
 }
 
 absl::Status AccessKeys::Remove(const std::string& id) {
-  const absl::Status status = IsId(id) ? KeyRecords(client_).Remove(id) : NoSuchKey(id);
+  const absl::Status status = IsAdoptedName(id) ? KeyRecords(client_).Remove(id) : NoSuchKey(id);
   found_.Forget();
   return absl::IsNotFound(status) ? NoSuchKey(id) : status;
 }
 
 absl::StatusOr<AccessKey> AccessKeys::Find(absl::string_view id) {
-  if (!IsId(id)) return NoSuchKey(id);
+  if (!IsAdoptedName(id)) return NoSuchKey(id);
   const auto read = [&](uint64_t& generation) -> absl::StatusOr<AccessKey> {
     ASSIGN_OR_RETURN(Stored stored, Read(std::string(id)));
     if (stored.key.secret.empty()) return NoSuchKey(id);
@@ -324,7 +327,7 @@ absl::StatusOr<AccessKey> AccessKeys::Find(absl::string_view id) {
 }
 
 absl::StatusOr<AccessKeys::Stored> AccessKeys::Read(const std::string& id) {
-  if (!IsId(id)) {
+  if (!IsAdoptedName(id)) {
     return NoSuchKey(id);
   }
   const absl::StatusOr<Records::Record> record = KeyRecords(client_).Read(id);

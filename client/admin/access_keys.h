@@ -36,7 +36,7 @@ struct AccessKey {
 
 // INVALID_ARGUMENT if the id or the secret is neither empty nor as above. Quotes neither.
 absl::Status ValidateAccessKey(const AccessKey& key);
-// The same for a key that may come from another store: its secret is any line of 8 to 128 bytes.
+// The same for a key that may come from another store: its id is any IsAdoptedName, and its secret any line of 8 to 128 bytes.
 absl::Status ValidateAdoptedKey(const AccessKey& key);
 
 // The cluster's access keys: one small object each, below kReservedPrefix, as JSON. If the

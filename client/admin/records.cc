@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
@@ -16,6 +17,7 @@ namespace {
 
 constexpr uint64_t kRecordBytesMax = KiB(256);
 constexpr size_t kRecordsPerBatch = 200;
+constexpr size_t kAdoptedNameBytesMax = 128;
 constexpr int kConflictAttemptsMax = 100;
 
 }  // namespace
@@ -104,6 +106,12 @@ bool HasShapeOf(const nlohmann::json& record, const nlohmann::json& example) {
 bool IsOneLine(absl::string_view text, size_t bytes_max) {
   return text.size() <= bytes_max && IsValidUtf8(text) &&
          std::none_of(text.begin(), text.end(), absl::ascii_iscntrl);
+}
+
+bool IsAdoptedName(absl::string_view name) {
+  return name.size() >= 3 && IsOneLine(name, kAdoptedNameBytesMax) &&
+         name.find_first_of(" =,") == name.npos && name[0] != '*' && name[0] != '.' &&
+         !absl::StartsWith(name, "_STS");
 }
 
 void NormalizeNames(std::vector<std::string>& names) {

@@ -57,6 +57,12 @@ bool HasShapeOf(const nlohmann::json& record, const nlohmann::json& example);
 // UTF-8 without control characters.
 bool IsOneLine(absl::string_view text, size_t bytes_max);
 
+// What MinIO accepts as the name of a user or the id of a key, and Ballast can keep: one word of 3 to 128 bytes without "=" and
+// ",". It does not start like a group in an ACL, a reserved record or a session.
+bool IsAdoptedName(absl::string_view name);
+inline constexpr char kAdoptedNameRule[] =
+    "3 to 128 bytes without spaces, '=' and ',', and not start with '*', '.' or '_STS'";
+
 // Sorts, and removes repetitions.
 void NormalizeNames(std::vector<std::string>& names);
 

@@ -97,8 +97,13 @@ bool IsUserName(absl::string_view name) {
          });
 }
 
+bool CanBeUser(absl::string_view name) { return IsUserName(name) || IsAdoptedName(name); }
+
 absl::Status ValidateUser(const User& user) {
-  if (!IsUserName(user.name)) {
+  if (user.minio_rules && !CanBeUser(user.name)) {
+    return InvalidArgument(absl::StrCat("a user name must have ", kAdoptedNameRule));
+  }
+  if (!user.minio_rules && !IsUserName(user.name)) {
     return InvalidArgument(
         "a user name must be 1 to 128 letters and digits; -_.@+$ are allowed after the first "
         "character");
@@ -157,7 +162,7 @@ absl::Status Users::CheckEmailFree(const User& user) {
 }
 
 absl::StatusOr<User> Users::Find(const std::string& name) {
-  if (!IsUserName(name)) return NoSuchUser(name);
+  if (!CanBeUser(name)) return NoSuchUser(name);
   const absl::StatusOr<Records::Record> stored = UserRecords(client_).Read(name);
   if (stored.ok()) return DecodeUser(name, *stored);
   return absl::IsNotFound(stored.status()) ? NoSuchUser(name) : stored.status();
@@ -167,7 +172,7 @@ absl::StatusOr<std::vector<User>> Users::List() {
   ASSIGN_OR_RETURN(const auto stored, UserRecords(client_).ReadAll());
   std::vector<User> users;
   for (const auto& [name, record] : stored) {
-    if (!IsUserName(name)) continue;
+    if (!CanBeUser(name)) continue;
     ASSIGN_OR_RETURN(users.emplace_back(), DecodeUser(name, record));
   }
   return users;
@@ -198,7 +203,7 @@ absl::Status Users::SetPolicy(const std::string& name, const std::string& policy
 }
 
 absl::Status Users::Remove(const std::string& name) {
-  if (!IsUserName(name)) return NoSuchUser(name);
+  if (!CanBeUser(name)) return NoSuchUser(name);
   // The record goes first: without it, no key of the user works.
   const absl::Status status = UserRecords(client_).Remove(name);
   if (!absl::IsNotFound(status)) RETURN_IF_ERROR(status);

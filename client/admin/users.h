@@ -40,6 +40,9 @@ struct User {
 // 1 to 128 letters, digits and -_.@+$, the first a letter or digit.
 bool IsUserName(absl::string_view name);
 
+// Also true for the further names that a user with MinIO's rules can have.
+bool CanBeUser(absl::string_view name);
+
 // INVALID_ARGUMENT for a name, display name or email address that Users::Create refuses.
 absl::Status ValidateUser(const User& user);
 

@@ -102,7 +102,10 @@ absl::StatusOr<api::AccessKey> CreateKey(Call& call, const api::CreateKeyRequest
       return absl::FailedPreconditionError(
           absl::StrCat("a user can create up to ", kOwnKeysMax, " keys; remove some first"));
   }
-  ASSIGN_OR_RETURN(client::AccessKey key, client::AccessKeys(call.client).Create(wanted));
+  client::AccessKeys keys(call.client);
+  const bool adopts =
+      client::Users(call.client).Find(wanted.user).value_or(client::User()).minio_rules;
+  ASSIGN_OR_RETURN(client::AccessKey key, adopts ? keys.Adopt(wanted) : keys.Create(wanted));
   if (!request.secret().empty()) key.secret.clear();
   return KeyMessage(key, /*with_secret=*/true);
 }

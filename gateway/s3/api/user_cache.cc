@@ -10,6 +10,16 @@
 #include "common/env/clock.h"
 
 namespace ballast::s3 {
+namespace {
+
+// In MinIO, the members of a disabled group may do nothing.
+const std::shared_ptr<const iam::Policy>& DenialOfEverything() {
+  static const auto* const kPolicy = new std::shared_ptr<const iam::Policy>(
+      iam::LoadPolicy(R"({"Statement": {"Effect": "Deny", "Action": "*", "Resource": "*"}})"));
+  return *kPolicy;
+}
+
+}  // namespace
 
 UserCache::UserCache(client::Client& client)
     : client_(client),
@@ -24,7 +34,7 @@ void UserCache::Forget() {
 }
 
 absl::StatusOr<std::shared_ptr<const UserCache::Entry>> UserCache::Find(absl::string_view name) {
-  if (!client::IsUserName(name)) return std::shared_ptr<const Entry>();
+  if (!client::CanBeUser(name)) return std::shared_ptr<const Entry>();
   const auto read = [&](uint64_t& generation) -> absl::StatusOr<Entry> {
     ASSIGN_OR_RETURN(client::User user, client::Users(client_).Find(std::string(name)));
     generation = user.generation;
@@ -53,6 +63,8 @@ absl::StatusOr<iam::Principal> UserCache::PrincipalOf(const Entry& entry) {
     };
     ASSIGN_OR_RETURN(const auto group,
                      groups_.Find<client::UserGroup>(name, RealClock().SteadyNow(), read));
+    if (group != nullptr && group->disabled && user.minio_rules && user.provider.empty())
+      principal.attached.push_back({"disabled", name, DenialOfEverything()});
     if (group == nullptr || group->disabled) continue;
     principal.groups.push_back(name);
     for (const std::string& policy : group->policies)

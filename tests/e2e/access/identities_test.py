@@ -234,6 +234,18 @@ class IdentitiesTest(AdminCase):
         self.user("alice", "readwrite")
         self.assertEqual(len(self.ok(self.root, "ListKeys", user="alice")["keys"]), 1)
 
+    def test_users_from_minio_keep_names_that_others_cannot_have(self):
+        for name in ("_svc", "team/app", "app:1!"):
+            self.refused(self.root, "CreateUser", "INVALID_ARGUMENT", name=name)
+            self.user(name, "readwrite", minio_rules=True)
+            self.ok(self.root, "CreateKey", user=name, id=name + "#2", secret=SECRET)
+            self.writes("OK", name)
+            self.writes("OK", *self.session(name + "#2"))
+            self.ok(self.root, "RemoveUser", name=name)
+            self.writes("InvalidAccessKeyId", name + "#2")
+        for name in ("*AllUsers", ".openid/default", "_STS123", "a=b", "a b", "a\nb"):
+            self.refused(self.root, "CreateUser", "INVALID_ARGUMENT", name=name, minio_rules=True, secret=SECRET)
+
     def test_stored_records_keep_their_meaning(self):
         for key, record in json.loads(RECORDS.read_text()).items():
             self.cli("put", "-", key, stdin=json.dumps(record))

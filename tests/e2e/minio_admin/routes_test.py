@@ -181,6 +181,8 @@ class RoutesTest(AdminCase):
         self.root.call("PUT", "set-group-status", group="paused", status="disabled")
         self.root.call("PUT", "update-group-members", {"group": "paused", "members": ["leaver"]})
         self.assertEqual(self.root.call("GET", "group", group="paused")["status"], "disabled")
+        self.assertEqual(key.send("GET", "/files/file").status, 403)
+        self.root.call("PUT", "set-group-status", group="paused", status="enabled")
         self.assertEqual(key.send("GET", "/files/file").status, 200)
         self.root.call("PUT", "set-user-status", accessKey="leaver", status="disabled")
         for client in (user, key):

@@ -25,6 +25,7 @@ POLICIES = {
     "writeonly": ["writeonly"],
     "readwrite": ["readwrite"],
     "diagnostics": ["diagnostics"],
+    "in-disabled-group": ["readwrite"],
     "console": ["consoleAdmin"],
     "objects-all": [policy(allow("*", "data/*"))],
     "bucket-all": [policy(allow("*", "data"))],
@@ -167,6 +168,8 @@ def outcomes(root):
                     ("PUT", "/data/top", b"x", {"x-amz-tagging": "a=b"})):
         assert send(root, *request).status < 300, request
     clients = {user: root.add_user(user, *policies) for user, policies in POLICIES.items()}
+    root.call("PUT", "update-group-members", {"group": "paused", "members": ["in-disabled-group"]})
+    root.call("PUT", "set-group-status", group="paused", status="disabled")
     for name in KEY_POLICIES:
         clients[f"root-key-{name}"] = root.add_key(policy=POLICIES[name][0])
         clients[f"user-key-{name}"] = root.add_key(policy=POLICIES[name][0], targetUser="readwrite")
