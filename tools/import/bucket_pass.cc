@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/import/bucket_pass.h"
 
+#include <deque>
 #include <memory>
 #include <optional>
 #include <thread>
@@ -12,6 +13,9 @@
 
 namespace ballast::s3::importer {
 namespace {
+
+// The listing thread sleeps until half of them are taken, and not after each.
+constexpr size_t kQueuedKeysMax = 32;
 
 // Pairs the keys of two listings. For one thread at a time.
 class ListingJoin {
@@ -56,20 +60,23 @@ class ListingJoin {
   std::string highest_key_;
 };
 
-// Hands keys from the listing thread to the workers, one at a time, and sums their outcomes.
+// Hands keys from the listing thread to the workers, and sums their outcomes.
 class KeyWorkers {
  public:
   KeyWorkers(const BucketJob& job, bool is_last) : job_(job), is_last_(is_last) {
     for (uint32_t i = 0; i < job.options.parallel; ++i) threads_.emplace_back([this] { Run(); });
   }
 
-  // Blocks until a worker can take it. Fails once a store is unreachable.
+  // Blocks while the queue is full. Fails once a store is unreachable.
   absl::Status Submit(KeyWork work) {
     const absl::MutexLock lock(&mu_);
     // A key that is listed twice must not be in two workers.
-    while (next_.has_value() || (work.must_list_again && busy_ != 0)) room_.Wait(&mu_);
+    while (queue_.size() == kQueuedKeysMax ||
+           (work.must_list_again && queue_.size() + busy_ != 0)) {
+      room_.Wait(&mu_);
+    }
     RETURN_IF_ERROR(fatal_);
-    next_ = std::move(work);
+    queue_.push_back(std::move(work));
     work_.Signal();
     return absl::OkStatus();
   }
@@ -90,10 +97,12 @@ class KeyWorkers {
  private:
   std::optional<KeyWork> Take() {
     const absl::MutexLock lock(&mu_);
-    while (!next_.has_value() && !closed_) work_.Wait(&mu_);
-    if (next_.has_value()) ++busy_;
-    room_.Signal();
-    return std::exchange(next_, std::nullopt);
+    while (queue_.empty() && !closed_) work_.Wait(&mu_);
+    if (queue_.empty()) return std::nullopt;
+    ++busy_;
+    KeyWork work = std::move(queue_.front());
+    queue_.pop_front();
+    return work;
   }
 
   void Run() {
@@ -115,9 +124,12 @@ class KeyWorkers {
       total_.deferred_keys += deferred ? 1 : 0;
       total_.failed_keys +=
           outcome.status.ok() && !outcome.is_held_back && !(deferred && is_last_) ? 0 : 1;
-      if (IsUnreachable(outcome.status)) fatal_.Update(outcome.status);
+      if (IsUnreachable(outcome.status)) {
+        fatal_.Update(outcome.status);
+        queue_.clear();
+      }
       --busy_;
-      room_.Signal();
+      if (queue_.size() <= kQueuedKeysMax / 2) room_.Signal();
     }
   }
 
@@ -126,7 +138,7 @@ class KeyWorkers {
   absl::Mutex mu_;
   absl::CondVar work_;
   absl::CondVar room_;
-  std::optional<KeyWork> next_ ABSL_GUARDED_BY(mu_);
+  std::deque<KeyWork> queue_ ABSL_GUARDED_BY(mu_);
   uint32_t busy_ ABSL_GUARDED_BY(mu_) = 0;
   bool closed_ ABSL_GUARDED_BY(mu_) = false;
   absl::Status fatal_ ABSL_GUARDED_BY(mu_);

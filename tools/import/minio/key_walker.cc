@@ -56,7 +56,9 @@ absl::StatusOr<KeyDirectory> KeyWalker::TakeFirst() {
   }
   const absl::MutexLock lock(&mu_);
   auto next = pending_.begin();
-  for (size_t i = 0; i < kDirectoriesAhead && next != pending_.end(); ++i, ++next) {
+  // Requests in batches wake the threads less often.
+  const bool requests = !next->second.is_requested || ++taken_ % (kDirectoriesAhead / 2) == 0;
+  for (size_t i = 0; requests && i < kDirectoriesAhead && next != pending_.end(); ++i, ++next) {
     if (std::exchange(next->second.is_requested, true)) continue;
     queue_.insert(i == 0 ? queue_.begin() : queue_.end(), &next->second);
     requested_.Signal();

@@ -43,6 +43,7 @@ class KeyWalker {
   const std::string prefix_;
   // By key. The keys below a directory follow its own, so the first entry is the next in order.
   std::multimap<std::string, Load> pending_;
+  size_t taken_ = 0;
   std::vector<std::thread> threads_;
 
   absl::Mutex mu_;
