@@ -268,7 +268,7 @@ absl::Status MinioConversion::CheckMinioWasIdle(int64_t since) const {
       "MinIO has written to its disks since the conversion began. Stop it, and " + remedy);
 }
 
-// The converter writes through S3, which the public endpoint refuses meanwhile.
+// The converter calls the router of an endpoint of its own; the public one does not exist yet.
 absl::StatusOr<s3::importer::ConversionResult> MinioConversion::Copy(client::Client& client,
                                                                      s3::EndpointOptions endpoint) {
   endpoint.http = {.address = "127.0.0.1"};
@@ -283,9 +283,8 @@ absl::StatusOr<s3::importer::ConversionResult> MinioConversion::Copy(client::Cli
       client::AccessKeys(client).Create({.id = kConversionKeyId, .secret = "", .buckets = {}}));
   ASSIGN_OR_RETURN(const std::unique_ptr<s3::Endpoint> own, s3::Endpoint::Start(endpoint, client));
   const s3::importer::ConversionOptions options = {
-      .endpoint_url = absl::StrCat("http://127.0.0.1:", own->port()),
+      .router = &own->router(),
       .key_id = key.id,
-      .secret = key.secret,
       .accept_unconvertible = flags_.skip_unconvertible,
       .consume = flags_.mode == "consume",
       .ignore_etags = flags_.random_etags};
