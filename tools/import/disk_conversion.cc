@@ -99,16 +99,7 @@ absl::StatusOr<ConversionResult> ConvertDisks(client::Client& client, const Mini
   import.options.skip_damaged = options.accept_unconvertible;
   import.options.ignore_etags = options.ignore_etags;
   import.import_bucket = ticker.Importer();
-  StoreOptions endpoint;
-  endpoint.name = "destination";
-  endpoint.url = options.endpoint_url;
-  endpoint.key_id = options.key_id;
-  endpoint.secret = options.secret;
-  RemoteStore remote(endpoint, import.options.retries, cancel);
-  std::optional<LocalStore> local;
-  if (options.router != nullptr)
-    local.emplace(*options.router, options.key_id, import.options.retries, cancel);
-  Store& destination = local.has_value() ? static_cast<Store&>(*local) : remote;
+  LocalStore destination(*options.router, options.key_id, import.options.retries, cancel);
   RETURN_IF_ERROR(import.Run(destination, AdminOf(client, cancel), report));
   if (cancel.cancelled()) return absl::CancelledError("the conversion was interrupted");
   const bool is_final = report.failures_of(Report::Failure::kTemporary) == 0;

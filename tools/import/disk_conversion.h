@@ -69,11 +69,9 @@ absl::StatusOr<DiskSurvey> SurveyDisks(const MinioDisks& disks, const client::Ca
 
 struct ConversionOptions {
   // Objects are written through this endpoint of `client`'s cluster, in this process, with an
-  // unrestricted key of the store's own account. If it is null, they go to `endpoint_url`.
+  // unrestricted key of the store's own account. Not null.
   Router* router = nullptr;
-  std::string endpoint_url = "";
   std::string key_id;
-  std::string secret = "";
   // Converts the rest although the survey lists unconvertible data.
   bool accept_unconvertible = false;
   // Deletes MinIO's files of each key once all its versions are verified and durable. Irreversible.
