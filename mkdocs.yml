@@ -113,6 +113,7 @@ nav:
           - internals/formats/openid.md
           - internals/formats/raft_storage.md
           - internals/formats/security_directory.md
+          - internals/formats/start_records.md
           - internals/formats/stripe.md
       - Decisions:
           - internals/decisions/README.md
