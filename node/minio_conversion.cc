@@ -193,6 +193,11 @@ absl::Status MinioConversion::OnFirstKey(client::Client& client) {
 }
 
 absl::Status MinioConversion::Survey() {
+  if (flags_.mode == "consume" && flags_.random_etags) {
+    return InvalidArgument(
+        "--minio-data consume needs MinIO's ETags to verify the copies, and with --no-compat they "
+        "are random");
+  }
   RETURN_IF_ERROR(CheckNoMinioRuns(source_.paths));
   const absl::StatusOr<int> port = show_("reading its metadata");
   if (!port.ok()) {

@@ -147,18 +147,32 @@ absl::StatusOr<OpenIdSettings> ReadOpenIdSettings(
   return settings;
 }
 
-absl::Status StoreOpenIdSettings(const OpenIdSettings& settings, const std::string& node,
-                                 client::Client& client) {
-  oidc::ProviderStore store(client);
+namespace {
+
+absl::Status WithdrawOthers(const OpenIdSettings& settings, const std::string& node,
+                            oidc::ProviderStore& store) {
   ASSIGN_OR_RETURN(const std::vector<std::string> stored, store.Names());
+  absl::Status first;
   for (const std::string& name : stored) {
     if (absl::c_any_of(settings.providers,
                        [&](const oidc::Provider& provider) { return provider.name == name; })) {
       continue;
     }
-    ASSIGN_OR_RETURN(const bool removed, store.Withdraw(name, node));
-    if (removed) LogWarning("openid.provider_removed", {{"provider", name}});
+    const absl::StatusOr<bool> removed = store.Withdraw(name, node);
+    first.Update(removed.status());
+    if (removed.value_or(false)) LogWarning("openid.provider_removed", {{"provider", name}});
   }
+  return first;
+}
+
+}  // namespace
+
+absl::Status StoreOpenIdSettings(const OpenIdSettings& settings, const std::string& node,
+                                 client::Client& client) {
+  oidc::ProviderStore store(client);
+  // A store that is full, or has a damaged record, must still start.
+  if (const absl::Status status = WithdrawOthers(settings, node, store); !status.ok())
+    LogError("openid.providers_not_checked", {{"error", status.message()}});
   for (const oidc::Provider& provider : settings.providers) {
     const absl::Status status = store.Declare(provider, node);
     if (!absl::IsAlreadyExists(status)) {

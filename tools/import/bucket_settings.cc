@@ -21,16 +21,17 @@ struct Setting {
 };
 
 constexpr Setting kEncryptionSetting = {"encryption", "default encryption"};
-// A public access block comes before the policy, which it may have to restrict.
+// A public access block comes before the policy, which it may have to restrict. The policy is last, because it
+// may deny the others.
 constexpr Setting kLateSettings[] = {
     {"tagging", "tags"},
     {"cors", "CORS"},
     {"website", "website"},
     {"object-lock", "default retention"},
     {"publicAccessBlock", "public access block"},
-    {"policy", "policy", true},
     {"ownershipControls", "ownership controls"},
     {"lifecycle", "lifecycle", true},
+    {"policy", "policy", true},
 };
 constexpr Setting kUnsupportedSettings[] = {{"notification", "notifications"},
                                             {"replication", "replication"},
@@ -51,11 +52,27 @@ absl::StatusOr<std::string> ReadSetting(const BucketJob& job, Store& store,
   return status;
 }
 
-absl::Status WriteSetting(const BucketJob& job, const char* subresource, std::string document) {
+absl::Status WriteSetting(const BucketJob& job, const char* subresource, std::string document,
+                          Headers headers = {}) {
   if (job.options.dry_run) return absl::OkStatus();
   StoreRequest request = job.Request().With("PUT", {{subresource, ""}});
+  request.headers = std::move(headers);
   request.document = std::move(document);
   return job.destination.CallWithRetries(request).status();
+}
+
+// MinIO applies a bucket's policy to anonymous requests only. Its Deny must not lock out applications here.
+absl::StatusOr<Headers> PolicyHeaders(const BucketJob& job, const std::string& policy) {
+  constexpr char kScope[] = "x-amz-ballast-policy-scope";
+  if (!absl::StrContains(policy, "\"Deny\"")) return Headers();
+  ASSIGN_OR_RETURN(const StoreReply reply,
+                   job.source.CallWithRetries(job.Request().With("GET", {{"policy", ""}})));
+  if (HeaderOf(reply.headers, "server") != "MinIO" &&
+      HeaderOf(reply.headers, kScope) != "anonymous")
+    return Headers();
+  job.report.AddNote(job.bucket, "policy",
+                     "as in the source, it applies to anonymous requests only");
+  return Headers{{kScope, "anonymous"}};
 }
 
 absl::Status TryCopySetting(const BucketJob& job, const Setting& setting,
@@ -80,7 +97,11 @@ absl::Status TryCopySetting(const BucketJob& job, const Setting& setting,
     return absl::FailedPreconditionError(
         absl::StrCat(objection, "; --force-settings copies it anyway"));
   }
-  RETURN_IF_ERROR(WriteSetting(job, setting.subresource, wanted.text));
+  Headers headers;
+  if (absl::string_view(setting.subresource) == "policy") {
+    ASSIGN_OR_RETURN(headers, PolicyHeaders(job, wanted.text));
+  }
+  RETURN_IF_ERROR(WriteSetting(job, setting.subresource, wanted.text, std::move(headers)));
   ++job.report.counts.settings;
   return absl::OkStatus();
 }

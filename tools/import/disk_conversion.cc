@@ -95,6 +95,8 @@ absl::StatusOr<ConversionResult> ConvertDisks(client::Client& client, const Mini
   ProgressTicker ticker(report, progress);
   DiskImport import{disks, {}, cancel};
   import.options.parallel = std::max<uint32_t>(options.parallel, 1);
+  // The store holds nothing but the copy, even of keys that an earlier run has consumed.
+  import.options.force_settings = true;
   import.options.consume = options.consume;
   import.options.skip_damaged = options.accept_unconvertible;
   import.options.ignore_etags = options.ignore_etags;

@@ -97,7 +97,7 @@ struct ConversionResult {
 // Copies buckets, versions, settings, quotas and identities. `survey` is that of `disks`. Keeps no state
 // outside the two stores: it can be cancelled or killed at any step, and a later call continues. A call
 // after clients have used the store would bring back what they deleted, so the caller records the end.
-// Identities that the store has already are left as they are.
+// MinIO's settings and identities replace those that the store has.
 //   FAILED_PRECONDITION   the survey lists unconvertible data, which is not accepted; nothing was changed
 //   CANCELLED, and the errors of SurveyDisks
 absl::StatusOr<ConversionResult> ConvertDisks(client::Client& client, const MinioDisks& disks,

@@ -117,7 +117,7 @@ absl::StatusOr<std::unique_ptr<HttpResponse>> DiskStore::Open(const StoreRequest
   ASSIGN_OR_RETURN(std::string document, request.admin_route == kQuotaRoute
                                              ? ReadSetting(value, "quota")
                                              : ReadSetting(request.bucket, name));
-  return DocumentResponse(std::move(document));
+  return DocumentResponse(std::move(document), {{"server", "MinIO"}});
 }
 
 std::unique_ptr<KeyStream> DiskStore::ListKeys(const std::string& bucket, const std::string& prefix,

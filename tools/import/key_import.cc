@@ -195,16 +195,30 @@ class KeyImport {
     for (const size_t index : plan.too_old) ReportTooOld(work_.source[index]);
     RETURN_IF_ERROR(Copy(plan));
     RETURN_IF_ERROR(Refresh(plan));
-    if (job_.consume != nullptr && plan.conflict.empty()) Consume();
+    if (job_.consume != nullptr && plan.conflict.empty()) Consume(plan);
     return job_.options.prune && plan.deferred.empty() ? Prune(plan) : absl::OkStatus();
   }
 
-  void Consume() {
+  // Tags can change on either side without a new version.
+  absl::Status ConsumeIfTagsAgree(const KeyPlan& plan) {
+    for (const auto& [original, copy] : plan.present) {
+      const Entry& entry = work_.source[original];
+      if (entry.is_marker) continue;
+      ASSIGN_OR_RETURN(const bool same,
+                       HasSameTags(job_, work_.key, entry, work_.destination[copy]));
+      if (!same)
+        return absl::FailedPreconditionError(
+            "its copy has other tags; --refresh-tags replaces them");
+    }
+    return job_.consume(work_.source);
+  }
+
+  void Consume(const KeyPlan& plan) {
     if (!is_whole_ || work_.source.empty() || copies_ != work_.source.size()) return;
     if (job_.source_locks && !job_.destination_locks) return;  // a later pass copies the locks
     const absl::Status status =
         verified_ == copies_
-            ? job_.consume(work_.source)
+            ? ConsumeIfTagsAgree(plan)
             : absl::FailedPreconditionError("no digest proves that an import has copied it");
     if (status.ok()) {
       ++job_.report.counts.consumed;

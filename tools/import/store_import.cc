@@ -65,11 +65,15 @@ absl::Status ImportWithQuota(const StoreJob& job, const std::string& bucket,
                              const std::vector<std::string>& prefixes) {
   BucketJob bucket_job{job.options, job.source, job.destination, job.report, job.cancel, bucket};
   bucket_job.consume = job.consume;
-  const uint64_t failures = job.report.failures_of(Report::Failure::kTemporary);
+  const auto unfinished = [&job] {
+    return job.report.failures_of(Report::Failure::kTemporary) +
+           (job.options.skip_damaged ? 0 : job.report.failures_of(Report::Failure::kFinal));
+  };
+  const uint64_t failures = unfinished();
   RETURN_IF_ERROR(job.import_bucket(bucket_job, prefixes));
   if (!prefixes.front().empty()) return absl::OkStatus();
   // A bucket may be above its quota, which would then refuse the rest.
-  if (job.report.failures_of(Report::Failure::kTemporary) != failures) return absl::OkStatus();
+  if (unfinished() != failures) return absl::OkStatus();
   const absl::Status status = CopyQuota(job, bucket);
   if (!status.ok()) job.report.AddNote(bucket, "quota", std::string(status.message()));
   return absl::IsUnavailable(status) ? status : absl::OkStatus();

@@ -193,6 +193,13 @@ absl::Status RemovePlaceholder(const BucketJob& job, const std::string& key, con
   return PutAttribute(job, request, "retention", "<Retention/>");
 }
 
+absl::StatusOr<bool> HasSameTags(const BucketJob& job, const std::string& key, const Entry& entry,
+                                 const Entry& copy) {
+  ASSIGN_OR_RETURN(const Tags wanted, ReadTags(job.source, job.SourceRequest(key, entry)));
+  ASSIGN_OR_RETURN(const Tags found, ReadTags(job.destination, job.VersionRequest(key, copy)));
+  return wanted == found;
+}
+
 absl::StatusOr<bool> RefreshAttributes(const BucketJob& job, const std::string& key,
                                        const Entry& entry, const Entry& copy) {
   const StoreRequest original = job.SourceRequest(key, entry);

@@ -27,6 +27,9 @@ absl::StatusOr<NewAttributes> ReadAttributes(const BucketJob& job, const std::st
 
 absl::Status RemovePlaceholder(const BucketJob& job, const std::string& key, const Entry& copy);
 
+absl::StatusOr<bool> HasSameTags(const BucketJob& job, const std::string& key, const Entry& entry,
+                                 const Entry& copy);
+
 // Brings the lock of an earlier copy up to the source's, but never weakens it. Replaces its tags if
 // the options ask for that. Returns whether anything differed.
 absl::StatusOr<bool> RefreshAttributes(const BucketJob& job, const std::string& key,

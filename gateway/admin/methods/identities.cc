@@ -192,6 +192,7 @@ absl::StatusOr<api::ChangedPolicy> StorePolicy(Call& call, const Request& reques
   api::ChangedPolicy changed;
   if (request.has_bucket()) {
     RETURN_IF_ERROR(s3::Buckets(call.client).TryChange(request.bucket(), [&](s3::Bucket& bucket) {
+      bucket.policy_for_anonymous = false;
       return s3::SetPolicy(bucket, text);
     }));
     changed.set_bucket(request.bucket());
@@ -221,6 +222,11 @@ absl::StatusOr<api::GetPolicyResponse> GetPolicy(Call& call, const api::GetPolic
   if (request.has_bucket()) {
     ASSIGN_OR_RETURN(const s3::Bucket bucket, s3::Buckets(call.client).Find(request.bucket()));
     response.set_policy(bucket.policy);
+    if (bucket.policy_for_anonymous) {
+      response.add_warnings(
+          "as in MinIO, this policy applies to anonymous requests only; 'ballast policy set' "
+          "applies one to all");
+    }
   } else {
     ASSIGN_OR_RETURN(const client::User user, client::Users(call.client).Find(request.user()));
     response.set_policy(user.policy);

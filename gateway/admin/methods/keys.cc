@@ -5,6 +5,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "client/admin/access_keys.h"
@@ -19,6 +20,7 @@
 #include "gateway/s3/api/rights.h"
 #include "gateway/s3/http/s3_error.h"
 #include "gateway/s3/model/buckets.h"
+#include "gateway/s3/oidc/accounts.h"
 #include "gateway/s3/policy/grants.h"
 #include "protos/admin_s3.pb.h"
 
@@ -37,19 +39,24 @@ absl::Status CheckMayManage(const Call& call, const std::string& user) {
   return call.reach != Reach::kStore && user.empty() ? StoreKeyDenied() : absl::OkStatus();
 }
 
+bool IsLoginKey(absl::string_view id) { return absl::StartsWith(id, s3::oidc::kLoginKeyPrefix); }
+
 // The latest expiry that the caller may give a key of this user; 0: any. A key that expires must not make one that
 // outlives it, and a user who has left the provider must not keep access.
 absl::StatusOr<uint64_t> LatestExpiry(Call& call, const std::string& name) {
   if (name.empty()) return 0;
   ASSIGN_OR_RETURN(const client::User user, client::Users(call.client).Find(name));
-  if (!user.provider.empty()) {
-    return std::max(user.login_unix_ms, user.created_unix_ms) +
-           static_cast<uint64_t>(absl::ToInt64Milliseconds(kProviderKeyLifetime));
-  }
-  if (call.reach != Reach::kOwnKeys) return 0;
+  const uint64_t by_login =
+      user.provider.empty()
+          ? 0
+          : std::max(user.login_unix_ms, user.created_unix_ms) +
+                static_cast<uint64_t>(absl::ToInt64Milliseconds(kProviderKeyLifetime));
+  if (call.reach != Reach::kOwnKeys || (by_login != 0 && IsLoginKey(call.access_key_id)))
+    return by_login;
   ASSIGN_OR_RETURN(const client::AccessKey own,
                    client::AccessKeys(call.client).Get(call.access_key_id));
-  return own.expires_unix_ms;
+  return by_login == 0 || own.expires_unix_ms == 0 ? std::max(by_login, own.expires_unix_ms)
+                                                   : std::min(by_login, own.expires_unix_ms);
 }
 
 bool Outlives(const client::AccessKey& key, uint64_t latest_unix_ms) {
@@ -95,6 +102,8 @@ absl::StatusOr<api::AccessKey> CreateKey(Call& call, const api::CreateKeyRequest
   RETURN_IF_ERROR(CheckKeyPolicy(wanted.policy));
   ASSIGN_OR_RETURN(const uint64_t latest, LatestExpiry(call, wanted.user));
   if (Outlives(wanted, latest)) wanted.expires_unix_ms = latest;
+  if (IsLoginKey(wanted.id) && call.reach != Reach::kStore)
+    return absl::InvalidArgumentError("this id is reserved for logins to the console");
   RETURN_IF_ERROR(CheckIdIsNoUser(call, wanted));
   if (call.reach == Reach::kOwnKeys) {
     ASSIGN_OR_RETURN(const auto own, client::AccessKeys(call.client).ListOf(wanted.user));
@@ -140,6 +149,8 @@ absl::StatusOr<api::AccessKey> UpdateKey(Call& call, const api::UpdateKeyRequest
     ASSIGN_OR_RETURN(const uint64_t latest, LatestExpiry(call, key.user));
     if (call.reach == Reach::kOwnKeys && Outlives(key, latest))
       return absl::PermissionDeniedError("a key cannot change one that outlives it");
+    if (IsLoginKey(key.id) && request.has_secret())
+      return absl::PermissionDeniedError("the key of a login to the console keeps its secret");
     if (request.has_disabled()) key.disabled = request.disabled();
     if (request.has_secret()) key.secret = request.secret();
     if (request.has_name()) key.name = request.name();

@@ -87,11 +87,15 @@ class ArchiveReader {
   }
 
   absl::Status AddPolicy(const std::string& name, const Value& document) {
-    if (LacksStatements(document)) return Omit("policy", name, "it has no statement");
+    // An emptied built-in policy must not get its rights back.
+    const bool empty = LacksStatements(document);
+    if (empty && !absl::c_linear_search(kMinioBuiltInPolicies, name))
+      return Omit("policy", name, "it has no statement");
     policies_.insert(name);
     api::Identities::Policy& policy = *result_.identities.add_policies();
     policy.set_name(name);
-    policy.set_policy(StablePolicyText(document));
+    policy.set_policy(empty ? R"({"Version":"2012-10-17","Statement":[]})"
+                            : StablePolicyText(document));
     return absl::OkStatus();
   }
 

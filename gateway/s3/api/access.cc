@@ -129,6 +129,8 @@ absl::Status PutBucketAcl(Call& call) {
 absl::Status GetBucketPolicy(Call& call) {
   if (call.bucket.policy.empty()) return MakeError(kNoSuchPolicy, "the bucket has no policy");
   call.response.AddHeader("Content-Type", "application/json");
+  if (call.bucket.policy_for_anonymous)
+    call.response.AddHeader(param::kPolicyScope.name, "anonymous");
   return call.response.Send(200, call.bucket.policy);
 }
 
@@ -139,7 +141,17 @@ absl::Status PutBucketPolicy(Call& call) {
   ASSIGN_OR_RETURN(const auto payload, Payload::Open(call.request, call.caller));
   ASSIGN_OR_RETURN(const std::string text, ReadAll(*payload, kXmlBytesMax));
   if (text.empty()) return MakeError(kMalformedPolicy, "the policy is empty");
-  return ChangeAccess(call, 204, [&](Bucket& bucket) { return SetPolicy(bucket, text); });
+  const absl::string_view scope = call.arguments.Text(param::kPolicyScope);
+  // It outlasts this policy, and so could weaken one that somebody else sets later.
+  if (scope == "anonymous" && (!call.principal.is_store() || call.principal.narrowed())) {
+    return MakeError(kAccessDenied,
+                     "access denied: only an unrestricted key of the store limits a policy to "
+                     "anonymous requests");
+  }
+  return ChangeAccess(call, 204, [&](Bucket& bucket) {
+    if (!scope.empty()) bucket.policy_for_anonymous = scope == "anonymous";
+    return SetPolicy(bucket, text);
+  });
 }
 
 absl::Status DeleteBucketPolicy(Call& call) { return SetAccess(call, 204, &Bucket::policy, ""); }

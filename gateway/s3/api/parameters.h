@@ -92,6 +92,10 @@ inline constexpr Parameter kImportedTime{"x-amz-ballast-modified-ms", kHeader, k
 // Stored with an imported version: its time and ETag in the source.
 inline constexpr Parameter kImportOrigin{"x-amz-ballast-origin", kHeader};
 
+// Whether a bucket's policy applies to anonymous requests only, as in MinIO. Without it, that stays as it is.
+inline constexpr Parameter kPolicyScope{"x-amz-ballast-policy-scope", kHeader, kChoice,
+                                        "all anonymous"};
+
 // MinIO's.
 inline constexpr Parameter kForceDelete{"x-minio-force-delete", kHeader, kChoice, "true false"};
 inline constexpr Parameter kExtract{"x-minio-extract", kHeader, kChoice, "false", kNotImplemented};

@@ -68,6 +68,7 @@ json ToJson(const Bucket& bucket) {
               {"public_access_block", bucket.public_access_block},
               {"website", bucket.website},
               {"transition_minimum", bucket.transition_minimum},
+              {"policy_for_anonymous", bucket.policy_for_anonymous},
               {"closing", bucket.state == Bucket::State::kClosing},
               {"deleted", bucket.state == Bucket::State::kDeleted}};
 }
@@ -130,7 +131,8 @@ absl::StatusOr<Bucket> Decode(const std::string& name, const std::string& text) 
                          : fields["closing"] ? Bucket::State::kClosing
                                              : Bucket::State::kOpen,
                 .website = fields["website"],
-                .transition_minimum = fields["transition_minimum"]};
+                .transition_minimum = fields["transition_minimum"],
+                .policy_for_anonymous = fields["policy_for_anonymous"]};
 }
 
 // The first objects must not be older than the history. After a failure, Lifecycle begins it.

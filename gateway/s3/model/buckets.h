@@ -54,6 +54,7 @@ struct Bucket {
   // Stored settings, like the first group.
   std::string website = "";             // XML
   std::string transition_minimum = "";  // given with `lifecycle`; empty: the default
+  bool policy_for_anonymous = false;    // signed requests ignore `policy`, as in MinIO
 };
 
 // Buckets: one small object each, below kReservedPrefix, as JSON. The objects of bucket B are called B/KEY, which

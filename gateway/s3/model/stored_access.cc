@@ -15,6 +15,18 @@ iam::Grants GrantsOf(const Bucket& bucket) {
       .value_or(iam::DefaultGrants(OwnerOf(bucket), bucket.public_read));
 }
 
+std::shared_ptr<const iam::Policy> PolicyOf(const Bucket& bucket) {
+  std::shared_ptr<const iam::Policy> stored = iam::LoadPolicy(bucket.policy, bucket.name);
+  if (stored == nullptr || !bucket.policy_for_anonymous) return stored;
+  auto policy = std::make_shared<iam::Policy>(*stored);
+  policy->needs_context = true;
+  for (iam::Statement& statement : policy->statements) {
+    statement.conditions.push_back(*iam::Condition::Parse("StringEquals", "aws:PrincipalType",
+                                                          {"Anonymous"}, /*variables=*/false));
+  }
+  return policy;
+}
+
 }  // namespace
 
 absl::string_view OwnerOf(const Bucket& bucket) {
@@ -28,7 +40,7 @@ iam::BucketAccess ParseAccess(const Bucket& bucket) {
           .versioned = !bucket.versioning.empty(),
           .ownership = ParseOwnership(bucket.ownership),
           .block = LoadPublicAccessBlock(bucket.public_access_block),
-          .policy = iam::LoadPolicy(bucket.policy, bucket.name)};
+          .policy = PolicyOf(bucket)};
 }
 
 void SetGrants(Bucket& bucket, const iam::Grants& grants) {

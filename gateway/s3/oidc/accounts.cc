@@ -18,9 +18,6 @@
 namespace ballast::s3::oidc {
 namespace {
 
-// The id of a login key is this, EXPIRES_UNIX_MS "." USER_HASH "." RANDOM, so that a listing finds the keys
-// to remove, oldest first, without reading any.
-constexpr absl::string_view kLoginKeyPrefix = "openid-login.";
 constexpr char kLoginKeyName[] = "console login";
 constexpr size_t kLoginKeyPartBytes = 8;
 

@@ -234,6 +234,20 @@ class IdentitiesTest(AdminCase):
         self.user("alice", "readwrite")
         self.assertEqual(len(self.ok(self.root, "ListKeys", user="alice")["keys"]), 1)
 
+    def test_a_policy_for_anonymous_requests_neither_binds_nor_helps_signed_ones(self):
+        self.user("alice", "readwrite")
+        self.user("bob")
+        text = policy(statement("Allow", "s3:PutObject", "data/*", Principal="*"),
+                      statement("Deny", "s3:PutObject", "data/k", Principal="*"))
+        scope = {"x-amz-ballast-policy-scope": "anonymous"}
+        for caller, headers, status in ((self.http("alice", SECRET), scope, 403), (self.root, scope, 204), (self.root, {}, 204)):
+            self.assertEqual(caller.client.send("PUT", "/data", {"policy": ""}, headers=headers, body=text).status, status)
+        self.writes("OK", "alice")
+        self.writes("AccessDenied", "bob")
+        self.assertEqual([self.http().client.send("PUT", path, body="x").status for path in ("/data/k", "/data/other")], [403, 200])
+        self.cli("policy", "set", "--bucket", "data", "-", stdin=text)
+        self.writes("AccessDenied", "alice")
+
     def test_users_from_minio_keep_names_that_others_cannot_have(self):
         for name in ("_svc", "team/app", "app:1!"):
             self.refused(self.root, "CreateUser", "INVALID_ARGUMENT", name=name)

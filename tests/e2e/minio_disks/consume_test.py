@@ -46,7 +46,7 @@ class ConsumeTest(DisksCase):
         self.start_minio("disk")
         old = self.old
         old.create_bucket(Bucket="data")
-        for key in ("earlier/copy", "later/deep/copy", "later", "rotten", "by hand", "other"):
+        for key in ("earlier/copy", "later/deep/copy", "later", "rotten", "by hand", "other", "retagged"):
             old.put_object(Bucket="data", Key=key, Body=key.encode() * 50_000)
         self.fill_locked("locked")
         self.fill_history("history")
@@ -58,6 +58,8 @@ class ConsumeTest(DisksCase):
         change_byte(self.paths("disk/data/rotten/*/part.1")[0], 1000)
         self.start_destination()
         self.convert("disk", "--bucket", "data/earlier/")
+        self.convert("disk", "--bucket", "data/retagged")
+        self.new.put_object_tagging(Bucket="data", Key="retagged", Tagging={"TagSet": [{"Key": "a", "Value": "b"}]})
         self.new.put_object(Bucket="data", Key="by hand", Body=b"by hand" * 50_000)
         self.new.put_object(Bucket="data", Key="other", Body=b"written by a client")
         before = self.fingerprint("disk")
@@ -66,7 +68,8 @@ class ConsumeTest(DisksCase):
         report = self.convert("disk", "--consume", status=1)
         self.assertEqual((report["keys_consumed"], set(self.failures(report))), (9, {"rotten", "other"}))
         self.assertIn("no digest proves", self.notes(report)["by hand"])
-        self.assertEqual([path.name for path in self.paths("disk/[dlh]*/*")], ["by hand", "other", "rotten"])
+        self.assertEqual([path.name for path in self.paths("disk/[dlh]*/*")], ["by hand", "other", "retagged", "rotten"])
+        self.assertIn("other tags", self.notes(report)["retagged"])
         self.assertEqual(self.new.get_object(Bucket="data", Key="later/deep/copy")["Body"].read(),
                          b"later/deep/copy" * 50_000)
         self.assert_converted()

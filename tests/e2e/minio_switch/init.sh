@@ -9,6 +9,13 @@ mc mb --ignore-existing store/photos store/reports store/site store/mirror store
 mc mb --ignore-existing --with-lock store/records
 mc version enable store/photos
 mc anonymous set download store/site/public
+cat >public.json <<'END'
+{"Version": "2012-10-17", "Statement": [
+  {"Effect": "Allow", "Principal": {"AWS": ["*"]}, "Action": ["s3:GetObject"], "Resource": ["arn:aws:s3:::security/*"]},
+  {"Effect": "Deny", "Principal": {"AWS": ["*"]}, "Action": ["s3:*"], "Resource": ["arn:aws:s3:::security/state*"]},
+  {"Effect": "Deny", "Principal": {"AWS": ["*"]}, "Action": ["s3:*"], "Resource": ["arn:aws:s3:::security"]}]}
+END
+mc anonymous set-json public.json store/security
 mc quota set store/reports --size 1GiB
 mc tag set store/reports team=finance
 

@@ -22,7 +22,7 @@ from switch_case import ROOT, SwitchCase, foreign_files, outcome, root_variables
 KEYS = {name: (name, f"{name}-secret") for name in ("gallery", "analyst", "auditor", "uploader", "former", "intern",
                                                     "thumbnails", "gallery-ci", "backup", "viewer")}
 PROBED = (("photos", "originals/cat"), ("photos", "cat"), ("reports", "analyst/q1"), ("reports", "gallery/q1"),
-          ("site", "public/page"), ("site", "draft"), ("security", "state"))
+          ("site", "public/page"), ("site", "draft"), ("security", "state"), ("security", "open"))
 MEANINGS = {"200": "ok",
             **dict.fromkeys(("403", "AccessDenied", "InvalidAccessKeyId", "SignatureDoesNotMatch"), "refused")}
 COMPARED = ("ETag", "ContentType", "Metadata", "LastModified", "ObjectLockMode", "ObjectLockRetainUntilDate",
@@ -187,6 +187,15 @@ class OneDiskTest(MinioCase):
         self.assertEqual(versions(self.client(KEYS["auditor"])), stored)
         self.assertNotIn("conversion", self.call("ballast", "key", "list"))
         self.assertEqual(foreign_files(self.data), files)
+
+    def test_settings_arrive_although_the_next_start_does_not_consume(self):
+        self.fill(4)
+        self.call("mc", "anonymous", "set", "download", "m/files")
+        self.stop()
+        self.crash_at("conversion_copied", *self.command, "--minio-data", "consume")
+        self.assertEqual(list(self.data.glob("files/*/xl.meta")), [])
+        self.assertNotIn("--force-settings", self.run_ballastd(*self.command))
+        self.assertEqual(self.status("/files/key1"), 200)
 
     def test_clients_get_503_until_the_end(self):
         stored = self.fill(100)

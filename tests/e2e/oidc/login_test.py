@@ -9,6 +9,7 @@ from urllib.parse import parse_qs, urlsplit
 from mock_provider import CLIENT_ID, CLIENT_SECRET, MockProvider, SigningKey
 from openid_case import ROOT, Browser, Credentials, OpenIdCase, eventually
 
+from admin_case import HttpCaller
 from console_case import console_url
 from store_case import BALLASTD, StoreCase
 
@@ -103,6 +104,18 @@ class LoginTest(OpenIdCase):
         self.assertIn(key.key, [one["id"] for one in self.keys_of(session)])
         eventually("the issuer is known", lambda: "names no policy" in self.log_in(preferred_username="ann")[1])
         eventually("the key has no rights", lambda: statuses() == [403, 403])
+
+    def test_a_short_key_makes_no_longer_one(self):
+        self.add_provider()
+        browser, session = self.log_in(policy="readwrite")
+        short = browser.post("/api/admin/CreateKey", user=session["account"], expires="1h").json
+        caller = HttpCaller(self.url, short["id"], short["secret"])
+        made = caller.admin("CreateKey", {"user": session["account"]}).responses[0]
+        self.assertEqual(made["expires_unix_ms"], short["expires_unix_ms"])
+        self.assertEqual(caller.admin("CreateKey", {"user": session["account"], "id": "openid-login.1.a.b"}).code,
+                         "INVALID_ARGUMENT")
+        self.assertEqual(caller.admin("UpdateKey", {"id": session["access_key"], "secret": "taken-over"}).code,
+                         "PERMISSION_DENIED")
 
     def test_keys_follow_a_changed_role(self):
         self.add_provider("--role-policy", "readwrite", "--any-subject")
