@@ -16,6 +16,7 @@ set_tests_properties(
 set_tests_properties(
   console_machines_e2e console_server_e2e disk_e2e erasure_cluster_e2e failover_machine_loss_e2e group_status_e2e
   healing_e2e s3_import_ballastd_e2e servers_e2e standalone_e2e status_disks_e2e status_full_disks_e2e writes_e2e
+  access_identities_e2e admin_methods_e2e minio_admin_routes_e2e oidc_login_e2e
   PROPERTIES COST 30)
 
 # Their clients never pause, so they keep more than one processor busy.

@@ -109,7 +109,7 @@ class LoginTest(OpenIdCase):
         self.add_provider()
         browser, session = self.log_in(policy="readwrite")
         short = browser.post("/api/admin/CreateKey", user=session["account"], expires="1h").json
-        caller = HttpCaller(self.url, short["id"], short["secret"])
+        caller = HttpCaller(self.store.url, short["id"], short["secret"])
         made = caller.admin("CreateKey", {"user": session["account"]}).responses[0]
         self.assertEqual(made["expires_unix_ms"], short["expires_unix_ms"])
         self.assertEqual(caller.admin("CreateKey", {"user": session["account"], "id": "openid-login.1.a.b"}).code,
