@@ -370,7 +370,7 @@ void Survey::SetRegistry(v1::Registry whole) {
 }
 
 std::vector<std::string> NotesOn(const Survey& survey, uint32_t replicas) {
-  if (!survey.first_disk.empty()) return {"created a new, empty store"};
+  if (!survey.first_disk.empty()) return {kNewStoreNote};
   std::vector<std::string> notes;
   for (const SurveyedDisk& disk : survey.disks) {
     if (!disk.problem.ok()) {

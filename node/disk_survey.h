@@ -18,6 +18,8 @@
 
 namespace ballast::standalone {
 
+inline constexpr char kNewStoreNote[] = "created a new, empty store";
+
 struct SurveyedDisk {
   enum class Content {
     kAbsent,       // no such directory

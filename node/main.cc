@@ -126,6 +126,7 @@ std::string Greeting(const Store& store, const Options& options, int port,
   }
   std::vector<std::string> notes = options.notes;
   notes.insert(notes.end(), store.notes().begin(), store.notes().end());
+  if (options.converted) std::erase(notes, kNewStoreNote);
   for (const std::string& note : notes) {
     absl::StrAppend(&text, "note         ", PrintableText(note), "\n");
   }
@@ -198,6 +199,7 @@ absl::StatusOr<int> Serve(Store& store, gateway_rpc::Services& services, Options
   };
   RETURN_IF_ERROR(run([&] { return conversion.Run(store, s3); }));
   options.notes.insert(options.notes.end(), conversion.notes().begin(), conversion.notes().end());
+  options.converted = conversion.awaits_first_key();
   // Buckets and a supplied key exist before the first health check passes. A secret is generated
   // only when nothing can fail before it is printed.
   CrashIfTested("provisioning");

@@ -141,7 +141,14 @@ absl::Status MinioConversion::Run(Store& store, const s3::EndpointOptions& endpo
       return absl::OkStatus();
     }
   } else if (state != kStateCopying) {
-    if (!source_.paths.empty()) {
+    int64_t converted = 0;
+    if (absl::SimpleAtoi(record_.Field(kLastWriteField), &converted) &&
+        LastMinioWrite(source_.paths) > converted) {
+      notes_.push_back(absl::StrCat("MinIO has run on ", absl::StrJoin(source_.paths, ", "),
+                                    " since the conversion, and what it stored then is NOT in this "
+                                    "store; copy it with 'ballast import --from-disks'"));
+      LogWarning("ballastd.conversion_note", {{"what", notes_.back()}});
+    } else if (!source_.paths.empty()) {
       notes_.push_back(absl::StrCat("MinIO's files in ", absl::StrJoin(source_.paths, ", "),
                                     " are no longer read; Ballast needs only ",
                                     backup::kNestedStoreName, " there"));
@@ -158,6 +165,7 @@ absl::Status MinioConversion::Run(Store& store, const s3::EndpointOptions& endpo
         "with --minio-data ignore to serve what was converted");
   }
 
+  const bool resumes_consuming = !record_.Field(kConsumedField).empty();
   if (!survey_.has_value()) RETURN_IF_ERROR(Survey());
   RETURN_IF_ERROR(Begin(store));
   CrashIfTested("conversion_begun");
@@ -171,8 +179,9 @@ absl::Status MinioConversion::Run(Store& store, const s3::EndpointOptions& endpo
 
   const std::string summary =
       absl::StrCat("converted MinIO's data: buckets ", survey_->buckets, ", versions ",
-                   survey_->versions, " (", FormatBytes(survey_->bytes), "), users ",
-                   survey_->users, ", service accounts ", survey_->service_accounts,
+                   survey_->versions, " (", FormatBytes(survey_->bytes), ")",
+                   resumes_consuming ? " besides those that earlier starts consumed" : "",
+                   ", users ", survey_->users, ", service accounts ", survey_->service_accounts,
                    result.failure_count == 0
                        ? ""
                        : absl::StrCat("; NOT converted: ", result.failure_count, ", see the log"));

@@ -37,6 +37,7 @@ struct Options {
   std::string metrics_address;       // empty: none
   std::vector<std::string> buckets;  // created if missing
   std::vector<std::string> notes;    // for the operator, about options that have no effect
+  bool converted = false;            // this start has converted MinIO's data
 };
 
 // Prints and exits where the command line asks for it or is wrong (exit code 2).

@@ -140,7 +140,14 @@ class DocumentReader {
     if (const auto unix_ms = ReadExpiry(fields)) key.set_expires_unix_ms(*unix_ms);
     if (const auto flag = fields.Flag("disabled")) key.set_disabled(*flag);
     if (const auto flag = fields.Flag("read_only")) key.set_read_only(*flag);
-    if (const auto names = fields.Texts("buckets")) SetNames(*names, *key.mutable_buckets());
+    if (const auto names = fields.Texts("buckets")) {
+      // A template's empty list must not open every bucket.
+      if (names->empty())
+        problems_.Add(fields.Find("buckets")->line,
+                      "'buckets' is empty; write 'buckets: [\"*\"]' for all buckets");
+      SetNames(*names == std::vector<std::string>{"*"} ? std::vector<std::string>() : *names,
+               *key.mutable_buckets());
+    }
   }
 
   Document& document_;

@@ -84,7 +84,8 @@ class IdentityImport {
   std::string Missing(const char* kind, const Names& names) const {
     for (const std::string& name : names) {
       if (left_out_.contains({kind, name}))
-        return absl::StrCat("its ", kind, " ", name, " is left out");
+        return absl::StrCat("its ", kind, " ", name,
+                            " is left out, so it is neither created nor changed");
     }
     return "";
   }
@@ -135,7 +136,8 @@ class IdentityImport {
     for (const auto& entry : response.updated()) {
       if (job_.options.force_settings || replaceable_.contains({kind, entry.name()})) continue;
       LeaveOut(kind, entry.name(),
-               "the destination has a different one; --force-settings copies it anyway");
+               "the destination has a different one, which keeps its status, secret and rights; "
+               "--force-settings copies it anyway");
     }
     // In a dry run, the others seem to have problems because what they refer to is not created.
     if (!job_.options.dry_run || kind == "policy") {

@@ -124,7 +124,7 @@ api::ExplainAccessResponse Decide(const s3::iam::AccessRequest& request) {
     response.mutable_statement()->set_sid(statement->sid);
   }
   if (const s3::iam::AttachedPolicy* const attached = decision.attached) {
-    response.set_policy(attached->name);
+    if (!attached->name.empty()) response.set_policy(attached->name);
     if (!attached->group.empty()) response.set_group(attached->group);
   }
   if (const s3::iam::Grant* const grant = decision.grant) {

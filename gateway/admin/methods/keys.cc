@@ -34,8 +34,8 @@ constexpr size_t kOwnKeysMax = 1000;
 // `user` is empty for the store's own account.
 absl::Status CheckMayManage(const Call& call, const std::string& user) {
   if (call.reach == Reach::kOwnKeys && user != call.account)
-    return absl::PermissionDeniedError(
-        "without an admin: action, users manage only their own keys");
+    return absl::PermissionDeniedError(absl::StrCat(
+        "without an admin: action, users manage only their own keys, with --user ", call.account));
   return call.reach != Reach::kStore && user.empty() ? StoreKeyDenied() : absl::OkStatus();
 }
 

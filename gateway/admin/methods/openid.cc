@@ -5,6 +5,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "client/admin/named_policies.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "gateway/admin/methods/call.h"
@@ -71,6 +72,10 @@ absl::StatusOr<api::OpenIdProvider> PutOpenIdProvider(
   const s3::oidc::Provider provider = OpenIdProviderOf(request);
   RETURN_IF_ERROR(s3::oidc::ProviderStore(call.client).Add(provider, request.replace()));
   api::OpenIdProvider view = OpenIdProviderView(provider);
+  for (const std::string& name : provider.role_policies) {
+    if (absl::IsNotFound(client::NamedPolicies(call.client).Find(name).status()))
+      view.add_warnings(absl::StrCat("the policy '", name, "' does not exist"));
+  }
   const auto metadata = s3::oidc::Discovery(s3::oidc::Fetch, RealClock()).Get(provider);
   if (!metadata.ok()) view.add_warnings(std::string(metadata.status().message()));
   return view;

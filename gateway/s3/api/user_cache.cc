@@ -12,7 +12,7 @@
 namespace ballast::s3 {
 namespace {
 
-// In MinIO, the members of a disabled group may do nothing.
+// In MinIO, the members of a disabled group may do nothing. It is attached without a name.
 const std::shared_ptr<const iam::Policy>& DenialOfEverything() {
   static const auto* const kPolicy = new std::shared_ptr<const iam::Policy>(
       iam::LoadPolicy(R"({"Statement": {"Effect": "Deny", "Action": "*", "Resource": "*"}})"));
@@ -64,7 +64,7 @@ absl::StatusOr<iam::Principal> UserCache::PrincipalOf(const Entry& entry) {
     ASSIGN_OR_RETURN(const auto group,
                      groups_.Find<client::UserGroup>(name, RealClock().SteadyNow(), read));
     if (group != nullptr && group->disabled && user.minio_rules && user.provider.empty())
-      principal.attached.push_back({"disabled", name, DenialOfEverything()});
+      principal.attached.push_back({"", name, DenialOfEverything()});
     if (group == nullptr || group->disabled) continue;
     principal.groups.push_back(name);
     for (const std::string& policy : group->policies)

@@ -365,6 +365,10 @@ absl::string_view BasisName(Basis basis) { return kBasisTexts[static_cast<size_t
 std::string Describe(const Decision& decision, bool details) {
   std::string text(kBasisTexts[static_cast<size_t>(decision.basis)].phrase);
   const Statement* const statement = decision.statement;
+  if (decision.attached != nullptr && decision.attached->name.empty()) {
+    return details ? absl::StrCat("the user's group '", decision.attached->group, "' is disabled")
+                   : "a group of the user is disabled";
+  }
   if (details && decision.attached != nullptr) {
     const AttachedPolicy& attached = *decision.attached;
     text = absl::StrCat("policy '", attached.name, "'");

@@ -123,7 +123,9 @@ class SwitchTest(MinioCase):
         disks = sorted(self.scratch.glob("disk?"))
         files = foreign_files(*disks)
 
-        self.assertIn("converted MinIO's data: buckets 7,", self.run_ballastd(*command))
+        greeting = self.run_ballastd(*command)
+        self.assertIn("converted MinIO's data: buckets 7,", greeting)
+        self.assertNotIn("empty store", greeting)
         self.assertEqual(versions(self.client()), stored)
         self.assertEqual(self.settings(), settings)
         self.assertEqual(self.rights().items() ^ rights.items(), set())
@@ -142,6 +144,9 @@ class SwitchTest(MinioCase):
         self.assertEqual(foreign_files(*disks), files)
         self.run_minio(*command)
         self.assertEqual(versions(self.client()), stored)
+        self.client().put_object(Bucket="site", Key="meanwhile", Body=b"late")
+        self.stop()
+        self.assertIn("is NOT in this store", self.run_ballastd(*command))
 
 
 @needs("minio")
