@@ -141,14 +141,16 @@ def identities(store: Store) -> Rows:
 
     count = store.arguments.users
     keys = [(f"user{number:05}", f"secret{number:05}") for number in range(count)]
-    file = store.machine.home / "identities.json"
-    file.write_text(json.dumps({
-        "policies": [{"name": f"policy{number}", "policy": policy(number)} for number in range(POLICIES)],
-        "groups": [{"name": f"group{number}", "policies": [f"policy{number}"]} for number in range(POLICIES)],
-        "users": [{"name": name, "secret": secret, "policies": [f"policy{number % POLICIES}"],
-                   "groups": [f"group{(number + 1) % POLICIES}"]} for number, (name, secret) in enumerate(keys)]}))
-    store.machine.stop()
-    store.machine.start("--provision", file, env=FOUNDER)
+
+    def apply(**sections: list[dict[str, object]]) -> None:
+        store.machine.output("ballast", "apply", "-", stdin=json.dumps(sections))
+
+    apply(policies=[{"name": f"policy{number}", "policy": policy(number)} for number in range(POLICIES)],
+          groups=[{"name": f"group{number}", "policies": [f"policy{number}"]} for number in range(POLICIES)])
+    for first in range(0, count, 1000):
+        apply(users=[{"name": name, "secret": secret, "policies": [f"policy{number % POLICIES}"],
+                      "groups": [f"group{(number + 1) % POLICIES}"]}
+                     for number, (name, secret) in enumerate(keys[first:first + 1000], first)])
     paths = [f"/bench/{number % POLICIES:02}/object" for number in range(count)]
     store.put([store.sign("PUT", path) for path in paths[:POLICIES]], bytes(1024))
     own = [store.sign("GET", path) for path in paths]

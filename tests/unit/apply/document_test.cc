@@ -166,6 +166,8 @@ TEST_F(DocumentTest, BadSettingsAreRefused) {
   }
   EXPECT_THAT(ErrorOf("keys:\n- {id: key, user: u, expires: 90d}"),
               StartsWith("f:2: 'expires' must"));
+  EXPECT_THAT(ErrorOf("keys:\n- {id: key, user: u, buckets: []}"),
+              StartsWith("f:2: 'buckets' is empty"));
 }
 
 TEST_F(DocumentTest, FilesThatAreNotOneYamlDocumentGetAClearError) {
