@@ -34,6 +34,7 @@ constexpr size_t kCapitals = 32;  // of them, digits included
 constexpr size_t kKeyTextBytesMax = 256;
 // The metadata entry with the key's user after a colon, so that a listing finds a user's keys.
 constexpr char kKeyUserEntry[] = "user";
+constexpr char kKeySealedEntry[] = "sealed";  // present if the secret is
 
 constexpr absl::string_view kKeyDirectory = "access_keys";
 
@@ -238,8 +239,9 @@ absl::Status AccessKeys::Write(const AccessKey& key, uint64_t generation) {
   if (record.dump(-1, ' ', false, Json::error_handler_t::replace).size() > kValueBytesMax) {
     return InvalidArgument("too many buckets for one access key");
   }
-  absl::Status status =
-      KeyRecords(client_).Write(key.id, record, generation, {{kKeyUserEntry, ":" + key.user}});
+  MetadataPairs entries = {{kKeyUserEntry, ":" + key.user}};
+  if (!sealing_key.value_or("").empty()) entries.emplace_back(kKeySealedEntry, "1");
+  absl::Status status = KeyRecords(client_).Write(key.id, record, generation, entries);
   found_.Forget();
   return status;
 }
@@ -298,8 +300,14 @@ absl::StatusOr<std::vector<AccessKey>> AccessKeys::List() {
 absl::Status AccessKeys::SealAll() {
   ASSIGN_OR_RETURN(const std::string sealing_key, SealingKey());
   if (sealing_key.empty()) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const std::vector<Stored> all, ReadAll());
-  for (const Stored& stored : all) {
+  const auto may_be_plain = [](const v1::ObjectInfo& object) {
+    return std::ranges::none_of(object.metadata(),
+                                [](const auto& entry) { return entry.name() == kKeySealedEntry; });
+  };
+  ASSIGN_OR_RETURN(const auto records, KeyRecords(client_).ReadAll(may_be_plain));
+  for (const auto& [id, record] : records) {
+    if (!IsAdoptedName(id)) continue;
+    ASSIGN_OR_RETURN(const Stored stored, Open(id, record.text, record.generation));
     const absl::Status status =
         stored.sealed ? absl::OkStatus() : Write(stored.key, stored.generation);
     if (ReasonOf(status) != v1::REASON_GENERATION_MISMATCH) RETURN_IF_ERROR(status);

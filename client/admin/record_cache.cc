@@ -17,7 +17,7 @@ constexpr absl::Duration kConfirmPeriod = absl::Milliseconds(900);
 constexpr size_t kCachedRecordsMax = 100'000;
 constexpr size_t kUsedRecordsForListingMin = 200;
 // About how many listed records cost as much as one that is read.
-constexpr size_t kListedPerRead = 8;
+constexpr size_t kListedPerRead = 16;
 
 }  // namespace
 
@@ -37,7 +37,7 @@ absl::StatusOr<RecordCache::Shared> RecordCache::FindShared(
   {
     const absl::MutexLock lock(&mu_);
     resets = resets_;
-    lists = now >= period_ends_ && BeginPeriod(now);
+    lists = ShouldList(now);
     const auto found = entries_.find(name);
     if (!lists && found != entries_.end() && now < found->second.valid_until &&
         found->second.resets == resets) {
@@ -58,14 +58,20 @@ absl::StatusOr<RecordCache::Shared> RecordCache::FindShared(
   return entry.value;
 }
 
-bool RecordCache::BeginPeriod(SteadyTime now) {
-  const bool follows = now < period_ends_ + kConfirmPeriod;
-  ++period_;
-  period_ends_ = now + kConfirmPeriod;
-  const size_t used = std::exchange(used_, 0);
-  if (listing_ || !follows || used < std::max(kUsedRecordsForListingMin, listed_ / kListedPerRead))
-    return false;
-  return listing_ = true;
+bool RecordCache::ShouldList(SteadyTime now) {
+  const bool due = now >= period_ends_;
+  if (now >= period_ends_ + kConfirmPeriod) used_ = 0;  // after a pause
+  // When use picks up, the first listing does not wait for the period's end.
+  const bool lists = (due || !period_listed_) && !listing_ &&
+                     used_ >= std::max(kUsedRecordsForListingMin, listed_ / kListedPerRead);
+  if (due || lists) {
+    ++period_;
+    period_ends_ = now + kConfirmPeriod;
+    period_listed_ = lists;
+    used_ = 0;
+  }
+  listing_ |= lists;
+  return lists;
 }
 
 void RecordCache::CountUse(Entry& entry) {

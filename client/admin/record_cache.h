@@ -53,8 +53,8 @@ class RecordCache {
 
   absl::StatusOr<Shared> FindShared(absl::string_view name, SteadyTime now,
                                     absl::FunctionRef<absl::StatusOr<Shared>(uint64_t&)> load);
-  // Returns whether a listing is worth its cost.
-  bool BeginPeriod(SteadyTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  // Whether a listing is due and worth its cost. Begins the next period when it is time.
+  bool ShouldList(SteadyTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void CountUse(Entry& entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Confirm(SteadyTime now, uint64_t resets);
 
@@ -67,6 +67,7 @@ class RecordCache {
   SteadyTime period_ends_ ABSL_GUARDED_BY(mu_);
   size_t used_ ABSL_GUARDED_BY(mu_) = 0;    // existing records, in this period
   size_t listed_ ABSL_GUARDED_BY(mu_) = 0;  // by the latest listing
+  bool period_listed_ ABSL_GUARDED_BY(mu_) = false;
   bool listing_ ABSL_GUARDED_BY(mu_) = false;
 };
 

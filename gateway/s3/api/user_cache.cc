@@ -53,9 +53,9 @@ absl::StatusOr<iam::Principal> UserCache::PrincipalOf(const Entry& entry) {
   principal.claims = user.claims;
   principal.manages_keys = user.manages_keys;
   principal.minio_rules = user.minio_rules;
+  principal.attached.reserve(user.policies.size() + user.groups.size());
   for (const std::string& name : user.policies) RETURN_IF_ERROR(Attach(name, "", principal));
   for (const std::string& name : user.groups) {
-    if (!client::ValidateGroupName(name).ok()) continue;
     const auto read = [&](uint64_t& generation) {
       absl::StatusOr<client::UserGroup> group = client::UserGroups(client_).Find(name);
       if (group.ok()) generation = group->generation;
@@ -75,7 +75,6 @@ absl::StatusOr<iam::Principal> UserCache::PrincipalOf(const Entry& entry) {
 
 absl::Status UserCache::Attach(const std::string& name, const std::string& group,
                                iam::Principal& principal) {
-  if (!client::ValidatePolicyName(name).ok()) return absl::OkStatus();
   const auto read = [&](uint64_t& generation) -> absl::StatusOr<iam::Policy> {
     ASSIGN_OR_RETURN(const client::NamedPolicy named, client::NamedPolicies(client_).Find(name));
     generation = named.generation;

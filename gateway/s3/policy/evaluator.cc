@@ -73,15 +73,17 @@ bool ConditionsHold(const Statement& statement, const AccessRequest& request) {
 }
 
 // In MinIO, BUCKET/* also names the bucket.
-bool CoversResource(const Statement& statement, const AccessRequest& request,
-                    const std::string& arn, bool as_minio) {
+// Computes `arn` if it is empty.
+bool CoversResource(const Statement& statement, const AccessRequest& request, std::string& arn,
+                    bool as_minio) {
+  if (arn.empty()) arn = ResourceArn(request.action, request.bucket, request.key);
   const bool matches = MatchesAny(statement.resources, arn, request.context) ||
                        (as_minio && request.action.scope == Action::Scope::kBucket &&
                         MatchesAny(statement.resources, arn + "/", request.context));
   return matches != statement.not_resource;
 }
 
-bool Applies(const Statement& statement, const AccessRequest& request, const std::string& arn,
+bool Applies(const Statement& statement, const AccessRequest& request, std::string& arn,
              bool as_minio) {
   const bool named = absl::c_any_of(statement.principals, [&](const std::string& name) {
     return NamesPrincipal(name, request.principal);
@@ -105,7 +107,7 @@ struct Verdict {
 Verdict Judge(const Policy* policy, const AccessRequest& request, bool as_minio) {
   Verdict verdict;
   if (policy == nullptr) return verdict;
-  const std::string arn = ResourceArn(request.action, request.bucket, request.key);
+  std::string arn;
   for (const Statement& statement : policy->statements) {
     const Statement*& first = statement.allows ? verdict.allow : verdict.deny;
     if (first == nullptr && Applies(statement, request, arn, as_minio)) first = &statement;

@@ -95,6 +95,10 @@ bool Pattern::Matches(absl::string_view text, const Context& context) const {
 
 // Only the last * is ever retried, so the time is at most the product of the two lengths.
 bool Pattern::MatchSymbols(const std::u16string& symbols, absl::string_view text) const {
+  // The names of actions have a common beginning.
+  if (!symbols.empty() && !text.empty() && symbols.back() < kAnyText &&
+      symbols.back() != SymbolOf(text.back(), ignores_case_))
+    return false;
   size_t next = 0;
   size_t after_star = symbols.npos;
   size_t star_end = 0;
