@@ -8,7 +8,7 @@ to a bucket with the feature and to one without, in alternating order. A ratio i
   history     GET of one key and ListObjectsV2 of its bucket, when that key has 100,000 versions and when it has one.
   encryption  PUT and GET in a bucket whose default is SSE-S3, and in one without encryption.
   identities  GETs of 1 KiB by the store's own key, and by users, of whom there are 10,000 with 100 named policies: by 32
-              of them, and by all in turn. Each user has one policy directly and one through a group."""
+              of them, and by all in turn. Each reads an object, and has a policy directly and one through a group."""
 
 import argparse
 import contextlib
@@ -151,8 +151,8 @@ def identities(store: Store) -> Rows:
         apply(users=[{"name": name, "secret": secret, "policies": [f"policy{number % POLICIES}"],
                       "groups": [f"group{(number + 1) % POLICIES}"]}
                      for number, (name, secret) in enumerate(keys[first:first + 1000], first)])
-    paths = [f"/bench/{number % POLICIES:02}/object" for number in range(count)]
-    store.put([store.sign("PUT", path) for path in paths[:POLICIES]], bytes(1024))
+    paths = [f"/bench/{number % POLICIES:02}/{number}" for number in range(count)]
+    store.put([store.sign("PUT", path) for path in paths], bytes(1024))
     own = [store.sign("GET", path) for path in paths]
     users = [presigned(f"{store.machine.host}:9000", "GET", path, key).removeprefix(store.machine.url)
              for path, key in zip(paths, keys)]
