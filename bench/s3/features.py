@@ -7,8 +7,9 @@ to a bucket with the feature and to one without, in alternating order. A ratio i
   versioning  PUTs that replace existing keys, in a versioned bucket and an unversioned one.
   history     GET of one key and ListObjectsV2 of its bucket, when that key has 100,000 versions and when it has one.
   encryption  PUT and GET in a bucket whose default is SSE-S3, and in one without encryption.
-  identities  GETs of 1 KiB by the store's own key, and by users, of whom there are 10,000 with 100 named policies: by 32
-              of them, and by all in turn. Each reads an object, and has a policy directly and one through a group."""
+  identities  GETs of 1 KiB in a store that has 10,000 users and 100 named policies. Each user reads an object, and has
+              one policy directly and one through a group. The same 32 users are compared with a store that has no
+              others; then 32 users, and all in turn, are compared with the store's own key."""
 
 import argparse
 import contextlib
@@ -89,12 +90,14 @@ class Store:
             raise RuntimeError(f"{method} of {size} bytes: {output}")
         return float(result["requests"] / result["us"] * 1e6)
 
-    def compare(self, case: str, method: str, sides: list[list[str]], size: int, connections: int) -> Rows:
-        """`sides` has the paths without the feature, then those with it."""
+    def compare(self, case: str, method: str, sides: list[list[str]], size: int, connections: int,
+                plain: "Store | None" = None) -> Rows:
+        """`sides` has the paths without the feature, which go to `plain` if there is one, then those with it."""
+        stores = [plain or self, self]
         rates: list[list[float]] = [[], []]
         for pair in range(self.arguments.rounds):
             for side in (0, 1) if pair % 2 == 0 else (1, 0):
-                rates[side].append(self.rate(method, sides[side], size, connections, self.arguments.seconds))
+                rates[side].append(stores[side].rate(method, sides[side], size, connections, self.arguments.seconds))
         ratios = [with_it / without for without, with_it in zip(*rates)]
         return [{"case": case, "without_per_s": statistics.median(rates[0]), "with_per_s": statistics.median(rates[1]),
                  "ratio": statistics.median(ratios), "lowest": min(ratios), "highest": max(ratios)}]
@@ -131,7 +134,8 @@ def encryption(store: Store) -> Rows:
     return store.compare_buckets(["bench", "encrypted"], ["GET", "PUT"])
 
 
-def identities(store: Store) -> Rows:
+def add_users(store: Store, count: int) -> tuple[list[str], list[str]]:
+    """Returns a GET for each user, signed by the store's own key and by the user."""
     def policy(number: int) -> dict[str, object]:
         arn = f"arn:aws:s3:::bench/{number:02}/*"
         return {"Version": "2012-10-17", "Statement": [
@@ -139,14 +143,14 @@ def identities(store: Store) -> Rows:
             {"Effect": "Allow", "Action": ["s3:GetObject", "s3:PutObject"], "Resource": arn},
             {"Effect": "Deny", "Action": "s3:DeleteObject", "Resource": arn}]}
 
-    count = store.arguments.users
+    policies = range(min(POLICIES, count + 1))
     keys = [(f"user{number:05}", f"secret{number:05}") for number in range(count)]
 
     def apply(**sections: list[dict[str, object]]) -> None:
         store.machine.output("ballast", "apply", "-", stdin=json.dumps(sections))
 
-    apply(policies=[{"name": f"policy{number}", "policy": policy(number)} for number in range(POLICIES)],
-          groups=[{"name": f"group{number}", "policies": [f"policy{number}"]} for number in range(POLICIES)])
+    apply(policies=[{"name": f"policy{number}", "policy": policy(number)} for number in policies],
+          groups=[{"name": f"group{number}", "policies": [f"policy{number}"]} for number in policies])
     for first in range(0, count, 1000):
         apply(users=[{"name": name, "secret": secret, "policies": [f"policy{number % POLICIES}"],
                       "groups": [f"group{(number + 1) % POLICIES}"]}
@@ -156,8 +160,19 @@ def identities(store: Store) -> Rows:
     own = [store.sign("GET", path) for path in paths]
     users = [presigned(f"{store.machine.host}:9000", "GET", path, key).removeprefix(store.machine.url)
              for path, key in zip(paths, keys)]
-    return [row for active in (32, count)
-            for row in store.compare(f"GET by {active:,} users", "GET", [own[:active], users[:active]], 0, 32)]
+    return own, users
+
+
+def identities(store: Store) -> Rows:
+    own, users = add_users(store, store.arguments.users)
+    with new_machines(store.arguments, "b") as (machine,):
+        machine.start(env=FOUNDER)
+        small = Store(machine, store.arguments)
+        rows = store.compare("32 users, to a store without others", "GET", [add_users(small, 32)[1], users[:32]], 0, 32,
+                             small)
+    for active in (32, len(users)):
+        rows += store.compare(f"{active:,} users, to the store's key", "GET", [own[:active], users[:active]], 0, 32)
+    return rows
 
 
 PARTS: dict[str, Callable[[Store], Rows]] = {
