@@ -40,6 +40,7 @@ class EndpointBuckets final : public BucketApi {
     request.bucket = bucket;
     if (!subresource.empty()) request.query = {{subresource, ""}};
     request.document = body;
+    if (method == "PUT" && subresource == "policy") request.headers[kPolicyScopeHeader] = "all";
     ASSIGN_OR_RETURN(s3::importer::StoreReply reply, store_.CallWithRetries(request));
     return std::move(reply.body);
   }

@@ -77,7 +77,13 @@ class LocalBuckets final : public BucketApi {
     }
     TextResponse sink;
     s3::Response response(sink, {});
-    const s3::Arguments arguments;
+    const s3::HeaderField scope[] = {{kPolicyScopeHeader, "all"}};
+    s3::Arguments arguments;
+    if (operation->name == "PutBucketPolicy") {
+      request.headers = scope;
+      ASSIGN_OR_RETURN(arguments, s3::Arguments::Parse(operation->parameters, request, query,
+                                                       operation->subresource, /*lists=*/false));
+    }
     const s3::Caller caller;
     s3::Call call{.request = request,
                   .arguments = arguments,

@@ -18,6 +18,9 @@ namespace ballast::apply {
 using AdminCall = std::function<absl::Status(const google::protobuf::Message& request,
                                              google::protobuf::Message& response)>;
 
+// Sent with each policy, so that it binds signed requests even in a bucket that came from MinIO.
+inline constexpr char kPolicyScopeHeader[] = "x-amz-ballast-policy-scope";
+
 class BucketApi {
  public:
   virtual ~BucketApi() = default;

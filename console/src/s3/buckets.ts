@@ -46,5 +46,9 @@ export async function getBucketPolicy(bucket: string): Promise<string> {
 /** An empty policy removes it. */
 export async function putBucketPolicy(bucket: string, policy: string): Promise<void> {
   const query = { policy: "" };
-  await (policy ? request("PUT", { bucket }, { query, body: policy }) : request("DELETE", { bucket }, { query }));
+  // It also binds signed requests in a bucket that came from MinIO.
+  const headers = { "x-amz-ballast-policy-scope": "all" };
+  await (policy
+    ? request("PUT", { bucket }, { query, headers, body: policy })
+    : request("DELETE", { bucket }, { query }));
 }

@@ -247,6 +247,11 @@ class IdentitiesTest(AdminCase):
         self.assertEqual([self.http().client.send("PUT", path, body="x").status for path in ("/data/k", "/data/other")], [403, 200])
         self.cli("policy", "set", "--bucket", "data", "-", stdin=text)
         self.writes("AccessDenied", "alice")
+        self.root.client.send("PUT", "/data", {"policy": ""}, headers=scope, body=text)
+        self.writes("OK", "alice")
+        denial = policy(statement("Deny", "s3:PutObject", "data/*", Principal="*"))
+        self.cli("apply", "-", stdin=json.dumps({"buckets": [{"name": "data", "policy": json.loads(denial)}]}))
+        self.writes("AccessDenied", "alice")
 
     def test_users_from_minio_keep_names_that_others_cannot_have(self):
         for name in ("_svc", "team/app", "app:1!"):
