@@ -16,7 +16,7 @@ from polling import poll_until
 
 SECRET = "a secret with spaces"
 DENIED = "PERMISSION_DENIED"
-RECORDS = TOP / "tests/e2e/upgrade/fixtures/identity-records.json"
+RECORDS = TOP / "tests/e2e/upgrade/fixtures/records/identities.json"
 
 
 def admin_policy(*actions):
