@@ -85,9 +85,10 @@ absl::StatusOr<Reach> ReachOf(const Method& method, const Grant& grant) {
     return absl::PermissionDeniedError(text);
   const s3::iam::Principal& principal = *grant.principal;
   // The new key, or one whose secret or limits it changes, could have more rights than these credentials.
-  if (needed.own_keys() && method.audited() && principal.narrowed())
+  if (needed.own_keys() && method.audited() && principal.narrowed()) {
     return absl::PermissionDeniedError(
         absl::StrCat(text, "; a session or a key with limits manages no keys"));
+  }
   const std::string action(grant.action.empty() ? needed.action() : grant.action);
   const s3::iam::Decision decision = s3::iam::EvaluateAdmin(principal, action, grant.context);
   if (decision.allowed) return Reach::kUsers;

@@ -142,9 +142,10 @@ class DocumentReader {
     if (const auto flag = fields.Flag("read_only")) key.set_read_only(*flag);
     if (const auto names = fields.Texts("buckets")) {
       // A template's empty list must not open every bucket.
-      if (names->empty())
+      if (names->empty()) {
         problems_.Add(fields.Find("buckets")->line,
                       "'buckets' is empty; write 'buckets: [\"*\"]' for all buckets");
+      }
       SetNames(*names == std::vector<std::string>{"*"} ? std::vector<std::string>() : *names,
                *key.mutable_buckets());
     }

@@ -83,9 +83,10 @@ class IdentityImport {
   template <typename Names>
   std::string Missing(const char* kind, const Names& names) const {
     for (const std::string& name : names) {
-      if (left_out_.contains({kind, name}))
+      if (left_out_.contains({kind, name})) {
         return absl::StrCat("its ", kind, " ", name,
                             " is left out, so it is neither created nor changed");
+      }
     }
     return "";
   }

@@ -206,9 +206,10 @@ class KeyImport {
       if (entry.is_marker) continue;
       ASSIGN_OR_RETURN(const bool same,
                        HasSameTags(job_, work_.key, entry, work_.destination[copy]));
-      if (!same)
+      if (!same) {
         return absl::FailedPreconditionError(
             "its copy has other tags; --refresh-tags replaces them");
+      }
     }
     return job_.consume(work_.source);
   }

@@ -33,9 +33,10 @@ constexpr size_t kOwnKeysMax = 1000;
 
 // `user` is empty for the store's own account.
 absl::Status CheckMayManage(const Call& call, const std::string& user) {
-  if (call.reach == Reach::kOwnKeys && user != call.account)
+  if (call.reach == Reach::kOwnKeys && user != call.account) {
     return absl::PermissionDeniedError(absl::StrCat(
         "without an admin: action, users manage only their own keys, with --user ", call.account));
+  }
   return call.reach != Reach::kStore && user.empty() ? StoreKeyDenied() : absl::OkStatus();
 }
 
@@ -107,9 +108,10 @@ absl::StatusOr<api::AccessKey> CreateKey(Call& call, const api::CreateKeyRequest
   RETURN_IF_ERROR(CheckIdIsNoUser(call, wanted));
   if (call.reach == Reach::kOwnKeys) {
     ASSIGN_OR_RETURN(const auto own, client::AccessKeys(call.client).ListOf(wanted.user));
-    if (own.size() >= kOwnKeysMax)
+    if (own.size() >= kOwnKeysMax) {
       return absl::FailedPreconditionError(
           absl::StrCat("a user can create up to ", kOwnKeysMax, " keys; remove some first"));
+    }
   }
   client::AccessKeys keys(call.client);
   const bool adopts =

@@ -122,9 +122,10 @@ absl::StatusOr<api::AttachPoliciesResponse> AttachPolicies(
   if (request.has_user() == request.has_group())
     return absl::InvalidArgumentError("give either --user or --group");
   for (const std::string& name : request.attach()) {
-    if (absl::c_linear_search(request.detach(), name))
+    if (absl::c_linear_search(request.detach(), name)) {
       return absl::InvalidArgumentError(
           absl::StrCat("policy '", name, "' is both attached and detached"));
+    }
     RETURN_IF_ERROR(client::NamedPolicies(call.client).Find(name).status());
   }
   api::AttachPoliciesResponse response;

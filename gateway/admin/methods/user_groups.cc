@@ -49,9 +49,10 @@ absl::StatusOr<api::PutUserGroupResponse> PutUserGroup(Call& call,
                                                        const api::PutUserGroupRequest& request) {
   client::Users users(call.client);
   for (const std::string& name : request.add_members()) {
-    if (absl::c_linear_search(request.remove_members(), name))
+    if (absl::c_linear_search(request.remove_members(), name)) {
       return absl::InvalidArgumentError(
           absl::StrCat("user '", name, "' is both added and removed"));
+    }
     ASSIGN_OR_RETURN(const client::User user, users.Find(name));
     if (!user.provider.empty()) return SetByProvider(user);
   }

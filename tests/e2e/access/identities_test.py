@@ -38,21 +38,34 @@ class IdentitiesTest(AdminCase):
         self.assertEqual(outcome.code, code, f"{method} {fields}: {outcome.text}")
 
     def cli(self, *arguments, stdin="", status=0):
-        done = subprocess.run([BINARIES / "ballast", "--cluster", self.addresses["BALLAST_CLUSTER"], *arguments],
-                              input=stdin, text=True, capture_output=True, timeout=CALL_SECONDS, check=False)
+        done = subprocess.run(
+            [BINARIES / "ballast", "--cluster", self.addresses["BALLAST_CLUSTER"], *arguments],
+            input=stdin,
+            text=True,
+            capture_output=True,
+            timeout=CALL_SECONDS,
+            check=False,
+        )
         self.assertEqual(done.returncode, status, done.stderr)
         return done.stdout if status == 0 else done.stderr
 
     def client(self, key, secret=SECRET, token=None, service="s3"):
-        client = boto3.client(service, endpoint_url=self.url, region_name="us-east-1", aws_access_key_id=key,
-                              aws_secret_access_key=secret, aws_session_token=token,
-                              config=Config(proxies={}, retries={"total_max_attempts": 1}))
+        client = boto3.client(
+            service,
+            endpoint_url=self.url,
+            region_name="us-east-1",
+            aws_access_key_id=key,
+            aws_secret_access_key=secret,
+            aws_session_token=token,
+            config=Config(proxies={}, retries={"total_max_attempts": 1}),
+        )
         self.addCleanup(client.close)
         return client
 
     def session(self, key, secret=SECRET):
         given = self.client(key, secret, service="sts").assume_role(
-            RoleArn="arn:aws:iam::0:role/anything", RoleSessionName="test")["Credentials"]
+            RoleArn="arn:aws:iam::0:role/anything", RoleSessionName="test"
+        )["Credentials"]
         return given["AccessKeyId"], given["SecretAccessKey"], given["SessionToken"]
 
     def writes(self, expected, *key, bucket="data"):
@@ -81,14 +94,18 @@ class IdentitiesTest(AdminCase):
         self.assertEqual(self.cli("policy", "attach", "data", "--group", "staff"), "policies of staff: data\n")
         self.writes("OK", "alice")
         self.writes("AccessDenied", "alice", bucket="other")
-        self.assertIn("allowed: policy 'data' of group 'staff' allows it in statement 1",
-                      self.cli("explain", "access", "PutObject", "data/k", "--user", "alice"))
+        self.assertIn(
+            "allowed: policy 'data' of group 'staff' allows it in statement 1",
+            self.cli("explain", "access", "PutObject", "data/k", "--user", "alice"),
+        )
         self.assertRegex(self.cli("user", "list"), r"alice .* group staff .* data: write")
 
         self.cli("policy", "attach", "frozen", "--user", "alice")
         self.writes("AccessDenied", "alice")
         decision = json.loads(self.cli("--json", "explain", "access", "PutObject", "data/k", "--key", "alice"))
-        self.assertEqual((decision["basis"], decision["policy"], decision.get("group")), ("named_policy", "frozen", None))
+        self.assertEqual(
+            (decision["basis"], decision["policy"], decision.get("group")), ("named_policy", "frozen", None)
+        )
         self.assertIn("attached to user 'alice'", self.cli("policy", "delete", "frozen", status=1))
         self.cli("policy", "detach", "frozen", "--user", "alice")
         self.cli("policy", "delete", "frozen")
@@ -118,7 +135,9 @@ class IdentitiesTest(AdminCase):
     def test_disabling_ends_keys_and_their_sessions_and_a_change_keeps_the_rest(self):
         self.user("alice", "readwrite")
         narrow = policy(statement("Allow", "s3:*", "data/*"))
-        self.cli("key", "create", "--user", "alice", "--id", "app", "--secret", "app-secret", "--policy", "-", stdin=narrow)
+        self.cli(
+            "key", "create", "--user", "alice", "--id", "app", "--secret", "app-secret", "--policy", "-", stdin=narrow
+        )
         app = ("app", "app-secret")
         self.writes("OK", *app)
         self.cli("key", "set", "app", "--name", "backup")
@@ -161,8 +180,10 @@ class IdentitiesTest(AdminCase):
 
         everything = policy(statement("Allow", "s3:*", "*"), {"Effect": "Allow", "Action": "admin:*"})
         self.ok(self.root, "AttachPolicies", user="alice", attach=["consoleAdmin"])
-        narrowed = [self.ok(alice, "CreateKey", user="alice", **limit)
-                    for limit in ({"policy": everything}, {"read_only": True}, {"buckets": ["data"]})]
+        narrowed = [
+            self.ok(alice, "CreateKey", user="alice", **limit)
+            for limit in ({"policy": everything}, {"read_only": True}, {"buckets": ["data"]})
+        ]
         for caller in [self.http(one["id"], one["secret"]) for one in narrowed] + [self.http(*self.session("alice"))]:
             self.refused(caller, "CreateKey", user="alice")
             self.refused(caller, "UpdateKey", id=narrowed[0]["id"], policy="")
@@ -170,23 +191,35 @@ class IdentitiesTest(AdminCase):
         bob = self.http("bob", SECRET)
         self.refused(bob, "UpdateKey", id="bob", secret="bob's second", expires="1h")
         self.ok(bob, "UpdateKey", id="bob", secret="bob's second")
-        self.ok(self.root, "SetPolicy", user="bob", policy=policy({"Effect": "Deny", "Action": "admin:CreateServiceAccount"}))
+        self.ok(
+            self.root,
+            "SetPolicy",
+            user="bob",
+            policy=policy({"Effect": "Deny", "Action": "admin:CreateServiceAccount"}),
+        )
         bob = self.http("bob", "bob's second")
         poll_until(lambda: bob.admin("CreateKey", {"user": "bob"}).code == DENIED, CALL_SECONDS, "the Deny holds")
 
     def test_an_action_opens_exactly_the_methods_that_declare_it(self):
         document = json.loads((TOP / "protos/admin_openapi.json").read_text())
-        actions = {path["post"]["operationId"]: path["post"]["x-ballast-action"]
-                   for path in document["paths"].values() if "post" in path}
+        actions = {
+            path["post"]["operationId"]: path["post"]["x-ballast-action"]
+            for path in document["paths"].values()
+            if "post" in path
+        }
         self.assertEqual(set(actions), set(admin_methods()))
         # They would give the cluster's own credentials or secrets.
-        self.assertEqual({name for name, action in actions.items() if not action},
-                         {"AddDisk", "Backup", "ChangeMember", "Invite", "IssueCredentials", "JoinGroup", "Secure"})
+        self.assertEqual(
+            {name for name, action in actions.items() if not action},
+            {"AddDisk", "Backup", "ChangeMember", "Invite", "IssueCredentials", "JoinGroup", "Secure"},
+        )
         for number, allowed in enumerate(("admin:*", "admin:ServerInfo", "admin:CreateUser", "admin:Unknown")):
             self.ok(self.root, "PutNamedPolicy", name=f"policy{number}", policy=admin_policy(allowed))
             caller = self.user(f"user{number}", f"policy{number}")
             opened = {name for name in actions if caller.admin_with_unknown_field(name).code != DENIED}
-            self.assertEqual(opened, {name for name, action in actions.items() if action and allowed in (action, "admin:*")})
+            self.assertEqual(
+                opened, {name for name, action in actions.items() if action and allowed in (action, "admin:*")}
+            )
 
     def test_an_administrator_by_policy_does_not_reach_the_stores_own_keys(self):
         admin = self.user("admin", "consoleAdmin")
@@ -207,8 +240,10 @@ class IdentitiesTest(AdminCase):
     def test_an_import_changes_nothing_or_leaves_out_whoever_would_gain_a_right(self):
         identities = {
             "policies": [{"name": "broken", "policy": "{"}],
-            "groups": [{"name": "limited", "policies": {"names": ["broken"]}, "members": ["bob"]},
-                       {"name": "staff", "policies": {"names": ["readwrite"]}, "members": ["alice", "bob"]}],
+            "groups": [
+                {"name": "limited", "policies": {"names": ["broken"]}, "members": ["bob"]},
+                {"name": "staff", "policies": {"names": ["readwrite"]}, "members": ["alice", "bob"]},
+            ],
             "users": [{"name": "alice", "secret": SECRET}, {"name": "bob", "secret": SECRET}],
             "keys": [{"id": "of-bob", "user": "bob", "secret": SECRET}],
         }
@@ -237,14 +272,24 @@ class IdentitiesTest(AdminCase):
     def test_a_policy_for_anonymous_requests_neither_binds_nor_helps_signed_ones(self):
         self.user("alice", "readwrite")
         self.user("bob")
-        text = policy(statement("Allow", "s3:PutObject", "data/*", Principal="*"),
-                      statement("Deny", "s3:PutObject", "data/k", Principal="*"))
+        text = policy(
+            statement("Allow", "s3:PutObject", "data/*", Principal="*"),
+            statement("Deny", "s3:PutObject", "data/k", Principal="*"),
+        )
         scope = {"x-amz-ballast-policy-scope": "anonymous"}
-        for caller, headers, status in ((self.http("alice", SECRET), scope, 403), (self.root, scope, 204), (self.root, {}, 204)):
-            self.assertEqual(caller.client.send("PUT", "/data", {"policy": ""}, headers=headers, body=text).status, status)
+        for caller, headers, status in (
+            (self.http("alice", SECRET), scope, 403),
+            (self.root, scope, 204),
+            (self.root, {}, 204),
+        ):
+            self.assertEqual(
+                caller.client.send("PUT", "/data", {"policy": ""}, headers=headers, body=text).status, status
+            )
         self.writes("OK", "alice")
         self.writes("AccessDenied", "bob")
-        self.assertEqual([self.http().client.send("PUT", path, body="x").status for path in ("/data/k", "/data/other")], [403, 200])
+        self.assertEqual(
+            [self.http().client.send("PUT", path, body="x").status for path in ("/data/k", "/data/other")], [403, 200]
+        )
         self.cli("policy", "set", "--bucket", "data", "-", stdin=text)
         self.writes("AccessDenied", "alice")
         self.root.client.send("PUT", "/data", {"policy": ""}, headers=scope, body=text)

@@ -68,7 +68,8 @@ class ConsumeTest(DisksCase):
         report = self.convert("disk", "--consume", status=1)
         self.assertEqual((report["keys_consumed"], set(self.failures(report))), (9, {"rotten", "other"}))
         self.assertIn("no digest proves", self.notes(report)["by hand"])
-        self.assertEqual([path.name for path in self.paths("disk/[dlh]*/*")], ["by hand", "other", "retagged", "rotten"])
+        self.assertEqual([path.name for path in self.paths("disk/[dlh]*/*")],
+                         ["by hand", "other", "retagged", "rotten"])
         self.assertIn("other tags", self.notes(report)["retagged"])
         self.assertEqual(self.new.get_object(Bucket="data", Key="later/deep/copy")["Body"].read(),
                          b"later/deep/copy" * 50_000)

@@ -50,9 +50,10 @@ absl::Status RunPolicyList(client::Command& command) {
   ASSIGN_OR_RETURN(const auto response, command.Call<api::ListNamedPoliciesResponse>(request));
   client::Table table(std::vector(4, client::Table::Align::kLeft));
   table.Row({"policy", "built in", "groups", "users"});
-  for (const api::NamedPolicy& policy : response.policies())
+  for (const api::NamedPolicy& policy : response.policies()) {
     table.Row({policy.name(), policy.built_in() ? "yes" : "no", NamesText(policy.groups()),
                NamesText(policy.users())});
+  }
   return PrintEither(command, response, table.ToString());
 }
 

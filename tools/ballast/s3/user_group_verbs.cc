@@ -27,9 +27,10 @@ struct UserGroupFlags {
 std::string GroupsText(const google::protobuf::RepeatedPtrField<api::UserGroup>& groups) {
   client::Table table(std::vector(4, client::Table::Align::kLeft));
   table.Row({"group", "state", "policies", "members"});
-  for (const api::UserGroup& group : groups)
+  for (const api::UserGroup& group : groups) {
     table.Row({group.name(), group.disabled() ? "disabled" : "enabled", NamesText(group.policies()),
                NamesText(group.members())});
+  }
   return table.ToString();
 }
 
