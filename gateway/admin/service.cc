@@ -135,9 +135,10 @@ absl::Status Service::Run(const Method& method, const Requester& requester, Read
     return emit(response);
   };
 
-  absl::Status status = Authorize(method, requester.grant);
+  const absl::StatusOr<Reach> reach = ReachOf(method, requester.grant);
+  absl::Status status = reach.status();
   if (status.ok()) status = read(*request);
-  if (status.ok()) status = Execute(method, requester, *request, cancel, send);
+  if (status.ok()) status = Execute(method, requester, *reach, *request, cancel, send);
   // A script's next request can rely on the change.
   if (status.ok() && method.audited()) router_.rights().Forget();
   if (absl::IsCancelled(status) && stop_.cancelled())
@@ -146,7 +147,7 @@ absl::Status Service::Run(const Method& method, const Requester& requester, Read
   return status.ok() && held != nullptr ? emit(*held) : status;
 }
 
-absl::Status Service::Execute(const Method& method, const Requester& requester,
+absl::Status Service::Execute(const Method& method, const Requester& requester, Reach reach,
                               const Message& request, client::Cancellation* cancel, Emit emit) {
   std::atomic<int>& running = method.audited() ? changes_ : reads_;
   const absl::Cleanup done = [&running] { --running; };
@@ -181,7 +182,7 @@ absl::Status Service::Execute(const Method& method, const Requester& requester,
             .dial = options.dial,
             .may_change_reserved_keys = requester.grant.role != api::Access::ROLE_CLIENT,
             .tracer = &router_.tracer()};
-  ASSIGN_OR_RETURN(call.reach, ReachOf(method, requester.grant));
+  call.reach = reach;
   call.account = requester.account;
   call.access_key_id = requester.access_key_id;
   if (own == nullptr) call.controller_timeout = std::min(requester.timeout, kReadControllerTimeout);

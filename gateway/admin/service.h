@@ -77,8 +77,8 @@ class Service {
   s3::Router& router() { return router_; }
 
  private:
-  absl::Status Execute(const Method& method, const Requester& requester, const Message& request,
-                       client::Cancellation* cancel, Emit emit);
+  absl::Status Execute(const Method& method, const Requester& requester, Reach reach,
+                       const Message& request, client::Cancellation* cancel, Emit emit);
 
   client::Client& client_;
   const std::vector<std::string> controllers_;

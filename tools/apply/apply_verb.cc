@@ -12,6 +12,7 @@
 #include "absl/strings/str_join.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
+#include "gateway/s3/api/parameters.h"
 #include "tools/apply/provision.h"
 #include "tools/ballast/command.h"
 #include "tools/import/remote_store.h"
@@ -40,7 +41,9 @@ class EndpointBuckets final : public BucketApi {
     request.bucket = bucket;
     if (!subresource.empty()) request.query = {{subresource, ""}};
     request.document = body;
-    if (method == "PUT" && subresource == "policy") request.headers[kPolicyScopeHeader] = "all";
+    if (method == "PUT" && subresource == "policy") {
+      request.headers[std::string(s3::param::kPolicyScope.name)] = "all";
+    }
     ASSIGN_OR_RETURN(s3::importer::StoreReply reply, store_.CallWithRetries(request));
     return std::move(reply.body);
   }

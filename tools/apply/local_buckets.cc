@@ -6,6 +6,7 @@
 #include "common/base/status_macros.h"
 #include "gateway/s3/api/call.h"
 #include "gateway/s3/api/encryption.h"
+#include "gateway/s3/api/parameters.h"
 #include "gateway/s3/operations.h"
 #include "tools/apply/store.h"
 
@@ -77,7 +78,7 @@ class LocalBuckets final : public BucketApi {
     }
     TextResponse sink;
     s3::Response response(sink, {});
-    const s3::HeaderField scope[] = {{kPolicyScopeHeader, "all"}};
+    const s3::HeaderField scope[] = {{s3::param::kPolicyScope.name, "all"}};
     s3::Arguments arguments;
     if (operation->name == "PutBucketPolicy") {
       request.headers = scope;

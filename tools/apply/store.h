@@ -18,13 +18,11 @@ namespace ballast::apply {
 using AdminCall = std::function<absl::Status(const google::protobuf::Message& request,
                                              google::protobuf::Message& response)>;
 
-// Sent with each policy, so that it binds signed requests even in a bucket that came from MinIO.
-inline constexpr char kPolicyScopeHeader[] = "x-amz-ballast-policy-scope";
-
 class BucketApi {
  public:
   virtual ~BucketApi() = default;
 
+  // Sends a policy with the scope "all", so that it binds signed requests even in a bucket from MinIO.
   // Returns the response's body. An empty `subresource` is the bucket itself.
   //   NOT_FOUND  there is no such bucket or setting
   virtual absl::StatusOr<std::string> Send(const std::string& method, const std::string& bucket,

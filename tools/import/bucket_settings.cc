@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
+#include "gateway/s3/api/parameters.h"
 #include "gateway/s3/model/object_lock.h"
 #include "tools/import/setting_documents.h"
 
@@ -63,16 +64,15 @@ absl::Status WriteSetting(const BucketJob& job, const char* subresource, std::st
 
 // MinIO applies a bucket's policy to anonymous requests only. Its Deny must not lock out applications here.
 absl::StatusOr<Headers> PolicyHeaders(const BucketJob& job, const std::string& policy) {
-  constexpr char kScope[] = "x-amz-ballast-policy-scope";
+  const std::string scope(param::kPolicyScope.name);
   if (!absl::StrContains(policy, "\"Deny\"")) return Headers();
   ASSIGN_OR_RETURN(const StoreReply reply,
                    job.source.CallWithRetries(job.Request().With("GET", {{"policy", ""}})));
-  if (HeaderOf(reply.headers, "server") != "MinIO" &&
-      HeaderOf(reply.headers, kScope) != "anonymous")
+  if (HeaderOf(reply.headers, "server") != "MinIO" && HeaderOf(reply.headers, scope) != "anonymous")
     return Headers();
   job.report.AddNote(job.bucket, "policy",
                      "as in the source, it applies to anonymous requests only");
-  return Headers{{kScope, "anonymous"}};
+  return Headers{{scope, "anonymous"}};
 }
 
 absl::Status TryCopySetting(const BucketJob& job, const Setting& setting,

@@ -206,7 +206,7 @@ absl::StatusOr<uint64_t> ProviderStore::Remove(const std::string& name) {
       !absl::IsNotFound(status))
     RETURN_IF_ERROR(status);
   // The record goes first: without it, no session or user of the provider works.
-  const absl::Status status = client_.Delete(RecordKey(name), {}).status();
+  const absl::Status status = client::Records(client_, kProviderDirectory).Remove(name);
   if (!absl::IsNotFound(status)) RETURN_IF_ERROR(status);
   ASSIGN_OR_RETURN(const uint64_t users, Accounts(client_).RemoveAll(name));
   if (!status.ok() && users == 0) return NoSuchProvider(name);
