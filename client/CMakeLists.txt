@@ -14,6 +14,7 @@ ballast_library(client_logic
           admin/capacity.cc admin/findings.cc admin/maintenance_findings.cc admin/metadata_findings.cc
           admin/node_findings.cc
           admin/protection.cc admin/savings.cc admin/server_names.cc admin/status_words.cc object/versions.cc
+          object/history.cc
   DEPS client_upload common_cli common_env common_retry common_routing common_security common_types)
 
 # Access keys, users, groups and named policies.

@@ -14,6 +14,9 @@ ballast_protos(MESSAGES ballast_protos SERVICES ballast_grpc
     uploads.proto
     events.proto
     versions.proto
+    object_info.proto
+    history.proto
+    replication.proto
     master_service.proto
     chunkserver_control_service.proto
     chunkserver_data_service.proto
@@ -25,6 +28,7 @@ ballast_protos(MESSAGES ballast_protos SERVICES ballast_grpc
     gateway_service.proto
     raft_service.proto
     shardctl_log.proto
+    master_history_log.proto
     master_parts_log.proto
     master_log.proto)
 

@@ -74,6 +74,7 @@ struct GetOptions {
   Cancellation* cancel = nullptr;
   Progress* progress = nullptr;
   std::optional<uint64_t> version_id = std::nullopt;  // absent: the current version
+  std::optional<v1::AsOf> as_of = std::nullopt;       // requires History::CheckSupported
 };
 
 struct GetResult {
@@ -118,6 +119,7 @@ struct ListOptions {
   std::string delimiter;
   size_t limit = 1000;  // of entries, >= 1
   Cancellation* cancel = nullptr;
+  std::optional<v1::AsOf> as_of = std::nullopt;  // as in GetOptions; not for lists of versions
 };
 
 struct ListResult {

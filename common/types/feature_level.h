@@ -17,9 +17,10 @@ namespace ballast {
 //   6   bucket notifications
 //   7   an imported modification time does not age the previous version; version ids are unique across keys
 //   8   restored metadata adopts stripes that were made after its backup; the erasure setting `compact`; large records
+//   9   deleted entries, snapshots, and replication to other stores
 using FeatureLevel = uint32_t;
 
 // The highest level that this build can apply.
-inline constexpr FeatureLevel kFeatureLevelSupported = 8;
+inline constexpr FeatureLevel kFeatureLevelSupported = 9;
 
 }  // namespace ballast

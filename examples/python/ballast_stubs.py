@@ -19,8 +19,9 @@ import tempfile
 from pathlib import Path
 
 TOP = Path(__file__).resolve().parents[2]
-NAMES = ("common", "errors", "events", "maintenance", "master_status", "protection", "uploads", "versions",
-         "pool_service", "shardctl_service", "master_service", "chunkserver_data_service")
+NAMES = ("common", "errors", "events", "history", "maintenance", "master_status", "object_info", "protection",
+         "replication", "uploads", "versions", "pool_service", "shardctl_service", "master_service",
+         "chunkserver_data_service")
 
 
 def _generate(folder):

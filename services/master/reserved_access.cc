@@ -6,6 +6,7 @@
 #include "common/base/status_macros.h"
 #include "common/rpc/process_security.h"
 #include "common/types/events.h"
+#include "common/types/history.h"
 #include "common/types/reserved_keys.h"
 
 namespace ballast::master {
@@ -50,7 +51,7 @@ absl::Status CheckOperation(const grpc::ServerContextBase& context,
 }  // namespace
 
 absl::Status CheckMayRead(const grpc::ServerContextBase& context, absl::string_view key) {
-  for (const absl::string_view prefix : {kAccessKeysPrefix, kWebhooksPrefix}) {
+  for (const absl::string_view prefix : {kAccessKeysPrefix, kWebhooksPrefix, kDestinationsPrefix}) {
     if (absl::StartsWith(key, prefix) && IsRestricted(context)) return Denied("read", prefix);
   }
   return absl::OkStatus();

@@ -7,6 +7,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/object/history.h"
 #include "client/object/object_lister.h"
 #include "client/object/uploads.h"
 #include "client/object/versions.h"
@@ -69,8 +70,16 @@ json ToJson(const Bucket& bucket) {
               {"website", bucket.website},
               {"transition_minimum", bucket.transition_minimum},
               {"policy_for_anonymous", bucket.policy_for_anonymous},
+              {"undo", bucket.undo},
+              {"snapshots", bucket.snapshots},
+              {"replication", bucket.replication},
+              {"view", bucket.view},
               {"closing", bucket.state == Bucket::State::kClosing},
               {"deleted", bucket.state == Bucket::State::kDeleted}};
+}
+
+bool HasHistoryRules(const Bucket& bucket) {
+  return !bucket.undo.empty() || !bucket.snapshots.empty() || !bucket.replication.empty();
 }
 
 // Whether a release that ignores the newer settings would allow what they forbid, store plaintext, or drop
@@ -88,8 +97,11 @@ bool NeedsNewRelease(const Bucket& bucket) {
 // Clients' texts need not be UTF-8.
 std::string Encode(const Bucket& bucket) {
   json record = ToJson(bucket);
-  // Such releases refuse a record in which a field has another type.
-  if (NeedsNewRelease(bucket)) record["public_read"] = json::array({bucket.public_read});
+  // Such releases refuse a record in which a field has another type. Release 0.3 unwraps only `public_read`.
+  if (HasHistoryRules(bucket) || !bucket.view.empty())
+    record["quota_bytes"] = json::array({bucket.quota_bytes});
+  if (NeedsNewRelease(bucket) || record["quota_bytes"].is_array())
+    record["public_read"] = json::array({bucket.public_read});
   // Those that unwrap it once would drop the notifications.
   if (!bucket.notification.empty()) record["public_read"] = json::array({record["public_read"]});
   return record.dump(-1, ' ', false, json::error_handler_t::replace);
@@ -97,8 +109,9 @@ std::string Encode(const Bucket& bucket) {
 
 absl::StatusOr<Bucket> Decode(const std::string& name, const std::string& text) {
   json record = json::parse(text, nullptr, /*allow_exceptions=*/false);
-  while (record.contains("public_read") && record["public_read"].is_array()) {
-    record["public_read"] = json(record["public_read"][0]);
+  for (const char* field : {"public_read", "quota_bytes"}) {
+    while (record.contains(field) && record[field].is_array())
+      record[field] = json(record[field][0]);
   }
   json fields = ToJson(Bucket{});
   bool sound = record.is_object();
@@ -132,7 +145,11 @@ absl::StatusOr<Bucket> Decode(const std::string& name, const std::string& text) 
                                              : Bucket::State::kOpen,
                 .website = fields["website"],
                 .transition_minimum = fields["transition_minimum"],
-                .policy_for_anonymous = fields["policy_for_anonymous"]};
+                .policy_for_anonymous = fields["policy_for_anonymous"],
+                .undo = fields["undo"],
+                .snapshots = fields["snapshots"],
+                .replication = fields["replication"],
+                .view = fields["view"]};
 }
 
 // The first objects must not be older than the history. After a failure, Lifecycle begins it.
@@ -250,7 +267,7 @@ absl::StatusOr<Bucket> Buckets::FindOrCreate(const Bucket& fresh) {
     }
     Bucket created = fresh;
     created.generation = 0;
-    created.rules_pending = !fresh.versioning.empty();
+    created.rules_pending = !fresh.versioning.empty() || HasHistoryRules(fresh);
     if (created.rules_pending) RETURN_IF_ERROR(CheckRulesSupported(fresh.name));
     ASSIGN_OR_RETURN(const bool stored, Store(created));
     if (!stored) continue;
@@ -312,7 +329,7 @@ absl::Status Buckets::Purge(const Bucket& deleted) {
       RETURN_IF_ERROR(client_.uploads().Abort(upload.upload_id()));
     }
   }
-  if (!deleted.versioning.empty() || !deleted.notification.empty()) {
+  if (!deleted.versioning.empty() || !deleted.notification.empty() || HasHistoryRules(deleted)) {
     v1::SetBucketRulesRequest none;
     none.set_bucket(deleted.name);
     none.set_revision(deleted.generation);
@@ -358,6 +375,7 @@ absl::Status Buckets::ChangeRules(const std::string& name,
     ASSIGN_OR_RETURN(Bucket bucket, FindCurrent(name));
     if (bucket.versioning.empty()) RETURN_IF_ERROR(CheckRulesSupported(name));
     RETURN_IF_ERROR(change(bucket));
+    if (HasHistoryRules(bucket)) RETURN_IF_ERROR(client::History(client_).CheckSupported());
     bucket.state = Bucket::State::kOpen;
     bucket.rules_pending = true;
     ASSIGN_OR_RETURN(const bool stored, Store(bucket));

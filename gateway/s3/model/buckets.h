@@ -33,7 +33,7 @@ struct Bucket {
   std::string object_lock = "";
   std::string versioning = "";    // "Enabled", "Suspended", or empty if it never was versioned
   std::string notification = "";  // XML; empty if it never had a configuration
-  // Some shards may not have the current versioning, object_lock and notification yet.
+  // Some shards may not have the current settings of ChangeRules yet.
   bool rules_pending = false;
   uint64_t quota_bytes = 0;  // 0: none
   // Change these and public_read through model/stored_access.h.
@@ -55,6 +55,11 @@ struct Bucket {
   std::string website = "";             // XML
   std::string transition_minimum = "";  // given with `lifecycle`; empty: the default
   bool policy_for_anonymous = false;    // signed requests ignore `policy`, as in MinIO
+  // JSON. Each is empty if the bucket never had the setting, and needs ChangeRules and feature level 9.
+  std::string undo = "";
+  std::string snapshots = "";
+  std::string replication = "";
+  std::string view = "";  // JSON; not empty: this is a read-only view of another bucket
 };
 
 // Buckets: one small object each, below kReservedPrefix, as JSON. The objects of bucket B are called B/KEY, which
@@ -84,8 +89,8 @@ class Buckets {
   absl::Status TryChange(const std::string& name,
                          const std::function<absl::Status(Bucket&)>& change);
 
-  // The same for versioning, object_lock and notification. Returns when every shard enforces them
-  // (docs/internals/protocols/versions.md#bucket-rules).
+  // The same for versioning, object_lock, notification, undo, snapshots and replication. Returns when every
+  // shard enforces them (docs/internals/protocols/versions.md#bucket-rules).
   absl::Status ChangeRules(const std::string& name,
                            const std::function<absl::Status(Bucket&)>& change);
   // Finishes a ChangeRules that is in progress or was interrupted, and returns the current bucket.

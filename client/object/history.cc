@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/object/history.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <iterator>
+#include <limits>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "client/object/all_shards.h"
+#include "client/object/write_guard.h"
+#include "common/base/status_macros.h"
+#include "common/types/limits.h"
+
+namespace ballast::client {
+namespace {
+
+void AddHistory(const v1::GetHistoryResponse::Bucket& part, v1::GetHistoryResponse::Bucket& sum) {
+  sum.set_window_ms(part.window_ms());
+  sum.set_deleted_entries(sum.deleted_entries() + part.deleted_entries());
+  sum.set_deleted_bytes(sum.deleted_bytes() + part.deleted_bytes());
+  sum.set_complete_from_unix_ms(
+      std::max(sum.complete_from_unix_ms(), part.complete_from_unix_ms()));
+  for (const v1::GetHistoryResponse::SnapshotUsage& usage : part.snapshots()) {
+    const auto known = absl::c_find_if(*sum.mutable_snapshots(),
+                                       [&](const auto& other) { return other.id() == usage.id(); });
+    if (known == sum.mutable_snapshots()->end()) {
+      *sum.add_snapshots() = usage;
+    } else {
+      known->set_versions(known->versions() + usage.versions());
+      known->set_bytes(known->bytes() + usage.bytes());
+    }
+  }
+}
+
+void AddBacklog(const v1::GetReplicationBacklogResponse::Backlog& part,
+                v1::GetReplicationBacklogResponse::Backlog& sum) {
+  if (part.keys() > 0 && (sum.keys() == 0 || part.oldest_unix_ms() < sum.oldest_unix_ms())) {
+    sum.set_oldest_unix_ms(part.oldest_unix_ms());
+  }
+  sum.set_target(part.target());
+  sum.set_bucket(part.bucket());
+  sum.set_shard_count(sum.shard_count() + part.shard_count());
+  sum.set_keys(sum.keys() + part.keys());
+  sum.set_bytes(sum.bytes() + part.bytes());
+  sum.set_failing_keys(sum.failing_keys() + part.failing_keys());
+  sum.set_first_copy(sum.first_copy() || part.first_copy());
+}
+
+bool IsEntryBefore(const v1::DeletedEntry& a, const v1::DeletedEntry& b) {
+  return a.object().key() != b.object().key() ? a.object().key() < b.object().key()
+                                              : a.object().generation() > b.object().generation();
+}
+
+}  // namespace
+
+absl::Status History::CheckSupported() {
+  return ExplainOldMaster(
+      AskAllShards<v1::GetHistoryResponse>(client_.metadata(), v1::GetHistoryRequest(), control_)
+          .status());
+}
+
+absl::StatusOr<std::vector<v1::GetHistoryResponse::Bucket>> History::Get(
+    const std::vector<std::string>& buckets) {
+  std::vector<v1::GetHistoryResponse::Bucket> sums(buckets.size());
+  for (size_t first = 0; first < buckets.size(); first += kUsageBucketsMax) {
+    const size_t count = std::min(kUsageBucketsMax, buckets.size() - first);
+    v1::GetHistoryRequest request;
+    for (size_t i = 0; i < count; ++i) request.add_buckets(buckets[first + i]);
+    const auto responses =
+        AskAllShards<v1::GetHistoryResponse>(client_.metadata(), request, control_);
+    RETURN_IF_ERROR(ExplainOldMaster(responses.status()));
+    for (const v1::GetHistoryResponse& response : *responses) {
+      if (static_cast<size_t>(response.buckets_size()) != count) {
+        return absl::InternalError("a master reported the history of other buckets");
+      }
+      for (size_t i = 0; i < count; ++i) {
+        AddHistory(response.buckets(static_cast<int>(i)), sums[first + i]);
+      }
+    }
+  }
+  return sums;
+}
+
+absl::StatusOr<v1::ListDeletedResponse> History::ListDeleted(
+    const v1::ListDeletedRequest& request) {
+  auto pages = AskAllShards<v1::ListDeletedResponse>(client_.metadata(), request, control_);
+  RETURN_IF_ERROR(ExplainOldMaster(pages.status()));
+  std::vector<v1::DeletedEntry> all;
+  std::optional<v1::DeletedEntry> last;  // beyond it, some group's entries are missing
+  for (v1::ListDeletedResponse& page : *pages) {
+    if (page.more() && !page.entries().empty() &&
+        (!last.has_value() || IsEntryBefore(*page.entries().rbegin(), *last))) {
+      last = *page.entries().rbegin();
+    }
+    absl::c_move(*page.mutable_entries(), std::back_inserter(all));
+  }
+  if (pages->size() > 1) absl::c_sort(all, IsEntryBefore);
+  const size_t limit = request.limit() == 0 ? kListPageMax : request.limit();
+  v1::ListDeletedResponse merged;
+  merged.set_more(last.has_value() || all.size() > limit);
+  all.resize(std::min(all.size(), limit));
+  for (v1::DeletedEntry& entry : all) {
+    if (last.has_value() && IsEntryBefore(*last, entry)) break;
+    *merged.add_entries() = std::move(entry);
+  }
+  return merged;
+}
+
+absl::StatusOr<v1::RestoreDeletedResponse> History::Restore(
+    const v1::RestoreDeletedRequest& request, const WriteGuard& guard) {
+  auto response =
+      MutateGuarded<v1::RestoreDeletedResponse>(client_.metadata(), guard, request, control_);
+  RETURN_IF_ERROR(ExplainOldMaster(response.status()));
+  return response;
+}
+
+absl::StatusOr<std::map<uint64_t, TargetBacklog>> History::Backlog(
+    const std::vector<uint64_t>& targets) {
+  v1::GetReplicationBacklogRequest request;
+  request.mutable_targets()->Add(targets.begin(), targets.end());
+  const auto responses =
+      AskAllShards<v1::GetReplicationBacklogResponse>(client_.metadata(), request, control_);
+  RETURN_IF_ERROR(ExplainOldMaster(responses.status()));
+  ASSIGN_OR_RETURN(const uint32_t shard_count, client_.metadata().routing().ShardCount());
+  std::map<uint64_t, TargetBacklog> backlogs;
+  uint64_t counted_unix_ms = std::numeric_limits<uint64_t>::max();
+  for (const v1::GetReplicationBacklogResponse& response : *responses) {
+    counted_unix_ms = std::min(counted_unix_ms, response.unix_ms());
+    for (const auto& part : response.backlogs()) AddBacklog(part, backlogs[part.target()].sum);
+  }
+  for (auto& [target, backlog] : backlogs) {
+    const auto& sum = backlog.sum;
+    if (sum.first_copy() || sum.shard_count() != shard_count) continue;
+    const uint64_t end_unix_ms =
+        sum.keys() == 0 ? counted_unix_ms : std::min(counted_unix_ms, sum.oldest_unix_ms());
+    backlog.complete_unix_ms = std::max<uint64_t>(end_unix_ms, 1) - 1;
+  }
+  return backlogs;
+}
+
+}  // namespace ballast::client
