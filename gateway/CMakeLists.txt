@@ -1,4 +1,5 @@
 add_subdirectory(json)
 add_subdirectory(s3)
+add_subdirectory(transfer)
 add_subdirectory(admin)
 add_subdirectory(rpc)

@@ -29,7 +29,7 @@ GATEWAY_PURE = (r"gateway/json/(protocol/(?!dispatcher|message_queue|standard_st
                 r"embedded/(adopted_chunks|config_history|reported_usage|shard_owners)|"
                 r"remote/(cluster_views|replica_lists|server_id))")
 # What only decides.
-PURE = rf"services/\w+/core/|services/master/({'|'.join(MASTER_ROOMS)})/|{GATEWAY_PURE}"
+PURE = rf"(services/\w+|gateway/replication)/core/|services/master/({'|'.join(MASTER_ROOMS)})/|{GATEWAY_PURE}"
 
 # What a core must not touch: threads, clocks, files, chance, the log, the network.
 IMPURE = re.compile(
@@ -49,9 +49,9 @@ ONLY_IN = [
     (r"^yaml-cpp/", r"tools/apply/"),
     (r"^cjose/", r"gateway/s3/oidc/|tests/"),
     (r"^(highwayhash/|msgpack)", r"tools/import/|tests/"),
-    (r"^curl/", r"gateway/s3/(http/curl_handles|notify/|oidc/)|tools/import/"),
+    (r"^curl/", r"gateway/s3/(http/curl_handles|notify/|oidc/)|gateway/transfer/"),
     (r"^rocksdb/", r"common/store/rocks_"),
-    (r"^pugixml", r"gateway/s3/|tools/"),
+    (r"^pugixml", r"gateway/(s3|transfer|replication)/|tools/"),
     (r"^xxhash\.h$", r"common/routing/|gateway/s3/body/checksum\.cc|tools/import/|tests/"),
     (r"^(grpc|grpcpp)/|\.grpc\.pb\.h$",
      rf"(?!{PURE})(common/rpc/|common/raft/|services/|client/|gateway/|tools/|node/|bench/|tests/|cmake/)"),
@@ -87,12 +87,15 @@ RULES = [
     *[(rf"services/{s}/", [r"common/", MESSAGES, STUBS, rf"services/({s}/|server_main)"]) for s in SERVICES],
     (r"services/server_main", [r"common/", r"services/server_main"]),
     (r"tools/backup/", [r"common/", r"client/", r"services/", r"tools/", MESSAGES]),
-    (r"tools/", [r"common/", r"client/", r"gateway/(admin|s3)/", r"tools/", MESSAGES]),
+    (r"tools/", [r"common/", r"client/", r"gateway/(admin|replication|transfer|s3)/", r"tools/", MESSAGES]),
     (r"node/",
      [r"common/", r"client/", r"services/", MESSAGES, STUBS, r"node/", r"gateway/s3/\w+\.h", r"gateway/s3/model/",
       r"gateway/s3/console/(waiting_)?console\.h", r"gateway/rpc/services\.h", r"tools/(apply|backup|import)/"]),
-    (r"gateway/rpc/", [r"common/", r"client/", MESSAGES, r"gateway/(rpc|admin)/", S3_CORE]),
-    (r"gateway/admin/", [r"common/", r"client/", MESSAGES, r"gateway/admin/", S3_CORE]),
+    (r"gateway/rpc/", [r"common/", r"client/", MESSAGES, r"gateway/(rpc|admin|replication|transfer)/", S3_CORE]),
+    (r"gateway/admin/", [r"common/", r"client/", MESSAGES, r"gateway/(admin|replication|transfer)/", S3_CORE]),
+    (r"gateway/replication/core/", [BASE, TYPES, MESSAGES, r"gateway/replication/core/"]),
+    (r"gateway/replication/", [r"common/", r"client/", MESSAGES, r"gateway/(replication|transfer)/", S3_CORE]),
+    (r"gateway/transfer/", [r"common/", r"client/", MESSAGES, r"gateway/transfer/", S3_CORE]),
     (r"gateway/s3/(console/|main\.cc)", [r"common/", r"client/", MESSAGES, r"gateway/(s3|admin|rpc)/"]),
     (GATEWAY_PURE,
      [BASE, TYPES, ROUTING, MESSAGES, GATEWAY_PURE, r"gateway/json/(cluster_backend|cut_text)\.h"]),

@@ -13,9 +13,9 @@
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/api/parameters.h"
+#include "gateway/transfer/remote_store.h"
 #include "tools/apply/provision.h"
 #include "tools/ballast/command.h"
-#include "tools/import/remote_store.h"
 
 namespace ballast::apply {
 namespace {

@@ -16,9 +16,9 @@
 #include "common/base/status_macros.h"
 #include "gateway/admin/contract.h"
 #include "gateway/s3/http/response.h"
+#include "gateway/transfer/remote_store.h"
 #include "google/protobuf/message.h"
 #include "tools/ballast/cli_options.h"
-#include "tools/import/remote_store.h"
 
 namespace ballast::s3::importer {
 struct StoreOptions;

@@ -23,6 +23,8 @@
 #include "common/env/clock.h"
 #include "common/rpc/server_call.h"
 #include "common/rpc/shardctl_client.h"
+#include "gateway/transfer/http_client.h"
+#include "gateway/transfer/remote_store.h"
 #include "protos/admin_service.pb.h"
 #include "protos/shardctl_service.pb.h"
 #include "tools/ballast/command.h"
@@ -32,8 +34,6 @@
 #include "tools/ballast/objects/s3_names.h"
 #include "tools/ballast/output/json_output.h"
 #include "tools/ballast/output/text_output.h"
-#include "tools/import/http_client.h"
-#include "tools/import/remote_store.h"
 
 namespace ballast::client {
 namespace {

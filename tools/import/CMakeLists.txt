@@ -1,9 +1,6 @@
 # `ballast import`.
 
-# Its decisions and documents. Pure.
-ballast_library(s3_import_logic
-  SOURCES etags.cc key_plan.cc listing_page.cc selection.cc setting_documents.cc
-  DEPS s3_documents)
+ballast_library(s3_import_logic SOURCES selection.cc DEPS s3_transfer_logic)
 
 # The reader of MinIO's disks.
 ballast_library(minio_disks
@@ -16,14 +13,13 @@ target_compile_definitions(minio_disks PUBLIC MSGPACK_NO_BOOST)
 if(BALLAST_GRPC)
   # Copies from one store to another.
   ballast_library(s3_import_core
-    SOURCES bucket_import.cc bucket_pass.cc bucket_settings.cc http_client.cc key_import.cc key_lister.cc
-            remote_store.cc report.cc store.cc version_attributes.cc version_copy.cc
-    DEPS s3_import_logic client s3_curl)
+    SOURCES bucket_import.cc bucket_pass.cc key_import.cc
+    DEPS s3_import_logic s3_transfer)
   # MinIO's disks as a source; identities and quotas.
   ballast_library(disk_conversion
     SOURCES disk_conversion.cc disk_identities.cc disk_import.cc disk_store.cc disk_versions.cc identity_import.cc
-            local_store.cc store_import.cc
-    DEPS admin_methods minio_disks minio_encrypted_body minio_iam_archive s3_endpoint s3_import_core)
+            store_import.cc
+    DEPS admin_methods minio_disks minio_encrypted_body minio_iam_archive s3_import_core s3_local_store)
   ballast_library(s3_import
     ALONE import_verb.cc temporary_key.cc
     DEPS client_cli common_disk_arguments disk_conversion)

@@ -4,8 +4,8 @@
 #include <optional>
 
 #include "common/base/status_macros.h"
+#include "gateway/transfer/bucket_settings.h"
 #include "tools/import/bucket_pass.h"
-#include "tools/import/bucket_settings.h"
 
 namespace ballast::s3::importer {
 namespace {

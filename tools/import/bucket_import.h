@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "tools/import/job.h"
+#include "gateway/transfer/job.h"
 
 namespace ballast::s3::importer {
 

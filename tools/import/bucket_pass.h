@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "tools/import/job.h"
+#include "gateway/transfer/job.h"
 
 namespace ballast::s3::importer {
 

@@ -10,8 +10,8 @@
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "gateway/admin/methods/call.h"
+#include "gateway/transfer/local_store.h"
 #include "tools/import/disk_import.h"
-#include "tools/import/local_store.h"
 
 namespace ballast::s3::importer {
 namespace {

@@ -4,9 +4,9 @@
 #include "absl/status/statusor.h"
 #include "client/public/cancellation.h"
 #include "gateway/admin/minio/iam_archive.h"
+#include "gateway/transfer/report.h"
 #include "tools/import/disk_conversion.h"
 #include "tools/import/minio/deployment.h"
-#include "tools/import/report.h"
 
 namespace ballast::s3::importer {
 

@@ -7,11 +7,11 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "tools/import/job.h"
+#include "gateway/transfer/job.h"
+#include "gateway/transfer/store.h"
 #include "tools/import/minio/deployment.h"
 #include "tools/import/minio/system_files.h"
 #include "tools/import/selection.h"
-#include "tools/import/store.h"
 
 namespace ballast::s3::importer {
 

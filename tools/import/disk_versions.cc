@@ -18,10 +18,10 @@
 #include "gateway/s3/http/response.h"
 #include "gateway/s3/model/tags.h"
 #include "gateway/s3/model/xml.h"
+#include "gateway/transfer/version_attributes.h"
 #include "tools/import/minio/directory.h"
 #include "tools/import/minio/version_headers.h"
 #include "tools/import/minio/version_reader.h"
-#include "tools/import/version_attributes.h"
 
 namespace ballast::s3::importer {
 namespace {

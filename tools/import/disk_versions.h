@@ -5,8 +5,8 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "gateway/transfer/store.h"
 #include "tools/import/minio/stored_key.h"
-#include "tools/import/store.h"
 
 // Versions on MinIO's disks, as an import sees them.
 

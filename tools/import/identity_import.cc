@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
-#include "tools/import/setting_documents.h"
+#include "gateway/transfer/setting_documents.h"
 
 namespace ballast::s3::importer {
 namespace {

@@ -4,7 +4,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "gateway/admin/minio/iam_archive.h"
-#include "tools/import/remote_store.h"
+#include "gateway/transfer/remote_store.h"
 #include "tools/import/store_import.h"
 
 // Policies, groups, users and keys. Whatever is left out is a note in the report.

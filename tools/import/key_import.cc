@@ -9,9 +9,9 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
-#include "tools/import/etags.h"
-#include "tools/import/version_attributes.h"
-#include "tools/import/version_copy.h"
+#include "gateway/transfer/etags.h"
+#include "gateway/transfer/version_attributes.h"
+#include "gateway/transfer/version_copy.h"
 
 namespace ballast::s3::importer {
 namespace {

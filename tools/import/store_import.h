@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "gateway/transfer/job.h"
 #include "google/protobuf/message.h"
 #include "tools/import/bucket_import.h"
-#include "tools/import/job.h"
 #include "tools/import/selection.h"
 
 namespace ballast::s3::importer {

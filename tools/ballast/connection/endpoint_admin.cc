@@ -16,11 +16,11 @@
 #include "common/env/clock.h"
 #include "gateway/admin/contract.h"
 #include "gateway/admin/message_json.h"
+#include "gateway/transfer/http_client.h"
+#include "gateway/transfer/remote_store.h"
 #include "protos/admin_cluster.pb.h"
 #include "tools/ballast/command.h"
 #include "tools/ballast/connection/admin_clients.h"
-#include "tools/import/http_client.h"
-#include "tools/import/remote_store.h"
 
 namespace ballast::client {
 namespace {

@@ -7,8 +7,8 @@
 #include <string>
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "gateway/transfer/remote_store.h"
 #include "tools/ballast/cli_options.h"
-#include "tools/import/remote_store.h"
 
 namespace ballast::client {
 

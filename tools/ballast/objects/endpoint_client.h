@@ -8,8 +8,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "gateway/transfer/remote_store.h"
 #include "tools/ballast/command.h"
-#include "tools/import/remote_store.h"
 
 namespace ballast::client {
 

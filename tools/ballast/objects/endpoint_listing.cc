@@ -14,8 +14,8 @@
 #include "common/types/reserved_keys.h"
 #include "gateway/s3/http/uri_coding.h"
 #include "gateway/s3/model/xml.h"
+#include "gateway/transfer/listing_page.h"
 #include "tools/ballast/output/text_output.h"
-#include "tools/import/listing_page.h"
 
 namespace ballast::client {
 namespace {

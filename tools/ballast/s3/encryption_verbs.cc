@@ -19,12 +19,12 @@
 #include "gateway/s3/crypto/key_ring.h"
 #include "gateway/s3/http/request.h"
 #include "gateway/s3/model/object_facts.h"
+#include "gateway/transfer/remote_store.h"
 #include "protos/admin_s3.pb.h"
 #include "tools/ballast/command.h"
 #include "tools/ballast/connection/endpoint_settings.h"
 #include "tools/ballast/s3/verbs.h"
 #include "tools/ballast/verbs.h"
-#include "tools/import/remote_store.h"
 
 namespace ballast::s3 {
 namespace {

@@ -26,13 +26,13 @@
 #include "common/types/node_addresses.h"
 #include "gateway/s3/auth/sessions.h"
 #include "gateway/s3/observe/trace_output.h"
+#include "gateway/transfer/http_client.h"
+#include "gateway/transfer/remote_store.h"
 #include "protos/cluster_service.pb.h"
 #include "tools/ballast/cli_options.h"
 #include "tools/ballast/command.h"
 #include "tools/ballast/s3/verbs.h"
 #include "tools/ballast/verbs.h"
-#include "tools/import/http_client.h"
-#include "tools/import/remote_store.h"
 
 namespace ballast::s3 {
 namespace {

@@ -7,10 +7,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
-#include "tools/import/etags.h"
-#include "tools/import/listing_page.h"
+#include "gateway/transfer/etags.h"
+#include "gateway/transfer/listing_page.h"
+#include "gateway/transfer/setting_documents.h"
 #include "tools/import/selection.h"
-#include "tools/import/setting_documents.h"
 
 namespace ballast::s3::importer {
 namespace {

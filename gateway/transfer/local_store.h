@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "tools/import/store.h"
+#include "gateway/transfer/store.h"
 
 namespace ballast::s3 {
 class Router;

@@ -9,8 +9,8 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "client/public/cancellation.h"
-#include "tools/import/http_client.h"
-#include "tools/import/listing_page.h"
+#include "gateway/transfer/http_client.h"
+#include "gateway/transfer/listing_page.h"
 
 namespace ballast::s3::importer {
 

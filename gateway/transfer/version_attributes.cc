@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/import/version_attributes.h"
+#include "gateway/transfer/version_attributes.h"
 
 #include <algorithm>
 #include <utility>
@@ -12,7 +12,7 @@
 #include "common/env/clock.h"
 #include "gateway/s3/model/tags.h"
 #include "gateway/s3/model/xml.h"
-#include "tools/import/setting_documents.h"
+#include "gateway/transfer/setting_documents.h"
 
 namespace ballast::s3::importer {
 namespace {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/import/listing_page.h"
+#include "gateway/transfer/listing_page.h"
 
 #include <algorithm>
 #include <tuple>

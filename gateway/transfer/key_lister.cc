@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/import/key_lister.h"
+#include "gateway/transfer/key_lister.h"
 
 #include <algorithm>
 #include <set>

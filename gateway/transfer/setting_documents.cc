@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/import/setting_documents.h"
+#include "gateway/transfer/setting_documents.h"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>

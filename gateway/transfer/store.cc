@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/import/store.h"
+#include "gateway/transfer/store.h"
 
 #include <algorithm>
 #include <utility>
@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
-#include "tools/import/key_lister.h"
+#include "gateway/transfer/key_lister.h"
 
 namespace ballast::s3::importer {
 namespace {

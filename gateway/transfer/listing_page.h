@@ -7,7 +7,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "tools/import/key_plan.h"
+#include "gateway/transfer/key_plan.h"
 
 // Responses to ListObjectVersions and ListObjectsV2. Pure.
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/import/remote_store.h"
+#include "gateway/transfer/remote_store.h"
 
 #include <algorithm>
 #include <utility>

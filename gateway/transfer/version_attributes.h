@@ -4,7 +4,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "tools/import/job.h"
+#include "gateway/transfer/job.h"
 
 // The metadata, tags, ACL and lock of a version.
 

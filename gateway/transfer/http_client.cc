@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/import/http_client.h"
+#include "gateway/transfer/http_client.h"
 
 #include <curl/curl.h>
 

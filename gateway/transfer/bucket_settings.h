@@ -3,7 +3,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
-#include "tools/import/job.h"
+#include "gateway/transfer/job.h"
 
 // The settings of a bucket. A dry run only counts the changes.
 

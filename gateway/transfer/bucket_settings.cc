@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/import/bucket_settings.h"
+#include "gateway/transfer/bucket_settings.h"
 
 #include <optional>
 #include <string>
@@ -10,7 +10,7 @@
 #include "common/base/status_macros.h"
 #include "gateway/s3/api/parameters.h"
 #include "gateway/s3/model/object_lock.h"
-#include "tools/import/setting_documents.h"
+#include "gateway/transfer/setting_documents.h"
 
 namespace ballast::s3::importer {
 namespace {

@@ -6,8 +6,8 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "tools/import/listing_page.h"
-#include "tools/import/remote_store.h"
+#include "gateway/transfer/listing_page.h"
+#include "gateway/transfer/remote_store.h"
 
 namespace ballast::s3::importer {
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/import/local_store.h"
+#include "gateway/transfer/local_store.h"
 
 #include <vector>
 
@@ -11,7 +11,7 @@
 #include "gateway/s3/http/request.h"
 #include "gateway/s3/http/response.h"
 #include "gateway/s3/router.h"
-#include "tools/import/remote_store.h"
+#include "gateway/transfer/remote_store.h"
 
 namespace ballast::s3::importer {
 namespace {

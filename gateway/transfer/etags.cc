@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/import/etags.h"
+#include "gateway/transfer/etags.h"
 
 #include <algorithm>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/import/report.h"
+#include "gateway/transfer/report.h"
 
 #include <nlohmann/json.hpp>
 
@@ -7,7 +7,7 @@
 #include "absl/strings/str_format.h"
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
-#include "tools/import/key_plan.h"
+#include "gateway/transfer/key_plan.h"
 
 namespace ballast::s3::importer {
 namespace {

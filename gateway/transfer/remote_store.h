@@ -10,9 +10,9 @@
 #include "absl/strings/string_view.h"
 #include "absl/synchronization/mutex.h"
 #include "client/public/cancellation.h"
-#include "tools/import/http_client.h"
-#include "tools/import/listing_page.h"
-#include "tools/import/store.h"
+#include "gateway/transfer/http_client.h"
+#include "gateway/transfer/listing_page.h"
+#include "gateway/transfer/store.h"
 
 namespace ballast::s3::importer {
 

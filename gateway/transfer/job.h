@@ -6,9 +6,9 @@
 #include <string>
 
 #include "client/public/cancellation.h"
-#include "tools/import/key_plan.h"
-#include "tools/import/remote_store.h"
-#include "tools/import/report.h"
+#include "gateway/transfer/key_plan.h"
+#include "gateway/transfer/remote_store.h"
+#include "gateway/transfer/report.h"
 
 namespace ballast::s3::importer {
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/import/key_plan.h"
+#include "gateway/transfer/key_plan.h"
 
 #include <algorithm>
 #include <map>

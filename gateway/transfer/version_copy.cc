@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/import/version_copy.h"
+#include "gateway/transfer/version_copy.h"
 
 #include <memory>
 #include <optional>
@@ -14,8 +14,8 @@
 #include "common/base/status_macros.h"
 #include "gateway/s3/body/checksum.h"
 #include "gateway/s3/model/xml.h"
-#include "tools/import/etags.h"
-#include "tools/import/version_attributes.h"
+#include "gateway/transfer/etags.h"
+#include "gateway/transfer/version_attributes.h"
 
 namespace ballast::s3::importer {
 namespace {

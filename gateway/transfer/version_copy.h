@@ -4,7 +4,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "tools/import/job.h"
+#include "gateway/transfer/job.h"
 
 namespace ballast::s3::importer {
 

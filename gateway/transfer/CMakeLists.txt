@@ -1,0 +1,15 @@
+# SPDX-License-Identifier: Apache-2.0
+# The S3 client and the verified copy, which imports and replication share.
+
+# Decisions and documents. Pure.
+ballast_library(s3_transfer_logic
+  SOURCES etags.cc key_plan.cc listing_page.cc setting_documents.cc
+  DEPS s3_documents)
+
+if(BALLAST_GRPC)
+  ballast_library(s3_transfer
+    SOURCES bucket_settings.cc http_client.cc key_lister.cc remote_store.cc report.cc store.cc version_attributes.cc
+            version_copy.cc
+    DEPS s3_transfer_logic client s3_curl)
+  ballast_library(s3_local_store SOURCES local_store.cc DEPS s3_endpoint s3_transfer)
+endif()
