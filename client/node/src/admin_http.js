@@ -8,6 +8,7 @@ const http = require("node:http");
 const https = require("node:https");
 const { adminOver } = require("./admin");
 const { invalidArgument } = require("./errors");
+const { watchLiveness } = require("./http_liveness");
 const { Endpoints, Failure } = require("./retry");
 
 const CONNECT_TIMEOUT_MS = 5000;
@@ -60,7 +61,8 @@ function post(url, body, options, stallMs) {
       socket.once(secure ? "secureConnect" : "connect", () => {
         sent = true;
         clearTimeout(connecting);
-        socket.setKeepAlive(true, TCP_KEEPALIVE_MS);
+        socket.setKeepAlive(true, TCP_KEEPALIVE_MS); // behind a load balancer, a probe may reach another machine
+        watchLiveness(socket, url, options.ca, () => request.destroy(new Error("the server does not respond")));
         if (stallMs) request.setTimeout(stallMs, expire);
       }),
     );

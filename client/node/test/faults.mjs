@@ -161,3 +161,42 @@ test("without a connection nothing has changed, and over HTTP a lost change is n
   const client = new ballast.Client({ endpoints: address, credentials: "", timeoutMs: 100 });
   await assert.rejects(client.delete("k"), { name: "UnavailableError", message: /ECONNREFUSED/ });
 });
+
+/** The URL of an HTTP server. */
+async function serving(context, handler) {
+  const server = http.createServer(handler).listen(0, "127.0.0.1");
+  context.after(() => server.close().closeAllConnections());
+  await once(server, "listening");
+  return `http://127.0.0.1:${server.address().port}`;
+}
+
+test("over HTTP a silent server is left, and a busy one is not", async (t) => {
+  const adminOf = (...endpoints) =>
+    ballast.createAdmin({ endpoints, accessKeyId: "id", secretAccessKey: "secret", timeoutMs: 600_000 });
+  const silent = await serving(t, () => {});
+  const begun = await serving(t, (request, response) => request.method === "POST" && response.write('{"result":{}}\n'));
+  const requests = [];
+  const live = await serving(t, (request, response) => {
+    requests.push(request.url.split("/").pop());
+    response.end(request.url.includes("Watch") ? '{"result":{"done":true}}\n{"done":true}\n' : '{"version":"1"}');
+  });
+  // The third probe comes later than a silent server is left.
+  const held = [];
+  const busy = await serving(t, (request, response) => {
+    if (request.method === "GET") response.end();
+    if (held.push(response) === 4) held[0].end('{"id":"new"}');
+  });
+  const watch = async () => {
+    const reports = [];
+    for await (const report of adminOf(begun, live).watchMaintenance()) reports.push(report);
+    return reports;
+  };
+  const results = await Promise.all([
+    adminOf(silent, live).describe(),
+    watch(),
+    adminOf(busy).createKey(),
+    assert.rejects(adminOf(silent, live).createKey(), { name: "OutcomeUnknownError", message: /does not respond/ }),
+  ]);
+  assert.deepEqual(results.slice(0, 3), [{ version: "1" }, [{}, { done: true }], { id: "new" }]);
+  assert.deepEqual(requests.sort(), ["Describe", "WatchMaintenance"]);
+});

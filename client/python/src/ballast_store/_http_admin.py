@@ -2,6 +2,7 @@
 """The Admin service as JSON on the S3 port, signed with an access key."""
 
 import contextlib
+import functools
 import hashlib
 import hmac
 import http.client
@@ -17,6 +18,7 @@ from grpc import StatusCode
 
 from ._admin_calls import timeout_header
 from ._failover import Addresses
+from ._http_liveness import Liveness
 from ._json import from_json, to_json
 from .errors import BallastError, invalid_argument, not_executed, reason_number
 
@@ -75,13 +77,14 @@ class HttpTransport:
 
     def call(self, address: str, method: str, request: Any, response: Any, *, seconds: float, deadline: float,
              once: bool) -> Any:
-        with self._post(address, method, request, seconds, deadline) as reply:
+        with self._post(address, method, request, seconds, deadline) as (reply, _):
             return from_json(response, json.loads(reply.read()))
 
     def stream(self, address: str, method: str, request: Any, response: Any, *, seconds: float,
                once: bool) -> Generator[Any, None, None]:
-        with self._post(address, method, request, seconds, None) as reply:
+        with self._post(address, method, request, seconds, None) as (reply, liveness):
             for line in map(json.loads, reply):
+                liveness.heard()
                 if "error" in line:
                     raise _served_error(address, line["error"])
                 if line.get("done"):
@@ -90,10 +93,13 @@ class HttpTransport:
                     yield from_json(response, line["result"])
             raise ConnectionError("the stream ended early")
 
-    def _connect(self, address: str) -> http.client.HTTPConnection:
+    def _connection(self, address: str, seconds: float) -> http.client.HTTPConnection:
         url = urlsplit(address)
-        connection = (http.client.HTTPSConnection(url.netloc, timeout=_CONNECT_SECONDS, context=self._tls)
-                      if url.scheme == "https" else http.client.HTTPConnection(url.netloc, timeout=_CONNECT_SECONDS))
+        return (http.client.HTTPSConnection(url.netloc, timeout=seconds, context=self._tls)
+                if url.scheme == "https" else http.client.HTTPConnection(url.netloc, timeout=seconds))
+
+    def _connect(self, address: str) -> http.client.HTTPConnection:
+        connection = self._connection(address, _CONNECT_SECONDS)
         try:
             connection.connect()
             connection.sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
@@ -109,17 +115,21 @@ class HttpTransport:
 
     @contextlib.contextmanager
     def _post(self, address: str, method: str, request: Any, seconds: float,
-              deadline: float | None) -> Iterator[http.client.HTTPResponse]:
+              deadline: float | None) -> Iterator[tuple[http.client.HTTPResponse, Liveness]]:
         body = json.dumps(to_json(request)).encode()
         headers = {**_signed_headers(urlsplit(address).netloc, _PREFIX + method, body, *self._keys),
                    "content-type": "application/json", **timeout_header(seconds)}
         with contextlib.closing(self._connect(address)) as connection:
+            liveness = Liveness(connection.sock, functools.partial(self._connection, address))
             try:
                 connection.sock.settimeout(deadline)
                 connection.request("POST", _PREFIX + method, body, headers)
                 with connection.getresponse() as response:
                     if response.status != 200:
                         raise _response_error(address, response)
-                    yield response
+                    yield response, liveness
             except (OSError, http.client.HTTPException, json.JSONDecodeError, UnicodeDecodeError) as error:
-                raise BallastError.made_here(0, StatusCode.UNAVAILABLE, f"{address}: {error!r}") from None
+                text = "the server does not respond" if liveness.silent else repr(error)
+                raise BallastError.made_here(0, StatusCode.UNAVAILABLE, f"{address}: {text}") from None
+            finally:
+                liveness.close()

@@ -214,3 +214,50 @@ class HttpFaultsTest(unittest.TestCase):
         self.assertRaises(ballast.Unavailable, list, self.admin(b'{"result": {}}\n').fsck())
         failed = b'{"result": {}}\n{"error": {"code": "NOT_FOUND", "reason": "UNSPECIFIED", "text": "gone"}}\n'
         self.assertRaisesRegex(ballast.NotFound, "gone", list, self.admin(failed).fsck())
+
+    def serving(self, respond):
+        """The URL of a server that passes each request to `respond`, and then keeps its connection open."""
+        ended = threading.Event()
+
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_POST(self):
+                self.rfile.read(int(self.headers.get("content-length", 0)))
+                respond(self)
+                ended.wait()
+            do_GET = do_POST
+        server = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler))
+        threading.Thread(target=server.serve_forever, args=(0.01,)).start()
+        self.addCleanup(server.shutdown)
+        self.addCleanup(ended.set)
+        return f"http://127.0.0.1:{server.server_port}"
+
+    def test_a_silent_server_is_left_and_a_busy_one_is_not(self):
+        def send(request, body):
+            request.wfile.write(b"HTTP/1.0 200 OK\r\nContent-Length: %d\r\n\r\n%b" % (len(body), body))
+
+        def begin(request):
+            if request.command == "POST":
+                request.wfile.write(b'HTTP/1.0 200 OK\r\n\r\n{"result": {}}\n')
+
+        def serve(request):
+            served.append(request.path.split("/")[-1])
+            send(request, b'{"result": {}}\n{"done": true}\n' if "Watch" in request.path else b'{"version": "1"}')
+
+        def hold(request):
+            held.append(request)
+            if request.command == "GET":
+                send(request, b"")
+            if len(held) == 4:  # the third probe comes later than a silent server is left
+                send(held[0], b'{"id": "new"}')
+
+        def admin(*urls):
+            return ballast.Admin.with_access_key(urls, "key", "secret", timeout=600)
+        served, held = [], []
+        pool = self.enterContext(ThreadPoolExecutor(4))
+        silent, begun, live, busy = map(self.serving, (lambda _: None, begin, serve, hold))
+        read, watch, change, slow = map(pool.submit, (
+            admin(silent, live).describe, lambda: list(admin(begun, live).watch_migrations()),
+            admin(silent, live).create_key, admin(busy).create_key))
+        self.assertEqual((read.result(120).version, len(watch.result(120)), slow.result(120).id), ("1", 2, "new"))
+        self.assertRaisesRegex(ballast.OutcomeUnknown, "does not respond", change.result, 120)
+        self.assertEqual(sorted(served), ["Describe", "WatchMigrations"])
