@@ -38,6 +38,7 @@ ballast_protos(MESSAGES gateway_protos
     admin_options.proto
     admin_cluster.proto
     admin_machines.proto
+    admin_undo.proto
     admin_s3.proto
     admin_identities.proto
     admin_openid.proto

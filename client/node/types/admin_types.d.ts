@@ -367,6 +367,8 @@ export interface Bucket {
   upload_bytes: number;
   /** such as "compliance 30d" */
   default_retention?: string;
+  /** absent below feature level 9, and for a view */
+  undo?: UndoState;
 }
 
 /** What a key or user may do in one bucket: any of "list", "read", "write" and "delete". */
@@ -1617,6 +1619,11 @@ export interface ObjectInfo {
   noncurrent_unix_ms: number;
   /** absent: it never had one */
   lock?: ObjectLock;
+  /** Its modification time before UpdateMetadata changed that; 0: it is unchanged, or changed below feature level 9. */
+  first_modified_unix_ms: number;
+  receipts: Receipt[];
+  /** only from StatObject and GetObject */
+  replication_state: ReplicationState;
 }
 
 export interface ObjectLock {
@@ -1890,6 +1897,16 @@ export type RebalanceStatePhase =
   | "PHASE_PLANNING"
   | "PHASE_MOVING";
 
+/** Says that an entry was delivered to a ReplicationTarget. */
+export interface Receipt {
+  /** may be one that the bucket no longer has */
+  target: number;
+  /** empty if the destination gave none */
+  remote_version_id: string;
+  /** it was deliberately not sent */
+  skipped: boolean;
+}
+
 export type ReclaimSpaceRequest = Record<string, never>;
 
 /** What the store survives now (docs/operations/status.md). */
@@ -2062,6 +2079,15 @@ export interface RepairState {
   quarantined: string;
 }
 
+/** Of an entry, over all targets that select it. */
+export type ReplicationState =
+  /** there is none, or all have skipped it */
+  | "REPLICATION_STATE_UNSPECIFIED"
+  | "REPLICATION_STATE_COMPLETED"
+  | "REPLICATION_STATE_PENDING"
+  /** pending, and its key is failing */
+  | "REPLICATION_STATE_FAILED";
+
 export interface Retention {
   mode: RetentionMode;
   /** before the year 10000; 0 with RETENTION_MODE_UNSPECIFIED */
@@ -2087,9 +2113,11 @@ export interface RevokeCredentialsResponse {
 export interface RewindRequest {
   /** BUCKET or BUCKET/PREFIX */
   target?: string;
-  /** in the past; required */
+  /** in the past; required without `snapshot` */
   to_unix_ms?: number;
   dry_run?: boolean;
+  /** the name of one of the bucket's snapshots */
+  snapshot?: string;
 }
 
 export interface RewindResponse {
@@ -2105,7 +2133,7 @@ export interface RewindResponseChange {
   key: string;
   /** "restore" or "delete"; absent with an error */
   action?: string;
-  /** that was restored */
+  /** that was restored; absent in an unversioned bucket */
   version_id?: string;
   error?: AdminError;
 }
@@ -2408,6 +2436,22 @@ export interface TraceResponse {
   user_agent: string;
   truncated: boolean;
   count: number;
+}
+
+/** A bucket's undo window, and what it holds. */
+export interface UndoState {
+  /** 0: deleted and replaced objects are erased at once */
+  window_ms: number;
+  /** the window follows the cluster's setting `grace` */
+  is_default: boolean;
+  /**
+   * Everything that was removed after this time can be restored. It is later than the start of the window if the
+   * bucket is younger, the window was raised, or space was needed.
+   */
+  complete_from_unix_ms: number;
+  /** Also those of a deleted bucket of the same name. Sizes are those of one copy. */
+  deleted_objects: number;
+  deleted_bytes: number;
 }
 
 export interface UndrainPoolServersRequest {

@@ -74,6 +74,7 @@ json ToJson(const Bucket& bucket) {
               {"snapshots", bucket.snapshots},
               {"replication", bucket.replication},
               {"view", bucket.view},
+              {"periods_unix_ms", bucket.periods_unix_ms},
               {"closing", bucket.state == Bucket::State::kClosing},
               {"deleted", bucket.state == Bucket::State::kDeleted}};
 }
@@ -120,6 +121,7 @@ absl::StatusOr<Bucket> Decode(const std::string& name, const std::string& text) 
     sound = record[field].type() == value.type();
     value = record[field];
   }
+  for (const json& time : fields["periods_unix_ms"]) sound = sound && time.is_number_unsigned();
   if (!sound) {
     return absl::DataLossError(absl::StrCat("the record of bucket '", name, "' is damaged"));
   }
@@ -149,7 +151,8 @@ absl::StatusOr<Bucket> Decode(const std::string& name, const std::string& text) 
                 .undo = fields["undo"],
                 .snapshots = fields["snapshots"],
                 .replication = fields["replication"],
-                .view = fields["view"]};
+                .view = fields["view"],
+                .periods_unix_ms = fields["periods_unix_ms"].get<std::vector<uint64_t>>()};
 }
 
 // The first objects must not be older than the history. After a failure, Lifecycle begins it.
@@ -161,6 +164,12 @@ void BeginClockHistory(client::Client& client) {
 }
 
 }  // namespace
+
+std::string EncodeBucket(const Bucket& bucket) { return Encode(bucket); }
+
+absl::StatusOr<Bucket> DecodeBucket(const std::string& name, const std::string& text) {
+  return Decode(name, text);
+}
 
 absl::StatusOr<Bucket> Buckets::Load(const std::string& name) {
   RETURN_IF_ERROR(CheckBucketName(name));

@@ -60,7 +60,13 @@ struct Bucket {
   std::string snapshots = "";
   std::string replication = "";
   std::string view = "";  // JSON; not empty: this is a read-only view of another bucket
+  // When it had its name, alternately from and until; see model/undo_window.h. Empty: since its creation.
+  std::vector<uint64_t> periods_unix_ms = {};
 };
+
+// The stored form of a bucket's settings. DATA_LOSS.
+std::string EncodeBucket(const Bucket& bucket);
+absl::StatusOr<Bucket> DecodeBucket(const std::string& name, const std::string& text);
 
 // Buckets: one small object each, below kReservedPrefix, as JSON. The objects of bucket B are called B/KEY, which
 // is what `ballast ls B/` shows.

@@ -536,12 +536,13 @@ class AdminMethods(AdminCalls):
                           quota_bytes=quota_bytes, quota=quota)
 
     def rewind(
-            self, *, target: bytes | str | None = None, to_unix_ms: int | None = None,
-            dry_run: bool | None = None) -> Generator[m.RewindResponse, None, None]:
+            self, *, target: bytes | str | None = None, to_unix_ms: int | None = None, dry_run: bool | None = None,
+            snapshot: str | None = None) -> Generator[m.RewindResponse, None, None]:
         """Restores a versioned bucket to an earlier time, as new versions. It stops if the caller leaves; the same
-        request continues it. `target`: BUCKET or BUCKET/PREFIX. `to_unix_ms`: in the past; required."""
+        request continues it. `target`: BUCKET or BUCKET/PREFIX. `to_unix_ms`: in the past; required without `snapshot`.
+        `snapshot`: the name of one of the bucket's snapshots."""
         return self._stream("Rewind", "EFFECT_CHANGE", m.RewindRequest, m.RewindResponse, target=target,
-                            to_unix_ms=to_unix_ms, dry_run=dry_run)
+                            to_unix_ms=to_unix_ms, dry_run=dry_run, snapshot=snapshot)
 
     def add_webhook(
             self, *, name: str | None = None, url: bytes | str | None = None, token: bytes | str | None = None,

@@ -522,7 +522,10 @@ class ObjectInfo(_Message):
     is_delete_marker: bool
     noncurrent_unix_ms: int
     lock: ObjectLock
-    def __init__(self, *, key: str | None = ..., generation: int | None = ..., size_bytes: int | None = ..., crc32c: int | None = ..., wanted_replicas: int | None = ..., chunk_count: int | None = ..., is_inline: bool | None = ..., modified_unix_ms: int | None = ..., metadata: Sequence[UserMetadata | dict[str, Any]] | None = ..., is_folder: bool | None = ..., follows_default_replicas: bool | None = ..., explicit_replicas: bool | None = ..., version_id: int | None = ..., is_delete_marker: bool | None = ..., noncurrent_unix_ms: int | None = ..., lock: ObjectLock | dict[str, Any] | None = ...) -> None: ...
+    first_modified_unix_ms: int
+    receipts: Sequence[Receipt]
+    replication_state: int
+    def __init__(self, *, key: str | None = ..., generation: int | None = ..., size_bytes: int | None = ..., crc32c: int | None = ..., wanted_replicas: int | None = ..., chunk_count: int | None = ..., is_inline: bool | None = ..., modified_unix_ms: int | None = ..., metadata: Sequence[UserMetadata | dict[str, Any]] | None = ..., is_folder: bool | None = ..., follows_default_replicas: bool | None = ..., explicit_replicas: bool | None = ..., version_id: int | None = ..., is_delete_marker: bool | None = ..., noncurrent_unix_ms: int | None = ..., lock: ObjectLock | dict[str, Any] | None = ..., first_modified_unix_ms: int | None = ..., receipts: Sequence[Receipt | dict[str, Any]] | None = ..., replication_state: int | str | None = ...) -> None: ...
 
 class ObjectLock(_Message):
     retention: Retention
@@ -672,6 +675,12 @@ class RebalanceState(_Message):
     note: str
     def __init__(self, *, phase: int | str | None = ..., triggered: bool | None = ..., mean_pct: float | None = ..., target_pct: float | None = ..., spread_points: float | None = ..., planned_spread_points: float | None = ..., moves_planned: int | None = ..., bytes_planned: int | None = ..., moves_done: int | None = ..., moves_failed: int | None = ..., bytes_moved: int | None = ..., moves_under_way: int | None = ..., eta_ms: int | None = ..., servers: Sequence[RebalanceServer | dict[str, Any]] | None = ..., blocked: Sequence[RebalanceState.Blocked | dict[str, Any]] | None = ..., moves: Sequence[RebalanceState.Move | dict[str, Any]] | None = ..., note: str | None = ...) -> None: ...
 
+class Receipt(_Message):
+    target: int
+    remote_version_id: str
+    skipped: bool
+    def __init__(self, *, target: int | None = ..., remote_version_id: str | None = ..., skipped: bool | None = ...) -> None: ...
+
 class RegisteredServer(_Message):
     server_id: str
     server_index: int
@@ -704,6 +713,12 @@ class RepairState(_Message):
     chunks_misplaced: int
     quarantined: str
     def __init__(self, *, chunks_lost: int | None = ..., chunks_one_left: int | None = ..., chunks_two_left: int | None = ..., chunks_more_left: int | None = ..., bytes_short: int | None = ..., chunks_surplus: int | None = ..., copies_under_way: int | None = ..., copies_done: int | None = ..., copies_failed: int | None = ..., bytes_copied: int | None = ..., bytes_per_second: int | None = ..., eta_ms: int | None = ..., shards_unsettled: int | None = ..., only_last_copies: bool | None = ..., only_last_copies_ends_ms: int | None = ..., blocked: Sequence[str] | None = ..., chunks_damaged: int | None = ..., chunks_misplaced: int | None = ..., quarantined: str | None = ...) -> None: ...
+
+class ReplicationState(_Enum):
+    REPLICATION_STATE_UNSPECIFIED: int
+    REPLICATION_STATE_COMPLETED: int
+    REPLICATION_STATE_PENDING: int
+    REPLICATION_STATE_FAILED: int
 
 class Retention(_Message):
     mode: int
@@ -917,7 +932,8 @@ class Bucket(_Message):
     uploads: int
     upload_bytes: int
     default_retention: str
-    def __init__(self, *, name: str | None = ..., created_unix_ms: int | None = ..., versioning: str | None = ..., object_lock: bool | None = ..., default_encryption: bool | None = ..., public: bool | None = ..., quota_bytes: int | None = ..., used_bytes: int | None = ..., objects: int | None = ..., object_bytes: int | None = ..., noncurrent_versions: int | None = ..., noncurrent_bytes: int | None = ..., delete_markers: int | None = ..., uploads: int | None = ..., upload_bytes: int | None = ..., default_retention: str | None = ...) -> None: ...
+    undo: UndoState
+    def __init__(self, *, name: str | None = ..., created_unix_ms: int | None = ..., versioning: str | None = ..., object_lock: bool | None = ..., default_encryption: bool | None = ..., public: bool | None = ..., quota_bytes: int | None = ..., used_bytes: int | None = ..., objects: int | None = ..., object_bytes: int | None = ..., noncurrent_versions: int | None = ..., noncurrent_bytes: int | None = ..., delete_markers: int | None = ..., uploads: int | None = ..., upload_bytes: int | None = ..., default_retention: str | None = ..., undo: UndoState | dict[str, Any] | None = ...) -> None: ...
 
 class BucketRights(_Message):
     bucket: str
@@ -1621,7 +1637,8 @@ class RewindRequest(_Message):
     target: builtins.bytes
     to_unix_ms: int
     dry_run: bool
-    def __init__(self, *, target: builtins.bytes | None = ..., to_unix_ms: int | None = ..., dry_run: bool | None = ...) -> None: ...
+    snapshot: str
+    def __init__(self, *, target: builtins.bytes | None = ..., to_unix_ms: int | None = ..., dry_run: bool | None = ..., snapshot: str | None = ...) -> None: ...
 
 class RewindResponse(_Message):
     class Change(_Message):
@@ -1782,6 +1799,14 @@ class TraceResponse(_Message):
     truncated: bool
     count: int
     def __init__(self, *, time: str | None = ..., event: str | None = ..., id: str | None = ..., origin: str | None = ..., operation: str | None = ..., method: str | None = ..., bucket: str | None = ..., key: str | None = ..., version_id: str | None = ..., detail: str | None = ..., status: int | None = ..., error: str | None = ..., duration_us: int | None = ..., received_bytes: int | None = ..., sent_bytes: int | None = ..., peer: str | None = ..., access_key: str | None = ..., account: str | None = ..., user_agent: str | None = ..., truncated: bool | None = ..., count: int | None = ...) -> None: ...
+
+class UndoState(_Message):
+    window_ms: int
+    is_default: bool
+    complete_from_unix_ms: int
+    deleted_objects: int
+    deleted_bytes: int
+    def __init__(self, *, window_ms: int | None = ..., is_default: bool | None = ..., complete_from_unix_ms: int | None = ..., deleted_objects: int | None = ..., deleted_bytes: int | None = ...) -> None: ...
 
 class UndrainPoolServersRequest(_Message):
     pool: str
