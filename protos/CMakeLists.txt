@@ -42,6 +42,7 @@ ballast_protos(MESSAGES gateway_protos
     admin_s3.proto
     admin_identities.proto
     admin_openid.proto
+    admin_replication.proto
     admin_service.proto
     object_service.proto)
 target_link_libraries(gateway_protos PUBLIC ballast_protos)

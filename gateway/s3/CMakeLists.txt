@@ -49,6 +49,7 @@ if(BALLAST_GRPC)
             api/purge.cc error_response.cc model/expiry_clock.cc model/policy_warnings.cc waiting_endpoint.cc website_pages.cc
     ALONE
             api/notifications.cc model/notification_rules.cc model/webhooks.cc
+            model/destinations.cc model/replication_rules.cc model/replication_store.cc model/sealed_records.cc
             notify/delivery_round.cc notify/event_record.cc notify/acknowledge.cc notify/notifier.cc notify/webhook_sender.cc
             notify/listener.cc
 

@@ -751,7 +751,9 @@ export type FindingCode =
   | "CODE_BACKUP_FAILED"
   | "CODE_NOT_SECURED"
   | "CODE_SPACE_SAVINGS"
-  | "CODE_FEW_METADATA_DIRECTORIES";
+  | "CODE_FEW_METADATA_DIRECTORIES"
+  | "CODE_REPLICATION_BEHIND"
+  | "CODE_REPLICATION_FAILING";
 
 export interface FindingRemedy {
   /** what to do; it leads up to the command, if there is one */
@@ -1035,6 +1037,8 @@ export interface GetStatusResponse {
   security?: Security;
   /** set if a group or the controllers have no leader */
   outage?: AdminError;
+  /** absent without rules, or if it cannot be read */
+  replication?: ReplicationStatus;
 }
 
 export interface GetUserGroupRequest {
@@ -2079,6 +2083,34 @@ export interface RepairState {
   quarantined: string;
 }
 
+export interface ReplicationProgress {
+  bucket: string;
+  destination: string;
+  remote_bucket: string;
+  /** The first that applies of "paused" (no rule is enabled), "failing", "first_copy", "pending" and "complete". */
+  state: string;
+  /** Every change that was acknowledged up to this time has arrived. Absent during the first copy. */
+  complete_unix_ms?: number;
+  /** with the failing ones; during the first copy, those found so far */
+  pending_keys: number;
+  pending_bytes: number;
+  failing_keys: number;
+  /** of the oldest undelivered change; 0: none */
+  oldest_unix_ms: number;
+  /** up to 10, if requested */
+  failures: ReplicationProgressFailure[];
+  /** if requested and keys are pending: why the remote bucket cannot be reached now */
+  destination_error: string;
+}
+
+export interface ReplicationProgressFailure {
+  /** without the bucket */
+  key: string;
+  error: string;
+  since_unix_ms: number;
+  attempts: number;
+}
+
 /** Of an entry, over all targets that select it. */
 export type ReplicationState =
   /** there is none, or all have skipped it */
@@ -2087,6 +2119,20 @@ export type ReplicationState =
   | "REPLICATION_STATE_PENDING"
   /** pending, and its key is failing */
   | "REPLICATION_STATE_FAILED";
+
+export interface ReplicationStatus {
+  /** those with rules */
+  targets: ReplicationProgress[];
+  /** when it was measured, by the clock of the masters */
+  unix_ms: number;
+  /** the earliest of all targets; absent if any has none, or there is none */
+  complete_unix_ms?: number;
+  /** these three are sums */
+  pending_keys: number;
+  pending_bytes: number;
+  failing_keys: number;
+  warnings: string[];
+}
 
 export interface Retention {
   mode: RetentionMode;

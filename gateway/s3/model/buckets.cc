@@ -23,6 +23,8 @@
 #include "gateway/s3/model/expiry_clock.h"
 #include "gateway/s3/model/notification_rules.h"
 #include "gateway/s3/model/object_lock.h"
+#include "gateway/s3/model/replication_rules.h"
+#include "gateway/s3/model/replication_store.h"
 #include "gateway/s3/model/stored_access.h"
 
 namespace ballast::s3 {
@@ -276,7 +278,8 @@ absl::StatusOr<Bucket> Buckets::FindOrCreate(const Bucket& fresh) {
     }
     Bucket created = fresh;
     created.generation = 0;
-    created.rules_pending = !fresh.versioning.empty() || HasHistoryRules(fresh);
+    RETURN_IF_ERROR(AddStoreTargets(client_, created));
+    created.rules_pending = !fresh.versioning.empty() || HasHistoryRules(created);
     if (created.rules_pending) RETURN_IF_ERROR(CheckRulesSupported(fresh.name));
     ASSIGN_OR_RETURN(const bool stored, Store(created));
     if (!stored) continue;
@@ -301,6 +304,7 @@ absl::Status Buckets::Delete(const std::string& name) {
   for (int i = 0; i < kTriesMax; ++i) {
     ASSIGN_OR_RETURN(Bucket bucket, FindCurrent(name));
     RETURN_IF_ERROR(CheckEmpty(name));
+    RETURN_IF_ERROR(CheckDelivered(client_, bucket));
     if (bucket.state == Bucket::State::kOpen) {
       bucket.state = Bucket::State::kClosing;
       ASSIGN_OR_RETURN(const bool closing, Store(bucket));
@@ -309,6 +313,7 @@ absl::Status Buckets::Delete(const std::string& name) {
     // From here on a write must first reopen the bucket, which changes the record's generation.
     RETURN_IF_ERROR(InvalidateReads());
     RETURN_IF_ERROR(CheckEmpty(name));
+    RETURN_IF_ERROR(CheckDelivered(client_, bucket));
     bucket.state = Bucket::State::kDeleted;
     ASSIGN_OR_RETURN(const bool deleted, Store(bucket));
     if (!deleted) continue;
@@ -405,6 +410,11 @@ absl::StatusOr<Bucket> Buckets::SettleRules(const std::string& name) {
       if (!bucket.notification.empty()) {
         ASSIGN_OR_RETURN(*request.mutable_rules()->mutable_notifications(),
                          ParseNotifications(bucket.notification));
+      }
+      if (!bucket.replication.empty()) {
+        ASSIGN_OR_RETURN(const Replication replication, ParseReplication(bucket.replication));
+        ASSIGN_OR_RETURN(*request.mutable_rules()->mutable_replication(),
+                         ShardTargetsOf(replication));
       }
       request.set_revision(bucket.generation);
       request.set_write_epoch(bucket.write_epoch);

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "client/admin/access_keys.h"
 #include "client/client_parts.h"
+#include "gateway/s3/model/sealed_records.h"
 
 namespace ballast::s3 {
 
@@ -21,30 +21,26 @@ struct Webhook {
   std::string token = "";
 };
 
-// The cluster's webhooks: one small object each (docs/internals/formats/event_queue.md). If the cluster has a
-// sealing key, the secrets are encrypted with it before they leave this process.
-//
-// Concurrency: thread-safe. Failure: the client's, and DATA_LOSS for a record that cannot be read.
+// The cluster's webhooks (docs/internals/formats/event_queue.md). Thread-safe. Failure: as SealedRecords.
 class Webhooks {
  public:
   static constexpr size_t kCountMax = 32;
 
-  explicit Webhooks(client::Client& client) : client_(client), keys_(client) {}
+  explicit Webhooks(client::Client& client);
 
   // ALREADY_EXISTS unless `replace`; INVALID_ARGUMENT for the name, or if there are too many.
   absl::Status Add(const Webhook& webhook, bool replace);
   // Sorted.
-  absl::StatusOr<std::vector<std::string>> Names();
+  absl::StatusOr<std::vector<std::string>> Names() { return records_.Names(); }
   // Without its secrets. These three fail with OBJECT_NOT_FOUND if there is no such webhook.
   absl::StatusOr<Webhook> Describe(const std::string& name) { return Read(name, false); }
   absl::StatusOr<Webhook> Open(const std::string& name) { return Read(name, true); }
-  absl::Status Remove(const std::string& name);
+  absl::Status Remove(const std::string& name) { return records_.Remove(name); }
 
  private:
   absl::StatusOr<Webhook> Read(const std::string& name, bool with_secrets);
 
-  client::Client& client_;
-  client::AccessKeys keys_;  // for the sealing key
+  SealedRecords records_;
 };
 
 }  // namespace ballast::s3

@@ -213,6 +213,8 @@ class Finding(_Message):
         CODE_NOT_SECURED: int
         CODE_SPACE_SAVINGS: int
         CODE_FEW_METADATA_DIRECTORIES: int
+        CODE_REPLICATION_BEHIND: int
+        CODE_REPLICATION_FAILING: int
     class Severity(_Enum):
         SEVERITY_UNSPECIFIED: int
         SEVERITY_NOTICE: int
@@ -279,6 +281,8 @@ class Finding(_Message):
     CODE_NOT_SECURED: int
     CODE_SPACE_SAVINGS: int
     CODE_FEW_METADATA_DIRECTORIES: int
+    CODE_REPLICATION_BEHIND: int
+    CODE_REPLICATION_FAILING: int
     SEVERITY_UNSPECIFIED: int
     SEVERITY_NOTICE: int
     SEVERITY_WARNING: int
@@ -1148,7 +1152,8 @@ class GetStatusResponse(_Message):
     capacity: Capacity
     security: Security
     outage: Error
-    def __init__(self, *, cluster_id: str | None = ..., shard_count: int | None = ..., config_version: int | None = ..., controllers: Sequence[Controller | dict[str, Any]] | None = ..., members: Sequence[Master | dict[str, Any]] | None = ..., servers: Sequence[Server | dict[str, Any]] | None = ..., maintenance: Sequence[GroupMaintenance | dict[str, Any]] | None = ..., settings: Settings | dict[str, Any] | None = ..., controller_error: Error | dict[str, Any] | None = ..., servers_error: Error | dict[str, Any] | None = ..., redundancy: Redundancy | dict[str, Any] | None = ..., findings: Sequence[Finding | dict[str, Any]] | None = ..., capacity: Capacity | dict[str, Any] | None = ..., security: Security | dict[str, Any] | None = ..., outage: Error | dict[str, Any] | None = ...) -> None: ...
+    replication: ReplicationStatus
+    def __init__(self, *, cluster_id: str | None = ..., shard_count: int | None = ..., config_version: int | None = ..., controllers: Sequence[Controller | dict[str, Any]] | None = ..., members: Sequence[Master | dict[str, Any]] | None = ..., servers: Sequence[Server | dict[str, Any]] | None = ..., maintenance: Sequence[GroupMaintenance | dict[str, Any]] | None = ..., settings: Settings | dict[str, Any] | None = ..., controller_error: Error | dict[str, Any] | None = ..., servers_error: Error | dict[str, Any] | None = ..., redundancy: Redundancy | dict[str, Any] | None = ..., findings: Sequence[Finding | dict[str, Any]] | None = ..., capacity: Capacity | dict[str, Any] | None = ..., security: Security | dict[str, Any] | None = ..., outage: Error | dict[str, Any] | None = ..., replication: ReplicationStatus | dict[str, Any] | None = ...) -> None: ...
 
 class GetUserGroupRequest(_Message):
     name: str
@@ -1624,6 +1629,36 @@ class RepairAllRequest(_Message):
 
 class RepairAllResponse(_Message):
     def __init__(self) -> None: ...
+
+class ReplicationProgress(_Message):
+    class Failure(_Message):
+        key: str
+        error: str
+        since_unix_ms: int
+        attempts: int
+        def __init__(self, *, key: str | None = ..., error: str | None = ..., since_unix_ms: int | None = ..., attempts: int | None = ...) -> None: ...
+    bucket: str
+    destination: str
+    remote_bucket: str
+    state: str
+    complete_unix_ms: int
+    pending_keys: int
+    pending_bytes: int
+    failing_keys: int
+    oldest_unix_ms: int
+    failures: Sequence[ReplicationProgress.Failure]
+    destination_error: str
+    def __init__(self, *, bucket: str | None = ..., destination: str | None = ..., remote_bucket: str | None = ..., state: str | None = ..., complete_unix_ms: int | None = ..., pending_keys: int | None = ..., pending_bytes: int | None = ..., failing_keys: int | None = ..., oldest_unix_ms: int | None = ..., failures: Sequence[ReplicationProgress.Failure | dict[str, Any]] | None = ..., destination_error: str | None = ...) -> None: ...
+
+class ReplicationStatus(_Message):
+    targets: Sequence[ReplicationProgress]
+    unix_ms: int
+    complete_unix_ms: int
+    pending_keys: int
+    pending_bytes: int
+    failing_keys: int
+    warnings: Sequence[str]
+    def __init__(self, *, targets: Sequence[ReplicationProgress | dict[str, Any]] | None = ..., unix_ms: int | None = ..., complete_unix_ms: int | None = ..., pending_keys: int | None = ..., pending_bytes: int | None = ..., failing_keys: int | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
 
 class RevokeCredentialsRequest(_Message):
     id: str

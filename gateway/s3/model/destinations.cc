@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/model/destinations.h"
+
+#include <map>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
+#include "common/types/history.h"
+
+namespace ballast::s3 {
+
+Destinations::Destinations(client::Client& client)
+    : records_(client, {.prefix = kDestinationsPrefix,
+                        .noun = "destination",
+                        .count_max = kCountMax,
+                        .replace_hint = "change it with 'ballast destination set'",
+                        .repair_hint = "give it its secret again with 'ballast destination set'"}) {
+}
+
+absl::Status Destinations::Store(const Destination& destination) {
+  SealedRecord record{{{"url", destination.url},
+                       {"region", destination.region},
+                       {"access_key_id", destination.key_id},
+                       {"certificates", destination.certificates},
+                       {"bandwidth", absl::StrCat(destination.bandwidth_bytes_per_second)}},
+                      destination.secret};
+  if (destination.allow_plaintext) record.fields["plaintext"] = "allowed";
+  if (destination.from_mc) record.fields["creator"] = "mc";
+  return records_.Store(destination.name, record, destination.generation);
+}
+
+absl::StatusOr<Destination> Destinations::Read(const std::string& name, bool with_secret) {
+  ASSIGN_OR_RETURN(SealedRecord record, records_.Read(name, with_secret));
+  std::map<std::string, std::string>& fields = record.fields;
+  Destination destination{.name = name,
+                          .url = fields["url"],
+                          .region = fields["region"],
+                          .key_id = fields["access_key_id"],
+                          .certificates = fields["certificates"],
+                          .allow_plaintext = fields["plaintext"] == "allowed",
+                          .from_mc = fields["creator"] == "mc",
+                          .secret = std::move(record.secrets),
+                          .generation = record.generation};
+  if (destination.url.empty() ||
+      !absl::SimpleAtoi(fields["bandwidth"], &destination.bandwidth_bytes_per_second)) {
+    return absl::DataLossError(absl::StrCat("destination '", name, "' has a damaged record"));
+  }
+  return destination;
+}
+
+}  // namespace ballast::s3

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "client/public/client.h"
+#include "gateway/s3/model/sealed_records.h"
+
+namespace ballast::s3 {
+
+// Another S3 store, to which buckets are replicated.
+struct Destination {
+  std::string name;
+  std::string url = "";  // http[s]://HOST[:PORT]
+  std::string region = "us-east-1";
+  std::string key_id = "";
+  std::string certificates = "";            // PEM of the authorities to trust; empty: the system's
+  uint64_t bandwidth_bytes_per_second = 0;  // 0: unlimited
+  // SSE-S3 objects may be sent over plain HTTP, and without encryption to a store that has none.
+  bool allow_plaintext = false;
+  bool from_mc = false;  // was created for one target by set-remote-target, and is removed with it
+  std::string secret = "";  // set only by Destinations::Open
+  uint64_t generation = 0;  // of the record; changes with any field
+
+  bool operator==(const Destination&) const = default;
+};
+
+// The cluster's destinations (docs/internals/formats/replication_records.md). Thread-safe. Failure: as SealedRecords.
+class Destinations {
+ public:
+  static constexpr size_t kCountMax = 1000;
+
+  explicit Destinations(client::Client& client);
+
+  // Replaces the record of `destination.generation`; with 0, there must be none.
+  absl::Status Store(const Destination& destination);
+  // Sorted.
+  absl::StatusOr<std::vector<std::string>> Names() { return records_.Names(); }
+  // Without its secret. These three fail with OBJECT_NOT_FOUND if there is no such destination.
+  absl::StatusOr<Destination> Describe(const std::string& name) { return Read(name, false); }
+  absl::StatusOr<Destination> Open(const std::string& name) { return Read(name, true); }
+  absl::Status Remove(const std::string& name) { return records_.Remove(name); }
+
+ private:
+  absl::StatusOr<Destination> Read(const std::string& name, bool with_secret);
+
+  SealedRecords records_;
+};
+
+}  // namespace ballast::s3

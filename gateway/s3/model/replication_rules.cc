@@ -1,0 +1,237 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/model/replication_rules.h"
+
+#include <cstddef>
+#include <nlohmann/json.hpp>
+#include <set>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "common/types/history.h"
+
+namespace ballast::s3 {
+namespace {
+
+using nlohmann::json;
+using Selection = ReplicationTarget::Selection;
+
+// The fields of each record, for both directions.
+template <typename Visit>
+void VisitFields(ReplicationRule& rule, Visit visit) {
+  visit("id", rule.id);
+  visit("enabled", rule.enabled);
+  visit("priority", rule.priority);
+  visit("prefix", rule.prefix);
+  visit("tags", rule.tags);
+  visit("delete_markers", rule.delete_markers);
+  visit("version_deletes", rule.version_deletes);
+  visit("existing_objects", rule.existing_objects);
+  visit("replica_modifications", rule.replica_modifications);
+}
+
+template <typename Visit>
+void VisitFields(ReplicationTarget& target, Visit visit) {
+  visit("id", target.id);
+  visit("uuid", target.uuid);
+  visit("destination", target.destination);
+  visit("remote_bucket", target.remote_bucket);
+  visit("allows_permanent_deletes", target.allows_permanent_deletes);
+  visit("from_all", target.from_all);
+  visit("rules", target.rules);
+}
+
+template <typename Visit>
+void VisitFields(StoreRule& rule, Visit visit) {
+  visit("destination", rule.destination);
+  visit("permanent_deletes", rule.permanent_deletes);
+  visit("only_new", rule.only_new);
+  visit("id", rule.id);
+}
+
+template <typename Value>
+json ToStored(const Value& value) {
+  return json(value);
+}
+
+template <typename Record>
+json ToStored(const std::vector<Record>& records) {
+  json list = json::array();
+  for (Record record : records) {
+    json& stored = list.emplace_back();
+    VisitFields(record, [&](const char* name, auto& value) { stored[name] = ToStored(value); });
+  }
+  return list;
+}
+
+// These return false if `stored` has another type.
+template <typename Value>
+bool FromStored(const json& stored, Value& value) {
+  if (stored.type() != json(value).type()) return false;
+  if (stored.is_object() &&
+      !absl::c_all_of(stored, [](const json& one) { return one.is_string(); })) {
+    return false;
+  }
+  value = stored.get<Value>();
+  return true;
+}
+
+template <typename Record>
+bool FromStored(const json& list, std::vector<Record>& records) {
+  if (!list.is_array()) return false;
+  bool sound = true;
+  for (const json& stored : list) {
+    VisitFields(records.emplace_back(), [&](const char* name, auto& value) {
+      sound = sound && stored.contains(name) && FromStored(stored[name], value);
+    });
+  }
+  return sound;
+}
+
+template <typename Record>
+bool ParseList(absl::string_view text, const char* name, std::vector<Record>& records) {
+  if (text.empty()) return true;
+  const json stored = json::parse(text, nullptr, /*allow_exceptions=*/false);
+  return stored.contains(name) && FromStored(stored[name], records);
+}
+
+template <typename Record>
+std::string EncodeList(const char* name, const std::vector<Record>& records) {
+  json stored;
+  stored[name] = ToStored(records);
+  return stored.dump(-1, ' ', false, json::error_handler_t::replace);
+}
+
+// An enabled rule before a disabled one, then by priority. Null if none matches.
+const ReplicationRule* ApplicableRule(const ReplicationTarget& target, absl::string_view key,
+                                      const Tags& tags) {
+  const ReplicationRule* best = nullptr;
+  for (const ReplicationRule& rule : target.rules) {
+    if (!absl::StartsWith(key, rule.prefix) || !absl::c_includes(tags, rule.tags)) continue;
+    if (best == nullptr ||
+        (rule.enabled != best->enabled ? rule.enabled : rule.priority > best->priority)) {
+      best = &rule;
+    }
+  }
+  return best;
+}
+
+}  // namespace
+
+Selection ReplicationTarget::SelectVersion(absl::string_view key, const Tags& tags) const {
+  const ReplicationRule* rule = ApplicableRule(*this, key, tags);
+  if (rule == nullptr) return Selection::kSkip;
+  return rule->enabled ? Selection::kSend : Selection::kPaused;
+}
+
+Selection ReplicationTarget::SelectDeletion(absl::string_view key) const {
+  const ReplicationRule* rule = ApplicableRule(*this, key, {});
+  if (rule == nullptr || !rule->delete_markers) return Selection::kSkip;
+  return rule->enabled ? Selection::kSend : Selection::kPaused;
+}
+
+bool ReplicationTarget::SendsPermanentDeletes(absl::string_view key) const {
+  const ReplicationRule* rule = ApplicableRule(*this, key, {});
+  return allows_permanent_deletes && rule != nullptr && rule->version_deletes;
+}
+
+bool ReplicationTarget::paused() const {
+  return absl::c_none_of(rules, [](const auto& rule) { return rule.enabled; });
+}
+
+std::string ReplicationTarget::Arn() const {
+  return absl::StrCat("arn:minio:replication::", uuid, ":", remote_bucket);
+}
+
+bool Replication::HasRules() const {
+  return absl::c_any_of(targets, [](const auto& target) { return !target.rules.empty(); });
+}
+
+absl::StatusOr<Replication> ParseReplication(absl::string_view text) {
+  Replication replication;
+  if (ParseList(text, "targets", replication.targets)) return replication;
+  return absl::DataLossError("the replication settings of the bucket are damaged");
+}
+
+std::string EncodeReplication(const Replication& replication) {
+  return EncodeList("targets", replication.targets);
+}
+
+absl::StatusOr<v1::ReplicationTargets> ShardTargetsOf(const Replication& replication) {
+  if (replication.targets.size() > kReplicationTargetsMax) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("a bucket has at most ", kReplicationTargetsMax, " replication targets"));
+  }
+  v1::ReplicationTargets all;
+  for (const ReplicationTarget& target : replication.targets) {
+    if (target.rules.empty()) continue;
+    v1::ReplicationTargets::Target& one = *all.add_targets();
+    one.set_id(target.id);
+    one.set_only_new(true);
+    std::set<std::string> prefixes;
+    for (const ReplicationRule& rule : target.rules) {
+      prefixes.insert(rule.prefix);
+      if (rule.existing_objects) one.set_only_new(false);
+      if (rule.version_deletes) one.set_permanent_deletes(target.allows_permanent_deletes);
+    }
+    if (!prefixes.contains("")) one.mutable_prefixes()->Add(prefixes.begin(), prefixes.end());
+    if (target.rules.size() > kTargetPrefixesMax ||
+        all.ByteSizeLong() > kReplicationTargetsBytesMax) {
+      return absl::InvalidArgumentError(
+          "a replication target has at most 100 rules, and a bucket 16 KiB of prefixes");
+    }
+  }
+  return all;
+}
+
+absl::StatusOr<std::vector<StoreRule>> ParseStoreRules(absl::string_view text) {
+  std::vector<StoreRule> rules;
+  if (ParseList(text, "rules", rules)) return rules;
+  return absl::DataLossError("the record of 'ballast replicate add --all' is damaged");
+}
+
+std::string EncodeStoreRules(const std::vector<StoreRule>& rules) {
+  return EncodeList("rules", rules);
+}
+
+void FollowStoreRules(const std::vector<StoreRule>& rules, const std::string& name,
+                      Replication& replication) {
+  std::vector<ReplicationTarget>& targets = replication.targets;
+  std::erase_if(targets, [&](const ReplicationTarget& target) {
+    return target.from_all && absl::c_none_of(rules, [&](const StoreRule& rule) {
+             return rule.destination == target.destination;
+           });
+  });
+  for (const StoreRule& rule : rules) {
+    auto target = absl::c_find_if(targets, [&](const ReplicationTarget& one) {
+      return one.destination == rule.destination && one.remote_bucket == name;
+    });
+    if (target == targets.end()) {
+      target = targets.insert(target, {.destination = rule.destination, .remote_bucket = name});
+    } else if (target->from_all && target->rules.empty()) {
+      continue;
+    }
+    // A target of the bucket's own is taken over, with its receipts.
+    target->from_all = true;
+    target->allows_permanent_deletes = rule.permanent_deletes;
+    target->rules = {{.id = "all",
+                      .version_deletes = rule.permanent_deletes,
+                      .existing_objects = !rule.only_new}};
+  }
+}
+
+void AssignTargetIds(Rng& rng, Replication& replication) {
+  for (ReplicationTarget& target : replication.targets) {
+    if (target.uuid.empty()) {
+      const uint64_t high = rng.Next();
+      const uint64_t low = rng.Next();
+      target.uuid = absl::StrFormat("%08x-%04x-%04x-%04x-%012x", high >> 32, (high >> 16) & 0xffff,
+                                    high & 0xffff, low >> 48, low & 0xffff'ffff'ffff);
+    }
+    if (target.rules.empty()) target.id = 0;
+    while (!target.rules.empty() && target.id == 0) target.id = rng.Next();
+  }
+}
+
+}  // namespace ballast::s3

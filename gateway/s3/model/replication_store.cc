@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/model/replication_store.h"
+
+#include <cstdint>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "client/object/history.h"
+#include "client/public/sink.h"
+#include "client/public/source.h"
+#include "common/base/rng.h"
+#include "common/base/status_macros.h"
+#include "common/base/uuid.h"
+#include "common/types/error.h"
+#include "common/types/reserved_keys.h"
+#include "gateway/s3/model/errors.h"
+
+namespace ballast::s3 {
+namespace {
+
+constexpr uint64_t kStoreRulesBytesMax = 1 << 16;
+constexpr int kStoreRulesTriesMax = 100;
+
+std::string StoreRulesKey() { return absl::StrCat(kReservedPrefix, "s3/replicate_all"); }
+
+// `generation` is 0 if there is no record.
+absl::StatusOr<std::vector<StoreRule>> ReadStoreRules(client::Client& client,
+                                                      uint64_t& generation) {
+  std::string text;
+  const auto sink = client::MakeStringSink(&text, kStoreRulesBytesMax);
+  const auto got = client.Get(StoreRulesKey(), *sink, {});
+  if (ReasonOf(got.status()) != v1::REASON_OBJECT_NOT_FOUND) RETURN_IF_ERROR(got.status());
+  generation = got.ok() ? got->object.generation() : 0;
+  return ParseStoreRules(text);
+}
+
+absl::Status SetReplication(Replication replication, Bucket& bucket) {
+  Rng rng(MakeSeed());
+  AssignTargetIds(rng, replication);
+  RETURN_IF_ERROR(ShardTargetsOf(replication).status());
+  bucket.replication = EncodeReplication(replication);
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<std::vector<StoreRule>> LoadStoreRules(client::Client& client) {
+  uint64_t generation = 0;
+  return ReadStoreRules(client, generation);
+}
+
+absl::Status ChangeStoreRules(client::Client& client,
+                              const std::function<absl::Status(std::vector<StoreRule>&)>& change) {
+  for (int i = 0; i < kStoreRulesTriesMax; ++i) {
+    uint64_t generation = 0;
+    ASSIGN_OR_RETURN(std::vector<StoreRule> rules, ReadStoreRules(client, generation));
+    RETURN_IF_ERROR(change(rules));
+    client::PutOptions put;
+    put.if_generation_match = generation;
+    const std::string text = EncodeStoreRules(rules);
+    absl::Status status =
+        client.Put(StoreRulesKey(), *client::MakeStringSource(text), put).status();
+    if (ReasonOf(status) != v1::REASON_GENERATION_MISMATCH) return status;
+  }
+  return absl::AbortedError("concurrent requests keep changing the rules; try again");
+}
+
+absl::Status ChangeReplication(
+    Buckets& buckets, const std::string& name,
+    const std::function<absl::Status(const Bucket&, Replication&)>& change) {
+  return buckets.ChangeRules(name, [&](Bucket& bucket) -> absl::Status {
+    if (!bucket.view.empty()) {
+      return MakeError(kInvalidBucketState, "a view cannot be replicated; replicate its bucket");
+    }
+    ASSIGN_OR_RETURN(Replication replication, ParseReplication(bucket.replication));
+    RETURN_IF_ERROR(change(bucket, replication));
+    if (replication.HasRules() && bucket.versioning == "Suspended") {
+      return MakeError(kInvalidBucketState,
+                       "a bucket with suspended versioning cannot be replicated; enable it again");
+    }
+    return SetReplication(std::move(replication), bucket);
+  });
+}
+
+absl::StatusOr<std::vector<Bucket>> ApplyStoreRules(client::Client& client, Buckets& buckets) {
+  ASSIGN_OR_RETURN(const std::vector<StoreRule> rules, LoadStoreRules(client));
+  ASSIGN_OR_RETURN(std::vector<Bucket> all, buckets.List());
+  for (Bucket& bucket : all) {
+    const absl::StatusOr<Replication> stored = ParseReplication(bucket.replication);
+    if (!stored.ok() || !bucket.view.empty() || bucket.state != Bucket::State::kOpen) continue;
+    Replication wanted = *stored;
+    FollowStoreRules(rules, bucket.name, wanted);
+    if (wanted != *stored) {
+      // The rules are read after the bucket, so that older ones cannot undo what newer ones have done.
+      const absl::Status changed = ChangeReplication(
+          buckets, bucket.name, [&](const Bucket&, Replication& replication) -> absl::Status {
+            ASSIGN_OR_RETURN(const std::vector<StoreRule> current, LoadStoreRules(client));
+            FollowStoreRules(current, bucket.name, replication);
+            return absl::OkStatus();
+          });
+      if (!changed.ok()) continue;
+    } else if (!bucket.rules_pending || bucket.replication.empty()) {
+      continue;
+    }
+    if (auto settled = buckets.SettleRules(bucket.name); settled.ok()) bucket = *std::move(settled);
+  }
+  return all;
+}
+
+absl::Status AddStoreTargets(client::Client& client, Bucket& fresh) {
+  fresh.replication.clear();
+  if (!fresh.view.empty()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const std::vector<StoreRule> rules, LoadStoreRules(client));
+  if (rules.empty()) return absl::OkStatus();
+  Replication replication;
+  FollowStoreRules(rules, fresh.name, replication);
+  return SetReplication(std::move(replication), fresh);
+}
+
+absl::Status CheckDelivered(client::Client& client, const Bucket& bucket) {
+  ASSIGN_OR_RETURN(const Replication replication, ParseReplication(bucket.replication));
+  std::vector<uint64_t> ids;
+  for (const ReplicationTarget& target : replication.targets) {
+    if (target.id != 0) ids.push_back(target.id);
+  }
+  if (ids.empty()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const auto backlogs, client::History(client).Backlog(ids));
+  uint64_t keys = 0;
+  for (const auto& [id, backlog] : backlogs) keys += backlog.sum.keys();
+  if (keys == 0) return absl::OkStatus();
+  return MakeError(
+      kInvalidBucketState,
+      absl::StrCat("changes of ", keys,
+                   " key(s) have yet to be replicated; wait for them, or remove the rule"));
+}
+
+}  // namespace ballast::s3

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "client/public/client.h"
+#include "gateway/s3/model/buckets.h"
+#include "gateway/s3/model/replication_rules.h"
+
+// Reads and changes the stored rules of replication. Thread-safe. Failure: as Buckets.
+
+namespace ballast::s3 {
+
+absl::StatusOr<std::vector<StoreRule>> LoadStoreRules(client::Client& client);
+// Changes only their record; ApplyStoreRules changes the buckets.
+absl::Status ChangeStoreRules(client::Client& client,
+                              const std::function<absl::Status(std::vector<StoreRule>&)>& change);
+
+// Returns when every shard has the result. `change` need not assign ids, and may be called again.
+absl::Status ChangeReplication(
+    Buckets& buckets, const std::string& name,
+    const std::function<absl::Status(const Bucket&, Replication&)>& change);
+
+// Returns all buckets, after it has made them follow the store's rules and finished interrupted changes of
+// replication. It writes nothing if they already do. A bucket that cannot be changed is returned as it is.
+absl::StatusOr<std::vector<Bucket>> ApplyStoreRules(client::Client& client, Buckets& buckets);
+
+// Gives a bucket that is about to be created the targets of the store's rules, and no others.
+absl::Status AddStoreTargets(client::Client& client, Bucket& fresh);
+
+// InvalidBucketState while changes of the bucket have yet to be delivered.
+absl::Status CheckDelivered(client::Client& client, const Bucket& bucket);
+
+}  // namespace ballast::s3

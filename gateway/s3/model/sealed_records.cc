@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/model/sealed_records.h"
+
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "client/object/object_lister.h"
+#include "client/public/sink.h"
+#include "client/public/source.h"
+#include "common/base/status_macros.h"
+#include "common/security/crypto.h"
+#include "common/types/error.h"
+#include "common/types/events.h"
+
+namespace ballast::s3 {
+namespace {
+
+constexpr uint64_t kSealedRecordBytesMax = MiB(2);
+
+}  // namespace
+
+std::string SealedRecords::ObjectKey(const std::string& name) const {
+  return absl::StrCat(kind_.prefix, name);
+}
+
+absl::Status SealedRecords::Explain(const std::string& name, const absl::Status& status) const {
+  if (ReasonOf(status) != v1::REASON_OBJECT_NOT_FOUND) return status;
+  return MakeError(v1::REASON_OBJECT_NOT_FOUND,
+                   absl::StrCat("no such ", kind_.noun, ": '", name, "'"));
+}
+
+absl::Status SealedRecords::Store(const std::string& name, const SealedRecord& record,
+                                  std::optional<uint64_t> generation) {
+  if (!IsEventTargetName(name)) {
+    return InvalidArgument(absl::StrCat(
+        "a ", kind_.noun, "'s name has 1 to 64 letters, digits, hyphens and underscores"));
+  }
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, Names());
+  if (names.size() >= kind_.count_max && !absl::c_linear_search(names, name)) {
+    return InvalidArgument(
+        absl::StrCat("a store has at most ", kind_.count_max, " ", kind_.noun, "s"));
+  }
+  ASSIGN_OR_RETURN(const std::string sealing_key, keys_.SealingKey());
+  const std::string key = ObjectKey(name);
+  nlohmann::json stored(record.fields);
+  if (sealing_key.empty()) {
+    stored["secrets"] = absl::Base64Escape(record.secrets);
+  } else {
+    stored["sealed_secrets"] = absl::Base64Escape(security::Seal(sealing_key, key, record.secrets));
+  }
+  const std::string text = stored.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  if (text.size() > kSealedRecordBytesMax) {
+    return InvalidArgument(absl::StrCat("the settings of a ", kind_.noun, " are over 2 MiB"));
+  }
+  client::PutOptions put;
+  put.if_generation_match = generation;
+  const absl::Status status = client_.Put(key, *client::MakeStringSource(text), put).status();
+  if (ReasonOf(status) != v1::REASON_GENERATION_MISMATCH) return Explain(name, status);
+  const std::string subject = absl::StrCat(kind_.noun, " '", name, "'");
+  return generation == 0
+             ? absl::AlreadyExistsError(
+                   absl::StrCat(subject, " already exists; ", kind_.replace_hint))
+             : absl::AbortedError(absl::StrCat(subject, " was changed meanwhile; try again"));
+}
+
+absl::StatusOr<std::vector<std::string>> SealedRecords::Names() {
+  client::ListOptions list;
+  list.prefix = std::string(kind_.prefix);
+  ASSIGN_OR_RETURN(const auto page, client_.Lister(list).Next(kListPageMax));
+  std::vector<std::string> names;
+  names.reserve(page.size());
+  for (const v1::ObjectInfo& object : page) {
+    names.push_back(object.key().substr(kind_.prefix.size()));
+  }
+  return names;
+}
+
+absl::Status SealedRecords::Remove(const std::string& name) {
+  return Explain(name, client_.Delete(ObjectKey(name), {}).status());
+}
+
+absl::StatusOr<SealedRecord> SealedRecords::Read(const std::string& name, bool with_secrets) {
+  std::string text;
+  const auto sink = client::MakeStringSink(&text, kSealedRecordBytesMax);
+  const auto got = client_.Get(ObjectKey(name), *sink, {});
+  RETURN_IF_ERROR(Explain(name, got.status()));
+  const nlohmann::json stored = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
+  SealedRecord record{.fields = {}, .generation = got->object.generation()};
+  if (stored.is_object()) {
+    for (const auto& [field, value] : stored.items()) {
+      if (value.is_string()) record.fields[field] = value.get<std::string>();
+    }
+  }
+  const auto unusable = [&](absl::string_view why) {
+    return absl::DataLossError(
+        absl::StrCat(kind_.noun, " '", name, "' ", why, "; ", kind_.repair_hint));
+  };
+  const bool sealed = record.fields.contains("sealed_secrets");
+  std::string secrets;
+  if (!absl::Base64Unescape(record.fields[sealed ? "sealed_secrets" : "secrets"], &secrets) ||
+      secrets.empty()) {
+    return unusable("has a damaged record");
+  }
+  record.fields.erase("sealed_secrets");
+  record.fields.erase("secrets");
+  if (!with_secrets) return record;
+  if (sealed) {
+    ASSIGN_OR_RETURN(const std::string sealing_key, keys_.SealingKey());
+    if (sealing_key.empty()) return unusable("needs a sealing key that this store does not have");
+    absl::StatusOr<std::string> plain = security::Unseal(sealing_key, ObjectKey(name), secrets);
+    if (!plain.ok()) return unusable("was encrypted with another sealing key");
+    secrets = *std::move(plain);
+  }
+  record.secrets = std::move(secrets);
+  return record;
+}
+
+}  // namespace ballast::s3
