@@ -1,5 +1,6 @@
 add_subdirectory(json)
 add_subdirectory(s3)
 add_subdirectory(transfer)
+add_subdirectory(replication)
 add_subdirectory(admin)
 add_subdirectory(rpc)

@@ -87,6 +87,9 @@ class HttpClient::Transfer final : public HttpResponse {
     curl_->Set(CURLOPT_BUFFERSIZE, kPieceBytes);
     curl_->Set(CURLOPT_UPLOAD_BUFFERSIZE, kPieceBytes);
     if (!client_.options_.ca_file.empty()) curl_->TrustFile(client_.options_.ca_file);
+    if (!client_.options_.certificates.empty()) {
+      curl_->TrustCertificates(client_.options_.certificates);
+    }
     if (request_.at_most_once) {
       curl_->Enable(CURLOPT_FRESH_CONNECT);
       curl_->Enable(CURLOPT_FORBID_REUSE);

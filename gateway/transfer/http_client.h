@@ -53,9 +53,10 @@ class HttpResponse {
 class HttpClient {
  public:
   struct Options {
-    std::string name;        // starts each error message
-    std::string ca_file;     // empty: the system's authorities
-    bool use_proxy = false;  // of http_proxy and https_proxy
+    std::string name;               // starts each error message
+    std::string ca_file;            // empty: the system's authorities
+    bool use_proxy = false;         // of http_proxy and https_proxy
+    std::string certificates = "";  // PEM, instead of `ca_file`
   };
 
   explicit HttpClient(Options options);

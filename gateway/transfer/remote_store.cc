@@ -85,7 +85,8 @@ absl::Status CheckStoreUrl(absl::string_view what, absl::string_view url) {
 RemoteStore::RemoteStore(StoreOptions options, uint32_t retries, const client::Cancellation& cancel)
     : Store(retries, cancel),
       options_(std::move(options)),
-      http_({options_.name, options_.ca_file, options_.is_source || options_.use_proxy}),
+      http_({options_.name, options_.ca_file, options_.is_source || options_.use_proxy,
+             options_.certificates}),
       region_(options_.region) {}
 
 HttpRequest RemoteStore::Sign(const StoreRequest& request, const std::string& region) const {

@@ -26,6 +26,7 @@ struct StoreOptions {
   std::string ca_file;
   bool is_source = false;  // is only read, and may be behind a proxy
   bool use_proxy = false;
+  std::string certificates = "";  // PEM, instead of `ca_file`
 };
 
 // INVALID_ARGUMENT unless it is http[s]://HOST[:PORT]. Does not quote it: it may hold a password.

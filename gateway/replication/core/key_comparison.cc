@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/replication/core/key_comparison.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <map>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "common/types/buckets.h"
+#include "gateway/replication/core/source_entry.h"
+
+namespace ballast::replication {
+namespace {
+
+using Kind = KeyDifference::Kind;
+
+// A skipped entry is due if the rules want it by now.
+bool IsDue(const SourceEntry& entry, const KeyRules& rules) {
+  if (entry.receipt == nullptr) return false;
+  if (entry.was_delivered() || !entry.remote_version_id.empty()) return true;
+  return entry.version.selection == Selection::kSend &&
+         (!entry.is_marker() || rules.remote_versioned || rules.permanent_deletes);
+}
+
+std::string NameOf(const SourceEntry& entry) {
+  const uint64_t id = entry.object->version_id();
+  if (id == 0 && !entry.is_marker()) return "the object";
+  return absl::StrCat(entry.is_marker() ? "delete marker " : "version ", VersionIdText(id));
+}
+
+KeyDifference CompareUnversioned(const SourceEntry& wanted, const RemoteEntry* current) {
+  const std::vector<uint64_t> resend = {wanted.generation()};
+  if (wanted.is_marker()) {
+    if (current == nullptr) return {};
+    return {Kind::kExtra, "it is deleted in the source"};
+  }
+  if (current == nullptr) return {Kind::kMissing, NameOf(wanted) + " is missing", resend};
+  if (!wanted.Contradicts(*current)) return {};
+  return {Kind::kDifferent, NameOf(wanted) + " has another size or ETag", resend};
+}
+
+KeyDifference CompareVersioned(const std::vector<SourceEntry>& due,
+                               const std::vector<RemoteEntry>& remote) {
+  std::map<std::string, const RemoteEntry*> by_id;
+  for (const RemoteEntry& entry : remote) by_id[entry.version_id] = &entry;
+  KeyDifference difference;
+  const RemoteEntry* newest_intact = nullptr;
+  for (auto entry = due.rbegin(); entry != due.rend(); ++entry) {
+    const RemoteEntry* replica = nullptr;
+    if (entry->remote_version_id.empty()) {
+      // The null version, or an entry that is at the destination without having been sent there.
+      const auto found = std::find_if(remote.rbegin(), remote.rend(), [&](const RemoteEntry& one) {
+        return one.is_marker == entry->is_marker() && !entry->Contradicts(one) &&
+               (one.version_id == kNullVersionId || one.modified_unix_ms == entry->origin.unix_ms);
+      });
+      if (found != remote.rend()) replica = &*found;
+    } else if (const auto found = by_id.find(entry->remote_version_id); found != by_id.end()) {
+      replica = found->second;
+    }
+    if (replica != nullptr && replica->is_marker == entry->is_marker() &&
+        (replica->is_marker || !entry->Contradicts(*replica))) {
+      if (newest_intact == nullptr) newest_intact = replica;
+      continue;
+    }
+    if (newest_intact == nullptr) difference.resend.push_back(entry->generation());
+    if (difference.kind != Kind::kNone) continue;
+    difference.kind = replica == nullptr ? Kind::kMissing : Kind::kDifferent;
+    difference.detail = absl::StrCat(
+        NameOf(*entry), replica == nullptr ? " is missing" : " has another size or ETag",
+        newest_intact == nullptr ? "" : ", and cannot be inserted before the newer ones");
+  }
+  absl::c_reverse(difference.resend);
+  if (difference.kind != Kind::kNone || newest_intact == &remote.back()) return difference;
+  const RemoteEntry& newest = remote.back();
+  if (!newest.is_marker) {
+    return {Kind::kExtra, absl::StrCat("its current version ", newest.version_id,
+                                       " at the destination is not in the source")};
+  }
+  if (newest_intact->is_marker) return {};
+  return {Kind::kDifferent, absl::StrCat("the delete marker ", newest.version_id,
+                                         " hides it at the destination; remove that marker there")};
+}
+
+}  // namespace
+
+KeyDifference CompareKey(const std::vector<v1::ObjectInfo>& source,
+                         const std::vector<RemoteEntry>& remote, const KeyRules& rules) {
+  std::vector<SourceEntry> due;
+  for (const v1::ObjectInfo& object : source) {
+    SourceEntry entry(object, rules);
+    if (IsDue(entry, rules)) due.push_back(std::move(entry));
+  }
+  const RemoteEntry* const current =
+      remote.empty() || remote.back().is_marker ? nullptr : &remote.back();
+  if (due.empty()) {
+    if (current == nullptr || !source.empty()) return {};
+    return {Kind::kExtra, "the source has no such key"};
+  }
+  return rules.remote_versioned ? CompareVersioned(due, remote)
+                                : CompareUnversioned(due.back(), current);
+}
+
+}  // namespace ballast::replication

@@ -1,0 +1,188 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/replication/core/remote_history.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "common/base/status_macros.h"
+
+namespace ballast::replication {
+namespace {
+
+// Unlike Precedes, it trusts the clocks where the generations do not decide.
+bool IsEarlier(const ReplicaOrigin& a, const ReplicaOrigin& b) {
+  return a.unix_ms < b.unix_ms || a.Precedes(b);
+}
+
+}  // namespace
+
+absl::Status RemoteHistory::Read(const std::map<uint64_t, std::string>& known) {
+  // In this order, an entry that has arrived in the listing of the destination is also in the source's.
+  ASSIGN_OR_RETURN(remote_, stores_.ListRemote());
+  ASSIGN_OR_RETURN(objects_, stores_.ListSource());
+  for (size_t i = 0; i < remote_.size(); ++i) indexes_[remote_[i].version_id] = i;
+  for (const v1::ObjectInfo& object : objects_) {
+    const SourceEntry& entry = source_.emplace_back(object, rules_);
+    if (entry.remote_version_id.empty()) continue;
+    if (const auto index = IndexOf(entry.remote_version_id, entry.is_marker())) {
+      Pair(entry.generation(), *index);
+    }
+  }
+  for (const auto& [generation, id] : known) {
+    if (const auto found = indexes_.find(id); found != indexes_.end()) {
+      Pair(generation, found->second);
+    }
+  }
+  return absl::OkStatus();
+}
+
+std::optional<size_t> RemoteHistory::IndexOf(const std::string& version_id, bool is_marker) const {
+  const auto found = indexes_.find(version_id);
+  if (found == indexes_.end() || remote_[found->second].is_marker != is_marker) return std::nullopt;
+  return found->second;
+}
+
+void RemoteHistory::Pair(uint64_t generation, size_t index) {
+  replicas_[generation] = index;
+  claims_[index] = generation;
+}
+
+absl::Status RemoteHistory::Describe(size_t index) {
+  RemoteEntry& entry = remote_[index];
+  if (entry.is_marker || entry.is_described) return absl::OkStatus();
+  ASSIGN_OR_RETURN(std::optional<RemoteEntry> found, stores_.Head(entry.version_id));
+  if (!found.has_value()) return absl::AbortedError("the destination changed while it was read");
+  found->version_id = entry.version_id;
+  entry = *std::move(found);
+  return absl::OkStatus();
+}
+
+absl::Status RemoteHistory::Search(const std::vector<SourceEntry>& entries) {
+  if (remote_.empty()) return absl::OkStatus();
+  RETURN_IF_ERROR(Describe(remote_.size() - 1));
+  ASSIGN_OR_RETURN(const size_t begin, SearchVersions(entries.front()));
+  SearchMarkers(entries, begin);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<size_t> RemoteHistory::SearchVersions(const SourceEntry& first) {
+  for (size_t end = remote_.size(); end > 0; --end) {
+    const size_t index = end - 1;
+    if (!claims_.contains(index) && !remote_[index].is_marker) {
+      RETURN_IF_ERROR(Describe(index));
+      const RemoteEntry& remote = remote_[index];
+      if (remote.origin.has_value() && remote.origin->Precedes(first.origin)) return end;
+      const auto original = std::find_if(source_.rbegin(), source_.rend(), [&](const auto& entry) {
+        return !replicas_.contains(entry.generation()) &&
+               (entry.IsOriginOf(remote) || IsCopyByOtherMeans(entry, remote));
+      });
+      if (original != source_.rend()) Pair(original->generation(), index);
+    }
+    const auto claim = claims_.find(index);
+    if (claim != claims_.end() && claim->second < first.generation()) return end;
+  }
+  return 0;
+}
+
+// Either the source has imported it from the destination, or another tool has copied the source's only version.
+bool RemoteHistory::IsCopyByOtherMeans(const SourceEntry& entry, const RemoteEntry& remote) const {
+  if (!entry.HasContentOf(remote)) return false;
+  // The receipt of a null version ends with the next write, which would then find a foreign object.
+  if (remote.is_foreign) return source_.size() == 1 && entry.object->version_id() != 0;
+  return entry.version.is_imported && remote.origin.has_value() &&
+         remote.origin->bucket_id != rules_.source_id;
+}
+
+void RemoteHistory::SearchMarkers(const std::vector<SourceEntry>& entries, size_t begin) {
+  bool follows_gap = false;  // an older entry has yet to be sent
+  for (const SourceEntry& entry : entries) {
+    if (!IsInSource(entry)) continue;
+    size_t end = remote_.size();
+    for (const auto& [generation, index] : replicas_) {
+      if (generation < entry.generation()) begin = std::max(begin, index + 1);
+      if (generation > entry.generation()) end = std::min(end, index);
+    }
+    if (entry.is_marker() && ReplicaOf(entry) == nullptr && !follows_gap) {
+      if (const auto index = FindMarker(entry.origin, begin, end)) Pair(entry.generation(), *index);
+    }
+    follows_gap |= ReplicaOf(entry) == nullptr && !HasNewerThan(entry);
+  }
+}
+
+std::optional<size_t> RemoteHistory::FindMarker(const ReplicaOrigin& origin, size_t begin,
+                                                size_t end) const {
+  std::optional<size_t> found;
+  for (size_t index = end; index > begin; --index) {
+    const RemoteEntry& remote = remote_[index - 1];
+    if (remote.origin.has_value() && IsEarlier(*remote.origin, origin)) break;
+    if (remote.is_marker && !claims_.contains(index - 1) &&
+        (rules_.remote_id.empty() || remote.modified_unix_ms == origin.unix_ms)) {
+      found = index - 1;
+    }
+  }
+  return found;
+}
+
+bool RemoteHistory::IsInSource(const SourceEntry& entry) const {
+  return absl::c_any_of(
+      source_, [&](const SourceEntry& one) { return one.generation() == entry.generation(); });
+}
+
+const RemoteEntry* RemoteHistory::ReplicaOf(const SourceEntry& entry) const {
+  const auto found = replicas_.find(entry.generation());
+  return found == replicas_.end() ? nullptr : &remote_[found->second];
+}
+
+bool RemoteHistory::HasNewerThan(const SourceEntry& entry) const {
+  return std::any_of(source_.rbegin(), source_.rend(), [&](const SourceEntry& one) {
+    return one.generation() > entry.generation() && replicas_.contains(one.generation());
+  });
+}
+
+bool RemoteHistory::NewestIsForeign() const {
+  const RemoteEntry* const remote = newest();
+  return remote != nullptr && !remote->is_marker && remote->is_foreign &&
+         !claims_.contains(remote_.size() - 1) &&
+         absl::c_none_of(source_, [&](const auto& entry) { return entry.HasContentOf(*remote); });
+}
+
+absl::StatusOr<std::string> RemoteHistory::Take(const v1::PendingKey::Removal& removal) {
+  const ReplicaOrigin origin{rules_.source_id, removal.generation(), removal.modified_unix_ms()};
+  const std::string id = RemoteVersionIn(removal.remote_version_id());
+  std::optional<size_t> found;
+  if (!id.empty()) {
+    found = IndexOf(id, removal.is_delete_marker());
+  } else {
+    // It may have been sent by an attempt whose acknowledgement was lost.
+    size_t begin = remote_.size();
+    size_t end = remote_.size();
+    for (; begin > 0; --begin) {
+      const auto claim = claims_.find(begin - 1);
+      if (claim != claims_.end()) {
+        if (claim->second < removal.generation()) break;
+        if (claim->second > removal.generation()) end = begin - 1;
+        continue;
+      }
+      RETURN_IF_ERROR(Describe(begin - 1));
+      const std::optional<ReplicaOrigin>& other = remote_[begin - 1].origin;
+      if (!other.has_value()) continue;
+      if (other->Precedes(origin)) break;
+      if (origin.Precedes(*other)) end = begin - 1;
+      if (other->IsSameEntry(origin)) found = begin - 1;
+    }
+    if (removal.is_delete_marker()) found = FindMarker(origin, begin, end);
+  }
+  if (!found.has_value()) return "";
+  RETURN_IF_ERROR(Describe(*found));
+  const RemoteEntry& remote = remote_[*found];
+  // A destination that was set up again may have given the id to another version.
+  if (!remote.is_marker && (remote.is_foreign || !remote.origin.has_value() ||
+                            remote.origin->unix_ms != origin.unix_ms)) {
+    return "";
+  }
+  Pair(removal.generation(), *found);
+  return remote.version_id;
+}
+
+}  // namespace ballast::replication

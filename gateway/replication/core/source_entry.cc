@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/replication/core/source_entry.h"
+
+#include <utility>
+
+#include "absl/strings/match.h"
+
+namespace ballast::replication {
+
+SourceEntry::SourceEntry(const v1::ObjectInfo& object, const KeyRules& rules) : object(&object) {
+  if (is_marker()) {
+    version.selection = rules.deletions;
+  } else if (rules.describe != nullptr) {
+    version = rules.describe(object);
+  } else {
+    version.size_bytes = object.size_bytes();
+  }
+  origin = version.origin.value_or(
+      ReplicaOrigin{rules.source_id, object.generation(), object.modified_unix_ms()});
+  came_from_remote = version.origin.has_value() && origin.bucket_id == rules.remote_id;
+  // The destination has sent it while this rule existed. If it lacks it now, it has deleted it.
+  if (came_from_remote && origin.unix_ms >= rules.since_unix_ms) {
+    version.selection = Selection::kSkip;
+  }
+  for (const v1::Receipt& one : object.receipts()) {
+    if (one.target() != rules.target) continue;
+    receipt = &one;
+    remote_version_id = RemoteVersionIn(one.remote_version_id());
+  }
+}
+
+bool SourceEntry::IsOriginOf(const RemoteEntry& remote) const {
+  return !is_marker() && remote.origin.has_value() && remote.origin->IsSameEntry(origin);
+}
+
+bool SourceEntry::Contradicts(const RemoteEntry& remote) const {
+  return remote.size_bytes != version.size_bytes ||
+         (version.keeps_etag && !remote.has_opaque_etag &&
+          !absl::EqualsIgnoreCase(remote.etag, version.etag));
+}
+
+bool SourceEntry::HasContentOf(const RemoteEntry& remote) const {
+  return !is_marker() && !remote.is_marker && remote.size_bytes == version.size_bytes &&
+         !version.etag.empty() && absl::EqualsIgnoreCase(remote.etag, version.etag);
+}
+
+std::string RemoteVersionIn(const std::string& receipt) {
+  std::string id = ReceiptText::Parse(receipt).version_id;
+  return id == kNullVersionId ? "" : std::move(id);
+}
+
+}  // namespace ballast::replication

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "common/base/status_macros.h"
+#include "gateway/replication/core/key_attempt.h"
+#include "gateway/replication/core/remote_history.h"
+
+// A versioned destination gets every entry, in order.
+
+namespace ballast::replication {
+namespace {
+
+absl::Status AppendEntries(KeyAttempt& attempt, std::optional<RemoteEntry> newest) {
+  while (!attempt.entries.empty()) {
+    const SourceEntry& entry = attempt.entries.front();
+    const RemoteEntry* const condition = newest.has_value() ? &*newest : nullptr;
+    absl::StatusOr<RemoteEntry> written =
+        entry.is_marker() ? attempt.stores.AddMarker(*entry.object, condition)
+                          : attempt.stores.Put(*entry.object, entry.origin, condition);
+    if (absl::IsNotFound(written.status())) {
+      attempt.Gone();
+      continue;
+    }
+    ASSIGN_OR_RETURN(newest, std::move(written));
+    attempt.Delivered(newest->version_id);
+  }
+  return absl::OkStatus();
+}
+
+// For when the destination's newest entry does not show what it has.
+absl::Status CompareAndAppend(KeyAttempt& attempt) {
+  RemoteHistory history(attempt.rules, attempt.stores);
+  RETURN_IF_ERROR(history.Read(attempt.receipts));
+  RETURN_IF_ERROR(history.Search(attempt.entries));
+  while (!attempt.entries.empty()) {
+    const SourceEntry& entry = attempt.entries.front();
+    const RemoteEntry* const replica = history.ReplicaOf(entry);
+    if (!history.IsInSource(entry)) {
+      attempt.Gone();
+    } else if (replica == nullptr) {
+      if (!history.HasNewerThan(entry)) break;
+      attempt.Skipped();  // versions cannot be inserted
+    } else if (replica == history.newest() && entry.IsOriginOf(*replica) &&
+               !entry.came_from_remote && entry.Contradicts(*replica)) {
+      RETURN_IF_ERROR(attempt.stores.Remove(replica->version_id));
+      return absl::AbortedError("the destination had a damaged replica");
+    } else {
+      RETURN_IF_ERROR(attempt.Found(*replica));
+    }
+  }
+  if (attempt.entries.empty()) return absl::OkStatus();
+  if (history.NewestIsForeign()) return ForeignObjectError();
+  const RemoteEntry* const newest = history.newest();
+  return AppendEntries(attempt, newest == nullptr ? std::nullopt : std::optional(*newest));
+}
+
+absl::Status SendEntries(KeyAttempt& attempt) {
+  ASSIGN_OR_RETURN(std::optional<RemoteEntry> newest, attempt.ReadNewest());
+  const SourceEntry& first = attempt.entries.front();
+  // Entries are sent in order, so none of them is below an older one.
+  if (!newest.has_value() || (!newest->is_foreign && newest->origin.has_value() &&
+                              newest->origin->Precedes(first.origin))) {
+    return AppendEntries(attempt, std::move(newest));
+  }
+  if (attempt.entries.size() == 1 && first.IsOriginOf(*newest) && !first.Contradicts(*newest)) {
+    return attempt.Found(*newest);
+  }
+  return CompareAndAppend(attempt);
+}
+
+absl::Status SendRemovals(KeyAttempt& attempt) {
+  RemoteHistory history(attempt.rules, attempt.stores);
+  RETURN_IF_ERROR(history.Read(attempt.receipts));
+  while (!attempt.removals.empty()) {
+    const v1::PendingKey::Removal& removal = *attempt.removals.front();
+    ASSIGN_OR_RETURN(const std::string id, history.Take(removal));
+    if (!id.empty()) RETURN_IF_ERROR(attempt.stores.Remove(id));
+    attempt.acknowledgement.add_removals(removal.generation());
+    attempt.removals.erase(attempt.removals.begin());
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status AppendToVersioned(KeyAttempt& attempt) {
+  if (!attempt.entries.empty()) RETURN_IF_ERROR(SendEntries(attempt));
+  return attempt.removals.empty() ? absl::OkStatus() : SendRemovals(attempt);
+}
+
+}  // namespace ballast::replication

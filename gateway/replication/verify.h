@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "client/public/cancellation.h"
+#include "client/public/client.h"
+#include "gateway/s3/model/replication_rules.h"
+
+namespace ballast::replication {
+
+// The counts are of keys, so far.
+struct VerifyProgress {
+  struct Difference {
+    std::string key;   // without the bucket
+    std::string kind;  // "missing", "different" or "extra"
+    std::string detail;
+  };
+  std::vector<Difference> differences;  // since the previous report
+  uint64_t keys = 0;                    // that were compared
+  uint64_t pending_keys = 0;            // that were not, because changes are in flight
+  uint64_t missing_keys = 0;
+  uint64_t different_keys = 0;
+  uint64_t extra_keys = 0;
+  uint64_t repaired_keys = 0;
+  bool done = false;
+};
+
+// Compares the listings of a bucket and of one of its targets, which has rules. With `repair`, entries that are missing or
+// differ become pending again; it never writes to the destination itself. Calls `report` after every 1000 keys and at
+// the end, and stops if that fails. Failure: as the client's and RemoteStore's.
+absl::Status VerifyTarget(client::Client& client, const std::string& bucket,
+                          const s3::ReplicationTarget& target, bool repair,
+                          client::Cancellation& cancel,
+                          absl::FunctionRef<absl::Status(const VerifyProgress&)> report);
+
+}  // namespace ballast::replication
