@@ -71,13 +71,21 @@ absl::StatusOr<std::map<std::string, Records::Record>> Records::ReadAll() const 
 
 absl::Status Records::Write(absl::string_view name, const nlohmann::json& record,
                             uint64_t generation, const MetadataPairs& metadata) const {
+  return Replace(name, record, generation, metadata).status();
+}
+
+absl::StatusOr<uint64_t> Records::Replace(absl::string_view name, const nlohmann::json& record,
+                                          uint64_t generation,
+                                          const MetadataPairs& metadata) const {
   const std::string text = record.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
   if (text.size() > kRecordBytesMax)
     return InvalidArgument(absl::StrCat("the record of '", name, "' is too large"));
   PutOptions put;
   put.if_generation_match = generation;
   put.metadata = metadata;
-  return client_.Put(absl::StrCat(prefix_, name), *MakeStringSource(text), put).status();
+  ASSIGN_OR_RETURN(const auto stored,
+                   client_.Put(absl::StrCat(prefix_, name), *MakeStringSource(text), put));
+  return stored.generation;
 }
 
 absl::Status Records::Remove(absl::string_view name) const {

@@ -40,6 +40,9 @@ class Records {
   // INVALID_ARGUMENT if it is too large.
   absl::Status Write(absl::string_view name, const nlohmann::json& record, uint64_t generation,
                      const MetadataPairs& metadata = {}) const;
+  // The same, and returns the new generation.
+  absl::StatusOr<uint64_t> Replace(absl::string_view name, const nlohmann::json& record,
+                                   uint64_t generation, const MetadataPairs& metadata = {}) const;
   // NOT_FOUND.
   absl::Status Remove(absl::string_view name) const;
 

@@ -18,6 +18,13 @@ if(BALLAST_GRPC)
             methods/user_groups.cc
     DEPS admin_messages admin_methods client s3_endpoint)
 
+  ballast_library(admin_standby
+    SOURCES methods/standby.cc standby/bucket_settings.cc standby/entries.cc standby/lease.cc standby/pages.cc
+            standby/progress.cc standby/receive_plan.cc standby/sender.cc standby/transfer.cc
+    DEPS admin_identity_methods admin_messages client s3_endpoint s3_transfer)
+  target_compile_options(admin_standby PRIVATE -O1)
+  target_link_libraries(admin_methods PUBLIC admin_standby)
+
   set(openapi ${CMAKE_SOURCE_DIR}/protos/admin_openapi.json)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${openapi})
   file(READ ${openapi} document)

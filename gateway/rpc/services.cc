@@ -129,6 +129,7 @@ void Services::Start(client::Client& client, const std::vector<std::string>& con
     }
   };
   endpoint.router().ServeAdmin(http_handler_);
+  settings_sender_.emplace(client);
   admin_rpcs_.Start([&client, &service](BlockingCall& call) {
     RETURN_IF_ERROR(CheckOptionalClusterId(call, client));
     return HandleAdminCall(service, call);
@@ -143,6 +144,7 @@ void Services::Stop(absl::Duration grace) {
   admin_rpcs_.Stop(absl::ZeroDuration());
   if (admin_.has_value()) admin_->Stop();
   object_rpcs_.Stop(grace);
+  settings_sender_.reset();
 }
 
 }  // namespace ballast::gateway_rpc

@@ -7,6 +7,7 @@
 #include "absl/time/time.h"
 #include "gateway/admin/minio/admin_api.h"
 #include "gateway/admin/service.h"
+#include "gateway/admin/standby/sender.h"
 #include "gateway/rpc/blocking_service.h"
 #include "gateway/s3/endpoint.h"
 #include "gateway/s3/router.h"
@@ -34,6 +35,7 @@ class Services {
   std::optional<admin::Service> admin_;
   std::optional<admin::minio::AdminApi> minio_api_;
   s3::Router::Handler http_handler_;
+  std::optional<admin::standby::Sender> settings_sender_;
 };
 
 }  // namespace ballast::gateway_rpc

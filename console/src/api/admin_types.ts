@@ -172,6 +172,18 @@ export interface AdminMethods {
    */
   ImportIdentities: { request: ImportIdentitiesRequest; response: ImportIdentitiesResponse; streams: false };
   /**
+   * Stores the identities and bucket settings of a store that replicates to this one, with rights that cannot
+   * change anything here. It removes nothing. FAILED_PRECONDITION after PromoteCopy.
+   */
+  ReceiveSettings: { request: ReceiveSettingsRequest; response: ReceiveSettingsResponse; streams: false };
+  /** Gives received keys their rights, puts received bucket settings in force, and refuses further ones. */
+  PromoteCopy: { request: PromoteCopyRequest; response: PromoteCopyResponse; streams: false };
+  /**
+   * Lets the next store that replicates to this one change its present identities, except its own unrestricted
+   * keys. It reverses PromoteCopy.
+   */
+  DemoteCopy: { request: DemoteCopyRequest; response: DemoteCopyResponse; streams: false };
+  /**
    * Adds or replaces an OpenID provider, whose tokens can name any policy. ALREADY_EXISTS. A provider that does not
    * respond is added with a warning.
    */
@@ -376,6 +388,33 @@ export interface BucketRights {
   bucket: string;
   all_keys: string[];
   some_keys: string[];
+}
+
+/** As in the bucket's record. Documents are XML unless noted; empty: none. */
+export interface BucketSettings {
+  name?: string;
+  /** In force at once. */
+  tagging?: string;
+  cors?: string;
+  website?: string;
+  /** In force after PromoteCopy. */
+  lifecycle?: string;
+  transition_minimum?: string;
+  encryption?: string;
+  object_lock?: string;
+  quota_bytes?: number;
+  /** empty: the store's own account */
+  owner?: string;
+  /** the stored form */
+  acl?: string;
+  public_read?: boolean;
+  /** JSON */
+  policy?: string;
+  policy_for_anonymous?: boolean;
+  ownership?: string;
+  public_access_block?: string;
+  /** JSON */
+  undo?: string;
 }
 
 export interface CancelShardMoveRequest {
@@ -590,6 +629,13 @@ export interface DeletePoolRequest {
 }
 
 export type DeletePoolResponse = Record<string, never>;
+
+export type DemoteCopyRequest = Record<string, never>;
+
+export interface DemoteCopyResponse {
+  /** that the next source may change */
+  entries: number;
+}
 
 export type DescribeRequest = Record<string, never>;
 
@@ -1699,6 +1745,16 @@ export interface PoolServer {
   points: number;
 }
 
+export interface PromoteCopyRequest {
+  dry_run?: boolean;
+}
+
+export interface PromoteCopyResponse {
+  /** of keys and buckets */
+  changes: StandbyEntry[];
+  warnings: string[];
+}
+
 /** Applies to objects that do not request a number of replicas. */
 export interface Protection {
   /** empty: the store */
@@ -1909,6 +1965,30 @@ export interface Receipt {
   remote_version_id: string;
   /** it was deliberately not sent */
   skipped: boolean;
+}
+
+/** All that the source has in a range of entries. */
+export interface ReceiveSettingsRequest {
+  /** its cluster id. Empty: only asks whether the method may be called */
+  source?: string;
+  /** absent: from the first */
+  after?: StandbyEntryInput;
+  /** absent: to the last */
+  through?: StandbyEntryInput;
+  /** primary keys are among the keys, and only users name their groups */
+  identities?: IdentitiesInput;
+  buckets?: BucketSettings[];
+  /** the policies, groups and users that earlier ranges have left out */
+  left_out?: StandbyEntryInput[];
+}
+
+export interface ReceiveSettingsResponse {
+  /** with the reason */
+  left_out: StandbyEntry[];
+  /** this store has the same keys as its own, and they can write */
+  shared_keys: string[];
+  /** send them again when they exist */
+  missing_buckets: string[];
 }
 
 export type ReclaimSpaceRequest = Record<string, never>;
@@ -2442,6 +2522,24 @@ export interface ShardMapShard {
   group_id: number;
   /** until it has migrated */
   from_group?: number;
+}
+
+/** Entries are ordered by kind, in the order given here, and then by name. */
+export interface StandbyEntry {
+  /** "policy", "group", "user", "key" or "bucket" */
+  kind: string;
+  name: string;
+  /** only in responses */
+  detail: string;
+}
+
+/** Entries are ordered by kind, in the order given here, and then by name. */
+export interface StandbyEntryInput {
+  /** "policy", "group", "user", "key" or "bucket" */
+  kind?: string;
+  name?: string;
+  /** only in responses */
+  detail?: string;
 }
 
 export type StartRebalanceRequest = Record<string, never>;

@@ -36,7 +36,8 @@ absl::Status RunMethod(Call& call, const Message& request, Emit emit) {
                            AddSecurityMethods,     AddIdentityMethods,   AddKeyMethods,
                            AddNamedPolicyMethods,  AddUserGroupMethods,  AddIdentityTransferMethods,
                            AddExplainAccessMethod, AddBucketMethods,     AddRewindMethod,
-                           AddWebhookMethods,      AddEncryptionMethods, AddOpenIdMethods})
+                           AddWebhookMethods,      AddEncryptionMethods, AddOpenIdMethods,
+                           AddStandbyMethods})
       add(*handlers);
     CHECK_EQ(static_cast<int>(handlers->by_request_.size()), Method::Service().method_count());
     return handlers;

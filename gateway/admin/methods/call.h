@@ -107,6 +107,7 @@ void AddKeyMethods(Handlers& handlers);
 void AddNamedPolicyMethods(Handlers& handlers);
 void AddUserGroupMethods(Handlers& handlers);
 void AddIdentityTransferMethods(Handlers& handlers);
+void AddStandbyMethods(Handlers& handlers);
 void AddExplainAccessMethod(Handlers& handlers);
 void AddBucketMethods(Handlers& handlers);
 void AddRewindMethod(Handlers& handlers);

@@ -233,19 +233,6 @@ void DescribeUser(const client::User& user, Identities::User& entry) {
   entry.set_policy(user.policy);
 }
 
-void DescribeKey(const client::AccessKey& key, Identities::Key& entry) {
-  entry.set_id(key.id);
-  entry.set_user(key.user.empty() ? s3::iam::kStoreAccount : key.user);
-  if (!key.secret.empty()) entry.set_secret(key.secret);
-  entry.set_disabled(key.disabled);
-  entry.set_name(key.name);
-  entry.set_description(key.description);
-  entry.set_policy(key.policy);
-  entry.set_expires_unix_ms(key.expires_unix_ms);
-  entry.set_read_only(key.read_only);
-  SetNames(key.buckets, *entry.mutable_buckets());
-}
-
 // Whether a user's `secret` says all about it.
 bool IsPlainPrimaryKey(const client::AccessKey& key) {
   return !key.secret.empty() &&
@@ -319,6 +306,19 @@ client::AccessKey NewKey(const Identities::Key& entry) {
   key.id = entry.id();
   if (entry.user() != s3::iam::kStoreAccount) key.user = entry.user();
   return key;
+}
+
+void DescribeKey(const client::AccessKey& key, Identities::Key& entry) {
+  entry.set_id(key.id);
+  entry.set_user(key.user.empty() ? s3::iam::kStoreAccount : key.user);
+  if (!key.secret.empty()) entry.set_secret(key.secret);
+  entry.set_disabled(key.disabled);
+  entry.set_name(key.name);
+  entry.set_description(key.description);
+  entry.set_policy(key.policy);
+  entry.set_expires_unix_ms(key.expires_unix_ms);
+  entry.set_read_only(key.read_only);
+  SetNames(key.buckets, *entry.mutable_buckets());
 }
 
 Identities DescribeIdentities(const StoredIdentities& stored, Reach reach) {

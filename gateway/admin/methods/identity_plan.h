@@ -53,6 +53,8 @@ void ApplyEntry(const api::Identities::Key& entry, client::AccessKey& key);
 client::User NewUser(const api::Identities::User& entry);
 client::AccessKey NewKey(const api::Identities::Key& entry);
 
+// With every field, and the secret unless it could not be decrypted.
+void DescribeKey(const client::AccessKey& key, api::Identities::Key& entry);
 // Without the keys of the store's own account, unless `reach` includes them.
 api::Identities DescribeIdentities(const StoredIdentities& stored, Reach reach);
 

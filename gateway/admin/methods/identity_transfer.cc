@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "gateway/admin/methods/identity_transfer.h"
+
 #include <set>
 #include <string>
 #include <utility>
@@ -14,20 +16,6 @@
 
 namespace ballast::admin {
 namespace {
-
-absl::StatusOr<StoredIdentities> ReadIdentities(client::Client& client) {
-  StoredIdentities stored;
-  ASSIGN_OR_RETURN(const auto policies, client::NamedPolicies(client).List());
-  for (const client::NamedPolicy& policy : policies) stored.policies[policy.name] = policy;
-  ASSIGN_OR_RETURN(const auto groups, client::UserGroups(client).List());
-  for (const client::UserGroup& group : groups) stored.groups[group.name] = group;
-  // Before the users, so that a key without a user is one that a removal left behind.
-  ASSIGN_OR_RETURN(const auto keys, client::AccessKeys(client).List());
-  for (const client::AccessKey& key : keys) stored.keys[key.id] = key;
-  ASSIGN_OR_RETURN(const auto users, client::Users(client).List());
-  for (const client::User& user : users) stored.users[user.name] = user;
-  return stored;
-}
 
 absl::StatusOr<api::Identities> ExportIdentities(Call& call, const api::ExportIdentitiesRequest&) {
   ASSIGN_OR_RETURN(const StoredIdentities stored, ReadIdentities(call.client));
@@ -63,36 +51,6 @@ absl::Status WriteKey(client::AccessKeys& keys, const api::Identities::Key& entr
   return absl::IsAlreadyExists(status) ? keys.Change(entry.id(), change).status() : status;
 }
 
-// In an order in which no key works before all that restricts it is stored.
-absl::Status WriteIdentities(Call& call, const api::Identities& changes,
-                             const StoredIdentities& stored) {
-  const auto go_on = [&call] {
-    return call.cancel.cancelled() ? absl::CancelledError("the import was interrupted")
-                                   : absl::OkStatus();
-  };
-  for (const auto& entry : changes.policies())
-    RETURN_IF_ERROR(client::NamedPolicies(call.client).Put(entry.name(), entry.policy()).status());
-  for (const auto& entry : changes.groups()) {
-    const auto change = [&entry](client::UserGroup& group) { ApplyEntry(entry, group); };
-    RETURN_IF_ERROR(
-        client::UserGroups(call.client).Change(entry.name(), /*create=*/true, change).status());
-  }
-  std::set<std::string> key_holders;
-  for (const auto& [id, key] : stored.keys) key_holders.insert(key.user);
-  client::Users users(call.client);
-  for (const auto& entry : changes.users()) {
-    RETURN_IF_ERROR(go_on());
-    RETURN_IF_ERROR(WriteUser(users, entry, stored.users.contains(entry.name()),
-                              key_holders.contains(entry.name())));
-  }
-  client::AccessKeys keys(call.client);
-  for (const auto& entry : changes.keys()) {
-    RETURN_IF_ERROR(go_on());
-    RETURN_IF_ERROR(WriteKey(keys, entry));
-  }
-  return absl::OkStatus();
-}
-
 absl::StatusOr<api::ImportIdentitiesResponse> ImportIdentities(
     Call& call, const api::ImportIdentitiesRequest& request) {
   ASSIGN_OR_RETURN(const StoredIdentities stored, ReadIdentities(call.client));
@@ -101,12 +59,56 @@ absl::StatusOr<api::ImportIdentitiesResponse> ImportIdentities(
     plan.report.clear_created();
     plan.report.clear_updated();
   } else if (!request.dry_run()) {
-    RETURN_IF_ERROR(WriteIdentities(call, plan.changes, stored));
+    const auto go_on = [&call] {
+      return call.cancel.cancelled() ? absl::CancelledError("the import was interrupted")
+                                     : absl::OkStatus();
+    };
+    RETURN_IF_ERROR(WriteIdentities(call.client, plan.changes, stored, go_on));
   }
   return std::move(plan.report);
 }
 
 }  // namespace
+
+absl::StatusOr<StoredIdentities> ReadIdentities(client::Client& client) {
+  StoredIdentities stored;
+  ASSIGN_OR_RETURN(const auto policies, client::NamedPolicies(client).List());
+  for (const client::NamedPolicy& policy : policies) stored.policies[policy.name] = policy;
+  ASSIGN_OR_RETURN(const auto groups, client::UserGroups(client).List());
+  for (const client::UserGroup& group : groups) stored.groups[group.name] = group;
+  // Before the users, so that a key without a user is one that a removal left behind.
+  ASSIGN_OR_RETURN(const auto keys, client::AccessKeys(client).List());
+  for (const client::AccessKey& key : keys) stored.keys[key.id] = key;
+  ASSIGN_OR_RETURN(const auto users, client::Users(client).List());
+  for (const client::User& user : users) stored.users[user.name] = user;
+  return stored;
+}
+
+absl::Status WriteIdentities(client::Client& client, const api::Identities& changes,
+                             const StoredIdentities& stored,
+                             absl::FunctionRef<absl::Status()> go_on) {
+  for (const auto& entry : changes.policies())
+    RETURN_IF_ERROR(client::NamedPolicies(client).Put(entry.name(), entry.policy()).status());
+  for (const auto& entry : changes.groups()) {
+    const auto change = [&entry](client::UserGroup& group) { ApplyEntry(entry, group); };
+    RETURN_IF_ERROR(
+        client::UserGroups(client).Change(entry.name(), /*create=*/true, change).status());
+  }
+  std::set<std::string> key_holders;
+  for (const auto& [id, key] : stored.keys) key_holders.insert(key.user);
+  client::Users users(client);
+  for (const auto& entry : changes.users()) {
+    RETURN_IF_ERROR(go_on());
+    RETURN_IF_ERROR(WriteUser(users, entry, stored.users.contains(entry.name()),
+                              key_holders.contains(entry.name())));
+  }
+  client::AccessKeys keys(client);
+  for (const auto& entry : changes.keys()) {
+    RETURN_IF_ERROR(go_on());
+    RETURN_IF_ERROR(WriteKey(keys, entry));
+  }
+  return absl::OkStatus();
+}
 
 void AddIdentityTransferMethods(Handlers& handlers) {
   handlers.Add(ExportIdentities);

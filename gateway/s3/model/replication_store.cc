@@ -24,11 +24,13 @@ constexpr int kStoreRulesTriesMax = 100;
 std::string StoreRulesKey() { return absl::StrCat(kReservedPrefix, "s3/replicate_all"); }
 
 // `generation` is 0 if there is no record.
-absl::StatusOr<std::vector<StoreRule>> ReadStoreRules(client::Client& client,
-                                                      uint64_t& generation) {
+absl::StatusOr<std::vector<StoreRule>> ReadStoreRules(client::Client& client, uint64_t& generation,
+                                                      client::Cancellation* cancel = nullptr) {
   std::string text;
   const auto sink = client::MakeStringSink(&text, kStoreRulesBytesMax);
-  const auto got = client.Get(StoreRulesKey(), *sink, {});
+  client::GetOptions get;
+  get.cancel = cancel;
+  const auto got = client.Get(StoreRulesKey(), *sink, get);
   if (ReasonOf(got.status()) != v1::REASON_OBJECT_NOT_FOUND) RETURN_IF_ERROR(got.status());
   generation = got.ok() ? got->object.generation() : 0;
   return ParseStoreRules(text);
@@ -44,9 +46,10 @@ absl::Status SetReplication(Replication replication, Bucket& bucket) {
 
 }  // namespace
 
-absl::StatusOr<std::vector<StoreRule>> LoadStoreRules(client::Client& client) {
+absl::StatusOr<std::vector<StoreRule>> LoadStoreRules(client::Client& client,
+                                                      client::Cancellation* cancel) {
   uint64_t generation = 0;
-  return ReadStoreRules(client, generation);
+  return ReadStoreRules(client, generation, cancel);
 }
 
 absl::Status ChangeStoreRules(client::Client& client,

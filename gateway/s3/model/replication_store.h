@@ -15,7 +15,8 @@
 
 namespace ballast::s3 {
 
-absl::StatusOr<std::vector<StoreRule>> LoadStoreRules(client::Client& client);
+absl::StatusOr<std::vector<StoreRule>> LoadStoreRules(client::Client& client,
+                                                      client::Cancellation* cancel = nullptr);
 // Changes only their record; ApplyStoreRules changes the buckets.
 absl::Status ChangeStoreRules(client::Client& client,
                               const std::function<absl::Status(std::vector<StoreRule>&)>& change);

@@ -111,6 +111,9 @@ def scenario(disk, public_key):
         ("PutOpenIdProvider", {"name": "sso", "issuer": "i", "jwks": JWKS, "client_id": "a", "client_secret": TOKEN}),
         ("ListOpenIdProviders", {}),
         ("RemoveOpenIdProvider", {"name": "sso"}),
+        ("ReceiveSettings", {"source": "other", "buckets": [{"name": "files"}]}),
+        ("PromoteCopy", {}),
+        ("DemoteCopy", {}),
         ("RotateEncryption", {}),
         ("GetEncryption", {}),
     ]

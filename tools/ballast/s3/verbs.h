@@ -16,6 +16,7 @@ void AddNamedPolicyVerbs(client::Verbs& verbs);
 void AddUserGroupVerbs(client::Verbs& verbs);
 void AddOpenIdVerbs(client::Verbs& verbs);
 void AddWebhookVerbs(client::Verbs& verbs);
+void AddStandbyVerbs(client::Verbs& verbs);
 void AddEncryptionVerbs(client::Verbs& verbs);
 void AddImportVerb(client::Verbs& verbs);
 void AddTraceVerb(client::Verbs& verbs);

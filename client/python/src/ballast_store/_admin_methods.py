@@ -476,6 +476,31 @@ class AdminMethods(AdminCalls):
                           m.ImportIdentitiesResponse, identities=identities, dry_run=dry_run,
                           skip_problems=skip_problems)
 
+    def receive_settings(
+            self, *, source: str | None = None, after: m.StandbyEntry | dict[str, Any] | None = None,
+            through: m.StandbyEntry | dict[str, Any] | None = None,
+            identities: m.Identities | dict[str, Any] | None = None,
+            buckets: Sequence[m.BucketSettings | dict[str, Any]] | None = None,
+            left_out: Sequence[m.StandbyEntry | dict[str, Any]] | None = None) -> m.ReceiveSettingsResponse:
+        """Stores the identities and bucket settings of a store that replicates to this one, with rights that cannot
+        change anything here. It removes nothing. FAILED_PRECONDITION after PromoteCopy. `source`: its cluster id.
+        Empty: only asks whether the method may be called. `after`: absent: from the first. `through`: absent: to the
+        last. `identities`: primary keys are among the keys, and only users name their groups. `left_out`: the policies,
+        groups and users that earlier ranges have left out."""
+        return self._call("ReceiveSettings", "EFFECT_IDEMPOTENT", m.ReceiveSettingsRequest, m.ReceiveSettingsResponse,
+                          source=source, after=after, through=through, identities=identities, buckets=buckets,
+                          left_out=left_out)
+
+    def promote_copy(self, *, dry_run: bool | None = None) -> m.PromoteCopyResponse:
+        """Gives received keys their rights, puts received bucket settings in force, and refuses further ones."""
+        return self._call("PromoteCopy", "EFFECT_IDEMPOTENT", m.PromoteCopyRequest, m.PromoteCopyResponse,
+                          dry_run=dry_run)
+
+    def demote_copy(self) -> m.DemoteCopyResponse:
+        """Lets the next store that replicates to this one change its present identities, except its own unrestricted
+        keys. It reverses PromoteCopy."""
+        return self._call("DemoteCopy", "EFFECT_IDEMPOTENT", m.DemoteCopyRequest, m.DemoteCopyResponse)
+
     def put_open_id_provider(
             self, *, name: str | None = None, config_url: str | None = None, issuer: str | None = None,
             jwks: bytes | str | None = None, authorities: bytes | str | None = None, client_id: str | None = None,

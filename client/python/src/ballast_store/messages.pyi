@@ -945,6 +945,26 @@ class BucketRights(_Message):
     some_keys: Sequence[str]
     def __init__(self, *, bucket: str | None = ..., all_keys: Sequence[str] | None = ..., some_keys: Sequence[str] | None = ...) -> None: ...
 
+class BucketSettings(_Message):
+    name: str
+    tagging: builtins.bytes
+    cors: builtins.bytes
+    website: builtins.bytes
+    lifecycle: builtins.bytes
+    transition_minimum: str
+    encryption: builtins.bytes
+    object_lock: builtins.bytes
+    quota_bytes: int
+    owner: str
+    acl: builtins.bytes
+    public_read: bool
+    policy: builtins.bytes
+    policy_for_anonymous: bool
+    ownership: str
+    public_access_block: builtins.bytes
+    undo: builtins.bytes
+    def __init__(self, *, name: str | None = ..., tagging: builtins.bytes | None = ..., cors: builtins.bytes | None = ..., website: builtins.bytes | None = ..., lifecycle: builtins.bytes | None = ..., transition_minimum: str | None = ..., encryption: builtins.bytes | None = ..., object_lock: builtins.bytes | None = ..., quota_bytes: int | None = ..., owner: str | None = ..., acl: builtins.bytes | None = ..., public_read: bool | None = ..., policy: builtins.bytes | None = ..., policy_for_anonymous: bool | None = ..., ownership: str | None = ..., public_access_block: builtins.bytes | None = ..., undo: builtins.bytes | None = ...) -> None: ...
+
 class CancelShardMoveRequest(_Message):
     shard: int
     def __init__(self, *, shard: int | None = ...) -> None: ...
@@ -1019,6 +1039,13 @@ class Credential(_Message):
 class DeletePoolRequest(_Message):
     pool: str
     def __init__(self, *, pool: str | None = ...) -> None: ...
+
+class DemoteCopyRequest(_Message):
+    def __init__(self) -> None: ...
+
+class DemoteCopyResponse(_Message):
+    entries: int
+    def __init__(self, *, entries: int | None = ...) -> None: ...
 
 class DescribeRequest(_Message):
     def __init__(self) -> None: ...
@@ -1461,6 +1488,15 @@ class PlanRebalanceRequest(_Message):
     moves: int
     def __init__(self, *, moves: int | None = ...) -> None: ...
 
+class PromoteCopyRequest(_Message):
+    dry_run: bool
+    def __init__(self, *, dry_run: bool | None = ...) -> None: ...
+
+class PromoteCopyResponse(_Message):
+    changes: Sequence[StandbyEntry]
+    warnings: Sequence[str]
+    def __init__(self, *, changes: Sequence[StandbyEntry | dict[str, Any]] | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
+
 class ProtectionReport(_Message):
     class Rule(_Message):
         bucket: str
@@ -1521,6 +1557,21 @@ class PutUserGroupResponse(_Message):
 class RebalanceReport(_Message):
     groups: Sequence[RebalanceState]
     def __init__(self, *, groups: Sequence[RebalanceState | dict[str, Any]] | None = ...) -> None: ...
+
+class ReceiveSettingsRequest(_Message):
+    source: str
+    after: StandbyEntry
+    through: StandbyEntry
+    identities: Identities
+    buckets: Sequence[BucketSettings]
+    left_out: Sequence[StandbyEntry]
+    def __init__(self, *, source: str | None = ..., after: StandbyEntry | dict[str, Any] | None = ..., through: StandbyEntry | dict[str, Any] | None = ..., identities: Identities | dict[str, Any] | None = ..., buckets: Sequence[BucketSettings | dict[str, Any]] | None = ..., left_out: Sequence[StandbyEntry | dict[str, Any]] | None = ...) -> None: ...
+
+class ReceiveSettingsResponse(_Message):
+    left_out: Sequence[StandbyEntry]
+    shared_keys: Sequence[str]
+    missing_buckets: Sequence[str]
+    def __init__(self, *, left_out: Sequence[StandbyEntry | dict[str, Any]] | None = ..., shared_keys: Sequence[str] | None = ..., missing_buckets: Sequence[str] | None = ...) -> None: ...
 
 class ReclaimSpaceRequest(_Message):
     def __init__(self) -> None: ...
@@ -1797,6 +1848,12 @@ class ShardMap(_Message):
     groups: Sequence[ShardMap.Group]
     shards: Sequence[ShardMap.Shard]
     def __init__(self, *, config_version: int | None = ..., groups: Sequence[ShardMap.Group | dict[str, Any]] | None = ..., shards: Sequence[ShardMap.Shard | dict[str, Any]] | None = ...) -> None: ...
+
+class StandbyEntry(_Message):
+    kind: str
+    name: str
+    detail: str
+    def __init__(self, *, kind: str | None = ..., name: str | None = ..., detail: str | None = ...) -> None: ...
 
 class StartRebalanceRequest(_Message):
     def __init__(self) -> None: ...

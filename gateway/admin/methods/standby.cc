@@ -1,0 +1,260 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <cstdint>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "client/admin/records.h"
+#include "common/base/status_macros.h"
+#include "gateway/admin/methods/call.h"
+#include "gateway/admin/methods/identity_transfer.h"
+#include "gateway/admin/standby/bucket_settings.h"
+#include "gateway/admin/standby/entries.h"
+#include "gateway/admin/standby/lease.h"
+#include "gateway/admin/standby/receive_plan.h"
+#include "gateway/s3/model/buckets.h"
+#include "gateway/s3/model/errors.h"
+#include "protos/admin_standby.pb.h"
+
+// ReceiveSettings, PromoteCopy and DemoteCopy.
+
+namespace ballast::admin {
+namespace {
+
+using standby::Entries;
+using standby::Entry;
+using standby::EntryName;
+using standby::Lease;
+
+constexpr char kEntryDirectory[] = "s3/standby/entries";
+constexpr size_t kSourceBytesMax = 128;
+
+absl::StatusOr<Entries> ReadEntries(client::Client& client) {
+  ASSIGN_OR_RETURN(const auto records, client::Records(client, kEntryDirectory).ReadAll());
+  Entries entries;
+  for (const auto& [path, record] : records) {
+    const std::pair<std::string, std::string> parts = absl::StrSplit(path, absl::MaxSplits('/', 1));
+    const absl::StatusOr<EntryName> name = standby::ParseEntryName(parts.first, parts.second);
+    if (!name.ok()) continue;
+    // What a damaged record stands for counts as the store's own.
+    Entry& entry = entries[*name] =
+        standby::DecodeEntry(record.text).value_or(Entry{.state = Entry::State::kPromoted});
+    entry.generation = record.generation;
+  }
+  return entries;
+}
+
+absl::Status WriteEntry(client::Client& client, const EntryName& name, const Entry& entry) {
+  return client::Records(client, kEntryDirectory)
+      .Write(absl::StrCat(standby::KindText(name.kind), "/", name.name),
+             standby::EncodeEntry(entry), entry.generation);
+}
+
+absl::Status GoOn(Call& call, Lease& lease) {
+  return call.cancel.cancelled() ? absl::CancelledError("interrupted; the same request continues")
+                                 : lease.Renew();
+}
+
+absl::Status WriteEntries(Call& call, Lease& lease, const Entries& entries) {
+  for (const auto& [name, entry] : entries) {
+    RETURN_IF_ERROR(GoOn(call, lease));
+    RETURN_IF_ERROR(WriteEntry(call.client, name, entry));
+  }
+  return absl::OkStatus();
+}
+
+// The three methods exclude each other, on all endpoints. The lease's record says whether the store is promoted.
+absl::Status WithLease(Call& call, absl::FunctionRef<absl::Status(Lease&)> work) {
+  Lease lease(call.client, "s3/standby", "state");
+  RETURN_IF_ERROR(call.Await(call.timeout, [&] { return lease.Acquire(); }));
+  absl::Status status = work(lease);
+  status.Update(lease.Release());
+  return status;
+}
+
+bool IsNoSuchBucket(const absl::Status& status) {
+  return s3::ErrorOf(status).name == s3::kNoSuchBucket.name;
+}
+
+absl::Status ReceiveBucket(s3::Buckets& buckets, const api::BucketSettings& settings) {
+  ASSIGN_OR_RETURN(s3::Bucket bucket, buckets.FindCurrent(settings.name()));
+  if (!bucket.view.empty() || standby::ApplyHarmless(settings, bucket).empty())
+    return absl::OkStatus();
+  return buckets.Change(settings.name(),
+                        [&](s3::Bucket& current) { standby::ApplyHarmless(settings, current); });
+}
+
+absl::Status Receive(Call& call, Lease& lease, const api::ReceiveSettingsRequest& request,
+                     api::ReceiveSettingsResponse& response) {
+  if (lease.content()["promoted"] == true) {
+    return absl::FailedPreconditionError(
+        "the destination has been promoted; remove this rule, or run 'ballast replicate demote' "
+        "there");
+  }
+  ASSIGN_OR_RETURN(const StoredIdentities stored, ReadIdentities(call.client));
+  ASSIGN_OR_RETURN(const Entries entries, ReadEntries(call.client));
+  ASSIGN_OR_RETURN(standby::ReceivePlan plan,
+                   standby::PlanReceive(request, stored, entries, call.access_key_id));
+  const auto go_on = [&] { return GoOn(call, lease); };
+  RETURN_IF_ERROR(WriteIdentities(call.client, plan.revocations, stored, go_on));
+  RETURN_IF_ERROR(WriteEntries(call, lease, plan.records));
+  RETURN_IF_ERROR(WriteIdentities(call.client, plan.changes, stored, go_on));
+  response = std::move(plan.response);
+  s3::Buckets buckets(call.client);
+  for (const api::BucketSettings& settings : plan.buckets) {
+    RETURN_IF_ERROR(go_on());
+    const absl::Status status = ReceiveBucket(buckets, settings);
+    if (!IsNoSuchBucket(status)) RETURN_IF_ERROR(status);
+    if (!status.ok()) response.add_missing_buckets(settings.name());
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<api::ReceiveSettingsResponse> ReceiveSettings(
+    Call& call, const api::ReceiveSettingsRequest& request) {
+  api::ReceiveSettingsResponse response;
+  if (request.source().empty()) return response;
+  if (request.source() == call.cluster_id() ||
+      !client::IsOneLine(request.source(), kSourceBytesMax)) {
+    return absl::InvalidArgumentError("'source' must be the id of another cluster");
+  }
+  RETURN_IF_ERROR(
+      WithLease(call, [&](Lease& lease) { return Receive(call, lease, request, response); }));
+  return response;
+}
+
+// Makes the changes of one PromoteCopy, or only lists them.
+class Promotion {
+ public:
+  Promotion(Call& call, bool dry_run)
+      : call_(call), dry_run_(dry_run), keys_(call.client), buckets_(call.client) {}
+
+  absl::Status Apply(const EntryName& name, const Entry& entry) {
+    if (entry.state == Entry::State::kPromoted) return absl::OkStatus();
+    absl::Status status;
+    if (entry.key.has_value()) {
+      status = ApplyKey(name, *entry.key);
+    } else if (entry.bucket.has_value() && entry.state == Entry::State::kReceived) {
+      status = ApplyBucket(name, *entry.bucket);
+    }
+    if (absl::IsNotFound(status) || IsNoSuchBucket(status)) {
+      response.add_warnings(absl::StrCat(standby::KindText(name.kind), " '", name.name,
+                                         "' is skipped: ", status.message()));
+    } else {
+      RETURN_IF_ERROR(status);
+    }
+    if (dry_run_) return absl::OkStatus();
+    return WriteEntry(call_.client, name,
+                      {.state = Entry::State::kPromoted, .generation = entry.generation});
+  }
+
+  api::PromoteCopyResponse response;
+
+ private:
+  absl::Status ApplyKey(const EntryName& name, const Entry::KeyRights& rights) {
+    const auto restore = [&rights](client::AccessKey& key) {
+      if (!key.read_only) return absl::OkStatus();  // it is the store's own
+      key.read_only = rights.read_only;
+      if (key.user.empty()) key.disabled = rights.disabled;
+      return absl::OkStatus();
+    };
+    ASSIGN_OR_RETURN(const client::AccessKey before, keys_.Get(name.name));
+    client::AccessKey after = before;
+    RETURN_IF_ERROR(restore(after));
+    if (after == before) return absl::OkStatus();
+    if (!after.disabled) {
+      *response.add_changes() = standby::EntryMessage(
+          name, after.user.empty() ? "is enabled, in the store's own account"
+                                   : absl::StrCat("gets all rights of user ", after.user));
+    }
+    return dry_run_ ? absl::OkStatus() : keys_.Change(name.name, restore).status();
+  }
+
+  absl::Status ApplyBucket(const EntryName& name, const api::BucketSettings& settings) {
+    ASSIGN_OR_RETURN(s3::Bucket bucket, buckets_.FindCurrent(name.name));
+    if (!bucket.view.empty()) return absl::NotFoundError("it is a view");
+    if (!settings.owner().empty())
+      RETURN_IF_ERROR(client::Users(call_.client).Find(settings.owner()).status());
+    standby::ApplyHarmless(settings, bucket);
+    std::vector<std::string> changed = standby::ApplyWithheld(settings, bucket);
+    const std::vector<std::string> rules = standby::ApplyRules(settings, bucket);
+    changed.insert(changed.end(), rules.begin(), rules.end());
+    if (!changed.empty()) {
+      *response.add_changes() = standby::EntryMessage(
+          name, absl::StrCat("gets the source's ", absl::StrJoin(changed, ", ")));
+    }
+    if (dry_run_) return absl::OkStatus();
+    const auto change = [&settings](s3::Bucket& current) {
+      standby::ApplyHarmless(settings, current);
+      standby::ApplyWithheld(settings, current);
+      standby::ApplyRules(settings, current);
+      return absl::OkStatus();
+    };
+    return rules.empty() ? buckets_.TryChange(name.name, change)
+                         : buckets_.ChangeRules(name.name, change);
+  }
+
+  Call& call_;
+  const bool dry_run_;
+  client::AccessKeys keys_;
+  s3::Buckets buckets_;
+};
+
+absl::StatusOr<api::PromoteCopyResponse> PromoteCopy(Call& call,
+                                                     const api::PromoteCopyRequest& request) {
+  if (call.reach != Reach::kStore) return StoreKeyDenied();
+  Promotion promotion(call, request.dry_run());
+  RETURN_IF_ERROR(WithLease(call, [&](Lease& lease) -> absl::Status {
+    ASSIGN_OR_RETURN(const Entries entries, ReadEntries(call.client));
+    if (entries.empty()) {
+      return absl::FailedPreconditionError(
+          "this store has received no settings; only the destination of 'replicate add --all' "
+          "needs a promotion");
+    }
+    if (!request.dry_run()) {
+      lease.content()["promoted"] = true;
+      RETURN_IF_ERROR(lease.Store());
+    }
+    // Backward, so that no key can write before the buckets' policies are in force.
+    for (auto entry = entries.rbegin(); entry != entries.rend(); ++entry) {
+      RETURN_IF_ERROR(GoOn(call, lease));
+      RETURN_IF_ERROR(promotion.Apply(entry->first, entry->second));
+    }
+    return s3::Buckets(call.client).InvalidateReads();
+  }));
+  return std::move(promotion.response);
+}
+
+absl::StatusOr<api::DemoteCopyResponse> DemoteCopy(Call& call,
+                                                   const api::DemoteCopyRequest& /*request*/) {
+  if (call.reach != Reach::kStore) return StoreKeyDenied();
+  api::DemoteCopyResponse response;
+  RETURN_IF_ERROR(WithLease(call, [&](Lease& lease) -> absl::Status {
+    ASSIGN_OR_RETURN(const StoredIdentities stored, ReadIdentities(call.client));
+    ASSIGN_OR_RETURN(const Entries entries, ReadEntries(call.client));
+    const Entries offered = standby::PlanDemotion(stored, entries);
+    RETURN_IF_ERROR(WriteEntries(call, lease, offered));
+    response.set_entries(static_cast<uint32_t>(offered.size()));
+    lease.content()["promoted"] = false;
+    return absl::OkStatus();
+  }));
+  return response;
+}
+
+}  // namespace
+
+void AddStandbyMethods(Handlers& handlers) {
+  handlers.Add(ReceiveSettings);
+  handlers.Add(PromoteCopy);
+  handlers.Add(DemoteCopy);
+}
+
+}  // namespace ballast::admin

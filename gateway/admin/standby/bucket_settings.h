@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "gateway/admin/contract.h"
+#include "gateway/s3/model/buckets.h"
+#include "protos/admin_standby.pb.h"
+
+// The settings of a bucket as one store sends them to another. Pure.
+
+namespace ballast::admin::standby {
+
+api::BucketSettings SettingsOf(const s3::Bucket& bucket);
+
+// An error unless they fit into a record, and S3 would accept each document.
+absl::Status CheckSettings(const api::BucketSettings& settings);
+
+// Each returns the names of the settings that it has changed.
+// Those that can neither delete nor publish objects, nor make a write fail.
+std::vector<std::string> ApplyHarmless(const api::BucketSettings& settings, s3::Bucket& bucket);
+// Those that need Buckets::ChangeRules. Object lock is never removed, and needs versioning.
+std::vector<std::string> ApplyRules(const api::BucketSettings& settings, s3::Bucket& bucket);
+// All others.
+std::vector<std::string> ApplyWithheld(const api::BucketSettings& settings, s3::Bucket& bucket);
+
+}  // namespace ballast::admin::standby

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/admin/standby/entries.h"
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+
+#include "absl/status/status.h"
+#include "client/admin/records.h"
+#include "gateway/admin/message_json.h"
+
+namespace ballast::admin::standby {
+namespace {
+
+constexpr std::array<absl::string_view, 5> kKindTexts = {"policy", "group", "user", "key",
+                                                         "bucket"};
+constexpr std::array<absl::string_view, 3> kStateTexts = {"received", "absent", "promoted"};
+
+}  // namespace
+
+absl::string_view KindText(Kind kind) { return kKindTexts[static_cast<size_t>(kind)]; }
+
+absl::StatusOr<EntryName> ParseEntryName(absl::string_view kind, absl::string_view name) {
+  const auto* const found = std::find(kKindTexts.begin(), kKindTexts.end(), kind);
+  if (found == kKindTexts.end()) {
+    return absl::InvalidArgumentError("a kind must be policy, group, user, key or bucket");
+  }
+  return EntryName{static_cast<Kind>(found - kKindTexts.begin()), std::string(name)};
+}
+
+api::StandbyEntry EntryMessage(const EntryName& name, absl::string_view detail) {
+  api::StandbyEntry message;
+  message.set_kind(std::string(KindText(name.kind)));
+  message.set_name(name.name);
+  message.set_detail(std::string(detail));
+  return message;
+}
+
+nlohmann::json EncodeEntry(const Entry& entry) {
+  nlohmann::json record = {{"state", std::string(kStateTexts[static_cast<size_t>(entry.state)])},
+                           {"source", entry.source}};
+  if (entry.key.has_value()) {
+    record["key"] = {{"read_only", entry.key->read_only}, {"disabled", entry.key->disabled}};
+  }
+  if (entry.bucket.has_value()) record["bucket"] = ToJson(*entry.bucket);
+  return record;
+}
+
+std::optional<Entry> DecodeEntry(absl::string_view text) {
+  const nlohmann::json record = ParseJson(text).value_or(nullptr);
+  if (!client::HasShapeOf(record, EncodeEntry({}))) return std::nullopt;
+  const auto* const state =
+      std::find(kStateTexts.begin(), kStateTexts.end(), record["state"].get<std::string>());
+  if (state == kStateTexts.end()) return std::nullopt;
+  Entry entry{.state = static_cast<Entry::State>(state - kStateTexts.begin()),
+              .source = record["source"]};
+  if (const auto key = record.find("key"); key != record.end()) {
+    if (!client::HasShapeOf(*key, {{"read_only", false}, {"disabled", false}})) return std::nullopt;
+    entry.key = Entry::KeyRights{.read_only = (*key)["read_only"], .disabled = (*key)["disabled"]};
+  }
+  if (record.contains("bucket") &&
+      !FromJson(record["bucket"], UnknownFields::kReject, entry.bucket.emplace()).ok()) {
+    return std::nullopt;
+  }
+  return entry;
+}
+
+}  // namespace ballast::admin::standby

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "gateway/admin/contract.h"
+#include "protos/admin_standby.pb.h"
+
+// What a copy records about each thing that it has received (docs/internals/formats/standby_records.md). Pure.
+
+namespace ballast::admin::standby {
+
+// An entry refers only to those of earlier kinds.
+enum class Kind { kPolicy, kGroup, kUser, kKey, kBucket };
+
+struct EntryName {
+  Kind kind = Kind::kPolicy;
+  std::string name;
+
+  auto operator<=>(const EntryName&) const = default;
+};
+
+absl::string_view KindText(Kind kind);
+// INVALID_ARGUMENT for an unknown kind.
+absl::StatusOr<EntryName> ParseEntryName(absl::string_view kind, absl::string_view name);
+api::StandbyEntry EntryMessage(const EntryName& name, absl::string_view detail = "");
+
+struct Entry {
+  enum class State {
+    kReceived,
+    kAbsent,    // the source no longer has it, and it has been disabled
+    kPromoted,  // it is the store's own
+  };
+  // A key's values at the source.
+  struct KeyRights {
+    bool read_only = false;
+    bool disabled = false;
+  };
+
+  State state = State::kReceived;
+  std::string source = "";  // the cluster that may change it; empty: any
+  // What a promotion puts in force.
+  std::optional<KeyRights> key = std::nullopt;
+  std::optional<api::BucketSettings> bucket = std::nullopt;
+  uint64_t generation = 0;  // of the record that was read
+};
+
+using Entries = std::map<EntryName, Entry>;
+
+nlohmann::json EncodeEntry(const Entry& entry);
+// Absent if it is damaged.
+std::optional<Entry> DecodeEntry(absl::string_view text);
+
+}  // namespace ballast::admin::standby

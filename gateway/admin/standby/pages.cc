@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/admin/standby/pages.h"
+
+#include <cstddef>
+#include <set>
+
+#include "common/base/byte_units.h"
+#include "gateway/admin/message_json.h"
+#include "gateway/admin/standby/entries.h"
+#include "protos/admin_identities.pb.h"
+
+namespace ballast::admin::standby {
+namespace {
+
+constexpr size_t kPageBytesMax =
+    KiB(512);  // as JSON; the other half of a request is for `left_out`
+constexpr size_t kPageEntriesMax = 1000;
+
+}  // namespace
+
+std::vector<api::ReceiveSettingsRequest> PlanPages(
+    const std::string& source, const StoredIdentities& stored,
+    const std::vector<api::BucketSettings>& buckets) {
+  std::vector<api::ReceiveSettingsRequest> pages(1);
+  size_t bytes = 0;
+  size_t entries = 0;
+  EntryName last;
+  const auto page_for = [&](const EntryName& name,
+                            const Message& item) -> api::ReceiveSettingsRequest& {
+    const size_t size = JsonText(ToJson(item)).size();
+    if (entries == kPageEntriesMax || (entries > 0 && bytes + size > kPageBytesMax)) {
+      *pages.back().mutable_through() = EntryMessage(last);
+      *pages.emplace_back().mutable_after() = EntryMessage(last);
+      bytes = entries = 0;
+    }
+    bytes += size;
+    ++entries;
+    last = name;
+    return pages.back();
+  };
+  api::Identities all = DescribeIdentities(stored, Reach::kStore);
+  for (const api::Identities::Policy& policy : all.policies()) {
+    *page_for({Kind::kPolicy, policy.name()}, policy).mutable_identities()->add_policies() = policy;
+  }
+  for (api::Identities::Group& group : *all.mutable_groups()) {
+    group.clear_members();
+    *page_for({Kind::kGroup, group.name()}, group).mutable_identities()->add_groups() = group;
+  }
+  std::set<std::string> accounts = {""};
+  for (api::Identities::User& user : *all.mutable_users()) {
+    accounts.insert(user.name());
+    user.clear_secret();
+    *page_for({Kind::kUser, user.name()}, user).mutable_identities()->add_users() = user;
+  }
+  for (const auto& [id, stored_key] : stored.keys) {
+    if (!accounts.contains(stored_key.user)) continue;
+    api::Identities::Key key;
+    DescribeKey(stored_key, key);
+    *page_for({Kind::kKey, id}, key).mutable_identities()->add_keys() = key;
+  }
+  for (const api::BucketSettings& bucket : buckets) {
+    *page_for({Kind::kBucket, bucket.name()}, bucket).add_buckets() = bucket;
+  }
+  for (api::ReceiveSettingsRequest& page : pages) page.set_source(source);
+  return pages;
+}
+
+}  // namespace ballast::admin::standby

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "gateway/admin/contract.h"
+#include "gateway/admin/methods/identity_plan.h"
+#include "protos/admin_standby.pb.h"
+
+namespace ballast::admin::standby {
+
+// Divides all that a source sends into requests that cover every name. Pure. `buckets` are ordered by name and pass
+// CheckSettings. The users of OpenID providers and their keys are not sent.
+std::vector<api::ReceiveSettingsRequest> PlanPages(const std::string& source,
+                                                   const StoredIdentities& stored,
+                                                   const std::vector<api::BucketSettings>& buckets);
+
+}  // namespace ballast::admin::standby

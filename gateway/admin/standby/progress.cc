@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/admin/standby/progress.h"
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/string_view.h"
+#include "client/admin/records.h"
+#include "client/public/operations.h"
+#include "common/base/status_macros.h"
+#include "common/types/reserved_keys.h"
+#include "gateway/admin/standby/lease.h"
+#include "gateway/s3/auth/digest.h"
+#include "gateway/s3/model/replication_rules.h"
+#include "gateway/s3/model/replication_store.h"
+
+namespace ballast::admin::standby {
+
+nlohmann::json EncodeTransfer(const Transfer& transfer) {
+  return {{"rule", transfer.rule},
+          {"digest", transfer.digest},
+          {"read_unix_ms", transfer.read_unix_ms},
+          {"unsupported", transfer.unsupported},
+          {"error", transfer.error},
+          {"warnings", transfer.warnings}};
+}
+
+Transfer DecodeTransfer(const nlohmann::json& record, uint64_t rule) {
+  if (!client::HasShapeOf(record, EncodeTransfer({})) || record["rule"] != rule)
+    return {.rule = rule};
+  return {.rule = rule,
+          .digest = record["digest"],
+          .read_unix_ms = record["read_unix_ms"],
+          .unsupported = record["unsupported"],
+          .error = record["error"],
+          .warnings = record["warnings"]};
+}
+
+absl::StatusOr<std::string> DigestSettings(client::Client& client, client::Cancellation* cancel) {
+  constexpr absl::string_view kDirectories[] = {client::kNamedPolicyDirectory,
+                                                client::kUserGroupDirectory,
+                                                client::kUserDirectory,
+                                                "access_keys",
+                                                "s3/buckets",
+                                                "s3/destinations"};
+  std::string digest;
+  for (const absl::string_view directory : kDirectories) {
+    client::ListOptions options;
+    options.cancel = cancel;
+    options.prefix = absl::StrCat(kReservedPrefix, directory, "/");
+    for (bool more = true; more;) {
+      ASSIGN_OR_RETURN(const client::ListResult page, client.List(options));
+      for (const v1::ObjectInfo& record : page.objects) {
+        options.start_after = record.key();
+        // The time tells records apart that got the same generation before and after a restore.
+        digest = s3::Sha256(absl::StrCat(digest, record.generation(), " ",
+                                         record.modified_unix_ms(), " ", record.key()));
+      }
+      more = page.more;
+    }
+  }
+  return absl::BytesToHexString(digest);
+}
+
+absl::StatusOr<std::vector<api::SettingsProgress>> ReadProgress(client::Client& client,
+                                                                const std::string& destination,
+                                                                uint64_t unix_ms) {
+  ASSIGN_OR_RETURN(const std::vector<s3::StoreRule> rules, s3::LoadStoreRules(client));
+  std::vector<api::SettingsProgress> all;
+  std::string digest;
+  for (const s3::StoreRule& rule : rules) {
+    if (!destination.empty() && rule.destination != destination) continue;
+    if (all.empty()) {
+      ASSIGN_OR_RETURN(digest, DigestSettings(client));
+    }
+    Lease record(client, kTransferDirectory, rule.destination);
+    RETURN_IF_ERROR(record.Read());
+    const Transfer transfer = DecodeTransfer(record.content(), rule.id);
+    api::SettingsProgress& progress = all.emplace_back();
+    progress.set_destination(rule.destination);
+    if (transfer.digest == digest || (unix_ms != 0 && transfer.read_unix_ms > unix_ms)) {
+      progress.set_state(transfer.unsupported ? "unsupported" : "complete");
+    } else {
+      progress.set_state(transfer.error.empty() ? "pending" : "failing");
+      progress.set_error(transfer.error);
+    }
+    progress.mutable_warnings()->Add(transfer.warnings.begin(), transfer.warnings.end());
+  }
+  return all;
+}
+
+bool IsDone(const api::SettingsProgress& progress) {
+  return progress.state() == "complete" || progress.state() == "unsupported";
+}
+
+}  // namespace ballast::admin::standby

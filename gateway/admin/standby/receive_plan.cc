@@ -1,0 +1,298 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/admin/standby/receive_plan.h"
+
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/string_view.h"
+#include "common/base/status_macros.h"
+#include "gateway/admin/standby/bucket_settings.h"
+#include "gateway/s3/policy/grants.h"
+
+namespace ballast::admin::standby {
+namespace {
+
+using Identities = api::Identities;
+
+constexpr char kKeptReason[] = "the destination has a different one of its own, and keeps it";
+
+EntryName NameOf(const Identities::Policy& policy) { return {Kind::kPolicy, policy.name()}; }
+EntryName NameOf(const Identities::Group& group) { return {Kind::kGroup, group.name()}; }
+EntryName NameOf(const Identities::User& user) { return {Kind::kUser, user.name()}; }
+EntryName NameOf(const Identities::Key& key) { return {Kind::kKey, key.id()}; }
+
+void Append(const Identities::Policy& policy, Identities& to) { *to.add_policies() = policy; }
+// Members and secrets would reach entries other than the named one.
+void Append(const Identities::Group& group, Identities& to) {
+  (*to.add_groups() = group).clear_members();
+}
+void Append(const Identities::User& user, Identities& to) {
+  (*to.add_users() = user).clear_secret();
+}
+void Append(const Identities::Key& key, Identities& to) { *to.add_keys() = key; }
+
+template <typename Names>
+void AddNames(Kind kind, const Names& names, std::set<EntryName>& to) {
+  for (const std::string& name : names) to.insert({kind, name});
+}
+
+template <typename Item>
+std::set<EntryName> ReferencesOf(const Item& item) {
+  std::set<EntryName> names;
+  if constexpr (requires { item.policies(); })
+    AddNames(Kind::kPolicy, item.policies().names(), names);
+  if constexpr (requires { item.groups(); }) AddNames(Kind::kGroup, item.groups().names(), names);
+  if constexpr (requires { item.user(); }) names.insert({Kind::kUser, item.user()});
+  return names;
+}
+
+template <typename Visit>
+void ForEachEntry(const Identities& identities, const Visit& visit) {
+  for (const auto& item : identities.policies()) visit(item);
+  for (const auto& item : identities.groups()) visit(item);
+  for (const auto& item : identities.users()) visit(item);
+  for (const auto& item : identities.keys()) visit(item);
+}
+
+class ReceivePlanner {
+ public:
+  ReceivePlanner(const api::ReceiveSettingsRequest& request, const StoredIdentities& stored,
+                 const Entries& entries)
+      : request_(request), stored_(stored), entries_(entries) {}
+
+  absl::StatusOr<ReceivePlan> Plan(const std::string& caller_key) && {
+    for (const api::StandbyEntry& entry : request_.left_out()) {
+      ASSIGN_OR_RETURN(EntryName name, ParseEntryName(entry.kind(), entry.name()));
+      left_out_.insert(std::move(name));
+    }
+    FindOwn(caller_key);
+    RETURN_IF_ERROR(CompareOwn());
+    RETURN_IF_ERROR(PlanOthers());
+    for (const api::BucketSettings& settings : request_.buckets()) PlanBucket(settings);
+    RETURN_IF_ERROR(PlanAbsent());
+    return std::move(plan_);
+  }
+
+ private:
+  bool MayChange(const Entry& entry) const {
+    return entry.state != Entry::State::kPromoted &&
+           (entry.source.empty() || entry.source == request_.source());
+  }
+  bool IsReceived(const EntryName& name) const {
+    const auto found = entries_.find(name);
+    return found != entries_.end() && MayChange(found->second);
+  }
+
+  void FindOwn(const std::string& caller_key) {
+    for (const auto& [id, key] : stored_.keys) {
+      const EntryName name{Kind::kKey, id};
+      // A received key is read-only, so one that can write has replaced it.
+      if (id == caller_key || !IsReceived(name) ||
+          (!key.read_only && !entries_.at(name).source.empty())) {
+        own_.insert(name);
+      }
+      if (id == caller_key) caller_user_ = key.user;
+    }
+    std::set<EntryName> held;    // by the store's own users and groups
+    std::set<EntryName> needed;  // by the caller
+    for (const auto& [name, user] : stored_.users) {
+      if (name != caller_user_ && IsReceived({Kind::kUser, name})) continue;
+      own_.insert({Kind::kUser, name});
+      AddNames(Kind::kPolicy, user.policies, name == caller_user_ ? needed : held);
+      if (name == caller_user_) AddNames(Kind::kGroup, user.groups, needed);
+    }
+    for (const auto& [name, group] : stored_.groups) {
+      const bool is_needed = needed.contains({Kind::kGroup, name});
+      if (!is_needed && IsReceived({Kind::kGroup, name})) continue;
+      own_.insert({Kind::kGroup, name});
+      AddNames(Kind::kPolicy, group.policies, is_needed ? needed : held);
+    }
+    for (const auto& [name, policy] : stored_.policies) {
+      const EntryName entry{Kind::kPolicy, name};
+      if (!IsReceived(entry) && (!policy.built_in || held.contains(entry))) own_.insert(entry);
+    }
+    own_.merge(needed);
+  }
+
+  void LeaveOut(const EntryName& name, absl::string_view reason) {
+    if (left_out_.insert(name).second) *plan_.response.add_left_out() = EntryMessage(name, reason);
+  }
+
+  // An own entry that equals the source's is no conflict.
+  absl::Status CompareOwn() {
+    Identities own;
+    ForEachEntry(request_.identities(), [&](const auto& item) {
+      if (own_.contains(NameOf(item))) Append(item, own);
+    });
+    const api::ImportIdentitiesResponse report = PlanIdentities(own, stored_, Reach::kStore).report;
+    for (const auto* const list : {&report.created(), &report.updated(), &report.problems()}) {
+      for (const auto& entry : *list) {
+        ASSIGN_OR_RETURN(const EntryName name, ParseEntryName(entry.kind(), entry.name()));
+        LeaveOut(name, kKeptReason);
+      }
+    }
+    for (const Identities::Key& key : own.keys()) {
+      const auto kept = stored_.keys.find(key.id());
+      if (kept != stored_.keys.end() && kept->second.secret == key.secret() &&
+          !kept->second.read_only && !kept->second.disabled) {
+        plan_.response.add_shared_keys(key.id());
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  template <typename Item>
+  void Select(const Item& item, Identities& wanted) {
+    const EntryName name = NameOf(item);
+    if (own_.contains(name)) return;
+    for (const EntryName& other : ReferencesOf(item)) {
+      if (left_out_.contains(other)) {
+        return LeaveOut(
+            name, absl::StrCat("its ", KindText(other.kind), " '", other.name, "' is left out"));
+      }
+    }
+    Append(item, wanted);
+  }
+
+  absl::Status PlanOthers() {
+    Identities wanted;
+    ForEachEntry(request_.identities(), [&](const auto& item) { Select(item, wanted); });
+    Identities restricted = wanted;
+    for (Identities::Key& key : *restricted.mutable_keys()) {
+      key.set_read_only(true);
+      key.set_disabled(key.disabled() || key.user() == s3::iam::kStoreAccount);
+    }
+    IdentityPlan identities = PlanIdentities(restricted, stored_, Reach::kStore);
+    for (const auto& entry : identities.report.problems()) {
+      ASSIGN_OR_RETURN(const EntryName name, ParseEntryName(entry.kind(), entry.name()));
+      LeaveOut(name, entry.problem());
+    }
+    plan_.changes = std::move(identities.changes);
+    ForEachEntry(wanted, [&](const auto& item) {
+      if (!left_out_.contains(NameOf(item))) Accept(NameOf(item), RecordOf(item));
+    });
+    return absl::OkStatus();
+  }
+
+  template <typename Item>
+  Entry RecordOf(const Item& /*item*/) const {
+    return {.source = request_.source()};
+  }
+  Entry RecordOf(const Identities::Key& key) const {
+    // With a source, a key that has yet to become read-only would count as the store's own.
+    const auto before = stored_.keys.find(key.id());
+    const bool can_write = before != stored_.keys.end() && !before->second.read_only;
+    return {.source = can_write ? "" : request_.source(),
+            .key = Entry::KeyRights{.read_only = key.read_only(), .disabled = key.disabled()}};
+  }
+
+  void Accept(const EntryName& name, Entry entry) {
+    accepted_.insert(name);
+    if (const auto before = entries_.find(name); before != entries_.end()) {
+      if (EncodeEntry(before->second) == EncodeEntry(entry)) return;
+      entry.generation = before->second.generation;
+    }
+    plan_.records[name] = std::move(entry);
+  }
+
+  void PlanBucket(const api::BucketSettings& settings) {
+    const EntryName name{Kind::kBucket, settings.name()};
+    if (entries_.contains(name) && !IsReceived(name))
+      return LeaveOut(name, "it has the settings of another source");
+    if (const absl::Status status = CheckSettings(settings); !status.ok())
+      return LeaveOut(name, status.message());
+    if (left_out_.contains({Kind::kUser, settings.owner()})) {
+      return LeaveOut(name, absl::StrCat("its owner '", settings.owner(), "' is left out"));
+    }
+    Accept(name, {.source = request_.source(), .bucket = settings});
+    plan_.buckets.push_back(settings);
+  }
+
+  // One that was left out counts as absent: its old form may have rights that the source has taken away.
+  absl::Status PlanAbsent() {
+    auto next = entries_.begin();
+    if (request_.has_after()) {
+      ASSIGN_OR_RETURN(const EntryName after,
+                       ParseEntryName(request_.after().kind(), request_.after().name()));
+      next = entries_.upper_bound(after);
+    }
+    std::optional<EntryName> through;
+    if (request_.has_through()) {
+      ASSIGN_OR_RETURN(through,
+                       ParseEntryName(request_.through().kind(), request_.through().name()));
+    }
+    for (; next != entries_.end() && (!through.has_value() || next->first <= *through); ++next) {
+      const auto& [name, entry] = *next;
+      if (entry.state != Entry::State::kReceived || !MayChange(entry) || accepted_.contains(name) ||
+          own_.contains(name)) {
+        continue;
+      }
+      Revoke(name);
+      Entry& absent = plan_.records[name] = entry;
+      absent.state = Entry::State::kAbsent;
+      if (absent.key.has_value()) absent.key->disabled = true;
+    }
+    return absl::OkStatus();
+  }
+
+  void Revoke(const EntryName& name) {
+    if (name.kind == Kind::kGroup && stored_.groups.contains(name.name)) {
+      Identities::Group& group = *plan_.revocations.add_groups();
+      group.set_name(name.name);
+      group.set_disabled(true);
+    } else if (name.kind == Kind::kUser && stored_.users.contains(name.name)) {
+      Identities::User& user = *plan_.revocations.add_users();
+      user.set_name(name.name);
+      user.set_disabled(true);
+    } else if (name.kind == Kind::kKey && stored_.keys.contains(name.name)) {
+      Identities::Key& key = *plan_.revocations.add_keys();
+      key.set_id(name.name);
+      key.set_user(stored_.keys.at(name.name).user);
+      key.set_disabled(true);
+    }
+  }
+
+  const api::ReceiveSettingsRequest& request_;
+  const StoredIdentities& stored_;
+  const Entries& entries_;
+  std::string caller_user_;
+  std::set<EntryName> own_;
+  std::set<EntryName> left_out_;
+  std::set<EntryName> accepted_;
+  ReceivePlan plan_;
+};
+
+}  // namespace
+
+absl::StatusOr<ReceivePlan> PlanReceive(const api::ReceiveSettingsRequest& request,
+                                        const StoredIdentities& stored, const Entries& entries,
+                                        const std::string& caller_key) {
+  return ReceivePlanner(request, stored, entries).Plan(caller_key);
+}
+
+Entries PlanDemotion(const StoredIdentities& stored, const Entries& entries) {
+  Entries offered;
+  for (const auto& [name, policy] : stored.policies) {
+    if (!policy.built_in) offered[{Kind::kPolicy, name}];
+  }
+  for (const auto& [name, group] : stored.groups) offered[{Kind::kGroup, name}];
+  for (const auto& [name, user] : stored.users) {
+    if (user.provider.empty()) offered[{Kind::kUser, name}];
+  }
+  for (const auto& [id, key] : stored.keys) {
+    const bool is_restricted = key.read_only || !key.buckets.empty() || !key.policy.empty();
+    if (key.user.empty() ? is_restricted : offered.contains({Kind::kUser, key.user}))
+      offered[{Kind::kKey, id}];
+  }
+  for (const auto& [name, entry] : entries) {
+    Entry& record = offered[name] = entry.state == Entry::State::kPromoted ? Entry() : entry;
+    record.source.clear();
+    record.generation = entry.generation;
+  }
+  return offered;
+}
+
+}  // namespace ballast::admin::standby

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/admin/standby/sender.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/log.h"
+#include "common/base/status_macros.h"
+#include "common/env/clock.h"
+#include "common/types/reserved_keys.h"
+#include "gateway/admin/standby/progress.h"
+#include "gateway/admin/standby/transfer.h"
+#include "gateway/s3/model/replication_store.h"
+
+namespace ballast::admin::standby {
+namespace {
+
+constexpr absl::Duration kPollMin = absl::Milliseconds(500);
+constexpr absl::Duration kPollMax = absl::Seconds(10);
+constexpr int kPollCostFactor =
+    30;  // with many identities, the digest takes a thirtieth of the time
+constexpr absl::Duration kBackoffMax = absl::Seconds(10);
+// Unchanged settings are sent again, because the destination may have lost them or resolved a conflict.
+constexpr absl::Duration kRefreshInterval = absl::Hours(1);
+constexpr absl::Duration kRefreshIntervalWithWarnings = absl::Minutes(1);
+
+}  // namespace
+
+Sender::Sender(client::Client& client) : client_(client), thread_([this] { Run(); }) {}
+
+Sender::~Sender() {
+  stop_.Cancel();
+  thread_.join();
+}
+
+// Errors of the store itself are not reported here: the status shows the settings as pending.
+void Sender::Run() {
+  for (absl::Duration pause = kPollMin; !stop_.WaitFor(pause);) {
+    const SteadyTime begin = RealClock().SteadyNow();
+    const absl::StatusOr<std::vector<s3::StoreRule>> rules = s3::LoadStoreRules(client_, &stop_);
+    if (!rules.ok() || rules->empty()) {
+      pause = 2 * kPollMin;
+      continue;
+    }
+    const absl::StatusOr<std::string> digest = DigestSettings(client_, &stop_);
+    if (!digest.ok()) continue;
+    pause = std::clamp((RealClock().SteadyNow() - begin) * kPollCostFactor, kPollMin, kPollMax);
+    for (const s3::StoreRule& rule : *rules) {
+      const Peer fresh{.lease = Lease(client_, kTransferDirectory, rule.destination),
+                       .attempted = begin};
+      Serve(rule, *digest, peers_.try_emplace(rule.destination, fresh).first->second).IgnoreError();
+    }
+  }
+}
+
+absl::Status Sender::Serve(const s3::StoreRule& rule, const std::string& digest, Peer& peer) {
+  RETURN_IF_ERROR(peer.lease.Read());
+  const Transfer last = DecodeTransfer(peer.lease.content(), rule.id);
+  const absl::Duration age = RealClock().SteadyNow() - peer.attempted;
+  // An interrupted transfer leaves the lease held.
+  const bool is_due =
+      peer.must_send || last.digest != digest || peer.lease.content()["held"] == true ||
+      age >= (last.warnings.empty() ? kRefreshInterval : kRefreshIntervalWithWarnings);
+  if (!is_due || (digest == peer.attempted_digest && age < peer.backoff)) return absl::OkStatus();
+  RETURN_IF_ERROR(peer.lease.Acquire());
+  const absl::Status status = Send(rule, digest, peer);
+  peer.must_send = !status.ok();
+  return status;
+}
+
+// Requires: the lease is held.
+absl::Status Sender::Send(const s3::StoreRule& rule, const std::string& digest, Peer& peer) {
+  Transfer transfer = DecodeTransfer(peer.lease.content(), rule.id);
+  const absl::StatusOr<v1::ObjectInfo> acquired =
+      client_.Stat(absl::StrCat(kReservedPrefix, kTransferDirectory, "/", rule.destination));
+  absl::StatusOr<TransferResult> result =
+      acquired.ok() ? TransferSettings(client_, rule.destination, stop_,
+                                       [&peer] { return peer.lease.Renew(); })
+                    : acquired.status();
+  peer.attempted = RealClock().SteadyNow();
+  peer.attempted_digest = digest;
+  peer.backoff =
+      result.ok() ? absl::ZeroDuration() : std::clamp(2 * peer.backoff, kPollMin, kBackoffMax);
+  if (result.ok()) {
+    transfer = {.rule = rule.id,
+                .digest = digest,
+                .read_unix_ms = acquired->modified_unix_ms(),
+                .unsupported = result->unsupported,
+                .warnings = std::move(result->warnings)};
+  } else {
+    transfer.digest.clear();
+    if (!stop_.cancelled() && transfer.error != result.status().message()) {
+      transfer.error = std::string(result.status().message());
+      LogWarning("replication.settings_failed",
+                 {{"destination", rule.destination}, {"error", transfer.error}});
+    }
+  }
+  peer.lease.content() = EncodeTransfer(transfer);
+  return peer.lease.Release();
+}
+
+}  // namespace ballast::admin::standby

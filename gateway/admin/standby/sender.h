@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <string>
+#include <thread>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "client/public/cancellation.h"
+#include "client/public/client.h"
+#include "common/base/steady_time.h"
+#include "gateway/admin/standby/lease.h"
+#include "gateway/s3/model/replication_rules.h"
+
+namespace ballast::admin::standby {
+
+// Sends the store's identities and bucket settings to the destinations of its rules for all buckets, whenever they have
+// changed. Every endpoint has one, and a Lease lets one at a time send. `client` outlives it.
+class Sender {
+ public:
+  explicit Sender(client::Client& client);
+  ~Sender();
+  Sender(const Sender&) = delete;
+  Sender& operator=(const Sender&) = delete;
+
+ private:
+  struct Peer {
+    Lease lease;
+    SteadyTime attempted;
+    std::string attempted_digest = "";
+    absl::Duration backoff = absl::ZeroDuration();
+    bool must_send = false;  // a transfer of this sender may have overtaken a newer one
+  };
+
+  void Run();
+  absl::Status Serve(const s3::StoreRule& rule, const std::string& digest, Peer& peer);
+  absl::Status Send(const s3::StoreRule& rule, const std::string& digest, Peer& peer);
+
+  client::Client& client_;
+  client::Cancellation stop_;
+  std::map<std::string, Peer> peers_;  // by destination; used only by thread_
+  std::thread thread_;
+};
+
+}  // namespace ballast::admin::standby

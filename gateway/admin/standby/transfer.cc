@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/admin/standby/transfer.h"
+
+#include <cstddef>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/string_view.h"
+#include "absl/strings/strip.h"
+#include "common/base/status_macros.h"
+#include "gateway/admin/contract.h"
+#include "gateway/admin/message_json.h"
+#include "gateway/admin/methods/identity_transfer.h"
+#include "gateway/admin/standby/bucket_settings.h"
+#include "gateway/admin/standby/pages.h"
+#include "gateway/s3/model/buckets.h"
+#include "gateway/s3/model/destinations.h"
+#include "gateway/s3/model/replication_rules.h"
+#include "gateway/transfer/http_client.h"
+#include "gateway/transfer/remote_store.h"
+#include "gateway/transfer/store.h"
+#include "protos/admin_standby.pb.h"
+
+namespace ballast::admin::standby {
+namespace {
+
+constexpr size_t kWarningsMax = 20;
+constexpr size_t kQuotedTextBytesMax = 400;
+
+// Absent if the response is not that of an admin API.
+absl::StatusOr<std::optional<api::ReceiveSettingsResponse>> Post(
+    s3::importer::RemoteStore& store, const api::ReceiveSettingsRequest& request) {
+  s3::importer::StoreRequest http;
+  http.method = "POST";
+  http.bucket = ".ballast";
+  http.key = absl::StrCat(absl::StripPrefix(kHttpPrefix, "/.ballast/"), Method::Of(request).name());
+  http.headers = {{"content-type", "application/json"}};
+  http.document = JsonText(ToJson(request));
+  ASSIGN_OR_RETURN(const std::unique_ptr<s3::importer::HttpResponse> reply, store.Send(http));
+  ASSIGN_OR_RETURN(const std::string body, s3::importer::ReadWholeBody(*reply));
+  if (s3::importer::HeaderOf(reply->headers(), "content-type") != "application/json") {
+    const absl::Status refusal = s3::importer::RefusalOf("destination", reply->status(), body);
+    if (absl::IsUnavailable(refusal)) return refusal;
+    return std::nullopt;
+  }
+  const nlohmann::json json = ParseJson(body).value_or(nullptr);
+  api::Error error;
+  if (json.contains("error") && FromJson(json["error"], UnknownFields::kIgnore, error).ok()) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("destination: ", error.text().substr(0, kQuotedTextBytesMax)));
+  }
+  api::ReceiveSettingsResponse response;
+  if (reply->status() != 200 || !json.contains("left_out") ||
+      !FromJson(json, UnknownFields::kIgnore, response).ok()) {
+    return absl::UnavailableError(
+        absl::StrCat("destination: HTTP ", reply->status(), " with a malformed body"));
+  }
+  return response;
+}
+
+bool KeepsSecrets(const s3::Destination& destination) {
+  const std::string url = absl::StrCat(absl::StripSuffix(destination.url, "/"), ":");
+  return destination.allow_plaintext || absl::StartsWith(url, "https://") ||
+         absl::StartsWith(url, "http://127.0.0.1:") || absl::StartsWith(url, "http://localhost:") ||
+         absl::StartsWith(url, "http://[::1]:");
+}
+
+absl::StatusOr<std::vector<api::BucketSettings>> ReadBuckets(client::Client& client,
+                                                             const std::string& destination,
+                                                             std::vector<std::string>& warnings) {
+  ASSIGN_OR_RETURN(const std::vector<s3::Bucket> buckets, s3::Buckets(client).List());
+  const auto follows_rule = [&](const s3::ReplicationTarget& target) {
+    return target.from_all && target.destination == destination && !target.rules.empty();
+  };
+  std::vector<api::BucketSettings> all;
+  for (const s3::Bucket& bucket : buckets) {
+    const absl::StatusOr<s3::Replication> replication = s3::ParseReplication(bucket.replication);
+    if (!replication.ok() || absl::c_none_of(replication->targets, follows_rule)) continue;
+    api::BucketSettings settings = SettingsOf(bucket);
+    if (const absl::Status status = CheckSettings(settings); status.ok()) {
+      all.push_back(std::move(settings));
+    } else {
+      warnings.push_back(
+          absl::StrCat("bucket '", bucket.name, "' is left out: ", status.message()));
+    }
+  }
+  return all;
+}
+
+void Shorten(std::vector<std::string>& warnings) {
+  if (const size_t count = warnings.size(); count > kWarningsMax) {
+    warnings.resize(kWarningsMax);
+    warnings.push_back(absl::StrCat("and ", count - kWarningsMax, " more"));
+  }
+  for (std::string& warning : warnings) warning = warning.substr(0, kQuotedTextBytesMax);
+}
+
+}  // namespace
+
+absl::StatusOr<TransferResult> TransferSettings(client::Client& client,
+                                                const std::string& destination_name,
+                                                const client::Cancellation& cancel,
+                                                absl::FunctionRef<absl::Status()> go_on) {
+  ASSIGN_OR_RETURN(const s3::Destination destination,
+                   s3::Destinations(client).Open(destination_name));
+  s3::importer::RemoteStore store({.name = "destination",
+                                   .url = destination.url,
+                                   .region = destination.region,
+                                   .key_id = destination.key_id,
+                                   .secret = destination.secret,
+                                   .session_token = "",
+                                   .ca_file = ""},
+                                  /*retries=*/0, cancel);
+  // Another kind of store must not see a secret.
+  ASSIGN_OR_RETURN(const auto probe, Post(store, {}));
+  if (!probe.has_value()) return TransferResult{.unsupported = true};
+  if (!KeepsSecrets(destination)) {
+    return absl::FailedPreconditionError(
+        "secret keys are not sent over plain HTTP; use HTTPS, or 'ballast destination set "
+        "--allow-plaintext'");
+  }
+  TransferResult result;
+  ASSIGN_OR_RETURN(const StoredIdentities stored, ReadIdentities(client));
+  ASSIGN_OR_RETURN(const auto buckets, ReadBuckets(client, destination_name, result.warnings));
+  std::vector<api::StandbyEntry> left_out;
+  absl::Status missing;
+  for (api::ReceiveSettingsRequest& page :
+       PlanPages(client.cluster().cluster_id(), stored, buckets)) {
+    RETURN_IF_ERROR(go_on());
+    page.mutable_left_out()->Add(left_out.begin(), left_out.end());
+    ASSIGN_OR_RETURN(const auto response, Post(store, page));
+    if (!response.has_value())
+      return absl::UnavailableError("destination: the response is not that of the admin API");
+    for (const api::StandbyEntry& entry : response->left_out()) {
+      result.warnings.push_back(
+          absl::StrCat(entry.kind(), " '", entry.name(), "' is left out: ", entry.detail()));
+      if (entry.kind() != "key" && entry.kind() != "bucket")
+        left_out.emplace_back(entry).clear_detail();
+    }
+    for (const std::string& id : response->shared_keys()) {
+      result.warnings.push_back(
+          absl::StrCat("key '", id, "' is also the destination's own, and can write there"));
+    }
+    for (const std::string& name : response->missing_buckets()) {
+      missing.Update(
+          absl::NotFoundError(absl::StrCat("the destination does not have the bucket '",
+                                           name.substr(0, kQuotedNameBytesMax), "' yet")));
+    }
+  }
+  RETURN_IF_ERROR(missing);
+  Shorten(result.warnings);
+  return result;
+}
+
+}  // namespace ballast::admin::standby

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "client/public/cancellation.h"
+#include "client/public/client.h"
+
+namespace ballast::admin::standby {
+
+struct TransferResult {
+  bool unsupported = false;  // the destination is not a Ballast, and got nothing
+  std::vector<std::string> warnings = {};
+};
+
+// Sends all identities, and the settings of the buckets that follow the rule for all, to a destination. One attempt,
+// which can be repeated. An error of `go_on` stops it between two requests.
+absl::StatusOr<TransferResult> TransferSettings(client::Client& client,
+                                                const std::string& destination_name,
+                                                const client::Cancellation& cancel,
+                                                absl::FunctionRef<absl::Status()> go_on);
+
+}  // namespace ballast::admin::standby
