@@ -4,6 +4,7 @@
 #include <curl/curl.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <optional>
 #include <utility>
 
@@ -11,8 +12,12 @@
 #include "absl/strings/cord.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/time/time.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
+#include "common/base/steady_time.h"
+#include "common/env/clock.h"
 #include "gateway/s3/http/curl_handles.h"
 
 namespace ballast::s3::importer {
@@ -22,10 +27,12 @@ constexpr char kUnreachablePayload[] = "ballast/import-unreachable";
 constexpr size_t kBufferedBytesMax = MiB(1);
 constexpr size_t kHeadBytesMax = KiB(256);
 constexpr int kCancelPollMs = 100;
+constexpr absl::Duration kQuietBeforeProbe = absl::Seconds(3);
 
 constexpr CurlNumber kPieceBytes = KiB(256);
 constexpr CurlNumber kConnectSeconds = 15;
 constexpr CurlNumber kUncancellableSeconds = 10;
+constexpr CurlNumber kProbeSeconds = 5;
 
 }  // namespace
 
@@ -86,10 +93,7 @@ class HttpClient::Transfer final : public HttpResponse {
     if (cancel_ == nullptr) curl_->Set(CURLOPT_TIMEOUT, kUncancellableSeconds);
     curl_->Set(CURLOPT_BUFFERSIZE, kPieceBytes);
     curl_->Set(CURLOPT_UPLOAD_BUFFERSIZE, kPieceBytes);
-    if (!client_.options_.ca_file.empty()) curl_->TrustFile(client_.options_.ca_file);
-    if (!client_.options_.certificates.empty()) {
-      curl_->TrustCertificates(client_.options_.certificates);
-    }
+    SetAuthorities(*curl_);
     if (request_.at_most_once) {
       curl_->Enable(CURLOPT_FRESH_CONNECT);
       curl_->Enable(CURLOPT_FORBID_REUSE);
@@ -108,6 +112,12 @@ class HttpClient::Transfer final : public HttpResponse {
       if (request_.body_bytes <= kBufferedBytesMax)
         curl_->AddHeader("Expect:");  // saves a round trip
     }
+  }
+
+  void SetAuthorities(CurlRequest& curl) const {
+    if (!client_.options_.ca_file.empty()) curl.TrustFile(client_.options_.ca_file);
+    if (!client_.options_.certificates.empty())
+      curl.TrustCertificates(client_.options_.certificates);
   }
 
   static size_t OnHeader(char* data, size_t /*one*/, size_t size, void* context) {
@@ -149,6 +159,8 @@ class HttpClient::Transfer final : public HttpResponse {
 
   // Runs the transfer until `received_` has bytes or the response is complete.
   absl::Status Fill() {
+    SteadyTime probe_due = RealClock().SteadyNow() + kQuietBeforeProbe;
+    bool probe_ignored = false;
     while (received_.empty() && !result_.has_value()) {
       if (cancel_ != nullptr && cancel_->cancelled()) return absl::CancelledError("interrupted");
       if (std::exchange(paused_, false)) curl_easy_pause(curl_->handle(), CURLPAUSE_CONT);
@@ -157,11 +169,50 @@ class HttpClient::Transfer final : public HttpResponse {
         result_ = CURLE_FAILED_INIT;
       } else if (const CURLMsg* message = curl_multi_info_read(connection_->handle(), &count)) {
         result_ = message->data.result;
-      } else if (received_.empty()) {
+      } else if (!received_.empty()) {
+        break;
+      } else if (probe_ignored) {
+        absl::SNPrintF(error_text_, sizeof(error_text_), "the server does not respond");
+        result_ = CURLE_OPERATION_TIMEDOUT;
+      } else if (!client_.options_.probe_url.empty() && RealClock().SteadyNow() >= probe_due &&
+                 connected()) {
+        probe_ignored = !Probe();
+        probe_due = RealClock().SteadyNow() + kQuietBeforeProbe;
+      } else {
         curl_multi_poll(connection_->handle(), nullptr, 0, kCancelPollMs, nullptr);
       }
     }
     return result_.value_or(CURLE_OK) == CURLE_OK ? absl::OkStatus() : Failure(*result_);
+  }
+
+  bool connected() const {
+    curl_off_t ready_us = 0;
+    curl_easy_getinfo(curl_->handle(), CURLINFO_PRETRANSFER_TIME_T, &ready_us);
+    return ready_us != 0;
+  }
+
+  // Any response is a sign of life. So is a refusal: a server that is stopping still finishes its
+  // requests.
+  bool Probe() const {
+    CurlConnections connections;
+    CurlRequest probe(connections, client_.options_.probe_url, client_.options_.use_proxy);
+    probe.Enable(CURLOPT_NOBODY);
+    probe.Set(CURLOPT_TIMEOUT, kProbeSeconds);
+    SetAuthorities(probe);
+    probe.Start();
+    int count = 0;
+    while ((cancel_ == nullptr || !cancel_->cancelled()) &&
+           curl_multi_perform(connections.handle(), &count) == CURLM_OK) {
+      if (const CURLMsg* message = curl_multi_info_read(connections.handle(), &count)) {
+        CurlNumber error = 0;
+        curl_easy_getinfo(probe.handle(), CURLINFO_OS_ERRNO, &error);
+        return message->data.result != CURLE_OPERATION_TIMEDOUT &&
+               (message->data.result != CURLE_COULDNT_CONNECT ||
+                (error != EHOSTUNREACH && error != ENETUNREACH));
+      }
+      curl_multi_poll(connections.handle(), nullptr, 0, kCancelPollMs, nullptr);
+    }
+    return true;
   }
 
   absl::Status Failure(CURLcode code) const {
@@ -176,9 +227,7 @@ class HttpClient::Transfer final : public HttpResponse {
         code == CURLE_SSL_CONNECT_ERROR ? text + "; if the port has no TLS, use http://" : text);
     if (code == CURLE_COULDNT_CONNECT || code == CURLE_COULDNT_RESOLVE_HOST ||
         code == CURLE_OPERATION_TIMEDOUT) {
-      curl_off_t ready_us = 0;
-      curl_easy_getinfo(curl_->handle(), CURLINFO_PRETRANSFER_TIME_T, &ready_us);
-      const bool stalled = code == CURLE_OPERATION_TIMEDOUT && ready_us != 0;
+      const bool stalled = code == CURLE_OPERATION_TIMEDOUT && connected();
       status.SetPayload(kUnreachablePayload, absl::Cord(stalled ? "stalled" : ""));
     }
     return status;

@@ -57,6 +57,9 @@ class HttpClient {
     std::string ca_file;            // empty: the system's authorities
     bool use_proxy = false;         // of http_proxy and https_proxy
     std::string certificates = "";  // PEM, instead of `ca_file`
+    // If set, it is fetched whenever a response has been quiet for 3 s. A request then fails as
+    // soon as the server ignores that too, however long its `silence_max` is.
+    std::string probe_url = "";
   };
 
   explicit HttpClient(Options options);

@@ -86,7 +86,7 @@ RemoteStore::RemoteStore(StoreOptions options, uint32_t retries, const client::C
     : Store(retries, cancel),
       options_(std::move(options)),
       http_({options_.name, options_.ca_file, options_.is_source || options_.use_proxy,
-             options_.certificates}),
+             options_.certificates, options_.probe_url}),
       region_(options_.region) {}
 
 HttpRequest RemoteStore::Sign(const StoreRequest& request, const std::string& region) const {

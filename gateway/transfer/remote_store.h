@@ -27,6 +27,7 @@ struct StoreOptions {
   bool is_source = false;  // is only read, and may be behind a proxy
   bool use_proxy = false;
   std::string certificates = "";  // PEM, instead of `ca_file`
+  std::string probe_url = "";     // as in HttpClient::Options
 };
 
 // INVALID_ARGUMENT unless it is http[s]://HOST[:PORT]. Does not quote it: it may hold a password.

@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """`ballast` with an endpoint and a key instead of the cluster's ports."""
 
+import http.server
 import json
 import re
+import threading
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from admin_case import AdminCase, admin_methods
 
@@ -171,6 +174,40 @@ class RemoteCliTest(AdminCase):
         )
         self.stop()
         self.assertIn("connect", self.remote("status --timeout 100ms", status=1))
+
+    def test_a_silent_server_is_left_and_a_busy_one_is_not(self):
+        ended, probes = threading.Event(), threading.Semaphore(0)
+
+        class Silent(http.server.BaseHTTPRequestHandler):
+            def handle(self):
+                ended.wait()
+
+        class Busy(http.server.BaseHTTPRequestHandler):
+            def do_HEAD(self):
+                self.wfile.write(b"HTTP/1.0 200 OK\r\n\r\n")
+                probes.release()
+
+            def do_POST(self):
+                self.rfile.read(int(self.headers["content-length"]))
+                # The third probe comes later than a silent server is left.
+                if not self.path.endswith("/CreateUser") or all(probes.acquire(timeout=60) for _ in range(3)):
+                    self.wfile.write(b"HTTP/1.0 200 OK\r\nContent-Type: application/json\r\n\r\n{}\n")
+
+        def create_user(handler, status):
+            with http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
+                threading.Thread(target=server.serve_forever, args=(0.01,)).start()
+                try:
+                    url = f"http://127.0.0.1:{server.server_port}"
+                    words = ("--endpoint", url, "--timeout", "1s", "user", "create", "alice")
+                    return self.call("ballast", *words, status=status, **self.key)
+                finally:
+                    server.shutdown()
+
+        self.addCleanup(ended.set)
+        with ThreadPoolExecutor() as pool:
+            silent, busy = pool.map(create_user, (Silent, Busy), (1, 0))
+        self.assertIn("does not respond", silent)
+        self.assertIn("created user", busy)
 
 
 if __name__ == "__main__":

@@ -66,12 +66,17 @@ std::optional<absl::Status> ErrorIn(const nlohmann::json& line) {
   return admin::FromError(error);
 }
 
+s3::importer::StoreOptions WithProbe(s3::importer::StoreOptions options) {
+  options.probe_url = absl::StrCat(absl::StripSuffix(options.url, "/"), "/minio/health/live");
+  return options;
+}
+
 class EndpointAdmin final : public AdminClient {
  public:
   EndpointAdmin(Command& command, absl::Duration patience)
       : command_(command),
         patience_(patience),
-        store_(*command.endpoint, /*retries=*/0, command.cancel) {}
+        store_(WithProbe(*command.endpoint), /*retries=*/0, command.cancel) {}
 
   absl::Status Invoke(const admin::Message& request, admin::Emit emit) override {
     const admin::Method method = admin::Method::Of(request);
