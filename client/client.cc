@@ -194,7 +194,7 @@ absl::StatusOr<v1::CheckBalanceResponse> Client::CheckBalance(Cancellation* canc
 
 ObjectLister Client::Lister(const ListOptions& options) {
   return ObjectLister(state_->metadata, options.prefix, options.start_after, options.delimiter,
-                      CallControl{options.cancel, {}});
+                      CallControl{options.cancel, {}}, options.as_of);
 }
 
 absl::StatusOr<ListResult> Client::List(const ListOptions& options) {

@@ -44,6 +44,7 @@ ballast_protos(MESSAGES gateway_protos
     admin_openid.proto
     admin_replication.proto
     admin_standby.proto
+    admin_views.proto
     admin_service.proto
     object_service.proto)
 target_link_libraries(gateway_protos PUBLIC ballast_protos)

@@ -43,7 +43,9 @@ absl::Status SayIfNobodyLeads(GroupId group, const absl::Status& status) {
 template <typename Response, typename Request>
 absl::StatusOr<Response> AskForVersion(MetadataClient& metadata, Request& request,
                                        std::optional<uint64_t> version_id,
+                                       const std::optional<v1::AsOf>& as_of,
                                        const CallControl& control) {
+  if (as_of.has_value()) *request.mutable_as_of() = *as_of;
   if (version_id.has_value()) request.set_version_id(*version_id);
   absl::StatusOr<Response> response = metadata.Ask<Response>(request, control);
   // A master without versions ignores the id.
@@ -214,10 +216,11 @@ absl::StatusOr<v1::StatObjectResponse> MetadataClient::Stat(const std::string& k
 }
 
 absl::StatusOr<v1::StatObjectResponse> MetadataClient::StatVersion(
-    const std::string& key, std::optional<uint64_t> version_id, const CallControl& control) {
+    const std::string& key, std::optional<uint64_t> version_id, const CallControl& control,
+    const std::optional<v1::AsOf>& as_of) {
   v1::StatObjectRequest request;
   request.set_key(key);
-  return AskForVersion<v1::StatObjectResponse>(*this, request, version_id, control);
+  return AskForVersion<v1::StatObjectResponse>(*this, request, version_id, as_of, control);
 }
 
 absl::StatusOr<v1::GetObjectResponse> MetadataClient::GetObject(const std::string& key,
@@ -226,15 +229,14 @@ absl::StatusOr<v1::GetObjectResponse> MetadataClient::GetObject(const std::strin
   return GetVersion(key, std::nullopt, control, offset_bytes);
 }
 
-absl::StatusOr<v1::GetObjectResponse> MetadataClient::GetVersion(const std::string& key,
-                                                                 std::optional<uint64_t> version_id,
-                                                                 const CallControl& control,
-                                                                 uint64_t offset_bytes) {
+absl::StatusOr<v1::GetObjectResponse> MetadataClient::GetVersion(
+    const std::string& key, std::optional<uint64_t> version_id, const CallControl& control,
+    uint64_t offset_bytes, const std::optional<v1::AsOf>& as_of) {
   v1::GetObjectRequest request;
   request.set_key(key);
   request.set_offset_bytes(offset_bytes);
   request.set_with_stripes(true);
-  return AskForVersion<v1::GetObjectResponse>(*this, request, version_id, control);
+  return AskForVersion<v1::GetObjectResponse>(*this, request, version_id, as_of, control);
 }
 
 }  // namespace ballast::client

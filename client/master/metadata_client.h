@@ -125,13 +125,12 @@ class MetadataClient {
                                                   const CallControl& control,
                                                   uint64_t offset_bytes = 0);
   // The same two for a version; the current one if `version_id` is absent.
-  absl::StatusOr<v1::StatObjectResponse> StatVersion(const std::string& key,
-                                                     std::optional<uint64_t> version_id,
-                                                     const CallControl& control);
-  absl::StatusOr<v1::GetObjectResponse> GetVersion(const std::string& key,
-                                                   std::optional<uint64_t> version_id,
-                                                   const CallControl& control,
-                                                   uint64_t offset_bytes);
+  absl::StatusOr<v1::StatObjectResponse> StatVersion(
+      const std::string& key, std::optional<uint64_t> version_id, const CallControl& control,
+      const std::optional<v1::AsOf>& as_of = std::nullopt);
+  absl::StatusOr<v1::GetObjectResponse> GetVersion(
+      const std::string& key, std::optional<uint64_t> version_id, const CallControl& control,
+      uint64_t offset_bytes, const std::optional<v1::AsOf>& as_of = std::nullopt);
   // INVALID_ARGUMENT; RoutingCache::Find's.
   absl::StatusOr<ShardId> ShardOfKey(absl::string_view key);
 

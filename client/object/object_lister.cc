@@ -34,6 +34,7 @@ absl::Status ObjectLister::Fetch(GroupId group, uint32_t shard_count, size_t lim
   request.set_prefix(prefix_);
   request.set_start_after(last_key_);
   request.set_delimiter(delimiter_);
+  if (as_of_.has_value()) *request.mutable_as_of() = *as_of_;
   request.set_limit(static_cast<uint32_t>(std::min(limit, kListPageMax)));
   auto answer = metadata_.Ask<v1::ListObjectsResponse>(group, request, control_);
   if (ReasonOf(answer.status()) == v1::REASON_UNKNOWN_GROUP) {

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <deque>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -31,12 +32,14 @@ class ObjectLister {
   // Begins after `start_after`, which need not exist; empty: at the front.
   // `delimiter`: what has it behind the prefix is listed as folders; empty: every object.
   ObjectLister(MetadataClient& metadata, std::string prefix, std::string start_after,
-               std::string delimiter, CallControl control)
+               std::string delimiter, CallControl control,
+               std::optional<v1::AsOf> as_of = std::nullopt)
       : metadata_(metadata),
         prefix_(std::move(prefix)),
         delimiter_(std::move(delimiter)),
         last_key_(std::move(start_after)),
-        control_(control) {}
+        control_(control),
+        as_of_(std::move(as_of)) {}
 
   // The next objects and folders, at most `limit` >= 1; fewer only at the end.
   absl::StatusOr<std::vector<v1::ObjectInfo>> Next(size_t limit);
@@ -62,6 +65,7 @@ class ObjectLister {
   const std::string delimiter_;
   std::string last_key_;  // returned last
   const CallControl control_;
+  const std::optional<v1::AsOf> as_of_;
   std::vector<Page> pages_;  // latest last
   bool complete_ = false;    // pages_ are of all shards
 };

@@ -308,9 +308,9 @@ absl::Status DeliverInline(const v1::GetObjectResponse& object, uint64_t begin, 
 
 absl::StatusOr<GetResult> ObjectReader::Get(const std::string& key, Sink& sink,
                                             const GetOptions& get) {
-  ASSIGN_OR_RETURN(
-      const auto object,
-      metadata_.GetVersion(key, get.version_id, CallControl{get.cancel, {}}, get.offset_bytes));
+  ASSIGN_OR_RETURN(const auto object,
+                   metadata_.GetVersion(key, get.version_id, CallControl{get.cancel, {}},
+                                        get.offset_bytes, get.as_of));
   const uint64_t size = object.object().size_bytes();
   ByteRange range{.offset_bytes = get.offset_bytes, .length_bytes = get.length_bytes};
   if (get.choose_range) {

@@ -69,13 +69,16 @@ std::optional<uint64_t> DeleteMarkerOf(const absl::Status& status) {
 }
 
 absl::StatusOr<v1::ObjectInfo> Versions::Stat(const std::string& key,
-                                              std::optional<uint64_t> version_id) {
-  ASSIGN_OR_RETURN(auto response, client_.metadata().StatVersion(key, version_id, control_));
+                                              std::optional<uint64_t> version_id,
+                                              const std::optional<v1::AsOf>& as_of) {
+  ASSIGN_OR_RETURN(auto response, client_.metadata().StatVersion(key, version_id, control_, as_of));
   return std::move(*response.mutable_object());
 }
 
 absl::StatusOr<ListResult> Versions::List(const ListOptions& options,
                                           std::optional<uint64_t> after_version_id) {
+  if (options.as_of.has_value())
+    return InvalidArgument("a list of versions cannot be as of an earlier moment");
   const size_t limit = std::clamp<size_t>(options.limit, 1, kListPageMax);
   v1::ListVersionsRequest request;
   request.set_prefix(options.prefix);

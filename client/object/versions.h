@@ -38,7 +38,9 @@ class Versions {
   explicit Versions(Client& client, Cancellation* cancel = nullptr)
       : client_(client), control_{cancel, {}} {}
 
-  absl::StatusOr<v1::ObjectInfo> Stat(const std::string& key, std::optional<uint64_t> version_id);
+  // `as_of` is as in GetOptions.
+  absl::StatusOr<v1::ObjectInfo> Stat(const std::string& key, std::optional<uint64_t> version_id,
+                                      const std::optional<v1::AsOf>& as_of = std::nullopt);
 
   // One page of versions, markers and common prefixes; at most 1000. To continue, pass the last entry's
   // key as start_after and its generation as `after_version_id`.

@@ -56,6 +56,8 @@ if(BALLAST_GRPC)
             api/permissions.cc api/request_context.cc api/user_cache.cc api/sts.cc model/stored_access.cc
 
             api/encrypted_content.cc api/encryption.cc model/key_ring_store.cc
+
+            model/snapshots.cc model/view_name.cc model/views.cc
     DEPS s3_crypto s3_documents s3_metrics s3_request_log s3_traffic client s3_curl s3_oidc)
   ballast_library(s3_endpoint_flags SOURCES endpoint_flags.cc DEPS s3_endpoint common_cli)
   ballast_library(s3_openid_settings SOURCES openid_settings.cc DEPS s3_oidc)

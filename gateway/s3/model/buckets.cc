@@ -25,7 +25,9 @@
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/replication_rules.h"
 #include "gateway/s3/model/replication_store.h"
+#include "gateway/s3/model/snapshots.h"
 #include "gateway/s3/model/stored_access.h"
+#include "gateway/s3/model/view_name.h"
 
 namespace ballast::s3 {
 namespace {
@@ -46,6 +48,12 @@ absl::Status NoSuchBucket(const std::string& name) {
 
 bool IsNoSuchBucket(const absl::Status& status) {
   return ErrorOf(status).name == kNoSuchBucket.name;
+}
+
+absl::StatusOr<Bucket> UnlessView(absl::StatusOr<Bucket> record) {
+  if (!record.ok() || record->view.empty()) return record;
+  return MakeError(kInvalidBucketState,
+                   absl::StrCat("'", record->name, "' is a read-only view, not a bucket"));
 }
 
 absl::Status Contended() {
@@ -202,6 +210,7 @@ absl::StatusOr<bool> Buckets::Store(Bucket& bucket) {
   const auto source = client::MakeStringSource(text);
   const auto stored = client_.Put(KeyOf(bucket.name), *source, put);
   known_.Forget(bucket.name);
+  exists_.Forget(bucket.name);
   if (ReasonOf(stored.status()) == v1::REASON_GENERATION_MISMATCH) return false;
   RETURN_IF_ERROR(stored.status());
   bucket.generation = stored->generation;
@@ -216,13 +225,30 @@ void Buckets::LearnEpoch(uint64_t epoch) {
 
 absl::StatusOr<Bucket> Buckets::Find(const std::string& name, uint64_t epoch_min) {
   auto known = known_.Find(name, RealClock().SteadyNow());
-  if (known.has_value() && known->write_epoch >= epoch_min) return *std::move(known);
+  if (known.has_value() && known->write_epoch >= epoch_min) return UnlessView(*std::move(known));
   LearnEpoch(epoch_min);
   return FindCurrent(name);
 }
 
 absl::StatusOr<Bucket> Buckets::FindCurrent(const std::string& name) {
+  return UnlessView(FindRecord(name, Freshness::kCurrent));
+}
+
+absl::StatusOr<bool> Buckets::HasRecord(const std::string& name) {
   const SteadyTime now = RealClock().SteadyNow();
+  if (const std::optional<bool> known = exists_.Find(name, now); known.has_value()) return *known;
+  if (!CheckBucketName(name).ok()) return false;
+  const absl::Status found = FindRecord(name, Freshness::kCurrent).status();
+  if (!IsNoSuchBucket(found)) RETURN_IF_ERROR(found);
+  exists_.Keep(name, now, found.ok());
+  return found.ok();
+}
+
+absl::StatusOr<Bucket> Buckets::FindRecord(const std::string& name, Freshness freshness) {
+  const SteadyTime now = RealClock().SteadyNow();
+  if (freshness == Freshness::kRecent) {
+    if (auto known = known_.Find(name, now); known.has_value()) return *std::move(known);
+  }
   absl::StatusOr<Bucket> bucket = Load(name);
   if (bucket.ok() && bucket->state == Bucket::State::kDeleted) bucket = NoSuchBucket(name);
   if (bucket.ok()) {
@@ -234,6 +260,12 @@ absl::StatusOr<Bucket> Buckets::FindCurrent(const std::string& name) {
 }
 
 absl::StatusOr<std::vector<Bucket>> Buckets::List() {
+  ASSIGN_OR_RETURN(std::vector<Bucket> buckets, ListRecords());
+  std::erase_if(buckets, [](const Bucket& bucket) { return !bucket.view.empty(); });
+  return buckets;
+}
+
+absl::StatusOr<std::vector<Bucket>> Buckets::ListRecords() {
   std::vector<Bucket> buckets;
   client::ListOptions list;
   list.prefix = Folder();
@@ -242,8 +274,10 @@ absl::StatusOr<std::vector<Bucket>> Buckets::List() {
     ASSIGN_OR_RETURN(const auto page, lister.Next(kListPageMax));
     for (const v1::ObjectInfo& object : page) {
       const std::string name = object.key().substr(list.prefix.size());
-      auto bucket = Find(name);
-      if (bucket.ok() && bucket->generation != object.generation()) bucket = FindCurrent(name);
+      auto bucket = FindRecord(name, Freshness::kRecent);
+      if (bucket.ok() && bucket->generation != object.generation()) {
+        bucket = FindRecord(name, Freshness::kCurrent);
+      }
       if (bucket.ok()) {
         buckets.push_back(*std::move(bucket));
       } else if (absl::IsDataLoss(bucket.status())) {
@@ -263,14 +297,24 @@ absl::Status Buckets::Create(const Bucket& fresh) { return FindOrCreate(fresh).s
 absl::StatusOr<Bucket> Buckets::FindOrCreate(const Bucket& fresh) {
   for (int i = 0; i < kTriesMax; ++i) {
     absl::StatusOr<Bucket> found = Load(fresh.name);
+    if (found.ok() && !found->view.empty() && fresh.view.empty()) {
+      return MakeError(kBucketAlreadyExists,
+                       "a read-only view has this name; see 'ballast view list'");
+    }
     if (found.ok() && found->state == Bucket::State::kDeleted) {
       RETURN_IF_ERROR(Purge(*found));
     } else if (!IsNoSuchBucket(found.status())) {
       return found.ok() && found->rules_pending ? SettleRules(fresh.name) : found;
     }
     RETURN_IF_ERROR(CheckNewBucketName(fresh.name));
-    // A user must not gain the objects that gRPC clients have stored under this name.
-    if (const absl::Status empty = fresh.owner.empty() ? absl::OkStatus() : CheckEmpty(fresh.name);
+    if (ParseViewName(fresh.name).has_value()) {
+      return MakeError(
+          kInvalidBucketName,
+          "names of the forms BUCKET--at-TIME and BUCKET--snap-NAME are reserved for views");
+    }
+    // A user must not gain, nor a view hide, the objects that gRPC clients have stored under this name.
+    const bool adopts = fresh.owner.empty() && fresh.view.empty();
+    if (const absl::Status empty = adopts ? absl::OkStatus() : CheckEmpty(fresh.name);
         !empty.ok()) {
       return ErrorOf(empty).name == kBucketNotEmpty.name
                  ? MakeError(kBucketAlreadyExists, "the store has objects under this name")
@@ -278,7 +322,7 @@ absl::StatusOr<Bucket> Buckets::FindOrCreate(const Bucket& fresh) {
     }
     Bucket created = fresh;
     created.generation = 0;
-    RETURN_IF_ERROR(AddStoreTargets(client_, created));
+    if (fresh.view.empty()) RETURN_IF_ERROR(AddStoreTargets(client_, created));
     created.rules_pending = !fresh.versioning.empty() || HasHistoryRules(created);
     if (created.rules_pending) RETURN_IF_ERROR(CheckRulesSupported(fresh.name));
     ASSIGN_OR_RETURN(const bool stored, Store(created));
@@ -303,6 +347,7 @@ absl::Status Buckets::CheckEmpty(const std::string& name) {
 absl::Status Buckets::Delete(const std::string& name) {
   for (int i = 0; i < kTriesMax; ++i) {
     ASSIGN_OR_RETURN(Bucket bucket, FindCurrent(name));
+    RETURN_IF_ERROR(CheckNoSnapshots(bucket, "it cannot be deleted"));
     RETURN_IF_ERROR(CheckEmpty(name));
     RETURN_IF_ERROR(CheckDelivered(client_, bucket));
     if (bucket.state == Bucket::State::kOpen) {
@@ -326,6 +371,21 @@ absl::Status Buckets::Delete(const std::string& name) {
     return absl::OkStatus();
   }
   return Contended();
+}
+
+absl::Status Buckets::RemoveView(const Bucket& record) {
+  const absl::Status status =
+      client_.Delete(KeyOf(record.name), {.if_generation_match = record.generation}).status();
+  known_.Forget(record.name);
+  if (ReasonOf(status) == v1::REASON_OBJECT_NOT_FOUND) return NoSuchBucket(record.name);
+  return ReasonOf(status) == v1::REASON_GENERATION_MISMATCH ? Contended() : status;
+}
+
+absl::Status Buckets::CheckHistorySupported() {
+  if (history_supported_) return absl::OkStatus();
+  RETURN_IF_ERROR(client::History(client_).CheckSupported());
+  history_supported_ = true;
+  return absl::OkStatus();
 }
 
 absl::Status Buckets::Purge(const Bucket& deleted) {
@@ -389,7 +449,10 @@ absl::Status Buckets::ChangeRules(const std::string& name,
     ASSIGN_OR_RETURN(Bucket bucket, FindCurrent(name));
     if (bucket.versioning.empty()) RETURN_IF_ERROR(CheckRulesSupported(name));
     RETURN_IF_ERROR(change(bucket));
-    if (HasHistoryRules(bucket)) RETURN_IF_ERROR(client::History(client_).CheckSupported());
+    if (bucket.versioning != kVersioningEnabled) {
+      RETURN_IF_ERROR(CheckNoSnapshots(bucket, "versioning cannot be suspended"));
+    }
+    if (HasHistoryRules(bucket)) RETURN_IF_ERROR(CheckHistorySupported());
     bucket.state = Bucket::State::kOpen;
     bucket.rules_pending = true;
     ASSIGN_OR_RETURN(const bool stored, Store(bucket));
@@ -416,6 +479,7 @@ absl::StatusOr<Bucket> Buckets::SettleRules(const std::string& name) {
         ASSIGN_OR_RETURN(*request.mutable_rules()->mutable_replication(),
                          ShardTargetsOf(replication));
       }
+      RETURN_IF_ERROR(AddSnapshotRules(bucket, *request.mutable_rules()));
       request.set_revision(bucket.generation);
       request.set_write_epoch(bucket.write_epoch);
       const absl::Status status = client::Versions(client_).SetRules(request);

@@ -20,6 +20,7 @@ namespace ballast::s3 {
 namespace iam {
 struct BucketAccess;
 }  // namespace iam
+struct View;
 
 struct Bucket {
   std::string name;
@@ -62,7 +63,13 @@ struct Bucket {
   std::string view = "";  // JSON; not empty: this is a read-only view of another bucket
   // When it had its name, alternately from and until; see model/undo_window.h. Empty: since its creation.
   std::vector<uint64_t> periods_unix_ms = {};
+
+  // Not stored. Set if a request reads an earlier state of this bucket through a view (model/views.h).
+  std::shared_ptr<const View> through = nullptr;
 };
+
+// A recent record may be a second old.
+enum class Freshness { kRecent, kCurrent };
 
 // The stored form of a bucket's settings. DATA_LOSS.
 std::string EncodeBucket(const Bucket& bucket);
@@ -73,6 +80,7 @@ absl::StatusOr<Bucket> DecodeBucket(const std::string& name, const std::string& 
 //
 // Guarantees: Find may return a state that is a second old; all else reads the current one. Delete and the writes that
 // are guarded by Admit exclude each other on all endpoints (docs/internals/decisions/0020-write-epochs.md).
+// A view is no bucket here: unless a method says otherwise, List omits it and the others fail with InvalidBucketState.
 // Concurrency: thread-safe. Failure: NoSuchBucket, InvalidBucketName, OperationAborted, and the client's.
 class Buckets {
  public:
@@ -83,12 +91,19 @@ class Buckets {
   absl::StatusOr<Bucket> FindCurrent(const std::string& name);
   // By name.
   absl::StatusOr<std::vector<Bucket>> List();
+  // The same three, but they also return the records of views.
+  absl::StatusOr<Bucket> FindRecord(const std::string& name, Freshness freshness);
+  absl::StatusOr<std::vector<Bucket>> ListRecords();
+  // For names that no new record can take. Its absence is cached, too.
+  absl::StatusOr<bool> HasRecord(const std::string& name);
   // OK also if it exists; it is then unchanged.
   absl::Status Create(const Bucket& fresh);
-  // The same, and returns the bucket that exists now.
+  // The same, and returns the bucket that exists now. `fresh` may be a view; a bucket cannot take the name of one.
   absl::StatusOr<Bucket> FindOrCreate(const Bucket& fresh);
   // Also aborts its uploads. BucketNotEmpty.
   absl::Status Delete(const std::string& name);
+  // Removes the record of a view, unless it has changed since it was read.
+  absl::Status RemoveView(const Bucket& record);
   // Reads, changes and stores it; again if it was changed meanwhile.
   absl::Status Change(const std::string& name, const std::function<void(Bucket&)>& change);
   // The same, but `change` may refuse, and then nothing is stored.
@@ -108,6 +123,8 @@ class Buckets {
   absl::StatusOr<uint64_t> Admit(const Bucket& seen, uint64_t begun_unix_ms, uint64_t epoch_min);
   // After this, no guarded write succeeds on the strength of a record that was read before.
   absl::Status InvalidateReads();
+  // As History::CheckSupported, but asks no master once it has succeeded.
+  absl::Status CheckHistorySupported();
 
  private:
   // In any state.
@@ -124,6 +141,8 @@ class Buckets {
   std::atomic<uint64_t> epoch_{0};  // the highest write epoch seen
   client::Client& client_;
   client::RecentValues<Bucket> known_;
+  client::RecentValues<bool> exists_;  // for HasRecord
+  std::atomic<bool> history_supported_ = false;
 };
 
 }  // namespace ballast::s3

@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/s3/model/views.h"
+
+#include <map>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "common/base/status_macros.h"
+#include "common/env/clock.h"
+#include "gateway/s3/model/bucket_name.h"
+#include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/snapshots.h"
+
+namespace ballast::s3 {
+namespace {
+
+uint64_t WallUnixMs() { return static_cast<uint64_t>(absl::ToUnixMillis(RealClock().WallNow())); }
+
+nlohmann::json ViewToJson(const View& view) {
+  return {{"bucket", view.of.bucket},
+          {"bucket_created_unix_ms", view.bucket_created_unix_ms},
+          {"at_unix_ms", view.of.at_unix_ms},
+          {"snapshot", view.of.snapshot},
+          {"snapshot_id", view.snapshot_id}};
+}
+
+absl::Status ShowsNothing(const View& view, absl::string_view why) {
+  return WithElement(
+      MakeError(kNoSuchBucket, absl::StrCat("there is no view '", view.name, "': ", why)),
+      "BucketName", view.name);
+}
+
+// Binds a view that is known by its name alone to the bucket as it is now.
+absl::Status Bind(View& view, const Bucket& bucket) {
+  if (bucket.versioning.empty()) {
+    return MakeError(kInvalidBucketState, absl::StrCat("the bucket '", bucket.name,
+                                                       "' is not versioned, so it has no views"));
+  }
+  if (view.of.at_unix_ms > WallUnixMs()) {
+    return MakeError(kInvalidBucketName,
+                     absl::StrCat("the time of the view is in the future; it is now ",
+                                  CompactTime(WallUnixMs())));
+  }
+  view.bucket_created_unix_ms = bucket.created_unix_ms;
+  if (view.of.snapshot.empty()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const Snapshot snapshot, FindSnapshot(bucket, view.of.snapshot));
+  view.snapshot_id = snapshot.id;
+  return absl::OkStatus();
+}
+
+Bucket SeenThrough(View view, Bucket bucket) {
+  bucket.through = std::make_shared<const View>(std::move(view));
+  return bucket;
+}
+
+absl::StatusOr<Bucket> OpenView(Buckets& buckets, View view, Freshness freshness) {
+  const std::string& source = view.of.bucket;
+  ASSIGN_OR_RETURN(Bucket bucket, freshness == Freshness::kRecent ? buckets.Find(source)
+                                                                  : buckets.FindCurrent(source));
+  if (bucket.rules_pending && !view.of.snapshot.empty()) {
+    ASSIGN_OR_RETURN(bucket, buckets.SettleRules(source));
+  }
+  if (!view.listed) {
+    const absl::Status bound = Bind(view, bucket);
+    RETURN_IF_ERROR(absl::IsNotFound(bound) ? ShowsNothing(view, bound.message()) : bound);
+  } else if (!IsViewOf(view, bucket)) {
+    return ShowsNothing(view, "its bucket or snapshot has been removed");
+  }
+  RETURN_IF_ERROR(buckets.CheckHistorySupported());
+  return SeenThrough(std::move(view), std::move(bucket));
+}
+
+}  // namespace
+
+absl::StatusOr<View> ViewOfRecord(const Bucket& record) {
+  nlohmann::json stored = nlohmann::json::parse(record.view, nullptr, /*allow_exceptions=*/false);
+  const nlohmann::json blank = ViewToJson({});
+  for (const auto& [field, value] : blank.items()) {
+    if (!stored.is_object() || stored[field].type() != value.type()) {
+      return absl::DataLossError(absl::StrCat("the record of view '", record.name, "' is damaged"));
+    }
+  }
+  return View{.name = record.name,
+              .of = {.bucket = stored["bucket"],
+                     .snapshot = stored["snapshot"],
+                     .at_unix_ms = stored["at_unix_ms"]},
+              .bucket_created_unix_ms = stored["bucket_created_unix_ms"],
+              .snapshot_id = stored["snapshot_id"],
+              .listed = true,
+              .created_unix_ms = record.created_unix_ms};
+}
+
+bool IsViewOf(const View& view, const Bucket& bucket) {
+  if (bucket.name != view.of.bucket || bucket.created_unix_ms != view.bucket_created_unix_ms)
+    return false;
+  if (view.of.snapshot.empty()) return true;
+  const absl::StatusOr<Snapshot> snapshot = FindSnapshot(bucket, view.of.snapshot);
+  return snapshot.ok() && snapshot->id == view.snapshot_id;
+}
+
+absl::StatusOr<Bucket> FindReadable(Buckets& buckets, const std::string& name,
+                                    Freshness freshness) {
+  View view;
+  if (std::optional<ViewName> parsed = ParseViewName(name); parsed.has_value()) {
+    ASSIGN_OR_RETURN(const bool taken, buckets.HasRecord(name));
+    if (!taken) view = {.name = name, .of = *std::move(parsed)};
+  }
+  if (view.name.empty()) {
+    absl::StatusOr<Bucket> record = buckets.FindRecord(name, freshness);
+    if (!record.ok() || record->view.empty()) return record;
+    ASSIGN_OR_RETURN(view, ViewOfRecord(*record));
+  }
+  absl::StatusOr<Bucket> bucket = OpenView(buckets, view, freshness);
+  // The snapshot, or versioning, may be newer than the cached record.
+  if (bucket.ok() || freshness == Freshness::kCurrent) return bucket;
+  return OpenView(buckets, std::move(view), Freshness::kCurrent);
+}
+
+std::optional<v1::AsOf> AsOfOf(const Bucket& bucket) {
+  if (bucket.through == nullptr) return std::nullopt;
+  v1::AsOf as_of;
+  if (bucket.through->of.snapshot.empty()) {
+    as_of.set_unix_ms(bucket.through->of.at_unix_ms);
+  } else {
+    as_of.set_snapshot_id(bucket.through->snapshot_id);
+  }
+  return as_of;
+}
+
+const std::string& RequestedNameOf(const Bucket& bucket) {
+  return bucket.through == nullptr ? bucket.name : bucket.through->name;
+}
+
+absl::StatusOr<std::vector<Bucket>> ListReadable(Buckets& buckets) {
+  ASSIGN_OR_RETURN(const std::vector<Bucket> records, buckets.ListRecords());
+  std::map<absl::string_view, const Bucket*> sources;
+  for (const Bucket& record : records) {
+    if (record.view.empty()) sources[record.name] = &record;
+  }
+  std::vector<Bucket> readable;
+  for (const Bucket& record : records) {
+    if (record.view.empty()) {
+      readable.push_back(record);
+    } else if (absl::StatusOr<View> view = ViewOfRecord(record); view.ok()) {
+      const auto source = sources.find(view->of.bucket);
+      if (source == sources.end() || !IsViewOf(*view, *source->second)) continue;
+      readable.push_back(SeenThrough(*std::move(view), *source->second));
+    }
+  }
+  return readable;
+}
+
+absl::StatusOr<View> AddView(Buckets& buckets, const std::string& name, const ViewName& of) {
+  RETURN_IF_ERROR(CheckBucketName(name));
+  RETURN_IF_ERROR(buckets.CheckHistorySupported());
+  ASSIGN_OR_RETURN(const Bucket bucket, buckets.SettleRules(of.bucket));
+  View view{.name = name, .of = of, .listed = true, .created_unix_ms = WallUnixMs()};
+  RETURN_IF_ERROR(Bind(view, bucket));
+  Bucket record;
+  record.name = name;
+  record.created_unix_ms = view.created_unix_ms;
+  record.view = ViewToJson(view).dump();
+  ASSIGN_OR_RETURN(const Bucket stored, buckets.FindOrCreate(record));
+  if (stored.view != record.view) {
+    return MakeError(kBucketAlreadyExists,
+                     absl::StrCat("there is already a ", stored.view.empty() ? "bucket" : "view",
+                                  " named '", name, "'"));
+  }
+  view.created_unix_ms = stored.created_unix_ms;
+  return view;
+}
+
+}  // namespace ballast::s3

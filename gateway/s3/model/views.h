@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "gateway/s3/model/buckets.h"
+#include "gateway/s3/model/view_name.h"
+#include "protos/versions.pb.h"
+
+// Views: bucket names under which an earlier state of another bucket can be read (docs/s3/snapshots.md). A listed
+// view has a bucket record with nothing but Bucket::view. Any other follows from its name (view_name.h).
+
+namespace ballast::s3 {
+
+struct View {
+  std::string name;
+  ViewName of;
+  // These keep it from showing a later bucket or snapshot of the same name.
+  uint64_t bucket_created_unix_ms = 0;
+  uint64_t snapshot_id = 0;  // 0: the view is of a time
+  // Of a listed view.
+  bool listed = false;
+  uint64_t created_unix_ms = 0;
+};
+
+// The element of ListBuckets, and the header of HeadBucket, that name the bucket which a view shows.
+inline constexpr char kViewOfElement[] = "BallastViewOf";
+inline constexpr char kViewOfHeader[] = "x-amz-ballast-view-of";
+
+// The record of a listed view. DATA_LOSS.
+absl::StatusOr<View> ViewOfRecord(const Bucket& record);
+// Whether `bucket` is the one that a listed view was made of, and still has its snapshot.
+bool IsViewOf(const View& view, const Bucket& bucket);
+
+// The bucket that a read of this name uses: the bucket itself, or for a view its source with Bucket::through set.
+// Errors: those of Buckets::Find, InvalidBucketName for a future time, and InvalidBucketState for a source that
+// never was versioned.
+absl::StatusOr<Bucket> FindReadable(Buckets& buckets, const std::string& name, Freshness freshness);
+// The state that reads of such a bucket ask for; absent: the present.
+std::optional<v1::AsOf> AsOfOf(const Bucket& bucket);
+// The name under which the client knows it.
+const std::string& RequestedNameOf(const Bucket& bucket);
+
+// What ListBuckets shows, by that name: the buckets, and the listed views that show something, as FindReadable
+// returns them.
+absl::StatusOr<std::vector<Bucket>> ListReadable(Buckets& buckets);
+
+// Adds a listed view. Errors: as FindReadable, NOT_FOUND for the snapshot, and BucketAlreadyExists.
+absl::StatusOr<View> AddView(Buckets& buckets, const std::string& name, const ViewName& of);
+
+}  // namespace ballast::s3
