@@ -13,6 +13,7 @@
 #include "gateway/s3/api/notifications.h"
 #include "gateway/s3/api/sts.h"
 #include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/views.h"
 #include "gateway/s3/model/xml.h"
 #include "gateway/s3/notify/listener.h"
 
@@ -262,6 +263,19 @@ const Parameters& BodyParameters() {
       new Parameters{&param::kContentMd5, &param::kContentSha256, &param::kDecodedLength,
                      &param::kTrailer,    &param::kChecksums,     &param::kSdkChecksumAlgorithm};
   return *kParameters;
+}
+
+absl::Status CheckAllowedInView(const Operation& operation, const View& view) {
+  if (operation.subresource == "events") {
+    return MakeError(kAccessDenied, absl::StrCat("access denied: '", view.name,
+                                                 "' is a view, which has no events"));
+  }
+  if (operation.method == "GET" || operation.method == "HEAD" ||
+      (view.listed && operation.name == "DeleteBucket")) {
+    return absl::OkStatus();
+  }
+  return MakeError(kAccessDenied,
+                   absl::StrCat("access denied: '", view.name, "' is a read-only view"));
 }
 
 absl::StatusOr<const Operation*> Route(const Request& request, const ObjectName& name,

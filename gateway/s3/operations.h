@@ -40,6 +40,9 @@ absl::Span<const Operation> Operations();
 // The parameters that frame and verify the body of a write.
 const Parameters& BodyParameters();
 
+// AccessDenied unless a view allows it: a read, or the deletion of a listed view.
+absl::Status CheckAllowedInView(const Operation& operation, const View& view);
+
 // The operation that a request asks for. MethodNotAllowed if there is none. Pure.
 absl::StatusOr<const Operation*> Route(const Request& request, const ObjectName& name,
                                        const Query& query);

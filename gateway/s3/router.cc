@@ -15,6 +15,7 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/env/usable_memory.h"
+#include "common/types/error.h"
 #include "common/types/key.h"
 #include "common/types/limits.h"
 #include "gateway/s3/api/object_writes.h"
@@ -27,6 +28,7 @@
 #include "gateway/s3/model/cors.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/model/views.h"
 #include "gateway/s3/observe/request_lines.h"
 #include "gateway/s3/website_pages.h"
 
@@ -306,7 +308,8 @@ absl::Status Router::AddCorsHeaders(Exchange& exchange) {
                            "OPTIONS requires a bucket, Origin and Access-Control-Request-Method")
                : absl::OkStatus();
   }
-  ASSIGN_OR_RETURN(const Bucket bucket, buckets_.Find(exchange.name.bucket));
+  ASSIGN_OR_RETURN(const Bucket bucket,
+                   FindReadable(buckets_, exchange.name.bucket, Freshness::kRecent));
   const auto headers =
       CorsHeaders(bucket.cors, origin, method, request.Get("access-control-request-headers"));
   for (const auto& [name, value] : headers) exchange.response.AddHeader(name, value);
@@ -323,19 +326,31 @@ absl::Status Router::Admit(Exchange& exchange, const Operation& operation, const
                    rights_.Identify(caller.access_key_id, caller.session_token, exchange.begun));
   exchange.action = iam::FindAction(operation.action);
   CHECK(exchange.action != nullptr) << operation.action;
-  if (const auto denial = iam::CheckKeyLimits(exchange.principal, *exchange.action, name))
-    return DenialOf(exchange.principal, *denial);
+  const auto check_limits = [&](const std::string& bucket) {
+    const auto denial = iam::CheckKeyLimits(exchange.principal, *exchange.action, bucket);
+    return denial.has_value() ? DenialOf(exchange.principal, *denial) : absl::OkStatus();
+  };
   if (operation.resource == Resource::kService || operation.action == "s3:CreateBucket") {
     exchange.bucket.name = name;
     exchange.bucket.owner = std::string(iam::OwnerOfNewBucket(exchange.principal));
-    return absl::OkStatus();
+    return check_limits(name);
   }
   // Operations on objects are frequent, and the guard of a write makes up for the cache. Parts have
   // no guard, and the uploads of a deleted bucket exist until they have been aborted.
   const bool cached =
       operation.resource == Resource::kObject && operation.subresource != param::kUploadId.name;
-  ASSIGN_OR_RETURN(exchange.bucket, cached ? buckets_.Find(name) : buckets_.FindCurrent(name));
-  return absl::OkStatus();
+  absl::StatusOr<Bucket> found =
+      FindReadable(buckets_, name, cached ? Freshness::kRecent : Freshness::kCurrent);
+  if (!found.ok()) {
+    if (ErrorOf(ToS3(found.status())).http_status == kServiceUnavailable.http_status)
+      return found.status();
+    RETURN_IF_ERROR(check_limits(ParseViewName(name).value_or(ViewName{name}).bucket));
+    return found.status();
+  }
+  exchange.bucket = *std::move(found);
+  RETURN_IF_ERROR(check_limits(exchange.bucket.name));
+  const View* const view = exchange.bucket.through.get();
+  return view == nullptr ? absl::OkStatus() : CheckAllowedInView(operation, *view);
 }
 
 absl::Status Router::Serve(Exchange& exchange, const Operation& operation, const Caller& caller) {
@@ -347,6 +362,14 @@ absl::Status Router::Serve(Exchange& exchange, const Operation& operation, const
                              operation.subresource, lists)
           : MakeError(kNotImplemented, absl::StrCat(operation.method, " ?", operation.subresource,
                                                     " is not implemented"));
+  absl::Status status = Invoke(exchange, operation, FormCaller{caller}, arguments, nullptr);
+  if (status.ok() || !ShowsSnapshot(exchange.bucket) || !exchange.action->reads() ||
+      ReasonOf(status) != v1::REASON_INVALID_ARGUMENT || exchange.response.begun()) {
+    return status;
+  }
+  // The masters do not know the cached snapshot: it was removed, or its name is another's now.
+  RETURN_IF_ERROR(buckets_.FindCurrent(exchange.bucket.name).status());
+  RETURN_IF_ERROR(Admit(exchange, operation, caller));
   return Invoke(exchange, operation, FormCaller{caller}, arguments, nullptr);
 }
 

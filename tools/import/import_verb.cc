@@ -15,6 +15,7 @@
 #include "common/cli/disk_arguments.h"
 #include "common/cli/text_file.h"
 #include "common/env/file_system.h"
+#include "gateway/s3/model/views.h"
 #include "gateway/s3/model/xml.h"
 #include "tools/ballast/command.h"
 #include "tools/ballast/output/progress_bar.h"
@@ -121,7 +122,7 @@ absl::StatusOr<Selection> SelectAllBuckets(RemoteStore& source) {
   }
   Selection selection;
   for (const pugi::xml_node bucket : root->child("Buckets").children("Bucket")) {
-    selection[TextOf(bucket, "Name")] = {""};
+    if (bucket.child(kViewOfElement).empty()) selection[TextOf(bucket, "Name")] = {""};
   }
   return selection;
 }

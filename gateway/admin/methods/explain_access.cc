@@ -19,6 +19,7 @@
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/stored_access.h"
 #include "gateway/s3/model/target.h"
+#include "gateway/s3/model/views.h"
 #include "gateway/s3/operations.h"
 #include "gateway/s3/policy/actions.h"
 #include "gateway/s3/policy/context.h"
@@ -139,20 +140,34 @@ absl::StatusOr<api::ExplainAccessResponse> ExplainAccess(Call& call,
                                                          const api::ExplainAccessRequest& wanted) {
   ASSIGN_OR_RETURN(const AccessQuestion question, ParseQuestion(wanted));
   ASSIGN_OR_RETURN(const s3::iam::Principal principal, PrincipalOf(call, wanted));
-  const s3::iam::Action& action = *question.action;
-  s3::iam::BucketAccess access;
-  if (!question.name.bucket.empty() && action.name != "s3:CreateBucket") {
-    ASSIGN_OR_RETURN(const s3::Bucket bucket, s3::Buckets(call.client).Find(question.name.bucket));
-    access = *bucket.access;
+  s3::Bucket bucket;
+  bucket.name = question.name.bucket;
+  if (!bucket.name.empty() && question.action->name != "s3:CreateBucket") {
+    s3::Buckets buckets(call.client);
+    ASSIGN_OR_RETURN(bucket,
+                     s3::FindReadable(buckets, question.name.bucket, s3::Freshness::kCurrent));
   }
-  s3::iam::AccessRequest request{principal, action, access, question.name.bucket,
-                                 question.name.key};
+  const bool in_view = bucket.through != nullptr;
+  const s3::iam::Action& action =
+      in_view ? *s3::iam::FindAction(question.action->name, /*names_version=*/true)
+              : *question.action;
+  if (in_view && !action.reads() && (!bucket.through->listed || action.name != "s3:DeleteBucket")) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("'", question.name.bucket, "' is a read-only view"));
+  }
+  const s3::iam::BucketAccess access =
+      bucket.access == nullptr ? s3::iam::BucketAccess() : *bucket.access;
+  s3::iam::AccessRequest request{principal, action, access, bucket.name, question.name.key};
   request.context = question.context;
   if (action.scope != s3::iam::Action::Scope::kObject) return Decide(request);
-  const auto found = client::Versions(call.client).Stat(wanted.resource(), question.version_id);
+  const auto found = client::Versions(call.client)
+                         .Stat(absl::StrCat(bucket.name, "/", question.name.key),
+                               question.version_id, s3::AsOfOf(bucket));
   const bool missing = ReasonOf(found.status()) == v1::REASON_OBJECT_NOT_FOUND;
   if (!missing) RETURN_IF_ERROR(found.status());
-  const s3::iam::ObjectAccess object = s3::AccessOf(access, found.value_or(v1::ObjectInfo()));
+  s3::iam::ObjectAccess object = s3::AccessOf(access, found.value_or(v1::ObjectInfo()));
+  object.noncurrent |= in_view;
+  if (in_view && !missing) request.context["s3:versionid"] = {VersionIdText(found->version_id())};
   request.object = &object;
   api::ExplainAccessResponse response = Decide(request);
   if (missing) response.set_object_missing(true);

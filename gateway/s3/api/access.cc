@@ -75,7 +75,7 @@ absl::Status SetAccess(Call& call, int status, BucketSetting setting, const std:
 }  // namespace
 
 absl::Status GetObjectAcl(Call& call) {
-  ASSIGN_OR_RETURN(const Bucket bucket, call.buckets.FindCurrent(call.name.bucket));
+  ASSIGN_OR_RETURN(const Bucket bucket, call.buckets.FindCurrent(call.bucket.name));
   ASSIGN_OR_RETURN(const v1::ObjectInfo object, StatTarget(call));
   RETURN_IF_ERROR(AuthorizeRead(call, object));
   AddVersionId(call, object.version_id());

@@ -12,6 +12,7 @@
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/stored_access.h"
 #include "gateway/s3/model/tags.h"
+#include "gateway/s3/model/views.h"
 #include "gateway/s3/model/website.h"
 #include "gateway/s3/model/xml.h"
 
@@ -46,6 +47,16 @@ absl::Status StoreLifecycle(Call& call, const std::string& text, int status) {
   }));
   RETURN_IF_ERROR(call.buckets.InvalidateReads());
   return call.response.Send(status);
+}
+
+// Only the view that the caller was authorized for.
+absl::Status DeleteView(Call& call) {
+  ASSIGN_OR_RETURN(const Bucket record,
+                   call.buckets.FindRecord(call.name.bucket, Freshness::kCurrent));
+  if (record.view.empty() || record.created_unix_ms != call.bucket.through->created_unix_ms) {
+    return MakeError(kOperationAborted, "the view was replaced; try again");
+  }
+  return call.buckets.RemoveView(record);
 }
 
 }  // namespace
@@ -87,13 +98,15 @@ absl::Status CreateBucket(Call& call) {
 }
 
 absl::Status DeleteBucket(Call& call) {
-  RETURN_IF_ERROR(call.buckets.Delete(call.name.bucket));
+  RETURN_IF_ERROR(call.bucket.through == nullptr ? call.buckets.Delete(call.name.bucket)
+                                                 : DeleteView(call));
   return call.response.Send(204);
 }
 
 absl::Status HeadBucket(Call& call) {
   RETURN_IF_ERROR(CheckNotDenied(call, "s3:HeadBucket", {call.bucket, ""}));
   call.response.AddHeader("x-amz-bucket-region", call.options.region);
+  if (call.bucket.through != nullptr) call.response.AddHeader(kViewOfHeader, call.bucket.name);
   return call.response.Send(200);
 }
 

@@ -78,7 +78,10 @@ void AddOwner(const Call& call, pugi::xml_node node, absl::string_view account,
 }
 
 void AddExpiration(Call& call, absl::string_view key, const v1::ObjectInfo& object) {
-  if (call.bucket.rules->empty() || object.noncurrent_unix_ms() != 0) return;
+  if (call.bucket.rules->empty() || object.noncurrent_unix_ms() != 0 ||
+      call.bucket.through != nullptr) {
+    return;
+  }
   const Expiry expiry = ObjectExpiry(*call.bucket.rules, key, object.modified_unix_ms(),
                                      {PlainSizeOf(object), MetadataOf(object, kTaggingName)});
   if (expiry.time == absl::InfiniteFuture()) return;

@@ -64,7 +64,8 @@ struct Call {
             client,  buckets,   rights,        quotas,      encryption,  options};
   }
 
-  std::string key() const { return name.bucket + "/" + name.key; }  // the object's in the cluster
+  // The object's in the cluster. For a view, `name` has the view's name and `bucket` is its source.
+  std::string key() const { return bucket.name + "/" + name.key; }
   // The version that the request names, if any.
   std::optional<uint64_t> version_id() const {
     return ParseVersionId(arguments.Text(param::kVersionId));

@@ -25,6 +25,7 @@
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/stored_access.h"
+#include "gateway/s3/model/views.h"
 #include "gateway/s3/model/xml.h"
 
 // Chunk servers copy the bytes. The endpoint reads them only to compute a checksum, or the MD5 of a short copy or
@@ -58,7 +59,10 @@ absl::StatusOr<CopySource> AuthorizeSource(Call& call) {
   ASSIGN_OR_RETURN(const ObjectName name,
                    ParseCopySource(call.arguments.Text(param::kCopySource), &source.version_id));
   source.name = name.key;
-  ASSIGN_OR_RETURN(source.bucket, call.buckets.Find(name.bucket));
+  ASSIGN_OR_RETURN(source.bucket, FindReadable(call.buckets, name.bucket, Freshness::kRecent));
+  if (ShowsSnapshot(source.bucket)) {  // which may just have been removed
+    ASSIGN_OR_RETURN(source.bucket, FindReadable(call.buckets, name.bucket, Freshness::kCurrent));
+  }
   RETURN_IF_ERROR(Authorize(call, "s3:GetObject", {source.bucket, source.name, source.version_id}));
   RETURN_IF_ERROR(CheckExpectedOwner(call.arguments, param::kExpectedSourceOwner, source.bucket));
   return source;
@@ -71,7 +75,8 @@ struct FoundSource {
 };
 
 absl::StatusOr<FoundSource> FindSource(Call& call, const CopySource& source) {
-  auto object = client::Versions(call.client).Stat(source.key(), source.version_id);
+  auto object =
+      client::Versions(call.client).Stat(source.key(), source.version_id, AsOfOf(source.bucket));
   if (source.version_id.has_value() && ReasonOf(object.status()) == v1::REASON_OBJECT_NOT_FOUND) {
     if (client::DeleteMarkerOf(object.status()).has_value()) {
       return MakeError(kInvalidRequest, "the source of a copy must not be a delete marker");
@@ -327,7 +332,7 @@ absl::Status CopyObject(Call& call) {
   const bool locks = call.arguments.Has(param::kLockMode) ||
                      call.arguments.Has(param::kLockUntil) || call.arguments.Has(param::kLegalHold);
   // Otherwise a copy to the same key is a new version, which is how an old one is restored.
-  const bool onto_itself = from.key() == call.key() && !locks &&
+  const bool onto_itself = from.key() == call.key() && from.bucket.through == nullptr && !locks &&
                            call.bucket.versioning != kVersioningEnabled &&
                            (!from.version_id.has_value() || (unversioned && *from.version_id == 0));
   ASSIGN_OR_RETURN(const std::optional<RequestedAcl> acl, ParseAclHeaders(call.request));

@@ -17,6 +17,7 @@
 #include "gateway/s3/api/versions.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/model/views.h"
 #include "gateway/s3/model/xml.h"
 
 namespace ballast::s3 {
@@ -194,6 +195,7 @@ absl::Status GetObject(Call& call) {
   RETURN_IF_ERROR(response.CheckRequest());
   client::GetOptions get;
   get.version_id = call.version_id();
+  get.as_of = AsOfOf(call.bucket);
   get.choose_range = [&](const v1::ObjectInfo& object) { return response.SelectStored(object); };
   const auto sink =
       client::MakeCallbackSink([&](absl::string_view bytes) { return response.Write(bytes); });

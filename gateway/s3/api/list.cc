@@ -22,6 +22,7 @@
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/stored_access.h"
+#include "gateway/s3/model/views.h"
 #include "gateway/s3/model/xml.h"
 
 namespace ballast::s3 {
@@ -34,7 +35,7 @@ class Listing {
  public:
   Listing(const Call& call, const Parameter& max)
       : call_(call),
-        bucket_(call.name.bucket + "/"),
+        bucket_(call.bucket.name + "/"),
         limit_(std::min<uint64_t>(call.arguments.Number(max).value_or(kListPageMax), kListPageMax)),
         encodes_(call.arguments.Has(param::kEncodingType)) {}
 
@@ -98,10 +99,11 @@ class ObjectListing : public Listing {
       const client::ListOptions list{.prefix = prefix(),
                                      .start_after = KeyOfMarker(marker),
                                      .delimiter = std::string(delimiter()),
-                                     .limit = limit()};
+                                     .limit = limit(),
+                                     .as_of = AsOfOf(call_.bucket)};
       const auto after = ParseVersionId(call_.arguments.Text(param::kVersionMarker));
-      ASSIGN_OR_RETURN(page_, versions_ ? client::Versions(call_.client).List(list, after)
-                                        : call_.client.List(list));
+      ASSIGN_OR_RETURN(page_, lists_history() ? client::Versions(call_.client).List(list, after)
+                                              : call_.client.List(list));
     }
     const pugi::xml_node root = AddRoot(document_, root_name);
     AddText(root, "Name", call_.name.bucket);
@@ -124,7 +126,8 @@ class ObjectListing : public Listing {
       AddName(one, "Key", NameOf(object.key()));
       if (versions_) {
         AddText(one, "VersionId", VersionIdText(object.version_id()));
-        AddText(one, "IsLatest", object.noncurrent_unix_ms() == 0 ? "true" : "false");
+        AddText(one, "IsLatest",
+                !lists_history() || object.noncurrent_unix_ms() == 0 ? "true" : "false");
       }
       // Clients order versions by their dates, which whole seconds would not allow.
       const bool exact = versions_ && !call_.bucket.versioning.empty();
@@ -143,6 +146,9 @@ class ObjectListing : public Listing {
   }
 
  private:
+  // A view has one version of each key.
+  bool lists_history() const { return versions_ && call_.bucket.through == nullptr; }
+
   Call& call_;
   const bool versions_;
   client::ListResult page_;
@@ -168,7 +174,7 @@ absl::StatusOr<std::vector<v1::UploadInfo>> ReadUploadEntries(Call& call, const 
       marker.empty()
           ? 0
           : ParseUploadId(call.arguments.Text(param::kUploadMarker)).value_or(UINT64_MAX);
-  for (bool more = !listing.IsEmpty(); more;) {
+  for (bool more = !listing.IsEmpty() && call.bucket.through == nullptr; more;) {
     ASSIGN_OR_RETURN(client::UploadPage page,
                      call.client.uploads().List(prefix, after, after_id, kListPageMax));
     more = page.more && !page.uploads.empty();
@@ -199,7 +205,7 @@ absl::Status ListBuckets(Call& call) {
                    DecodeToken(call.arguments.Text(param::kContinuationToken)));
   const absl::string_view prefix = call.arguments.Text(param::kPrefix);
   const absl::string_view region = call.arguments.Text(param::kBucketRegion);
-  ASSIGN_OR_RETURN(std::vector<Bucket> buckets, call.buckets.List());
+  ASSIGN_OR_RETURN(std::vector<Bucket> buckets, ListReadable(call.buckets));
   ASSIGN_OR_RETURN(buckets, VisibleBuckets(call, std::move(buckets)));
   pugi::xml_document document;
   pugi::xml_node root = AddRoot(document, "ListAllMyBucketsResult");
@@ -208,7 +214,8 @@ absl::Status ListBuckets(Call& call) {
   pugi::xml_node list = root.append_child("Buckets");
   uint64_t count = 0;
   for (const Bucket& bucket : buckets) {
-    if (bucket.name <= after || !absl::StartsWith(bucket.name, prefix) ||
+    const std::string& name = RequestedNameOf(bucket);
+    if (name <= after || !absl::StartsWith(name, prefix) ||
         (!region.empty() && region != call.options.region)) {
       continue;
     }
@@ -218,9 +225,12 @@ absl::Status ListBuckets(Call& call) {
       break;
     }
     const pugi::xml_node one = list.append_child("Bucket");
-    AddText(one, "Name", bucket.name);
-    AddText(one, "CreationDate", XmlDate(bucket.created_unix_ms));
+    const View* const view = bucket.through.get();
+    AddText(one, "Name", name);
+    AddText(one, "CreationDate",
+            XmlDate(view == nullptr ? bucket.created_unix_ms : view->created_unix_ms));
     AddText(one, "BucketRegion", call.options.region);
+    if (view != nullptr) AddText(one, kViewOfElement, bucket.name);
   }
   return SendXml(call, ToText(document));
 }

@@ -102,6 +102,7 @@ absl::Status AbortUpload(Call& call) {
 }
 
 absl::Status ListParts(Call& call) {
+  if (call.bucket.through != nullptr) return MakeError(kNoSuchUpload, "a view has no uploads");
   ASSIGN_OR_RETURN(const uint64_t id, ParseUploadId(call.arguments.Text(param::kUploadId)));
   const uint64_t limit = std::min<uint64_t>(
       call.arguments.Number(param::kMaxParts).value_or(kListPageMax), kListPageMax);

@@ -48,7 +48,7 @@ absl::Status CheckWebhooksExist(client::Client& client, const v1::Notifications&
 
 absl::Status GetBucketNotification(Call& call) {
   // Clients add a rule by reading and storing the whole document, so the cached one will not do.
-  ASSIGN_OR_RETURN(const Bucket bucket, call.buckets.SettleRules(call.name.bucket));
+  ASSIGN_OR_RETURN(const Bucket bucket, call.buckets.SettleRules(call.bucket.name));
   if (!bucket.notification.empty()) return SendXml(call, bucket.notification);
   pugi::xml_document document;
   AddRoot(document, "NotificationConfiguration");

@@ -13,6 +13,7 @@
 #include "gateway/s3/api/request_context.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/stored_access.h"
+#include "gateway/s3/model/views.h"
 
 namespace ballast::s3 {
 namespace {
@@ -33,17 +34,21 @@ absl::string_view RequestedKey(const Call& call) {
   return call.file != nullptr ? call.arguments.Text(param::kFormKey) : call.name.key;
 }
 
+// A request to a view counts as one to its source that names the version which the view shows.
 iam::AccessRequest Question(const Call& call, const iam::Action& action,
                             const ObjectTarget& target) {
-  iam::AccessRequest request{call.principal, action, SettingsOf(target.bucket), target.bucket.name,
-                             target.key};
+  const bool in_view = target.bucket.through != nullptr;
+  iam::AccessRequest request{
+      call.principal, in_view ? *iam::FindAction(action.name, /*names_version=*/true) : action,
+      SettingsOf(target.bucket), target.bucket.name, target.key};
   if (!iam::NeedsContext(call.principal, request.access)) return request;
   request.context = ContextOf(call);
   request.continues_upload =
       call.subresource == param::kUploadId.name && action.name == "s3:PutObject";
   if (target.lock != nullptr) AddLockKeys(*target.lock, call.begun_unix_ms, request.context);
-  if (target.version_id.has_value())
-    request.context["s3:versionid"] = {VersionIdText(*target.version_id)};
+  const std::optional<uint64_t> version_id =
+      in_view && target.object != nullptr ? target.object->version_id() : target.version_id;
+  if (version_id.has_value()) request.context["s3:versionid"] = {VersionIdText(*version_id)};
   return request;
 }
 
@@ -55,6 +60,7 @@ iam::Decision Decide(const Call& call, const iam::Action& action, const ObjectTa
   iam::ObjectAccess object;
   if (target.object != nullptr && iam::DependsOnObject(call.principal, action, request.access)) {
     object = AccessOf(request.access, *target.object);
+    object.noncurrent |= target.bucket.through != nullptr;  // no public ACL opens a view
     request.object = &object;
   }
   return iam::Evaluate(std::move(request));
@@ -135,9 +141,9 @@ absl::Status Authorize(Call& call, absl::string_view name, const ObjectTarget& t
       !iam::DependsOnObject(call.principal, *action, SettingsOf(target.bucket))) {
     return Check(call, *action, target);
   }
-  const auto object =
-      client::Versions(call.client)
-          .Stat(absl::StrCat(target.bucket.name, "/", target.key), target.version_id);
+  const auto object = client::Versions(call.client)
+                          .Stat(absl::StrCat(target.bucket.name, "/", target.key),
+                                target.version_id, AsOfOf(target.bucket));
   if (ReasonOf(object.status()) == v1::REASON_OBJECT_NOT_FOUND)
     return CheckMayLearn(call, *action, target, /*missing=*/true);
   RETURN_IF_ERROR(object.status());

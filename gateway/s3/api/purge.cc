@@ -14,6 +14,7 @@
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/permissions.h"
 #include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/snapshots.h"
 
 namespace ballast::s3 {
 namespace {
@@ -63,6 +64,7 @@ absl::Status PurgePrefix(Call& call) {
   ASSIGN_OR_RETURN(const Bucket bucket, call.buckets.FindCurrent(call.name.bucket));
   if (!bucket.object_lock.empty())
     return MakeError(kInvalidRequest, "a bucket with object lock cannot be purged");
+  RETURN_IF_ERROR(CheckNoSnapshots(bucket, "it cannot be purged"));
   const auto authorize = [&](const PurgedEntries& page) {
     return AuthorizePurge(call, bucket, page);
   };

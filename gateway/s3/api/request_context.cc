@@ -10,6 +10,7 @@
 #include "gateway/s3/api/versions.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/object_lock.h"
+#include "gateway/s3/model/views.h"
 #include "gateway/s3/model/xml.h"
 
 namespace ballast::s3 {
@@ -62,10 +63,15 @@ iam::Context ContextOf(const Call& call) {
     if (given.Has(*parameter))
       context[absl::StrCat("s3:", parameter->name)] = {std::string(given.Text(*parameter))};
   }
-  // In one spelling, however the client encoded it.
+  // In one spelling, however the client encoded it, and with the bucket in place of a view of it.
   std::optional<uint64_t> version_id;
-  if (const auto source = ParseCopySource(given.Text(param::kCopySource), &version_id); source.ok())
-    context["s3:x-amz-copy-source"] = {absl::StrCat(source->bucket, "/", source->key)};
+  if (const auto source = ParseCopySource(given.Text(param::kCopySource), &version_id);
+      source.ok()) {
+    const absl::StatusOr<Bucket> bucket =
+        FindReadable(call.buckets, source->bucket, Freshness::kRecent);
+    context["s3:x-amz-copy-source"] = {
+        absl::StrCat(bucket.ok() ? bucket->name : source->bucket, "/", source->key)};
+  }
   AddLockKeys(RequestedLock(call).value_or(v1::ObjectLock()), call.begun_unix_ms, context);
   if (call.action.name == "s3:PutObject") {
     const bool prepares = call.subresource == "uploads" || given.Has(param::kPartNumber);

@@ -18,7 +18,7 @@ namespace {
 
 // A setting is reported only when every shard enforces it.
 absl::StatusOr<Bucket> SettledBucket(Call& call) {
-  return call.bucket.rules_pending ? call.buckets.SettleRules(call.name.bucket) : call.bucket;
+  return call.bucket.rules_pending ? call.buckets.SettleRules(call.bucket.name) : call.bucket;
 }
 
 absl::StatusOr<v1::ObjectLock> FindLock(Call& call) {

@@ -11,6 +11,7 @@
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/object_lock.h"
+#include "gateway/s3/model/views.h"
 
 namespace ballast::s3 {
 namespace {
@@ -22,7 +23,9 @@ constexpr char kVersionIdHeader[] = "x-amz-version-id";
 
 absl::Status ExplainMissing(Call& call, const absl::Status& status) {
   if (ReasonOf(status) != v1::REASON_OBJECT_NOT_FOUND) return status;
-  const std::optional<uint64_t> marker = client::DeleteMarkerOf(status);
+  // A view shows no markers.
+  const std::optional<uint64_t> marker =
+      call.bucket.through == nullptr ? client::DeleteMarkerOf(status) : std::nullopt;
   if (marker.has_value()) {
     call.response.AddHeader("x-amz-delete-marker", "true");
     call.response.AddHeader(kVersionIdHeader, VersionIdText(*marker));
@@ -40,7 +43,8 @@ absl::Status ExplainMissing(Call& call, const absl::Status& status) {
 }
 
 absl::StatusOr<v1::ObjectInfo> StatTarget(Call& call) {
-  auto object = client::Versions(call.client).Stat(call.key(), call.version_id());
+  auto object =
+      client::Versions(call.client).Stat(call.key(), call.version_id(), AsOfOf(call.bucket));
   RETURN_IF_ERROR(ExplainMissing(call, object.status()));
   return object;
 }
@@ -68,7 +72,7 @@ void DescribeVersion(Call& call, const v1::ObjectInfo& object) {
 absl::Status CheckLockEnabled(Call& call) {
   if (!call.bucket.object_lock.empty() && !call.bucket.rules_pending) return absl::OkStatus();
   // Another endpoint may just have enabled it.
-  ASSIGN_OR_RETURN(const Bucket bucket, call.buckets.SettleRules(call.name.bucket));
+  ASSIGN_OR_RETURN(const Bucket bucket, call.buckets.SettleRules(call.bucket.name));
   return bucket.object_lock.empty()
              ? MakeError(kInvalidRequest, "object lock is not enabled for the bucket")
              : absl::OkStatus();

@@ -94,7 +94,8 @@ absl::StatusOr<View> ViewOfRecord(const Bucket& record) {
 }
 
 bool IsViewOf(const View& view, const Bucket& bucket) {
-  if (bucket.name != view.of.bucket || bucket.created_unix_ms != view.bucket_created_unix_ms)
+  if (bucket.name != view.of.bucket || !bucket.view.empty() ||
+      bucket.created_unix_ms != view.bucket_created_unix_ms)
     return false;
   if (view.of.snapshot.empty()) return true;
   const absl::StatusOr<Snapshot> snapshot = FindSnapshot(bucket, view.of.snapshot);
@@ -122,12 +123,16 @@ absl::StatusOr<Bucket> FindReadable(Buckets& buckets, const std::string& name,
 std::optional<v1::AsOf> AsOfOf(const Bucket& bucket) {
   if (bucket.through == nullptr) return std::nullopt;
   v1::AsOf as_of;
-  if (bucket.through->of.snapshot.empty()) {
+  if (!ShowsSnapshot(bucket)) {
     as_of.set_unix_ms(bucket.through->of.at_unix_ms);
   } else {
     as_of.set_snapshot_id(bucket.through->snapshot_id);
   }
   return as_of;
+}
+
+bool ShowsSnapshot(const Bucket& bucket) {
+  return bucket.through != nullptr && !bucket.through->of.snapshot.empty();
 }
 
 const std::string& RequestedNameOf(const Bucket& bucket) {

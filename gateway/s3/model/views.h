@@ -43,6 +43,7 @@ bool IsViewOf(const View& view, const Bucket& bucket);
 absl::StatusOr<Bucket> FindReadable(Buckets& buckets, const std::string& name, Freshness freshness);
 // The state that reads of such a bucket ask for; absent: the present.
 std::optional<v1::AsOf> AsOfOf(const Bucket& bucket);
+bool ShowsSnapshot(const Bucket& bucket);
 // The name under which the client knows it.
 const std::string& RequestedNameOf(const Bucket& bucket);
 
