@@ -11,6 +11,7 @@ if(BALLAST_GRPC)
             methods/maintenance.cc methods/members.cc methods/nodes.cc
             methods/pools.cc methods/protection.cc methods/rewind.cc methods/secure.cc methods/server_lookup.cc
             methods/servers.cc methods/shards.cc methods/status.cc methods/webhooks.cc
+            methods/snapshots.cc
     DEPS admin_identity_methods admin_messages client client_backup s3_endpoint)
   ballast_library(admin_identity_methods
     SOURCES methods/effective_rights.cc methods/explain_access.cc methods/identities.cc methods/identity_plan.cc

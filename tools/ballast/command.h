@@ -45,6 +45,9 @@ struct Command {
   bool failed = false;  // something went wrong and has been said already
   std::shared_ptr<AdminClient> admin = nullptr;
   std::shared_ptr<const s3::importer::StoreOptions> endpoint = nullptr;
+  // If an argument was s3://VIEW/...: the view's name and moment. `options` then names the view's source.
+  std::string view = "";
+  std::optional<v1::AsOf> as_of = std::nullopt;
 
   bool notes_wanted() const;
   CallControl control() const { return {&cancel, std::nullopt}; }

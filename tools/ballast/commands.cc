@@ -32,6 +32,7 @@
 #include "tools/ballast/connection/endpoint_settings.h"
 #include "tools/ballast/objects/endpoint_objects.h"
 #include "tools/ballast/objects/s3_names.h"
+#include "tools/ballast/objects/view_urls.h"
 #include "tools/ballast/output/json_output.h"
 #include "tools/ballast/output/text_output.h"
 
@@ -140,7 +141,7 @@ absl::Status Run(const CliParse& parse, CliOptions& options, Command& command) {
   ASSIGN_OR_RETURN(command.client, Client::Connect(client, &command.cancel));
   command.admin = MakeClusterAdmin(command, patience);
   const Cancellation::Hook hook(&command.cancel, [&] { command.client->controller().Shutdown(); });
-  RETURN_IF_ERROR(ResolveS3Urls(command, options));
+  RETURN_IF_ERROR(ResolveS3UrlsAndViews(command, options));
   return parse.run(command);
 }
 

@@ -36,6 +36,7 @@ void CancelOnSignals(ballast::client::Cancellation& cancel) {
 
 void AddOuterVerbs(ballast::client::Verbs& verbs) {
   ballast::s3::AddBucketVerbs(verbs);
+  ballast::s3::AddSnapshotVerbs(verbs);
   ballast::s3::AddRewindVerb(verbs);
   ballast::s3::AddWebhookVerbs(verbs);
   ballast::s3::AddAccessVerbs(verbs);
@@ -55,6 +56,7 @@ void AddOuterVerbs(ballast::client::Verbs& verbs) {
   verbs.Section("access",
                 {"user", "policy", "apply", "openid", "encryption", "credentials", "secure"});
   verbs.Section("moving and recovering data", {"import", "rewind", "backup", "restore", "webhook"});
+  verbs.Section("earlier states of a bucket", {"snapshot", "view"});
   verbs.Section("diagnosis", {"explain", "trace", "fsck", "copies", "health"});
   verbs.Section("tuning", {"settings", "rebalance", "repair", "free"});
   verbs.Section("groups, shards and routing",

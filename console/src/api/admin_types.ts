@@ -205,6 +205,18 @@ export interface AdminMethods {
    * request continues it.
    */
   Rewind: { request: RewindRequest; response: RewindResponse; streams: true };
+  /** Takes a snapshot of a versioned bucket, without copying. ALREADY_EXISTS. */
+  CreateSnapshot: { request: CreateSnapshotRequest; response: Snapshot; streams: false };
+  /** The snapshots, with the versions that each holds. */
+  ListSnapshots: { request: ListSnapshotsRequest; response: ListSnapshotsResponse; streams: false };
+  /** Removes a snapshot and its listed views. No version is deleted. NOT_FOUND. */
+  RemoveSnapshot: { request: RemoveSnapshotRequest; response: RemoveSnapshotResponse; streams: false };
+  /** Adds a read-only bucket that shows another one as of a time or a snapshot. */
+  AddView: { request: AddViewRequest; response: View; streams: false };
+  /** The views that AddView has added. */
+  ListViews: { request: ListViewsRequest; response: ListViewsResponse; streams: false };
+  /** Removes a view, and nothing that it shows. NOT_FOUND. */
+  RemoveView: { request: RemoveViewRequest; response: RemoveViewResponse; streams: false };
   /** Adds a receiver of bucket notifications. */
   AddWebhook: { request: AddWebhookRequest; response: AddWebhookResponse; streams: false };
   /** The webhooks with their buckets and backlog. */
@@ -279,6 +291,17 @@ export interface AddPoolServersRequest {
   servers?: string[];
   /** 0 to 1000; absent: unchanged, and 1 for new servers */
   weight?: number;
+}
+
+export interface AddViewRequest {
+  /** a bucket name that is not in use */
+  name?: string;
+  /** that is or was versioned */
+  bucket?: string;
+  /** in the past. One is required. Excludes `snapshot`. */
+  at_unix_ms?: number;
+  /** One is required. Excludes `at_unix_ms`. */
+  snapshot?: string;
 }
 
 export interface AddWebhookRequest {
@@ -415,6 +438,14 @@ export interface BucketSettings {
   public_access_block?: string;
   /** JSON */
   undo?: string;
+}
+
+/** For the status. */
+export interface BucketSnapshots {
+  bucket: string;
+  count: number;
+  /** the one that holds the most bytes */
+  largest?: Snapshot;
 }
 
 export interface CancelShardMoveRequest {
@@ -599,6 +630,13 @@ export interface CreatePoolRequest {
   pool?: string;
   /** 1 to 65536; 0: 1024 */
   points_per_weight?: number;
+}
+
+export interface CreateSnapshotRequest {
+  /** with versioning enabled */
+  bucket?: string;
+  /** 1 to 63 lower-case letters, digits and single hyphens between them; empty: the time, as 20261229t080000z. */
+  name?: string;
 }
 
 export interface CreateUserRequest {
@@ -1085,6 +1123,8 @@ export interface GetStatusResponse {
   outage?: AdminError;
   /** absent without rules, or if it cannot be read */
   replication?: ReplicationStatus;
+  /** of the buckets that have any; empty during an outage */
+  snapshots: BucketSnapshots[];
 }
 
 export interface GetUserGroupRequest {
@@ -1475,6 +1515,16 @@ export interface ListServersResponse {
   servers_error?: AdminError;
 }
 
+export interface ListSnapshotsRequest {
+  /** empty: all */
+  bucket?: string;
+}
+
+export interface ListSnapshotsResponse {
+  /** by bucket, then oldest first */
+  snapshots: Snapshot[];
+}
+
 export type ListUserGroupsRequest = Record<string, never>;
 
 export interface ListUserGroupsResponse {
@@ -1490,6 +1540,16 @@ export interface ListUsersResponse {
   users: User[];
   /** of the store */
   bucket_count: number;
+}
+
+export interface ListViewsRequest {
+  /** empty: those of all buckets */
+  bucket?: string;
+}
+
+export interface ListViewsResponse {
+  /** by name */
+  views: View[];
 }
 
 export type ListWebhooksRequest = Record<string, never>;
@@ -2099,6 +2159,17 @@ export interface RemoveServersResponse {
   cost?: CheckRemovalResponse;
 }
 
+export interface RemoveSnapshotRequest {
+  bucket?: string;
+  name?: string;
+}
+
+export interface RemoveSnapshotResponse {
+  removed: string;
+  /** that showed it */
+  removed_views: string[];
+}
+
 export interface RemoveUserGroupRequest {
   name?: string;
 }
@@ -2110,6 +2181,14 @@ export interface RemoveUserRequest {
 }
 
 export interface RemoveUserResponse {
+  removed: string;
+}
+
+export interface RemoveViewRequest {
+  name?: string;
+}
+
+export interface RemoveViewResponse {
   removed: string;
 }
 
@@ -2524,6 +2603,18 @@ export interface ShardMapShard {
   from_group?: number;
 }
 
+/** The state of a bucket at one moment. The versions that it shows cannot be deleted. */
+export interface Snapshot {
+  bucket: string;
+  name: string;
+  created_unix_ms: number;
+  /** the bucket name under which S3 clients read it: BUCKET--snap-NAME */
+  view: string;
+  /** What it shows and is no longer current, as one copy. Several snapshots may hold the same version. */
+  held_versions: number;
+  held_bytes: number;
+}
+
 /** Entries are ordered by kind, in the order given here, and then by name. */
 export interface StandbyEntry {
   /** "policy", "group", "user", "key" or "bucket" */
@@ -2698,6 +2789,19 @@ export interface UserGroup {
 export interface UserMetadata {
   name: string;
   value: string;
+}
+
+/** A read-only bucket that shows an earlier state of another one, and that ListBuckets of S3 includes. */
+export interface View {
+  name: string;
+  bucket: string;
+  /** Excludes `snapshot`. */
+  at_unix_ms?: number;
+  /** Excludes `at_unix_ms`. */
+  snapshot?: string;
+  created_unix_ms: number;
+  /** its bucket or snapshot no longer exists, so it shows nothing */
+  orphaned: boolean;
 }
 
 export interface WatchMaintenanceRequest {

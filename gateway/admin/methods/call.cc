@@ -5,6 +5,7 @@
 #include "common/base/check.h"
 #include "common/base/steady_time.h"
 #include "common/env/clock.h"
+#include "gateway/admin/methods/snapshots.h"
 
 namespace ballast::admin {
 
@@ -39,6 +40,7 @@ absl::Status RunMethod(Call& call, const Message& request, Emit emit) {
                            AddWebhookMethods,      AddEncryptionMethods, AddOpenIdMethods,
                            AddStandbyMethods})
       add(*handlers);
+    AddSnapshotMethods(*handlers);
     CHECK_EQ(static_cast<int>(handlers->by_request_.size()), Method::Service().method_count());
     return handlers;
   }();

@@ -17,6 +17,7 @@
 #include "gateway/admin/methods/call.h"
 #include "gateway/admin/request_checks.h"
 #include "gateway/admin/views.h"
+#include "gateway/s3/model/buckets.h"
 #include "protos/admin_cluster.pb.h"
 #include "protos/errors.pb.h"
 #include "protos/protection.pb.h"
@@ -63,7 +64,16 @@ void WarnOfTooFewDisks(uint32_t failures, const v1::Registry& registry,
 void WarnOfMissingBucket(Call& call, const std::string& bucket, bool has_rule,
                          api::ProtectionReport& report) {
   const std::string record = absl::StrCat(kReservedPrefix, "s3/buckets/", bucket);
-  if (bucket.empty() || !absl::IsNotFound(call.client.Stat(record, &call.cancel).status())) return;
+  if (bucket.empty()) return;
+  const absl::Status found = call.client.Stat(record, &call.cancel).status();
+  if (found.ok() && !s3::Buckets(call.client)
+                         .FindRecord(bucket, s3::Freshness::kCurrent)
+                         .value_or(s3::Bucket())
+                         .view.empty()) {
+    report.add_warnings(absl::StrCat("warning: '", bucket,
+                                     "' is a view; the rule of its bucket protects what it shows"));
+  }
+  if (!absl::IsNotFound(found)) return;
   report.add_warnings(absl::StrCat("warning: there is no bucket '", bucket, "'",
                                    has_rule
                                        ? absl::StrCat("; the rule applies once it is created. To "

@@ -27,7 +27,7 @@ namespace {
 
 uint64_t NewSnapshotId() {
   uint64_t id = 0;
-  while (id == 0) std::memcpy(&id, RandomBytes(sizeof id).data(), sizeof id);
+  while (id == 0) std::memcpy(&id, security::RandomBytes(sizeof id).data(), sizeof id);
   return id;
 }
 

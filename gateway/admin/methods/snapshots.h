@@ -10,7 +10,7 @@
 
 namespace ballast::admin {
 
-// Snapshots and views.
+// Those of snapshots and views.
 void AddSnapshotMethods(Handlers& handlers);
 
 // Sets GetStatusResponse.snapshots.

@@ -23,7 +23,9 @@
 #include "common/types/buckets.h"
 #include "common/types/reserved_keys.h"
 #include "gateway/admin/message_json.h"
+#include "gateway/admin/methods/snapshots.h"
 #include "gateway/admin/views.h"
+#include "gateway/s3/model/buckets.h"
 #include "gateway/s3/observe/trace_filter.h"
 #include "protos/admin_cluster.pb.h"
 #include "protos/admin_machines.pb.h"
@@ -69,7 +71,12 @@ absl::StatusOr<api::GetStatusResponse> GetStatus(Call& call, const api::GetStatu
   const auto groups = client::GetMaintenance(call.client, status, &call.cancel);
   const client::Redundancy redundancy =
       client::GetRedundancy(call.client, status, groups, &call.cancel);
-  return StatusResponse(status, groups, &redundancy);
+  api::GetStatusResponse response = StatusResponse(status, groups, &redundancy);
+  if (response.has_outage()) return response;
+  if (const auto buckets = s3::Buckets(call.client).List(); buckets.ok()) {
+    AddSnapshotStatus(call, *buckets, response).IgnoreError();
+  }
+  return response;
 }
 
 absl::StatusOr<v1::Settings> GetSettings(Call& call, const api::GetSettingsRequest&) {

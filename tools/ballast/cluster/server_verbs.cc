@@ -133,6 +133,14 @@ std::string RedundancyText(const api::GetStatusResponse& status) {
     if (finding.code() != v1::Finding::CODE_SPACE_SAVINGS) continue;
     absl::StrAppend(&text, "savings   ", FindingLine(finding), "\n");
   }
+  for (const api::BucketSnapshots& sum : status.snapshots()) {
+    const api::Snapshot& largest = sum.largest();
+    absl::StrAppend(
+        &text, "snapshots ", sum.bucket(), ": ", sum.count(),
+        sum.count() == 1 ? "; " : "; the largest, ", largest.name(), sum.count() == 1 ? "" : ",",
+        " holds ", FormatBytes(largest.held_bytes()), " in ",
+        Quantity(largest.held_versions(), "noncurrent version", "noncurrent versions"), "\n");
+  }
   if (!redundancy.metadata_disks().empty()) {
     absl::StrAppend(&text, "metadata  on ",
                     PrintableText(absl::StrJoin(redundancy.metadata_disks(), ", ")), "\n");

@@ -118,6 +118,7 @@ PutOptions PutOptionsOf(Command& command) {
 GetOptions GetOptionsOf(Command& command) {
   GetOptions get;
   get.version_id = command.options.version_id;
+  get.as_of = command.as_of;
   get.offset_bytes = command.options.offset_bytes;
   get.length_bytes = command.options.length_bytes;
   get.choose_range = [range = ByteRange{get.offset_bytes, get.length_bytes}](
@@ -225,6 +226,7 @@ absl::Status GetFolder(Command& command) {
                                const VisitObject& visit) -> absl::Status {
     ListOptions list;
     list.prefix = prefix;
+    list.as_of = command.as_of;
     list.cancel = &command.cancel;
     ObjectLister lister = command.client->Lister(list);
     while (true) {

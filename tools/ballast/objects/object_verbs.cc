@@ -158,6 +158,7 @@ absl::Status RunLs(Command& command) {
   list.prefix = options.prefix;
   list.start_after = options.start_after;
   list.delimiter = options.delimiter;
+  list.as_of = command.as_of;
   list.cancel = &command.cancel;
   ObjectLister lister = command.client->Lister(list);
   // What is copied from a terminal goes into a shell; what a program reads is lines.
@@ -166,9 +167,11 @@ absl::Status RunLs(Command& command) {
   uint64_t left = options.limit == 0 ? UINT64_MAX : options.limit;
   while (left > 0) {
     const size_t step = std::min<uint64_t>(left, kListStep);
-    ASSIGN_OR_RETURN(const auto objects, lister.Next(step));
+    ASSIGN_OR_RETURN(auto objects, lister.Next(step));
     std::string text;
-    for (const v1::ObjectInfo& object : objects) {
+    for (v1::ObjectInfo& object : objects) {
+      if (!command.view.empty())
+        object.mutable_key()->replace(0, object.key().find('/'), command.view);
       if (!with_reserved && IsReservedKey(object.key())) {
         continue;
       }
@@ -194,12 +197,12 @@ absl::Status RunLs(Command& command) {
 absl::Status RunStat(Command& command) {
   ASSIGN_OR_RETURN(const v1::ObjectInfo object,
                    Versions(*command.client, &command.cancel)
-                       .Stat(command.options.key, command.options.version_id));
+                       .Stat(command.options.key, command.options.version_id, command.as_of));
   // The first page of chunks stands for a larger object. Without it, the rest is still shown.
   std::set<std::string> layouts;
   if (object.chunk_count() > 0) {
     const auto located = command.client->metadata().GetVersion(
-        command.options.key, command.options.version_id, command.control(), 0);
+        command.options.key, command.options.version_id, command.control(), 0, command.as_of);
     if (located.ok() && located->object().generation() == object.generation()) {
       for (const v1::ChunkInfo& chunk : located->chunks()) {
         const ErasureProfile profile = ErasureProfile::Of(chunk.stripe());

@@ -28,6 +28,13 @@ absl::StatusOr<bool> HasKeyBelow(Command& command, absl::string_view prefix) {
   return !page.objects.empty();
 }
 
+bool IsUsedThroughS3(Command& command) {
+  return HasKeyBelow(command, absl::StrCat(kReservedPrefix, "s3/")).value_or(false) ||
+         HasKeyBelow(command, kAccessKeysPrefix).value_or(false);
+}
+
+}  // namespace
+
 std::vector<std::string*> S3UrlsIn(CliOptions& options) {
   std::vector<std::string*> names = {&options.key, &options.target_key, &options.prefix};
   for (std::string& key : options.keys) names.push_back(&key);
@@ -36,13 +43,6 @@ std::vector<std::string*> S3UrlsIn(CliOptions& options) {
   });
   return names;
 }
-
-bool IsUsedThroughS3(Command& command) {
-  return HasKeyBelow(command, absl::StrCat(kReservedPrefix, "s3/")).value_or(false) ||
-         HasKeyBelow(command, kAccessKeysPrefix).value_or(false);
-}
-
-}  // namespace
 
 bool IsObjectSubcommand(absl::string_view name) {
   return absl::c_linear_search(kObjectSubcommands, name);

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <string>
+#include <vector>
+
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "tools/ballast/command.h"
@@ -10,6 +13,9 @@
 namespace ballast::client {
 
 bool IsObjectSubcommand(absl::string_view name);
+
+// The arguments of the form s3://BUCKET/KEY.
+std::vector<std::string*> S3UrlsIn(CliOptions& options);
 
 // Rewrites arguments of the form s3://BUCKET/KEY as BUCKET/KEY, unless the store has keys that start with "s3://".
 absl::Status ResolveS3Urls(Command& command, CliOptions& options);

@@ -5,8 +5,10 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
 #include "absl/time/time.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
@@ -125,8 +127,11 @@ absl::Status CheckViewMoment(SnapshotFlags& flags) {
   if (flags.at.empty() == flags.snapshot.empty())
     return client::Misuse("give either --at or --snapshot");
   if (flags.at.empty()) return CheckSnapshotName(flags.snapshot);
-  ASSIGN_OR_RETURN(flags.time,
-                   ParseRewindTime(flags.at, RealClock().WallNow(), absl::LocalTimeZone()));
+  const absl::StatusOr<absl::Time> time =
+      ParseRewindTime(flags.at, RealClock().WallNow(), absl::LocalTimeZone());
+  if (!time.ok())
+    return client::Misuse(absl::StrCat("--at", absl::StripPrefix(time.status().message(), "--to")));
+  flags.time = *time;
   return absl::OkStatus();
 }
 

@@ -8,6 +8,7 @@
 namespace ballast::s3 {
 
 void AddBucketVerbs(client::Verbs& verbs);
+void AddSnapshotVerbs(client::Verbs& verbs);
 void AddRewindVerb(client::Verbs& verbs);
 void AddAccessVerbs(client::Verbs& verbs);
 // Below the headings that AddAccessVerbs adds.

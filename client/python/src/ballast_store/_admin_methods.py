@@ -569,6 +569,39 @@ class AdminMethods(AdminCalls):
         return self._stream("Rewind", "EFFECT_CHANGE", m.RewindRequest, m.RewindResponse, target=target,
                             to_unix_ms=to_unix_ms, dry_run=dry_run, snapshot=snapshot)
 
+    def create_snapshot(self, *, bucket: str | None = None, name: str | None = None) -> m.Snapshot:
+        """Takes a snapshot of a versioned bucket, without copying. ALREADY_EXISTS. `bucket`: with versioning enabled.
+        `name`: 1 to 63 lower-case letters, digits and single hyphens between them; empty: the time, as
+        20261229t080000z."""
+        return self._call("CreateSnapshot", "EFFECT_CHANGE", m.CreateSnapshotRequest, m.Snapshot, bucket=bucket,
+                          name=name)
+
+    def list_snapshots(self, *, bucket: str | None = None) -> m.ListSnapshotsResponse:
+        """The snapshots, with the versions that each holds. `bucket`: empty: all."""
+        return self._call("ListSnapshots", "EFFECT_READ", m.ListSnapshotsRequest, m.ListSnapshotsResponse,
+                          bucket=bucket)
+
+    def remove_snapshot(self, *, bucket: str | None = None, name: str | None = None) -> m.RemoveSnapshotResponse:
+        """Removes a snapshot and its listed views. No version is deleted. NOT_FOUND."""
+        return self._call("RemoveSnapshot", "EFFECT_CHANGE", m.RemoveSnapshotRequest, m.RemoveSnapshotResponse,
+                          bucket=bucket, name=name)
+
+    def add_view(
+            self, *, name: str | None = None, bucket: str | None = None, at_unix_ms: int | None = None,
+            snapshot: str | None = None) -> m.View:
+        """Adds a read-only bucket that shows another one as of a time or a snapshot. `name`: a bucket name that is not
+        in use. `bucket`: that is or was versioned. `at_unix_ms`: in the past."""
+        return self._call("AddView", "EFFECT_IDEMPOTENT", m.AddViewRequest, m.View, name=name, bucket=bucket,
+                          at_unix_ms=at_unix_ms, snapshot=snapshot)
+
+    def list_views(self, *, bucket: str | None = None) -> m.ListViewsResponse:
+        """The views that AddView has added. `bucket`: empty: those of all buckets."""
+        return self._call("ListViews", "EFFECT_READ", m.ListViewsRequest, m.ListViewsResponse, bucket=bucket)
+
+    def remove_view(self, *, name: str | None = None) -> m.RemoveViewResponse:
+        """Removes a view, and nothing that it shows. NOT_FOUND."""
+        return self._call("RemoveView", "EFFECT_CHANGE", m.RemoveViewRequest, m.RemoveViewResponse, name=name)
+
     def add_webhook(
             self, *, name: str | None = None, url: bytes | str | None = None, token: bytes | str | None = None,
             authorities: bytes | str | None = None, format: str | None = None,

@@ -866,6 +866,13 @@ class AddPoolServersRequest(_Message):
     weight: float
     def __init__(self, *, pool: str | None = ..., servers: Sequence[str] | None = ..., weight: float | None = ...) -> None: ...
 
+class AddViewRequest(_Message):
+    name: str
+    bucket: str
+    at_unix_ms: int
+    snapshot: str
+    def __init__(self, *, name: str | None = ..., bucket: str | None = ..., at_unix_ms: int | None = ..., snapshot: str | None = ...) -> None: ...
+
 class AddWebhookRequest(_Message):
     name: str
     url: builtins.bytes
@@ -965,6 +972,12 @@ class BucketSettings(_Message):
     undo: builtins.bytes
     def __init__(self, *, name: str | None = ..., tagging: builtins.bytes | None = ..., cors: builtins.bytes | None = ..., website: builtins.bytes | None = ..., lifecycle: builtins.bytes | None = ..., transition_minimum: str | None = ..., encryption: builtins.bytes | None = ..., object_lock: builtins.bytes | None = ..., quota_bytes: int | None = ..., owner: str | None = ..., acl: builtins.bytes | None = ..., public_read: bool | None = ..., policy: builtins.bytes | None = ..., policy_for_anonymous: bool | None = ..., ownership: str | None = ..., public_access_block: builtins.bytes | None = ..., undo: builtins.bytes | None = ...) -> None: ...
 
+class BucketSnapshots(_Message):
+    bucket: str
+    count: int
+    largest: Snapshot
+    def __init__(self, *, bucket: str | None = ..., count: int | None = ..., largest: Snapshot | dict[str, Any] | None = ...) -> None: ...
+
 class CancelShardMoveRequest(_Message):
     shard: int
     def __init__(self, *, shard: int | None = ...) -> None: ...
@@ -1016,6 +1029,11 @@ class CreatePoolRequest(_Message):
     pool: str
     points_per_weight: int
     def __init__(self, *, pool: str | None = ..., points_per_weight: int | None = ...) -> None: ...
+
+class CreateSnapshotRequest(_Message):
+    bucket: str
+    name: str
+    def __init__(self, *, bucket: str | None = ..., name: str | None = ...) -> None: ...
 
 class CreateUserRequest(_Message):
     name: str
@@ -1180,7 +1198,8 @@ class GetStatusResponse(_Message):
     security: Security
     outage: Error
     replication: ReplicationStatus
-    def __init__(self, *, cluster_id: str | None = ..., shard_count: int | None = ..., config_version: int | None = ..., controllers: Sequence[Controller | dict[str, Any]] | None = ..., members: Sequence[Master | dict[str, Any]] | None = ..., servers: Sequence[Server | dict[str, Any]] | None = ..., maintenance: Sequence[GroupMaintenance | dict[str, Any]] | None = ..., settings: Settings | dict[str, Any] | None = ..., controller_error: Error | dict[str, Any] | None = ..., servers_error: Error | dict[str, Any] | None = ..., redundancy: Redundancy | dict[str, Any] | None = ..., findings: Sequence[Finding | dict[str, Any]] | None = ..., capacity: Capacity | dict[str, Any] | None = ..., security: Security | dict[str, Any] | None = ..., outage: Error | dict[str, Any] | None = ..., replication: ReplicationStatus | dict[str, Any] | None = ...) -> None: ...
+    snapshots: Sequence[BucketSnapshots]
+    def __init__(self, *, cluster_id: str | None = ..., shard_count: int | None = ..., config_version: int | None = ..., controllers: Sequence[Controller | dict[str, Any]] | None = ..., members: Sequence[Master | dict[str, Any]] | None = ..., servers: Sequence[Server | dict[str, Any]] | None = ..., maintenance: Sequence[GroupMaintenance | dict[str, Any]] | None = ..., settings: Settings | dict[str, Any] | None = ..., controller_error: Error | dict[str, Any] | None = ..., servers_error: Error | dict[str, Any] | None = ..., redundancy: Redundancy | dict[str, Any] | None = ..., findings: Sequence[Finding | dict[str, Any]] | None = ..., capacity: Capacity | dict[str, Any] | None = ..., security: Security | dict[str, Any] | None = ..., outage: Error | dict[str, Any] | None = ..., replication: ReplicationStatus | dict[str, Any] | None = ..., snapshots: Sequence[BucketSnapshots | dict[str, Any]] | None = ...) -> None: ...
 
 class GetUserGroupRequest(_Message):
     name: str
@@ -1393,6 +1412,14 @@ class ListServersResponse(_Message):
     servers_error: Error
     def __init__(self, *, servers: Sequence[Server | dict[str, Any]] | None = ..., servers_error: Error | dict[str, Any] | None = ...) -> None: ...
 
+class ListSnapshotsRequest(_Message):
+    bucket: str
+    def __init__(self, *, bucket: str | None = ...) -> None: ...
+
+class ListSnapshotsResponse(_Message):
+    snapshots: Sequence[Snapshot]
+    def __init__(self, *, snapshots: Sequence[Snapshot | dict[str, Any]] | None = ...) -> None: ...
+
 class ListUserGroupsRequest(_Message):
     def __init__(self) -> None: ...
 
@@ -1408,6 +1435,14 @@ class ListUsersResponse(_Message):
     users: Sequence[User]
     bucket_count: int
     def __init__(self, *, users: Sequence[User | dict[str, Any]] | None = ..., bucket_count: int | None = ...) -> None: ...
+
+class ListViewsRequest(_Message):
+    bucket: str
+    def __init__(self, *, bucket: str | None = ...) -> None: ...
+
+class ListViewsResponse(_Message):
+    views: Sequence[View]
+    def __init__(self, *, views: Sequence[View | dict[str, Any]] | None = ...) -> None: ...
 
 class ListWebhooksRequest(_Message):
     def __init__(self) -> None: ...
@@ -1650,6 +1685,16 @@ class RemoveServersResponse(_Message):
     cost: CheckRemovalResponse
     def __init__(self, *, waiting: str | None = ..., server_id: str | None = ..., name: builtins.bytes | None = ..., cost: CheckRemovalResponse | dict[str, Any] | None = ...) -> None: ...
 
+class RemoveSnapshotRequest(_Message):
+    bucket: str
+    name: str
+    def __init__(self, *, bucket: str | None = ..., name: str | None = ...) -> None: ...
+
+class RemoveSnapshotResponse(_Message):
+    removed: str
+    removed_views: Sequence[str]
+    def __init__(self, *, removed: str | None = ..., removed_views: Sequence[str] | None = ...) -> None: ...
+
 class RemoveUserGroupRequest(_Message):
     name: str
     def __init__(self, *, name: str | None = ...) -> None: ...
@@ -1662,6 +1707,14 @@ class RemoveUserRequest(_Message):
     def __init__(self, *, name: str | None = ...) -> None: ...
 
 class RemoveUserResponse(_Message):
+    removed: str
+    def __init__(self, *, removed: str | None = ...) -> None: ...
+
+class RemoveViewRequest(_Message):
+    name: str
+    def __init__(self, *, name: str | None = ...) -> None: ...
+
+class RemoveViewResponse(_Message):
     removed: str
     def __init__(self, *, removed: str | None = ...) -> None: ...
 
@@ -1849,6 +1902,15 @@ class ShardMap(_Message):
     shards: Sequence[ShardMap.Shard]
     def __init__(self, *, config_version: int | None = ..., groups: Sequence[ShardMap.Group | dict[str, Any]] | None = ..., shards: Sequence[ShardMap.Shard | dict[str, Any]] | None = ...) -> None: ...
 
+class Snapshot(_Message):
+    bucket: str
+    name: str
+    created_unix_ms: int
+    view: str
+    held_versions: int
+    held_bytes: int
+    def __init__(self, *, bucket: str | None = ..., name: str | None = ..., created_unix_ms: int | None = ..., view: str | None = ..., held_versions: int | None = ..., held_bytes: int | None = ...) -> None: ...
+
 class StandbyEntry(_Message):
     kind: str
     name: str
@@ -1955,6 +2017,15 @@ class UserGroup(_Message):
     policies: Sequence[str]
     created_unix_ms: int
     def __init__(self, *, name: str | None = ..., disabled: bool | None = ..., members: Sequence[str] | None = ..., policies: Sequence[str] | None = ..., created_unix_ms: int | None = ...) -> None: ...
+
+class View(_Message):
+    name: str
+    bucket: str
+    at_unix_ms: int
+    snapshot: str
+    created_unix_ms: int
+    orphaned: bool
+    def __init__(self, *, name: str | None = ..., bucket: str | None = ..., at_unix_ms: int | None = ..., snapshot: str | None = ..., created_unix_ms: int | None = ..., orphaned: bool | None = ...) -> None: ...
 
 class WatchMaintenanceRequest(_Message):
     class Task(_Enum):
