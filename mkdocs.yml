@@ -30,6 +30,7 @@ nav:
   - S3:
       - Clients and operations: s3/README.md
       - s3/versioning.md
+      - s3/snapshots.md
       - s3/access.md
       - s3/openid.md
       - s3/minio_admin.md
