@@ -106,7 +106,14 @@ absl::Status DeleteBucket(Call& call) {
 absl::Status HeadBucket(Call& call) {
   RETURN_IF_ERROR(CheckNotDenied(call, "s3:HeadBucket", {call.bucket, ""}));
   call.response.AddHeader("x-amz-bucket-region", call.options.region);
-  if (call.bucket.through != nullptr) call.response.AddHeader(kViewOfHeader, call.bucket.name);
+  if (const View* const view = call.bucket.through.get(); view != nullptr) {
+    call.response.AddHeader(kViewOfHeader, call.bucket.name);
+    if (view->of.snapshot.empty()) {
+      call.response.AddHeader(kViewTimeHeader, absl::StrCat(view->of.at_unix_ms));
+    } else {
+      call.response.AddHeader(kViewSnapshotHeader, view->of.snapshot);
+    }
+  }
   return call.response.Send(200);
 }
 

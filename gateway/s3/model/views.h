@@ -31,6 +31,9 @@ struct View {
 // The element of ListBuckets, and the header of HeadBucket, that name the bucket which a view shows.
 inline constexpr char kViewOfElement[] = "BallastViewOf";
 inline constexpr char kViewOfHeader[] = "x-amz-ballast-view-of";
+// HeadBucket also has one of these.
+inline constexpr char kViewTimeHeader[] = "x-amz-ballast-view-at-ms";
+inline constexpr char kViewSnapshotHeader[] = "x-amz-ballast-view-snapshot";
 
 // The record of a listed view. DATA_LOSS.
 absl::StatusOr<View> ViewOfRecord(const Bucket& record);

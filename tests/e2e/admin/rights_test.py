@@ -40,6 +40,8 @@ CLIENT = {
     "GetPolicy",
     "ListBuckets",
     "GetBucket",
+    "ListSnapshots",
+    "ListViews",
     "Rewind",
 }
 ADMINISTRATOR_ONLY = {
