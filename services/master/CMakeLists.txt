@@ -8,7 +8,7 @@ if(BALLAST_GRPC)
   ballast_library(master_service
     SOURCES grpc_shard_peers.cc heartbeat_service.cc master_service.cc
             direct_calls.cc master_service_maintenance.cc master_service_uploads.cc master_service_writes.cc
-            master_service_events.cc
+            master_service_events.cc master_service_history.cc
             master_service_updates.cc master_service_versions.cc migration_service.cc reserved_access.cc
     DEPS master_leader common_rpc)
   ballast_library(master_server

@@ -230,6 +230,10 @@ grpc::ServerUnaryReactor* MasterService::ListObjects(Context* context,
   checked.Update(CheckMayRead(*context, request->prefix()));
   const absl::string_view hidden = HiddenPrefix(*context, request->prefix());
   return AsLeader(context, checked, [this, request, response, hidden](UnaryAnswer answer) {
+    if (request->has_as_of()) {
+      return ScanBehindBarrier(std::move(answer),
+                               [=, this] { return PlanListAsOf(machine_, *request, *response); });
+    }
     ListBehindBarrier(
         std::move(answer), [=, this] { return PlanList(machine_, *request, *response, hidden); },
         [=, this] { ReadList(machine_, *request, *response, hidden); });

@@ -117,6 +117,19 @@ class MasterService final : public v1::Master::CallbackService {
                        v1::FetchEventsResponse* response) override;
   Reactor* AcknowledgeEvents(Context* context, const v1::AcknowledgeEventsRequest* request,
                              v1::AcknowledgeEventsResponse* response) override;
+  Reactor* ListDeleted(Context* context, const v1::ListDeletedRequest* request,
+                       v1::ListDeletedResponse* response) override;
+  Reactor* RestoreDeleted(Context* context, const v1::RestoreDeletedRequest* request,
+                          v1::RestoreDeletedResponse* response) override;
+  Reactor* GetHistory(Context* context, const v1::GetHistoryRequest* request,
+                      v1::GetHistoryResponse* response) override;
+  Reactor* GetReplicationBacklog(Context* context, const v1::GetReplicationBacklogRequest* request,
+                                 v1::GetReplicationBacklogResponse* response) override;
+  Reactor* FetchPendingKeys(Context* context, const v1::FetchPendingKeysRequest* request,
+                            v1::FetchPendingKeysResponse* response) override;
+  Reactor* AcknowledgePendingKeys(Context* context,
+                                  const v1::AcknowledgePendingKeysRequest* request,
+                                  v1::AcknowledgePendingKeysResponse* response) override;
   Reactor* MoveReplicas(Context* context, const v1::MoveReplicasRequest* request,
                         v1::MoveReplicasResponse* response) override;
   Reactor* CheckBalance(Context* context, const v1::CheckBalanceRequest* request,
@@ -176,6 +189,11 @@ class MasterService final : public v1::Master::CallbackService {
   // Runs the work that plan() returns on a reader thread, or read() on the executor if it is null.
   template <typename Plan, typename Read>
   void ListBehindBarrier(UnaryAnswer answer, Plan plan, Read read);
+  // Runs the work that plan() returns behind a read barrier: on a reader thread if the records are in a database.
+  void ScanBehindBarrier(UnaryAnswer answer, absl::AnyInvocable<Prefetch()> plan);
+  // AsLeader for a call that requires feature level 9.
+  template <typename Work>
+  Reactor* WithHistory(Context* context, const absl::Status& checked, Work work);
   // Runs `work` on the executor once `plan` has run elsewhere, if this node still leads; immediately if
   // there is nothing to load.
   template <typename Work>
@@ -215,7 +233,8 @@ class MasterService final : public v1::Master::CallbackService {
   const std::function<bool(const absl::Status&)> on_damage_;
   absl::Status damage_;  // the first that a request has met; on the executor
   const LogRpcs rpcs_;
-  EventReservations event_reservations_;  // on the executor
+  EventReservations event_reservations_;   // on the executor
+  EventReservations target_reservations_;  // likewise
 
   mutable absl::Mutex mu_;
   std::optional<v1::Settings> settings_ ABSL_GUARDED_BY(mu_);

@@ -59,6 +59,11 @@ grpc::ServerUnaryReactor* MasterService::SetBucketRules(Context* context,
   const auto work = [this, request, response](UnaryAnswer answer) {
     mlog::Command command;
     *command.mutable_set_bucket_rules() = ToRules(*request);
+    if (request->rules().has_undo()) {
+      const CommandContext now = ContextNow();
+      command.set_wall_unix_ms(now.wall_unix_ms);
+      command.mutable_undo()->set_default_window_ms(now.grace_ms);
+    }
     if (request->has_write_epoch()) command.set_write_epoch(request->write_epoch());
     std::vector<mlog::Command> commands;
     std::vector<uint32_t> shards;

@@ -18,6 +18,7 @@ ballast_library(master_leader
     chunk_owners.cc
     fsck.cc
     heartbeat_handler.cc
+    history_loop.cc
     leader.cc
     maintenance_report.cc
     member.cc

@@ -57,13 +57,14 @@ void ExpiryLoop::ShortenGraces(uint64_t now_ms) {
   constexpr uint64_t kSlackMs = 1000;
   const MasterMachine::Doomed doomed = machine_.SumDoomed();
   if (!grace_ms_.has_value() || shortening_ || doomed.handles == 0 ||
-      doomed.last_due_ms <= now_ms + *grace_ms_ + kSlackMs) {
+      doomed.last_grace_due_ms <= now_ms + *grace_ms_ + kSlackMs) {
     return;
   }
   shortening_ = true;
   ShortenGrace(machine_, proposer_, *grace_ms_, life_.Guard([this](const absl::Status&) {
     shortening_ = false;  // what still waits too long is found again
-  }));
+  }),
+               /*keeps_windows=*/true);
 }
 
 void ExpiryLoop::ProposeFor(const Shard& shard, uint64_t now_ms, uint64_t& handles_left) {

@@ -71,11 +71,13 @@ Leader::Leader(const LeaderContext& context, RaftTerm term)
       default_replicas(*this),
       space(*this),
       expiry(context_.executor, context_.machine, context_.proposer, ExpiryLoop::Options()),
+      history(context_.executor, context_.clock, context_.machine, context_.proposer),
       sender(*this, context_.image_piece_bytes),
       receiver(*this, context_.peers),
       tick_(context_.executor, [this] { Tick(); }) {
   context_.machine.SetObserver(this);
   expiry.Start();
+  history.Start();
   OnRegistryChanged();
   receiver.StepSoon();
   tick_.After(fleet.liveness.limits().tick());
@@ -83,6 +85,7 @@ Leader::Leader(const LeaderContext& context, RaftTerm term)
 
 Leader::~Leader() {
   expiry.Stop();
+  history.Stop();
   context_.machine.SetObserver(nullptr);
 }
 
@@ -103,6 +106,7 @@ void Leader::OnRegistryChanged() {
   if (directory.known()) {
     expiry.SetSessionIdle(directory.settings().session_idle_ms());
     expiry.SetGrace(directory.settings().grace_ms());
+    history.SetDefaultWindow(directory.settings().grace_ms());
   }
   repair.OnRegistryChanged();
   conversions.UpdatePolicy();

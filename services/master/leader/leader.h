@@ -21,6 +21,7 @@
 #include "services/master/leader/expiry_loop.h"
 #include "services/master/leader/fsck.h"
 #include "services/master/leader/heartbeat_handler.h"
+#include "services/master/leader/history_loop.h"
 #include "services/master/leader/maintenance_report.h"
 #include "services/master/leader/placement_view.h"
 #include "services/master/leader/proposer.h"
@@ -144,6 +145,7 @@ class Leader final : public ChunkObserver {
   DefaultReplicasLoop default_replicas;
   SpaceReclaimer space;
   ExpiryLoop expiry;
+  HistoryLoop history;
   ShardSender sender;
   ShardReceiver receiver;
   ChangeFeed change_feed;

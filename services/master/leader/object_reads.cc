@@ -12,7 +12,9 @@
 #include "common/types/limits.h"
 #include "common/types/shard_set.h"
 #include "services/master/leader/stripe_info.h"
+#include "services/master/metadata/as_of_reads.h"
 #include "services/master/metadata/commands.h"
+#include "services/master/metadata/replication_calls.h"
 #include "services/master/metadata/requests.h"
 #include "services/master/metadata/stored_listing.h"
 #include "services/master/metadata/version_reads.h"
@@ -60,19 +62,6 @@ void AddChunks(const MasterMachine& machine, const std::vector<MasterMachine::Ch
 }
 
 size_t PageLimit(uint32_t limit) { return limit == 0 ? kListPageMax : limit; }
-
-// Those that List looks through, as the answer has them.
-std::string ListedShards(const MasterMachine& machine) {
-  ShardSet listed(machine.shard_count());
-  uint32_t count = 0;
-  machine.ForEachShard([&](const Shard& shard) {
-    if (shard.serving()) {
-      listed.Add(shard.id());
-      ++count;
-    }
-  });
-  return count == machine.shard_count() ? std::string() : listed.bytes();
-}
 
 void FillInfo(const Draft& upload, v1::UploadInfo& info) {
   info.set_key(upload.key);
@@ -138,23 +127,50 @@ absl::AnyInvocable<absl::Status()> PlanPage(PageReader read, const Request& requ
 template <typename Request>
 absl::StatusOr<const ObjectRecord*> FindRequested(const MasterMachine& machine,
                                                   const Request& request) {
-  return machine.FindVersion(
-      request.key(), request.has_version_id() ? std::optional(request.version_id()) : std::nullopt);
+  const std::optional<uint64_t> version_id =
+      request.has_version_id() ? std::optional(request.version_id()) : std::nullopt;
+  return request.has_as_of() ? FindAsOf(machine, request.key(), version_id, request.as_of())
+                             : machine.FindVersion(request.key(), version_id);
+}
+
+void Describe(const MasterMachine& machine, const ObjectRecord& object, v1::ObjectInfo& info) {
+  master::FillInfo(object, info);
+  info.set_replication_state(
+      ReplicationStateOf(*machine.FindShard(machine.ShardOf(object.key())), object));
 }
 
 }  // namespace
 
+std::string ListedShards(const MasterMachine& machine) {
+  ShardSet listed(machine.shard_count());
+  uint32_t count = 0;
+  machine.ForEachShard([&](const Shard& shard) {
+    if (shard.serving()) {
+      listed.Add(shard.id());
+      ++count;
+    }
+  });
+  return count == machine.shard_count() ? std::string() : listed.bytes();
+}
+
+absl::AnyInvocable<absl::Status()> PlanListAsOf(const MasterMachine& machine,
+                                                const v1::ListObjectsRequest& request,
+                                                v1::ListObjectsResponse& response) {
+  response.set_shards(ListedShards(machine));
+  return PlanPage(PlanPagesAsOf(machine, request), request, response, "");
+}
+
 absl::Status ReadInfo(const MasterMachine& machine, const v1::StatObjectRequest& request,
                       v1::StatObjectResponse& response) {
   ASSIGN_OR_RETURN(const ObjectRecord* object, FindRequested(machine, request));
-  FillInfo(*object, *response.mutable_object());
+  Describe(machine, *object, *response.mutable_object());
   return absl::OkStatus();
 }
 
 absl::Status ReadObject(const MasterMachine& machine, const PlacementView& view,
                         const v1::GetObjectRequest& request, v1::GetObjectResponse& response) {
   ASSIGN_OR_RETURN(const ObjectRecord* object, FindRequested(machine, request));
-  FillInfo(*object, *response.mutable_object());
+  Describe(machine, *object, *response.mutable_object());
   response.set_inline_data(std::string(object->inline_data()));
   ASSIGN_OR_RETURN(const auto chunks,
                    machine.FindChunks(request.key(), object->generation(),

@@ -47,4 +47,12 @@ void ReadVersions(const MasterMachine& machine, const v1::ListVersionsRequest& r
 void ReadUsage(const MasterMachine& machine, const v1::GetUsageRequest& request,
                v1::GetUsageResponse& response);
 
+// The served shards, in the form of ListObjectsResponse.shards.
+std::string ListedShards(const MasterMachine& machine);
+
+// PlanList for a request with as_of. It is never null, and runs as PlanPagesAsOf's reader does.
+absl::AnyInvocable<absl::Status()> PlanListAsOf(const MasterMachine& machine,
+                                                const v1::ListObjectsRequest& request,
+                                                v1::ListObjectsResponse& response);
+
 }  // namespace ballast::master

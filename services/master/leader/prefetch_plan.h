@@ -15,8 +15,10 @@ inline void PlanPrefetch(const MasterMachine& machine, const mlog::Command& comm
   for (const std::string* key :
        {&command.put_inline().key(), &command.commit().key(), &command.delete_object().key(),
         &command.update_metadata().key(), &command.set_object_lock().key(),
-        &command.set_replication().key()}) {
-    if (!key->empty()) machine.PlanPrefetch(*key, command.version().version_id(), plan);
+        &command.set_replication().key(), &command.restore_deleted().key()}) {
+    if (key->empty()) continue;
+    machine.PlanPrefetch(*key, command.version().version_id(), plan);
+    machine.PlanPendingPrefetch(*key, plan);
   }
 }
 

@@ -18,6 +18,9 @@ namespace {
 
 constexpr absl::Duration kStepMax = absl::Seconds(10);
 constexpr absl::Duration kPause = absl::Milliseconds(1500);
+// For how long after deleted entries were dropped their space may still return, and the least that is worth the wait.
+constexpr absl::Duration kReclaimTime = absl::Seconds(15);
+constexpr uint64_t kReclaimedBytesMin = 65536;
 // Room for the entry's own fields and each command's tag and length.
 constexpr size_t kEntryOverheadBytes = 32;
 constexpr size_t kCommandOverheadBytes = 8;
@@ -88,6 +91,17 @@ void Proposer::Refuse(Done done, absl::Status status) {
   executor_.Post([done = std::move(done), status = std::move(status)]() mutable { done(status); });
 }
 
+absl::Status Proposer::DeferIfReclaiming(absl::Status refusal) {
+  if (ReasonOf(refusal) != v1::REASON_METADATA_FULL) return refusal;
+  const SteadyTime now = clock_.SteadyNow();
+  if (machine_.SumDeletedRecordBytes() > kReclaimedBytesMin) reclaiming_since_ = now;
+  if (!reclaiming_since_.has_value() || now - *reclaiming_since_ > kReclaimTime) return refusal;
+  v1::ErrorDetail detail;
+  detail.set_reason(v1::REASON_OVERLOADED);
+  detail.set_retry_after_ms(500);
+  return MakeError(detail, "deleted objects are being dropped to free space for the metadata");
+}
+
 void Proposer::Propose(mlog::Command command, Done done) {
   if (log_ == nullptr) {
     Refuse(std::move(done), NotServing());
@@ -95,9 +109,12 @@ void Proposer::Propose(mlog::Command command, Done done) {
   }
   if (Grows(command)) {
     if (absl::Status room = log_->room().growth; !room.ok()) {
-      Refuse(std::move(done), std::move(room));
+      Refuse(std::move(done), DeferIfReclaiming(std::move(room)));
       return;
     }
+  }
+  if (command.has_undo() && ReasonOf(log_->room().growth) == v1::REASON_METADATA_FULL) {
+    command.mutable_undo()->set_erases(true);
   }
   if (in_flight_ + waiting_.size() >= kCommandsInFlightMax) {
     v1::ErrorDetail detail;

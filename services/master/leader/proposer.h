@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -67,6 +68,8 @@ class Proposer {
   void Flush();
   void Send(mlog::Entry entry, std::vector<Done> callbacks);
   void Refuse(Done done, absl::Status status);
+  // Turns METADATA_FULL into a retry while dropping deleted entries may make room.
+  absl::Status DeferIfReclaiming(absl::Status refusal);
 
   Executor& executor_;
   Clock& clock_;
@@ -81,6 +84,7 @@ class Proposer {
   std::vector<Waiting> waiting_;
   bool flush_posted_ = false;
   size_t in_flight_ = 0;
+  std::optional<SteadyTime> reclaiming_since_;
 };
 
 }  // namespace ballast::master

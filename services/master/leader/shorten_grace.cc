@@ -24,6 +24,7 @@ struct Shortening {
   uint64_t grace_ms = 0;
   std::vector<Part> parts;
   absl::AnyInvocable<void(absl::Status)> done;
+  bool keeps_windows = false;
 };
 
 void NextRound(const std::shared_ptr<Shortening>& work) {
@@ -37,6 +38,7 @@ void NextRound(const std::shared_ptr<Shortening>& work) {
     mlog::Command& command = commands.emplace_back();
     command.set_shard(part.shard.value());
     command.mutable_shorten_grace()->set_grace_ms(work->grace_ms);
+    command.mutable_shorten_grace()->set_keeps_windows(work->keeps_windows);
     const size_t taken = std::min(part.entries, left);
     left -= taken;
     part.entries -= taken;
@@ -63,8 +65,9 @@ void NextRound(const std::shared_ptr<Shortening>& work) {
 }  // namespace
 
 void ShortenGrace(const MasterMachine& machine, Proposer& proposer, uint64_t grace_ms,
-                  absl::AnyInvocable<void(absl::Status)> done) {
-  auto work = std::make_shared<Shortening>(Shortening{proposer, grace_ms, {}, std::move(done)});
+                  absl::AnyInvocable<void(absl::Status)> done, bool keeps_windows) {
+  auto work = std::make_shared<Shortening>(
+      Shortening{proposer, grace_ms, {}, std::move(done), keeps_windows});
   const uint64_t due_ms = proposer.NowMs() + grace_ms;
   machine.ForEachShard([&](const Shard& shard) {
     const DoomedList& doomed = shard.doomed();

@@ -13,8 +13,8 @@ namespace ballast::master {
 // Logs that what is doomed now in the shards served here waits no longer than `grace_ms` from now
 // on, in as many entries as it takes to keep each one's work below a millisecond. `done` is told
 // the log's first failure, after which some of it may hold already. What is doomed meanwhile may or
-// may not be included. On the executor; machine and proposer outlive it.
+// may not be included. With `keeps_windows`, longer undo windows still hold. On the executor; machine and proposer outlive it.
 void ShortenGrace(const MasterMachine& machine, Proposer& proposer, uint64_t grace_ms,
-                  absl::AnyInvocable<void(absl::Status)> done);
+                  absl::AnyInvocable<void(absl::Status)> done, bool keeps_windows = false);
 
 }  // namespace ballast::master

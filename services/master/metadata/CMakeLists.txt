@@ -1,14 +1,19 @@
 # Pure: the replicated state of a master group and what commands do to it.
 ballast_library(master_metadata
   SOURCES
+    as_of_reads.cc
+    auxiliary_table.cc
     bucket_rules.cc
     chunk_table.cc
     commands.cc
+    deleted_entries.cc
     doomed_list.cc
     draft_table.cc
     event_calls.cc
     event_queues.cc
     heat.cc
+    history_calls.cc
+    history_import.cc
     image_records.cc
     log_schema.cc
     machine_catalog.cc
@@ -21,6 +26,8 @@ ballast_library(master_metadata
     object_list.cc
     object_record.cc
     object_table.cc
+    pending_keys.cc
+    replication_calls.cc
     requests.cc
     results.cc
     session_table.cc
@@ -31,7 +38,11 @@ ballast_library(master_metadata
     shard_moves.cc
     shard_pieces.cc
     shard_rebase.cc
+    shard_receipts.cc
+    shard_replication.cc
+    shard_snapshots.cc
     shard_stripes.cc
+    shard_undo.cc
     shard_updates.cc
     shard_uploads.cc
     shard_versions.cc

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/metadata/bucket_rules.h"
 
+#include <set>
+
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
 #include "common/types/events.h"
+#include "common/types/history.h"
 #include "common/types/key.h"
 #include "common/types/limits.h"
 #include "common/types/reserved_keys.h"
@@ -29,10 +32,39 @@ absl::Status CheckNotifications(const mlog::Notifications& notifications) {
   return absl::OkStatus();
 }
 
+absl::Status CheckSnapshots(const mlog::BucketRules& rules) {
+  std::set<uint64_t> ids = {0};
+  for (const mlog::Snapshots::Snapshot& one : rules.snapshots().snapshots()) {
+    if (ids.size() > kSnapshotsMax || !ids.insert(one.id()).second ||
+        one.name().size() > kSnapshotNameBytesMax ||
+        rules.versioning() != mlog::VERSIONING_ENABLED) {
+      return InvalidArgument(
+          "rules: at most 256 snapshots with different ids are allowed, and they require "
+          "versioning");
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckReplication(const mlog::ReplicationTargets& replication) {
+  std::set<uint64_t> ids = {0};
+  for (const mlog::ReplicationTargets::Target& one : replication.targets()) {
+    if (ids.size() > kReplicationTargetsMax || !ids.insert(one.id()).second ||
+        static_cast<size_t>(one.prefixes_size()) > kTargetPrefixesMax ||
+        replication.ByteSizeLong() > kReplicationTargetsBytesMax) {
+      return InvalidArgument(
+          "rules: at most 8 replication targets with different ids are allowed, with 100 prefixes "
+          "each and 16 KiB in all");
+    }
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 bool RemovesRules(const mlog::BucketRules& rules) {
-  return rules.versioning() == mlog::VERSIONING_UNSPECIFIED && !rules.has_notifications();
+  return rules.versioning() == mlog::VERSIONING_UNSPECIFIED && !rules.has_notifications() &&
+         !rules.has_undo() && !rules.has_snapshots() && !rules.has_replication();
 }
 
 absl::Status CheckBucketName(absl::string_view bucket) {
@@ -59,6 +91,11 @@ absl::Status CheckBucketRules(const mlog::BucketRules& rules) {
     return InvalidArgument(
         "rules: a default retention needs object_lock, a mode and a period of up to 100 years");
   }
+  if (rules.undo().window_ms() > kUndoWindowMsMax) {
+    return InvalidArgument("rules: an undo window has at most 366 days");
+  }
+  RETURN_IF_ERROR(CheckSnapshots(rules));
+  RETURN_IF_ERROR(CheckReplication(rules.replication()));
   return CheckNotifications(rules.notifications());
 }
 

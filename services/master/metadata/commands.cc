@@ -127,6 +127,8 @@ mlog::Command ToCommand(ShardId shard, const v1::UpdateMetadataRequest& request,
   *op.mutable_remove_prefixes() = request.remove_prefixes();
   CopyMetadata(request.metadata(), *op.mutable_metadata());
   if (request.touch()) op.set_modified_unix_ms(context.wall_unix_ms);
+  command.set_wall_unix_ms(context.wall_unix_ms);
+  command.mutable_undo()->set_default_window_ms(context.grace_ms);
   if (request.has_version_id()) command.mutable_version()->set_version_id(request.version_id());
   return command;
 }
@@ -155,6 +157,7 @@ mlog::Command ToCommand(ShardId shard, const v1::PutInlineRequest& request,
   CopyMetadata(request.metadata(), *op.mutable_metadata());
   op.set_modified_unix_ms(context.wall_unix_ms);
   op.set_grace_ms(context.grace_ms);
+  command.mutable_undo()->set_default_window_ms(context.grace_ms);
   CopyNewVersion(request.new_version(), command);
   return command;
 }
@@ -167,6 +170,8 @@ mlog::Command ToCommand(ShardId shard, const v1::DeleteObjectRequest& request,
   op.set_key(request.key());
   CopyPrecondition(request, command, op);
   op.set_grace_ms(request.no_grace() ? 0 : context.grace_ms);
+  command.mutable_undo()->set_default_window_ms(context.grace_ms);
+  command.mutable_undo()->set_erases(request.no_grace());
   command.set_wall_unix_ms(context.wall_unix_ms);
   CopyVersionOptions(request, command);
   return command;
@@ -235,6 +240,22 @@ mlog::Command ToCommand(ShardId shard, const v1::CommitObjectRequest& request,
   CopyMetadata(request.metadata(), *op.mutable_metadata());
   op.set_modified_unix_ms(context.wall_unix_ms);
   op.set_grace_ms(context.grace_ms);
+  command.mutable_undo()->set_default_window_ms(context.grace_ms);
+  CopyNewVersion(request.new_version(), command);
+  return command;
+}
+
+mlog::Command ToCommand(ShardId shard, const v1::RestoreDeletedRequest& request,
+                        const CommandContext& context) {
+  mlog::Command command =
+      Begin(shard, request.request(), mlog::Command::kRestoreDeleted, WithoutIdentity(request));
+  mlog::RestoreDeleted& op = *command.mutable_restore_deleted();
+  op.set_key(request.key());
+  op.set_generation(request.generation());
+  CopyPrecondition(request, command, op);
+  op.set_modified_unix_ms(context.wall_unix_ms);
+  op.set_grace_ms(context.grace_ms);
+  command.mutable_undo()->set_default_window_ms(context.grace_ms);
   CopyNewVersion(request.new_version(), command);
   return command;
 }

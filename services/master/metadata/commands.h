@@ -57,6 +57,8 @@ mlog::Command ToCommand(ShardId shard, const v1::AllocateChunksRequest& request)
 mlog::Command ToCommand(ShardId shard, const v1::SealChunksRequest& request);
 mlog::Command ToCommand(ShardId shard, const v1::CommitObjectRequest& request,
                         const CommandContext& context);
+mlog::Command ToCommand(ShardId shard, const v1::RestoreDeletedRequest& request,
+                        const CommandContext& context);
 mlog::Command ToCommand(ShardId shard, const v1::AbortWriteRequest& request);
 mlog::Command ToCommand(ShardId shard, const v1::UpdateMetadataRequest& request,
                         const CommandContext& context);

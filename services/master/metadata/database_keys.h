@@ -11,13 +11,21 @@
 
 namespace ballast::master {
 
-enum class TableKind : uint32_t { kObjects, kVersions, kNullVersions, kReceived };
-inline constexpr uint32_t kTableKinds = 4;
+enum class TableKind : uint32_t { kObjects, kVersions, kNullVersions, kReceived, kAuxiliary };
+inline constexpr uint32_t kTableKinds = 4;  // for each value of the highest bit
 
-// Identifies the records of one table. Never reused; the remainder by kTableKinds is the kind. 0: none.
+// Identifies the records of one table. Never reused. 0: none.
 using TableId = uint32_t;
+inline constexpr TableId kLaterKindsBit = TableId{1} << 31;
 
-inline TableKind KindOf(TableId table) { return static_cast<TableKind>(table % kTableKinds); }
+inline TableId MakeTableId(uint32_t number, TableKind kind) {
+  const auto index = static_cast<uint32_t>(kind);
+  return (index >= kTableKinds ? kLaterKindsBit : 0) + number * kTableKinds + index % kTableKinds;
+}
+inline uint32_t NumberOf(TableId table) { return (table & ~kLaterKindsBit) / kTableKinds; }
+inline TableKind KindOf(TableId table) {
+  return static_cast<TableKind>(table % kTableKinds + (table >= kLaterKindsBit ? kTableKinds : 0));
+}
 inline bool IsListed(TableKind kind) { return kind <= TableKind::kVersions; }
 
 inline std::string TableIdBytes(TableId table) {

@@ -21,7 +21,24 @@ void DoomedList::Add(DoomedEntry entry) {
   handle_count_ += CountOf(entry.chunks);
   disk_bytes_ += DiskBytes(entry);
   const auto order = std::make_pair(entry.due_ms, entry.generation);
+  if (entry.undo != mlog::Doomed::UNDO_WINDOW) grace_order_.insert(order);
   entries_.emplace(order, std::move(entry));
+}
+
+DoomedEntry DoomedList::Take(Generation generation) {
+  const auto order = std::make_pair(due_of_.extract(generation).mapped(), generation);
+  DoomedEntry entry = std::move(entries_.extract(order).mapped());
+  grace_order_.erase(order);
+  handle_count_ -= CountOf(entry.chunks);
+  disk_bytes_ -= DiskBytes(entry);
+  return entry;
+}
+
+void DoomedList::Reschedule(Generation generation, uint64_t due_ms, mlog::Doomed::Undo undo) {
+  DoomedEntry entry = Take(generation);
+  entry.due_ms = due_ms;
+  entry.undo = undo;
+  Add(std::move(entry));
 }
 
 const DoomedEntry* DoomedList::Find(absl::string_view key, Generation generation) const {
@@ -31,15 +48,18 @@ const DoomedEntry* DoomedList::Find(absl::string_view key, Generation generation
   return entry.key == key ? &entry : nullptr;
 }
 
-void DoomedList::DueBy(uint64_t due_ms) {
+void DoomedList::DueBy(uint64_t due_ms, bool keeps_windows) {
+  const auto bound = std::make_pair(due_ms, kLastGeneration);
   for (size_t i = 0; i < kDueByMax; ++i) {
-    const auto next = entries_.upper_bound({due_ms, kLastGeneration});
+    auto next = entries_.upper_bound(bound);
+    if (keeps_windows) {
+      const auto order = grace_order_.upper_bound(bound);
+      next = order == grace_order_.end() ? entries_.end() : entries_.find(*order);
+    }
     if (next == entries_.end()) return;
-    auto node = entries_.extract(next);
-    node.key().first = due_ms;
-    node.mapped().due_ms = due_ms;
-    due_of_[node.mapped().generation] = due_ms;
-    entries_.insert(std::move(node));
+    const mlog::Doomed::Undo undo = next->second.undo;
+    const bool ends = !keeps_windows && undo != mlog::Doomed::UNDO_UNSPECIFIED;
+    Reschedule(next->second.generation, due_ms, ends ? mlog::Doomed::UNDO_ENDED : undo);
   }
 }
 
@@ -55,6 +75,7 @@ mlog::Doomed DoomedList::ToProto(const DoomedEntry& entry) {
     out.set_count(run.count);
   }
   proto.set_removing(entry.removing);
+  proto.set_undo(entry.undo);
   return proto;
 }
 
@@ -71,6 +92,8 @@ bool DoomedList::Import(const mlog::Doomed& proto, uint64_t last_generation, Chu
   entry.generation = Generation(proto.generation());
   entry.size_bytes = proto.size_bytes();
   entry.removing = proto.removing();
+  entry.undo = proto.undo();
+  if (!mlog::Doomed::Undo_IsValid(entry.undo)) return false;
   const auto order = std::make_pair(entry.due_ms, entry.generation);
   if (!entries_.empty() && entries_.rbegin()->first >= order) return false;
   if (!ValidateKey(entry.key).ok() || proto.generation() == 0 ||

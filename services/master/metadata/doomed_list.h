@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/container/btree_map.h"
+#include "absl/container/btree_set.h"
 #include "absl/strings/string_view.h"
 #include "common/types/ids.h"
 #include "services/master/metadata/chunk_table.h"
@@ -27,6 +28,7 @@ struct DoomedEntry {
   bool removing = false;         // some are gone: no longer readable
   // An estimate, if it is not size_bytes * wanted_replicas. Not replicated.
   std::optional<uint64_t> disk_bytes = std::nullopt;
+  mlog::Doomed::Undo undo = mlog::Doomed::UNDO_UNSPECIFIED;
 };
 
 // DoomedEntry::disk_bytes, judged by the entry's first chunk.
@@ -46,8 +48,16 @@ class DoomedList {
   uint64_t first_due_ms() const { return entries_.begin()->first.first; }
   uint64_t last_due_ms() const { return entries_.rbegin()->first.first; }
 
+  // When the last entry is due that no undo window holds beyond the grace period; 0: there is none.
+  uint64_t last_grace_due_ms() const {
+    return grace_order_.empty() ? 0 : grace_order_.rbegin()->first;
+  }
+
   // Requires: a generation not in the list; at least one chunk.
   void Add(DoomedEntry entry);
+
+  // Requires: a generation in the list.
+  DoomedEntry Take(Generation generation);
 
   // The entry of this key and generation; null if there is none (any more).
   const DoomedEntry* Find(absl::string_view key, Generation generation) const;
@@ -59,14 +69,27 @@ class DoomedList {
 
   // Entries that would be due later become due at `due_ms`: the first kDueByMax of them, so that it
   // takes less than a millisecond however many there are.
-  void DueBy(uint64_t due_ms);
+  // Unless `keeps_windows`, nothing postpones them again.
+  void DueBy(uint64_t due_ms, bool keeps_windows = false);
   static constexpr size_t kDueByMax = 1000;
 
   // Takes up to `handles_max` handles off due entries, earliest due first: fn(uint64_t sequence).
   template <typename Fn>
   void TakeDue(uint64_t now_ms, uint64_t handles_max, Fn&& fn) {
+    TakeDue(now_ms, handles_max, fn, [](const DoomedEntry&) { return uint64_t{0}; });
+  }
+  // The same, but first asks remaining_ms(const DoomedEntry&) about each entry that can be restored. If that is
+  // not 0, the entry is postponed by it, which counts as one handle.
+  template <typename Fn, typename Remaining>
+  void TakeDue(uint64_t now_ms, uint64_t handles_max, Fn&& fn, Remaining&& remaining_ms) {
     while (handles_max > 0 && HasDue(now_ms)) {
       DoomedEntry& entry = entries_.begin()->second;
+      const bool restorable = !entry.removing && entry.undo != mlog::Doomed::UNDO_UNSPECIFIED;
+      if (const uint64_t delay_ms = restorable ? remaining_ms(entry) : 0; delay_ms > 0) {
+        Reschedule(entry.generation, now_ms + delay_ms, mlog::Doomed::UNDO_WINDOW);
+        --handles_max;
+        continue;
+      }
       disk_bytes_ -= DiskBytes(entry);
       entry.removing = true;
       while (handles_max > 0 && !entry.chunks.empty()) {
@@ -76,12 +99,12 @@ class DoomedList {
         --handle_count_;
         if (--run.count == 0) entry.chunks.pop_back();
       }
-      if (entry.chunks.empty()) {
-        due_of_.erase(entry.generation);
-        entries_.erase(entries_.begin());
-      }
+      if (entry.chunks.empty()) Take(entry.generation);
     }
   }
+
+  // Requires: a generation in the list.
+  void Reschedule(Generation generation, uint64_t due_ms, mlog::Doomed::Undo undo);
 
   // --- image ---
   template <typename Fn>
@@ -100,6 +123,7 @@ class DoomedList {
 
   std::map<std::pair<uint64_t, Generation>, DoomedEntry> entries_;  // by (due_ms, generation)
   absl::btree_map<Generation, uint64_t> due_of_;
+  absl::btree_set<std::pair<uint64_t, Generation>> grace_order_;  // of those without UNDO_WINDOW
   uint64_t handle_count_ = 0;
   uint64_t disk_bytes_ = 0;
 };

@@ -80,6 +80,8 @@ class MasterMachine : public StateMachine {
   // What should run before a key, or one of its versions, is read or written, so that this does not wait
   // for a disk. Adds nothing if the records are cached.
   void PlanPrefetch(absl::string_view key, uint64_t version_id, std::vector<Prefetch>& plan) const;
+  // Likewise for what a change of the key reads about replication targets.
+  void PlanPendingPrefetch(absl::string_view key, std::vector<Prefetch>& plan) const;
 
   // --- the group ---
   GroupId group() const { return group_; }
@@ -161,8 +163,11 @@ class MasterMachine : public StateMachine {
     uint64_t disk_bytes = 0;    // that deleting them will free, about
     uint64_t first_due_ms = 0;  // group time; meaningful if there are handles
     uint64_t last_due_ms = 0;
+    uint64_t last_grace_due_ms = 0;  // as in DoomedList
   };
   Doomed SumDoomed() const;
+  // What the records of deleted entries take in the database, about.
+  uint64_t SumDeletedRecordBytes() const;
 
  private:
   // What an image was restored with; 0 for one that was not.

@@ -3,7 +3,9 @@
 
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
+#include "common/types/buckets.h"
 #include "services/master/metadata/master_machine.h"
+#include "services/master/metadata/pending_keys.h"
 
 // The machine's use of its database.
 
@@ -58,6 +60,18 @@ void MasterMachine::PlanPrefetch(absl::string_view key, uint64_t version_id,
   add(shard->objects().PlanPrefetch(key));
   if (version_id != 0) {
     add(shard->versions().records().PlanPrefetch(VersionPosition(key, Generation(version_id))));
+  }
+}
+
+void MasterMachine::PlanPendingPrefetch(absl::string_view key, std::vector<Prefetch>& plan) const {
+  const Shard* const shard = FindShard(ShardOf(key));
+  const mlog::BucketRules* const rules =
+      shard == nullptr || shard->targets().empty() ? nullptr : shard->FindRules(BucketOfKey(key));
+  if (rules == nullptr) return;
+  for (const mlog::ReplicationTargets::Target& target : rules->replication().targets()) {
+    const PendingKeys pending(shard->auxiliary(), shard->targets().at(target.id()));
+    Prefetch prefetch = shard->auxiliary().records().PlanPrefetch(pending.RecordPosition(key));
+    if (prefetch) plan.push_back(std::move(prefetch));
   }
 }
 

@@ -165,6 +165,14 @@ MasterMachine::Counts MasterMachine::Count() const {
   return counts;
 }
 
+uint64_t MasterMachine::SumDeletedRecordBytes() const {
+  uint64_t bytes = 0;
+  for (const auto& [id, slot] : shards_) {
+    if (slot->shard.owned()) bytes += slot->shard.deleted().stored_bytes();
+  }
+  return bytes;
+}
+
 MasterMachine::Doomed MasterMachine::SumDoomed() const {
   Doomed sum;
   for (const auto& [id, slot] : shards_) {
@@ -173,6 +181,7 @@ MasterMachine::Doomed MasterMachine::SumDoomed() const {
     sum.first_due_ms = sum.handles == 0 ? doomed.first_due_ms()
                                         : std::min(sum.first_due_ms, doomed.first_due_ms());
     sum.last_due_ms = std::max(sum.last_due_ms, doomed.last_due_ms());
+    sum.last_grace_due_ms = std::max(sum.last_grace_due_ms, doomed.last_grace_due_ms());
     sum.handles += doomed.handle_count();
     sum.disk_bytes += doomed.disk_bytes();
   }

@@ -2,6 +2,8 @@
 #include "services/master/metadata/object_codec.h"
 
 #include "common/base/check.h"
+#include "google/protobuf/io/coded_stream.h"
+#include "google/protobuf/wire_format_lite.h"
 #include "services/master/metadata/commands.h"
 
 namespace ballast::master {
@@ -21,6 +23,8 @@ void ExportObject(const ObjectRecord& record, mlog::Object& out) {
   out.set_has_version_id(record.version_id() != 0);
   out.set_is_delete_marker(record.is_delete_marker());
   out.set_has_imported_time(record.has_imported_time());
+  if (!record.notes().empty())
+    out.mutable_notes()->assign(record.notes().data(), record.notes().size());
   out.set_noncurrent_unix_ms(record.noncurrent_unix_ms());
   const VersionLock lock = record.lock();
   out.set_retention_mode(lock.mode);
@@ -41,6 +45,26 @@ const ObjectCodec::Values& ObjectCodec::Encode(const ObjectRecord& record) {
   proto_.clear_inline_data();
   CHECK(proto_.SerializeToString(&values_.listing));
   return values_;
+}
+
+ObjectCodec::Origin ObjectCodec::OriginOf(absl::string_view value) {
+  using google::protobuf::internal::WireFormatLite;
+  google::protobuf::io::CodedInputStream in(reinterpret_cast<const uint8_t*>(value.data()),
+                                            static_cast<int>(value.size()));
+  uint64_t generation = 0;
+  uint64_t unix_ms = 0;
+  for (bool more = true; more;) {
+    const uint32_t tag = in.ReadTag();
+    const int field = WireFormatLite::GetTagFieldNumber(tag);
+    if (field == mlog::Object::kGenerationFieldNumber) {
+      more = in.ReadVarint64(&generation);
+    } else if (field == mlog::Object::kModifiedUnixMsFieldNumber) {
+      more = in.ReadVarint64(&unix_ms) && generation == 0;
+    } else {
+      more = tag != 0 && WireFormatLite::SkipField(&in, tag);
+    }
+  }
+  return {Generation(generation), unix_ms};
 }
 
 absl::StatusOr<ObjectRecord> ObjectCodec::Decode(absl::string_view position, bool in_history,
@@ -64,6 +88,7 @@ absl::StatusOr<ObjectRecord> ObjectCodec::Decode(absl::string_view position, boo
   facts_.in_history = in_history;
   facts_.is_delete_marker = proto_.is_delete_marker();
   facts_.has_imported_time = proto_.has_imported_time();
+  facts_.notes = proto_.notes();
   facts_.noncurrent_unix_ms = proto_.noncurrent_unix_ms();
   facts_.lock = {proto_.retention_mode(), proto_.legal_hold(), proto_.retain_until_unix_ms(),
                  proto_.retain_until_clock_ms()};

@@ -29,6 +29,13 @@ class ObjectCodec {
   absl::StatusOr<ObjectRecord> Decode(absl::string_view position, bool in_history, bool is_listing,
                                       absl::string_view value);
 
+  // Reads these from either value without decoding the rest. What is malformed reads as 0.
+  struct Origin {
+    Generation generation;
+    uint64_t modified_unix_ms = 0;
+  };
+  static Origin OriginOf(absl::string_view value);
+
  private:
   mlog::Object proto_;
   ObjectFacts facts_;

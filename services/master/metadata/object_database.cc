@@ -48,9 +48,10 @@ absl::StatusOr<absl::string_view> ObjectDatabase::Restore(absl::string_view imag
   bool valid = true;
   const auto read_id = [&] {
     const uint64_t id = in.Number();
-    valid &= id >= kTableKinds && id / kTableKinds <= tables_created_ &&
-             tables_.insert(static_cast<TableId>(id)).second;
-    return static_cast<TableId>(id);
+    const auto table = static_cast<TableId>(id);
+    valid &= id == table && NumberOf(table) > 0 && NumberOf(table) <= tables_created_ &&
+             KindOf(table) <= TableKind::kAuxiliary && tables_.insert(table).second;
+    return table;
   };
   for (uint64_t left = in.Number(); left > 0 && in.ok(); --left) {
     StoredTable& table = unclaimed_[ShardId(static_cast<uint32_t>(in.Number()))].emplace_back();
@@ -85,8 +86,8 @@ store::CheckpointWriter ObjectDatabase::BeginCheckpoint(const std::vector<OwnedT
 }
 
 TableId ObjectDatabase::CreateTable(TableKind kind) {
-  CHECK_LT(tables_created_, std::numeric_limits<TableId>::max() / kTableKinds);
-  return *tables_.insert(++tables_created_ * kTableKinds + static_cast<uint32_t>(kind)).first;
+  CHECK_LT(tables_created_, NumberOf(std::numeric_limits<TableId>::max()));
+  return *tables_.insert(MakeTableId(++tables_created_, kind)).first;
 }
 
 void ObjectDatabase::DropTable(TableId table) { dropped_.push_back(table); }

@@ -49,6 +49,7 @@ ObjectRecord::ObjectRecord(const ObjectFacts& facts) {
   header.is_delete_marker = facts.is_delete_marker;
   header.omits_value = facts.omits_value;
   header.has_imported_time = facts.has_imported_time;
+  header.has_notes = !facts.notes.empty();
   header.has_trailer = facts.noncurrent_unix_ms != 0 || facts.lock != VersionLock{};
   for (const auto& [name, value] : facts.metadata) {
     header.metadata_bytes +=
@@ -56,6 +57,7 @@ ObjectRecord::ObjectRecord(const ObjectFacts& facts) {
   }
   const size_t bytes = sizeof(Header) + header.run_count * sizeof(Run) + header.key_bytes +
                        (has_value ? facts.size_bytes : 0) + header.metadata_bytes +
+                       (header.has_notes ? sizeof(uint32_t) + facts.notes.size() : 0) +
                        (header.has_trailer ? sizeof(Trailer) : 0);
   block_ = new char[bytes];
   new (block_) Header(header);
@@ -70,13 +72,16 @@ ObjectRecord::ObjectRecord(const ObjectFacts& facts) {
   };
   append(position);
   if (has_value) append(facts.inline_data);
+  const auto append_with_length = [&append](const std::string& text) {
+    const auto length = static_cast<uint32_t>(text.size());
+    append({reinterpret_cast<const char*>(&length), sizeof(length)});
+    append(text);
+  };
   for (const auto& [name, value] : facts.metadata) {
-    for (const std::string* text : {&name, &value}) {
-      const auto length = static_cast<uint32_t>(text->size());
-      append({reinterpret_cast<const char*>(&length), sizeof(length)});
-      append(*text);
-    }
+    append_with_length(name);
+    append_with_length(value);
   }
+  if (header.has_notes) append_with_length(facts.notes);
   if (header.has_trailer) {
     const Trailer trailer{facts.noncurrent_unix_ms, facts.lock};
     std::memcpy(out, &trailer, sizeof(trailer));
@@ -127,6 +132,13 @@ MetadataList ObjectRecord::metadata() const {
   return list;
 }
 
+absl::string_view ObjectRecord::notes() const {
+  if (!header().has_notes) return {};
+  uint32_t length;
+  std::memcpy(&length, block_ + NotesOffset(), sizeof(length));
+  return {block_ + NotesOffset() + sizeof(length), length};
+}
+
 ObjectFacts ObjectRecord::ToFacts() const {
   return {.key = std::string(key()),
           .generation = generation(),
@@ -145,7 +157,8 @@ ObjectFacts ObjectRecord::ToFacts() const {
           .noncurrent_unix_ms = noncurrent_unix_ms(),
           .lock = lock(),
           .omits_value = header().omits_value,
-          .has_imported_time = has_imported_time()};
+          .has_imported_time = has_imported_time(),
+          .notes = std::string(notes())};
 }
 
 }  // namespace ballast::master

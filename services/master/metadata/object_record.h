@@ -41,6 +41,7 @@ struct ObjectFacts {
   // Of a new entry, and not stored: when the previous one becomes noncurrent.
   uint64_t supersedes_unix_ms = 0;
   bool needs_unique_id = false;  // likewise
+  std::string notes = "";        // a serialized master_log.EntryNotes
 };
 
 // Where an entry is in a version table: behind its key, and behind the key's newer entries.
@@ -78,6 +79,7 @@ class ObjectRecord {
   absl::Span<const Run> chunks() const;
   uint64_t chunk_count() const { return CountOf(chunks()); }
   MetadataList metadata() const;
+  absl::string_view notes() const;
   ObjectFacts ToFacts() const;
   ObjectRecord Copy() const;
   uint64_t version_id() const { return header().has_version_id ? header().generation : 0; }
@@ -99,7 +101,7 @@ class ObjectRecord {
   friend class ObjectTable;
   explicit ObjectRecord(char* block) : block_(block) {}
   // The block: Header, runs, position, inline data, then (u32 length, bytes) twice for each metadata
-  // entry, and a Trailer unless that is all zero.
+  // entry, (u32 length, bytes) of the notes unless they are empty, and a Trailer unless that is all zero.
   struct Header {
     uint64_t generation;
     uint64_t size_bytes;
@@ -117,6 +119,7 @@ class ObjectRecord {
     bool has_trailer : 1;
     bool omits_value : 1;
     bool has_imported_time : 1;
+    bool has_notes : 1;
   };
   struct Trailer {
     uint64_t noncurrent_unix_ms = 0;
@@ -126,8 +129,11 @@ class ObjectRecord {
   const Header& header() const { return *reinterpret_cast<const Header*>(block_); }
   size_t InlineBytes() const { return is_inline() && !header().omits_value ? size_bytes() : 0; }
   size_t KeyOffset() const { return sizeof(Header) + header().run_count * sizeof(Run); }
+  size_t NotesOffset() const {
+    return KeyOffset() + header().key_bytes + InlineBytes() + header().metadata_bytes;
+  }
   size_t BlockBytes() const {
-    return KeyOffset() + header().key_bytes + InlineBytes() + header().metadata_bytes +
+    return NotesOffset() + (header().has_notes ? sizeof(uint32_t) + notes().size() : 0) +
            (header().has_trailer ? sizeof(Trailer) : 0);
   }
 

@@ -10,6 +10,7 @@
 #include "common/base/crc32c.h"
 #include "common/base/status_macros.h"
 #include "common/routing/shard_router.h"
+#include "common/types/buckets.h"
 #include "common/types/error.h"
 #include "common/types/key.h"
 #include "common/types/limits.h"
@@ -70,6 +71,15 @@ absl::Status CheckPlacement(uint32_t chunk_count, uint32_t chunk_bytes,
 
 absl::Status CheckLimit(uint32_t limit) {
   return limit > kListPageMax ? InvalidArgument("limit is over 1000") : absl::OkStatus();
+}
+
+absl::Status CheckWithinBucket(absl::string_view prefix, absl::string_view start_after) {
+  if (absl::StrContains(start_after, '\0') || absl::StrContains(prefix, '\0')) {
+    return InvalidArgument("prefix and start_after must not contain NUL");
+  }
+  return CheckBucketName(BucketOfKey(prefix)).ok()
+             ? absl::OkStatus()
+             : InvalidArgument("prefix must begin with a bucket and a slash");
 }
 
 absl::Status CheckDraft(uint64_t draft_id) {
@@ -227,7 +237,33 @@ static absl::Status CheckListing(const Request& request) {
   return CheckLimit(request.limit());
 }
 
-absl::Status Check(const v1::ListObjectsRequest& request) { return CheckListing(request); }
+absl::Status Check(const v1::ListObjectsRequest& request) {
+  if (request.has_as_of())
+    RETURN_IF_ERROR(CheckWithinBucket(request.prefix(), request.start_after()));
+  return CheckListing(request);
+}
+
+absl::Status Check(const v1::ListDeletedRequest& request) {
+  RETURN_IF_ERROR(ValidatePrefix(request.prefix()));
+  RETURN_IF_ERROR(CheckWithinBucket(request.prefix(), request.start_after()));
+  if (request.start_after().size() > kKeyBytesMax)
+    return InvalidArgument("start_after is over 1152 bytes");
+  return CheckLimit(request.limit());
+}
+
+absl::Status Check(const v1::RestoreDeletedRequest& request, uint32_t shard_count) {
+  RETURN_IF_ERROR(CheckLock(request.new_version().lock()));
+  RETURN_IF_ERROR(ValidateKey(request.key()));
+  if (request.generation() == 0) return InvalidArgument("generation is missing");
+  return CheckIdentity(request.request(), ShardOfKey(request.key(), shard_count));
+}
+
+absl::Status Check(const v1::GetHistoryRequest& request) {
+  if (static_cast<size_t>(request.buckets_size()) > kUsageBucketsMax)
+    return InvalidArgument("buckets: more than 100");
+  for (const std::string& bucket : request.buckets()) RETURN_IF_ERROR(CheckBucketName(bucket));
+  return absl::OkStatus();
+}
 
 absl::Status Check(const v1::ListVersionsRequest& request) {
   if (absl::StrContains(request.start_after(), '\0') || absl::StrContains(request.prefix(), '\0')) {

@@ -43,6 +43,9 @@ absl::Status Check(const v1::RaiseWriteEpochRequest& request);
 absl::Status Check(const v1::ListVersionsRequest& request);
 absl::Status Check(const v1::SetObjectLockRequest& request, uint32_t shard_count);
 absl::Status Check(const v1::GetUsageRequest& request);
+absl::Status Check(const v1::ListDeletedRequest& request);
+absl::Status Check(const v1::RestoreDeletedRequest& request, uint32_t shard_count);
+absl::Status Check(const v1::GetHistoryRequest& request);
 absl::Status Check(const v1::SetReplicationRequest& request, uint32_t shard_count);
 
 // Bytes that the answers to all begin_write of a checked batch may have.

@@ -34,10 +34,17 @@ bool NeedsRequest(mlog::Command::OpCase op) {
     case mlog::Command::kFinishPart:
     case mlog::Command::kUpdateMetadata:
     case mlog::Command::kSetObjectLock:
+    case mlog::Command::kRestoreDeleted:
       return true;
     default:
       return false;
   }
+}
+
+uint64_t WallClockOf(const mlog::Command& command) {
+  return std::max({command.wall_unix_ms(), command.put_inline().modified_unix_ms(),
+                   command.commit().modified_unix_ms(),
+                   command.restore_deleted().modified_unix_ms()});
 }
 
 uint64_t SaturatingAdd(uint64_t a, uint64_t b) {
@@ -52,7 +59,8 @@ Shard::Shard(ShardId id, uint32_t shard_count, std::shared_ptr<ObjectDatabase> d
       database_(std::move(database)),
       received_(database_, TableKind::kReceived),
       objects_(database_, TableKind::kObjects),
-      versions_(database_) {
+      versions_(database_),
+      auxiliary_(database_) {
   CHECK_LT(id.value(), shard_count);
 }
 
@@ -63,6 +71,8 @@ mlog::Result Shard::Apply(const mlog::Command& command, uint64_t now_ms) {
 
 mlog::Result Shard::ApplyAnyway(const mlog::Command& command, uint64_t now_ms, uint64_t exact_ms) {
   lock_clock_ms_ = exact_ms + lock_clock_offset_ms_;
+  command_ = &command;
+  command_unix_ms_ = WallClockOf(command);
   if (!NeedsRequest(command.op_case())) return Execute(command, now_ms);
   if (!command.has_request() || ChunkHandle(command.request().session_id()).shard() != id_) {
     return Refusal(v1::REASON_INVALID_ARGUMENT, "request.session_id is not of the key's shard");
@@ -114,15 +124,24 @@ mlog::Result Shard::Execute(const mlog::Command& command, uint64_t now_ms) {
         if (draft != nullptr && draft->due_ms() <= now_ms) EndDraft(draft->id, false);
       }
       return {};
-    case mlog::Command::kRemoveDoomed: {
-      const uint64_t handles_max =
-          std::min<uint64_t>(command.remove_doomed().handles_max(), kRemoveDoomedMax);
-      doomed_.TakeDue(now_ms, handles_max, [this](uint64_t sequence) { EraseChunk(sequence); });
+    case mlog::Command::kRemoveDoomed:
+      RemoveDoomed(std::min<uint64_t>(command.remove_doomed().handles_max(), kRemoveDoomedMax),
+                   now_ms);
       return {};
-    }
     case mlog::Command::kShortenGrace:
-      doomed_.DueBy(SaturatingAdd(now_ms, command.shorten_grace().grace_ms()));
+      doomed_.DueBy(SaturatingAdd(now_ms, command.shorten_grace().grace_ms()),
+                    command.shorten_grace().keeps_windows());
       return {};
+    case mlog::Command::kRestoreDeleted:
+      return RestoreDeleted(command, now_ms);
+    case mlog::Command::kExpireDeleted:
+      ExpireDeleted(command.expire_deleted(), now_ms);
+      return {};
+    case mlog::Command::kScanForTarget:
+      ScanForTarget(command.scan_for_target());
+      return {};
+    case mlog::Command::kAcknowledgePending:
+      return AcknowledgePending(command.acknowledge_pending());
     case mlog::Command::kUpdateLocations:
       return UpdateLocations(command.update_locations());
     case mlog::Command::kTrim:
@@ -215,9 +234,11 @@ mlog::Result Shard::PutInline(const mlog::Command& command, uint64_t now_ms) {
   return AddEntry(std::move(facts), op.grace_ms(), now_ms);
 }
 
-void Shard::Doom(const ObjectRecord& object, uint64_t grace_ms, uint64_t now_ms) {
+void Shard::Doom(const ObjectRecord& object, uint64_t grace_ms, uint64_t now_ms,
+                 mlog::Doomed::Undo undo) {
   if (object.chunks().empty()) return;
   DoomedEntry entry;
+  entry.undo = undo;
   entry.due_ms = SaturatingAdd(now_ms, grace_ms);
   entry.key = std::string(object.key());
   entry.generation = object.generation();

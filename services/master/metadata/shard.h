@@ -10,12 +10,16 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "common/types/error.h"
 #include "common/types/ids.h"
 #include "common/types/limits.h"
+#include "services/master/metadata/as_of.h"
+#include "services/master/metadata/auxiliary_table.h"
 #include "services/master/metadata/chunk_table.h"
+#include "services/master/metadata/deleted_entries.h"
 #include "services/master/metadata/doomed_list.h"
 #include "services/master/metadata/draft_table.h"
 #include "services/master/metadata/event_queues.h"
@@ -27,6 +31,8 @@
 #include "services/master/metadata/version_table.h"
 
 namespace ballast::master {
+
+class PendingKeysWriter;
 
 // One shard of the metadata: all its replicated state, and what each command does to it.
 //
@@ -120,6 +126,26 @@ class Shard {
   const SessionTable& sessions() const { return sessions_; }
   const TrimSet& trims() const { return trims_; }
   const EventQueues& events() const { return events_; }
+  const AuxiliaryTable& auxiliary() const { return auxiliary_; }
+  const DeletedEntries& deleted() const { return deleted_; }
+  // Replication targets by id, with removed ones that still have records.
+  const std::map<uint64_t, mlog::TargetState>& targets() const { return targets_; }
+  // Null if the bucket has none.
+  const mlog::BucketRules* FindRules(absl::string_view bucket) const;
+  // The lock clock at a group time.
+  uint64_t ClockAt(uint64_t now_ms) const { return now_ms + lock_clock_offset_ms_; }
+  // The key's newest entry at that moment, even if it is a marker or was hidden. Null if it had none.
+  const ObjectRecord* FindEntryAt(absl::string_view key, const Moment& moment) const;
+  // Visits the key's entries, newest first, down to a generation. The records live only during the call.
+  void ForEachEntry(absl::string_view key, uint64_t lowest_generation,
+                    absl::FunctionRef<void(const ObjectRecord&)> visit) const;
+  // Whether the target's rule selects the key.
+  bool Selects(const mlog::TargetState& target, absl::string_view key) const;
+  // Every entry of the bucket that was removed here after this time can be restored.
+  uint64_t UndoCompleteFrom(absl::string_view bucket, uint64_t unix_ms,
+                            uint64_t default_window_ms) const;
+  // The bucket's own undo window, also while a deleted bucket has entries here.
+  std::optional<uint64_t> UndoWindowOf(absl::string_view bucket) const;
   // Handles for conversions in progress: the end of each run, by its first sequence.
   const std::map<uint64_t, uint64_t>& reserved() const { return reserved_; }
   // How default_replicas of the registry with this version applies here.
@@ -178,7 +204,7 @@ class Shard {
   template <typename Self>
   static auto TablesOf(Self& shard) {
     return std::array{&shard.objects_, &shard.versions_.records_, &shard.versions_.null_entries_,
-                      &shard.received_};
+                      &shard.received_, &shard.auxiliary_.records_};
   }
 
   // `exact_ms` is for the lock clock. It differs from `now_ms` only in the replay of another group's
@@ -222,7 +248,58 @@ class Shard {
   void RemoveEntry(const ObjectRecord& entry, uint64_t grace_ms, uint64_t now_ms);
   // Stores an entry in the table that `in_history` names, in the place of its earlier facts.
   void StoreEntry(ObjectFacts facts);
+  // shard_undo.cc
+  // Dooms the chunks of an entry that is about to be removed, and keeps its record if its bucket does.
+  void Retire(const ObjectRecord& entry, bool replaced, uint64_t grace_ms, uint64_t now_ms);
+  // What a RestoreDeleted would restore: the record's generation, and the entry with its chunks.
+  // No entry: it is the key's newest one already. OBJECT_NOT_FOUND.
+  struct Restorable {
+    Generation generation;
+    std::optional<ObjectFacts> entry;
+  };
+  absl::StatusOr<Restorable> FindRestorable(const mlog::RestoreDeleted& op) const;
+  mlog::Result RestoreDeleted(const mlog::Command& command, uint64_t now_ms);
+  void ExpireDeleted(const mlog::ExpireDeleted& op, uint64_t now_ms);
+  void RemoveDoomed(uint64_t handles_max, uint64_t now_ms);
+  // Fills in the shard's own fields of `rules`, which are about to replace the bucket's.
+  void AdoptUndoWindow(mlog::BucketRules& rules);
+  // shard_snapshots.cc
+  // Likewise.
+  void AdoptSnapshots(mlog::BucketRules& rules) const;
+  // OBJECT_LOCKED if a snapshot shows the entry.
+  absl::Status CheckNotInSnapshot(const ObjectRecord& entry) const;
+  // The key's newest entry has stopped being that (1), or has become it again (-1).
+  void CountHeld(const ObjectRecord& entry, int change);
+  // shard_replication.cc
+  using TargetVisitor =
+      absl::FunctionRef<void(const mlog::ReplicationTargets::Target&, mlog::TargetState&)>;
+  // Visits the targets that select the key.
+  void ForEachTarget(absl::string_view key, TargetVisitor visit);
+  // INVALID_ARGUMENT if an id is another bucket's, or that of a removed target.
+  absl::Status CheckTargets(const mlog::BucketRules& rules) const;
+  // For rules that are about to replace the bucket's.
+  void AdoptTargets(const mlog::BucketRules& rules);
+  bool IsDelivered(const ObjectRecord& entry);
+  // These three are called before the change is stored. `replaced` may be null.
+  void QueueNewEntry(ObjectFacts& facts, const ObjectRecord* replaced);
+  void QueueChange(ObjectFacts& facts, bool rewritten);
+  void QueueRemoval(const ObjectRecord& entry);
+  void ScanForTarget(const mlog::ScanForTarget& op);
+  // shard_receipts.cc
+  mlog::Result AcknowledgePending(const mlog::AcknowledgePending& op);
+  void AcknowledgeKey(const mlog::AcknowledgePending::Key& done, mlog::TargetState& target,
+                      PendingKeysWriter& pending);
+  // Replaces or, without `receipt`, removes the entry's receipt of a target. False if there is no such entry.
+  bool SetReceipt(absl::string_view key, Generation generation, uint64_t target,
+                  const mlog::EntryNotes::Receipt* receipt);
+  // Sets the record's lowest generation and bytes from the key's entries. False if none is undelivered.
+  bool FindUndelivered(absl::string_view key, const mlog::TargetState& target,
+                       mlog::PendingRecord& record) const;
   // shard_events.cc
+  bool IsExpiry() const {
+    return command_->has_delete_object() &&
+           command_->event_origin().type() == mlog::EVENT_TYPE_EXPIRY;
+  }
   // Execute, and queues the events of the change. EVENT_QUEUE_FULL, before anything has changed.
   mlog::Result ExecuteWithEvents(const mlog::Command& command, uint64_t now_ms);
   // shard_updates.cc
@@ -306,7 +383,8 @@ class Shard {
   void EndDraft(DraftId id, bool keep_chunks);
   void EraseChunk(uint64_t sequence);
   // Its chunks, if any, become doomed. Does not remove the object.
-  void Doom(const ObjectRecord& object, uint64_t grace_ms, uint64_t now_ms);
+  void Doom(const ObjectRecord& object, uint64_t grace_ms, uint64_t now_ms,
+            mlog::Doomed::Undo undo = mlog::Doomed::UNDO_UNSPECIFIED);
 
   ShardId id_;
   uint32_t shard_count_;
@@ -332,7 +410,9 @@ class Shard {
   int64_t time_offset_ms_ = 0;
   int64_t lock_clock_offset_ms_ = 0;
   uint64_t retained_until_clock_ms_ = 0;
-  uint64_t lock_clock_ms_ = 0;  // of the command that is being applied
+  uint64_t lock_clock_ms_ = 0;              // of the command that is being applied
+  const mlog::Command* command_ = nullptr;  // that is being applied
+  uint64_t command_unix_ms_ = 0;            // its leader's wall clock
   std::map<std::string, mlog::BucketRules, std::less<>> rules_;  // by bucket
   ObjectTable objects_;
   VersionTable versions_;
@@ -343,6 +423,9 @@ class Shard {
   std::map<uint64_t, uint64_t> reserved_;
   SessionTable sessions_;
   EventQueues events_;
+  AuxiliaryTable auxiliary_;
+  DeletedEntries deleted_;
+  std::map<uint64_t, mlog::TargetState> targets_;
 };
 
 struct Shard::Imported {

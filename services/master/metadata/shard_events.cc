@@ -36,6 +36,8 @@ std::optional<NotifiedChange> ChangeOf(const mlog::Command& command) {
     const bool has_parts = !command.commit().part_ids().empty();
     return written(command.commit(), has_parts ? mlog::EVENT_TYPE_MULTIPART : mlog::EVENT_TYPE_PUT);
   }
+  if (command.has_restore_deleted())
+    return written(command.restore_deleted(), mlog::EVENT_TYPE_PUT);
   // Only a copy of an object onto itself changes its date.
   if (command.update_metadata().has_modified_unix_ms()) {
     return written(command.update_metadata(), mlog::EVENT_TYPE_COPY);
@@ -90,6 +92,11 @@ mlog::Result Shard::ExecuteWithEvents(const mlog::Command& command, uint64_t now
   if (command.has_delete_object() && AddsMarker(command)) {
     change->type = change->type == mlog::EVENT_TYPE_EXPIRY ? mlog::EVENT_TYPE_EXPIRY_MARKER
                                                            : mlog::EVENT_TYPE_DELETE_MARKER;
+  }
+  if (command.has_restore_deleted()) {
+    const absl::StatusOr<Restorable> found = FindRestorable(command.restore_deleted());
+    if (!found.ok() || !found->entry.has_value()) return Execute(command, now_ms);
+    if (found->entry->is_delete_marker) change->type = mlog::EVENT_TYPE_DELETE_MARKER;
   }
   const std::vector<const mlog::Subscription*> selected =
       subscribed ? SelectSubscriptions(rules->second, *change)

@@ -92,14 +92,22 @@ std::unique_ptr<ShardPieces> Shard::BeginPieces(const ImageStamp& stamp, bool wi
       tail.Append(record);
     }
   }
+  for (const auto& [bucket, state] : deleted_.states()) {
+    *record.mutable_undo_state() = state;
+    tail.Append(record);
+  }
+  for (const auto& [id, state] : targets_) {
+    *record.mutable_target_state() = state;
+    tail.Append(record);
+  }
   if (!with_tables) {
     const ObjectTable none;
     return std::make_unique<ShardPieces>(std::move(head), none, none, chunks_, std::move(tail),
                                          none, 0);
   }
-  return std::make_unique<ShardPieces>(std::move(head), objects_, versions_.records(), chunks_,
-                                       std::move(tail), received_,
-                                       received_.size() == 0 ? 0 : move_.received_bytes);
+  return std::make_unique<ShardPieces>(
+      std::move(head), objects_, versions_.records(), chunks_, std::move(tail), received_,
+      received_.size() == 0 ? 0 : move_.received_bytes, auxiliary_.records());
 }
 
 }  // namespace ballast::master

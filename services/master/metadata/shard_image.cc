@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
 #include <limits>
 #include <utility>
 
@@ -10,6 +11,7 @@
 #include "common/types/limits.h"
 #include "services/master/metadata/bucket_rules.h"
 #include "services/master/metadata/commands.h"
+#include "services/master/metadata/history_import.h"
 #include "services/master/metadata/image_records.h"
 #include "services/master/metadata/shard.h"
 #include "services/master/metadata/shard_reading.h"
@@ -22,9 +24,13 @@ namespace {
 
 // Records come in ascending rank.
 int RankOf(int kind) {
-  if (kind == mlog::ImageRecord::kVersion) return 2 * mlog::ImageRecord::kObject + 1;
-  if (kind == mlog::ImageRecord::kEvent) return 2 * mlog::ImageRecord::kReceived - 1;
-  return kind == mlog::ImageRecord::kBucketRules ? 2 * mlog::ImageRecord::kSession + 1 : 2 * kind;
+  using Record = mlog::ImageRecord;
+  static constexpr int kOrder[] = {Record::kShardHeader, Record::kObject,    Record::kVersion,
+                                   Record::kAuxiliary,   Record::kChunkPage, Record::kDraft,
+                                   Record::kDoomed,      Record::kTrim,      Record::kSession,
+                                   Record::kBucketRules, Record::kEvent,     Record::kUndoState,
+                                   Record::kTargetState, Record::kReceived};
+  return static_cast<int>(std::find(std::begin(kOrder), std::end(kOrder), kind) - kOrder);
 }
 
 bool ImportVersionFacts(const mlog::Object& proto, bool in_history, ObjectFacts& facts) {
@@ -32,6 +38,8 @@ bool ImportVersionFacts(const mlog::Object& proto, bool in_history, ObjectFacts&
   facts.in_history = in_history;
   facts.is_delete_marker = proto.is_delete_marker();
   facts.has_imported_time = proto.has_imported_time();
+  facts.notes = proto.notes();
+  if (!facts.notes.empty() && !mlog::EntryNotes().ParseFromString(facts.notes)) return false;
   facts.noncurrent_unix_ms = proto.noncurrent_unix_ms();
   facts.lock = {proto.retention_mode(), proto.legal_hold(), proto.retain_until_unix_ms(),
                 proto.retain_until_clock_ms()};
@@ -86,6 +94,7 @@ class Shard::Importer {
   Runs runs_;
   std::vector<std::pair<uint64_t, StripeLayout>> stripes_;  // by chunk; not linked yet
   ObjectFacts last_;  // of the latest object; its memory is used again
+  HistoryImport history_;
   uint64_t next_sequence_ = 1;
   uint64_t received_bytes_ = 0;
   int last_case_ = mlog::ImageRecord::kShardHeader;
@@ -304,7 +313,8 @@ bool Shard::Importer::ImportTrim(const mlog::TrimRecord& proto) {
 }
 
 bool Shard::Importer::ImportRecord(const mlog::ImageRecord& record) {
-  if (of_checkpoint_ && (record.has_object() || record.has_version() || record.has_received())) {
+  if (of_checkpoint_ && (record.has_object() || record.has_version() || record.has_received() ||
+                         record.has_auxiliary())) {
     return false;
   }
   switch (record.record_case()) {
@@ -316,6 +326,12 @@ bool Shard::Importer::ImportRecord(const mlog::ImageRecord& record) {
       return ImportRules(record.bucket_rules());
     case mlog::ImageRecord::kEvent:
       return shard_.events_.Import(record.event(), shard_.last_generation_);
+    case mlog::ImageRecord::kAuxiliary:
+      return history_.ImportRecord(record.auxiliary(), shard_.auxiliary_);
+    case mlog::ImageRecord::kUndoState:
+      return shard_.deleted_.Import(record.undo_state());
+    case mlog::ImageRecord::kTargetState:
+      return HistoryImport::ImportTarget(record.target_state(), shard_.targets_);
     case mlog::ImageRecord::kChunkPage:
       return ImportPage(record.chunk_page());
     case mlog::ImageRecord::kDraft:
@@ -391,6 +407,10 @@ absl::Status Shard::Importer::AdoptTables() {
 absl::Status Shard::Importer::Finish() {
   if (!LinkStripes()) return Damaged("a stripe is inconsistent");
   RETURN_IF_ERROR(of_checkpoint_ ? AdoptTables() : CheckOwners());
+  if (!HistoryImport::MatchesRules(shard_.targets_, shard_.rules_) ||
+      (!of_checkpoint_ && !history_.MatchesCounts(shard_.deleted_, shard_.targets_))) {
+    return Damaged("deleted entries or pending keys do not match their counters");
+  }
   shard_.chunks_.ClearMarks();
   shard_.chunks_.Shrink();
   return absl::OkStatus();
@@ -429,7 +449,8 @@ absl::Status Shard::Reading::Take() {
     ended_ = has_times_ = true;
     return absl::OkStatus();
   }
-  has_times_ = !record_.has_object() && !record_.has_version() && !record_.has_chunk_page();
+  has_times_ = !record_.has_object() && !record_.has_version() && !record_.has_auxiliary() &&
+               !record_.has_chunk_page();
   return has_times_ ? absl::OkStatus() : importer_->Import(record_);
 }
 

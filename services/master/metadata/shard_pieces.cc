@@ -45,15 +45,16 @@ ShardPieces::ShardPieces(ImageWriter head, const ObjectTable& objects, const Chu
 
 ShardPieces::ShardPieces(ImageWriter head, const ObjectTable& objects, const ObjectTable& versions,
                          const ChunkTable& chunks, ImageWriter tail, const ObjectTable& received,
-                         uint64_t received_bytes)
+                         uint64_t received_bytes, const ObjectTable& auxiliary)
     : writer_(std::move(head)),
       objects_(std::in_place, objects),
       versions_(std::in_place, versions),
+      auxiliary_(std::in_place, auxiliary),
       chunks_(std::in_place, chunks),
       tail_(std::move(tail)),
       received_(received),
       received_bytes_left_(received_bytes),
-      objects_left_(objects.size() + versions.size()),
+      objects_left_(objects.size() + versions.size() + auxiliary.size()),
       chunks_left_(chunks.size()) {}
 
 uint64_t ShardPieces::BytesLeft() const {
@@ -73,8 +74,13 @@ absl::StatusOr<std::string> ShardPieces::TryNext(size_t bytes) {
   mlog::ImageRecord record;
   const auto has_room = [&] { return writer_.size() < bytes; };
   const auto append = [&](const ObjectRecord& object) {
-    ExportObject(object,
-                 object.in_history() ? *record.mutable_version() : *record.mutable_object());
+    if (objects_.has_value() || versions_.has_value()) {
+      ExportObject(object,
+                   object.in_history() ? *record.mutable_version() : *record.mutable_object());
+    } else {
+      record.mutable_auxiliary()->set_position(std::string(object.position()));
+      record.mutable_auxiliary()->set_value(std::string(object.inline_data()));
+    }
     const size_t before = writer_.size();
     writer_.Append(record);
     object_bytes_ += writer_.size() - before;
@@ -82,12 +88,12 @@ absl::StatusOr<std::string> ShardPieces::TryNext(size_t bytes) {
     --objects_left_;
     return has_room();
   };
-  for (std::optional<ObjectCut>* const cut : {&objects_, &versions_}) {
+  for (std::optional<ObjectCut>* const cut : {&objects_, &versions_, &auxiliary_}) {
     if (!has_room() || !cut->has_value()) continue;
     ASSIGN_OR_RETURN(const bool all, (*cut)->TryRead(append));
     if (all) cut->reset();
   }
-  while (has_room() && !objects_.has_value() && !versions_.has_value() && chunks_.has_value()) {
+  while (has_room() && !auxiliary_.has_value() && chunks_.has_value()) {
     if (!chunks_->ReadPage([this](uint64_t sequence, const ChunkRecord& chunk) {
           AppendChunk(sequence, chunk);
         })) {

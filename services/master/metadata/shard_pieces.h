@@ -16,7 +16,7 @@
 
 namespace ballast::master {
 
-// Values of ShardHeader.format. The image in a checkpoint has no objects, versions or received pieces.
+// Values of ShardHeader.format. The image in a checkpoint has no records of tables.
 inline constexpr uint32_t kShardImageFormat = 1;
 inline constexpr uint32_t kShardCheckpointFormat = 2;
 
@@ -35,7 +35,7 @@ class ShardPieces : public ImagePieces {
               ImageWriter tail, const ReceivedPieces& received);
   ShardPieces(ImageWriter head, const ObjectTable& objects, const ObjectTable& versions,
               const ChunkTable& chunks, ImageWriter tail, const ObjectTable& received,
-              uint64_t received_bytes);
+              uint64_t received_bytes, const ObjectTable& auxiliary = {});
 
   std::string Next(size_t bytes) override;
   absl::StatusOr<std::string> TryNext(size_t bytes) override;
@@ -48,6 +48,7 @@ class ShardPieces : public ImagePieces {
   ImageWriter writer_;
   std::optional<ObjectCut> objects_;  // none: all were read
   std::optional<ObjectCut> versions_;
+  std::optional<ObjectCut> auxiliary_;
   std::optional<ChunkCut> chunks_;
   v1::master_log::ImageRecord page_;  // of chunks; incomplete
   uint64_t next_sequence_ = 0;        // that its next column stands for

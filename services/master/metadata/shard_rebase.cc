@@ -90,6 +90,9 @@ mlog::ImageRecord AsMarker(const mlog::Object& object) {
   marker.set_has_version_id(object.has_version_id());
   marker.set_is_inline(true);
   marker.set_is_delete_marker(true);
+  mlog::EntryNotes notes;
+  notes.set_never_sent(true);  // a copy elsewhere may be the only one left
+  marker.set_notes(notes.SerializeAsString());
   return record;
 }
 
@@ -138,7 +141,8 @@ absl::StatusOr<std::string> RebaseShard(absl::string_view image, const ShardHist
       keep(record.object().chunks());  // they may be intact on an absent disk
       deleted[record.object().generation()] = AsDeleted(record.object());
       markers[record.object().key()] = AsMarker(record.object());
-    } else if (record.has_bucket_rules() || record.has_event()) {
+    } else if (record.has_bucket_rules() || record.has_event() || record.has_undo_state() ||
+               record.has_target_state()) {
       rules.Append(record);
     } else if (!record.has_trim() && !record.has_session()) {
       body.Append(record);
@@ -146,6 +150,7 @@ absl::StatusOr<std::string> RebaseShard(absl::string_view image, const ShardHist
   }
   for (auto& [generation, doomed] : deleted) {
     doomed.set_due_ms(header.group_time_ms());
+    if (doomed.undo() != mlog::Doomed::UNDO_UNSPECIFIED) doomed.set_undo(mlog::Doomed::UNDO_ENDED);
     *record.mutable_doomed() = std::move(doomed);
     body.Append(record);
   }

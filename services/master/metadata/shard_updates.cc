@@ -6,6 +6,7 @@
 #include "absl/strings/match.h"
 #include "common/types/buckets.h"
 #include "services/master/metadata/commands.h"
+#include "services/master/metadata/entry_notes.h"
 #include "services/master/metadata/shard.h"
 
 // Changes that leave an object's bytes alone, and the conditions that order writes against them.
@@ -18,6 +19,7 @@ absl::string_view TargetKey(const mlog::Command& command) {
   if (command.has_put_inline()) return command.put_inline().key();
   if (command.has_commit()) return command.commit().key();
   if (command.has_delete_object()) return command.delete_object().key();
+  if (command.has_restore_deleted()) return command.restore_deleted().key();
   return command.update_metadata().key();
 }
 
@@ -77,6 +79,13 @@ mlog::Result Shard::UpdateMetadata(const mlog::Command& command) {
   absl::StatusOr<MetadataList> metadata = MergedMetadata(std::move(facts.metadata), op.metadata());
   if (!metadata.ok()) return Refusal(metadata.status());
   facts.metadata = *std::move(metadata);
+  if (op.has_modified_unix_ms() && command.has_undo()) {
+    mlog::EntryNotes notes = NotesOf(*object);
+    if (notes.first_modified_unix_ms() == 0)
+      notes.set_first_modified_unix_ms(facts.modified_unix_ms);
+    facts.notes = notes.SerializeAsString();
+  }
+  QueueChange(facts, /*rewritten=*/!ChangesOnlyTagsOrAcl(op));
   if (op.has_modified_unix_ms()) {
     facts.modified_unix_ms = std::max(op.modified_unix_ms(), facts.modified_unix_ms + 1);
   }

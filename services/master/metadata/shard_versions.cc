@@ -61,15 +61,39 @@ mlog::Result Shard::SetBucketRules(const mlog::BucketRules& op) {
   if (absl::Status status = CheckBucketRules(op); !status.ok()) return Refusal(status);
   const auto known = rules_.find(op.bucket());
   if (known != rules_.end() && known->second.revision() >= op.revision()) return {};
+  if (!RemovesRules(op) && known == rules_.end() && rules_.size() >= kVersionedBucketsMax) {
+    return Refusal(v1::REASON_INVALID_ARGUMENT,
+                   "at most 10000 buckets can be versioned or have notifications, replication or "
+                   "an undo window");
+  }
+  if (absl::Status status = CheckTargets(op); !status.ok()) return Refusal(status);
+  AdoptTargets(op);
   if (RemovesRules(op)) {
     rules_.erase(op.bucket());
-  } else if (known == rules_.end() && rules_.size() >= kVersionedBucketsMax) {
-    return Refusal(v1::REASON_INVALID_ARGUMENT,
-                   "at most 10000 buckets can be versioned or have notifications");
-  } else {
-    rules_[op.bucket()] = op;
+    return {};
   }
+  mlog::BucketRules rules = op;
+  AdoptUndoWindow(rules);
+  AdoptSnapshots(rules);
+  rules_[op.bucket()] = std::move(rules);
   return {};
+}
+
+const mlog::BucketRules* Shard::FindRules(absl::string_view bucket) const {
+  const auto it = rules_.find(bucket);
+  return it == rules_.end() ? nullptr : &it->second;
+}
+
+void Shard::ForEachEntry(absl::string_view key, uint64_t lowest_generation,
+                         absl::FunctionRef<void(const ObjectRecord&)> visit) const {
+  const auto visit_from_lowest = [&](const ObjectRecord& entry) {
+    if (entry.generation().value() >= lowest_generation) visit(entry);
+    return entry.generation().value() > lowest_generation;
+  };
+  const ObjectRecord* const current = objects_.Find(key);
+  if (current != nullptr && !visit_from_lowest(*current)) return;
+  if (versions_.records().UsageOf(BucketOfKey(key)).records == 0) return;
+  versions_.records().Scan(std::string(key) + '\0', "", visit_from_lowest);
 }
 
 const ObjectRecord* Shard::FindEntry(absl::string_view key,
@@ -127,12 +151,14 @@ mlog::Result Shard::AddEntry(ObjectFacts facts, uint64_t grace_ms, uint64_t now_
   facts.generation = Generation(last_generation_);
   facts.in_history = facts.is_delete_marker;
   const ObjectRecord* const null_entry = facts.has_version_id ? nullptr : FindEntry(facts.key, 0);
-  if (null_entry != nullptr) Doom(*null_entry, grace_ms, now_ms);
+  QueueNewEntry(facts, null_entry);
+  if (null_entry != nullptr) Retire(*null_entry, /*replaced=*/true, grace_ms, now_ms);
   const bool replaces_current = null_entry != nullptr && !null_entry->in_history();
   if (null_entry != nullptr && !replaces_current) versions_.Erase(*null_entry);
   const ObjectRecord* const previous = replaces_current ? nullptr : FindEntry(facts.key, {});
   // After a null marker is gone, the entry before it has long been noncurrent.
   if (previous != nullptr && previous->noncurrent_unix_ms() == 0) {
+    CountHeld(*previous, 1);
     ObjectFacts older = previous->ToFacts();
     older.noncurrent_unix_ms = std::max<uint64_t>(facts.supersedes_unix_ms, 1);
     versions_.Put(std::move(older));
@@ -152,7 +178,8 @@ mlog::Result Shard::AddEntry(ObjectFacts facts, uint64_t grace_ms, uint64_t now_
 void Shard::RemoveEntry(const ObjectRecord& entry, uint64_t grace_ms, uint64_t now_ms) {
   const std::string key(entry.key());
   const bool was_newest = entry.noncurrent_unix_ms() == 0;
-  Doom(entry, grace_ms, now_ms);
+  QueueRemoval(entry);
+  Retire(entry, /*replaced=*/false, grace_ms, now_ms);
   if (entry.in_history()) {
     versions_.Erase(entry);
   } else {
@@ -160,6 +187,7 @@ void Shard::RemoveEntry(const ObjectRecord& entry, uint64_t grace_ms, uint64_t n
   }
   const ObjectRecord* const next = was_newest ? versions_.Newest(key) : nullptr;
   if (next == nullptr) return;
+  CountHeld(*next, -1);
   ObjectFacts facts = next->ToFacts();
   facts.noncurrent_unix_ms = 0;
   facts.in_history = facts.is_delete_marker;
@@ -216,6 +244,9 @@ mlog::Result Shard::Delete(const mlog::Command& command, uint64_t now_ms) {
   if (command.has_version() && target != nullptr && !MeetsExpiry(*target, options)) {
     return Refusal(v1::REASON_GENERATION_MISMATCH, "the expiry condition does not hold");
   }
+  if (target != nullptr && IsExpiry() && !IsDelivered(*target)) {
+    return Refusal(v1::REASON_GENERATION_MISMATCH, "the entry has not been replicated yet");
+  }
   const uint64_t generation = target == nullptr ? 0 : target->generation().value();
   mlog::Result result;
   if (adds_marker) {
@@ -229,6 +260,7 @@ mlog::Result Shard::Delete(const mlog::Command& command, uint64_t now_ms) {
     const absl::Status unlocked = CheckUnlocked(target->lock(), LockTimeAt(command.wall_unix_ms()),
                                                 options.bypass_governance());
     if (!unlocked.ok()) return Refusal(unlocked);
+    if (absl::Status status = CheckNotInSnapshot(*target); !status.ok()) return Refusal(status);
     result.set_version_id(target->version_id());
     result.set_delete_marker(target->is_delete_marker());
     RemoveEntry(*target, op.grace_ms(), now_ms);
@@ -250,6 +282,7 @@ mlog::Result Shard::SetObjectLock(const mlog::Command& command) {
   result.set_version_id(target->version_id());
   ObjectFacts facts = target->ToFacts();
   facts.lock = *lock;
+  QueueChange(facts, /*rewritten=*/false);
   StoreEntry(std::move(facts));
   return result;
 }

@@ -58,7 +58,20 @@ void StoredListing::SkipFolder(absl::string_view folder) {
   }
 }
 
-absl::StatusOr<ListPage> StoredListing::List(const ListQuery& query) {
+void StoredListing::SkipVersions(absl::string_view key) {
+  constexpr int kStepsMax = 8;  // a seek costs about as much
+  store::Cursor& cursor = *sources_.back().cursor;
+  if (sources_.back().kind != TableKind::kVersions) return;
+  const auto is_of_key = [&] {
+    return cursor.valid() && KeyOfVersionPosition(PositionOfListingKey(cursor.key())) == key;
+  };
+  for (int steps = 0; is_of_key(); ++steps) {
+    if (steps == kStepsMax) return cursor.Seek(ListingPrefix(TableKind::kVersions, key) + '\1');
+    cursor.Next();
+  }
+}
+
+absl::string_view StoredListing::Seek(const ListQuery& query) {
   const absl::string_view after = query.after_position.empty() ? query.after : query.after_position;
   for (Source& source : sources_) {
     // Beyond a NUL, the key of an object's entry has its table, which does not compare with a position.
@@ -71,6 +84,45 @@ absl::StatusOr<ListPage> StoredListing::List(const ListQuery& query) {
       SkipFolder(folder);
     }
   }
+  return after;
+}
+
+absl::StatusOr<ListPage> StoredListing::ListAt(
+    const ListQuery& query, const absl::flat_hash_map<TableId, Moment>& moments) {
+  const absl::string_view after = Seek(query);
+  const auto storage = std::make_shared<PageStorage>();
+  ListPage page{.entries = {}, .more = false, .storage = storage};
+  while (Source* const source = Least(after)) {
+    store::Cursor& cursor = *source->cursor;
+    const Moment& moment = moments.at(TableOfListingKey(cursor.key()));
+    const absl::string_view position = PositionOfListingKey(cursor.key());
+    const bool in_history = source->kind == TableKind::kVersions;
+    const ObjectCodec::Origin origin = ObjectCodec::OriginOf(cursor.value());
+    if (!moment.Existed(origin.generation, origin.modified_unix_ms)) {
+      cursor.Next();
+      continue;
+    }
+    ASSIGN_OR_RETURN(ObjectRecord record,
+                     codec_.Decode(position, in_history, /*is_listing=*/true, cursor.value()));
+    if (!in_history) cursor.Next();
+    SkipVersions(record.key());
+    if (!moment.Shows(record)) continue;
+    page.more = page.entries.size() == query.limit;
+    if (page.more) break;
+    if (const absl::string_view folder = FolderOf(record.key(), query); !folder.empty()) {
+      page.entries.push_back({storage->folders.emplace_back(folder)});
+      SkipFolder(storage->folders.back());
+    } else {
+      const ObjectRecord& stored = storage->records.emplace_back(std::move(record));
+      page.entries.push_back({stored.key(), &stored});
+    }
+  }
+  for (const Source& source : sources_) RETURN_IF_ERROR(source.cursor->status());
+  return page;
+}
+
+absl::StatusOr<ListPage> StoredListing::List(const ListQuery& query) {
+  const absl::string_view after = Seek(query);
   const auto storage = std::make_shared<PageStorage>();
   ListPage page{.entries = {}, .more = false, .storage = storage};
   while (Source* const source = Least(after)) {

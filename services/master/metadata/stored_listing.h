@@ -4,9 +4,11 @@
 #include <memory>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "absl/status/statusor.h"
 #include "common/store/ordered_store.h"
+#include "services/master/metadata/as_of.h"
 #include "services/master/metadata/object_list.h"
 
 namespace ballast::master {
@@ -23,6 +25,10 @@ class StoredListing {
 
   // Requires: the prefix is that of the constructor. DATA_LOSS if the database is damaged.
   absl::StatusOr<ListPage> List(const ListQuery& query);
+  // The same for the objects of a past moment, which each table has its own of. The query has an after_position
+  // behind all entries of its key. It reads past all keys that the moment does not show.
+  absl::StatusOr<ListPage> ListAt(const ListQuery& query,
+                                  const absl::flat_hash_map<TableId, Moment>& moments);
 
  private:
   struct Source {
@@ -33,6 +39,9 @@ class StoredListing {
   // The source whose entry comes next; null at the end. Skips other tables and positions up to `after`.
   Source* Least(absl::string_view after);
   void SkipFolder(absl::string_view folder);
+  void SkipVersions(absl::string_view key);
+  // Returns the position after which the page starts.
+  absl::string_view Seek(const ListQuery& query);
 
   std::shared_ptr<store::OrderedStore> store_;  // outlives the cursors
   absl::flat_hash_set<TableId> tables_;

@@ -2,6 +2,8 @@
 #include "services/master/metadata/version_commands.h"
 
 #include "common/types/events.h"
+#include "common/types/history.h"
+#include "services/master/metadata/entry_notes.h"
 #include "services/master/metadata/results.h"
 
 namespace ballast::master {
@@ -18,6 +20,35 @@ void CopyOrigin(const v1::EventOrigin& origin, mlog::EventOrigin& copy) {
   copy.set_principal(bounded(origin.principal()));
   copy.set_source_address(bounded(origin.source_address()));
   copy.set_request_id(bounded(origin.request_id()));
+}
+
+void CopyHistoryRules(const v1::BucketRules& rules, mlog::BucketRules& copy) {
+  if (rules.has_undo()) copy.mutable_undo();
+  if (rules.undo().has_window_ms()) copy.mutable_undo()->set_window_ms(rules.undo().window_ms());
+  if (rules.has_snapshots()) copy.mutable_snapshots();
+  for (const v1::Snapshots::Snapshot& one : rules.snapshots().snapshots()) {
+    mlog::Snapshots::Snapshot& snapshot = *copy.mutable_snapshots()->add_snapshots();
+    snapshot.set_id(one.id());
+    snapshot.set_name(one.name());
+  }
+  if (rules.has_replication()) copy.mutable_replication();
+  for (const v1::ReplicationTargets::Target& one : rules.replication().targets()) {
+    mlog::ReplicationTargets::Target& target = *copy.mutable_replication()->add_targets();
+    target.set_id(one.id());
+    *target.mutable_prefixes() = one.prefixes();
+    target.set_only_new(one.only_new());
+    target.set_permanent_deletes(one.permanent_deletes());
+  }
+}
+
+void FillNotes(const mlog::EntryNotes& notes, v1::ObjectInfo& info) {
+  info.set_first_modified_unix_ms(notes.first_modified_unix_ms());
+  for (const mlog::EntryNotes::Receipt& one : notes.receipts()) {
+    v1::Receipt& receipt = *info.add_receipts();
+    receipt.set_target(one.target());
+    receipt.set_remote_version_id(one.remote_version_id());
+    receipt.set_skipped(one.skipped());
+  }
 }
 
 }  // namespace
@@ -75,6 +106,7 @@ mlog::BucketRules ToRules(const v1::SetBucketRulesRequest& request) {
   rules.set_object_lock(request.rules().object_lock());
   rules.set_default_mode(static_cast<mlog::RetentionMode>(request.rules().default_mode()));
   rules.set_default_retention_ms(request.rules().default_retention_ms());
+  CopyHistoryRules(request.rules(), rules);
   if (!request.rules().has_notifications()) return rules;
   mlog::Notifications& notifications = *rules.mutable_notifications();
   for (const v1::Subscription& one : request.rules().notifications().subscriptions()) {
@@ -90,9 +122,13 @@ mlog::BucketRules ToRules(const v1::SetBucketRulesRequest& request) {
 
 void FitVersionOptions(FeatureLevel level, mlog::Command& command) {
   constexpr FeatureLevel kUniqueIdsLevel = 7;
-  if (level >= kUniqueIdsLevel &&
-      (command.has_put_inline() || command.has_commit() || command.has_delete_object())) {
+  if (level >= kUniqueIdsLevel && (command.has_put_inline() || command.has_commit() ||
+                                   command.has_delete_object() || command.has_restore_deleted())) {
     command.mutable_version()->set_unique_id(true);
+  }
+  if (level < kHistoryLevel) {
+    command.clear_undo();
+    if (command.has_shorten_grace()) command.mutable_shorten_grace()->clear_keeps_windows();
   }
   if (level < kEventsLevel) command.clear_event_origin();
   if (level >= kVersionsLevel) return;
@@ -109,6 +145,7 @@ void FillVersionInfo(const ObjectRecord& object, v1::ObjectInfo& info) {
   info.set_version_id(object.version_id());
   info.set_is_delete_marker(object.is_delete_marker());
   info.set_noncurrent_unix_ms(object.noncurrent_unix_ms());
+  if (!object.notes().empty()) FillNotes(NotesOf(object), info);
   const VersionLock lock = object.lock();
   if (lock == VersionLock{}) return;
   info.mutable_lock()->set_legal_hold(static_cast<v1::LegalHold>(lock.legal_hold));

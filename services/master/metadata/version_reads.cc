@@ -29,16 +29,6 @@ Generation ResumeBelow(const Shard* shard, const v1::ListVersionsRequest& reques
   return null_entry != nullptr ? null_entry->generation() : Generation(UINT64_MAX);
 }
 
-std::vector<const ObjectTable*> ServedTables(const MasterMachine& machine) {
-  std::vector<const ObjectTable*> tables;
-  machine.ForEachShard([&](const Shard& shard) {
-    if (!shard.serving()) return;
-    tables.push_back(&shard.objects());
-    if (shard.versions().records().size() > 0) tables.push_back(&shard.versions().records());
-  });
-  return tables;
-}
-
 // Where a page starts within the entries of start_after.
 struct Start {
   std::string position;
@@ -65,6 +55,16 @@ void Prepend(const ObjectRecord& object, size_t limit, ListPage& page) {
 }
 
 }  // namespace
+
+std::vector<const ObjectTable*> ServedTables(const MasterMachine& machine) {
+  std::vector<const ObjectTable*> tables;
+  machine.ForEachShard([&](const Shard& shard) {
+    if (!shard.serving()) return;
+    tables.push_back(&shard.objects());
+    if (shard.versions().records().size() > 0) tables.push_back(&shard.versions().records());
+  });
+  return tables;
+}
 
 ListPage ListVersions(const MasterMachine& machine, const v1::ListVersionsRequest& request,
                       size_t limit) {

@@ -13,6 +13,9 @@
 
 namespace ballast::master {
 
+// The object tables, and the version tables that have records.
+std::vector<const ObjectTable*> ServedTables(const MasterMachine& machine);
+
 // Up to `limit` entries, which live until the next Apply. Their order is that of ListVersions.
 ListPage ListVersions(const MasterMachine& machine, const v1::ListVersionsRequest& request,
                       size_t limit);

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/master/leader/history_loop.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/time/time.h"
+#include "common/base/byte_units.h"
+#include "common/types/error.h"
+#include "common/types/history.h"
+#include "services/master/leader/propose_all.h"
+
+namespace ballast::master {
+namespace {
+
+constexpr absl::Duration kHistoryTick = absl::Seconds(1);
+// Each handles up to 256 records, so a round takes some milliseconds to apply.
+constexpr size_t kHistoryCommandsMax = 8;
+// Deleted entries are dropped in batches, up to this much after their window.
+constexpr uint64_t kExpiryDelayMs = 5000;
+// A first copy finds no more keys while a shard has this many that are not failing.
+constexpr uint64_t kScanAheadKeys = 1024;
+// Deleted entries give way when the metadata's disk has less free space than they take, and less than this.
+constexpr uint64_t kAmpleFreeBytes = GiB(1);
+
+}  // namespace
+
+void HistoryLoop::Start() {
+  if (!std::exchange(running_, true)) Arm();
+}
+
+void HistoryLoop::Stop() {
+  if (std::exchange(running_, false)) executor_.Cancel(timer_);
+}
+
+void HistoryLoop::Arm() {
+  timer_ = executor_.RunAfter(kHistoryTick, [this] {
+    if (!running_) return;
+    RunRound();
+    Arm();
+  });
+}
+
+bool HistoryLoop::NeedsSpace() const {
+  const ReplicatedLog::Room room = proposer_.log()->room();
+  if (ReasonOf(room.growth) == v1::REASON_METADATA_FULL) return true;
+  // A log that has not measured its disk yet reports 0.
+  return room.free_bytes != 0 &&
+         room.free_bytes < std::min(kAmpleFreeBytes, machine_.SumDeletedRecordBytes());
+}
+
+void HistoryLoop::PlanFor(const Shard& shard, bool needs_space,
+                          std::vector<mlog::Command>& commands) {
+  const auto add = [&]() -> mlog::Command& {
+    mlog::Command& command = commands.emplace_back();
+    command.set_shard(shard.id().value());
+    command.set_wall_unix_ms(static_cast<uint64_t>(absl::ToUnixMillis(clock_.WallNow())));
+    return command;
+  };
+  const DeletedEntries& deleted = shard.deleted();
+  const bool ends_all = needs_space && deleted.stored_bytes() > 0;
+  if (default_window_ms_.has_value() && !deleted.states().empty() &&
+      (ends_all ||
+       deleted.HasDue(shard.ClockAt(proposer_.NowMs()), *default_window_ms_, kExpiryDelayMs))) {
+    mlog::ExpireDeleted& expire = *add().mutable_expire_deleted();
+    expire.set_default_window_ms(*default_window_ms_);
+    expire.set_all(ends_all);
+  }
+  for (const auto& [id, target] : shard.targets()) {
+    const bool scans = target.scan() != mlog::TargetState::SCAN_UNSPECIFIED &&
+                       target.keys() - target.failing_keys() < kScanAheadKeys;
+    if (!scans && !target.removed()) continue;
+    add().mutable_scan_for_target()->set_target(id);
+    if (commands.size() >= kHistoryCommandsMax) return;
+  }
+}
+
+void HistoryLoop::RunRound() {
+  if (proposing_ || !running_ || !proposer_.leading() || proposer_.feature_level() < kHistoryLevel)
+    return;
+  const bool needs_space = NeedsSpace();
+  std::vector<mlog::Command> commands;
+  for (uint32_t looked = 0;
+       looked < machine_.shard_count() && commands.size() < kHistoryCommandsMax; ++looked) {
+    const Shard* const shard = machine_.FindShard(next_);
+    next_ = ShardId((next_.value() + 1) % machine_.shard_count());
+    // The next owner of a shard that is leaving does its work.
+    if (shard != nullptr && shard->owned()) PlanFor(*shard, needs_space, commands);
+  }
+  if (commands.empty()) return;
+  proposing_ = true;
+  ProposeAll(proposer_, std::move(commands), life_.Guard([this](const ProposedResults& results) {
+    proposing_ = false;
+    if (absl::c_all_of(results,
+                       [](const auto& result) { return result.ok() && result->code() == 0; }))
+      RunRound();
+  }));
+}
+
+}  // namespace ballast::master

@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "common/raft/level_rules.h"
+#include "common/types/error.h"
+#include "common/types/history.h"
+#include "services/master/leader/object_reads.h"
+#include "services/master/leader/propose_all.h"
+#include "services/master/master_service_calls.h"
+#include "services/master/metadata/as_of_reads.h"
+#include "services/master/metadata/history_calls.h"
+#include "services/master/metadata/replication_calls.h"
+#include "services/master/metadata/requests.h"
+
+// Deleted entries, snapshots, and replication to other stores.
+
+namespace ballast::master {
+
+template <typename Work>
+grpc::ServerUnaryReactor* MasterService::WithHistory(Context* context, const absl::Status& checked,
+                                                     Work work) {
+  return AsLeader(context, checked, [this, work = std::move(work)](UnaryAnswer answer) mutable {
+    const absl::Status level = CheckRequiredLevel(kHistoryLevel, proposer_.log()->state());
+    if (!level.ok()) return answer.Finish(level);
+    work(std::move(answer));
+  });
+}
+
+void MasterService::ScanBehindBarrier(UnaryAnswer answer, absl::AnyInvocable<Prefetch()> plan) {
+  rpcs_.BehindBarrier(std::move(answer),
+                      [this, plan = std::move(plan)](UnaryAnswer behind) mutable {
+                        if (const absl::Status leading = CheckLeading(); !leading.ok())
+                          return behind.Finish(leading);
+                        auto run = [this, work = plan(), behind = std::move(behind)]() mutable {
+                          const absl::Status status = work();
+                          status.ok() ? behind.Finish(status) : FailRead(std::move(behind), status);
+                        };
+                        run_read_&& HasStoredTables(machine_) ? run_read_(std::move(run)) : run();
+                      });
+}
+
+grpc::ServerUnaryReactor* MasterService::ListDeleted(Context* context,
+                                                     const v1::ListDeletedRequest* request,
+                                                     v1::ListDeletedResponse* response) {
+  return WithHistory(context, Check(*request), [this, request, response](UnaryAnswer answer) {
+    ScanBehindBarrier(std::move(answer), [this, request, response] {
+      response->set_shards(ListedShards(machine_));
+      return PlanDeletedPage(machine_, *request, *response);
+    });
+  });
+}
+
+grpc::ServerUnaryReactor* MasterService::RestoreDeleted(Context* context,
+                                                        const v1::RestoreDeletedRequest* request,
+                                                        v1::RestoreDeletedResponse* response) {
+  absl::Status checked = Check(*request, machine_.shard_count());
+  checked.Update(CheckSettingsKnown());
+  return Mutate(
+      context, checked,
+      [&] { return ToCommand(machine_.ShardOf(request->key()), *request, ContextNow()); },
+      [response](const mlog::Result& result) {
+        response->set_generation(result.generation());
+        response->set_version_id(result.version_id());
+        return absl::OkStatus();
+      });
+}
+
+grpc::ServerUnaryReactor* MasterService::GetHistory(Context* context,
+                                                    const v1::GetHistoryRequest* request,
+                                                    v1::GetHistoryResponse* response) {
+  absl::Status checked = Check(*request);
+  checked.Update(CheckSettingsKnown());
+  return WithHistory(context, checked, [this, request, response](UnaryAnswer answer) {
+    ReadBehindBarrier(std::move(answer), [this, request, response] {
+      const CommandContext now = ContextNow();
+      ReadHistory(machine_, *request, now.wall_unix_ms, now.grace_ms, *response);
+      response->set_shards(ListedShards(machine_));
+      return absl::OkStatus();
+    });
+  });
+}
+
+grpc::ServerUnaryReactor* MasterService::GetReplicationBacklog(
+    Context* context, const v1::GetReplicationBacklogRequest* request,
+    v1::GetReplicationBacklogResponse* response) {
+  return WithHistory(context, Check(*request), [this, request, response](UnaryAnswer answer) {
+    // Before the barrier, which covers only what was acknowledged when it began.
+    response->set_unix_ms(ContextNow().wall_unix_ms);
+    ReadBehindBarrier(std::move(answer), [this, request, response] {
+      ReadReplicationBacklog(machine_, *request, *response);
+      response->set_shards(ListedShards(machine_));
+      return absl::OkStatus();
+    });
+  });
+}
+
+// Behind a barrier, because a deposed leader could return a deletion that a later write has cancelled.
+grpc::ServerUnaryReactor* MasterService::FetchPendingKeys(
+    Context* context, const v1::FetchPendingKeysRequest* request,
+    v1::FetchPendingKeysResponse* response) {
+  const auto read = [this, request, response] {
+    const std::string target = absl::StrCat(request->target());
+    if (request->releases()) {
+      target_reservations_.Release(target, request->caller());
+      return absl::OkStatus();
+    }
+    if (request->caller() != 0) {
+      response->set_reserved(
+          target_reservations_.Reserve(target, request->caller(), clock_.SteadyNow()));
+      if (!response->reserved()) return absl::OkStatus();
+    }
+    ReadPendingKeys(machine_, *request, ContextNow().wall_unix_ms, *response);
+    return absl::OkStatus();
+  };
+  return WithHistory(context, Check(*request), [this, request, read](UnaryAnswer answer) {
+    AfterPrefetch(PlanPendingPrefetch(machine_, *request), std::move(answer),
+                  [this, read](UnaryAnswer loaded) { ReadBehindBarrier(std::move(loaded), read); });
+  });
+}
+
+grpc::ServerUnaryReactor* MasterService::AcknowledgePendingKeys(
+    Context* context, const v1::AcknowledgePendingKeysRequest* request,
+    v1::AcknowledgePendingKeysResponse* /*response*/) {
+  return WithHistory(context, Check(*request), [this, request](UnaryAnswer answer) {
+    ProposeAll(proposer_, PlanAcknowledgement(machine_, *request, ContextNow().wall_unix_ms),
+               [this, answer = std::move(answer)](const ProposedResults& results) mutable {
+                 for (const absl::StatusOr<mlog::Result>& result : results) {
+                   if (!result.ok()) return answer.Finish(rpcs_.WithHint(result.status()));
+                 }
+                 answer.Finish(absl::OkStatus());
+               });
+  });
+}
+
+}  // namespace ballast::master

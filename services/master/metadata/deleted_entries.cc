@@ -1,0 +1,243 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/master/metadata/deleted_entries.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "common/types/buckets.h"
+#include "common/types/history.h"
+#include "common/types/key.h"
+#include "common/types/limits.h"
+#include "services/master/metadata/object_codec.h"
+
+namespace ballast::master {
+namespace {
+
+constexpr size_t kAgeSuffixBytes = 16;
+
+std::string RecordPosition(absl::string_view key, Generation generation) {
+  return absl::StrCat(DeletedEntries::kRecordPrefix, VersionPosition(key, generation));
+}
+
+std::string AgePrefix(absl::string_view bucket) {
+  return absl::StrCat(DeletedEntries::kAgePrefix, bucket, "/");
+}
+
+std::string AgePosition(absl::string_view key, uint64_t clock_ms, Generation generation) {
+  return absl::StrCat(AgePrefix(BucketOfKey(key)), OrderedBytes(clock_ms),
+                      OrderedBytes(generation.value()));
+}
+
+uint64_t WindowOf(const mlog::UndoState& state, uint64_t default_window_ms) {
+  return state.has_window_ms() ? state.window_ms() : default_window_ms;
+}
+
+void NoteLost(mlog::UndoState& state, uint64_t unix_ms) {
+  state.set_lost_until_unix_ms(std::max(state.lost_until_unix_ms(), unix_ms));
+}
+
+bool HasEndedRecords(const mlog::UndoState& state) {
+  return state.records() > 0 && state.oldest_clock_ms() < state.ended_clock_ms();
+}
+
+}  // namespace
+
+absl::StatusOr<ObjectRecord> DeletedEntries::EntryOf(absl::string_view key,
+                                                     const mlog::DeletedRecord& record) {
+  return ObjectCodec().Decode(key, /*in_history=*/false,
+                              /*is_listing=*/record.restored_generation() != 0, record.object());
+}
+
+const mlog::UndoState* DeletedEntries::FindState(absl::string_view bucket) const {
+  const auto it = states_.find(bucket);
+  return it == states_.end() ? nullptr : &it->second;
+}
+
+std::optional<mlog::DeletedRecord> DeletedEntries::Find(const AuxiliaryTable& table,
+                                                        absl::string_view key,
+                                                        Generation generation) const {
+  if (BucketOfKey(key).empty() || FindState(BucketOfKey(key)) == nullptr) return std::nullopt;
+  return table.Find<mlog::DeletedRecord>(RecordPosition(key, generation));
+}
+
+mlog::UndoState* DeletedEntries::StateFor(absl::string_view bucket, RemovalTime time,
+                                          std::optional<uint64_t> window_ms) {
+  auto it = states_.find(bucket);
+  if (it == states_.end()) {
+    if (!window_ms.has_value() && states_.size() >= kDefaultBucketsMax) {
+      NoteLost(states_[""], time.unix_ms);
+      return nullptr;
+    }
+    it = states_.emplace(bucket, mlog::UndoState()).first;
+    it->second.set_bucket(it->first);
+  }
+  mlog::UndoState& state = it->second;
+  if (state.records() == 0 || time.clock_ms < state.oldest_clock_ms()) {
+    state.set_oldest_clock_ms(time.clock_ms);
+  }
+  SetWindow(bucket, window_ms);
+  return &state;
+}
+
+void DeletedEntries::SetWindow(absl::string_view bucket, std::optional<uint64_t> window_ms) {
+  const auto it = states_.find(bucket);
+  if (it == states_.end()) return;
+  it->second.clear_window_ms();
+  if (window_ms.has_value()) it->second.set_window_ms(*window_ms);
+}
+
+void DeletedEntries::Count(absl::string_view key, const mlog::DeletedRecord& record, int change) {
+  mlog::UndoState& state = states_.find(BucketOfKey(key))->second;
+  const auto object = AuxiliaryTable::Parse<mlog::Object>(record.object());
+  const uint64_t stored = 2 * key.size() + record.object().size();
+  state.set_records(state.records() + change);
+  state.set_stored_bytes(state.stored_bytes() + stored * change);
+  stored_bytes_ += stored * change;
+  if (object.is_delete_marker() || record.restored_generation() != 0) return;
+  state.set_restorable(state.restorable() + change);
+  state.set_bytes(state.bytes() + object.size_bytes() * change);
+}
+
+bool DeletedEntries::Add(AuxiliaryTable& table, const ObjectRecord& entry, uint32_t cause,
+                         RemovalTime time, std::optional<uint64_t> window_ms) {
+  if (StateFor(BucketOfKey(entry.key()), time, window_ms) == nullptr) return false;
+  mlog::Object object;
+  ExportObject(entry, object);
+  object.clear_key();
+  object.clear_chunks();
+  mlog::DeletedRecord record;
+  record.set_object(object.SerializeAsString());
+  record.set_removed_unix_ms(time.unix_ms);
+  record.set_removed_clock_ms(time.clock_ms);
+  record.set_cause(cause);
+  Count(entry.key(), record, 1);
+  table.Insert(RecordPosition(entry.key(), entry.generation()), record.SerializeAsString());
+  table.Insert(AgePosition(entry.key(), time.clock_ms, entry.generation()), entry.key());
+  return true;
+}
+
+void DeletedEntries::AddLost(absl::string_view bucket, RemovalTime time,
+                             std::optional<uint64_t> window_ms) {
+  if (mlog::UndoState* const state = StateFor(bucket, time, window_ms)) {
+    NoteLost(*state, time.unix_ms);
+    state->set_lost_clock_ms(std::max(state->lost_clock_ms(), time.clock_ms));
+  }
+}
+
+void DeletedEntries::MarkRestored(AuxiliaryTable& table, absl::string_view key,
+                                  Generation generation, Generation restored) {
+  std::optional<mlog::DeletedRecord> record = Find(table, key, generation);
+  if (!record.has_value()) return;
+  Count(key, *record, -1);
+  auto object = AuxiliaryTable::Parse<mlog::Object>(record->object());
+  object.clear_inline_data();
+  record->set_object(object.SerializeAsString());
+  record->set_restored_generation(restored.value());
+  Count(key, *record, 1);
+  table.Put(RecordPosition(key, generation), record->SerializeAsString());
+}
+
+void DeletedEntries::Drop(AuxiliaryTable& table, absl::string_view key, Generation generation) {
+  const std::optional<mlog::DeletedRecord> record = Find(table, key, generation);
+  if (!record.has_value()) return;
+  Count(key, *record, -1);
+  table.Erase(RecordPosition(key, generation));
+  table.Erase(AgePosition(key, record->removed_clock_ms(), generation));
+  mlog::UndoState& state = states_.find(BucketOfKey(key))->second;
+  NoteLost(state, record->removed_unix_ms());
+  state.set_lost_clock_ms(std::max(state.lost_clock_ms(), record->removed_clock_ms()));
+}
+
+uint64_t DeletedEntries::RemainingMs(const AuxiliaryTable& table, absl::string_view key,
+                                     Generation generation, uint64_t clock_ms) const {
+  const mlog::UndoState* const state = FindState(BucketOfKey(key));
+  if (state == nullptr || !state->has_window_ms()) return 0;
+  const std::optional<mlog::DeletedRecord> record = Find(table, key, generation);
+  if (!record.has_value() || record->removed_clock_ms() < state->ended_clock_ms()) return 0;
+  const uint64_t end_ms = record->removed_clock_ms() + state->window_ms();
+  return end_ms - std::min(end_ms, clock_ms);
+}
+
+bool DeletedEntries::HasDue(uint64_t clock_ms, uint64_t default_window_ms,
+                            uint64_t delay_ms) const {
+  return std::any_of(states_.begin(), states_.end(), [&](const auto& one) {
+    const mlog::UndoState& state = one.second;
+    const uint64_t window_ms = WindowOf(state, default_window_ms);
+    const uint64_t since_ms = state.records() > 0 ? state.oldest_clock_ms() : state.lost_clock_ms();
+    const uint64_t wait_ms = state.records() > 0 ? std::min(delay_ms, window_ms / 10) : delay_ms;
+    return !one.first.empty() &&
+           (HasEndedRecords(state) || since_ms + window_ms + wait_ms <= clock_ms);
+  });
+}
+
+void DeletedEntries::Expire(
+    AuxiliaryTable& table, const mlog::ExpireDeleted& op, uint64_t clock_ms,
+    absl::FunctionRef<void(absl::string_view, Generation, uint64_t)> dropped) {
+  size_t left = kExpiredMax;
+  for (auto it = states_.upper_bound(""); it != states_.end();) {
+    mlog::UndoState& state = it->second;
+    if (op.all()) state.set_ended_clock_ms(clock_ms + 1);
+    const uint64_t window_ms = WindowOf(state, op.default_window_ms());
+    const auto is_due = [&](uint64_t removed_ms) {
+      return removed_ms < state.ended_clock_ms() || removed_ms + window_ms <= clock_ms;
+    };
+    std::vector<std::pair<std::string, Generation>> due;
+    if (left > 0 && state.records() > 0 && is_due(state.oldest_clock_ms())) {
+      const std::string prefix = AgePrefix(it->first);
+      table.Scan(prefix, prefix + OrderedBytes(state.oldest_clock_ms()),
+                 [&](absl::string_view position, absl::string_view key) {
+                   position.remove_prefix(prefix.size());
+                   state.set_oldest_clock_ms(ReadOrdered(position));
+                   if (due.size() == left || !is_due(state.oldest_clock_ms())) return false;
+                   due.emplace_back(key, Generation(ReadOrdered(position.substr(8))));
+                   return true;
+                 });
+    }
+    left -= due.size();
+    for (const auto& [key, generation] : due) {
+      Drop(table, key, generation);
+      dropped(key, generation, window_ms);
+    }
+    // What was lost early is remembered until it has left the window.
+    if (state.records() > 0 || state.lost_clock_ms() + window_ms > clock_ms) {
+      ++it;
+      continue;
+    }
+    if (!state.has_window_ms()) NoteLost(states_[""], state.lost_until_unix_ms());
+    it = states_.erase(it);
+  }
+}
+
+bool DeletedEntries::IsValidRecord(absl::string_view position, absl::string_view value) {
+  if (absl::StartsWith(position, kAgePrefix)) {
+    return ValidateKey(value).ok() && absl::StartsWith(position, AgePrefix(BucketOfKey(value))) &&
+           position.size() == AgePrefix(BucketOfKey(value)).size() + kAgeSuffixBytes;
+  }
+  mlog::DeletedRecord record;
+  if (!absl::ConsumePrefix(&position, kRecordPrefix) ||
+      position.size() <= VersionPosition("", Generation()).size() ||
+      !record.ParseFromArray(value.data(), static_cast<int>(value.size()))) {
+    return false;
+  }
+  const absl::string_view key = KeyOfVersionPosition(position);
+  return ValidateKey(key).ok() && EntryOf(key, record).ok();
+}
+
+bool DeletedEntries::Import(const mlog::UndoState& state) {
+  if ((!states_.empty() && state.bucket() <= states_.rbegin()->first) ||
+      state.bucket().size() > kBucketNameBytesMax || state.window_ms() > kUndoWindowMsMax ||
+      state.restorable() > state.records() || (state.bucket().empty() && state.records() > 0)) {
+    return false;
+  }
+  states_.emplace(state.bucket(), state);
+  stored_bytes_ += state.stored_bytes();
+  return true;
+}
+
+}  // namespace ballast::master

@@ -1,0 +1,236 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
+#include "common/types/buckets.h"
+#include "services/master/metadata/entry_notes.h"
+#include "services/master/metadata/pending_keys.h"
+#include "services/master/metadata/shard.h"
+
+// Recording the changes that other stores have yet to get (docs/internals/protocols/replication.md).
+
+namespace ballast::master {
+namespace {
+
+using Target = mlog::ReplicationTargets::Target;
+
+constexpr size_t kScannedMax = 256;  // part of what the log means
+
+bool HasPrefixOf(const Target& target, absl::string_view key) {
+  const absl::string_view name = key.substr(key.find('/') + 1);
+  return target.prefixes().empty() ||
+         absl::c_any_of(target.prefixes(), [name](const std::string& prefix) {
+           return absl::StartsWith(name, prefix);
+         });
+}
+
+// Null if the rules, which may be null, do not have it.
+const Target* FindTarget(const mlog::BucketRules* rules, uint64_t id) {
+  if (rules == nullptr) return nullptr;
+  for (const Target& target : rules->replication().targets()) {
+    if (target.id() == id) return &target;
+  }
+  return nullptr;
+}
+
+void Include(Generation generation, mlog::PendingRecord& record) {
+  record.set_lowest_generation(std::min(record.lowest_generation(), generation.value()));
+}
+
+void Exclude(const ObjectRecord& entry, const mlog::TargetState& target,
+             mlog::PendingRecord& record) {
+  if (UndeliveredOf(entry, target) != Undelivered::kEntry) return;
+  record.set_bytes(record.bytes() - std::min(record.bytes(), entry.size_bytes()));
+}
+
+// Adding or removing an entry can move an older one to the part of a table that the scan has passed.
+void MarkIfScanning(absl::string_view key, uint64_t unix_ms, const mlog::TargetState& target,
+                    PendingKeysWriter& pending) {
+  if (target.scan() == mlog::TargetState::SCAN_UNSPECIFIED) return;
+  pending.Mark(key, unix_ms, [](mlog::PendingRecord& record) {
+    record.set_first_copy_sequence(record.sequence());
+  });
+}
+
+}  // namespace
+
+bool Shard::Selects(const mlog::TargetState& target, absl::string_view key) const {
+  const Target* const rule = FindTarget(FindRules(target.bucket()), target.target());
+  return rule != nullptr && BucketOfKey(key) == target.bucket() && HasPrefixOf(*rule, key);
+}
+
+void Shard::ForEachTarget(absl::string_view key, TargetVisitor visit) {
+  const mlog::BucketRules* const rules = targets_.empty() ? nullptr : FindRules(BucketOfKey(key));
+  if (rules == nullptr) return;
+  for (const Target& target : rules->replication().targets()) {
+    if (HasPrefixOf(target, key)) visit(target, targets_.at(target.id()));
+  }
+}
+
+absl::Status Shard::CheckTargets(const mlog::BucketRules& rules) const {
+  for (const Target& target : rules.replication().targets()) {
+    const auto known = targets_.find(target.id());
+    if (known != targets_.end() &&
+        (known->second.removed() || known->second.bucket() != rules.bucket())) {
+      return InvalidArgument("rules: the id of a replication target was used before");
+    }
+  }
+  return absl::OkStatus();
+}
+
+void Shard::AdoptTargets(const mlog::BucketRules& rules) {
+  const std::string& bucket = rules.bucket();
+  const mlog::BucketRules* const before = FindRules(bucket);
+  if (before != nullptr) {
+    for (const Target& target : before->replication().targets()) {
+      if (FindTarget(&rules, target.id()) != nullptr) continue;
+      mlog::TargetState& state = targets_.at(target.id());
+      state.set_removed(true);
+      state.clear_scanned();
+      if (state.keys() == 0) targets_.erase(target.id());
+    }
+  }
+  const bool has_entries =
+      objects_.UsageOf(bucket).records + versions_.records().UsageOf(bucket).records > 0;
+  for (const Target& target : rules.replication().targets()) {
+    const Target* const old = FindTarget(before, target.id());
+    if (old != nullptr && old->only_new() == target.only_new() &&
+        absl::c_equal(old->prefixes(), target.prefixes())) {
+      continue;
+    }
+    mlog::TargetState& state = targets_[target.id()];
+    state.set_target(target.id());
+    state.set_bucket(bucket);
+    if (!target.only_new()) state.set_ignored_generation(0);
+    if (target.only_new() && old == nullptr) {
+      state.set_ignored_generation(last_generation_);
+    } else if (has_entries) {
+      state.set_scan(mlog::TargetState::SCAN_OBJECTS);
+      state.clear_scanned();
+    }
+  }
+}
+
+bool Shard::IsDelivered(const ObjectRecord& entry) {
+  bool delivered = true;
+  ForEachTarget(entry.key(), [&](const Target& /*rule*/, const mlog::TargetState& target) {
+    delivered &= UndeliveredOf(entry, target) == Undelivered::kNothing;
+  });
+  return delivered;
+}
+
+void Shard::QueueNewEntry(ObjectFacts& facts, const ObjectRecord* replaced) {
+  ForEachTarget(facts.key, [&](const Target& /*rule*/, mlog::TargetState& target) {
+    PendingKeysWriter pending(auxiliary_, target);
+    MarkIfScanning(facts.key, command_unix_ms_, target, pending);
+    if (IsExpiry()) {
+      mlog::EntryNotes notes;
+      notes.set_never_sent(true);
+      facts.notes = notes.SerializeAsString();
+      return;
+    }
+    pending.Mark(facts.key, command_unix_ms_, [&](mlog::PendingRecord& record) {
+      if (replaced != nullptr) Exclude(*replaced, target, record);
+      Include(facts.generation, record);
+      record.set_bytes(record.bytes() + facts.size_bytes);
+      record.clear_deleted_unix_ms();
+    });
+  });
+}
+
+void Shard::QueueChange(ObjectFacts& facts, bool rewritten) {
+  const mlog::BucketRules* const rules =
+      targets_.empty() ? nullptr : FindRules(BucketOfKey(facts.key));
+  if (rules == nullptr || rules->replication().targets().empty()) return;
+  // Also for keys that no target selects now: they may have a receipt, and be selected again.
+  auto notes = AuxiliaryTable::Parse<mlog::EntryNotes>(facts.notes);
+  notes.set_revision(notes.revision() + 1);
+  if (rewritten) notes.set_rewritten_revision(notes.revision());
+  ForEachTarget(facts.key, [&](const Target& /*rule*/, mlog::TargetState& target) {
+    if (facts.generation.value() <= target.ignored_generation() &&
+        FindReceipt(notes, target.target()) == nullptr) {
+      if (!rewritten) return;
+      // It counts as a new object, and an outdated receipt makes it undelivered.
+      mlog::EntryNotes::Receipt& receipt = *notes.add_receipts();
+      receipt.set_target(target.target());
+      receipt.set_skipped(true);
+    }
+    PendingKeysWriter(auxiliary_, target)
+        .Mark(facts.key, command_unix_ms_,
+              [&facts](mlog::PendingRecord& record) { Include(facts.generation, record); });
+  });
+  facts.notes = notes.SerializeAsString();
+}
+
+void Shard::QueueRemoval(const ObjectRecord& entry) {
+  ForEachTarget(entry.key(), [&](const Target& rule, mlog::TargetState& target) {
+    PendingKeysWriter pending(auxiliary_, target);
+    MarkIfScanning(entry.key(), command_unix_ms_, target, pending);
+    if (IsExpiry()) return;
+    const bool undelivered = UndeliveredOf(entry, target) == Undelivered::kEntry;
+    const mlog::EntryNotes notes = NotesOf(entry);
+    const mlog::EntryNotes::Receipt* const receipt = FindReceipt(notes, target.target());
+    const bool was_sent = receipt != nullptr && !receipt->skipped();
+    const bool unversioned = RulesOf(entry.key()) == nullptr && entry.version_id() == 0;
+    // Removing a marker destroys nothing.
+    const bool removes = !unversioned && (was_sent || undelivered) &&
+                         (entry.is_delete_marker() || rule.permanent_deletes());
+    if (!unversioned && !removes && !undelivered) return;
+    if (removes) {
+      mlog::RemovalRecord removal;
+      removal.set_version_id(entry.version_id());
+      removal.set_is_delete_marker(entry.is_delete_marker());
+      removal.set_modified_unix_ms(entry.modified_unix_ms());
+      if (was_sent) removal.set_remote_version_id(receipt->remote_version_id());
+      pending.PutRemoval(entry.key(), entry.generation(), removal);
+    }
+    pending.Mark(entry.key(), command_unix_ms_, [&](mlog::PendingRecord& record) {
+      Exclude(entry, target, record);
+      if (removes) record.set_removals(record.removals() + 1);
+      if (unversioned) record.set_deleted_unix_ms(std::max<uint64_t>(command_unix_ms_, 1));
+    });
+  });
+}
+
+void Shard::ScanForTarget(const mlog::ScanForTarget& op) {
+  const auto found = targets_.find(op.target());
+  if (found == targets_.end()) return;
+  mlog::TargetState& target = found->second;
+  if (target.removed()) {
+    const bool done = PendingKeysWriter(auxiliary_, target).EraseSome(kScannedMax);
+    if (done) targets_.erase(found);
+    return;
+  }
+  if (target.scan() == mlog::TargetState::SCAN_UNSPECIFIED) return;
+  const bool of_objects = target.scan() == mlog::TargetState::SCAN_OBJECTS;
+  std::vector<std::string> keys;
+  size_t count = 0;
+  std::string last;
+  (of_objects ? objects_ : versions_.records())
+      .Scan(target.bucket() + "/", target.scanned(), [&](const ObjectRecord& entry) {
+        if ((keys.empty() || keys.back() != entry.key()) &&
+            UndeliveredOf(entry, target) != Undelivered::kNothing && Selects(target, entry.key())) {
+          keys.emplace_back(entry.key());
+        }
+        last.assign(entry.position().data(), entry.position().size());
+        return ++count < kScannedMax;
+      });
+  PendingKeysWriter pending(auxiliary_, target);
+  for (const std::string& key : keys) {
+    pending.Mark(key, command_unix_ms_, [&](mlog::PendingRecord& record) {
+      record.set_first_copy_sequence(record.sequence());
+      FindUndelivered(key, target, record);
+    });
+  }
+  target.set_scanned(count == kScannedMax ? last : "");
+  if (count == kScannedMax) return;
+  target.set_scan(of_objects ? mlog::TargetState::SCAN_VERSIONS
+                             : mlog::TargetState::SCAN_UNSPECIFIED);
+}
+
+}  // namespace ballast::master

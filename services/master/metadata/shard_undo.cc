@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "common/base/status_macros.h"
+#include "common/types/buckets.h"
+#include "common/types/error.h"
+#include "common/types/reserved_keys.h"
+#include "protos/history.pb.h"
+#include "services/master/metadata/shard.h"
+
+// Keeping removed entries, restoring them, and letting them go (docs/internals/protocols/history.md).
+
+namespace ballast::master {
+namespace {
+
+// An entry that is restored and removed again this often within one window is not followed further.
+constexpr int kRestorationsMax = 1000;
+
+std::optional<uint64_t> OwnWindow(const mlog::BucketRules* rules) {
+  if (rules == nullptr || !rules->undo().has_window_ms()) return std::nullopt;
+  return rules->undo().window_ms();
+}
+
+absl::Status NotKept() {
+  return MakeError(v1::REASON_OBJECT_NOT_FOUND, "the deleted entry is no longer kept");
+}
+
+}  // namespace
+
+void Shard::Retire(const ObjectRecord& entry, bool replaced, uint64_t grace_ms, uint64_t now_ms) {
+  const absl::string_view bucket = BucketOfKey(entry.key());
+  if (!command_->has_undo() || bucket.empty() || bucket.size() > kBucketNameBytesMax ||
+      IsReservedKey(entry.key())) {
+    return Doom(entry, grace_ms, now_ms);
+  }
+  const std::optional<uint64_t> own_ms = OwnWindow(FindRules(bucket));
+  const uint64_t window_ms = own_ms.value_or(command_->undo().default_window_ms());
+  const RemovalTime time{command_unix_ms_, lock_clock_ms_};
+  if (window_ms == 0 || command_->undo().erases()) {
+    deleted_.AddLost(bucket, time, own_ms);
+    return Doom(entry, window_ms == 0 ? 0 : grace_ms, now_ms);
+  }
+  uint32_t cause = replaced ? v1::DeletedEntry::CAUSE_REPLACED : v1::DeletedEntry::CAUSE_DELETED;
+  if (IsExpiry()) cause = v1::DeletedEntry::CAUSE_EXPIRED;
+  if (!deleted_.Add(auxiliary_, entry, cause, time, own_ms)) return Doom(entry, grace_ms, now_ms);
+  Doom(entry, std::max(window_ms, grace_ms), now_ms,
+       window_ms > grace_ms ? mlog::Doomed::UNDO_WINDOW : mlog::Doomed::UNDO_GRACE);
+}
+
+absl::StatusOr<Shard::Restorable> Shard::FindRestorable(const mlog::RestoreDeleted& op) const {
+  RETURN_IF_ERROR(CheckKey(op.key()));
+  Generation generation(op.generation());
+  std::optional<mlog::DeletedRecord> record = deleted_.Find(auxiliary_, op.key(), generation);
+  for (int i = 0; record.has_value() && record->restored_generation() != 0; ++i) {
+    generation = Generation(record->restored_generation());
+    const ObjectRecord* const newest = FindEntry(op.key(), std::nullopt);
+    if (newest != nullptr && newest->generation() == generation) return Restorable{generation, {}};
+    if (versions_.Find(op.key(), generation) != nullptr) {
+      return MakeError(v1::REASON_OBJECT_NOT_FOUND,
+                       "the entry was restored, and is a noncurrent version now");
+    }
+    if (i == kRestorationsMax) return NotKept();
+    record = deleted_.Find(auxiliary_, op.key(), generation);
+  }
+  if (!record.has_value()) return NotKept();
+  const absl::StatusOr<ObjectRecord> entry = DeletedEntries::EntryOf(op.key(), *record);
+  if (!entry.ok()) return NotKept();
+  ObjectFacts facts;
+  facts.key = op.key();
+  facts.size_bytes = entry->size_bytes();
+  facts.crc32c = entry->crc32c();
+  facts.modified_unix_ms = op.modified_unix_ms();
+  facts.is_inline = entry->is_inline();
+  facts.inline_data = std::string(entry->inline_data());
+  facts.wanted_replicas = entry->wanted_replicas();
+  facts.replica_source = entry->replica_source();
+  facts.metadata = entry->metadata();
+  facts.is_delete_marker = entry->is_delete_marker();
+  if (!facts.is_inline && facts.size_bytes > 0) {
+    const DoomedEntry* const doomed = doomed_.Find(op.key(), generation);
+    // After a restore from a backup, the chunks of an ended entry may be gone from the disks.
+    if (doomed == nullptr || doomed->removing || doomed->undo == mlog::Doomed::UNDO_ENDED ||
+        doomed->size_bytes != facts.size_bytes) {
+      return NotKept();
+    }
+    facts.chunks = doomed->chunks;
+  }
+  return Restorable{generation, std::move(facts)};
+}
+
+mlog::Result Shard::RestoreDeleted(const mlog::Command& command, uint64_t now_ms) {
+  const mlog::RestoreDeleted& op = command.restore_deleted();
+  absl::StatusOr<Restorable> found = FindRestorable(op);
+  if (!found.ok()) return Refusal(found.status());
+  if (!Matches(op))
+    return Refusal(v1::REASON_GENERATION_MISMATCH, "if_generation_match does not hold");
+  std::optional<ObjectFacts>& entry = found->entry;
+  if (!entry.has_value()) {
+    mlog::Result result;
+    result.set_generation(found->generation.value());
+    result.set_version_id(FindEntry(op.key(), std::nullopt)->version_id());
+    return result;
+  }
+  if (entry->is_delete_marker && RulesOf(op.key()) == nullptr) {
+    return Refusal(v1::REASON_INVALID_ARGUMENT, "a delete marker needs a versioned bucket");
+  }
+  if (absl::Status status = PrepareEntry(command.version(), *entry); !status.ok()) {
+    return Refusal(status);
+  }
+  if (!entry->chunks.empty()) doomed_.Take(found->generation);
+  mlog::Result result = AddEntry(*std::move(entry), op.grace_ms(), now_ms);
+  deleted_.MarkRestored(auxiliary_, op.key(), found->generation, Generation(result.generation()));
+  return result;
+}
+
+void Shard::ExpireDeleted(const mlog::ExpireDeleted& op, uint64_t now_ms) {
+  deleted_.Expire(auxiliary_, op, lock_clock_ms_,
+                  [&](absl::string_view key, Generation generation, uint64_t window_ms) {
+                    const DoomedEntry* const doomed = doomed_.Find(key, generation);
+                    if (doomed == nullptr || doomed->removing) return;
+                    // Reads in progress keep the grace period, unless the bucket erases at once.
+                    const uint64_t grace_ms = window_ms == 0 ? 0 : op.default_window_ms();
+                    doomed_.Reschedule(generation, std::min(doomed->due_ms, now_ms + grace_ms),
+                                       mlog::Doomed::UNDO_UNSPECIFIED);
+                  });
+}
+
+void Shard::RemoveDoomed(uint64_t handles_max, uint64_t now_ms) {
+  const auto erase = [this](uint64_t sequence) { EraseChunk(sequence); };
+  doomed_.TakeDue(now_ms, handles_max, erase, [this](const DoomedEntry& entry) {
+    const uint64_t remaining_ms =
+        entry.undo == mlog::Doomed::UNDO_ENDED
+            ? 0
+            : deleted_.RemainingMs(auxiliary_, entry.key, entry.generation, lock_clock_ms_);
+    if (remaining_ms == 0) deleted_.Drop(auxiliary_, entry.key, entry.generation);
+    return remaining_ms;
+  });
+}
+
+std::optional<uint64_t> Shard::UndoWindowOf(absl::string_view bucket) const {
+  const mlog::UndoState* const state = deleted_.FindState(bucket);
+  if (state != nullptr && state->has_window_ms()) return state->window_ms();
+  return OwnWindow(FindRules(bucket));
+}
+
+uint64_t Shard::UndoCompleteFrom(absl::string_view bucket, uint64_t unix_ms,
+                                 uint64_t default_window_ms) const {
+  const std::optional<uint64_t> own_ms = UndoWindowOf(bucket);
+  uint64_t from = unix_ms - std::min(unix_ms, own_ms.value_or(default_window_ms));
+  if (const mlog::BucketRules* const rules = FindRules(bucket)) {
+    from = std::max(from, rules->undo().complete_from_unix_ms());
+  }
+  for (const absl::string_view name : {bucket, own_ms.has_value() ? bucket : ""}) {
+    if (const mlog::UndoState* const state = deleted_.FindState(name)) {
+      from = std::max(from, state->lost_until_unix_ms());
+    }
+  }
+  return from;
+}
+
+void Shard::AdoptUndoWindow(mlog::BucketRules& rules) {
+  if (rules.has_undo()) {
+    rules.mutable_undo()->set_complete_from_unix_ms(
+        UndoCompleteFrom(rules.bucket(), command_unix_ms_, command_->undo().default_window_ms()));
+  }
+  deleted_.SetWindow(rules.bucket(), OwnWindow(&rules));
+}
+
+}  // namespace ballast::master
