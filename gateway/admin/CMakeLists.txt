@@ -2,7 +2,8 @@
 # The admin service.
 
 # Its contract, and its messages as JSON. No gRPC.
-ballast_library(admin_messages SOURCES command_json.cc contract.cc message_json.cc request_checks.cc views.cc
+ballast_library(admin_messages SOURCES command_json.cc contract.cc message_json.cc replication_report.cc request_checks.cc
+  views.cc
   DEPS client_identities gateway_protos s3_policy)
 
 if(BALLAST_GRPC)
@@ -12,7 +13,8 @@ if(BALLAST_GRPC)
             methods/pools.cc methods/protection.cc methods/rewind.cc methods/secure.cc methods/server_lookup.cc
             methods/servers.cc methods/shards.cc methods/status.cc methods/webhooks.cc
             methods/snapshots.cc
-    DEPS admin_identity_methods admin_messages client client_backup s3_endpoint)
+            methods/destinations.cc methods/replication.cc methods/replication_progress.cc
+    DEPS admin_identity_methods admin_messages client client_backup s3_endpoint replication_progress)
   ballast_library(admin_identity_methods
     SOURCES methods/effective_rights.cc methods/explain_access.cc methods/identities.cc methods/identity_plan.cc
             methods/identity_transfer.cc methods/keys.cc methods/named_policies.cc methods/openid.cc

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <optional>
 #include <utility>
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "client/admin/protection.h"
@@ -49,6 +50,14 @@ absl::StatusOr<uint64_t> ParseQuota(const std::string& text) {
   }
   if (bytes == 0) return absl::InvalidArgumentError("SIZE: use 'none' to remove the quota");
   return bytes;
+}
+
+absl::Status CheckAuthorities(absl::string_view pem) {
+  return absl::StrContains(pem, "-----BEGIN CERTIFICATE-----") &&
+                 !absl::StrContains(pem, "PRIVATE KEY-----")
+             ? absl::OkStatus()
+             : absl::InvalidArgumentError(
+                   "--ca-file must hold PEM certificates and no private key");
 }
 
 absl::StatusOr<absl::Duration> InvitationLifetime(const api::InviteRequest& request) {

@@ -25,6 +25,9 @@ absl::Status CheckKeyExpiry(absl::Time expiry, absl::Time now);
 // A size above zero, or "none", which is 0.
 absl::StatusOr<uint64_t> ParseQuota(const std::string& text);
 
+// The content of --ca-file.
+absl::Status CheckAuthorities(absl::string_view pem);
+
 // One hour if the request names none.
 absl::StatusOr<absl::Duration> InvitationLifetime(const api::InviteRequest& request);
 

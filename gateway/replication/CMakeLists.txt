@@ -6,3 +6,9 @@ ballast_library(replication_core
   SOURCES core/key_attempt.cc core/key_comparison.cc core/key_delivery.cc core/remote_history.cc core/source_entry.cc
           core/unversioned_delivery.cc core/versioned_delivery.cc
   DEPS common_replica_origin)
+
+if(BALLAST_GRPC)
+  # What the admin service needs too: the test of a destination, and the progress.
+  ballast_library(replication_progress SOURCES progress.cc progress_metrics.cc remote_bucket.cc
+    DEPS gateway_protos s3_endpoint s3_transfer)
+endif()

@@ -29,6 +29,7 @@ ballast_library(s3_documents
           model/website.cc model/xml.cc
   DEPS s3_http s3_policy common_types pugixml::pugixml)
 
+ballast_library(s3_replication_rules SOURCES model/replication_document.cc model/replication_rules.cc DEPS s3_documents)
 ballast_library(s3_traffic SOURCES observe/traffic_history.cc DEPS common_base)
 ballast_library(s3_metrics SOURCES observe/request_metrics.cc DEPS common_metrics)
 
@@ -49,7 +50,7 @@ if(BALLAST_GRPC)
             api/purge.cc error_response.cc model/expiry_clock.cc model/policy_warnings.cc waiting_endpoint.cc website_pages.cc
     ALONE
             api/notifications.cc model/notification_rules.cc model/webhooks.cc
-            model/destinations.cc model/replication_rules.cc model/replication_store.cc model/sealed_records.cc
+            api/replication.cc model/destinations.cc model/replication_store.cc model/sealed_records.cc
             notify/delivery_round.cc notify/event_record.cc notify/acknowledge.cc notify/notifier.cc notify/webhook_sender.cc
             notify/listener.cc
 
@@ -58,7 +59,7 @@ if(BALLAST_GRPC)
             api/encrypted_content.cc api/encryption.cc model/key_ring_store.cc
 
             model/snapshots.cc model/view_name.cc model/views.cc
-    DEPS s3_crypto s3_documents s3_metrics s3_request_log s3_traffic client s3_curl s3_oidc)
+    DEPS s3_crypto s3_documents s3_metrics s3_replication_rules s3_request_log s3_traffic client s3_curl s3_oidc)
   ballast_library(s3_endpoint_flags SOURCES endpoint_flags.cc DEPS s3_endpoint common_cli)
   ballast_library(s3_openid_settings SOURCES openid_settings.cc DEPS s3_oidc)
   ballast_binary(s3gateway SOURCES main.cc DEPS gateway_rpc s3_console s3_endpoint_flags client common_metrics_exporter)

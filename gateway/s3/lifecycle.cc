@@ -174,7 +174,7 @@ absl::Status Lifecycle::ExpireObjects(const Bucket& bucket, const LifecycleRule&
   std::vector<client::Deletion> due;
   const auto delete_due = [&]() -> absl::Status {
     for (const auto& result : versions.DeleteAll(std::exchange(due, {}), guard)) {
-      // What has changed since it was listed, or is locked, stays.
+      // What has changed since it was listed, is locked, or has yet to be replicated, stays.
       const v1::Reason reason = ReasonOf(result.status());
       if (reason != v1::REASON_OBJECT_NOT_FOUND && reason != v1::REASON_GENERATION_MISMATCH &&
           reason != v1::REASON_OBJECT_LOCKED) {

@@ -11,6 +11,7 @@
 #include "gateway/s3/api/encryption.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/notifications.h"
+#include "gateway/s3/api/replication.h"
 #include "gateway/s3/api/sts.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/views.h"
@@ -32,10 +33,6 @@ std::function<absl::Status(Call&)> Unset(const char* root, const char* element =
   const pugi::xml_node node = AddRoot(document, root);
   if (element != nullptr) AddText(node, element, text);
   return [xml = ToText(document)](Call& call) { return SendXml(call, xml); };
-}
-
-std::function<absl::Status(Call&)> Missing(const char* code) {
-  return [code](Call&) { return MakeError({code, 404}, "the bucket has no such configuration"); };
 }
 
 std::vector<Operation> BuiltOperations() {
@@ -174,6 +171,13 @@ std::vector<Operation> BuiltOperations() {
        {&kEvents, &kPrefix, &kSuffix}},
       {"ListenNotification", "GET", kService, "events", "s3:ListenNotification", ListenForEvents,
        {&kEvents, &kPrefix, &kSuffix}},
+      {"GetBucketReplication", "GET", kBucket, "replication", "s3:GetReplicationConfiguration", GetBucketReplication},
+      {"PutBucketReplication", "PUT", kBucket, "replication", "s3:PutReplicationConfiguration", PutBucketReplication,
+       {&kBucketLockToken}, kDocument},
+      {"DeleteBucketReplication", "DELETE", kBucket, "replication", "s3:PutReplicationConfiguration",
+       DeleteBucketReplication},
+      {"GetBucketReplicationMetrics", "GET", kBucket, "replication-metrics", "s3:GetReplicationConfiguration",
+       GetBucketReplicationMetrics, {&kReplicationMetrics}},
       {"GetBucketWebsite", "GET", kBucket, "website", "s3:GetBucketWebsite", GetBucketWebsite},
       {"PutBucketWebsite", "PUT", kBucket, "website", "s3:PutBucketWebsite", PutBucketWebsite, {}, kDocument},
       {"DeleteBucketWebsite", "DELETE", kBucket, "website", "s3:DeleteBucketWebsite", DeleteBucketWebsite},
@@ -181,8 +185,6 @@ std::vector<Operation> BuiltOperations() {
       {"GetBucketAccelerateConfiguration", "GET", kBucket, "accelerate", "s3:GetAccelerateConfiguration",
        Unset("AccelerateConfiguration")},
       {"GetBucketLogging", "GET", kBucket, "logging", "s3:GetBucketLogging", Unset("BucketLoggingStatus")},
-      {"GetBucketReplication", "GET", kBucket, "replication", "s3:GetReplicationConfiguration",
-       Missing("ReplicationConfigurationNotFoundError")},
       {"GetBucketRequestPayment", "GET", kBucket, "requestPayment", "s3:GetBucketRequestPayment",
        Unset("RequestPaymentConfiguration", "Payer", "BucketOwner")},
   };
@@ -199,7 +201,7 @@ constexpr Unbuilt kUnbuilt[] = {
     {Resource::kBucket, "PUT", "accelerate logging requestPayment"},
     {Resource::kBucket, "PUT",
      "metadataAnnotationTable metadataInventoryTable metadataJournalTable"},
-    {Resource::kBucket, "PUT DELETE", "replication"},
+    {Resource::kBucket, "GET PUT", "replication-check replication-reset replication-reset-status"},
     {Resource::kBucket, "GET PUT DELETE", "analytics intelligent-tiering inventory metrics"},
     {Resource::kBucket, "GET POST DELETE", "metadataConfiguration metadataTable"},
     {Resource::kBucket, "GET PUT", "abac"},

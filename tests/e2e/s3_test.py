@@ -232,7 +232,7 @@ class RequestsTest(S3Case):
         self.client.create_bucket(Bucket="safe")
         # Without the name in its query each of these would be the end of the bucket.
         self.client.delete_bucket_website(Bucket="safe")
-        self.assert_refused("NotImplemented", self.client.delete_bucket_replication, Bucket="safe")
+        self.client.delete_bucket_replication(Bucket="safe")
         for what in ("analytics", "inventory", "metrics"):
             call = getattr(self.client, f"delete_bucket_{what}_configuration")
             self.assert_refused("NotImplemented", call, Bucket="safe", Id="x")

@@ -39,6 +39,9 @@ void AddOuterVerbs(ballast::client::Verbs& verbs) {
   ballast::s3::AddSnapshotVerbs(verbs);
   ballast::s3::AddRewindVerb(verbs);
   ballast::s3::AddWebhookVerbs(verbs);
+  ballast::s3::AddDestinationVerbs(verbs);
+  ballast::s3::AddReplicateVerbs(verbs);
+  ballast::s3::AddStandbyVerbs(verbs);
   ballast::s3::AddAccessVerbs(verbs);
   ballast::s3::AddEncryptionVerbs(verbs);
   ballast::s3::AddImportVerb(verbs);
@@ -57,6 +60,7 @@ void AddOuterVerbs(ballast::client::Verbs& verbs) {
                 {"user", "policy", "apply", "openid", "encryption", "credentials", "secure"});
   verbs.Section("moving and recovering data", {"import", "rewind", "backup", "restore", "webhook"});
   verbs.Section("earlier states of a bucket", {"snapshot", "view"});
+  verbs.Section("replication to another store", {"destination", "replicate"});
   verbs.Section("diagnosis", {"explain", "trace", "fsck", "copies", "health"});
   verbs.Section("tuning", {"settings", "rebalance", "repair", "free"});
   verbs.Section("groups, shards and routing",

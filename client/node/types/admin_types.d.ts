@@ -223,6 +223,24 @@ export interface AdminMethods {
   ListWebhooks: { request: ListWebhooksRequest; response: ListWebhooksResponse; streams: false };
   /** Removes a webhook. FAILED_PRECONDITION while it has buckets or a backlog. */
   RemoveWebhook: { request: RemoveWebhookRequest; response: RemoveWebhookResponse; streams: false };
+  /** Defines another S3 store to which buckets can be replicated. */
+  AddDestination: { request: AddDestinationRequest; response: DestinationResponse; streams: false };
+  /** Changes a destination. A new URL is tested with the buckets that are bound to it. */
+  SetDestination: { request: SetDestinationRequest; response: DestinationResponse; streams: false };
+  /** The destinations and their buckets, without secrets. */
+  ListDestinations: { request: ListDestinationsRequest; response: ListDestinationsResponse; streams: false };
+  /** Removes a destination. FAILED_PRECONDITION while a bucket is bound to it. */
+  RemoveDestination: { request: RemoveDestinationRequest; response: RemoveDestinationResponse; streams: false };
+  /** Replicates a bucket, or all. Tests the destination, and creates missing buckets there. */
+  AddReplication: { request: AddReplicationRequest; response: AddReplicationResponse; streams: false };
+  /** Ends replication, and discards what is pending. The destination keeps its objects. */
+  RemoveReplication: { request: RemoveReplicationRequest; response: RemoveReplicationResponse; streams: false };
+  /** The bindings of buckets to destinations, with their rules. */
+  ListReplication: { request: ListReplicationRequest; response: ListReplicationResponse; streams: false };
+  /** Up to what time each copy is complete, and what is pending or failing. */
+  GetReplication: { request: GetReplicationRequest; response: ReplicationStatus; streams: false };
+  /** Waits for a while until all changes before the call have arrived. */
+  WaitForReplication: { request: WaitForReplicationRequest; response: WaitForReplicationResponse; streams: false };
   /** The key ring of SSE-S3, and whether the master key opens it. */
   GetEncryption: { request: GetEncryptionRequest; response: KeyRing; streams: false };
   /** Adds a key for new objects and wraps the ring again. Objects are not rewritten. */
@@ -258,6 +276,15 @@ export interface AccessKey {
   policy?: string;
 }
 
+export interface AddDestinationRequest {
+  /** 1 to 64 letters, digits, - and _ */
+  name?: string;
+  /** needs url, access_key_id and secret_access_key */
+  settings?: DestinationSettings;
+  /** it is removed with its last binding */
+  temporary?: boolean;
+}
+
 export interface AddDiskRequest {
   /** absolute; created if it is missing */
   path?: string;
@@ -291,6 +318,31 @@ export interface AddPoolServersRequest {
   servers?: string[];
   /** 0 to 1000; absent: unchanged, and 1 for new servers */
   weight?: number;
+}
+
+/** Replaces the rules that the bucket has for this remote bucket. What is pending stays pending. */
+export interface AddReplicationRequest {
+  /** or `all` */
+  bucket?: string;
+  all?: boolean;
+  destination?: string;
+  /** empty: the bucket's own name; not with `all` */
+  remote_bucket?: string;
+  /** none: all keys; not with `all` */
+  prefixes?: string[];
+  /** existing objects are not copied */
+  only_new?: boolean;
+  /** deletions that destroy data at the destination are sent too */
+  permanent_deletes?: boolean;
+  /** changes no rule: PutBucketReplication sets them; not with `all` */
+  bind_only?: boolean;
+}
+
+export interface AddReplicationResponse {
+  targets: ReplicationTarget[];
+  /** at the destination */
+  created_buckets: string[];
+  warnings: string[];
 }
 
 export interface AddViewRequest {
@@ -681,6 +733,49 @@ export interface DescribeResponse {
   /** "ballast 0.4.0" */
   version: string;
   cluster_id: string;
+}
+
+/** Another S3 store. Its secret is never returned. */
+export interface Destination {
+  name: string;
+  url: string;
+  region: string;
+  access_key_id: string;
+  /** 0: unlimited */
+  bandwidth_bytes_per_second: number;
+  allow_plaintext: boolean;
+  has_authorities: boolean;
+  /** that are bound to it; only in ListDestinations */
+  buckets: string[];
+  /** likewise */
+  all_buckets: boolean;
+  /** as in AddDestinationRequest; those of `mc replicate add` are */
+  temporary: boolean;
+}
+
+export interface DestinationResponse {
+  destination?: Destination;
+  warnings: string[];
+}
+
+/** An absent field keeps its value, or has its default. */
+export interface DestinationSettings {
+  /** http[s]://HOST[:PORT]. Never logged. */
+  url?: string;
+  access_key_id?: string;
+  /** Never logged. */
+  secret_access_key?: string;
+  /** default: us-east-1 */
+  region?: string;
+  /** PEM; empty: those of the system. Never logged. */
+  authorities?: string;
+  /** 0: unlimited */
+  bandwidth_bytes_per_second?: number;
+  /**
+   * SSE-S3 objects and access keys may be sent over plain HTTP, and objects unencrypted to a store that cannot
+   * encrypt.
+   */
+  allow_plaintext?: boolean;
 }
 
 export interface DrainPoolServersRequest {
@@ -1089,6 +1184,15 @@ export interface GetProtectionRequest {
   bucket?: string;
 }
 
+export interface GetReplicationRequest {
+  /** empty: all */
+  bucket?: string;
+  /** empty: all */
+  destination?: string;
+  /** also failures and destination_error, which may take some seconds */
+  with_errors?: boolean;
+}
+
 export type GetSettingsRequest = Record<string, never>;
 
 export interface GetShardMapRequest {
@@ -1440,6 +1544,14 @@ export interface ListCredentialsResponse {
   revoked: string[];
 }
 
+export type ListDestinationsRequest = Record<string, never>;
+
+export interface ListDestinationsResponse {
+  destinations: Destination[];
+  /** one for each destination that cannot be read */
+  warnings: string[];
+}
+
 export interface ListKeysRequest {
   /** only this user's; "ballast" is the store's own account */
   user?: string;
@@ -1501,6 +1613,17 @@ export interface ListPoolsResponseEntry {
   name: string;
   version: number;
   server_count: number;
+}
+
+export interface ListReplicationRequest {
+  /** empty: all */
+  bucket?: string;
+}
+
+export interface ListReplicationResponse {
+  targets: ReplicationTarget[];
+  store_rules: StoreReplicationRule[];
+  warnings: string[];
 }
 
 export interface ListServersRequest {
@@ -2100,6 +2223,14 @@ export interface RegisteredServer {
   no_placement: boolean;
 }
 
+export interface RemoveDestinationRequest {
+  name?: string;
+}
+
+export interface RemoveDestinationResponse {
+  removed: string;
+}
+
 export interface RemoveGroupRequest {
   group?: number;
 }
@@ -2141,6 +2272,25 @@ export interface RemovePolicyRequest {
 export interface RemovePoolServersRequest {
   pool?: string;
   servers?: string[];
+}
+
+/** Removes bindings with their rules and what is pending. The destination keeps its objects. */
+export interface RemoveReplicationRequest {
+  /** or `all` */
+  bucket?: string;
+  all?: boolean;
+  /** empty: any */
+  destination?: string;
+  /** empty: any */
+  remote_bucket?: string;
+  /** FAILED_PRECONDITION if the binding has rules */
+  only_unused?: boolean;
+}
+
+export interface RemoveReplicationResponse {
+  removed: ReplicationTarget[];
+  /** about changes that had not been delivered */
+  warnings: string[];
 }
 
 export interface RemoveServersRequest {
@@ -2282,7 +2432,7 @@ export type ReplicationState =
 export interface ReplicationStatus {
   /** those with rules */
   targets: ReplicationProgress[];
-  /** when it was measured, by the clock of the masters */
+  /** when it was measured */
   unix_ms: number;
   /** the earliest of all targets; absent if any has none, or there is none */
   complete_unix_ms?: number;
@@ -2291,6 +2441,33 @@ export interface ReplicationStatus {
   pending_bytes: number;
   failing_keys: number;
   warnings: string[];
+}
+
+/** A bucket's binding to a bucket of a destination, with its rules. */
+export interface ReplicationTarget {
+  bucket: string;
+  destination: string;
+  remote_bucket: string;
+  /** for PutBucketReplication */
+  arn: string;
+  /** it belongs to a rule for all buckets; without rules, the bucket is excluded from that */
+  all: boolean;
+  /** an administrator has allowed them */
+  permanent_deletes: boolean;
+  rules: ReplicationTargetRule[];
+}
+
+export interface ReplicationTargetRule {
+  id: string;
+  enabled: boolean;
+  priority: number;
+  prefix: string;
+  /** KEY=VALUE */
+  tags: string[];
+  delete_markers: boolean;
+  /** requested; effective only with permanent_deletes */
+  version_deletes: boolean;
+  existing_objects: boolean;
 }
 
 export interface Retention {
@@ -2478,6 +2655,11 @@ export interface ServerUtilization {
   utilization_pct: number;
 }
 
+export interface SetDestinationRequest {
+  name?: string;
+  settings?: DestinationSettings;
+}
+
 export interface SetGroupWeightRequest {
   group?: number;
   /** 1 to 1000 */
@@ -2636,6 +2818,13 @@ export interface StandbyEntryInput {
 export type StartRebalanceRequest = Record<string, never>;
 
 export type StopRebalanceRequest = Record<string, never>;
+
+/** For every bucket, also later ones. */
+export interface StoreReplicationRule {
+  destination: string;
+  permanent_deletes: boolean;
+  only_new: boolean;
+}
 
 export interface TraceRequest {
   /** empty: any */
@@ -2802,6 +2991,25 @@ export interface View {
   created_unix_ms: number;
   /** its bucket or snapshot no longer exists, so it shows nothing */
   orphaned: boolean;
+}
+
+/** Returns when everything up to a time has arrived, or after wait_ms. FAILED_PRECONDITION if no rule is selected. */
+export interface WaitForReplicationRequest {
+  /** empty: all */
+  bucket?: string;
+  /** empty: all */
+  destination?: string;
+  /** from an earlier response; 0: the time of this call */
+  unix_ms?: number;
+  /** at most half of the call's timeout is used */
+  wait_ms?: number;
+}
+
+export interface WaitForReplicationResponse {
+  complete: boolean;
+  /** that was waited for */
+  unix_ms: number;
+  status?: ReplicationStatus;
 }
 
 export interface WatchMaintenanceRequest {

@@ -31,14 +31,31 @@ void Handlers::Insert(const Message& request, const Message& response, bool stre
 absl::Status RunMethod(Call& call, const Message& request, Emit emit) {
   static const Handlers* const kHandlers = [] {
     auto* const handlers = new Handlers;
-    for (const auto add : {AddStatusMethods,       AddServerMethods,     AddProtectionMethods,
-                           AddMaintenanceMethods,  AddCheckMethods,      AddShardMethods,
-                           AddPoolMethods,         AddNodeMethods,       AddMemberMethods,
-                           AddSecurityMethods,     AddIdentityMethods,   AddKeyMethods,
-                           AddNamedPolicyMethods,  AddUserGroupMethods,  AddIdentityTransferMethods,
-                           AddExplainAccessMethod, AddBucketMethods,     AddRewindMethod,
-                           AddWebhookMethods,      AddEncryptionMethods, AddOpenIdMethods,
-                           AddStandbyMethods})
+    for (const auto add : {AddStatusMethods,
+                           AddServerMethods,
+                           AddProtectionMethods,
+                           AddMaintenanceMethods,
+                           AddCheckMethods,
+                           AddShardMethods,
+                           AddPoolMethods,
+                           AddNodeMethods,
+                           AddMemberMethods,
+                           AddSecurityMethods,
+                           AddIdentityMethods,
+                           AddKeyMethods,
+                           AddNamedPolicyMethods,
+                           AddUserGroupMethods,
+                           AddIdentityTransferMethods,
+                           AddExplainAccessMethod,
+                           AddBucketMethods,
+                           AddRewindMethod,
+                           AddWebhookMethods,
+                           AddEncryptionMethods,
+                           AddOpenIdMethods,
+                           AddStandbyMethods,
+                           AddDestinationMethods,
+                           AddReplicationMethods,
+                           AddReplicationProgressMethods})
       add(*handlers);
     AddSnapshotMethods(*handlers);
     CHECK_EQ(static_cast<int>(handlers->by_request_.size()), Method::Service().method_count());

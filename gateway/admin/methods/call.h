@@ -113,6 +113,9 @@ void AddBucketMethods(Handlers& handlers);
 void AddRewindMethod(Handlers& handlers);
 void AddOpenIdMethods(Handlers& handlers);
 void AddWebhookMethods(Handlers& handlers);
+void AddDestinationMethods(Handlers& handlers);
+void AddReplicationMethods(Handlers& handlers);
+void AddReplicationProgressMethods(Handlers& handlers);
 void AddEncryptionMethods(Handlers& handlers);
 
 // Runs the method that takes `request`, on this thread. It checks no rights of its own: the cluster

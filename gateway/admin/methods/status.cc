@@ -24,7 +24,9 @@
 #include "common/types/reserved_keys.h"
 #include "gateway/admin/message_json.h"
 #include "gateway/admin/methods/snapshots.h"
+#include "gateway/admin/replication_report.h"
 #include "gateway/admin/views.h"
+#include "gateway/replication/progress.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/observe/trace_filter.h"
 #include "protos/admin_cluster.pb.h"
@@ -76,6 +78,9 @@ absl::StatusOr<api::GetStatusResponse> GetStatus(Call& call, const api::GetStatu
   if (const auto buckets = s3::Buckets(call.client).List(); buckets.ok()) {
     AddSnapshotStatus(call, *buckets, response).IgnoreError();
   }
+  // The health of the store is reported whether or not this succeeds.
+  const auto replication = s3::MeasureAllProgress(call.client, &call.cancel);
+  if (replication.ok() && replication->has_value()) AddReplicationStatus(**replication, response);
   return response;
 }
 

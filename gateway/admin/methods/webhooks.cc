@@ -10,7 +10,6 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/master/metadata_client.h"
@@ -18,6 +17,7 @@
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/types/ids.h"
+#include "gateway/admin/request_checks.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/notification_rules.h"
 #include "gateway/s3/model/webhooks.h"
@@ -105,11 +105,7 @@ absl::StatusOr<api::AddWebhookResponse> AddWebhook(Call& call,
     return absl::InvalidArgumentError(
         "--token-file must hold one line of 1 to 8192 printable ASCII characters");
   }
-  if (request.has_authorities() &&
-      (!absl::StrContains(webhook.certificates, "-----BEGIN CERTIFICATE-----") ||
-       absl::StrContains(webhook.certificates, "PRIVATE KEY-----"))) {
-    return absl::InvalidArgumentError("--ca-file must hold PEM certificates and no private key");
-  }
+  if (request.has_authorities()) RETURN_IF_ERROR(CheckAuthorities(webhook.certificates));
   s3::Webhooks webhooks(call.client);
   api::AddWebhookResponse response;
   if (request.replace() && absl::IsNotFound(webhooks.Describe(request.name()).status())) {

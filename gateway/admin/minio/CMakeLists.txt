@@ -10,7 +10,7 @@ ballast_library(minio_iam_archive SOURCES archive_export.cc archive_import.cc ar
 
 if(BALLAST_GRPC)
   ballast_library(minio_admin_api
-    SOURCES admin_api.cc exchange.cc policies.cc routes.cc service_accounts.cc store.cc users.cc
+    SOURCES admin_api.cc exchange.cc policies.cc remote_targets.cc routes.cc service_accounts.cc store.cc users.cc
     DEPS admin_service minio_encrypted_body minio_iam_archive)
   target_compile_options(minio_admin_api PRIVATE -O1)  # not on the path of any object
 endif()

@@ -47,6 +47,11 @@ Body DescribeAccessKey(Exchange& exchange);
 Body ListServiceAccounts(Exchange& exchange);
 Body ListAccessKeys(Exchange& exchange);
 
+// remote_targets.cc
+Body SetRemoteTarget(Exchange& exchange);
+Body ListRemoteTargets(Exchange& exchange);
+Body RemoveRemoteTarget(Exchange& exchange);
+
 // store.cc
 Body SetBucketQuota(Exchange& exchange);
 Body GetBucketQuota(Exchange& exchange);

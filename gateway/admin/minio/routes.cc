@@ -44,6 +44,12 @@ constexpr Route kRoutes[] = {
     {"GET", "list-access-keys-bulk", "admin:ListServiceAccounts", "ListKeys", ListAccessKeys,
      kEncryptedResponse},
 
+    {"PUT", "set-remote-target", "admin:SetBucketTarget", "AddReplication", SetRemoteTarget,
+     kEncryptedRequest},
+    {"GET", "list-remote-targets", "admin:GetBucketTarget", "ListDestinations", ListRemoteTargets},
+    {"DELETE", "remove-remote-target", "admin:SetBucketTarget", "RemoveReplication",
+     RemoveRemoteTarget, kNoContent},
+
     {"PUT", "set-bucket-quota", "admin:SetBucketQuota", "SetQuota", SetBucketQuota},
     {"GET", "get-bucket-quota", "admin:GetBucketQuota", "GetBucket", GetBucketQuota},
     {"GET", "info", "admin:ServerInfo", "GetStatus", DescribeStore},

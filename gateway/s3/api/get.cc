@@ -14,6 +14,7 @@
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/permissions.h"
+#include "gateway/s3/api/replication.h"
 #include "gateway/s3/api/versions.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
@@ -132,6 +133,7 @@ class ObjectResponse {
       response.RemoveHeader("x-amz-tagging-count");
     }
     DescribeVersion(call_, object_);
+    DescribeReplication(call_, object_);
     DescribeEncryption(call_, MetadataOf(object_, kEncryptionName));
     AddExpiration(call_, call_.name.key, object_);
     if (part_.has_value()) DescribePart(checksums && range_.has_value());

@@ -103,6 +103,7 @@ inline constexpr Parameter kSnowball{"x-amz-meta-snowball-auto-extract", kHeader
                                      kNotImplemented};
 inline constexpr Parameter kEvents{"events", kQuery, kList};
 inline constexpr Parameter kSuffix{"suffix", kQuery};
+inline constexpr Parameter kReplicationMetrics{"replication-metrics", kQuery};
 
 // No test event is sent in either case, and the webhook must exist in both.
 inline constexpr Parameter kSkipDestinationValidation{"x-amz-skip-destination-validation", kHeader,

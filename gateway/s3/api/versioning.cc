@@ -5,6 +5,7 @@
 #include "common/base/status_macros.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/permissions.h"
+#include "gateway/s3/api/replication.h"
 #include "gateway/s3/api/versions.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
@@ -66,6 +67,7 @@ absl::Status PutBucketVersioning(Call& call) {
       return MakeError(kInvalidBucketState,
                        "versioning cannot be suspended in a bucket with object lock");
     }
+    if (status == kVersioningSuspended) RETURN_IF_ERROR(CheckMaySuspendVersioning(bucket));
     bucket.versioning = status;
     return absl::OkStatus();
   }));

@@ -40,6 +40,7 @@ void VisitFields(ReplicationTarget& target, Visit visit) {
   visit("allows_permanent_deletes", target.allows_permanent_deletes);
   visit("from_all", target.from_all);
   visit("rules", target.rules);
+  visit("since_unix_ms", target.since_unix_ms);
 }
 
 template <typename Visit>
@@ -148,6 +149,14 @@ bool Replication::HasRules() const {
   return absl::c_any_of(targets, [](const auto& target) { return !target.rules.empty(); });
 }
 
+std::vector<uint64_t> Replication::Ids() const {
+  std::vector<uint64_t> ids;
+  for (const ReplicationTarget& target : targets) {
+    if (target.id != 0) ids.push_back(target.id);
+  }
+  return ids;
+}
+
 absl::StatusOr<Replication> ParseReplication(absl::string_view text) {
   Replication replication;
   if (ParseList(text, "targets", replication.targets)) return replication;
@@ -221,7 +230,7 @@ void FollowStoreRules(const std::vector<StoreRule>& rules, const std::string& na
   }
 }
 
-void AssignTargetIds(Rng& rng, Replication& replication) {
+void AssignTargetIds(Rng& rng, uint64_t now_unix_ms, Replication& replication) {
   for (ReplicationTarget& target : replication.targets) {
     if (target.uuid.empty()) {
       const uint64_t high = rng.Next();
@@ -230,7 +239,10 @@ void AssignTargetIds(Rng& rng, Replication& replication) {
                                     high & 0xffff, low >> 48, low & 0xffff'ffff'ffff);
     }
     if (target.rules.empty()) target.id = 0;
-    while (!target.rules.empty() && target.id == 0) target.id = rng.Next();
+    while (!target.rules.empty() && target.id == 0) {
+      target.id = rng.Next();
+      target.since_unix_ms = now_unix_ms;
+    }
   }
 }
 

@@ -41,6 +41,7 @@ struct ReplicationTarget {
   // It belongs to a StoreRule, and the S3 API neither shows nor changes it. Without rules: the bucket is excluded.
   bool from_all = false;
   std::vector<ReplicationRule> rules = {};
+  uint64_t since_unix_ms = 0;  // when it got its id
 
   enum class Selection {
     kSend,
@@ -66,6 +67,8 @@ struct Replication {
 
   // Whether any target has a rule, enabled or not.
   bool HasRules() const;
+  // Of the targets with rules.
+  std::vector<uint64_t> Ids() const;
   bool operator==(const Replication&) const = default;
 };
 
@@ -95,6 +98,6 @@ void FollowStoreRules(const std::vector<StoreRule>& rules, const std::string& na
                       Replication& replication);
 
 // Gives new targets their uuid, and makes each target's id agree with whether it has rules.
-void AssignTargetIds(Rng& rng, Replication& replication);
+void AssignTargetIds(Rng& rng, uint64_t now_unix_ms, Replication& replication);
 
 }  // namespace ballast::s3

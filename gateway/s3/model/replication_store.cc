@@ -5,15 +5,18 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "client/object/history.h"
 #include "client/public/sink.h"
 #include "client/public/source.h"
 #include "common/base/rng.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
+#include "common/env/clock.h"
 #include "common/types/error.h"
 #include "common/types/reserved_keys.h"
 #include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/object_lock.h"
 
 namespace ballast::s3 {
 namespace {
@@ -38,7 +41,7 @@ absl::StatusOr<std::vector<StoreRule>> ReadStoreRules(client::Client& client, ui
 
 absl::Status SetReplication(Replication replication, Bucket& bucket) {
   Rng rng(MakeSeed());
-  AssignTargetIds(rng, replication);
+  AssignTargetIds(rng, absl::ToUnixMillis(RealClock().WallNow()), replication);
   RETURN_IF_ERROR(ShardTargetsOf(replication).status());
   bucket.replication = EncodeReplication(replication);
   return absl::OkStatus();
@@ -68,19 +71,23 @@ absl::Status ChangeStoreRules(client::Client& client,
   return absl::AbortedError("concurrent requests keep changing the rules; try again");
 }
 
-absl::Status ChangeReplication(
-    Buckets& buckets, const std::string& name,
-    const std::function<absl::Status(const Bucket&, Replication&)>& change) {
+absl::StatusOr<Replication> PlanReplication(const Bucket& bucket, const ReplicationChange& change) {
+  if (!bucket.view.empty()) {
+    return MakeError(kInvalidBucketState, "a view cannot be replicated; replicate its bucket");
+  }
+  ASSIGN_OR_RETURN(Replication replication, ParseReplication(bucket.replication));
+  RETURN_IF_ERROR(change(bucket, replication));
+  if (replication.HasRules() && bucket.versioning == kVersioningSuspended) {
+    return MakeError(kInvalidBucketState,
+                     "a bucket with suspended versioning cannot be replicated; enable it again");
+  }
+  return replication;
+}
+
+absl::Status ChangeReplication(Buckets& buckets, const std::string& name,
+                               const ReplicationChange& change) {
   return buckets.ChangeRules(name, [&](Bucket& bucket) -> absl::Status {
-    if (!bucket.view.empty()) {
-      return MakeError(kInvalidBucketState, "a view cannot be replicated; replicate its bucket");
-    }
-    ASSIGN_OR_RETURN(Replication replication, ParseReplication(bucket.replication));
-    RETURN_IF_ERROR(change(bucket, replication));
-    if (replication.HasRules() && bucket.versioning == "Suspended") {
-      return MakeError(kInvalidBucketState,
-                       "a bucket with suspended versioning cannot be replicated; enable it again");
-    }
+    ASSIGN_OR_RETURN(Replication replication, PlanReplication(bucket, change));
     return SetReplication(std::move(replication), bucket);
   });
 }
@@ -122,10 +129,7 @@ absl::Status AddStoreTargets(client::Client& client, Bucket& fresh) {
 
 absl::Status CheckDelivered(client::Client& client, const Bucket& bucket) {
   ASSIGN_OR_RETURN(const Replication replication, ParseReplication(bucket.replication));
-  std::vector<uint64_t> ids;
-  for (const ReplicationTarget& target : replication.targets) {
-    if (target.id != 0) ids.push_back(target.id);
-  }
+  const std::vector<uint64_t> ids = replication.Ids();
   if (ids.empty()) return absl::OkStatus();
   ASSIGN_OR_RETURN(const auto backlogs, client::History(client).Backlog(ids));
   uint64_t keys = 0;

@@ -21,10 +21,14 @@ absl::StatusOr<std::vector<StoreRule>> LoadStoreRules(client::Client& client,
 absl::Status ChangeStoreRules(client::Client& client,
                               const std::function<absl::Status(std::vector<StoreRule>&)>& change);
 
-// Returns when every shard has the result. `change` need not assign ids, and may be called again.
-absl::Status ChangeReplication(
-    Buckets& buckets, const std::string& name,
-    const std::function<absl::Status(const Bucket&, Replication&)>& change);
+// It need not assign ids, and may be called again.
+using ReplicationChange = std::function<absl::Status(const Bucket&, Replication&)>;
+
+// The bucket's settings after the change. InvalidBucketState if it cannot have them. Stores nothing.
+absl::StatusOr<Replication> PlanReplication(const Bucket& bucket, const ReplicationChange& change);
+// Returns when every shard has them.
+absl::Status ChangeReplication(Buckets& buckets, const std::string& name,
+                               const ReplicationChange& change);
 
 // Returns all buckets, after it has made them follow the store's rules and finished interrupted changes of
 // replication. It writes nothing if they already do. A bucket that cannot be changed is returned as it is.

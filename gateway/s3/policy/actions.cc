@@ -74,6 +74,7 @@ constexpr Action kActions[] = {
     {"s3:PutBucketNotification", kBucket},
     {"s3:ListenBucketNotification", kBucket},
     {"s3:GetReplicationConfiguration", kBucket},
+    {"s3:PutReplicationConfiguration", kBucket},
     {"s3:GetBucketRequestPayment", kBucket},
     {"s3:GetBucketWebsite", kBucket},
     {"s3:PutBucketWebsite", kBucket},
@@ -102,7 +103,7 @@ constexpr absl::string_view kUnusedActions =
     "ObjectOwnerOverrideToBucketOwner PutAccelerateConfiguration PutAccountPublicAccessBlock "
     "PutAnalyticsConfiguration PutBucketLogging PutBucketRequestPayment "
     "PutIntelligentTieringConfiguration PutInventoryConfiguration "
-    "PutMetricsConfiguration PutObjectFanOut PutReplicationConfiguration ReplicateTags "
+    "PutMetricsConfiguration PutObjectFanOut ReplicateTags "
     "ResetBucketReplicationState RestoreObject TagResource UntagResource";
 
 }  // namespace

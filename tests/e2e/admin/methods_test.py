@@ -114,6 +114,16 @@ def scenario(disk, public_key):
         ("AddWebhook", {"name": "hook", "url": f"http://127.0.0.1:1/{TOKEN}", "token": TOKEN}),
         ("ListWebhooks", {}),
         ("RemoveWebhook", {"name": "hook"}),
+        ("AddDestination", {"name": "far", "settings": {
+            "url": "http://127.0.0.1:1", "access_key_id": "key", "secret_access_key": SECRET}}),
+        ("SetDestination", {"name": "far", "settings": {"secret_access_key": SECRET + "2"}}),
+        ("ListDestinations", {}),
+        ("RemoveDestination", {"name": "far"}),
+        ("AddReplication", {"bucket": "files", "destination": "far"}, "NOT_FOUND"),
+        ("ListReplication", {}),
+        ("GetReplication", {}),
+        ("WaitForReplication", {}, "FAILED_PRECONDITION"),
+        ("RemoveReplication", {"bucket": "files"}, "NOT_FOUND"),
         ("PutOpenIdProvider", {"name": "sso", "issuer": "i", "jwks": JWKS, "client_id": "a", "client_secret": TOKEN}),
         ("ListOpenIdProviders", {}),
         ("RemoveOpenIdProvider", {"name": "sso"}),
@@ -146,7 +156,7 @@ class MethodsTest(AdminCase):
             self.assertEqual(outcome.code, next(iter(code), "OK"), f"{name}: {outcome.text}")
             results[name] = outcome.responses
 
-        reads = ("Describe", "Get", "List", "Watch", "Explain", "Check", "Plan", "Route", "Fsck")
+        reads = ("Describe", "Get", "List", "Watch", "Wait", "Explain", "Check", "Plan", "Route", "Fsck")
         changes = [step for step in steps if not step[0].startswith(reads)]
         lines = [line for line in self.audited("marker") if line["origin"] != "s3"]
         self.assertEqual(

@@ -14,7 +14,7 @@ from polling import poll_until
 
 ALL = set(admin_methods())
 # Written out, so that a mistaken option in the protos fails here.
-READ = {name for name in ALL if name.startswith(("Get", "List", "Watch", "Explain"))} | {
+READ = {name for name in ALL if name.startswith(("Get", "List", "Watch", "Wait", "Explain"))} | {
     "Describe",
     "CheckBalance",
     "PlanRebalance",
@@ -43,6 +43,8 @@ CLIENT = {
     "ListSnapshots",
     "ListViews",
     "Rewind",
+    "ListReplication",
+    "WaitForReplication",
 }
 ADMINISTRATOR_ONLY = {
     "Backup",

@@ -19,6 +19,7 @@
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "gateway/admin/message_json.h"
+#include "gateway/admin/replication_report.h"
 #include "gateway/admin/views.h"
 #include "gateway/s3/http/request.h"
 #include "protos/admin_cluster.pb.h"
@@ -141,6 +142,8 @@ std::string RedundancyText(const api::GetStatusResponse& status) {
         " holds ", FormatBytes(largest.held_bytes()), " in ",
         Quantity(largest.held_versions(), "noncurrent version", "noncurrent versions"), "\n");
   }
+  if (status.has_replication())
+    absl::StrAppend(&text, "remote    ", admin::ProgressText(status.replication()), "\n");
   if (!redundancy.metadata_disks().empty()) {
     absl::StrAppend(&text, "metadata  on ",
                     PrintableText(absl::StrJoin(redundancy.metadata_disks(), ", ")), "\n");

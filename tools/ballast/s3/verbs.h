@@ -18,6 +18,8 @@ void AddUserGroupVerbs(client::Verbs& verbs);
 void AddOpenIdVerbs(client::Verbs& verbs);
 void AddWebhookVerbs(client::Verbs& verbs);
 void AddStandbyVerbs(client::Verbs& verbs);
+void AddDestinationVerbs(client::Verbs& verbs);
+void AddReplicateVerbs(client::Verbs& verbs);
 void AddEncryptionVerbs(client::Verbs& verbs);
 void AddImportVerb(client::Verbs& verbs);
 void AddTraceVerb(client::Verbs& verbs);

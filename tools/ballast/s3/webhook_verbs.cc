@@ -6,16 +6,13 @@
 #include <set>
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/string_view.h"
-#include "client/master/retry_loop.h"
 #include "common/base/status_macros.h"
-#include "common/cli/text_file.h"
 #include "gateway/s3/model/object_facts.h"
 #include "protos/admin_s3.pb.h"
 #include "tools/ballast/command.h"
+#include "tools/ballast/s3/flag_file.h"
 #include "tools/ballast/s3/verbs.h"
 #include "tools/ballast/verbs.h"
 
@@ -32,12 +29,6 @@ struct WebhookFlags {
   bool force = false;
 };
 
-absl::StatusOr<std::string> ReadWebhookFile(absl::string_view flag, const std::string& path) {
-  const absl::StatusOr<std::string> text = cli::ReadTextFile(path);
-  if (!text.ok()) return client::Annotate(text.status(), absl::StrCat(flag, ": "));
-  return std::string(absl::StripAsciiWhitespace(*text));
-}
-
 absl::Status RunWebhookAdd(client::Command& command, const WebhookFlags& flags) {
   api::AddWebhookRequest request;
   request.set_name(flags.name);
@@ -45,10 +36,10 @@ absl::Status RunWebhookAdd(client::Command& command, const WebhookFlags& flags) 
   request.set_format(flags.format);
   request.set_replace(flags.replace);
   if (flags.token_file.has_value()) {
-    ASSIGN_OR_RETURN(*request.mutable_token(), ReadWebhookFile("--token-file", *flags.token_file));
+    ASSIGN_OR_RETURN(*request.mutable_token(), ReadFlagFile("--token-file", *flags.token_file));
   }
   if (flags.ca_file.has_value()) {
-    ASSIGN_OR_RETURN(*request.mutable_authorities(), ReadWebhookFile("--ca-file", *flags.ca_file));
+    ASSIGN_OR_RETURN(*request.mutable_authorities(), ReadFlagFile("--ca-file", *flags.ca_file));
   }
   ASSIGN_OR_RETURN(const auto response, command.Call<api::AddWebhookResponse>(request));
   return client::PrintEither(command, response, response.arn() + "\n");

@@ -622,6 +622,76 @@ class AdminMethods(AdminCalls):
         return self._call("RemoveWebhook", "EFFECT_CHANGE", m.RemoveWebhookRequest, m.RemoveWebhookResponse, name=name,
                           force=force)
 
+    def add_destination(
+            self, *, name: str | None = None, settings: m.DestinationSettings | dict[str, Any] | None = None,
+            temporary: bool | None = None) -> m.DestinationResponse:
+        """Defines another S3 store to which buckets can be replicated. `name`: 1 to 64 letters, digits, - and _.
+        `settings`: needs url, access_key_id and secret_access_key. `temporary`: it is removed with its last binding."""
+        return self._call("AddDestination", "EFFECT_CHANGE", m.AddDestinationRequest, m.DestinationResponse, name=name,
+                          settings=settings, temporary=temporary)
+
+    def set_destination(
+            self, *, name: str | None = None,
+            settings: m.DestinationSettings | dict[str, Any] | None = None) -> m.DestinationResponse:
+        """Changes a destination. A new URL is tested with the buckets that are bound to it."""
+        return self._call("SetDestination", "EFFECT_IDEMPOTENT", m.SetDestinationRequest, m.DestinationResponse,
+                          name=name, settings=settings)
+
+    def list_destinations(self) -> m.ListDestinationsResponse:
+        """The destinations and their buckets, without secrets."""
+        return self._call("ListDestinations", "EFFECT_READ", m.ListDestinationsRequest, m.ListDestinationsResponse)
+
+    def remove_destination(self, *, name: str | None = None) -> m.RemoveDestinationResponse:
+        """Removes a destination. FAILED_PRECONDITION while a bucket is bound to it."""
+        return self._call("RemoveDestination", "EFFECT_CHANGE", m.RemoveDestinationRequest, m.RemoveDestinationResponse,
+                          name=name)
+
+    def add_replication(
+            self, *, bucket: str | None = None, all: bool | None = None, destination: str | None = None,
+            remote_bucket: str | None = None, prefixes: Sequence[str] | None = None, only_new: bool | None = None,
+            permanent_deletes: bool | None = None, bind_only: bool | None = None) -> m.AddReplicationResponse:
+        """Replicates a bucket, or all. Tests the destination, and creates missing buckets there. `bucket`: or `all`.
+        `remote_bucket`: empty: the bucket's own name; not with `all`. `prefixes`: none: all keys; not with `all`.
+        `only_new`: existing objects are not copied. `permanent_deletes`: deletions that destroy data at the destination
+        are sent too. `bind_only`: changes no rule: PutBucketReplication sets them; not with `all`."""
+        return self._call("AddReplication", "EFFECT_IDEMPOTENT", m.AddReplicationRequest, m.AddReplicationResponse,
+                          bucket=bucket, all=all, destination=destination, remote_bucket=remote_bucket,
+                          prefixes=prefixes, only_new=only_new, permanent_deletes=permanent_deletes,
+                          bind_only=bind_only)
+
+    def remove_replication(
+            self, *, bucket: str | None = None, all: bool | None = None, destination: str | None = None,
+            remote_bucket: str | None = None, only_unused: bool | None = None) -> m.RemoveReplicationResponse:
+        """Ends replication, and discards what is pending. The destination keeps its objects. `bucket`: or `all`.
+        `destination`: empty: any. `remote_bucket`: empty: any. `only_unused`: FAILED_PRECONDITION if the binding has
+        rules."""
+        return self._call("RemoveReplication", "EFFECT_CHANGE", m.RemoveReplicationRequest, m.RemoveReplicationResponse,
+                          bucket=bucket, all=all, destination=destination, remote_bucket=remote_bucket,
+                          only_unused=only_unused)
+
+    def list_replication(self, *, bucket: str | None = None) -> m.ListReplicationResponse:
+        """The bindings of buckets to destinations, with their rules. `bucket`: empty: all."""
+        return self._call("ListReplication", "EFFECT_READ", m.ListReplicationRequest, m.ListReplicationResponse,
+                          bucket=bucket)
+
+    def get_replication(
+            self, *, bucket: str | None = None, destination: str | None = None,
+            with_errors: bool | None = None) -> m.ReplicationStatus:
+        """Up to what time each copy is complete, and what is pending or failing. `bucket`: empty: all. `destination`:
+        empty: all. `with_errors`: also failures and destination_error, which may take some seconds."""
+        return self._call("GetReplication", "EFFECT_READ", m.GetReplicationRequest, m.ReplicationStatus, bucket=bucket,
+                          destination=destination, with_errors=with_errors)
+
+    def wait_for_replication(
+            self, *, bucket: str | None = None, destination: str | None = None, unix_ms: int | None = None,
+            wait_ms: int | None = None) -> m.WaitForReplicationResponse:
+        """Waits for a while until all changes before the call have arrived. `bucket`: empty: all. `destination`: empty:
+        all. `unix_ms`: from an earlier response; 0: the time of this call. `wait_ms`: at most half of the call's
+        timeout is used."""
+        return self._call("WaitForReplication", "EFFECT_READ", m.WaitForReplicationRequest,
+                          m.WaitForReplicationResponse, bucket=bucket, destination=destination, unix_ms=unix_ms,
+                          wait_ms=wait_ms)
+
     def get_encryption(self, *, key_file: m.KeyFile | dict[str, Any] | None = None) -> m.KeyRing:
         """The key ring of SSE-S3, and whether the master key opens it. `key_file`: to verify; absent: the sealing key
         is verified, if it is the master key."""

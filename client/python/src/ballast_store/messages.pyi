@@ -855,6 +855,12 @@ class AccessKey(_Message):
     policy: builtins.bytes
     def __init__(self, *, id: str | None = ..., read_only: bool | None = ..., buckets: Sequence[str] | None = ..., created_unix_ms: int | None = ..., user: str | None = ..., expires_unix_ms: int | None = ..., secret: str | None = ..., rights: Sequence[BucketRights | dict[str, Any]] | None = ..., disabled: bool | None = ..., name: str | None = ..., description: str | None = ..., policy: builtins.bytes | None = ...) -> None: ...
 
+class AddDestinationRequest(_Message):
+    name: str
+    settings: DestinationSettings
+    temporary: bool
+    def __init__(self, *, name: str | None = ..., settings: DestinationSettings | dict[str, Any] | None = ..., temporary: bool | None = ...) -> None: ...
+
 class AddDiskRequest(_Message):
     path: builtins.bytes
     force: bool
@@ -865,6 +871,23 @@ class AddPoolServersRequest(_Message):
     servers: Sequence[str]
     weight: float
     def __init__(self, *, pool: str | None = ..., servers: Sequence[str] | None = ..., weight: float | None = ...) -> None: ...
+
+class AddReplicationRequest(_Message):
+    bucket: str
+    all: bool
+    destination: str
+    remote_bucket: str
+    prefixes: Sequence[str]
+    only_new: bool
+    permanent_deletes: bool
+    bind_only: bool
+    def __init__(self, *, bucket: str | None = ..., all: bool | None = ..., destination: str | None = ..., remote_bucket: str | None = ..., prefixes: Sequence[str] | None = ..., only_new: bool | None = ..., permanent_deletes: bool | None = ..., bind_only: bool | None = ...) -> None: ...
+
+class AddReplicationResponse(_Message):
+    targets: Sequence[ReplicationTarget]
+    created_buckets: Sequence[str]
+    warnings: Sequence[str]
+    def __init__(self, *, targets: Sequence[ReplicationTarget | dict[str, Any]] | None = ..., created_buckets: Sequence[str] | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
 
 class AddViewRequest(_Message):
     name: str
@@ -1073,6 +1096,34 @@ class DescribeResponse(_Message):
     cluster_id: str
     def __init__(self, *, version: str | None = ..., cluster_id: str | None = ...) -> None: ...
 
+class Destination(_Message):
+    name: str
+    url: str
+    region: str
+    access_key_id: str
+    bandwidth_bytes_per_second: int
+    allow_plaintext: bool
+    has_authorities: bool
+    buckets: Sequence[str]
+    all_buckets: bool
+    temporary: bool
+    def __init__(self, *, name: str | None = ..., url: str | None = ..., region: str | None = ..., access_key_id: str | None = ..., bandwidth_bytes_per_second: int | None = ..., allow_plaintext: bool | None = ..., has_authorities: bool | None = ..., buckets: Sequence[str] | None = ..., all_buckets: bool | None = ..., temporary: bool | None = ...) -> None: ...
+
+class DestinationResponse(_Message):
+    destination: Destination
+    warnings: Sequence[str]
+    def __init__(self, *, destination: Destination | dict[str, Any] | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
+
+class DestinationSettings(_Message):
+    url: builtins.bytes
+    access_key_id: str
+    secret_access_key: builtins.bytes
+    region: str
+    authorities: builtins.bytes
+    bandwidth_bytes_per_second: int
+    allow_plaintext: bool
+    def __init__(self, *, url: builtins.bytes | None = ..., access_key_id: str | None = ..., secret_access_key: builtins.bytes | None = ..., region: str | None = ..., authorities: builtins.bytes | None = ..., bandwidth_bytes_per_second: int | None = ..., allow_plaintext: bool | None = ...) -> None: ...
+
 class DrainPoolServersRequest(_Message):
     pool: str
     servers: Sequence[str]
@@ -1170,6 +1221,12 @@ class GetPoolRequest(_Message):
 class GetProtectionRequest(_Message):
     bucket: str
     def __init__(self, *, bucket: str | None = ...) -> None: ...
+
+class GetReplicationRequest(_Message):
+    bucket: str
+    destination: str
+    with_errors: bool
+    def __init__(self, *, bucket: str | None = ..., destination: str | None = ..., with_errors: bool | None = ...) -> None: ...
 
 class GetSettingsRequest(_Message):
     def __init__(self) -> None: ...
@@ -1353,6 +1410,14 @@ class ListCredentialsResponse(_Message):
     revoked: Sequence[str]
     def __init__(self, *, credentials: Sequence[Credential | dict[str, Any]] | None = ..., authority: str | None = ..., mode: int | str | None = ..., cluster_id: str | None = ..., revoked: Sequence[str] | None = ...) -> None: ...
 
+class ListDestinationsRequest(_Message):
+    def __init__(self) -> None: ...
+
+class ListDestinationsResponse(_Message):
+    destinations: Sequence[Destination]
+    warnings: Sequence[str]
+    def __init__(self, *, destinations: Sequence[Destination | dict[str, Any]] | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
+
 class ListKeysRequest(_Message):
     user: str
     omit_rights: bool
@@ -1401,6 +1466,16 @@ class ListOpenIdProvidersResponse(_Message):
 
 class ListPoolsRequest(_Message):
     def __init__(self) -> None: ...
+
+class ListReplicationRequest(_Message):
+    bucket: str
+    def __init__(self, *, bucket: str | None = ...) -> None: ...
+
+class ListReplicationResponse(_Message):
+    targets: Sequence[ReplicationTarget]
+    store_rules: Sequence[StoreReplicationRule]
+    warnings: Sequence[str]
+    def __init__(self, *, targets: Sequence[ReplicationTarget | dict[str, Any]] | None = ..., store_rules: Sequence[StoreReplicationRule | dict[str, Any]] | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
 
 class ListServersRequest(_Message):
     removed: bool
@@ -1630,6 +1705,14 @@ class Redundancy(_Message):
     failure_domain: str
     def __init__(self, *, summary: str | None = ..., known: bool | None = ..., degraded: bool | None = ..., disk_losses: int | None = ..., directory_losses: int | None = ..., objects_unavailable: int | None = ..., objects_with_one_copy: int | None = ..., objects_below_wanted: int | None = ..., metadata_disks: Sequence[builtins.bytes] | None = ..., warnings: Sequence[str] | None = ..., machine_losses: int | None = ..., objects_on_one_machine: int | None = ..., two_machines: str | None = ..., headline: str | None = ..., details: Sequence[str] | None = ..., failure_domain: str | None = ...) -> None: ...
 
+class RemoveDestinationRequest(_Message):
+    name: str
+    def __init__(self, *, name: str | None = ...) -> None: ...
+
+class RemoveDestinationResponse(_Message):
+    removed: str
+    def __init__(self, *, removed: str | None = ...) -> None: ...
+
 class RemoveGroupRequest(_Message):
     group: int
     def __init__(self, *, group: int | None = ...) -> None: ...
@@ -1672,6 +1755,19 @@ class RemovePoolServersRequest(_Message):
     pool: str
     servers: Sequence[str]
     def __init__(self, *, pool: str | None = ..., servers: Sequence[str] | None = ...) -> None: ...
+
+class RemoveReplicationRequest(_Message):
+    bucket: str
+    all: bool
+    destination: str
+    remote_bucket: str
+    only_unused: bool
+    def __init__(self, *, bucket: str | None = ..., all: bool | None = ..., destination: str | None = ..., remote_bucket: str | None = ..., only_unused: bool | None = ...) -> None: ...
+
+class RemoveReplicationResponse(_Message):
+    removed: Sequence[ReplicationTarget]
+    warnings: Sequence[str]
+    def __init__(self, *, removed: Sequence[ReplicationTarget | dict[str, Any]] | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
 
 class RemoveServersRequest(_Message):
     servers: Sequence[builtins.bytes]
@@ -1764,6 +1860,26 @@ class ReplicationStatus(_Message):
     warnings: Sequence[str]
     def __init__(self, *, targets: Sequence[ReplicationProgress | dict[str, Any]] | None = ..., unix_ms: int | None = ..., complete_unix_ms: int | None = ..., pending_keys: int | None = ..., pending_bytes: int | None = ..., failing_keys: int | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
 
+class ReplicationTarget(_Message):
+    class Rule(_Message):
+        id: str
+        enabled: bool
+        priority: int
+        prefix: str
+        tags: Sequence[str]
+        delete_markers: bool
+        version_deletes: bool
+        existing_objects: bool
+        def __init__(self, *, id: str | None = ..., enabled: bool | None = ..., priority: int | None = ..., prefix: str | None = ..., tags: Sequence[str] | None = ..., delete_markers: bool | None = ..., version_deletes: bool | None = ..., existing_objects: bool | None = ...) -> None: ...
+    bucket: str
+    destination: str
+    remote_bucket: str
+    arn: str
+    all: bool
+    permanent_deletes: bool
+    rules: Sequence[ReplicationTarget.Rule]
+    def __init__(self, *, bucket: str | None = ..., destination: str | None = ..., remote_bucket: str | None = ..., arn: str | None = ..., all: bool | None = ..., permanent_deletes: bool | None = ..., rules: Sequence[ReplicationTarget.Rule | dict[str, Any]] | None = ...) -> None: ...
+
 class RevokeCredentialsRequest(_Message):
     id: str
     def __init__(self, *, id: str | None = ...) -> None: ...
@@ -1841,6 +1957,11 @@ class Server(_Message):
     registered: RegisteredServer
     status: ServerStatus
     def __init__(self, *, registered: RegisteredServer | dict[str, Any] | None = ..., status: ServerStatus | dict[str, Any] | None = ...) -> None: ...
+
+class SetDestinationRequest(_Message):
+    name: str
+    settings: DestinationSettings
+    def __init__(self, *, name: str | None = ..., settings: DestinationSettings | dict[str, Any] | None = ...) -> None: ...
 
 class SetGroupWeightRequest(_Message):
     group: int
@@ -1922,6 +2043,12 @@ class StartRebalanceRequest(_Message):
 
 class StopRebalanceRequest(_Message):
     def __init__(self) -> None: ...
+
+class StoreReplicationRule(_Message):
+    destination: str
+    permanent_deletes: bool
+    only_new: bool
+    def __init__(self, *, destination: str | None = ..., permanent_deletes: bool | None = ..., only_new: bool | None = ...) -> None: ...
 
 class TraceRequest(_Message):
     bucket: str
@@ -2026,6 +2153,19 @@ class View(_Message):
     created_unix_ms: int
     orphaned: bool
     def __init__(self, *, name: str | None = ..., bucket: str | None = ..., at_unix_ms: int | None = ..., snapshot: str | None = ..., created_unix_ms: int | None = ..., orphaned: bool | None = ...) -> None: ...
+
+class WaitForReplicationRequest(_Message):
+    bucket: str
+    destination: str
+    unix_ms: int
+    wait_ms: int
+    def __init__(self, *, bucket: str | None = ..., destination: str | None = ..., unix_ms: int | None = ..., wait_ms: int | None = ...) -> None: ...
+
+class WaitForReplicationResponse(_Message):
+    complete: bool
+    unix_ms: int
+    status: ReplicationStatus
+    def __init__(self, *, complete: bool | None = ..., unix_ms: int | None = ..., status: ReplicationStatus | dict[str, Any] | None = ...) -> None: ...
 
 class WatchMaintenanceRequest(_Message):
     class Task(_Enum):

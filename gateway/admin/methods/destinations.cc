@@ -1,0 +1,226 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/admin/methods/destinations.h"
+
+#include <cstddef>
+#include <set>
+#include <vector>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/string_view.h"
+#include "absl/strings/strip.h"
+#include "client/object/history.h"
+#include "common/base/printable.h"
+#include "common/base/status_macros.h"
+#include "gateway/admin/request_checks.h"
+#include "gateway/replication/progress.h"
+#include "gateway/replication/remote_bucket.h"
+#include "gateway/transfer/remote_store.h"
+#include "protos/admin_replication.pb.h"
+
+namespace ballast::admin {
+namespace {
+
+constexpr size_t kDestinationFieldBytesMax = 1024;
+
+// With its reason, the error would be printed as that of a missing object.
+absl::Status WithoutObjectReason(const absl::Status& status) {
+  return absl::IsNotFound(status) ? absl::NotFoundError(status.message()) : status;
+}
+
+api::Destination DestinationMessage(const s3::Destination& destination) {
+  api::Destination message;
+  message.set_name(destination.name);
+  message.set_url(destination.url);
+  message.set_region(destination.region);
+  message.set_access_key_id(destination.key_id);
+  message.set_bandwidth_bytes_per_second(destination.bandwidth_bytes_per_second);
+  message.set_allow_plaintext(destination.allow_plaintext);
+  message.set_has_authorities(!destination.certificates.empty());
+  message.set_temporary(destination.from_mc);
+  return message;
+}
+
+bool IsFieldOf(absl::string_view text, bool (*allowed)(unsigned char)) {
+  return !text.empty() && text.size() <= kDestinationFieldBytesMax && absl::c_all_of(text, allowed);
+}
+
+absl::Status ApplyDestinationSettings(const api::DestinationSettings& settings,
+                                      s3::Destination& destination) {
+  if (settings.has_url()) destination.url = std::string(absl::StripSuffix(settings.url(), "/"));
+  if (settings.has_access_key_id()) destination.key_id = settings.access_key_id();
+  if (settings.has_secret_access_key()) destination.secret = settings.secret_access_key();
+  if (settings.has_region()) destination.region = settings.region();
+  if (settings.has_authorities()) destination.certificates = settings.authorities();
+  if (settings.has_bandwidth_bytes_per_second()) {
+    destination.bandwidth_bytes_per_second = settings.bandwidth_bytes_per_second();
+  }
+  if (settings.has_allow_plaintext()) destination.allow_plaintext = settings.allow_plaintext();
+
+  RETURN_IF_ERROR(s3::importer::CheckStoreUrl(
+      "the URL", destination.url.size() > kDestinationFieldBytesMax ? "" : destination.url));
+  if (!IsFieldOf(destination.key_id, absl::ascii_isgraph)) {
+    return absl::InvalidArgumentError(
+        "--key must be 1 to 1024 printable ASCII characters without spaces");
+  }
+  if (!IsFieldOf(destination.secret, absl::ascii_isprint)) {
+    return absl::InvalidArgumentError(
+        "--secret-file must hold one line of 1 to 1024 printable ASCII characters");
+  }
+  if (!IsFieldOf(destination.region,
+                 [](unsigned char c) { return absl::ascii_isalnum(c) || c == '-' || c == '_'; })) {
+    return absl::InvalidArgumentError(
+        "--region must consist of letters, digits, hyphens and underscores");
+  }
+  return destination.certificates.empty() ? absl::OkStatus()
+                                          : CheckAuthorities(destination.certificates);
+}
+
+bool HasStoreRule(const s3::BoundTargets& found, const std::string& name) {
+  return absl::c_any_of(found.store_rules,
+                        [&](const auto& rule) { return rule.destination == name; });
+}
+
+std::set<std::string> BucketsOfDestination(const s3::BoundTargets& found, const std::string& name) {
+  std::set<std::string> buckets;
+  for (const auto& [bucket, target] : found.targets) {
+    if (target.destination == name && !(target.from_all && target.rules.empty()))
+      buckets.insert(bucket.name);
+  }
+  return buckets;
+}
+
+absl::StatusOr<api::DestinationResponse> AddDestination(Call& call,
+                                                        const api::AddDestinationRequest& request) {
+  s3::Destination destination{.name = request.name(), .from_mc = request.temporary()};
+  RETURN_IF_ERROR(ApplyDestinationSettings(request.settings(), destination));
+  // Older masters would let any client read the record.
+  RETURN_IF_ERROR(client::History(call.client, &call.cancel).CheckSupported());
+  RETURN_IF_ERROR(s3::Destinations(call.client).Store(destination));
+  api::DestinationResponse response;
+  *response.mutable_destination() = DestinationMessage(destination);
+  return response;
+}
+
+// A new address must work, and not be this store's. Anything else can be changed while the destination is down.
+absl::Status TestChangedDestination(Call& call, const s3::Destination& destination, bool moved,
+                                    const s3::BoundTargets& found,
+                                    api::DestinationResponse& response) {
+  s3::importer::RemoteStore remote(s3::StoreOptionsOf(destination), kDestinationRetries,
+                                   call.cancel);
+  for (const auto& [bucket, target] : found.targets) {
+    if (target.from_all && target.rules.empty()) continue;
+    const absl::Status status = s3::PrepareRemoteBucket(call.client, remote, bucket,
+                                                        target.remote_bucket, destination.region)
+                                    .status();
+    if (moved) {
+      RETURN_IF_ERROR(BlameDestination(status));
+      continue;
+    }
+    if (!status.ok())
+      response.add_warnings(PrintableText(
+          absl::StrCat("the new settings were stored, but do not work now: ", status.message())));
+    break;
+  }
+  if (moved && !found.targets.empty()) {
+    response.add_warnings(
+        "what was delivered is not sent again; if this is another store, run 'ballast replicate "
+        "verify --repair'");
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<api::DestinationResponse> SetDestination(Call& call,
+                                                        const api::SetDestinationRequest& request) {
+  s3::Destinations destinations(call.client);
+  const api::DestinationSettings& settings = request.settings();
+  // A secret that is replaced need not be readable.
+  const absl::StatusOr<s3::Destination> before = settings.has_secret_access_key()
+                                                     ? destinations.Describe(request.name())
+                                                     : destinations.Open(request.name());
+  RETURN_IF_ERROR(WithoutObjectReason(before.status()));
+  s3::Destination destination = *before;
+  RETURN_IF_ERROR(ApplyDestinationSettings(settings, destination));
+  ASSIGN_OR_RETURN(const s3::BoundTargets found,
+                   s3::FindTargets(call.client, {.destination = request.name()}));
+  if (HasStoreRule(found, request.name())) RETURN_IF_ERROR(CheckMayReplicateAll(call));
+  api::DestinationResponse response;
+  const bool moved = destination.url != before->url;
+  if (moved || settings.has_access_key_id() || settings.has_secret_access_key() ||
+      settings.has_region() || settings.has_authorities()) {
+    RETURN_IF_ERROR(TestChangedDestination(call, destination, moved, found, response));
+  }
+  RETURN_IF_ERROR(destinations.Store(destination));
+  *response.mutable_destination() = DestinationMessage(destination);
+  return response;
+}
+
+absl::StatusOr<api::ListDestinationsResponse> ListDestinations(
+    Call& call, const api::ListDestinationsRequest&) {
+  s3::Destinations destinations(call.client);
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, destinations.Names());
+  api::ListDestinationsResponse response;
+  if (names.empty()) return response;
+  ASSIGN_OR_RETURN(const s3::BoundTargets found, s3::FindTargets(call.client, {}));
+  for (const std::string& name : names) {
+    const absl::StatusOr<s3::Destination> read = destinations.Describe(name);
+    if (absl::IsNotFound(read.status())) continue;
+    if (!read.ok()) {
+      response.add_warnings(PrintableText(read.status().message()));
+      continue;
+    }
+    api::Destination& message = *response.add_destinations() = DestinationMessage(*read);
+    for (const std::string& bucket : BucketsOfDestination(found, name)) message.add_buckets(bucket);
+    message.set_all_buckets(HasStoreRule(found, name));
+  }
+  return response;
+}
+
+absl::StatusOr<api::RemoveDestinationResponse> RemoveDestination(
+    Call& call, const api::RemoveDestinationRequest& request) {
+  const std::string& name = request.name();
+  ASSIGN_OR_RETURN(const s3::BoundTargets found, s3::FindTargets(call.client, {}));
+  const std::set<std::string> buckets = BucketsOfDestination(found, name);
+  if (HasStoreRule(found, name) || !buckets.empty()) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("destination '", name, "' is used by ",
+                     HasStoreRule(found, name) ? "all buckets" : absl::StrJoin(buckets, ", "),
+                     "; run 'ballast replicate remove' first"));
+  }
+  RETURN_IF_ERROR(WithoutObjectReason(s3::Destinations(call.client).Remove(name)));
+  api::RemoveDestinationResponse response;
+  response.set_removed(name);
+  return response;
+}
+
+}  // namespace
+
+absl::StatusOr<s3::Destination> OpenDestination(Call& call, const std::string& name) {
+  absl::StatusOr<s3::Destination> destination = s3::Destinations(call.client).Open(name);
+  RETURN_IF_ERROR(WithoutObjectReason(destination.status()));
+  return destination;
+}
+
+absl::Status BlameDestination(const absl::Status& status) {
+  return status.ok() || absl::IsCancelled(status)
+             ? status
+             : absl::FailedPreconditionError(PrintableText(status.message()));
+}
+
+absl::Status CheckMayReplicateAll(const Call& call) {
+  return call.reach == Reach::kStore ? absl::OkStatus()
+                                     : absl::PermissionDeniedError(
+                                           "the replication of all buckets needs an unrestricted "
+                                           "key of the store's own account");
+}
+
+void AddDestinationMethods(Handlers& handlers) {
+  handlers.Add(AddDestination);
+  handlers.Add(SetDestination);
+  handlers.Add(ListDestinations);
+  handlers.Add(RemoveDestination);
+}
+
+}  // namespace ballast::admin

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "gateway/admin/methods/call.h"
+#include "gateway/s3/model/destinations.h"
+
+// What the methods on destinations and those on replication share.
+
+namespace ballast::admin {
+
+// Of a request to a destination while an administrator waits.
+inline constexpr uint32_t kDestinationRetries = 1;
+
+// With its secret. NOT_FOUND.
+absl::StatusOr<s3::Destination> OpenDestination(Call& call, const std::string& name);
+
+// The error of a request to a destination as that of a method: FAILED_PRECONDITION, because its own code would be taken
+// for this store's.
+absl::Status BlameDestination(const absl::Status& status);
+
+// A rule for all buckets sends every access key to its destination, so no policy suffices to direct it.
+absl::Status CheckMayReplicateAll(const Call& call);
+
+}  // namespace ballast::admin

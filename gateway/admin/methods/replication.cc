@@ -1,0 +1,351 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <cstddef>
+#include <cstdint>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/algorithm/container.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "client/object/history.h"
+#include "common/base/printable.h"
+#include "common/base/status_macros.h"
+#include "common/base/uuid.h"
+#include "common/types/history.h"
+#include "gateway/admin/methods/call.h"
+#include "gateway/admin/methods/destinations.h"
+#include "gateway/admin/replication_report.h"
+#include "gateway/replication/progress.h"
+#include "gateway/replication/remote_bucket.h"
+#include "gateway/s3/model/bucket_name.h"
+#include "gateway/s3/model/replication_rules.h"
+#include "gateway/s3/model/replication_store.h"
+#include "gateway/transfer/remote_store.h"
+#include "protos/admin_replication.pb.h"
+
+// The methods that add, remove and list the rules of replication.
+
+namespace ballast::admin {
+namespace {
+
+using s3::ReplicationTarget;
+
+constexpr size_t kRulePrefixBytesMax = 1024;
+
+api::ReplicationTarget TargetMessage(const std::string& bucket, const ReplicationTarget& target) {
+  api::ReplicationTarget message;
+  message.set_bucket(bucket);
+  message.set_destination(target.destination);
+  message.set_remote_bucket(target.remote_bucket);
+  if (!target.from_all) message.set_arn(target.Arn());
+  message.set_all(target.from_all);
+  message.set_permanent_deletes(target.allows_permanent_deletes);
+  for (const s3::ReplicationRule& rule : target.rules) {
+    api::ReplicationTarget::Rule& out = *message.add_rules();
+    out.set_id(rule.id);
+    out.set_enabled(rule.enabled);
+    out.set_priority(rule.priority);
+    out.set_prefix(rule.prefix);
+    for (const auto& [key, value] : rule.tags) out.add_tags(absl::StrCat(key, "=", value));
+    out.set_delete_markers(rule.delete_markers);
+    out.set_version_deletes(rule.version_deletes);
+    out.set_existing_objects(rule.existing_objects);
+  }
+  return message;
+}
+
+absl::Status CheckBucketOrAll(const std::string& bucket, bool all) {
+  return bucket.empty() == all ? absl::OkStatus()
+                               : absl::InvalidArgumentError("give either a bucket or --all");
+}
+
+absl::Status CheckAddRequest(const api::AddReplicationRequest& request) {
+  RETURN_IF_ERROR(CheckBucketOrAll(request.bucket(), request.all()));
+  if (request.all() &&
+      (!request.remote_bucket().empty() || !request.prefixes().empty() || request.bind_only())) {
+    return absl::InvalidArgumentError("--all takes no remote bucket, --prefix or --bind-only");
+  }
+  if (request.bind_only() && (!request.prefixes().empty() || request.only_new())) {
+    return absl::InvalidArgumentError(
+        "--bind-only sets no rule, and so takes no --prefix or --only-new");
+  }
+  for (const std::string& prefix : request.prefixes()) {
+    if (prefix.empty() || prefix.size() > kRulePrefixBytesMax || absl::StrContains(prefix, '\0')) {
+      return absl::InvalidArgumentError("--prefix must have 1 to 1024 bytes");
+    }
+  }
+  return request.remote_bucket().empty() ? absl::OkStatus()
+                                         : s3::CheckBucketName(request.remote_bucket());
+}
+
+// Gives the rules ids and priorities that no other rule of the bucket has, as mc requires.
+void SetRequestedRules(const api::AddReplicationRequest& request, s3::Replication& replication,
+                       ReplicationTarget& target) {
+  target.rules.clear();
+  std::set<std::string> prefixes(request.prefixes().begin(), request.prefixes().end());
+  if (prefixes.empty()) prefixes.insert("");
+  uint32_t number = 0;
+  const auto id = [&] { return absl::StrCat(target.destination, "-", number); };
+  const auto is_taken = [&](const ReplicationTarget& other) {
+    return absl::c_any_of(
+        other.rules, [&](const auto& rule) { return rule.priority == number || rule.id == id(); });
+  };
+  for (const std::string& prefix : prefixes) {
+    do {
+      ++number;
+    } while (absl::c_any_of(replication.targets, is_taken));
+    target.rules.push_back({.id = id(),
+                            .priority = number,
+                            .prefix = prefix,
+                            .version_deletes = request.permanent_deletes(),
+                            .existing_objects = !request.only_new()});
+  }
+}
+
+// `rules` are the store's. One of them that covers this remote bucket keeps it.
+absl::Status BindTarget(const api::AddReplicationRequest& request,
+                        const s3::TargetSelection& wanted, const std::vector<s3::StoreRule>& rules,
+                        s3::Replication& replication) {
+  s3::FollowStoreRules(rules, wanted.bucket, replication);
+  std::vector<ReplicationTarget>& targets = replication.targets;
+  auto target = absl::c_find_if(targets, [&](const auto& one) { return wanted.Selects(one); });
+  if (target == targets.end()) {
+    target = targets.insert(
+        target, {.destination = wanted.destination, .remote_bucket = wanted.remote_bucket});
+  }
+  if (target->from_all) {
+    if (!request.prefixes().empty() || request.only_new() || request.permanent_deletes() ||
+        request.bind_only()) {
+      return absl::FailedPreconditionError(
+          "the rule for all buckets covers this remote bucket, and its options apply");
+    }
+    if (target->rules.empty()) targets.erase(target);
+    s3::FollowStoreRules(rules, wanted.bucket, replication);
+    return absl::OkStatus();
+  }
+  target->allows_permanent_deletes = request.permanent_deletes();
+  if (!request.bind_only()) SetRequestedRules(request, replication, *target);
+  return s3::ShardTargetsOf(replication).status();
+}
+
+// Two targets would send every version twice.
+absl::Status CheckNotBoundTwice(Call& call, const s3::Bucket& bucket,
+                                const s3::Destination& destination,
+                                const std::string& remote_bucket) {
+  ASSIGN_OR_RETURN(const s3::Replication replication, s3::ParseReplication(bucket.replication));
+  for (const ReplicationTarget& target : replication.targets) {
+    if (target.remote_bucket != remote_bucket || target.destination == destination.name) continue;
+    const absl::StatusOr<s3::Destination> other =
+        s3::Destinations(call.client).Describe(target.destination);
+    if (other.ok() && other->url == destination.url) {
+      return absl::FailedPreconditionError(
+          absl::StrCat("bucket '", bucket.name,
+                       "' is already bound to this remote bucket, through destination '",
+                       target.destination, "'"));
+    }
+  }
+  return absl::OkStatus();
+}
+
+// Returns whether the remote bucket is versioned.
+absl::StatusOr<bool> PrepareTarget(Call& call, s3::importer::Store& remote,
+                                   const s3::Destination& destination, const s3::Bucket& bucket,
+                                   const std::string& remote_bucket,
+                                   api::AddReplicationResponse& response) {
+  RETURN_IF_ERROR(CheckNotBoundTwice(call, bucket, destination, remote_bucket));
+  const absl::StatusOr<s3::RemoteBucket> prepared =
+      s3::PrepareRemoteBucket(call.client, remote, bucket, remote_bucket, destination.region);
+  RETURN_IF_ERROR(BlameDestination(prepared.status()));
+  if (prepared->created) response.add_created_buckets(remote_bucket);
+  for (const std::string& warning : prepared->warnings)
+    response.add_warnings(PrintableText(warning));
+  if (!bucket.encryption.empty() && !destination.allow_plaintext &&
+      absl::StartsWith(destination.url, "http://")) {
+    response.add_warnings(
+        absl::StrCat("the encrypted objects of '", bucket.name,
+                     "' are not sent over plain HTTP; use https, or run: ballast destination set ",
+                     destination.name, " --allow-plaintext"));
+  }
+  return prepared->versioned;
+}
+
+// These two return whether all remote buckets are versioned.
+absl::StatusOr<bool> ReplicateOneBucket(Call& call, const api::AddReplicationRequest& request,
+                                        const s3::TargetSelection& wanted,
+                                        const s3::Destination& destination,
+                                        api::AddReplicationResponse& response) {
+  s3::Buckets buckets(call.client);
+  ASSIGN_OR_RETURN(const std::vector<s3::StoreRule> rules, s3::LoadStoreRules(call.client));
+  const auto bind = [&](const s3::Bucket&, s3::Replication& replication) {
+    return BindTarget(request, wanted, rules, replication);
+  };
+  // What would be refused here must not create a bucket there.
+  ASSIGN_OR_RETURN(const s3::Bucket bucket, buckets.FindCurrent(wanted.bucket));
+  RETURN_IF_ERROR(s3::PlanReplication(bucket, bind).status());
+  s3::importer::RemoteStore remote(s3::StoreOptionsOf(destination), kDestinationRetries,
+                                   call.cancel);
+  ASSIGN_OR_RETURN(const bool versioned, PrepareTarget(call, remote, destination, bucket,
+                                                       wanted.remote_bucket, response));
+  RETURN_IF_ERROR(s3::ChangeReplication(buckets, wanted.bucket, bind));
+  return versioned;
+}
+
+absl::StatusOr<bool> ReplicateAllBuckets(Call& call, const api::AddReplicationRequest& request,
+                                         const s3::Destination& destination,
+                                         api::AddReplicationResponse& response) {
+  s3::importer::RemoteStore remote(s3::StoreOptionsOf(destination), kDestinationRetries,
+                                   call.cancel);
+  RETURN_IF_ERROR(BlameDestination(remote.CallWithRetries({}).status()));
+  s3::Buckets buckets(call.client);
+  ASSIGN_OR_RETURN(const std::vector<s3::Bucket> all, buckets.List());
+  bool all_versioned = true;
+  for (const s3::Bucket& bucket : all) {
+    if (!bucket.view.empty()) continue;
+    ASSIGN_OR_RETURN(const bool versioned,
+                     PrepareTarget(call, remote, destination, bucket, bucket.name, response));
+    all_versioned = all_versioned && versioned;
+  }
+  RETURN_IF_ERROR(s3::ChangeStoreRules(call.client, [&](std::vector<s3::StoreRule>& rules) {
+    std::erase_if(rules, [&](const auto& rule) { return rule.destination == destination.name; });
+    rules.push_back(
+        {destination.name, request.permanent_deletes(), request.only_new(), MakeSeed()});
+    return rules.size() <= kReplicationTargetsMax ? absl::OkStatus()
+                                                  : absl::InvalidArgumentError(absl::StrCat(
+                                                        "all buckets can be replicated to at most ",
+                                                        kReplicationTargetsMax, " destinations"));
+  }));
+  RETURN_IF_ERROR(s3::ApplyStoreRules(call.client, buckets).status());
+  return all_versioned;
+}
+
+absl::StatusOr<api::AddReplicationResponse> AddReplication(
+    Call& call, const api::AddReplicationRequest& request) {
+  RETURN_IF_ERROR(CheckAddRequest(request));
+  if (request.all()) RETURN_IF_ERROR(CheckMayReplicateAll(call));
+  ASSIGN_OR_RETURN(const s3::Destination destination, OpenDestination(call, request.destination()));
+  RETURN_IF_ERROR(client::History(call.client, &call.cancel).CheckSupported());
+  const s3::TargetSelection wanted{
+      request.bucket(), destination.name,
+      request.remote_bucket().empty() ? request.bucket() : request.remote_bucket()};
+  api::AddReplicationResponse response;
+  ASSIGN_OR_RETURN(const bool versioned,
+                   request.all()
+                       ? ReplicateAllBuckets(call, request, destination, response)
+                       : ReplicateOneBucket(call, request, wanted, destination, response));
+  if (!versioned) {
+    response.add_warnings(absl::StrCat(
+        "in a remote bucket without versioning, an overwrite replaces the copy",
+        request.permanent_deletes() ? " and a deletion removes it" : " and deletions are not sent",
+        "; enable versioning there to keep every state"));
+  }
+  ASSIGN_OR_RETURN(const s3::BoundTargets found, s3::FindTargets(call.client, wanted));
+  for (const auto& [bucket, target] : found.targets) {
+    if (target.from_all || !request.all())
+      *response.add_targets() = TargetMessage(bucket.name, target);
+  }
+  response.mutable_warnings()->Add(found.warnings.begin(), found.warnings.end());
+  return response;
+}
+
+// A bucket stays excluded from a rule for all buckets.
+absl::Status UnbindTargets(const s3::TargetSelection& selection, bool only_unused,
+                           s3::Replication& replication) {
+  for (ReplicationTarget& target : replication.targets) {
+    if (!selection.Selects(target)) continue;
+    if (only_unused && !target.rules.empty())
+      return absl::FailedPreconditionError("a replication rule still uses this target");
+    target.rules.clear();
+  }
+  std::erase_if(replication.targets,
+                [&](const auto& target) { return selection.Selects(target) && !target.from_all; });
+  return absl::OkStatus();
+}
+
+absl::Status RemoveTemporaryDestinations(Call& call, const s3::BoundTargets& removed) {
+  s3::Destinations destinations(call.client);
+  for (const s3::BoundTarget& bound : removed.targets) {
+    const absl::StatusOr<s3::Destination> destination =
+        destinations.Describe(bound.target.destination);
+    if (!destination.ok() || !destination->from_mc) continue;
+    ASSIGN_OR_RETURN(const s3::BoundTargets left,
+                     s3::FindTargets(call.client, {.destination = destination->name}));
+    if (left.targets.empty()) RETURN_IF_ERROR(destinations.Remove(destination->name));
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<api::RemoveReplicationResponse> RemoveReplication(
+    Call& call, const api::RemoveReplicationRequest& request) {
+  RETURN_IF_ERROR(CheckBucketOrAll(request.bucket(), request.all()));
+  if (request.all() && (!request.remote_bucket().empty() || request.only_unused())) {
+    return absl::InvalidArgumentError("--all takes no remote bucket");
+  }
+  if (request.all()) RETURN_IF_ERROR(CheckMayReplicateAll(call));
+  const s3::TargetSelection selection{request.bucket(), request.destination(),
+                                      request.remote_bucket()};
+  ASSIGN_OR_RETURN(s3::BoundTargets found, s3::FindTargets(call.client, selection));
+  std::erase_if(found.targets, [&](const s3::BoundTarget& bound) {
+    return bound.target.from_all ? bound.target.rules.empty() : request.all();
+  });
+  ASSIGN_OR_RETURN(const api::ReplicationStatus status,
+                   s3::MeasureProgress(call.client, found, &call.cancel));
+  const absl::Status missing =
+      absl::NotFoundError("there is no such rule; see 'ballast replicate list'");
+  s3::Buckets buckets(call.client);
+  if (request.all()) {
+    RETURN_IF_ERROR(s3::ChangeStoreRules(call.client, [&](std::vector<s3::StoreRule>& rules) {
+      const auto is_named = [&](const auto& rule) {
+        return request.destination().empty() || rule.destination == request.destination();
+      };
+      return std::erase_if(rules, is_named) > 0 ? absl::OkStatus() : missing;
+    }));
+    RETURN_IF_ERROR(s3::ApplyStoreRules(call.client, buckets).status());
+  } else {
+    if (found.targets.empty()) return missing;
+    RETURN_IF_ERROR(s3::ChangeReplication(
+        buckets, request.bucket(), [&](const s3::Bucket& bucket, s3::Replication& replication) {
+          s3::FollowStoreRules(found.store_rules, bucket.name, replication);
+          return UnbindTargets(selection, request.only_unused(), replication);
+        }));
+    RETURN_IF_ERROR(RemoveTemporaryDestinations(call, found));
+  }
+  api::RemoveReplicationResponse response;
+  for (const auto& [bucket, target] : found.targets)
+    *response.add_removed() = TargetMessage(bucket.name, target);
+  for (const api::ReplicationProgress& progress : status.targets()) {
+    if (progress.pending_keys() == 0 && progress.has_complete_unix_ms()) continue;
+    response.add_warnings(absl::StrCat(
+        TargetName(progress), " lacks changes, which will not be sent: ", ProgressText(progress)));
+  }
+  return response;
+}
+
+absl::StatusOr<api::ListReplicationResponse> ListReplication(
+    Call& call, const api::ListReplicationRequest& request) {
+  ASSIGN_OR_RETURN(const s3::BoundTargets found,
+                   s3::FindTargets(call.client, {.bucket = request.bucket()}));
+  api::ListReplicationResponse response;
+  for (const auto& [bucket, target] : found.targets)
+    *response.add_targets() = TargetMessage(bucket.name, target);
+  for (const s3::StoreRule& rule : found.store_rules) {
+    api::StoreReplicationRule& out = *response.add_store_rules();
+    out.set_destination(rule.destination);
+    out.set_permanent_deletes(rule.permanent_deletes);
+    out.set_only_new(rule.only_new);
+  }
+  response.mutable_warnings()->Add(found.warnings.begin(), found.warnings.end());
+  return response;
+}
+
+}  // namespace
+
+void AddReplicationMethods(Handlers& handlers) {
+  handlers.Add(AddReplication);
+  handlers.Add(RemoveReplication);
+  handlers.Add(ListReplication);
+}
+
+}  // namespace ballast::admin

@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/algorithm/container.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/strip.h"
+#include "absl/time/time.h"
+#include "client/object/all_shards.h"
+#include "common/base/printable.h"
+#include "common/base/status_macros.h"
+#include "common/base/steady_time.h"
+#include "common/env/clock.h"
+#include "gateway/admin/methods/call.h"
+#include "gateway/admin/methods/destinations.h"
+#include "gateway/replication/progress.h"
+#include "gateway/replication/remote_bucket.h"
+#include "gateway/transfer/remote_store.h"
+#include "protos/admin_replication.pb.h"
+#include "protos/replication.pb.h"
+
+// The methods that report how far replication has come.
+
+namespace ballast::admin {
+namespace {
+
+constexpr uint32_t kReportedFailuresMax = 10;
+constexpr absl::Duration kRemoteProbeSilenceMax = absl::Seconds(5);
+constexpr absl::Duration kProgressPoll = absl::Milliseconds(100);
+
+// Those with rules, which MeasureProgress reports in the same order.
+absl::StatusOr<s3::BoundTargets> FindActiveTargets(Call& call, const std::string& bucket,
+                                                   const std::string& destination) {
+  ASSIGN_OR_RETURN(s3::BoundTargets found,
+                   s3::FindTargets(call.client, {.bucket = bucket, .destination = destination}));
+  std::erase_if(found.targets,
+                [](const s3::BoundTarget& bound) { return bound.target.rules.empty(); });
+  return found;
+}
+
+absl::Status NoActiveRule() {
+  return absl::FailedPreconditionError(
+      "there is no such replication rule; see 'ballast replicate list'");
+}
+
+absl::Status AddFailingKeys(Call& call, uint64_t target, api::ReplicationProgress& progress) {
+  v1::FetchPendingKeysRequest fetch;
+  fetch.set_target(target);
+  fetch.set_limit(kReportedFailuresMax);
+  fetch.set_selection(v1::FetchPendingKeysRequest::SELECTION_FAILING);
+  ASSIGN_OR_RETURN(
+      const auto groups,
+      call.client.metadata().AskGroups<v1::FetchPendingKeysResponse>(fetch, call.control()));
+  std::vector<const v1::PendingKey*> keys;
+  for (const auto& [group, response] : groups) {
+    for (const v1::PendingKey& key : response.keys()) keys.push_back(&key);
+  }
+  absl::c_stable_sort(keys,
+                      [](auto* a, auto* b) { return a->since_unix_ms() < b->since_unix_ms(); });
+  keys.resize(std::min<size_t>(keys.size(), kReportedFailuresMax));
+  for (const v1::PendingKey* key : keys) {
+    api::ReplicationProgress::Failure& failure = *progress.add_failures();
+    failure.set_key(std::string(absl::StripPrefix(key->key(), progress.bucket() + "/")));
+    failure.set_error(PrintableText(key->error()));
+    failure.set_since_unix_ms(key->since_unix_ms());
+    failure.set_attempts(key->failures());
+  }
+  return absl::OkStatus();
+}
+
+absl::Status ProbeRemoteBucket(Call& call, const s3::ReplicationTarget& target) {
+  ASSIGN_OR_RETURN(const s3::Destination destination, OpenDestination(call, target.destination));
+  s3::importer::StoreRequest list;
+  list.bucket = target.remote_bucket;
+  list.query = {{"list-type", "2"}, {"max-keys", "1"}};
+  list.silence_max = kRemoteProbeSilenceMax;
+  return s3::importer::RemoteStore(s3::StoreOptionsOf(destination), 0, call.cancel)
+      .Call(list)
+      .status();
+}
+
+absl::StatusOr<api::ReplicationStatus> GetReplication(Call& call,
+                                                      const api::GetReplicationRequest& request) {
+  ASSIGN_OR_RETURN(const s3::BoundTargets found,
+                   FindActiveTargets(call, request.bucket(), request.destination()));
+  ASSIGN_OR_RETURN(api::ReplicationStatus status,
+                   s3::MeasureProgress(call.client, found, &call.cancel));
+  if (!request.with_errors()) return status;
+  std::map<std::string, absl::Status> by_destination;
+  for (int i = 0; i < status.targets_size(); ++i) {
+    api::ReplicationProgress& progress = *status.mutable_targets(i);
+    const s3::ReplicationTarget& target = found.targets[i].target;
+    if (progress.failing_keys() > 0) RETURN_IF_ERROR(AddFailingKeys(call, target.id, progress));
+    if (progress.pending_keys() == 0) continue;
+    absl::Status& probed = by_destination[target.destination];
+    if (!absl::IsUnavailable(probed)) probed = ProbeRemoteBucket(call, target);
+    progress.set_destination_error(PrintableText(probed.message()));
+  }
+  return status;
+}
+
+// No acknowledged change has a later time, whichever group's clock gave it.
+absl::StatusOr<uint64_t> LatestMasterTime(Call& call) {
+  ASSIGN_OR_RETURN(const auto groups,
+                   client::AskAllShards<v1::GetReplicationBacklogResponse>(
+                       call.client.metadata(), v1::GetReplicationBacklogRequest(), call.control()));
+  uint64_t unix_ms = 0;
+  for (const auto& group : groups) unix_ms = std::max(unix_ms, group.unix_ms());
+  return unix_ms;
+}
+
+absl::StatusOr<api::WaitForReplicationResponse> WaitForReplication(
+    Call& call, const api::WaitForReplicationRequest& request) {
+  const SteadyTime deadline =
+      RealClock().SteadyNow() + std::min(absl::Milliseconds(request.wait_ms()), call.timeout / 2);
+  ASSIGN_OR_RETURN(const s3::BoundTargets found,
+                   FindActiveTargets(call, request.bucket(), request.destination()));
+  if (found.targets.empty()) return NoActiveRule();
+  api::WaitForReplicationResponse response;
+  response.set_unix_ms(request.unix_ms());
+  if (request.unix_ms() == 0) {
+    ASSIGN_OR_RETURN(const uint64_t now_unix_ms, LatestMasterTime(call));
+    response.set_unix_ms(now_unix_ms);
+  }
+  do {
+    ASSIGN_OR_RETURN(*response.mutable_status(),
+                     s3::MeasureProgress(call.client, found, &call.cancel));
+    response.set_complete(response.status().has_complete_unix_ms() &&
+                          response.status().complete_unix_ms() >= response.unix_ms());
+  } while (!response.complete() && RealClock().SteadyNow() < deadline &&
+           !call.cancel.WaitFor(kProgressPoll));
+  return response;
+}
+
+}  // namespace
+
+void AddReplicationProgressMethods(Handlers& handlers) {
+  handlers.Add(GetReplication);
+  handlers.Add(WaitForReplication);
+}
+
+}  // namespace ballast::admin

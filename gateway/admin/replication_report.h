@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+
+#include "absl/time/time.h"
+#include "gateway/admin/contract.h"
+#include "protos/admin_cluster.pb.h"
+#include "protos/admin_replication.pb.h"
+
+// The progress of replication in words and findings. Pure.
+
+namespace ballast::admin {
+
+// A copy that is further behind gets a finding. packaging/monitoring/alerts.yml has the same limit.
+inline constexpr absl::Duration kReplicationLagMax = absl::Minutes(15);
+
+// "photos -> offsite/photos-copy", of any message with these three fields.
+template <typename Target>
+std::string TargetName(const Target& target) {
+  return target.bucket() + " -> " + target.destination() + "/" + target.remote_bucket();
+}
+
+// "complete up to 2026-12-24T12:00:03.120Z; 41 keys and 2.0 GiB pending; 1 failing".
+std::string ProgressText(const api::ReplicationProgress& target);
+// The same for all targets.
+std::string ProgressText(const api::ReplicationStatus& status);
+
+// Adds `replication` and its findings to the status of the store.
+void AddReplicationStatus(const api::ReplicationStatus& replication,
+                          api::GetStatusResponse& status);
+
+}  // namespace ballast::admin

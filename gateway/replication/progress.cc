@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/replication/progress.h"
+
+#include <algorithm>
+#include <limits>
+#include <map>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "client/object/all_shards.h"
+#include "client/object/history.h"
+#include "common/base/status_macros.h"
+#include "common/env/clock.h"
+#include "common/types/error.h"
+#include "gateway/s3/model/object_lock.h"
+#include "gateway/s3/model/replication_store.h"
+
+namespace ballast::s3 {
+namespace {
+
+using v1::admin::ReplicationProgress;
+using v1::admin::ReplicationStatus;
+
+void WarnOfIneffectiveRules(const BoundTarget& bound, std::vector<std::string>& warnings) {
+  const ReplicationTarget& target = bound.target;
+  if (target.id == 0 && !target.rules.empty()) {
+    warnings.push_back(
+        absl::StrCat(bound.Name(), " has not started",
+                     bound.bucket.versioning == kVersioningSuspended
+                         ? ", because the bucket's versioning is suspended; enable it"
+                         : " yet; a bucket can have at most 8 targets"));
+  }
+  if (!target.allows_permanent_deletes &&
+      absl::c_any_of(target.rules, [](const auto& rule) { return rule.version_deletes; })) {
+    warnings.push_back(absl::StrCat(
+        bound.Name(),
+        " has a rule with DeleteReplication, but permanent deletions are not sent until an "
+        "administrator allows them: ballast replicate add ",
+        bound.bucket.name, " ", target.destination, "/", target.remote_bucket,
+        " --bind-only --permanent-deletes"));
+  }
+}
+
+ReplicationProgress ProgressOf(const BoundTarget& bound, const client::TargetBacklog& backlog) {
+  ReplicationProgress progress;
+  progress.set_bucket(bound.bucket.name);
+  progress.set_destination(bound.target.destination);
+  progress.set_remote_bucket(bound.target.remote_bucket);
+  if (backlog.complete_unix_ms.has_value())
+    progress.set_complete_unix_ms(*backlog.complete_unix_ms);
+  progress.set_pending_keys(backlog.sum.keys());
+  progress.set_pending_bytes(backlog.sum.bytes());
+  progress.set_failing_keys(backlog.sum.failing_keys());
+  progress.set_oldest_unix_ms(backlog.sum.oldest_unix_ms());
+  progress.set_state(bound.target.paused()              ? "paused"
+                     : progress.failing_keys() > 0      ? "failing"
+                     : !progress.has_complete_unix_ms() ? "first_copy"
+                     : progress.pending_keys() > 0      ? "pending"
+                                                        : "complete");
+  return progress;
+}
+
+}  // namespace
+
+std::string BoundTarget::Name() const {
+  return absl::StrCat(bucket.name, " -> ", target.destination, "/", target.remote_bucket);
+}
+
+absl::StatusOr<BoundTargets> FindTargets(client::Client& client, const TargetSelection& selection) {
+  BoundTargets found;
+  ASSIGN_OR_RETURN(found.store_rules, LoadStoreRules(client));
+  std::vector<Bucket> buckets;
+  if (selection.bucket.empty()) {
+    ASSIGN_OR_RETURN(buckets, Buckets(client).List());
+  } else {
+    ASSIGN_OR_RETURN(buckets.emplace_back(), Buckets(client).FindCurrent(selection.bucket));
+  }
+  for (const Bucket& bucket : buckets) {
+    if (!bucket.view.empty()) continue;
+    absl::StatusOr<Replication> replication = ParseReplication(bucket.replication);
+    if (!replication.ok() || bucket.generation == 0) {
+      found.warnings.push_back(absl::StrCat("the record of bucket '", bucket.name, "' is damaged"));
+      found.complete = false;
+      continue;
+    }
+    FollowStoreRules(found.store_rules, bucket.name, *replication);
+    for (ReplicationTarget& target : replication->targets) {
+      if (!selection.Selects(target)) continue;
+      found.targets.push_back({bucket, std::move(target)});
+      WarnOfIneffectiveRules(found.targets.back(), found.warnings);
+    }
+  }
+  return found;
+}
+
+absl::StatusOr<ReplicationStatus> MeasureProgress(client::Client& client, const BoundTargets& found,
+                                                  client::Cancellation* cancel) {
+  std::map<uint64_t, client::TargetBacklog> backlogs;
+  if (absl::c_any_of(found.targets, [](const auto& bound) { return bound.target.id != 0; })) {
+    ASSIGN_OR_RETURN(backlogs, client::History(client, cancel).Backlog({}));
+  }
+  ReplicationStatus status;
+  status.set_unix_ms(absl::ToUnixMillis(RealClock().WallNow()));
+  status.mutable_warnings()->Add(found.warnings.begin(), found.warnings.end());
+  bool all_complete = found.complete;
+  uint64_t complete_unix_ms = std::numeric_limits<uint64_t>::max();
+  for (const BoundTarget& bound : found.targets) {
+    if (bound.target.rules.empty()) continue;
+    const ReplicationProgress& progress = *status.add_targets() =
+        ProgressOf(bound, backlogs[bound.target.id]);
+    all_complete = all_complete && progress.has_complete_unix_ms();
+    complete_unix_ms = std::min(complete_unix_ms, progress.complete_unix_ms());
+    status.set_pending_keys(status.pending_keys() + progress.pending_keys());
+    status.set_pending_bytes(status.pending_bytes() + progress.pending_bytes());
+    status.set_failing_keys(status.failing_keys() + progress.failing_keys());
+  }
+  if (all_complete && !status.targets().empty()) status.set_complete_unix_ms(complete_unix_ms);
+  return status;
+}
+
+absl::StatusOr<std::optional<ReplicationStatus>> MeasureAllProgress(client::Client& client,
+                                                                    client::Cancellation* cancel) {
+  // With a short timeout, so that a store that does not respond is not asked for the records.
+  const auto groups = client::AskAllShards<v1::GetReplicationBacklogResponse>(
+      client.metadata(), v1::GetReplicationBacklogRequest(),
+      {cancel, client::RetryLimits{.total = absl::Seconds(2)}});
+  if (ReasonOf(client::ExplainOldMaster(groups.status())) == v1::REASON_NOT_SUPPORTED_YET)
+    return std::nullopt;
+  RETURN_IF_ERROR(groups.status());
+  if (absl::c_all_of(*groups, [](const auto& group) { return group.backlogs().empty(); })) {
+    ASSIGN_OR_RETURN(const std::vector<StoreRule> rules, LoadStoreRules(client, cancel));
+    if (rules.empty()) return std::nullopt;
+  }
+  ASSIGN_OR_RETURN(const BoundTargets found, FindTargets(client, {}));
+  ASSIGN_OR_RETURN(ReplicationStatus status, MeasureProgress(client, found, cancel));
+  return std::optional(std::move(status));
+}
+
+}  // namespace ballast::s3

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/replication/progress_metrics.h"
+
+#include "absl/time/time.h"
+#include "gateway/replication/progress.h"
+
+namespace ballast::s3 {
+namespace {
+
+constexpr absl::Duration kProgressInterval = absl::Seconds(5);
+
+}  // namespace
+
+ProgressMetrics::ProgressMetrics(client::Client& client)
+    : client_(client),
+      source_([this](metrics::Samples& samples) { Collect(samples); }),
+      thread_([this] { Run(); }) {}
+
+ProgressMetrics::~ProgressMetrics() {
+  stop_.Cancel();
+  thread_.join();
+}
+
+void ProgressMetrics::Run() {
+  do {
+    const auto measured = MeasureAllProgress(client_, &stop_);
+    if (!measured.ok()) continue;
+    const absl::MutexLock lock(&mu_);
+    status_ = measured->value_or(v1::admin::ReplicationStatus());
+  } while (!stop_.WaitFor(kProgressInterval));
+}
+
+void ProgressMetrics::Collect(metrics::Samples& samples) {
+  const absl::MutexLock lock(&mu_);
+  for (const v1::admin::ReplicationProgress& target : status_.targets()) {
+    const metrics::Labels labels = {{"bucket", target.bucket()},
+                                    {"destination", target.destination()},
+                                    {"remote_bucket", target.remote_bucket()}};
+    if (target.has_complete_unix_ms()) {
+      samples.Gauge("ballast_replication_complete_timestamp_seconds",
+                    "Every change up to this Unix time has arrived at the destination.",
+                    static_cast<double>(target.complete_unix_ms()) / 1000, labels);
+    }
+    samples.Gauge("ballast_replication_first_copy",
+                  "1 until the objects from before the rule have arrived.",
+                  target.has_complete_unix_ms() ? 0 : 1, labels);
+    samples.Gauge("ballast_replication_pending_keys", "Keys with undelivered changes.",
+                  target.pending_keys(), labels);
+    samples.Gauge("ballast_replication_pending_bytes", "Size of the undelivered versions.",
+                  target.pending_bytes(), labels);
+    samples.Gauge("ballast_replication_failing_keys", "Pending keys whose last attempt failed.",
+                  target.failing_keys(), labels);
+  }
+}
+
+}  // namespace ballast::s3

@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/replication/remote_bucket.h"
+
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "client/object/uploads.h"
+#include "common/base/status_macros.h"
+#include "common/base/uuid.h"
+#include "gateway/s3/model/object_lock.h"
+#include "gateway/s3/model/xml.h"
+
+namespace ballast::s3 {
+namespace {
+
+using importer::StoreRequest;
+
+constexpr absl::Duration kPreparationSilenceMax = absl::Seconds(20);
+
+StoreRequest WithDocument(StoreRequest request, const char* root, const char* element,
+                          const std::string& text) {
+  pugi::xml_document document;
+  AddText(AddRoot(document, root), element, text);
+  request.document = ToText(document);
+  return request;
+}
+
+// Empty if the bucket or the store has no such setting.
+absl::StatusOr<std::string> ReadRemoteSetting(importer::Store& remote, const StoreRequest& bucket,
+                                              const char* subresource, const char* element) {
+  const auto reply = remote.CallWithRetries(bucket.With("GET", {{subresource, ""}}));
+  if (reply.ok()) return importer::RootText(reply->body, element);
+  const absl::Status& status = reply.status();
+  if (absl::IsUnimplemented(status) ||
+      (absl::IsNotFound(status) && importer::ErrorCodeOf(status) != "NoSuchBucket")) {
+    return "";
+  }
+  return status;
+}
+
+absl::Status CreateRemoteBucket(importer::Store& remote, const StoreRequest& bucket,
+                                const std::string& region, bool locks) {
+  StoreRequest create = bucket.With("PUT");
+  if (!region.empty() && region != "us-east-1") {
+    create =
+        WithDocument(std::move(create), "CreateBucketConfiguration", "LocationConstraint", region);
+  }
+  if (locks) create.headers["x-amz-bucket-object-lock-enabled"] = "true";
+  absl::Status status = remote.CallWithRetries(create).status();
+  if (locks && absl::IsUnimplemented(status))
+    return CreateRemoteBucket(remote, bucket, region, false);
+  return importer::ErrorCodeOf(status) == "BucketAlreadyOwnedByYou" ? absl::OkStatus() : status;
+}
+
+// An upload that is begun there and can be seen here shows that both are one bucket, also behind a proxy.
+absl::Status CheckWritableAndForeign(client::Client& client, importer::Store& remote,
+                                     StoreRequest probe, const Bucket& source,
+                                     RemoteBucket& result) {
+  probe.key = absl::StrCat(".ballast-probe-", absl::Hex(MakeSeed(), absl::kZeroPad16));
+  ASSIGN_OR_RETURN(const importer::StoreReply begun,
+                   remote.CallWithRetries(probe.With("POST", {{"uploads", ""}})));
+  const std::string id = importer::RootText(begun.body, "UploadId");
+  if (id.empty())
+    return absl::FailedPreconditionError("the destination does not respond like an S3 store");
+  const auto local = client.uploads().List(absl::StrCat(source.name, "/", probe.key), "", 0, 1);
+  probe.is_cleanup = true;
+  if (const absl::Status aborted =
+          remote.CallWithRetries(probe.With("DELETE", {{"uploadId", id}})).status();
+      !aborted.ok() && !absl::IsNotFound(aborted)) {
+    result.warnings.push_back(
+        absl::StrCat("cannot abort uploads in '", probe.bucket, "': ", aborted.message()));
+  }
+  RETURN_IF_ERROR(local.status());
+  return local->uploads.empty()
+             ? absl::OkStatus()
+             : absl::FailedPreconditionError(absl::StrCat("the destination's '", probe.bucket,
+                                                          "' is the source bucket itself"));
+}
+
+// False with a warning if the destination refuses.
+absl::StatusOr<bool> TryToEnable(importer::Store& remote, const StoreRequest& request,
+                                 const char* what, RemoteBucket& result) {
+  const absl::Status status = remote.CallWithRetries(request).status();
+  if (absl::IsUnavailable(status) || absl::IsCancelled(status)) return status;
+  if (!status.ok()) {
+    result.warnings.push_back(absl::StrCat("the source has ", what, ", but '", request.bucket,
+                                           "' cannot have it: ", status.message()));
+  }
+  return status.ok();
+}
+
+}  // namespace
+
+importer::StoreOptions StoreOptionsOf(const Destination& destination) {
+  importer::StoreOptions options;
+  options.name = absl::StrCat("destination ", destination.name);
+  options.url = destination.url;
+  options.region = destination.region;
+  options.key_id = destination.key_id;
+  options.secret = destination.secret;
+  options.certificates = destination.certificates;
+  return options;
+}
+
+absl::StatusOr<RemoteBucket> PrepareRemoteBucket(client::Client& client, importer::Store& remote,
+                                                 const Bucket& source, const std::string& name,
+                                                 const std::string& region) {
+  StoreRequest bucket;
+  bucket.bucket = name;
+  bucket.silence_max = kPreparationSilenceMax;
+  const bool source_locks = !source.object_lock.empty();
+  RemoteBucket result;
+  // Unlike that of HEAD, the response says why a key is refused.
+  const absl::Status listed =
+      remote.CallWithRetries(bucket.With("GET", {{"list-type", "2"}, {"max-keys", "1"}})).status();
+  result.created = absl::IsNotFound(listed);
+  RETURN_IF_ERROR(result.created ? CreateRemoteBucket(remote, bucket, region, source_locks)
+                                 : listed);
+  RETURN_IF_ERROR(CheckWritableAndForeign(client, remote, bucket, source, result));
+
+  ASSIGN_OR_RETURN(const std::string versioning,
+                   ReadRemoteSetting(remote, bucket, "versioning", "Status"));
+  result.versioned = versioning == kVersioningEnabled;
+  if (!result.versioned && source.versioning == kVersioningEnabled) {
+    const StoreRequest enable = WithDocument(bucket.With("PUT", {{"versioning", ""}}),
+                                             "VersioningConfiguration", "Status", "Enabled");
+    ASSIGN_OR_RETURN(result.versioned, TryToEnable(remote, enable, "versioning", result));
+  }
+  const absl::StatusOr<std::string> lock =
+      ReadRemoteSetting(remote, bucket, "object-lock", "ObjectLockEnabled");
+  if (source_locks) RETURN_IF_ERROR(lock.status());
+  result.locks = lock.value_or("") == "Enabled";
+  if (!result.locks && source_locks) {
+    const StoreRequest enable =
+        WithDocument(bucket.With("PUT", {{"object-lock", ""}}), "ObjectLockConfiguration",
+                     "ObjectLockEnabled", "Enabled");
+    ASSIGN_OR_RETURN(result.locks, TryToEnable(remote, enable, "object lock", result));
+  }
+  return result;
+}
+
+}  // namespace ballast::s3

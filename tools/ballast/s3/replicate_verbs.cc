@@ -1,0 +1,260 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <set>
+#include <string>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "absl/time/time.h"
+#include "common/base/printable.h"
+#include "common/base/status_macros.h"
+#include "common/base/steady_time.h"
+#include "common/cli/command_line.h"
+#include "common/env/clock.h"
+#include "gateway/admin/replication_report.h"
+#include "protos/admin_replication.pb.h"
+#include "tools/ballast/command.h"
+#include "tools/ballast/s3/verbs.h"
+#include "tools/ballast/verbs.h"
+
+namespace ballast::s3 {
+namespace {
+
+constexpr absl::Duration kWaitPerCall = absl::Seconds(5);
+
+struct ReplicateFlags {
+  std::string bucket;
+  std::string destination;
+  std::string remote_bucket;
+  std::vector<std::string> prefixes;
+  absl::Duration limit = absl::ZeroDuration();
+  bool all = false;
+  bool only_new = false;
+  bool permanent_deletes = false;
+  bool bind_only = false;
+  bool repair = false;
+};
+
+// With --all, the only argument is the destination.
+absl::Status SplitReplicateArguments(ReplicateFlags& flags, bool needs_destination) {
+  if (flags.all) {
+    if (!flags.destination.empty()) return client::Misuse("give either a bucket or --all");
+    flags.destination = std::exchange(flags.bucket, "");
+  } else if (flags.bucket.empty()) {
+    return client::Misuse("give a bucket or --all");
+  }
+  const std::pair<std::string, std::string> parts =
+      absl::StrSplit(flags.destination, absl::MaxSplits('/', 1));
+  if (parts.first.empty() && (needs_destination || !flags.destination.empty())) {
+    return client::Misuse("name a destination; see 'ballast destination list'");
+  }
+  std::tie(flags.destination, flags.remote_bucket) = parts;
+  return absl::OkStatus();
+}
+
+template <typename Request>
+Request SelectingRequest(const ReplicateFlags& flags) {
+  Request request;
+  request.set_bucket(flags.bucket);
+  request.set_destination(flags.destination);
+  return request;
+}
+
+std::string ReplicationRuleText(const api::ReplicationTarget::Rule& rule, bool permanent_deletes) {
+  std::vector<std::string> parts;
+  if (!rule.enabled()) parts.emplace_back("disabled");
+  parts.push_back(rule.prefix().empty() ? "all keys" : "prefix " + ShellWord(rule.prefix()));
+  for (const std::string& tag : rule.tags()) parts.push_back("tag " + ShellWord(tag));
+  if (!rule.existing_objects()) parts.emplace_back("only new objects");
+  if (!rule.delete_markers() || !rule.tags().empty()) parts.emplace_back("no delete markers");
+  parts.emplace_back(rule.version_deletes() && permanent_deletes ? "permanent deletes"
+                                                                 : "no permanent deletes");
+  return absl::StrCat("  rule ", PrintableKey(rule.id()), ": ", absl::StrJoin(parts, ", "), "\n");
+}
+
+std::string ReplicationTargetText(const api::ReplicationTarget& target) {
+  std::string text = admin::TargetName(target);
+  if (target.all())
+    return text + (target.rules().empty() ? ": excluded from --all\n" : ": by --all\n");
+  absl::StrAppend(&text, "\n  ", target.arn(), "\n");
+  if (target.rules().empty())
+    absl::StrAppend(&text, "  no rules, so nothing is sent; PutBucketReplication adds them\n");
+  for (const auto& rule : target.rules())
+    absl::StrAppend(&text, ReplicationRuleText(rule, target.permanent_deletes()));
+  return text;
+}
+
+std::string ReplicationStatusText(const api::ReplicationStatus& status) {
+  std::string text;
+  for (const api::ReplicationProgress& target : status.targets()) {
+    absl::StrAppend(&text, admin::TargetName(target), ": ", admin::ProgressText(target), "\n");
+    if (!target.destination_error().empty())
+      absl::StrAppend(&text, "  error    ", target.destination_error(), "\n");
+    for (const auto& failure : target.failures()) {
+      absl::StrAppend(&text, "  failing  ", PrintableKey(failure.key()), ": ", failure.error(),
+                      "\n");
+    }
+  }
+  if (status.targets_size() != 1) absl::StrAppend(&text, admin::ProgressText(status), "\n");
+  return text;
+}
+
+absl::Status RunReplicateAdd(client::Command& command, const ReplicateFlags& flags) {
+  auto request = SelectingRequest<api::AddReplicationRequest>(flags);
+  request.set_all(flags.all);
+  request.set_remote_bucket(flags.remote_bucket);
+  request.mutable_prefixes()->Add(flags.prefixes.begin(), flags.prefixes.end());
+  request.set_only_new(flags.only_new);
+  request.set_permanent_deletes(flags.permanent_deletes);
+  request.set_bind_only(flags.bind_only);
+  ASSIGN_OR_RETURN(const auto response, command.Call<api::AddReplicationResponse>(request));
+  std::string text;
+  for (const std::string& bucket : response.created_buckets()) {
+    absl::StrAppend(&text, "created ", flags.destination, "/", bucket, "\n");
+  }
+  if (flags.all) absl::StrAppend(&text, "all buckets -> ", flags.destination, "\n");
+  for (const api::ReplicationTarget& target : response.targets())
+    absl::StrAppend(&text, ReplicationTargetText(target));
+  return client::PrintEither(command, response, text);
+}
+
+absl::Status RunReplicateRemove(client::Command& command, const ReplicateFlags& flags) {
+  auto request = SelectingRequest<api::RemoveReplicationRequest>(flags);
+  request.set_all(flags.all);
+  request.set_remote_bucket(flags.remote_bucket);
+  ASSIGN_OR_RETURN(const auto response, command.Call<api::RemoveReplicationResponse>(request));
+  std::string text = flags.all ? "removed the rule for all buckets\n" : "";
+  for (const api::ReplicationTarget& target : response.removed()) {
+    absl::StrAppend(&text, "removed ", admin::TargetName(target), "\n");
+  }
+  return client::PrintEither(command, response, text);
+}
+
+absl::Status RunReplicateList(client::Command& command, const ReplicateFlags& flags) {
+  api::ListReplicationRequest request;
+  request.set_bucket(flags.bucket);
+  ASSIGN_OR_RETURN(const auto response, command.Call<api::ListReplicationResponse>(request));
+  std::string text;
+  for (const api::StoreReplicationRule& rule : response.store_rules()) {
+    absl::StrAppend(&text, "all buckets -> ", rule.destination(), ": ",
+                    rule.only_new() ? "only new objects, " : "",
+                    rule.permanent_deletes() ? "" : "no ", "permanent deletes\n");
+  }
+  for (const api::ReplicationTarget& target : response.targets())
+    absl::StrAppend(&text, ReplicationTargetText(target));
+  return client::PrintEither(
+      command, response, text.empty() ? "no rules; see 'ballast replicate add --help'\n" : text);
+}
+
+absl::Status RunReplicateStatus(client::Command& command, const ReplicateFlags& flags) {
+  auto request = SelectingRequest<api::GetReplicationRequest>(flags);
+  request.set_with_errors(true);
+  ASSIGN_OR_RETURN(const auto response, command.Call<api::ReplicationStatus>(request));
+  return client::PrintEither(command, response, ReplicationStatusText(response));
+}
+
+absl::Status RunReplicateWait(client::Command& command, const ReplicateFlags& flags) {
+  auto request = SelectingRequest<api::WaitForReplicationRequest>(flags);
+  const SteadyTime begun = RealClock().SteadyNow();
+  const auto remaining = [&] {
+    return flags.limit == absl::ZeroDuration() ? kWaitPerCall
+                                               : flags.limit - (RealClock().SteadyNow() - begun);
+  };
+  for (std::string noted; !command.cancel.cancelled();) {
+    request.set_wait_ms(static_cast<uint32_t>(
+        absl::ToInt64Milliseconds(std::clamp(remaining(), absl::ZeroDuration(), kWaitPerCall))));
+    ASSIGN_OR_RETURN(const auto response, command.Call<api::WaitForReplicationResponse>(request));
+    if (response.complete() || remaining() <= absl::ZeroDuration()) {
+      RETURN_IF_ERROR(
+          client::PrintEither(command, response, ReplicationStatusText(response.status())));
+      return response.complete()
+                 ? absl::OkStatus()
+                 : absl::FailedPreconditionError(
+                       "not everything has arrived within --limit; see 'ballast replicate status'");
+    }
+    request.set_unix_ms(response.unix_ms());
+    const std::string progress = admin::ProgressText(response.status());
+    if (std::exchange(noted, progress) != progress && !command.options.quiet &&
+        !command.options.json) {
+      client::Note("waiting: " + progress);
+    }
+  }
+  return absl::CancelledError("interrupted");
+}
+
+FlagSet& AddSelection(FlagSet& set, ReplicateFlags& flags) {
+  return set.Positional("BUCKET", &flags.bucket, "Only this bucket", /*required=*/false)
+      .Positional("DESTINATION", &flags.destination, "Only this destination", /*required=*/false);
+}
+
+}  // namespace
+
+void AddReplicateVerbs(client::Verbs& verbs) {
+  const auto flags = std::make_shared<ReplicateFlags>();
+  const auto run = [flags](absl::Status (*code)(client::Command&, const ReplicateFlags&)) {
+    return [flags, code](client::Command& command) { return code(command, *flags); };
+  };
+  const auto split = [flags](bool needs_destination) {
+    return [flags, needs_destination](const std::set<std::string>&) {
+      return SplitReplicateArguments(*flags, needs_destination);
+    };
+  };
+  verbs.Add("replicate", "Keep a copy of buckets in another store");
+  verbs
+      .Add("replicate add", "Replicate a bucket, or all, to a destination", run(RunReplicateAdd),
+           split(true))
+      .Positional("BUCKET", &flags->bucket, "The source; omitted with --all", /*required=*/false)
+      .Positional("DESTINATION[/BUCKET]", &flags->destination,
+                  "The copy, by default of the same name; created if it is missing",
+                  /*required=*/false)
+      .Bool("--all", &flags->all, "Every bucket, also later ones")
+      .Environment("")
+      .Texts("--prefix", &flags->prefixes, "Only keys with this prefix; may be repeated")
+      .Environment("")
+      .Bool("--only-new", &flags->only_new, "Do not copy existing objects")
+      .Environment("")
+      .Bool("--permanent-deletes", &flags->permanent_deletes,
+            "Also send deletions that destroy data at the destination")
+      .Environment("")
+      .Bool("--bind-only", &flags->bind_only,
+            "Set no rule, and let PutBucketReplication use the printed ARN")
+      .Environment("")
+      .Footer(
+          "Running it again replaces the rule; pending changes stay pending.\n"
+          "Example: ballast replicate add photos offsite/photos-copy");
+  verbs
+      .Add("replicate remove", "Stop replicating; the destination keeps its objects",
+           run(RunReplicateRemove), split(false))
+      .Positional("BUCKET", &flags->bucket, "The source; omitted with --all", /*required=*/false)
+      .Positional("DESTINATION[/BUCKET]", &flags->destination, "Only this copy", /*required=*/false)
+      .Bool("--all", &flags->all, "Remove the rule for all buckets")
+      .Environment("")
+      .Footer(
+          "Pending changes are discarded; run 'ballast replicate wait' first.\n"
+          "Example: ballast replicate remove photos offsite");
+  verbs.Add("replicate list", "List the rules", run(RunReplicateList))
+      .Positional("BUCKET", &flags->bucket, "Only this bucket", /*required=*/false)
+      .Footer("Example: ballast replicate list");
+  AddSelection(
+      verbs.Add("replicate status", "Show up to what time each copy is complete, and what fails",
+                run(RunReplicateStatus)),
+      *flags)
+      .Footer("Example: ballast replicate status");
+  AddSelection(
+      verbs.Add("replicate wait", "Wait until all changes before this command have arrived",
+                run(RunReplicateWait)),
+      *flags)
+      .Duration("--limit", &flags->limit, "Fail after this time; 0s: never")
+      .Environment("")
+      .Footer("Example: ballast replicate wait photos --limit 10m");
+}
+
+}  // namespace ballast::s3
