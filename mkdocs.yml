@@ -91,6 +91,8 @@ nav:
           - internals/protocols/bulk_transport.md
           - internals/protocols/versions.md
           - internals/protocols/events.md
+          - internals/protocols/history.md
+          - internals/protocols/replication.md
           - internals/protocols/stripes.md
           - internals/protocols/moves.md
           - internals/protocols/healing.md
@@ -106,6 +108,7 @@ nav:
           - internals/formats/chunk_index_file.md
           - internals/formats/encrypted_object.md
           - internals/formats/event_queue.md
+          - internals/formats/auxiliary_table.md
           - internals/formats/identity_records.md
           - internals/formats/master_folder.md
           - internals/formats/metadata_database.md
@@ -157,6 +160,7 @@ nav:
           - internals/decisions/0036-stored-index.md
           - internals/decisions/0037-admin-service.md
           - internals/decisions/0038-identities.md
+          - internals/decisions/0039-history-in-the-shard.md
   - Development:
       - source/CONTRIBUTING.md
       - source/STYLE.md

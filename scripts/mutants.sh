@@ -53,6 +53,7 @@ run_mutants() {
 mutant_program() {
   case "$1" in
     raft_*) echo raft_sim_test ;;
+    history_*) echo history_sim_test ;;
     shard_*) echo shard_sim_test ;;
     stripe_*) echo chunk_sim_test:StripeSimTest ;;
     *) echo chunk_sim_test:ChunkSimTest ;;

@@ -40,9 +40,10 @@ run_sim() {
   local seeds="${1:-1000..2000}"
   [[ "$seeds" =~ ^[0-9]+(\.\.[0-9]+)?$ ]] || die "sim takes a seed, a range such as 1..500, or --mutants, not '$seeds'"
   setup
-  build release raft_sim_test shard_sim_test chunk_sim_test
+  build release raft_sim_test shard_sim_test history_sim_test chunk_sim_test
   BALLAST_SIM_SEEDS="$seeds" build/release/tests/raft_sim_test
   BALLAST_SIM_SEEDS="$seeds" build/release/tests/shard_sim_test
+  BALLAST_SIM_SEEDS="$seeds" build/release/tests/history_sim_test
   # What the simulated servers log of the faults done to them is of no interest unless one asks.
   if [ -n "${BALLAST_SIM_LOG:-}${BALLAST_SIM_TRACE:-}" ]; then
     BALLAST_SIM_SEEDS="$seeds" build/release/tests/chunk_sim_test

@@ -18,3 +18,8 @@ ballast_test(shard_sim_test LABEL sim SOURCES shard_cluster.cc shard_sim_test.cc
 ballast_test(sim_twins_test LABEL unit
   SOURCES sim_process.cc sim_twins_test.cc
   DEPS sim_groups)
+if(BALLAST_GRPC)
+  ballast_test(history_sim_test LABEL sim
+    SOURCES history_checks.cc history_copy.cc history_groups.cc history_sim_test.cc history_world.cc
+    DEPS master_metadata replication_core test_support)
+endif()

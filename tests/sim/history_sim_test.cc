@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <cstdint>
+
+#include "gtest/gtest.h"
+#include "tests/harness/scaled.h"
+#include "tests/sim/history_world.h"
+#include "tests/sim/seeds.h"
+
+namespace ballast::testing {
+namespace {
+
+TEST(HistorySimTest, KeepsItsPromisesUnderFaults) {
+  const auto [first, last] = SimSeeds(1, Scaled(150, 3000));
+  for (uint64_t seed = first; seed <= last; ++seed) ASSERT_EQ(HistoryWorld(seed).Run(400), "");
+}
+
+}  // namespace
+}  // namespace ballast::testing
