@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
 #include <cstdint>
+#include <iostream>
 #include <optional>
 #include <set>
 #include <string>
@@ -14,6 +15,7 @@
 #include "gateway/replication/core/key_delivery.h"
 #include "services/master/metadata/replication_calls.h"
 #include "tests/sim/history_world.h"
+#include "tests/sim/seeds.h"
 
 // The worker, and the rules about the copy.
 
@@ -76,6 +78,13 @@ void HistoryWorld::Deliver(const std::string& bucket, bool with_faults) {
       return rng_.OneIn(2) ? FakeRemote::Fault::kRequestLost : FakeRemote::Fault::kResponseLost;
     };
     const auto& outcome = *done.add_keys() = DeliverKey(key, rules, remote).acknowledgement;
+    if (SimLogs()) {
+      std::cerr << groups_.now_ms << " fetched " << key.ShortDebugString() << "\n  done "
+                << outcome.ShortDebugString() << "\n  copy";
+      for (const RemoteEntry& entry : remote.entries)
+        std::cerr << " " << entry.version_id << (entry.is_marker ? "x" : "");
+      std::cerr << "\n";
+    }
     for (const v1::PendingKey::Entry& entry : key.entries()) {
       const uint64_t generation = entry.object().generation();
       if (absl::c_any_of(outcome.deliveries(),
@@ -110,11 +119,13 @@ void HistoryWorld::CheckCopy(const std::string& bucket) {
   for (const auto& [key, model] : model_.keys) {
     if (BucketOfKey(key) != bucket) continue;
     const std::vector<RemoteEntry>& remote = RemoteOf(key).entries;
-    uint64_t last = 0;
+    std::set<uint64_t> seen;
     std::string copied;
     for (const RemoteEntry& entry : remote) {
       const uint64_t generation = entry.origin.has_value() ? entry.origin->generation : 0;
-      if (generation != 0 && generation <= std::exchange(last, generation))
+      // A restored source may have an undelivered version that it had deleted since.
+      const bool is_late = restored_unix_ms_ == 0 && !seen.empty() && generation < *seen.rbegin();
+      if (generation != 0 && (is_late || !seen.insert(generation).second))
         Fail("versions arrive once and in order", key);
       if (model.kept_in_copy.contains(generation) || model.maybe_in_copy.contains(generation))
         continue;

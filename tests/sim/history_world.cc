@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
+#include <iostream>
 #include <iterator>
 #include <utility>
 
@@ -12,6 +13,7 @@
 #include "common/types/buckets.h"
 #include "common/types/feature_level.h"
 #include "services/master/metadata/version_commands.h"
+#include "tests/sim/seeds.h"
 
 namespace ballast::testing {
 namespace {
@@ -41,7 +43,11 @@ void HistoryWorld::Fail(const std::string& rule, const std::string& text) {
 
 mlog::Result HistoryWorld::Propose(mlog::Command command) {
   master::FitVersionOptions(kFeatureLevelSupported, command);
-  return groups_.Apply(command);
+  mlog::Result result = groups_.Apply(command);
+  if (SimLogs())
+    std::cerr << groups_.now_ms << " " << command.ShortDebugString() << " -> "
+              << result.ShortDebugString() << "\n";
+  return result;
 }
 
 template <typename Request>
