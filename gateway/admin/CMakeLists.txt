@@ -9,6 +9,7 @@ ballast_library(admin_messages SOURCES command_json.cc contract.cc message_json.
 if(BALLAST_GRPC)
   ballast_library(admin_methods
     SOURCES methods/buckets.cc methods/call.cc methods/checks.cc methods/encryption.cc
+            methods/key_history.cc methods/key_restorer.cc methods/undelete.cc methods/undo.cc
             methods/maintenance.cc methods/members.cc methods/nodes.cc
             methods/pools.cc methods/protection.cc methods/rewind.cc methods/secure.cc methods/server_lookup.cc
             methods/servers.cc methods/shards.cc methods/status.cc methods/webhooks.cc

@@ -14,6 +14,7 @@
 #include "common/env/clock.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
+#include "gateway/s3/model/deleted_buckets.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/expiry_planner.h"
 #include "gateway/s3/model/policy_warnings.h"
@@ -72,7 +73,8 @@ bool Lifecycle::WatchClock() {
 // The history is also kept while no bucket has rules: they may be added when the clock is wrong.
 absl::Status Lifecycle::RunRound(bool sweeps) {
   ASSIGN_OR_RETURN(const auto buckets, buckets_.List());
-  if (buckets.empty()) return absl::OkStatus();
+  if (buckets.empty())
+    return sweeps ? SweepBuckets({}, {.now = last_reading_, .clocks = {}}) : absl::OkStatus();
   ASSIGN_OR_RETURN(ClockHistory clocks, UpdateClockHistory());
   if (!sweeps) return absl::OkStatus();
   const Round round{.now = last_reading_, .clocks = std::move(clocks), .watched = true};
@@ -148,6 +150,7 @@ absl::Status Lifecycle::SweepBuckets(const std::vector<Bucket>& buckets, const R
       first.Update(client::Annotate(status, absl::StrCat("bucket ", bucket.name, ": ")));
     }
   }
+  first.Update(DeletedBuckets(client_, &stop_).Sweep(absl::ToUnixMillis(round.now)));
   return first;
 }
 

@@ -15,6 +15,7 @@
 #include "gateway/s3/model/lifecycle_rules.h"
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/tags.h"
+#include "gateway/s3/model/undo_window.h"
 #include "gateway/s3/model/xml.h"
 #include "gateway/s3/policy/policy.h"
 #include "tools/apply/document.h"
@@ -241,6 +242,11 @@ void ReadSettings(const Fields& fields, WantedBucket& bucket) {
   bucket.lifecycle = ReadRules(fields, "lifecycle", "LifecycleConfiguration", AddLifecycleRule,
                                s3::CheckLifecycle);
   if (const auto owner = fields.Text("owner")) bucket.owner = {*owner, fields.LineOf("owner")};
+  if (const auto text = fields.Text("undo")) {
+    const absl::StatusOr<s3::UndoWindow> window = s3::ParseUndoWindow(*text);
+    fields.problems().Check(fields.LineOf("undo"), "undo", window.status());
+    if (window.ok()) bucket.undo_window_ms = {*window, fields.LineOf("undo")};
+  }
   if (const Node* const quota = fields.Find("quota");
       quota != nullptr && absl::EqualsIgnoreCase(quota->text, "none")) {
     bucket.quota_bytes = {0, fields.LineOf("quota")};
@@ -261,7 +267,7 @@ WantedBucket ReadBucketEntry(const Node& node, Problems& problems) {
     const Fields fields(
         node, "a bucket",
         {"name", "versioning", "object_lock", "retention", "quota", "anonymous", "policy",
-         "policy_file", "lifecycle", "cors", "tags", "encryption", "owner"},
+         "policy_file", "lifecycle", "cors", "tags", "encryption", "owner", "undo"},
         problems);
     bucket.name = fields.RequiredText("name");
     ReadSettings(fields, bucket);

@@ -12,6 +12,7 @@
 #include "gateway/s3/model/stored_access.h"
 #include "gateway/s3/model/xml.h"
 #include "protos/admin_s3.pb.h"
+#include "protos/admin_undo.pb.h"
 
 namespace ballast::apply {
 namespace {
@@ -46,6 +47,7 @@ class BucketPlanner {
     RETURN_IF_ERROR(PlanEncryption());
     RETURN_IF_ERROR(PlanVersioningAndLock(versioning.value_or("")));
     RETURN_IF_ERROR(PlanQuota());
+    RETURN_IF_ERROR(PlanUndoWindow());
     RETURN_IF_ERROR(PlanDocument("tags", "tagging", wanted_.tags).status());
     RETURN_IF_ERROR(PlanDocument("cors", "cors", wanted_.cors).status());
     RETURN_IF_ERROR(PlanDocument("lifecycle", "lifecycle", wanted_.lifecycle).status());
@@ -137,14 +139,40 @@ class BucketPlanner {
     return absl::OkStatus();
   }
 
-  absl::Status PlanQuota() {
-    if (!wanted_.quota_bytes.has_value()) return absl::OkStatus();
+  // Empty if the bucket does not exist.
+  absl::StatusOr<v1::admin::Bucket> ReadSummary() {
     v1::admin::Bucket stored;
     if (exists_) {
       v1::admin::GetBucketRequest get;
       get.set_bucket(wanted_.name);
       RETURN_IF_ERROR(admin_(get, stored));
     }
+    return stored;
+  }
+
+  absl::Status PlanUndoWindow() {
+    if (!wanted_.undo_window_ms.has_value()) return absl::OkStatus();
+    ASSIGN_OR_RETURN(const v1::admin::Bucket stored, ReadSummary());
+    const bool is_default = !stored.has_undo() || stored.undo().is_default();
+    const auto& window_ms = wanted_.undo_window_ms->value;
+    if (window_ms.has_value() ? !is_default && stored.undo().window_ms() == *window_ms
+                              : is_default) {
+      return absl::OkStatus();
+    }
+    v1::admin::SetUndoWindowRequest request;
+    request.set_bucket(wanted_.name);
+    if (window_ms.has_value()) {
+      request.set_window_ms(*window_ms);
+    } else {
+      request.set_window("default");
+    }
+    AddCall<v1::admin::UndoState>("undo", wanted_.undo_window_ms->line, request);
+    return absl::OkStatus();
+  }
+
+  absl::Status PlanQuota() {
+    if (!wanted_.quota_bytes.has_value()) return absl::OkStatus();
+    ASSIGN_OR_RETURN(const v1::admin::Bucket stored, ReadSummary());
     if (stored.quota_bytes() == wanted_.quota_bytes->value) return absl::OkStatus();
     v1::admin::SetQuotaRequest request;
     request.set_bucket(wanted_.name);

@@ -40,6 +40,7 @@ struct WantedBucket {
   bool closes_acl = false;  // the bucket's ACL must grant nothing to everybody
   std::optional<AtLine<uint64_t>> quota_bytes;
   Setting owner;
+  std::optional<AtLine<std::optional<uint64_t>>> undo_window_ms;  // without a value: the default
 };
 
 struct Document {

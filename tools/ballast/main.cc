@@ -38,6 +38,7 @@ void AddOuterVerbs(ballast::client::Verbs& verbs) {
   ballast::s3::AddBucketVerbs(verbs);
   ballast::s3::AddSnapshotVerbs(verbs);
   ballast::s3::AddRewindVerb(verbs);
+  ballast::s3::AddUndoVerbs(verbs);
   ballast::s3::AddWebhookVerbs(verbs);
   ballast::s3::AddDestinationVerbs(verbs);
   ballast::s3::AddReplicateVerbs(verbs);
@@ -59,7 +60,7 @@ void AddOuterVerbs(ballast::client::Verbs& verbs) {
   verbs.Section("access",
                 {"user", "policy", "apply", "openid", "encryption", "credentials", "secure"});
   verbs.Section("moving and recovering data", {"import", "rewind", "backup", "restore", "webhook"});
-  verbs.Section("earlier states of a bucket", {"snapshot", "view"});
+  verbs.Section("earlier states of a bucket", {"deleted", "undelete", "snapshot", "view"});
   verbs.Section("replication to another store", {"destination", "replicate"});
   verbs.Section("diagnosis", {"explain", "trace", "fsck", "copies", "health"});
   verbs.Section("tuning", {"settings", "rebalance", "repair", "free"});

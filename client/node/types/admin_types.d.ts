@@ -200,9 +200,20 @@ export interface AdminMethods {
   GetBucket: { request: GetBucketRequest; response: Bucket; streams: false };
   /** Sets the most that S3 clients may store in a bucket. */
   SetQuota: { request: SetQuotaRequest; response: Bucket; streams: false };
+  /** Sets how long a bucket's deleted and replaced objects can be restored. It also applies to those that are kept. */
+  SetUndoWindow: { request: SetUndoWindowRequest; response: UndoState; streams: false };
+  /** One page of the deleted and replaced objects that can be restored. NOT_FOUND. */
+  ListDeletedObjects: { request: ListDeletedObjectsRequest; response: ListDeletedObjectsResponse; streams: false };
+  /** The deleted buckets that can be restored. */
+  ListDeletedBuckets: { request: ListDeletedBucketsRequest; response: ListDeletedBucketsResponse; streams: false };
   /**
-   * Restores a versioned bucket to an earlier time, as new versions. It stops if the caller leaves; the same
-   * request continues it.
+   * Restores deleted objects, or a deleted bucket with its objects. It stops if the caller leaves; the same request
+   * continues it. FAILED_PRECONDITION if another bucket has taken the name.
+   */
+  Undelete: { request: UndeleteRequest; response: UndeleteResponse; streams: true };
+  /**
+   * Restores a bucket to an earlier time. It stops if the caller leaves; the same request continues it. An
+   * unversioned bucket needs role node, and a time that its undo window reaches.
    */
   Rewind: { request: RewindRequest; response: RewindResponse; streams: true };
   /** Takes a snapshot of a versioned bucket, without copying. ALREADY_EXISTS. */
@@ -719,6 +730,34 @@ export interface DeletePoolRequest {
 }
 
 export type DeletePoolResponse = Record<string, never>;
+
+export interface DeletedBucket {
+  name: string;
+  /** among the deleted buckets of this name */
+  id: string;
+  owner: string;
+  created_unix_ms: number;
+  deleted_unix_ms: number;
+  /** when its window ends */
+  expires_unix_ms: number;
+  /** it cannot be restored while another bucket has the name */
+  name_taken: boolean;
+}
+
+/** An object or version that was deleted or replaced. */
+export interface DeletedObject {
+  /** BUCKET/KEY */
+  key: string;
+  /** among the deleted objects of this key */
+  id: string;
+  size_bytes: number;
+  modified_unix_ms: number;
+  removed_unix_ms: number;
+  /** "deleted", "replaced", or "expired" by a lifecycle rule */
+  cause: string;
+  /** it has been restored before */
+  restored: boolean;
+}
 
 export type DemoteCopyRequest = Record<string, never>;
 
@@ -1542,6 +1581,35 @@ export interface ListCredentialsResponse {
   cluster_id: string;
   /** the ids that servers refuse */
   revoked: string[];
+}
+
+export type ListDeletedBucketsRequest = Record<string, never>;
+
+export interface ListDeletedBucketsResponse {
+  /** by name, then newest first */
+  buckets: DeletedBucket[];
+}
+
+export interface ListDeletedObjectsRequest {
+  /** BUCKET or BUCKET/PREFIX */
+  target?: string;
+  /** the target is BUCKET/KEY */
+  exact?: boolean;
+  /** only what was removed at or after this time */
+  since_unix_ms?: number;
+  /** The id of a DeletedBucket. Empty: the bucket that has the name, or else the one that had it last. */
+  bucket_id?: string;
+  /** 1..1000; 0: 1000 */
+  limit?: number;
+  /** from the previous response */
+  page_token?: string;
+}
+
+export interface ListDeletedObjectsResponse {
+  /** by key, then newest first; may be empty before the last page */
+  objects: DeletedObject[];
+  /** empty: this is the last page */
+  next_page_token: string;
 }
 
 export type ListDestinationsRequest = Record<string, never>;
@@ -2710,6 +2778,14 @@ export interface SetReplicasResponse {
   inline_objects: number;
 }
 
+export interface SetUndoWindowRequest {
+  bucket?: string;
+  /** up to 366 days. One is required. Excludes `window`. */
+  window_ms?: number;
+  /** such as "12h" or "7d", "0", or "default". One is required. Excludes `window_ms`. */
+  window?: string;
+}
+
 /** Cluster settings, one set for all. Masters and chunk servers get them by Watch. */
 export interface Settings {
   /** wanted replicas of objects that name none; 1..5, default 3 */
@@ -2860,6 +2936,56 @@ export interface TraceResponse {
   user_agent: string;
   truncated: boolean;
   count: number;
+}
+
+export interface UndeleteRequest {
+  /** These four as in ListDeletedObjectsRequest. A deleted bucket is restored first. */
+  target?: string;
+  exact?: boolean;
+  since_unix_ms?: number;
+  bucket_id?: string;
+  /** with `exact`: this DeletedObject; empty: the content that was deleted last */
+  id?: string;
+  /** also where the key has an object now */
+  overwrite?: boolean;
+  /** also what lifecycle rules removed; implied by `exact` */
+  expired?: boolean;
+  /** of a key whose versions were all deleted permanently; otherwise its newest */
+  all_versions?: boolean;
+  dry_run?: boolean;
+}
+
+export interface UndeleteResponse {
+  /** was restored; the first response. Excludes `change`, `progress`, `result`, `warning`. */
+  bucket?: DeletedBucket;
+  /** Excludes `bucket`, `progress`, `result`, `warning`. */
+  change?: UndeleteResponseChange;
+  /** Excludes `bucket`, `change`, `result`, `warning`. */
+  progress?: UndeleteResponseTotals;
+  /** the last response. Excludes `bucket`, `change`, `progress`, `warning`. */
+  result?: UndeleteResponseTotals;
+  /** Excludes `bucket`, `change`, `progress`, `result`. */
+  warning?: string;
+}
+
+export interface UndeleteResponseChange {
+  key: string;
+  /** "restore", or "skip" for a deleted object whose key has another object now; absent with an error. */
+  action?: string;
+  /** of the DeletedObject that was restored */
+  id?: string;
+  /** of the version that was restored from behind a delete marker */
+  version_id?: string;
+  error?: AdminError;
+}
+
+export interface UndeleteResponseTotals {
+  /** keys with something deleted or replaced */
+  examined: number;
+  restored: number;
+  skipped: number;
+  failed: number;
+  restored_bytes: number;
 }
 
 /** A bucket's undo window, and what it holds. */

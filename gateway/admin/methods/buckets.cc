@@ -8,10 +8,13 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "client/object/history.h"
 #include "client/object/versions.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "common/types/error.h"
 #include "gateway/admin/methods/effective_rights.h"
+#include "gateway/admin/methods/undo.h"
 #include "gateway/admin/request_checks.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/object_lock.h"
@@ -63,8 +66,14 @@ absl::StatusOr<api::ListBucketsResponse> ListBuckets(Call& call,
   for (const s3::Bucket& bucket : buckets) names.push_back(bucket.name);
   ASSIGN_OR_RETURN(const auto usage, client::Versions(call.client, &call.cancel).Usage(names));
   api::ListBucketsResponse response;
-  for (size_t i = 0; i < buckets.size(); ++i)
-    *response.add_buckets() = BucketMessage(buckets[i], usage[i]);
+  const auto history = client::History(call.client, &call.cancel).Get(names);
+  if (ReasonOf(history.status()) != v1::REASON_NOT_SUPPORTED_YET) RETURN_IF_ERROR(history.status());
+  for (size_t i = 0; i < buckets.size(); ++i) {
+    api::Bucket& message = *response.add_buckets() = BucketMessage(buckets[i], usage[i]);
+    if (history.ok()) {
+      *message.mutable_undo() = UndoStateOf(buckets[i], (*history)[i]);
+    }
+  }
   return response;
 }
 

@@ -58,6 +58,7 @@ absl::Status RunMethod(Call& call, const Message& request, Emit emit) {
                            AddReplicationProgressMethods})
       add(*handlers);
     AddSnapshotMethods(*handlers);
+    AddUndoMethods(*handlers);
     CHECK_EQ(static_cast<int>(handlers->by_request_.size()), Method::Service().method_count());
     return handlers;
   }();

@@ -111,6 +111,7 @@ void AddStandbyMethods(Handlers& handlers);
 void AddExplainAccessMethod(Handlers& handlers);
 void AddBucketMethods(Handlers& handlers);
 void AddRewindMethod(Handlers& handlers);
+void AddUndoMethods(Handlers& handlers);
 void AddOpenIdMethods(Handlers& handlers);
 void AddWebhookMethods(Handlers& handlers);
 void AddDestinationMethods(Handlers& handlers);

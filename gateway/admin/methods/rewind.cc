@@ -1,28 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <algorithm>
 #include <atomic>
+#include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "client/object/object_lister.h"
 #include "client/object/versions.h"
-#include "client/public/operations.h"
-#include "common/base/steady_time.h"
+#include "common/base/status_macros.h"
 #include "common/env/clock.h"
-#include "common/env/optional_thread.h"
 #include "common/types/buckets.h"
+#include "common/types/error.h"
+#include "common/types/limits.h"
 #include "gateway/admin/message_json.h"
 #include "gateway/admin/methods/call.h"
+#include "gateway/admin/methods/key_history.h"
+#include "gateway/admin/methods/key_restorer.h"
+#include "gateway/admin/methods/undo.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/object_facts.h"
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/rewind_planner.h"
-#include "gateway/s3/model/stored_access.h"
-#include "gateway/s3/policy/grants.h"
+#include "gateway/s3/model/snapshots.h"
+#include "gateway/s3/model/undo_window.h"
 #include "protos/admin_s3.pb.h"
 #include "protos/common.pb.h"
 #include "protos/master_service.pb.h"
@@ -30,48 +34,127 @@
 namespace ballast::admin {
 namespace {
 
-constexpr size_t kRewindThreads = 8;
-constexpr absl::Duration kRewindProgressInterval = absl::Seconds(2);
-
-bool HasPublicAcl(const v1::ObjectInfo& version) {
-  const auto grants = s3::iam::DecodeGrants(s3::MetadataOf(version, s3::kObjectGrantsName));
-  return grants.has_value() && s3::iam::HasPublicGrant(*grants);
-}
-
 class Rewinder {
  public:
-  Rewinder(Call& call, const api::RewindRequest& request, Stream<api::RewindResponse> stream)
-      : call_(call), request_(request), stream_(stream), versions_(call.client, &call.cancel) {}
+  Rewinder(Call& call, const api::RewindRequest& request, KeySelection keys,
+           const s3::Bucket& bucket, Stream<api::RewindResponse> stream)
+      : call_(call),
+        request_(request),
+        selection_(std::move(keys)),
+        bucket_(bucket),
+        stream_(stream),
+        restorer_(call, bucket) {}
 
   absl::Status Run() {
-    const size_t slash = request_.target().find('/');
-    const std::string prefix =
-        slash == std::string::npos ? request_.target() + "/" : request_.target();
-    ASSIGN_OR_RETURN(const s3::Bucket bucket,
-                     s3::Buckets(call_.client).SettleRules(request_.target().substr(0, slash)));
-    if (bucket.versioning != s3::kVersioningEnabled) {
+    if (bucket_.versioning == s3::kVersioningSuspended) {
       return absl::FailedPreconditionError(
-          bucket.versioning.empty() ? "the bucket is not versioned, so it keeps no earlier state"
-                                    : "versioning is suspended, so a rewind would replace objects "
-                                      "permanently; enable it first");
+          "versioning is suspended, so a rewind would replace objects "
+          "permanently; enable it first");
     }
-    blocks_public_acls_ = s3::ParseAccess(bucket).block.block_acls;
-    s3::RewindPlanner planner(request_.to_unix_ms());
-    std::vector<s3::RewindStep> steps;
-    const auto add = [&](std::optional<s3::RewindStep> step) {
-      if (step.has_value()) steps.push_back(*std::move(step));
-    };
-    RETURN_IF_ERROR(versions_.ForEachPage(prefix, [&](const std::vector<v1::ObjectInfo>& page) {
-      for (const v1::ObjectInfo& entry : page) add(planner.Add(entry));
-      return Perform(std::exchange(steps, {}));
-    }));
-    add(planner.Finish());
-    RETURN_IF_ERROR(Perform(steps));
+    if (!request_.snapshot().empty()) {
+      RETURN_IF_ERROR(RewindToSnapshot());
+    } else {
+      RETURN_IF_ERROR(bucket_.versioning.empty() ? RewindUnversioned() : RewindVersions());
+    }
     return Summarize();
   }
 
  private:
   using Kind = s3::RewindStep::Kind;
+
+  absl::Status RewindVersions() {
+    s3::RewindPlanner planner(request_.to_unix_ms());
+    std::vector<s3::RewindStep> steps;
+    const auto add = [&](std::optional<s3::RewindStep> step) {
+      if (step.has_value()) steps.push_back(*std::move(step));
+    };
+    client::Versions versions(call_.client, &call_.cancel);
+    RETURN_IF_ERROR(
+        versions.ForEachPage(selection_.prefix, [&](const std::vector<v1::ObjectInfo>& page) {
+          for (const v1::ObjectInfo& entry : page) add(planner.Add(entry));
+          return PerformAll(std::exchange(steps, {}));
+        }));
+    add(planner.Finish());
+    return PerformAll(steps);
+  }
+
+  // Every key that the snapshot shows still has an entry, because the snapshot holds it.
+  absl::Status RewindToSnapshot() {
+    ASSIGN_OR_RETURN(const s3::Snapshot snapshot, s3::FindSnapshot(bucket_, request_.snapshot()));
+    client::ListOptions list;
+    list.prefix = selection_.prefix;
+    list.cancel = &call_.cancel;
+    list.as_of.emplace().set_snapshot_id(snapshot.id);
+    auto lister = call_.client.Lister(list);
+    std::vector<v1::ObjectInfo> shown;
+    size_t next = 0;
+    bool more = true;
+    std::string last_key;
+    client::Versions versions(call_.client, &call_.cancel);
+    return versions.ForEachPage(
+        selection_.prefix, [&](const std::vector<v1::ObjectInfo>& page) -> absl::Status {
+          std::vector<s3::RewindStep> steps;
+          for (const v1::ObjectInfo& entry : page) {
+            if (std::exchange(last_key, entry.key()) == entry.key()) continue;
+            while (true) {
+              while (next < shown.size() && shown[next].key() < entry.key()) ++next;
+              if (next < shown.size() || !more) break;
+              ASSIGN_OR_RETURN(shown, lister.Next(kListPageMax));
+              next = 0;
+              more = shown.size() == kListPageMax;
+            }
+            const bool existed = next < shown.size() && shown[next].key() == entry.key();
+            steps.push_back(s3::PlanRewindTo(entry, existed ? &shown[next] : nullptr));
+          }
+          return PerformAll(steps);
+        });
+  }
+
+  absl::Status RewindUnversioned() {
+    if (!call_.may_change_reserved_keys) {
+      return absl::PermissionDeniedError("role client may not restore deleted objects");
+    }
+    RETURN_IF_ERROR(CheckReach());
+    s3::UnversionedRewindPlanner planner(request_.to_unix_ms());
+    std::vector<s3::RewindStep> steps;
+    // A plan is right if nothing that it needs had been dropped when its entries were read.
+    const auto perform = [&]() -> absl::Status {
+      RETURN_IF_ERROR(CheckReach());
+      return PerformAll(std::exchange(steps, {}));
+    };
+    const auto entry = [&](const v1::ObjectInfo& one) { planner.AddEntry(one); };
+    const auto deleted = [&](const v1::DeletedEntry& one) { planner.AddDeleted(one); };
+    const auto finish = [&](const std::string& key) {
+      steps.push_back(planner.Finish(key));
+      return steps.size() < kListPageMax ? absl::OkStatus() : perform();
+    };
+    RETURN_IF_ERROR(
+        ScanKeyHistory(call_, selection_, s3::PeriodsOf(bucket_), {entry, deleted, finish}));
+    return perform();
+  }
+
+  absl::Status CheckReach() {
+    const absl::StatusOr<api::UndoState> undo = ReadUndoState(call_, bucket_);
+    if (ReasonOf(undo.status()) == v1::REASON_NOT_SUPPORTED_YET) {
+      return MakeError(
+          v1::REASON_NOT_SUPPORTED_YET,
+          "the bucket is not versioned, and deleted objects are kept only from feature level 9");
+    }
+    RETURN_IF_ERROR(undo.status());
+    if (undo->window_ms() != 0 &&
+        undo->complete_from_unix_ms() <= static_cast<uint64_t>(request_.to_unix_ms())) {
+      return absl::OkStatus();
+    }
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the bucket is not versioned, and its undo window ",
+        undo->window_ms() == 0
+            ? "is 0, so a rewind would destroy data"
+            : absl::StrCat("reaches back only to ", s3::XmlDate(undo->complete_from_unix_ms())),
+        restored_ + deleted_ == 0 || request_.dry_run()
+            ? "; nothing was changed"
+            : absl::StrCat(" by now; stopped after ", restored_, " restored and ", deleted_,
+                           " deleted objects")));
+  }
 
   // Fails if somebody has changed the key since it was listed.
   absl::Status Perform(const s3::RewindStep& step) {
@@ -79,71 +162,44 @@ class Rewinder {
       return absl::NotFoundError(
           "its version of that time has been deleted permanently; left unchanged");
     }
-    if (step.kind == Kind::kRestore && blocks_public_acls_ && HasPublicAcl(step.version)) {
-      return absl::PermissionDeniedError(absl::StrCat(
-          "version ", VersionIdText(step.version.version_id()),
-          " has a public ACL and the bucket has BlockPublicAcls; make that version private first"));
-    }
+    RETURN_IF_ERROR(restorer_.CheckAcl(step.version));
     if (request_.dry_run() || step.kind == Kind::kUnchanged) return absl::OkStatus();
-    if (step.kind == Kind::kDelete) {
-      return versions_.Delete({.key = step.key, .if_generation_match = step.current_generation})
-          .status();
-    }
-    client::PutOptions put;
-    put.if_generation_match = step.current_generation;
-    put.replicas = step.version.explicit_replicas() ? step.version.wanted_replicas() : 0;
-    put.cancel = &call_.cancel;
-    for (const v1::UserMetadata& entry : step.version.metadata()) {
-      put.metadata.emplace_back(entry.name(), entry.value());
-    }
-    ASSIGN_OR_RETURN(const auto source, call_.client.OpenSource(step.version, {}, &call_.cancel));
-    return call_.client.Put(step.key, *source, put).status();
+    if (step.kind == Kind::kDelete) return restorer_.Delete(step.key, step.current_generation);
+    if (step.kind == Kind::kUndelete)
+      return restorer_.Restore(step.version, step.current_generation).status();
+    return restorer_.Copy(step.version, step.current_generation);
   }
 
   // Works in parallel, and reports in order.
-  absl::Status Perform(const std::vector<s3::RewindStep>& steps) {
-    std::vector<absl::Status> results(steps.size());
-    std::atomic<size_t> next = 0;
-    const auto work = [&](bool reports) {
-      for (size_t i = next++; i < steps.size() && !call_.cancel.cancelled(); i = next++) {
-        results[i] = Perform(steps[i]);
-        ++keys_;
-        if (results[i].ok()) bytes_ += steps[i].version.size_bytes();
-        if (reports) ReportProgress();
-      }
+  absl::Status PerformAll(const std::vector<s3::RewindStep>& steps) {
+    const auto perform = [&](size_t i) {
+      absl::Status status = Perform(steps[i]);
+      ++keys_;
+      if (status.ok()) bytes_ += steps[i].version.size_bytes();
+      return status;
     };
-    std::vector<std::thread> threads;
-    while (threads.size() + 1 < std::min(kRewindThreads, steps.size()) &&
-           TryStartThread(threads, [&work] { work(false); })) {
-    }
-    work(true);
-    for (std::thread& thread : threads) thread.join();
-    if (call_.cancel.cancelled())
-      return absl::CancelledError("interrupted; run it again with the same time to continue");
+    const auto progress = [&] {
+      api::RewindResponse response;
+      *response.mutable_progress() = Totals();
+      return stream_(response);
+    };
+    ASSIGN_OR_RETURN(const auto results, restorer_.PerformAll(steps.size(), perform, progress));
     for (size_t i = 0; i < steps.size(); ++i) RETURN_IF_ERROR(Report(steps[i], results[i]));
     return absl::OkStatus();
   }
 
-  // A failure shows at the next change or at the end.
-  void ReportProgress() {
-    const SteadyTime now = RealClock().SteadyNow();
-    if (now < next_progress_) return;
-    next_progress_ = now + kRewindProgressInterval;
-    api::RewindResponse response;
-    *response.mutable_progress() = Totals();
-    progress_sent_.Update(stream_(response));
-  }
-
   absl::Status Report(const s3::RewindStep& step, const absl::Status& status) {
-    if (step.kind == Kind::kUnchanged) return progress_sent_;
-    const bool restores = step.kind == Kind::kRestore;
+    if (step.kind == Kind::kUnchanged) return absl::OkStatus();
+    const bool restores = step.kind != Kind::kDelete;
     api::RewindResponse response;
     api::RewindResponse::Change& change = *response.mutable_change();
     change.set_key(step.key);
     if (status.ok()) {
       ++(restores ? restored_ : deleted_);
       change.set_action(restores ? "restore" : "delete");
-      if (restores) change.set_version_id(VersionIdText(step.version.version_id()));
+      if (step.kind == Kind::kRestore) {
+        change.set_version_id(VersionIdText(step.version.version_id()));
+      }
     } else {
       ++failed_;
       *change.mutable_error() = ToError(status);
@@ -170,27 +226,31 @@ class Rewinder {
 
   Call& call_;
   const api::RewindRequest& request_;
+  const KeySelection selection_;
+  const s3::Bucket& bucket_;
   const Stream<api::RewindResponse> stream_;
-  absl::Status progress_sent_;
-  client::Versions versions_;
-  bool blocks_public_acls_ = false;
+  KeyRestorer restorer_;
   std::atomic<uint64_t> keys_ = 0;
   std::atomic<uint64_t> bytes_ = 0;
   uint64_t restored_ = 0;
   uint64_t deleted_ = 0;
   uint64_t failed_ = 0;
-  SteadyTime next_progress_ = RealClock().SteadyNow() + kRewindProgressInterval;
 };
 
 absl::Status Rewind(Call& call, const api::RewindRequest& request,
                     Stream<api::RewindResponse> stream) {
   // The caller's clock may be a little ahead.
   constexpr absl::Duration kSkewMax = absl::Minutes(1);
-  if (!request.has_to_unix_ms() || request.to_unix_ms() < 0 ||
+  if (request.has_to_unix_ms() == !request.snapshot().empty()) {
+    return absl::InvalidArgumentError("exactly one of 'to_unix_ms' and 'snapshot' is required");
+  }
+  if (request.to_unix_ms() < 0 ||
       absl::FromUnixMillis(request.to_unix_ms()) > RealClock().WallNow() + kSkewMax) {
     return absl::InvalidArgumentError("'to_unix_ms' must be a time in the past");
   }
-  return Rewinder(call, request, stream).Run();
+  ASSIGN_OR_RETURN(KeySelection keys, SelectKeys(request.target(), /*exact=*/false));
+  ASSIGN_OR_RETURN(const s3::Bucket bucket, s3::Buckets(call.client).SettleRules(keys.bucket));
+  return Rewinder(call, request, std::move(keys), bucket, stream).Run();
 }
 
 }  // namespace

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/s3/model/buckets.h"
 
-#include <nlohmann/json.hpp>
-
-#include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -19,6 +16,8 @@
 #include "common/types/error.h"
 #include "common/types/reserved_keys.h"
 #include "gateway/s3/model/bucket_name.h"
+#include "gateway/s3/model/bucket_record.h"
+#include "gateway/s3/model/deleted_buckets.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/expiry_clock.h"
 #include "gateway/s3/model/notification_rules.h"
@@ -27,12 +26,11 @@
 #include "gateway/s3/model/replication_store.h"
 #include "gateway/s3/model/snapshots.h"
 #include "gateway/s3/model/stored_access.h"
+#include "gateway/s3/model/undo_window.h"
 #include "gateway/s3/model/view_name.h"
 
 namespace ballast::s3 {
 namespace {
-
-using nlohmann::json;
 
 constexpr uint64_t kRecordBytesMax = 1 << 20;
 constexpr int kTriesMax = 100;
@@ -60,111 +58,6 @@ absl::Status Contended() {
   return MakeError(kOperationAborted, "concurrent requests keep changing the bucket; try again");
 }
 
-json ToJson(const Bucket& bucket) {
-  return json{{"created_unix_ms", bucket.created_unix_ms},
-              {"public_read", bucket.public_read},
-              {"cors", bucket.cors},
-              {"lifecycle", bucket.lifecycle},
-              {"tagging", bucket.tagging},
-              {"encryption", bucket.encryption},
-              {"object_lock", bucket.object_lock},
-              {"versioning", bucket.versioning},
-              {"notification", bucket.notification},
-              {"rules_pending", bucket.rules_pending},
-              {"quota_bytes", bucket.quota_bytes},
-              {"owner", bucket.owner},
-              {"acl", bucket.acl},
-              {"policy", bucket.policy},
-              {"ownership", bucket.ownership},
-              {"public_access_block", bucket.public_access_block},
-              {"website", bucket.website},
-              {"transition_minimum", bucket.transition_minimum},
-              {"policy_for_anonymous", bucket.policy_for_anonymous},
-              {"undo", bucket.undo},
-              {"snapshots", bucket.snapshots},
-              {"replication", bucket.replication},
-              {"view", bucket.view},
-              {"periods_unix_ms", bucket.periods_unix_ms},
-              {"closing", bucket.state == Bucket::State::kClosing},
-              {"deleted", bucket.state == Bucket::State::kDeleted}};
-}
-
-bool HasHistoryRules(const Bucket& bucket) {
-  return !bucket.undo.empty() || !bucket.snapshots.empty() || !bucket.replication.empty();
-}
-
-// Whether a release that ignores the newer settings would allow what they forbid, store plaintext, or drop
-// rules from the record that the shards still have.
-bool NeedsNewRelease(const Bucket& bucket) {
-  if (!bucket.versioning.empty() || !bucket.encryption.empty() || !bucket.notification.empty()) {
-    return true;
-  }
-  const iam::BucketAccess access = ParseAccess(bucket);
-  return (bucket.public_read && access.block.ignore_acls) ||
-         (access.policy != nullptr &&
-          absl::c_any_of(access.policy->statements, [](const auto& one) { return !one.allows; }));
-}
-
-// Clients' texts need not be UTF-8.
-std::string Encode(const Bucket& bucket) {
-  json record = ToJson(bucket);
-  // Such releases refuse a record in which a field has another type. Release 0.3 unwraps only `public_read`.
-  if (HasHistoryRules(bucket) || !bucket.view.empty())
-    record["quota_bytes"] = json::array({bucket.quota_bytes});
-  if (NeedsNewRelease(bucket) || record["quota_bytes"].is_array())
-    record["public_read"] = json::array({bucket.public_read});
-  // Those that unwrap it once would drop the notifications.
-  if (!bucket.notification.empty()) record["public_read"] = json::array({record["public_read"]});
-  return record.dump(-1, ' ', false, json::error_handler_t::replace);
-}
-
-absl::StatusOr<Bucket> Decode(const std::string& name, const std::string& text) {
-  json record = json::parse(text, nullptr, /*allow_exceptions=*/false);
-  for (const char* field : {"public_read", "quota_bytes"}) {
-    while (record.contains(field) && record[field].is_array())
-      record[field] = json(record[field][0]);
-  }
-  json fields = ToJson(Bucket{});
-  bool sound = record.is_object();
-  for (auto& [field, value] : fields.items()) {
-    if (!sound || !record.contains(field)) continue;
-    sound = record[field].type() == value.type();
-    value = record[field];
-  }
-  for (const json& time : fields["periods_unix_ms"]) sound = sound && time.is_number_unsigned();
-  if (!sound) {
-    return absl::DataLossError(absl::StrCat("the record of bucket '", name, "' is damaged"));
-  }
-  return Bucket{.name = name,
-                .created_unix_ms = fields["created_unix_ms"],
-                .public_read = fields["public_read"],
-                .cors = fields["cors"],
-                .lifecycle = fields["lifecycle"],
-                .tagging = fields["tagging"],
-                .encryption = fields["encryption"],
-                .object_lock = fields["object_lock"],
-                .versioning = fields["versioning"],
-                .notification = fields["notification"],
-                .rules_pending = fields["rules_pending"],
-                .quota_bytes = fields["quota_bytes"],
-                .owner = fields["owner"],
-                .acl = fields["acl"],
-                .policy = fields["policy"],
-                .ownership = fields["ownership"],
-                .public_access_block = fields["public_access_block"],
-                .state = fields["deleted"]   ? Bucket::State::kDeleted
-                         : fields["closing"] ? Bucket::State::kClosing
-                                             : Bucket::State::kOpen,
-                .website = fields["website"],
-                .transition_minimum = fields["transition_minimum"],
-                .policy_for_anonymous = fields["policy_for_anonymous"],
-                .undo = fields["undo"],
-                .snapshots = fields["snapshots"],
-                .replication = fields["replication"],
-                .view = fields["view"],
-                .periods_unix_ms = fields["periods_unix_ms"].get<std::vector<uint64_t>>()};
-}
-
 // The first objects must not be older than the history. After a failure, Lifecycle begins it.
 void BeginClockHistory(client::Client& client) {
   client::PutOptions put;
@@ -175,12 +68,6 @@ void BeginClockHistory(client::Client& client) {
 
 }  // namespace
 
-std::string EncodeBucket(const Bucket& bucket) { return Encode(bucket); }
-
-absl::StatusOr<Bucket> DecodeBucket(const std::string& name, const std::string& text) {
-  return Decode(name, text);
-}
-
 absl::StatusOr<Bucket> Buckets::Load(const std::string& name) {
   RETURN_IF_ERROR(CheckBucketName(name));
   const uint64_t epoch = epoch_;
@@ -189,7 +76,7 @@ absl::StatusOr<Bucket> Buckets::Load(const std::string& name) {
   const auto got = client_.Get(KeyOf(name), *sink, {});
   if (ReasonOf(got.status()) == v1::REASON_OBJECT_NOT_FOUND) return NoSuchBucket(name);
   RETURN_IF_ERROR(got.status());
-  ASSIGN_OR_RETURN(Bucket bucket, Decode(name, text));
+  ASSIGN_OR_RETURN(Bucket bucket, DecodeBucket(name, text));
   bucket.generation = got->object.generation();
   bucket.write_epoch = epoch;
   bucket.rules = std::make_shared<std::vector<LifecycleRule>>(ParseLifecycle(bucket.lifecycle));
@@ -201,7 +88,7 @@ absl::StatusOr<Bucket> Buckets::Load(const std::string& name) {
 }
 
 absl::StatusOr<bool> Buckets::Store(Bucket& bucket) {
-  const std::string text = Encode(bucket);
+  const std::string text = EncodeBucket(bucket);
   if (text.size() > kRecordBytesMax) {
     return MakeError(kEntityTooLarge, "the settings of a bucket are over 1 MiB");
   }
@@ -306,7 +193,7 @@ absl::StatusOr<Bucket> Buckets::FindOrCreate(const Bucket& fresh) {
     } else if (!IsNoSuchBucket(found.status())) {
       return found.ok() && found->rules_pending ? SettleRules(fresh.name) : found;
     }
-    RETURN_IF_ERROR(CheckNewBucketName(fresh.name));
+    if (fresh.periods_unix_ms.empty()) RETURN_IF_ERROR(CheckNewBucketName(fresh.name));
     if (ParseViewName(fresh.name).has_value()) {
       return MakeError(
           kInvalidBucketName,
@@ -322,8 +209,11 @@ absl::StatusOr<Bucket> Buckets::FindOrCreate(const Bucket& fresh) {
     }
     Bucket created = fresh;
     created.generation = 0;
-    if (fresh.view.empty()) RETURN_IF_ERROR(AddStoreTargets(client_, created));
-    created.rules_pending = !fresh.versioning.empty() || HasHistoryRules(created);
+    if (fresh.view.empty()) {
+      RETURN_IF_ERROR(AddStoreTargets(client_, created));
+      RETURN_IF_ERROR(DeletedBuckets(client_).BeginPeriod(created));
+    }
+    created.rules_pending = HasShardRules(created);
     if (created.rules_pending) RETURN_IF_ERROR(CheckRulesSupported(fresh.name));
     ASSIGN_OR_RETURN(const bool stored, Store(created));
     if (!stored) continue;
@@ -403,11 +293,19 @@ absl::Status Buckets::Purge(const Bucket& deleted) {
       RETURN_IF_ERROR(client_.uploads().Abort(upload.upload_id()));
     }
   }
-  if (!deleted.versioning.empty() || !deleted.notification.empty() || HasHistoryRules(deleted)) {
-    v1::SetBucketRulesRequest none;
-    none.set_bucket(deleted.name);
-    none.set_revision(deleted.generation);
-    RETURN_IF_ERROR(client::Versions(client_).SetRules(none));
+  ASSIGN_OR_RETURN(const bool kept, DeletedBuckets(client_).Keep(deleted, key));
+  if (HasShardRules(deleted)) {
+    v1::SetBucketRulesRequest rest;
+    rest.set_bucket(deleted.name);
+    rest.set_revision(deleted.generation);
+    // Its entries keep their window until DeletedBuckets removes it with the next revision. This one is above
+    // any of the open bucket, whose record has been stored twice since.
+    if (const UndoWindow window = UndoWindowOf(deleted).value_or(UndoWindow());
+        kept && window.has_value()) {
+      rest.mutable_rules()->mutable_undo()->set_window_ms(*window);
+      rest.set_revision(deleted.generation - 1);
+    }
+    RETURN_IF_ERROR(client::Versions(client_).SetRules(rest));
   }
   const absl::Status status =
       client_.Delete(key, {.if_generation_match = deleted.generation}).status();
@@ -480,6 +378,11 @@ absl::StatusOr<Bucket> Buckets::SettleRules(const std::string& name) {
                          ShardTargetsOf(replication));
       }
       RETURN_IF_ERROR(AddSnapshotRules(bucket, *request.mutable_rules()));
+      if (!bucket.undo.empty()) {
+        ASSIGN_OR_RETURN(const UndoWindow window, UndoWindowOf(bucket));
+        v1::UndoWindow& undo = *request.mutable_rules()->mutable_undo();
+        if (window.has_value()) undo.set_window_ms(*window);
+      }
       request.set_revision(bucket.generation);
       request.set_write_epoch(bucket.write_epoch);
       const absl::Status status = client::Versions(client_).SetRules(request);

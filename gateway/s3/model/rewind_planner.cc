@@ -21,6 +21,11 @@ bool HaveSameContent(const v1::ObjectInfo& a, const v1::ObjectInfo& b) {
                     });
 }
 
+uint64_t WrittenUnixMs(const v1::ObjectInfo& object) {
+  return object.first_modified_unix_ms() != 0 ? object.first_modified_unix_ms()
+                                              : object.modified_unix_ms();
+}
+
 std::optional<absl::Time> ParseMoment(absl::string_view text, absl::Time now, absl::TimeZone zone) {
   for (const char* format : {"%Y-%m-%dT%H:%M:%E*S%Ez", "%Y-%m-%dT%H:%M:%E*S", "%Y-%m-%d %H:%M:%E*S",
                              "%Y-%m-%dT%H:%M", "%Y-%m-%d %H:%M", "%Y-%m-%d"}) {
@@ -57,12 +62,18 @@ std::optional<RewindStep> RewindPlanner::Finish() {
   if (!newest_.has_value()) return std::nullopt;
   const v1::ObjectInfo newest = *std::exchange(newest_, std::nullopt);
   const std::optional<v1::ObjectInfo> then = std::exchange(then_, std::nullopt);
+  const bool lost = then.has_value() && then->noncurrent_unix_ms() != 0 &&
+                    then->noncurrent_unix_ms() <= to_unix_ms_;
+  RewindStep step = PlanRewindTo(
+      newest, !lost && then.has_value() && !then->is_delete_marker() ? &*then : nullptr);
+  if (lost) step.kind = RewindStep::Kind::kLost;
+  return step;
+}
+
+RewindStep PlanRewindTo(const v1::ObjectInfo& newest, const v1::ObjectInfo* then) {
   const bool exists = !newest.is_delete_marker();
   RewindStep step{.key = newest.key(), .current_generation = exists ? newest.generation() : 0};
-  if (then.has_value() && then->noncurrent_unix_ms() != 0 &&
-      then->noncurrent_unix_ms() <= to_unix_ms_) {
-    step.kind = RewindStep::Kind::kLost;
-  } else if (!then.has_value() || then->is_delete_marker()) {
+  if (then == nullptr) {
     if (exists) step.kind = RewindStep::Kind::kDelete;
   } else if (!exists || !HaveSameContent(newest, *then)) {
     step.kind = RewindStep::Kind::kRestore;
@@ -71,17 +82,40 @@ std::optional<RewindStep> RewindPlanner::Finish() {
   return step;
 }
 
+void UnversionedRewindPlanner::AddDeleted(const v1::DeletedEntry& deleted) {
+  if (deleted.removed_unix_ms() > to_unix_ms_) first_removed_ = deleted;
+}
+
+RewindStep UnversionedRewindPlanner::Finish(const std::string& key) {
+  const std::optional<v1::ObjectInfo> current = std::exchange(current_, std::nullopt);
+  const std::optional<v1::DeletedEntry> removed = std::exchange(first_removed_, std::nullopt);
+  RewindStep step{.key = key,
+                  .current_generation = current.has_value() ? current->generation() : 0};
+  if (!removed.has_value()) {
+    if (current.has_value() && WrittenUnixMs(*current) > to_unix_ms_)
+      step.kind = RewindStep::Kind::kDelete;
+  } else if (WrittenUnixMs(removed->object()) > to_unix_ms_) {
+    if (current.has_value()) step.kind = RewindStep::Kind::kDelete;
+  } else if (!current.has_value() || (removed->restored_generation() != current->generation() &&
+                                      !HaveSameContent(*current, removed->object()))) {
+    step.kind = RewindStep::Kind::kUndelete;
+    step.version = removed->object();
+  }
+  return step;
+}
+
 absl::StatusOr<absl::Time> ParseRewindTime(absl::string_view text, absl::Time now,
-                                           absl::TimeZone zone) {
+                                           absl::TimeZone zone, absl::string_view flag) {
   const std::optional<absl::Time> time = ParseMoment(text, now, zone);
   if (!time.has_value() || *time < absl::UnixEpoch()) {
     return absl::InvalidArgumentError(
-        absl::StrCat("--to: '", text,
+        absl::StrCat(flag, ": '", text,
                      "' is not a time; use 2026-12-24T18:00:00Z, '2026-12-24 19:00' or an age such "
                      "as 90m or 2d"));
   }
-  if (*time > now)
-    return absl::InvalidArgumentError(absl::StrCat("--to: '", text, "' is in the future"));
+  if (*time > now) {
+    return absl::InvalidArgumentError(absl::StrCat(flag, ": '", text, "' is in the future"));
+  }
   return *time;
 }
 

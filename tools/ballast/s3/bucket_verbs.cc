@@ -7,9 +7,11 @@
 #include <set>
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "gateway/admin/request_checks.h"
+#include "gateway/s3/model/undo_window.h"
 #include "protos/admin_s3.pb.h"
 #include "tools/ballast/command.h"
 #include "tools/ballast/output/text_output.h"
@@ -34,16 +36,28 @@ std::string QuotaText(const api::Bucket& bucket) {
   return bucket.quota_bytes() == 0 ? "none" : FormatBytes(bucket.quota_bytes());
 }
 
+std::string UndoText(const api::Bucket& bucket) {
+  if (!bucket.has_undo() || bucket.undo().window_ms() == 0) return "off";
+  const std::string window = UndoWindowText(bucket.undo().window_ms());
+  return absl::StrCat(
+      window, ", back to ",
+      absl::FormatTime(
+          "%Y-%m-%dT%H:%M:%SZ",
+          absl::FromUnixMillis(static_cast<int64_t>(bucket.undo().complete_from_unix_ms()) + 999),
+          absl::UTCTimeZone()),
+      ", holds ", FormatBytes(bucket.undo().deleted_bytes()));
+}
+
 absl::Status RunBucketList(client::Command& command) {
   using enum client::Table::Align;
   ASSIGN_OR_RETURN(const auto response,
                    command.Call<api::ListBucketsResponse>(api::ListBucketsRequest()));
-  client::Table table({kLeft, kRight, kRight, kRight, kLeft, kLeft, kLeft});
-  table.Row({"bucket", "objects", "used", "quota", "versioning", "lock", "encryption"});
+  client::Table table({kLeft, kRight, kRight, kRight, kLeft, kLeft, kLeft, kLeft});
+  table.Row({"bucket", "objects", "used", "quota", "versioning", "lock", "encryption", "undo"});
   for (const api::Bucket& bucket : response.buckets()) {
     table.Row({bucket.name(), absl::StrCat(bucket.objects()), FormatBytes(bucket.used_bytes()),
                QuotaText(bucket), bucket.versioning(), LockText(bucket),
-               bucket.default_encryption() ? "default" : "on request"});
+               bucket.default_encryption() ? "default" : "on request", UndoText(bucket)});
   }
   return client::PrintEither(command, response, table.ToString());
 }
@@ -95,7 +109,7 @@ absl::Status CheckQuota(BucketFlags& flags, const std::set<std::string>& given) 
 
 void AddBucketVerbs(client::Verbs& verbs) {
   const auto flags = std::make_shared<BucketFlags>();
-  verbs.Add("bucket", "Show S3 buckets and their usage, and set quotas");
+  verbs.Add("bucket", "Show S3 buckets and their usage, and set quotas and undo windows");
   verbs.Add("bucket list", "List the buckets with their size and settings", RunBucketList)
       .Footer("Example: ballast bucket list");
   verbs

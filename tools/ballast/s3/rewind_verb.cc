@@ -16,6 +16,7 @@
 #include "protos/admin_s3.pb.h"
 #include "tools/ballast/command.h"
 #include "tools/ballast/output/text_output.h"
+#include "tools/ballast/s3/key_failure.h"
 #include "tools/ballast/s3/verbs.h"
 #include "tools/ballast/verbs.h"
 
@@ -25,38 +26,33 @@ namespace {
 struct RewindFlags {
   std::string target;
   std::string to;
+  std::string snapshot;
   bool dry_run = false;
   absl::Time time;
 };
 
 absl::Status PrintChange(client::Command& command, const api::RewindResponse::Change& change) {
-  const std::string key = PrintableKey(change.key());
-  if (!change.has_error()) {
-    return client::PrintEither(
-        command, change,
-        change.has_version_id()
-            ? absl::StrCat("restore  ", key, "  from version ", change.version_id(), "\n")
-            : absl::StrCat("delete   ", key, "\n"));
-  }
-  command.failed = true;
-  if (command.options.json) {
-    return client::Print(
-        admin::JsonText({{"key", change.key()}, {"error", change.error().text()}}) + "\n");
-  }
-  client::Complain(client::ErrorText("rewind " + key, admin::FromError(change.error())));
-  return absl::OkStatus();
+  if (change.has_error()) return PrintKeyFailure(command, "rewind", change.key(), change.error());
+  return client::PrintEither(
+      command, change,
+      absl::StrCat(change.action() == "restore" ? "restore  " : "delete   ",
+                   PrintableKey(change.key()),
+                   change.has_version_id() ? "  from version " + change.version_id() : "", "\n"));
 }
 
 absl::Status PrintRewindResult(client::Command& command, const RewindFlags& flags,
                                const api::RewindResponse::Totals& totals) {
   const std::string time =
       absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", flags.time, absl::UTCTimeZone());
-  admin::Json json = {{"to", time}, {"dry_run", flags.dry_run}};
+  const bool by_time = flags.snapshot.empty();
+  admin::Json json = {{by_time ? "to" : "snapshot", by_time ? time : flags.snapshot},
+                      {"dry_run", flags.dry_run}};
   json.update(admin::ToJson(totals));
   json.erase("examined");
   return client::PrintEither(
       command, admin::JsonText(json),
-      absl::StrCat(flags.dry_run ? "dry run to " : "rewound to ", time, ": ", totals.restored(),
+      absl::StrCat(flags.dry_run ? "dry run to " : "rewound to ",
+                   by_time ? time : "snapshot " + flags.snapshot, ": ", totals.restored(),
                    " restored (", FormatBytes(totals.copied_bytes()), "), ", totals.deleted(),
                    " deleted, ", totals.unchanged(), " unchanged, ", totals.failed(), " failed",
                    flags.dry_run ? "; nothing was changed\n" : "\n"));
@@ -65,7 +61,8 @@ absl::Status PrintRewindResult(client::Command& command, const RewindFlags& flag
 absl::Status RunRewind(client::Command& command, const RewindFlags& flags) {
   api::RewindRequest request;
   request.set_target(flags.target);
-  request.set_to_unix_ms(absl::ToUnixMillis(flags.time));
+  request.set_snapshot(flags.snapshot);
+  if (flags.snapshot.empty()) request.set_to_unix_ms(absl::ToUnixMillis(flags.time));
   request.set_dry_run(flags.dry_run);
   const absl::Status ended =
       command.Follow<api::RewindResponse>(request, [&](const api::RewindResponse& response) {
@@ -87,9 +84,16 @@ absl::Status RunRewind(client::Command& command, const RewindFlags& flags) {
 
 void AddRewindVerb(client::Verbs& verbs) {
   const auto flags = std::make_shared<RewindFlags>();
-  const auto check = [flags](const std::set<std::string>&) -> absl::Status {
+  const auto check = [flags](const std::set<std::string>& given) -> absl::Status {
     if (absl::StartsWith(flags->target, "s3://")) {
       return absl::InvalidArgumentError("write BUCKET[/PREFIX] without s3://");
+    }
+    if (given.contains("--to") == given.contains("--snapshot")) {
+      return absl::InvalidArgumentError("either --to or --snapshot is required");
+    }
+    if (given.contains("--snapshot")) {
+      return flags->snapshot.empty() ? absl::InvalidArgumentError("--snapshot: the name is empty")
+                                     : absl::OkStatus();
     }
     ASSIGN_OR_RETURN(flags->time,
                      ParseRewindTime(flags->to, RealClock().WallNow(), absl::LocalTimeZone()));
@@ -97,18 +101,20 @@ void AddRewindVerb(client::Verbs& verbs) {
   };
   verbs
       .Add(
-          "rewind", "Restore a versioned bucket to an earlier time, as new versions",
+          "rewind", "Restore a bucket to an earlier time or a snapshot",
           [flags](client::Command& command) { return RunRewind(command, *flags); }, check)
       .Positional("BUCKET[/PREFIX]", &flags->target,
                   "The bucket, or the keys in it that start with PREFIX")
       .String("--to", &flags->to,
               "Time: 2026-12-24T18:00:00Z, local '2026-12-24 19:00', or an age such as 90m or 2d")
       .Environment("")
-      .Required()
+      .String("--snapshot", &flags->snapshot, "A snapshot of the bucket, instead of a time")
+      .Environment("")
       .Bool("--dry-run", &flags->dry_run, "List the changes without making them")
       .Environment("")
       .Footer(
-          "No version is removed, so a rewind can be undone by another.\n"
+          "A rewind can be undone by another. Without versioning, the time must be within the "
+          "bucket's undo window.\n"
           "Example: ballast rewind photos/2026/ --to 2h --dry-run");
 }
 

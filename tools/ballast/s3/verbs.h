@@ -10,6 +10,8 @@ namespace ballast::s3 {
 void AddBucketVerbs(client::Verbs& verbs);
 void AddSnapshotVerbs(client::Verbs& verbs);
 void AddRewindVerb(client::Verbs& verbs);
+// Also below the heading that AddBucketVerbs adds.
+void AddUndoVerbs(client::Verbs& verbs);
 void AddAccessVerbs(client::Verbs& verbs);
 // Below the headings that AddAccessVerbs adds.
 void AddIdentityChangeVerbs(client::Verbs& verbs);

@@ -560,12 +560,52 @@ class AdminMethods(AdminCalls):
         return self._call("SetQuota", "EFFECT_IDEMPOTENT", m.SetQuotaRequest, m.Bucket, bucket=bucket,
                           quota_bytes=quota_bytes, quota=quota)
 
+    def set_undo_window(
+            self, *, bucket: str | None = None, window_ms: int | None = None, window: str | None = None) -> m.UndoState:
+        """Sets how long a bucket's deleted and replaced objects can be restored. It also applies to those that are
+        kept. `window_ms`: up to 366 days. `window`: such as "12h" or "7d", "0", or "default"."""
+        return self._call("SetUndoWindow", "EFFECT_IDEMPOTENT", m.SetUndoWindowRequest, m.UndoState, bucket=bucket,
+                          window_ms=window_ms, window=window)
+
+    def list_deleted_objects(
+            self, *, target: bytes | str | None = None, exact: bool | None = None, since_unix_ms: int | None = None,
+            bucket_id: str | None = None, limit: int | None = None,
+            page_token: bytes | str | None = None) -> m.ListDeletedObjectsResponse:
+        """One page of the deleted and replaced objects that can be restored. NOT_FOUND. `target`: BUCKET or
+        BUCKET/PREFIX. `exact`: the target is BUCKET/KEY. `since_unix_ms`: only what was removed at or after this time.
+        `bucket_id`: The id of a DeletedBucket. Empty: the bucket that has the name, or else the one that had it last.
+        `limit`: 1..1000; 0: 1000. `page_token`: from the previous response."""
+        return self._call("ListDeletedObjects", "EFFECT_READ", m.ListDeletedObjectsRequest,
+                          m.ListDeletedObjectsResponse, target=target, exact=exact, since_unix_ms=since_unix_ms,
+                          bucket_id=bucket_id, limit=limit, page_token=page_token)
+
+    def list_deleted_buckets(self) -> m.ListDeletedBucketsResponse:
+        """The deleted buckets that can be restored."""
+        return self._call("ListDeletedBuckets", "EFFECT_READ", m.ListDeletedBucketsRequest,
+                          m.ListDeletedBucketsResponse)
+
+    def undelete(
+            self, *, target: bytes | str | None = None, exact: bool | None = None, since_unix_ms: int | None = None,
+            bucket_id: str | None = None, id: str | None = None, overwrite: bool | None = None,
+            expired: bool | None = None, all_versions: bool | None = None,
+            dry_run: bool | None = None) -> Generator[m.UndeleteResponse, None, None]:
+        """Restores deleted objects, or a deleted bucket with its objects. It stops if the caller leaves; the same
+        request continues it. FAILED_PRECONDITION if another bucket has taken the name. `target`: These four as in
+        ListDeletedObjectsRequest. A deleted bucket is restored first. `id`: with `exact`: this DeletedObject; empty:
+        the content that was deleted last. `overwrite`: also where the key has an object now. `expired`: also what
+        lifecycle rules removed; implied by `exact`. `all_versions`: of a key whose versions were all deleted
+        permanently; otherwise its newest."""
+        return self._stream("Undelete", "EFFECT_CHANGE", m.UndeleteRequest, m.UndeleteResponse, target=target,
+                            exact=exact, since_unix_ms=since_unix_ms, bucket_id=bucket_id, id=id, overwrite=overwrite,
+                            expired=expired, all_versions=all_versions, dry_run=dry_run)
+
     def rewind(
             self, *, target: bytes | str | None = None, to_unix_ms: int | None = None, dry_run: bool | None = None,
             snapshot: str | None = None) -> Generator[m.RewindResponse, None, None]:
-        """Restores a versioned bucket to an earlier time, as new versions. It stops if the caller leaves; the same
-        request continues it. `target`: BUCKET or BUCKET/PREFIX. `to_unix_ms`: in the past; required without `snapshot`.
-        `snapshot`: the name of one of the bucket's snapshots."""
+        """Restores a bucket to an earlier time. It stops if the caller leaves; the same request continues it. An
+        unversioned bucket needs role node, and a time that its undo window reaches. `target`: BUCKET or BUCKET/PREFIX.
+        `to_unix_ms`: in the past; required without `snapshot`. `snapshot`: the name of one of the bucket's
+        snapshots."""
         return self._stream("Rewind", "EFFECT_CHANGE", m.RewindRequest, m.RewindResponse, target=target,
                             to_unix_ms=to_unix_ms, dry_run=dry_run, snapshot=snapshot)
 

@@ -1081,6 +1081,26 @@ class DeletePoolRequest(_Message):
     pool: str
     def __init__(self, *, pool: str | None = ...) -> None: ...
 
+class DeletedBucket(_Message):
+    name: str
+    id: str
+    owner: str
+    created_unix_ms: int
+    deleted_unix_ms: int
+    expires_unix_ms: int
+    name_taken: bool
+    def __init__(self, *, name: str | None = ..., id: str | None = ..., owner: str | None = ..., created_unix_ms: int | None = ..., deleted_unix_ms: int | None = ..., expires_unix_ms: int | None = ..., name_taken: bool | None = ...) -> None: ...
+
+class DeletedObject(_Message):
+    key: builtins.bytes
+    id: str
+    size_bytes: int
+    modified_unix_ms: int
+    removed_unix_ms: int
+    cause: str
+    restored: bool
+    def __init__(self, *, key: builtins.bytes | None = ..., id: str | None = ..., size_bytes: int | None = ..., modified_unix_ms: int | None = ..., removed_unix_ms: int | None = ..., cause: str | None = ..., restored: bool | None = ...) -> None: ...
+
 class DemoteCopyRequest(_Message):
     def __init__(self) -> None: ...
 
@@ -1409,6 +1429,27 @@ class ListCredentialsResponse(_Message):
     cluster_id: str
     revoked: Sequence[str]
     def __init__(self, *, credentials: Sequence[Credential | dict[str, Any]] | None = ..., authority: str | None = ..., mode: int | str | None = ..., cluster_id: str | None = ..., revoked: Sequence[str] | None = ...) -> None: ...
+
+class ListDeletedBucketsRequest(_Message):
+    def __init__(self) -> None: ...
+
+class ListDeletedBucketsResponse(_Message):
+    buckets: Sequence[DeletedBucket]
+    def __init__(self, *, buckets: Sequence[DeletedBucket | dict[str, Any]] | None = ...) -> None: ...
+
+class ListDeletedObjectsRequest(_Message):
+    target: builtins.bytes
+    exact: bool
+    since_unix_ms: int
+    bucket_id: str
+    limit: int
+    page_token: builtins.bytes
+    def __init__(self, *, target: builtins.bytes | None = ..., exact: bool | None = ..., since_unix_ms: int | None = ..., bucket_id: str | None = ..., limit: int | None = ..., page_token: builtins.bytes | None = ...) -> None: ...
+
+class ListDeletedObjectsResponse(_Message):
+    objects: Sequence[DeletedObject]
+    next_page_token: builtins.bytes
+    def __init__(self, *, objects: Sequence[DeletedObject | dict[str, Any]] | None = ..., next_page_token: builtins.bytes | None = ...) -> None: ...
 
 class ListDestinationsRequest(_Message):
     def __init__(self) -> None: ...
@@ -1999,6 +2040,12 @@ class SetReplicasResponse(_Message):
     inline_objects: int
     def __init__(self, *, prefix: bool | None = ..., objects: int | None = ..., inline_objects: int | None = ...) -> None: ...
 
+class SetUndoWindowRequest(_Message):
+    bucket: str
+    window_ms: int
+    window: str
+    def __init__(self, *, bucket: str | None = ..., window_ms: int | None = ..., window: str | None = ...) -> None: ...
+
 class ShardChange(_Message):
     config_version: int
     def __init__(self, *, config_version: int | None = ...) -> None: ...
@@ -2080,6 +2127,40 @@ class TraceResponse(_Message):
     truncated: bool
     count: int
     def __init__(self, *, time: str | None = ..., event: str | None = ..., id: str | None = ..., origin: str | None = ..., operation: str | None = ..., method: str | None = ..., bucket: str | None = ..., key: str | None = ..., version_id: str | None = ..., detail: str | None = ..., status: int | None = ..., error: str | None = ..., duration_us: int | None = ..., received_bytes: int | None = ..., sent_bytes: int | None = ..., peer: str | None = ..., access_key: str | None = ..., account: str | None = ..., user_agent: str | None = ..., truncated: bool | None = ..., count: int | None = ...) -> None: ...
+
+class UndeleteRequest(_Message):
+    target: builtins.bytes
+    exact: bool
+    since_unix_ms: int
+    bucket_id: str
+    id: str
+    overwrite: bool
+    expired: bool
+    all_versions: bool
+    dry_run: bool
+    def __init__(self, *, target: builtins.bytes | None = ..., exact: bool | None = ..., since_unix_ms: int | None = ..., bucket_id: str | None = ..., id: str | None = ..., overwrite: bool | None = ..., expired: bool | None = ..., all_versions: bool | None = ..., dry_run: bool | None = ...) -> None: ...
+
+class UndeleteResponse(_Message):
+    class Change(_Message):
+        key: builtins.bytes
+        action: str
+        id: str
+        version_id: str
+        error: Error
+        def __init__(self, *, key: builtins.bytes | None = ..., action: str | None = ..., id: str | None = ..., version_id: str | None = ..., error: Error | dict[str, Any] | None = ...) -> None: ...
+    class Totals(_Message):
+        examined: int
+        restored: int
+        skipped: int
+        failed: int
+        restored_bytes: int
+        def __init__(self, *, examined: int | None = ..., restored: int | None = ..., skipped: int | None = ..., failed: int | None = ..., restored_bytes: int | None = ...) -> None: ...
+    bucket: DeletedBucket
+    change: UndeleteResponse.Change
+    progress: UndeleteResponse.Totals
+    result: UndeleteResponse.Totals
+    warning: str
+    def __init__(self, *, bucket: DeletedBucket | dict[str, Any] | None = ..., change: UndeleteResponse.Change | dict[str, Any] | None = ..., progress: UndeleteResponse.Totals | dict[str, Any] | None = ..., result: UndeleteResponse.Totals | dict[str, Any] | None = ..., warning: str | None = ...) -> None: ...
 
 class UndoState(_Message):
     window_ms: int

@@ -1,0 +1,303 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "client/access/users.h"
+#include "common/base/status_macros.h"
+#include "common/env/clock.h"
+#include "common/types/buckets.h"
+#include "common/types/limits.h"
+#include "gateway/admin/message_json.h"
+#include "gateway/admin/methods/call.h"
+#include "gateway/admin/methods/key_history.h"
+#include "gateway/admin/methods/key_restorer.h"
+#include "gateway/admin/methods/undo.h"
+#include "gateway/s3/model/buckets.h"
+#include "gateway/s3/model/deleted_buckets.h"
+#include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/model/object_lock.h"
+#include "gateway/s3/model/quotas.h"
+#include "gateway/s3/model/stored_access.h"
+#include "gateway/s3/model/undelete_planner.h"
+#include "gateway/s3/model/undo_window.h"
+#include "protos/admin_undo.pb.h"
+
+namespace ballast::admin {
+namespace {
+
+std::string NameTakenText(const s3::DeletedBucket& deleted) {
+  return absl::StrCat("the bucket '", deleted.bucket.name, "' that was deleted at ",
+                      s3::XmlDate(deleted.deleted_unix_ms()),
+                      " cannot be restored, because a new bucket has taken its name; delete that "
+                      "one, then pass --bucket-id ",
+                      VersionIdText(deleted.bucket.generation));
+}
+
+class Undeleter {
+ public:
+  Undeleter(Call& call, const api::UndeleteRequest& request, KeySelection keys,
+            Stream<api::UndeleteResponse> stream)
+      : call_(call),
+        request_(request),
+        keys_(std::move(keys)),
+        stream_(stream),
+        quotas_(call.client) {}
+
+  absl::Status Run(std::optional<uint64_t> generation) {
+    ASSIGN_OR_RETURN(const UndoTarget target,
+                     FindUndoTarget(call_, keys_.bucket, request_.bucket_id()));
+    if (request_.all_versions() && target.bucket().versioning != s3::kVersioningEnabled) {
+      return absl::FailedPreconditionError("--all-versions needs a bucket with versioning enabled");
+    }
+    if (!target.means_deleted) {
+      ASSIGN_OR_RETURN(bucket_, s3::Buckets(call_.client).SettleRules(keys_.bucket));
+    } else if (target.current.has_value()) {
+      return absl::FailedPreconditionError(NameTakenText(*target.deleted));
+    } else {
+      RETURN_IF_ERROR(RestoreBucket(*target.deleted));
+    }
+    ASSIGN_OR_RETURN(undo_, ReadUndoState(call_, bucket_));
+    restorer_.emplace(call_, bucket_);
+    RETURN_IF_ERROR(RestoreKeys(generation));
+    if (!target.means_deleted && target.deleted.has_value() &&
+        bucket_.periods_unix_ms.size() <= 1 && selected_ == 0) {
+      if (examined_ == 0) return absl::FailedPreconditionError(NameTakenText(*target.deleted));
+      RETURN_IF_ERROR(Warn(NameTakenText(*target.deleted)));
+    }
+    if (keys_.exact && selected_ == 0) return ExplainNothing();
+    RETURN_IF_ERROR(WarnOfLimitedReach());
+    api::UndeleteResponse response;
+    *response.mutable_result() = Totals();
+    return stream_(response);
+  }
+
+ private:
+  using Kind = s3::UndeleteStep::Kind;
+
+  absl::Status RestoreBucket(const s3::DeletedBucket& deleted) {
+    bucket_ = deleted.bucket;
+    // A later user of the same name must not gain the bucket.
+    bool owner_gone = false;
+    if (!bucket_.owner.empty()) {
+      const auto user = client::Users(call_.client).Find(bucket_.owner);
+      if (!absl::IsNotFound(user.status())) RETURN_IF_ERROR(user.status());
+      owner_gone = !user.ok() || user->created_unix_ms > deleted.deleted_unix_ms();
+    }
+    if (owner_gone) s3::SetOwner(bucket_, std::string(s3::iam::kStoreAccount));
+    if (!request_.dry_run()) {
+      ASSIGN_OR_RETURN(bucket_, s3::Buckets(call_.client).FindOrCreate(bucket_));
+      if (bucket_.created_unix_ms != deleted.bucket.created_unix_ms) {
+        return absl::FailedPreconditionError(NameTakenText(deleted));
+      }
+    }
+    api::UndeleteResponse response;
+    *response.mutable_bucket() = DeletedBucketMessage(deleted);
+    RETURN_IF_ERROR(stream_(response));
+    if (!owner_gone) return absl::OkStatus();
+    return Warn(absl::StrCat("the bucket's owner '", deleted.bucket.owner,
+                             "' has been removed, so it goes to the store's own account"));
+  }
+
+  uint64_t WindowStart() const {
+    const auto now_unix_ms = static_cast<uint64_t>(absl::ToUnixMillis(RealClock().WallNow()));
+    return now_unix_ms - std::min(now_unix_ms, undo_.window_ms());
+  }
+
+  absl::Status RestoreKeys(std::optional<uint64_t> generation) {
+    const uint64_t since = request_.since_unix_ms();
+    s3::UndeletePlanner planner(
+        {.since_unix_ms = since,
+         .purged_since_unix_ms = since != 0 || keys_.exact ? since : WindowStart(),
+         .generation = generation,
+         .overwrite = request_.overwrite(),
+         .expired = request_.expired() || keys_.exact,
+         .all_versions = request_.all_versions(),
+         // A snapshot may hold a marker, and a destination may not hear of its removal.
+         .keeps_markers = !bucket_.snapshots.empty() || !bucket_.replication.empty()});
+    std::vector<s3::UndeleteStep> steps;
+    const auto entry = [&](const v1::ObjectInfo& one) { planner.AddEntry(one); };
+    const auto deleted = [&](const v1::DeletedEntry& one) { planner.AddDeleted(one); };
+    const auto finish = [&](const std::string& key) {
+      steps.push_back(planner.Finish(key));
+      return steps.size() < kListPageMax ? absl::OkStatus() : PerformAll(std::exchange(steps, {}));
+    };
+    RETURN_IF_ERROR(ScanKeyHistory(call_, keys_, s3::PeriodsOf(bucket_), {entry, deleted, finish}));
+    return PerformAll(steps);
+  }
+
+  absl::Status PerformAll(const std::vector<s3::UndeleteStep>& steps) {
+    const auto perform = [&](size_t i) {
+      examined_ += steps[i].has_deleted;
+      return Perform(steps[i]);
+    };
+    const auto progress = [&] {
+      api::UndeleteResponse response;
+      *response.mutable_progress() = Totals();
+      return stream_(response);
+    };
+    ASSIGN_OR_RETURN(const auto results, restorer_->PerformAll(steps.size(), perform, progress));
+    for (size_t i = 0; i < steps.size(); ++i) RETURN_IF_ERROR(Report(steps[i], results[i]));
+    return absl::OkStatus();
+  }
+
+  absl::Status Perform(const s3::UndeleteStep& step) {
+    if (step.kind == Kind::kOccupied && keys_.exact) {
+      return absl::FailedPreconditionError(
+          "the key has another object now; pass --overwrite to replace it");
+    }
+    if (step.kind == Kind::kNone || step.kind == Kind::kDone || step.kind == Kind::kOccupied)
+      return absl::OkStatus();
+    uint64_t stored_bytes = 0;
+    uint64_t plain_bytes = 0;
+    for (const v1::ObjectInfo& entry : step.entries) {
+      RETURN_IF_ERROR(restorer_->CheckAcl(entry));
+      stored_bytes += entry.size_bytes();
+      plain_bytes += s3::PlainSizeOf(entry);
+    }
+    if (!request_.dry_run()) RETURN_IF_ERROR(Write(step, stored_bytes));
+    bytes_ += plain_bytes;
+    return absl::OkStatus();
+  }
+
+  absl::Status Write(const s3::UndeleteStep& step, uint64_t bytes) {
+    if (step.kind == Kind::kRemoveMarkers) {
+      for (const v1::ObjectInfo& marker : step.markers)
+        RETURN_IF_ERROR(restorer_->RemoveMarker(marker));
+      return absl::OkStatus();
+    }
+    s3::Quotas::Claim claim(quotas_, bucket_);
+    RETURN_IF_ERROR(claim.GrowTo(
+        bytes - (bucket_.versioning.empty() ? std::min(bytes, step.current_bytes) : 0)));
+    if (step.kind == Kind::kCopy)
+      return restorer_->Copy(step.entries.back(), step.current_generation);
+    uint64_t current = step.current_generation;
+    for (const v1::ObjectInfo& entry : step.entries) {
+      ASSIGN_OR_RETURN(current, restorer_->Restore(entry, current));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Report(const s3::UndeleteStep& step, const absl::Status& status) {
+    exists_ = step.current_generation != 0;
+    if (step.kind == Kind::kNone) return absl::OkStatus();
+    ++selected_;
+    if (step.kind == Kind::kDone) return absl::OkStatus();
+    api::UndeleteResponse response;
+    api::UndeleteResponse::Change& change = *response.mutable_change();
+    change.set_key(step.key);
+    if (!status.ok()) {
+      ++failed_;
+      *change.mutable_error() = ToError(status);
+      return stream_(response);
+    }
+    ++(step.kind == Kind::kOccupied ? skipped_ : restored_);
+    change.set_action(step.kind == Kind::kOccupied ? "skip" : "restore");
+    if (step.markers.empty()) {
+      change.set_id(VersionIdText(step.entries.back().generation()));
+    } else {
+      change.set_version_id(VersionIdText(step.entries.back().version_id()));
+    }
+    return stream_(response);
+  }
+
+  // For one key.
+  absl::Status ExplainNothing() const {
+    if (!request_.id().empty())
+      return absl::NotFoundError(
+          "the key has no deleted object with this id; 'ballast deleted' lists them");
+    if (examined_ != 0) {
+      return absl::FailedPreconditionError(
+          absl::StrCat(exists_ ? "the object exists"
+                               : "the key's last object is not kept, or was deleted before --since",
+                       "; 'ballast deleted' lists earlier contents, and --id picks one"));
+    }
+    if (exists_)
+      return absl::FailedPreconditionError(
+          "the object exists, and no earlier content of it is kept");
+    if (undo_.window_ms() == 0)
+      return absl::NotFoundError("the bucket's undo window is 0, so it keeps no deleted objects");
+    return absl::NotFoundError(absl::StrCat(
+        "no object with this key is kept; the bucket has all that were deleted after ",
+        s3::XmlDate(undo_.complete_from_unix_ms()), ". A prefix needs a final / or --recursive"));
+  }
+
+  absl::Status WarnOfLimitedReach() {
+    constexpr uint64_t kClockSkewMsMax = 2000;
+    if (keys_.exact) return absl::OkStatus();
+    ASSIGN_OR_RETURN(undo_, ReadUndoState(call_, bucket_));
+    if (undo_.window_ms() == 0) {
+      return bucket_.versioning.empty()
+                 ? Warn("the bucket's undo window is 0, so it keeps no deleted objects")
+                 : absl::OkStatus();
+    }
+    const uint64_t wanted =
+        request_.since_unix_ms() != 0 ? request_.since_unix_ms() : WindowStart() + kClockSkewMsMax;
+    if (undo_.complete_from_unix_ms() <= std::max(wanted, s3::PeriodsOf(bucket_).front()))
+      return absl::OkStatus();
+    return Warn(absl::StrCat("objects that were deleted before ",
+                             s3::XmlDate(undo_.complete_from_unix_ms()), " may no longer be kept"));
+  }
+
+  absl::Status Warn(const std::string& text) {
+    api::UndeleteResponse response;
+    response.set_warning(text);
+    return stream_(response);
+  }
+
+  api::UndeleteResponse::Totals Totals() const {
+    api::UndeleteResponse::Totals totals;
+    totals.set_examined(examined_);
+    totals.set_restored(restored_);
+    totals.set_skipped(skipped_);
+    totals.set_failed(failed_);
+    totals.set_restored_bytes(bytes_);
+    return totals;
+  }
+
+  Call& call_;
+  const api::UndeleteRequest& request_;
+  const KeySelection keys_;
+  const Stream<api::UndeleteResponse> stream_;
+  s3::Quotas quotas_;
+  s3::Bucket bucket_;
+  api::UndoState undo_;
+  std::optional<KeyRestorer> restorer_;
+  std::atomic<uint64_t> examined_ = 0;
+  std::atomic<uint64_t> bytes_ = 0;
+  uint64_t selected_ = 0;  // keys that were restored, now or before, or that were skipped or failed
+  uint64_t restored_ = 0;
+  uint64_t skipped_ = 0;
+  uint64_t failed_ = 0;
+  bool exists_ = false;  // the last key has an object
+};
+
+absl::Status Undelete(Call& call, const api::UndeleteRequest& request,
+                      Stream<api::UndeleteResponse> stream) {
+  ASSIGN_OR_RETURN(KeySelection keys, SelectKeys(request.target(), request.exact()));
+  std::optional<uint64_t> generation;
+  if (!request.id().empty()) {
+    generation = ParseVersionId(request.id());
+    if (!generation.has_value())
+      return absl::InvalidArgumentError("--id must be one that 'ballast deleted' lists");
+    if (!request.exact() || request.all_versions()) {
+      return absl::InvalidArgumentError("--id needs one key, and excludes --all-versions");
+    }
+  }
+  return Undeleter(call, request, std::move(keys), stream).Run(generation);
+}
+
+}  // namespace
+
+void AddUndeleteMethod(Handlers& handlers) { handlers.Add(Undelete); }
+
+}  // namespace ballast::admin

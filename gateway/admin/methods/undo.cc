@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/admin/methods/undo.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "client/object/history.h"
+#include "common/base/status_macros.h"
+#include "common/env/clock.h"
+#include "common/types/buckets.h"
+#include "common/types/history.h"
+#include "common/types/limits.h"
+#include "gateway/admin/methods/key_history.h"
+#include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/model/stored_access.h"
+#include "gateway/s3/model/undo_window.h"
+
+namespace ballast::admin {
+namespace {
+
+// The bucket that has a name, and the deleted ones, without the record that it was restored from.
+struct BucketsOfName {
+  std::optional<s3::Bucket> current;
+  std::string current_id;  // that it had as a deleted bucket
+  std::vector<s3::DeletedBucket> deleted;
+};
+
+absl::StatusOr<BucketsOfName> FindBucketsOfName(Call& call, const std::string& name) {
+  BucketsOfName found;
+  absl::StatusOr<s3::Bucket> current =
+      s3::Buckets(call.client).FindRecord(name, s3::Freshness::kCurrent);
+  if (!absl::IsNotFound(current.status())) {
+    ASSIGN_OR_RETURN(found.current, std::move(current));
+  }
+  ASSIGN_OR_RETURN(auto all, s3::DeletedBuckets(call.client, &call.cancel)
+                                 .Find(name, absl::ToUnixMillis(RealClock().WallNow())));
+  for (s3::DeletedBucket& deleted : all) {
+    if (found.current.has_value() &&
+        found.current->created_unix_ms == deleted.bucket.created_unix_ms) {
+      found.current_id = VersionIdText(deleted.bucket.generation);
+    } else {
+      found.deleted.push_back(std::move(deleted));
+    }
+  }
+  return found;
+}
+
+absl::StatusOr<api::UndoState> SetUndoWindow(Call& call, const api::SetUndoWindowRequest& request) {
+  s3::UndoWindow window = request.window_ms();
+  if (request.has_window()) {
+    ASSIGN_OR_RETURN(window, s3::ParseUndoWindow(request.window()));
+  } else if (!request.has_window_ms()) {
+    return absl::InvalidArgumentError("either 'window_ms' or 'window' is required");
+  } else if (request.window_ms() > kUndoWindowMsMax) {
+    return absl::InvalidArgumentError("'window_ms' must be at most 366 days");
+  }
+  s3::Buckets buckets(call.client);
+  RETURN_IF_ERROR(buckets.ChangeRules(request.bucket(), [&](s3::Bucket& bucket) {
+    if (window.has_value() || !bucket.undo.empty()) bucket.undo = s3::EncodeUndoWindow(window);
+    return absl::OkStatus();
+  }));
+  ASSIGN_OR_RETURN(const s3::Bucket bucket, buckets.FindCurrent(request.bucket()));
+  return ReadUndoState(call, bucket);
+}
+
+api::DeletedObject DeletedObjectMessage(const v1::DeletedEntry& entry) {
+  api::DeletedObject message;
+  message.set_key(entry.object().key());
+  message.set_id(VersionIdText(entry.object().generation()));
+  message.set_size_bytes(s3::PlainSizeOf(entry.object()));
+  message.set_modified_unix_ms(entry.object().modified_unix_ms());
+  message.set_removed_unix_ms(entry.removed_unix_ms());
+  message.set_cause(entry.cause() == v1::DeletedEntry::CAUSE_REPLACED  ? "replaced"
+                    : entry.cause() == v1::DeletedEntry::CAUSE_EXPIRED ? "expired"
+                                                                       : "deleted");
+  message.set_restored(entry.restored_generation() != 0);
+  return message;
+}
+
+// A token is "GENERATION/BUCKET/KEY".
+absl::Status ContinueAfter(const std::string& token, v1::ListDeletedRequest& list) {
+  const size_t slash = token.find('/');
+  uint64_t generation = 0;
+  if (slash == std::string::npos || !absl::SimpleAtoi(token.substr(0, slash), &generation) ||
+      !absl::StartsWith(token.substr(slash + 1), list.prefix())) {
+    return absl::InvalidArgumentError("'page_token' is not from a response for this target");
+  }
+  list.set_start_after(token.substr(slash + 1));
+  list.set_after_generation(generation);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<api::ListDeletedObjectsResponse> ListDeletedObjects(
+    Call& call, const api::ListDeletedObjectsRequest& request) {
+  ASSIGN_OR_RETURN(const KeySelection keys, SelectKeys(request.target(), request.exact()));
+  if (request.limit() > kListPageMax)
+    return absl::InvalidArgumentError("'limit' must be at most 1000");
+  v1::ListDeletedRequest list;
+  list.set_prefix(keys.prefix);
+  list.set_limit(request.limit());
+  if (!request.page_token().empty()) RETURN_IF_ERROR(ContinueAfter(request.page_token(), list));
+  ASSIGN_OR_RETURN(const UndoTarget target, FindUndoTarget(call, keys.bucket, request.bucket_id()));
+  const std::vector<uint64_t> periods = s3::PeriodsOf(target.bucket());
+  ASSIGN_OR_RETURN(const auto page, client::History(call.client, &call.cancel).ListDeleted(list));
+  api::ListDeletedObjectsResponse response;
+  for (const v1::DeletedEntry& entry : page.entries()) {
+    if (keys.exact && entry.object().key() != keys.prefix) return response;
+    if (!entry.object().is_delete_marker() && entry.removed_unix_ms() >= request.since_unix_ms() &&
+        s3::IsInPeriods(periods, entry.removed_unix_ms())) {
+      *response.add_objects() = DeletedObjectMessage(entry);
+    }
+  }
+  if (page.more() && !page.entries().empty()) {
+    const v1::ObjectInfo& last = page.entries().rbegin()->object();
+    response.set_next_page_token(absl::StrCat(last.generation(), "/", last.key()));
+  }
+  return response;
+}
+
+absl::StatusOr<api::ListDeletedBucketsResponse> ListDeletedBuckets(
+    Call& call, const api::ListDeletedBucketsRequest&) {
+  ASSIGN_OR_RETURN(const auto names, s3::DeletedBuckets(call.client, &call.cancel).ListNames());
+  api::ListDeletedBucketsResponse response;
+  for (const std::string& name : names) {
+    const absl::StatusOr<BucketsOfName> found = FindBucketsOfName(call, name);
+    // One damaged record hides no other bucket.
+    if (absl::IsDataLoss(found.status()) || absl::IsInvalidArgument(found.status())) continue;
+    RETURN_IF_ERROR(found.status());
+    for (const s3::DeletedBucket& deleted : found->deleted) {
+      api::DeletedBucket& message = *response.add_buckets() = DeletedBucketMessage(deleted);
+      message.set_name_taken(found->current.has_value());
+    }
+  }
+  return response;
+}
+
+}  // namespace
+
+api::UndoState UndoStateOf(const s3::Bucket& bucket,
+                           const v1::GetHistoryResponse::Bucket& history) {
+  api::UndoState state;
+  state.set_window_ms(history.window_ms());
+  state.set_is_default(!s3::UndoWindowOf(bucket).value_or(s3::UndoWindow()).has_value());
+  state.set_complete_from_unix_ms(
+      std::max(history.complete_from_unix_ms(), s3::PeriodsOf(bucket).front()));
+  state.set_deleted_objects(history.deleted_entries());
+  state.set_deleted_bytes(history.deleted_bytes());
+  return state;
+}
+
+absl::StatusOr<api::UndoState> ReadUndoState(Call& call, const s3::Bucket& bucket) {
+  ASSIGN_OR_RETURN(const auto history,
+                   client::History(call.client, &call.cancel).Get({bucket.name}));
+  return UndoStateOf(bucket, history[0]);
+}
+
+api::DeletedBucket DeletedBucketMessage(const s3::DeletedBucket& deleted) {
+  api::DeletedBucket message;
+  message.set_name(deleted.bucket.name);
+  message.set_id(VersionIdText(deleted.bucket.generation));
+  message.set_owner(std::string(s3::OwnerOf(deleted.bucket)));
+  message.set_created_unix_ms(deleted.bucket.created_unix_ms);
+  message.set_deleted_unix_ms(deleted.deleted_unix_ms());
+  message.set_expires_unix_ms(deleted.expires_unix_ms);
+  return message;
+}
+
+absl::StatusOr<UndoTarget> FindUndoTarget(Call& call, const std::string& name,
+                                          const std::string& id) {
+  ASSIGN_OR_RETURN(BucketsOfName found, FindBucketsOfName(call, name));
+  UndoTarget target;
+  target.current = std::move(found.current);
+  target.means_deleted = id.empty() ? !target.current.has_value() : id != found.current_id;
+  for (s3::DeletedBucket& deleted : found.deleted) {
+    if (id.empty() || id == VersionIdText(deleted.bucket.generation)) {
+      target.deleted = std::move(deleted);
+      break;
+    }
+  }
+  if (target.means_deleted && !target.deleted.has_value()) {
+    return absl::NotFoundError(
+        id.empty()
+            ? absl::StrCat("the bucket '", name,
+                           "' does not exist, and was not deleted within its undo window")
+            : absl::StrCat("no deleted bucket '", name, "' has this id; see 'ballast deleted'"));
+  }
+  if (!target.bucket().view.empty()) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("'", name, "' is a read-only view, not a bucket"));
+  }
+  return target;
+}
+
+void AddUndoMethods(Handlers& handlers) {
+  handlers.Add(SetUndoWindow);
+  handlers.Add(ListDeletedObjects);
+  handlers.Add(ListDeletedBuckets);
+  AddUndeleteMethod(handlers);
+}
+
+}  // namespace ballast::admin

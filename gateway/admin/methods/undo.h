@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "gateway/admin/methods/call.h"
+#include "gateway/s3/model/buckets.h"
+#include "gateway/s3/model/deleted_buckets.h"
+#include "protos/admin_undo.pb.h"
+#include "protos/history.pb.h"
+
+// What the methods about deleted objects and buckets share.
+
+namespace ballast::admin {
+
+api::UndoState UndoStateOf(const s3::Bucket& bucket, const v1::GetHistoryResponse::Bucket& history);
+absl::StatusOr<api::UndoState> ReadUndoState(Call& call, const s3::Bucket& bucket);
+
+api::DeletedBucket DeletedBucketMessage(const s3::DeletedBucket& deleted);
+
+// The bucket that has a name, and the deleted one that a request means or that had the name before.
+struct UndoTarget {
+  std::optional<s3::Bucket> current;
+  std::optional<s3::DeletedBucket> deleted;
+  bool means_deleted = false;
+
+  const s3::Bucket& bucket() const { return means_deleted ? deleted->bucket : *current; }
+};
+// `id` as in ListDeletedObjectsRequest. NOT_FOUND; FAILED_PRECONDITION for a view.
+absl::StatusOr<UndoTarget> FindUndoTarget(Call& call, const std::string& name,
+                                          const std::string& id);
+
+void AddUndeleteMethod(Handlers& handlers);
+
+}  // namespace ballast::admin

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "client/public/cancellation.h"
+#include "client/public/client.h"
+#include "gateway/s3/model/buckets.h"
+
+namespace ballast::s3 {
+
+struct DeletedBucket {
+  Bucket
+      bucket;  // without snapshots and replication; `generation` tells it from others of its name
+  uint64_t expires_unix_ms = 0;
+
+  uint64_t deleted_unix_ms() const { return bucket.periods_unix_ms.back(); }
+};
+
+// The records of deleted buckets, kept for their undo window: one object below kReservedPrefix for each name,
+// with the last few buckets that had it. A bucket that was restored stays among them, and is recognized by its
+// creation time.
+//
+// Thread-safe and cheap to construct; the client and `cancel` outlive it. Failure: the client's.
+class DeletedBuckets {
+ public:
+  explicit DeletedBuckets(client::Client& client, client::Cancellation* cancel = nullptr)
+      : client_(client), cancel_(cancel) {}
+
+  // Records a bucket whose own record, at `record_key`, says that it is deleted. It can be repeated. Returns
+  // whether the bucket is kept, which it is not below feature level 9 or in a full store.
+  absl::StatusOr<bool> Keep(const Bucket& deleted, const std::string& record_key);
+  // Begins the period of a bucket that is about to be created or restored, after all earlier ones of its name,
+  // and gives it a window of its own if the shards still have theirs.
+  absl::Status BeginPeriod(Bucket& fresh);
+
+  // Those whose window has not ended, newest first. NOT_SUPPORTED_YET.
+  absl::StatusOr<std::vector<DeletedBucket>> Find(const std::string& name, uint64_t now_unix_ms);
+  absl::StatusOr<std::vector<std::string>> ListNames();
+
+  // Removes the records whose window has ended. Returns the first failure.
+  absl::Status Sweep(uint64_t now_unix_ms);
+
+ private:
+  struct Record {
+    std::vector<DeletedBucket> buckets;  // newest first
+    uint64_t generation = 0;
+  };
+
+  // A missing or damaged record is empty, so that it never blocks its name.
+  absl::StatusOr<Record> Load(const std::string& name);
+  // GENERATION_MISMATCH.
+  absl::Status Store(const std::string& name, const Record& record);
+  absl::Status SweepName(const std::string& name, uint64_t now_unix_ms);
+
+  client::Client& client_;
+  client::Cancellation* const cancel_;
+};
+
+}  // namespace ballast::s3
