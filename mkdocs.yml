@@ -46,6 +46,7 @@ nav:
       - operations/proxy.md
       - operations/security.md
       - operations/host.md
+      - operations/undo.md
       - operations/backup.md
       - operations/upgrading.md
       - Storage:

@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What versioning, encryption and users cost: ./dev bench features [--only PART] [--quick] [--json]
+"""What versioning, undo, encryption and users cost: ./dev bench features [--only PART] [--quick] [--json]
 
 One ballastd with default settings runs in a network namespace, on this machine's disk. wrk sends presigned requests
 to a bucket with the feature and to one without, in alternating order. A ratio is the median of the ratios of pairs.
 
   versioning  PUTs that replace existing keys, in a versioned bucket and an unversioned one.
+  undo        PUTs of small objects that replace existing keys, and PUTs of new keys, in a bucket with the default undo
+              window and in one with a window of zero.
   history     GET of one key and ListObjectsV2 of its bucket, when that key has 100,000 versions and when it has one.
   encryption  PUT and GET in a bucket whose default is SSE-S3, and in one without encryption.
   identities  GETs of 1 KiB in a store that has 10,000 users and 100 named policies. Each user reads an object, and has
@@ -36,7 +38,7 @@ VERSIONING = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConf
 ENCRYPTION = (b"<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault><SSEAlgorithm>AES256"
               b"</SSEAlgorithm></ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>")
 WRK_PATHS = """
-local paths, sent, method, body = {}, 0
+local paths, sent, run, method, body = {}, 0, os.time() .. "-"
 function init(arguments)
   method = arguments[1]
   body = method == "PUT" and string.rep("x", tonumber(arguments[2])) or nil
@@ -44,7 +46,9 @@ function init(arguments)
 end
 function request()
   sent = sent + 1
-  return wrk.format(method, paths[sent % #paths + 1], nil, body)
+  local path = paths[sent % #paths + 1]
+  if path:sub(-1) == "*" then path = path:sub(1, -2) .. run .. sent end  -- a new key for each request
+  return wrk.format(method, path, nil, body)
 end
 """
 
@@ -118,6 +122,22 @@ def versioning(store: Store) -> Rows:
     return store.compare_buckets(["bench", "versioned"], ["PUT"])
 
 
+def undo(store: Store) -> Rows:
+    buckets = ["erase", "keeps"]
+    for bucket in buckets:
+        store.create(bucket)
+    store.machine.output("ballast", "bucket", "undo", "erase", "0")
+    rows = []
+    for name, size in ("1 KiB", 1 << 10), ("16 KiB", 16 << 10):
+        sides = [[store.sign("PUT", f"/{bucket}/{size}-{key}") for key in range(2000)] for bucket in buckets]
+        store.put(sum(sides, []), bytes(size))
+        rows += store.compare(f"replace {name}", "PUT", sides, size, 32)
+    # A presigned URL names its key, so new keys are written anonymously.
+    store.machine.output("ballast", "apply", "-", stdin=json.dumps(
+        {"buckets": [{"name": bucket, "anonymous": "upload"} for bucket in buckets]}))
+    return rows + store.compare("new keys, 1 KiB", "PUT", [[f"/{bucket}/new-*"] for bucket in buckets], 1 << 10, 32)
+
+
 def history(store: Store) -> Rows:
     buckets = ["short", "longs"]
     for bucket, versions in zip(buckets, (1, store.arguments.versions)):
@@ -176,7 +196,7 @@ def identities(store: Store) -> Rows:
 
 
 PARTS: dict[str, Callable[[Store], Rows]] = {
-    "versioning": versioning, "history": history, "encryption": encryption, "identities": identities}
+    "versioning": versioning, "undo": undo, "history": history, "encryption": encryption, "identities": identities}
 
 
 def main() -> None:

@@ -310,10 +310,9 @@ void AddServerVerbs(Verbs& verbs) {
           "A server is not removed while it holds the last copy of a chunk. To bring a removed "
           "server back with its data, run 'ballast undrain ID'; to bring it back empty, format its "
           "directory again.");
-  verbs.Add(
-      "free",
-      "Reclaim the space of deleted and replaced objects without waiting for the grace period",
-      RunFree);
+  verbs.Add("free",
+            "Reclaim the space of deleted and replaced objects, which then cannot be restored",
+            RunFree);
 }
 
 void AddDrainVerbs(Verbs& verbs) { AddDrainPair(verbs, "", "chunk servers"); }

@@ -505,11 +505,10 @@ void AddObjectVerbs(Verbs& verbs) {
   verbs.Add("rm", "Remove objects", RunRm, after_shared(CheckRm))
       .Positionals("KEY", &options.keys, "Object keys")
       .String("--if-generation-match", &raw.if_generation_match, kGenerationHelp)
-      .Bool(
-          "--now", &options.now,
-          "Reclaim space immediately instead of after the grace period; reads in progress may fail")
+      .Bool("--now", &options.now,
+            "Reclaim space immediately: it cannot be undeleted, and reads in progress may fail")
       .Environment("")
-      .String("--version-id", &raw.version_id, "Permanently remove this version or delete marker")
+      .String("--version-id", &raw.version_id, "Remove this version or delete marker")
       .Environment("")
       .Bool("--bypass-governance", &options.bypass_governance,
             "Remove a version that is under governance retention")

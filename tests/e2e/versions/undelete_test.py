@@ -1,0 +1,364 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`ballast undelete`, `deleted` and `bucket undo`, and `rewind` without versioning."""
+
+import base64
+import functools
+import os
+import subprocess
+import unittest
+
+from cluster_case import CALL_SECONDS, poll_until
+from endpoints_case import ENDPOINTS, error_code
+from undo_case import SECONDS, UndoCase, time_text
+from versions_case import CHUNKED
+
+MIB = 1 << 20
+
+
+class UndeleteTest(UndoCase):
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        key_file = cls.scratch / "master.key"
+        key_file.touch(0o600)
+        key_file.write_bytes(base64.b64encode(os.urandom(32)))
+        for name in ENDPOINTS:
+            cls.cluster.add_arguments(name, "--encryption-key-file", str(key_file), "--lifecycle-interval", "1s")
+            cls.cluster.restart_process(name)
+
+    def deleted_buckets(self):
+        return [one for one in self.json("deleted")[0]["buckets"] if one["name"] == self.bucket]
+
+    def describe(self, key):
+        head = self.s3.head_object(Bucket=self.bucket, Key=key)
+        names = ("ETag", "ContentType", "Metadata", "ServerSideEncryption")
+        return [head.get(name) for name in names], self.s3.get_object_tagging(Bucket=self.bucket, Key=key)["TagSet"]
+
+    # --- objects ---
+
+    def test_every_kind_of_object_returns_after_a_recursive_removal_and_a_crash(self):
+        contents = {"empty": b"", "directory/": b"", "inline": b"small", "packed": CHUNKED, "new\nline ü": b"odd",
+                    "large": os.urandom(3 * MIB)}
+        for key, data in contents.items():
+            self.write(data, key, Metadata={"by": "me"}, Tagging="a=b", ContentType="text/x-test")
+        for key, size in ("encrypted/inline", 100), ("encrypted/large", 2 * MIB):
+            contents[key] = os.urandom(size)
+            self.write(contents[key], key, ServerSideEncryption="AES256")
+        parts = [os.urandom(5 * MIB), b"tail"]
+        upload = {**self.at, "UploadId": self.s3.create_multipart_upload(**self.at)["UploadId"]}
+        self.s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": [
+            {"PartNumber": number, "ETag": self.s3.upload_part(**upload, PartNumber=number, Body=data)["ETag"]}
+            for number, data in enumerate(parts, 1)]})
+        contents["k"] = b"".join(parts)
+        attributes = {key: self.describe(key) for key in contents}
+
+        self.ballast("rm", "--prefix", f"{self.bucket}/")
+        self.assertEqual(self.keys(), [])
+        for name in "master1", "chunkserver1":
+            self.cluster.restart_process(name, kill=True)
+        self.cluster.wait_ready()
+        self.assertEqual({one["key"].split("/", 1)[1]: one["size_bytes"] for one in self.json("deleted", self.bucket)},
+                         {key: len(data) for key, data in contents.items()})
+        self.assertEqual(self.window()["deleted_objects"], len(contents))
+        self.assertEqual(self.undelete("", "--dry-run")["restored"], len(contents))
+        self.assertEqual(self.keys(), [])
+
+        totals = self.undelete()
+        self.assertEqual((totals["restored"], totals["restored_bytes"]),
+                         (len(contents), sum(map(len, contents.values()))))
+        self.assertIn("0 restored (0 B), 0 skipped", self.ballast("undelete", self.bucket))
+        self.window("0")  # the restored objects must not depend on their deleted entries
+        self.ballast("fsck", "--deep")
+        self.assertTrue(self.contents() == contents)
+        self.assertEqual({key: self.describe(key) for key in contents}, attributes)
+        self.assertEqual(self.read("k", PartNumber=2), b"tail")
+
+    def test_a_key_a_prefix_and_a_time_select_what_returns(self):
+        self.write_all({key: key.encode() for key in ("a", "a.bak", "ab/1", "d/1", "d/2", "early")})
+        self.delete("early")
+        since = self.moment()
+        self.delete("a", "a.bak", "ab/1", "d/1", "d/2")
+        self.assertEqual(len(self.deleted("--since", since)), 5)
+        self.assertIn("final /", self.ballast("undelete", f"{self.bucket}/d", status=1))
+        for arguments, added in ((["a"], ["a"]), (["a"], []), (["d/"], ["d/1", "d/2"]), (["ab", "-r"], ["ab/1"]),
+                                 (["", "--since", since], ["a.bak"]), ([""], ["early"])):
+            before = self.keys()
+            self.undelete(*arguments)
+            self.assertEqual(self.keys(), sorted(before + added), arguments)
+
+    def test_an_existing_object_is_replaced_only_on_request(self):
+        self.write(b"first")
+        self.write(b"second")
+        self.assertIn("--id picks one", self.ballast("undelete", f"{self.bucket}/k", "--overwrite", status=1))
+        self.delete("k")
+        self.write(b"third")
+        self.assertEqual(self.deleted(), [("k", "deleted"), ("k", "replaced")])
+        first = self.json("deleted", self.bucket)[1]["id"]
+        self.assertEqual(self.undelete()["skipped"], 1)
+        for flags in [], ["--id", first]:
+            self.assertIn("--overwrite", self.ballast("undelete", f"{self.bucket}/k", *flags, status=1))
+        self.assertEqual(self.read(), b"third")
+        for _ in range(2):
+            self.undelete("", "--overwrite")
+            self.assertEqual(self.read(), b"second")
+        self.undelete("k", "--id", first, "--overwrite")
+        self.assertEqual(self.read(), b"first")
+        third = next(one["id"] for one in self.json("deleted", self.bucket)[1:] if not one["restored"])
+        self.undelete("k", "--id", third, "--overwrite")
+        self.assertEqual(self.read(), b"third")
+
+    def test_an_erased_object_does_not_bring_back_its_predecessor(self):
+        self.write(b"old")
+        self.write(b"secret")
+        self.ballast("rm", "--now", f"{self.bucket}/k")
+        self.assertEqual(self.deleted(), [("k", "replaced")])
+        self.assertEqual(self.undelete()["restored"], 0)
+
+    def test_quotas_and_blocked_acls_are_respected(self):
+        self.write(b"public", "public", ACL="public-read")
+        self.write(CHUNKED)
+        self.delete("public", "k")
+        self.s3.put_public_access_block(Bucket=self.bucket, PublicAccessBlockConfiguration={"BlockPublicAcls": True})
+        self.ballast("bucket", "quota", self.bucket, 1000)
+        self.assertRegex(self.ballast("undelete", self.bucket, status=1), r"(?s)2 failed.*quota.*public ACL")
+        self.assertEqual(self.keys(), [])
+        self.ballast("bucket", "quota", self.bucket, "none")
+        self.s3.delete_public_access_block(Bucket=self.bucket)
+        self.assertEqual(self.undelete()["restored"], 2)
+
+    def test_what_a_lifecycle_rule_removed_returns_only_on_request(self):
+        self.write(b"old")
+        self.s3.put_bucket_lifecycle_configuration(Bucket=self.bucket, LifecycleConfiguration={"Rules": [
+            {"Status": "Enabled", "Filter": {}, "Expiration": {"Date": "2020-01-01T00:00:00Z"}}]})
+        poll_until(lambda: not self.keys(), SECONDS, "the expiration")
+        self.s3.delete_bucket_lifecycle(Bucket=self.bucket)
+        self.assertEqual(self.deleted(), [("k", "expired")])
+        self.assertEqual(self.undelete()["restored"], 0)
+        self.undelete("", "--expired")
+        self.assertEqual(self.read(), b"old")
+
+    def test_a_versioned_bucket_gets_back_hidden_and_purged_keys(self):
+        self.versioning("Enabled")
+        ids = {key: [self.write(data, key) for data in (b"1", b"2")] for key in ("hidden", "purged", "whole", "live")}
+        self.delete("hidden")
+        self.delete("hidden", "purged")
+        self.purge("purged")
+        self.purge("whole")
+        self.s3.delete_object(Bucket=self.bucket, Key="live", VersionId=ids["live"][0])
+        self.undelete("whole", "--all-versions")
+        totals = self.undelete()
+        self.assertEqual((totals["restored"], totals["skipped"]), (2, 0))
+        self.assertEqual(self.contents(), dict.fromkeys(ids, b"2"))
+        self.assertEqual([version for _, version, _ in self.entries(Prefix="hidden")], ids["hidden"][::-1])
+        self.assertEqual([self.read(key, VersionId=version) for key, version, _ in self.entries(Prefix="whole")],
+                         [b"2", b"1"])
+
+    def test_bad_input_is_refused(self):
+        for window in "", "soon", "-1s", "367d", "1.5ms", "5":
+            self.ballast("bucket", "undo", self.bucket, "--", window, status=2)
+        self.assertIn("without s3://", self.ballast("undelete", f"s3://{self.bucket}", status=2))
+        self.assertIn("--since", self.ballast("undelete", self.bucket, "--since", "", status=2))
+        self.assertIn("one key", self.ballast("undelete", self.bucket, "--id", "0000000000000001", status=1))
+        self.assertIn("this id", self.ballast("undelete", f"{self.bucket}/k", "--id", "0000000000000001", status=1))
+        self.assertIn("does not exist", self.ballast("undelete", "nowhere", status=1))
+        self.assertIn("bucket name", self.ballast("deleted", ".ballast/", status=1))
+
+    # --- windows ---
+
+    def test_a_window_of_zero_keeps_nothing(self):
+        self.write(CHUNKED, "before")
+        self.delete("before")
+        self.assertEqual(self.window("0")["window_ms"], 0)
+        self.write(b"1")
+        then = self.moment()
+        self.write(b"2")
+        self.assertEqual(self.deleted(), [])
+        self.assertIn("destroy", self.ballast("rewind", self.bucket, "--to", then, status=1))
+        self.assertIn("window is 0", self.ballast("undelete", f"{self.bucket}/before", status=1))
+
+        raised = self.window("7d")
+        self.assertEqual((raised["window_ms"], raised["is_default"]), (7 * 86_400_000, False))
+        self.assertEqual(self.deleted(), [])
+        self.assertIn("reaches back only", self.ballast("rewind", self.bucket, "--to", then, status=1))
+        self.assertEqual(self.contents(), {"k": b"2"})
+        self.assertIn("7d, back to", self.ballast("bucket", "list"))
+        reset = self.window("default")
+        self.assertEqual((reset["window_ms"], reset["is_default"]), (3_600_000, True))
+
+    def test_a_changed_window_applies_to_what_is_kept(self):
+        self.addCleanup(self.ballast, "settings", "--grace", "1h")
+        self.write_all({"k": CHUNKED, "other": CHUNKED})
+        self.delete("k", "other")
+        self.window("7d")
+        self.s3.create_bucket(Bucket="default-window")
+        self.s3.put_object(Bucket="default-window", Key="k", Body=CHUNKED)
+        self.s3.delete_object(Bucket="default-window", Key="k")
+        self.ballast("settings", "--grace", "1ms")
+        poll_until(lambda: not self.json("deleted", "default-window"), SECONDS, "the end of the default window")
+        self.undelete("k")
+        self.window("1ms")
+        poll_until(lambda: not self.deleted() and self.window()["deleted_bytes"] == 0, SECONDS, "the shorter window")
+        self.assertEqual(self.contents(), {"k": CHUNKED})
+
+    def test_a_file_sets_the_window(self):
+        def apply(window):
+            return self.cluster.ballast("apply", "-", input=f"buckets: [{{name: {self.bucket}, undo: {window}}}]").stdout
+        for window, wanted in ("2d", (172_800_000, False)), ("0", (0, False)), ("default", (3_600_000, True)):
+            self.assertIn("undo", apply(window))
+            self.assertEqual(tuple(self.window()[name] for name in ("window_ms", "is_default")), wanted)
+            self.assertNotIn("undo", apply(window))
+
+    # --- rewind ---
+
+    def test_an_unversioned_bucket_is_rewound_back_and_forth(self):
+        self.write_all({"deleted": CHUNKED, "replaced": CHUNKED[::-1], "twice": b"1", "same": b"same", "gone": b"x"})
+        self.delete("gone")
+        good, then = self.contents(), self.moment()
+        self.delete("deleted")
+        self.write_all({"replaced": b"ransom", "twice": b"2", "new": CHUNKED, "gone": b"again", "brief": b"x"})
+        self.write(b"3", "twice")
+        self.delete("brief")
+        self.s3.copy_object(Bucket=self.bucket, Key="same", CopySource={"Bucket": self.bucket, "Key": "same"},
+                            MetadataDirective="REPLACE", Metadata={"touched": "later"})
+        bad, later = self.contents(), self.moment()
+
+        self.assertRegex(self.ballast("rewind", self.bucket, "--to", then, "--dry-run"), r"3 restored .* 2 deleted")
+        self.assertEqual(self.contents(), bad)
+        for time, wanted in (then, good), (later, bad), (then, good), (later, bad), (then, good):
+            self.ballast("rewind", self.bucket, "--to", time)
+            self.assertEqual(self.contents(), wanted)
+            self.assertIn("0 restored (0 B), 0 deleted", self.ballast("rewind", self.bucket, "--to", time))
+        self.assertIn("reaches back only", self.ballast("rewind", self.bucket, "--to", "2h", status=1))
+        self.assertEqual(self.contents(), good)
+
+    def test_many_keys_return_and_a_rewind_stops_when_its_reach_moves(self):
+        keys = [f"{number:04}-" + "x" * 300 for number in range(1200)]
+        self.write_all({**dict.fromkeys(keys, b"old"), "z": b"old"})
+        self.delete(*keys[::2], *keys[1:1000:2])
+        self.assertEqual(len(self.deleted()), 1100)
+        self.assertEqual(self.undelete()["restored"], 1100)
+        then = self.moment()
+        self.delete(*keys)
+        self.write(b"new", "z")
+        # The report of its first thousand keys fills the pipe, so it waits before it plans the rest.
+        with subprocess.Popen([self.cluster.binaries / "ballast", "rewind", self.bucket, "--to", then], text=True,
+                              env=self.cluster.environment(), stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT) as rewind:
+            while not (line := rewind.stdout.readline()).startswith("restore"):
+                self.assertIn("keys examined", line)
+            self.window("0")
+            self.window("1h")
+            self.assertIn("stopped after 1000 restored", rewind.communicate(timeout=CALL_SECONDS)[0])
+        self.assertEqual((rewind.returncode, self.keys(), self.read("z")), (1, keys[:1000] + ["z"], b"new"))
+
+    # --- buckets ---
+
+    def test_a_deleted_bucket_returns_with_its_settings_and_objects(self):
+        def settings():
+            summary = self.json("bucket", "usage", self.bucket)[0]["buckets"][0]
+            return ([summary[name] for name in ("created_unix_ms", "versioning", "quota_bytes")],
+                    summary["undo"]["window_ms"], self.s3.get_bucket_acl(Bucket=self.bucket)["Owner"],
+                    self.s3.get_bucket_tagging(Bucket=self.bucket)["TagSet"])
+        self.addCleanup(self.ballast, "settings", "--grace", "1h")
+        self.ballast("user", "create", "keeper")
+        self.ballast("user", "assign", "keeper", self.bucket)
+        self.ballast("bucket", "quota", self.bucket, "1GiB")
+        self.window("7d")
+        self.versioning("Enabled")
+        self.s3.put_bucket_tagging(Bucket=self.bucket, Tagging={"TagSet": [{"Key": "a", "Value": "b"}]})
+        contents = {"k": CHUNKED, "d/small": b"small"}
+        self.write_all(contents)
+        before = settings()
+        for key in contents:
+            self.purge(key)
+        self.s3.delete_bucket(Bucket=self.bucket)
+        self.ballast("settings", "--grace", "0s")  # its own window still holds
+        self.assertEqual([(one["owner"], one["expires_unix_ms"] - one["deleted_unix_ms"])
+                          for one in self.deleted_buckets()], [("keeper", 7 * 86_400_000)])
+        self.assertEqual(len(self.deleted()), 2)
+        self.assertRegex(self.ballast("undelete", self.bucket, "--dry-run"), r"(?s)restore  bucket.* 2 restored")
+        self.assertEqual(error_code(self.s3.get_bucket_tagging, Bucket=self.bucket), "NoSuchBucket")
+
+        self.assertEqual(self.undelete("d/")["restored"], 1)
+        self.assertEqual(self.undelete()["restored"], 1)
+        self.assertEqual((self.contents(), settings(), self.deleted_buckets()), (contents, before, []))
+        self.assertIsNotNone(self.write(b"versioned"))
+
+    def test_buckets_of_one_name_never_share_objects(self):
+        def delete_bucket():
+            self.delete(*self.keys())
+            self.s3.delete_bucket(Bucket=self.bucket)
+        self.window("7d")
+        self.write(b"first", "first")
+        then = self.moment()
+        delete_bucket()
+        self.s3.create_bucket(Bucket=self.bucket)
+        first, = self.deleted_buckets()
+        entry, = self.json("deleted", self.bucket, "--bucket-id", first["id"])
+        self.assertEqual((first["name_taken"], self.deleted(), self.window()["window_ms"]), (True, [], 3_600_000))
+        for flags in [], ["--bucket-id", first["id"]]:
+            self.assertIn("taken its name", self.ballast("undelete", self.bucket, *flags, status=1))
+        self.ballast("undelete", f"{self.bucket}/first", "--id", entry["id"], status=1)
+        self.assertIn("reaches back only", self.ballast("rewind", self.bucket, "--to", then, status=1))
+        self.write(b"second", "second")
+        self.delete("second")
+        self.undelete()
+        self.assertEqual(self.keys(), ["second"])
+
+        delete_bucket()
+        for _ in range(2):
+            self.undelete("", "--bucket-id", first["id"])
+            self.assertEqual((self.contents(), self.deleted()), ({"first": b"first"}, [("first", "deleted")]))
+        delete_bucket()
+        self.undelete()
+        self.assertEqual(self.keys(), ["first"])
+
+    def test_a_later_user_of_the_same_name_does_not_gain_a_bucket(self):
+        self.ballast("user", "create", "reused")
+        self.ballast("user", "assign", "reused", self.bucket)
+        self.s3.delete_bucket(Bucket=self.bucket)
+        self.ballast("user", "remove", "reused")
+        self.ballast("user", "create", "reused")
+        self.assertIn("has been removed", self.ballast("undelete", self.bucket))
+        self.assertEqual(self.s3.get_bucket_acl(Bucket=self.bucket)["Owner"]["ID"], "ballast")
+
+    def test_a_bucket_is_forgotten_after_its_window(self):
+        self.window("0")
+        self.s3.delete_bucket(Bucket=self.bucket)
+        self.assertEqual(self.deleted_buckets(), [])
+        self.assertIn("does not exist", self.ballast("undelete", self.bucket, status=1))
+        record = f".ballast/s3/deleted_buckets/{self.bucket}"
+        poll_until(lambda: self.cluster.ballast("stat", record, check=False).returncode == 1, SECONDS, "the sweep")
+        self.s3.create_bucket(Bucket=self.bucket)
+        self.assertEqual(self.window()["window_ms"], 3_600_000)
+
+
+class FullDiskTest(UndoCase):
+
+    @classmethod
+    def make_cluster(cls, folder):
+        cluster = super().make_cluster(folder)
+        cluster.start = functools.partial(cluster.start, capacity="64MiB")
+        return cluster
+
+    def test_deleted_objects_give_way_and_the_reach_says_so(self):
+        self.window("7d")
+        self.write(b"kept", "small")
+        self.write(os.urandom(4 * MIB))
+        then, reach = self.moment(), self.window()["complete_from_unix_ms"]
+        for _ in range(24):  # more than the disk holds; the client does not retry
+            data = os.urandom(4 * MIB)
+            self.write(data)
+        state = self.window()
+        self.assertGreater(state["complete_from_unix_ms"], reach)
+        self.assertLess(state["deleted_bytes"], 64 * MIB)
+        self.assertIn("reaches back only", self.ballast("rewind", self.bucket, "--to", then, status=1))
+        self.assertIn("may no longer be kept", self.ballast("undelete", self.bucket))
+        self.assertTrue(self.contents() == {"small": b"kept", "k": data})
+        self.ballast("rewind", self.bucket, "--to", time_text(state["complete_from_unix_ms"]))
+        self.assertEqual(len(self.read()), 4 * MIB)
+
+
+if __name__ == "__main__":
+    unittest.main()
