@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """`ballast undelete`, `deleted` and `bucket undo`, and `rewind` without versioning."""
 
-import base64
 import functools
 import os
 import subprocess
@@ -22,7 +21,7 @@ class UndeleteTest(UndoCase):
         super().setUpClass()
         key_file = cls.scratch / "master.key"
         key_file.touch(0o600)
-        key_file.write_bytes(base64.b64encode(os.urandom(32)))
+        key_file.write_text(os.urandom(32).hex())
         for name in ENDPOINTS:
             cls.cluster.add_arguments(name, "--encryption-key-file", str(key_file), "--lifecycle-interval", "1s")
             cls.cluster.restart_process(name)
@@ -53,7 +52,7 @@ class UndeleteTest(UndoCase):
         contents["k"] = b"".join(parts)
         attributes = {key: self.describe(key) for key in contents}
 
-        self.ballast("rm", "--prefix", f"{self.bucket}/")
+        self.delete(*self.keys())  # as `aws s3 rm --recursive` does
         self.assertEqual(self.keys(), [])
         for name in "master1", "chunkserver1":
             self.cluster.restart_process(name, kill=True)

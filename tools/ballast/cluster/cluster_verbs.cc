@@ -66,7 +66,8 @@ constexpr Setting kSettings[] = {
     {"--draft-expiry", Kind::kDuration, &v1::UpdateSettingsRequest::set_draft_expiry_ms,
      "Idle time after which an unfinished write is aborted, 1s to 24h"},
     {"--grace", Kind::kDuration, &v1::UpdateSettingsRequest::set_grace_ms,
-     "Time for which chunks of replaced and removed objects stay readable, 0s to 24h"},
+     "Time for which replaced and removed objects stay readable; the default undo window; 0s to "
+     "24h"},
     {"--session-idle", Kind::kDuration, &v1::UpdateSettingsRequest::set_session_idle_ms,
      "Idle time after which a client session expires, 1s to 24h"},
     {"--repair-mbps", Kind::kNumber, &v1::UpdateSettingsRequest::set_repair_server_mbps,
