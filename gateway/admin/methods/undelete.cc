@@ -12,7 +12,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "client/access/users.h"
+#include "client/admin/users.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/buckets.h"

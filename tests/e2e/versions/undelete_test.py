@@ -251,6 +251,21 @@ class UndeleteTest(UndoCase):
             self.assertIn("stopped after 1000 restored", rewind.communicate(timeout=CALL_SECONDS)[0])
         self.assertEqual((rewind.returncode, self.keys(), self.read("z")), (1, keys[:1000] + ["z"], b"new"))
 
+    def test_a_versioned_bucket_is_rewound_to_a_snapshot(self):
+        self.versioning("Enabled")
+        self.write_all({"deleted": CHUNKED, "replaced": b"1", "same": b"same", "hidden": b"x"})
+        self.delete("hidden")
+        good = self.contents()
+        self.ballast("snapshot", "create", self.bucket, "good")
+        self.undelete("hidden")  # the snapshot holds its marker
+        self.delete("deleted")
+        self.write_all({"replaced": b"2", "a-new": b"new"})
+        totals = self.json("rewind", self.bucket, "--snapshot", "good")[-1]
+        self.assertEqual([totals[name] for name in ("snapshot", "restored", "deleted", "unchanged")], ["good", 2, 2, 1])
+        self.assertEqual(self.contents(), good)
+        self.ballast("rewind", self.bucket, "--snapshot", "missing", status=1)
+        self.ballast("rewind", self.bucket, "--snapshot", "good", "--to", "1h", status=2)
+
     # --- buckets ---
 
     def test_a_deleted_bucket_returns_with_its_settings_and_objects(self):
