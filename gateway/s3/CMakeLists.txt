@@ -47,7 +47,7 @@ if(BALLAST_GRPC)
             api/tagging.cc api/uploads.cc model/buckets.cc model/errors.cc model/object_facts.cc
             api/versioning.cc api/versions.cc model/expiry_planner.cc model/quotas.cc model/rewind_planner.cc
             endpoint.cc health.cc lifecycle.cc operations.cc router.cc
-            api/purge.cc error_response.cc model/expiry_clock.cc model/policy_warnings.cc waiting_endpoint.cc website_pages.cc
+            api/purge.cc api/replicas.cc error_response.cc model/expiry_clock.cc model/policy_warnings.cc waiting_endpoint.cc website_pages.cc
     ALONE
             api/notifications.cc model/notification_rules.cc model/webhooks.cc
             api/replication.cc model/destinations.cc model/replication_store.cc model/sealed_records.cc
@@ -60,7 +60,8 @@ if(BALLAST_GRPC)
             model/bucket_record.cc model/deleted_buckets.cc model/undelete_planner.cc model/undo_window.cc
 
             model/snapshots.cc model/view_name.cc model/views.cc
-    DEPS s3_crypto s3_documents s3_metrics s3_replication_rules s3_request_log s3_traffic client s3_curl s3_oidc)
+    DEPS common_replica_origin s3_crypto s3_documents s3_metrics s3_replication_rules
+         s3_request_log s3_traffic client s3_curl s3_oidc)
   ballast_library(s3_endpoint_flags SOURCES endpoint_flags.cc DEPS s3_endpoint common_cli)
   ballast_library(s3_openid_settings SOURCES openid_settings.cc DEPS s3_oidc)
   ballast_binary(s3gateway SOURCES main.cc DEPS gateway_rpc s3_console s3_endpoint_flags client common_metrics_exporter)

@@ -11,6 +11,7 @@
 #include "gateway/s3/api/encryption.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/notifications.h"
+#include "gateway/s3/api/replicas.h"
 #include "gateway/s3/api/replication.h"
 #include "gateway/s3/api/sts.h"
 #include "gateway/s3/model/errors.h"
@@ -67,14 +68,15 @@ std::vector<Operation> BuiltOperations() {
   // clang-format off
   return {
       {"GetObject", "GET", kObject, "", "s3:GetObject", GetObject, read},
-      {"HeadObject", "HEAD", kObject, "", "s3:GetObject", HeadObject, read},
-      {"PutObject", "PUT", kObject, "", "s3:PutObject", PutObject, new_object + conditions, kContent},
+      {"HeadObject", "HEAD", kObject, "", "s3:GetObject", HeadObject, read + Parameters{&kPeer}},
+      {"PutObject", "PUT", kObject, "", "s3:PutObject", PutObject,
+       new_object + conditions + Parameters{&kReplica, &kIfNewest}, kContent},
       {"CopyObject", "PUT", kObject, "", "s3:PutObject", CopyObject,
        new_object + conditions + source + Parameters{&kMetadataDirective, &kTaggingDirective}, kNone, kCopy},
       {"PostObject", "POST", kBucket, "", "s3:PutObject", PostObject, new_object + form, kForm},
       {"DeleteObject", "DELETE", kObject, "", "s3:DeleteObject", DeleteObject,
        version + conditions +
-           Parameters{&kIfMatchSize, &kIfMatchModified, &kBypassGovernance, &kImportedTime, &kForceDelete}},
+           Parameters{&kIfMatchSize, &kIfMatchModified, &kBypassGovernance, &kImportedTime, &kForceDelete, &kIfNewest}},
       {"DeleteObjects", "POST", kBucket, "delete", "s3:DeleteObject", DeleteObjects,
        {&kBypassGovernance, &kForceDelete}, kDocument},
       {"GetObjectAttributes", "GET", kObject, "attributes", "s3:GetObject", GetObjectAttributes, attributes},
@@ -91,12 +93,12 @@ std::vector<Operation> BuiltOperations() {
        kDocument},
 
       {"CreateMultipartUpload", "POST", kObject, "uploads", "s3:PutObject", CreateUpload,
-       new_object + Parameters{&kChecksumType}},
+       new_object + Parameters{&kChecksumType, &kReplica}},
       {"UploadPart", "PUT", kObject, "uploadId", "s3:PutObject", PutPart, part, kContent},
       {"UploadPartCopy", "PUT", kObject, "uploadId", "s3:PutObject", UploadPartCopy,
        part + source + Parameters{&kCopyRange}, kNone, kCopy},
       {"CompleteMultipartUpload", "POST", kObject, "uploadId", "s3:PutObject", CompleteUpload,
-       conditions + Parameters{&kUploadId, &kChecksumType, &kObjectSize}, kDocument},
+       conditions + Parameters{&kUploadId, &kChecksumType, &kObjectSize, &kIfNewest}, kDocument},
       {"AbortMultipartUpload", "DELETE", kObject, "uploadId", "s3:AbortMultipartUpload", AbortUpload,
        {&kUploadId, &kIfMatchInitiated}},
       {"ListParts", "GET", kObject, "uploadId", "s3:ListMultipartUploadParts", ListParts,

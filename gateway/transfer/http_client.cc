@@ -90,7 +90,10 @@ class HttpClient::Transfer final : public HttpResponse {
     curl_->Set(CURLOPT_CONNECTTIMEOUT, kConnectSeconds);
     curl_->Set(CURLOPT_LOW_SPEED_LIMIT, CurlNumber{1});
     curl_->Set(CURLOPT_LOW_SPEED_TIME, CurlNumber{absl::ToInt64Seconds(request_.silence_max)});
-    if (cancel_ == nullptr) curl_->Set(CURLOPT_TIMEOUT, kUncancellableSeconds);
+    if (cancel_ == nullptr) {
+      curl_->Set(CURLOPT_TIMEOUT, std::min<CurlNumber>(kUncancellableSeconds,
+                                                       absl::ToInt64Seconds(request_.silence_max)));
+    }
     curl_->Set(CURLOPT_BUFFERSIZE, kPieceBytes);
     curl_->Set(CURLOPT_UPLOAD_BUFFERSIZE, kPieceBytes);
     SetAuthorities(*curl_);

@@ -139,7 +139,12 @@ HttpRequest RemoteStore::Sign(const StoreRequest& request, const std::string& re
 }
 
 absl::StatusOr<std::unique_ptr<HttpResponse>> RemoteStore::Send(const StoreRequest& request) {
-  return http_.Send(Sign(request, options_.region), &cancel());
+  return http_.Send(Sign(request, CurrentRegion()), &cancel());
+}
+
+std::string RemoteStore::CurrentRegion() {
+  const absl::MutexLock lock(&mu_);
+  return region_;
 }
 
 absl::StatusOr<std::unique_ptr<HttpResponse>> RemoteStore::OpenAdminRoute(
@@ -158,11 +163,7 @@ absl::StatusOr<std::unique_ptr<HttpResponse>> RemoteStore::Open(const StoreReque
   CHECK(!options_.is_source || request.method == "GET" || request.method == "HEAD");
   if (!request.admin_route.empty()) return OpenAdminRoute(request);
   for (bool may_repeat = request.stream == nullptr;; may_repeat = false) {
-    std::string region;
-    {
-      const absl::MutexLock lock(&mu_);
-      region = region_;
-    }
+    const std::string region = CurrentRegion();
     ASSIGN_OR_RETURN(std::unique_ptr<HttpResponse> response,
                      http_.Send(Sign(request, region), request.is_cleanup ? nullptr : &cancel()));
     if (response->status() / 100 == 2) return response;

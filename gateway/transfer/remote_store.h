@@ -50,6 +50,7 @@ class RemoteStore final : public Store {
 
  private:
   absl::StatusOr<std::unique_ptr<HttpResponse>> OpenAdminRoute(const StoreRequest& request);
+  std::string CurrentRegion();
   HttpRequest Sign(const StoreRequest& request, const std::string& region) const;
 
   const StoreOptions options_;

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/transfer/version_attributes.h"
 
-#include <algorithm>
-#include <utility>
+#include <optional>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
@@ -11,8 +10,8 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "gateway/s3/model/tags.h"
-#include "gateway/s3/model/xml.h"
 #include "gateway/transfer/setting_documents.h"
+#include "gateway/transfer/tags_and_locks.h"
 
 namespace ballast::s3::importer {
 namespace {
@@ -27,71 +26,13 @@ constexpr absl::string_view kCopiedHeaders[] = {"cache-control",
 
 // Longer than the clock skew that signatures allow, so the destination sees a future date.
 constexpr absl::Duration kPlaceholderRetention = absl::Minutes(20);
-// A retention that ends sooner might be in the past when it arrives.
-constexpr absl::Duration kRetentionMin = absl::Seconds(2);
 
-struct VersionLock {
-  std::string mode;  // empty: no retention, or one that has ended
-  absl::Time until = absl::InfinitePast();
-  bool held = false;
-};
-
-std::string RetentionDate(absl::Time time) {
-  return absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", time, absl::UTCTimeZone());
-}
-
-absl::StatusOr<std::string> ReadLockDocument(Store& store, const StoreRequest& version,
-                                             const char* subresource) {
-  absl::StatusOr<StoreReply> reply = store.Call(version.With("GET", {{subresource, ""}}));
-  if (ErrorCodeOf(reply.status()) == "NoSuchObjectLockConfiguration") return "";
-  RETURN_IF_ERROR(reply.status());
-  return std::move(reply->body);
-}
-
-// Not from the headers of GET, which silently lack the lock if the key may not read it.
-absl::StatusOr<VersionLock> ReadLock(Store& store, const StoreRequest& version) {
-  ASSIGN_OR_RETURN(const std::string retention, ReadLockDocument(store, version, "retention"));
-  ASSIGN_OR_RETURN(const std::string hold, ReadLockDocument(store, version, "legal-hold"));
-  VersionLock lock;
-  lock.held = RootText(hold, "Status") == "ON";
-  const std::string mode = RootText(retention, "Mode");
-  if (mode.empty()) return lock;
-  absl::Time until;
-  if (!absl::ParseTime(absl::RFC3339_full, RootText(retention, "RetainUntilDate"), &until,
-                       nullptr)) {
-    return absl::InvalidArgumentError("its retention has an invalid date");
-  }
-  if (until > RealClock().WallNow() + kRetentionMin) {
-    lock.mode = mode;
-    lock.until = absl::FromUnixMillis(absl::ToUnixMillis(until));
-  }
-  return lock;
-}
-
-absl::StatusOr<Tags> ReadTags(Store& store, const StoreRequest& version) {
-  const absl::StatusOr<StoreReply> reply = store.Call(version.With("GET", {{"tagging", ""}}));
-  if (absl::IsUnimplemented(reply.status())) return Tags();
-  RETURN_IF_ERROR(reply.status());
-  pugi::xml_document document;
-  const auto root = ParseRoot(document, reply->body, "Tagging");
-  if (!root.ok()) return absl::InvalidArgumentError("its tags are not a Tagging document");
-  Tags tags;
-  for (const pugi::xml_node tag : root->child("TagSet").children("Tag")) {
-    tags[tag.child_value("Key")] = tag.child_value("Value");
-  }
-  return tags;
-}
-
-absl::Status PutAttribute(const BucketJob& job, const StoreRequest& version,
-                          const char* subresource, std::string document) {
-  if (job.options.dry_run) return absl::OkStatus();
-  StoreRequest request = version.With("PUT", {{subresource, ""}});
-  request.document = std::move(document);
-  return job.destination.Call(request).status();
+absl::Status PutAttribute(const BucketJob& job, const StoreRequest& request) {
+  return job.options.dry_run ? absl::OkStatus() : job.destination.Call(request).status();
 }
 
 absl::StatusOr<bool> RefreshLock(const BucketJob& job, const StoreRequest& original,
-                                 StoreRequest copy) {
+                                 const StoreRequest& copy) {
   ASSIGN_OR_RETURN(const VersionLock wanted, ReadLock(job.source, original));
   ASSIGN_OR_RETURN(const VersionLock found, ReadLock(job.destination, copy));
   if ((found.held && !wanted.held) || found.until > wanted.until) {
@@ -99,18 +40,10 @@ absl::StatusOr<bool> RefreshLock(const BucketJob& job, const StoreRequest& origi
                        "it is stronger in the destination, and an import never weakens a lock");
   }
   const bool holds = wanted.held && !found.held;
-  if (holds) {
-    RETURN_IF_ERROR(
-        PutAttribute(job, copy, "legal-hold", "<LegalHold><Status>ON</Status></LegalHold>"));
-  }
-  const std::string mode = found.mode == "COMPLIANCE" ? found.mode : wanted.mode;
-  if (wanted.mode.empty() || (wanted.until <= found.until && mode == found.mode)) return holds;
-  pugi::xml_document document;
-  const pugi::xml_node root = AddRoot(document, "Retention");
-  AddText(root, "Mode", mode);
-  AddText(root, "RetainUntilDate", RetentionDate(std::max(wanted.until, found.until)));
-  if (mode != found.mode) copy.headers["x-amz-bypass-governance-retention"] = "true";
-  RETURN_IF_ERROR(PutAttribute(job, copy, "retention", ToText(document)));
+  if (holds) RETURN_IF_ERROR(PutAttribute(job, LegalHoldRequest(copy, /*held=*/true)));
+  const std::optional<StoreRequest> retention = PlanRetention(copy, wanted, found);
+  if (!retention.has_value()) return holds;
+  RETURN_IF_ERROR(PutAttribute(job, *retention));
   return true;
 }
 
@@ -126,11 +59,7 @@ absl::Status AddLock(const BucketJob& job, const StoreRequest& original,
     lock.mode = "GOVERNANCE";
     lock.until = RealClock().WallNow() + kPlaceholderRetention;
   }
-  if (!lock.mode.empty()) {
-    attributes.headers["x-amz-object-lock-mode"] = lock.mode;
-    attributes.headers["x-amz-object-lock-retain-until-date"] = RetentionDate(lock.until);
-  }
-  if (lock.held) attributes.headers["x-amz-object-lock-legal-hold"] = "ON";
+  lock.AddTo(attributes.headers);
   return absl::OkStatus();
 }
 
@@ -190,7 +119,7 @@ absl::StatusOr<NewAttributes> ReadAttributes(const BucketJob& job, const std::st
 absl::Status RemovePlaceholder(const BucketJob& job, const std::string& key, const Entry& copy) {
   StoreRequest request = job.VersionRequest(key, copy);
   request.headers["x-amz-bypass-governance-retention"] = "true";
-  return PutAttribute(job, request, "retention", "<Retention/>");
+  return PutAttribute(job, AttributeRequest(request, "retention", "<Retention/>"));
 }
 
 absl::StatusOr<bool> HasSameTags(const BucketJob& job, const std::string& key, const Entry& entry,
@@ -212,7 +141,7 @@ absl::StatusOr<bool> RefreshAttributes(const BucketJob& job, const std::string& 
   ASSIGN_OR_RETURN(const Tags wanted, ReadTags(job.source, original));
   ASSIGN_OR_RETURN(const Tags found, ReadTags(job.destination, target));
   if (wanted == found) return changed;
-  RETURN_IF_ERROR(PutAttribute(job, target, "tagging", TaggingDocument(wanted)));
+  RETURN_IF_ERROR(PutAttribute(job, AttributeRequest(target, "tagging", TaggingDocument(wanted))));
   return true;
 }
 

@@ -14,6 +14,7 @@
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/permissions.h"
 #include "gateway/s3/api/purge.h"
+#include "gateway/s3/api/replicas.h"
 #include "gateway/s3/api/versions.h"
 #include "gateway/s3/model/errors.h"
 #include "gateway/s3/model/object_facts.h"
@@ -155,15 +156,21 @@ absl::Status DeleteObject(Call& call) {
   const DeleteConditions conditions{"", call.arguments.Number(param::kIfMatchSize),
                                     call.arguments.Date(param::kIfMatchModified)};
   if (call.arguments.Text(param::kForceDelete) == "true") {
-    const bool restricted = !conditions.empty() || HasWriteConditions(call) ||
-                            call.version_id().has_value() ||
-                            call.arguments.Has(param::kImportedTime);
+    const bool restricted =
+        !conditions.empty() || HasWriteConditions(call) || call.version_id().has_value() ||
+        call.arguments.Has(param::kImportedTime) || call.arguments.Has(param::kIfNewest);
     return restricted ? MakeError(kInvalidRequest, "a purge takes no version, condition or time")
                       : PurgePrefix(call);
   }
   ASSIGN_OR_RETURN(client::Deletion deletion, Prepare(call, call.name.key, call.version_id()));
   ASSIGN_OR_RETURN(deletion.new_version, NewVersionOf(call, call.name.key));
   AddEventOrigin(call, deletion.new_version);
+  ASSIGN_OR_RETURN(const Pin newest, CheckNewestEntry(call));
+  if (newest.generation.has_value() && deletion.version_id.has_value()) {
+    return MakeError(kInvalidRequest,
+                     absl::StrCat("give versionId or ", kIfNewestHeader, ", not both"));
+  }
+  newest.ApplyTo(deletion);
   ASSIGN_OR_RETURN(
       const v1::DeleteObjectResponse deleted,
       conditions.empty() && !HasWriteConditions(call)

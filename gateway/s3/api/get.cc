@@ -14,6 +14,7 @@
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/object_writes.h"
 #include "gateway/s3/api/permissions.h"
+#include "gateway/s3/api/replicas.h"
 #include "gateway/s3/api/replication.h"
 #include "gateway/s3/api/versions.h"
 #include "gateway/s3/model/errors.h"
@@ -136,6 +137,7 @@ class ObjectResponse {
     DescribeReplication(call_, object_);
     DescribeEncryption(call_, MetadataOf(object_, kEncryptionName));
     AddExpiration(call_, call_.name.key, object_);
+    DescribeReplica(call_, object_);
     if (part_.has_value()) DescribePart(checksums && range_.has_value());
     if (!range_.has_value()) return response.Begin(200, size_);
     const uint64_t length = *range_->length_bytes;

@@ -14,6 +14,7 @@
 #include "common/types/error.h"
 #include "gateway/s3/api/encrypted_content.h"
 #include "gateway/s3/api/permissions.h"
+#include "gateway/s3/api/replicas.h"
 #include "gateway/s3/api/streams.h"
 #include "gateway/s3/api/versions.h"
 #include "gateway/s3/body/payload.h"
@@ -75,6 +76,7 @@ absl::StatusOr<client::MetadataPairs> NewObjectMetadata(Call& call) {
   if (const absl::string_view name = call.arguments.Text(param::kStorageClass); name != "STANDARD")
     SetEntry(metadata, kStorageClassName, name);
   RETURN_IF_ERROR(AddObjectAccess(call, metadata));
+  RETURN_IF_ERROR(AddReplicaOrigin(call, metadata));
   return metadata;
 }
 
@@ -179,7 +181,8 @@ bool ComparesAttributes(const Call& call) {
 }
 
 absl::StatusOr<Pin> CheckWriteConditions(Call& call) {
-  if (!HasWriteConditions(call)) return Pin{};
+  ASSIGN_OR_RETURN(const Pin newest, CheckNewestEntry(call));
+  if (!HasWriteConditions(call)) return newest;
   const auto object = call.client.Stat(call.key());
   if (ReasonOf(object.status()) == v1::REASON_OBJECT_NOT_FOUND &&
       !call.arguments.Has(param::kIfMatch)) {

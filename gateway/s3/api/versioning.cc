@@ -5,6 +5,7 @@
 #include "common/base/status_macros.h"
 #include "gateway/s3/api/handlers.h"
 #include "gateway/s3/api/permissions.h"
+#include "gateway/s3/api/replicas.h"
 #include "gateway/s3/api/replication.h"
 #include "gateway/s3/api/versions.h"
 #include "gateway/s3/model/errors.h"
@@ -54,6 +55,7 @@ absl::Status GetBucketVersioning(Call& call) {
   pugi::xml_document document;
   const pugi::xml_node root = AddRoot(document, "VersioningConfiguration");
   if (!bucket.versioning.empty()) AddText(root, "Status", bucket.versioning);
+  AddBucketId(call);
   return SendXml(call, ToText(document));
 }
 

@@ -103,6 +103,15 @@ absl::StatusOr<v1::ObjectLock> RequestedLock(const Call& call) {
   return lock;
 }
 
+absl::Status AuthorizeReplication(Call& call, absl::string_view key, absl::string_view what) {
+  const bool deletes = call.request.method == "DELETE";
+  const char* const action = deletes ? "s3:ReplicateDelete" : "s3:ReplicateObject";
+  absl::Status allowed = Authorize(call, action, {call.bucket, key});
+  if (allowed.ok() || ErrorOf(ToS3(allowed)).http_status != 403) return allowed;
+  return MakeError(kAccessDenied, absl::StrCat(allowed.message(), "; ", what, " needs ", action,
+                                               ", granted by name"));
+}
+
 absl::StatusOr<std::optional<v1::NewVersion>> NewVersionOf(Call& call, absl::string_view key) {
   const Arguments& given = call.arguments;
   const ObjectTarget target{call.bucket, key};
@@ -114,14 +123,7 @@ absl::StatusOr<std::optional<v1::NewVersion>> NewVersionOf(Call& call, absl::str
   if (lock.has_retention() || holds) *version.mutable_lock() = lock;
   if (version.has_lock()) RETURN_IF_ERROR(CheckLockEnabled(call));
   if (const std::optional<uint64_t> modified = given.Number(param::kImportedTime)) {
-    const bool deletes = call.request.method == "DELETE";
-    const char* const action = deletes ? "s3:ReplicateDelete" : "s3:ReplicateObject";
-    const absl::Status allowed = Authorize(call, action, target);
-    if (!allowed.ok() && ErrorOf(ToS3(allowed)).http_status == 403) {
-      return MakeError(kAccessDenied, absl::StrCat(allowed.message(), "; setting the time needs ",
-                                                   action, ", granted by name"));
-    }
-    RETURN_IF_ERROR(allowed);
+    RETURN_IF_ERROR(AuthorizeReplication(call, key, "setting the time"));
     if (*modified == 0 || *modified >= kUnixMsEnd) {
       return MakeError(kInvalidArgument,
                        "the modification time must be after 1970 and before the year 10000");

@@ -27,6 +27,9 @@ absl::Status CheckLockEnabled(Call& call);
 absl::StatusOr<bool> BypassesGovernance(Call& call, absl::string_view key,
                                         std::optional<uint64_t> version_id);
 
+// For the headers that only imports and replication send. The error names `what`.
+absl::Status AuthorizeReplication(Call& call, absl::string_view key, absl::string_view what);
+
 // The lock in the request's headers. InvalidArgument.
 absl::StatusOr<v1::ObjectLock> RequestedLock(const Call& call);
 // The lock and the modification time that the request's headers give to a new version of `key`.

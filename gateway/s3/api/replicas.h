@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "gateway/s3/api/call.h"
+#include "gateway/s3/api/object_writes.h"
+#include "gateway/s3/api/parameters.h"
+#include "gateway/s3/model/replicas.h"
+
+// What the operations do for a store that replicates to this one.
+
+namespace ballast::s3 {
+
+namespace param {
+
+inline constexpr Parameter kReplica{kReplicaHeader, kHeader};
+inline constexpr Parameter kIfNewest{kIfNewestHeader, kHeader};
+inline constexpr Parameter kPeer{kPeerHeader, kHeader};
+
+}  // namespace param
+
+// Marks a new object as a replica if the request says so. AccessDenied without s3:ReplicateObject.
+absl::Status AddReplicaOrigin(Call& call, client::MetadataPairs& metadata);
+
+// Evaluates kIfNewest, the condition on the key's newest entry, which may be a delete marker. Without it the pin is
+// empty. PreconditionFailed; AccessDenied without s3:ReplicateObject or s3:ReplicateDelete.
+absl::StatusOr<Pin> CheckNewestEntry(Call& call);
+
+// The headers of a read.
+void DescribeReplica(Call& call, const v1::ObjectInfo& object);
+void AddBucketId(Call& call);
+
+}  // namespace ballast::s3

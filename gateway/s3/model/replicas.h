@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <optional>
+
+#include "absl/strings/string_view.h"
+#include "common/types/replica_origin.h"
+#include "gateway/s3/model/object_facts.h"
+#include "protos/object_info.pb.h"
+
+// What a Ballast knows of the versions that another store has replicated to it, and the headers between the two
+// (docs/internals/protocols/delivery.md). Pure.
+
+namespace ballast::s3 {
+
+inline constexpr char kReplicaName[] = "x-ballast-replica";  // metadata: a ReplicaOrigin
+
+inline constexpr char kBucketIdHeader[] = "x-amz-ballast-bucket-id";
+inline constexpr char kReplicaHeader[] = "x-amz-ballast-replica";
+inline constexpr char kIfNewestHeader[] = "x-amz-ballast-if-newest";
+inline constexpr char kNoEntry[] = "none";  // its value for a key without any entry
+inline constexpr char kPeerHeader[] = "x-amz-ballast-peer";
+inline constexpr char kForeignHeader[] = "x-amz-ballast-foreign";
+
+// Absent unless it is a replica. One that was restored or changed in place has a new time, and no longer is.
+inline std::optional<ReplicaOrigin> ReplicaOriginOf(const v1::ObjectInfo& object) {
+  const absl::string_view text = MetadataOf(object, kReplicaName);
+  if (text.empty()) return std::nullopt;
+  std::optional<ReplicaOrigin> origin = ReplicaOrigin::Parse(text);
+  if (origin.has_value() && origin->unix_ms != object.modified_unix_ms()) return std::nullopt;
+  return origin;
+}
+
+}  // namespace ballast::s3

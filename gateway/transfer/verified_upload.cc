@@ -1,0 +1,252 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/transfer/verified_upload.h"
+
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/status_macros.h"
+#include "gateway/s3/model/xml.h"
+#include "gateway/transfer/etags.h"
+#include "gateway/transfer/key_plan.h"
+#include "gateway/transfer/listing_page.h"
+#include "gateway/transfer/remote_store.h"
+
+namespace ballast::s3::importer {
+namespace {
+
+absl::Status WrongBytes(absl::string_view against) {
+  return absl::DataLossError(
+      absl::StrCat("the bytes that the source sent do not match its ", against));
+}
+
+absl::Status ChangedInTransit() {
+  return absl::DataLossError("the destination received other bytes than were sent");
+}
+
+class UploadSender {
+ public:
+  UploadSender(Store& destination, const Upload& upload)
+      : destination_(destination), upload_(upload) {}
+
+  absl::StatusOr<Uploaded> Run() {
+    const absl::Status status = upload_.parts.empty() ? SendWhole() : SendInParts();
+    if (ErrorCodeOf(status) == "BadDigest") return WrongBytes("ETag or checksum");
+    RETURN_IF_ERROR(status);
+    return uploaded_;
+  }
+
+ private:
+  using Hashing = Upload::Hashing;
+
+  struct Digests {
+    std::string md5;       // raw; empty: unknown
+    std::string checksum;  // in base64; empty: none
+  };
+  struct SentPart {
+    std::string etag;
+    std::string checksum;
+  };
+
+  bool ChecksumIsComposite() const { return absl::StrContains(upload_.checksum, '-'); }
+
+  absl::StatusOr<Digests> Hash(uint64_t offset, uint64_t size, std::optional<ChecksumKind> kind) {
+    const std::unique_ptr<Hasher> md5 = MakeHasher(ChecksumKind::kMd5);
+    const std::unique_ptr<Hasher> checksum = kind.has_value() ? MakeHasher(*kind) : nullptr;
+    if (size != 0) {
+      ASSIGN_OR_RETURN(const std::unique_ptr<HttpResponse> body, upload_.read(offset, size));
+      while (true) {
+        ASSIGN_OR_RETURN(const absl::string_view bytes, body->Read());
+        if (bytes.empty()) break;
+        md5->Add(bytes);
+        if (checksum != nullptr) checksum->Add(bytes);
+      }
+    }
+    return Digests{md5->Finish(),
+                   checksum == nullptr ? "" : absl::Base64Escape(checksum->Finish())};
+  }
+
+  // Sends `response`'s body with `request`. The last bytes are held back until the size is known to
+  // be right, so the destination stores neither a short nor a long body. `md5` may be null.
+  absl::StatusOr<StoreReply> Pipe(HttpResponse& response, uint64_t size_bytes, StoreRequest request,
+                                  Hasher* md5) {
+    uint64_t left = size_bytes;
+    std::string last;
+    const auto expect_end = [&]() -> absl::Status {
+      ASSIGN_OR_RETURN(const absl::string_view more, response.Read());
+      return more.empty() ? absl::OkStatus() : WrongBytes("size");
+    };
+    if (size_bytes == 0) {
+      RETURN_IF_ERROR(expect_end());
+      RETURN_IF_ERROR(upload_.admit(0));
+    }
+    request.stream_bytes = size_bytes;
+    request.stream = [&]() -> absl::StatusOr<absl::string_view> {
+      if (left == 0) return absl::string_view();
+      ASSIGN_OR_RETURN(const absl::string_view bytes, response.Read());
+      if (bytes.empty() || bytes.size() > left) return WrongBytes("size");
+      left -= bytes.size();
+      RETURN_IF_ERROR(upload_.admit(bytes.size()));
+      if (md5 != nullptr) md5->Add(bytes);
+      if (left != 0) return bytes;
+      last = std::string(bytes);
+      RETURN_IF_ERROR(expect_end());
+      return absl::string_view(last);
+    };
+    return destination_.Call(request);
+  }
+
+  // Sends a range. `md5` is raw, and is set if it is empty and is to be computed.
+  absl::StatusOr<StoreReply> SendRange(StoreRequest put, uint64_t offset, uint64_t size,
+                                       std::string& md5) {
+    std::unique_ptr<Hasher> hasher;
+    if (!md5.empty()) {
+      put.headers["content-md5"] = absl::Base64Escape(md5);
+    } else if (upload_.hashing != Hashing::kNone) {
+      hasher = MakeHasher(ChecksumKind::kMd5);
+    }
+    const bool is_empty_part = size == 0 && !upload_.parts.empty();
+    ASSIGN_OR_RETURN(const std::unique_ptr<HttpResponse> body,
+                     is_empty_part ? DocumentResponse("") : upload_.read(offset, size));
+    absl::StatusOr<StoreReply> reply = Pipe(*body, size, std::move(put), hasher.get());
+    if (hasher != nullptr) md5 = hasher->Finish();
+    return reply;
+  }
+
+  bool Confirms(const StoreReply& reply, const std::string& md5) const {
+    const std::string etag = BareEtag(HeaderOf(reply.headers, "etag"));
+    if (!upload_.to_ballast && reply.headers.contains("x-amz-server-side-encryption")) {
+      return !etag.empty();
+    }
+    return md5.empty() || absl::EqualsIgnoreCase(etag, absl::BytesToHexString(md5));
+  }
+
+  void NoteWritten(const StoreReply& reply, absl::string_view etag) {
+    const std::string id = HeaderOf(reply.headers, "x-amz-version-id");
+    uploaded_ = {id.empty() ? kNullVersion : id, BareEtag(etag)};
+  }
+
+  absl::Status SendWhole() {
+    StoreRequest put = upload_.object.With("PUT");
+    put.headers = upload_.attributes;
+    put.headers.insert(upload_.condition.begin(), upload_.condition.end());
+    put.at_most_once =
+        upload_.size_bytes == 0 && (!upload_.to_ballast || upload_.condition.contains("if-match"));
+    if (upload_.checksum_kind.has_value()) {
+      put.headers[HeaderOfChecksumKind(*upload_.checksum_kind)] = upload_.checksum;
+    }
+    Digests digests{absl::HexStringToBytes(upload_.etag), ""};
+    if (digests.md5.empty() && upload_.hashing == Hashing::kBeforeSending) {
+      ASSIGN_OR_RETURN(digests, Hash(0, upload_.size_bytes, std::nullopt));
+    }
+    ASSIGN_OR_RETURN(const StoreReply reply, SendRange(put, 0, upload_.size_bytes, digests.md5));
+    NoteWritten(reply, HeaderOf(reply.headers, "etag"));
+    return Confirms(reply, digests.md5) ? absl::OkStatus() : RemoveDamaged();
+  }
+
+  // Left in place, it would pass for a good copy.
+  absl::Status RemoveDamaged() {
+    const bool is_conditional = upload_.to_ballast && !uploaded_.etag.empty();
+    if (uploaded_.version_id == kNullVersion && !is_conditional) return ChangedInTransit();
+    StoreRequest remove = upload_.object.With("DELETE", {{"versionId", uploaded_.version_id}});
+    if (is_conditional) remove.headers["if-match"] = absl::StrCat("\"", uploaded_.etag, "\"");
+    remove.is_cleanup = true;
+    const absl::Status removed = destination_.CallWithRetries(remove).status();
+    return removed.ok()
+               ? ChangedInTransit()
+               : absl::InternalError(absl::StrCat("delete the damaged copy ", uploaded_.version_id,
+                                                  ": ", removed.message()));
+  }
+
+  absl::Status SendInParts() {
+    StoreRequest create = upload_.object.With("POST", {{"uploads", ""}});
+    create.headers = upload_.attributes;
+    if (upload_.checksum_kind.has_value()) {
+      create.headers["x-amz-checksum-algorithm"] = AlgorithmOfChecksumKind(*upload_.checksum_kind);
+      create.headers["x-amz-checksum-type"] = ChecksumIsComposite() ? "COMPOSITE" : "FULL_OBJECT";
+    }
+    ASSIGN_OR_RETURN(const StoreReply created, destination_.Call(create));
+    const std::string id = RootText(created.body, "UploadId");
+    // Without it, the requests below would replace and delete the object itself.
+    if (id.empty()) return absl::UnavailableError("destination: it began no upload");
+    StoreRequest abort = upload_.object.With("DELETE", {{"uploadId", id}});
+    absl::Status status = FillUpload(abort);
+    abort.is_cleanup = true;
+    abort.silence_max = upload_.abort_max;
+    if (!status.ok()) destination_.Call(abort).IgnoreError();  // else it expires
+    return status;
+  }
+
+  absl::Status FillUpload(const StoreRequest& upload) {
+    pugi::xml_document document;
+    pugi::xml_node root = AddRoot(document, "CompleteMultipartUpload");
+    std::vector<std::string> etags;
+    uint64_t offset = 0;
+    for (const uint64_t size : upload_.parts) {
+      const StoreRequest put = upload.With("PUT", {{"partNumber", absl::StrCat(etags.size() + 1)}});
+      absl::StatusOr<SentPart> sent = SendPart(put, offset, size);
+      for (uint32_t attempt = 0;
+           absl::IsUnavailable(sent.status()) && destination_.AwaitRetry(attempt); ++attempt) {
+        sent = SendPart(put, offset, size);
+      }
+      RETURN_IF_ERROR(sent.status());
+      etags.push_back(sent->etag);
+      const pugi::xml_node part = root.append_child("Part");
+      AddNumber(part, "PartNumber", etags.size());
+      AddText(part, "ETag", sent->etag);
+      if (!sent->checksum.empty()) {
+        const std::string element = "Checksum" + AlgorithmOfChecksumKind(*upload_.checksum_kind);
+        AddText(part, element.c_str(), sent->checksum);
+      }
+      offset += size;
+    }
+    if (!upload_.etag.empty() && !absl::EqualsIgnoreCase(EtagOfParts(etags), upload_.etag)) {
+      return WrongBytes("ETag");
+    }
+    StoreRequest complete = upload.With("POST");
+    complete.document = ToText(document);
+    complete.headers = upload_.condition;
+    complete.silence_max = HttpRequest().silence_max;
+    if (upload_.checksum_kind.has_value() && (upload_.to_ballast || !ChecksumIsComposite())) {
+      complete.headers[HeaderOfChecksumKind(*upload_.checksum_kind)] = upload_.checksum;
+      if (!upload_.to_ballast) complete.headers["x-amz-checksum-type"] = "FULL_OBJECT";
+    }
+    RETURN_IF_ERROR(upload_.admit(0));
+    ASSIGN_OR_RETURN(const StoreReply reply, destination_.CallWithRetries(complete));
+    NoteWritten(reply, RootText(reply.body, "ETag"));
+    return uploaded_.etag.empty()
+               ? absl::UnavailableError("destination: the upload was not completed")
+               : absl::OkStatus();
+  }
+
+  absl::StatusOr<SentPart> SendPart(StoreRequest put, uint64_t offset, uint64_t size) {
+    Digests digests;
+    if (upload_.hashing == Hashing::kBeforeSending) {
+      ASSIGN_OR_RETURN(digests, Hash(offset, size, upload_.checksum_kind));
+    }
+    if (!digests.checksum.empty()) {
+      put.headers[HeaderOfChecksumKind(*upload_.checksum_kind)] = digests.checksum;
+    }
+    ASSIGN_OR_RETURN(const StoreReply reply, SendRange(std::move(put), offset, size, digests.md5));
+    if (!Confirms(reply, digests.md5)) return ChangedInTransit();
+    return SentPart{BareEtag(HeaderOf(reply.headers, "etag")), digests.checksum};
+  }
+
+  Store& destination_;
+  const Upload& upload_;
+  Uploaded uploaded_;
+};
+
+}  // namespace
+
+absl::StatusOr<Uploaded> SendUpload(Store& destination, const Upload& upload) {
+  return UploadSender(destination, upload).Run();
+}
+
+Headers ConditionOn(const Entry* current) {
+  if (current == nullptr || current->is_marker) return {{"if-none-match", "*"}};
+  return {{"if-match", absl::StrCat("\"", current->etag, "\"")}};
+}
+
+}  // namespace ballast::s3::importer

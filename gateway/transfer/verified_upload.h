@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "gateway/s3/body/checksum.h"
+#include "gateway/transfer/http_client.h"
+#include "gateway/transfer/store.h"
+
+namespace ballast::s3::importer {
+
+// A version to be written to a store.
+struct Upload {
+  // How the MD5 of a part is obtained, or that of a whole object without `etag`.
+  enum class Hashing {
+    kNone,           // the destination's MD5s are compared with `etag`, which is required
+    kWhileSending,   // and compared with the ETag of the response
+    kBeforeSending,  // the bytes are read twice, and also sent with Content-MD5
+  };
+
+  StoreRequest object;  // its bucket and key
+  Headers attributes = {};
+  Headers condition = {};  // of the request that creates the version
+  uint64_t size_bytes = 0;
+  std::vector<uint64_t> parts = {};  // their sizes; empty: one PUT
+  std::string etag = "";             // the digest that the bytes must have; empty: unknown
+  std::optional<ChecksumKind> checksum_kind =
+      std::nullopt;  // the destination verifies and keeps it
+  std::string checksum = "";
+  Hashing hashing = Hashing::kWhileSending;
+  // It honors every condition, and its ETags are digests even if it encrypts.
+  bool to_ballast = true;
+  absl::Duration abort_max = absl::Seconds(10);  // for aborting an upload that has failed
+
+  std::function<absl::StatusOr<std::unique_ptr<HttpResponse>>(uint64_t offset, uint64_t size)>
+      read = nullptr;
+  // Called before these bytes are sent, and with 0 before the last request. Its error ends the upload.
+  std::function<absl::Status(uint64_t bytes)> admit = nullptr;
+};
+
+struct Uploaded {
+  std::string version_id;  // kNullVersion if the destination gave none
+  std::string etag;        // without quotes
+};
+
+// Writes the version with plain bodies of known length. Bytes that contradict the ETag or the checksum never become a
+// version, and one that arrives damaged is deleted again if that cannot delete another.
+//
+// Errors: those of the store and of the callbacks; DATA_LOSS for wrong bytes. After UNAVAILABLE the version may exist.
+absl::StatusOr<Uploaded> SendUpload(Store& destination, const Upload& upload);
+
+// If-Match on the destination's newest entry, which may be null; If-None-Match unless that is a version.
+Headers ConditionOn(const Entry* current);
+
+}  // namespace ballast::s3::importer
