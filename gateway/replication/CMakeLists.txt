@@ -11,4 +11,8 @@ if(BALLAST_GRPC)
   # What the admin service needs too: the test of a destination, and the progress.
   ballast_library(replication_progress SOURCES progress.cc progress_metrics.cc remote_bucket.cc
     DEPS gateway_protos s3_endpoint s3_transfer)
+  ballast_library(replication
+    SOURCES destination_load.cc key_requests.cc key_sender.cc lane.cc remote_link.cc replicator.cc source_versions.cc
+            verify.cc
+    DEPS replication_core replication_progress)
 endif()

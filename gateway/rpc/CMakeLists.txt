@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # The gRPC services Admin and Objects.
 if(BALLAST_GRPC)
-  ballast_library(gateway_rpc SOURCES blocking_service.cc object_service.cc services.cc DEPS admin_service minio_admin_api)
+  ballast_library(gateway_rpc SOURCES blocking_service.cc object_service.cc services.cc
+    DEPS admin_service minio_admin_api replication)
 endif()

@@ -130,6 +130,7 @@ void Services::Start(client::Client& client, const std::vector<std::string>& con
   };
   endpoint.router().ServeAdmin(http_handler_);
   settings_sender_.emplace(client);
+  replicator_.emplace(client, endpoint.router().encryption().ring());
   replication_metrics_.emplace(client);
   admin_rpcs_.Start([&client, &service](BlockingCall& call) {
     RETURN_IF_ERROR(CheckOptionalClusterId(call, client));
@@ -145,6 +146,7 @@ void Services::Stop(absl::Duration grace) {
   admin_rpcs_.Stop(absl::ZeroDuration());
   if (admin_.has_value()) admin_->Stop();
   object_rpcs_.Stop(grace);
+  replicator_.reset();
   settings_sender_.reset();
   replication_metrics_.reset();
 }

@@ -9,6 +9,7 @@
 #include "gateway/admin/service.h"
 #include "gateway/admin/standby/sender.h"
 #include "gateway/replication/progress_metrics.h"
+#include "gateway/replication/replicator.h"
 #include "gateway/rpc/blocking_service.h"
 #include "gateway/s3/endpoint.h"
 #include "gateway/s3/router.h"
@@ -37,6 +38,7 @@ class Services {
   std::optional<admin::minio::AdminApi> minio_api_;
   s3::Router::Handler http_handler_;
   std::optional<admin::standby::Sender> settings_sender_;
+  std::optional<replication::Replicator> replicator_;
   std::optional<s3::ProgressMetrics> replication_metrics_;
 };
 

@@ -45,6 +45,7 @@ class Router {
   void Observe(const RequestRecord& record);
   std::string NextRequestId();
   Rights& rights() { return rights_; }
+  Encryption& encryption() { return encryption_; }
   Tracer& tracer() { return tracer_; }
   Authenticator& authenticator() { return authenticator_; }
 

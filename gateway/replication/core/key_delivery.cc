@@ -35,6 +35,7 @@ absl::Status Classify(KeyAttempt& attempt, absl::Status& left) {
   for (const v1::PendingKey::Entry& pending : attempt.key.entries()) {
     SourceEntry entry(pending.object(), rules);
     const bool updates = pending.only_attributes() && entry.was_delivered();
+    entry.is_rewritten = !pending.only_attributes() && entry.was_delivered();
     if (entry.version.selection == Selection::kPaused) return PausedError();
     if (updates && rules.remote_versioned && entry.object->version_id() != 0 &&
         !entry.remote_version_id.empty()) {

@@ -61,6 +61,9 @@ absl::Status RemoteHistory::Describe(size_t index) {
 absl::Status RemoteHistory::Search(const std::vector<SourceEntry>& entries) {
   if (remote_.empty()) return absl::OkStatus();
   RETURN_IF_ERROR(Describe(remote_.size() - 1));
+  for (const SourceEntry& entry : entries) {
+    if (entry.is_rewritten) replicas_.erase(entry.generation());
+  }
   ASSIGN_OR_RETURN(const size_t begin, SearchVersions(entries.front()));
   SearchMarkers(entries, begin);
   return absl::OkStatus();
@@ -151,17 +154,23 @@ absl::StatusOr<std::string> RemoteHistory::Take(const v1::PendingKey::Removal& r
   const ReplicaOrigin origin{rules_.source_id, removal.generation(), removal.modified_unix_ms()};
   const std::string id = RemoteVersionIn(removal.remote_version_id());
   std::optional<size_t> found;
-  if (!id.empty()) {
-    found = IndexOf(id, removal.is_delete_marker());
-  } else {
-    // It may have been sent by an attempt whose acknowledgement was lost.
+  if (!id.empty()) found = IndexOf(id, removal.is_delete_marker());
+  // If a marker was removed during an attempt, the next one may have claimed its replica, which then has to stay.
+  const bool is_shared =
+      found.has_value() && absl::c_any_of(source_, [&](const SourceEntry& entry) {
+        return ReplicaOf(entry) == &remote_[*found];
+      });
+  // Its acknowledgement may have been lost. A late one may also name another of several adjacent markers.
+  if (id.empty() || is_shared || (!found.has_value() && removal.is_delete_marker())) {
+    found.reset();
     size_t begin = remote_.size();
     size_t end = remote_.size();
     for (; begin > 0; --begin) {
       const auto claim = claims_.find(begin - 1);
       if (claim != claims_.end()) {
         if (claim->second < removal.generation()) break;
-        if (claim->second > removal.generation()) end = begin - 1;
+        // Adjacent markers are alike, and a newer one may have claimed this one's replica.
+        if (claim->second > removal.generation() && !remote_[begin - 1].is_marker) end = begin - 1;
         continue;
       }
       RETURN_IF_ERROR(Describe(begin - 1));

@@ -28,6 +28,8 @@ struct SourceEntry {
   SourceVersion version;  // of a marker, only the selection
   ReplicaOrigin origin;
   bool came_from_remote = false;
+  bool is_rewritten =
+      false;  // its metadata was replaced since its delivery, so its replica is outdated
   const v1::Receipt* receipt = nullptr;
   std::string remote_version_id;  // from the receipt; empty if that names no particular version
 };

@@ -53,9 +53,9 @@ class Replacement {
     ASSIGN_OR_RETURN(objects_, attempt_.stores.ListSource());
     for (const v1::ObjectInfo& object : objects_) {
       const SourceEntry entry(object, attempt_.rules);
-      const bool can_be_sent = entry.receipt != nullptr && !entry.is_marker() &&
-                               entry.version.selection == Selection::kSend &&
-                               entry.version.obstacle.empty();
+      const bool can_be_sent =
+          entry.receipt != nullptr && (!entry.is_marker() || attempt_.rules.permanent_deletes) &&
+          entry.version.selection == Selection::kSend && entry.version.obstacle.empty();
       if (IsPending(entry) || entry.was_delivered() || can_be_sent) wanted_ = entry;
     }
     return absl::OkStatus();
@@ -83,7 +83,7 @@ class Replacement {
       return absl::OkStatus();
     }
     if (has_object) {
-      if (wanted_->IsOriginOf(*remote_) &&
+      if (wanted_->IsOriginOf(*remote_) && !wanted_->is_rewritten &&
           (wanted_->came_from_remote || !wanted_->Contradicts(*remote_))) {
         arrived_ = was_there_ = true;
         return absl::OkStatus();

@@ -65,7 +65,8 @@ absl::Status SendEntries(KeyAttempt& attempt) {
                               newest->origin->Precedes(first.origin))) {
     return AppendEntries(attempt, std::move(newest));
   }
-  if (attempt.entries.size() == 1 && first.IsOriginOf(*newest) && !first.Contradicts(*newest)) {
+  if (attempt.entries.size() == 1 && !first.is_rewritten && first.IsOriginOf(*newest) &&
+      !first.Contradicts(*newest)) {
     return attempt.Found(*newest);
   }
   return CompareAndAppend(attempt);

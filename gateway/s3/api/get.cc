@@ -137,7 +137,7 @@ class ObjectResponse {
     DescribeReplication(call_, object_);
     DescribeEncryption(call_, MetadataOf(object_, kEncryptionName));
     AddExpiration(call_, call_.name.key, object_);
-    DescribeReplica(call_, object_);
+    DescribeOrigin(call_, object_);
     if (part_.has_value()) DescribePart(checksums && range_.has_value());
     if (!range_.has_value()) return response.Begin(200, size_);
     const uint64_t length = *range_->length_bytes;

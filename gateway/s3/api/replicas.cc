@@ -56,14 +56,10 @@ absl::StatusOr<Pin> CheckNewestEntry(Call& call) {
   return object.ok() ? Pin{object->generation(), std::nullopt} : absent;
 }
 
-void DescribeReplica(Call& call, const v1::ObjectInfo& object) {
-  const std::optional<ReplicaOrigin> origin = ReplicaOriginOf(object);
-  if (origin.has_value()) {
-    call.response.RemoveHeader("x-amz-replication-status");
-    call.response.AddHeader("x-amz-replication-status", "REPLICA");
-  }
+void DescribeOrigin(Call& call, const v1::ObjectInfo& object) {
   const absl::string_view peer = call.arguments.Text(param::kPeer);
   if (peer.empty()) return;
+  const std::optional<ReplicaOrigin> origin = ReplicaOriginOf(object);
   const ReplicaOrigin own{OwnBucketId(call), object.generation(), object.modified_unix_ms()};
   call.response.AddHeader(kReplicaHeader, origin.value_or(own).Text());
   const bool peer_has_it = absl::c_any_of(object.receipts(), [&](const v1::Receipt& receipt) {

@@ -11,6 +11,7 @@
 #include "client/object/history.h"
 #include "common/base/status_macros.h"
 #include "gateway/s3/model/errors.h"
+#include "gateway/s3/model/replicas.h"
 #include "gateway/s3/model/replication_document.h"
 #include "gateway/s3/model/replication_rules.h"
 #include "gateway/s3/model/replication_store.h"
@@ -98,6 +99,7 @@ void DescribeReplication(Call& call, const v1::ObjectInfo& object) {
   if (object.replication_state() == v1::REPLICATION_STATE_COMPLETED) status = "COMPLETED";
   if (object.replication_state() == v1::REPLICATION_STATE_PENDING) status = "PENDING";
   if (object.replication_state() == v1::REPLICATION_STATE_FAILED) status = "FAILED";
+  if (ReplicaOriginOf(object).has_value()) status = "REPLICA";
   if (!status.empty()) call.response.AddHeader("x-amz-replication-status", status);
 }
 

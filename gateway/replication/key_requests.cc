@@ -1,0 +1,271 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/replication/key_requests.h"
+
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "client/object/versions.h"
+#include "common/base/status_macros.h"
+#include "common/types/error.h"
+#include "common/types/history.h"
+#include "common/types/key.h"
+#include "gateway/replication/source_versions.h"
+#include "gateway/s3/api/parameters.h"
+#include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/model/replicas.h"
+#include "gateway/s3/model/tags.h"
+#include "gateway/transfer/tags_and_locks.h"
+
+namespace ballast::replication {
+namespace {
+
+using s3::importer::ErrorCodeOf;
+using s3::importer::HeaderOf;
+using s3::importer::Headers;
+using s3::importer::StoreReply;
+using s3::importer::StoreRequest;
+using s3::importer::Upload;
+
+constexpr absl::Duration kAbortMax = absl::Seconds(2);  // it delays a shutdown
+
+constexpr absl::string_view kBucketFailureCodes[] = {
+    "AccountProblem",     "AllAccessDisabled", "AuthorizationHeaderMalformed", "ExpiredToken",
+    "InvalidAccessKeyId", "NoSuchBucket",      "RequestTimeTooSkewed",         "PermanentRedirect"};
+
+// A version or an upload that was there a moment ago is a conflict. NOT_FOUND is reserved for the source.
+absl::Status WriteError(const absl::Status& status) {
+  if (IsGoneFromSource(status)) return absl::NotFoundError(status.message());
+  if (!absl::IsNotFound(status)) return status;
+  if (!IsBucketFailure(status)) return absl::AbortedError(status.message());
+  return s3::importer::WithErrorCode(absl::FailedPreconditionError(status.message()),
+                                     ErrorCodeOf(status));
+}
+
+absl::Status IgnoreMissing(const absl::Status& status) {
+  return absl::IsNotFound(status) && !IsBucketFailure(status) ? absl::OkStatus() : status;
+}
+
+absl::Status CheckVersionId(const std::string& id) {
+  return id.size() <= kRemoteVersionIdBytesMax / 2 && IsValidUtf8(id)
+             ? absl::OkStatus()
+             : absl::FailedPreconditionError("the destination gave an invalid version id");
+}
+
+}  // namespace
+
+bool IsBucketFailure(const absl::Status& status) {
+  return absl::c_linear_search(kBucketFailureCodes, ErrorCodeOf(status)) ||
+         (absl::IsInvalidArgument(status) && absl::StrContains(status.message(), ": HTTP 507"));
+}
+
+absl::StatusOr<std::vector<v1::ObjectInfo>> KeyRequests::ListSource() {
+  auto entries = ListSourceKey(context_.client, key_, context_.cancel);
+  RETURN_IF_ERROR(SourceError(entries.status()));
+  return entries;
+}
+
+absl::StatusOr<std::vector<RemoteEntry>> KeyRequests::ListRemote() {
+  ASSIGN_OR_RETURN(std::vector<RemoteEntry> entries, context_.link.List(traits_, name_));
+  for (const RemoteEntry& entry : entries) RETURN_IF_ERROR(CheckVersionId(entry.version_id));
+  return entries;
+}
+
+absl::StatusOr<std::optional<RemoteEntry>> KeyRequests::Head(const std::string& version_id) {
+  ASSIGN_OR_RETURN(std::optional<RemoteEntry> entry,
+                   context_.link.Head(traits_, name_, version_id));
+  if (entry.has_value()) RETURN_IF_ERROR(CheckVersionId(entry->version_id));
+  return entry;
+}
+
+Headers KeyRequests::ConditionOn(const RemoteEntry* newest) const {
+  const bool is_version = newest != nullptr && !newest->is_marker;
+  Headers headers;
+  if (traits_.is_ballast()) {
+    headers[s3::kIfNewestHeader] = newest == nullptr ? s3::kNoEntry : newest->version_id;
+    if (!is_version || newest->version_id != kNullVersionId) return headers;
+  } else if (context_.link.lacks_conditions) {
+    return headers;
+  }
+  if (is_version) {
+    headers["if-match"] = s3::Quoted(newest->etag);
+  } else {
+    headers["if-none-match"] = "*";
+  }
+  return headers;
+}
+
+absl::Status KeyRequests::CheckObjectLock() {
+  ASSIGN_OR_RETURN(const bool locks, context_.link.HasObjectLock());
+  return locks ? absl::OkStatus()
+               : absl::FailedPreconditionError(
+                     "it is locked, and the destination's bucket has no object lock");
+}
+
+absl::StatusOr<Upload> KeyRequests::PrepareUpload(const v1::ObjectInfo& version,
+                                                  const ReplicaOrigin& origin,
+                                                  const RemoteEntry* newest) {
+  Upload upload = PlanUpload(version, traits_.is_ballast());
+  Headers& headers = upload.attributes;
+  // Some stores would ignore the lock.
+  if (headers.contains("x-amz-object-lock-mode") ||
+      headers.contains("x-amz-object-lock-legal-hold")) {
+    RETURN_IF_ERROR(CheckObjectLock());
+  }
+  if (s3::IsEncrypted(version)) {
+    ASSIGN_OR_RETURN(const bool encrypts, context_.link.Encrypts(name_));
+    if (encrypts) headers["x-amz-server-side-encryption"] = "AES256";
+  }
+  if (traits_.is_ballast()) {
+    headers[s3::kReplicaHeader] = origin.Text();
+    headers[std::string(s3::param::kImportedTime.name)] = absl::StrCat(origin.unix_ms);
+  } else {
+    headers[kOriginMetadata] = OriginMetadata(origin, name_);
+  }
+  upload.object = context_.link.Request(name_);
+  upload.condition = ConditionOn(newest);
+  upload.abort_max = kAbortMax;
+  upload.admit = context_.admit;
+  upload.read = [this, &version](uint64_t offset, uint64_t size) {
+    return OpenSourceRange(context_.client, context_.ring, version, offset, size,
+                           context_.piece_bytes);
+  };
+  return upload;
+}
+
+bool KeyRequests::Simplify(const absl::Status& refusal, Upload& upload) {
+  // The ETag of an upload with copied parts need not be a digest of its bytes.
+  if (absl::IsDataLoss(refusal) && upload.hashing == Upload::Hashing::kNone) {
+    upload.hashing = Upload::Hashing::kBeforeSending;
+    upload.etag.clear();
+    return true;
+  }
+  if (traits_.is_ballast() || IsBucketFailure(refusal)) return false;
+  // Content-MD5 still protects the bytes.
+  if (upload.checksum_kind.has_value() &&
+      (absl::IsUnimplemented(refusal) || absl::IsInvalidArgument(refusal))) {
+    upload.checksum_kind.reset();
+    return true;
+  }
+  if (!absl::IsUnimplemented(refusal) || upload.condition.empty()) return false;
+  upload.condition.clear();
+  return true;
+}
+
+absl::StatusOr<RemoteEntry> KeyRequests::Put(const v1::ObjectInfo& version,
+                                             const ReplicaOrigin& origin,
+                                             const RemoteEntry* newest) {
+  absl::StatusOr<Upload> upload = PrepareUpload(version, origin, newest);
+  RETURN_IF_ERROR(WriteError(upload.status()));
+  absl::StatusOr<s3::importer::Uploaded> uploaded;
+  do {
+    RETURN_IF_ERROR(context_.admit(0));
+    uploaded = s3::importer::SendUpload(context_.link.store(), *upload);
+  } while (Simplify(uploaded.status(), *upload));
+  RETURN_IF_ERROR(WriteError(uploaded.status()));
+  if (upload->condition.empty()) context_.link.lacks_conditions = true;
+  RETURN_IF_ERROR(CheckVersionId(uploaded->version_id));
+  return RemoteEntry{.version_id = uploaded->version_id,
+                     .size_bytes = upload->size_bytes,
+                     .etag = uploaded->etag,
+                     .is_described = true,
+                     .origin = origin,
+                     .is_foreign = false};
+}
+
+absl::StatusOr<StoreReply> KeyRequests::Write(const StoreRequest& request) {
+  RETURN_IF_ERROR(context_.admit(0));
+  return context_.link.store().Call(request);
+}
+
+absl::StatusOr<StoreReply> KeyRequests::DeleteCurrent(uint64_t unix_ms, const RemoteEntry* newest) {
+  StoreRequest request = context_.link.Request(name_).With("DELETE");
+  request.headers = ConditionOn(newest);
+  request.headers.erase("if-none-match");
+  if (traits_.is_ballast()) {
+    request.headers[std::string(s3::param::kImportedTime.name)] = absl::StrCat(unix_ms);
+  }
+  request.at_most_once = traits_.versioned && !traits_.is_ballast();
+  absl::StatusOr<StoreReply> reply = Write(request);
+  if (!traits_.is_ballast() && absl::IsUnimplemented(reply.status()) &&
+      request.headers.erase("if-match") != 0) {
+    reply = Write(request);
+  }
+  RETURN_IF_ERROR(WriteError(reply.status()));
+  return reply;
+}
+
+absl::StatusOr<RemoteEntry> KeyRequests::AddMarker(const v1::ObjectInfo& marker,
+                                                   const RemoteEntry* newest) {
+  const absl::Status found =
+      client::Versions(context_.client, &context_.cancel).Stat(key_, marker.version_id()).status();
+  if (!client::DeleteMarkerOf(found).has_value()) {
+    return found.ok() ? absl::NotFoundError("it was replaced") : WriteError(SourceError(found));
+  }
+  ASSIGN_OR_RETURN(const StoreReply reply, DeleteCurrent(marker.modified_unix_ms(), newest));
+  RemoteEntry entry{.version_id = HeaderOf(reply.headers, "x-amz-version-id"),
+                    .is_marker = true,
+                    .is_described = true};
+  if (entry.version_id.empty()) {
+    // MinIO adds no marker to a key without a version, and then there is nothing to hide.
+    ASSIGN_OR_RETURN(const std::optional<RemoteEntry> now, Head(""));
+    if (now.has_value() && !now->is_marker) {
+      return absl::AbortedError("the destination added no delete marker");
+    }
+    entry.version_id = kNullVersionId;
+  }
+  RETURN_IF_ERROR(CheckVersionId(entry.version_id));
+  return entry;
+}
+
+absl::Status KeyRequests::Delete(uint64_t unix_ms, const RemoteEntry& newest) {
+  return DeleteCurrent(unix_ms, &newest).status();
+}
+
+absl::Status KeyRequests::Remove(const std::string& version_id) {
+  return IgnoreMissing(Write(context_.link.Request(name_, version_id).With("DELETE")).status());
+}
+
+absl::Status KeyRequests::Update(const v1::ObjectInfo& version, const std::string& version_id) {
+  // Another endpoint may have delivered newer attributes than those of `version`.
+  const absl::StatusOr<v1::ObjectInfo> now =
+      client::Versions(context_.client, &context_.cancel).Stat(key_, version.version_id());
+  if (ReasonOf(now.status()) == v1::REASON_OBJECT_NOT_FOUND) return absl::OkStatus();
+  RETURN_IF_ERROR(SourceError(now.status()));
+  if (now->generation() != version.generation()) return absl::OkStatus();
+  const StoreRequest replica = context_.link.Request(name_, traits_.versioned ? version_id : "");
+  RETURN_IF_ERROR(IgnoreMissing(UpdateTags(*now, replica)));
+  return IgnoreMissing(UpdateLock(*now, replica));
+}
+
+absl::Status KeyRequests::UpdateTags(const v1::ObjectInfo& version, const StoreRequest& replica) {
+  const s3::Tags wanted = s3::DecodeTags(s3::MetadataOf(version, s3::kTaggingName));
+  ASSIGN_OR_RETURN(const s3::Tags found, s3::importer::ReadTags(context_.link.store(), replica));
+  if (wanted == found) return absl::OkStatus();
+  const absl::Status status =
+      Write(wanted.empty()
+                ? replica.With("DELETE", {{"tagging", ""}})
+                : s3::importer::AttributeRequest(replica, "tagging", s3::TaggingDocument(wanted)))
+          .status();
+  return absl::IsUnimplemented(status) ? absl::OkStatus() : status;  // the store has no tags
+}
+
+absl::Status KeyRequests::UpdateLock(const v1::ObjectInfo& version, const StoreRequest& replica) {
+  const s3::importer::VersionLock wanted = LockOf(version);
+  const bool has_hold = version.lock().legal_hold() != v1::LEGAL_HOLD_UNSPECIFIED;
+  if (wanted.mode.empty() && !has_hold) return absl::OkStatus();
+  const absl::Status locks = CheckObjectLock();
+  if (absl::IsFailedPrecondition(locks) && wanted.mode.empty() && !wanted.held)
+    return absl::OkStatus();
+  RETURN_IF_ERROR(locks);
+  ASSIGN_OR_RETURN(const s3::importer::VersionLock found,
+                   s3::importer::ReadLock(context_.link.store(), replica));
+  if (const auto retention = s3::importer::PlanRetention(replica, wanted, found)) {
+    RETURN_IF_ERROR(Write(*retention).status());
+  }
+  if (!has_hold || wanted.held == found.held) return absl::OkStatus();
+  return Write(s3::importer::LegalHoldRequest(replica, wanted.held)).status();
+}
+
+}  // namespace ballast::replication

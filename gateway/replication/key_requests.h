@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "client/public/cancellation.h"
+#include "client/public/client.h"
+#include "gateway/replication/core/key_stores.h"
+#include "gateway/replication/remote_link.h"
+#include "gateway/s3/model/key_ring_store.h"
+#include "gateway/transfer/verified_upload.h"
+
+namespace ballast::replication {
+
+// The two real stores, for one key. For one thread.
+//
+// Failure: UNAVAILABLE and the errors of IsBucketFailure say nothing about the key.
+class KeyRequests final : public KeyStores {
+ public:
+  // Everything outlives it.
+  struct Context {
+    client::Client& client;
+    s3::KeyRingStore& ring;
+    RemoteLink& link;
+    client::Cancellation& cancel;
+    // Called before each write to the destination, and with the bytes of each piece of a body. It may wait.
+    std::function<absl::Status(uint64_t bytes)> admit;
+    uint64_t piece_bytes;
+  };
+
+  // `key` is with its bucket.
+  KeyRequests(const Context& context, const RemoteTraits& traits, const std::string& key)
+      : context_(context), traits_(traits), key_(key), name_(key.substr(key.find('/') + 1)) {}
+
+  absl::StatusOr<std::vector<v1::ObjectInfo>> ListSource() override;
+  absl::StatusOr<std::vector<RemoteEntry>> ListRemote() override;
+  absl::StatusOr<std::optional<RemoteEntry>> Head(const std::string& version_id) override;
+  absl::StatusOr<RemoteEntry> Put(const v1::ObjectInfo& version, const ReplicaOrigin& origin,
+                                  const RemoteEntry* newest) override;
+  absl::StatusOr<RemoteEntry> AddMarker(const v1::ObjectInfo& marker,
+                                        const RemoteEntry* newest) override;
+  absl::Status Delete(uint64_t unix_ms, const RemoteEntry& newest) override;
+  absl::Status Remove(const std::string& version_id) override;
+  absl::Status Update(const v1::ObjectInfo& version, const std::string& version_id) override;
+
+ private:
+  s3::importer::Headers ConditionOn(const RemoteEntry* newest) const;
+  absl::StatusOr<s3::importer::Upload> PrepareUpload(const v1::ObjectInfo& version,
+                                                     const ReplicaOrigin& origin,
+                                                     const RemoteEntry* newest);
+  // Drops from `upload` what may have caused this refusal. False if there is nothing.
+  bool Simplify(const absl::Status& refusal, s3::importer::Upload& upload);
+  absl::StatusOr<s3::importer::StoreReply> Write(const s3::importer::StoreRequest& request);
+  absl::StatusOr<s3::importer::StoreReply> DeleteCurrent(uint64_t unix_ms,
+                                                         const RemoteEntry* newest);
+  absl::Status CheckObjectLock();
+  absl::Status UpdateTags(const v1::ObjectInfo& version, const s3::importer::StoreRequest& replica);
+  absl::Status UpdateLock(const v1::ObjectInfo& version, const s3::importer::StoreRequest& replica);
+
+  const Context& context_;
+  const RemoteTraits& traits_;
+  const std::string& key_;
+  const std::string name_;
+};
+
+// Whether every key would fail like this, until an administrator acts: wrong credentials, no bucket, no space.
+bool IsBucketFailure(const absl::Status& status);
+
+}  // namespace ballast::replication

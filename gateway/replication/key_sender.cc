@@ -1,0 +1,165 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/replication/key_sender.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+
+#include "common/base/log.h"
+#include "common/base/status_macros.h"
+#include "common/env/clock.h"
+#include "common/types/replica_origin.h"
+#include "gateway/replication/core/key_delivery.h"
+#include "gateway/replication/key_requests.h"
+#include "gateway/replication/remote_bucket.h"
+#include "gateway/replication/source_versions.h"
+#include "gateway/s3/model/object_lock.h"
+
+namespace ballast::replication {
+namespace {
+
+constexpr absl::Duration kTraitsLifetime = absl::Seconds(1);
+constexpr uint32_t kTransientFailuresMax = 5;
+constexpr size_t kRememberedKeysMax = 4096;
+constexpr uint32_t kTransientRetryMs = 100;
+
+}  // namespace
+
+std::optional<Binding> FindBinding(const s3::Bucket& bucket, uint64_t target) {
+  const absl::StatusOr<s3::Replication> replication = s3::ParseReplication(bucket.replication);
+  if (!replication.ok()) return std::nullopt;
+  for (const s3::ReplicationTarget& one : replication->targets) {
+    if (one.id == target && !one.paused()) return Binding{bucket, one};
+  }
+  return std::nullopt;
+}
+
+BucketNeeds NeedsOf(const s3::Bucket& source) {
+  if (!source.object_lock.empty()) return BucketNeeds::kObjectLock;
+  return source.versioning == s3::kVersioningEnabled ? BucketNeeds::kVersioning
+                                                     : BucketNeeds::kExistence;
+}
+
+bool TargetState::BlamesKey(const std::string& key) {
+  const absl::MutexLock lock(&mu_);
+  if (transient_failures_.size() >= kRememberedKeysMax) transient_failures_.clear();
+  return ++transient_failures_[key] >= kTransientFailuresMax;
+}
+
+void TargetState::OnDelivered(const std::string& key) {
+  availability.OnSuccess();
+  const absl::MutexLock lock(&mu_);
+  transient_failures_.erase(key);
+}
+
+KeySender::KeySender(const Context& context, const s3::Destination& destination,
+                     const Binding& binding, client::Cancellation& cancel,
+                     std::function<absl::Status()> await_reservation)
+    : context_(context),
+      region_(destination.region),
+      cancel_(cancel),
+      await_reservation_(std::move(await_reservation)),
+      link_(destination, binding.target.remote_bucket,
+            BucketIdOf(context.client.cluster().cluster_id(), binding.bucket.name), cancel) {}
+
+absl::Duration KeySender::Pause() const {
+  return std::max(context_.load.availability.Pause(), context_.state.availability.Pause());
+}
+
+void KeySender::OnOutage(const absl::Status& error) {
+  if (cancel_.cancelled()) return;
+  (absl::IsUnavailable(error) ? context_.load.availability : context_.state.availability)
+      .OnFailure(error);
+  const absl::MutexLock lock(&mu_);
+  traits_until_ = {};
+}
+
+absl::StatusOr<RemoteTraits> KeySender::Probe(const Binding& binding, BucketNeeds needs) {
+  const absl::StatusOr<RemoteTraits> traits = link_.ReadTraits();
+  // A bucket that an administrator has named is not created again: its receipts would be wrong.
+  bool prepares = binding.target.from_all && absl::IsNotFound(traits.status());
+  if (!prepares) RETURN_IF_ERROR(traits.status());
+  if (context_.state.prepared >= needs) return traits;
+  if (!prepares && !traits->suspended && needs >= BucketNeeds::kVersioning) {
+    prepares = !traits->versioned;
+    if (!prepares && needs == BucketNeeds::kObjectLock) {
+      ASSIGN_OR_RETURN(const bool locks, link_.HasObjectLock());
+      prepares = !locks;
+    }
+  }
+  if (prepares) {
+    ASSIGN_OR_RETURN(const s3::RemoteBucket remote,
+                     s3::PrepareRemoteBucket(context_.client, link_.store(), binding.bucket,
+                                             binding.target.remote_bucket, region_));
+    for (const std::string& warning : remote.warnings) {
+      LogWarning("replication.bucket_differs", {{"bucket", binding.bucket.name}, {"why", warning}});
+    }
+  }
+  context_.state.prepared = needs;
+  return prepares ? link_.ReadTraits() : traits;
+}
+
+std::optional<RemoteTraits> KeySender::Traits(const Binding& binding) {
+  const BucketNeeds needs = NeedsOf(binding.bucket);
+  {
+    const absl::MutexLock lock(&mu_, absl::Condition(&idle_));
+    if (RealClock().SteadyNow() < traits_until_ && context_.state.prepared >= needs) return traits_;
+    if (Pause() > absl::ZeroDuration()) return std::nullopt;
+    idle_ = false;
+  }
+  const absl::StatusOr<RemoteTraits> traits = Probe(binding, needs);
+  if (!traits.ok()) OnOutage(traits.status());
+  const absl::MutexLock lock(&mu_);
+  idle_ = true;
+  if (!traits.ok()) return std::nullopt;
+  traits_until_ = RealClock().SteadyNow() + kTraitsLifetime;
+  return traits_ = *traits;
+}
+
+void KeySender::Prepare(const Binding& binding) {
+  if (!Traits(binding).has_value()) return;
+  context_.load.availability.OnSuccess();
+  context_.state.availability.OnSuccess();
+}
+
+std::optional<KeySender::Acknowledgement> KeySender::Send(const v1::PendingKey& key,
+                                                          const Binding& binding) {
+  const std::optional<RemoteTraits> traits = Traits(binding);
+  if (!traits.has_value()) return std::nullopt;
+  const auto admit = [this](uint64_t bytes) -> absl::Status {
+    RETURN_IF_ERROR(context_.load.AdmitBytes(bytes, cancel_));
+    return await_reservation_();
+  };
+  const KeyRequests::Context context{context_.client, context_.ring, link_,
+                                     cancel_,         admit,         context_.load.PieceBytes()};
+  KeyRequests requests(context, *traits, key.key());
+  KeyOutcome outcome =
+      DeliverKey(key, RulesOfKey(key.key(), binding.target, link_.source_id(), *traits), requests);
+  const absl::Status& error = outcome.error;
+  Acknowledgement& acknowledgement = outcome.acknowledgement;
+  if (error.ok()) {
+    ++context_.load.sent_keys;
+    context_.load.availability.OnSuccess();
+    context_.state.OnDelivered(key.key());
+    return std::move(acknowledgement);
+  }
+  if (cancel_.cancelled()) return std::nullopt;
+  if (!absl::IsUnavailable(error) && !IsBucketFailure(error)) {
+    if (acknowledgement.error() != key.error()) {
+      LogWarning("replication.key_failed", {{"key", key.key()}, {"error", error.message()}});
+    }
+    return std::move(acknowledgement);
+  }
+  // The probe before each attempt has succeeded, so it may be this key that the destination cannot take.
+  if (absl::IsUnavailable(error) && context_.state.BlamesKey(key.key())) {
+    return std::move(acknowledgement);
+  }
+  OnOutage(error);
+  if (acknowledgement.deliveries().empty() && acknowledgement.removals().empty())
+    return std::nullopt;
+  // Otherwise a key with many versions might never get through an unreliable network.
+  acknowledgement.set_retry_after_ms(kTransientRetryMs);
+  return std::move(acknowledgement);
+}
+
+}  // namespace ballast::replication

@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
+#include "client/public/cancellation.h"
+#include "client/public/client.h"
+#include "common/base/steady_time.h"
+#include "gateway/replication/destination_load.h"
+#include "gateway/replication/remote_link.h"
+#include "gateway/s3/model/buckets.h"
+#include "gateway/s3/model/destinations.h"
+#include "gateway/s3/model/key_ring_store.h"
+#include "gateway/s3/model/replication_rules.h"
+#include "protos/replication.pb.h"
+
+namespace ballast::replication {
+
+// A target with its bucket, as they were stored at some time.
+struct Binding {
+  s3::Bucket bucket;
+  s3::ReplicationTarget target;
+};
+// Absent if the bucket has no such target, or all of its rules are disabled.
+std::optional<Binding> FindBinding(const s3::Bucket& bucket, uint64_t target);
+
+// What a remote bucket needs to hold all of its source. Each includes the previous ones.
+enum class BucketNeeds { kNothing, kExistence, kVersioning, kObjectLock };
+BucketNeeds NeedsOf(const s3::Bucket& source);
+
+// What an endpoint remembers of a target. Thread-safe.
+struct TargetState {
+  explicit TargetState(const std::string& name) : availability(name) {}
+
+  // Whether a key has failed like this so often that it is to blame, rather than the destination.
+  bool BlamesKey(const std::string& key);
+  void OnDelivered(const std::string& key);
+
+  Availability availability;
+  std::atomic<BucketNeeds> prepared = BucketNeeds::kNothing;
+
+ private:
+  absl::Mutex mu_;
+  std::map<std::string, uint32_t> transient_failures_ ABSL_GUARDED_BY(mu_);
+};
+
+// Sends the keys of one target, and tells failures of a key from those of the destination. Thread-safe.
+class KeySender {
+ public:
+  using Acknowledgement = v1::AcknowledgePendingKeysRequest::Key;
+
+  // Everything outlives the sender.
+  struct Context {
+    client::Client& client;
+    s3::KeyRingStore& ring;
+    DestinationLoad& load;
+    TargetState& state;
+  };
+
+  // `await_reservation` is called before each write.
+  KeySender(const Context& context, const s3::Destination& destination, const Binding& binding,
+            client::Cancellation& cancel, std::function<absl::Status()> await_reservation);
+
+  // For how long no key should be begun.
+  absl::Duration Pause() const;
+  // Gives the remote bucket what the source needs.
+  void Prepare(const Binding& binding);
+  // Absent if the key is to stay as it is.
+  std::optional<Acknowledgement> Send(const v1::PendingKey& key, const Binding& binding);
+
+ private:
+  // Recent ones. One thread at a time reads them, and reports its failure.
+  std::optional<RemoteTraits> Traits(const Binding& binding);
+  absl::StatusOr<RemoteTraits> Probe(const Binding& binding, BucketNeeds needs);
+  void OnOutage(const absl::Status& error);
+
+  const Context context_;
+  const std::string region_;
+  client::Cancellation& cancel_;
+  const std::function<absl::Status()> await_reservation_;
+  RemoteLink link_;
+
+  absl::Mutex mu_;
+  bool idle_ ABSL_GUARDED_BY(mu_) = true;  // no thread is probing
+  RemoteTraits traits_ ABSL_GUARDED_BY(mu_);
+  SteadyTime traits_until_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace ballast::replication

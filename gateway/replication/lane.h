@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <list>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
+#include "client/public/cancellation.h"
+#include "common/base/steady_time.h"
+#include "common/env/steady_condition.h"
+#include "common/types/ids.h"
+#include "gateway/replication/key_sender.h"
+#include "gateway/s3/model/buckets.h"
+#include "gateway/s3/model/destinations.h"
+#include "protos/replication.pb.h"
+
+namespace ballast::replication {
+
+// Delivers the pending keys that one master group has for one target. Its own thread fetches and acknowledges
+// them in batches and renews the reservation, while other threads send them. Large keys have threads of their own,
+// so they delay no small one.
+//
+// Guarantees: a key is sent under rules that were read after it was fetched, and by one thread at a time. No write
+// is begun or continued unless the reservation was renewed in the last seconds.
+class Lane {
+ public:
+  // Everything outlives the lane.
+  struct Context {
+    KeySender::Context sender;
+    s3::Buckets& buckets;
+    GroupId group;
+    uint64_t caller;
+  };
+
+  Lane(const Context& context, const s3::Destination& destination, Binding binding);
+
+  // Once. Returns when there has been nothing to do for a while, another endpoint has the reservation, the
+  // destination has to be left alone, the settings have changed too much, or after Cancel.
+  void Run();
+  // From any thread.
+  void Cancel();
+
+ private:
+  struct Task {
+    v1::PendingKey key;
+    std::shared_ptr<const Binding> binding;
+  };
+  // Of small keys, or of large ones.
+  struct Queue {
+    std::deque<Task> tasks;
+    size_t senders = 0;
+  };
+  struct Sender {
+    std::thread thread;
+    std::atomic<bool> done = false;
+  };
+  struct Finished {
+    std::string key;
+    std::optional<KeySender::Acknowledgement> acknowledgement;
+  };
+
+  // False if the lane has to end.
+  bool Fetch(size_t limit);
+  bool RefreshBinding();
+  size_t FetchLimit(bool may_begin_keys);
+  // Returns whether any key had finished.
+  bool Acknowledge(client::Cancellation* cancel);
+  void StartSenders();
+  size_t SendersMax(size_t queue) const;
+  void RunSender(size_t queue);
+  absl::Status AwaitReservation();
+  void End();
+
+  const Context context_;
+  const uint64_t destination_generation_;
+  client::Cancellation cancel_;
+  KeySender sender_;
+
+  // Of the lane's own thread.
+  std::shared_ptr<const Binding> binding_;
+  std::set<std::string> keys_;  // that were fetched and are not yet acknowledged
+  std::list<Sender> senders_;
+  std::optional<SteadyTime> renewed_;
+  SteadyTime refreshed_;
+  std::optional<SteadyTime> fetched_keys_;
+
+  absl::Mutex mu_;
+  SteadyCondition progressed_;
+  SteadyCondition reserved_;
+  std::array<Queue, 2> queues_ ABSL_GUARDED_BY(mu_);
+  std::vector<Finished> finished_ ABSL_GUARDED_BY(mu_);
+  SteadyTime writable_until_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace ballast::replication

@@ -1,0 +1,187 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/replication/remote_link.h"
+
+#include <memory>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/crc32c.h"
+#include "common/base/status_macros.h"
+#include "gateway/replication/remote_bucket.h"
+#include "gateway/s3/model/object_lock.h"
+#include "gateway/s3/model/replicas.h"
+#include "gateway/transfer/listing_page.h"
+
+namespace ballast::replication {
+namespace {
+
+using s3::importer::ErrorCodeOf;
+using s3::importer::HeaderOf;
+using s3::importer::RootText;
+using s3::importer::StoreReply;
+using s3::importer::StoreRequest;
+
+constexpr uint32_t kRetries = 2;  // of parts and pages
+constexpr absl::Duration kSilenceMax = absl::Seconds(30);
+constexpr char kEncryptionHeader[] = "x-amz-server-side-encryption";
+
+void ReadOrigin(const s3::importer::Headers& headers, const RemoteTraits& traits,
+                const std::string& key, RemoteEntry& entry) {
+  if (traits.is_ballast()) {
+    entry.origin = ReplicaOrigin::Parse(HeaderOf(headers, s3::kReplicaHeader));
+    entry.is_foreign = HeaderOf(headers, s3::kForeignHeader) != "false";
+    return;
+  }
+  const std::string text = HeaderOf(headers, kOriginMetadata);
+  const std::optional<ReplicaOrigin> origin = ReplicaOrigin::Parse(text.substr(0, text.find('/')));
+  entry.is_foreign = !origin.has_value() || OriginMetadata(*origin, key) != text;
+  if (!entry.is_foreign) entry.origin = origin;
+  entry.has_opaque_etag = headers.contains(kEncryptionHeader);
+}
+
+}  // namespace
+
+std::string OriginMetadata(const ReplicaOrigin& origin, const std::string& key) {
+  return absl::StrCat(origin.Text(), "/", absl::Hex(ComputeCrc32c(key).value, absl::kZeroPad8));
+}
+
+RemoteLink::RemoteLink(const s3::Destination& destination, std::string bucket,
+                       std::string source_id, const client::Cancellation& cancel)
+    : store_(s3::StoreOptionsOf(destination), kRetries, cancel),
+      bucket_(std::move(bucket)),
+      source_id_(std::move(source_id)),
+      over_tls_(absl::StartsWith(destination.url, "https://")),
+      allows_plaintext_(destination.allow_plaintext) {}
+
+StoreRequest RemoteLink::Request(const std::string& key, const std::string& version_id) const {
+  StoreRequest request;
+  request.bucket = bucket_;
+  request.key = key;
+  request.silence_max = kSilenceMax;
+  if (!version_id.empty()) request.query = {{"versionId", version_id}};
+  return request;
+}
+
+absl::StatusOr<RemoteTraits> RemoteLink::ReadTraits() {
+  const absl::StatusOr<StoreReply> reply =
+      store_.Call(Request("").With("GET", {{"versioning", ""}}));
+  if (absl::IsUnimplemented(reply.status())) return RemoteTraits{};
+  RETURN_IF_ERROR(reply.status());
+  // Taking a versioned bucket for one without versioning would drop versions.
+  if (!absl::StrContains(reply->body, "VersioningConfiguration")) {
+    return absl::UnavailableError("the destination does not respond like an S3 store");
+  }
+  RemoteTraits traits;
+  const std::string status = RootText(reply->body, "Status");
+  traits.versioned = status == s3::kVersioningEnabled;
+  traits.suspended = status == s3::kVersioningSuspended;
+  if (std::string id = HeaderOf(reply->headers, s3::kBucketIdHeader); IsBucketId(id)) {
+    traits.bucket_id = std::move(id);
+  }
+  return traits;
+}
+
+absl::StatusOr<bool> RemoteLink::HasObjectLock() {
+  if (locks_) return true;
+  const absl::StatusOr<StoreReply> reply =
+      store_.Call(Request("").With("GET", {{"object-lock", ""}}));
+  if (reply.ok()) return locks_ = RootText(reply->body, "ObjectLockEnabled") == "Enabled";
+  if (absl::IsUnimplemented(reply.status()) || absl::IsNotFound(reply.status())) return false;
+  if (absl::IsPermissionDenied(reply.status())) return true;  // the write will show
+  return reply.status();
+}
+
+absl::StatusOr<std::optional<RemoteEntry>> RemoteLink::Head(const RemoteTraits& traits,
+                                                            const std::string& key,
+                                                            const std::string& version_id) {
+  StoreRequest request = Request(key, version_id).With("HEAD");
+  if (traits.is_ballast()) request.headers[s3::kPeerHeader] = source_id_;
+  ASSIGN_OR_RETURN(const std::unique_ptr<s3::importer::HttpResponse> response,
+                   store_.Send(request));
+  const s3::importer::Headers& headers = response->headers();
+  RemoteEntry entry{.is_described = true};
+  if (std::string id = HeaderOf(headers, "x-amz-version-id"); !id.empty()) {
+    entry.version_id = std::move(id);
+  }
+  if (response->status() == 200) {
+    entry.etag = s3::importer::BareEtag(HeaderOf(headers, "etag"));
+    if (!absl::SimpleAtoi(HeaderOf(headers, "content-length"), &entry.size_bytes))
+      entry.size_bytes = 0;
+    ReadOrigin(headers, traits, key, entry);
+    return entry;
+  }
+  entry.is_marker = HeaderOf(headers, "x-amz-delete-marker") == "true";
+  if (entry.is_marker) return entry;
+  if (response->status() == 404) return std::nullopt;
+  if (response->status() != 400 && response->status() != 403) {
+    return s3::importer::RefusalOf("destination", response->status(), "");
+  }
+  // Only the response to GET says why.
+  const absl::Status refusal = store_.Open(Request(key, version_id)).status();
+  const std::string text = absl::AsciiStrToLower(refusal.message());
+  if (absl::IsInvalidArgument(refusal) &&
+      (absl::StrContains(text, "encrypt") || absl::StrContains(text, "customer"))) {
+    return entry;  // SSE-C, so it is foreign
+  }
+  return refusal.ok() || ErrorCodeOf(refusal) == "NoSuchKey"
+             ? s3::importer::RefusalOf("destination", response->status(), "")
+             : refusal;
+}
+
+absl::StatusOr<std::vector<RemoteEntry>> RemoteLink::List(const RemoteTraits& traits,
+                                                          const std::string& key) {
+  ASSIGN_OR_RETURN(const s3::importer::History history,
+                   store_.ListHistory(bucket_, key, traits.versioned));
+  return RemoteEntriesOf(history);
+}
+
+absl::StatusOr<bool> RemoteLink::Encrypts(const std::string& key) {
+  if (!over_tls_ && !allows_plaintext_) {
+    return absl::FailedPreconditionError(
+        "it is encrypted (SSE-S3), and the destination uses plain HTTP; use https:// or "
+        "--allow-plaintext");
+  }
+  if (encryption_ == Support::kUnknown) {
+    ASSIGN_OR_RETURN(const bool encrypts, TestEncryption(key));
+    encryption_ = encrypts ? Support::kYes : Support::kNo;
+  }
+  if (encryption_ == Support::kYes || allows_plaintext_) return encryption_ == Support::kYes;
+  return absl::FailedPreconditionError(
+      "it is encrypted (SSE-S3), and the destination cannot encrypt; see --allow-plaintext");
+}
+
+// Some stores ignore the header, so only a response that confirms it counts.
+absl::StatusOr<bool> RemoteLink::TestEncryption(const std::string& key) {
+  StoreRequest create = Request(key).With("POST", {{"uploads", ""}});
+  create.headers[kEncryptionHeader] = "AES256";
+  absl::StatusOr<StoreReply> reply = store_.Call(create);
+  if (absl::IsUnimplemented(reply.status()) || absl::IsInvalidArgument(reply.status()))
+    return false;
+  RETURN_IF_ERROR(reply.status());
+  const std::string id = RootText(reply->body, "UploadId");
+  if (id.empty()) return absl::UnavailableError("destination: it began no upload");
+  StoreRequest abort = Request(key).With("DELETE", {{"uploadId", id}});
+  if (!reply->headers.contains(kEncryptionHeader)) {
+    StoreRequest part = abort.With("PUT", {{"partNumber", "1"}});
+    part.document = "test";
+    reply = store_.Call(part);
+  }
+  store_.Call(abort).IgnoreError();
+  RETURN_IF_ERROR(reply.status());
+  return reply->headers.contains(kEncryptionHeader);
+}
+
+std::vector<RemoteEntry> RemoteEntriesOf(const s3::importer::History& history) {
+  std::vector<RemoteEntry> entries;
+  for (const s3::importer::Entry& entry : history) {
+    entries.push_back({entry.version_id, entry.is_marker,
+                       static_cast<uint64_t>(entry.modified_unix_ms), entry.size_bytes,
+                       entry.etag});
+  }
+  return entries;
+}
+
+}  // namespace ballast::replication

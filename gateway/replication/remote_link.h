@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <atomic>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "client/public/cancellation.h"
+#include "common/types/replica_origin.h"
+#include "gateway/replication/core/key_stores.h"
+#include "gateway/s3/model/destinations.h"
+#include "gateway/transfer/key_plan.h"
+#include "gateway/transfer/remote_store.h"
+#include "gateway/transfer/store.h"
+
+namespace ballast::replication {
+
+// Marks a replica in a store that is not a Ballast.
+inline constexpr char kOriginMetadata[] = "x-amz-meta-ballast-origin";
+// It depends on the key, because a copy of the replica inherits it.
+std::string OriginMetadata(const ReplicaOrigin& origin, const std::string& key);
+
+struct RemoteTraits {
+  std::string bucket_id;  // empty unless it is a Ballast
+  bool versioned = false;
+  bool suspended = false;
+
+  bool is_ballast() const { return !bucket_id.empty(); }
+};
+
+// The connections to one bucket of a destination, and the reads of it. Keys are without a bucket. Thread-safe.
+// Failure: as RemoteStore's.
+class RemoteLink {
+ public:
+  // `destination` has its secret. `source_id` is the BucketIdOf the source. `cancel` outlives it.
+  RemoteLink(const s3::Destination& destination, std::string bucket, std::string source_id,
+             const client::Cancellation& cancel);
+
+  s3::importer::RemoteStore& store() { return store_; }
+  const std::string& source_id() const { return source_id_; }
+  // A GET; with an empty id, of the current version.
+  s3::importer::StoreRequest Request(const std::string& key,
+                                     const std::string& version_id = "") const;
+
+  absl::StatusOr<RemoteTraits> ReadTraits();
+  absl::StatusOr<bool> HasObjectLock();
+  // As in KeyStores.
+  absl::StatusOr<std::optional<RemoteEntry>> Head(const RemoteTraits& traits,
+                                                  const std::string& key,
+                                                  const std::string& version_id);
+  absl::StatusOr<std::vector<RemoteEntry>> List(const RemoteTraits& traits, const std::string& key);
+
+  // Whether a version that is encrypted in the source is to be sent with SSE-S3. FAILED_PRECONDITION if it would be
+  // exposed without the administrator's consent. The first call tests it with an upload to `key`, which it aborts.
+  absl::StatusOr<bool> Encrypts(const std::string& key);
+
+  // Set when the store has refused a conditional write as not implemented.
+  std::atomic<bool> lacks_conditions = false;
+
+ private:
+  enum class Support { kUnknown, kYes, kNo };
+
+  absl::StatusOr<bool> TestEncryption(const std::string& key);
+
+  s3::importer::RemoteStore store_;
+  const std::string bucket_;
+  const std::string source_id_;
+  const bool over_tls_;
+  const bool allows_plaintext_;
+  std::atomic<bool> locks_ = false;  // object lock cannot be disabled
+  std::atomic<Support> encryption_ = Support::kUnknown;
+};
+
+std::vector<RemoteEntry> RemoteEntriesOf(const s3::importer::History& history);
+
+}  // namespace ballast::replication

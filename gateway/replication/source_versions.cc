@@ -1,0 +1,251 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/replication/source_versions.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "client/object/versions.h"
+#include "common/base/byte_units.h"
+#include "common/base/status_macros.h"
+#include "common/types/error.h"
+#include "common/types/key.h"
+#include "gateway/s3/api/encrypted_content.h"
+#include "gateway/s3/crypto/envelope.h"
+#include "gateway/s3/http/body_reader.h"
+#include "gateway/s3/model/object_facts.h"
+#include "gateway/s3/model/object_lock.h"
+#include "gateway/s3/model/replicas.h"
+#include "gateway/s3/model/tags.h"
+#include "gateway/transfer/etags.h"
+#include "gateway/transfer/key_plan.h"
+
+namespace ballast::replication {
+namespace {
+
+using s3::importer::Headers;
+using s3::importer::Upload;
+
+constexpr char kGoneCode[] = "GoneFromSource";
+// Amazon's limits.
+constexpr uint64_t kWholeBytesMax = GiB(5);
+constexpr uint64_t kPartBytesMin = MiB(5);
+
+Selection SelectionOf(s3::ReplicationTarget::Selection selection) {
+  using From = s3::ReplicationTarget::Selection;
+  if (selection == From::kSend) return Selection::kSend;
+  return selection == From::kSkip ? Selection::kSkip : Selection::kPaused;
+}
+
+bool IsSentWhole(const v1::ObjectInfo& version) {
+  return s3::MetadataOf(version, s3::kPartsName).empty() &&
+         s3::PlainSizeOf(version) <= kWholeBytesMax;
+}
+
+// Other clients of the cluster store any names and values. This sends what a GET of the source shows.
+void AddMetadataHeader(const v1::UserMetadata& entry, Headers& headers) {
+  std::string name = absl::AsciiStrToLower(entry.name());
+  const auto is_token = [](char c) {
+    return absl::ascii_isalnum(c) || absl::StrContains("!#$%&'*+-.^_`|~", c);
+  };
+  if (name.empty() || !absl::c_all_of(name, is_token) || !IsValidUtf8(entry.value())) return;
+  if (!s3::IsStoredHeader(name)) name = absl::StrCat("x-amz-meta-", name);
+  std::string value = entry.value();
+  absl::c_replace_if(
+      value, [](char c) { return absl::ascii_iscntrl(c); }, ' ');
+  headers[name] = std::string(absl::StripAsciiWhitespace(value));
+}
+
+Headers AttributesOf(const v1::ObjectInfo& version, bool to_ballast) {
+  Headers headers;
+  for (const v1::UserMetadata& entry : version.metadata()) {
+    if (!s3::IsInternalName(entry.name())) AddMetadataHeader(entry, headers);
+  }
+  headers.erase(kOriginMetadata);
+  headers.erase("x-amz-meta-snowball-auto-extract");  // a request to extract
+  headers.erase(s3::kTaggingName);
+  if (const s3::Tags tags = s3::DecodeTags(s3::MetadataOf(version, s3::kTaggingName));
+      !tags.empty()) {
+    headers[s3::kTaggingName] = s3::EncodeTags(tags);
+  }
+  LockOf(version).AddTo(headers);
+  if (!to_ballast) {
+    headers.erase(s3::importer::kOriginHeader);
+    return headers;
+  }
+  if (s3::IsPrivate(version)) headers[s3::kAclName] = s3::kPrivate;
+  if (const absl::string_view name = s3::MetadataOf(version, s3::kStorageClassName);
+      !name.empty()) {
+    headers["x-amz-storage-class"] = std::string(name);
+  }
+  return headers;
+}
+
+// Returns whether they are the version's own.
+bool PlanParts(const v1::ObjectInfo& version, Upload& upload) {
+  upload.parts = s3::PartSizesOf(version);
+  const auto is_small = [](uint64_t size) { return size < kPartBytesMin; };
+  if (!upload.parts.empty() && absl::c_accumulate(upload.parts, uint64_t{0}) == upload.size_bytes &&
+      (upload.to_ballast || (std::none_of(upload.parts.begin(), upload.parts.end() - 1, is_small) &&
+                             *absl::c_max_element(upload.parts) <= kWholeBytesMax))) {
+    return true;
+  }
+  upload.parts = s3::importer::EvenParts(upload.size_bytes);
+  return false;
+}
+
+class SourceRange final : public s3::importer::HttpResponse {
+ public:
+  SourceRange(std::unique_ptr<s3::BodyReader> reader, uint64_t piece_bytes)
+      : reader_(std::move(reader)), piece_(piece_bytes, '\0') {}
+
+  int status() const override { return 200; }
+  const Headers& headers() const override { return headers_; }
+  absl::StatusOr<absl::string_view> Read() override {
+    const absl::StatusOr<size_t> size = reader_->Read(absl::MakeSpan(piece_));
+    RETURN_IF_ERROR(SourceError(size.status()));
+    return absl::string_view(piece_).substr(0, *size);
+  }
+
+ private:
+  const std::unique_ptr<s3::BodyReader> reader_;
+  const Headers headers_;
+  std::string piece_;
+};
+
+absl::StatusOr<std::optional<s3::DataKey>> DataKeyOf(s3::KeyRingStore& ring,
+                                                     const v1::ObjectInfo& version) {
+  const absl::string_view text = s3::MetadataOf(version, s3::kEncryptionName);
+  if (text.empty()) return std::nullopt;
+  ASSIGN_OR_RETURN(const s3::crypto::Envelope envelope, s3::crypto::Envelope::Parse(text));
+  ASSIGN_OR_RETURN(const s3::crypto::Key outer, ring.FindKey(envelope.ring_key_id()));
+  const std::optional<s3::crypto::Key> key = envelope.Open(outer);
+  if (!key.has_value()) return absl::DataLossError("its data key is damaged");
+  return s3::DataKey{*key, /*is_customer=*/false, std::string(text)};
+}
+
+}  // namespace
+
+KeyRules RulesOfKey(const std::string& key, const s3::ReplicationTarget& target,
+                    const std::string& source_id, const RemoteTraits& remote) {
+  std::string name = key.substr(key.find('/') + 1);
+  KeyRules rules{.target = target.id,
+                 .since_unix_ms = target.since_unix_ms,
+                 .source_id = source_id,
+                 .remote_id = remote.bucket_id,
+                 .remote_versioned = remote.versioned,
+                 .deletions = SelectionOf(target.SelectDeletion(name)),
+                 .permanent_deletes = target.SendsPermanentDeletes(name)};
+  rules.describe = [&target, name = std::move(name)](const v1::ObjectInfo& object) {
+    SourceVersion version;
+    version.selection = SelectionOf(
+        target.SelectVersion(name, s3::DecodeTags(s3::MetadataOf(object, s3::kTaggingName))));
+    version.origin = s3::ReplicaOriginOf(object);
+    version.size_bytes = s3::PlainSizeOf(object);
+    version.etag = s3::EtagOf(object);
+    version.keeps_etag = s3::IsMd5Etag(version.etag) && IsSentWhole(object);
+    version.is_imported = !s3::MetadataOf(object, s3::importer::kOriginHeader).empty();
+    if (s3::IsEncrypted(object) &&
+        s3::crypto::Envelope::IsCustomer(s3::MetadataOf(object, s3::kEncryptionName))) {
+      version.obstacle = "it is encrypted with a customer's key (SSE-C), and cannot be read";
+    }
+    return version;
+  };
+  return rules;
+}
+
+absl::StatusOr<std::vector<v1::ObjectInfo>> ListSourceKey(client::Client& client,
+                                                          const std::string& key,
+                                                          client::Cancellation& cancel) {
+  std::vector<v1::ObjectInfo> entries;
+  // A key sorts before all others that start with it.
+  client::ListOptions list{.prefix = key, .start_after = "", .delimiter = "", .limit = 16};
+  for (std::optional<uint64_t> after;; list.limit = 1000) {
+    ASSIGN_OR_RETURN(client::ListResult page, client::Versions(client, &cancel).List(list, after));
+    const bool more = page.more && !page.objects.empty() && page.objects.back().key() == key;
+    for (v1::ObjectInfo& object : page.objects) {
+      if (object.key() == key) entries.push_back(std::move(object));
+    }
+    if (!more) break;
+    list.start_after = key;
+    after = entries.back().generation();
+  }
+  absl::c_reverse(entries);
+  return entries;
+}
+
+s3::importer::VersionLock LockOf(const v1::ObjectInfo& version) {
+  s3::importer::VersionLock lock;
+  lock.held = version.lock().legal_hold() == v1::LEGAL_HOLD_ON;
+  const v1::Retention& retention = version.lock().retention();
+  if (retention.mode() != v1::RETENTION_MODE_UNSPECIFIED) {
+    lock.SetRetention(std::string(s3::ModeText(retention.mode())),
+                      absl::FromUnixMillis(static_cast<int64_t>(retention.until_unix_ms())));
+  }
+  return lock;
+}
+
+Upload PlanUpload(const v1::ObjectInfo& version, bool to_ballast) {
+  Upload upload;
+  upload.attributes = AttributesOf(version, to_ballast);
+  upload.size_bytes = s3::PlainSizeOf(version);
+  upload.to_ballast = to_ballast;
+  // Other stores need Content-MD5 for a bucket with object lock.
+  upload.hashing = Upload::Hashing::kBeforeSending;
+  const std::string etag = s3::EtagOf(version);
+  bool keeps_parts = false;
+  if (IsSentWhole(version)) {
+    if (s3::IsMd5Etag(etag)) upload.etag = etag;
+  } else {
+    keeps_parts = PlanParts(version, upload);
+    const s3::importer::EtagForm form = s3::importer::ClassifyEtag(etag, upload.size_bytes, "");
+    if (to_ballast && keeps_parts && form.is_digest && form.parts == upload.parts.size()) {
+      upload.etag = etag;
+      upload.hashing = Upload::Hashing::kNone;
+    }
+  }
+  for (const auto& [name, value] : s3::ChecksumsOf(version)) {
+    const std::optional<s3::ChecksumKind> kind = s3::ChecksumKindOfHeader(name);
+    const bool is_composite = absl::StrContains(value, '-');
+    if (kind.has_value() &&
+        (is_composite ? keeps_parts : upload.parts.empty() || s3::IsCrc(*kind))) {
+      upload.checksum_kind = kind;
+      upload.checksum = value;
+    }
+  }
+  return upload;
+}
+
+absl::Status SourceError(const absl::Status& status) {
+  if (status.ok() || absl::IsCancelled(status)) return status;
+  const v1::Reason reason = ReasonOf(status);
+  return s3::importer::WithErrorCode(
+      absl::FailedPreconditionError(
+          absl::StrCat("cannot read it in the source: ", status.message())),
+      reason == v1::REASON_GENERATION_GONE || reason == v1::REASON_OBJECT_NOT_FOUND ? kGoneCode
+                                                                                    : "");
+}
+
+bool IsGoneFromSource(const absl::Status& status) {
+  return absl::IsFailedPrecondition(status) && s3::importer::ErrorCodeOf(status) == kGoneCode;
+}
+
+absl::StatusOr<std::unique_ptr<s3::importer::HttpResponse>> OpenSourceRange(
+    client::Client& client, s3::KeyRingStore& ring, const v1::ObjectInfo& version, uint64_t offset,
+    uint64_t size, uint64_t piece_bytes) {
+  const absl::StatusOr<std::optional<s3::DataKey>> key = DataKeyOf(ring, version);
+  // Not as it is, so that a missing key ring cannot pass for a deleted version.
+  if (!key.ok()) return SourceError(absl::InternalError(key.status().message()));
+  const bool whole = size == s3::PlainSizeOf(version);
+  auto reader = s3::OpenPlaintext(client, version, *key,
+                                  whole ? client::ByteRange{} : client::ByteRange{offset, size});
+  RETURN_IF_ERROR(SourceError(reader.status()));
+  return std::make_unique<SourceRange>(*std::move(reader),
+                                       std::clamp<uint64_t>(size, 1, piece_bytes));
+}
+
+}  // namespace ballast::replication

@@ -1,0 +1,233 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/replication/verify.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <deque>
+#include <iterator>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "client/client_parts.h"
+#include "client/object/versions.h"
+#include "common/base/status_macros.h"
+#include "common/types/error.h"
+#include "common/types/history.h"
+#include "gateway/replication/core/key_comparison.h"
+#include "gateway/replication/core/source_entry.h"
+#include "gateway/replication/remote_link.h"
+#include "gateway/replication/source_versions.h"
+#include "gateway/s3/model/destinations.h"
+#include "gateway/s3/model/object_facts.h"
+
+namespace ballast::replication {
+namespace {
+
+using Entries = std::vector<v1::ObjectInfo>;  // of one key, oldest first
+using Kind = KeyDifference::Kind;
+
+constexpr uint64_t kKeysPerReport = 1000;
+
+// The keys of a bucket, in order.
+class SourceKeys {
+ public:
+  SourceKeys(client::Client& client, const std::string& bucket, client::Cancellation& cancel)
+      : versions_(client, &cancel) {
+    list_.prefix = bucket + "/";
+  }
+
+  // Empty at the end.
+  absl::StatusOr<Entries> Next() {
+    while (more_ && (listed_.empty() || listed_.front().key() == listed_.back().key())) {
+      ASSIGN_OR_RETURN(client::ListResult page, versions_.List(list_, after_));
+      more_ = page.more && !page.objects.empty();
+      if (page.objects.empty()) break;
+      list_.start_after = page.objects.back().key();
+      after_ = page.objects.back().generation();
+      absl::c_move(page.objects, std::back_inserter(listed_));
+    }
+    Entries entries;
+    while (!listed_.empty() && (entries.empty() || listed_.front().key() == entries.back().key())) {
+      entries.push_back(std::move(listed_.front()));
+      listed_.pop_front();
+    }
+    absl::c_reverse(entries);
+    return entries;
+  }
+
+ private:
+  client::Versions versions_;
+  client::ListOptions list_;
+  std::optional<uint64_t> after_;
+  std::deque<v1::ObjectInfo> listed_;
+  bool more_ = true;
+};
+
+class Verification {
+ public:
+  Verification(client::Client& client, const std::string& bucket,
+               const s3::ReplicationTarget& target, const s3::Destination& destination, bool repair,
+               client::Cancellation& cancel)
+      : client_(client),
+        bucket_(bucket),
+        target_(target),
+        repair_(repair),
+        cancel_(cancel),
+        link_(destination, target.remote_bucket, BucketIdOf(client.cluster().cluster_id(), bucket),
+              cancel) {}
+
+  absl::Status Run(absl::FunctionRef<absl::Status(const VerifyProgress&)> report) {
+    ASSIGN_OR_RETURN(traits_, link_.ReadTraits());
+    SourceKeys source_keys(client_, bucket_, cancel_);
+    const auto remote_keys = link_.store().ListKeys(target_.remote_bucket, "", traits_.versioned);
+    ASSIGN_OR_RETURN(Entries source, source_keys.Next());
+    ASSIGN_OR_RETURN(std::optional<s3::importer::KeyHistory> remote, remote_keys->Next());
+    for (uint64_t count = 1; !source.empty() || remote.has_value(); ++count) {
+      if (cancel_.cancelled()) return absl::CancelledError("interrupted");
+      const std::string source_name =
+          source.empty() ? "" : source[0].key().substr(bucket_.size() + 1);
+      const bool in_source = !source.empty() && (!remote.has_value() || source_name <= remote->key);
+      const bool in_remote = remote.has_value() && (source.empty() || remote->key <= source_name);
+      RETURN_IF_ERROR(
+          CheckKey(in_source ? source_name : remote->key, in_source ? source : Entries(),
+                   in_remote ? RemoteEntriesOf(remote->history) : std::vector<RemoteEntry>()));
+      if (in_source) {
+        ASSIGN_OR_RETURN(source, source_keys.Next());
+      }
+      if (in_remote) {
+        ASSIGN_OR_RETURN(remote, remote_keys->Next());
+      }
+      if (count % kKeysPerReport != 0) continue;
+      RETURN_IF_ERROR(report(progress_));
+      progress_.differences.clear();
+    }
+    progress_.done = true;
+    return report(progress_);
+  }
+
+ private:
+  // An entry without a receipt may also be one that the masters do not want sent, such as an old one.
+  absl::StatusOr<bool> IsPending(const Entries& entries, const KeyRules& rules) {
+    for (const v1::ObjectInfo& object : entries) {
+      const SourceEntry entry(object, rules);
+      if (entry.receipt != nullptr || entry.version.selection == Selection::kSkip) continue;
+      if (entry.is_marker()) continue;
+      const auto now = client::Versions(client_, &cancel_).Stat(object.key(), object.version_id());
+      if (ReasonOf(now.status()) == v1::REASON_OBJECT_NOT_FOUND) return true;
+      RETURN_IF_ERROR(now.status());
+      if (now->replication_state() == v1::REPLICATION_STATE_PENDING ||
+          now->replication_state() == v1::REPLICATION_STATE_FAILED ||
+          SourceEntry(*now, rules).receipt != nullptr) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  // The two listings are of different times, and lack what only HEAD tells. Absent if the key is pending.
+  absl::StatusOr<std::optional<KeyDifference>> CompareAgain(const std::string& name,
+                                                            const KeyRules& rules) {
+    const std::string key = absl::StrCat(bucket_, "/", name);
+    ASSIGN_OR_RETURN(const Entries source, ListSourceKey(client_, key, cancel_));
+    ASSIGN_OR_RETURN(const bool pending, IsPending(source, rules));
+    if (pending) return std::nullopt;
+    std::vector<RemoteEntry> remote;
+    if (traits_.versioned) {
+      ASSIGN_OR_RETURN(remote, link_.List(traits_, name));
+    } else {
+      ASSIGN_OR_RETURN(const std::optional<RemoteEntry> current, link_.Head(traits_, name, ""));
+      if (current.has_value()) remote.push_back(*current);
+    }
+    for (RemoteEntry& entry : remote) {
+      const auto has_etag = [&](const v1::ObjectInfo& one) {
+        return s3::EtagOf(one) == entry.etag;
+      };
+      if (traits_.is_ballast() || entry.is_described || entry.is_marker ||
+          absl::c_any_of(source, has_etag)) {
+        continue;
+      }
+      ASSIGN_OR_RETURN(const auto described, link_.Head(traits_, name, entry.version_id));
+      entry.has_opaque_etag = described.has_value() && described->has_opaque_etag;
+    }
+    KeyDifference difference = CompareKey(source, remote, rules);
+    // A marker without a receipt is in flight, or was added by a lifecycle rule and is never sent.
+    if (difference.kind != Kind::kNone && !remote.empty() && remote.back().is_marker &&
+        difference.resend.empty() && !source.empty() && source.back().is_delete_marker() &&
+        SourceEntry(source.back(), rules).receipt == nullptr) {
+      return std::nullopt;
+    }
+    return difference;
+  }
+
+  absl::Status CheckKey(const std::string& name, const Entries& source,
+                        const std::vector<RemoteEntry>& remote) {
+    const auto selects = [&](const auto& rule) { return absl::StartsWith(name, rule.prefix); };
+    if (absl::c_none_of(target_.rules, selects)) return absl::OkStatus();
+    const std::string key = absl::StrCat(bucket_, "/", name);
+    const KeyRules rules = RulesOfKey(key, target_, link_.source_id(), traits_);
+    ASSIGN_OR_RETURN(const bool pending, IsPending(source, rules));
+    std::optional<KeyDifference> difference;
+    if (!pending) difference = CompareKey(source, remote, rules);
+    if (!pending && difference->kind != Kind::kNone && !source.empty()) {
+      ASSIGN_OR_RETURN(difference, CompareAgain(name, rules));
+    }
+    ++(difference.has_value() ? progress_.keys : progress_.pending_keys);
+    if (!difference.has_value() || difference->kind == Kind::kNone) return absl::OkStatus();
+    const bool missing = difference->kind == Kind::kMissing;
+    const bool extra = difference->kind == Kind::kExtra;
+    ++(missing ? progress_.missing_keys : extra ? progress_.extra_keys : progress_.different_keys);
+    progress_.differences.push_back({name,
+                                     missing ? "missing"
+                                     : extra ? "extra"
+                                             : "different",
+                                     difference->detail});
+    if (!repair_ || difference->resend.empty()) return absl::OkStatus();
+    RETURN_IF_ERROR(Resend(key, difference->resend));
+    ++progress_.repaired_keys;
+    return absl::OkStatus();
+  }
+
+  // The oldest first, because a worker may fetch the key between two calls.
+  absl::Status Resend(const std::string& key, const std::vector<uint64_t>& generations) {
+    ASSIGN_OR_RETURN(const ShardId shard, client_.metadata().ShardOfKey(key));
+    for (size_t next = 0; next < generations.size();) {
+      v1::AcknowledgePendingKeysRequest request;
+      request.set_target(target_.id);
+      v1::AcknowledgePendingKeysRequest::Key& one = *request.add_keys();
+      one.set_key(key);
+      const size_t end = std::min(next + kPendingEntriesMax, generations.size());
+      for (; next < end; ++next) one.add_resend(generations[next]);
+      RETURN_IF_ERROR(client_.metadata()
+                          .Ask<v1::AcknowledgePendingKeysResponse>(client::Target(shard), request,
+                                                                   {&cancel_, {}})
+                          .status());
+    }
+    return absl::OkStatus();
+  }
+
+  client::Client& client_;
+  const std::string& bucket_;
+  const s3::ReplicationTarget& target_;
+  const bool repair_;
+  client::Cancellation& cancel_;
+  RemoteLink link_;
+  RemoteTraits traits_;
+  VerifyProgress progress_;
+};
+
+}  // namespace
+
+absl::Status VerifyTarget(client::Client& client, const std::string& bucket,
+                          const s3::ReplicationTarget& target, bool repair,
+                          client::Cancellation& cancel,
+                          absl::FunctionRef<absl::Status(const VerifyProgress&)> report) {
+  ASSIGN_OR_RETURN(const s3::Destination destination,
+                   s3::Destinations(client).Open(target.destination));
+  return Verification(client, bucket, target, destination, repair, cancel).Run(report);
+}
+
+}  // namespace ballast::replication

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/replication/core/key_comparison.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <cstdint>
+
+#include "tests/unit/replication/key_fixture.h"
+
+namespace ballast::replication {
+namespace {
+
+class KeyComparisonTest : public KeyFixture {
+ protected:
+  using Kind = KeyDifference::Kind;
+
+  KeyDifference Compare() { return CompareKey(source_.entries, remote_.entries, rules_); }
+  void Repair() {
+    for (const uint64_t generation : Compare().resend) source_.Find(generation)->clear_receipts();
+    Settle();
+  }
+};
+INSTANTIATE_TEST_SUITE_P(BallastOrNot, KeyComparisonTest, testing::Bool());
+
+TEST_P(KeyComparisonTest, MissingNewestEntriesAreSentAgainInOrder) {
+  Put(1);
+  Put(2);
+  Delete();
+  Settle();
+  EXPECT_EQ(Compare().kind, Kind::kNone);
+  remote_.entries.resize(1);
+  EXPECT_EQ(Compare().kind, Kind::kMissing);
+  Repair();
+  EXPECT_EQ(RemoteHistory(), "1 2 x");
+  EXPECT_EQ(Compare().kind, Kind::kNone);
+}
+
+TEST_P(KeyComparisonTest, AMissingOlderVersionIsOnlyReported) {
+  Put(1);
+  Put(2);
+  Settle();
+  remote_.entries.erase(remote_.entries.begin());
+  EXPECT_THAT(Compare().detail, testing::HasSubstr("cannot be inserted"));
+  EXPECT_TRUE(Compare().resend.empty());
+}
+
+TEST_P(KeyComparisonTest, WhatOnlyTheDestinationHasIsNeverRepaired) {
+  const uint64_t first = Put(1);
+  Put(2);
+  Settle();
+  source_.Remove(first);
+  Settle();
+  EXPECT_EQ(Compare().kind, Kind::kNone);
+  remote_.AddForeign();
+  EXPECT_EQ(Compare().kind, Kind::kExtra);
+  EXPECT_TRUE(Compare().resend.empty());
+  source_.entries.clear();
+  EXPECT_EQ(Compare().kind, Kind::kExtra);
+}
+
+TEST_P(KeyComparisonTest, ADestinationWithoutVersioningNeedsOnlyTheNewestVersion) {
+  remote_.versioned = false;
+  Put(1);
+  Put(2);
+  Delete();
+  Settle();
+  EXPECT_EQ(Compare().kind, Kind::kNone);
+  remote_.entries.back().etag = "damaged";
+  EXPECT_EQ(Compare().kind, Kind::kDifferent);
+  Repair();
+  EXPECT_EQ(RemoteHistory(), "2");
+}
+
+}  // namespace
+}  // namespace ballast::replication
