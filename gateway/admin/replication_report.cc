@@ -75,6 +75,12 @@ client::Findings ReplicationFindings(const api::ReplicationStatus& status) {
                                          client::Quantity(status.failing_keys(), "key", "keys")),
                             remedy));
   }
+  for (const api::SettingsProgress& settings : status.settings()) {
+    if (settings.state() != "failing") continue;
+    findings.push_back(
+        client::MakeFinding(Finding::CODE_REPLICATION_FAILING, Finding::SEVERITY_WARNING, {},
+                            absl::StrCat("replication of ", ProgressText(settings)), remedy));
+  }
   if (!first.empty()) {
     findings.push_back(
         client::MakeFinding(Finding::CODE_REPLICATION_BEHIND, Finding::SEVERITY_NOTICE, {},
@@ -93,6 +99,14 @@ std::string ProgressText(const api::ReplicationStatus& status) {
   if (status.targets().empty()) return "no bucket is replicated";
   return absl::StrCat(client::Quantity(status.targets_size(), "target", "targets"), ": ",
                       DescribeProgress(status));
+}
+
+std::string ProgressText(const api::SettingsProgress& settings) {
+  return absl::StrCat("keys and settings -> ", settings.destination(), ": ",
+                      settings.state() == "unsupported"
+                          ? "not sent, because it has no admin API of Ballast"
+                          : settings.state(),
+                      settings.error().empty() ? "" : ": ", settings.error());
 }
 
 void AddReplicationStatus(const api::ReplicationStatus& replication,

@@ -26,6 +26,9 @@ std::string ProgressText(const api::ReplicationProgress& target);
 // The same for all targets.
 std::string ProgressText(const api::ReplicationStatus& status);
 
+// "keys and settings -> offsite: failing: REASON".
+std::string ProgressText(const api::SettingsProgress& settings);
+
 // Adds `replication` and its findings to the status of the store.
 void AddReplicationStatus(const api::ReplicationStatus& replication,
                           api::GetStatusResponse& status);

@@ -2509,6 +2509,8 @@ export interface ReplicationStatus {
   pending_bytes: number;
   failing_keys: number;
   warnings: string[];
+  /** one for each rule for all buckets, unless a bucket was selected */
+  settings: SettingsProgress[];
 }
 
 /** A bucket's binding to a bucket of a destination, with its rules. */
@@ -2816,6 +2818,17 @@ export interface Settings {
   scrub_days: number;
   /** By bucket, the store's first; at most 1000. Empty until one is set, and never again afterwards. */
   protections: Protection[];
+}
+
+/** At the source: the state of the identities and bucket settings at one destination. */
+export interface SettingsProgress {
+  destination: string;
+  /** "complete", "pending", "failing", or "unsupported" if it is not a Ballast */
+  state: string;
+  /** of the last attempt */
+  error: string;
+  /** about entries that were left out */
+  warnings: string[];
 }
 
 export interface ShardChange {

@@ -18,6 +18,7 @@
 #include "common/env/clock.h"
 #include "gateway/admin/methods/call.h"
 #include "gateway/admin/methods/destinations.h"
+#include "gateway/admin/standby/progress.h"
 #include "gateway/replication/progress.h"
 #include "gateway/replication/remote_bucket.h"
 #include "gateway/transfer/remote_store.h"
@@ -90,6 +91,9 @@ absl::StatusOr<api::ReplicationStatus> GetReplication(Call& call,
                    FindActiveTargets(call, request.bucket(), request.destination()));
   ASSIGN_OR_RETURN(api::ReplicationStatus status,
                    s3::MeasureProgress(call.client, found, &call.cancel));
+  if (request.bucket().empty()) {
+    RETURN_IF_ERROR(standby::AddProgress(call.client, request.destination(), 0, status).status());
+  }
   if (!request.with_errors()) return status;
   std::map<std::string, absl::Status> by_destination;
   for (int i = 0; i < status.targets_size(); ++i) {
@@ -120,7 +124,6 @@ absl::StatusOr<api::WaitForReplicationResponse> WaitForReplication(
       RealClock().SteadyNow() + std::min(absl::Milliseconds(request.wait_ms()), call.timeout / 2);
   ASSIGN_OR_RETURN(const s3::BoundTargets found,
                    FindActiveTargets(call, request.bucket(), request.destination()));
-  if (found.targets.empty()) return NoActiveRule();
   api::WaitForReplicationResponse response;
   response.set_unix_ms(request.unix_ms());
   if (request.unix_ms() == 0) {
@@ -130,8 +133,16 @@ absl::StatusOr<api::WaitForReplicationResponse> WaitForReplication(
   do {
     ASSIGN_OR_RETURN(*response.mutable_status(),
                      s3::MeasureProgress(call.client, found, &call.cancel));
-    response.set_complete(response.status().has_complete_unix_ms() &&
-                          response.status().complete_unix_ms() >= response.unix_ms());
+    api::ReplicationStatus& status = *response.mutable_status();
+    bool has_settings = true;
+    if (request.bucket().empty()) {
+      ASSIGN_OR_RETURN(has_settings, standby::AddProgress(call.client, request.destination(),
+                                                          response.unix_ms(), status));
+    }
+    if (found.targets.empty() && status.settings().empty()) return NoActiveRule();
+    response.set_complete(has_settings && (found.targets.empty() ||
+                                           (status.has_complete_unix_ms() &&
+                                            status.complete_unix_ms() >= response.unix_ms())));
   } while (!response.complete() && RealClock().SteadyNow() < deadline &&
            !call.cancel.WaitFor(kProgressPoll));
   return response;

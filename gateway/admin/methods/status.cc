@@ -25,6 +25,7 @@
 #include "gateway/admin/message_json.h"
 #include "gateway/admin/methods/snapshots.h"
 #include "gateway/admin/replication_report.h"
+#include "gateway/admin/standby/progress.h"
 #include "gateway/admin/views.h"
 #include "gateway/replication/progress.h"
 #include "gateway/s3/model/buckets.h"
@@ -79,8 +80,11 @@ absl::StatusOr<api::GetStatusResponse> GetStatus(Call& call, const api::GetStatu
     AddSnapshotStatus(call, *buckets, response).IgnoreError();
   }
   // The health of the store is reported whether or not this succeeds.
-  const auto replication = s3::MeasureAllProgress(call.client, &call.cancel);
-  if (replication.ok() && replication->has_value()) AddReplicationStatus(**replication, response);
+  auto replication = s3::MeasureAllProgress(call.client, &call.cancel);
+  if (replication.ok() && replication->has_value()) {
+    standby::AddProgress(call.client, "", 0, **replication).IgnoreError();
+    AddReplicationStatus(**replication, response);
+  }
   return response;
 }
 

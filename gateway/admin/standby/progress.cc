@@ -6,6 +6,7 @@
 #include "absl/strings/string_view.h"
 #include "client/admin/records.h"
 #include "client/public/operations.h"
+#include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/types/reserved_keys.h"
 #include "gateway/admin/standby/lease.h"
@@ -61,35 +62,32 @@ absl::StatusOr<std::string> DigestSettings(client::Client& client, client::Cance
   return absl::BytesToHexString(digest);
 }
 
-absl::StatusOr<std::vector<api::SettingsProgress>> ReadProgress(client::Client& client,
-                                                                const std::string& destination,
-                                                                uint64_t unix_ms) {
+absl::StatusOr<bool> AddProgress(client::Client& client, const std::string& destination,
+                                 uint64_t unix_ms, api::ReplicationStatus& status) {
   ASSIGN_OR_RETURN(const std::vector<s3::StoreRule> rules, s3::LoadStoreRules(client));
-  std::vector<api::SettingsProgress> all;
+  bool is_done = true;
   std::string digest;
   for (const s3::StoreRule& rule : rules) {
     if (!destination.empty() && rule.destination != destination) continue;
-    if (all.empty()) {
+    if (status.settings().empty()) {
       ASSIGN_OR_RETURN(digest, DigestSettings(client));
     }
     Lease record(client, kTransferDirectory, rule.destination);
     RETURN_IF_ERROR(record.Read());
     const Transfer transfer = DecodeTransfer(record.content(), rule.id);
-    api::SettingsProgress& progress = all.emplace_back();
+    api::SettingsProgress& progress = *status.add_settings();
     progress.set_destination(rule.destination);
     if (transfer.digest == digest || (unix_ms != 0 && transfer.read_unix_ms > unix_ms)) {
       progress.set_state(transfer.unsupported ? "unsupported" : "complete");
     } else {
       progress.set_state(transfer.error.empty() ? "pending" : "failing");
-      progress.set_error(transfer.error);
+      progress.set_error(PrintableText(transfer.error));
+      is_done = false;
     }
-    progress.mutable_warnings()->Add(transfer.warnings.begin(), transfer.warnings.end());
+    for (const std::string& warning : transfer.warnings)
+      progress.add_warnings(PrintableText(warning));
   }
-  return all;
-}
-
-bool IsDone(const api::SettingsProgress& progress) {
-  return progress.state() == "complete" || progress.state() == "unsupported";
+  return is_done;
 }
 
 }  // namespace ballast::admin::standby

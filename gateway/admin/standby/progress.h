@@ -9,7 +9,7 @@
 #include "absl/status/statusor.h"
 #include "client/public/client.h"
 #include "gateway/admin/contract.h"
-#include "protos/admin_standby.pb.h"
+#include "protos/admin_replication.pb.h"
 
 // What a source records about the settings that it has sent (docs/internals/formats/standby_records.md).
 
@@ -35,13 +35,9 @@ Transfer DecodeTransfer(const nlohmann::json& record, uint64_t rule);
 absl::StatusOr<std::string> DigestSettings(client::Client& client,
                                            client::Cancellation* cancel = nullptr);
 
-// One for each rule for all buckets, or only for `destination` if that is not empty. With `unix_ms`, changes after that
-// time need not have arrived.
-absl::StatusOr<std::vector<api::SettingsProgress>> ReadProgress(client::Client& client,
-                                                                const std::string& destination,
-                                                                uint64_t unix_ms = 0);
-
-// Whether nothing remains to be sent.
-bool IsDone(const api::SettingsProgress& progress);
+// Sets `status.settings`, for all destinations or only the named one. With `unix_ms`, changes after that time need not have
+// arrived. Returns whether nothing remains to be sent.
+absl::StatusOr<bool> AddProgress(client::Client& client, const std::string& destination,
+                                 uint64_t unix_ms, api::ReplicationStatus& status);
 
 }  // namespace ballast::admin::standby

@@ -18,6 +18,7 @@
 #include "gateway/admin/methods/identity_transfer.h"
 #include "gateway/admin/standby/bucket_settings.h"
 #include "gateway/admin/standby/pages.h"
+#include "gateway/replication/remote_bucket.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/destinations.h"
 #include "gateway/s3/model/replication_rules.h"
@@ -108,14 +109,7 @@ absl::StatusOr<TransferResult> TransferSettings(client::Client& client,
                                                 absl::FunctionRef<absl::Status()> go_on) {
   ASSIGN_OR_RETURN(const s3::Destination destination,
                    s3::Destinations(client).Open(destination_name));
-  s3::importer::RemoteStore store({.name = "destination",
-                                   .url = destination.url,
-                                   .region = destination.region,
-                                   .key_id = destination.key_id,
-                                   .secret = destination.secret,
-                                   .session_token = "",
-                                   .ca_file = ""},
-                                  /*retries=*/0, cancel);
+  s3::importer::RemoteStore store(s3::StoreOptionsOf(destination), /*retries=*/0, cancel);
   // Another kind of store must not see a secret.
   ASSIGN_OR_RETURN(const auto probe, Post(store, {}));
   if (!probe.has_value()) return TransferResult{.unsupported = true};

@@ -103,6 +103,11 @@ std::string ReplicationStatusText(const api::ReplicationStatus& status) {
                       "\n");
     }
   }
+  for (const api::SettingsProgress& settings : status.settings()) {
+    absl::StrAppend(&text, admin::ProgressText(settings), "\n");
+    for (const std::string& warning : settings.warnings())
+      absl::StrAppend(&text, "  warning  ", warning, "\n");
+  }
   if (status.targets_size() != 1) absl::StrAppend(&text, admin::ProgressText(status), "\n");
   return text;
 }
@@ -181,7 +186,10 @@ absl::Status RunReplicateWait(client::Command& command, const ReplicateFlags& fl
                        "not everything has arrived within --limit; see 'ballast replicate status'");
     }
     request.set_unix_ms(response.unix_ms());
-    const std::string progress = admin::ProgressText(response.status());
+    std::string progress = admin::ProgressText(response.status());
+    for (const api::SettingsProgress& settings : response.status().settings()) {
+      absl::StrAppend(&progress, "; ", admin::ProgressText(settings));
+    }
     if (std::exchange(noted, progress) != progress && !command.options.quiet &&
         !command.options.json) {
       client::Note("waiting: " + progress);

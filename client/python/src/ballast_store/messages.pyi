@@ -1899,7 +1899,8 @@ class ReplicationStatus(_Message):
     pending_bytes: int
     failing_keys: int
     warnings: Sequence[str]
-    def __init__(self, *, targets: Sequence[ReplicationProgress | dict[str, Any]] | None = ..., unix_ms: int | None = ..., complete_unix_ms: int | None = ..., pending_keys: int | None = ..., pending_bytes: int | None = ..., failing_keys: int | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
+    settings: Sequence[SettingsProgress]
+    def __init__(self, *, targets: Sequence[ReplicationProgress | dict[str, Any]] | None = ..., unix_ms: int | None = ..., complete_unix_ms: int | None = ..., pending_keys: int | None = ..., pending_bytes: int | None = ..., failing_keys: int | None = ..., warnings: Sequence[str] | None = ..., settings: Sequence[SettingsProgress | dict[str, Any]] | None = ...) -> None: ...
 
 class ReplicationTarget(_Message):
     class Rule(_Message):
@@ -2045,6 +2046,13 @@ class SetUndoWindowRequest(_Message):
     window_ms: int
     window: str
     def __init__(self, *, bucket: str | None = ..., window_ms: int | None = ..., window: str | None = ...) -> None: ...
+
+class SettingsProgress(_Message):
+    destination: str
+    state: str
+    error: str
+    warnings: Sequence[str]
+    def __init__(self, *, destination: str | None = ..., state: str | None = ..., error: str | None = ..., warnings: Sequence[str] | None = ...) -> None: ...
 
 class ShardChange(_Message):
     config_version: int
