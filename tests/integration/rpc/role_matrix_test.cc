@@ -40,7 +40,7 @@ const std::string kClient = kWithoutCertificate + R"(
     CommitObject CountCopies DeleteObject FinishPart GetChunks GetGroupStatus GetMaintenance
     GetObject ListMigrations ListObjects ListParts ListServers ListUploads OpenSessions PutInline
     ReclaimSpace ReportBadReplica SealChunks SetReplication StatObject UpdateMetadata
-    GetUsage ListVersions
+    GetUsage ListVersions GetHistory GetReplicationBacklog
   Pools: GetPool ListPools Route WatchPool
   ShardControl: GetCluster GetControllerStatus Query Watch
 )";
@@ -48,6 +48,7 @@ const std::string kNodeAndAdministrator = kClient + R"(
   Cluster: GetSealingKey GetTrust ListNodes SetNodeState UpdateNode
   Master: CheckRemoval Explain Fsck ListCopies PlanRebalance RaiseWriteEpoch SetBucketRules
     SetObjectLock AcknowledgeEvents FetchEvents GetEventBacklog
+    ListDeleted RestoreDeleted FetchPendingKeys AcknowledgePendingKeys
   Membership: ChangeMembers GetMembers
   ShardControl: Join SetServerState UpdateSettings
 )";

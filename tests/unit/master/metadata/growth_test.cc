@@ -35,7 +35,7 @@ TEST(GrowthTest, OnlyNewValuesWritesAndChunksGrow) {
   EXPECT_THAT(growing,
               ::testing::ElementsAre("put_inline", "begin_write", "allocate_chunks", "begin_upload",
                                      "update_metadata", "reserve_handles", "receive_shard"));
-  EXPECT_EQ(operations->field_count(), 39) << "a new operation: may it grow the state?";
+  EXPECT_EQ(operations->field_count(), 43) << "a new operation: may it grow the state?";
 }
 
 }  // namespace
