@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 ballast_test(replication_core_test LABEL unit
-  SOURCES key_comparison_test.cc key_delivery_test.cc pacing_test.cc
+  SOURCES key_delivery_test.cc pacing_test.cc
+  ALONE key_comparison_test.cc
   DEPS replication_core)

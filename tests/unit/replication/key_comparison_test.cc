@@ -21,7 +21,7 @@ class KeyComparisonTest : public KeyFixture {
     Settle();
   }
 };
-INSTANTIATE_TEST_SUITE_P(BallastOrNot, KeyComparisonTest, testing::Bool());
+INSTANTIATE_TEST_SUITE_P(Destinations, KeyComparisonTest, testing::Bool());
 
 TEST_P(KeyComparisonTest, MissingNewestEntriesAreSentAgainInOrder) {
   Put(1);

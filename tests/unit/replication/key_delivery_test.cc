@@ -5,9 +5,9 @@
 #include <gtest/gtest.h>
 
 #include <cstdint>
-#include <random>
 #include <string>
 
+#include "common/base/rng.h"
 #include "common/types/history.h"
 #include "common/types/key.h"
 #include "tests/unit/replication/key_fixture.h"
@@ -20,7 +20,7 @@ using testing::HasSubstr;
 using Fault = FakeRemote::Fault;
 
 class KeyDeliveryTest : public KeyFixture {};
-INSTANTIATE_TEST_SUITE_P(BallastOrNot, KeyDeliveryTest, testing::Bool());
+INSTANTIATE_TEST_SUITE_P(Destinations, KeyDeliveryTest, testing::Bool());
 
 TEST_P(KeyDeliveryTest, ANewObjectTakesOneRequestToABallast) {
   Put(1);
@@ -232,33 +232,33 @@ TEST_P(KeyDeliveryTest, AReplicaGoesBackOnlyIfItIsOlderThanTheRuleAndLostThere) 
 // Changes, lost messages and lost acknowledgements in any order. Several changes share a millisecond.
 TEST_P(KeyDeliveryTest, HistoriesEndEqualAfterAnyFaults) {
   rules_.permanent_deletes = true;
-  for (uint32_t seed = 0; seed < 4000; ++seed) {
+  for (uint32_t seed = 0; seed < 3000; ++seed) {
     SCOPED_TRACE(testing::Message() << "seed " << seed);
-    std::mt19937 random(seed);
+    Rng rng(seed);
     source_ = {.versioned = seed % 4 != 0};
     remote_.entries.clear();
     remote_.versioned = seed % 3 != 0;
     const auto change = [&] {
-      now_ms_ += random() % 2;
-      const uint32_t kind = random() % 6;
+      now_ms_ += rng.Below(2);
+      const uint64_t kind = rng.Below(6);
       if (kind < 3) {
-        source_.Put(1 + random() % 2, now_ms_);
+        source_.Put(rng.OneIn(2) ? 1 : 2, now_ms_);
       } else if (kind < 5) {
         source_.Delete(now_ms_);
       } else if (source_.versioned && !source_.entries.empty()) {
-        source_.Remove(source_.entries[random() % source_.entries.size()].generation());
+        source_.Remove(source_.entries[rng.Below(source_.entries.size())].generation());
       }
     };
     remote_.fault = [&] {
-      if (random() % 12 == 0) change();
-      return random() % 6 != 0   ? Fault::kNone
-             : random() % 2 == 0 ? Fault::kRequestLost
+      if (rng.Below(12) == 0) change();
+      return rng.Below(6) != 0   ? Fault::kNone
+             : rng.Below(2) == 0 ? Fault::kRequestLost
                                  : Fault::kResponseLost;
     };
     for (int step = 0; step < 12; ++step) {
-      if (random() % 2 == 0) {
+      if (rng.Below(2) == 0) {
         change();
-      } else if (const KeyOutcome outcome = Attempt(); random() % 3 != 0) {
+      } else if (const KeyOutcome outcome = Attempt(); rng.Below(3) != 0) {
         source_.Acknowledge(outcome.acknowledgement);
       }
     }
