@@ -94,6 +94,7 @@ nav:
           - internals/protocols/events.md
           - internals/protocols/history.md
           - internals/protocols/replication.md
+          - internals/protocols/delivery.md
           - internals/protocols/stripes.md
           - internals/protocols/moves.md
           - internals/protocols/healing.md

@@ -75,6 +75,7 @@ Headers AttributesOf(const v1::ObjectInfo& version, bool to_ballast) {
   LockOf(version).AddTo(headers);
   if (!to_ballast) {
     headers.erase(s3::importer::kOriginHeader);
+    headers.try_emplace("content-type", "binary/octet-stream");  // stores differ in their default
     return headers;
   }
   if (s3::IsPrivate(version)) headers[s3::kAclName] = s3::kPrivate;
