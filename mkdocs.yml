@@ -36,6 +36,7 @@ nav:
       - s3/minio_admin.md
       - s3/encryption.md
       - s3/notifications.md
+      - s3/replication.md
       - s3/websites.md
   - Operations:
       - operations/README.md
@@ -48,6 +49,7 @@ nav:
       - operations/host.md
       - operations/undo.md
       - operations/backup.md
+      - operations/replication.md
       - operations/upgrading.md
       - Storage:
           - operations/disks.md
@@ -118,6 +120,7 @@ nav:
           - internals/formats/mirror.md
           - internals/formats/openid.md
           - internals/formats/raft_storage.md
+          - internals/formats/replication_records.md
           - internals/formats/security_directory.md
           - internals/formats/start_records.md
           - internals/formats/stripe.md

@@ -127,6 +127,23 @@ groups:
           summary: Writes are refused, because a webhook does not accept its notifications
           action: Run `ballast webhook list`. Repair the receiver, or replace or remove the webhook.
 
+      # Every endpoint exports the same figures, so the newest of them counts.
+      - alert: BallastReplicationBehind
+        expr: time() - max by (job, bucket, destination, remote_bucket) (ballast_replication_complete_timestamp_seconds) > 900
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The copy of {{ $labels.bucket }} at {{ $labels.destination }} is {{ $value | humanizeDuration }} behind"
+          action: Run 'ballast replicate status', which names the error of the destination and the failing keys.
+
+      - alert: BallastReplicationIncomplete
+        expr: min by (job, bucket, destination, remote_bucket) (ballast_replication_first_copy) == 1
+        for: 24h
+        labels: {severity: warning}
+        annotations:
+          summary: "The first copy of {{ $labels.bucket }} to {{ $labels.destination }} is not complete after a day"
+          action: Run 'ballast replicate status', and check that the number of pending keys falls.
+
       - alert: BallastS3Errors
         expr: >
           sum by (job) (rate(ballast_s3_requests_total{operation!="Health", code=~"5..", code!="501"}[5m]))

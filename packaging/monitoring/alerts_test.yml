@@ -320,6 +320,39 @@ tests:
               action: Run `ballast webhook list`. Repair the receiver, or replace or remove the webhook.
       - {alertname: BallastEventQueueFull, eval_time: 5m, exp_alerts: []}
 
+  - name: a copy that falls behind, while one endpoint has old figures throughout
+    interval: 1m
+    input_series:
+      - series: 'ballast_replication_complete_timestamp_seconds{job="ballast", instance="a", bucket="photos", destination="offsite", remote_bucket="copy"}'
+        values: 0+60x20 1200x19 2460
+      - series: 'ballast_replication_complete_timestamp_seconds{job="ballast", instance="b", bucket="photos", destination="offsite", remote_bucket="copy"}'
+        values: 0x41
+    alert_rule_test:
+      - {alertname: BallastReplicationBehind, eval_time: 35m, exp_alerts: []}
+      - alertname: BallastReplicationBehind
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ballast, bucket: photos, destination: offsite, remote_bucket: copy}
+            exp_annotations:
+              summary: The copy of photos at offsite is 20m 0s behind
+              action: Run 'ballast replicate status', which names the error of the destination and the failing keys.
+      - {alertname: BallastReplicationBehind, eval_time: 41m, exp_alerts: []}
+
+  - name: a first copy that does not end
+    interval: 4m
+    input_series:
+      - series: 'ballast_replication_first_copy{job="ballast", instance="a", bucket="photos", destination="offsite", remote_bucket="copy"}'
+        values: 1x380
+    alert_rule_test:
+      - {alertname: BallastReplicationIncomplete, eval_time: 23h, exp_alerts: []}
+      - alertname: BallastReplicationIncomplete
+        eval_time: 25h
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ballast, bucket: photos, destination: offsite, remote_bucket: copy}
+            exp_annotations:
+              summary: The first copy of photos to offsite is not complete after a day
+              action: Run 'ballast replicate status', and check that the number of pending keys falls.
+
   - name: a check that keeps failing
     interval: 1m
     input_series:

@@ -37,7 +37,11 @@ class BallastdMetricsTest(DiskCase):
         self.serve([self.scratch / "plain", odd])
         self.store_files(self.client)
         self.call("ballast", "secure")
+        (self.scratch / "secret").write_text(SECRET)
+        self.call("ballast", "destination", "add", "here", self.url, "--key", KEY, "--secret-file", "secret")
+        self.call("ballast", "replicate", "add", "files", "here/copy")
         scrape = self.until(lambda scrape: scrape.values(EXPIRY) and scrape.values("ballast_health_usable_bytes") and
+                            scrape.values("ballast_replication_complete_timestamp_seconds", bucket="files") and
                             set(scrape.values("ballast_collector_success")) == {1})
         self.maxDiff = None
         self.assertEqual(scrape.metrics(), documented())

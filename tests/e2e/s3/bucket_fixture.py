@@ -11,6 +11,7 @@ from xml.etree import ElementTree
 
 from botocore_model import FUTURE, ModelClient
 from cluster_case import CALL_SECONDS, poll_until
+from mock_destination import MockDestination
 from raw_client import RawClient, Response
 from s3_case import S3Case
 
@@ -22,8 +23,9 @@ OLD_CONTENT = b"the noncurrent version"
 RETENTION = {"Mode": "GOVERNANCE", "RetainUntilDate": FUTURE.replace(year=2090)}
 DEFAULT_ENCRYPTION = {"Rules": [{"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "AES256"}}]}
 SETTINGS = ["acl", "cors", "lifecycle", "tagging", "versioning", "object-lock", "encryption", "policy",
-            "ownershipControls", "publicAccessBlock", "notification", "website"]
+            "ownershipControls", "publicAccessBlock", "notification", "replication", "website"]
 WEBHOOK = "arn:minio:sqs::unused:webhook"
+TARGET = "arn:aws:s3:::copy"
 _COMMON_SETTINGS = {
     "cors": ("PutBucketCors", {"CORSConfiguration": {"CORSRules": [
         {"AllowedOrigins": ["https://old.example"], "AllowedMethods": ["GET"]}]}}),
@@ -201,7 +203,7 @@ class BucketFixture:
         """By sub-resource, the call that restores each setting other than the ACL."""
         return {**_COMMON_SETTINGS, "encryption": ("DeleteBucketEncryption", {}), "policy": ("DeleteBucketPolicy", {}),
                 "ownershipControls": ("DeleteBucketOwnershipControls", {}),
-                "publicAccessBlock": ("DeletePublicAccessBlock", {}),
+                "publicAccessBlock": ("DeletePublicAccessBlock", {}), "replication": ("DeleteBucketReplication", {}),
                 "notification": ("PutBucketNotificationConfiguration", {"NotificationConfiguration": {}})}
 
     def _delete_versions(self, bucket, key=None):
@@ -270,7 +272,7 @@ class BucketFixture:
 
 
 class ProtectedFixture(BucketFixture):
-    """The bucket also has versioning, object lock, a policy, ownership controls and a public access block.
+    """The bucket also has versioning, object lock, a policy, ownership controls, a public access block and TARGET.
 
     The current version of "k", `current_id`, has RETENTION. Its noncurrent version, `old_id`, has no lock.
     """
@@ -278,7 +280,26 @@ class ProtectedFixture(BucketFixture):
     def __init__(self, raw_client, name, encrypted=False):
         """`encrypted` adds default encryption, which takes a second to set."""
         self._encrypted = encrypted
+        self._destination = MockDestination()
         super().__init__(raw_client, name)
+
+    def close(self):
+        super().close()
+        self._admin("RemoveDestination", name=self.name)
+        self._destination.close()
+
+    def _admin(self, method, **request):
+        response = self._raw.send("POST", f"/.ballast/admin/v1/{method}", body=json.dumps(request))
+        if response.status != 200 and b"already exists" not in response.body:
+            raise AssertionError(f"{method}: {response.status} {response.body}")
+
+    def _call(self, operation, **parameters):
+        output = super()._call(operation, **parameters)
+        if operation == "CreateBucket" and parameters["Bucket"] == self.name:
+            self._admin("AddDestination", name=self.name, settings={
+                "url": self._destination.url, "access_key_id": "key", "secret_access_key": "secret"})
+            self._admin("AddReplication", bucket=self.name, destination=self.name, remote_bucket="copy", bind_only=True)
+        return output
 
     def snapshot(self, settings=True):
         """Adds "versions KEY", and "old k" for the tags, the ACL and the lock of `old_id`."""

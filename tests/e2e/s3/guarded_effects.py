@@ -14,7 +14,7 @@ SETTING_ACTIONS = {
     "tagging": "PutBucketTagging", "versioning": "PutBucketVersioning", "encryption": "PutEncryptionConfiguration",
     "object-lock": "PutBucketObjectLockConfiguration", "policy": "PutBucketPolicy", "website": "PutBucketWebsite",
     "ownershipControls": "PutBucketOwnershipControls", "publicAccessBlock": "PutBucketPublicAccessBlock",
-    "notification": "PutBucketNotification"}
+    "notification": "PutBucketNotification", "replication": "PutReplicationConfiguration"}
 REMOVAL_ACTIONS = {"policy": "DeleteBucketPolicy", "website": "DeleteBucketWebsite", "cors": "DeleteBucketCors"}
 # Subresources of a new bucket, and what shows that one is set.
 NEW_BUCKET_SETTINGS = {"acl": b"<URI>", "tagging": b"<Tag>", "versioning": b"<Status>",

@@ -48,7 +48,7 @@ CHANGES = {
     **{("DELETE", "empty bucket", setting): {} for setting in ("cors", "lifecycle", "tagging", "website")},
     **{("PUT", "bucket", setting): {setting: text} for setting, text in ACCESS_SETTINGS.items()},
     **{("DELETE", bucket, setting): {} for bucket in ("bucket", "empty bucket")
-       for setting in (*ACCESS_SETTINGS, "encryption")},
+       for setting in (*ACCESS_SETTINGS, "encryption", "replication")},
     ("PUT", "bucket", "encryption"): {"encryption": "AES256"},
     ("PUT", "bucket", "versioning"): {"versioning": "Enabled"},
     ("POST", "bucket", ""): OBJECT_REPLACED,

@@ -9,7 +9,8 @@ import member_probes as probes
 import version_probes as versions
 from access_probes import ALL_USERS, AUTHENTICATED, FRIEND, OWNER, STRANGER, grants, refused_acl
 from botocore_model import FUTURE
-from bucket_fixture import DEFAULT_ENCRYPTION, KEYS, OBJECTS, OLD_CONTENT, PARTS, RETENTION, WEBHOOK, policy_text
+from bucket_fixture import (DEFAULT_ENCRYPTION, KEYS, OBJECTS, OLD_CONTENT, PARTS, RETENTION, TARGET, WEBHOOK,
+                            policy_text)
 from member_probes import (ALGORITHMS, changes, checked, etag, expires, harmless, leaves, modified, preflight, refused,
                            selects, shows, stored_header)
 from version_probes import current_id, old_id
@@ -27,7 +28,8 @@ NOT_SET = {
 # Operations whose valid request needs a ProtectedFixture.
 NEED_PROTECTION = {*"""
     PutObjectLockConfiguration GetObjectRetention PutObjectRetention GetObjectLegalHold PutObjectLegalHold
-    GetBucketPolicyStatus DeleteBucketPolicy DeleteBucketOwnershipControls DeletePublicAccessBlock""".split()}
+    GetBucketPolicyStatus DeleteBucketPolicy DeleteBucketOwnershipControls DeletePublicAccessBlock
+    PutBucketReplication DeleteBucketReplication""".split()}
 IMPLEMENTED = {*NOT_SET, *NEED_PROTECTION, *"""
     ListBuckets CreateBucket HeadBucket DeleteBucket GetBucketLocation GetBucketAcl PutBucketAcl GetBucketCors
     PutBucketCors DeleteBucketCors GetBucketTagging PutBucketTagging DeleteBucketTagging GetBucketLifecycle
@@ -46,6 +48,8 @@ FUTURE_TEXT = "Fri, 01 Jan 2100 00:00:00 GMT"
 OWNER_GRANT = {"Grantee": {"Type": "CanonicalUser", "ID": OWNER}, "Permission": "FULL_CONTROL"}
 RULE = {"ID": "new", "Status": "Enabled", "Expiration": {"Date": FUTURE}}
 ROUTED_SITE = {"IndexDocument": {"Suffix": "new.html"}, "RoutingRules": [{"Redirect": {"HostName": "a.test"}}]}
+REPLICATING = {"Status": "Enabled", "Destination": {"Bucket": TARGET}}
+REPLICATED = {"Role": "", "Rules": [{**REPLICATING, "Filter": {"Prefix": "new/"}}]}
 POSTED, DELETED = "s3:ObjectCreated:Post", "s3:ObjectRemoved:Delete"
 
 
@@ -65,6 +69,7 @@ def valid_request(fixture, operation, shape):
         "OwnershipControls": {"Rules": [{"ObjectOwnership": "BucketOwnerPreferred"}]},
         "PublicAccessBlockConfiguration": {"BlockPublicAcls": True},
         "WebsiteConfiguration": {"IndexDocument": {"Suffix": "new.html"}},
+        "ReplicationConfiguration": REPLICATED,
     }
     return {**{name: required[name] for name in shape.required_members if name in required}, **{
         "CreateBucket": {"Bucket": fixture.missing},
@@ -122,6 +127,27 @@ def website(value, **others):
                   True, **others)
 
 
+def replicates(value, text, siblings=None):
+    """The stored rules have `text` only with the member."""
+    def probe(t):
+        t.call(t.operation, ReplicationConfiguration=REPLICATED)
+        t.case.assertNotIn(text.encode(), t.state()["replication"])
+        t.accepts(value, siblings)
+        t.case.assertIn(text.encode(), t.state()["replication"])
+    return probe
+
+
+def tag_filter(holder):
+    """The valid request has no tag to vary, so this sends a whole one."""
+    def probe(t):
+        tag = {"Key": "name", "Value": "text"}
+        chosen = {"Tag": tag} if holder == "Tag" else {"And": {"Prefix": "new/", "Tags": [tag]}}
+        t.call(t.operation, ReplicationConfiguration={"Role": "", "Rules": [{**REPLICATING, "Filter": chosen}]})
+        t.case.assertEqual(t.call("GetBucketReplication").output["ReplicationConfiguration"]["Rules"][0]["Filter"],
+                           chosen)
+    return probe
+
+
 def key_filter(name, value):
     return {"Key": {"FilterRules": [{"Name": name, "Value": value}]}}
 
@@ -148,6 +174,7 @@ LIFECYCLE = "PutBucketLifecycle PutBucketLifecycleConfiguration"
 RULES = "LifecycleConfiguration.Rules"
 GRANTEE = "AccessControlPolicy.Grants.Grantee"
 NOTIFICATION = "NotificationConfiguration"
+REPLICATION = "ReplicationConfiguration.Rules"
 KEY_FILTER = "Filter.Key.FilterRules.Name Filter.Key.FilterRules.Value"
 ENCRYPTION_RULE = "ServerSideEncryptionConfiguration.Rules"
 DEFAULT_RETENTION = "ObjectLockConfiguration.Rule.DefaultRetention"
@@ -376,6 +403,26 @@ ROWS = [
         ("LambdaFunctionConfigurations", f"LambdaFunctionArn {KEY_FILTER}"))),
     (ANY, f"{NOTIFICATION}.EventBridgeConfiguration", refused({})),
     (ANY, "SkipDestinationValidation", harmless("No test event is sent.", True)),
+
+    # Replication.
+    (ANY, "ReplicationConfiguration.Role", harmless("The key of the destination is used.", "arn:aws:iam::1:role/any")),
+    (ANY, f"{REPLICATION}.ID", replicates("mine", "<ID>mine<")),
+    (ANY, f"{REPLICATION}.Priority", replicates(7, "<Priority>7<")),
+    (ANY, f"{REPLICATION}.Status", replicates("Disabled", "</ID><Status>Disabled<"), refused("Maybe", [400])),
+    (ANY, f"{REPLICATION}.Prefix", replicates("old/", "<Prefix>old/<", REPLICATING), refused("old/", [400])),
+    (ANY, f"{REPLICATION}.Filter.Prefix", replicates("old/", "<Prefix>old/<")),
+    (ANY, within(f"{REPLICATION}.Filter.Tag", "Key Value"), tag_filter("Tag")),
+    (ANY, within(f"{REPLICATION}.Filter.And", "Prefix Tags.Key Tags.Value"), tag_filter("And")),
+    (ANY, f"{REPLICATION}.Destination.Bucket", selects("arn:aws:s3:::other", "XMinioAdminRemoteTargetNotFoundError")),
+    (ANY, f"{REPLICATION}.Destination.StorageClass", checked("GLACIER", [501], "STANDARD")),
+    *((ANY, f"{REPLICATION}.{holder}{name}.Status", replicates(value, f"<{name}><Status>{value}<"), refused("Maybe", [400]))
+      for holder, name, value in (("", "DeleteMarkerReplication", "Enabled"),
+                                  ("", "ExistingObjectReplication", "Disabled"),
+                                  ("SourceSelectionCriteria.", "ReplicaModifications", "Disabled"))),
+    (ANY, within(REPLICATION, "SourceSelectionCriteria.SseKmsEncryptedObjects.Status Destination.Metrics.Status "
+                              "Destination.ReplicationTime.Status"), checked("Enabled", [501], "Disabled")),
+    (ANY, within(f"{REPLICATION}.Destination", "Account AccessControlTranslation.Owner ReplicationTime.Time.Minutes "
+                 "EncryptionConfiguration.ReplicaKmsKeyID Metrics.EventThreshold.Minutes"), refused()),
 
     # Lifecycle.
     (LIFECYCLE, f"{RULES}.ID", expires("name", rule="name")),
