@@ -15,7 +15,7 @@ if(BALLAST_GRPC)
             methods/servers.cc methods/shards.cc methods/status.cc methods/webhooks.cc
             methods/snapshots.cc
             methods/destinations.cc methods/replication.cc methods/replication_progress.cc
-    DEPS admin_identity_methods admin_messages client client_backup s3_endpoint replication_progress)
+    DEPS admin_identity_methods admin_messages client client_backup s3_endpoint replication)
   ballast_library(admin_identity_methods
     SOURCES methods/effective_rights.cc methods/explain_access.cc methods/identities.cc methods/identity_plan.cc
             methods/identity_transfer.cc methods/keys.cc methods/named_policies.cc methods/openid.cc

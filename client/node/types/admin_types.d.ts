@@ -252,6 +252,8 @@ export interface AdminMethods {
   GetReplication: { request: GetReplicationRequest; response: ReplicationStatus; streams: false };
   /** Waits for a while until all changes before the call have arrived. */
   WaitForReplication: { request: WaitForReplicationRequest; response: WaitForReplicationResponse; streams: false };
+  /** Compares the listings of buckets and their copies, and can have what is missing sent again. */
+  VerifyReplication: { request: VerifyReplicationRequest; response: VerifyReplicationResponse; streams: true };
   /** The key ring of SSE-S3, and whether the master key opens it. */
   GetEncryption: { request: GetEncryptionRequest; response: KeyRing; streams: false };
   /** Adds a key for new objects and wraps the ring again. Objects are not rewritten. */
@@ -3117,6 +3119,41 @@ export interface UserGroup {
 export interface UserMetadata {
   name: string;
   value: string;
+}
+
+export interface VerifyReplicationRequest {
+  /** empty: all */
+  bucket?: string;
+  /** empty: all */
+  destination?: string;
+  /** what is missing or differs is sent again; nothing is deleted */
+  repair?: boolean;
+}
+
+/** Counts are of one target, so far. Its last message has `done`. */
+export interface VerifyReplicationResponse {
+  bucket: string;
+  destination: string;
+  remote_bucket: string;
+  /** new since the previous message */
+  differences: VerifyReplicationResponseDifference[];
+  /** compared */
+  keys: number;
+  /** not compared, because changes are in flight */
+  pending_keys: number;
+  missing_keys: number;
+  different_keys: number;
+  extra_keys: number;
+  /** that were made pending again */
+  repaired_keys: number;
+  done: boolean;
+}
+
+export interface VerifyReplicationResponseDifference {
+  key: string;
+  /** "missing", "different", or "extra" (only at the destination) */
+  kind: string;
+  detail: string;
 }
 
 /** A read-only bucket that shows an earlier state of another one, and that ListBuckets of S3 includes. */

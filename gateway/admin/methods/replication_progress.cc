@@ -11,16 +11,19 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/strip.h"
 #include "absl/time/time.h"
+#include "client/master/retry_loop.h"
 #include "client/object/all_shards.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
 #include "common/base/steady_time.h"
 #include "common/env/clock.h"
+#include "common/types/key.h"
 #include "gateway/admin/methods/call.h"
 #include "gateway/admin/methods/destinations.h"
 #include "gateway/admin/standby/progress.h"
 #include "gateway/replication/progress.h"
 #include "gateway/replication/remote_bucket.h"
+#include "gateway/replication/verify.h"
 #include "gateway/transfer/remote_store.h"
 #include "protos/admin_replication.pb.h"
 #include "protos/replication.pb.h"
@@ -148,11 +151,58 @@ absl::StatusOr<api::WaitForReplicationResponse> WaitForReplication(
   return response;
 }
 
+api::VerifyReplicationResponse VerificationMessage(const s3::BoundTarget& bound,
+                                                   const replication::VerifyProgress& progress) {
+  api::VerifyReplicationResponse response;
+  response.set_bucket(bound.bucket.name);
+  response.set_destination(bound.target.destination);
+  response.set_remote_bucket(bound.target.remote_bucket);
+  for (const replication::VerifyProgress::Difference& difference : progress.differences) {
+    api::VerifyReplicationResponse::Difference& out = *response.add_differences();
+    // The destination's keys need not be UTF-8.
+    out.set_key(IsValidUtf8(difference.key) ? difference.key : PrintableText(difference.key));
+    out.set_kind(difference.kind);
+    out.set_detail(PrintableText(difference.detail));
+  }
+  response.set_keys(progress.keys);
+  response.set_pending_keys(progress.pending_keys);
+  response.set_missing_keys(progress.missing_keys);
+  response.set_different_keys(progress.different_keys);
+  response.set_extra_keys(progress.extra_keys);
+  response.set_repaired_keys(progress.repaired_keys);
+  response.set_done(progress.done);
+  return response;
+}
+
+absl::Status VerifyReplication(Call& call, const api::VerifyReplicationRequest& request,
+                               Stream<api::VerifyReplicationResponse> stream) {
+  ASSIGN_OR_RETURN(const s3::BoundTargets found,
+                   FindActiveTargets(call, request.bucket(), request.destination()));
+  if (found.targets.empty()) return NoActiveRule();
+  // A target that cannot be verified does not keep the others from it.
+  absl::Status first;
+  for (const s3::BoundTarget& bound : found.targets) {
+    absl::Status sent;
+    const absl::Status status =
+        bound.target.id == 0 ? absl::FailedPreconditionError("it has not started")
+                             : replication::VerifyTarget(
+                                   call.client, bound.bucket.name, bound.target, request.repair(),
+                                   call.cancel, [&](const auto& progress) {
+                                     return sent = stream(VerificationMessage(bound, progress));
+                                   });
+    RETURN_IF_ERROR(sent);
+    if (call.cancel.cancelled()) return absl::CancelledError("interrupted");
+    if (!status.ok()) first.Update(BlameDestination(client::Annotate(status, bound.Name() + ": ")));
+  }
+  return first;
+}
+
 }  // namespace
 
 void AddReplicationProgressMethods(Handlers& handlers) {
   handlers.Add(GetReplication);
   handlers.Add(WaitForReplication);
+  handlers.Add(VerifyReplication);
 }
 
 }  // namespace ballast::admin

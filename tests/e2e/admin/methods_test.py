@@ -127,6 +127,7 @@ def scenario(disk, public_key):
         ("ListReplication", {}),
         ("GetReplication", {}),
         ("WaitForReplication", {}, "FAILED_PRECONDITION"),
+        ("VerifyReplication", {}, "FAILED_PRECONDITION"),
         ("RemoveReplication", {"bucket": "files"}, "NOT_FOUND"),
         ("PutOpenIdProvider", {"name": "sso", "issuer": "i", "jwks": JWKS, "client_id": "a", "client_secret": TOKEN}),
         ("ListOpenIdProviders", {}),

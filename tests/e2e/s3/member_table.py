@@ -415,7 +415,8 @@ ROWS = [
     (ANY, within(f"{REPLICATION}.Filter.And", "Prefix Tags.Key Tags.Value"), tag_filter("And")),
     (ANY, f"{REPLICATION}.Destination.Bucket", selects("arn:aws:s3:::other", "XMinioAdminRemoteTargetNotFoundError")),
     (ANY, f"{REPLICATION}.Destination.StorageClass", checked("GLACIER", [501], "STANDARD")),
-    *((ANY, f"{REPLICATION}.{holder}{name}.Status", replicates(value, f"<{name}><Status>{value}<"), refused("Maybe", [400]))
+    *((ANY, f"{REPLICATION}.{holder}{name}.Status", replicates(value, f"<{name}><Status>{value}<"),
+       refused("Maybe", [400]))
       for holder, name, value in (("", "DeleteMarkerReplication", "Enabled"),
                                   ("", "ExistingObjectReplication", "Disabled"),
                                   ("SourceSelectionCriteria.", "ReplicaModifications", "Disabled"))),

@@ -46,7 +46,7 @@ std::string ApplyRules(const std::string& rules, Replication& replication) {
 }
 
 TEST(ReplicationRulesTest, ReadsTheDocumentedRecord) {
-  std::ifstream file(BALLAST_SOURCE_DIR "/docs/internals/formats/replication_records.md");
+  std::ifstream file("docs/internals/formats/replication_records.md");
   const std::string page(std::istreambuf_iterator<char>(file), {});
   const auto example = [&](const char* start) {
     const auto begin = page.find(start);

@@ -11,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
@@ -19,6 +20,7 @@
 #include "common/base/steady_time.h"
 #include "common/cli/command_line.h"
 #include "common/env/clock.h"
+#include "gateway/admin/message_json.h"
 #include "gateway/admin/replication_report.h"
 #include "protos/admin_replication.pb.h"
 #include "tools/ballast/command.h"
@@ -198,6 +200,45 @@ absl::Status RunReplicateWait(client::Command& command, const ReplicateFlags& fl
   return absl::CancelledError("interrupted");
 }
 
+std::string VerificationText(const api::VerifyReplicationResponse& result) {
+  return absl::StrCat(admin::TargetName(result), ": ", result.keys(), " compared, ",
+                      result.pending_keys(), " pending, ", result.missing_keys(), " missing, ",
+                      result.different_keys(), " different, ", result.extra_keys(), " extra",
+                      result.repaired_keys() == 0
+                          ? ""
+                          : absl::StrCat("; ", result.repaired_keys(), " will be sent again"),
+                      "\n");
+}
+
+absl::Status RunReplicateVerify(client::Command& command, const ReplicateFlags& flags) {
+  auto request = SelectingRequest<api::VerifyReplicationRequest>(flags);
+  request.set_repair(flags.repair);
+  admin::Json targets = admin::Json::array();
+  api::VerifyReplicationResponse collected;  // only for JSON, which is one document
+  const absl::Status ended = command.Follow<api::VerifyReplicationResponse>(
+      request, [&](const api::VerifyReplicationResponse& response) {
+        if (response.done() &&
+            response.missing_keys() + response.different_keys() > response.repaired_keys())
+          command.failed = true;
+        if (command.options.json) {
+          if (admin::TargetName(collected) != admin::TargetName(response)) collected.Clear();
+          collected.MergeFrom(response);
+          if (response.done()) targets.push_back(admin::ToJson(collected));
+          return absl::OkStatus();
+        }
+        std::string text;
+        for (const auto& difference : response.differences()) {
+          absl::StrAppend(&text, absl::StrFormat("%-10s", difference.kind()),
+                          PrintableKey(absl::StrCat(response.bucket(), "/", difference.key())),
+                          difference.detail().empty() ? "" : ": ", difference.detail(), "\n");
+        }
+        return client::Print(response.done() ? text + VerificationText(response) : text);
+      });
+  if (command.options.json && !targets.empty())
+    RETURN_IF_ERROR(client::Print(admin::JsonText({{"targets", targets}}) + "\n"));
+  return ended;
+}
+
 FlagSet& AddSelection(FlagSet& set, ReplicateFlags& flags) {
   return set.Positional("BUCKET", &flags.bucket, "Only this bucket", /*required=*/false)
       .Positional("DESTINATION", &flags.destination, "Only this destination", /*required=*/false);
@@ -263,6 +304,14 @@ void AddReplicateVerbs(client::Verbs& verbs) {
       .Duration("--limit", &flags->limit, "Fail after this time; 0s: never")
       .Environment("")
       .Footer("Example: ballast replicate wait photos --limit 10m");
+  AddSelection(verbs.Add("replicate verify", "Compare the listings of buckets and their copies",
+                         run(RunReplicateVerify)),
+               *flags)
+      .Bool("--repair", &flags->repair, "Send again what is missing or differs; nothing is deleted")
+      .Environment("")
+      .Footer(
+          "Exits with 1 if keys are missing or differ, and were not repaired.\n"
+          "Example: ballast replicate verify photos --repair");
 }
 
 }  // namespace ballast::s3

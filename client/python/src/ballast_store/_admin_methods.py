@@ -732,6 +732,14 @@ class AdminMethods(AdminCalls):
                           m.WaitForReplicationResponse, bucket=bucket, destination=destination, unix_ms=unix_ms,
                           wait_ms=wait_ms)
 
+    def verify_replication(
+            self, *, bucket: str | None = None, destination: str | None = None,
+            repair: bool | None = None) -> Generator[m.VerifyReplicationResponse, None, None]:
+        """Compares the listings of buckets and their copies, and can have what is missing sent again. `bucket`: empty:
+        all. `destination`: empty: all. `repair`: what is missing or differs is sent again; nothing is deleted."""
+        return self._stream("VerifyReplication", "EFFECT_IDEMPOTENT", m.VerifyReplicationRequest,
+                            m.VerifyReplicationResponse, bucket=bucket, destination=destination, repair=repair)
+
     def get_encryption(self, *, key_file: m.KeyFile | dict[str, Any] | None = None) -> m.KeyRing:
         """The key ring of SSE-S3, and whether the master key opens it. `key_file`: to verify; absent: the sealing key
         is verified, if it is the master key."""

@@ -2234,6 +2234,31 @@ class UserGroup(_Message):
     created_unix_ms: int
     def __init__(self, *, name: str | None = ..., disabled: bool | None = ..., members: Sequence[str] | None = ..., policies: Sequence[str] | None = ..., created_unix_ms: int | None = ...) -> None: ...
 
+class VerifyReplicationRequest(_Message):
+    bucket: str
+    destination: str
+    repair: bool
+    def __init__(self, *, bucket: str | None = ..., destination: str | None = ..., repair: bool | None = ...) -> None: ...
+
+class VerifyReplicationResponse(_Message):
+    class Difference(_Message):
+        key: str
+        kind: str
+        detail: str
+        def __init__(self, *, key: str | None = ..., kind: str | None = ..., detail: str | None = ...) -> None: ...
+    bucket: str
+    destination: str
+    remote_bucket: str
+    differences: Sequence[VerifyReplicationResponse.Difference]
+    keys: int
+    pending_keys: int
+    missing_keys: int
+    different_keys: int
+    extra_keys: int
+    repaired_keys: int
+    done: bool
+    def __init__(self, *, bucket: str | None = ..., destination: str | None = ..., remote_bucket: str | None = ..., differences: Sequence[VerifyReplicationResponse.Difference | dict[str, Any]] | None = ..., keys: int | None = ..., pending_keys: int | None = ..., missing_keys: int | None = ..., different_keys: int | None = ..., extra_keys: int | None = ..., repaired_keys: int | None = ..., done: bool | None = ...) -> None: ...
+
 class View(_Message):
     name: str
     bucket: str
