@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/string_view.h"
 #include "client/object/history.h"
 #include "common/base/status_macros.h"
@@ -65,7 +66,9 @@ absl::Status DeleteBucketReplication(Call& call) {
   if (!ReplicationDocument(replication).empty()) {
     RETURN_IF_ERROR(StoreReplicationDocument(call, pugi::xml_node()));
   }
-  return call.response.Send(204);
+  // MinIO responds with 200, and its Go library takes Amazon's 204 for an error.
+  return call.response.Send(absl::StrContains(call.received.Get("user-agent"), "minio-go/") ? 200
+                                                                                            : 204);
 }
 
 absl::Status GetBucketReplicationMetrics(Call& call) {

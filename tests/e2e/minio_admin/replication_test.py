@@ -2,10 +2,13 @@
 """The routes of remote targets, and the real `mc replicate`. The store is its own destination, with other buckets."""
 
 import json
+import re
 import unittest
 
+from cluster_case import CALL_SECONDS
 from conda_tools import find, needs
 from minio_admin_case import ROOT, AdminCase, Store
+from polling import poll_until
 
 VERSIONING = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
 
@@ -92,11 +95,7 @@ class RemoteTargetsTest(AdminCase):
         self.assertIn(8_000_000, [one["bandwidth_bytes_per_second"] for one in self.destinations()])
         self.assertEqual(listed(), {"all": "Disabled", "tags": "Enabled"})
         self.root.send("PUT", "/photos/a/new", b"data")
-        self.store.call("ballast", "replicate", "wait", "photos", next(
-            one["destination"] for one in json.loads(self.store.call(
-                "sh", "-c", "ballast --json replicate list photos 2>/dev/null"))["targets"]
-            if one["remote_bucket"] == "photos-tags"))
-        self.assertRegex(mc("status"), r"Queued:.* 1 objects")
+        poll_until(lambda: re.search("Queued:.* 1 objects", mc("status")), CALL_SECONDS, "the paused key is queued")
 
         (self.store.scratch / "rules.json").write_text(mc("export"))
         mc("rm", "--all", "--force")
