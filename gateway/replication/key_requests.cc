@@ -208,12 +208,14 @@ absl::StatusOr<RemoteEntry> KeyRequests::AddMarker(const v1::ObjectInfo& marker,
                     .is_marker = true,
                     .is_described = true};
   if (entry.version_id.empty()) {
-    // MinIO adds no marker to a key without a version, and then there is nothing to hide.
+    // Some stores do not name the marker, or add none if there is nothing to hide.
     ASSIGN_OR_RETURN(const std::optional<RemoteEntry> now, Head(""));
     if (now.has_value() && !now->is_marker) {
       return absl::AbortedError("the destination added no delete marker");
     }
-    entry.version_id = kNullVersionId;
+    const bool is_new =
+        now.has_value() && (newest == nullptr || newest->version_id != now->version_id);
+    entry.version_id = is_new ? now->version_id : kNullVersionId;
   }
   RETURN_IF_ERROR(CheckVersionId(entry.version_id));
   return entry;

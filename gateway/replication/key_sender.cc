@@ -22,6 +22,7 @@ constexpr absl::Duration kTraitsLifetime = absl::Seconds(1);
 constexpr uint32_t kTransientFailuresMax = 5;
 constexpr size_t kRememberedKeysMax = 4096;
 constexpr uint32_t kTransientRetryMs = 100;
+constexpr uint32_t kBlamedRetryMsMax = 30'000;
 
 }  // namespace
 
@@ -152,6 +153,8 @@ std::optional<KeySender::Acknowledgement> KeySender::Send(const v1::PendingKey& 
   }
   // The probe before each attempt has succeeded, so it may be this key that the destination cannot take.
   if (absl::IsUnavailable(error) && context_.state.BlamesKey(key.key())) {
+    acknowledgement.set_retry_after_ms(
+        std::min(acknowledgement.retry_after_ms(), kBlamedRetryMsMax));
     return std::move(acknowledgement);
   }
   OnOutage(error);

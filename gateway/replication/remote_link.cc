@@ -94,6 +94,13 @@ absl::StatusOr<bool> RemoteLink::HasObjectLock() {
   return reply.status();
 }
 
+s3::importer::KeyLister RemoteLink::Lister(const RemoteTraits& traits, const std::string& prefix,
+                                           size_t page_entries) {
+  s3::importer::KeyLister lister(store_, bucket_, prefix, traits.versioned, page_entries);
+  lister.set_merge_by_time(!traits.is_ballast());
+  return lister;
+}
+
 absl::StatusOr<std::optional<RemoteEntry>> RemoteLink::Head(const RemoteTraits& traits,
                                                             const std::string& key,
                                                             const std::string& version_id) {
@@ -134,7 +141,7 @@ absl::StatusOr<std::optional<RemoteEntry>> RemoteLink::Head(const RemoteTraits& 
 absl::StatusOr<std::vector<RemoteEntry>> RemoteLink::List(const RemoteTraits& traits,
                                                           const std::string& key) {
   ASSIGN_OR_RETURN(const s3::importer::History history,
-                   store_.ListHistory(bucket_, key, traits.versioned));
+                   Lister(traits, key, /*page_entries=*/100).First(key));
   return RemoteEntriesOf(history);
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <cstddef>
 #include <optional>
 #include <string>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "common/types/replica_origin.h"
 #include "gateway/replication/core/key_stores.h"
 #include "gateway/s3/model/destinations.h"
+#include "gateway/transfer/key_lister.h"
 #include "gateway/transfer/key_plan.h"
 #include "gateway/transfer/remote_store.h"
 #include "gateway/transfer/store.h"
@@ -46,6 +48,8 @@ class RemoteLink {
 
   absl::StatusOr<RemoteTraits> ReadTraits();
   absl::StatusOr<bool> HasObjectLock();
+  s3::importer::KeyLister Lister(const RemoteTraits& traits, const std::string& prefix,
+                                 size_t page_entries);
   // As in KeyStores.
   absl::StatusOr<std::optional<RemoteEntry>> Head(const RemoteTraits& traits,
                                                   const std::string& key,

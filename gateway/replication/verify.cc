@@ -5,7 +5,6 @@
 #include <cstddef>
 #include <deque>
 #include <iterator>
-#include <memory>
 #include <optional>
 #include <utility>
 
@@ -83,9 +82,9 @@ class Verification {
   absl::Status Run(absl::FunctionRef<absl::Status(const VerifyProgress&)> report) {
     ASSIGN_OR_RETURN(traits_, link_.ReadTraits());
     SourceKeys source_keys(client_, bucket_, cancel_);
-    const auto remote_keys = link_.store().ListKeys(target_.remote_bucket, "", traits_.versioned);
+    s3::importer::KeyLister remote_keys = link_.Lister(traits_, "", /*page_entries=*/1000);
     ASSIGN_OR_RETURN(Entries source, source_keys.Next());
-    ASSIGN_OR_RETURN(std::optional<s3::importer::KeyHistory> remote, remote_keys->Next());
+    ASSIGN_OR_RETURN(std::optional<s3::importer::KeyHistory> remote, remote_keys.Next());
     for (uint64_t count = 1; !source.empty() || remote.has_value(); ++count) {
       if (cancel_.cancelled()) return absl::CancelledError("interrupted");
       const std::string source_name =
@@ -99,7 +98,7 @@ class Verification {
         ASSIGN_OR_RETURN(source, source_keys.Next());
       }
       if (in_remote) {
-        ASSIGN_OR_RETURN(remote, remote_keys->Next());
+        ASSIGN_OR_RETURN(remote, remote_keys.Next());
       }
       if (count % kKeysPerReport != 0) continue;
       RETURN_IF_ERROR(report(progress_));

@@ -23,7 +23,7 @@ KeyLister::KeyLister(Store& store, std::string bucket, std::string prefix, bool 
 absl::Status KeyLister::ReadPage() {
   ASSIGN_OR_RETURN(const StoreReply reply,
                    store_.CallWithRetries(request_.With("GET", page_.next)));
-  ASSIGN_OR_RETURN(ListingPage page, ParseListingPage(reply.body, versions_, store_.is_source()));
+  ASSIGN_OR_RETURN(ListingPage page, ParseListingPage(reply.body, versions_, merge_by_time_));
   if (!page.next.empty() && page.next == page_.next) {
     return absl::InvalidArgumentError("the listing does not advance");
   }
@@ -53,12 +53,15 @@ absl::StatusOr<std::optional<KeyHistory>> KeyLister::Next() {
   return found;
 }
 
+absl::StatusOr<History> KeyLister::First(const std::string& key) {
+  // A key sorts before all others that start with it.
+  ASSIGN_OR_RETURN(std::optional<KeyHistory> first, Next());
+  return first.has_value() && first->key == key ? std::move(first->history) : History();
+}
+
 absl::StatusOr<History> ListKey(Store& store, const std::string& bucket, const std::string& key,
                                 bool versions) {
-  // A key sorts before all others that start with it.
-  ASSIGN_OR_RETURN(std::optional<KeyHistory> first,
-                   KeyLister(store, bucket, key, versions, /*page_entries=*/100).Next());
-  return first.has_value() && first->key == key ? std::move(first->history) : History();
+  return KeyLister(store, bucket, key, versions, /*page_entries=*/100).First(key);
 }
 
 }  // namespace ballast::s3::importer

@@ -18,13 +18,19 @@ class KeyLister final : public KeyStream {
   KeyLister(Store& store, std::string bucket, std::string prefix, bool versions,
             size_t page_entries = 1000);
 
+  // As in ParseListingPage. By default, only for a source.
+  void set_merge_by_time(bool merge) { merge_by_time_ = merge; }
+
   absl::StatusOr<std::optional<KeyHistory>> Next() override;
+  // The present history of the key that is the prefix.
+  absl::StatusOr<History> First(const std::string& key);
 
  private:
   absl::Status ReadPage();
 
   Store& store_;
   const bool versions_;
+  bool merge_by_time_ = store_.is_source();
   StoreRequest request_;
   ListingPage page_;
   size_t position_ = 0;

@@ -19,6 +19,10 @@ using Kind = KeyDifference::Kind;
 // A skipped entry is due if the rules want it by now.
 bool IsDue(const SourceEntry& entry, const KeyRules& rules) {
   if (entry.receipt == nullptr) return false;
+  // The destination added no marker, because it had nothing to hide.
+  if (entry.is_marker() && entry.was_delivered() && entry.remote_version_id.empty() &&
+      rules.remote_versioned)
+    return false;
   if (entry.was_delivered() || !entry.remote_version_id.empty()) return true;
   return entry.version.selection == Selection::kSend &&
          (!entry.is_marker() || rules.remote_versioned || rules.permanent_deletes);
