@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What versioning, undo, encryption and users cost: ./dev bench features [--only PART] [--quick] [--json]
+"""What versioning, undo, views, encryption and users cost: ./dev bench features [--only PART] [--quick] [--json]
 
 One ballastd with default settings runs in a network namespace, on this machine's disk. wrk sends presigned requests
 to a bucket with the feature and to one without, in alternating order. A ratio is the median of the ratios of pairs.
@@ -8,6 +8,8 @@ to a bucket with the feature and to one without, in alternating order. A ratio i
   undo        PUTs of small objects that replace existing keys, and PUTs of new keys, in a bucket with the default undo
               window and in one with a window of zero.
   history     GET of one key and ListObjectsV2 of its bucket, when that key has 100,000 versions and when it has one.
+  views       GETs of 1 KiB and ListObjectsV2 through each kind of view, against the live bucket. Each of its 10,000
+              keys has four versions, and the views show the second.
   encryption  PUT and GET in a bucket whose default is SSE-S3, and in one without encryption.
   identities  GETs of 1 KiB in a store that has 10,000 users and 100 named policies. Each user reads an object, and has
               one policy directly and one through a group. The same 32 users are compared with a store that has no
@@ -18,10 +20,12 @@ import contextlib
 import http.client
 import json
 import os
+import random
 import signal
 import statistics
 import subprocess
 import sys
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Callable
@@ -73,6 +77,11 @@ class Store:
 
         with ThreadPoolExecutor(16) as pool:
             list(pool.map(send, (paths[first::16] for first in range(16))))
+
+    def get(self, path: str) -> bytes:
+        with contextlib.closing(http.client.HTTPConnection(self.machine.host, 9000, TIMEOUT_SECONDS)) as connection:
+            connection.request("GET", path)
+            return connection.getresponse().read()
 
     def create(self, bucket: str, setting: str = "", document: bytes = b"") -> None:
         self.put([self.sign("PUT", f"/{bucket}")])
@@ -149,6 +158,30 @@ def history(store: Store) -> Rows:
                           [[store.sign("GET", f"/{bucket}", **{"list-type": "2"})] for bucket in buckets], 0, 4))
 
 
+def views(store: Store) -> Rows:
+    store.create("live", "versioning", VERSIONING)
+    keys = [f"{key:06}" for key in range(store.arguments.keys)]
+    writes = [store.sign("PUT", f"/live/{key}") for key in keys]
+    store.put(writes * 2, bytes(1024))
+    time.sleep(1)  # the name below has whole seconds
+    names = {"a time": time.strftime("live--at-%Y%m%dt%H%M%Sz", time.gmtime()), "a snapshot": "live--snap-second",
+             "a listed view": "listed"}
+    store.machine.output("ballast", "snapshot", "create", "live", "second")
+    store.machine.output("ballast", "view", "add", "listed", "--of", "live", "--snapshot", "second")
+    store.put(writes * 2, bytes(1024))
+    random.Random(1).shuffle(shuffled := list(keys))
+    pages = [{"list-type": "2", "start-after": key} for key in keys[:-1000:100]]
+    rows = []
+    for kind, view in names.items():
+        reads = [[store.sign("GET", f"/{bucket}/{key}") for key in shuffled] for bucket in ("live", view)]
+        lists = [[store.sign("GET", f"/{bucket}", **page) for page in pages] for bucket in ("live", view)]
+        if (listed := store.get(lists[1][-1]).count(b"<Contents>")) != 1000:
+            raise RuntimeError(f"a page of {view} has {listed} keys")
+        rows += store.compare(f"GET, {kind}", "GET", reads, 0, 32)
+        rows += store.compare(f"list 1,000 keys, {kind}", "GET", lists, 0, 4)
+    return rows
+
+
 def encryption(store: Store) -> Rows:
     store.create("encrypted", "encryption", ENCRYPTION)
     return store.compare_buckets(["bench", "encrypted"], ["GET", "PUT"])
@@ -196,7 +229,8 @@ def identities(store: Store) -> Rows:
 
 
 PARTS: dict[str, Callable[[Store], Rows]] = {
-    "versioning": versioning, "undo": undo, "history": history, "encryption": encryption, "identities": identities}
+    "versioning": versioning, "undo": undo, "history": history, "views": views, "encryption": encryption,
+    "identities": identities}
 
 
 def main() -> None:
@@ -205,6 +239,7 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=5, help="pairs of measurements")
     parser.add_argument("--seconds", type=int, default=2, help="of each measurement")
     parser.add_argument("--versions", type=int, default=100_000, help="of the key in the part 'history'")
+    parser.add_argument("--keys", type=int, default=10_000, help="in the part 'views'; more than 1000")
     parser.add_argument("--users", type=int, default=10_000, help="in the part 'identities'")
     parser.add_argument("--directory", type=Path, default=TOP / "build", help="on the disk to use")
     parser.add_argument("--quick", action="store_true", help="one short round, to check that it runs")
@@ -212,6 +247,7 @@ def main() -> None:
     arguments = parser.parse_args()
     if arguments.quick:
         arguments.rounds, arguments.seconds, arguments.versions, arguments.users = 1, 1, 1000, 300
+        arguments.keys = 1100
     arguments.directory = arguments.directory.resolve()
     if reason := enter_namespaces():
         sys.exit(f"this benchmark needs network namespaces: {reason}")

@@ -125,6 +125,8 @@ class Buckets {
   absl::Status InvalidateReads();
   // As History::CheckSupported, but asks no master once it has succeeded.
   absl::Status CheckHistorySupported();
+  // What FindReadable has derived from records, by the view's name.
+  client::RecentValues<std::shared_ptr<const View>>& recent_views() { return views_; }
 
  private:
   // In any state.
@@ -142,6 +144,7 @@ class Buckets {
   client::Client& client_;
   client::RecentValues<Bucket> known_;
   client::RecentValues<bool> exists_;  // for HasRecord
+  client::RecentValues<std::shared_ptr<const View>> views_;
   std::atomic<bool> history_supported_ = false;
 };
 

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "common/base/status_macros.h"
+#include "common/base/steady_time.h"
 #include "common/env/clock.h"
 #include "gateway/s3/model/bucket_name.h"
 #include "gateway/s3/model/errors.h"
@@ -51,17 +52,21 @@ absl::Status Bind(View& view, const Bucket& bucket) {
   return absl::OkStatus();
 }
 
+absl::StatusOr<Bucket> FindSource(Buckets& buckets, const View& view, Freshness freshness) {
+  return freshness == Freshness::kRecent ? buckets.Find(view.of.bucket)
+                                         : buckets.FindCurrent(view.of.bucket);
+}
+
 Bucket SeenThrough(View view, Bucket bucket) {
+  view.bucket_generation = bucket.generation;
   bucket.through = std::make_shared<const View>(std::move(view));
   return bucket;
 }
 
 absl::StatusOr<Bucket> OpenView(Buckets& buckets, View view, Freshness freshness) {
-  const std::string& source = view.of.bucket;
-  ASSIGN_OR_RETURN(Bucket bucket, freshness == Freshness::kRecent ? buckets.Find(source)
-                                                                  : buckets.FindCurrent(source));
+  ASSIGN_OR_RETURN(Bucket bucket, FindSource(buckets, view, freshness));
   if (bucket.rules_pending && !view.of.snapshot.empty()) {
-    ASSIGN_OR_RETURN(bucket, buckets.SettleRules(source));
+    ASSIGN_OR_RETURN(bucket, buckets.SettleRules(view.of.bucket));
   }
   if (!view.listed) {
     const absl::Status bound = Bind(view, bucket);
@@ -90,7 +95,8 @@ absl::StatusOr<View> ViewOfRecord(const Bucket& record) {
               .bucket_created_unix_ms = stored["bucket_created_unix_ms"],
               .snapshot_id = stored["snapshot_id"],
               .listed = true,
-              .created_unix_ms = record.created_unix_ms};
+              .created_unix_ms = record.created_unix_ms,
+              .generation = record.generation};
 }
 
 bool IsViewOf(const View& view, const Bucket& bucket) {
@@ -104,20 +110,35 @@ bool IsViewOf(const View& view, const Bucket& bucket) {
 
 absl::StatusOr<Bucket> FindReadable(Buckets& buckets, const std::string& name,
                                     Freshness freshness) {
-  View view;
-  if (std::optional<ViewName> parsed = ParseViewName(name); parsed.has_value()) {
+  std::optional<ViewName> parsed = ParseViewName(name);
+  if (parsed.has_value()) {
     ASSIGN_OR_RETURN(const bool taken, buckets.HasRecord(name));
-    if (!taken) view = {.name = name, .of = *std::move(parsed)};
+    if (taken) parsed.reset();
   }
-  if (view.name.empty()) {
-    absl::StatusOr<Bucket> record = buckets.FindRecord(name, freshness);
-    if (!record.ok() || record->view.empty()) return record;
+  absl::StatusOr<Bucket> record =
+      parsed.has_value() ? Bucket() : buckets.FindRecord(name, freshness);
+  if (!record.ok() || (!parsed.has_value() && record->view.empty())) return record;
+
+  // Parsing the records again would cost as much as the rest of a small read.
+  const SteadyTime now = RealClock().SteadyNow();
+  std::shared_ptr<const View> known = buckets.recent_views().Find(name, now).value_or(nullptr);
+  if (known != nullptr && known->generation == record->generation) {
+    absl::StatusOr<Bucket> bucket = FindSource(buckets, *known, freshness);
+    if (bucket.ok() && bucket->generation == known->bucket_generation) {
+      bucket->through = std::move(known);
+      return bucket;
+    }
+  }
+  View view{.name = name, .of = parsed.value_or(ViewName())};
+  if (!parsed.has_value()) {
     ASSIGN_OR_RETURN(view, ViewOfRecord(*record));
   }
   absl::StatusOr<Bucket> bucket = OpenView(buckets, view, freshness);
   // The snapshot, or versioning, may be newer than the cached record.
-  if (bucket.ok() || freshness == Freshness::kCurrent) return bucket;
-  return OpenView(buckets, std::move(view), Freshness::kCurrent);
+  if (!bucket.ok() && freshness == Freshness::kRecent)
+    bucket = OpenView(buckets, view, Freshness::kCurrent);
+  if (bucket.ok()) buckets.recent_views().Keep(name, now, bucket->through);
+  return bucket;
 }
 
 std::optional<v1::AsOf> AsOfOf(const Bucket& bucket) {

@@ -26,6 +26,9 @@ struct View {
   // Of a listed view.
   bool listed = false;
   uint64_t created_unix_ms = 0;
+  // Of the records that it was derived from; 0: there is none.
+  uint64_t generation = 0;
+  uint64_t bucket_generation = 0;
 };
 
 // The element of ListBuckets, and the header of HeadBucket, that name the bucket which a view shows.
