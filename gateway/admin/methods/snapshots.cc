@@ -16,6 +16,7 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/security/crypto.h"
+#include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/snapshots.h"
 #include "gateway/s3/model/view_name.h"
 #include "gateway/s3/model/views.h"
@@ -182,8 +183,16 @@ absl::StatusOr<api::RemoveViewResponse> RemoveView(Call& call,
 
 }  // namespace
 
-absl::Status AddSnapshotStatus(Call& call, const std::vector<s3::Bucket>& buckets,
-                               api::GetStatusResponse& status) {
+absl::Status AddSnapshotStatus(Call& call, api::GetStatusResponse& status) {
+  // The masters tell which records are worth reading.
+  s3::Buckets records(call.client);
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, records.ListNames(&call.cancel));
+  ASSIGN_OR_RETURN(const auto histories, client::History(call.client, &call.cancel).Get(names));
+  std::vector<s3::Bucket> buckets;
+  for (size_t i = 0; i < names.size(); ++i) {
+    if (histories[i].snapshots().empty()) continue;
+    ASSIGN_OR_RETURN(buckets.emplace_back(), records.FindCurrent(names[i]));
+  }
   ASSIGN_OR_RETURN(const api::ListSnapshotsResponse all, DescribeSnapshots(call, buckets));
   api::BucketSnapshots* sum = nullptr;
   for (const api::Snapshot& snapshot : all.snapshots()) {

@@ -28,7 +28,6 @@
 #include "gateway/admin/standby/progress.h"
 #include "gateway/admin/views.h"
 #include "gateway/replication/progress.h"
-#include "gateway/s3/model/buckets.h"
 #include "gateway/s3/observe/trace_filter.h"
 #include "protos/admin_cluster.pb.h"
 #include "protos/admin_machines.pb.h"
@@ -76,10 +75,8 @@ absl::StatusOr<api::GetStatusResponse> GetStatus(Call& call, const api::GetStatu
       client::GetRedundancy(call.client, status, groups, &call.cancel);
   api::GetStatusResponse response = StatusResponse(status, groups, &redundancy);
   if (response.has_outage()) return response;
-  if (const auto buckets = s3::Buckets(call.client).List(); buckets.ok()) {
-    AddSnapshotStatus(call, *buckets, response).IgnoreError();
-  }
-  // The health of the store is reported whether or not this succeeds.
+  // The health of the store is reported whether or not these succeed.
+  AddSnapshotStatus(call, response).IgnoreError();
   auto replication = s3::MeasureAllProgress(call.client, &call.cancel);
   if (replication.ok() && replication->has_value()) {
     standby::AddProgress(call.client, "", 0, **replication).IgnoreError();

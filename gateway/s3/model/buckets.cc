@@ -179,6 +179,19 @@ absl::StatusOr<std::vector<Bucket>> Buckets::ListRecords() {
   }
 }
 
+absl::StatusOr<std::vector<std::string>> Buckets::ListNames(client::Cancellation* cancel) {
+  client::ListOptions list;
+  list.prefix = Folder();
+  list.cancel = cancel;
+  ASSIGN_OR_RETURN(const auto records, client_.Lister(list).Next(SIZE_MAX));
+  std::vector<std::string> names;
+  for (const v1::ObjectInfo& record : records) {
+    std::string name = record.key().substr(list.prefix.size());
+    if (CheckBucketName(name).ok()) names.push_back(std::move(name));
+  }
+  return names;
+}
+
 absl::Status Buckets::Create(const Bucket& fresh) { return FindOrCreate(fresh).status(); }
 
 absl::StatusOr<Bucket> Buckets::FindOrCreate(const Bucket& fresh) {

@@ -94,6 +94,8 @@ class Buckets {
   // The same three, but they also return the records of views.
   absl::StatusOr<Bucket> FindRecord(const std::string& name, Freshness freshness);
   absl::StatusOr<std::vector<Bucket>> ListRecords();
+  // Of all records, without reading them.
+  absl::StatusOr<std::vector<std::string>> ListNames(client::Cancellation* cancel);
   // For names that no new record can take. Its absence is cached, too.
   absl::StatusOr<bool> HasRecord(const std::string& name);
   // OK also if it exists; it is then unchanged.
