@@ -139,7 +139,7 @@ def undo(store: Store) -> Rows:
     rows = []
     for name, size in ("1 KiB", 1 << 10), ("16 KiB", 16 << 10):
         sides = [[store.sign("PUT", f"/{bucket}/{size}-{key}") for key in range(2000)] for bucket in buckets]
-        store.put(sum(sides, []), bytes(size))
+        store.put(sides[0] + sides[1], bytes(size))
         rows += store.compare(f"replace {name}", "PUT", sides, size, 32)
     # A presigned URL names its key, so new keys are written anonymously.
     store.machine.output("ballast", "apply", "-", stdin=json.dumps(

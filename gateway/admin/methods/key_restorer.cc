@@ -73,7 +73,7 @@ absl::StatusOr<uint64_t> KeyRestorer::Restore(const v1::ObjectInfo& deleted, uin
   request.mutable_precondition()->set_if_generation_match(current);
   const auto response = client::History(call_.client, &call_.cancel).Restore(request, Guard());
   if (ReasonOf(response.status()) == v1::REASON_OBJECT_NOT_FOUND) {
-    return absl::NotFoundError("its earlier content is no longer kept; left unchanged");
+    return absl::NotFoundError(absl::StrCat(response.status().message(), "; left unchanged"));
   }
   RETURN_IF_ERROR(response.status());
   return response->generation();

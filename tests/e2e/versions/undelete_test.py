@@ -110,9 +110,11 @@ class UndeleteTest(UndoCase):
     def test_an_erased_object_does_not_bring_back_its_predecessor(self):
         self.write(b"old")
         self.write(b"secret")
+        then = self.moment()
         self.ballast("rm", "--now", f"{self.bucket}/k")
         self.assertEqual(self.deleted(), [("k", "replaced")])
         self.assertEqual(self.undelete()["restored"], 0)
+        self.assertIn("reaches back only", self.ballast("rewind", self.bucket, "--to", then, status=1))
 
     def test_quotas_and_blocked_acls_are_respected(self):
         self.write(b"public", "public", ACL="public-read")
@@ -172,7 +174,8 @@ class UndeleteTest(UndoCase):
         self.write(b"1")
         then = self.moment()
         self.write(b"2")
-        self.assertEqual(self.deleted(), [])
+        self.assertNotIn(("k", "replaced"), self.deleted())
+        poll_until(lambda: not self.deleted(), SECONDS, "the erasure of what was kept")
         self.assertIn("destroy", self.ballast("rewind", self.bucket, "--to", then, status=1))
         self.assertIn("window is 0", self.ballast("undelete", f"{self.bucket}/before", status=1))
 
@@ -202,7 +205,8 @@ class UndeleteTest(UndoCase):
 
     def test_a_file_sets_the_window(self):
         def apply(window):
-            return self.cluster.ballast("apply", "-", input=f"buckets: [{{name: {self.bucket}, undo: {window}}}]").stdout
+            text = f"buckets: [{{name: {self.bucket}, undo: {window}}}]"
+            return self.cluster.ballast("apply", "-", input=text).stdout
         for window, wanted in ("2d", (172_800_000, False)), ("0", (0, False)), ("default", (3_600_000, True)):
             self.assertIn("undo", apply(window))
             self.assertEqual(tuple(self.window()[name] for name in ("window_ms", "is_default")), wanted)
