@@ -185,6 +185,7 @@ class UndeleteTest(UndoCase):
         self.assertIn("reaches back only", self.ballast("rewind", self.bucket, "--to", then, status=1))
         self.assertEqual(self.contents(), {"k": b"2"})
         self.assertIn("7d, back to", self.ballast("bucket", "list"))
+        self.assertRegex(self.ballast("bucket", "undo", self.bucket), r"7d; reaches back to \S+; holds 0 objects")
         reset = self.window("default")
         self.assertEqual((reset["window_ms"], reset["is_default"]), (3_600_000, True))
 
@@ -294,7 +295,9 @@ class UndeleteTest(UndoCase):
         self.ballast("settings", "--grace", "0s")  # its own window still holds
         self.assertEqual([(one["owner"], one["expires_unix_ms"] - one["deleted_unix_ms"])
                           for one in self.deleted_buckets()], [("keeper", 7 * 86_400_000)])
-        self.assertEqual(len(self.deleted()), 2)
+        self.assertRegex(self.ballast("deleted"), rf"{self.bucket} +[0-9a-f]{{16}}  keeper ")
+        self.assertRegex(self.ballast("deleted", f"{self.bucket}/d"),
+                         rf"^\S+Z  deleted +[0-9a-f]{{16}} +5 B  {self.bucket}/d/small\n$")
         self.assertRegex(self.ballast("undelete", self.bucket, "--dry-run"), r"(?s)restore  bucket.* 2 restored")
         self.assertEqual(error_code(self.s3.get_bucket_tagging, Bucket=self.bucket), "NoSuchBucket")
 
