@@ -198,8 +198,13 @@ MasterService::Reactor* MasterService::FreeDoomed(Context* context, const v1::Fr
     response->set_chunks(doomed.handles);
     response->set_bytes(doomed.disk_bytes);
     ShortenGrace(machine_, proposer_, 0,
-                 [this, answer = std::move(answer)](const absl::Status& status) mutable {
-                   answer.Finish(rpcs_.WithHint(status));
+                 [this, answer = std::move(answer)](absl::Status status) mutable {
+                   if (status.ok()) status = CheckLeading();
+                   if (!status.ok()) return answer.Finish(rpcs_.WithHint(status));
+                   leader().history.EndAll(
+                       [this, answer = std::move(answer)](const absl::Status& ended) mutable {
+                         answer.Finish(rpcs_.WithHint(ended));
+                       });
                  });
   });
 }

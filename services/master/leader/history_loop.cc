@@ -43,6 +43,25 @@ void HistoryLoop::Arm() {
   });
 }
 
+void HistoryLoop::EndAll(absl::AnyInvocable<void(absl::Status)> done) {
+  std::vector<mlog::Command> commands;
+  machine_.ForEachShard([&](const Shard& shard) {
+    if (!shard.serving() || shard.deleted().stored_bytes() == 0) return;
+    mlog::Command& command = commands.emplace_back();
+    command.set_shard(shard.id().value());
+    command.mutable_expire_deleted()->set_all(true);
+    command.mutable_expire_deleted()->set_default_window_ms(default_window_ms_.value_or(0));
+  });
+  if (commands.empty()) return done(absl::OkStatus());
+  ProposeAll(proposer_, std::move(commands),
+             [done = std::move(done)](const ProposedResults& results) mutable {
+               absl::Status status;
+               for (const absl::StatusOr<mlog::Result>& result : results)
+                 status.Update(result.status());
+               done(status);
+             });
+}
+
 bool HistoryLoop::NeedsSpace() const {
   const ReplicatedLog::Room room = proposer_.log()->room();
   if (ReasonOf(room.growth) == v1::REASON_METADATA_FULL) return true;

@@ -5,6 +5,8 @@
 #include <optional>
 #include <vector>
 
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
 #include "common/env/clock.h"
 #include "common/env/executor.h"
 #include "common/env/later.h"
@@ -27,6 +29,8 @@ class HistoryLoop {
   void Stop();
   // The cluster's grace period. Until it is told, no deleted entry is dropped.
   void SetDefaultWindow(uint64_t window_ms) { default_window_ms_ = window_ms; }
+  // Ends the window of all deleted entries. `done` is told the log's first failure.
+  void EndAll(absl::AnyInvocable<void(absl::Status)> done);
 
  private:
   void Arm();

@@ -16,6 +16,7 @@ import level5_records
 import level6_records
 import level7_records
 import level8_records
+import level9_records
 from cluster_case import FULL, poll_until
 from fixture_store import BUCKET, FIXTURES, READER_KEY, FixtureStore, content_of, fixture_addresses
 from make_fixture import UPDATED_KEYS
@@ -165,6 +166,11 @@ class FixturesTest(unittest.TestCase):
 
     def test_level8_index_lists_the_same_chunks_after_a_scan(self) -> None:
         index_records.check_start(self, self.new_store(), "level8-index", from_index=False)
+
+    def test_level9_history(self) -> None:
+        store = self.check("level9-history")
+        for name in level9_records.NAMES:
+            level9_records.check(self, store, name)
 
     def test_mirror2_metadata(self) -> None:
         store = self.check("mirror2-metadata")

@@ -12,6 +12,7 @@ import level5_records
 import level6_records
 import level7_records
 import level8_records
+import level9_records
 from cluster_case import poll_until
 from fixture_store import (ADMIN_KEY, BUCKET, FIRST_PORT, FIXTURES, HOST, PREFIX, READER_KEY, FixtureStore, content_of,
                            digest, fixture_addresses)
@@ -197,6 +198,14 @@ def write_index(store: FixtureStore, writer: Writer) -> None:
     index_records.write(store, index_records.NAMES[1])
 
 
+def write_history(store: FixtureStore, writer: Writer) -> None:
+    start_ballastd(store, writer)
+    writer.s3_records()
+    level9_records.write(store, level9_records.NAMES[0])
+    writer.force_master_snapshot()
+    level9_records.write(store, level9_records.NAMES[1])
+
+
 def write_metadata(store: FixtureStore, writer: Writer) -> None:
     start_ballastd(store, writer, flags=("--metadata", store.path("ssd1"), store.path("ssd2")))
     writer.force_master_snapshot()
@@ -206,7 +215,8 @@ def write_metadata(store: FixtureStore, writer: Writer) -> None:
 def main():
     kinds = {"programs": write_programs, "groups": write_groups, "ballastd": write_ballastd, "updates": write_updates,
              "secured": write_secured, "versions": write_versions, "erasure": write_erasure, "events": write_events,
-             "imports": write_imports, "labels": write_labels, "index": write_index, "metadata": write_metadata}
+             "imports": write_imports, "labels": write_labels, "index": write_index, "metadata": write_metadata,
+             "history": write_history}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("release", help="first part of the fixture's name")
     parser.add_argument("kind", choices=kinds)
