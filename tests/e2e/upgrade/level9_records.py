@@ -43,19 +43,19 @@ def write(store, name):
     store.path("secret").write_text(ADMIN_KEY[1])
     store.ballast("destination", "add", name, f"http://{HOST}:{S3_PORT}", "--key", ADMIN_KEY[0], "--secret-file",
                   store.path("secret"))
-    store.ballast("replicate", "add", versioned, f"{name}/{name}-copy", "--permanent-deletes")
+    store.ballast("replicate", "add", versioned, f"{name}/{name}-copy")
     at = {"Bucket": versioned, "Key": "k"}
-    removed = s3.put_object(**at, Body=b"removed")["VersionId"]
     s3.put_object(**at, Body=b"delivered")
-    store.ballast("replicate", "wait", versioned)
     store.ballast("snapshot", "create", versioned, "kept")
+    removed = s3.delete_object(**at)["VersionId"]
+    store.ballast("replicate", "wait", versioned)
     set_rule(s3, versioned, "Disabled")
     store.stop()  # no worker has the earlier rule any more
     store.serve()
     s3.delete_object(**at, VersionId=removed)
-    s3.delete_object(**at)
     s3.put_object(**at, Body=b"pending")
-    if history(s3, f"{name}-copy") != [b"removed", b"delivered"]:
+    s3.delete_object(**at)
+    if history(s3, f"{name}-copy") != [b"delivered", None]:
         raise SystemExit("the backlog was delivered")
 
 
@@ -68,7 +68,7 @@ def check(case, store, name):
         case.assertEqual((restored["Body"].read(), restored["Metadata"]), (content_of(key, size), {"camera": "x100"}))
     case.assertEqual(s3.get_object(Bucket=f"{versioned}--snap-kept", Key="k")["Body"].read(), b"delivered")
 
-    case.assertEqual(history(s3, f"{name}-copy"), [b"removed", b"delivered"])
+    case.assertEqual(history(s3, f"{name}-copy"), [b"delivered", None])
     set_rule(s3, versioned, "Enabled")
     poll_until(lambda: status(store, versioned)["state"] == "complete", 60, "the backlog stays")
-    case.assertEqual(history(s3, f"{name}-copy"), [b"delivered", None, b"pending"])
+    case.assertEqual(history(s3, f"{name}-copy"), [b"delivered", b"pending", None])
