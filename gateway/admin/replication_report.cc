@@ -96,7 +96,7 @@ std::string ProgressText(const api::ReplicationProgress& target) {
 }
 
 std::string ProgressText(const api::ReplicationStatus& status) {
-  if (status.targets().empty()) return "no bucket is replicated";
+  if (status.targets().empty()) return "no replication rules";
   return absl::StrCat(client::Quantity(status.targets_size(), "target", "targets"), ": ",
                       DescribeProgress(status));
 }

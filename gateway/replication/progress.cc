@@ -125,7 +125,7 @@ absl::StatusOr<std::optional<ReplicationStatus>> MeasureAllProgress(client::Clie
   // With a short timeout, so that a store that does not respond is not asked for the records.
   const auto groups = client::AskAllShards<v1::GetReplicationBacklogResponse>(
       client.metadata(), v1::GetReplicationBacklogRequest(),
-      {cancel, client::RetryLimits{.total = absl::Seconds(2)}});
+      {cancel, client::RetryLimits{.total = absl::Seconds(10)}});
   if (ReasonOf(client::ExplainOldMaster(groups.status())) == v1::REASON_NOT_SUPPORTED_YET)
     return std::nullopt;
   RETURN_IF_ERROR(groups.status());

@@ -223,8 +223,13 @@ class HttpClient::Transfer final : public HttpResponse {
     const std::string text = absl::StrCat(
         client_.options_.name, ": ", error_text_[0] != 0 ? error_text_ : curl_easy_strerror(code));
     if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE) {
-      return absl::FailedPreconditionError(absl::StrCat(
-          text, "; name a private certificate authority with --", client_.options_.name, "-ca"));
+      // A destination of replication is called "destination NAME", and has no flag of its name.
+      const std::string& name = client_.options_.name;
+      const std::string flag = absl::StartsWith(name, "destination ")
+                                   ? "'ballast destination set --ca-file'"
+                                   : absl::StrCat("--", name, "-ca");
+      return absl::FailedPreconditionError(
+          absl::StrCat(text, "; name a private certificate authority with ", flag));
     }
     absl::Status status = absl::UnavailableError(
         code == CURLE_SSL_CONNECT_ERROR ? text + "; if the port has no TLS, use http://" : text);

@@ -60,6 +60,8 @@ def fill(message, fields):
             getattr(message, name).extend(one.encode() for one in value)
         elif field.type == field.TYPE_BYTES:
             setattr(message, name, value.encode() if isinstance(value, str) else value)
+        elif field.label != field.LABEL_REPEATED and isinstance(value, dict) and value:
+            fill(getattr(message, name), value)
         else:
             json_format.ParseDict({name: value}, message)
     return message

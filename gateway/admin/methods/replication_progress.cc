@@ -92,6 +92,7 @@ absl::StatusOr<api::ReplicationStatus> GetReplication(Call& call,
                                                       const api::GetReplicationRequest& request) {
   ASSIGN_OR_RETURN(const s3::BoundTargets found,
                    FindActiveTargets(call, request.bucket(), request.destination()));
+  if (found.targets.empty() && !request.destination().empty()) return NoActiveRule();
   ASSIGN_OR_RETURN(api::ReplicationStatus status,
                    s3::MeasureProgress(call.client, found, &call.cancel));
   if (request.bucket().empty()) {

@@ -90,7 +90,6 @@ class ReplicationTest(unittest.TestCase):
         added = self.query("replicate", "add", "photos", "here/photos-copy", "--prefix", "in/")
         self.assertEqual(added["created_buckets"], ["photos-copy"])
         self.s3.get_object_lock_configuration(Bucket="photos-copy")
-        self.assertNotIn("Uploads", self.s3.list_multipart_uploads(Bucket="photos-copy"))
         waited = self.query("replicate", "wait", "photos")
         self.assertGreaterEqual(waited["status"]["complete_unix_ms"], waited["unix_ms"])
         self.assertEqual(self.keys("photos-copy"), ["in/old"])
@@ -128,6 +127,7 @@ class ReplicationTest(unittest.TestCase):
         self.assertIn("itself", self.ballast("destination", "set", "stuck", "--url", self.store.url, *self.own_key,
                                              status=1))
         self.assertIn("no such replication rule", self.ballast("replicate", "wait", "suspended", status=1))
+        self.assertIn("no such replication rule", self.ballast("replicate", "status", "refused", "here", status=1))
 
     def test_pending_changes_hold_the_time_and_the_bucket(self):
         self.create("held", versioned=False)

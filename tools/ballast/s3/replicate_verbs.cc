@@ -56,7 +56,7 @@ absl::Status SplitReplicateArguments(ReplicateFlags& flags, bool needs_destinati
   const std::pair<std::string, std::string> parts =
       absl::StrSplit(flags.destination, absl::MaxSplits('/', 1));
   if (parts.first.empty() && (needs_destination || !flags.destination.empty())) {
-    return client::Misuse("name a destination; see 'ballast destination list'");
+    return client::Misuse("name a destination");
   }
   std::tie(flags.destination, flags.remote_bucket) = parts;
   return absl::OkStatus();
