@@ -90,6 +90,7 @@ test("the pages fit a phone", async ({ page, open }) => {
   await open("/groups");
   for (const [name, content] of [
     ["Overview", "Latency"],
+    ["Replication", "Destinations"],
     ["Disks", "Background work"],
     ["Groups", "Shard controllers"],
   ]) {

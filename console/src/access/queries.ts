@@ -52,7 +52,7 @@ export function without(names: string[], others: string[]): string[] {
 export function useBucketNames() {
   return useQuery({
     queryKey: [ACCESS, "buckets"],
-    queryFn: async () => (await listBuckets()).map(({ name }) => name),
+    queryFn: async () => (await listBuckets()).flatMap(({ name, viewOf }) => (viewOf ? [] : name)),
   });
 }
 

@@ -27,20 +27,41 @@ export async function callAdmin<M extends UnaryMethod>(
   }
 }
 
-/** Waits for the end of a stream, and returns all its results. Throws an ApiError unless it is complete. */
+/** The complete lines of a body, until it ends or breaks off. */
+async function* linesOf(response: Response): AsyncGenerator<string> {
+  const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
+  let rest = "";
+  for (;;) {
+    const piece = await reader?.read().catch(() => undefined);
+    if (!piece || piece.done) return;
+    const lines = (rest + piece.value).split("\n");
+    rest = lines.pop() ?? "";
+    yield* lines;
+  }
+}
+
+/** The results of a stream as they arrive. Throws an ApiError unless it is complete. `signal` ends the call. */
+export async function* streamAdmin<M extends StreamingMethod>(
+  method: M,
+  request: AdminRequest<M>,
+  signal?: AbortSignal,
+): AsyncGenerator<AdminResponse<M>> {
+  const response = await apiRequest(`api/admin/${method}`, request, signal);
+  for await (const json of linesOf(response)) {
+    const line: StreamLine<AdminResponse<M>> = JSON.parse(json);
+    if ("done" in line) return;
+    if ("error" in line) throw new ApiError(response.status, line.error.code, line.error.text);
+    yield line.result;
+  }
+  throw new ApiError(0, "Unreachable", "The connection to the server was lost. The change may have been made.");
+}
+
+/** Waits for the end of a stream, and returns all its results. */
 export async function collectAdmin<M extends StreamingMethod>(
   method: M,
   request: AdminRequest<M>,
 ): Promise<AdminResponse<M>[]> {
-  const response = await apiRequest(`api/admin/${method}`, request);
   const results: AdminResponse<M>[] = [];
-  const text = await response.text().catch(() => "");
-  // What follows the last newline is empty, or part of a line.
-  for (const json of text.split("\n").slice(0, -1)) {
-    const line: StreamLine<AdminResponse<M>> = JSON.parse(json);
-    if ("done" in line) return results;
-    if ("error" in line) throw new ApiError(response.status, line.error.code, line.error.text);
-    results.push(line.result);
-  }
-  throw new ApiError(0, "Unreachable", "The connection to the server was lost. The change may have been made.");
+  for await (const result of streamAdmin(method, request)) results.push(result);
+  return results;
 }

@@ -48,9 +48,9 @@ export async function apiFetch(path: string, init: RequestInit = {}): Promise<Re
 }
 
 /** GETs `path`, or POSTs `body` to it as JSON. Throws an ApiError unless the status is 2xx. */
-export async function apiRequest(path: string, body?: unknown): Promise<Response> {
+export async function apiRequest(path: string, body?: unknown, signal?: AbortSignal): Promise<Response> {
   const post = { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(body) };
-  const response = await apiFetch(path, body === undefined ? {} : post);
+  const response = await apiFetch(path, { ...(body !== undefined && post), signal });
   if (response.ok) return response;
   const failure = await response.json().catch(() => ({}));
   throw new ApiError(response.status, failure.error ?? "Failed", failure.message ?? `HTTP status ${response.status}`);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Button, Group, Paper, Table, Text, TextInput } from "@mantine/core";
-import { IconBucket, IconPlus, IconSearch } from "@tabler/icons-react";
+import { Badge, Button, Group, Paper, Table, Text, TextInput } from "@mantine/core";
+import { IconBucket, IconHistory, IconPlus, IconSearch } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { Link } from "react-router-dom";
@@ -13,11 +13,13 @@ import { isDenied } from "../s3/error";
 import { ErrorAlert, formatBytes, formatCount, formatTime, PageHeader } from "../ui";
 import { openCreateBucket } from "./CreateBucket";
 import { Empty } from "./Empty";
+import { momentText } from "./history/views";
 import { Name } from "./Name";
 import { OpenByName } from "./OpenByName";
 import { bucketPath } from "./paths";
-import { BUCKETS, useUsage } from "./queries";
+import { BUCKETS, useUsage, useViews } from "./queries";
 import { FeatureBadges, QuotaBar } from "./UsageParts";
+import { DeletedBuckets } from "./undo/DeletedBuckets";
 
 const FILTER_FROM = 10;
 
@@ -27,14 +29,19 @@ export function BucketList() {
   const usage = useUsage();
   const buckets = useQuery({
     queryKey: [BUCKETS],
-    queryFn: () =>
+    queryFn: (): Promise<Bucket[]> =>
       listBuckets().catch((error) => {
         if (!isDenied(error)) throw error;
         return session.buckets.map((name) => ({ name, createdMs: Number.NaN }));
       }),
   });
+  // S3 does not list them, but they keep their names until they are removed.
+  const orphans = (useViews().data ?? []).flatMap(({ name, bucket, created_unix_ms, orphaned }) =>
+    orphaned ? { name, createdMs: created_unix_ms, viewOf: bucket } : [],
+  );
+  const count = buckets.data?.filter((bucket) => !bucket.viewOf).length;
   const usedBytes = usage.data?.reduce((sum, one) => sum + one.used_bytes, 0);
-  const summary = [buckets.data && formatCount(buckets.data.length, "bucket"), usedBytes && formatBytes(usedBytes)];
+  const summary = [count !== undefined && formatCount(count, "bucket"), usedBytes && formatBytes(usedBytes)];
   const isUser = session.role === "user";
   return (
     <>
@@ -58,25 +65,26 @@ export function BucketList() {
       <Loaded query={buckets}>
         {(all) => (
           <Paper withBorder>
-            {all.length === 0 ? (
+            {all.length + orphans.length === 0 ? (
               <Empty icon={<IconBucket />} title="No buckets">
                 {isUser ? "Your access key may not list any whole bucket." : "Create a bucket to store objects in."}
               </Empty>
             ) : (
               <BucketTable
-                buckets={all.filter(({ name }) => name.toLowerCase().includes(filter.toLowerCase()))}
+                buckets={[...all, ...orphans].filter(({ name }) => name.toLowerCase().includes(filter.toLowerCase()))}
                 usage={isUser ? undefined : new Map(usage.data?.map((one) => [one.name, one]))}
               />
             )}
           </Paper>
         )}
       </Loaded>
-      {isUser && <OpenByName />}
+      {isUser ? <OpenByName /> : <DeletedBuckets />}
     </>
   );
 }
 
 function BucketTable({ buckets, usage }: { buckets: Bucket[]; usage?: Map<string, Usage> }) {
+  const views = new Map(useViews().data?.map((view) => [view.name, view]));
   return (
     <Table highlightOnHover verticalSpacing="sm" horizontalSpacing="md" aria-label="Buckets">
       <Table.Thead>
@@ -94,17 +102,28 @@ function BucketTable({ buckets, usage }: { buckets: Bucket[]; usage?: Map<string
         </Table.Tr>
       </Table.Thead>
       <Table.Tbody>
-        {buckets.map(({ name, createdMs }) => {
-          const used = usage?.get(name);
+        {buckets.map(({ name, createdMs, viewOf }) => {
+          const view = views.get(name);
+          const used = viewOf ? undefined : usage?.get(name);
+          const Icon = viewOf ? IconHistory : IconBucket;
           return (
             <Table.Tr key={name}>
               <Table.Td>
                 <Group gap={6}>
                   <Text component={Link} to={bucketPath(name)} className="row-link" size="sm" fw={600} mr={6}>
-                    <IconBucket size={20} color="var(--mantine-color-anchor)" />
+                    <Icon size={20} color="var(--mantine-color-anchor)" />
                     <Name>{name}</Name>
                   </Text>
                   {used && <FeatureBadges usage={used} />}
+                  {viewOf && (
+                    <>
+                      <Badge color="blue">View</Badge>
+                      <Text size="xs" c="dimmed" className="wrap">
+                        {viewOf} {momentText(view ?? {})}
+                        {view?.orphaned && ", which no longer exists"}
+                      </Text>
+                    </>
+                  )}
                 </Group>
               </Table.Td>
               {usage && (

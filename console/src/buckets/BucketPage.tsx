@@ -1,20 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Anchor, Group, Tabs, Text } from "@mantine/core";
-import { IconFiles, IconSettings } from "@tabler/icons-react";
+import { Anchor, Group, Tabs, Text, useMatches } from "@mantine/core";
+import { IconArrowBackUp, IconFiles, IconHistory, IconSettings } from "@tabler/icons-react";
 import { Link, useNavigate, useParams } from "react-router-dom";
+import { useSession } from "../api";
 import { formatBytes, formatCount, PageHeader } from "../ui";
 import { Browser } from "./browse/Browser";
+import { History } from "./history/History";
+import { ViewPage } from "./history/ViewPage";
+import { useMoment } from "./history/views";
 import { Name } from "./Name";
-import { bucketPath, settingsPath } from "./paths";
-import { useUsage } from "./queries";
+import { type BucketTab, tabPath } from "./paths";
+import { useMayHaveVersions, useUsage } from "./queries";
 import { Settings } from "./settings/Settings";
 import { FeatureBadges } from "./UsageParts";
+import { Undo } from "./undo/Undo";
 
-export function BucketPage({ tab }: { tab: "objects" | "settings" }) {
+const TABS = [
+  { value: "objects", label: "Objects", Icon: IconFiles, Page: Browser },
+  { value: "history", label: "History", Icon: IconHistory, Page: History },
+  { value: "undo", label: "Undo", Icon: IconArrowBackUp, Page: Undo },
+  { value: "settings", label: "Settings", Icon: IconSettings, Page: Settings },
+];
+
+export function BucketPage({ tab }: { tab: BucketTab }) {
   const { bucket = "" } = useParams();
-  const navigate = useNavigate();
-  const usage = useUsage(bucket).data?.[0];
+  const moment = useMoment(bucket);
   const title = (
     <>
       <Anchor component={Link} to="/buckets" inherit c="dimmed" fw={400}>
@@ -28,37 +39,48 @@ export function BucketPage({ tab }: { tab: "objects" | "settings" }) {
   );
   return (
     <>
-      <PageHeader title={title}>
-        {usage && (
-          <Group gap={6}>
-            <Text size="sm" c="dimmed" mr={4}>
-              {formatCount(usage.objects, "object")} · {formatBytes(usage.used_bytes)}
-            </Text>
-            <FeatureBadges usage={usage} />
-          </Group>
-        )}
-      </PageHeader>
-      <Tabs
-        key={bucket}
-        value={tab}
-        keepMounted={false}
-        onChange={(next) => navigate(next === "settings" ? settingsPath(bucket) : bucketPath(bucket))}
-      >
-        <Tabs.List mb="md">
-          <Tabs.Tab value="objects" leftSection={<IconFiles size={16} />}>
-            Objects
-          </Tabs.Tab>
-          <Tabs.Tab value="settings" leftSection={<IconSettings size={16} />}>
-            Settings
-          </Tabs.Tab>
-        </Tabs.List>
-        <Tabs.Panel value="objects">
-          <Browser bucket={bucket} />
-        </Tabs.Panel>
-        <Tabs.Panel value="settings">
-          <Settings bucket={bucket} />
-        </Tabs.Panel>
-      </Tabs>
+      <PageHeader title={title}>{!moment && <Summary bucket={bucket} />}</PageHeader>
+      {moment ? (
+        <ViewPage key={bucket} name={bucket} moment={moment} />
+      ) : (
+        <BucketTabs key={bucket} bucket={bucket} tab={tab} />
+      )}
     </>
+  );
+}
+
+function Summary({ bucket }: { bucket: string }) {
+  const usage = useUsage(bucket).data?.[0];
+  if (!usage) return null;
+  return (
+    <Group gap={6}>
+      <Text size="sm" c="dimmed" mr={4}>
+        {formatCount(usage.objects, "object")} · {formatBytes(usage.used_bytes)}
+      </Text>
+      <FeatureBadges usage={usage} />
+    </Group>
+  );
+}
+
+function BucketTabs({ bucket, tab }: { bucket: string; tab: BucketTab }) {
+  const navigate = useNavigate();
+  const wide = useMatches({ base: false, xs: true }, { getInitialValueInEffect: false });
+  const offered: Record<string, boolean> = { history: useMayHaveVersions(bucket), undo: useSession().role !== "user" };
+  const tabs = TABS.filter(({ value }) => value === tab || offered[value] !== false);
+  return (
+    <Tabs value={tab} keepMounted={false} onChange={(next) => navigate(tabPath(bucket, next as BucketTab))}>
+      <Tabs.List mb="md">
+        {tabs.map(({ value, label, Icon }) => (
+          <Tabs.Tab key={value} value={value} px={{ base: 10, xs: "md" }} leftSection={wide && <Icon size={16} />}>
+            {label}
+          </Tabs.Tab>
+        ))}
+      </Tabs.List>
+      {tabs.map(({ value, Page }) => (
+        <Tabs.Panel key={value} value={value}>
+          <Page bucket={bucket} />
+        </Tabs.Panel>
+      ))}
+    </Tabs>
   );
 }

@@ -8,6 +8,7 @@ import { deleteSelection, type Refusal, type Selection } from "../s3/deletion";
 import { ErrorAlert, formatCount } from "../ui";
 import { Name } from "./Name";
 import { useChange, useVersioning } from "./queries";
+import { useUndoNotice } from "./undo/window";
 
 const LISTED_MAX = 6;
 
@@ -25,6 +26,7 @@ export function openDelete(bucket: string, selection: Selection, onDeleted?: () 
 
 function DeleteDialog({ bucket, selection, onDeleted }: Props) {
   const versioning = useVersioning(bucket);
+  const notice = useUndoNotice(bucket);
   const [allVersions, setAllVersions] = useState(false);
   const [typed, setTyped] = useState("");
   const [progress, setProgress] = useState({ deleted: 0, refused: 0, examples: [] as Refusal[] });
@@ -67,8 +69,8 @@ function DeleteDialog({ bucket, selection, onDeleted }: Props) {
         {versioning.data === "Enabled" && !allVersions
           ? "The bucket is versioned, so you can restore these objects with “Show deleted”."
           : versioning.data === "Off" || allVersions
-            ? "This cannot be undone."
-            : "Objects that have no version id cannot be restored."}
+            ? notice
+            : versioning.isPending || `Objects that have no version id are removed. ${notice}`}
       </Text>
       {wholeBucket && (
         <TextInput label="Type the bucket's name to confirm" value={typed} onChange={(e) => setTyped(e.target.value)} />

@@ -27,8 +27,10 @@ export function bucketPath(bucket: string, place: Place = {}): string {
   return `/buckets/${encodeURIComponent(bucket)}${query && `?${query}`}`;
 }
 
-export function settingsPath(bucket: string): string {
-  return `${bucketPath(bucket)}/settings`;
+export type BucketTab = "objects" | "history" | "undo" | "settings";
+
+export function tabPath(bucket: string, tab: BucketTab): string {
+  return tab === "objects" ? bucketPath(bucket) : `${bucketPath(bucket)}/${tab}`;
 }
 
 /** Up to and including the last slash. */

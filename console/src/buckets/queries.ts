@@ -27,6 +27,15 @@ export function useUsage(bucket?: string) {
   });
 }
 
+/** The listed views of all buckets. Like `useUsage`, it never has data for the role `user`. */
+export function useViews() {
+  return useQuery({
+    queryKey: [BUCKETS, undefined, "views"],
+    queryFn: async () => (await callAdmin("ListViews")).views,
+    enabled: useSession().role !== "user",
+  });
+}
+
 export function useVersioning(bucket: string) {
   return useQuery({ queryKey: [BUCKETS, bucket, "versioning"], queryFn: () => getVersioning(bucket) });
 }

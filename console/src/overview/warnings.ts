@@ -20,6 +20,8 @@ const severeCodes = new Set<FindingCode>([
   "CODE_NOT_SECURED",
 ]);
 
+const replicationLink = { to: "/replication", label: "Show replication" };
+
 function linkTo({ kind, server_id }: FindingSubject): Warning["link"] {
   if (server_id) return { to: `/disks/${encodeURIComponent(server_id)}`, label: "Show disk" };
   if (kind === "KIND_DISK" || kind === "KIND_MACHINE") return { to: "/disks", label: "Show disks" };
@@ -40,7 +42,7 @@ export function warningsOf({ findings }: Status): Warning[] {
       severe: severity === "SEVERITY_CRITICAL" || severeCodes.has(code),
       text: `${problem}. ${capitalized(remedy.text)}${remedy.command ? ":" : "."}`,
       command: remedy.command,
-      link: subject && linkTo(subject),
+      link: code.startsWith("CODE_REPLICATION_") ? replicationLink : subject && linkTo(subject),
     };
   });
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import type { View } from "../api/admin_types";
 import { unlessAbsent } from "./error";
 import { request, requestXml } from "./request";
 import { child, children, element, text } from "./xml";
@@ -7,7 +8,12 @@ import { child, children, element, text } from "./xml";
 export interface Bucket {
   name: string;
   createdMs: number;
+  /** If this is a read-only view, the bucket that it shows. */
+  viewOf?: string;
 }
+
+/** An earlier state of a bucket: at a time, or in a snapshot. */
+export type Moment = Pick<View, "bucket" | "at_unix_ms" | "snapshot">;
 
 export type Versioning = "Off" | "Enabled" | "Suspended";
 
@@ -16,7 +22,16 @@ export async function listBuckets(): Promise<Bucket[]> {
   return children(child(root, "Buckets"), "Bucket").map((bucket) => ({
     name: text(bucket, "Name"),
     createdMs: Date.parse(text(bucket, "CreationDate")),
+    viewOf: text(bucket, "BallastViewOf") || undefined,
   }));
+}
+
+/** What `name` shows, or null if it is no view. */
+export async function getMoment(name: string): Promise<Moment | null> {
+  const { headers } = await request("HEAD", { bucket: name });
+  const [bucket, time, snapshot] = ["of", "at-ms", "snapshot"].map((part) => headers.get(`x-amz-ballast-view-${part}`));
+  if (!bucket) return null;
+  return snapshot ? { bucket, snapshot } : { bucket, at_unix_ms: Number(time) };
 }
 
 export async function createBucket(bucket: string, objectLock: boolean): Promise<void> {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { IconBucket, IconGauge, IconKey, IconServer2, IconTopologyStar3 } from "@tabler/icons-react";
+import { IconBucket, IconCopy, IconGauge, IconKey, IconServer2, IconTopologyStar3 } from "@tabler/icons-react";
 import { OwnKeysPage } from "../access/Keys";
 import { AccessRoutes } from "../access/routes";
 import type { Session } from "../api";
@@ -8,10 +8,12 @@ import { BucketRoutes } from "../buckets/routes";
 import { DisksPage } from "../disks/DisksPage";
 import { GroupsPage } from "../groups/GroupsPage";
 import { OverviewPage } from "../overview/OverviewPage";
+import { ReplicationPage } from "../replication/ReplicationPage";
 
 const pages = [
   { label: "Overview", to: "/overview", rest: "", Icon: IconGauge, Page: OverviewPage },
   { label: "Buckets", to: "/buckets", rest: "/*", Icon: IconBucket, Page: BucketRoutes },
+  { label: "Replication", to: "/replication", rest: "", Icon: IconCopy, Page: ReplicationPage },
   { label: "Disks", to: "/disks", rest: "/:id?", Icon: IconServer2, Page: DisksPage },
   { label: "Groups", to: "/groups", rest: "", Icon: IconTopologyStar3, Page: GroupsPage },
   { label: "Access", to: "/access", rest: "/*", Icon: IconKey, Page: AccessRoutes },

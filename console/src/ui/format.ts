@@ -3,6 +3,7 @@
 const byteUnits = ["B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"];
 const counts = new Intl.NumberFormat("en");
 const times = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "short" });
+const exactTimes = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "medium" });
 
 /** "512 B", "1.5 GiB", "120 GiB". */
 export function formatBytes(bytes: number): string {
@@ -16,6 +17,16 @@ export function formatBytes(bytes: number): string {
 export function formatTime(time: number | string | Date): string {
   const date = new Date(time);
   return Number.isNaN(date.getTime()) ? "" : times.format(date);
+}
+
+/** Local date and time with seconds. */
+export function formatExactTime(unixMs: number): string {
+  return exactTimes.format(unixMs);
+}
+
+/** The value of a datetime-local input, with seconds. */
+export function localTime(unixMs: number): string {
+  return new Date(unixMs - new Date(unixMs).getTimezoneOffset() * 60_000).toISOString().slice(0, 19);
 }
 
 /** "45 s", "12 min", "3 h 5 min", "4 days". */

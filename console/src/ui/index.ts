@@ -2,6 +2,6 @@
 
 export { confirm } from "./confirm";
 export { ErrorAlert, notifyError, notifyWarnings, WarningAlerts } from "./errors";
-export { formatBytes, formatCount, formatDuration, formatTime } from "./format";
+export { formatBytes, formatCount, formatDuration, formatExactTime, formatTime, localTime } from "./format";
 export { PageHeader } from "./PageHeader";
 export { Panel } from "./Panel";

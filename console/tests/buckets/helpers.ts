@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { readFile } from "node:fs/promises";
-import type { Locator, Page } from "@playwright/test";
+import { expect, type Locator, type Page } from "@playwright/test";
+import { localTime } from "../../src/ui/format";
 import type { Api } from "../support/api";
 import type { Key, Store } from "../support/store";
 
@@ -53,4 +54,11 @@ export function row(page: Page, name: string): Locator {
 export async function download(page: Page, trigger: Locator): Promise<{ name: string; text: string }> {
   const [file] = await Promise.all([page.waitForEvent("download"), trigger.click()]);
   return { name: file.suggestedFilename(), text: await readFile(await file.path(), "utf8") };
+}
+
+/** Waits until a whole second has passed, and returns it as the value of a time field. */
+export async function timeBetweenWrites(): Promise<string> {
+  const unixMs = Math.ceil((Date.now() + 1) / 1000) * 1000;
+  await expect.poll(Date.now, { intervals: [50] }).toBeGreaterThan(unixMs);
+  return localTime(unixMs).replace(/:00$/, "");
 }

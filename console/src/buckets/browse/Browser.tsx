@@ -5,6 +5,7 @@ import { IconRefresh } from "@tabler/icons-react";
 import { useQueryClient } from "@tanstack/react-query";
 import { useNavigate, useSearchParams } from "react-router-dom";
 import { useSession } from "../../api";
+import { useMoment } from "../history/views";
 import { ObjectDrawer } from "../object/ObjectDrawer";
 import { bucketPath, directoryOf, type Place, placeOf } from "../paths";
 import { refreshBuckets, useMayHaveVersions } from "../queries";
@@ -21,13 +22,14 @@ export function Browser({ bucket }: { bucket: string }) {
   const { prefix = "", deleted = false } = place;
   const directory = directoryOf(prefix);
   const versioned = useMayHaveVersions(bucket);
+  const isView = useMoment(bucket) !== undefined;
   const go = (change: Place) => navigate(bucketPath(bucket, { ...place, ...change }));
   return (
     <>
       <Group justify="space-between" gap="sm" mb="sm">
         <Group gap="sm" flex="1 1 320px">
           <PrefixSearch prefix={prefix} onChange={(next) => go({ prefix: next })} />
-          {(versioned || deleted) && (
+          {((versioned && !isView) || deleted) && (
             <Switch label="Show deleted" checked={deleted} onChange={() => go({ deleted: !deleted })} />
           )}
         </Group>

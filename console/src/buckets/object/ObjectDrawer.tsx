@@ -11,6 +11,7 @@ import { downloadObject, headObject } from "../../s3/objects";
 import type { ObjectRef } from "../../s3/target";
 import { notifyError } from "../../ui";
 import { openDelete } from "../DeleteDialog";
+import { useMoment } from "../history/views";
 import { Name } from "../Name";
 import { BUCKETS, useBucketLock, useMayHaveVersions } from "../queries";
 import { TagEditor } from "../TagEditor";
@@ -47,7 +48,8 @@ export function ObjectDrawer({ object, ...events }: Omit<Props, "object"> & { ob
 function ObjectDetails({ object, onVersion, onClose }: Props) {
   const { bucket, key, versionId } = object;
   const { role, read_only } = useSession();
-  const versioned = useMayHaveVersions(bucket);
+  const isView = useMoment(bucket) !== undefined;
+  const versioned = useMayHaveVersions(bucket) && !isView;
   const lock = useBucketLock(bucket);
   const [chosenTab, setTab] = useState<string | null>("overview");
   const info = useQuery({
@@ -110,8 +112,8 @@ function ObjectDetails({ object, onVersion, onClose }: Props) {
           {!missing && <Tabs.Tab value="overview">Overview</Tabs.Tab>}
           {versioned && <Tabs.Tab value="versions">Versions</Tabs.Tab>}
           {!missing && <Tabs.Tab value="tags">Tags</Tabs.Tab>}
-          {!missing && (lock.data?.enabled || lock.isError) && <Tabs.Tab value="lock">Lock</Tabs.Tab>}
-          {!missing && role !== "user" && !versionId && <Tabs.Tab value="placement">Placement</Tabs.Tab>}
+          {!missing && !isView && (lock.data?.enabled || lock.isError) && <Tabs.Tab value="lock">Lock</Tabs.Tab>}
+          {!missing && role !== "user" && !versionId && !isView && <Tabs.Tab value="placement">Placement</Tabs.Tab>}
         </Tabs.List>
         <Tabs.Panel value="overview">
           <Loaded query={info}>{(data) => data && <Overview object={object} info={data} />}</Loaded>

@@ -9,7 +9,7 @@ import { SaveButton } from "../../access/forms/SaveButton";
 import { useSession } from "../../api";
 import { getLegalHold, getRetention, type LockMode, putLegalHold, putRetention, type Retention } from "../../s3/lock";
 import type { ObjectRef } from "../../s3/target";
-import { confirm, ErrorAlert, formatTime } from "../../ui";
+import { confirm, ErrorAlert, formatTime, localTime } from "../../ui";
 import { LockModeSelect } from "../LockModeSelect";
 import { BUCKETS, useChange } from "../queries";
 
@@ -38,15 +38,10 @@ export function ObjectLock({ object }: { object: ObjectRef }) {
   );
 }
 
-/** The value of a datetime-local input. */
-function localTime(unixMs: number): string {
-  return new Date(unixMs - new Date(unixMs).getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
-}
-
 function RetentionForm({ object, stored }: { object: ObjectRef; stored: Retention | null }) {
   const [draft, setDraft] = useState<{ mode?: LockMode | ""; until?: string }>();
   const [bypass, setBypass] = useState(false);
-  const { mode = stored?.mode ?? "", until = stored ? localTime(stored.untilMs) : "" } = draft ?? {};
+  const { mode = stored?.mode ?? "", until = stored ? localTime(stored.untilMs).slice(0, 16) : "" } = draft ?? {};
   const save = useChange((retention: Retention | null) => putRetention(object, retention, bypass));
   const submit = async () => {
     // The input has no seconds, so an unedited date would shorten the retention.

@@ -10,6 +10,7 @@ import { deleteObject, downloadObject, restoreVersion } from "../../s3/objects";
 import type { ObjectRef, Query } from "../../s3/target";
 import { confirm, ErrorAlert, formatBytes, formatTime, notifyError } from "../../ui";
 import { BUCKETS, useBucketLock, useChange, useVersioning } from "../queries";
+import { useUndoNotice } from "../undo/window";
 
 const PAGE_VERSIONS = 50;
 
@@ -25,6 +26,7 @@ export function Versions({ bucket, objectKey: key, onShow, onChange }: Props) {
   const { read_only } = useSession();
   const keepsVersions = useVersioning(bucket).data === "Enabled";
   const mayBeLocked = useBucketLock(bucket).data?.enabled !== false;
+  const notice = useUndoNotice(bucket);
   const versions = useInfiniteQuery({
     queryKey: [BUCKETS, bucket, "versions", key],
     queryFn: ({ pageParam: after, signal }) => listVersionsOf(key, { bucket, limit: PAGE_VERSIONS, after, signal }),
@@ -38,7 +40,7 @@ export function Versions({ bucket, objectKey: key, onShow, onChange }: Props) {
   });
 
   const restore = async (version: ObjectRef) => {
-    const message = "Unless versioning is enabled, this permanently replaces the version that has the id “null”.";
+    const message = `Unless versioning is enabled, this replaces the version that has the id “null”. ${notice}`;
     if (keepsVersions || (await confirm({ title: "Restore this version?", message, action: "Restore" }))) {
       change.mutate(() => restoreVersion(version));
     }
@@ -47,7 +49,7 @@ export function Versions({ bucket, objectKey: key, onShow, onChange }: Props) {
     let bypass = false;
     const message = (
       <Stack gap="sm">
-        {isDeleteMarker ? "The newest version that is left becomes current." : "This cannot be undone."}
+        {isDeleteMarker ? "The newest version that is left becomes current." : notice}
         {mayBeLocked && !isDeleteMarker && (
           <Checkbox
             label="Bypass governance retention"

@@ -6,15 +6,17 @@ import { deleteBucket } from "../../s3/buckets";
 import { confirm, ErrorAlert, Panel } from "../../ui";
 import { openDelete } from "../DeleteDialog";
 import { useChange } from "../queries";
+import { useUndoNotice } from "../undo/window";
 
 export function DeleteBucket({ bucket }: { bucket: string }) {
   const navigate = useNavigate();
+  const notice = useUndoNotice(bucket, "in the list of buckets");
   const remove = useChange(async () => {
     await deleteBucket(bucket);
     navigate("/buckets");
   });
   const ask = async () => {
-    const message = `This deletes ${bucket} with its settings and incomplete uploads.`;
+    const message = `This deletes ${bucket} with its settings. ${notice} Incomplete uploads are lost.`;
     if (await confirm({ title: "Delete this bucket?", message, action: "Delete" })) remove.mutate();
   };
   return (

@@ -5,6 +5,7 @@ import { useQuery } from "@tanstack/react-query";
 import { PolicyEditor } from "../../access/PolicyEditor";
 import { bucketExamples } from "../../access/policyExamples";
 import { useSession } from "../../api";
+import { Rules } from "../../replication/Rules";
 import { getBucketPolicy, putBucketPolicy } from "../../s3/buckets";
 import { Panel } from "../../ui";
 import { BUCKETS } from "../queries";
@@ -34,6 +35,7 @@ export function Settings({ bucket }: { bucket: string }) {
       <Grid.Col span={{ base: 12, md: 7 }}>
         <Stack>
           <Lifecycle bucket={bucket} />
+          {role !== "user" && <Rules title="Replication" bucket={bucket} />}
           <Panel title="Bucket policy">
             <PolicyEditor
               stored={policy}

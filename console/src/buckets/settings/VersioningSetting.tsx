@@ -8,7 +8,7 @@ import { confirm, ErrorAlert, Panel } from "../../ui";
 import { useBucketLock, useChange, useVersioning } from "../queries";
 
 const DESCRIPTIONS = {
-  Off: "Off. Objects that are replaced or deleted are lost.",
+  Off: "Off. Objects that are replaced or deleted are lost once the undo window has passed.",
   Enabled: "Enabled. Every version takes its full size until you or a lifecycle rule delete it.",
   Suspended: "Suspended. Existing versions stay, but new objects are not versioned.",
 };

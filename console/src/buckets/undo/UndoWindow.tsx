@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import { Stack, TextInput } from "@mantine/core";
+import { useInputState } from "@mantine/hooks";
+import { Form } from "../../access/forms/Form";
+import { SaveButton } from "../../access/forms/SaveButton";
+import { callAdmin, useSession } from "../../api";
+import type { UndoState } from "../../api/admin_types";
+import { confirm, formatBytes, formatCount, formatExactTime, Panel } from "../../ui";
+import { Facts } from "../../ui/Facts";
+import { useChange } from "../queries";
+import { windowText } from "./window";
+
+export function UndoWindow({ bucket, state }: { bucket: string; state: UndoState }) {
+  const { window_ms, is_default, deleted_objects, deleted_bytes } = state;
+  const admin = useSession().role === "admin";
+  const [draft, setDraft] = useInputState("");
+  const save = useChange(() => callAdmin("SetUndoWindow", { bucket, window: draft.replaceAll(" ", "") }));
+  const submit = async () => {
+    const message = "If the new window is shorter, what was removed before its start is erased. This cannot be undone.";
+    if (deleted_objects === 0 || (await confirm({ title: "Change the undo window?", message, action: "Change" })))
+      save.mutate(undefined, { onSuccess: () => setDraft("") });
+  };
+  return (
+    <Panel title="Undo window">
+      <Stack gap="sm">
+        <Facts
+          facts={{
+            Window: (window_ms > 0 ? windowText(window_ms) : "Off") + (is_default ? " (default)" : ""),
+            "Reaches back to": window_ms > 0 && formatExactTime(state.complete_from_unix_ms),
+            Holds: `${formatCount(deleted_objects, "object")} (${formatBytes(deleted_bytes)})`,
+          }}
+        />
+        {admin && (
+          <Form onSubmit={submit}>
+            <TextInput
+              label="New window"
+              description="Such as 12h, 7d or default; 0 erases at once. It ends early if the store needs the space."
+              required
+              autoCapitalize="none"
+              value={draft}
+              onChange={setDraft}
+            />
+            <SaveButton label="Save window" changed={draft !== ""} mutation={save} />
+          </Form>
+        )}
+      </Stack>
+    </Panel>
+  );
+}

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import { Badge, Button, Group, Menu, Table, Text } from "@mantine/core";
+import { IconPlus } from "@tabler/icons-react";
+import { Loaded } from "../access/forms/Loaded";
+import { Paged } from "../access/forms/Paged";
+import { RowMenu } from "../access/forms/RowMenu";
+import { callAdmin, useSession } from "../api";
+import type { Destination } from "../api/admin_types";
+import { confirm, ErrorAlert, formatBytes, formatCount, Panel, WarningAlerts } from "../ui";
+import { openDestination } from "./DestinationForm";
+import { useDestinations, useReplicationChange } from "./queries";
+
+export function Destinations() {
+  const admin = useSession().role === "admin";
+  const destinations = useDestinations();
+  const removal = useReplicationChange((name: string) => callAdmin("RemoveDestination", { name }));
+  const remove = async ({ name }: Destination) => {
+    const message = `No rule may use ${name}. Its access key is forgotten here, and its objects stay there.`;
+    if (await confirm({ title: "Remove this destination?", message, action: "Remove" })) removal.mutate(name);
+  };
+
+  const row = (destination: Destination) => {
+    const { name, url, access_key_id, bandwidth_bytes_per_second: bandwidth } = destination;
+    return (
+      <Table.Tr key={name}>
+        <Table.Td>
+          <Group gap="2px 8px">
+            <Text size="sm" fw={600}>
+              {name}
+            </Text>
+            {destination.allow_plaintext && <Badge color="orange">Plain text allowed</Badge>}
+          </Group>
+          <Text size="xs" c="dimmed">
+            {url}
+          </Text>
+        </Table.Td>
+        <Table.Td visibleFrom="sm">{access_key_id}</Table.Td>
+        <Table.Td visibleFrom="xs">{bandwidth > 0 ? `${formatBytes(bandwidth)}/s` : "Unlimited"}</Table.Td>
+        <Table.Td className="fit-cell" ta="right">
+          {destination.all_buckets ? "All" : formatCount(destination.buckets.length)}
+        </Table.Td>
+        {admin && (
+          <RowMenu name={name}>
+            <Menu.Item onClick={() => openDestination(destination)}>Edit</Menu.Item>
+            <Menu.Item color="red" onClick={() => remove(destination)}>
+              Remove
+            </Menu.Item>
+          </RowMenu>
+        )}
+      </Table.Tr>
+    );
+  };
+
+  const add = (
+    <Button size="xs" leftSection={<IconPlus size={14} />} onClick={() => openDestination()}>
+      Add destination
+    </Button>
+  );
+  return (
+    <Panel title="Destinations" aside={admin && add}>
+      <ErrorAlert error={removal.error} />
+      <WarningAlerts warnings={destinations.data?.warnings} />
+      <Loaded query={destinations}>
+        {(all) => (
+          <Paged items={all.destinations} plural="destinations" textsOf={({ name, url }) => [name, url]}>
+            {(shown) => (
+              <Table aria-label="Destinations" className="wrap">
+                <Table.Thead>
+                  <Table.Tr>
+                    <Table.Th>Name</Table.Th>
+                    <Table.Th visibleFrom="sm">Access key</Table.Th>
+                    <Table.Th visibleFrom="xs">Bandwidth</Table.Th>
+                    <Table.Th className="fit-cell">Buckets</Table.Th>
+                    {admin && <Table.Th aria-label="Actions" />}
+                  </Table.Tr>
+                </Table.Thead>
+                <Table.Tbody>{shown.map(row)}</Table.Tbody>
+              </Table>
+            )}
+          </Paged>
+        )}
+      </Loaded>
+    </Panel>
+  );
+}

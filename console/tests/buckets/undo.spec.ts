@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import { expect, test } from "../support/fixtures";
+import { button, dialog, fillBucket, panel, read, storedKeys, timeBetweenWrites } from "./helpers";
+
+test("deleted and replaced objects are restored, and dialogs follow the window", async ({ page, open, api }) => {
+  await fillBucket(api, "oops", ["<b>gone", "replaced"]);
+  await api.s3("PUT", "/oops/replaced", "later");
+  await open("/buckets/oops/undo");
+  const window = panel(page, "Undo window");
+  const setWindow = async (text: string) => {
+    await page.getByRole("tab", { name: "Undo" }).click();
+    await window.getByLabel("New window").fill(text);
+    await button(window, "Save window").click();
+    await button(dialog(page, "Change the undo window?"), "Change").click();
+  };
+  const askToDelete = async () => {
+    await page.getByRole("tab", { name: "Objects" }).click();
+    await page.getByLabel("Select <b>gone").check();
+    await button(page, "Delete 1 selected").click();
+    return dialog(page, "Delete objects");
+  };
+  await expect(window).toContainText(/\(default\).*Reaches back to.*1 object \(8 B\)/);
+  await setWindow("soon");
+  await expect(window.getByRole("alert")).toBeVisible();
+  await setWindow("36h");
+  await expect(window).toContainText("36 hours");
+
+  await expect(await askToDelete()).toContainText("You can undo this on the bucket's Undo tab for up to 36 hours");
+  await button(page, "Delete").click();
+  await page.getByRole("tab", { name: "Undo" }).click();
+  const deleted = page.getByRole("table", { name: "Deleted and replaced objects" }).getByRole("row");
+  await expect(deleted).toContainText(["Name", "<b>goneDeleted", "replacedReplaced"]);
+  await button(page, "Restore <b>gone").click();
+  await expect(page.getByText("Restored <b>gone")).toBeVisible();
+  await button(page, "Restore replaced").click();
+  await expect(dialog(page, "Replace the current object?")).toBeVisible();
+  expect(await read(api, "/oops/replaced")).toBe("later");
+  await button(page, "Replace").click();
+  await expect(page.getByText("Restored replaced")).toBeVisible();
+  expect([await read(api, "/oops/%3Cb%3Egone"), await read(api, "/oops/replaced")]).toEqual(["<b>gone", "replaced"]);
+
+  await setWindow("0");
+  await expect(window).toContainText("Off");
+  await expect(await askToDelete()).toContainText("This cannot be undone.");
+});
+
+test("an unversioned bucket is rewound after a preview, and comes back after its deletion", async ({
+  page,
+  open,
+  api,
+}) => {
+  await fillBucket(api, "back", ["a", "b"]);
+  const time = await timeBetweenWrites();
+  await api.s3("DELETE", "/back/a");
+  await api.s3("PUT", "/back/c", "later");
+  await open("/buckets/back/undo");
+  await button(page, "Rewind…").click();
+  const rewind = dialog(page, "Rewind back");
+  await rewind.getByLabel("Time").fill("2020-01-01T00:00");
+  await button(rewind, "Preview").click();
+  await expect(rewind.getByRole("alert")).toBeVisible();
+  await expect(button(rewind, "Rewind")).toBeDisabled();
+  await rewind.getByLabel("Time").fill(time);
+  await button(rewind, "Preview").click();
+  await expect(button(rewind, "Rewind")).toBeEnabled();
+  await expect(rewind.getByRole("status")).toHaveText("1 object to restore, 1 object to delete");
+  expect(await storedKeys(api, "back")).toEqual(["b", "c"]);
+  // The preview is only valid for what the fields said.
+  await rewind.getByLabel("Prefix").fill("a");
+  await expect(button(rewind, "Rewind")).toBeDisabled();
+  await button(rewind, "Preview").click();
+  await button(rewind, "Rewind").click();
+  await expect(rewind).toBeHidden();
+  expect(await storedKeys(api, "back")).toEqual(["a", "b", "c"]);
+
+  for (const path of ["/back/a", "/back/b", "/back/c", "/back"]) await api.s3("DELETE", path);
+  await open("/buckets");
+  await button(panel(page, "Recently deleted"), "Restore back").click();
+  const restore = dialog(page, "Restore back");
+  await button(restore, "Preview").click();
+  await button(restore, "Restore").click();
+  await expect(page.getByRole("row", { name: /^back/ }).getByRole("link")).toBeVisible();
+  await expect(restore).toBeHidden();
+  expect(await storedKeys(api, "back")).toEqual(["a", "b", "c"]);
+});
