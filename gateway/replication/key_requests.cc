@@ -44,7 +44,8 @@ absl::Status WriteError(const absl::Status& status) {
 }
 
 absl::Status IgnoreMissing(const absl::Status& status) {
-  return absl::IsNotFound(status) && !IsBucketFailure(status) ? absl::OkStatus() : status;
+  const std::string code = ErrorCodeOf(status);
+  return code == "NoSuchKey" || code == "NoSuchVersion" ? absl::OkStatus() : status;
 }
 
 absl::Status CheckVersionId(const std::string& id) {

@@ -122,7 +122,19 @@ absl::StatusOr<std::optional<RemoteEntry>> RemoteLink::Head(const RemoteTraits& 
   }
   entry.is_marker = HeaderOf(headers, "x-amz-delete-marker") == "true";
   if (entry.is_marker) return entry;
-  if (response->status() == 404) return std::nullopt;
+  if (response->status() == 404) {
+    // The response of some stores is the same whether or not a delete marker is current.
+    const std::string server = HeaderOf(headers, "server");
+    if (!version_id.empty() || !traits.versioned || traits.is_ballast() || server == "AmazonS3" ||
+        server == "MinIO") {
+      return std::nullopt;
+    }
+    ASSIGN_OR_RETURN(const std::vector<RemoteEntry> listed, List(traits, key));
+    if (listed.empty()) return std::nullopt;
+    if (!listed.back().is_marker)
+      return absl::AbortedError("the destination lists a current version that HEAD does not find");
+    return listed.back();
+  }
   if (response->status() != 400 && response->status() != 403) {
     return s3::importer::RefusalOf("destination", response->status(), "");
   }

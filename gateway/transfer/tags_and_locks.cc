@@ -22,7 +22,12 @@ std::string RetentionDate(absl::Time time) {
 absl::StatusOr<std::string> ReadLockDocument(Store& store, const StoreRequest& version,
                                              const char* subresource) {
   absl::StatusOr<StoreReply> reply = store.Call(version.With("GET", {{subresource, ""}}));
-  if (ErrorCodeOf(reply.status()) == "NoSuchObjectLockConfiguration") return "";
+  const std::string code = ErrorCodeOf(reply.status());
+  // The last two are SeaweedFS's.
+  if (code == "NoSuchObjectLockConfiguration" || code == "NoSuchObjectLegalHold" ||
+      code == "ObjectLockConfigurationNotFoundError") {
+    return "";
+  }
   RETURN_IF_ERROR(reply.status());
   return std::move(reply->body);
 }
@@ -62,7 +67,8 @@ absl::StatusOr<VersionLock> ReadLock(Store& store, const StoreRequest& version) 
 
 absl::StatusOr<Tags> ReadTags(Store& store, const StoreRequest& version) {
   const absl::StatusOr<StoreReply> reply = store.Call(version.With("GET", {{"tagging", ""}}));
-  if (absl::IsUnimplemented(reply.status())) return Tags();
+  if (absl::IsUnimplemented(reply.status()) || ErrorCodeOf(reply.status()) == "NoSuchTagSet")
+    return Tags();
   RETURN_IF_ERROR(reply.status());
   pugi::xml_document document;
   const auto root = ParseRoot(document, reply->body, "Tagging");
