@@ -213,7 +213,7 @@ MasterService::Reactor* MasterService::ReclaimSpace(Context* context,
                                                     const v1::ReclaimSpaceRequest*,
                                                     v1::ReclaimSpaceResponse* response) {
   return AskLeader(context, absl::OkStatus(), [this, response] {
-    leader().space.Reclaim();
+    leader().space.OnRequest();
     response->set_in_progress(leader().space.InProgress());
     return absl::OkStatus();
   });

@@ -238,6 +238,7 @@ void HistoryWorld::RunLeader() {
     mlog::Command command;
     command.set_shard(number);
     command.set_wall_unix_ms(unix_ms());
+    command.mutable_undo()->set_default_window_ms(kGraceMs);
     command.mutable_remove_doomed()->set_handles_max(100);
     if (shard.doomed().HasDue(groups_.group_time_ms())) Propose(command);
     command.mutable_expire_deleted()->set_default_window_ms(kGraceMs);

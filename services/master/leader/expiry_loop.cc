@@ -88,12 +88,15 @@ void ExpiryLoop::ProposeFor(const Shard& shard, uint64_t now_ms, uint64_t& handl
     }
   }
   if (drafts.has_expire_drafts()) Propose(std::move(drafts));
-  if (shard.doomed().HasDue(now_ms)) {
+  // A raised grace period postpones the chunks of deleted entries.
+  const bool has_undo = shard.deleted().stored_bytes() > 0;
+  if (shard.doomed().HasDue(now_ms) && (!has_undo || grace_ms_.has_value())) {
     const uint64_t handles =
         std::min<uint64_t>({handles_left, shard.doomed().handle_count(), kRemoveDoomedMax});
     handles_left -= handles;
     mlog::Command remove = command;
     remove.mutable_remove_doomed()->set_handles_max(static_cast<uint32_t>(handles));
+    if (has_undo) remove.mutable_undo()->set_default_window_ms(*grace_ms_);
     Propose(std::move(remove));
   }
   if (session_idle_ms_ == 0 || !had_time(session_idle_ms_)) return;

@@ -368,6 +368,7 @@ RepairQueue::Verdict RepairLoop::Copy(const ChunkStatus& chunk, ChunkNeed need) 
   if (ReasonOf(offered) == v1::REASON_OVERLOADED) {
     return RepairQueue::Verdict::kBusy;
   }
+  if (ReasonOf(offered) == v1::REASON_NO_SPACE) leader_.space.OnRepairBlocked();
   // No server can take it, but one with a damaged replica could if that were gone.
   const bool may_make_room = chunk.any_damaged() && chunk.counting() > 0 &&
                              chunk.counting() == chunk.present() && WhyNotRebalance().empty() &&

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "absl/algorithm/container.h"
+#include "common/base/byte_units.h"
 #include "common/base/log.h"
 #include "services/master/leader/leader.h"
 #include "services/master/leader/shorten_grace.h"
@@ -12,6 +13,8 @@ namespace ballast::master {
 namespace {
 
 constexpr absl::Duration kShortageBackoff = absl::Hours(1);
+// No write asks for more at once.
+constexpr uint64_t kNearlyFullBytes = GiB(16);
 
 }  // namespace
 
@@ -27,13 +30,40 @@ void SpaceReclaimer::Reclaim() {
   }));
 }
 
+uint64_t SpaceReclaimer::FreeBytes(const PlacementCandidate& candidate) const {
+  const auto& available = leader_.fleet.FindReport(candidate.server)->available_bytes;
+  return std::min(candidate.free_bytes, available.value_or(candidate.free_bytes));
+}
+
+void SpaceReclaimer::OnRequest() {
+  const auto is_nearly_full = [this](const PlacementCandidate& candidate) {
+    return FreeBytes(candidate) < kNearlyFullBytes;
+  };
+  const std::vector<PlacementCandidate> candidates = leader_.fleet.Candidates({});
+  if (leader_.machine().SumDeletedRecordBytes() == 0 ||
+      absl::c_any_of(candidates, is_nearly_full)) {
+    Reclaim();
+  }
+}
+
+void SpaceReclaimer::OnRepairBlocked() {
+  const SteadyTime now = leader_.Now();
+  if ((repair_checked_.has_value() && now - *repair_checked_ < absl::Seconds(1)) ||
+      (repair_reclaimed_.has_value() && now - *repair_reclaimed_ < kShortageBackoff)) {
+    return;
+  }
+  repair_checked_ = now;
+  const MasterMachine::Doomed doomed = leader_.machine().SumDoomed();
+  if (doomed.last_due_ms <= doomed.last_grace_due_ms) return;
+  repair_reclaimed_ = now;
+  Reclaim();
+}
+
 void SpaceReclaimer::OnPlacement(absl::Span<const PlacementCandidate> candidates,
                                  const ChunksToPlace& write) {
   const auto fits = [&](const Shortage& need) {
     const auto with_space = absl::c_count_if(candidates, [&](const PlacementCandidate& candidate) {
-      const auto& available = leader_.fleet.FindReport(candidate.server)->available_bytes;
-      return std::min(candidate.free_bytes, available.value_or(candidate.free_bytes)) >=
-             need.chunk_bytes;
+      return FreeBytes(candidate) >= need.chunk_bytes;
     });
     return static_cast<size_t>(with_space) >= need.servers;
   };

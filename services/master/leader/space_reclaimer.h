@@ -24,6 +24,11 @@ class SpaceReclaimer {
 
   // Starts if there are deleted objects.
   void Reclaim();
+  // A writer has asked for it, perhaps because of another group. Entries that can be restored give way only if some
+  // server is nearly full.
+  void OnRequest();
+  // A repair lacks space. Starts, at most once an hour, if undo windows hold chunks beyond the grace period.
+  void OnRepairBlocked();
   // Starts if lack of space would cost this write a replica. Further placements then start nothing
   // until such a write would fit, or for an hour: a disk may be full of data that is not deleted.
   void OnPlacement(absl::Span<const PlacementCandidate> candidates, const ChunksToPlace& write);
@@ -45,11 +50,15 @@ class SpaceReclaimer {
     SteadyTime since;
   };
 
+  uint64_t FreeBytes(const PlacementCandidate& candidate) const;
+
   Leader& leader_;
   bool logging_ = false;  // ShortenGrace is running
   std::optional<SteadyTime> last_progress_;
   std::optional<SteadyTime> blocked_by_promises_;
   std::optional<Shortage> shortage_;
+  std::optional<SteadyTime> repair_checked_;
+  std::optional<SteadyTime> repair_reclaimed_;
   Lifetime life_;
 };
 

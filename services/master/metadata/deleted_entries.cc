@@ -155,12 +155,12 @@ void DeletedEntries::Drop(AuxiliaryTable& table, absl::string_view key, Generati
 }
 
 uint64_t DeletedEntries::RemainingMs(const AuxiliaryTable& table, absl::string_view key,
-                                     Generation generation, uint64_t clock_ms) const {
+                                     Generation generation, uint64_t clock_ms,
+                                     uint64_t default_window_ms) const {
   const mlog::UndoState* const state = FindState(BucketOfKey(key));
-  if (state == nullptr || !state->has_window_ms()) return 0;
   const std::optional<mlog::DeletedRecord> record = Find(table, key, generation);
   if (!record.has_value() || record->removed_clock_ms() < state->ended_clock_ms()) return 0;
-  const uint64_t end_ms = record->removed_clock_ms() + state->window_ms();
+  const uint64_t end_ms = record->removed_clock_ms() + WindowOf(*state, default_window_ms);
   return end_ms - std::min(end_ms, clock_ms);
 }
 

@@ -63,9 +63,9 @@ class DeletedEntries {
                     Generation restored);
   void Drop(AuxiliaryTable& table, absl::string_view key, Generation generation);
 
-  // For how much longer the bucket's own window holds the record; 0 if it does not.
+  // For how much longer the bucket's window holds the record; 0 if it does not.
   uint64_t RemainingMs(const AuxiliaryTable& table, absl::string_view key, Generation generation,
-                       uint64_t clock_ms) const;
+                       uint64_t clock_ms, uint64_t default_window_ms) const;
 
   // Whether Expire has had work for a tenth of some window, or for `delay_ms` if that is less.
   bool HasDue(uint64_t clock_ms, uint64_t default_window_ms, uint64_t delay_ms) const;

@@ -90,6 +90,7 @@ mlog::ImageRecord AsMarker(const mlog::Object& object) {
   marker.set_has_version_id(object.has_version_id());
   marker.set_is_inline(true);
   marker.set_is_delete_marker(true);
+  if (object.notes().empty()) return record;
   mlog::EntryNotes notes;
   notes.set_never_sent(true);  // a copy elsewhere may be the only one left
   marker.set_notes(notes.SerializeAsString());

@@ -135,7 +135,8 @@ void Shard::RemoveDoomed(uint64_t handles_max, uint64_t now_ms) {
     const uint64_t remaining_ms =
         entry.undo == mlog::Doomed::UNDO_ENDED
             ? 0
-            : deleted_.RemainingMs(auxiliary_, entry.key, entry.generation, lock_clock_ms_);
+            : deleted_.RemainingMs(auxiliary_, entry.key, entry.generation, lock_clock_ms_,
+                                   command_->undo().default_window_ms());
     if (remaining_ms == 0) deleted_.Drop(auxiliary_, entry.key, entry.generation);
     return remaining_ms;
   });

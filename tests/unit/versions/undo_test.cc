@@ -36,9 +36,10 @@ class UndoTest : public UndoFixture {
     command.mutable_set_bucket_rules()->mutable_undo()->set_window_ms(window_ms);
     ASSERT_THAT(Log(command), Succeeded());
   }
-  void Expire() {
+  void Expire(uint64_t grace_ms = kGraceMs) {
     mlog::Command command;
-    command.mutable_expire_deleted()->set_default_window_ms(kGraceMs);
+    command.mutable_undo()->set_default_window_ms(grace_ms);
+    command.mutable_expire_deleted()->set_default_window_ms(grace_ms);
     Apply(command);
     command.mutable_remove_doomed()->set_handles_max(100);
     Apply(command);
@@ -94,9 +95,19 @@ TEST_F(UndoTest, ALoweredGracePeriodDoesNotShortenAWindow) {
   mlog::Command shorten;
   shorten.mutable_shorten_grace()->set_keeps_windows(true);
   Apply(shorten);
-  Expire();
+  mlog::Command remove;
+  remove.mutable_remove_doomed()->set_handles_max(100);
+  Apply(remove);
   EXPECT_EQ(machine.SumDoomed().last_grace_due_ms, 0u);
   EXPECT_EQ(Summary("c").complete_from_unix_ms(), wall_ms);
+  EXPECT_THAT(Restore("b/k", generation), Succeeded());
+}
+
+TEST_F(UndoTest, ARaisedGracePeriodKeepsTheChunksThatAreWaiting) {
+  const uint64_t generation = KeepChunks("b/k");
+  Drop("b/k");
+  Pass(2 * kGraceMs);
+  Expire(3 * kGraceMs);
   EXPECT_THAT(Restore("b/k", generation), Succeeded());
 }
 

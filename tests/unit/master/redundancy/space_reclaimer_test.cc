@@ -16,6 +16,35 @@ class SpaceReclaimerTest : public ObjectWorld {
     return chunk;
   }
 
+  // Into an undo window of a day.
+  ChunkHandle PutAndKeepDeleted() {
+    std::string key = "b/";
+    while (machine_.ShardOf(key += "k") != ShardId(0)) {
+    }
+    Apply(Prepare(key, 1, kExplicit));
+    const ChunkHandle chunk = FirstChunk(key);
+    mlog::Command command;
+    command.mutable_delete_object()->set_key(key);
+    command.mutable_undo()->set_default_window_ms(86'400'000);
+    mlog::Command rules;
+    rules.mutable_set_bucket_rules()->set_bucket("b");
+    rules.mutable_set_bucket_rules()->set_revision(1);
+    rules.mutable_set_bucket_rules()->mutable_undo()->set_window_ms(86'400'000);
+    Apply(rules);
+    EXPECT_THAT(Apply(command), Succeeded());
+    return chunk;
+  }
+
+  void ReportFree(uint64_t bytes) {
+    for (const uint32_t index : {1u, 2u, 3u}) {
+      v1::Heartbeat heartbeat = server(index).MakeHeartbeat(kShards);
+      heartbeat.set_capacity_bytes(uint64_t{1} << 40);
+      heartbeat.set_used_bytes(heartbeat.capacity_bytes() - bytes);
+      server(index).Say(heartbeat);
+    }
+    sim_.RunFor(absl::Milliseconds(10));
+  }
+
   // Whether a placement of three replicas ends the grace period while server 1 is full.
   bool ShortPlacementReclaims() {
     const ChunkHandle deleted = PutAndDelete();
@@ -103,6 +132,26 @@ TEST_F(SpaceReclaimerTest, WritersOutwaitPlacementsThatWereNeverWritten) {
   ASSERT_TRUE(leader().PlaceChunks(request).ok());
   EXPECT_EQ(ReasonOf(leader().PlaceChunks(request).status()), v1::REASON_NO_SPACE);
   EXPECT_TRUE(leader().space.InProgress());
+}
+
+TEST_F(SpaceReclaimerTest, AClientEndsAnUndoWindowOnlyIfADiskIsNearlyFull) {
+  const ChunkHandle deleted = PutAndKeepDeleted();
+  for (const bool is_full : {false, true}) {
+    ReportFree(is_full ? 1000 : uint64_t{1} << 39);
+    leader().space.OnRequest();
+    sim_.RunFor(absl::Seconds(5));
+    EXPECT_EQ(server(1).Holds(deleted), !is_full);
+  }
+}
+
+TEST_F(SpaceReclaimerTest, ARepairThatLacksSpaceEndsAnUndoWindow) {
+  const ChunkHandle deleted = PutAndKeepDeleted();
+  for (const uint32_t index : {2u, 3u}) server(index).capacity_bytes = 500;
+  sim_.RunFor(absl::Seconds(30));
+  ASSERT_TRUE(server(1).Holds(deleted));
+  PutObject(2, kExplicit);  // with one replica
+  sim_.RunFor(absl::Minutes(2));
+  EXPECT_FALSE(server(1).Holds(deleted));
 }
 
 TEST_F(SpaceReclaimerTest, WritersDoNotWaitWhenNothingWasDeleted) {
