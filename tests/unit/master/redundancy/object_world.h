@@ -14,7 +14,7 @@ class ObjectWorld : public HeartbeatWorld {
  protected:
   using Servers = std::vector<uint32_t>;
 
-  ObjectWorld() {
+  explicit ObjectWorld(RepairLimits repair = NoRepair()) : HeartbeatWorld(repair) {
     settings_.set_default_replicas(2);
     StartServers(3);
   }

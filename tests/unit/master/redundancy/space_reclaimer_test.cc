@@ -6,6 +6,8 @@ namespace {
 
 class SpaceReclaimerTest : public ObjectWorld {
  protected:
+  explicit SpaceReclaimerTest(RepairLimits repair = NoRepair()) : ObjectWorld(repair) {}
+
   // Places a chunk with `wanted` replicas while server 1 is full.
   void PlaceWithOneFull(uint32_t wanted) { Place(wanted, 999); }
 
@@ -144,7 +146,12 @@ TEST_F(SpaceReclaimerTest, AClientEndsAnUndoWindowOnlyIfADiskIsNearlyFull) {
   }
 }
 
-TEST_F(SpaceReclaimerTest, ARepairThatLacksSpaceEndsAnUndoWindow) {
+class BlockedRepairTest : public SpaceReclaimerTest {
+ protected:
+  BlockedRepairTest() : SpaceReclaimerTest(RepairLimits()) {}
+};
+
+TEST_F(BlockedRepairTest, ARepairThatLacksSpaceEndsAnUndoWindow) {
   const ChunkHandle deleted = PutAndKeepDeleted();
   for (const uint32_t index : {2u, 3u}) server(index).capacity_bytes = 500;
   sim_.RunFor(absl::Seconds(30));
