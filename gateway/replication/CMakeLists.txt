@@ -9,7 +9,7 @@ ballast_library(replication_core
 
 if(BALLAST_GRPC)
   # What the admin service needs too: the test of a destination, and the progress.
-  ballast_library(replication_progress SOURCES progress.cc progress_metrics.cc remote_bucket.cc
+  ballast_library(replication_progress SOURCES bucket_claims.cc progress.cc progress_metrics.cc remote_bucket.cc
     DEPS gateway_protos s3_endpoint s3_transfer)
   ballast_library(replication
     SOURCES destination_load.cc key_requests.cc key_sender.cc lane.cc remote_link.cc replicator.cc source_versions.cc

@@ -9,6 +9,7 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/types/replica_origin.h"
+#include "gateway/replication/bucket_claims.h"
 #include "gateway/replication/core/key_delivery.h"
 #include "gateway/replication/key_requests.h"
 #include "gateway/replication/remote_bucket.h"
@@ -76,6 +77,10 @@ void KeySender::OnOutage(const absl::Status& error) {
 }
 
 absl::StatusOr<RemoteTraits> KeySender::Probe(const Binding& binding, BucketNeeds needs) {
+  if (binding.target.from_all) {
+    RETURN_IF_ERROR(s3::BucketClaims(context_.client, binding.target.destination)
+                        .Claim(binding.bucket, link_.store()));
+  }
   const absl::StatusOr<RemoteTraits> traits = link_.ReadTraits();
   // A bucket that an administrator has named is not created again: its receipts would be wrong.
   bool prepares = binding.target.from_all && absl::IsNotFound(traits.status());

@@ -18,6 +18,7 @@
 #include "gateway/admin/methods/call.h"
 #include "gateway/admin/methods/destinations.h"
 #include "gateway/admin/replication_report.h"
+#include "gateway/replication/bucket_claims.h"
 #include "gateway/replication/progress.h"
 #include "gateway/replication/remote_bucket.h"
 #include "gateway/s3/model/bucket_name.h"
@@ -189,6 +190,10 @@ absl::StatusOr<bool> ReplicateOneBucket(Call& call, const api::AddReplicationReq
                                    call.cancel);
   ASSIGN_OR_RETURN(const bool versioned, PrepareTarget(call, remote, destination, bucket,
                                                        wanted.remote_bucket, response));
+  if (wanted.remote_bucket == bucket.name) {
+    RETURN_IF_ERROR(
+        s3::BucketClaims(call.client, destination.name).Grant(bucket, /*replaces=*/true).status());
+  }
   RETURN_IF_ERROR(s3::ChangeReplication(buckets, wanted.bucket, bind));
   return versioned;
 }
@@ -207,6 +212,16 @@ absl::StatusOr<bool> ReplicateAllBuckets(Call& call, const api::AddReplicationRe
     ASSIGN_OR_RETURN(const bool versioned,
                      PrepareTarget(call, remote, destination, bucket, bucket.name, response));
     all_versioned = all_versioned && versioned;
+    const bool created = absl::c_linear_search(response.created_buckets(), bucket.name);
+    ASSIGN_OR_RETURN(
+        const bool is_new,
+        s3::BucketClaims(call.client, destination.name).Grant(bucket, /*replaces=*/created));
+    if (is_new && !created) {
+      response.add_warnings(
+          absl::StrCat("the destination already has a bucket '", bucket.name,
+                       "', which becomes the copy; to exclude it, run: ballast replicate remove ",
+                       bucket.name, " ", destination.name));
+    }
   }
   RETURN_IF_ERROR(s3::ChangeStoreRules(call.client, [&](std::vector<s3::StoreRule>& rules) {
     std::erase_if(rules, [&](const auto& rule) { return rule.destination == destination.name; });

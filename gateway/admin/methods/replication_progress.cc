@@ -21,6 +21,7 @@
 #include "gateway/admin/methods/call.h"
 #include "gateway/admin/methods/destinations.h"
 #include "gateway/admin/standby/progress.h"
+#include "gateway/replication/bucket_claims.h"
 #include "gateway/replication/progress.h"
 #include "gateway/replication/remote_bucket.h"
 #include "gateway/replication/verify.h"
@@ -77,15 +78,18 @@ absl::Status AddFailingKeys(Call& call, uint64_t target, api::ReplicationProgres
   return absl::OkStatus();
 }
 
-absl::Status ProbeRemoteBucket(Call& call, const s3::ReplicationTarget& target) {
+absl::Status ProbeRemoteBucket(Call& call, const s3::BoundTarget& bound) {
+  const s3::ReplicationTarget& target = bound.target;
   ASSIGN_OR_RETURN(const s3::Destination destination, OpenDestination(call, target.destination));
   s3::importer::StoreRequest list;
   list.bucket = target.remote_bucket;
   list.query = {{"list-type", "2"}, {"max-keys", "1"}};
   list.silence_max = kRemoteProbeSilenceMax;
-  return s3::importer::RemoteStore(s3::StoreOptionsOf(destination), 0, call.cancel)
-      .Call(list)
-      .status();
+  s3::importer::RemoteStore remote(s3::StoreOptionsOf(destination), 0, call.cancel);
+  RETURN_IF_ERROR(remote.Call(list).status());
+  return target.from_all
+             ? s3::BucketClaims(call.client, target.destination).Check(bound.bucket, remote)
+             : absl::OkStatus();
 }
 
 absl::StatusOr<api::ReplicationStatus> GetReplication(Call& call,
@@ -106,7 +110,7 @@ absl::StatusOr<api::ReplicationStatus> GetReplication(Call& call,
     if (progress.failing_keys() > 0) RETURN_IF_ERROR(AddFailingKeys(call, target.id, progress));
     if (progress.pending_keys() == 0) continue;
     absl::Status& probed = by_destination[target.destination];
-    if (!absl::IsUnavailable(probed)) probed = ProbeRemoteBucket(call, target);
+    if (!absl::IsUnavailable(probed)) probed = ProbeRemoteBucket(call, found.targets[i]);
     progress.set_destination_error(PrintableText(probed.message()));
   }
   return status;

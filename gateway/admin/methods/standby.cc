@@ -163,7 +163,7 @@ class Promotion {
     const auto restore = [&rights](client::AccessKey& key) {
       if (!key.read_only) return absl::OkStatus();  // it is the store's own
       key.read_only = rights.read_only;
-      if (key.user.empty()) key.disabled = rights.disabled;
+      key.disabled = rights.disabled;
       return absl::OkStatus();
     };
     ASSIGN_OR_RETURN(const client::AccessKey before, keys_.Get(name.name));
@@ -173,7 +173,7 @@ class Promotion {
     if (!after.disabled) {
       *response.add_changes() = standby::EntryMessage(
           name, after.user.empty() ? "is enabled, in the store's own account"
-                                   : absl::StrCat("gets all rights of user ", after.user));
+                                   : absl::StrCat("is enabled, for user ", after.user));
     }
     return dry_run_ ? absl::OkStatus() : keys_.Change(name.name, restore).status();
   }

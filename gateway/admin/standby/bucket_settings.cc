@@ -17,6 +17,7 @@
 #include "gateway/s3/model/lifecycle_rules.h"
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/tags.h"
+#include "gateway/s3/model/undo_window.h"
 #include "gateway/s3/model/website.h"
 #include "gateway/s3/model/xml.h"
 #include "gateway/s3/policy/grants.h"
@@ -98,6 +99,10 @@ absl::Status CheckSettings(const api::BucketSettings& settings) {
     return absl::InvalidArgumentError("its settings are larger than 250 KiB");
   }
   RETURN_IF_ERROR(CheckDocuments(settings));
+  s3::Bucket bucket;
+  bucket.name = settings.name();
+  bucket.undo = settings.undo();
+  RETURN_IF_ERROR(s3::UndoWindowOf(bucket).status());
   if (!settings.policy().empty()) {
     RETURN_IF_ERROR(s3::iam::ParsePolicy(settings.policy(), settings.name()).status());
   }

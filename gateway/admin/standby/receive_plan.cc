@@ -10,7 +10,6 @@
 #include "absl/strings/string_view.h"
 #include "common/base/status_macros.h"
 #include "gateway/admin/standby/bucket_settings.h"
-#include "gateway/s3/policy/grants.h"
 
 namespace ballast::admin::standby {
 namespace {
@@ -163,7 +162,7 @@ class ReceivePlanner {
     Identities restricted = wanted;
     for (Identities::Key& key : *restricted.mutable_keys()) {
       key.set_read_only(true);
-      key.set_disabled(key.disabled() || key.user() == s3::iam::kStoreAccount);
+      key.set_disabled(true);
     }
     IdentityPlan identities = PlanIdentities(restricted, stored_, Reach::kStore);
     for (const auto& entry : identities.report.problems()) {

@@ -30,7 +30,8 @@ class Sender {
     SteadyTime attempted;
     std::string attempted_digest = "";
     absl::Duration backoff = absl::ZeroDuration();
-    bool must_send = false;  // a transfer of this sender may have overtaken a newer one
+    // The record may be wrong: it was restored from a backup, or a transfer of this sender has overtaken a newer one.
+    bool must_send = true;
   };
 
   void Run();

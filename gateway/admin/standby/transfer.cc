@@ -18,6 +18,7 @@
 #include "gateway/admin/methods/identity_transfer.h"
 #include "gateway/admin/standby/bucket_settings.h"
 #include "gateway/admin/standby/pages.h"
+#include "gateway/replication/bucket_claims.h"
 #include "gateway/replication/remote_bucket.h"
 #include "gateway/s3/model/buckets.h"
 #include "gateway/s3/model/destinations.h"
@@ -73,6 +74,7 @@ bool KeepsSecrets(const s3::Destination& destination) {
 
 absl::StatusOr<std::vector<api::BucketSettings>> ReadBuckets(client::Client& client,
                                                              const std::string& destination,
+                                                             s3::importer::Store& remote,
                                                              std::vector<std::string>& warnings) {
   ASSIGN_OR_RETURN(const std::vector<s3::Bucket> buckets, s3::Buckets(client).List());
   const auto follows_rule = [&](const s3::ReplicationTarget& target) {
@@ -83,7 +85,10 @@ absl::StatusOr<std::vector<api::BucketSettings>> ReadBuckets(client::Client& cli
     const absl::StatusOr<s3::Replication> replication = s3::ParseReplication(bucket.replication);
     if (!replication.ok() || absl::c_none_of(replication->targets, follows_rule)) continue;
     api::BucketSettings settings = SettingsOf(bucket);
-    if (const absl::Status status = CheckSettings(settings); status.ok()) {
+    absl::Status status = s3::BucketClaims(client, destination).Claim(bucket, remote);
+    if (absl::IsUnavailable(status) || absl::IsCancelled(status)) return status;
+    status.Update(CheckSettings(settings));
+    if (status.ok()) {
       all.push_back(std::move(settings));
     } else {
       warnings.push_back(
@@ -120,7 +125,8 @@ absl::StatusOr<TransferResult> TransferSettings(client::Client& client,
   }
   TransferResult result;
   ASSIGN_OR_RETURN(const StoredIdentities stored, ReadIdentities(client));
-  ASSIGN_OR_RETURN(const auto buckets, ReadBuckets(client, destination_name, result.warnings));
+  ASSIGN_OR_RETURN(const auto buckets,
+                   ReadBuckets(client, destination_name, store, result.warnings));
   std::vector<api::StandbyEntry> left_out;
   absl::Status missing;
   for (api::ReceiveSettingsRequest& page :
