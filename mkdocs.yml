@@ -50,6 +50,10 @@ nav:
       - operations/undo.md
       - operations/backup.md
       - operations/replication.md
+      - operations/standby.md
+      - operations/switch_over.md
+      - operations/source_lost.md
+      - operations/switch_back.md
       - operations/upgrading.md
       - Storage:
           - operations/disks.md
@@ -121,6 +125,7 @@ nav:
           - internals/formats/openid.md
           - internals/formats/raft_storage.md
           - internals/formats/replication_records.md
+          - internals/formats/standby_records.md
           - internals/formats/security_directory.md
           - internals/formats/start_records.md
           - internals/formats/stripe.md
@@ -166,6 +171,7 @@ nav:
           - internals/decisions/0037-admin-service.md
           - internals/decisions/0038-identities.md
           - internals/decisions/0039-history-in-the-shard.md
+          - internals/decisions/0040-standby-settings.md
   - Development:
       - source/CONTRIBUTING.md
       - source/STYLE.md
