@@ -151,6 +151,13 @@ bench_rebalance() {
   run_script repair/rebalance.py "$@"
 }
 
+bench_replication() {
+  unpack_wrk
+  install_minio
+  build_unless_given ballast ballastd
+  run_script replication/replication.py "$@"
+}
+
 # Only this benchmark needs libmemcached, so ./dev setup does not install it.
 bench_ring() {
   local header=/usr/include/libmemcached/memcached.h

@@ -65,6 +65,15 @@ class Objects:
                       {"LD_LIBRARY_PATH": ":".join(map(str, WRK.glob("lib/*-linux-*")))})
 
 
+def put_in_batches(objects: Objects, numbers: range) -> Result:
+    """As Objects.put, but through gRPC, for small objects of a Ballast."""
+    machine = objects.store.machines[0]
+    command = ["nsenter", f"--net=/run/netns/{machine.host}", sys.executable, "-B",
+               Path(__file__).with_name("batch_load.py"),
+               objects.bucket, objects.size, objects.prefixes, numbers.start, numbers.stop]
+    return follow(f"{objects.store.name}: batches", list(map(str, command)), machine.environment)
+
+
 def follow(what: str, command: list[str], environment: dict[str, str]) -> Result:
     """Runs a load generator that reports its progress in lines of JSON. Raises if it fails or stalls."""
     shown = Result(0, 0)

@@ -3,15 +3,13 @@
 
 import argparse
 import contextlib
-import sys
 import threading
 import time
-from pathlib import Path
 from typing import Iterator
 
 from report import MIB, Report
 from stores import BUCKET, PreviousBallast, Store, new_store
-from wrk_load import PAGE, PREFIXES, Objects, Result, follow
+from wrk_load import PAGE, PREFIXES, Objects, Result, put_in_batches
 
 FIRST_OBJECT = f"/{BUCKET}/00000/0000000000"
 MEASURED_PUTS_MAX, DELETED_MAX = 100_000, 100_000
@@ -46,11 +44,7 @@ def memory_at_rest(store: Store) -> int:
 def load(objects: Objects, numbers: range) -> Result:
     if not (objects.store.arguments.batches and isinstance(objects.store, PreviousBallast)):
         return objects.put(numbers)
-    machine = objects.store.machines[0]
-    command = ["nsenter", f"--net=/run/netns/{machine.host}", sys.executable, "-B",
-               Path(__file__).with_name("scale_batches.py"),
-               objects.bucket, objects.size, objects.prefixes, numbers.start, numbers.stop]
-    return follow(f"{objects.store.name}: batches", list(map(str, command)), machine.environment)
+    return put_in_batches(objects, numbers)
 
 
 def measure_size(objects: Objects, stored: int, total: int, report: Report) -> None:

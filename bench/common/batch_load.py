@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Usage: scale_batches.py BUCKET BYTES PREFIXES FIRST LAST
+"""Usage: batch_load.py BUCKET BYTES PREFIXES FIRST LAST
 
 Writes the objects of wrk_load.Objects to the ballastd of this machine in gRPC batches, which is faster than S3.
 They must be small enough to be stored inline. Prints progress as wrk_load.lua does."""

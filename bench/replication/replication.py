@@ -1,0 +1,210 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Replication to another store: ./dev bench replication [--only PARTS] [--quick]
+
+Source and destination are single machines in network namespaces, on this machine's disk and cores. Buckets are
+versioned, as MinIO requires.
+
+  put     The PUT rate of 1 KiB and 64 KiB with a rule whose destination is down, against a bucket without a rule.
+          Each round starts both stores empty, in alternating order.
+  small   The time from adding a rule until --small existing objects of 3 KB have arrived: Ballast to Ballast, and
+          MinIO to MinIO. A store that exceeds --catch-up-seconds is rated by the objects that it has delivered.
+  large   The same for --large objects of 32 MiB.
+  memory  The memory of ballastd with a backlog of --keys small objects, against the same objects without a rule. They
+          are written in gRPC batches.
+"""
+
+import argparse
+import contextlib
+import http.client
+import os
+import signal
+import sys
+import time
+import traceback
+from pathlib import Path
+from typing import Callable, Iterator
+
+from hosts import enter_namespaces
+from namespaces import new_machines
+from options import names_of
+from paths import TOP
+from report import MIB, Report
+from stores import BUCKET, KEYS, STORES, Minio, Store, running
+from wrk_load import CONNECTIONS, LOAD_CONNECTIONS, Objects, put_in_batches
+
+VERSIONING = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
+PREFIXES = 100
+WITH_RULE, WITHOUT_RULE = "ballast", "no rule"  # a Report divides the first by the others
+
+
+@contextlib.contextmanager
+def new_pair(name: str, arguments: argparse.Namespace) -> Iterator[tuple[Store, Store]]:
+    with (new_machines(arguments, "ab") as (a, b), running(STORES[name]([a], arguments)) as source,
+          running(STORES[name]([b], arguments)) as copy):
+        for store in (source, copy):
+            store.request("PUT", f"/{BUCKET}", VERSIONING, versioning="")
+        yield source, copy
+
+
+def mc_environment(source: Store) -> dict[str, str]:
+    return {"MC_HOST_source": f"http://{':'.join(KEYS)}@{source.address}", "MC_UPDATE": "off"}
+
+
+def add_rule(source: Store, copy: Store) -> None:
+    machine = source.machines[0]
+    if isinstance(source, Minio):
+        machine.output("mc", "replicate", "add", f"source/{BUCKET}", "--remote-bucket",
+                       f"http://{':'.join(KEYS)}@{copy.address}/{BUCKET}",
+                       env=mc_environment(source))
+        return
+    (machine.home / "secret").write_text(KEYS[1])
+    machine.output("ballast", "destination", "add", "copy", f"http://{copy.address}", "--key", KEYS[0],
+                   "--secret-file", "secret")
+    machine.output("ballast", "replicate", "add", BUCKET, "copy")
+
+
+@contextlib.contextmanager
+def without_destination(case: str, arguments: argparse.Namespace) -> Iterator[Store]:
+    with new_pair("ballast", arguments) as (source, copy):
+        if case == WITH_RULE:
+            add_rule(source, copy)
+        copy.machines[0].kill()
+        yield source
+
+
+def check_backlog(case: str, source: Store, keys: int) -> None:
+    pending = source.machines[0].query("status").get("replication", {}).get("pending_keys", 0)
+    if pending < keys if case == WITH_RULE else pending:
+        raise RuntimeError(f"{case}: {pending:,} keys are pending after {keys:,} writes")
+
+
+def put(arguments: argparse.Namespace, report: Report) -> None:
+    for number in range(arguments.rounds):
+        for case in (WITH_RULE, WITHOUT_RULE)[::-1 if number % 2 else 1]:
+            with without_destination(case, arguments) as source:
+                written = 0
+                for index, size in enumerate((1 << 10, 64 << 10)):
+                    numbers = range(index * 10 ** 8, (index + 1) * 10 ** 8)
+                    result = Objects(source, BUCKET, size).put(numbers, CONNECTIONS, arguments.seconds)
+                    report.add(case, f"PUT/s of {size >> 10} KiB", result.rate)
+                    written += result.requests
+                check_backlog(case, source, written)
+
+
+def has_arrived(source: Store, copy: Store, count: int) -> bool:
+    """Listing all of MinIO's objects would slow it down, so that waits until a sample has arrived."""
+    if not isinstance(source, Minio):
+        return source.machines[0].run("ballast", "replicate", "wait", "--limit", "1s").returncode == 0
+    time.sleep(0.1)
+    try:
+        for number in range(count - 1, max(-1, count - 1 - PREFIXES), -1):
+            copy.request("HEAD", f"/{BUCKET}/{number % PREFIXES:05}/{number:010}")
+    except http.client.HTTPException:
+        return False
+    return copy.count(BUCKET) == count
+
+
+def catch_up_rate(name: str, size: int, count: int, arguments: argparse.Namespace) -> float:
+    """Objects per second."""
+    with new_pair(name, arguments) as (source, copy):
+        Objects(source, BUCKET, size, PREFIXES).put(range(count), min(count, 4 if size > MIB else LOAD_CONNECTIONS))
+        os.sync()
+        begin = time.monotonic()
+        add_rule(source, copy)
+        if isinstance(source, Minio):
+            start_resync(source)
+        while not has_arrived(source, copy, count):
+            if (seconds := time.monotonic() - begin) > arguments.catch_up_seconds:
+                source.machines[0].kill()
+                delivered = copy.count(BUCKET)
+                print(f"({name}: stopped after {delivered:,} of {count:,} objects)", file=sys.stderr)
+                return delivered / seconds
+        seconds = time.monotonic() - begin
+        copy.check_count(BUCKET, count)
+        return count / seconds
+
+
+def start_resync(source: Store) -> None:
+    """Without it, existing objects wait for MinIO's scanner."""
+    rules = source.request("GET", f"/{BUCKET}", replication="").decode()
+    arn = rules.partition("<Bucket>")[2].partition("</Bucket>")[0]
+    source.machines[0].output("mc", "replicate", "resync", "start", f"source/{BUCKET}", "--remote-bucket", arn,
+                              env=mc_environment(source))
+
+
+def small(arguments: argparse.Namespace, report: Report) -> None:
+    for name in arguments.stores:
+        report.add(name, f"objects/s, {arguments.small:,} of 3 KB",
+                   catch_up_rate(name, 3000, arguments.small, arguments))
+
+
+def large(arguments: argparse.Namespace, report: Report) -> None:
+    for number in range(arguments.rounds):
+        for name in arguments.stores[::-1 if number % 2 else 1]:
+            report.add(name, f"MiB/s, {arguments.large:,} of 32 MiB",
+                       32 * catch_up_rate(name, 32 * MIB, arguments.large, arguments))
+
+
+def memory(arguments: argparse.Namespace, report: Report) -> None:
+    for case in (WITH_RULE, WITHOUT_RULE):
+        with without_destination(case, arguments) as source:
+            report.add(case, "keys loaded/s", put_in_batches(Objects(source, BUCKET, 10), range(arguments.keys)).rate)
+            time.sleep(arguments.rest_seconds)
+            report.add(case, f"memory with {arguments.keys:,} keys, MiB", source.memory_bytes() / MIB)
+            check_backlog(case, source, arguments.keys)
+            report.add(case, "kill -9 to first GET, s", source.restart_seconds(f"/{BUCKET}/00000/0000000000"))
+            time.sleep(arguments.rest_seconds)
+            report.add(case, "memory after the restart, MiB", source.memory_bytes() / MIB)
+            check_backlog(case, source, arguments.keys)
+
+
+PARTS: dict[str, Callable[[argparse.Namespace, Report], None]] = {
+    "put": put, "small": small, "large": large, "memory": memory}
+
+
+def parse_arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--only", type=names_of(PARTS), default=list(PARTS), help=f"some of {','.join(PARTS)}")
+    parser.add_argument("--stores", type=names_of(("ballast", "minio")), default=["ballast", "minio"],
+                        help="of 'small' and 'large'")
+    parser.add_argument("--small", type=int, default=100_000, help="the number of small objects")
+    parser.add_argument("--large", type=int, default=32, help="the number of large objects")
+    parser.add_argument("--keys", type=int, default=1_000_000, help="of the backlog in 'memory'")
+    parser.add_argument("--rounds", type=int, default=3, help="of 'put' and 'large'")
+    parser.add_argument("--seconds", type=float, default=3, help="of each measurement in 'put'")
+    parser.add_argument("--catch-up-seconds", type=float, default=600, help="the time limit for catching up")
+    parser.add_argument("--rest-seconds", type=float, default=12, help="without requests before memory is measured")
+    parser.add_argument("--start-seconds", type=float, default=600, help="the time limit for a start")
+    parser.add_argument("--ballastd-flags", default="", help="as --ballastd-flags='--a 1'")
+    parser.add_argument("--directory", type=Path, default=TOP / "build", help="on the disk to use")
+    parser.add_argument("--quick", action="store_true", help="one short round, to check that it runs")
+    arguments = parser.parse_args()
+    if arguments.quick:
+        arguments.small, arguments.large, arguments.keys = 300, 2, 3000
+        arguments.rounds, arguments.seconds, arguments.rest_seconds = 1, 0.3, 0.3
+    if min(arguments.small, arguments.large, arguments.keys, arguments.rounds) < 1:
+        parser.error("the numbers of objects and rounds must be positive")
+    arguments.directory = arguments.directory.resolve()
+    return arguments
+
+
+def main() -> int:
+    arguments = parse_arguments()
+    if reason := enter_namespaces():
+        sys.exit(f"this benchmark needs network namespaces: {reason}")
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that the directories are removed
+    failed = False
+    for name in arguments.only:
+        report = Report(name)
+        try:
+            PARTS[name](arguments, report)
+        except Exception:
+            traceback.print_exc()
+            failed = True
+        finally:
+            report.print_table()
+    return int(failed)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
