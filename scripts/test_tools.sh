@@ -36,5 +36,7 @@ download_test_tools() {
     install_from_conda minio minio minio-server minio-client
     install_from_conda minio_python python minio
     install_from_conda opentofu tofu opentofu
+    install_from_conda garage garage garage
+    install_from_conda seaweedfs weed seaweedfs
   fi
 }

@@ -13,7 +13,8 @@ OFFLINE = {"MINIO_UPDATE": "off", "MC_UPDATE": "off", "CHECKPOINT_DISABLE": "1",
 
 def find(program):
     """Not from PATH, where `mc` may be Midnight Commander."""
-    return shutil.which(program, path=f"{TOP}/build/deps/minio/bin:{TOP}/build/deps/opentofu/bin")
+    return shutil.which(program, path=":".join(f"{TOP}/build/deps/{package}/bin"
+                                               for package in ("minio", "opentofu", "garage", "seaweedfs")))
 
 
 def needs(program):

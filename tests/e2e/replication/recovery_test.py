@@ -1,0 +1,155 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The steps of docs/operations/switch_over.md, source_lost.md and switch_back.md, and a restored source."""
+
+import os
+import unittest
+
+from cluster_case import poll_until
+from faulty_proxy import FaultyProxy
+from whole_store import SECRET, WholeStoreCase, policy
+
+FEATURES = {"tags", "parts"}
+SETTINGS = {
+    "lifecycle_configuration": {"LifecycleConfiguration": {"Rules": [
+        {"ID": "old", "Status": "Enabled", "Filter": {}, "NoncurrentVersionExpiration": {"NoncurrentDays": 30}}]}},
+    "policy": {"Policy": policy({"Principal": "*", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::photos/a/*"})},
+    "cors": {"CORSConfiguration": {"CORSRules": [{"AllowedMethods": ["GET"], "AllowedOrigins": ["*"]}]}},
+    "website": {"WebsiteConfiguration": {"IndexDocument": {"Suffix": "index.html"}}},
+    "acl": {"ACL": "authenticated-read"},
+}
+
+
+class RecoveryTest(WholeStoreCase):
+
+    def setUp(self):
+        """An application that writes to a source with a copy."""
+        self.home, self.copy = self.new_ballast("home"), self.new_ballast("copy")
+        self.proxy = FaultyProxy(self, self.copy.url)
+        self.add_user(self.home, "application", "readwrite")
+        self.home.create_bucket("photos")
+        self.connect(self.home, self.copy, url=self.proxy.url)
+        self.home.create_bucket("plain", versioned=False)
+        self.write(self.home, "first")
+
+    def write(self, store, name):
+        s3 = store.client("application", SECRET)
+        self.addCleanup(s3.close)
+        for bucket in ("photos", "plain"):
+            s3.put_object(Bucket=bucket, Key=name, Body=os.urandom(10_000), Tagging=f"name={name}")
+            s3.put_object(Bucket=bucket, Key="replaced", Body=name.encode())
+        s3.put_object(Bucket="photos", Key="deleted", Body=name.encode())
+        s3.delete_object(Bucket="photos", Key="deleted")
+
+    @staticmethod
+    def contents(store):
+        return [store.history(bucket, FEATURES) for bucket in ("photos", "plain")]
+
+    @staticmethod
+    def bucket_settings(store):
+        return [{**getattr(store.s3, f"get_bucket_{name}")(Bucket="photos"), "ResponseMetadata": None}
+                for name in SETTINGS]
+
+    def switch(self, source, copy):
+        source.run("replicate", "wait", "--limit", "5m")
+        source.run("replicate", "remove", "--all")
+        copy.run("replicate", "promote")
+
+    def reverse(self, source, copy):
+        copy.run("replicate", "demote")
+        self.connect(source, copy)
+
+    def test_switching_over_and_back(self):
+        home, copy = self.home, self.copy
+        for name, arguments in SETTINGS.items():
+            getattr(home.s3, f"put_bucket_{name}")(Bucket="photos", **arguments)
+        home.run("bucket", "quota", "photos", "1GiB")
+        home.s3.create_bucket(Bucket="locked", ObjectLockEnabledForBucket=True)
+        lock = {"ObjectLockEnabled": "Enabled", "Rule": {"DefaultRetention": {"Mode": "GOVERNANCE", "Days": 9}}}
+        home.s3.put_object_lock_configuration(Bucket="locked", ObjectLockConfiguration=lock)
+        home.run("user", "assign", "application", "locked")
+        self.add_user(home, "leaver", "readwrite")
+        self.admin(home, "CreateKey", id="reader", secret=SECRET, read_only=True)
+        home.wait()
+        self.assertIn("bucket photos gets the source's lifecycle, quota, ACL, policy",
+                      copy.run("replicate", "promote", "--dry-run"))
+        self.assertEqual([self.rights(copy, key, "photos") for key in ("application", "reader")], ["none", "none"])
+
+        self.switch(home, copy)
+        self.assertEqual(self.contents(copy), self.contents(home))
+        self.assertEqual(self.bucket_settings(copy), self.bucket_settings(home))
+        self.assertEqual(self.admin(copy, "GetBucket", home.keys, bucket="photos")["quota_bytes"], 1 << 30)
+        self.assertEqual(copy.s3.get_object_lock_configuration(Bucket="locked")["ObjectLockConfiguration"], lock)
+        self.assertEqual(self.admin(copy, "GetUser", name="application")["buckets"], ["locked"])
+        self.assertEqual([self.rights(copy, key, "photos") for key in ("application", "reader")], ["write", "read"])
+        self.write(copy, "second")
+        self.admin(copy, "RemoveUser", name="leaver")
+        self.add_user(copy, "newcomer", "readwrite")
+        self.assertEqual(copy.query("replicate", "promote")["changes"], [])
+
+        self.reverse(copy, home)
+        self.write(copy, "third")
+        copy.wait()
+        users = ("application", "leaver", "newcomer")
+        self.assertEqual([self.rights(home, key, "photos") for key in users], ["none"] * 3)
+        self.switch(copy, home)
+        self.assertEqual(self.contents(home), self.contents(copy))
+        self.assertEqual([self.rights(home, key, "photos") for key in users], ["write", "none", "write"])
+
+        copy.run("replicate", "demote")
+        home.run("replicate", "add", "--all", copy.directory.name)
+        self.write(home, "fourth")
+        home.wait()
+        self.assertEqual(self.contents(copy), self.contents(home))
+        self.assertEqual([self.rights(copy, key, "photos") for key in users], ["none"] * 3)
+        self.assertEqual(self.rights(copy, home.keys[0], "photos", home.keys[1]), "none")
+
+    def test_losing_the_source(self):
+        home, copy = self.home, self.copy
+        home.wait()
+        saved = self.contents(home)
+        home.kill()
+
+        copy.run("replicate", "promote")
+        self.assertEqual(self.contents(copy), saved)
+        self.write(copy, "second")
+
+        new = self.new_ballast("new")
+        new.call("ballast", "import", copy.url, BALLAST_DESTINATION=new.url, BALLAST_SOURCE_KEY=copy.keys[0],
+                 BALLAST_SOURCE_SECRET=copy.keys[1])
+        self.assertEqual(self.contents(new), self.contents(copy))
+        self.write(new, "third")
+
+        home.start()
+        self.admin(home, "RemoveUser", name="application")
+        poll_until(lambda: "promoted" in self.settings(home)["error"], 30, "the copy refuses the old source")
+        self.assertEqual(self.rights(copy, "application", "photos"), "write")
+
+    def test_a_restored_source_erases_and_doubles_nothing(self):
+        home, copy = self.home, self.copy
+        home.wait()
+        self.proxy.intercept = lambda exchange: setattr(exchange, "dropped", exchange.writes())
+        home.s3.put_object(Bucket="photos", Key="replaced", Body=b"pending in the backup")
+        home.run("backup", "backup")
+        self.proxy.intercept = lambda exchange: None
+        home.s3.put_object(Bucket="photos", Key="replaced", Body=b"after the backup")
+        home.s3.put_object(Bucket="photos", Key="later", Body=b"after the backup")
+        self.add_user(home, "later", "readwrite")
+        home.wait()
+        saved = self.contents(copy)
+
+        home.kill()
+        home.run("restore", "--force", "backup", "disk")
+        home.start()
+        home.wait()
+        self.assertEqual(self.contents(copy), saved)
+        poll_until(lambda: self.admin(copy, "GetUser", name="later")["disabled"], 30, "the copy follows the restore")
+        self.assertIn("key application is enabled", copy.run("replicate", "promote", "--dry-run"))
+        for key in ("replaced", "later"):
+            home.s3.put_object(Bucket="photos", Key=key, Body=b"after the restore")
+        home.wait()
+        for key in ("replaced", "later"):
+            self.assertEqual(self.contents(copy)[0][key], saved[0][key] + self.contents(home)[0][key][-1:])
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2, warnings="ignore")
