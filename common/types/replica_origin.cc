@@ -23,18 +23,20 @@ bool IsBucketId(absl::string_view text) {
 }
 
 std::string ReplicaOrigin::Text() const {
-  return absl::StrCat(bucket_id, "-", generation, "-", unix_ms);
+  return absl::StrCat(bucket_id, "-", generation, "-", unix_ms, sender_id.empty() ? "" : "-",
+                      sender_id);
 }
 
 std::optional<ReplicaOrigin> ReplicaOrigin::Parse(absl::string_view text) {
   const std::vector<absl::string_view> fields = absl::StrSplit(text, '-');
   ReplicaOrigin origin;
-  if (fields.size() != 3 || !IsBucketId(fields[0]) ||
-      !absl::SimpleAtoi(fields[1], &origin.generation) ||
+  if ((fields.size() != 3 && (fields.size() != 4 || !IsBucketId(fields[3]))) ||
+      !IsBucketId(fields[0]) || !absl::SimpleAtoi(fields[1], &origin.generation) ||
       !absl::SimpleAtoi(fields[2], &origin.unix_ms)) {
     return std::nullopt;
   }
   origin.bucket_id = std::string(fields[0]);
+  if (fields.size() == 4) origin.sender_id = std::string(fields[3]);
   return origin;
 }
 

@@ -19,11 +19,16 @@ bool IsBucketId(absl::string_view text);
 struct ReplicaOrigin {
   std::string bucket_id;
   uint64_t generation = 0;
-  uint64_t unix_ms = 0;  // because a restored store may use a generation again
+  uint64_t unix_ms = 0;        // because a restored store may use a generation again
+  std::string sender_id = "";  // the bucket that passed it on; empty: the first one sent it itself
 
+  bool CameFrom(absl::string_view id) const {
+    return !id.empty() && (bucket_id == id || sender_id == id);
+  }
   // Both compare entries of one key.
   bool IsSameEntry(const ReplicaOrigin& other) const {
-    return generation == other.generation && unix_ms == other.unix_ms;
+    return bucket_id == other.bucket_id && generation == other.generation &&
+           unix_ms == other.unix_ms;
   }
   // False if their order is not certain.
   bool Precedes(const ReplicaOrigin& other) const {

@@ -29,7 +29,7 @@ constexpr absl::Duration kSilenceMax = absl::Seconds(30);
 constexpr char kEncryptionHeader[] = "x-amz-server-side-encryption";
 
 void ReadOrigin(const s3::importer::Headers& headers, const RemoteTraits& traits,
-                const std::string& key, RemoteEntry& entry) {
+                const std::string& source_id, const std::string& key, RemoteEntry& entry) {
   if (traits.is_ballast()) {
     entry.origin = ReplicaOrigin::Parse(HeaderOf(headers, s3::kReplicaHeader));
     entry.is_foreign = HeaderOf(headers, s3::kForeignHeader) != "false";
@@ -37,8 +37,8 @@ void ReadOrigin(const s3::importer::Headers& headers, const RemoteTraits& traits
   }
   const std::string text = HeaderOf(headers, kOriginMetadata);
   const std::optional<ReplicaOrigin> origin = ReplicaOrigin::Parse(text.substr(0, text.find('/')));
-  entry.is_foreign = !origin.has_value() || OriginMetadata(*origin, key) != text;
-  if (!entry.is_foreign) entry.origin = origin;
+  if (origin.has_value() && OriginMetadata(*origin, key) == text) entry.origin = origin;
+  entry.is_foreign = !entry.origin.has_value() || !entry.origin->CameFrom(source_id);
   entry.has_opaque_etag = headers.contains(kEncryptionHeader);
 }
 
@@ -117,7 +117,7 @@ absl::StatusOr<std::optional<RemoteEntry>> RemoteLink::Head(const RemoteTraits& 
     entry.etag = s3::importer::BareEtag(HeaderOf(headers, "etag"));
     if (!absl::SimpleAtoi(HeaderOf(headers, "content-length"), &entry.size_bytes))
       entry.size_bytes = 0;
-    ReadOrigin(headers, traits, key, entry);
+    ReadOrigin(headers, traits, source_id_, key, entry);
     return entry;
   }
   entry.is_marker = HeaderOf(headers, "x-amz-delete-marker") == "true";

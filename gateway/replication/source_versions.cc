@@ -12,6 +12,7 @@
 #include "client/object/versions.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
+#include "common/env/clock.h"
 #include "common/types/error.h"
 #include "common/types/key.h"
 #include "gateway/s3/api/encrypted_content.h"
@@ -136,6 +137,7 @@ KeyRules RulesOfKey(const std::string& key, const s3::ReplicationTarget& target,
   std::string name = key.substr(key.find('/') + 1);
   KeyRules rules{.target = target.id,
                  .since_unix_ms = target.since_unix_ms,
+                 .now_unix_ms = static_cast<uint64_t>(absl::ToUnixMillis(RealClock().WallNow())),
                  .source_id = source_id,
                  .remote_id = remote.bucket_id,
                  .remote_versioned = remote.versioned,

@@ -14,10 +14,11 @@ absl::StatusOr<std::optional<RemoteEntry>> KeyAttempt::ReadNewest() {
 
 absl::Status KeyAttempt::SendDeletion() {
   ASSIGN_OR_RETURN(const std::optional<RemoteEntry> newest, stores.Head(""));
-  // A later version was sent before the source was restored.
+  // A later version was sent before the source was restored. One from the future was merely postdated.
   if (!newest.has_value() || newest->is_marker || newest->is_foreign ||
       (newest->origin.has_value() && newest->origin->bucket_id == rules.source_id &&
-       newest->origin->unix_ms > key.deleted_unix_ms())) {
+       newest->origin->unix_ms > key.deleted_unix_ms() &&
+       newest->origin->unix_ms <= rules.now_unix_ms)) {
     return absl::OkStatus();
   }
   // If the destination had a replica of a later write, the source would show that write now.

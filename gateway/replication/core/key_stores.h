@@ -38,6 +38,7 @@ struct SourceVersion {
 struct KeyRules {
   uint64_t target = 0;
   uint64_t since_unix_ms = 0;  // when the target got its rules
+  uint64_t now_unix_ms = UINT64_MAX;
   std::string source_id = "";  // BucketIdOf
   std::string remote_id = "";  // the same; empty unless the destination is a Ballast
   bool remote_versioned = false;
@@ -60,7 +61,7 @@ struct RemoteEntry {
   bool has_opaque_etag = false;  // because the destination has encrypted it
   // Of a replica. A Ballast also reports that of a version which was first written there.
   std::optional<ReplicaOrigin> origin = std::nullopt;
-  // It is no replica, and the destination has not replicated it to the source either.
+  // Neither has the source sent it, nor has the destination replicated it to the source.
   bool is_foreign = true;
 };
 

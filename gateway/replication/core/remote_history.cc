@@ -78,7 +78,8 @@ absl::StatusOr<size_t> RemoteHistory::SearchVersions(const SourceEntry& first) {
       if (remote.origin.has_value() && remote.origin->Precedes(first.origin)) return end;
       const auto original = std::find_if(source_.rbegin(), source_.rend(), [&](const auto& entry) {
         return !replicas_.contains(entry.generation()) &&
-               (entry.IsOriginOf(remote) || IsCopyByOtherMeans(entry, remote));
+               ((entry.IsOriginOf(remote) && !entry.Contradicts(remote)) ||
+                IsCopyByOtherMeans(entry, remote));
       });
       if (original != source_.rend()) Pair(original->generation(), index);
     }
@@ -90,11 +91,9 @@ absl::StatusOr<size_t> RemoteHistory::SearchVersions(const SourceEntry& first) {
 
 // Either the source has imported it from the destination, or another tool has copied the source's only version.
 bool RemoteHistory::IsCopyByOtherMeans(const SourceEntry& entry, const RemoteEntry& remote) const {
-  if (!entry.HasContentOf(remote)) return false;
   // The receipt of a null version ends with the next write, which would then find a foreign object.
-  if (remote.is_foreign) return source_.size() == 1 && entry.object->version_id() != 0;
-  return entry.version.is_imported && remote.origin.has_value() &&
-         remote.origin->bucket_id != rules_.source_id;
+  return remote.is_foreign && entry.MayTakeOver(remote, rules_) &&
+         entry.object->version_id() != 0 && (source_.size() == 1 || entry.version.is_imported);
 }
 
 void RemoteHistory::SearchMarkers(const std::vector<SourceEntry>& entries, size_t begin) {
@@ -146,8 +145,9 @@ bool RemoteHistory::HasNewerThan(const SourceEntry& entry) const {
 bool RemoteHistory::NewestIsForeign() const {
   const RemoteEntry* const remote = newest();
   return remote != nullptr && !remote->is_marker && remote->is_foreign &&
-         !claims_.contains(remote_.size() - 1) &&
-         absl::c_none_of(source_, [&](const auto& entry) { return entry.HasContentOf(*remote); });
+         !claims_.contains(remote_.size() - 1) && absl::c_none_of(source_, [&](const auto& entry) {
+           return entry.MayTakeOver(*remote, rules_);
+         });
 }
 
 absl::StatusOr<std::string> RemoteHistory::Take(const v1::PendingKey::Removal& removal) {

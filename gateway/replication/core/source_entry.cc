@@ -15,9 +15,14 @@ SourceEntry::SourceEntry(const v1::ObjectInfo& object, const KeyRules& rules) : 
   } else {
     version.size_bytes = object.size_bytes();
   }
-  origin = version.origin.value_or(
-      ReplicaOrigin{rules.source_id, object.generation(), object.modified_unix_ms()});
-  came_from_remote = version.origin.has_value() && origin.bucket_id == rules.remote_id;
+  origin = {rules.source_id, object.generation(), object.modified_unix_ms()};
+  // A version that has come back to this bucket was first written here before, so with a lower generation.
+  if (version.origin.has_value() && (version.origin->bucket_id != rules.source_id ||
+                                     version.origin->generation < object.generation())) {
+    origin = *version.origin;
+    origin.sender_id = origin.bucket_id == rules.source_id ? "" : rules.source_id;
+  }
+  came_from_remote = version.origin.has_value() && version.origin->CameFrom(rules.remote_id);
   // The destination has sent it while this rule existed. If it lacks it now, it has deleted it.
   if (came_from_remote && origin.unix_ms >= rules.since_unix_ms) {
     version.selection = Selection::kSkip;
@@ -42,6 +47,14 @@ bool SourceEntry::Contradicts(const RemoteEntry& remote) const {
 bool SourceEntry::HasContentOf(const RemoteEntry& remote) const {
   return !is_marker() && !remote.is_marker && remote.size_bytes == version.size_bytes &&
          !version.etag.empty() && absl::EqualsIgnoreCase(remote.etag, version.etag);
+}
+
+bool SourceEntry::MayTakeOver(const RemoteEntry& remote, const KeyRules& rules) const {
+  if (!HasContentOf(remote)) return false;
+  if (!remote.origin.has_value() || remote.origin->bucket_id == rules.remote_id) return true;
+  // Another source is still using its replica, unless this one was imported from the copy to replace it.
+  return version.is_imported &&
+         (rules.remote_id.empty() || remote.origin->unix_ms / 1000 == origin.unix_ms / 1000);
 }
 
 std::string RemoteVersionIn(const std::string& receipt) {

@@ -23,6 +23,8 @@ struct SourceEntry {
   // Whether their sizes or digests differ, and whether both are known to be equal.
   bool Contradicts(const RemoteEntry& remote) const;
   bool HasContentOf(const RemoteEntry& remote) const;
+  // Whether a foreign version is a copy of this one, made by other means.
+  bool MayTakeOver(const RemoteEntry& remote, const KeyRules& rules) const;
 
   const v1::ObjectInfo* object;
   SourceVersion version;  // of a marker, only the selection

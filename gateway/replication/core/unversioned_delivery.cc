@@ -71,6 +71,16 @@ class Replacement {
            });
   }
 
+  // That is in order if the source has a newer entry too. Otherwise the copy must not count as complete.
+  absl::Status KeepLaterObject() {
+    if (wanted_->receipt != nullptr && !wanted_->is_rewritten) return absl::OkStatus();
+    ASSIGN_OR_RETURN(const std::vector<v1::ObjectInfo> now, attempt_.stores.ListSource());
+    if (now.empty() || now.back().generation() != wanted_->generation()) return absl::OkStatus();
+    return absl::FailedPreconditionError(
+        "the destination has a later version that the source no longer has; it is kept until it is "
+        "deleted there, or the key is written again");
+  }
+
   absl::Status Write() {
     const bool removed = RemoteWasRemoved();
     const bool has_object = remote_.has_value() && !remote_->is_marker;
@@ -89,9 +99,10 @@ class Replacement {
         return absl::OkStatus();
       }
       // Equal bytes are written again, so that the next write finds a replica.
-      if (remote_->is_foreign && !wanted_->HasContentOf(*remote_)) return ForeignObjectError();
+      if (remote_->is_foreign && !wanted_->MayTakeOver(*remote_, attempt_.rules))
+        return ForeignObjectError();
       if (!removed && remote_->origin.has_value() && wanted_->origin.Precedes(*remote_->origin)) {
-        return absl::OkStatus();
+        return KeepLaterObject();
       }
     }
     absl::Status status;

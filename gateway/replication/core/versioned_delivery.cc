@@ -43,10 +43,6 @@ absl::Status CompareAndAppend(KeyAttempt& attempt) {
     } else if (replica == nullptr) {
       if (!history.HasNewerThan(entry)) break;
       attempt.Skipped();  // versions cannot be inserted
-    } else if (replica == history.newest() && entry.IsOriginOf(*replica) &&
-               !entry.came_from_remote && entry.Contradicts(*replica)) {
-      RETURN_IF_ERROR(attempt.stores.Remove(replica->version_id));
-      return absl::AbortedError("the destination had a damaged replica");
     } else {
       RETURN_IF_ERROR(attempt.Found(*replica));
     }

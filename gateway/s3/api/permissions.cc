@@ -151,6 +151,15 @@ absl::Status Authorize(Call& call, absl::string_view name, const ObjectTarget& t
                {target.bucket, target.key, target.version_id, &*object, target.lock});
 }
 
+bool IsAllowedByIdentity(const Call& call, absl::string_view action, const ObjectTarget& target) {
+  using Basis = iam::Decision::Basis;
+  const iam::Decision decision =
+      Decide(call, *iam::FindAction(action), target, RequestedTags(call));
+  return decision.allowed &&
+         (decision.basis == Basis::kStore || decision.basis == Basis::kUserPolicy ||
+          decision.basis == Basis::kNamedPolicy);
+}
+
 absl::Status CheckNotDenied(const Call& call, absl::string_view action,
                             const ObjectTarget& target) {
   if (!iam::InvolvesPolicy(call.principal, SettingsOf(target.bucket))) return absl::OkStatus();

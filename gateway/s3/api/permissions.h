@@ -27,6 +27,9 @@ struct ObjectTarget {
 // ask again with the object before using it.
 absl::Status Authorize(Call& call, absl::string_view action, const ObjectTarget& target);
 
+// Whether the caller has the right from an administrator, rather than from the bucket's owner.
+bool IsAllowedByIdentity(const Call& call, absl::string_view action, const ObjectTarget& target);
+
 // AccessDenied only if a Deny matches, for an action that Amazon or MinIO require and Ballast does not.
 absl::Status CheckNotDenied(const Call& call, absl::string_view action, const ObjectTarget& target);
 

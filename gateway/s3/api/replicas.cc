@@ -11,6 +11,7 @@
 #include "common/base/status_macros.h"
 #include "common/types/buckets.h"
 #include "common/types/error.h"
+#include "gateway/s3/api/permissions.h"
 #include "gateway/s3/api/versions.h"
 #include "gateway/s3/model/errors.h"
 
@@ -26,6 +27,13 @@ std::string OwnBucketId(const Call& call) {
 absl::Status AddReplicaOrigin(Call& call, client::MetadataPairs& metadata) {
   if (!call.arguments.Has(param::kReplica)) return absl::OkStatus();
   RETURN_IF_ERROR(AuthorizeReplication(call, call.name.key, kReplicaHeader));
+  // An origin decides what other stores keep, so it is not for a bucket's owner to grant.
+  if (!IsAllowedByIdentity(call, "s3:ReplicateObject", {call.bucket, call.name.key})) {
+    return MakeError(
+        kAccessDenied,
+        absl::StrCat(kReplicaHeader,
+                     " needs s3:ReplicateObject from a policy of the user, not of the bucket"));
+  }
   const std::optional<ReplicaOrigin> origin =
       ReplicaOrigin::Parse(call.arguments.Text(param::kReplica));
   if (!origin.has_value() || origin->unix_ms != call.arguments.Number(param::kImportedTime)) {
@@ -65,7 +73,8 @@ void DescribeOrigin(Call& call, const v1::ObjectInfo& object) {
   const bool peer_has_it = absl::c_any_of(object.receipts(), [&](const v1::Receipt& receipt) {
     return !receipt.skipped() && ReceiptText::Parse(receipt.remote_version_id()).bucket_id == peer;
   });
-  call.response.AddHeader(kForeignHeader, origin.has_value() || peer_has_it ? "false" : "true");
+  const bool peer_sent_it = origin.has_value() && origin->CameFrom(peer);
+  call.response.AddHeader(kForeignHeader, peer_sent_it || peer_has_it ? "false" : "true");
 }
 
 void AddBucketId(Call& call) { call.response.AddHeader(kBucketIdHeader, OwnBucketId(call)); }

@@ -81,11 +81,16 @@ TEST_P(KeyDeliveryTest, ARestoredSourceNeitherReplacesNorDeletesALaterObject) {
   const FakeSource deleted = source_;
   Put(2);
   Settle();
-  for (const FakeSource& backup : {written, deleted}) {
-    source_ = backup;
-    Settle();
-    EXPECT_EQ(RemoteHistory(), "2");
-  }
+  source_ = deleted;
+  Settle();
+  EXPECT_EQ(RemoteHistory(), "2");
+  source_ = written;
+  EXPECT_THAT(Deliver().message(), HasSubstr("a later version"));
+  EXPECT_TRUE(source_.IsPending());
+  EXPECT_EQ(RemoteHistory(), "2");
+  Put(3);
+  Settle();
+  EXPECT_EQ(RemoteHistory(), "3");
 }
 
 TEST_P(KeyDeliveryTest, AForeignObjectIsKeptAndReported) {
@@ -201,7 +206,7 @@ TEST_P(KeyDeliveryTest, ADisabledRuleKeepsTheKeyPending) {
   EXPECT_EQ(RemoteHistory(), "1 x 2");
 }
 
-TEST_P(KeyDeliveryTest, ADamagedReplicaIsReplaced) {
+TEST_P(KeyDeliveryTest, ADamagedReplicaIsSentAgain) {
   for (const bool versioned : {true, false}) {
     source_.entries.clear();
     remote_.entries.clear();
@@ -210,7 +215,7 @@ TEST_P(KeyDeliveryTest, ADamagedReplicaIsReplaced) {
     ASSERT_TRUE(Attempt().error.ok());
     remote_.entries.back().etag = "damaged";
     Settle();
-    EXPECT_EQ(RemoteHistory(), "1");
+    EXPECT_EQ(RemoteHistory(), versioned ? "damaged 1" : "1");
   }
 }
 
@@ -227,6 +232,55 @@ TEST_P(KeyDeliveryTest, AReplicaGoesBackOnlyIfItIsOlderThanTheRuleAndLostThere) 
   Settle();
   EXPECT_EQ(RemoteHistory(), "1 2 4");
   EXPECT_TRUE(remote_.updated.empty());
+}
+
+TEST_P(KeyDeliveryTest, TheOriginOfAnotherVersionDestroysNothing) {
+  const uint64_t real = Put(1);
+  Settle();
+  adjust_ = [origin = remote_.entries.back().origin](uint32_t, SourceVersion& version) {
+    version.origin = origin;
+  };
+  source_.Remove(real);
+  Settle();
+  Put(2);
+  Settle();
+  EXPECT_EQ(RemoteHistory(), "1 2");
+}
+
+TEST_P(KeyDeliveryTest, AnOriginFromTheFutureBlocksNoLaterChange) {
+  source_.versioned = remote_.versioned = false;
+  rules_.permanent_deletes = true;
+  rules_.now_unix_ms = now_ms_ + 100;
+  adjust_ = [](uint32_t content, SourceVersion& version) {
+    if (content == 1) version.origin = ReplicaOrigin{kSourceId, UINT64_MAX, UINT64_MAX};
+  };
+  for (const uint32_t content : {1, 2}) {
+    Put(content);
+    Settle();
+  }
+  EXPECT_EQ(RemoteHistory(), "2");
+  source_.Put(3, now_ms_ + 1000);
+  Settle();
+  Delete();
+  Settle();
+  EXPECT_EQ(RemoteHistory(), "");
+}
+
+TEST_P(KeyDeliveryTest, AnotherSourcesReplicaIsTakenOverOnlyByAnImportOfIt) {
+  for (const bool versioned : {true, false}) {
+    source_ = {.versioned = versioned};
+    remote_.versioned = versioned;
+    remote_.AddForeign("1");
+    Put(1);
+    remote_.entries.back().origin = ReplicaOrigin{"cccccccccccccccc", 1, now_ms_};
+    adjust_ = nullptr;
+    EXPECT_THAT(Deliver().message(), HasSubstr("somebody else"));
+    adjust_ = [](uint32_t content, SourceVersion& version) { version.is_imported = content == 1; };
+    Settle();
+    Put(2);
+    Settle();
+    EXPECT_EQ(RemoteHistory(), versioned ? "1 2" : "2");
+  }
 }
 
 // Changes, lost messages and lost acknowledgements in any order. Several changes share a millisecond.

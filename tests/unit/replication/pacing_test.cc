@@ -35,7 +35,8 @@ TEST(ThrottleTest, KeepsToTheRateAndSavesNoIdleTime) {
 }
 
 TEST(ReplicaOriginTest, AcceptsOnlyItsOwnText) {
-  const ReplicaOrigin origin{BucketIdOf("cluster", "bucket"), 5, 1000};
+  const ReplicaOrigin origin{BucketIdOf("cluster", "bucket"), 5, 1000,
+                             BucketIdOf("other", "bucket")};
   EXPECT_EQ(ReplicaOrigin::Parse(origin.Text()).value_or(ReplicaOrigin()).Text(), origin.Text());
   for (const char* text :
        {"", "a-1-2", "aaaaaaaaaaaaaaaa-1", "aaaaaaaaaaaaaaaa-1-x", "aaaaaaaaaaaaaaaa-1-2-3"}) {
