@@ -26,7 +26,7 @@ ballast_library(s3_policy
 # The XML documents of S3. Pure.
 ballast_library(s3_documents
   SOURCES model/acl.cc model/cors.cc model/lifecycle_rules.cc model/object_lock.cc model/tags.cc
-          model/website.cc model/xml.cc
+          model/undo_window_text.cc model/website.cc model/xml.cc
   DEPS s3_http s3_policy common_types pugixml::pugixml)
 
 ballast_library(s3_replication_rules SOURCES model/replication_document.cc model/replication_rules.cc DEPS s3_documents)

@@ -15,7 +15,7 @@
 #include "gateway/s3/model/lifecycle_rules.h"
 #include "gateway/s3/model/object_lock.h"
 #include "gateway/s3/model/tags.h"
-#include "gateway/s3/model/undo_window.h"
+#include "gateway/s3/model/undo_window_text.h"
 #include "gateway/s3/model/xml.h"
 #include "gateway/s3/policy/policy.h"
 #include "tools/apply/document.h"

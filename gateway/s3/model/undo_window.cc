@@ -5,11 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/status/status.h"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/strip.h"
-#include "absl/time/time.h"
-#include "common/types/history.h"
 
 namespace ballast::s3 {
 
@@ -29,31 +25,6 @@ std::string EncodeUndoWindow(UndoWindow window) {
   return window.has_value() ? nlohmann::json{{"window_ms", *window}}.dump() : "{}";
 }
 
-absl::StatusOr<UndoWindow> ParseUndoWindow(absl::string_view text) {
-  if (text == "default") return UndoWindow();
-  absl::Duration window;
-  absl::string_view number = text;
-  if (uint32_t days = 0; absl::ConsumeSuffix(&number, "d") && absl::SimpleAtoi(number, &days)) {
-    window = absl::Hours(24) * days;
-  } else if (!absl::ParseDuration(text, &window)) {
-    window = absl::InfiniteDuration();
-  }
-  if (window < absl::ZeroDuration() || window > absl::Milliseconds(kUndoWindowMsMax) ||
-      window != absl::Trunc(window, absl::Milliseconds(1))) {
-    return absl::InvalidArgumentError(
-        "the undo window must be a duration of up to 366d such as 90m, 12h or 7d, or 0, or "
-        "'default'");
-  }
-  return UndoWindow(absl::ToInt64Milliseconds(window));
-}
-
-std::string UndoWindowText(uint64_t window_ms) {
-  constexpr uint64_t kDayMs = uint64_t{24} * 3'600'000;
-  return window_ms > 0 && window_ms % kDayMs == 0
-             ? absl::StrCat(window_ms / kDayMs, "d")
-             : absl::FormatDuration(absl::Milliseconds(window_ms));
-}
-
 std::vector<uint64_t> PeriodsOf(const Bucket& bucket) {
   if (bucket.periods_unix_ms.empty()) return {bucket.created_unix_ms};
   return bucket.periods_unix_ms;
@@ -61,8 +32,9 @@ std::vector<uint64_t> PeriodsOf(const Bucket& bucket) {
 
 bool IsInPeriods(const std::vector<uint64_t>& periods, uint64_t unix_ms) {
   for (size_t i = 0; i < periods.size(); i += 2) {
-    if (unix_ms >= periods[i] && (i + 1 == periods.size() || unix_ms <= periods[i + 1]))
+    if (unix_ms >= periods[i] && (i + 1 == periods.size() || unix_ms <= periods[i + 1])) {
       return true;
+    }
   }
   return false;
 }
