@@ -51,9 +51,9 @@ class Changes:
     def test_locks_arrive_and_are_never_shortened(self):  # rustfs#7082
         self.require("locks")
         self.begin(locks=True)
-        self.put("empty", b"", ContentType="text/plain")
+        self.put("empty", b"", ContentType="application/octet-stream")  # the only type that SeaweedFS keeps for it
         self.put("kept", ObjectLockMode="GOVERNANCE", ObjectLockRetainUntilDate=future_day(3))
-        self.put("held", b"", ContentType="text/plain", ObjectLockLegalHoldStatus="ON")
+        self.put("held", b"", ContentType="application/octet-stream", ObjectLockLegalHoldStatus="ON")
         self.assert_copied()
         self.s3.put_object_legal_hold(**self.at("empty"), LegalHold={"Status": "ON"})
         self.s3.put_object_retention(**self.at("kept"),

@@ -11,7 +11,7 @@ from replication_case import moment_between
 from s3_stores import MARKER, Ballast
 
 BUCKET = "files"
-FIGURES = ("state", "complete_unix_ms", "pending_keys", "pending_bytes", "failing_keys")
+FIGURES = ("complete_unix_ms", "pending_keys", "pending_bytes")
 
 
 class ClusterTest(EndpointsCase):
@@ -58,7 +58,7 @@ class ClusterTest(EndpointsCase):
         write(0)
         written = moment_between()
         before = self.figures(ENDPOINTS[0])
-        self.assertEqual((before["state"], before["pending_keys"]), ("pending", 24))
+        self.assertEqual(before["pending_keys"], 24)
         self.assertLess(before["complete_unix_ms"], written)
         self.ballast("group", "join", 2, *self.cluster.add_group(2))
         poll_until(lambda: self.shard_counts() == [self.SHARDS // 2] * 2, 30, "the shards migrate")

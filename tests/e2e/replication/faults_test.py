@@ -39,7 +39,8 @@ class FaultsTest(Faults, ReplicationCase):
         self.source.run("user", "create", "alice")
         self.source.run("policy", "set", "--user", "alice", "policy")
         key = self.source.query("key", "create", "--user", "alice")
-        user, root = RawClient(self.source.url, key["id"], key["secret"]), RawClient(self.source.url, *self.source.keys)
+        user, root = (RawClient(self.source.url, *keys, region="")  # as mc signs admin requests
+                      for keys in ((key["id"], key["secret"]), self.source.keys))
         path = f"/{self.bucket}/forged"
         self.assertEqual(user.send("PUT", path, headers={"x-amz-ballast-replica": origin}, body=b"x").status, 403)
         self.assertEqual(outcome(self.s3.head_object, **self.at("forged")), "404")
@@ -47,7 +48,8 @@ class FaultsTest(Faults, ReplicationCase):
         for request in ({"method": "GET", "path": "/minio/admin/v3/list-remote-targets",
                          "query": {"bucket": self.bucket, "type": ""}},
                         {"method": "POST", "path": "/.ballast/admin/v1/ListDestinations", "body": "{}"}):
-            self.assertEqual(user.send(**request).status, 403)
+            refused = user.send(**request)
+            self.assertEqual(refused.status, 403, refused.body)
             listed = root.send(**request)
             self.assertIn(self.copy.keys[0].encode(), listed.body)
             self.assertNotIn(self.copy.keys[1].encode(), listed.body)
