@@ -51,9 +51,10 @@ class Changes:
     def test_locks_arrive_and_are_never_shortened(self):  # rustfs#7082
         self.require("locks")
         self.begin(locks=True)
-        self.put("empty", b"", ContentType="application/octet-stream")  # the only type that SeaweedFS keeps for it
-        self.put("kept", ObjectLockMode="GOVERNANCE", ObjectLockRetainUntilDate=future_day(3))
-        self.put("held", b"", ContentType="application/octet-stream", ObjectLockLegalHoldStatus="ON")
+        plain = "application/octet-stream"  # SeaweedFS returns no other type once a lock has changed
+        self.put("empty", b"", ContentType=plain)
+        self.put("kept", ContentType=plain, ObjectLockMode="GOVERNANCE", ObjectLockRetainUntilDate=future_day(3))
+        self.put("held", b"", ContentType=plain, ObjectLockLegalHoldStatus="ON")
         self.assert_copied()
         self.s3.put_object_legal_hold(**self.at("empty"), LegalHold={"Status": "ON"})
         self.s3.put_object_retention(**self.at("kept"),
@@ -190,6 +191,17 @@ class Faults:
         self.source.run("replicate", "verify", self.bucket, "--repair")
         self.assert_copied()
         self.assertEqual(self.copy.bodies(self.bucket), {"key": b"data"})
+
+    def test_a_key_stays_deleted_while_it_has_another_marker(self):
+        self.require("versions")
+        self.begin()
+        self.put("key", b"data")
+        markers = [self.delete("key") for _ in range(3)]
+        for marker in (markers[2], markers[0], markers[1]):
+            self.wait()
+            self.assertEqual(self.copy.listing(self.bucket), [])
+            self.delete("key", marker)
+        self.assert_copied()
 
     def test_a_destination_that_stores_other_bytes_or_none_is_failing(self):  # rustfs#6853, seaweedfs#3714
         self.begin(versioned=False)

@@ -29,7 +29,8 @@ class ChaosTest(ReplicationCase):
         """One of the versioned bucket, whose acknowledged entries are recorded, and one of the other."""
         key, kind = f"key{choices.randrange(KEYS)}", choices.randrange(10)
         body = choices.randbytes(choices.choice((0, 10, 10, 5000, 200_000)))
-        if kind < 2:
+        if kind < 2 and (key in self.current or self.COPY is not Minio):  # which adds markers only to versions
+            self.current.discard(key)
             self.delete(key)
             self.acknowledged.append((now_ms(), key, MARKER))
         elif kind < 4:
@@ -38,6 +39,7 @@ class ChaosTest(ReplicationCase):
             stored = (put_in_parts(self.s3, self.bucket, key, [body + b"part"]) if kind == 4
                       else self.s3.put_object(**self.at(key), Body=body))
             self.acknowledged.append((now_ms(), key, stored["ETag"]))
+            self.current.add(key)
         if choices.random() < 0.3:
             self.s3.delete_object(Bucket=self.plain, Key=key)
         else:
@@ -93,7 +95,7 @@ class ChaosTest(ReplicationCase):
 
     def test_histories_end_equal_and_every_complete_time_is_true(self):
         print(f"seed {SEED}")
-        self.plain, self.acknowledged, self.attempts = f"{self.bucket}-plain", [], 0
+        self.plain, self.acknowledged, self.current, self.attempts = f"{self.bucket}-plain", [], set(), 0
         self.allowed, done = threading.Semaphore(0), threading.Event()
         self.begin()
         for store in (self.source, self.copy):
