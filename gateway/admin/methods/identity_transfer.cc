@@ -87,8 +87,9 @@ absl::StatusOr<StoredIdentities> ReadIdentities(client::Client& client) {
 absl::Status WriteIdentities(client::Client& client, const api::Identities& changes,
                              const StoredIdentities& stored,
                              absl::FunctionRef<absl::Status()> go_on) {
-  for (const auto& entry : changes.policies())
+  for (const auto& entry : changes.policies()) {
     RETURN_IF_ERROR(client::NamedPolicies(client).Put(entry.name(), entry.policy()).status());
+  }
   for (const auto& entry : changes.groups()) {
     const auto change = [&entry](client::UserGroup& group) { ApplyEntry(entry, group); };
     RETURN_IF_ERROR(

@@ -86,8 +86,9 @@ bool IsNoSuchBucket(const absl::Status& status) {
 
 absl::Status ReceiveBucket(s3::Buckets& buckets, const api::BucketSettings& settings) {
   ASSIGN_OR_RETURN(s3::Bucket bucket, buckets.FindCurrent(settings.name()));
-  if (!bucket.view.empty() || standby::ApplyHarmless(settings, bucket).empty())
+  if (!bucket.view.empty() || standby::ApplyHarmless(settings, bucket).empty()) {
     return absl::OkStatus();
+  }
   return buckets.Change(settings.name(),
                         [&](s3::Bucket& current) { standby::ApplyHarmless(settings, current); });
 }
@@ -181,8 +182,9 @@ class Promotion {
   absl::Status ApplyBucket(const EntryName& name, const api::BucketSettings& settings) {
     ASSIGN_OR_RETURN(s3::Bucket bucket, buckets_.FindCurrent(name.name));
     if (!bucket.view.empty()) return absl::NotFoundError("it is a view");
-    if (!settings.owner().empty())
+    if (!settings.owner().empty()) {
       RETURN_IF_ERROR(client::Users(call_.client).Find(settings.owner()).status());
+    }
     standby::ApplyHarmless(settings, bucket);
     std::vector<std::string> changed = standby::ApplyWithheld(settings, bucket);
     const std::vector<std::string> rules = standby::ApplyRules(settings, bucket);

@@ -32,8 +32,9 @@ absl::Status Lease::Read() {
 
 absl::Status Lease::Acquire() {
   RETURN_IF_ERROR(Read());
-  if (content_["held"] == true && RealClock().SteadyNow() - seen_ < kLeaseTime)
+  if (content_["held"] == true && RealClock().SteadyNow() - seen_ < kLeaseTime) {
     return HeldByAnother();
+  }
   return Store();
 }
 

@@ -26,8 +26,9 @@ nlohmann::json EncodeTransfer(const Transfer& transfer) {
 }
 
 Transfer DecodeTransfer(const nlohmann::json& record, uint64_t rule) {
-  if (!client::HasShapeOf(record, EncodeTransfer({})) || record["rule"] != rule)
+  if (!client::HasShapeOf(record, EncodeTransfer({})) || record["rule"] != rule) {
     return {.rule = rule};
+  }
   return {.rule = rule,
           .digest = record["digest"],
           .read_unix_ms = record["read_unix_ms"],
@@ -84,8 +85,9 @@ absl::StatusOr<bool> AddProgress(client::Client& client, const std::string& dest
       progress.set_error(PrintableText(transfer.error));
       is_done = false;
     }
-    for (const std::string& warning : transfer.warnings)
+    for (const std::string& warning : transfer.warnings) {
       progress.add_warnings(PrintableText(warning));
+    }
   }
   return is_done;
 }

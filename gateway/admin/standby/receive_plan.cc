@@ -41,8 +41,9 @@ void AddNames(Kind kind, const Names& names, std::set<EntryName>& to) {
 template <typename Item>
 std::set<EntryName> ReferencesOf(const Item& item) {
   std::set<EntryName> names;
-  if constexpr (requires { item.policies(); })
+  if constexpr (requires { item.policies(); }) {
     AddNames(Kind::kPolicy, item.policies().names(), names);
+  }
   if constexpr (requires { item.groups(); }) AddNames(Kind::kGroup, item.groups().names(), names);
   if constexpr (requires { item.user(); }) names.insert({Kind::kUser, item.user()});
   return names;
@@ -199,10 +200,12 @@ class ReceivePlanner {
 
   void PlanBucket(const api::BucketSettings& settings) {
     const EntryName name{Kind::kBucket, settings.name()};
-    if (entries_.contains(name) && !IsReceived(name))
+    if (entries_.contains(name) && !IsReceived(name)) {
       return LeaveOut(name, "it has the settings of another source");
-    if (const absl::Status status = CheckSettings(settings); !status.ok())
+    }
+    if (const absl::Status status = CheckSettings(settings); !status.ok()) {
       return LeaveOut(name, status.message());
+    }
     if (left_out_.contains({Kind::kUser, settings.owner()})) {
       return LeaveOut(name, absl::StrCat("its owner '", settings.owner(), "' is left out"));
     }
@@ -283,8 +286,9 @@ Entries PlanDemotion(const StoredIdentities& stored, const Entries& entries) {
   }
   for (const auto& [id, key] : stored.keys) {
     const bool is_restricted = key.read_only || !key.buckets.empty() || !key.policy.empty();
-    if (key.user.empty() ? is_restricted : offered.contains({Kind::kUser, key.user}))
+    if (key.user.empty() ? is_restricted : offered.contains({Kind::kUser, key.user})) {
       offered[{Kind::kKey, id}];
+    }
   }
   for (const auto& [name, entry] : entries) {
     Entry& record = offered[name] = entry.state == Entry::State::kPromoted ? Entry() : entry;

@@ -134,13 +134,15 @@ absl::StatusOr<TransferResult> TransferSettings(client::Client& client,
     RETURN_IF_ERROR(go_on());
     page.mutable_left_out()->Add(left_out.begin(), left_out.end());
     ASSIGN_OR_RETURN(const auto response, Post(store, page));
-    if (!response.has_value())
+    if (!response.has_value()) {
       return absl::UnavailableError("destination: the response is not that of the admin API");
+    }
     for (const api::StandbyEntry& entry : response->left_out()) {
       result.warnings.push_back(
           absl::StrCat(entry.kind(), " '", entry.name(), "' is left out: ", entry.detail()));
-      if (entry.kind() != "key" && entry.kind() != "bucket")
+      if (entry.kind() != "key" && entry.kind() != "bucket") {
         left_out.emplace_back(entry).clear_detail();
+      }
     }
     for (const std::string& id : response->shared_keys()) {
       result.warnings.push_back(

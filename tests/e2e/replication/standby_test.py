@@ -107,10 +107,10 @@ class StandbyTest(WholeStoreCase):
     def test_identities_that_need_several_requests_arrive(self):
         large = json.dumps({"Statement": [{"Effect": "Allow", "Action": "s3:GetObject", "Resource": [
             f"arn:aws:s3:::{'b' * 60}/{number}" for number in range(200)]}]})
-        names = [f"large{number:04}" for number in range(scaled(40, 1100))]
-        for begin in range(0, len(names), 40):
-            self.admin(self.source, "ImportIdentities",
-                       identities={"policies": [{"name": name, "policy": large} for name in names[begin:begin + 40]]})
+        names = [f"large{number}" for number in range(40)]
+        self.admin(self.source, "ImportIdentities", identities={
+            "policies": [{"name": name, "policy": large} for name in names],
+            "users": [{"name": f"many{number}", "secret": SECRET} for number in range(scaled(1, 600))]})
         self.add_user(self.source, "last", "readwrite", names[0], names[-1])
         self.assertEqual(self.to_be_enabled("last"), [True])
         arrived = {one["name"] for one in self.admin(self.copy, "ListNamedPolicies")["policies"]}
