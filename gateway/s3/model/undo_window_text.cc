@@ -29,9 +29,9 @@ absl::StatusOr<UndoWindow> ParseUndoWindow(absl::string_view text) {
 }
 
 std::string UndoWindowText(uint64_t window_ms) {
-  constexpr uint64_t kDayMs = uint64_t{24} * 3'600'000;
-  return window_ms > 0 && window_ms % kDayMs == 0
-             ? absl::StrCat(window_ms / kDayMs, "d")
+  constexpr uint64_t kWindowDayMs = uint64_t{24} * 3'600'000;
+  return window_ms > 0 && window_ms % kWindowDayMs == 0
+             ? absl::StrCat(window_ms / kWindowDayMs, "d")
              : absl::FormatDuration(absl::Milliseconds(window_ms));
 }
 
