@@ -172,6 +172,7 @@ absl::Status ReadObject(const MasterMachine& machine, const PlacementView& view,
   ASSIGN_OR_RETURN(const ObjectRecord* object, FindRequested(machine, request));
   Describe(machine, *object, *response.mutable_object());
   response.set_inline_data(std::string(object->inline_data()));
+  if (object->is_inline()) return absl::OkStatus();
   ASSIGN_OR_RETURN(const auto chunks,
                    machine.FindChunks(request.key(), object->generation(),
                                       {.offset_bytes = request.offset_bytes()}, kChunkPageMax));

@@ -38,10 +38,11 @@ void ExportObject(const ObjectRecord& record, mlog::Object& out) {
   }
 }
 
-const ObjectCodec::Values& ObjectCodec::Encode(const ObjectRecord& record) {
+const ObjectCodec::Values& ObjectCodec::Encode(const ObjectRecord& record, bool with_listing) {
   ExportObject(record, proto_);
   proto_.clear_key();
   CHECK(proto_.SerializeToString(&values_.record));
+  if (!with_listing) return values_;
   proto_.clear_inline_data();
   CHECK(proto_.SerializeToString(&values_.listing));
   return values_;

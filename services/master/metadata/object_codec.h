@@ -23,8 +23,8 @@ class ObjectCodec {
     std::string listing;  // without the inline value
   };
 
-  // Valid until the next call.
-  const Values& Encode(const ObjectRecord& record);
+  // Valid until the next call. Without `with_listing`, that value is unspecified.
+  const Values& Encode(const ObjectRecord& record, bool with_listing = true);
   // `position` is the record's; `is_listing` tells which of the two values it is.
   absl::StatusOr<ObjectRecord> Decode(absl::string_view position, bool in_history, bool is_listing,
                                       absl::string_view value);

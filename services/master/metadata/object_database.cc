@@ -166,7 +166,7 @@ std::optional<ObjectRecord> ObjectDatabase::Take(TableId table, absl::string_vie
 
 void ObjectDatabase::Write(TableId table, const ObjectRecord& record) {
   const std::string key = RecordKey(table, record.position());
-  const ObjectCodec::Values& values = codec_.Encode(record);
+  const ObjectCodec::Values& values = codec_.Encode(record, IsListed(KindOf(table)));
   store_->Put(key, values.record);
   if (IsListed(KindOf(table))) store_->Put(ListingKey(table, record.position()), values.listing);
   cache_.erase(key);
@@ -179,12 +179,32 @@ void ObjectDatabase::Erase(TableId table, absl::string_view position) {
   cache_.erase(key);
 }
 
-absl::Status ObjectDatabase::Scan(TableId table, absl::string_view prefix, absl::string_view after,
-                                  absl::FunctionRef<bool(const ObjectRecord&)> fn) {
-  const auto cursor = store_->NewCursor(EndOfPrefix(RecordKey(table, prefix)),
-                                        prefix.empty() ? Access::kBulk : Access::kNormal);
+std::unique_ptr<store::Cursor> ObjectDatabase::BeginScan(TableId table, absl::string_view prefix,
+                                                         absl::string_view after) {
+  auto cursor = store_->NewCursor(EndOfPrefix(RecordKey(table, prefix)),
+                                  prefix.empty() ? Access::kBulk : Access::kNormal);
   const bool from_prefix = after.empty() || after < prefix;
   cursor->Seek(from_prefix ? RecordKey(table, prefix) : RecordKey(table, after) + '\0');
+  return cursor;
+}
+
+const ObjectRecord* ObjectDatabase::FindFirst(
+    TableId table, absl::string_view prefix, absl::string_view after,
+    absl::FunctionRef<bool(const ObjectCodec::Origin&)> is_wanted) {
+  const auto cursor = BeginScan(table, prefix, after);
+  while (cursor->valid() && !is_wanted(ObjectCodec::OriginOf(cursor->value()))) cursor->Next();
+  CheckReadable(cursor->status());
+  if (!cursor->valid()) return nullptr;
+  const std::string key(cursor->key());
+  // A record that is cached may be in use.
+  if (const auto cached = cache_.find(key); cached != cache_.end() && cached->second.has_value())
+    return &*cached->second;
+  return &*Cache(table, key, std::string(cursor->value()));
+}
+
+absl::Status ObjectDatabase::Scan(TableId table, absl::string_view prefix, absl::string_view after,
+                                  absl::FunctionRef<bool(const ObjectRecord&)> fn) {
+  const auto cursor = BeginScan(table, prefix, after);
   for (; cursor->valid(); cursor->Next()) {
     ASSIGN_OR_RETURN(
         const ObjectRecord record,

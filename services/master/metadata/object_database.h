@@ -71,6 +71,9 @@ class ObjectDatabase {
   // As ObjectTable::Scan.
   absl::Status Scan(TableId table, absl::string_view prefix, absl::string_view after,
                     absl::FunctionRef<bool(const ObjectRecord&)> fn);
+  // As Find, for the first record of such a scan whose origin is wanted. The others are not decoded.
+  const ObjectRecord* FindFirst(TableId table, absl::string_view prefix, absl::string_view after,
+                                absl::FunctionRef<bool(const ObjectCodec::Origin&)> is_wanted);
   // Empties the cache of Find if it is large.
   void TrimCache();
 
@@ -89,6 +92,8 @@ class ObjectDatabase {
   absl::StatusOr<absl::string_view> Restore(absl::string_view image);
   std::optional<ObjectRecord>& Cache(TableId table, const std::string& key,
                                      const std::optional<std::string>& value);
+  std::unique_ptr<store::Cursor> BeginScan(TableId table, absl::string_view prefix,
+                                           absl::string_view after);
   std::optional<ObjectRecord>& Load(TableId table, absl::string_view position);
 
   std::shared_ptr<store::OrderedStore> store_;

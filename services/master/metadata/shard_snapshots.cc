@@ -21,8 +21,16 @@ const ObjectRecord* Shard::FindEntryAt(absl::string_view key, const Moment& mome
       moment.last_generation.value() >= last_generation_
           ? std::string()
           : VersionPosition(key, Generation(moment.last_generation.value() + 1));
+  const ObjectTable& table = versions_.records();
+  const std::string prefix = std::string(key) + '\0';
+  if (table.database() != nullptr && table.size() > 0) {
+    return table.database()->FindFirst(
+        table.id(), prefix, after, [&moment](const ObjectCodec::Origin& origin) {
+          return moment.Existed(origin.generation, origin.modified_unix_ms);
+        });
+  }
   std::optional<Generation> found;
-  versions_.records().Scan(std::string(key) + '\0', after, [&](const ObjectRecord& entry) {
+  table.Scan(prefix, after, [&](const ObjectRecord& entry) {
     if (moment.Existed(entry)) found = entry.generation();
     return !found.has_value();
   });
