@@ -27,7 +27,7 @@ std::string DescribeProgress(const Progress& progress) {
   std::string text =
       progress.has_complete_unix_ms()
           ? absl::StrCat("complete up to ", CompleteTimeText(progress.complete_unix_ms()))
-          : "the first copy is not complete";
+          : "not complete until a first copy or a repair ends";
   if (progress.pending_keys() > 0) {
     absl::StrAppend(&text, "; ", client::Quantity(progress.pending_keys(), "key", "keys"), " and ",
                     FormatBytes(progress.pending_bytes()), " pending");
@@ -82,9 +82,9 @@ client::Findings ReplicationFindings(const api::ReplicationStatus& status) {
                             absl::StrCat("replication of ", ProgressText(settings)), remedy));
   }
   if (!first.empty()) {
-    findings.push_back(
-        client::MakeFinding(Finding::CODE_REPLICATION_BEHIND, Finding::SEVERITY_NOTICE, {},
-                            absl::StrCat(subject(first), " has not completed its first copy")));
+    findings.push_back(client::MakeFinding(
+        Finding::CODE_REPLICATION_BEHIND, Finding::SEVERITY_NOTICE, {},
+        absl::StrCat(subject(first), " has not completed its first copy or a repair")));
   }
   return findings;
 }

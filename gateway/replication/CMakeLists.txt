@@ -12,7 +12,7 @@ if(BALLAST_GRPC)
   ballast_library(replication_progress SOURCES bucket_claims.cc progress.cc progress_metrics.cc remote_bucket.cc
     DEPS gateway_protos s3_endpoint s3_transfer)
   ballast_library(replication
-    SOURCES destination_load.cc key_requests.cc key_sender.cc lane.cc remote_link.cc replicator.cc source_versions.cc
-            verify.cc
+    SOURCES destination_load.cc key_requests.cc key_sender.cc lane.cc lost_copy.cc remote_link.cc replicator.cc
+            source_keys.cc source_versions.cc verify.cc
     DEPS replication_core replication_progress)
 endif()

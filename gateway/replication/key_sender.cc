@@ -12,6 +12,7 @@
 #include "gateway/replication/bucket_claims.h"
 #include "gateway/replication/core/key_delivery.h"
 #include "gateway/replication/key_requests.h"
+#include "gateway/replication/lost_copy.h"
 #include "gateway/replication/remote_bucket.h"
 #include "gateway/replication/source_versions.h"
 #include "gateway/s3/model/object_lock.h"
@@ -82,10 +83,20 @@ absl::StatusOr<RemoteTraits> KeySender::Probe(const Binding& binding, BucketNeed
                         .Claim(binding.bucket, link_.store()));
   }
   const absl::StatusOr<RemoteTraits> traits = link_.ReadTraits();
-  // A bucket that an administrator has named is not created again: its receipts would be wrong.
+  // A bucket that an administrator has named is created again only by an administrator.
   bool prepares = binding.target.from_all && absl::IsNotFound(traits.status());
   if (!prepares) RETURN_IF_ERROR(traits.status());
-  if (context_.state.prepared >= needs) return traits;
+  if (!prepares && context_.state.prepared >= needs) return traits;
+  if (prepares) {
+    const std::string& bucket = binding.bucket.name;
+    ASSIGN_OR_RETURN(const bool lost,
+                     IsCopyLost(context_.client, bucket, binding.target, link_, cancel_));
+    if (lost) {
+      LogWarning("replication.copy_lost",
+                 {{"bucket", bucket}, {"destination", binding.target.destination}});
+      RETURN_IF_ERROR(RestartCopy(context_.client, bucket, binding.target, cancel_));
+    }
+  }
   if (!prepares && !traits->suspended && needs >= BucketNeeds::kVersioning) {
     prepares = !traits->versioned;
     if (!prepares && needs == BucketNeeds::kObjectLock) {

@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "gateway/replication/verify.h"
 
-#include <algorithm>
-#include <cstddef>
-#include <deque>
-#include <iterator>
 #include <optional>
-#include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
@@ -15,10 +10,10 @@
 #include "client/object/versions.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
-#include "common/types/history.h"
 #include "gateway/replication/core/key_comparison.h"
 #include "gateway/replication/core/source_entry.h"
 #include "gateway/replication/remote_link.h"
+#include "gateway/replication/source_keys.h"
 #include "gateway/replication/source_versions.h"
 #include "gateway/s3/model/destinations.h"
 #include "gateway/s3/model/object_facts.h"
@@ -30,41 +25,6 @@ using Entries = std::vector<v1::ObjectInfo>;  // of one key, oldest first
 using Kind = KeyDifference::Kind;
 
 constexpr uint64_t kKeysPerReport = 1000;
-
-// The keys of a bucket, in order.
-class SourceKeys {
- public:
-  SourceKeys(client::Client& client, const std::string& bucket, client::Cancellation& cancel)
-      : versions_(client, &cancel) {
-    list_.prefix = bucket + "/";
-  }
-
-  // Empty at the end.
-  absl::StatusOr<Entries> Next() {
-    while (more_ && (listed_.empty() || listed_.front().key() == listed_.back().key())) {
-      ASSIGN_OR_RETURN(client::ListResult page, versions_.List(list_, after_));
-      more_ = page.more && !page.objects.empty();
-      if (page.objects.empty()) break;
-      list_.start_after = page.objects.back().key();
-      after_ = page.objects.back().generation();
-      absl::c_move(page.objects, std::back_inserter(listed_));
-    }
-    Entries entries;
-    while (!listed_.empty() && (entries.empty() || listed_.front().key() == entries.back().key())) {
-      entries.push_back(std::move(listed_.front()));
-      listed_.pop_front();
-    }
-    absl::c_reverse(entries);
-    return entries;
-  }
-
- private:
-  client::Versions versions_;
-  client::ListOptions list_;
-  std::optional<uint64_t> after_;
-  std::deque<v1::ObjectInfo> listed_;
-  bool more_ = true;
-};
 
 class Verification {
  public:
@@ -141,6 +101,15 @@ class Verification {
       ASSIGN_OR_RETURN(const std::optional<RemoteEntry> current, link_.Head(traits_, name, ""));
       if (current.has_value()) remote.push_back(*current);
     }
+    if (!remote.empty() && !remote.back().is_marker && !remote.back().is_described) {
+      RemoteEntry& current = remote.back();
+      ASSIGN_OR_RETURN(const auto described, link_.Head(traits_, name, current.version_id));
+      if (!described.has_value()) return std::nullopt;
+      current.is_described = true;
+      current.has_opaque_etag = described->has_opaque_etag;
+      current.origin = described->origin;
+      current.is_foreign = described->is_foreign;
+    }
     for (RemoteEntry& entry : remote) {
       const auto has_etag = [&](const v1::ObjectInfo& one) {
         return s3::EtagOf(one) == entry.etag;
@@ -185,26 +154,8 @@ class Verification {
                                              : "different",
                                      difference->detail});
     if (!repair_ || difference->resend.empty()) return absl::OkStatus();
-    RETURN_IF_ERROR(Resend(key, difference->resend));
-    ++progress_.repaired_keys;
-    return absl::OkStatus();
-  }
-
-  // The oldest first, because a worker may fetch the key between two calls.
-  absl::Status Resend(const std::string& key, const std::vector<uint64_t>& generations) {
-    ASSIGN_OR_RETURN(const ShardId shard, client_.metadata().ShardOfKey(key));
-    for (size_t next = 0; next < generations.size();) {
-      v1::AcknowledgePendingKeysRequest request;
-      request.set_target(target_.id);
-      v1::AcknowledgePendingKeysRequest::Key& one = *request.add_keys();
-      one.set_key(key);
-      const size_t end = std::min(next + kPendingEntriesMax, generations.size());
-      for (; next < end; ++next) one.add_resend(generations[next]);
-      RETURN_IF_ERROR(client_.metadata()
-                          .Ask<v1::AcknowledgePendingKeysResponse>(client::Target(shard), request,
-                                                                   {&cancel_, {}})
-                          .status());
-    }
+    RETURN_IF_ERROR(ResendEntries(client_, target_.id, key, difference->resend, cancel_));
+    if (!difference->has_gap) ++progress_.repaired_keys;
     return absl::OkStatus();
   }
 

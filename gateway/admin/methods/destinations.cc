@@ -11,12 +11,17 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
+#include "absl/time/time.h"
+#include "client/client_parts.h"
 #include "client/object/history.h"
 #include "common/base/printable.h"
 #include "common/base/status_macros.h"
+#include "common/types/replica_origin.h"
 #include "gateway/admin/request_checks.h"
+#include "gateway/replication/lost_copy.h"
 #include "gateway/replication/progress.h"
 #include "gateway/replication/remote_bucket.h"
+#include "gateway/replication/remote_link.h"
 #include "gateway/transfer/remote_store.h"
 #include "protos/admin_replication.pb.h"
 
@@ -24,6 +29,7 @@ namespace ballast::admin {
 namespace {
 
 constexpr size_t kDestinationFieldBytesMax = 1024;
+constexpr absl::Duration kKeyTestSilenceMax = absl::Seconds(5);
 
 // With its reason, the error would be printed as that of a missing object.
 absl::Status WithoutObjectReason(const absl::Status& status) {
@@ -92,6 +98,22 @@ std::set<std::string> BucketsOfDestination(const s3::BoundTargets& found, const 
   return buckets;
 }
 
+void WarnUnlessKeyWorks(Call& call, const s3::Destination& destination,
+                        api::DestinationResponse& response) {
+  s3::importer::StoreRequest list;
+  list.silence_max = kKeyTestSilenceMax;
+  const absl::Status status =
+      s3::importer::RemoteStore(s3::StoreOptionsOf(destination), 0, call.cancel)
+          .Call(list)
+          .status();
+  if (status.ok()) return;
+  response.add_warnings(PrintableText(
+      absl::StrCat(s3::importer::ErrorCodeOf(status) == "AccessDenied"
+                       ? "the key is wrong or may not list buckets, which only --all needs: "
+                       : "the settings were stored, but do not work now: ",
+                   status.message())));
+}
+
 absl::StatusOr<api::DestinationResponse> AddDestination(Call& call,
                                                         const api::AddDestinationRequest& request) {
   s3::Destination destination{.name = request.name(), .from_mc = request.temporary()};
@@ -100,36 +122,26 @@ absl::StatusOr<api::DestinationResponse> AddDestination(Call& call,
   RETURN_IF_ERROR(client::History(call.client, &call.cancel).CheckSupported());
   RETURN_IF_ERROR(s3::Destinations(call.client).Store(destination));
   api::DestinationResponse response;
+  // A temporary one is tested by its binding.
+  if (!request.temporary()) WarnUnlessKeyWorks(call, destination, response);
   *response.mutable_destination() = DestinationMessage(destination);
   return response;
 }
 
-// A new address must work, and not be this store's. Anything else can be changed while the destination is down.
-absl::Status TestChangedDestination(Call& call, const s3::Destination& destination, bool moved,
-                                    const s3::BoundTargets& found,
-                                    api::DestinationResponse& response) {
+// A new address must work, and not be this store's. Returns the copies that it lacks.
+absl::StatusOr<std::vector<s3::BoundTarget>> PrepareAddress(Call& call,
+                                                            const s3::Destination& destination,
+                                                            const s3::BoundTargets& found) {
   s3::importer::RemoteStore remote(s3::StoreOptionsOf(destination), kDestinationRetries,
                                    call.cancel);
   for (const auto& [bucket, target] : found.targets) {
     if (target.from_all && target.rules.empty()) continue;
-    const absl::Status status = s3::PrepareRemoteBucket(call.client, remote, bucket,
-                                                        target.remote_bucket, destination.region)
-                                    .status();
-    if (moved) {
-      RETURN_IF_ERROR(BlameDestination(status));
-      continue;
-    }
-    if (!status.ok())
-      response.add_warnings(PrintableText(
-          absl::StrCat("the new settings were stored, but do not work now: ", status.message())));
-    break;
+    RETURN_IF_ERROR(
+        BlameDestination(s3::PrepareRemoteBucket(call.client, remote, bucket, target.remote_bucket,
+                                                 destination.region)
+                             .status()));
   }
-  if (moved && !found.targets.empty()) {
-    response.add_warnings(
-        "what was delivered is not sent again; if this is another store, run 'ballast replicate "
-        "verify --repair'");
-  }
-  return absl::OkStatus();
+  return FindLostCopies(call, destination);
 }
 
 absl::StatusOr<api::DestinationResponse> SetDestination(Call& call,
@@ -148,11 +160,21 @@ absl::StatusOr<api::DestinationResponse> SetDestination(Call& call,
   if (HasStoreRule(found, request.name())) RETURN_IF_ERROR(CheckMayReplicateAll(call));
   api::DestinationResponse response;
   const bool moved = destination.url != before->url;
-  if (moved || settings.has_access_key_id() || settings.has_secret_access_key() ||
-      settings.has_region() || settings.has_authorities()) {
-    RETURN_IF_ERROR(TestChangedDestination(call, destination, moved, found, response));
+  std::vector<s3::BoundTarget> lost;
+  if (moved) {
+    ASSIGN_OR_RETURN(lost, PrepareAddress(call, destination, found));
   }
   RETURN_IF_ERROR(destinations.Store(destination));
+  // Only now, or the old address would get the new copy.
+  RETURN_IF_ERROR(RestartCopies(call, lost, *response.mutable_warnings()));
+  if (moved && !found.targets.empty()) {
+    response.add_warnings(
+        "if this is another store that already had a part of the copy, run 'ballast replicate "
+        "verify --repair'");
+  } else if (moved || settings.has_access_key_id() || settings.has_secret_access_key() ||
+             settings.has_region() || settings.has_authorities()) {
+    WarnUnlessKeyWorks(call, destination, response);
+  }
   *response.mutable_destination() = DestinationMessage(destination);
   return response;
 }
@@ -207,6 +229,36 @@ absl::Status BlameDestination(const absl::Status& status) {
   return status.ok() || absl::IsCancelled(status)
              ? status
              : absl::FailedPreconditionError(PrintableText(status.message()));
+}
+
+absl::StatusOr<std::vector<s3::BoundTarget>> FindLostCopies(Call& call,
+                                                            const s3::Destination& destination,
+                                                            const std::string& remote_bucket) {
+  ASSIGN_OR_RETURN(const s3::BoundTargets found,
+                   s3::FindTargets(call.client, {.destination = destination.name,
+                                                 .remote_bucket = remote_bucket}));
+  std::vector<s3::BoundTarget> lost;
+  for (const s3::BoundTarget& bound : found.targets) {
+    const std::string& bucket = bound.bucket.name;
+    replication::RemoteLink link(destination, bound.target.remote_bucket,
+                                 BucketIdOf(call.client.cluster().cluster_id(), bucket),
+                                 call.cancel);
+    const absl::StatusOr<bool> is_lost =
+        replication::IsCopyLost(call.client, bucket, bound.target, link, call.cancel);
+    RETURN_IF_ERROR(BlameDestination(is_lost.status()));
+    if (*is_lost) lost.push_back(bound);
+  }
+  return lost;
+}
+
+absl::Status RestartCopies(Call& call, const std::vector<s3::BoundTarget>& lost,
+                           google::protobuf::RepeatedPtrField<std::string>& warnings) {
+  for (const s3::BoundTarget& bound : lost) {
+    RETURN_IF_ERROR(
+        replication::RestartCopy(call.client, bound.bucket.name, bound.target, call.cancel));
+    warnings.Add(absl::StrCat(bound.Name(), " lacks what was delivered, so the copy starts again"));
+  }
+  return absl::OkStatus();
 }
 
 absl::Status CheckMayReplicateAll(const Call& call) {

@@ -3,11 +3,14 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "gateway/admin/methods/call.h"
+#include "gateway/replication/progress.h"
 #include "gateway/s3/model/destinations.h"
+#include "google/protobuf/repeated_ptr_field.h"
 
 // What the methods on destinations and those on replication share.
 
@@ -22,6 +25,14 @@ absl::StatusOr<s3::Destination> OpenDestination(Call& call, const std::string& n
 // The error of a request to a destination as that of a method: FAILED_PRECONDITION, because its own code would be taken
 // for this store's.
 absl::Status BlameDestination(const absl::Status& status);
+
+// The targets of `destination` whose remote bucket lacks what was delivered; with `remote_bucket`, only that one's.
+absl::StatusOr<std::vector<s3::BoundTarget>> FindLostCopies(Call& call,
+                                                            const s3::Destination& destination,
+                                                            const std::string& remote_bucket = "");
+// Starts these copies again, with a warning for each.
+absl::Status RestartCopies(Call& call, const std::vector<s3::BoundTarget>& lost,
+                           google::protobuf::RepeatedPtrField<std::string>& warnings);
 
 // A rule for all buckets sends every access key to its destination, so no policy suffices to direct it.
 absl::Status CheckMayReplicateAll(const Call& call);

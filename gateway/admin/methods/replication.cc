@@ -186,6 +186,8 @@ absl::StatusOr<bool> ReplicateOneBucket(Call& call, const api::AddReplicationReq
   // What would be refused here must not create a bucket there.
   ASSIGN_OR_RETURN(const s3::Bucket bucket, buckets.FindCurrent(wanted.bucket));
   RETURN_IF_ERROR(s3::PlanReplication(bucket, bind).status());
+  ASSIGN_OR_RETURN(const auto lost, FindLostCopies(call, destination, wanted.remote_bucket));
+  RETURN_IF_ERROR(RestartCopies(call, lost, *response.mutable_warnings()));
   s3::importer::RemoteStore remote(s3::StoreOptionsOf(destination), kDestinationRetries,
                                    call.cancel);
   ASSIGN_OR_RETURN(const bool versioned, PrepareTarget(call, remote, destination, bucket,
@@ -204,6 +206,8 @@ absl::StatusOr<bool> ReplicateAllBuckets(Call& call, const api::AddReplicationRe
   s3::importer::RemoteStore remote(s3::StoreOptionsOf(destination), kDestinationRetries,
                                    call.cancel);
   RETURN_IF_ERROR(BlameDestination(remote.CallWithRetries({}).status()));
+  ASSIGN_OR_RETURN(const auto lost, FindLostCopies(call, destination));
+  RETURN_IF_ERROR(RestartCopies(call, lost, *response.mutable_warnings()));
   s3::Buckets buckets(call.client);
   ASSIGN_OR_RETURN(const std::vector<s3::Bucket> all, buckets.List());
   bool all_versioned = true;

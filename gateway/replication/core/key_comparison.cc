@@ -34,6 +34,19 @@ std::string NameOf(const SourceEntry& entry) {
   return absl::StrCat(entry.is_marker() ? "delete marker " : "version ", VersionIdText(id));
 }
 
+bool IsKnownAsForeign(const RemoteEntry& entry) {
+  return !entry.is_marker && entry.is_described && entry.is_foreign;
+}
+
+// Delivery never replaces or hides it, so nothing can be repaired.
+KeyDifference Overwritten(const RemoteEntry& current) {
+  return {Kind::kDifferent, absl::StrCat("somebody else wrote ",
+                                         current.version_id == kNullVersionId
+                                             ? "the object"
+                                             : "the current version " + current.version_id,
+                                         " at the destination; delete it there, and verify again")};
+}
+
 KeyDifference CompareUnversioned(const SourceEntry& wanted, const RemoteEntry* current) {
   const std::vector<uint64_t> resend = {wanted.generation()};
   if (wanted.is_marker()) {
@@ -42,11 +55,12 @@ KeyDifference CompareUnversioned(const SourceEntry& wanted, const RemoteEntry* c
   }
   if (current == nullptr) return {Kind::kMissing, NameOf(wanted) + " is missing", resend};
   if (!wanted.Contradicts(*current)) return {};
+  if (IsKnownAsForeign(*current)) return Overwritten(*current);
   return {Kind::kDifferent, NameOf(wanted) + " has another size or ETag", resend};
 }
 
 KeyDifference CompareVersioned(const std::vector<SourceEntry>& due,
-                               const std::vector<RemoteEntry>& remote) {
+                               const std::vector<RemoteEntry>& remote, const KeyRules& rules) {
   std::map<std::string, const RemoteEntry*> by_id;
   for (const RemoteEntry& entry : remote) by_id[entry.version_id] = &entry;
   KeyDifference difference;
@@ -69,6 +83,7 @@ KeyDifference CompareVersioned(const std::vector<SourceEntry>& due,
       continue;
     }
     if (newest_intact == nullptr) difference.resend.push_back(entry->generation());
+    difference.has_gap |= newest_intact != nullptr;
     if (difference.kind != Kind::kNone) continue;
     difference.kind = replica == nullptr ? Kind::kMissing : Kind::kDifferent;
     difference.detail = absl::StrCat(
@@ -76,6 +91,17 @@ KeyDifference CompareVersioned(const std::vector<SourceEntry>& due,
         newest_intact == nullptr ? "" : ", and cannot be inserted before the newer ones");
   }
   absl::c_reverse(difference.resend);
+  if (difference.has_gap && !difference.resend.empty()) {
+    difference.detail += "; an older entry is also lost, and cannot be inserted";
+  }
+  if (!remote.empty() && newest_intact != &remote.back() && IsKnownAsForeign(remote.back())) {
+    const auto takes_over = [&](const SourceEntry& entry) {
+      return entry.MayTakeOver(remote.back(), rules);
+    };
+    if (difference.resend.empty() || absl::c_none_of(due, takes_over)) {
+      return Overwritten(remote.back());
+    }
+  }
   if (difference.kind != Kind::kNone || newest_intact == &remote.back()) return difference;
   const RemoteEntry& newest = remote.back();
   if (!newest.is_marker) {
@@ -102,7 +128,7 @@ KeyDifference CompareKey(const std::vector<v1::ObjectInfo>& source,
     if (current == nullptr || !source.empty()) return {};
     return {Kind::kExtra, "the source has no such key"};
   }
-  return rules.remote_versioned ? CompareVersioned(due, remote)
+  return rules.remote_versioned ? CompareVersioned(due, remote, rules)
                                 : CompareUnversioned(due.back(), current);
 }
 

@@ -68,7 +68,7 @@ class ReplicationTest(unittest.TestCase):
 
     def test_destinations_are_changed_and_never_show_their_secret(self):
         add = ("destination", "add", "far", "http://127.0.0.1:1", "--key", "id", "--secret-file", "secret")
-        self.ballast(*add, "--bandwidth", "2MiB", "--allow-plaintext")
+        self.assertIn("do not work now", self.ballast(*add, "--bandwidth", "2MiB", "--allow-plaintext"))
         self.assertIn("already exists", self.ballast(*add, status=1))
         changed = self.query("destination", "set", "far", "--region", "north", "--no-plaintext")["destination"]
         self.assertEqual([changed[name] for name in ("region", "bandwidth_bytes_per_second", "allow_plaintext")],
@@ -113,7 +113,9 @@ class ReplicationTest(unittest.TestCase):
         self.create("suspended")
         self.s3.put_bucket_versioning(Bucket="suspended", VersioningConfiguration={"Status": "Suspended"})
         self.ballast("destination", "add", "alias", self.store.url.replace("127.0.0.1", "localhost"), *self.own_key)
-        self.ballast("destination", "add", "wrong", self.store.url, *self.own_key[:3], "secret")
+        self.assertIn("SignatureDoesNotMatch",
+                      self.ballast("destination", "add", "wrong", self.store.url, *self.own_key[:3], "secret"))
+        self.assertNotIn("warning", self.ballast("destination", "set", "alias", *self.own_key))
         for words, text in ((("refused", "here"), "source bucket itself"), (("refused", "alias"), "itself"),
                             (("--all", "alias"), "itself"), (("refused", "wrong/unmade"), "SignatureDoesNotMatch"),
                             (("refused", "nowhere"), "no such destination"), (("absent", "here/unmade"), "not exist"),

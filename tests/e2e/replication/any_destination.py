@@ -254,6 +254,16 @@ class Faults:
         self.wait()
         self.assertEqual(self.copy.bodies(self.bucket), {"lost": b"data", "intact": b"data", "extra": b"theirs"})
 
+    def test_verify_reports_an_overwrite_and_does_not_claim_to_repair_it(self):
+        self.begin()
+        self.put("key", b"ours")
+        self.wait()
+        self.copy.s3.put_object(**self.at("key"), Body=b"mine")
+        self.assertIn("1 different", self.source.run("replicate", "verify", self.bucket, status=1))
+        self.assertRegex(self.source.run("replicate", "verify", self.bucket, "--repair", status=1),
+                         r"somebody else wrote.*\n.*0 extra; 1 cannot be repaired")
+        self.wait()
+
     def test_an_object_that_somebody_else_wrote_is_kept_and_reported(self):
         self.begin(versioned=False)
         self.copy.s3.put_object(**self.at("key"), Body=b"theirs")

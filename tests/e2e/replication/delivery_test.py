@@ -54,6 +54,34 @@ class DeliveryTest(ReplicationCase):
         self.source.run("destination", "set", self.bucket, "--bandwidth", "1GiB")
         self.assert_copied()
 
+    def test_a_lost_copy_starts_again(self):
+        def remove_copy():
+            self.copy.s3.delete_object(**self.at("key"))
+            self.copy.s3.delete_bucket(Bucket=self.bucket)
+
+        def assert_restarted(*command):
+            self.assertIn("starts again", self.source.run(*command))
+            self.wait()
+            self.assertEqual(self.copy.bodies(self.bucket), {"key": b"data"})
+        add = ("replicate", "add", self.bucket, self.bucket)
+        self.create(versioned=False)
+        self.put("old")
+        self.replicate("--only-new")
+        self.put("key", b"data")
+        self.wait()
+        remove_copy()
+        assert_restarted(*add, "--only-new")
+        self.delete("old")
+        self.assertNotIn("starts again", self.source.run(*add))
+        self.wait()
+        remove_copy()
+        assert_restarted(*add)
+
+        move = ("destination", "set", self.bucket, "--url")
+        self.assertNotIn("starts again", self.source.run(*move, self.copy.url))
+        self.copy.s3.delete_object(**self.at("key"))
+        assert_restarted(*move, self.proxy.url)
+
     def test_the_condition_on_the_newest_entry_tells_markers_and_equal_versions_apart(self):
         self.copy.create_bucket(self.bucket)
         client = RawClient(self.copy.url, *self.copy.keys)

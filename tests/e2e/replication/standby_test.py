@@ -185,6 +185,18 @@ class TransferTest(WholeStoreCase):
         source.wait("theirs")
         self.assertEqual(copy.bodies("theirs"), {"key": b"bob's"})
 
+    def test_a_remote_bucket_that_is_created_again_gets_everything(self):
+        source, copy = self.new_ballast("source"), self.new_ballast("copy")
+        source.create_bucket("lost", versioned=False)
+        source.s3.put_object(Bucket="lost", Key="first", Body=b"1")
+        self.connect(source, copy)
+        source.wait("lost")
+        copy.s3.delete_object(Bucket="lost", Key="first")
+        copy.s3.delete_bucket(Bucket="lost")
+        source.s3.put_object(Bucket="lost", Key="second", Body=b"2")
+        source.wait("lost")
+        self.assertEqual(copy.bodies("lost"), {"first": b"1", "second": b"2"})
+
     def test_status_and_wait_cover_the_settings(self):
         source, copy = self.new_ballast("source"), self.new_ballast("copy", host="127.0.0.2")
         name = copy.directory.name

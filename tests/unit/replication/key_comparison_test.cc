@@ -53,10 +53,26 @@ TEST_P(KeyComparisonTest, WhatOnlyTheDestinationHasIsNeverRepaired) {
   Settle();
   EXPECT_EQ(Compare().kind, Kind::kNone);
   remote_.AddForeign();
-  EXPECT_EQ(Compare().kind, Kind::kExtra);
+  remote_.entries.back().is_described = true;
+  EXPECT_EQ(Compare().kind, Kind::kDifferent);
+  EXPECT_TRUE(Compare().resend.empty());
+  remote_.entries.erase(remote_.entries.begin() + 1);
+  EXPECT_THAT(Compare().detail, testing::HasSubstr("somebody else"));
   EXPECT_TRUE(Compare().resend.empty());
   source_.entries.clear();
   EXPECT_EQ(Compare().kind, Kind::kExtra);
+}
+
+TEST_P(KeyComparisonTest, ARepairThatLeavesAGapSaysSo) {
+  Put(1);
+  Put(2);
+  Put(3);
+  Settle();
+  remote_.entries.pop_back();
+  EXPECT_FALSE(Compare().has_gap);
+  remote_.entries.erase(remote_.entries.begin());
+  EXPECT_TRUE(Compare().has_gap);
+  EXPECT_EQ(Compare().resend.size(), 1);
 }
 
 TEST_P(KeyComparisonTest, ADestinationWithoutVersioningNeedsOnlyTheNewestVersion) {

@@ -54,7 +54,7 @@ TEST(ReplicationReportTest, FindingsStayOrderedBySeverity) {
   EXPECT_EQ(response.findings(1).code(), Finding::CODE_REPLICATION_FAILING);
   EXPECT_EQ(response.findings(3).code(), Finding::CODE_REPLICATION_BEHIND);
   EXPECT_EQ(ProgressText(target),
-            "the first copy is not complete; 1 key and 0 B pending; 1 failing");
+            "not complete until a first copy or a repair ends; 1 key and 0 B pending; 1 failing");
 }
 
 }  // namespace

@@ -200,14 +200,22 @@ absl::Status RunReplicateWait(client::Command& command, const ReplicateFlags& fl
   return absl::CancelledError("interrupted");
 }
 
-std::string VerificationText(const api::VerifyReplicationResponse& result) {
-  return absl::StrCat(admin::TargetName(result), ": ", result.keys(), " compared, ",
-                      result.pending_keys(), " pending, ", result.missing_keys(), " missing, ",
-                      result.different_keys(), " different, ", result.extra_keys(), " extra",
-                      result.repaired_keys() == 0
-                          ? ""
-                          : absl::StrCat("; ", result.repaired_keys(), " will be sent again"),
-                      "\n");
+uint64_t UnrepairedKeys(const api::VerifyReplicationResponse& result) {
+  return result.missing_keys() + result.different_keys() - result.repaired_keys();
+}
+
+std::string VerificationText(const api::VerifyReplicationResponse& result, bool repair) {
+  std::string text =
+      absl::StrCat(admin::TargetName(result), ": ", result.keys(), " compared, ",
+                   result.pending_keys(), " pending, ", result.missing_keys(), " missing, ",
+                   result.different_keys(), " different, ", result.extra_keys(), " extra");
+  if (result.repaired_keys() != 0) {
+    absl::StrAppend(&text, "; ", result.repaired_keys(), " will be sent again");
+  }
+  if (repair && UnrepairedKeys(result) != 0) {
+    absl::StrAppend(&text, "; ", UnrepairedKeys(result), " cannot be repaired from here");
+  }
+  return text + "\n";
 }
 
 absl::Status RunReplicateVerify(client::Command& command, const ReplicateFlags& flags) {
@@ -217,9 +225,7 @@ absl::Status RunReplicateVerify(client::Command& command, const ReplicateFlags& 
   api::VerifyReplicationResponse collected;  // only for JSON, which is one document
   const absl::Status ended = command.Follow<api::VerifyReplicationResponse>(
       request, [&](const api::VerifyReplicationResponse& response) {
-        if (response.done() &&
-            response.missing_keys() + response.different_keys() > response.repaired_keys())
-          command.failed = true;
+        if (response.done() && UnrepairedKeys(response) != 0) command.failed = true;
         if (command.options.json) {
           if (admin::TargetName(collected) != admin::TargetName(response)) collected.Clear();
           collected.MergeFrom(response);
@@ -232,7 +238,8 @@ absl::Status RunReplicateVerify(client::Command& command, const ReplicateFlags& 
                           PrintableKey(absl::StrCat(response.bucket(), "/", difference.key())),
                           difference.detail().empty() ? "" : ": ", difference.detail(), "\n");
         }
-        return client::Print(response.done() ? text + VerificationText(response) : text);
+        return client::Print(response.done() ? text + VerificationText(response, flags.repair)
+                                             : text);
       });
   if (command.options.json && !targets.empty())
     RETURN_IF_ERROR(client::Print(admin::JsonText({{"targets", targets}}) + "\n"));

@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/replication/lost_copy.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "absl/algorithm/container.h"
+#include "common/base/status_macros.h"
+#include "gateway/replication/core/key_stores.h"
+#include "gateway/replication/core/source_entry.h"
+#include "gateway/replication/source_keys.h"
+#include "gateway/replication/source_versions.h"
+#include "gateway/s3/model/buckets.h"
+#include "gateway/s3/model/replication_store.h"
+#include "protos/object_info.pb.h"
+
+namespace ballast::replication {
+namespace {
+
+constexpr size_t kSampledKeysMax = 16;
+
+// The newest delivered version of each of the first keys that have one.
+absl::StatusOr<std::vector<v1::ObjectInfo>> SampleDelivered(client::Client& client,
+                                                            const std::string& bucket,
+                                                            uint64_t target,
+                                                            client::Cancellation& cancel) {
+  const KeyRules rules{.target = target};
+  std::vector<v1::ObjectInfo> samples;
+  for (SourceKeys keys(client, bucket, cancel); samples.size() < kSampledKeysMax;) {
+    ASSIGN_OR_RETURN(std::vector<v1::ObjectInfo> entries, keys.Next());
+    if (entries.empty()) break;
+    absl::c_reverse(entries);
+    for (const v1::ObjectInfo& object : entries) {
+      const SourceEntry entry(object, rules);
+      if (!entry.was_delivered()) continue;
+      // Without a version id, a deletion has removed what came before it.
+      if (!entry.is_marker()) samples.push_back(object);
+      if (!entry.is_marker() || entry.remote_version_id.empty()) break;
+    }
+  }
+  return samples;
+}
+
+absl::Status ResendAll(client::Client& client, const std::string& bucket, uint64_t target,
+                       client::Cancellation& cancel) {
+  const KeyRules rules{.target = target};
+  for (SourceKeys keys(client, bucket, cancel);;) {
+    ASSIGN_OR_RETURN(const std::vector<v1::ObjectInfo> entries, keys.Next());
+    if (entries.empty()) return absl::OkStatus();
+    std::vector<uint64_t> generations;
+    for (const v1::ObjectInfo& object : entries) {
+      if (SourceEntry(object, rules).receipt != nullptr) generations.push_back(object.generation());
+    }
+    RETURN_IF_ERROR(ResendEntries(client, target, entries.front().key(), generations, cancel));
+  }
+}
+
+}  // namespace
+
+absl::StatusOr<bool> IsCopyLost(client::Client& client, const std::string& bucket,
+                                const s3::ReplicationTarget& target, RemoteLink& link,
+                                client::Cancellation& cancel) {
+  if (target.id == 0) return false;
+  ASSIGN_OR_RETURN(const std::vector<v1::ObjectInfo> samples,
+                   SampleDelivered(client, bucket, target.id, cancel));
+  if (samples.empty()) return false;
+  const absl::StatusOr<RemoteTraits> traits = link.ReadTraits();
+  if (absl::IsNotFound(traits.status())) return true;
+  RETURN_IF_ERROR(traits.status());
+  for (const v1::ObjectInfo& object : samples) {
+    const KeyRules rules = RulesOfKey(object.key(), target, link.source_id(), *traits);
+    const SourceEntry entry(object, rules);
+    const auto replica =
+        link.Head(*traits, object.key().substr(bucket.size() + 1), entry.remote_version_id);
+    if (absl::IsInvalidArgument(replica.status())) continue;  // the id is another store's
+    RETURN_IF_ERROR(replica.status());
+    if (replica->has_value() && (entry.IsOriginOf(**replica) || entry.HasContentOf(**replica))) {
+      return false;
+    }
+  }
+  return true;
+}
+
+absl::Status RestartCopy(client::Client& client, const std::string& bucket,
+                         const s3::ReplicationTarget& target, client::Cancellation& cancel) {
+  // Under a new id, everything that was written since the rule would count as old.
+  if (absl::c_none_of(target.rules, [](const auto& rule) { return rule.existing_objects; })) {
+    return ResendAll(client, bucket, target.id, cancel);
+  }
+  s3::Buckets buckets(client);
+  return s3::ChangeReplication(buckets, bucket,
+                               [&](const s3::Bucket&, s3::Replication& replication) {
+                                 for (s3::ReplicationTarget& one : replication.targets) {
+                                   if (one.id == target.id) one.id = 0;
+                                 }
+                                 return absl::OkStatus();
+                               });
+}
+
+}  // namespace ballast::replication

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/replication/source_keys.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <iterator>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "client/client_parts.h"
+#include "common/base/status_macros.h"
+#include "common/types/history.h"
+#include "common/types/ids.h"
+#include "protos/replication.pb.h"
+
+namespace ballast::replication {
+
+absl::StatusOr<std::vector<v1::ObjectInfo>> SourceKeys::Next() {
+  while (more_ && (listed_.empty() || listed_.front().key() == listed_.back().key())) {
+    ASSIGN_OR_RETURN(client::ListResult page, versions_.List(list_, after_));
+    more_ = page.more && !page.objects.empty();
+    if (page.objects.empty()) break;
+    list_.start_after = page.objects.back().key();
+    after_ = page.objects.back().generation();
+    absl::c_move(page.objects, std::back_inserter(listed_));
+  }
+  std::vector<v1::ObjectInfo> entries;
+  while (!listed_.empty() && (entries.empty() || listed_.front().key() == entries.back().key())) {
+    entries.push_back(std::move(listed_.front()));
+    listed_.pop_front();
+  }
+  absl::c_reverse(entries);
+  return entries;
+}
+
+// The oldest first, because a worker may fetch the key between two calls.
+absl::Status ResendEntries(client::Client& client, uint64_t target, const std::string& key,
+                           const std::vector<uint64_t>& generations, client::Cancellation& cancel) {
+  ASSIGN_OR_RETURN(const ShardId shard, client.metadata().ShardOfKey(key));
+  for (size_t next = 0; next < generations.size();) {
+    v1::AcknowledgePendingKeysRequest request;
+    request.set_target(target);
+    v1::AcknowledgePendingKeysRequest::Key& one = *request.add_keys();
+    one.set_key(key);
+    const size_t end = std::min(next + kPendingEntriesMax, generations.size());
+    for (; next < end; ++next) one.add_resend(generations[next]);
+    RETURN_IF_ERROR(
+        client.metadata()
+            .Ask<v1::AcknowledgePendingKeysResponse>(client::Target(shard), request, {&cancel, {}})
+            .status());
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace ballast::replication

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "client/object/versions.h"
+#include "client/public/cancellation.h"
+#include "client/public/client.h"
+#include "protos/object_info.pb.h"
+
+namespace ballast::replication {
+
+// The keys of a bucket, in order.
+class SourceKeys {
+ public:
+  SourceKeys(client::Client& client, const std::string& bucket, client::Cancellation& cancel)
+      : versions_(client, &cancel) {
+    list_.prefix = bucket + "/";
+  }
+
+  // The entries of one key, oldest first. Empty at the end.
+  absl::StatusOr<std::vector<v1::ObjectInfo>> Next();
+
+ private:
+  client::Versions versions_;
+  client::ListOptions list_;
+  std::optional<uint64_t> after_;
+  std::deque<v1::ObjectInfo> listed_;
+  bool more_ = true;
+};
+
+// These entries of a key, oldest first, lose their receipts of the target and become pending.
+absl::Status ResendEntries(client::Client& client, uint64_t target, const std::string& key,
+                           const std::vector<uint64_t>& generations, client::Cancellation& cancel);
+
+}  // namespace ballast::replication
