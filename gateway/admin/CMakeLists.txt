@@ -23,8 +23,9 @@ if(BALLAST_GRPC)
     DEPS admin_messages admin_methods client s3_endpoint)
 
   ballast_library(admin_standby
-    SOURCES methods/standby.cc standby/bucket_settings.cc standby/entries.cc standby/lease.cc standby/pages.cc
-            standby/progress.cc standby/receive_plan.cc standby/sender.cc standby/transfer.cc
+    SOURCES methods/standby.cc standby/bucket_settings.cc standby/entries.cc standby/entry_records.cc
+            standby/lease.cc standby/pages.cc standby/progress.cc standby/receive_plan.cc standby/sender.cc
+            standby/transfer.cc
     DEPS admin_identity_methods admin_messages client replication_progress)
   target_compile_options(admin_standby PRIVATE -O1)
   target_link_libraries(admin_methods PUBLIC admin_standby)

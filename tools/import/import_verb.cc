@@ -96,6 +96,18 @@ absl::Status CheckSource(ImportArguments& arguments) {
   return ResolveSecret(arguments.source, arguments.source_secret_file);
 }
 
+// Only --endpoint or a profile, and only without a destination key, also gives the destination's address.
+void WarnOfDefaultDestination(const ImportArguments& arguments,
+                              const std::set<std::string>& given) {
+  if (arguments.destination_given || (arguments.from_disks && arguments.options.dry_run)) return;
+  const bool names_endpoint = given.contains("--endpoint") || given.contains("--profile");
+  if (names_endpoint ? arguments.destination.key_id.empty() : !given.contains("--cluster")) return;
+  client::Note(absl::StrCat(
+      "warning: ", names_endpoint ? "with --destination-key, --endpoint or --profile" : "--cluster",
+      " does not choose where the objects are written; they go to ", arguments.destination.url,
+      " unless you set --destination"));
+}
+
 absl::Status CheckImport(ImportArguments& arguments, client::CliOptions& cli) {
   RETURN_IF_ERROR(CheckSource(arguments));
   if (arguments.identities && arguments.no_identities)
@@ -282,6 +294,7 @@ void AddImportVerb(client::Verbs& verbs) {
       [arguments](client::Command& command) { return importer::RunImport(command, *arguments); },
       [arguments, &cli = verbs.options](const std::set<std::string>& given) {
         arguments->destination_given = given.contains("--destination");
+        importer::WarnOfDefaultDestination(*arguments, given);
         return importer::CheckImport(*arguments, cli);
       });
   flags

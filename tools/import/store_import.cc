@@ -3,17 +3,28 @@
 
 #include <nlohmann/json.hpp>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "gateway/admin/contract.h"
+#include "gateway/admin/message_json.h"
+#include "gateway/transfer/http_client.h"
 #include "protos/admin_s3.pb.h"
+#include "protos/admin_undo.pb.h"
 
 namespace ballast::s3::importer {
 namespace {
 
+absl::Status DifferentSettingError() {
+  return absl::FailedPreconditionError(
+      "the destination has a different one; --force-settings copies it anyway");
+}
+
 // 0 if the bucket has none, or if the source does not tell.
-absl::StatusOr<uint64_t> ReadQuota(const StoreJob& job, const std::string& bucket) {
+absl::StatusOr<uint64_t> ReadQuota(const StoreJob& job, const std::string& bucket,
+                                   bool& from_ballast) {
   StoreRequest request;
   request.admin_route = kQuotaRoute;
   request.query = {{"bucket", bucket}};
@@ -23,6 +34,7 @@ absl::StatusOr<uint64_t> ReadQuota(const StoreJob& job, const std::string& bucke
     job.report.AddNote("", "quotas", "the source's key may not read them (admin:GetBucketQuota)");
   }
   if (!reply.ok()) return 0;
+  from_ballast = absl::StartsWithIgnoreCase(HeaderOf(reply->headers, "server"), "ballast");
   const auto json = nlohmann::json::parse(reply->body, nullptr, false);
   for (const char* name : {"size", "quota"}) {
     const auto bytes = json.find(name);
@@ -35,8 +47,8 @@ absl::StatusOr<uint64_t> ReadQuota(const StoreJob& job, const std::string& bucke
   return 0;
 }
 
-absl::Status CopyQuota(const StoreJob& job, const std::string& bucket) {
-  ASSIGN_OR_RETURN(const uint64_t bytes, ReadQuota(job, bucket));
+absl::Status CopyQuota(const StoreJob& job, const std::string& bucket, bool& from_ballast) {
+  ASSIGN_OR_RETURN(const uint64_t bytes, ReadQuota(job, bucket, from_ballast));
   if (bytes == 0) return absl::OkStatus();
   api::Bucket found;
   if (job.admin != nullptr) {
@@ -50,13 +62,49 @@ absl::Status CopyQuota(const StoreJob& job, const std::string& bucket) {
   }
   if (found.quota_bytes() == bytes) return absl::OkStatus();
   if (found.quota_bytes() != 0 && !job.options.force_settings) {
-    return absl::FailedPreconditionError(
-        "the destination has a different one; --force-settings copies it anyway");
+    return DifferentSettingError();
   }
   api::SetQuotaRequest set;
   set.set_bucket(bucket);
   set.set_quota_bytes(bytes);
   if (!job.options.dry_run) RETURN_IF_ERROR(job.admin(set, found));
+  ++job.report.counts.settings;
+  return absl::OkStatus();
+}
+
+// The source is a Ballast.
+absl::Status CopyUndoWindow(const StoreJob& job, const std::string& bucket) {
+  api::GetBucketRequest get;
+  get.set_bucket(bucket);
+  StoreRequest request;
+  request.method = "POST";
+  request.bucket = ".ballast";
+  request.key = absl::StrCat(absl::StripPrefix(admin::kHttpPrefix, "/.ballast/"),
+                             admin::Method::Of(get).name());
+  request.headers = {{"content-type", "application/json"}};
+  request.document = admin::JsonText(admin::ToJson(get));
+  ASSIGN_OR_RETURN(const StoreReply reply, job.source.CallWithRetries(request));
+  ASSIGN_OR_RETURN(const auto json, admin::ParseJson(reply.body));
+  api::Bucket wanted;
+  RETURN_IF_ERROR(admin::FromJson(json, admin::UnknownFields::kIgnore, wanted));
+  if (!wanted.has_undo() || wanted.undo().is_default()) return absl::OkStatus();
+  const uint64_t window_ms = wanted.undo().window_ms();
+  if (job.admin == nullptr) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("--destination-key cannot set it; run 'ballast bucket undo ", bucket, " ",
+                     window_ms / 1000, "s'"));
+  }
+  api::Bucket found;
+  if (const absl::Status status = job.admin(get, found); !job.options.dry_run)
+    RETURN_IF_ERROR(status);
+  if (found.has_undo() && !found.undo().is_default()) {
+    if (found.undo().window_ms() == window_ms) return absl::OkStatus();
+    if (!job.options.force_settings) return DifferentSettingError();
+  }
+  api::SetUndoWindowRequest set;
+  set.set_bucket(bucket);
+  set.set_window_ms(window_ms);
+  if (api::UndoState state; !job.options.dry_run) RETURN_IF_ERROR(job.admin(set, state));
   ++job.report.counts.settings;
   return absl::OkStatus();
 }
@@ -74,7 +122,12 @@ absl::Status ImportWithQuota(const StoreJob& job, const std::string& bucket,
   if (!prefixes.front().empty()) return absl::OkStatus();
   // A bucket may be above its quota, which would then refuse the rest.
   if (unfinished() != failures) return absl::OkStatus();
-  const absl::Status status = CopyQuota(job, bucket);
+  bool from_ballast = false;
+  const absl::Status status = CopyQuota(job, bucket, from_ballast);
+  if (const absl::Status undo = from_ballast ? CopyUndoWindow(job, bucket) : absl::OkStatus();
+      !undo.ok()) {
+    job.report.AddNote(bucket, "undo window", std::string(undo.message()));
+  }
   if (!status.ok()) job.report.AddNote(bucket, "quota", std::string(status.message()));
   return absl::IsUnavailable(status) ? status : absl::OkStatus();
 }

@@ -11,13 +11,14 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_split.h"
 #include "client/admin/records.h"
 #include "common/base/status_macros.h"
+#include "gateway/admin/message_json.h"
 #include "gateway/admin/methods/call.h"
 #include "gateway/admin/methods/identity_transfer.h"
 #include "gateway/admin/standby/bucket_settings.h"
 #include "gateway/admin/standby/entries.h"
+#include "gateway/admin/standby/entry_records.h"
 #include "gateway/admin/standby/lease.h"
 #include "gateway/admin/standby/receive_plan.h"
 #include "gateway/s3/model/buckets.h"
@@ -33,30 +34,12 @@ using standby::Entries;
 using standby::Entry;
 using standby::EntryName;
 using standby::Lease;
+using standby::ReadEntries;
+using standby::WriteEntry;
 
-constexpr char kEntryDirectory[] = "s3/standby/entries";
+// By bucket: the settings to which it returns when a source next sends it.
+constexpr char kOwnSettingsDirectory[] = "s3/standby/own";
 constexpr size_t kSourceBytesMax = 128;
-
-absl::StatusOr<Entries> ReadEntries(client::Client& client) {
-  ASSIGN_OR_RETURN(const auto records, client::Records(client, kEntryDirectory).ReadAll());
-  Entries entries;
-  for (const auto& [path, record] : records) {
-    const std::pair<std::string, std::string> parts = absl::StrSplit(path, absl::MaxSplits('/', 1));
-    const absl::StatusOr<EntryName> name = standby::ParseEntryName(parts.first, parts.second);
-    if (!name.ok()) continue;
-    // What a damaged record stands for counts as the store's own.
-    Entry& entry = entries[*name] =
-        standby::DecodeEntry(record.text).value_or(Entry{.state = Entry::State::kPromoted});
-    entry.generation = record.generation;
-  }
-  return entries;
-}
-
-absl::Status WriteEntry(client::Client& client, const EntryName& name, const Entry& entry) {
-  return client::Records(client, kEntryDirectory)
-      .Write(absl::StrCat(standby::KindText(name.kind), "/", name.name),
-             standby::EncodeEntry(entry), entry.generation);
-}
 
 absl::Status GoOn(Call& call, Lease& lease) {
   return call.cancel.cancelled() ? absl::CancelledError("interrupted; the same request continues")
@@ -82,6 +65,25 @@ absl::Status WithLease(Call& call, absl::FunctionRef<absl::Status(Lease&)> work)
 
 bool IsNoSuchBucket(const absl::Status& status) {
   return s3::ErrorOf(status).name == s3::kNoSuchBucket.name;
+}
+
+// An earlier record stays: the bucket has not returned to it yet.
+absl::Status SaveOwnSettings(client::Client& client, const api::BucketSettings& settings) {
+  const client::Records records(client, kOwnSettingsDirectory);
+  const absl::Status found = records.Read(settings.name()).status();
+  return absl::IsNotFound(found) ? records.Write(settings.name(), ToJson(settings), 0) : found;
+}
+
+// Takes out of force what a promotion has put in force.
+absl::Status ReturnToOwnSettings(client::Client& client, s3::Buckets& buckets,
+                                 const std::string& name, const std::string& saved) {
+  api::BucketSettings own;
+  if (!FromJson(ParseJson(saved).value_or(nullptr), UnknownFields::kIgnore, own).ok()) own.Clear();
+  const absl::Status status =
+      buckets.Change(name, [&own](s3::Bucket& current) { standby::Withdraw(own, current); });
+  if (!IsNoSuchBucket(status)) RETURN_IF_ERROR(status);
+  RETURN_IF_ERROR(buckets.InvalidateReads());
+  return client::Records(client, kOwnSettingsDirectory).Remove(name);
 }
 
 absl::Status ReceiveBucket(s3::Buckets& buckets, const api::BucketSettings& settings) {
@@ -110,8 +112,12 @@ absl::Status Receive(Call& call, Lease& lease, const api::ReceiveSettingsRequest
   RETURN_IF_ERROR(WriteIdentities(call.client, plan.changes, stored, go_on));
   response = std::move(plan.response);
   s3::Buckets buckets(call.client);
+  ASSIGN_OR_RETURN(const auto saved, client::Records(call.client, kOwnSettingsDirectory).ReadAll());
   for (const api::BucketSettings& settings : plan.buckets) {
     RETURN_IF_ERROR(go_on());
+    if (const auto own = saved.find(settings.name()); own != saved.end()) {
+      RETURN_IF_ERROR(ReturnToOwnSettings(call.client, buckets, own->first, own->second.text));
+    }
     const absl::Status status = ReceiveBucket(buckets, settings);
     if (!IsNoSuchBucket(status)) RETURN_IF_ERROR(status);
     if (!status.ok()) response.add_missing_buckets(settings.name());
@@ -139,7 +145,7 @@ class Promotion {
       : call_(call), dry_run_(dry_run), keys_(call.client), buckets_(call.client) {}
 
   absl::Status Apply(const EntryName& name, const Entry& entry) {
-    if (entry.state == Entry::State::kPromoted) return absl::OkStatus();
+    if (entry.is_own()) return absl::OkStatus();
     absl::Status status;
     if (entry.key.has_value()) {
       status = ApplyKey(name, *entry.key);
@@ -185,6 +191,7 @@ class Promotion {
     if (!settings.owner().empty()) {
       RETURN_IF_ERROR(client::Users(call_.client).Find(settings.owner()).status());
     }
+    if (!dry_run_) RETURN_IF_ERROR(SaveOwnSettings(call_.client, standby::SettingsOf(bucket)));
     standby::ApplyHarmless(settings, bucket);
     std::vector<std::string> changed = standby::ApplyWithheld(settings, bucket);
     const std::vector<std::string> rules = standby::ApplyRules(settings, bucket);
@@ -221,7 +228,9 @@ absl::StatusOr<api::PromoteCopyResponse> PromoteCopy(Call& call,
           "this store has received no settings; only the destination of 'replicate add --all' "
           "needs a promotion");
     }
-    if (!request.dry_run()) {
+    if (!request.dry_run() && lease.content()["promoted"] != true) {
+      ASSIGN_OR_RETURN(const StoredIdentities stored, ReadIdentities(call.client));
+      RETURN_IF_ERROR(WriteEntries(call, lease, standby::PlanLocal(stored, entries)));
       lease.content()["promoted"] = true;
       RETURN_IF_ERROR(lease.Store());
     }
@@ -235,6 +244,23 @@ absl::StatusOr<api::PromoteCopyResponse> PromoteCopy(Call& call,
   return std::move(promotion.response);
 }
 
+// A bucket that has never been in standby has no settings of its own to return to.
+absl::Status SaveEmptySettings(Call& call, Lease& lease, const Entries& entries) {
+  ASSIGN_OR_RETURN(const std::vector<s3::Bucket> buckets, s3::Buckets(call.client).List());
+  for (const s3::Bucket& bucket : buckets) {
+    const auto entry = entries.find({standby::Kind::kBucket, bucket.name});
+    if (!bucket.view.empty() || (entry != entries.end() && entry->second.bucket.has_value())) {
+      continue;
+    }
+    api::BucketSettings empty;
+    empty.set_name(bucket.name);
+    empty.set_owner(bucket.owner);
+    RETURN_IF_ERROR(GoOn(call, lease));
+    RETURN_IF_ERROR(SaveOwnSettings(call.client, empty));
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<api::DemoteCopyResponse> DemoteCopy(Call& call,
                                                    const api::DemoteCopyRequest& /*request*/) {
   if (call.reach != Reach::kStore) return StoreKeyDenied();
@@ -242,6 +268,7 @@ absl::StatusOr<api::DemoteCopyResponse> DemoteCopy(Call& call,
   RETURN_IF_ERROR(WithLease(call, [&](Lease& lease) -> absl::Status {
     ASSIGN_OR_RETURN(const StoredIdentities stored, ReadIdentities(call.client));
     ASSIGN_OR_RETURN(const Entries entries, ReadEntries(call.client));
+    RETURN_IF_ERROR(SaveEmptySettings(call, lease, entries));
     const Entries offered = standby::PlanDemotion(stored, entries);
     RETURN_IF_ERROR(WriteEntries(call, lease, offered));
     response.set_entries(static_cast<uint32_t>(offered.size()));

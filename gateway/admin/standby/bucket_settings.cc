@@ -151,4 +151,11 @@ std::vector<std::string> ApplyWithheld(const api::BucketSettings& settings, s3::
   return changed;
 }
 
+void Withdraw(api::BucketSettings own, s3::Bucket& bucket) {
+  if (own.encryption().empty()) own.set_encryption(bucket.encryption);
+  if (own.ownership().empty()) own.set_ownership(bucket.ownership);
+  if (own.public_access_block().empty()) own.set_public_access_block(bucket.public_access_block);
+  ApplyWithheld(own, bucket);
+}
+
 }  // namespace ballast::admin::standby

@@ -27,4 +27,7 @@ std::vector<std::string> ApplyRules(const api::BucketSettings& settings, s3::Buc
 // All others.
 std::vector<std::string> ApplyWithheld(const api::BucketSettings& settings, s3::Bucket& bucket);
 
+// Returns the withheld settings to `own`, except those that protect the objects that the bucket has by now.
+void Withdraw(api::BucketSettings own, s3::Bucket& bucket);
+
 }  // namespace ballast::admin::standby

@@ -14,7 +14,8 @@ namespace {
 
 constexpr std::array<absl::string_view, 5> kKindTexts = {"policy", "group", "user", "key",
                                                          "bucket"};
-constexpr std::array<absl::string_view, 3> kStateTexts = {"received", "absent", "promoted"};
+constexpr std::array<absl::string_view, 5> kStateTexts = {"received", "absent", "promoted",
+                                                          "shared", "local"};
 
 }  // namespace
 

@@ -37,12 +37,16 @@ struct Entry {
     kReceived,
     kAbsent,    // the source no longer has it, and it has been disabled
     kPromoted,  // it is the store's own
+    kShared,    // it is the store's own, and the source has it too
+    kLocal,     // at a promotion it was the store's own, and the source did not have it
   };
   // A key's values at the source.
   struct KeyRights {
     bool read_only = false;
     bool disabled = false;
   };
+
+  bool is_own() const { return state != State::kReceived && state != State::kAbsent; }
 
   State state = State::kReceived;
   std::string source = "";  // the cluster that may change it; empty: any

@@ -78,8 +78,7 @@ class ReceivePlanner {
 
  private:
   bool MayChange(const Entry& entry) const {
-    return entry.state != Entry::State::kPromoted &&
-           (entry.source.empty() || entry.source == request_.source());
+    return !entry.is_own() && (entry.source.empty() || entry.source == request_.source());
   }
   bool IsReceived(const EntryName& name) const {
     const auto found = entries_.find(name);
@@ -121,6 +120,15 @@ class ReceivePlanner {
     if (left_out_.insert(name).second) *plan_.response.add_left_out() = EntryMessage(name, reason);
   }
 
+  template <typename Item>
+  bool IsShared(const Item& item) const {
+    return !left_out_.contains(NameOf(item));
+  }
+  bool IsShared(const Identities::Key& key) const {
+    const auto kept = stored_.keys.find(key.id());
+    return kept != stored_.keys.end() && kept->second.secret == key.secret();
+  }
+
   // An own entry that equals the source's is no conflict.
   absl::Status CompareOwn() {
     Identities own;
@@ -134,6 +142,11 @@ class ReceivePlanner {
         LeaveOut(name, kKeptReason);
       }
     }
+    ForEachEntry(own, [&](const auto& item) {
+      if (!entries_.contains(NameOf(item)) && IsShared(item)) {
+        plan_.records[NameOf(item)] = {.state = Entry::State::kShared};
+      }
+    });
     for (const Identities::Key& key : own.keys()) {
       const auto kept = stored_.keys.find(key.id());
       if (kept != stored_.keys.end() && kept->second.secret == key.secret() &&
@@ -267,6 +280,19 @@ class ReceivePlanner {
   ReceivePlan plan_;
 };
 
+// Empty records for all but the built-in policies and the users of OpenID providers.
+Entries EntriesExceptKeys(const StoredIdentities& stored) {
+  Entries all;
+  for (const auto& [name, policy] : stored.policies) {
+    if (!policy.built_in) all[{Kind::kPolicy, name}];
+  }
+  for (const auto& [name, group] : stored.groups) all[{Kind::kGroup, name}];
+  for (const auto& [name, user] : stored.users) {
+    if (user.provider.empty()) all[{Kind::kUser, name}];
+  }
+  return all;
+}
+
 }  // namespace
 
 absl::StatusOr<ReceivePlan> PlanReceive(const api::ReceiveSettingsRequest& request,
@@ -275,15 +301,16 @@ absl::StatusOr<ReceivePlan> PlanReceive(const api::ReceiveSettingsRequest& reque
   return ReceivePlanner(request, stored, entries).Plan(caller_key);
 }
 
+Entries PlanLocal(const StoredIdentities& stored, const Entries& entries) {
+  Entries local = EntriesExceptKeys(stored);
+  for (const auto& [id, key] : stored.keys) local[{Kind::kKey, id}];
+  for (const auto& [name, entry] : entries) local.erase(name);
+  for (auto& [name, entry] : local) entry.state = Entry::State::kLocal;
+  return local;
+}
+
 Entries PlanDemotion(const StoredIdentities& stored, const Entries& entries) {
-  Entries offered;
-  for (const auto& [name, policy] : stored.policies) {
-    if (!policy.built_in) offered[{Kind::kPolicy, name}];
-  }
-  for (const auto& [name, group] : stored.groups) offered[{Kind::kGroup, name}];
-  for (const auto& [name, user] : stored.users) {
-    if (user.provider.empty()) offered[{Kind::kUser, name}];
-  }
+  Entries offered = EntriesExceptKeys(stored);
   for (const auto& [id, key] : stored.keys) {
     const bool is_restricted = key.read_only || !key.buckets.empty() || !key.policy.empty();
     if (key.user.empty() ? is_restricted : offered.contains({Kind::kUser, key.user})) {
@@ -291,7 +318,12 @@ Entries PlanDemotion(const StoredIdentities& stored, const Entries& entries) {
     }
   }
   for (const auto& [name, entry] : entries) {
-    Entry& record = offered[name] = entry.state == Entry::State::kPromoted ? Entry() : entry;
+    if (entry.state == Entry::State::kLocal) offered.erase(name);
+    if (entry.state == Entry::State::kLocal ||
+        (entry.state == Entry::State::kShared && !offered.contains(name))) {
+      continue;
+    }
+    Entry& record = offered[name] = entry.is_own() ? Entry() : entry;
     record.source.clear();
     record.generation = entry.generation;
   }

@@ -31,7 +31,10 @@ absl::StatusOr<ReceivePlan> PlanReceive(const api::ReceiveSettingsRequest& reque
                                         const StoredIdentities& stored, const Entries& entries,
                                         const std::string& caller_key);
 
-// The records that let any source change the present identities, except the store's own unrestricted keys.
+// The records that mark, at a promotion, the identities that only this store has.
+Entries PlanLocal(const StoredIdentities& stored, const Entries& entries);
+
+// The records that let any source change the present identities, except the local ones and the store's own unrestricted keys.
 Entries PlanDemotion(const StoredIdentities& stored, const Entries& entries);
 
 }  // namespace ballast::admin::standby

@@ -17,6 +17,8 @@
 #include "gateway/admin/message_json.h"
 #include "gateway/admin/methods/identity_transfer.h"
 #include "gateway/admin/standby/bucket_settings.h"
+#include "gateway/admin/standby/entries.h"
+#include "gateway/admin/standby/entry_records.h"
 #include "gateway/admin/standby/pages.h"
 #include "gateway/replication/bucket_claims.h"
 #include "gateway/replication/remote_bucket.h"
@@ -124,7 +126,13 @@ absl::StatusOr<TransferResult> TransferSettings(client::Client& client,
         "--allow-plaintext'");
   }
   TransferResult result;
-  ASSIGN_OR_RETURN(const StoredIdentities stored, ReadIdentities(client));
+  ASSIGN_OR_RETURN(StoredIdentities stored, ReadIdentities(client));
+  // A promoted copy's own keys would work at the old source after the switch back.
+  ASSIGN_OR_RETURN(const Entries entries, ReadEntries(client));
+  for (const auto& [name, entry] : entries) {
+    if (name.kind == Kind::kKey && entry.state == Entry::State::kLocal)
+      stored.keys.erase(name.name);
+  }
   ASSIGN_OR_RETURN(const auto buckets,
                    ReadBuckets(client, destination_name, store, result.warnings));
   std::vector<api::StandbyEntry> left_out;

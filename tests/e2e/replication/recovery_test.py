@@ -6,6 +6,8 @@ import unittest
 
 from cluster_case import poll_until
 from faulty_proxy import FaultyProxy
+from raw_client import RawClient
+from replication_case import outcome
 from whole_store import SECRET, WholeStoreCase, policy
 
 FEATURES = {"tags", "parts"}
@@ -56,7 +58,12 @@ class RecoveryTest(WholeStoreCase):
 
     def reverse(self, source, copy):
         copy.run("replicate", "demote")
-        self.connect(source, copy)
+        source.add_destination(copy.directory.name, copy.url, copy.keys)
+        source.run("replicate", "add", "--all", copy.directory.name, "--permanent-deletes")
+
+    @staticmethod
+    def is_public(store):
+        return RawClient(store.url).send("GET", "/photos/a/public").status == 200
 
     def test_switching_over_and_back(self):
         home, copy = self.home, self.copy
@@ -69,7 +76,12 @@ class RecoveryTest(WholeStoreCase):
         home.run("user", "assign", "application", "locked")
         self.add_user(home, "leaver", "readwrite")
         self.admin(home, "CreateKey", id="reader", secret=SECRET, read_only=True)
+        home.s3.put_object(Bucket="photos", Key="a/public", Body=b"public")
+        self.admin(copy, "CreateKey", id="auditor", secret=SECRET, read_only=True)
+        own_rules = [{**SETTINGS["lifecycle_configuration"]["LifecycleConfiguration"]["Rules"][0], "ID": "own"}]
         home.wait()
+        copy.s3.put_bucket_lifecycle_configuration(Bucket="photos", LifecycleConfiguration={"Rules": own_rules})
+        settings = self.bucket_settings(home)
         self.assertIn("bucket photos gets the source's lifecycle, quota, ACL, policy",
                       copy.run("replicate", "promote", "--dry-run"))
         self.assertEqual([self.rights(copy, key, "photos") for key in ("application", "reader")], ["none", "none"])
@@ -88,7 +100,9 @@ class RecoveryTest(WholeStoreCase):
 
         self.reverse(copy, home)
         self.write(copy, "third")
+        copy.s3.delete_object(Bucket="plain", Key="first")
         copy.wait()
+        self.assertEqual([self.is_public(store) for store in (home, copy)], [False, True])
         users = ("application", "leaver", "newcomer")
         self.assertEqual([self.rights(home, key, "photos") for key in users], ["none"] * 3)
         self.switch(copy, home)
@@ -102,11 +116,27 @@ class RecoveryTest(WholeStoreCase):
         self.assertEqual(self.contents(copy), self.contents(home))
         self.assertEqual([self.rights(copy, key, "photos") for key in users], ["none"] * 3)
         self.assertEqual(self.rights(copy, home.keys[0], "photos", home.keys[1]), "none")
+        self.assertNotIn("first", {**home.bodies("plain"), **copy.bodies("plain")})
+        self.assertEqual(self.settings(home)["warnings"], [])
+        for key in (copy.keys[0], "auditor"):
+            self.admin(home, "GetKey", code="NOT_FOUND", id=key)
+        self.assertEqual(self.rights(copy, "auditor", "photos"), "read")
+        self.assertEqual([self.is_public(store) for store in (home, copy)], [True, False])
+        self.assertEqual(self.bucket_settings(home), settings)
+        self.assertEqual(copy.s3.get_bucket_lifecycle_configuration(Bucket="photos")["Rules"][0]["ID"], "own")
+        self.assertEqual(outcome(copy.s3.get_bucket_policy, Bucket="photos"), "NoSuchBucketPolicy")
+        changes = copy.run("replicate", "promote", "--dry-run")
+        self.assertIn(f"key {home.keys[0]} is enabled", changes)
+        self.assertIn("bucket photos gets the source's lifecycle, quota, ACL, policy", changes)
 
     def test_losing_the_source(self):
         home, copy = self.home, self.copy
+        home.run("bucket", "undo", "plain", "3d")
         home.wait()
         saved = self.contents(home)
+        self.proxy.intercept = lambda exchange: setattr(exchange, "dropped", b"never sent" in exchange.request_body)
+        for bucket in ("photos", "plain"):
+            home.s3.put_object(Bucket=bucket, Key="replaced", Body=b"never sent")
         home.kill()
 
         copy.run("replicate", "promote")
@@ -114,8 +144,14 @@ class RecoveryTest(WholeStoreCase):
         self.write(copy, "second")
 
         new = self.new_ballast("new")
-        new.call("ballast", "import", copy.url, BALLAST_DESTINATION=new.url, BALLAST_SOURCE_KEY=copy.keys[0],
-                 BALLAST_SOURCE_SECRET=copy.keys[1])
+        keys = {"BALLAST_SOURCE_KEY": copy.keys[0], "BALLAST_SOURCE_SECRET": copy.keys[1]}
+        command = ("ballast", "import", copy.url, "--destination", new.url)
+        self.assertNotIn("warning", new.call(*command, **keys).stderr)
+        self.assertEqual(self.admin(new, "GetBucket", bucket="plain")["undo"]["window_ms"], 3 * 86_400_000)
+        copy.s3.delete_object(Bucket="plain", Key="second")
+        new.call(*command, "--prune", "--refresh-tags", "--force-settings", **keys)
+        # The wrong --parallel ends it before it connects to the default address.
+        self.assertIn("unless you set --destination", new.call(*command[:3], "--parallel", 0, status=2, **keys).stderr)
         self.assertEqual(self.contents(new), self.contents(copy))
         self.write(new, "third")
 
@@ -123,6 +159,16 @@ class RecoveryTest(WholeStoreCase):
         self.admin(home, "RemoveUser", name="application")
         poll_until(lambda: "promoted" in self.settings(home)["error"], 30, "the copy refuses the old source")
         self.assertEqual(self.rights(copy, "application", "photos"), "write")
+
+        home.run("replicate", "remove", "--all")
+        self.reverse(copy, home)
+        for bucket in ("photos", "plain"):
+            poll_until(lambda: "somebody else wrote" in copy.run("replicate", "status", bucket, status=None), 30,
+                       "the write that was never sent is reported")
+            self.assertEqual(home.bodies(bucket)["replaced"], b"never sent")
+            home.s3.delete_object(Bucket=bucket, Key="replaced")
+        copy.wait()
+        self.assertEqual([home.bodies(bucket)["replaced"] for bucket in ("photos", "plain")], [b"second"] * 2)
 
     def test_a_restored_source_erases_and_doubles_nothing(self):
         home, copy = self.home, self.copy

@@ -51,6 +51,28 @@ class CommandsTest(VersionsCase):
         self.ballast("rewind", self.bucket, "--to", later)
         self.assertEqual(self.state(), bad)
 
+    def test_a_rewind_to_before_the_bucket_and_its_objects_needs_force(self):
+        self.versioning("Enabled")
+        self.write(b"new", "new")
+        self.write(b"gone", "gone")
+        self.s3.delete_object(Bucket=self.bucket, Key="gone")
+        rewind, entries = ("rewind", self.bucket, "--to", "2020-01-01"), self.entries()
+        self.assertIn("before the bucket was created", self.ballast(*rewind, status=1))
+        self.assertIn("1 deleted", self.ballast(*rewind, "--dry-run"))
+        self.assertEqual(self.entries(), entries)
+        self.ballast(*rewind, "--force")
+        self.assertEqual(self.state(), {})
+
+        def backdate(params, **_):
+            params["headers"]["x-amz-ballast-modified-ms"] = "1000000000000"
+
+        self.write(b"new", "new")
+        self.s3.meta.events.register("before-call.s3.PutObject", backdate)
+        self.addCleanup(self.s3.meta.events.unregister, "before-call.s3.PutObject", backdate)
+        self.write(b"imported", "old")
+        self.ballast(*rewind)
+        self.assertEqual(list(self.state()), ["old"])
+
     def test_a_rewind_does_not_publish_what_the_bucket_blocks(self):
         self.versioning("Enabled")
         public = self.write(b"public", ACL="public-read")

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include <set>
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
@@ -28,6 +30,7 @@ struct RewindFlags {
   std::string to;
   std::string snapshot;
   bool dry_run = false;
+  bool force = false;
   absl::Time time;
 };
 
@@ -58,7 +61,48 @@ absl::Status PrintRewindResult(client::Command& command, const RewindFlags& flag
                    flags.dry_run ? "; nothing was changed\n" : "\n"));
 }
 
+absl::StatusOr<api::RewindResponse::Totals> PreviewRewind(client::Command& command,
+                                                          const std::string& target,
+                                                          int64_t to_unix_ms) {
+  api::RewindRequest request;
+  request.set_target(target);
+  request.set_to_unix_ms(to_unix_ms);
+  request.set_dry_run(true);
+  api::RewindResponse::Totals totals;
+  RETURN_IF_ERROR(
+      command.Follow<api::RewindResponse>(request, [&](const api::RewindResponse& response) {
+        if (response.has_result()) totals = response.result();
+        return absl::OkStatus();
+      }));
+  return totals;
+}
+
+// Catches a mistyped time. The bucket's age alone does not show one: imported and replicated versions can be older.
+absl::Status CheckRewindTime(client::Command& command, const RewindFlags& flags) {
+  api::GetBucketRequest get;
+  get.set_bucket(flags.target.substr(0, flags.target.find('/')));
+  const absl::StatusOr<api::Bucket> bucket = command.Call<api::Bucket>(get);
+  // The rewind reports a missing bucket, and needs no right to read its usage.
+  if (!bucket.ok())
+    return absl::IsUnavailable(bucket.status()) ? bucket.status() : absl::OkStatus();
+  const absl::Time created = absl::FromUnixMillis(static_cast<int64_t>(bucket->created_unix_ms()));
+  if (bucket->versioning() != "enabled" || flags.time >= created) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const auto wanted,
+                   PreviewRewind(command, flags.target, absl::ToUnixMillis(flags.time)));
+  if (wanted.restored() != 0 || wanted.deleted() == 0) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const auto all, PreviewRewind(command, flags.target, 0));
+  if (wanted.deleted() < all.deleted()) return absl::OkStatus();
+  const std::string problem = absl::StrCat(
+      "the time is before the bucket was created (",
+      absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", created, absl::UTCTimeZone()),
+      "), and every selected object would get a delete marker; check the time, or add --force");
+  if (!flags.dry_run) return absl::FailedPreconditionError(problem);
+  client::Note(problem);
+  return absl::OkStatus();
+}
+
 absl::Status RunRewind(client::Command& command, const RewindFlags& flags) {
+  if (flags.snapshot.empty() && !flags.force) RETURN_IF_ERROR(CheckRewindTime(command, flags));
   api::RewindRequest request;
   request.set_target(flags.target);
   request.set_snapshot(flags.snapshot);
@@ -111,6 +155,8 @@ void AddRewindVerb(client::Verbs& verbs) {
       .String("--snapshot", &flags->snapshot, "A snapshot of the bucket, instead of a time")
       .Environment("")
       .Bool("--dry-run", &flags->dry_run, "List the changes without making them")
+      .Environment("")
+      .Bool("--force", &flags->force, "Rewind even to a time before the bucket and all its objects")
       .Environment("")
       .Footer(
           "A rewind can be undone by another. Without versioning, the time must be within the "

@@ -33,9 +33,9 @@ absl::Status RunPromote(client::Command& command, bool dry_run) {
 absl::Status RunDemote(client::Command& command) {
   ASSIGN_OR_RETURN(const auto response,
                    command.Call<api::DemoteCopyResponse>(api::DemoteCopyRequest()));
-  return client::PrintEither(
-      command, response,
-      "demoted: identities now follow the next store that replicates to this one with --all\n");
+  return client::PrintEither(command, response,
+                             "demoted: keys and bucket settings stay in force until another store "
+                             "replicates to this one with --all\n");
 }
 
 }  // namespace
