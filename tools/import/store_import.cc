@@ -3,14 +3,11 @@
 
 #include <nlohmann/json.hpp>
 
-#include "absl/strings/match.h"
+#include <optional>
 #include "absl/strings/str_cat.h"
-#include "absl/strings/strip.h"
 #include "common/base/byte_units.h"
 #include "common/base/status_macros.h"
 #include "gateway/admin/contract.h"
-#include "gateway/admin/message_json.h"
-#include "gateway/transfer/http_client.h"
 #include "protos/admin_s3.pb.h"
 #include "protos/admin_undo.pb.h"
 
@@ -22,9 +19,9 @@ absl::Status DifferentSettingError() {
       "the destination has a different one; --force-settings copies it anyway");
 }
 
-// 0 if the bucket has none, or if the source does not tell.
+// 0 if the bucket has none, or if the source does not tell. A Ballast also names an undo window that is not its default.
 absl::StatusOr<uint64_t> ReadQuota(const StoreJob& job, const std::string& bucket,
-                                   bool& from_ballast) {
+                                   std::optional<uint64_t>& undo_window_ms) {
   StoreRequest request;
   request.admin_route = kQuotaRoute;
   request.query = {{"bucket", bucket}};
@@ -34,8 +31,11 @@ absl::StatusOr<uint64_t> ReadQuota(const StoreJob& job, const std::string& bucke
     job.report.AddNote("", "quotas", "the source's key may not read them (admin:GetBucketQuota)");
   }
   if (!reply.ok()) return 0;
-  from_ballast = absl::StartsWithIgnoreCase(HeaderOf(reply->headers, "server"), "ballast");
   const auto json = nlohmann::json::parse(reply->body, nullptr, false);
+  if (const auto window = json.find("ballast_undo_window_ms");
+      window != json.end() && window->is_number_unsigned()) {
+    undo_window_ms = window->get<uint64_t>();
+  }
   for (const char* name : {"size", "quota"}) {
     const auto bytes = json.find(name);
     if (bytes == json.end() || !bytes->is_number_unsigned() || *bytes == 0) continue;
@@ -47,8 +47,9 @@ absl::StatusOr<uint64_t> ReadQuota(const StoreJob& job, const std::string& bucke
   return 0;
 }
 
-absl::Status CopyQuota(const StoreJob& job, const std::string& bucket, bool& from_ballast) {
-  ASSIGN_OR_RETURN(const uint64_t bytes, ReadQuota(job, bucket, from_ballast));
+absl::Status CopyQuota(const StoreJob& job, const std::string& bucket,
+                       std::optional<uint64_t>& undo_window_ms) {
+  ASSIGN_OR_RETURN(const uint64_t bytes, ReadQuota(job, bucket, undo_window_ms));
   if (bytes == 0) return absl::OkStatus();
   api::Bucket found;
   if (job.admin != nullptr) {
@@ -72,31 +73,18 @@ absl::Status CopyQuota(const StoreJob& job, const std::string& bucket, bool& fro
   return absl::OkStatus();
 }
 
-// The source is a Ballast.
-absl::Status CopyUndoWindow(const StoreJob& job, const std::string& bucket) {
-  api::GetBucketRequest get;
-  get.set_bucket(bucket);
-  StoreRequest request;
-  request.method = "POST";
-  request.bucket = ".ballast";
-  request.key = absl::StrCat(absl::StripPrefix(admin::kHttpPrefix, "/.ballast/"),
-                             admin::Method::Of(get).name());
-  request.headers = {{"content-type", "application/json"}};
-  request.document = admin::JsonText(admin::ToJson(get));
-  ASSIGN_OR_RETURN(const StoreReply reply, job.source.CallWithRetries(request));
-  ASSIGN_OR_RETURN(const auto json, admin::ParseJson(reply.body));
-  api::Bucket wanted;
-  RETURN_IF_ERROR(admin::FromJson(json, admin::UnknownFields::kIgnore, wanted));
-  if (!wanted.has_undo() || wanted.undo().is_default()) return absl::OkStatus();
-  const uint64_t window_ms = wanted.undo().window_ms();
+absl::Status CopyUndoWindow(const StoreJob& job, const std::string& bucket, uint64_t window_ms) {
   if (job.admin == nullptr) {
     return absl::FailedPreconditionError(
         absl::StrCat("--destination-key cannot set it; run 'ballast bucket undo ", bucket, " ",
                      window_ms / 1000, "s'"));
   }
+  api::GetBucketRequest get;
+  get.set_bucket(bucket);
   api::Bucket found;
-  if (const absl::Status status = job.admin(get, found); !job.options.dry_run)
+  if (const absl::Status status = job.admin(get, found); !job.options.dry_run) {
     RETURN_IF_ERROR(status);
+  }
   if (found.has_undo() && !found.undo().is_default()) {
     if (found.undo().window_ms() == window_ms) return absl::OkStatus();
     if (!job.options.force_settings) return DifferentSettingError();
@@ -122,11 +110,11 @@ absl::Status ImportWithQuota(const StoreJob& job, const std::string& bucket,
   if (!prefixes.front().empty()) return absl::OkStatus();
   // A bucket may be above its quota, which would then refuse the rest.
   if (unfinished() != failures) return absl::OkStatus();
-  bool from_ballast = false;
-  const absl::Status status = CopyQuota(job, bucket, from_ballast);
-  if (const absl::Status undo = from_ballast ? CopyUndoWindow(job, bucket) : absl::OkStatus();
-      !undo.ok()) {
-    job.report.AddNote(bucket, "undo window", std::string(undo.message()));
+  std::optional<uint64_t> undo_window_ms;
+  const absl::Status status = CopyQuota(job, bucket, undo_window_ms);
+  if (undo_window_ms.has_value()) {
+    const absl::Status undo = CopyUndoWindow(job, bucket, *undo_window_ms);
+    if (!undo.ok()) job.report.AddNote(bucket, "undo window", std::string(undo.message()));
   }
   if (!status.ok()) job.report.AddNote(bucket, "quota", std::string(status.message()));
   return absl::IsUnavailable(status) ? status : absl::OkStatus();

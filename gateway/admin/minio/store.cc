@@ -119,6 +119,10 @@ Body GetBucketQuota(Exchange& exchange) {
   ASSIGN_OR_RETURN(const auto bucket, exchange.Call<api::Bucket>(request, NoSuchBucket()));
   Value quota = {{"quota", bucket.quota_bytes()}, {"size", bucket.quota_bytes()}};
   if (bucket.quota_bytes() != 0) quota["quotatype"] = "hard";
+  // For `ballast import`, which sends only GET and HEAD to a source.
+  if (bucket.has_undo() && !bucket.undo().is_default()) {
+    quota["ballast_undo_window_ms"] = bucket.undo().window_ms();
+  }
   return TextOf(quota);
 }
 

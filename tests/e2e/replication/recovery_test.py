@@ -53,6 +53,7 @@ class RecoveryTest(WholeStoreCase):
 
     def switch(self, source, copy):
         source.run("replicate", "wait", "--limit", "5m")
+        source.run("replicate", "verify")
         source.run("replicate", "remove", "--all")
         copy.run("replicate", "promote")
 
@@ -77,6 +78,7 @@ class RecoveryTest(WholeStoreCase):
         self.add_user(home, "leaver", "readwrite")
         self.admin(home, "CreateKey", id="reader", secret=SECRET, read_only=True)
         home.s3.put_object(Bucket="photos", Key="a/public", Body=b"public")
+        home.s3.put_object(Bucket="plain", Key="early", Body=b"deleted before the reverse rule")
         self.admin(copy, "CreateKey", id="auditor", secret=SECRET, read_only=True)
         own_rules = [{**SETTINGS["lifecycle_configuration"]["LifecycleConfiguration"]["Rules"][0], "ID": "own"}]
         home.wait()
@@ -98,11 +100,14 @@ class RecoveryTest(WholeStoreCase):
         self.add_user(copy, "newcomer", "readwrite")
         self.assertEqual(copy.query("replicate", "promote")["changes"], [])
 
+        copy.s3.delete_object(Bucket="plain", Key="early")
         self.reverse(copy, home)
         self.write(copy, "third")
         copy.s3.delete_object(Bucket="plain", Key="first")
         copy.wait()
         self.assertEqual([self.is_public(store) for store in (home, copy)], [False, True])
+        self.assertRegex(copy.run("replicate", "verify", "plain"), "extra.*early")
+        home.s3.delete_object(Bucket="plain", Key="early")
         users = ("application", "leaver", "newcomer")
         self.assertEqual([self.rights(home, key, "photos") for key in users], ["none"] * 3)
         self.switch(copy, home)
