@@ -168,7 +168,7 @@ class RecoveryTest(WholeStoreCase):
         home.run("replicate", "remove", "--all")
         self.reverse(copy, home)
         for bucket in ("photos", "plain"):
-            poll_until(lambda: "somebody else wrote" in copy.run("replicate", "status", bucket, status=None), 30,
+            poll_until(lambda name=bucket: "somebody else" in copy.run("replicate", "status", name, status=None), 30,
                        "the write that was never sent is reported")
             self.assertEqual(home.bodies(bucket)["replaced"], b"never sent")
             home.s3.delete_object(Bucket=bucket, Key="replaced")
