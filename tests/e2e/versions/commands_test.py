@@ -3,6 +3,8 @@
 
 import concurrent.futures
 import datetime
+import os
+import pty
 import time
 import unittest
 
@@ -57,10 +59,18 @@ class CommandsTest(VersionsCase):
         self.write(b"gone", "gone")
         self.s3.delete_object(Bucket=self.bucket, Key="gone")
         rewind, entries = ("rewind", self.bucket, "--to", "2020-01-01"), self.entries()
-        self.assertIn("before the bucket was created", self.ballast(*rewind, status=1))
+        ours, terminal = pty.openpty()
+        self.addCleanup(os.close, ours)
+        self.addCleanup(os.close, terminal)
+        refused = self.cluster.ballast(*rewind, check=False, stdin=terminal)
+        self.assertEqual(refused.returncode, 1)
+        self.assertIn("before the bucket was created", refused.stderr)
         self.assertIn("1 deleted", self.ballast(*rewind, "--dry-run"))
         self.assertEqual(self.entries(), entries)
-        self.ballast(*rewind, "--force")
+        self.cluster.ballast(*rewind, "--force", stdin=terminal)
+        self.assertEqual(self.state(), {})
+        self.write(b"new", "new")
+        self.assertIn("before the bucket was created", self.cluster.ballast(*rewind, input="").stderr)
         self.assertEqual(self.state(), {})
 
         def backdate(params, **_):
@@ -70,7 +80,7 @@ class CommandsTest(VersionsCase):
         self.s3.meta.events.register("before-call.s3.PutObject", backdate)
         self.addCleanup(self.s3.meta.events.unregister, "before-call.s3.PutObject", backdate)
         self.write(b"imported", "old")
-        self.ballast(*rewind)
+        self.cluster.ballast(*rewind, stdin=terminal)
         self.assertEqual(list(self.state()), ["old"])
 
     def test_a_rewind_does_not_publish_what_the_bucket_blocks(self):

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <unistd.h>
+
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -83,8 +85,9 @@ absl::Status CheckRewindTime(client::Command& command, const RewindFlags& flags)
   get.set_bucket(flags.target.substr(0, flags.target.find('/')));
   const absl::StatusOr<api::Bucket> bucket = command.Call<api::Bucket>(get);
   // The rewind reports a missing bucket, and needs no right to read its usage.
-  if (!bucket.ok())
+  if (!bucket.ok()) {
     return absl::IsUnavailable(bucket.status()) ? bucket.status() : absl::OkStatus();
+  }
   const absl::Time created = absl::FromUnixMillis(static_cast<int64_t>(bucket->created_unix_ms()));
   if (bucket->versioning() != "enabled" || flags.time >= created) return absl::OkStatus();
   ASSIGN_OR_RETURN(const auto wanted,
@@ -92,11 +95,14 @@ absl::Status CheckRewindTime(client::Command& command, const RewindFlags& flags)
   if (wanted.restored() != 0 || wanted.deleted() == 0) return absl::OkStatus();
   ASSIGN_OR_RETURN(const auto all, PreviewRewind(command, flags.target, 0));
   if (wanted.deleted() < all.deleted()) return absl::OkStatus();
-  const std::string problem = absl::StrCat(
-      "the time is before the bucket was created (",
-      absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", created, absl::UTCTimeZone()),
-      "), and every selected object would get a delete marker; check the time, or add --force");
-  if (!flags.dry_run) return absl::FailedPreconditionError(problem);
+  const std::string problem =
+      absl::StrCat("the time is before the bucket was created (",
+                   absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", created, absl::UTCTimeZone()),
+                   "), so every selected object gets a delete marker");
+  // Scripts for earlier releases keep working.
+  if (!flags.dry_run && ::isatty(STDIN_FILENO) != 0) {
+    return absl::FailedPreconditionError(problem + "; check the time, or add --force");
+  }
   client::Note(problem);
   return absl::OkStatus();
 }
