@@ -7,6 +7,7 @@ import threading
 import machines_case
 from admin_case import GrpcCaller, pool
 from machines_case import ACCESS_KEY, FOUNDER, SECRET_KEY, MachinesCase
+from polling import poll_until
 
 STAT = pool().FindServiceByName("ballast.v1.objects.Objects").methods_by_name["Stat"]
 
@@ -39,6 +40,8 @@ class LaptopTest(MachinesCase):
         second = self.machine("second")
         invitation = laptop.output("ballast", "machine", "add", "--json", env=variables(first))
         second.start("--join", json.loads(invitation)["token"])
+        # The join raises the number once, and must not come after the change below.
+        poll_until(lambda: first.query("settings")["default_replicas"] == 2, 60, "the number of copies is not raised")
         laptop.output("ballast", "credentials", "--out", "app", env=variables(first))
         laptop.output("ballast", "settings", "--default-replicas", "1", "--min-replicas", "1", env=variables(first))
         caller = GrpcCaller(second.address, laptop.home / "app")
