@@ -44,9 +44,10 @@ void HistoryWorld::Fail(const std::string& rule, const std::string& text) {
 mlog::Result HistoryWorld::Propose(mlog::Command command) {
   master::FitVersionOptions(kFeatureLevelSupported, command);
   mlog::Result result = groups_.Apply(command);
-  if (SimLogs())
+  if (SimLogs()) {
     std::cerr << groups_.now_ms << " " << command.ShortDebugString() << " -> "
               << result.ShortDebugString() << "\n";
+  }
   return result;
 }
 

@@ -212,18 +212,20 @@ class Undeleter {
 
   // For one key.
   absl::Status ExplainNothing() const {
-    if (!request_.id().empty())
+    if (!request_.id().empty()) {
       return absl::NotFoundError(
           "the key has no deleted object with this id; 'ballast deleted' lists them");
+    }
     if (examined_ != 0) {
       return absl::FailedPreconditionError(
           absl::StrCat(exists_ ? "the object exists"
                                : "the key's last object is not kept, or was deleted before --since",
                        "; 'ballast deleted' lists earlier contents, and --id picks one"));
     }
-    if (exists_)
+    if (exists_) {
       return absl::FailedPreconditionError(
           "the object exists, and no earlier content of it is kept");
+    }
     if (undo_.window_ms() == 0)
       return absl::NotFoundError("the bucket's undo window is 0, so it keeps no deleted objects");
     return absl::NotFoundError(absl::StrCat(
