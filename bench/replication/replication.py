@@ -17,16 +17,14 @@ import argparse
 import contextlib
 import http.client
 import os
-import signal
 import sys
 import time
-import traceback
 from pathlib import Path
 from typing import Callable, Iterator
 
-from hosts import enter_namespaces
 from namespaces import new_machines
 from options import names_of
+from parts import run_parts
 from paths import TOP
 from report import MIB, Report
 from stores import BUCKET, KEYS, STORES, Minio, Store, running
@@ -188,23 +186,5 @@ def parse_arguments() -> argparse.Namespace:
     return arguments
 
 
-def main() -> int:
-    arguments = parse_arguments()
-    if reason := enter_namespaces():
-        sys.exit(f"this benchmark needs network namespaces: {reason}")
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that the directories are removed
-    failed = False
-    for name in arguments.only:
-        report = Report(name)
-        try:
-            PARTS[name](arguments, report)
-        except Exception:
-            traceback.print_exc()
-            failed = True
-        finally:
-            report.print_table()
-    return int(failed)
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_parts(PARTS, parse_arguments()))

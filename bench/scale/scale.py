@@ -20,14 +20,12 @@ number of objects. Memory is RssAnon, disk use is allocated blocks, and the page
 The defaults leave out the stores that would load for a long time; --stores selects any."""
 
 import argparse
-import signal
 import sys
-import traceback
 from pathlib import Path
 from typing import Callable
 
-from hosts import enter_namespaces
 from options import names_of
+from parts import run_parts
 from paths import TOP
 from report import Report
 from scale_memory import chunked, memory
@@ -75,23 +73,5 @@ def parse_arguments() -> argparse.Namespace:
     return arguments
 
 
-def main() -> int:
-    arguments = parse_arguments()
-    if reason := enter_namespaces():
-        sys.exit(f"this benchmark needs network namespaces: {reason}")
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that the directories are removed
-    failed = False
-    for name in arguments.only:
-        report = Report(name)
-        try:
-            PARTS[name](arguments, report)
-        except Exception:
-            traceback.print_exc()
-            failed = True
-        finally:
-            report.print_table()
-    return int(failed)
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_parts(PARTS, parse_arguments()))
