@@ -25,11 +25,13 @@ constexpr int kConflictAttemptsMax = 100;
 Records::Records(Client& client, absl::string_view directory)
     : client_(client), prefix_(absl::StrCat(kReservedPrefix, directory, "/")) {}
 
-absl::StatusOr<Records::Record> Records::Read(absl::string_view name) const {
+absl::StatusOr<Records::Record> Records::Read(absl::string_view name, Cancellation* cancel) const {
   Record record;
-  ASSIGN_OR_RETURN(
-      const GetResult got,
-      client_.Get(absl::StrCat(prefix_, name), *MakeStringSink(&record.text, kRecordBytesMax), {}));
+  GetOptions get;
+  get.cancel = cancel;
+  ASSIGN_OR_RETURN(const GetResult got,
+                   client_.Get(absl::StrCat(prefix_, name),
+                               *MakeStringSink(&record.text, kRecordBytesMax), get));
   record.generation = got.object.generation();
   return record;
 }

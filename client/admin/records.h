@@ -31,7 +31,7 @@ class Records {
   Records(Client& client, absl::string_view directory);
 
   // NOT_FOUND.
-  absl::StatusOr<Record> Read(absl::string_view name) const;
+  absl::StatusOr<Record> Read(absl::string_view name, Cancellation* cancel = nullptr) const;
   // Reads those that `wanted` selects by their attributes.
   absl::StatusOr<std::map<std::string, Record>> ReadAll(
       absl::FunctionRef<bool(const v1::ObjectInfo&)> wanted) const;

@@ -185,8 +185,8 @@ absl::StatusOr<api::RemoveViewResponse> RemoveView(Call& call,
 
 absl::Status AddSnapshotStatus(Call& call, api::GetStatusResponse& status) {
   // The masters tell which records are worth reading.
-  s3::Buckets records(call.client);
-  ASSIGN_OR_RETURN(const std::vector<std::string> names, records.ListNames(&call.cancel));
+  s3::Buckets records(call.client, &call.cancel);
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, records.ListNames());
   ASSIGN_OR_RETURN(const auto histories, client::History(call.client, &call.cancel).Get(names));
   std::vector<s3::Bucket> buckets;
   for (size_t i = 0; i < names.size(); ++i) {

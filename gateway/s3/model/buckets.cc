@@ -73,7 +73,9 @@ absl::StatusOr<Bucket> Buckets::Load(const std::string& name) {
   const uint64_t epoch = epoch_;
   std::string text;
   const auto sink = client::MakeStringSink(&text, kRecordBytesMax);
-  const auto got = client_.Get(KeyOf(name), *sink, {});
+  client::GetOptions get;
+  get.cancel = cancel_;
+  const auto got = client_.Get(KeyOf(name), *sink, get);
   if (ReasonOf(got.status()) == v1::REASON_OBJECT_NOT_FOUND) return NoSuchBucket(name);
   RETURN_IF_ERROR(got.status());
   ASSIGN_OR_RETURN(Bucket bucket, DecodeBucket(name, text));
@@ -156,6 +158,7 @@ absl::StatusOr<std::vector<Bucket>> Buckets::ListRecords() {
   std::vector<Bucket> buckets;
   client::ListOptions list;
   list.prefix = Folder();
+  list.cancel = cancel_;
   auto lister = client_.Lister(list);
   while (true) {
     ASSIGN_OR_RETURN(const auto page, lister.Next(kListPageMax));
@@ -179,10 +182,10 @@ absl::StatusOr<std::vector<Bucket>> Buckets::ListRecords() {
   }
 }
 
-absl::StatusOr<std::vector<std::string>> Buckets::ListNames(client::Cancellation* cancel) {
+absl::StatusOr<std::vector<std::string>> Buckets::ListNames() {
   client::ListOptions list;
   list.prefix = Folder();
-  list.cancel = cancel;
+  list.cancel = cancel_;
   ASSIGN_OR_RETURN(const auto records, client_.Lister(list).Next(SIZE_MAX));
   std::vector<std::string> names;
   for (const v1::ObjectInfo& record : records) {

@@ -84,7 +84,9 @@ absl::StatusOr<Bucket> DecodeBucket(const std::string& name, const std::string& 
 // Concurrency: thread-safe. Failure: NoSuchBucket, InvalidBucketName, OperationAborted, and the client's.
 class Buckets {
  public:
-  explicit Buckets(client::Client& client) : client_(client) {}
+  // `cancel` ends the reading and listing of records.
+  explicit Buckets(client::Client& client, client::Cancellation* cancel = nullptr)
+      : client_(client), cancel_(cancel) {}
 
   // With a write_epoch of at least `epoch_min`.
   absl::StatusOr<Bucket> Find(const std::string& name, uint64_t epoch_min = 0);
@@ -95,7 +97,7 @@ class Buckets {
   absl::StatusOr<Bucket> FindRecord(const std::string& name, Freshness freshness);
   absl::StatusOr<std::vector<Bucket>> ListRecords();
   // Of all records, without reading them.
-  absl::StatusOr<std::vector<std::string>> ListNames(client::Cancellation* cancel);
+  absl::StatusOr<std::vector<std::string>> ListNames();
   // For names that no new record can take. Its absence is cached, too.
   absl::StatusOr<bool> HasRecord(const std::string& name);
   // OK also if it exists; it is then unchanged.
@@ -144,6 +146,7 @@ class Buckets {
 
   std::atomic<uint64_t> epoch_{0};  // the highest write epoch seen
   client::Client& client_;
+  client::Cancellation* const cancel_;
   client::RecentValues<Bucket> known_;
   client::RecentValues<bool> exists_;  // for HasRecord
   client::RecentValues<std::shared_ptr<const View>> views_;
