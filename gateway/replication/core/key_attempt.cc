@@ -33,7 +33,6 @@ void KeyAttempt::Acknowledge(const SourceEntry& entry, const std::string& versio
                              bool skipped) {
   v1::AcknowledgePendingKeysRequest::Delivery& delivery = *acknowledgement.add_deliveries();
   delivery.set_generation(entry.generation());
-  delivery.set_version_id(entry.object->version_id());
   for (const v1::PendingKey::Entry& pending : key.entries()) {
     if (&pending.object() == entry.object) delivery.set_revision(pending.revision());
   }

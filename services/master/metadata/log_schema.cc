@@ -47,6 +47,8 @@ std::vector<GatedField> GatedFields() {
       {"Command.write_epoch", 1},
       {"SealedChunk.stripe", 5},
       {"VersionOptions.backdating", 7},
+      {"VersionOptions.if_newest_id", 9},
+      {"VersionOptions.if_no_entry", 9},
       {"VersionOptions.unique_id", 7},
   };
   // clang-format on

@@ -164,7 +164,6 @@ mlog::AcknowledgePending::Key ToLogged(const v1::AcknowledgePendingKeysRequest::
   for (const v1::AcknowledgePendingKeysRequest::Delivery& delivery : done.deliveries()) {
     mlog::AcknowledgePending::Delivery& copy = *logged.add_deliveries();
     copy.set_generation(delivery.generation());
-    copy.set_version_id(delivery.version_id());
     copy.set_revision(delivery.revision());
     copy.set_remote_version_id(delivery.remote_version_id());
     copy.set_skipped(delivery.skipped());
