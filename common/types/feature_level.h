@@ -18,9 +18,10 @@ namespace ballast {
 //   7   an imported modification time does not age the previous version; version ids are unique across keys
 //   8   restored metadata adopts stripes that were made after its backup; the erasure setting `compact`; large records
 //   9   deleted entries, snapshots, and replication to other stores
+//   10  master groups that follow the cluster; rotation of the certificate authority and the sealing key
 using FeatureLevel = uint32_t;
 
 // The highest level that this build can apply.
-inline constexpr FeatureLevel kFeatureLevelSupported = 9;
+inline constexpr FeatureLevel kFeatureLevelSupported = 10;
 
 }  // namespace ballast
