@@ -1,5 +1,6 @@
 # A whole store in one process.
 ballast_library(node_plan SOURCES cluster_plan.cc DEPS common_types)
+ballast_library(node_port_rotation SOURCES port_rotation.cc DEPS common_types)
 ballast_library(node_restart SOURCES restart.cc)
 ballast_library(node_minio_variables SOURCES minio_variables.cc DEPS common_cli)
 
@@ -11,7 +12,7 @@ if(BALLAST_GRPC)
     disk_keeper_metadata.cc former_member.cc metadata_directories.cc metadata_repair.cc peer_monitor.cc
     health_metrics.cc node_metrics.cc
     minio_activity.cc minio_conversion.cc minio_settings.cc root_key.cc start_record.cc
-    DEPS apply_provision disk_conversion node_minio_variables s3_openid_settings
+    DEPS apply_provision disk_conversion node_minio_variables node_port_rotation s3_openid_settings
          backup_core chunkserver_server client common_disk_arguments common_mirror gateway_rpc master_server node_cluster node_restart s3_console s3_endpoint_flags shardctl_server
          common_metrics_exporter ballast_allocator)
 endif()

@@ -70,7 +70,8 @@ void PeerMonitor::Tick() {
     if (controller_.members().members_size() > 1) RememberMembership(options_.disks, true);
     if (RealClock().SteadyNow() >= next_test_) {
       if (led) RefreshPorts();
-      std::vector<std::string> closed = shardctl::FindUnreachable(ports_, kMonitorTimeout);
+      std::vector<std::string> closed =
+          shardctl::FindUnreachable(ports_.Next(unreachable()), kMonitorTimeout);
       next_test_ = RealClock().SteadyNow() + kPortTestInterval;
       absl::MutexLock lock(&mu_);
       unreachable_ = std::move(closed);
@@ -84,8 +85,7 @@ void PeerMonitor::Tick() {
         missing.push_back(member.address());
       }
     }
-    std::erase_if(missing,
-                  [this](const std::string& port) { return !absl::c_linear_search(nodes_, port); });
+    std::erase_if(missing, [this](const std::string& port) { return !ports_.IsNode(port); });
     // A node that has just returned opens the ports of its disks last.
     const std::vector<std::string> others = missing.empty() ? unreachable() : decltype(missing)();
     if (shardctl::FindUnreachable(missing, kMonitorInterval, kMemberCall) != missing ||
@@ -136,30 +136,22 @@ void PeerMonitor::IntroduceMembers() {
   }
 }
 
+// The cluster's lists grow with it, so they are read only after a change and once per rotation.
 void PeerMonitor::RefreshPorts() {
-  const auto cluster = cluster_.Call<v1::ListNodesResponse>(v1::ListNodesRequest());
-  if (!cluster.ok()) return;
-  const auto known = cluster_.Watch(v1::WatchRequest());
-  if (!known.ok()) return;
-  nodes_.clear();
-  ports_.clear();
-  for (const v1::Node& node : cluster->nodes()) {
-    if (node.state() != v1::NODE_STATE_ACTIVE ||
-        node.node_id() == controller_.identity().node.value()) {
-      continue;
-    }
-    nodes_.push_back(node.address());
-    ports_.push_back(node.address());
-    ports_.push_back(PortBehind(node.address(), kMasterPortOffset));
-    for (const v1::RegisteredServer& server : known->registry().servers()) {
-      if (server.state() == v1::SERVER_STATE_ACTIVE &&
-          absl::c_linear_search(node.server_ids(), server.server_id()) &&
-          !absl::c_linear_search(ports_, server.address())) {
-        ports_.push_back(server.address());
-      }
-    }
+  const auto known = cluster_.Watch(watch_);
+  if (!known.ok()) {
+    watch_.Clear();
+    return;
   }
-  if (nodes_.empty() && controller_.members().members_size() == 1) {
+  if (known->has_registry()) registry_ = known->registry();
+  if (known->has_registry() || ports_.ends_rotation()) {
+    const auto cluster = cluster_.Call<v1::ListNodesResponse>(v1::ListNodesRequest());
+    if (!cluster.ok()) return;
+    ports_.SetCluster(*cluster, registry_, controller_.identity().node.value());
+  }
+  watch_.set_after_config_version(known->config_version());
+  watch_.set_registry_version(registry_.version());
+  if (ports_.empty() && controller_.members().members_size() == 1) {
     RememberMembership(options_.disks, false);
   }
 }

@@ -11,6 +11,8 @@
 #include "common/env/executor.h"
 #include "common/rpc/shardctl_client.h"
 #include "common/security/security_directory.h"
+#include "node/port_rotation.h"
+#include "protos/shardctl_service.pb.h"
 #include "services/master/server.h"
 #include "services/shardctl/server.h"
 
@@ -49,8 +51,9 @@ class PeerMonitor {
   ShardctlClient cluster_;
   SteadyTime next_test_;
   std::optional<SteadyTime> next_report_;  // of a missing majority
-  std::vector<std::string> nodes_;         // the addresses of the other active ones
-  std::vector<std::string> ports_;         // of all their servers
+  v1::WatchRequest watch_;                 // names what has been read
+  v1::Registry registry_;
+  PortRotation ports_;
 
   mutable absl::Mutex mu_;
   std::vector<std::string> unreachable_ ABSL_GUARDED_BY(mu_);
