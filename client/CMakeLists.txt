@@ -20,7 +20,7 @@ ballast_library(client_logic
 # Access keys, users, groups and named policies.
 ballast_library(client_identities
   SOURCES admin/access_keys.cc admin/named_policies.cc admin/record_cache.cc admin/records.cc
-          admin/user_groups.cc admin/users.cc
+          admin/sealing_keys.cc admin/user_groups.cc admin/users.cc
   DEPS client_logic)
 
 # The backup file, and how a running cluster's metadata gets into one.

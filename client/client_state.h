@@ -20,6 +20,7 @@
 namespace ballast::client {
 
 class ClusterFollower;
+class CredentialsFollower;
 
 // What a Client consists of. Whatever speaks gRPC is given to it, by Connect or by a test.
 struct Client::State {
@@ -60,6 +61,7 @@ struct Client::State {
   std::atomic<uint64_t> inline_bytes{kInlineBytesDefault};
   // Null in tests. Shared for the same reason as `controller`.
   std::shared_ptr<ClusterFollower> follower;
+  std::shared_ptr<CredentialsFollower> credentials_follower;  // null if it has loaded none
 };
 
 }  // namespace ballast::client

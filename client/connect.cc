@@ -16,11 +16,13 @@
 #include "client/master/grpc_master_api.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "common/env/file_system.h"
 #include "common/rpc/controller_route.h"
 #include "common/rpc/direct_call.h"
 #include "common/rpc/health_check.h"
 #include "common/rpc/process_security.h"
 #include "common/rpc/retry_policy.h"
+#include "common/security/security_directory.h"
 #include "common/types/error.h"
 #include "common/types/shard_config.h"
 #include "protos/cluster_service.pb.h"
@@ -190,8 +192,11 @@ absl::StatusOr<std::unique_ptr<Client>> Client::Connect(ClientOptions options,
   const char* const variable = std::getenv("BALLAST_CREDENTIALS");
   const std::string credentials =
       options.credentials_directory.value_or(variable == nullptr ? "" : variable);
+  std::shared_ptr<CredentialsFollower> credentials_follower;
   if (!credentials.empty()) {
     RETURN_IF_ERROR(UseCredentialsDirectory(credentials));
+    credentials_follower = std::make_shared<CredentialsFollower>(
+        [credentials] { return security::ReadCredentials(PosixFileSystem(), credentials); });
   }
   const SteadyTime begin = RealClock().SteadyNow();
   ShardctlClientOptions controller_options;
@@ -219,6 +224,12 @@ absl::StatusOr<std::unique_ptr<Client>> Client::Connect(ClientOptions options,
       !options.credentials_directory.has_value() && !GetProcessSecurity().dials_tls) {
     const absl::Status local = UseLocalCredentials(options.cluster, known.facts.cluster_id());
     if (known.facts.security_mode() >= v1::SECURITY_MODE_ENFORCED) RETURN_IF_ERROR(local);
+    if (local.ok()) {
+      credentials_follower = std::make_shared<CredentialsFollower>(
+          [controllers = options.cluster, id = known.facts.cluster_id()] {
+            return FetchLocalCredentials(controllers, id);
+          });
+    }
   }
   if (options.connect_is_counted) {
     const absl::Duration took = RealClock().SteadyNow() - begin;
@@ -246,6 +257,7 @@ absl::StatusOr<std::unique_ptr<Client>> Client::Connect(ClientOptions options,
     }  // else it fell silent: masters can be found without it, and the usual limit will do
   }
   State& state = *client->state_;
+  state.credentials_follower = std::move(credentials_follower);
   state.follower =
       std::make_shared<ClusterFollower>(state.options.cluster, cluster_id, state.routing);
   return client;

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/credentials.h"
 
+#include <optional>
+#include <utility>
 #include "absl/strings/str_cat.h"
 #include "client/admin/local_channel.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
+#include "common/env/optional_thread.h"
 #include "common/rpc/dialing.h"
 #include "common/rpc/own_address.h"
 #include "common/rpc/process_security.h"
@@ -20,6 +23,7 @@ absl::Status UseCredentials(const security::Credentials& credentials) {
   if (security.credentials == credentials && security.dials_tls) return absl::OkStatus();
   security.credentials = credentials;
   security.dials_tls = true;
+  security.authority_ids.clear();
   SetProcessSecurity(std::move(security));
   return absl::OkStatus();
 }
@@ -55,6 +59,23 @@ absl::Status UseLocalCredentials(const std::vector<std::string>& controllers,
   ASSIGN_OR_RETURN(const security::Credentials credentials,
                    FetchLocalCredentials(controllers, cluster_id));
   return UseCredentials(credentials);
+}
+
+CredentialsFollower::CredentialsFollower(Source source) {
+  const auto follow = [this, source = std::move(source), first = GetProcessSecurity().credentials] {
+    std::optional<security::Credentials> used = first;
+    while (!stop_.WaitFor(absl::Seconds(1))) {
+      // A directory that is being rewritten is invalid for a moment.
+      const absl::StatusOr<security::Credentials> found = source();
+      if (found.ok() && used != *found && UseCredentials(*found).ok()) used = *found;
+    }
+  };
+  static_cast<void>(TryStartThread(thread_, follow));
+}
+
+CredentialsFollower::~CredentialsFollower() {
+  stop_.Cancel();
+  for (std::thread& thread : thread_) thread.join();
 }
 
 decltype(ClientOptions::dial) AdministratorDialer(std::vector<std::string> controllers,

@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "client/public/cancellation.h"
 #include "client/public/options.h"
 #include "common/security/certificates.h"
 
@@ -26,6 +30,20 @@ absl::Status UseLocalCredentials(const std::vector<std::string>& controllers,
 // The same, but it returns them and leaves the process as it is.
 absl::StatusOr<security::Credentials> FetchLocalCredentials(
     const std::vector<std::string>& controllers, const std::string& cluster_id);
+
+// Reads the process's credentials from their source every second, and uses them when they have changed, so
+// that a client outlasts renewals and rotations. Has one thread.
+class CredentialsFollower {
+ public:
+  using Source = std::function<absl::StatusOr<security::Credentials>()>;
+
+  explicit CredentialsFollower(Source source);
+  ~CredentialsFollower();
+
+ private:
+  Cancellation stop_;
+  std::vector<std::thread> thread_;  // empty if the process may have no more
+};
 
 // For a server, which otherwise calls with the role node: connects with the local credentials of an
 // administrator where it can get them, and else with those of the process.

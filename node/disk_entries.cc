@@ -56,7 +56,7 @@ std::vector<std::string> SecurityDirectories(const std::vector<std::string>& dis
 
 absl::Status DiscardMembership(FileSystem& fs, const std::vector<std::string>& disks) {
   for (const char* name : {"mirror", "shardctl", "master", "security/cert.pem", "security/key.pem",
-                           "security/state"}) {
+                           "security/next-key.pem", "security/state"}) {
     for (const std::string& disk : disks) {
       if (!HasEntry(disk, name)) continue;
       std::error_code error;

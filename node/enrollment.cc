@@ -110,6 +110,8 @@ absl::Status Enrollment::Finish(v1::EnrollRequest request, security::SecuritySto
     stored.credentials = credentials;
     stored.administrator = response.certificates().administrator();
     stored.sealing_key = response.sealing_key();
+    stored.named_sealing_keys.insert(response.other_sealing_keys().begin(),
+                                     response.other_sealing_keys().end());
     stored.cluster_id = cluster_id();
     stored.mode = response.trust().mode();
     stored.revoked.insert(response.trust().revoked().begin(), response.trust().revoked().end());

@@ -95,10 +95,16 @@ class Joiner {
     options_.controllers.assign(token.addresses().begin(), token.addresses().end());
     RETURN_IF_ERROR(ReadDisks());
     // After a restore, the same cluster can have another authority. Attempt compares the cluster ids.
-    if (stored_.has_certificate() && !HasLostMetadata() &&
-        security::FingerprintOf(stored_.credentials.authority).value_or("") !=
-            token.authority_sha256()) {
-      return OtherCluster(Disks().front());
+    if (stored_.has_certificate() && !HasLostMetadata() && !IsOwnAuthority(token)) {
+      ASSIGN_OR_RETURN(const bool removed, WasRemovedUnaware(token));
+      if (!removed) {
+        // After a rotation, the token of its first join may still be in its configuration.
+        return stored_.named_sealing_keys.empty() ? OtherCluster(Disks().front())
+                                                  : absl::OkStatus();
+      }
+      RETURN_IF_ERROR(
+          security_->Update([](security::StoredSecurity& next) { next.locked_out = true; }));
+      stored_ = security_->Get();
     }
     if (IsCurrentNode() && !HasExpired()) {
       // It may have been removed while it was down.
@@ -108,7 +114,8 @@ class Joiner {
     }
     if (!stored_.has_certificate()) {
       for (const std::string& disk : used_) {
-        if (HasMetadata(disk)) return OtherCluster(disk);
+        // A restore may have taken a node's certificates, and it gets new ones when it runs.
+        if (HasMetadata(disk)) return stored_.node_id != 0 ? absl::OkStatus() : OtherCluster(disk);
       }
     }
     const auto attempt = [&] { return Attempt(token); };
@@ -166,6 +173,26 @@ class Joiner {
   static absl::Status OtherCluster(const std::string& disk) {
     return absl::FailedPreconditionError(
         absl::StrCat(disk, " belongs to another cluster; a machine joins with empty directories"));
+  }
+
+  bool IsOwnAuthority(const v1::JoinToken& token) const {
+    return security::FingerprintOf(stored_.credentials.authority).value_or("") ==
+           token.authority_sha256();
+  }
+
+  // A node that has missed a rotation cannot connect, so only a token's authority can tell it of its removal.
+  absl::StatusOr<bool> WasRemovedUnaware(const v1::JoinToken& token) const {
+    const absl::StatusOr<Enrollment> enrollment = Enrollment::Begin(token);
+    if (!enrollment.ok()) return false;
+    if (enrollment->cluster_id() != stored_.cluster_id) return OtherCluster(Disks().front());
+    v1::EnrollRequest request;
+    request.set_name(NodeNameOf(options_));
+    request.set_address(stored_.address);
+    const absl::Status status = enrollment->Check(request, stored_.credentials.key);
+    if (stored_.locked_out || absl::StrContains(status.message(), shardctl::kNodeRemovedText))
+      return true;
+    if (stored_.named_sealing_keys.empty()) RETURN_IF_ERROR(status);  // says more than OtherCluster
+    return false;
   }
 
   // Beside used disks, an empty directory may be the mount point of a missing one.

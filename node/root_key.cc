@@ -15,6 +15,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
+#include "client/admin/sealing_keys.h"
 #include "common/base/status_macros.h"
 #include "common/env/file_system.h"
 #include "common/security/crypto.h"
@@ -82,11 +83,10 @@ class RootKeyAttempt {
       : client_(client), keys_(client), root_(root), node_field_("node " + node) {}
 
   absl::StatusOr<ProvisionedKey> Run(const std::vector<std::string>& disks) {
-    ASSIGN_OR_RETURN(const std::string sealing_key, keys_.SealingKey());
-    // Keyed, so that a backup does not help to guess the password.
-    fingerprint_ = absl::BytesToHexString(security::HmacSha256(
-        sealing_key, absl::StrCat("root key\n", root_.id, "\n", root_.secret)));
+    ASSIGN_OR_RETURN(const client::SealingKeys::Keys sealing, client::SealingKeys(client_).Fetch());
+    fingerprint_ = FingerprintWith(sealing.current);
     ASSIGN_OR_RETURN(record_, ReadStartRecord(client_, kRootKeyRecord));
+    RETURN_IF_ERROR(UpdateFingerprints(sealing.others));
     const absl::StatusOr<client::AccessKey> existing = keys_.Get(root_.id);
     if (!absl::IsNotFound(existing.status())) RETURN_IF_ERROR(existing.status());
     if (existing.ok() && !existing->user.empty()) {
@@ -110,6 +110,28 @@ class RootKeyAttempt {
   }
 
  private:
+  // Keyed, so that a backup does not help to guess the password.
+  std::string FingerprintWith(const std::string& sealing_key) const {
+    return absl::BytesToHexString(security::HmacSha256(
+        sealing_key, absl::StrCat("root key\n", root_.id, "\n", root_.secret)));
+  }
+
+  // A rotation of the sealing key must not look like a change of the variables.
+  absl::Status UpdateFingerprints(const std::vector<std::string>& previous_keys) {
+    bool changed = false;
+    for (const std::string& key : previous_keys) {
+      const std::string previous = FingerprintWith(key);
+      for (auto& [name, value] : record_.fields) {
+        if (value != previous) continue;
+        value = fingerprint_;
+        changed = true;
+      }
+    }
+    // A store that is full must still start.
+    absl::Status written = changed ? WriteStartRecord(client_, record_) : absl::OkStatus();
+    return IsConflict(written) ? written : absl::OkStatus();
+  }
+
   void NameRoot() {
     record_.fields[kRootId] = root_.id;
     record_.fields[kRootFingerprint] = record_.fields[node_field_] = fingerprint_;

@@ -43,6 +43,7 @@ ballast_protos(MESSAGES gateway_protos
     admin_identities.proto
     admin_openid.proto
     admin_replication.proto
+    admin_rotation.proto
     admin_standby.proto
     admin_views.proto
     admin_service.proto

@@ -12,7 +12,6 @@
 #include "client/admin/records.h"
 #include "common/base/status_macros.h"
 #include "common/base/uuid.h"
-#include "common/rpc/shardctl_client.h"
 #include "common/security/crypto.h"
 #include "common/types/error.h"
 #include "common/types/reserved_keys.h"
@@ -25,7 +24,6 @@ using Json = nlohmann::json;
 
 constexpr uint64_t kValueBytesMax = KiB(64);
 
-constexpr absl::Duration kSealingKeyWait = absl::Seconds(3);
 constexpr size_t kDrawnIdLength = 20;
 constexpr size_t kDrawnSecretLength = 40;
 constexpr absl::string_view kLetters = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567abcdefghijklmnopqrstuvwxyz";
@@ -34,7 +32,7 @@ constexpr size_t kCapitals = 32;  // of them, digits included
 constexpr size_t kKeyTextBytesMax = 256;
 // The metadata entry with the key's user after a colon, so that a listing finds a user's keys.
 constexpr char kKeyUserEntry[] = "user";
-constexpr char kKeySealedEntry[] = "sealed";  // present if the secret is
+constexpr char kKeySealedEntry[] = "sealed";  // present if the secret is; see SealedMark
 
 constexpr absl::string_view kKeyDirectory = "access_keys";
 
@@ -65,6 +63,11 @@ absl::Status NoSuchKey(absl::string_view id) {
 }
 
 std::string SealingContext(const std::string& id) { return absl::StrCat("access key ", id); }
+
+// Lets a listing find the secrets that a rotation has yet to encrypt again.
+std::string SealedMark(const SealingKeys::Keys& keys) {
+  return keys.others.empty() ? "1" : security::SealingKeyId(keys.current);
+}
 
 Json LimitFields(const AccessKey& key) {
   return {
@@ -171,7 +174,7 @@ absl::Status ValidateAdoptedKey(const AccessKey& key) {
 }
 
 AccessKeys::AccessKeys(Client& client, Clock& clock)
-    : client_(client), clock_(clock), found_(client, kKeyDirectory) {}
+    : client_(client), clock_(clock), found_(client, kKeyDirectory), sealing_keys_(client) {}
 
 absl::StatusOr<AccessKey> AccessKeys::Create(AccessKey wanted) {
   RETURN_IF_ERROR(ValidateAccessKey(wanted));
@@ -230,39 +233,27 @@ absl::StatusOr<AccessKey> AccessKeys::Get(const std::string& id) {
 }
 
 absl::Status AccessKeys::Write(const AccessKey& key, uint64_t generation) {
-  absl::StatusOr<std::string> sealing_key = SealingKey();
+  const absl::StatusOr<SealingKeys::Keys> fetched = sealing_keys_.Fetch();
   // Keys of an open cluster can be changed while its controllers are down.
-  if (!sealing_key.ok() && client_.cluster().security_mode() != v1::SECURITY_MODE_OPEN) {
-    return sealing_key.status();
+  if (!fetched.ok() &&
+      (client_.cluster().security_mode() != v1::SECURITY_MODE_OPEN || sealing_keys_.HasAny())) {
+    return fetched.status();
   }
-  const Json record = Encode(key, sealing_key.value_or(""));
+  const SealingKeys::Keys sealing = fetched.value_or(SealingKeys::Keys());
+  const Json record = Encode(key, sealing.current);
   if (record.dump(-1, ' ', false, Json::error_handler_t::replace).size() > kValueBytesMax) {
     return InvalidArgument("too many buckets for one access key");
   }
   MetadataPairs entries = {{kKeyUserEntry, ":" + key.user}};
-  if (!sealing_key.value_or("").empty()) entries.emplace_back(kKeySealedEntry, "1");
+  if (!sealing.current.empty()) entries.emplace_back(kKeySealedEntry, SealedMark(sealing));
   absl::Status status = KeyRecords(client_).Write(key.id, record, generation, entries);
   found_.Forget();
   return status;
 }
 
 absl::StatusOr<std::string> AccessKeys::SealingKey() {
-  {
-    absl::MutexLock lock(&mu_);
-    if (!sealing_key_.empty()) return sealing_key_;
-  }
-  const auto response = client_.controller().Call<v1::GetSealingKeyResponse>(
-      v1::GetSealingKeyRequest(), kSealingKeyWait);
-  if (absl::IsNotFound(response.status()) || absl::IsUnimplemented(response.status())) {
-    if (client_.cluster().security_mode() < v1::SECURITY_MODE_ENFORCED) return "";
-    return absl::UnavailableError("the controller has not obtained the sealing key yet");
-  }
-  RETURN_IF_ERROR(response.status());
-  if (response->key().size() != security::kSealingKeyBytes) {
-    return absl::DataLossError("the controller returned an invalid sealing key");
-  }
-  absl::MutexLock lock(&mu_);
-  return sealing_key_ = response->key();
+  ASSIGN_OR_RETURN(SealingKeys::Keys keys, sealing_keys_.Fetch());
+  return std::move(keys.current);
 }
 
 absl::StatusOr<std::vector<AccessKeys::Stored>> AccessKeys::ReadAll(const std::string* user) {
@@ -298,19 +289,22 @@ absl::StatusOr<std::vector<AccessKey>> AccessKeys::List() {
 }
 
 absl::Status AccessKeys::SealAll() {
-  ASSIGN_OR_RETURN(const std::string sealing_key, SealingKey());
-  if (sealing_key.empty()) return absl::OkStatus();
-  const auto may_be_plain = [](const v1::ObjectInfo& object) {
-    return std::ranges::none_of(object.metadata(),
-                                [](const auto& entry) { return entry.name() == kKeySealedEntry; });
+  ASSIGN_OR_RETURN(const SealingKeys::Keys sealing, sealing_keys_.Fetch());
+  if (sealing.current.empty()) return absl::OkStatus();
+  const auto may_be_stale = [mark = SealedMark(sealing)](const v1::ObjectInfo& object) {
+    return std::ranges::none_of(object.metadata(), [&](const auto& entry) {
+      return entry.name() == kKeySealedEntry && entry.value() == mark;
+    });
   };
-  ASSIGN_OR_RETURN(const auto records, KeyRecords(client_).ReadAll(may_be_plain));
-  for (const auto& [id, record] : records) {
-    if (!IsAdoptedName(id)) continue;
-    ASSIGN_OR_RETURN(const Stored stored, Open(id, record.text, record.generation));
-    const absl::Status status =
-        stored.sealed ? absl::OkStatus() : Write(stored.key, stored.generation);
-    if (ReasonOf(status) != v1::REASON_GENERATION_MISMATCH) RETURN_IF_ERROR(status);
+  ASSIGN_OR_RETURN(const auto records, KeyRecords(client_).ReadAll(may_be_stale));
+  for (const auto& record : records) {
+    const absl::Status status = RepeatOnConflict([&]() -> absl::Status {
+      ASSIGN_OR_RETURN(const Stored stored, Read(record.first));
+      if (stored.key.secret.empty() || stored.sealed_with == sealing.current)
+        return absl::OkStatus();
+      return Write(stored.key, stored.generation);
+    });
+    if (!absl::IsNotFound(status)) RETURN_IF_ERROR(status);
   }
   return absl::OkStatus();
 }
@@ -349,12 +343,12 @@ absl::StatusOr<AccessKeys::Stored> AccessKeys::Open(const std::string& id, const
   stored.generation = generation;
   std::optional<std::string> sealed_secret;
   ASSIGN_OR_RETURN(stored.key, Decode(id, text, sealed_secret));
-  stored.sealed = sealed_secret.has_value();
-  if (stored.sealed) {
-    ASSIGN_OR_RETURN(const std::string sealing_key, SealingKey());
+  if (sealed_secret.has_value()) {
     std::string bytes;
     absl::Base64Unescape(*sealed_secret, &bytes);
-    stored.key.secret = security::Unseal(sealing_key, SealingContext(id), bytes).value_or("");
+    ASSIGN_OR_RETURN(const auto opened, sealing_keys_.Open(SealingContext(id), bytes));
+    stored.key.secret = opened.has_value() ? opened->plain : "";
+    if (opened.has_value()) stored.sealed_with = opened->key;
   }
   return stored;
 }

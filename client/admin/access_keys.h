@@ -8,8 +8,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "absl/synchronization/mutex.h"
 #include "client/admin/record_cache.h"
+#include "client/admin/sealing_keys.h"
 #include "client/client_parts.h"
 #include "client/master/recent_values.h"
 #include "common/env/clock.h"
@@ -73,15 +73,15 @@ class AccessKeys {
   absl::StatusOr<AccessKey> Find(absl::string_view id);
   // Later calls of Find see the changes that were made before this one.
   void Forget() { found_.Forget(); }
-  // Encrypts the secrets that were stored in plain text, if the cluster has a sealing key.
+  // Encrypts the secrets that were stored in plain text or with a previous key, if the cluster has a sealing key.
   absl::Status SealAll();
   // Empty if the cluster has none.
   absl::StatusOr<std::string> SealingKey();
 
  private:
   struct Stored {
-    AccessKey key;  // the secret is empty if it cannot be decrypted
-    bool sealed = false;
+    AccessKey key;            // the secret is empty if it cannot be decrypted
+    std::string sealed_with;  // empty: it is in plain text, or cannot be decrypted
     uint64_t generation = 0;
   };
 
@@ -95,8 +95,7 @@ class AccessKeys {
   Client& client_;
   Clock& clock_;
   RecordCache found_;
-  absl::Mutex mu_;
-  std::string sealing_key_ ABSL_GUARDED_BY(mu_);  // never changes once it is known
+  SealingKeys sealing_keys_;
 };
 
 }  // namespace ballast::client

@@ -14,6 +14,7 @@
 #include "common/types/error.h"
 #include "common/types/shard_image_name.h"
 #include "protos/backup_service.pb.h"
+#include "protos/cluster_service.pb.h"
 #include "protos/shardctl_service.pb.h"
 
 namespace ballast::backup {
@@ -42,7 +43,10 @@ class SaveAttempt {
     saved.header.set_cluster_id(cluster.cluster_id());
     saved.header.set_shard_count(cluster.shard_count());
     saved.header.set_created_unix_ms(absl::ToUnixMillis(RealClock().WallNow()));
+    // A rotation may end in between.
+    RETURN_IF_ERROR(NameSealingKeys(saved.header));
     RETURN_IF_ERROR(BeginExports());
+    RETURN_IF_ERROR(NameSealingKeys(saved.header));
     const auto fill = [this](BackupWriter& writer) -> absl::Status {
       for (; !exports_.empty(); EndFirstExport()) {
         RETURN_IF_ERROR(CopyExport(exports_.begin()->second, writer));
@@ -88,6 +92,18 @@ class SaveAttempt {
       if (!leader.empty() && !absl::c_linear_search(addresses, leader)) addresses.push_back(leader);
     }
     return status;
+  }
+
+  absl::Status NameSealingKeys(format::Header& header) {
+    v1::GetRotationResponse keys;
+    const absl::Status status =
+        CallLeader(options_.controllers, v1::GetRotationRequest(), keys).status();
+    if (absl::IsFailedPrecondition(status)) return absl::OkStatus();  // an older release
+    RETURN_IF_ERROR(status);
+    for (const std::string& id : keys.sealing_key_ids()) {
+      if (!absl::c_linear_search(header.sealing_key_ids(), id)) header.add_sealing_key_ids(id);
+    }
+    return absl::OkStatus();
   }
 
   absl::StatusOr<v1::Configuration> QuerySettled() {

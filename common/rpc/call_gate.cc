@@ -65,12 +65,18 @@ Peer TlsPeerOf(const grpc_auth_context* context) {
           .certificate = pem.empty() ? std::nullopt : ReadCachedCertificate(pem)};
 }
 
+using AuthContext = std::unique_ptr<grpc_auth_context, decltype(&grpc_auth_context_release)>;
+
+// Null for a call within the process.
+AuthContext AuthContextOf(const grpc::ServerContextBase& context) {
+  grpc_call* const call = const_cast<grpc::ServerContextBase&>(context).c_call();
+  return {call == nullptr ? nullptr : grpc_call_auth_context(call), &grpc_auth_context_release};
+}
+
 // Empty for plain text and for a call within the process.
 std::optional<Peer> TlsPeerOf(const grpc::ServerContextBase& context) {
-  grpc_call* const call = const_cast<grpc::ServerContextBase&>(context).c_call();
-  if (call == nullptr) return std::nullopt;
-  const std::unique_ptr<grpc_auth_context, decltype(&grpc_auth_context_release)> auth(
-      grpc_call_auth_context(call), &grpc_auth_context_release);
+  const AuthContext auth = AuthContextOf(context);
+  if (auth == nullptr) return std::nullopt;
   if (PropertyOf(auth.get(), GRPC_TRANSPORT_SECURITY_TYPE_PROPERTY_NAME) !=
       GRPC_SSL_TRANSPORT_SECURITY_TYPE) {
     return std::nullopt;
@@ -301,6 +307,12 @@ Caller CallerOf(const grpc::ServerContextBase& context) {
   if (!peer.has_value()) return {.role = Role::kAdministrator, .principal_id = ""};
   if (!peer->certificate.has_value()) return {};
   return {.role = peer->certificate->holder.role, .principal_id = peer->certificate->holder.id};
+}
+
+std::string CertificateOfCaller(const grpc::ServerContextBase& context) {
+  const AuthContext auth = AuthContextOf(context);
+  return auth == nullptr ? ""
+                         : std::string(PropertyOf(auth.get(), GRPC_X509_PEM_CERT_PROPERTY_NAME));
 }
 
 }  // namespace ballast

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <set>
@@ -28,6 +29,9 @@ struct ProcessSecurity {
   // accepted plain-text caller may call everything, except what needs a principal or a local caller.
   bool accepts_anyone = true;
   std::set<std::string> revoked;  // principal ids
+  // Of the authorities in `credentials`, so that connections end with the trust in their authority.
+  // Empty: only the handshake checks it.
+  std::set<uint64_t> authority_ids = {};
 
   friend bool operator==(const ProcessSecurity&, const ProcessSecurity&) = default;
 };
@@ -43,6 +47,8 @@ struct Caller {
   std::string principal_id;  // empty without a certificate
 };
 Caller CallerOf(const grpc::ServerContextBase& context);
+// In PEM form; empty without one.
+std::string CertificateOfCaller(const grpc::ServerContextBase& context);
 
 // True if a server refused the call because the caller's certificate is revoked.
 bool IsRevokedError(const absl::Status& status);

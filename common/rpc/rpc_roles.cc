@@ -39,6 +39,8 @@ constexpr MethodRule kRules[] = {
     {"/ballast.v1.Cluster/RenewCertificate", kNodes},
     {"/ballast.v1.Cluster/GetTrust", kOperations},
     {"/ballast.v1.Cluster/GetSealingKey", kOperations},
+    {"/ballast.v1.Cluster/GetRotation", kOperations},
+    {"/ballast.v1.Cluster/AdvanceRotation", kAdministrators},
     {"/ballast.v1.Cluster/ListNodes", kOperations},
     {"/ballast.v1.Cluster/UpdateNode", kOperations},
     {"/ballast.v1.Cluster/SetNodeState", kOperations},
@@ -214,6 +216,11 @@ absl::Status Authenticate(const Peer& peer, const ProcessSecurity& security, abs
   }
   if (!peer.certificate.has_value()) return NeedsCredentials("this call requires a certificate");
   if (security.revoked.contains(peer.certificate->holder.id)) return NeedsCredentials(kRevokedText);
+  if (!security.authority_ids.empty() &&
+      !security.authority_ids.contains(peer.certificate->authority_id)) {
+    // The caller may have a new certificate for its next connection.
+    return absl::UnavailableError("the authority of the caller's certificate has been replaced");
+  }
   if (now > peer.certificate->expires && peer.certificate->holder.role != Role::kNode) {
     return NeedsCredentials("the caller's certificate expired");
   }

@@ -48,6 +48,7 @@ struct Peer {
 // OK if the peer may call some method that is not public.
 //   UNAUTHENTICATED   plain text is refused, or the certificate is absent, revoked, or expired and
 //                     not a node's
+//   UNAVAILABLE       the certificate's authority was replaced after the handshake
 absl::Status Authenticate(const Peer& peer, const ProcessSecurity& security, absl::Time now);
 
 // OK if the peer may call the method; `rule` is null for an unknown one. Errors of Authenticate, and:

@@ -2,6 +2,7 @@
 #include "common/rpc/trust_agent.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -16,6 +17,7 @@
 #include "common/rpc/server_call.h"
 #include "common/rpc/shardctl_client.h"
 #include "common/security/crypto.h"
+#include "common/security/rotation_steps.h"
 #include "common/security/wrong_clock.h"
 #include "common/types/error.h"
 #include "common/types/shard_config.h"
@@ -39,17 +41,23 @@ bool IsRefusal(const absl::Status& status) {
 
 absl::Status StoreCertificates(security::SecurityStore& store, const std::string& cluster_id,
                                const v1::Certificates& certificates) {
-  const security::Credentials credentials = {.authority = certificates.authority(),
-                                             .certificate = certificates.own(),
-                                             .key = store.Get().credentials.key};
-  RETURN_IF_ERROR(security::CheckCredentials(credentials));
+  absl::Status adopted;
   const auto change = [&](StoredSecurity& stored) {
-    stored.cluster_id = cluster_id;
-    stored.credentials = credentials;
-    stored.administrator = certificates.administrator();
+    adopted = security::AdoptCertificates(certificates, stored);
+    if (adopted.ok()) stored.cluster_id = cluster_id;
   };
   // A process without its first certificate on disk could not restart; a renewal is worth using anyway.
-  return store.Get().has_certificate() ? store.UpdateAnyway(change) : store.Update(change);
+  RETURN_IF_ERROR(store.Get().has_certificate() ? store.UpdateAnyway(change)
+                                                : store.Update(change));
+  return adopted;
+}
+
+std::set<uint64_t> AuthorityIdsOf(const security::Credentials& credentials) {
+  std::set<uint64_t> ids;
+  if (const auto authorities = security::ReadAuthorities(credentials.authority); authorities.ok()) {
+    for (const security::Authority& authority : *authorities) ids.insert(authority.id);
+  }
+  return ids;
 }
 
 }  // namespace
@@ -109,7 +117,12 @@ void TrustAgent::Apply() {
   security.accepts_anyone = !local_only_ && stored.mode < v1::SECURITY_MODE_ENFORCED;
   security.revoked = stored.revoked;
   if (stored.has_certificate()) security::AcceptExpiredNodesExcept(stored.revoked);
-  if (security != GetProcessSecurity()) SetProcessSecurity(std::move(security));
+  const ProcessSecurity before = GetProcessSecurity();
+  if (stored.has_certificate()) {
+    const bool known = security.credentials == before.credentials && !before.authority_ids.empty();
+    security.authority_ids = known ? before.authority_ids : AuthorityIdsOf(stored.credentials);
+  }
+  if (security != before) SetProcessSecurity(std::move(security));
 }
 
 void TrustAgent::Start(Cluster cluster) {
@@ -157,7 +170,9 @@ void TrustAgent::PollAndReport() {
 }
 
 absl::Status TrustAgent::Poll() {
-  const auto trust = controller_->Call<v1::GetTrustResponse>(v1::GetTrustRequest());
+  v1::GetTrustRequest request;
+  if (!rotation_.rotation_id().empty()) *request.mutable_rotation() = rotation_;
+  const auto trust = controller_->Call<v1::GetTrustResponse>(request);
   if (IsRefusal(trust.status())) return OnRefused(trust.status());
   RETURN_IF_ERROR(trust.status());
   const std::vector<std::string> controllers(trust->controllers().begin(),
@@ -190,8 +205,53 @@ absl::Status TrustAgent::Poll() {
   }
   Apply();
   version_ = trust->version();
-  if (secured) status.Update(RenewIfDue());
+  if (!secured) return status;
+  status.Update(FollowRotation(trust->rotation()));
+  status.Update(RenewIfDue());
   return status;
+}
+
+absl::Status TrustAgent::Adopt(absl::FunctionRef<absl::Status(StoredSecurity&)> step) {
+  absl::Status adopted;
+  RETURN_IF_ERROR(store_->Update([&](StoredSecurity& stored) { adopted = step(stored); }));
+  Apply();
+  return adopted;
+}
+
+absl::Status TrustAgent::FollowRotation(const v1::RotationOrder& order) {
+  if (order.phase() == v1::ROTATION_PHASE_UNSPECIFIED) {
+    rotation_.Clear();
+    // The key of a rotation that a restore has undone must not serve a later one.
+    if (store_->Get().next_key.empty()) return absl::OkStatus();
+    return store_->Update([](StoredSecurity& stored) { stored.next_key.clear(); });
+  }
+  if (order.rotation_id() == rotation_.rotation_id() && order.phase() == rotation_.phase()) {
+    return absl::OkStatus();
+  }
+  if (security::NeedsNewCertificate(order, store_->Get())) {
+    ASSIGN_OR_RETURN(const auto renewed, controller_->Call<v1::RenewCertificateResponse>(
+                                             v1::RenewCertificateRequest()));
+    RETURN_IF_ERROR(Adopt([&](StoredSecurity& stored) {
+      return security::AdoptCertificates(renewed.certificates(), stored);
+    }));
+  }
+  RETURN_IF_ERROR(
+      Adopt([&](StoredSecurity& stored) { return security::AdoptAuthorities(order, stored); }));
+  RETURN_IF_ERROR(
+      Adopt([&](StoredSecurity& stored) { return security::AdoptSealingKey(order, stored); }));
+
+  v1::RotationReport report;
+  report.set_rotation_id(order.rotation_id());
+  report.set_phase(order.phase());
+  report.set_keeps_sealing_key(cluster_.hosts_controller);
+  if (order.phase() == v1::ROTATION_PHASE_PREPARING) {
+    ASSIGN_OR_RETURN(*report.mutable_next_public_key(),
+                     security::PublicKeyOf(store_->Get().next_key));
+  }
+  rotation_ = std::move(report);
+  LogInfo("trust.rotation", {{"phase", v1::RotationPhase_Name(order.phase())}});
+  Wake();  // the next poll reports it
+  return absl::OkStatus();
 }
 
 absl::Status TrustAgent::OnRefused(const absl::Status& refusal) {
@@ -273,6 +333,8 @@ absl::Status TrustAgent::FetchSealingKey(const std::vector<std::string>& control
     if (response.ok() && response->key().size() == security::kSealingKeyBytes) {
       return store_->Update([&](StoredSecurity& stored) {
         if (stored.sealing_key.empty()) stored.sealing_key = response->key();
+        stored.named_sealing_keys.insert(response->other_keys().begin(),
+                                         response->other_keys().end());
       });
     }
   }

@@ -8,11 +8,13 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "common/base/steady_time.h"
 #include "common/env/executor.h"
 #include "common/env/file_system.h"
 #include "common/security/security_directory.h"
+#include "protos/cluster_service.pb.h"
 
 namespace ballast {
 
@@ -21,7 +23,7 @@ class ShardctlClient;
 
 // Keeps a server process's security in step with its cluster: it polls the controllers, stores what
 // they say and passes it to SetProcessSecurity. It obtains a certificate while the cluster is being
-// secured, and renews it. One per process.
+// secured, renews it, and follows rotations of the cluster's keys. One per process.
 //
 // The mode never falls and revocations are never forgotten, so old controller state (a restored
 // backup) cannot reopen a server. Thread-safe, except for Start and Stop.
@@ -75,6 +77,9 @@ class TrustAgent {
   absl::Status OnRefused(const absl::Status& refusal);
   absl::Status Enroll();
   absl::Status RenewIfDue();
+  absl::Status FollowRotation(const v1::RotationOrder& order);
+  // Stores what `step` changes, and enforces it.
+  absl::Status Adopt(absl::FunctionRef<absl::Status(security::StoredSecurity&)> step);
   absl::Status FetchSealingKey(const std::vector<std::string>& controllers);
 
   const std::unique_ptr<security::SecurityStore> store_;
@@ -87,7 +92,8 @@ class TrustAgent {
   std::unique_ptr<ChannelPool> channels_;
   uint64_t polls_ = 0;
   SteadyTime next_early_renewal_;
-  std::string reported_;  // the last error that was logged
+  v1::RotationReport rotation_;  // the last order that was carried out
+  std::string reported_;         // the last error that was logged
 
   absl::Mutex mu_;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;

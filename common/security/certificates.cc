@@ -9,15 +9,18 @@
 #include <openssl/x509.h>
 #include <openssl/x509v3.h>
 
+#include <cstring>
 #include <ctime>
 #include <memory>
 #include <utility>
 #include <vector>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "common/base/check.h"
 #include "common/base/status_macros.h"
+#include "common/security/crypto.h"
 #include "common/security/wrong_clock.h"
 #include "common/types/error.h"
 
@@ -57,6 +60,39 @@ absl::StatusOr<Key> ParseKey(const std::string& pem) {
 
 absl::StatusOr<Certificate> ParseCertificate(const std::string& pem) {
   return FromPem<Certificate>(pem, PEM_read_bio_X509, "a certificate");
+}
+
+absl::StatusOr<std::vector<Certificate>> ParseCertificates(const std::string& pem) {
+  std::vector<Certificate> all;
+  const Bio bio(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
+  while (X509* const next = PEM_read_bio_X509(bio.get(), nullptr, NoPassword, nullptr)) {
+    all.emplace_back(next);
+  }
+  if (all.empty()) return Malformed("a certificate in PEM form");
+  ERR_clear_error();  // the end of the text
+  return all;
+}
+
+std::string CommonNameOf(const Certificate& certificate) {
+  char name[128] = {};
+  X509_NAME_get_text_by_NID(X509_get_subject_name(certificate.get()), NID_commonName, name,
+                            sizeof name);
+  return name;
+}
+
+std::string DigestOf(const Certificate& certificate) {
+  unsigned char digest[EVP_MAX_MD_SIZE];
+  unsigned int bytes = 0;
+  CHECK(X509_digest(certificate.get(), EVP_sha256(), digest, &bytes) == 1);
+  return {reinterpret_cast<const char*>(digest), bytes};
+}
+
+uint64_t ShortKeyId(const ASN1_OCTET_STRING* identifier) {
+  uint64_t id = 0;
+  if (identifier != nullptr && ASN1_STRING_length(identifier) >= static_cast<int>(sizeof id)) {
+    std::memcpy(&id, ASN1_STRING_get0_data(identifier), sizeof id);
+  }
+  return id;
 }
 
 absl::StatusOr<Key> ParsePublicKey(const std::string& pem) {
@@ -130,6 +166,18 @@ std::optional<Holder> ParseCommonName(absl::string_view name) {
   return Holder{.role = *role, .id = std::string(parts.second)};
 }
 
+absl::StatusOr<std::vector<Authority>> ReadAuthorities(const std::string& authorities) {
+  ASSIGN_OR_RETURN(const std::vector<Certificate> parsed, ParseCertificates(authorities));
+  std::vector<Authority> all;
+  all.reserve(parsed.size());
+  for (const Certificate& one : parsed) {
+    all.push_back({.id = ShortKeyId(X509_get0_subject_key_id(one.get())),
+                   .name = CommonNameOf(one),
+                   .fingerprint = DigestOf(one)});
+  }
+  return all;
+}
+
 std::string GenerateKey() {
   const Key key(EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256"));
   CHECK(key != nullptr);
@@ -146,6 +194,28 @@ absl::StatusOr<std::string> PublicKeyOf(const std::string& key) {
 absl::StatusOr<std::string> NormalizePublicKey(const std::string& public_key) {
   ASSIGN_OR_RETURN(const Key parsed, ParsePublicKey(public_key));
   return PublicPem(parsed);
+}
+
+absl::StatusOr<std::string> PublicKeyOfCertificate(const std::string& certificate) {
+  ASSIGN_OR_RETURN(const Certificate parsed, ParseCertificate(certificate));
+  const Key key(X509_get_pubkey(parsed.get()));
+  if (key == nullptr) return Malformed("a certificate with a public key");
+  return PublicPem(key);
+}
+
+absl::StatusOr<std::string> AgreeOnKey(const std::string& key,
+                                       const std::string& other_public_key) {
+  ASSIGN_OR_RETURN(const Key own, ParseKey(key));
+  ASSIGN_OR_RETURN(const Key other, ParsePublicKey(other_public_key));
+  const Owned<EVP_PKEY_CTX, EVP_PKEY_CTX_free> context(EVP_PKEY_CTX_new(own.get(), nullptr));
+  unsigned char secret[32];
+  size_t bytes = sizeof secret;
+  if (context == nullptr || EVP_PKEY_derive_init(context.get()) != 1 ||
+      EVP_PKEY_derive_set_peer(context.get(), other.get()) != 1 ||
+      EVP_PKEY_derive(context.get(), secret, &bytes) != 1) {
+    return Malformed("a pair of P-256 keys");
+  }
+  return HmacSha256("ballast key agreement", {reinterpret_cast<const char*>(secret), bytes});
 }
 
 absl::StatusOr<std::string> MakeAuthority(const std::string& key, const std::string& cluster_id,
@@ -178,13 +248,12 @@ absl::StatusOr<std::string> IssueCertificate(const std::string& authority,
 
 absl::StatusOr<CertificateInfo> ReadCertificate(const std::string& certificate) {
   ASSIGN_OR_RETURN(const Certificate parsed, ParseCertificate(certificate));
-  char name[128] = {};
-  X509_NAME_get_text_by_NID(X509_get_subject_name(parsed.get()), NID_commonName, name, sizeof name);
-  const std::optional<Holder> holder = ParseCommonName(name);
+  const std::optional<Holder> holder = ParseCommonName(CommonNameOf(parsed));
   if (!holder.has_value()) return Malformed("a certificate of a Ballast cluster");
   return CertificateInfo{.holder = *holder,
                          .issued = TimeOf(X509_get0_notBefore(parsed.get())) + kBackdating,
-                         .expires = TimeOf(X509_get0_notAfter(parsed.get()))};
+                         .expires = TimeOf(X509_get0_notAfter(parsed.get())),
+                         .authority_id = ShortKeyId(X509_get0_authority_key_id(parsed.get()))};
 }
 
 absl::Status CheckCurrent(const std::string& certificate, absl::Time now) {
@@ -203,19 +272,19 @@ absl::StatusOr<std::string> FingerprintOf(const std::string& certificate) {
   if (certificate.find("-----BEGIN") != certificate.rfind("-----BEGIN")) {
     return Malformed("a single certificate");
   }
-  unsigned char digest[EVP_MAX_MD_SIZE];
-  unsigned int bytes = 0;
-  CHECK(X509_digest(parsed.get(), EVP_sha256(), digest, &bytes) == 1);
-  return std::string(reinterpret_cast<const char*>(digest), bytes);
+  return DigestOf(parsed);
 }
 
 absl::Status CheckCredentials(const Credentials& credentials) {
-  ASSIGN_OR_RETURN(const Certificate authority, ParseCertificate(credentials.authority));
+  ASSIGN_OR_RETURN(const std::vector<Certificate> authorities,
+                   ParseCertificates(credentials.authority));
   ASSIGN_OR_RETURN(const Certificate certificate, ParseCertificate(credentials.certificate));
   ASSIGN_OR_RETURN(const Key key, ParseKey(credentials.key));
-  if (X509_verify(certificate.get(), X509_get0_pubkey(authority.get())) != 1) {
-    return Malformed("a certificate of this authority");
-  }
+  const auto is_issuer = [&](const Certificate& authority) {
+    return X509_verify(certificate.get(), X509_get0_pubkey(authority.get())) == 1;
+  };
+  if (absl::c_none_of(authorities, is_issuer)) return Malformed("a certificate of this authority");
+  ERR_clear_error();
   if (X509_check_private_key(certificate.get(), key.get()) != 1) {
     return Malformed("the key of this certificate");
   }

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
@@ -31,21 +33,34 @@ struct CertificateInfo {
   Holder holder;
   absl::Time issued;
   absl::Time expires;
+  uint64_t authority_id = 0;  // see Authority::id; 0: it names none. Ignored by IssueCertificate.
 };
 
 // What one side of a connection needs.
 struct Credentials {
-  std::string authority;
+  std::string authority;  // two certificates while the authority is being replaced
   std::string certificate;
   std::string key;
 
   friend bool operator==(const Credentials&, const Credentials&) = default;
 };
 
+struct Authority {
+  // The first bytes of its key identifier. TLS accepts no certificate that names another issuer than its own.
+  uint64_t id = 0;
+  std::string name;         // the same for all authorities of one cluster
+  std::string fingerprint;  // as FingerprintOf
+};
+// At least one, in the order of the text.
+absl::StatusOr<std::vector<Authority>> ReadAuthorities(const std::string& authorities);
+
 std::string GenerateKey();
 absl::StatusOr<std::string> PublicKeyOf(const std::string& key);
 // The canonical form of a public key from elsewhere.
 absl::StatusOr<std::string> NormalizePublicKey(const std::string& public_key);
+absl::StatusOr<std::string> PublicKeyOfCertificate(const std::string& certificate);
+// 32 bytes that only the holders of the two private keys can compute (ECDH).
+absl::StatusOr<std::string> AgreeOnKey(const std::string& key, const std::string& other_public_key);
 
 // A self-signed certificate that is valid from 1970 until 50 years from now.
 absl::StatusOr<std::string> MakeAuthority(const std::string& key, const std::string& cluster_id,
@@ -62,7 +77,7 @@ absl::Status CheckCurrent(const std::string& certificate, absl::Time now);
 // SHA-256 of the DER form. A text with more than one certificate is refused, because TLS would trust
 // all of them.
 absl::StatusOr<std::string> FingerprintOf(const std::string& certificate);
-// OK if the authority signed the certificate and the key belongs to it, whatever the time.
+// OK if one of the authorities signed the certificate and the key belongs to it, whatever the time.
 absl::Status CheckCredentials(const Credentials& credentials);
 
 }  // namespace ballast::security

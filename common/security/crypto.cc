@@ -8,6 +8,7 @@
 
 #include <memory>
 
+#include "absl/strings/escaping.h"
 #include "common/base/check.h"
 #include "common/security/aes_gcm.h"
 
@@ -60,6 +61,11 @@ std::string StretchSecret(absl::string_view secret) {
   CHECK(PKCS5_PBKDF2_HMAC(secret.data(), Length(secret), In(kStretchSalt), Length(kStretchSalt),
                           kStretchRounds, EVP_sha256(), Length(key), Out(key)) == 1);
   return key;
+}
+
+std::string SealingKeyId(absl::string_view key) {
+  constexpr char kPurpose[] = "fingerprint";  // with its terminating zero
+  return absl::BytesToHexString(HmacSha256(key, {kPurpose, sizeof kPurpose}).substr(0, 8));
 }
 
 std::string Seal(absl::string_view key, absl::string_view context, absl::string_view plain) {

@@ -21,6 +21,9 @@ bool SecretsEqual(absl::string_view a, absl::string_view b);
 // 32 bytes from a secret that a person chose; deliberately slow (PBKDF2).
 std::string StretchSecret(absl::string_view secret);
 
+// 16 hexadecimal digits that name a sealing key in public; also its fingerprint as the master key of SSE-S3.
+std::string SealingKeyId(absl::string_view key);
+
 // AES-256-GCM: a random nonce, the ciphertext and the tag. `context` is authenticated, so a sealed
 // text cannot be moved to another place. Requires: a key of kSealingKeyBytes.
 std::string Seal(absl::string_view key, absl::string_view context, absl::string_view plain);

@@ -7,6 +7,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
@@ -25,8 +26,11 @@ namespace {
 constexpr char kAuthorityFile[] = "ca.pem";
 constexpr char kCertificateFile[] = "cert.pem";
 constexpr char kKeyFile[] = "key.pem";
+constexpr char kNextKeyFile[] = "next-key.pem";
 constexpr char kAdministratorFile[] = "administrator.pem";
 constexpr char kSealingKeyFile[] = "sealing.key";
+constexpr char kNamedKeyPrefix[] = "sealing-";
+constexpr char kNamedKeySuffix[] = ".key";
 constexpr char kStateFile[] = "state";
 constexpr char kSealingKeyTitle[] = "ballast sealing key, format 1\n";
 constexpr char kStateTitle[] = "ballast security state, format 1\n";
@@ -114,19 +118,40 @@ bool DecodeState(absl::string_view text, StoredCopy& copy) {
 
 // Empty if there is no such file.
 absl::StatusOr<std::string> ReadOptional(FileSystem& fs, const std::string& directory,
-                                         const char* name) {
+                                         const std::string& name) {
   auto text = ReadFile(fs, JoinPath(directory, name), kSecurityFileBytesMax);
   if (absl::IsNotFound(text.status())) return "";
   return text;
 }
 
-absl::Status ReadSealingKey(FileSystem& fs, const std::string& directory, std::string& key) {
+struct SealingKeyFiles {
+  std::string directory;
+  std::string present;
+  std::set<std::string> named;
+
+  // Copies are related if one was made from the other by rotations.
+  bool IsRelatedTo(const SealingKeyFiles& other) const {
+    return present.empty() || present == other.present || named.contains(other.present) ||
+           other.named.contains(present);
+  }
+};
+
+// Fills in the files that are intact. The error is that of sealing.key.
+absl::Status ReadSealingKeys(FileSystem& fs, const std::string& directory, SealingKeyFiles& keys) {
+  keys.directory = directory;
+  for (const std::string& name : fs.List(directory).value_or(std::vector<std::string>())) {
+    std::string key;
+    if (absl::StartsWith(name, kNamedKeyPrefix) && absl::EndsWith(name, kNamedKeySuffix) &&
+        DecodeSealingKey(ReadOptional(fs, directory, name).value_or(""), key)) {
+      keys.named.insert(key);
+    }
+  }
   ASSIGN_OR_RETURN(const std::string text, ReadOptional(fs, directory, kSealingKeyFile));
-  if (text.empty() || DecodeSealingKey(text, key)) return absl::OkStatus();
+  if (text.empty() || DecodeSealingKey(text, keys.present)) return absl::OkStatus();
   return absl::DataLossError(absl::StrCat(JoinPath(directory, kSealingKeyFile), " is damaged"));
 }
 
-// All but the sealing key.
+// All but the sealing keys.
 absl::StatusOr<StoredCopy> ReadCopy(FileSystem& fs, const std::string& directory) {
   const auto damaged = [&](const char* name) {
     return absl::DataLossError(absl::StrCat(JoinPath(directory, name), " is damaged"));
@@ -140,30 +165,47 @@ absl::StatusOr<StoredCopy> ReadCopy(FileSystem& fs, const std::string& directory
   ASSIGN_OR_RETURN(credentials.certificate, ReadOptional(fs, directory, kCertificateFile));
   ASSIGN_OR_RETURN(copy.value.administrator, ReadOptional(fs, directory, kAdministratorFile));
   if (!credentials.key.empty() && !PublicKeyOf(credentials.key).ok()) return damaged(kKeyFile);
+  std::string& next_key = copy.value.next_key;
+  ASSIGN_OR_RETURN(next_key, ReadOptional(fs, directory, kNextKeyFile));
+  if (!next_key.empty() && !PublicKeyOf(next_key).ok()) return damaged(kNextKeyFile);
   if (copy.value.has_certificate()) {
-    if (!CheckCredentials(credentials).ok()) return damaged(kCertificateFile);
+    if (!CheckCredentials(credentials).ok()) {
+      credentials.key = next_key;  // the change of keys was interrupted
+      if (!CheckCredentials(credentials).ok()) return damaged(kCertificateFile);
+    }
     if (state.empty()) copy.value.mode = kModeEnforced;
   }
+  if (next_key == credentials.key) next_key.clear();
   return copy;
 }
 
-// Each file is replaced atomically. The certificate is last: whoever finds it finds the rest.
+// Each file is replaced atomically. Whoever finds a certificate finds the rest, with its key in one of
+// the two files for keys. A sealing key has its own file before sealing.key is replaced.
 absl::Status WriteCopy(FileSystem& fs, const std::string& directory, const StoredSecurity& value,
                        uint64_t sequence) {
-  const std::pair<const char*, std::string> files[] = {
-      {kSealingKeyFile, EncodeSealingKey(value.sealing_key)},
-      {kKeyFile, value.credentials.key},
-      {kAuthorityFile, value.credentials.authority},
-      {kAdministratorFile, value.administrator},
-      {kStateFile, EncodeState(value, sequence)},
-      {kCertificateFile, value.credentials.certificate}};
+  const std::string next_key = ReadOptional(fs, directory, kNextKeyFile).value_or("");
+  const bool changes_key = next_key == value.credentials.key;
+  std::vector<std::pair<std::string, std::string>> files;
+  for (const std::string& key : value.named_sealing_keys) {
+    files.emplace_back(SealingKeyFileName(SealingKeyId(key)), EncodeSealingKey(key));
+  }
+  files.insert(files.end(), {{kSealingKeyFile, EncodeSealingKey(value.sealing_key)},
+                             {kKeyFile, changes_key ? "" : value.credentials.key},
+                             {kNextKeyFile, value.next_key},
+                             {kAuthorityFile, value.credentials.authority},
+                             {kAdministratorFile, value.administrator},
+                             {kStateFile, EncodeState(value, sequence)},
+                             {kCertificateFile, value.credentials.certificate},
+                             {kKeyFile, changes_key ? value.credentials.key : ""}});
   for (const auto& [name, text] : files) {
     if (text.empty() || ReadOptional(fs, directory, name).value_or("") == text) continue;
     RETURN_IF_ERROR(fs.CreateDir(directory));
     RETURN_IF_ERROR(fs.SyncDir(ParentPath(directory)));
     RETURN_IF_ERROR(WriteFileAtomically(fs, JoinPath(directory, name), text));
   }
-  return absl::OkStatus();
+  if (next_key.empty() || !value.next_key.empty()) return absl::OkStatus();
+  RETURN_IF_ERROR(fs.Remove(JoinPath(directory, kNextKeyFile)));
+  return fs.SyncDir(directory);
 }
 
 // Remembers the first non-empty value, and fails for a different one.
@@ -189,6 +231,16 @@ class Agreement {
 
 }  // namespace
 
+std::vector<std::string> StoredSecurity::OtherSealingKeys() const {
+  std::vector<std::string> others(named_sealing_keys.begin(), named_sealing_keys.end());
+  std::erase(others, sealing_key);
+  return others;
+}
+
+std::string SealingKeyFileName(const std::string& key_id) {
+  return absl::StrCat(kNamedKeyPrefix, key_id, kNamedKeySuffix);
+}
+
 absl::StatusOr<Credentials> ReadCredentials(FileSystem& fs, const std::string& directory) {
   Credentials credentials;
   for (const auto& [name, text] : {std::pair{kAuthorityFile + 0, &credentials.authority},
@@ -206,7 +258,6 @@ absl::StatusOr<Credentials> ReadCredentials(FileSystem& fs, const std::string& d
 absl::StatusOr<std::unique_ptr<SecurityStore>> SecurityStore::Open(
     FileSystem& fs, std::vector<std::string> directories) {
   Agreement cluster(" belongs to a different store than ");
-  Agreement sealing_key(" has a different sealing.key than ");
   absl::Status copy_damage;
   absl::Status key_damage;
   const auto rank = [](const StoredCopy& copy) {
@@ -214,18 +265,31 @@ absl::StatusOr<std::unique_ptr<SecurityStore>> SecurityStore::Open(
                       !copy.value.credentials.key.empty());
   };
   StoredCopy newest;
+  std::vector<SealingKeyFiles> all_keys;
+  SealingKeyFiles newest_keys;
   for (const std::string& directory : directories) {
     absl::StatusOr<StoredCopy> copy = ReadCopy(fs, directory);
     copy_damage.Update(copy.status());
     if (copy.ok()) RETURN_IF_ERROR(cluster.Add(directory, copy->value.cluster_id));
-    if (copy.ok() && rank(*copy) > rank(newest)) newest = *std::move(copy);
-    std::string key;
-    key_damage.Update(ReadSealingKey(fs, directory, key));
-    RETURN_IF_ERROR(sealing_key.Add(directory, key));
+    const bool newer = copy.ok() && rank(*copy) > rank(newest);
+    if (newer) newest = *std::move(copy);
+    SealingKeyFiles& keys = all_keys.emplace_back();
+    key_damage.Update(ReadSealingKeys(fs, directory, keys));
+    if (!keys.present.empty() && (newer || newest_keys.present.empty())) newest_keys = keys;
   }
   if (newest.value == StoredSecurity()) RETURN_IF_ERROR(copy_damage);
-  if (sealing_key.value().empty()) RETURN_IF_ERROR(key_damage);
-  newest.value.sealing_key = sealing_key.value();
+  if (newest_keys.present.empty()) RETURN_IF_ERROR(key_damage);
+  newest.value.sealing_key = newest_keys.present;
+  for (const SealingKeyFiles& keys : all_keys) {
+    if (!keys.IsRelatedTo(newest_keys)) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          keys.directory, " has a different sealing.key than ", newest_keys.directory));
+    }
+    newest.value.named_sealing_keys.insert(keys.named.begin(), keys.named.end());
+    if (!keys.present.empty() && keys.present != newest_keys.present) {
+      newest.value.named_sealing_keys.insert(keys.present);
+    }
+  }
 
   auto store = std::unique_ptr<SecurityStore>(new SecurityStore(fs, std::move(directories)));
   absl::MutexLock write_lock(&store->write_mu_);
@@ -247,14 +311,19 @@ absl::Status SecurityStore::UpdateAnyway(const Change& change) { return Write(ch
 absl::Status SecurityStore::CheckDirectoryIsFree(const std::string& directory) const {
   // Damaged files are replaced, as at a start.
   const StoredSecurity found = ReadCopy(fs_, directory).value_or(StoredCopy()).value;
-  std::string sealing_key;
-  ReadSealingKey(fs_, directory, sealing_key).IgnoreError();
+  SealingKeyFiles keys;
+  ReadSealingKeys(fs_, directory, keys).IgnoreError();
   const StoredSecurity own = Get();
-  const auto differs = [](const std::string& theirs, const std::string& ours) {
-    return !theirs.empty() && theirs != ours;
+  const auto holder = [](const StoredSecurity& stored) {
+    return ReadCertificate(stored.credentials.certificate).value_or(CertificateInfo()).holder.id;
   };
-  if (differs(found.credentials.key, own.credentials.key) ||
-      differs(sealing_key, own.sealing_key)) {
+  // A disk that was away during a rotation has this machine's previous keys.
+  const bool same_holder = found.credentials.key.empty() ||
+                           found.credentials.key == own.credentials.key ||
+                           (found.has_certificate() && holder(found) == holder(own));
+  const bool known_key = keys.present.empty() || keys.present == own.sealing_key ||
+                         own.named_sealing_keys.contains(keys.present);
+  if (!same_holder || !known_key) {
     return absl::FailedPreconditionError(
         absl::StrCat(directory, " holds the keys of another store or machine"));
   }
@@ -279,6 +348,11 @@ absl::Status SecurityStore::Write(const Change& change, bool anyway) {
   const StoredSecurity before = Get();
   StoredSecurity after = before;
   change(after);
+  after.named_sealing_keys.insert(before.named_sealing_keys.begin(),
+                                  before.named_sealing_keys.end());
+  if (!before.sealing_key.empty() && after.sealing_key != before.sealing_key) {
+    after.named_sealing_keys.insert(before.sealing_key);
+  }
   if (after == before && copies_current_) return absl::OkStatus();
   if (after != before) ++sequence_;
   absl::Status failure;

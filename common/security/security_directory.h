@@ -25,7 +25,11 @@ inline constexpr char kSecurityDirectoryName[] = "security";
 struct StoredSecurity {
   Credentials credentials;    // the key is stored before a certificate is requested for it
   std::string administrator;  // a second certificate for the same key
+  std::string next_key;       // replaces credentials.key during a rotation
   std::string sealing_key;
+  // Every sealing key that has a file of its own: those that were replaced, and possibly the present and
+  // the next one. SecurityStore adds a key when it is replaced, and never removes one.
+  std::set<std::string> named_sealing_keys;
 
   std::string cluster_id;
   uint32_t mode = 0;  // a v1::SecurityMode
@@ -43,8 +47,13 @@ struct StoredSecurity {
   std::set<uint32_t> evict;  // nodes that a recovery has yet to lock out
 
   bool has_certificate() const { return !credentials.certificate.empty(); }
+  // The named keys without the present one.
+  std::vector<std::string> OtherSealingKeys() const;
   friend bool operator==(const StoredSecurity&, const StoredSecurity&) = default;
 };
+
+// Within a security directory.
+std::string SealingKeyFileName(const std::string& key_id);
 
 // For a client: NOT_FOUND or INVALID_ARGUMENT, naming the file, unless the directory has a key with
 // its certificate.
@@ -55,7 +64,7 @@ absl::StatusOr<Credentials> ReadCredentials(FileSystem& fs, const std::string& d
 class SecurityStore {
  public:
   // Takes the newest intact copy. Changes nothing.
-  //   FAILED_PRECONDITION   the copies belong to different clusters or have different sealing keys
+  //   FAILED_PRECONDITION   the copies belong to different clusters or have unrelated sealing keys
   //   DATA_LOSS             there are copies, and all are damaged
   static absl::StatusOr<std::unique_ptr<SecurityStore>> Open(FileSystem& fs,
                                                              std::vector<std::string> directories);

@@ -33,19 +33,29 @@ auto FromPem(const std::string& pem, Object* (*parse)(BIO*, Object**, pem_passwo
                                                     release);
 }
 
+bool TrustAuthorities(SSL_CTX* context, const std::string& pem) {
+  const MemoryBio text(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())), BIO_free);
+  bool added = false;
+  while (X509* const authority = PEM_read_bio_X509(text.get(), nullptr, nullptr, nullptr)) {
+    added |= X509_STORE_add_cert(SSL_CTX_get_cert_store(context), authority) == 1;
+    X509_free(authority);
+  }
+  ERR_clear_error();  // the end of the text
+  return added;
+}
+
 // For both sides. Null if the credentials are malformed.
 TlsContext MakeTlsContext(const Credentials& credentials) {
-  const auto authority = FromPem(credentials.authority, PEM_read_bio_X509, X509_free);
   const auto certificate = FromPem(credentials.certificate, PEM_read_bio_X509, X509_free);
   const auto key = FromPem(credentials.key, PEM_read_bio_PrivateKey, EVP_PKEY_free);
   TlsContext context(SSL_CTX_new(TLS_method()), SSL_CTX_free);
   SSL_CTX* const raw = context.get();
-  if (!authority || !certificate || !key || raw == nullptr ||
+  if (!certificate || !key || raw == nullptr ||
       SSL_CTX_set_min_proto_version(raw, TLS1_3_VERSION) != 1 ||
       SSL_CTX_set_ciphersuites(raw, "TLS_AES_128_GCM_SHA256") != 1 ||
       SSL_CTX_use_certificate(raw, certificate.get()) != 1 ||
       SSL_CTX_use_PrivateKey(raw, key.get()) != 1 ||
-      X509_STORE_add_cert(SSL_CTX_get_cert_store(raw), authority.get()) != 1) {
+      !TrustAuthorities(raw, credentials.authority)) {
     return nullptr;
   }
   SSL_CTX_set_verify(raw, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);

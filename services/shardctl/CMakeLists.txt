@@ -1,7 +1,7 @@
 # Libraries and binary of shardctl.
 ballast_library(shardctl_core
   SOURCES core/assignment.cc core/cluster_rules.cc core/command.cc core/config_machine.cc core/config_table.cc core/pool_rings.cc
-          core/log_schema.cc core/pool_table.cc core/protections.cc core/settings.cc
+          core/log_schema.cc core/pool_table.cc core/protections.cc core/rotation_rules.cc core/settings.cc
   DEPS common_types common_routing common_raft_interface)
 
 # What drives the core, without gRPC.
@@ -11,7 +11,7 @@ ballast_library(shardctl_control
 
 if(BALLAST_GRPC)
   ballast_library(shardctl_service
-    SOURCES cluster_service.cc port_probe.cc pool_service.cc shardctl_service.cc
+    SOURCES authority_keys.cc cluster_service.cc port_probe.cc pool_service.cc shardctl_service.cc
     DEPS shardctl_control common_rpc)
   ballast_library(shardctl_server
     SOURCES options.cc server.cc

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "common/base/status_macros.h"
@@ -11,17 +12,15 @@
 #include "common/rpc/process_security.h"
 #include "common/security/crypto.h"
 #include "common/security/join_token.h"
-#include "common/security/wrong_clock.h"
+#include "services/shardctl/authority_keys.h"
 
 namespace ballast::shardctl {
 namespace {
 
-constexpr char kAuthorityKeyContext[] = "authority key";
 constexpr size_t kNonceBytesMin = 16;
 constexpr size_t kNonceBytesMax = 64;
 
 uint64_t WallMs() { return static_cast<uint64_t>(absl::ToUnixMillis(RealClock().WallNow())); }
-absl::Time FromMs(uint64_t ms) { return absl::FromUnixMillis(static_cast<int64_t>(ms)); }
 
 }  // namespace
 
@@ -60,44 +59,27 @@ absl::Status ClusterService::CreateAuthority(ClusterRecord& record, uint64_t now
       stored.sealing_key = security::RandomBytes(security::kSealingKeyBytes);
     }
   }));
-  const std::string key = security::GenerateKey();
-  ASSIGN_OR_RETURN(*record.mutable_authority(),
-                   security::MakeAuthority(key, calls_.cluster_id(), FromMs(now_ms)));
-  record.set_sealed_authority_key(security::Seal(Stored().sealing_key, kAuthorityKeyContext, key));
-  return absl::OkStatus();
+  return AddFirstAuthority(record, Stored(), calls_.cluster_id(), now_ms);
 }
 
-absl::StatusOr<v1::Certificates> ClusterService::Certify(const ClusterRecord& record,
-                                                         ClusterRecord::Principal& principal,
-                                                         uint64_t valid_ms, uint64_t now_ms) const {
-  const std::string sealing_key = Stored().sealing_key;
-  if (sealing_key.empty()) {
-    return NotReadyError("the leading controller has no sealing key", absl::Milliseconds(200));
+void ClusterService::NoteReport(const std::string& principal_id, const std::string& certificate,
+                                v1::RotationReport report) {
+  const ClusterRecord& record = machine_.cluster();
+  if (report.rotation_id() != record.rotation().id() || report.phase() != PhaseOf(record)) return;
+  // The first report of a phase stands.
+  const auto known = reports_.find(principal_id);
+  if (known != reports_.end() && known->second.rotation_id() == report.rotation_id() &&
+      known->second.phase() == report.phase()) {
+    return;
   }
-  const auto key =
-      security::Unseal(sealing_key, kAuthorityKeyContext, record.sealed_authority_key());
-  if (!key.ok()) {
-    return absl::FailedPreconditionError(
-        "the leading controller's security/sealing.key is not this cluster's");
+  const auto public_key = security::PublicKeyOfCertificate(certificate);
+  if (!public_key.ok() || !IsRegisteredServer(record, principal_id, *public_key)) return;
+  if (report.phase() == v1::ROTATION_PHASE_PREPARING) {
+    const auto next = security::NormalizePublicKey(report.next_public_key());
+    if (!next.ok()) return;
+    report.set_next_public_key(*next);
   }
-  const uint64_t expires_ms =
-      static_cast<uint64_t>(absl::ToUnixMillis(security::LifetimeStart(FromMs(now_ms)))) +
-      (valid_ms == 0 ? record.certificate_lifetime_ms() : valid_ms);
-  principal.set_expires_unix_ms(std::max(principal.expires_unix_ms(), expires_ms));
-  const auto issue = [&](Role role) {
-    return security::IssueCertificate(record.authority(), *key, principal.public_key(),
-                                      {.holder = {.role = role, .id = principal.id()},
-                                       .issued = FromMs(now_ms),
-                                       .expires = FromMs(expires_ms)});
-  };
-  v1::Certificates certificates;
-  certificates.set_authority(record.authority());
-  ASSIGN_OR_RETURN(*certificates.mutable_own(),
-                   issue(ParseRole(principal.role()).value_or(Role::kNone)));
-  if (principal.with_administrator()) {
-    ASSIGN_OR_RETURN(*certificates.mutable_administrator(), issue(Role::kAdministrator));
-  }
-  return certificates;
+  reports_[principal_id] = std::move(report);
 }
 
 v1::GetTrustResponse ClusterService::Trust(const ClusterRecord& record) const {
@@ -159,11 +141,14 @@ grpc::ServerUnaryReactor* ClusterService::Enroll(grpc::CallbackServerContext* co
       return request->probe_ports() == 0 ? absl::OkStatus()
                                          : probes_.Poll(request->address(), request->probe_ports());
     }
-    ASSIGN_OR_RETURN(*response->mutable_certificates(),
-                     Certify(record, *FindPrincipal(record, node->principal_id()), 0, now_ms));
+    ASSIGN_OR_RETURN(
+        *response->mutable_certificates(),
+        Certify(record, *FindPrincipal(record, node->principal_id()), Stored(), 0, now_ms));
     *response->mutable_node() = ToWire(*node);
     *response->mutable_trust() = Trust(record);
-    response->set_sealing_key(Stored().sealing_key);
+    const security::StoredSecurity stored = Stored();
+    response->set_sealing_key(stored.sealing_key);
+    for (const std::string& key : stored.OtherSealingKeys()) response->add_other_sealing_keys(key);
     response->set_shard_count(machine_.shard_count());
     return absl::OkStatus();
   });
@@ -196,7 +181,7 @@ grpc::ServerUnaryReactor* ClusterService::IssueCertificate(
     ASSIGN_OR_RETURN(ClusterRecord::Principal* const principal,
                      AddPrincipal(record, normalized, MakeUuid()));
     ASSIGN_OR_RETURN(*response->mutable_certificates(),
-                     Certify(record, *principal, request->valid_ms(), now_ms));
+                     Certify(record, *principal, Stored(), request->valid_ms(), now_ms));
     *response->mutable_principal() = ToWire(*principal);
     return absl::OkStatus();
   });
@@ -212,7 +197,8 @@ grpc::ServerUnaryReactor* ClusterService::RenewCertificate(
         principal->role() != RoleName(Role::kNode)) {
       return absl::FailedPreconditionError("only the current certificate of a node can be renewed");
     }
-    ASSIGN_OR_RETURN(*response->mutable_certificates(), Certify(record, *principal, 0, now_ms));
+    ASSIGN_OR_RETURN(*response->mutable_certificates(),
+                     Certify(record, *principal, Stored(), 0, now_ms));
     return absl::OkStatus();
   });
 }
@@ -226,10 +212,50 @@ grpc::ServerUnaryReactor* ClusterService::RevokePrincipal(
 }
 
 grpc::ServerUnaryReactor* ClusterService::GetTrust(grpc::CallbackServerContext* context,
-                                                   const v1::GetTrustRequest* /*request*/,
+                                                   const v1::GetTrustRequest* request,
                                                    v1::GetTrustResponse* response) {
+  return calls_.Read(context, [this, context, request, response] {
+    const ClusterRecord& record = machine_.cluster();
+    *response = Trust(record);
+    if (!IsRotating(record)) return absl::OkStatus();
+    const Caller caller = CallerOf(*context);
+    if (caller.role != Role::kNode) return absl::OkStatus();
+    NoteReport(caller.principal_id, CertificateOfCaller(*context), request->rotation());
+    *response->mutable_rotation() = OrderFor(record, caller.principal_id);
+    return absl::OkStatus();
+  });
+}
+
+grpc::ServerUnaryReactor* ClusterService::GetRotation(grpc::CallbackServerContext* context,
+                                                      const v1::GetRotationRequest* /*request*/,
+                                                      v1::GetRotationResponse* response) {
   return calls_.Read(context, [this, response] {
-    *response = Trust(machine_.cluster());
+    const ClusterRecord& record = machine_.cluster();
+    response->set_phase(PhaseOf(record));
+    for (auto& waiting : FindWaiting(record, reports_, /*force=*/false, WallMs())) {
+      *response->add_waiting() = std::move(waiting);
+    }
+    for (const std::string& id : SealingKeysInUse(record, Stored()))
+      response->add_sealing_key_ids(id);
+    response->set_previous_sealing_key_id(record.rotation().previous_sealing_key_id());
+    response->set_finished_unix_ms(record.rotation().finished_unix_ms());
+    return absl::OkStatus();
+  });
+}
+
+grpc::ServerUnaryReactor* ClusterService::AdvanceRotation(
+    grpc::CallbackServerContext* context, const v1::AdvanceRotationRequest* request,
+    v1::AdvanceRotationResponse* /*response*/) {
+  return Amend(context, [this, request](ClusterRecord& record, uint64_t now_ms) {
+    if (request->from_phase() != PhaseOf(record) ||
+        !FindWaiting(record, reports_, request->force(), now_ms).empty()) {
+      return absl::OkStatus();
+    }
+    if (!IsRotating(record)) return BeginRotation(record, MakeUuid());
+    if (PhaseOf(record) == v1::ROTATION_PHASE_PREPARING) {
+      RETURN_IF_ERROR(AddNextKeys(record, reports_, Stored(), calls_.cluster_id(), now_ms));
+    }
+    EndPhase(record, now_ms);
     return absl::OkStatus();
   });
 }
@@ -249,7 +275,9 @@ grpc::ServerUnaryReactor* ClusterService::GetSealingKey(grpc::CallbackServerCont
                                                         const v1::GetSealingKeyRequest* /*request*/,
                                                         v1::GetSealingKeyResponse* response) {
   absl::Status status = CheckClusterId(*context, calls_.cluster_id());
-  response->set_key(Stored().sealing_key);
+  const security::StoredSecurity stored = Stored();
+  response->set_key(stored.sealing_key);
+  for (const std::string& key : stored.OtherSealingKeys()) response->add_other_keys(key);
   if (response->key().empty()) {
     status.Update(absl::NotFoundError("this controller has no sealing key"));
   }

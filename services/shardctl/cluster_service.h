@@ -10,6 +10,7 @@
 #include "protos/membership_service.pb.h"
 #include "services/shardctl/core/cluster_rules.h"
 #include "services/shardctl/core/config_machine.h"
+#include "services/shardctl/core/rotation_rules.h"
 #include "services/shardctl/log_calls.h"
 #include "services/shardctl/port_probe.h"
 
@@ -54,6 +55,12 @@ class ClusterService final : public v1::Cluster::CallbackService {
   grpc::ServerUnaryReactor* GetSealingKey(grpc::CallbackServerContext* context,
                                           const v1::GetSealingKeyRequest* request,
                                           v1::GetSealingKeyResponse* response) override;
+  grpc::ServerUnaryReactor* GetRotation(grpc::CallbackServerContext* context,
+                                        const v1::GetRotationRequest* request,
+                                        v1::GetRotationResponse* response) override;
+  grpc::ServerUnaryReactor* AdvanceRotation(grpc::CallbackServerContext* context,
+                                            const v1::AdvanceRotationRequest* request,
+                                            v1::AdvanceRotationResponse* response) override;
   grpc::ServerUnaryReactor* GetLocalCredentials(grpc::CallbackServerContext* context,
                                                 const v1::GetLocalCredentialsRequest* request,
                                                 v1::GetLocalCredentialsResponse* response) override;
@@ -74,10 +81,9 @@ class ClusterService final : public v1::Cluster::CallbackService {
 
   security::StoredSecurity Stored() const;
   absl::Status CreateAuthority(ClusterRecord& record, uint64_t now_ms);
-  // Extends the principal's expiry. `valid_ms` 0: the cluster's certificate lifetime.
-  absl::StatusOr<v1::Certificates> Certify(const ClusterRecord& record,
-                                           ClusterRecord::Principal& principal, uint64_t valid_ms,
-                                           uint64_t now_ms) const;
+  // Ignores a report that is not from the holder of the principal's registered key.
+  void NoteReport(const std::string& principal_id, const std::string& certificate,
+                  v1::RotationReport report);
   v1::GetTrustResponse Trust(const ClusterRecord& record) const;
   uint32_t FirstUnusedNodeId() const;
 
@@ -86,6 +92,7 @@ class ClusterService final : public v1::Cluster::CallbackService {
   security::SecurityStore* const security_;
   const std::function<v1::GetMembersResponse()> members_;
   JoinProbes probes_;
+  RotationReports reports_;  // used on the executor
 };
 
 }  // namespace ballast::shardctl

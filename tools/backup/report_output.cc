@@ -3,7 +3,9 @@
 
 #include <nlohmann/json.hpp>
 
+#include <vector>
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
 #include "tools/backup/disk_survey.h"
@@ -24,7 +26,15 @@ Json HeaderJson(const format::Header& header) {
   json["cluster_id"] = header.cluster_id();
   json["shard_count"] = header.shard_count();
   json["created_unix_ms"] = header.created_unix_ms();
+  json["sealing_key_ids"] =
+      std::vector<std::string>(header.sealing_key_ids().begin(), header.sealing_key_ids().end());
   return json;
+}
+
+std::string SealingKeyText(const format::Header& header) {
+  if (header.sealing_key_ids().empty()) return "";
+  return absl::StrCat("its secrets need the sealing key ",
+                      PrintableKey(absl::StrJoin(header.sealing_key_ids(), " and ")), "\n");
 }
 
 std::string Dump(const Json& json) {
@@ -68,7 +78,8 @@ std::string MissingText(const std::set<std::string>& keys, absl::string_view adv
 
 std::string SavedText(const SavedBackup& saved, const std::string& path) {
   return absl::StrCat("saved the metadata of store ", saved.header.cluster_id(), " to ",
-                      PrintableKey(path), " (", FormatBytes(saved.size_bytes), ")\n");
+                      PrintableKey(path), " (", FormatBytes(saved.size_bytes), ")\n",
+                      SealingKeyText(saved.header));
 }
 
 std::string SavedJson(const SavedBackup& saved, const std::string& path) {
@@ -85,7 +96,7 @@ std::string RestoreText(const RestoreReport& report, const RestoreOptions& optio
       absl::StrCat(options.dry_run ? "verified" : "restored", " the backup of store ",
                    report.header.cluster_id(),
                    absl::FormatTime(" from %Y-%m-%d %H:%M:%S UTC: ", created, absl::UTCTimeZone()),
-                   Counted(report.objects, "object"), "\n");
+                   Counted(report.objects, "object"), "\n", SealingKeyText(report.header));
   if (!options.dry_run) {
     for (const format::Group& group : report.groups) {
       absl::StrAppend(&text, "  ",
@@ -100,6 +111,12 @@ std::string RestoreText(const RestoreReport& report, const RestoreOptions& optio
     text +=
         "the store was not secured at the backup, so its certificates were moved there too; after "
         "the start, 'ballast invite' secures it again, or 'ballast secure' on a network address\n";
+  }
+  if (report.old_keys) {
+    text +=
+        "the store is back at the authority and the sealing key of the backup; when all its "
+        "machines "
+        "have joined again, run 'ballast secure --rotate'\n";
   }
   for (const std::string& server : report.absent_servers) {
     absl::StrAppend(&text, "the disk that was ", PrintableKey(server),
@@ -121,6 +138,7 @@ std::string RestoreJson(const RestoreReport& report) {
   json["moved_aside"] = report.moved_aside;
   json["absent_servers"] = report.absent_servers;
   json["newer_chunk_count"] = report.newer_chunks;
+  json["missing_sealing_keys"] = report.missing_sealing_keys;
   json["missing_objects"] = report.missing_objects;
   return Dump(json);
 }

@@ -18,6 +18,7 @@
 #include "tools/backup/converted_chunks.h"
 #include "tools/backup/disk_survey.h"
 #include "tools/backup/install.h"
+#include "tools/backup/restore_keys.h"
 #include "tools/backup/shard_rebase.h"
 #include "tools/backup/verify.h"
 
@@ -132,25 +133,31 @@ absl::StatusOr<std::string> ChooseHome(const std::vector<Disk>& disks,
 absl::Status CheckNodeIsKnown(const BackupContents& contents,
                               const security::StoredSecurity& node) {
   const auto certificate = security::ReadCertificate(node.credentials.certificate);
+  const auto same =
+      contents.nodes.find(node.node_id);  // an earlier restore may have changed its principal
   if (contents.nodes.empty() || !certificate.ok() ||
-      contents.principals.contains(certificate->holder.id)) {
+      contents.principals.contains(certificate->holder.id) ||
+      (same != contents.nodes.end() && same->second == node.name)) {
     return absl::OkStatus();
   }
+  const auto name = [](std::string* text, const auto& entry) { text->append(entry.second); };
   return absl::FailedPreconditionError(
       absl::StrCat("this machine joined after the backup was taken. Restore it on ",
-                   absl::StrJoin(contents.nodes, " or "),
+                   absl::StrJoin(contents.nodes, " or ", name),
                    ", or to an empty directory with a copy of security/sealing.key; this machine "
                    "can then join with its data"));
 }
 
-// Has InstallMetadata move aside all that is in the security directory but the sealing key. The
+// Has InstallMetadata move aside the certificates and private keys, and with `with_state` what the node knows of its cluster. The
 // authority goes last, so that a repeated restore finds the rest. Returns whether there was any.
-bool ReplaceCredentials(FileSystem& fs, std::vector<Disk>& disks) {
+bool ReplaceCredentials(FileSystem& fs, std::vector<Disk>& disks, bool with_state) {
   bool found = false;
   for (Disk& disk : disks) {
     if (!fs.Exists(JoinPath(disk.path, "security/ca.pem")).value_or(false)) continue;
     found = true;
-    for (const char* name : {"cert.pem", "administrator.pem", "key.pem", "state", "ca.pem"}) {
+    for (const char* name :
+         {"cert.pem", "administrator.pem", "key.pem", "next-key.pem", "state", "ca.pem"}) {
+      if (!with_state && name == absl::string_view("state")) continue;
       const std::string entry = JoinPath(security::kSecurityDirectoryName, name);
       if (fs.Exists(JoinPath(disk.path, entry)).value_or(false)) disk.replaced.push_back(entry);
     }
@@ -186,6 +193,10 @@ absl::Status CopyImages(BackupReader& reader, GroupId group, const std::vector<G
     if (owners[shard] == group) owned[master::ShardImageName(ShardId(shard))] = ShardId(shard);
   }
   return reader.ReadImages([&](const std::string& name, absl::string_view image) -> absl::Status {
+    if (group.value() == 0) {
+      ASSIGN_OR_RETURN(const std::string settled, WithoutRotation(image));
+      return sink(name, settled);
+    }
     const auto shard = owned.find(name);
     if (shard == owned.end()) return sink(name, image);
     ASSIGN_OR_RETURN(const std::string rebased, rebase(shard->second, image));
@@ -244,9 +255,11 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
         security::SecurityStore::Open(fs, {JoinPath(disk, security::kSecurityDirectoryName)});
     report.has_other_machines |= compare && found.ok() && (*found)->Get().controllers.size() > 1;
   }
+  report.missing_sealing_keys = MissingSealingKeys(fs, options.disks, contents.header);
   if (options.dry_run) return report;
 
   RETURN_IF_ERROR(CheckRestorable(contents, survey.disks, options));
+  RETURN_IF_ERROR(CheckSealingKeys(fs, options.disks, contents.header));
   ASSIGN_OR_RETURN(report.home, ChooseHome(survey.disks, options));
   const auto drop = [&](const std::string& key) {
     return options.drop_missing && report.missing_objects.contains(key);
@@ -257,10 +270,17 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
   };
   const auto credentials =
       security::SecurityStore::Open(fs, {JoinPath(report.home, security::kSecurityDirectoryName)});
-  report.unsecured = !options.separate && !contents.secured && ReplaceCredentials(fs, survey.disks);
+  report.unsecured = !options.separate && !contents.secured &&
+                     ReplaceCredentials(fs, survey.disks, /*with_state=*/true);
   const security::StoredSecurity node =
       credentials.ok() && !report.unsecured ? (*credentials)->Get() : security::StoredSecurity();
   if (!options.separate) RETURN_IF_ERROR(CheckNodeIsKnown(contents, node));
+  // The node then enrolls with the restored authority. A repeated restore finds a node without a certificate.
+  const bool outdated =
+      node.has_certificate() ? HasOtherCredentials(contents, node) : node.node_id != 0;
+  report.old_keys =
+      !options.separate && outdated && ReplaceCredentials(fs, survey.disks, /*with_state=*/false);
+  report.old_keys |= contents.rotating;
   const auto build = [&](const std::string& staging) -> absl::Status {
     RETURN_IF_ERROR(BuildGroups(fs, staging, reader, contents.owners, rebase, node));
     if (options.separate) return absl::OkStatus();
@@ -269,6 +289,7 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
                                      WithoutAbsentServers(contents.registry, survey.disks));
   };
   ASSIGN_OR_RETURN(report.moved_aside, InstallMetadata(fs, survey.disks, report.home, build));
+  RETURN_IF_ERROR(UseSealingKeyOf(fs, options.disks, contents.header));
   return report;
 }
 

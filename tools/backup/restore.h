@@ -35,6 +35,9 @@ struct RestoreReport {
   bool has_other_machines = false;  // according to the disks, whatever the backup says
   bool unsecured =
       false;  // the backup is older than the disks' credentials, which were moved aside
+  bool old_keys =
+      false;  // the backup is from before the end of a rotation, or otherwise has other credentials
+  std::vector<std::string> missing_sealing_keys;  // ids that the backup names and no disk has
 };
 
 // Recreates the metadata of a stopped store from a backup (docs/operations/backup.md). Everything is verified

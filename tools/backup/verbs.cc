@@ -46,6 +46,7 @@ absl::Status RunBackup(client::Command& command) {
             saved.header.set_cluster_id(piece.cluster_id());
             saved.header.set_shard_count(piece.shard_count());
             saved.header.set_created_unix_ms(piece.created_unix_ms());
+            *saved.header.mutable_sealing_key_ids() = piece.sealing_key_ids();
             return absl::OkStatus();
           }
           if (ComputeCrc32c(piece.data()).value != piece.crc32c() ||
@@ -141,6 +142,9 @@ absl::Status RunRestore(client::Command& command, RestoreOptions options) {
     client::Note(
         "no disk has security/sealing.key. If the store had one, put your copy there before the "
         "first start: access keys and SSE-S3 objects need it");
+  } else if (!options.disks.empty() && !options.separate && !report.missing_sealing_keys.empty()) {
+    client::Note(absl::StrCat("no disk has the sealing key ", report.missing_sealing_keys.front(),
+                              ", which a restore needs"));
   }
   return absl::OkStatus();
 }

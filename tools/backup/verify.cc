@@ -6,6 +6,7 @@
 #include "protos/cluster_service.pb.h"
 #include "services/master/metadata/master_machine.h"
 #include "services/shardctl/core/config_machine.h"
+#include "services/shardctl/core/rotation_rules.h"
 
 namespace ballast::backup {
 namespace {
@@ -24,10 +25,13 @@ absl::Status VerifyController(BackupReader& reader, BackupContents& contents) {
   contents.owners = configuration->owners;
   contents.registry = machine.RegistryProto();
   contents.secured = machine.cluster().mode() != v1::SECURITY_MODE_OPEN;
-  for (const auto& principal : machine.cluster().principals())
-    contents.principals.insert(principal.id());
+  contents.authority = machine.cluster().authority();
+  contents.rotating = shardctl::IsRotating(machine.cluster());
+  for (const auto& principal : machine.cluster().principals()) {
+    contents.principals[principal.id()] = principal.public_key();
+  }
   for (const auto& node : machine.cluster().nodes()) {
-    if (node.state() == v1::NODE_STATE_ACTIVE) contents.nodes.push_back(node.name());
+    if (node.state() == v1::NODE_STATE_ACTIVE) contents.nodes[node.node_id()] = node.name();
   }
   return absl::OkStatus();
 }

@@ -2,7 +2,7 @@
 #pragma once
 
 #include <cstdint>
-#include <set>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -20,8 +20,10 @@ struct BackupContents {
   std::vector<GroupId> owners;        // index = shard
   v1::Registry registry;
   bool secured = false;
-  std::set<std::string> principals;  // their ids
-  std::vector<std::string> nodes;    // the names of the active ones
+  std::string authority;
+  std::map<std::string, std::string> principals;  // their public keys, by id
+  std::map<uint32_t, std::string> nodes;          // the names of the active ones, by id
+  bool rotating = false;                          // it was taken during a rotation of the keys
 };
 
 // Reads the whole file, loads each image as its server would, and checks that every shard is served

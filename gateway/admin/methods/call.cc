@@ -5,6 +5,7 @@
 #include "common/base/check.h"
 #include "common/base/steady_time.h"
 #include "common/env/clock.h"
+#include "gateway/admin/methods/rotation.h"
 #include "gateway/admin/methods/snapshots.h"
 
 namespace ballast::admin {
@@ -59,6 +60,7 @@ absl::Status RunMethod(Call& call, const Message& request, Emit emit) {
       add(*handlers);
     AddSnapshotMethods(*handlers);
     AddUndoMethods(*handlers);
+    AddRotationMethods(*handlers);
     CHECK_EQ(static_cast<int>(handlers->by_request_.size()), Method::Service().method_count());
     return handlers;
   }();

@@ -20,6 +20,8 @@
 #include "common/types/error.h"
 #include "common/types/role.h"
 #include "gateway/admin/methods/call.h"
+#include "gateway/s3/model/destinations.h"
+#include "gateway/s3/model/webhooks.h"
 #include "gateway/s3/oidc/provider_store.h"
 #include "protos/cluster_service.pb.h"
 #include "protos/shardctl_service.pb.h"
@@ -53,7 +55,7 @@ class Conversion {
     controllers_.assign(trust.controllers().begin(), trust.controllers().end());
     if (trust.mode() == v1::SECURITY_MODE_ENFORCED) {
       RETURN_IF_ERROR(SetMode(trust.mode()));
-      return SealSecrets();
+      return SealSecrets(call_);
     }
     RETURN_IF_ERROR(FindServers());
     RETURN_IF_ERROR(SetMode(v1::SECURITY_MODE_ENROLLING));
@@ -63,15 +65,10 @@ class Conversion {
     RETURN_IF_ERROR(Advance(v1::SECURITY_MODE_ENCRYPTING));
     if (options_.stop() == api::SecureRequest::STOP_PREPARED) return absl::OkStatus();
     RETURN_IF_ERROR(Advance(v1::SECURITY_MODE_ENFORCED));
-    return SealSecrets();
+    return SealSecrets(call_);
   }
 
  private:
-  absl::Status SealSecrets() {
-    RETURN_IF_ERROR(client::AccessKeys(call_.client).SealAll());
-    return s3::oidc::ProviderStore(call_.client).SealAll();
-  }
-
   absl::Status FindServers() {
     ShardctlClient& controller = call_.client.controller();
     ASSIGN_OR_RETURN(const v1::QueryResponse current, controller.Query(v1::QueryRequest()));
@@ -214,6 +211,13 @@ absl::StatusOr<api::RevokeCredentialsResponse> RevokeCredentials(
 
 absl::Status SecureCluster(Call& call, const api::SecureRequest& request) {
   return Conversion(call, request).Run();
+}
+
+absl::Status SealSecrets(Call& call) {
+  RETURN_IF_ERROR(client::AccessKeys(call.client).SealAll());
+  RETURN_IF_ERROR(s3::oidc::ProviderStore(call.client).SealAll());
+  RETURN_IF_ERROR(s3::Webhooks(call.client).SealAll());
+  return s3::Destinations(call.client).SealAll();
 }
 
 void AddSecurityMethods(Handlers& handlers) {

@@ -26,6 +26,7 @@
 #include "common/types/buckets.h"
 #include "common/types/reserved_keys.h"
 #include "gateway/admin/message_json.h"
+#include "gateway/admin/methods/rotation.h"
 #include "gateway/admin/methods/snapshots.h"
 #include "gateway/admin/replication_report.h"
 #include "gateway/admin/standby/progress.h"
@@ -100,6 +101,7 @@ absl::StatusOr<api::GetStatusResponse> GetStatus(Call& call, const api::GetStatu
       client::GetRedundancy(call.client, status, groups, &call.cancel);
   api::GetStatusResponse response = StatusResponse(status, groups, &redundancy);
   if (!response.has_outage()) AddBucketStatus(call, response);
+  if (status.controller.ok()) AddRotationStatus(call, response);
   return response;
 }
 
@@ -134,6 +136,7 @@ absl::Status Backup(Call& call, const api::BackupRequest&, Stream<api::BackupRes
   last.set_cluster_id(saved.header.cluster_id());
   last.set_shard_count(saved.header.shard_count());
   last.set_created_unix_ms(saved.header.created_unix_ms());
+  *last.mutable_sealing_key_ids() = saved.header.sealing_key_ids();
   return stream(last);
 }
 

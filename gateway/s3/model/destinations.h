@@ -45,6 +45,7 @@ class Destinations {
   absl::StatusOr<Destination> Describe(const std::string& name) { return Read(name, false); }
   absl::StatusOr<Destination> Open(const std::string& name) { return Read(name, true); }
   absl::Status Remove(const std::string& name) { return records_.Remove(name); }
+  absl::Status SealAll() { return records_.SealAll(); }
 
  private:
   absl::StatusOr<Destination> Read(const std::string& name, bool with_secret);

@@ -2,12 +2,12 @@
 #include "gateway/s3/model/key_ring_store.h"
 
 #include "absl/strings/str_cat.h"
+#include "client/admin/sealing_keys.h"
 #include "common/base/byte_units.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/env/file_system.h"
-#include "common/rpc/shardctl_client.h"
 #include "common/types/error.h"
 #include "gateway/s3/model/object_facts.h"
 
@@ -18,7 +18,6 @@ using crypto::MasterKey;
 using crypto::WrappedRing;
 
 constexpr absl::Duration kRingLifetime = absl::Seconds(1);
-constexpr absl::Duration kSealingKeyTimeout = absl::Seconds(3);
 constexpr uint64_t kKeyFileBytesMax = KiB(64);
 // The ring is metadata of an empty object, so every backup holds it. As content it could be in a chunk,
 // which a later rotation would free.
@@ -169,9 +168,9 @@ absl::StatusOr<crypto::KeyRing> KeyRingStore::Open(const WrappedRing& ring) {
     if (key.Fingerprint() == wanted) return ring.Open(key);
   }
   if (ring.master_source == MasterKey::Source::kSealingKey) {
-    ASSIGN_OR_RETURN(const std::optional<crypto::Key> sealing_key, SealingKey());
-    if (sealing_key.has_value() && sealing_key->Fingerprint() == wanted) {
-      return ring.Open(*sealing_key);
+    ASSIGN_OR_RETURN(const std::vector<crypto::Key> sealing_keys, SealingKeys());
+    for (const crypto::Key& key : sealing_keys) {
+      if (key.Fingerprint() == wanted) return ring.Open(key);
     }
     return absl::FailedPreconditionError(
         absl::StrCat("the key ring needs the sealing key with fingerprint ", wanted,
@@ -189,24 +188,21 @@ absl::StatusOr<MasterKey> KeyRingStore::MasterKeyForWrapping(bool sealing_key) {
     ASSIGN_OR_RETURN(const std::vector<crypto::Key> keys, FileKeys());
     return MasterKey{MasterKey::Source::kKeyFile, keys.front()};
   }
-  ASSIGN_OR_RETURN(const std::optional<crypto::Key> key, SealingKey());
-  if (key.has_value()) return MasterKey{MasterKey::Source::kSealingKey, *key};
+  ASSIGN_OR_RETURN(const std::vector<crypto::Key> keys, SealingKeys());
+  if (!keys.empty()) return MasterKey{MasterKey::Source::kSealingKey, keys.front()};
   return absl::UnimplementedError(
       "SSE-S3 needs a master key, and this open cluster has no sealing key: run 'ballast secure', "
       "or use --encryption-key-file");
 }
 
-absl::StatusOr<std::optional<crypto::Key>> KeyRingStore::SealingKey() {
-  const auto response = client_.controller().Call<v1::GetSealingKeyResponse>(
-      v1::GetSealingKeyRequest(), kSealingKeyTimeout);
-  if (absl::IsNotFound(response.status()) || absl::IsUnimplemented(response.status())) {
-    if (client_.cluster().security_mode() < v1::SECURITY_MODE_ENFORCED) return std::nullopt;
-    return absl::UnavailableError("the controller has not obtained the sealing key yet");
+absl::StatusOr<std::vector<crypto::Key>> KeyRingStore::SealingKeys() {
+  ASSIGN_OR_RETURN(client::SealingKeys::Keys fetched, client::SealingKeys(client_).Fetch());
+  fetched.others.insert(fetched.others.begin(), fetched.current);
+  std::vector<crypto::Key> keys;
+  for (const std::string& bytes : fetched.others) {
+    if (const auto key = crypto::Key::FromBytes(bytes)) keys.push_back(*key);
   }
-  RETURN_IF_ERROR(response.status());
-  const std::optional<crypto::Key> key = crypto::Key::FromBytes(response->key());
-  if (!key.has_value()) return absl::DataLossError("the controller sent an invalid sealing key");
-  return key;
+  return keys;
 }
 
 }  // namespace ballast::s3

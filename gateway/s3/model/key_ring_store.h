@@ -72,7 +72,8 @@ class KeyRingStore {
   absl::StatusOr<Snapshot> Refresh();
   absl::StatusOr<crypto::KeyRing> Open(const crypto::WrappedRing& ring);
   absl::StatusOr<crypto::MasterKey> MasterKeyForWrapping(bool sealing_key);
-  absl::StatusOr<std::optional<crypto::Key>> SealingKey();
+  // The current one first; empty if the cluster has none.
+  absl::StatusOr<std::vector<crypto::Key>> SealingKeys();
 
   client::Client& client_;
   const std::string key_file_;

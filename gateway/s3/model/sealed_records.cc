@@ -7,6 +7,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "client/admin/records.h"
 #include "client/object/object_lister.h"
 #include "client/public/sink.h"
 #include "client/public/source.h"
@@ -43,7 +44,8 @@ absl::Status SealedRecords::Store(const std::string& name, const SealedRecord& r
     return InvalidArgument(
         absl::StrCat("a store has at most ", kind_.count_max, " ", kind_.noun, "s"));
   }
-  ASSIGN_OR_RETURN(const std::string sealing_key, keys_.SealingKey());
+  ASSIGN_OR_RETURN(const client::SealingKeys::Keys sealing, keys_.Fetch());
+  const std::string& sealing_key = sealing.current;
   const std::string key = ObjectKey(name);
   nlohmann::json stored(record.fields);
   if (sealing_key.empty()) {
@@ -82,6 +84,23 @@ absl::Status SealedRecords::Remove(const std::string& name) {
   return Explain(name, client_.Delete(ObjectKey(name), {}).status());
 }
 
+absl::Status SealedRecords::SealAll() {
+  ASSIGN_OR_RETURN(const client::SealingKeys::Keys sealing, keys_.Fetch());
+  if (sealing.current.empty()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, Names());
+  for (const std::string& name : names) {
+    const absl::Status status = client::RepeatOnConflict([&]() -> absl::Status {
+      ASSIGN_OR_RETURN(const SealedRecord record, Read(name, /*with_secrets=*/true));
+      if (record.sealed_with == sealing.current) return absl::OkStatus();
+      const absl::Status stored = Store(name, record, record.generation);
+      return absl::IsAborted(stored) ? MakeError(v1::REASON_GENERATION_MISMATCH, stored.message())
+                                     : stored;
+    });
+    if (!absl::IsNotFound(status) && !absl::IsDataLoss(status)) RETURN_IF_ERROR(status);
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<SealedRecord> SealedRecords::Read(const std::string& name, bool with_secrets) {
   std::string text;
   const auto sink = client::MakeStringSink(&text, kSealedRecordBytesMax);
@@ -108,11 +127,13 @@ absl::StatusOr<SealedRecord> SealedRecords::Read(const std::string& name, bool w
   record.fields.erase("secrets");
   if (!with_secrets) return record;
   if (sealed) {
-    ASSIGN_OR_RETURN(const std::string sealing_key, keys_.SealingKey());
-    if (sealing_key.empty()) return unusable("needs a sealing key that this store does not have");
-    absl::StatusOr<std::string> plain = security::Unseal(sealing_key, ObjectKey(name), secrets);
-    if (!plain.ok()) return unusable("was encrypted with another sealing key");
-    secrets = *std::move(plain);
+    ASSIGN_OR_RETURN(auto opened, keys_.Open(ObjectKey(name), secrets));
+    if (!opened.has_value()) {
+      return unusable(keys_.HasAny() ? "was encrypted with another sealing key"
+                                     : "needs a sealing key that this store does not have");
+    }
+    secrets = std::move(opened->plain);
+    record.sealed_with = std::move(opened->key);
   }
   record.secrets = std::move(secrets);
   return record;

@@ -105,14 +105,13 @@ absl::StatusOr<StoredProvider> ProviderStore::Read(const std::string& name) {
   const Json record = ParseObject(got->text);
   StoredProvider stored = blank;
   if (!ReadFields(record, stored)) return blank;
-  stored.sealed = record.contains("sealed_secrets");
+  const bool sealed = record.contains("sealed_secrets");
   std::string secrets;
-  absl::Base64Unescape(TextOf(record, stored.sealed ? "sealed_secrets" : "secrets"), &secrets);
-  if (stored.sealed) {
-    ASSIGN_OR_RETURN(const std::string sealing_key, keys_.SealingKey());
-    secrets = sealing_key.empty()
-                  ? ""
-                  : security::Unseal(sealing_key, RecordKey(name), secrets).value_or("");
+  absl::Base64Unescape(TextOf(record, sealed ? "sealed_secrets" : "secrets"), &secrets);
+  if (sealed) {
+    ASSIGN_OR_RETURN(const auto opened, keys_.Open(RecordKey(name), secrets));
+    secrets = opened.has_value() ? opened->plain : "";
+    if (opened.has_value()) stored.sealed_with = opened->key;
   }
   if (secrets.size() >= kSessionSecretBytes) {
     stored.session_secret = secrets.substr(0, kSessionSecretBytes);
@@ -122,7 +121,8 @@ absl::StatusOr<StoredProvider> ProviderStore::Read(const std::string& name) {
 }
 
 absl::Status ProviderStore::Write(const StoredProvider& provider) {
-  ASSIGN_OR_RETURN(const std::string sealing_key, keys_.SealingKey());
+  ASSIGN_OR_RETURN(const client::SealingKeys::Keys sealing, keys_.Fetch());
+  const std::string& sealing_key = sealing.current;
   const std::string key = RecordKey(provider.settings.name);
   Json record;
   ForEachField(provider, [&record](const char* name, const auto& field) { record[name] = field; });
@@ -214,13 +214,15 @@ absl::StatusOr<uint64_t> ProviderStore::Remove(const std::string& name) {
 }
 
 absl::Status ProviderStore::SealAll() {
-  ASSIGN_OR_RETURN(const std::string sealing_key, keys_.SealingKey());
+  ASSIGN_OR_RETURN(const client::SealingKeys::Keys sealing, keys_.Fetch());
+  const std::string& sealing_key = sealing.current;
   if (sealing_key.empty()) return absl::OkStatus();
   ASSIGN_OR_RETURN(const std::vector<std::string> names, Names());
   for (const std::string& name : names) {
     const absl::Status status = client::RepeatOnConflict([&]() -> absl::Status {
       ASSIGN_OR_RETURN(const StoredProvider stored, Read(name));
-      return stored.sealed || stored.session_secret.empty() ? absl::OkStatus() : Write(stored);
+      return stored.sealed_with == sealing_key || stored.session_secret.empty() ? absl::OkStatus()
+                                                                                : Write(stored);
     });
     if (!absl::IsNotFound(status)) RETURN_IF_ERROR(status);
   }

@@ -10,7 +10,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "client/admin/access_keys.h"
+#include "client/admin/sealing_keys.h"
 #include "client/client_parts.h"
 #include "gateway/s3/oidc/provider.h"
 
@@ -26,7 +26,7 @@ struct StoredProvider {
   // Empty, like the client secret, if the record cannot be decrypted.
   std::string session_secret = "";
   std::set<std::string> nodes = {};  // whose variables describe it; empty: a command added it
-  bool sealed = false;
+  std::string sealed_with = "";      // empty: the secrets are in plain text, or cannot be decrypted
   uint64_t generation = 0;
 };
 
@@ -54,7 +54,7 @@ class ProviderStore {
   // for a provider with the same name, URL and client id.
   absl::StatusOr<bool> Withdraw(const std::string& name, const std::string& node);
 
-  // Encrypts the secrets that were stored in plain text, if the cluster has a sealing key.
+  // Encrypts the secrets that were stored in plain text or with a previous key, if the cluster has a sealing key.
   absl::Status SealAll();
 
  private:
@@ -64,7 +64,7 @@ class ProviderStore {
   absl::Status Write(const StoredProvider& provider);
 
   client::Client& client_;
-  client::AccessKeys keys_;  // for the sealing key
+  client::SealingKeys keys_;
 };
 
 }  // namespace ballast::s3::oidc

@@ -60,6 +60,11 @@ absl::Status RequireMode(const ClusterRecord& record, v1::SecurityMode mode) {
   return absl::FailedPreconditionError("the cluster is not secured; run 'ballast secure' first");
 }
 
+// While the old authority is trusted, an administrator's certificate may be forged.
+constexpr char kRotatingText[] =
+    "no credentials or machines are added while the cluster's keys are being rotated; finish that "
+    "with 'ballast secure --rotate'";
+
 absl::Status LimitReached(absl::string_view what, int limit) {
   return absl::FailedPreconditionError(
       absl::StrCat("the cluster has reached its limit of ", limit, " ", what));
@@ -168,6 +173,7 @@ absl::StatusOr<uint64_t> AddInvitation(ClusterRecord& record, const std::string&
   for (const ClusterRecord::Invitation& known : record.invitations()) {
     if (known.secret_sha256() == secret_sha256) return known.expires_unix_ms();  // a retry
   }
+  if (record.rotation().phase() != 0) return absl::FailedPreconditionError(kRotatingText);
   if (valid_ms == 0) {
     EraseItems(*record.mutable_invitations(),
                [](const auto& invitation) { return invitation.expires_unix_ms() == 0; });
@@ -203,7 +209,11 @@ absl::StatusOr<ClusterRecord::Principal*> AddPrincipal(ClusterRecord& record,
       (request.valid_ms() < kValidityMinMs || request.valid_ms() > kLifetimeMaxMs)) {
     return InvalidArgument("a certificate must be valid for between 1 second and 10 years");
   }
-  if (ClusterRecord::Principal* const known = PrincipalOfKey(record, request.public_key())) {
+  ClusterRecord::Principal* const known = PrincipalOfKey(record, request.public_key());
+  if (record.rotation().phase() != 0 && (known == nullptr || role == Role::kNode)) {
+    return absl::FailedPreconditionError(kRotatingText);
+  }
+  if (known != nullptr) {
     if (known->revoked() || known->role() != request.role()) {
       return absl::FailedPreconditionError(absl::StrCat(
           "the existing key ", known->revoked() ? "was revoked" : "has the role " + known->role(),
@@ -245,6 +255,13 @@ absl::StatusOr<ClusterRecord::Node*> EnrollNode(ClusterRecord& record,
                                                 const v1::EnrollRequest& request,
                                                 const EnrollContext& context) {
   RETURN_IF_ERROR(RequireMode(record, v1::SECURITY_MODE_ENFORCED));
+  if (record.rotation().phase() != 0) {
+    // Peers wait, as they do for each other. A token has become invalid.
+    const ClusterRecord::Invitation* const standing = StandingInvitation(record);
+    return standing != nullptr && standing->secret_sha256() == context.secret_sha256
+               ? absl::UnavailableError(kRotatingText)
+               : absl::FailedPreconditionError(kRotatingText);
+  }
   const ClusterRecord::Principal* const known = PrincipalOfKey(record, request.public_key());
   RETURN_IF_ERROR(
       RedeemInvitation(record, context, known == nullptr ? context.new_principal_id : known->id()));
@@ -317,6 +334,10 @@ absl::StatusOr<ClusterRecord::Node*> UpdateNode(ClusterRecord& record,
     node->add_server_ids(id);
   }
   if (FindPrincipal(record, request.principal_id()) != nullptr) {
+    // A restored node has enrolled again. A rotation would wait for its previous credentials.
+    ClusterRecord::Principal* const previous = FindPrincipal(record, node->principal_id());
+    if (previous != nullptr && previous->id() != request.principal_id())
+      previous->set_revoked(true);
     node->set_principal_id(request.principal_id());
   }
   record.set_machines_provisioned(

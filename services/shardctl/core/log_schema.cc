@@ -11,6 +11,7 @@ namespace {
 // See "Adding a command or field" in docs/operations/upgrading.md.
 std::vector<GatedField> GatedFields() {
   return {
+      {"ClusterRecord.rotation", 10},
       {"Command.UpdateSettings.compact", kCompactModeLevel},
       {"Command.UpdateSettings.remove_protection", 5},
       {"Command.UpdateSettings.set_protection", 5},

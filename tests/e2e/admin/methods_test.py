@@ -57,6 +57,8 @@ def scenario(disk, public_key):
         ("ChangeMember", {"group": 9, "change": "CHANGE_REMOVE", "node_id": 2}, "NOT_FOUND"),
         ("IssueCredentials", {"public_key": public_key, "role": "client"}),
         ("ListCredentials", {}),
+        ("GetKeyRotation", {}),
+        ("RotateKeys", {"from_phase": "ROTATION_PHASE_SEALING"}),
         ("RevokeCredentials", {"id": "nobody"}, "NOT_FOUND"),
         ("GetShardMap", {"shards": [0]}),
         ("JoinGroup", {"group": {"group_id": 2}}, "INVALID_ARGUMENT"),

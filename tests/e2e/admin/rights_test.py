@@ -57,6 +57,7 @@ ADMINISTRATOR_ONLY = {
     "PurgeQuarantined",
     "Invite",
     "Secure",
+    "RotateKeys",
     "IssueCredentials",
     "RevokeCredentials",
     "RemoveGroup",

@@ -45,7 +45,7 @@ const std::string kClient = kWithoutCertificate + R"(
   ShardControl: GetCluster GetControllerStatus Query Watch
 )";
 const std::string kNodeAndAdministrator = kClient + R"(
-  Cluster: GetSealingKey GetTrust ListNodes SetNodeState UpdateNode
+  Cluster: GetRotation GetSealingKey GetTrust ListNodes SetNodeState UpdateNode
   Master: CheckRemoval Explain Fsck ListCopies PlanRebalance RaiseWriteEpoch SetBucketRules
     SetObjectLock AcknowledgeEvents FetchEvents GetEventBacklog
     ListDeleted RestoreDeleted FetchPendingKeys AcknowledgePendingKeys
@@ -63,7 +63,7 @@ const std::string kNode = kNodeAndAdministrator + R"(
 )";
 const std::string kAdministrator = kNodeAndAdministrator + R"(
   Backup: BeginExport EndExport ReadExport
-  Cluster: CreateInvitation IssueCertificate RevokePrincipal SetSecurityMode
+  Cluster: AdvanceRotation CreateInvitation IssueCertificate RevokePrincipal SetSecurityMode
   Master: FreeDoomed MoveReplicas PurgeQuarantined ReleaseLossBreaker StartRebalance StopRebalance
   Pools: CreatePool DeletePool PutPoolServer RemovePoolServer
   ShardControl: CancelMove Leave Move SetGroupWeight

@@ -99,7 +99,8 @@ absl::Status RunNodeRemove(Command& command, const std::string& what) {
       command, removal,
       absl::StrCat(removal.name(), ": ", removal.state(),
                    command.options.no_wait ? "; 'ballast node list' shows when it is gone\n"
-                                           : " and locked out; erase its disks\n"));
+                                           : " and locked out; erase its disks. If someone else "
+                                             "may read them, run 'ballast secure --rotate'\n"));
 }
 
 void AddInvite(Verbs& verbs, const std::string& name) {

@@ -6,6 +6,7 @@
 #include "common/base/status_macros.h"
 #include "common/env/file_system.h"
 #include "common/rpc/process_security.h"
+#include "common/security/certificates.h"
 #include "common/security/security_directory.h"
 #include "protos/cluster_service.pb.h"
 #include "protos/shardctl_service.pb.h"
@@ -30,6 +31,12 @@ bool WouldLockOut(const Command& command) {
   return cluster.security_mode() < v1::SECURITY_MODE_ENFORCED &&
          absl::IsPermissionDenied(
              FetchLocalCredentials(command.options.cluster, cluster.cluster_id()).status());
+}
+
+// It stays the same when the authority is replaced.
+std::string AuthorityName(const std::string& authority) {
+  const auto all = security::ReadAuthorities(authority);
+  return all.ok() ? all->front().name : "";
 }
 
 }  // namespace
@@ -61,7 +68,8 @@ absl::StatusOr<api::Credential> IssueCredentialsInto(Command& command,
     return absl::FailedPreconditionError("the cluster is not secured; run 'ballast secure' first");
   ASSIGN_OR_RETURN(const auto store,
                    security::SecurityStore::Open(PosixFileSystem(), {options.out}));
-  if (store->Get().has_certificate() && trust.authority() != store->Get().credentials.authority) {
+  if (store->Get().has_certificate() &&
+      AuthorityName(trust.authority()) != AuthorityName(store->Get().credentials.authority)) {
     return absl::FailedPreconditionError(
         absl::StrCat(options.out, " holds the credentials of another cluster"));
   }

@@ -17,6 +17,7 @@
 #include "protos/admin_machines.pb.h"
 #include "protos/cluster_service.pb.h"
 #include "tools/ballast/command.h"
+#include "tools/ballast/machines/rotate_keys.h"
 #include "tools/ballast/machines/secure.h"
 #include "tools/ballast/machines/verbs.h"
 #include "tools/ballast/output/text_output.h"
@@ -24,6 +25,11 @@
 
 namespace ballast::client {
 namespace {
+
+struct SecureFlags : SecureOptions {
+  bool rotate = false;
+  bool step = false;
+};
 
 struct CredentialsFlags {
   std::string action;
@@ -45,7 +51,18 @@ bool IsSecured(Command& command) {
   return trust.ok() && trust->mode() == v1::SECURITY_MODE_ENFORCED;
 }
 
-absl::Status RunSecure(Command& command, const SecureOptions& options) {
+absl::Status CheckSecureFlags(const SecureFlags& flags, const std::set<std::string>& given) {
+  if (flags.step && !flags.rotate) return Misuse("--step needs --rotate");
+  for (const char* flag : {"--out", "--prepare", "--certificate-lifetime"}) {
+    if (flags.rotate && given.contains(flag))
+      return Misuse(absl::StrCat("--rotate excludes ", flag));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status RunSecure(Command& command, const SecureFlags& options) {
+  if (options.rotate)
+    return RunKeyRotation(command, {.force = options.force, .step = options.step});
   RETURN_IF_ERROR(SecureCluster(command, options));
   const bool secured = !options.prepare || IsSecured(command);
   std::string text =
@@ -116,10 +133,12 @@ absl::Status CheckCredentialsFlags(CredentialsFlags& flags, const std::set<std::
 }  // namespace
 
 void AddSecurityVerbs(Verbs& verbs) {
-  const auto secure = std::make_shared<SecureOptions>();
+  const auto secure = std::make_shared<SecureFlags>();
   verbs
-      .Add("secure", "Convert a running cluster to mutual TLS and roles",
-           [secure](Command& command) { return RunSecure(command, *secure); })
+      .Add(
+          "secure", "Convert a running cluster to mutual TLS and roles, or rotate its keys",
+          [secure](Command& command) { return RunSecure(command, *secure); },
+          [secure](const std::set<std::string>& given) { return CheckSecureFlags(*secure, given); })
       .String(
           "--out", &secure->out,
           "Directory for your administrator credentials; needed except on a controller's machine")
@@ -127,7 +146,14 @@ void AddSecurityVerbs(Verbs& verbs) {
       .Bool("--prepare", &secure->prepare,
             "Stop before plain text is refused, so that clients can get credentials first")
       .Environment("")
-      .Bool("--force", &secure->force, "Continue although servers are down; they are locked out")
+      .Bool("--force", &secure->force,
+            "Continue although servers are down; they are locked out. With --rotate: do not wait "
+            "for clients to renew their credentials")
+      .Environment("")
+      .Bool("--rotate", &secure->rotate,
+            "Replace the certificate authority and the sealing key, or continue doing so")
+      .Environment("")
+      .Bool("--step", &secure->step, "With --rotate: stop after the next of its five steps")
       .Environment("")
       .Duration("--certificate-lifetime", &secure->certificate_lifetime,
                 "Lifetime of servers' certificates, which they renew themselves; 0s: unchanged, "

@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "gateway/admin/methods/call.h"
+#include "protos/admin_cluster.pb.h"
+
+namespace ballast::admin {
+
+// Adds a finding while the cluster's keys are being rotated, if the caller may know.
+void AddRotationStatus(Call& call, api::GetStatusResponse& status);
+
+void AddRotationMethods(Handlers& handlers);
+
+}  // namespace ballast::admin

@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/shardctl/core/rotation_rules.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "common/types/role.h"
+
+namespace ballast::shardctl {
+namespace {
+
+bool IsServer(const ClusterRecord::Principal& principal) {
+  return principal.role() == RoleName(Role::kNode);
+}
+
+bool HasTwoAuthorities(const ClusterRecord& record) {
+  return PhaseOf(record) == v1::ROTATION_PHASE_TRUSTING ||
+         PhaseOf(record) == v1::ROTATION_PHASE_SWITCHING;
+}
+
+bool HasRenewed(const ClusterRecord& record, const ClusterRecord::Principal& principal) {
+  return absl::c_linear_search(record.rotation().renewed(), principal.id());
+}
+
+bool HasReported(const ClusterRecord& record, const RotationReports& reports,
+                 const std::string& principal_id) {
+  const auto report = reports.find(principal_id);
+  return report != reports.end() && report->second.rotation_id() == record.rotation().id() &&
+         report->second.phase() == PhaseOf(record);
+}
+
+void RetireAuthority(ClusterRecord& record, uint64_t now_ms) {
+  ClusterRecord::Rotation& rotation = *record.mutable_rotation();
+  record.set_authority(rotation.next_authority());
+  record.set_sealed_authority_key(rotation.sealed_next_authority_key());
+  rotation.clear_next_authority();
+  rotation.clear_sealed_next_authority_key();
+  for (ClusterRecord::Principal& principal : *record.mutable_principals()) {
+    // A revoked server keeps the key by which it is recognized when it asks to join again.
+    if (principal.revoked()) continue;
+    if (const auto* const server = FindRotatingServer(record, principal.id())) {
+      principal.set_public_key(server->next_public_key());
+    } else if (!HasRenewed(record, principal)) {
+      principal.set_expires_unix_ms(std::min(principal.expires_unix_ms(), now_ms));
+    }
+  }
+}
+
+}  // namespace
+
+v1::RotationPhase PhaseOf(const ClusterRecord& record) {
+  return static_cast<v1::RotationPhase>(record.rotation().phase());
+}
+
+bool IsRotating(const ClusterRecord& record) {
+  return PhaseOf(record) != v1::ROTATION_PHASE_UNSPECIFIED;
+}
+
+const ClusterRecord::Rotation::Server* FindRotatingServer(const ClusterRecord& record,
+                                                          const std::string& principal_id) {
+  for (const ClusterRecord::Rotation::Server& server : record.rotation().servers()) {
+    if (server.principal_id() == principal_id) return &server;
+  }
+  return nullptr;
+}
+
+bool IsRegisteredServer(const ClusterRecord& record, const std::string& principal_id,
+                        const std::string& public_key) {
+  const auto* const next = FindRotatingServer(record, principal_id);
+  return absl::c_any_of(record.principals(), [&](const ClusterRecord::Principal& principal) {
+    return principal.id() == principal_id && IsServer(principal) && !principal.revoked() &&
+           (principal.public_key() == public_key ||
+            (next != nullptr && next->next_public_key() == public_key));
+  });
+}
+
+std::string TrustedAuthorities(const ClusterRecord& record) {
+  return HasTwoAuthorities(record) ? record.authority() + record.rotation().next_authority()
+                                   : record.authority();
+}
+
+v1::RotationOrder OrderFor(const ClusterRecord& record, const std::string& principal_id) {
+  v1::RotationOrder order;
+  order.set_rotation_id(record.rotation().id());
+  order.set_phase(PhaseOf(record));
+  if (order.phase() >= v1::ROTATION_PHASE_TRUSTING)
+    order.set_authorities(TrustedAuthorities(record));
+  const auto* const server = FindRotatingServer(record, principal_id);
+  if (order.phase() >= v1::ROTATION_PHASE_RETIRING && server != nullptr) {
+    order.set_wrapped_sealing_key(server->wrapped_sealing_key());
+    order.set_wrapping_public_key(record.rotation().wrapping_public_key());
+  }
+  return order;
+}
+
+std::vector<v1::GetRotationResponse::Waiting> FindWaiting(const ClusterRecord& record,
+                                                          const RotationReports& reports,
+                                                          bool force, uint64_t now_ms) {
+  std::vector<v1::GetRotationResponse::Waiting> all;
+  if (!IsRotating(record)) return all;
+  std::map<std::string, const ClusterRecord::Node*> nodes;
+  for (const ClusterRecord::Node& node : record.nodes()) nodes[node.principal_id()] = &node;
+  for (const ClusterRecord::Principal& principal : record.principals()) {
+    if (principal.revoked()) continue;
+    const ClusterRecord::Node* const node = nodes[principal.id()];
+    const bool leaving = node != nullptr && node->state() != v1::NODE_STATE_ACTIVE;
+    const bool waits = IsServer(principal)
+                           ? !HasReported(record, reports, principal.id()) ||
+                                 (leaving && PhaseOf(record) == v1::ROTATION_PHASE_PREPARING)
+                           : PhaseOf(record) == v1::ROTATION_PHASE_TRUSTING && !force &&
+                                 principal.expires_unix_ms() > now_ms &&
+                                 !HasRenewed(record, principal);
+    if (!waits) continue;
+    v1::GetRotationResponse::Waiting& waiting = all.emplace_back();
+    *waiting.mutable_principal() = ToWire(principal);
+    if (node != nullptr) waiting.set_node(node->name());
+    waiting.set_leaving(leaving);
+  }
+  return all;
+}
+
+absl::Status BeginRotation(ClusterRecord& record, const std::string& id) {
+  if (record.mode() != v1::SECURITY_MODE_ENFORCED) {
+    return absl::FailedPreconditionError("the cluster is not secured; run 'ballast secure' first");
+  }
+  // Tokens name the old authority. The standing invitation names none.
+  auto& invitations = *record.mutable_invitations();
+  invitations.erase(std::remove_if(invitations.begin(), invitations.end(),
+                                   [](const auto& one) { return one.expires_unix_ms() != 0; }),
+                    invitations.end());
+  record.clear_rotation();
+  record.mutable_rotation()->set_id(id);
+  record.mutable_rotation()->set_phase(v1::ROTATION_PHASE_PREPARING);
+  return absl::OkStatus();
+}
+
+void EndPhase(ClusterRecord& record, uint64_t now_ms) {
+  ClusterRecord::Rotation& rotation = *record.mutable_rotation();
+  if (PhaseOf(record) == v1::ROTATION_PHASE_SWITCHING) RetireAuthority(record, now_ms);
+  if (PhaseOf(record) != v1::ROTATION_PHASE_SEALING) {
+    rotation.set_phase(rotation.phase() + 1);
+    return;
+  }
+  ClusterRecord::Rotation finished;
+  finished.set_previous_sealing_key_id(rotation.previous_sealing_key_id());
+  finished.set_next_sealing_key_id(rotation.next_sealing_key_id());
+  finished.set_finished_unix_ms(now_ms);
+  rotation = std::move(finished);
+}
+
+void AbandonRotation(ClusterRecord& record) {
+  if (IsRotating(record)) record.clear_rotation();
+}
+
+CertificatePlan PlanCertificate(ClusterRecord& record, const ClusterRecord::Principal& principal) {
+  CertificatePlan plan = {.authority = record.authority(),
+                          .sealed_authority_key = record.sealed_authority_key(),
+                          .public_key = principal.public_key()};
+  if (!HasTwoAuthorities(record)) return plan;
+  if (IsServer(principal)) {
+    // The new authority never certifies a server's old key, which is on its old disks.
+    const auto* const server = FindRotatingServer(record, principal.id());
+    if (PhaseOf(record) == v1::ROTATION_PHASE_TRUSTING || server == nullptr) return plan;
+    plan.public_key = server->next_public_key();
+  } else if (!HasRenewed(record, principal)) {
+    record.mutable_rotation()->add_renewed(principal.id());
+  }
+  plan.authority = record.rotation().next_authority();
+  plan.sealed_authority_key = record.rotation().sealed_next_authority_key();
+  return plan;
+}
+
+}  // namespace ballast::shardctl

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/backup/restore_keys.h"
+
+#include <map>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "common/base/status_macros.h"
+#include "common/security/certificates.h"
+#include "common/security/crypto.h"
+#include "protos/shardctl_log.pb.h"
+#include "services/shardctl/core/rotation_rules.h"
+
+namespace ballast::backup {
+namespace {
+
+struct KeysOnDisks {
+  std::map<std::string, std::string> by_id;
+  std::string current_id;                // of any disk
+  std::vector<std::string> directories;  // that have a key
+};
+
+KeysOnDisks ReadKeysOnDisks(FileSystem& fs, const std::vector<std::string>& disks) {
+  KeysOnDisks found;
+  for (const std::string& disk : disks) {
+    const std::string directory = JoinPath(disk, security::kSecurityDirectoryName);
+    const auto store = security::SecurityStore::Open(fs, {directory});
+    if (!store.ok()) continue;  // the start reports the damage, or repairs it
+    security::StoredSecurity stored = (*store)->Get();
+    if (!stored.sealing_key.empty()) {
+      found.current_id = security::SealingKeyId(stored.sealing_key);
+      stored.named_sealing_keys.insert(stored.sealing_key);
+    }
+    for (const std::string& key : stored.named_sealing_keys)
+      found.by_id[security::SealingKeyId(key)] = key;
+    if (!stored.named_sealing_keys.empty()) found.directories.push_back(directory);
+  }
+  return found;
+}
+
+}  // namespace
+
+std::vector<std::string> MissingSealingKeys(FileSystem& fs, const std::vector<std::string>& disks,
+                                            const format::Header& header) {
+  const KeysOnDisks found = ReadKeysOnDisks(fs, disks);
+  std::vector<std::string> missing;
+  for (const std::string& id : header.sealing_key_ids()) {
+    if (!found.by_id.contains(id)) missing.push_back(id);
+  }
+  return missing;
+}
+
+absl::Status CheckSealingKeys(FileSystem& fs, const std::vector<std::string>& disks,
+                              const format::Header& header) {
+  const std::vector<std::string> missing = MissingSealingKeys(fs, disks, header);
+  const std::string current_id = ReadKeysOnDisks(fs, disks).current_id;
+  if (missing.empty() || current_id.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat("the backup needs the sealing key ", absl::StrJoin(missing, " and "),
+                   ", and these disks have ", current_id, "; put your copy in DISK/security/",
+                   security::SealingKeyFileName(missing.front()),
+                   ". If it is lost, move security/sealing.key away from every disk to restore "
+                   "without the secrets"));
+}
+
+absl::Status UseSealingKeyOf(FileSystem& fs, const std::vector<std::string>& disks,
+                             const format::Header& header) {
+  if (header.sealing_key_ids().empty()) return absl::OkStatus();
+  const KeysOnDisks found = ReadKeysOnDisks(fs, disks);
+  const auto key = found.by_id.find(*header.sealing_key_ids().rbegin());
+  if (key == found.by_id.end() || key->first == found.current_id) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const auto store, security::SecurityStore::Open(fs, found.directories));
+  return store->Update([&](security::StoredSecurity& stored) { stored.sealing_key = key->second; });
+}
+
+bool HasOtherCredentials(const BackupContents& contents, const security::StoredSecurity& node) {
+  const auto certificate = security::ReadCertificate(node.credentials.certificate);
+  if (!certificate.ok()) return false;
+  const auto principal = contents.principals.find(certificate->holder.id);
+  return node.credentials.authority != contents.authority ||
+         principal == contents.principals.end() ||
+         principal->second != security::PublicKeyOf(node.credentials.key).value_or("");
+}
+
+absl::StatusOr<std::string> WithoutRotation(absl::string_view image) {
+  v1::shardctl_log::Image parsed;
+  if (!parsed.ParseFromString(std::string(image)))
+    return absl::DataLossError("the controller's image is damaged");
+  if (!shardctl::IsRotating(parsed.cluster())) return std::string(image);
+  shardctl::AbandonRotation(*parsed.mutable_cluster());
+  return parsed.SerializeAsString();
+}
+
+}  // namespace ballast::backup
