@@ -17,6 +17,9 @@ ballast_library(client_logic
           object/history.cc
   DEPS client_upload common_cli common_env common_retry common_routing common_security common_types)
 
+# How many groups of masters a cluster should have.
+ballast_library(client_group_count SOURCES admin/group_count.cc DEPS common_types)
+
 # Access keys, users, groups and named policies.
 ballast_library(client_identities
   SOURCES admin/access_keys.cc admin/named_policies.cc admin/record_cache.cc admin/records.cc

@@ -2,6 +2,7 @@
 #include "node/cluster_plan.h"
 
 #include <algorithm>
+#include <initializer_list>
 #include <map>
 #include <tuple>
 
@@ -15,6 +16,7 @@ namespace {
 using Request = v1::ChangeMembersRequest;
 
 constexpr size_t kVotersPlannedMax = 5;
+constexpr size_t kMembersPlannedMax = 9;
 constexpr size_t kReplicasPlannedMax = 3;
 
 struct Seat {
@@ -48,6 +50,7 @@ class MemberPlanner {
         ++voters_in_zone_[seat.node->zone()];
       }
     }
+    if (view.seats != nullptr) return;
     for (const v1::Node& node : view.cluster.nodes()) {
       const auto seated = [&](const Seat& seat) {
         return seat.node == &node || seat.member->address() == AddressOf(node);
@@ -61,17 +64,25 @@ class MemberPlanner {
   }
 
   Step Plan() const {
-    for (const auto step :
-         {&MemberPlanner::DropGone, &MemberPlanner::FixAddress, &MemberPlanner::Promote,
-          &MemberPlanner::AddLearner, &MemberPlanner::DropLeaving, &MemberPlanner::Demote,
-          &MemberPlanner::DropSurplusLearner}) {
-      if (Step change = (this->*step)(); change.has_value() && KeepsMajority(*change))
+    if (view_.seats != nullptr) {
+      return First({&MemberPlanner::DropUnseated, &MemberPlanner::FixAddress,
+                    &MemberPlanner::PromoteSeated, &MemberPlanner::AddSeated});
+    }
+    return First({&MemberPlanner::DropGone, &MemberPlanner::FixAddress, &MemberPlanner::Promote,
+                  &MemberPlanner::AddLearner, &MemberPlanner::DropLeaving, &MemberPlanner::Demote,
+                  &MemberPlanner::DropSurplusLearner});
+  }
+
+ private:
+  Step First(std::initializer_list<Step (MemberPlanner::*)() const> steps) const {
+    for (const auto step : steps) {
+      if (Step change = (this->*step)(); change.has_value() && KeepsMajority(*change)) {
         return change;
+      }
     }
     return std::nullopt;
   }
 
- private:
   std::string AddressOf(const v1::Node& node) const {
     return WithPortOffset(node.address(), view_.port_offset);
   }
@@ -208,6 +219,46 @@ class MemberPlanner {
                            Crowding(*learner->node) > 0 && voters_ == target_;
     if (members_ <= target_ + 1 && !makes_way) return std::nullopt;
     return Make(Request::CHANGE_REMOVE, *learner->node);
+  }
+
+  bool IsSeated(const Seat& seat) const {
+    return absl::c_linear_search(view_.seats->seats(), seat.node->node_id());
+  }
+
+  Step DropUnseated() const {
+    const Seat* const next = Best(
+        [&](const Seat& seat) {
+          const bool gone = !seat.responds() && seat.member->silent_ms() >= kDropSilentAfterMs;
+          return !IsSeated(seat) && (!seat.voter() || gone || all_voters_ > kVotersPlannedMax);
+        },
+        [&](const Seat& seat) {
+          return std::tuple(!seat.voter(), !seat.responds(),
+                            seat.node->node_id() != view_.group.node_id());
+        });
+    if (next == nullptr) return std::nullopt;
+    return Make(Request::CHANGE_REMOVE, *next->node);
+  }
+
+  // Six voters survive as many lost machines as five. Two survive fewer than one does.
+  Step PromoteSeated() const {
+    if (all_voters_ > kVotersPlannedMax || all_voters_ + ready_ < 3) return std::nullopt;
+    for (const Seat& seat : seats_) {
+      if (seat.ready() && IsSeated(seat)) return Make(Request::CHANGE_PROMOTE, *seat.node);
+    }
+    return std::nullopt;
+  }
+
+  Step AddSeated() const {
+    if (seats_.size() >= kMembersPlannedMax) return std::nullopt;
+    for (const uint32_t node_id : view_.seats->seats()) {
+      const v1::Node* const node = client::FindNode(view_.cluster, node_id);
+      if (node == nullptr || node->state() != v1::NODE_STATE_ACTIVE) continue;
+      const auto in_its_way = [&](const Seat& seat) {
+        return seat.node == node || seat.member->address() == AddressOf(*node);
+      };
+      if (absl::c_none_of(seats_, in_its_way)) return Make(Request::CHANGE_ADD_LEARNER, *node);
+    }
+    return std::nullopt;
   }
 
   const GroupView& view_;

@@ -19,6 +19,8 @@ namespace ballast::standalone {
 
 // A voter or learner that is silent for this long gives its place to a machine that responds.
 inline constexpr uint64_t kReplaceSilentAfterMs = 5 * 60 * 1000;
+// The same for one that the group no longer wants, or that does not count yet.
+inline constexpr uint64_t kDropSilentAfterMs = 5000;
 
 // 1, 3 or 5.
 using client::VotersFor;
@@ -28,11 +30,15 @@ struct GroupView {
   const std::set<uint32_t>& alive;      // nodes with a live chunk server
   const v1::GetMembersResponse& group;  // as its leader reports it
   size_t port_offset = 0;               // of the group's members from their nodes' addresses
+  const v1::GroupLayout::Group* seats = nullptr;  // if the layout has the group
 };
 
 // The next change toward VotersFor(active nodes) voters, in as many zones as possible, and one
 // learner. Voters are added only when enough learners have caught up to reach an odd number. A
 // group with a member that is not a ballastd is left to its operator.
+//
+// With `seats`, the change is toward exactly those voters instead. A voter without a seat that
+// responds stays until its successor votes.
 std::optional<v1::ChangeMembersRequest> PlanMemberChange(const GroupView& view);
 
 // The settings for a cluster that has more machines than ever before; empty if they can stay.

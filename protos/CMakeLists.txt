@@ -37,6 +37,7 @@ ballast_protos(MESSAGES gateway_protos
   FILES
     admin_options.proto
     admin_cluster.proto
+    admin_groups.proto
     admin_machines.proto
     admin_undo.proto
     admin_s3.proto

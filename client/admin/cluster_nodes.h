@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
+#include "common/types/node_addresses.h"
 #include "common/types/voter_count.h"
 #include "protos/cluster_service.pb.h"
 #include "protos/master_service.pb.h"
@@ -17,7 +18,7 @@
 
 namespace ballast::client {
 
-// The group whose masters run in ballastd.
+// The first group of masters in ballastd, which is never merged into others.
 inline constexpr uint32_t kNodeGroup = 1;
 
 using ::ballast::VotersFor;
@@ -49,6 +50,62 @@ inline const v1::GroupMember* FindMember(const v1::GetMembersResponse& group, ui
     if (member.node_id() == node_id) return &member;
   }
   return nullptr;
+}
+
+inline const v1::GroupLayout::Group* FindGroup(const v1::GroupLayout& layout, uint32_t group_id) {
+  for (const v1::GroupLayout::Group& group : layout.groups()) {
+    if (group.group_id() == group_id) return &group;
+  }
+  return nullptr;
+}
+
+inline const v1::GroupInfo* FindGroup(const v1::QueryResponse& shards, uint32_t group_id) {
+  for (const v1::GroupInfo& group : shards.configuration().groups()) {
+    if (group.group_id() == group_id) return &group;
+  }
+  return nullptr;
+}
+
+// The group in which the node has a seat.
+inline const v1::GroupLayout::Group* FindSeat(const v1::GroupLayout& layout, uint32_t node_id) {
+  for (const v1::GroupLayout::Group& group : layout.groups()) {
+    if (absl::c_linear_search(group.seats(), node_id)) return &group;
+  }
+  return nullptr;
+}
+
+inline bool IsLeaving(const v1::QueryResponse& shards, uint32_t group_id) {
+  return absl::c_linear_search(shards.leaving_groups(), group_id);
+}
+
+// The groups whose masters run in ballastd.
+inline std::vector<uint32_t> NodeGroups(const v1::GroupLayout& layout) {
+  std::vector<uint32_t> ids = {kNodeGroup};
+  for (const v1::GroupLayout::Group& group : layout.groups()) {
+    if (group.group_id() != kNodeGroup) ids.push_back(group.group_id());
+  }
+  return ids;
+}
+
+// Where masters of the group may be: as configured, and at the present addresses of those nodes and
+// of the ones with its seats.
+inline std::vector<std::string> MasterAddresses(const v1::ListNodesResponse& cluster,
+                                                const v1::QueryResponse& shards,
+                                                uint32_t group_id) {
+  std::vector<std::string> addresses = GroupAddresses(shards.configuration(), group_id);
+  const auto add = [&](uint32_t node_id) {
+    const v1::Node* const node = FindNode(cluster, node_id);
+    if (node == nullptr || node->state() == v1::NODE_STATE_REMOVED) return;
+    const std::string address = WithPortOffset(node->address(), kMasterPortOffset);
+    if (!absl::c_linear_search(addresses, address)) addresses.push_back(address);
+  };
+  if (const v1::GroupInfo* const group = FindGroup(shards, group_id)) {
+    for (const v1::MasterAddress& master : group->masters()) add(master.node_id());
+  }
+  if (const v1::GroupLayout::Group* const group = FindGroup(cluster.layout(), group_id)) {
+    absl::c_for_each(group->seats(), add);
+  }
+  return addresses;
 }
 
 // The node's chunk servers that have not been removed.

@@ -25,7 +25,8 @@ absl::StatusOr<v1::GetMembersResponse> GroupLeader::Members(
     if (!asked.insert(address).second) continue;
     auto response = CallServer<v1::GetMembersResponse>(*channels_.Get(address), cluster_id_,
                                                        v1::GetMembersRequest(), kGetMembersTimeout);
-    if (!response.ok()) continue;
+    if (!response.ok() || response->group_id() != group_id_.value_or(response->group_id()))
+      continue;
     if (response->is_leader()) {
       leader_ = address;
       return response;

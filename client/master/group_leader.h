@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -13,8 +15,10 @@ namespace ballast::client {
 // Finds the leader of a replicated group, and remembers it for the next time. Not thread-safe.
 class GroupLeader {
  public:
-  GroupLeader(ChannelPool& channels, std::string cluster_id)
-      : channels_(channels), cluster_id_(std::move(cluster_id)) {}
+  // With `group_id`, members of other groups are passed over.
+  GroupLeader(ChannelPool& channels, std::string cluster_id,
+              std::optional<uint32_t> group_id = std::nullopt)
+      : channels_(channels), cluster_id_(std::move(cluster_id)), group_id_(group_id) {}
 
   // The members as the leader reports them. Asks each of `addresses`, and those that they name, at
   // most once. UNAVAILABLE: none of them leads.
@@ -25,6 +29,7 @@ class GroupLeader {
  private:
   ChannelPool& channels_;
   const std::string cluster_id_;
+  const std::optional<uint32_t> group_id_;
   std::string leader_;
 };
 

@@ -138,6 +138,11 @@ class RaftLog final : public ReplicatedLog {
   // What OwnAddress will return once that log is open.
   static absl::StatusOr<std::string> ReadOwnAddress(FileSystem& fs, const RaftLogOptions& options);
 
+  // Applies every entry of a log that is not open to `machine`, which must be in its state before
+  // index 1 and keep no tables. Changes no file. Errors: as Open.
+  static absl::Status ReadState(FileSystem& fs, const RaftLogOptions& options,
+                                StateMachine& machine);
+
   // Makes this node the only member, with every entry of its log applied to `machine`, which must be
   // in its state before index 1. The log, which must not be open, continues at a much higher index
   // and term. Durable on return; repeat it after a crash.

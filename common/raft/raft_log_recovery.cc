@@ -74,6 +74,16 @@ absl::StatusOr<std::string> RaftLog::ReadOwnAddress(FileSystem& fs, const RaftLo
       .value_or(AddressInLog(options, latest, voter, stored.log));
 }
 
+absl::Status RaftLog::ReadState(FileSystem& fs, const RaftLogOptions& options,
+                                StateMachine& machine) {
+  ASSIGN_OR_RETURN(const StoredLog stored, ReadStored(fs, options));
+  SnapshotStore snapshots(fs, JoinPath(options.folder, "snapshot"),
+                          {.cluster_id = options.cluster_id,
+                           .group = options.group.value(),
+                           .configuration = FormattedConfiguration(options)});
+  return ApplyStoredLog(stored, snapshots, options.feature_level_supported, machine).status();
+}
+
 // The snapshot's manifest is the one step that takes effect: the next start drops the log for it.
 absl::Status RaftLog::ForceLoneVoter(FileSystem& fs, const RaftLogOptions& options,
                                      StateMachine& machine, const ImageRewriter& rewrite) {

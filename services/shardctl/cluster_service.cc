@@ -13,6 +13,7 @@
 #include "common/security/crypto.h"
 #include "common/security/join_token.h"
 #include "services/shardctl/authority_keys.h"
+#include "services/shardctl/core/group_layout.h"
 
 namespace ballast::shardctl {
 namespace {
@@ -307,6 +308,7 @@ grpc::ServerUnaryReactor* ClusterService::ListNodes(grpc::CallbackServerContext*
     for (const auto& one : record.principals()) *response->add_principals() = ToWire(one);
     response->set_mode(static_cast<v1::SecurityMode>(record.mode()));
     response->set_machines_provisioned(record.machines_provisioned());
+    if (record.has_layout()) *response->mutable_layout() = ToWire(record.layout());
     return absl::OkStatus();
   };
   return request->stale_ok() ? calls_.ReadStale(context, fill) : calls_.Read(context, fill);
@@ -327,6 +329,14 @@ grpc::ServerUnaryReactor* ClusterService::SetNodeState(grpc::CallbackServerConte
                                                        v1::SetNodeStateResponse* /*response*/) {
   return Amend(context, [request](ClusterRecord& record, uint64_t /*now_ms*/) {
     return shardctl::SetNodeState(record, *request);
+  });
+}
+
+grpc::ServerUnaryReactor* ClusterService::SetGroupLayout(grpc::CallbackServerContext* context,
+                                                         const v1::SetGroupLayoutRequest* request,
+                                                         v1::SetGroupLayoutResponse* /*response*/) {
+  return Amend(context, [this, request](ClusterRecord& record, uint64_t /*now_ms*/) {
+    return shardctl::SetGroupLayout(record, request->layout(), machine_.configs());
   });
 }
 

@@ -73,6 +73,9 @@ class ClusterService final : public v1::Cluster::CallbackService {
   grpc::ServerUnaryReactor* SetNodeState(grpc::CallbackServerContext* context,
                                          const v1::SetNodeStateRequest* request,
                                          v1::SetNodeStateResponse* response) override;
+  grpc::ServerUnaryReactor* SetGroupLayout(grpc::CallbackServerContext* context,
+                                           const v1::SetGroupLayoutRequest* request,
+                                           v1::SetGroupLayoutResponse* response) override;
 
  private:
   using Change = std::function<absl::Status(ClusterRecord& record, uint64_t now_ms)>;

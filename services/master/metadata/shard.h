@@ -194,6 +194,8 @@ class Shard {
   static absl::StatusOr<Imported> Import(ShardId id, uint32_t shard_count, absl::string_view image,
                                          std::shared_ptr<ObjectDatabase> database,
                                          bool of_checkpoint);
+  // Moves the group times in one record of an image, for a group whose time differs by so much.
+  static void ShiftTimes(mlog::ImageRecord& record, int64_t offset_ms);
 
  private:
   class Importer;
@@ -214,7 +216,6 @@ class Shard {
   // Everything but what it is: number, observer, and how it stands.
   void Empty();
   void ForgetReceived();
-  static void ShiftTimes(mlog::ImageRecord& record, int64_t offset_ms);
   // shard_moves.cc
   mlog::Result Receive(const mlog::Command::ReceiveShard& op, uint64_t now_ms);
   mlog::Result ReadReceived(const mlog::Command::ReceiveShard& op, uint64_t now_ms);

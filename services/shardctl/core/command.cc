@@ -159,6 +159,7 @@ absl::StatusOr<log::Command> CommandOf(const v1::UpdateSettingsRequest& request)
     update->set_rebalance_total_mbps(request.rebalance_total_mbps());
   if (request.has_rebalance_auto()) update->set_rebalance_auto(request.rebalance_auto());
   if (request.has_scrub_days()) update->set_scrub_days(request.scrub_days());
+  if (request.has_master_groups()) update->set_master_groups(request.master_groups());
   if (request.has_set_protection()) LogProtection(request.set_protection(), *update);
   update->set_remove_protection(request.remove_protection());
   return command;
@@ -322,6 +323,7 @@ v1::Settings ToWire(const log::Settings& settings) {
   // 0: of a cluster older than the setting.
   wire.set_rebalance_auto(settings.rebalance_auto() == 0 ? 1 : settings.rebalance_auto());
   wire.set_scrub_days(settings.scrub_days() == 0 ? kScrubDaysDefault : settings.scrub_days());
+  wire.set_master_groups(settings.master_groups());
   for (const log::Protection& protection : settings.protections()) {
     *wire.add_protections() = ToWire(protection);
   }

@@ -9,6 +9,7 @@
 #include "common/types/error.h"
 #include "common/types/limits.h"
 #include "services/shardctl/core/command.h"
+#include "services/shardctl/core/group_layout.h"
 #include "services/shardctl/core/log_schema.h"
 #include "services/shardctl/core/protections.h"
 #include "services/shardctl/core/settings.h"
@@ -75,7 +76,9 @@ std::string ConfigMachine::Apply(RaftIndex index, absl::string_view bytes) {
   absl::Status status;
   switch (command.op_case()) {
     case Command::kJoin:
-      status = configs_.Apply(command.join());
+      status = CheckMayJoin(cluster_.layout(), command.join().group().group_id(),
+                            FindConfig(current_version()));
+      if (status.ok()) status = configs_.Apply(command.join());
       break;
     case Command::kLeave:
       status = configs_.Apply(command.leave());
@@ -227,6 +230,8 @@ absl::Status ConfigMachine::ApplyPutCluster(const log::ClusterRecord& record) {
   if (record.version() != cluster_.version() + 1) {
     return NotReadyError("the cluster record was changed concurrently", absl::Milliseconds(5));
   }
+  RETURN_IF_ERROR(
+      CheckDroppedGroups(cluster_.layout(), record.layout(), FindConfig(current_version())));
   cluster_ = record;
   return absl::OkStatus();
 }

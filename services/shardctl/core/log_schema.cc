@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/shardctl/core/log_schema.h"
 
+#include "common/types/master_groups.h"
 #include "common/types/profile_choice.h"
 #include "protos/shardctl_log.pb.h"
 
@@ -13,9 +14,11 @@ std::vector<GatedField> GatedFields() {
   return {
       {"ClusterRecord.rotation", 10},
       {"Command.UpdateSettings.compact", kCompactModeLevel},
+      {"Command.UpdateSettings.master_groups", kMasterGroupsLevel},
       {"Command.UpdateSettings.remove_protection", 5},
       {"Command.UpdateSettings.set_protection", 5},
       {"Command.put_cluster", 2},
+      {"ClusterRecord.layout", kMasterGroupsLevel},
   };
 }
 

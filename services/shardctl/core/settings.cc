@@ -7,6 +7,7 @@
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
 #include "common/types/limits.h"
+#include "common/types/master_groups.h"
 #include "services/shardctl/core/protections.h"
 
 namespace ballast::shardctl {
@@ -57,6 +58,7 @@ absl::Status ValidateSettings(const v1::shardctl_log::Settings& settings) {
   RETURN_IF_ERROR(InRange("rebalance_server_mbps", settings.rebalance_server_mbps(), 0, kMbpsMax));
   RETURN_IF_ERROR(InRange("rebalance_total_mbps", settings.rebalance_total_mbps(), 0, kMbpsMax));
   RETURN_IF_ERROR(InRange("rebalance_auto", settings.rebalance_auto(), 1, 2));
+  RETURN_IF_ERROR(InRange("master_groups", settings.master_groups(), 0, kFixedGroupsMax));
   RETURN_IF_ERROR(ValidateProtections(settings));
   return InRange("scrub_days", settings.scrub_days(), 1, 365);
 }
@@ -83,6 +85,7 @@ v1::shardctl_log::Settings MergeSettings(const v1::shardctl_log::Settings& setti
   }
   if (update.has_rebalance_auto()) merged.set_rebalance_auto(update.rebalance_auto());
   if (update.has_scrub_days()) merged.set_scrub_days(update.scrub_days());
+  if (update.has_master_groups()) merged.set_master_groups(update.master_groups());
   MergeProtections(update, merged);
   // A cluster older than these settings.
   if (merged.rebalance_auto() == 0) merged.set_rebalance_auto(1);

@@ -50,11 +50,11 @@ const std::string kNodeAndAdministrator = kClient + R"(
     SetObjectLock AcknowledgeEvents FetchEvents GetEventBacklog
     ListDeleted RestoreDeleted FetchPendingKeys AcknowledgePendingKeys
   Membership: ChangeMembers GetMembers
-  ShardControl: Join SetServerState UpdateSettings
+  ShardControl: Join Leave SetServerState UpdateSettings
 )";
 const std::string kNode = kNodeAndAdministrator + R"(
   ChunkServerControl: HeartbeatStream SendHeartbeat FindStripe
-  Cluster: RenewCertificate
+  Cluster: RenewCertificate SetGroupLayout
   Membership: ReadSnapshot
   Migration: FetchCommands FetchShard ReleaseShard
   NodeGroups: EnterGroup SetGroupShards
@@ -66,7 +66,7 @@ const std::string kAdministrator = kNodeAndAdministrator + R"(
   Cluster: AdvanceRotation CreateInvitation IssueCertificate RevokePrincipal SetSecurityMode
   Master: FreeDoomed MoveReplicas PurgeQuarantined ReleaseLossBreaker StartRebalance StopRebalance
   Pools: CreatePool DeletePool PutPoolServer RemovePoolServer
-  ShardControl: CancelMove Leave Move SetGroupWeight
+  ShardControl: CancelMove Move SetGroupWeight
 )";
 const std::string kAnyPlainText = kNode + kAdministrator;
 const std::string kLocalUser = kAnyPlainText + "Cluster: GetLocalCredentials NodeDisks: AddDisk";

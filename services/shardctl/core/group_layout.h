@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+
+#include "absl/status/status.h"
+#include "common/types/shard_config.h"
+#include "protos/cluster_service.pb.h"
+#include "protos/shardctl_log.pb.h"
+#include "services/shardctl/core/config_table.h"
+
+// The rules for the layout of the master groups (GroupLayout in cluster_service.proto). Pure.
+//
+// The two Check functions are part of the state machine. Together they make it certain that a group
+// which the layout has dropped owns no shard and never will, even if two supervisors overlap.
+
+namespace ballast::shardctl {
+
+// Errors: as the method of that name.
+absl::Status SetGroupLayout(v1::shardctl_log::ClusterRecord& record, const v1::GroupLayout& layout,
+                            const ConfigTable& configs);
+
+// UNSAFE_CHANGE if `after` lacks a group of `before` that is in the configuration. `config` is the
+// current one; null: there is none.
+absl::Status CheckDroppedGroups(const v1::shardctl_log::GroupLayout& before,
+                                const v1::shardctl_log::GroupLayout& after,
+                                const ShardConfig* config);
+
+// UNSAFE_CHANGE if the group is not in the configuration, and the layout has used its id otherwise
+// than for a group that is forming.
+absl::Status CheckMayJoin(const v1::shardctl_log::GroupLayout& layout, uint32_t group_id,
+                          const ShardConfig* config);
+
+// For state that continues from an old copy: skips the ids that were perhaps used since.
+void SkipGroupIds(v1::shardctl_log::GroupLayout& layout);
+
+v1::GroupLayout ToWire(const v1::shardctl_log::GroupLayout& layout);
+
+}  // namespace ballast::shardctl
