@@ -105,6 +105,7 @@ nav:
           - internals/protocols/moves.md
           - internals/protocols/healing.md
           - internals/protocols/shard_migration.md
+          - internals/protocols/key_rotation.md
           - internals/protocols/hash_ring.md
           - internals/protocols/errors.md
           - internals/protocols/console_api.md
@@ -172,6 +173,7 @@ nav:
           - internals/decisions/0038-identities.md
           - internals/decisions/0039-history-in-the-shard.md
           - internals/decisions/0040-standby-settings.md
+          - internals/decisions/0042-key-rotation.md
   - Development:
       - source/CONTRIBUTING.md
       - source/STYLE.md

@@ -172,6 +172,17 @@ class FixturesTest(unittest.TestCase):
         for name in level9_records.NAMES:
             level9_records.check(self, store, name)
 
+    def test_level10_rotation(self) -> None:
+        store = self.check("level10-rotation")
+        self.assertIn("step 2 of 5", store.ballast("status").stdout)
+        store.ballast("secure", "--rotate", timeout=120)
+        s3 = self.enterContext(contextlib.closing(store.s3()))
+        self.assertEqual(s3.get_object(Bucket="empty", Key="encrypted")["Body"].read(), b"before both")
+        named = {path.name for path in store.path("disk2").glob("security/sealing-*.key")}
+        needed, = store.query("restore", "--dry-run", store.path("backups") / "before.backup")["sealing_key_ids"]
+        self.assertEqual(len(named), 3)
+        self.assertIn(f"sealing-{needed}.key", named)
+
     def test_mirror2_metadata(self) -> None:
         store = self.check("mirror2-metadata")
         self.assertEqual({path.parent.name for path in store.member_directories()}, {"ssd1", "ssd2"})

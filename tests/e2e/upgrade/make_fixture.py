@@ -206,6 +206,18 @@ def write_history(store: FixtureStore, writer: Writer) -> None:
     level9_records.write(store, level9_records.NAMES[1])
 
 
+def write_rotation(store: FixtureStore, writer: Writer) -> None:
+    """One finished rotation of the keys with a backup from before it, and another one after its second step."""
+    start_ballastd(store, writer)
+    writer.s3_records()
+    store.ballast("secure", "--certificate-lifetime", "87600h")
+    store.s3().put_object(Bucket="empty", Key="encrypted", Body=b"before both", ServerSideEncryption="AES256")
+    store.path("backups").mkdir()
+    store.ballast("backup", store.path("backups") / "before.backup")
+    for flags in ((), ("--step",), ("--step",)):
+        store.ballast("secure", "--rotate", *flags, timeout=120)
+
+
 def write_metadata(store: FixtureStore, writer: Writer) -> None:
     start_ballastd(store, writer, flags=("--metadata", store.path("ssd1"), store.path("ssd2")))
     writer.force_master_snapshot()
@@ -216,7 +228,7 @@ def main():
     kinds = {"programs": write_programs, "groups": write_groups, "ballastd": write_ballastd, "updates": write_updates,
              "secured": write_secured, "versions": write_versions, "erasure": write_erasure, "events": write_events,
              "imports": write_imports, "labels": write_labels, "index": write_index, "metadata": write_metadata,
-             "history": write_history}
+             "history": write_history, "rotation": write_rotation}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("release", help="first part of the fixture's name")
     parser.add_argument("kind", choices=kinds)

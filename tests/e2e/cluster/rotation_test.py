@@ -1,0 +1,331 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`ballast secure --rotate` under S3 load: interrupted after each step, with machines that crash or are gone, and with
+backups from before, during and after it."""
+
+import json
+import re
+import shutil
+
+import cluster_keys as keys
+import machines_case
+from cluster_case import full_only
+from machines import run_separate_programs, start_s3gateway, start_separate_programs
+from machines_case import FOUNDER, MachinesCase, wipe
+from s3_load import ACCESS_KEY, BUCKET, SECRET_KEY, s3_client
+
+ROTATE = ("ballast", "secure", "--rotate")
+FINISHED = "the sealing key are replaced"
+NOWHERE = "http://127.0.0.1:1"
+
+
+def security(machine):
+    return machine.disks[0] / "security"
+
+
+def put_encrypted(machine, name):
+    s3_client(machine).put_object(Bucket=BUCKET, Key=name, Body=name.encode(), ServerSideEncryption="AES256")
+
+
+def read(machine, name):
+    return s3_client(machine).get_object(Bucket=BUCKET, Key=name)["Body"].read().decode()
+
+
+def remove_metadata(machine):
+    for disk in machine.disks:
+        shutil.rmtree(disk / "master", ignore_errors=True)
+        shutil.rmtree(disk / "shardctl", ignore_errors=True)
+        (disk / "mirror").unlink(missing_ok=True)
+
+
+class RotationCase(MachinesCase):
+
+    def connect(self, address, authorities, identity):
+        connection = keys.Connection(address, self.cluster_id, authorities, *identity)
+        self.addCleanup(connection.close)
+        return connection
+
+    def restart(self, machine, *flags):
+        self.kill(machine)
+        machine.start(*flags)
+        self.load.add(machine)
+
+
+class JoinedTest(RotationCase):
+    """c keeps the token of its join in its configuration."""
+
+    def test_1_a_cluster_with_every_kind_of_secret(self):
+        cls = type(self)
+        a = self.found("a", disk_count=2)
+        b = self.join("b", a)
+        c = self.machine("c")
+        cls.first_token = a.invite()
+        c.start("--join", cls.first_token)
+        self.load.add(c)
+        self.wait_for_voters([a, b, c])
+        (a.home / "secret").write_text("the-secret-of-the-test")
+        a.output("ballast", "webhook", "add", "hook", NOWHERE, "--token-file", "secret")
+        a.output("ballast", "destination", "add", "far", b.url, "--key", ACCESS_KEY, "--secret-file", "-",
+                 stdin=SECRET_KEY)
+        a.output("ballast", "openid", "add", "sso", "--config-url", NOWHERE, "--client-id", "store",
+                 "--client-secret-file", "secret")
+        put_encrypted(a, "before")
+        a.output("ballast", "credentials", "--out", "app", "--name", "billing")
+        cls.unused_token = a.invite()
+        cls.cluster_id = a.query("backup", self.scratch / "before.backup")["cluster_id"]
+        cls.old = shutil.copytree(security(b), self.scratch / "old-disk")
+        cls.old_key = keys.sealing_key(cls.old)
+        authority_key, = keys.authority_keys(cls.old_key, self.scratch / "before.backup")
+        cls.forged = keys.sign((cls.old / "ca.pem").read_bytes(), authority_key, keys.common_name(cls.old))
+
+    def test_2_it_continues_after_each_step_and_the_old_authority_gets_nothing_new(self):
+        a, b, c = self.named("abc")
+        established = self.connect(a.address, (self.old / "ca.pem").read_bytes(), self.forged)
+        self.assertTrue(established.is_admitted())
+        for step, operator in enumerate((a, b, c, a, b), 1):
+            self.assertIn(f"stopped after step {step} of 5", operator.output(*ROTATE, "--step"))
+            self.assertRegex(c.output("ballast", "status"), f"being rotated .step {step} of 5")
+            if step == 2:
+                self.check_that_only_known_clients_get_credentials()
+            if step <= 3:
+                self.assertEqual(established.call("Cluster/GetSealingKey"), b"\x0a\x20" + self.old_key)
+            else:
+                self.assertFalse(established.is_admitted())
+            a.output("ballast", "backup", self.scratch / f"step{step}.backup")
+            opened = keys.authority_keys(self.old_key, self.scratch / f"step{step}.backup")
+            self.assertEqual(len(opened), 1 if step <= 3 else 0)
+            self.load.advance(3)
+        report = c.output(*ROTATE)
+        for key in (self.old_key, keys.sealing_key(security(a))):
+            self.assertIn(f"security/sealing-{keys.key_id(key)}.key", report)
+        self.assertNotIn("rotated", a.output("ballast", "status"))
+        a.output("ballast", "--credentials", "app", "ls")
+
+    def check_that_only_known_clients_get_credentials(self):
+        a = self.machines["a"]
+        done = a.run(*ROTATE, "--timeout=3s")
+        self.assertEqual(done.returncode, 1, done)
+        self.assertRegex(done.stderr, "waiting for billing .client.: renew")
+        self.assert_one_line(a.run("ballast", "credentials", "--out", "new"), "being rotated")
+        self.assert_one_line(a.run("ballast", "invite"), "being rotated")
+        a.output("ballast", "credentials", "--out", "app")
+
+    def test_3_the_keys_of_an_old_disk_are_refused_on_every_port(self):
+        a, b = self.named("ab")
+        authority = (security(a) / "ca.pem").read_bytes()
+        current = [(security(b) / name).read_bytes() for name in ("key.pem", "cert.pem")]
+        previous = [(self.old / name).read_bytes() for name in ("key.pem", "cert.pem")]
+        self.assertNotEqual(current[0], previous[0])
+        for machine in self.named("abc"):
+            for port in (7400, 7401, 7402):
+                admitted = [self.connect(f"{machine.host}:{port}", authority, identity).is_admitted()
+                            for identity in (current, previous, self.forged)]
+                self.assertEqual(admitted, [True, False, False], (machine, port))
+
+    def test_4_every_secret_is_sealed_with_the_new_key(self):
+        a, b, c = self.named("abc")
+        new_key, = {keys.sealing_key(disk / "security") for machine in (a, b, c) for disk in machine.disks}
+        self.assertNotEqual(new_key, self.old_key)
+        a.output("ballast", "key", "create", "--id", "later", "--secret", "the-secret-of-later")
+        records = {name: b.output("ballast", "get", name, "-")
+                   for name in b.output("ballast", "ls", ".ballast/").splitlines()}
+        sealed = {name: text for name, text in records.items() if "sealed_secret" in text}
+        self.assertEqual({name.rsplit("/", 1)[1] for name in sealed}, {ACCESS_KEY, "later", "hook", "far", "sso"})
+        for name, text in sealed.items():
+            self.assertIsNone(keys.unseal_record(self.old_key, name, text), name)
+            self.assertIn(b"secret-of-", keys.unseal_record(new_key, name, text), name)
+        ring = a.query("encryption", "status")
+        self.assertEqual((ring["master_key"]["fingerprint"], len(ring["keys"])), (keys.key_id(new_key), 2))
+        put_encrypted(b, "after")
+        self.assertEqual([read(c, "before"), read(c, "after")], ["before", "after"])
+        s3_client(c, "later", "the-secret-of-later").list_buckets()
+        d = self.machine("d")
+        self.assert_one_line(d.run("ballastd", "--join", self.unused_token, *d.disks), "token")
+        self.load.verify(c)
+
+    @full_only
+    def test_5_the_leader_crashes_after_each_step(self):
+        a, b, c = self.named("abc")
+        self.load.add(a, b, c)
+        for step in range(1, 6):
+            self.assertIn(f"step {step} of 5", a.output(*ROTATE, "--step", "--force"))
+            for victim in {self.machines[a.leader("controller")], c}:
+                self.restart(victim, *(("--join", self.first_token) if victim is c else ()))
+                self.wait_for_redundancy(victim)
+        self.assertIn(FINISHED, b.output(*ROTATE))
+        self.assertRegex(a.output("ballast", "credentials", "list"), "client +expired")
+        a.output("ballast", "credentials", "--out", "app")
+        a.output("ballast", "--credentials", "app", "ls")
+        self.load.advance()
+
+    @full_only
+    def test_6_a_machine_that_is_down_is_named_until_it_returns_or_is_locked_out(self):
+        a, b, c = self.named("abc")
+        self.kill(c)
+        done = a.run(*ROTATE, "--timeout=8s", "--force")
+        self.assertEqual(done.returncode, 1, done)
+        self.assertIn("'ballast node remove c'", done.stderr)
+        self.assertRegex(b.output("ballast", "--json", "status"), "CODE_KEY_ROTATION")
+        self.check_that_a_forged_report_does_not_count(c)
+        c.start()
+        self.assertIn("step 2 of 5", a.output(*ROTATE, "--step", "--force"))
+        self.wait_for_redundancy(c)
+
+        self.kill(c)
+        a.output("ballast", "node", "remove", "c", "--no-wait")
+        done = a.run(*ROTATE, "--timeout=8s", "--force")
+        if done.returncode != 0:
+            a.output(*re.search("'(ballast credentials revoke .*)'", done.stderr)[1].split())
+            self.assertIn(FINISHED, a.output(*ROTATE, "--force"))
+        self.assertNotEqual(keys.sealing_key(security(c)), keys.sealing_key(security(a)))
+        c.start("--join", a.invite())
+        self.load.add(c)
+        self.assertEqual(keys.sealing_key(security(c)), keys.sealing_key(security(a)))
+        self.wait_for_redundancy(c)
+        self.load.verify(c)
+
+    def check_that_a_forged_report_does_not_count(self, absent):
+        a = self.machines["a"]
+        a.output("ballast", "backup", self.scratch / "waiting.backup")
+        authority = (security(a) / "ca.pem").read_bytes()
+        authority_key, = keys.authority_keys(keys.sealing_key(security(a)), self.scratch / "waiting.backup")
+        identity = keys.sign(authority, authority_key, keys.common_name(security(absent)))
+        leader = self.connect(self.machines[a.leader("controller")].address, authority, identity)
+        # An order in the first phase has the same two fields as a report.
+        order = re.search(rb"\x0a\x24[-0-9a-f]{36}\x10\x01$", leader.call("Cluster/GetTrust"))[0]
+        public_key = a.output("openssl", "pkey", "-pubout", stdin=identity[0].decode()).encode()
+        report = order + bytes([0x1a, len(public_key) | 0x80, 1]) + public_key
+        leader.call("Cluster/GetTrust", bytes([0x0a, len(report) | 0x80, 1]) + report)
+        self.assertIn(f"waiting for {absent.name};", a.output("ballast", "status"))
+
+    @full_only
+    def test_7_the_backup_from_before_all_rotations_restores_the_cluster(self):
+        a, b, c = self.named("abc")
+        self.kill(a, b, c)
+        report = a.output("ballast", "restore", "--force", self.scratch / "before.backup", *a.disks)
+        self.assertIn("ballast secure --rotate", report)
+        a.start("--degraded")
+        self.assertEqual(keys.sealing_key(security(a)), self.old_key)
+        for machine in (b, c):
+            remove_metadata(machine)
+            machine.start("--join", a.invite())
+        self.wait_for_voters([a, b, c])
+        self.assertEqual(read(b, "before"), "before")
+        self.assertIn(FINISHED, b.output(*ROTATE, "--force"))
+        self.assertEqual(read(c, "before"), "before")
+
+
+@full_only
+class SingleMachineTest(RotationCase):
+
+    def test_1_a_store_that_was_never_secured_keeps_its_removed_root_key_removed(self):
+        root = {"MINIO_ROOT_USER": "root", "MINIO_ROOT_PASSWORD": "the-root-password"}
+        a = self.machine("a", disk_count=2)
+        a.start(env=root)
+        a.output("ballast", "key", "create", "--id", ACCESS_KEY, "--secret", SECRET_KEY)
+        a.output("ballast", "key", "remove", "root")
+        s3_client(a).create_bucket(Bucket=BUCKET)
+        self.load.add(a)
+        put_encrypted(a, "before")
+        a.output("ballast", "backup", "before.backup")
+        shutil.copytree(security(a), a.home / "old")
+        for step in range(1, 6):
+            a.output(*ROTATE, "--step")
+            a.output("ballast", "backup", f"step{step}.backup")
+        self.assertIn(FINISHED, a.output(*ROTATE))
+        a.output("ballast", "backup", "after.backup")
+        shutil.copytree(security(a), a.home / "new")
+        self.load.verify(a)
+        a.stop()
+        a.start(env=root)
+        self.assertNotIn("root", a.output("ballast", "key", "list"))
+        a.stop()
+
+    def test_2_each_backup_is_restored_on_the_same_disks(self):
+        a = self.machines["a"]
+        for name in ("after", "step5", "step4", "step3", "step1", "after", "before"):
+            with self.subTest(name):
+                a.output("ballast", "restore", "--force", f"{name}.backup", *a.disks)
+                a.start()
+                self.assertEqual(read(a, "before"), "before")
+                self.assertIn(FINISHED, a.output(*ROTATE))
+                self.assertEqual(read(a, "before"), "before")
+                a.stop()
+
+    def test_3_on_new_disks_a_backup_needs_the_key_that_it_names(self):
+        a = self.machines["a"]
+        for name, right, wrong in (("before", "old", "new"), ("after", "new", "old")):
+            needed = keys.key_id(keys.sealing_key(a.home / right))
+            self.assertEqual(a.query("restore", "--dry-run", f"{name}.backup")["sealing_key_ids"], [needed])
+            wipe(a)
+            security(a).mkdir()
+            shutil.copy(a.home / wrong / "sealing.key", security(a))
+            restore = ("ballast", "restore", "--force", f"{name}.backup", a.disks[0])
+            self.assert_one_line(a.run(*restore), f"needs the sealing key {needed}")
+            shutil.copy(a.home / right / "sealing.key", security(a) / f"sealing-{needed}.key")
+            a.output(*restore)
+            a.start("--degraded")
+            self.assertEqual(read(a, "before"), "before")
+            self.assertIn(FINISHED, a.output(*ROTATE))
+            a.stop()
+
+
+@full_only
+class PeersTest(RotationCase):
+
+    def test_peers_restart_and_join_with_their_secret_afterwards(self):
+        a, b, c, d = (self.machine(name) for name in "abcd")
+        flags = ("--peers", ",".join(machine.address for machine in (a, b, c)))
+        for machine in (a, b, c, d):
+            machine.environment["BALLASTD_CLUSTER_SECRET"] = "the-secret-of-the-peers"
+        for machine in (a, b, c):
+            machine.launch(*flags, env=FOUNDER)
+        for machine in (a, b, c):
+            machine.wait_serving()
+        self.wait_for_voters([a, b, c])
+        self.load.add(a, b, c)
+        a.output(*ROTATE, "--step")
+        d.launch("--peers", f"{flags[1]},{d.address}")
+        self.restart(self.machines[a.leader("controller")], *flags)
+        self.assertIn(FINISHED, b.output(*ROTATE))
+        d.wait_serving()
+        self.assertEqual(keys.sealing_key(security(d)), keys.sealing_key(security(a)))
+        self.restart(c, *flags)
+        self.load.advance()
+        self.load.verify(d)
+
+
+@full_only
+class SeparateProgramsTest(RotationCase):
+
+    def test_gateways_and_the_credentials_of_the_command_follow(self):
+        a, b, c, edge, operator = (self.machine(name) for name in ("a", "b", "c", "edge", "operator"))
+        start_separate_programs([a, b, c])
+        for machine in (edge, operator):
+            machine.environment["BALLAST_CLUSTER"] = a.environment["BALLAST_CLUSTER"]
+        operator.output("ballast", "key", "create", "--id", ACCESS_KEY, "--secret", SECRET_KEY)
+        self.assert_one_line(operator.run(*ROTATE), "not secured")
+        start_s3gateway(b)  # gets credentials in memory
+        operator.output("ballast", "secure", "--out", "administrator")
+        operator.environment["BALLAST_CREDENTIALS"] = str(operator.home / "administrator")
+        operator.output("ballast", "credentials", "--role", "node", "--out", edge.home / "gateway")
+        start_s3gateway(edge, "--credentials", edge.home / "gateway")
+        start_s3gateway(a)  # uses those of the local administrator
+        s3_client(a).create_bucket(Bucket=BUCKET)
+        self.load.add(a, b, edge)
+        shutil.copytree(operator.home / "administrator", operator.home / "copy")
+
+        state = json.loads(operator.output(*ROTATE, "--json"))
+        self.assertEqual(state["sealing_key_id"], keys.key_id(keys.sealing_key(c.disks[0] / "shardctl/security")))
+        self.load.advance()
+        self.assertEqual((operator.home / "administrator/ca.pem").read_text().count("BEGIN"), 1)
+        self.assertEqual(operator.run("ballast", "--credentials", "copy", "--timeout=5s", "ls").returncode, 1)
+        self.kill(a, b, c, edge)
+        for machine in (a, b, c):
+            run_separate_programs(machine)
+        start_s3gateway(edge, "--credentials", edge.home / "gateway")
+        self.wait_for_redundancy(operator)
+        self.load.verify(edge)
+
+
+if __name__ == "__main__":
+    machines_case.main()

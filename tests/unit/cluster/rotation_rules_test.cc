@@ -1,0 +1,201 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "services/shardctl/core/rotation_rules.h"
+
+#include <string>
+#include <vector>
+
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "services/shardctl/core/log_schema.h"
+#include "tests/support/status_matchers.h"
+
+namespace ballast::shardctl {
+namespace {
+
+// The principal `who` has the key "key-WHO". "a" and "b" are nodes, and "app" is a client.
+class RotationRulesTest : public ::testing::Test {
+ protected:
+  static constexpr uint64_t kNowMs = 1'000'000;
+
+  RotationRulesTest() {
+    record_.set_mode(v1::SECURITY_MODE_ENFORCED);
+    record_.set_authority("old,");
+    record_.set_sealed_authority_key("old key");
+    for (const std::string who : {"a", "b", "app"}) {
+      EXPECT_OK(Add(who, who == "app" ? "client" : "node"));
+      Principal(who).set_expires_unix_ms(2 * kNowMs);
+      if (who == "app") continue;
+      ClusterRecord::Node& node = *record_.add_nodes();
+      node.set_node_id(record_.nodes_size());
+      node.set_name(who);
+      node.set_principal_id(who);
+      node.set_state(v1::NODE_STATE_ACTIVE);
+    }
+  }
+
+  absl::Status Add(const std::string& who, const std::string& role) {
+    v1::IssueCertificateRequest request;
+    request.set_public_key("key-" + who);
+    request.set_name(who);
+    request.set_role(role);
+    return AddPrincipal(record_, request, who).status();
+  }
+
+  ClusterRecord::Principal& Principal(const std::string& who) {
+    return *FindPrincipal(record_, who);
+  }
+
+  void Report(const std::string& who) {
+    reports_[who].set_rotation_id(record_.rotation().id());
+    reports_[who].set_phase(PhaseOf(record_));
+  }
+
+  std::vector<std::string> Waiting(bool force = false, uint64_t now_ms = kNowMs) {
+    std::vector<std::string> ids;
+    for (const auto& one : FindWaiting(record_, reports_, force, now_ms))
+      ids.push_back(one.principal().id());
+    return ids;
+  }
+
+  void GoTo(v1::RotationPhase phase) {
+    if (!IsRotating(record_)) ASSERT_OK(BeginRotation(record_, "first"));
+    while (PhaseOf(record_) != phase) {
+      if (PhaseOf(record_) == v1::ROTATION_PHASE_PREPARING) AddKeys();
+      EndPhase(record_, kNowMs);
+    }
+  }
+
+  void AddKeys() {
+    record_.mutable_rotation()->set_next_authority("new,");
+    record_.mutable_rotation()->set_sealed_next_authority_key("new key");
+    for (const std::string who : {"a", "b"}) {
+      auto& server = *record_.mutable_rotation()->add_servers();
+      server.set_principal_id(who);
+      server.set_next_public_key("next-" + who);
+      server.set_wrapped_sealing_key("wrapped-" + who);
+    }
+  }
+
+  ClusterRecord record_;
+  RotationReports reports_;
+};
+
+TEST_F(RotationRulesTest, NeedsASecuredClusterAndFeatureLevel10) {
+  record_.set_mode(v1::SECURITY_MODE_ENCRYPTING);
+  EXPECT_FALSE(BeginRotation(record_, "first").ok());
+  record_.set_mode(v1::SECURITY_MODE_ENFORCED);
+  GoTo(v1::ROTATION_PHASE_PREPARING);
+  v1::shardctl_log::Command command;
+  *command.mutable_put_cluster() = record_;
+  EXPECT_EQ(LogSchema().RequiredLevel(command.SerializeAsString()).value_or(0), 10);
+}
+
+TEST_F(RotationRulesTest, WaitsForEveryUnrevokedServerToReportThisPhaseOfThisRotation) {
+  GoTo(v1::ROTATION_PHASE_PREPARING);
+  EXPECT_THAT(Waiting(/*force=*/true), ::testing::ElementsAre("a", "b"));
+  Report("a");
+  Report("b");
+  reports_["b"].set_rotation_id("earlier");
+  EXPECT_THAT(Waiting(), ::testing::ElementsAre("b"));
+  Principal("b").set_revoked(true);
+  EXPECT_THAT(Waiting(), ::testing::IsEmpty());
+  GoTo(v1::ROTATION_PHASE_SWITCHING);
+  EXPECT_THAT(Waiting(), ::testing::ElementsAre("a"));
+}
+
+TEST_F(RotationRulesTest, ALeavingNodeMustBeGoneBeforeTheNewKeysAreMade) {
+  record_.mutable_nodes(1)->set_state(v1::NODE_STATE_LEAVING);
+  GoTo(v1::ROTATION_PHASE_PREPARING);
+  Report("a");
+  Report("b");
+  EXPECT_THAT(Waiting(/*force=*/true), ::testing::ElementsAre("b"));
+}
+
+TEST_F(RotationRulesTest, WaitsForAClientUntilItRenewsExpiresOrIsGivenUp) {
+  GoTo(v1::ROTATION_PHASE_TRUSTING);
+  Report("a");
+  Report("b");
+  EXPECT_THAT(Waiting(), ::testing::ElementsAre("app"));
+  EXPECT_THAT(Waiting(/*force=*/true), ::testing::IsEmpty());
+  EXPECT_THAT(Waiting(/*force=*/false, 2 * kNowMs), ::testing::IsEmpty());
+  EXPECT_EQ(PlanCertificate(record_, Principal("app")).authority, "new,");
+  EXPECT_THAT(Waiting(), ::testing::IsEmpty());
+  GoTo(v1::ROTATION_PHASE_RETIRING);
+  EXPECT_EQ(Principal("app").expires_unix_ms(), 2 * kNowMs);
+}
+
+TEST_F(RotationRulesTest, CredentialsThatWereNotRenewedExpireWithTheOldAuthority) {
+  GoTo(v1::ROTATION_PHASE_RETIRING);
+  EXPECT_EQ(Principal("app").expires_unix_ms(), kNowMs);
+}
+
+TEST_F(RotationRulesTest, TheNewAuthorityCertifiesOnlyTheNewKeyOfAServer) {
+  for (int phase = v1::ROTATION_PHASE_PREPARING; phase <= v1::ROTATION_PHASE_SEALING; ++phase) {
+    GoTo(static_cast<v1::RotationPhase>(phase));
+    const CertificatePlan plan = PlanCertificate(record_, Principal("a"));
+    const bool switched = phase >= v1::ROTATION_PHASE_SWITCHING;
+    EXPECT_EQ(plan.authority, switched ? "new," : "old,") << phase;
+    EXPECT_EQ(plan.sealed_authority_key, switched ? "new key" : "old key") << phase;
+    EXPECT_EQ(plan.public_key, switched ? "next-a" : "key-a") << phase;
+    EXPECT_FALSE(Add("a", "node").ok()) << phase;
+  }
+}
+
+TEST_F(RotationRulesTest, OnlyARegisteredKeySpeaksForAServer) {
+  GoTo(v1::ROTATION_PHASE_SWITCHING);
+  EXPECT_TRUE(IsRegisteredServer(record_, "a", "key-a"));
+  EXPECT_TRUE(IsRegisteredServer(record_, "a", "next-a"));
+  EXPECT_FALSE(IsRegisteredServer(record_, "a", "key-b"));
+  EXPECT_FALSE(IsRegisteredServer(record_, "unknown", "key-a"));
+  EXPECT_FALSE(IsRegisteredServer(record_, "app", "key-app"));
+  Principal("b").set_revoked(true);
+  EXPECT_FALSE(IsRegisteredServer(record_, "b", "key-b"));
+  GoTo(v1::ROTATION_PHASE_RETIRING);
+  EXPECT_FALSE(IsRegisteredServer(record_, "a", "key-a"));
+  EXPECT_EQ(Principal("b").public_key(), "key-b");
+}
+
+TEST_F(RotationRulesTest, TheSealingKeyIsOrderedOnlyWithTheNewAuthorityAlone) {
+  GoTo(v1::ROTATION_PHASE_SWITCHING);
+  EXPECT_EQ(OrderFor(record_, "a").authorities(), "old,new,");
+  EXPECT_EQ(OrderFor(record_, "a").wrapped_sealing_key(), "");
+  GoTo(v1::ROTATION_PHASE_RETIRING);
+  EXPECT_EQ(OrderFor(record_, "a").authorities(), "new,");
+  EXPECT_EQ(OrderFor(record_, "a").wrapped_sealing_key(), "wrapped-a");
+  EXPECT_EQ(OrderFor(record_, "unknown").wrapped_sealing_key(), "");
+}
+
+TEST_F(RotationRulesTest, NobodyIsAddedUntilTheEndAndOnlyTheStandingInvitationSurvives) {
+  ASSERT_OK(AddInvitation(record_, "token", 60'000, kNowMs));
+  ASSERT_OK(AddInvitation(record_, "standing", 0, kNowMs));
+  const auto enroll = [&](const std::string& secret) {
+    v1::EnrollRequest request;
+    request.set_public_key("key-c");
+    request.set_name("c");
+    request.set_address("c:7400");
+    return EnrollNode(record_, request, {secret, "c", 3, kNowMs}).status();
+  };
+  GoTo(v1::ROTATION_PHASE_SEALING);
+  EXPECT_FALSE(Add("other", "client").ok());
+  EXPECT_OK(Add("app", "client"));
+  EXPECT_FALSE(AddInvitation(record_, "later", 60'000, kNowMs).ok());
+  EXPECT_OK(AddInvitation(record_, "standing", 0, kNowMs));
+  EXPECT_TRUE(absl::IsUnavailable(enroll("standing")));
+  GoTo(v1::ROTATION_PHASE_UNSPECIFIED);
+  EXPECT_EQ(record_.rotation().servers_size(), 0);
+  EXPECT_TRUE(absl::IsPermissionDenied(enroll("token")));
+  EXPECT_OK(enroll("standing"));
+}
+
+TEST_F(RotationRulesTest, ANodeWithNewCredentialsGivesUpItsPreviousOnes) {
+  ASSERT_OK(Add("restored", "node"));
+  v1::UpdateNodeRequest request;
+  request.set_node_id(1);
+  request.set_principal_id("restored");
+  ASSERT_OK(UpdateNode(record_, request));
+  ASSERT_OK(UpdateNode(record_, request));
+  EXPECT_THAT(TrustOf(record_).revoked(), ::testing::ElementsAre("a"));
+}
+
+}  // namespace
+}  // namespace ballast::shardctl
