@@ -189,8 +189,9 @@ class Joiner {
     request.set_name(NodeNameOf(options_));
     request.set_address(stored_.address);
     const absl::Status status = enrollment->Check(request, stored_.credentials.key);
-    if (stored_.locked_out || absl::StrContains(status.message(), shardctl::kNodeRemovedText))
+    if (stored_.locked_out || absl::StrContains(status.message(), shardctl::kNodeRemovedText)) {
       return true;
+    }
     if (stored_.named_sealing_keys.empty()) RETURN_IF_ERROR(status);  // says more than OtherCluster
     return false;
   }

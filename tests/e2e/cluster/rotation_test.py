@@ -44,6 +44,15 @@ class RotationCase(MachinesCase):
         self.addCleanup(connection.close)
         return connection
 
+    def kill_when_it_says(self, machine, pattern, *flags):
+        """Runs the command until it waits."""
+        (machine.home / "rotate.log").unlink(missing_ok=True)
+        machine.spawn("rotate", *ROTATE, *flags)
+        found = self.wait_for(f"the command says {pattern}", lambda: re.search(pattern, machine.log("rotate")))
+        machine.processes["rotate"].kill()
+        machine.wait_exit("rotate")
+        return found
+
     def restart(self, machine, *flags):
         self.kill(machine)
         machine.start(*flags)
@@ -63,9 +72,9 @@ class JoinedTest(RotationCase):
         self.load.add(c)
         self.wait_for_voters([a, b, c])
         (a.home / "secret").write_text("the-secret-of-the-test")
+        (a.home / "key").write_text(SECRET_KEY)
         a.output("ballast", "webhook", "add", "hook", NOWHERE, "--token-file", "secret")
-        a.output("ballast", "destination", "add", "far", b.url, "--key", ACCESS_KEY, "--secret-file", "-",
-                 stdin=SECRET_KEY)
+        a.output("ballast", "destination", "add", "far", b.url, "--key", ACCESS_KEY, "--secret-file", "key")
         a.output("ballast", "openid", "add", "sso", "--config-url", NOWHERE, "--client-id", "store",
                  "--client-secret-file", "secret")
         put_encrypted(a, "before")
@@ -102,9 +111,7 @@ class JoinedTest(RotationCase):
 
     def check_that_only_known_clients_get_credentials(self):
         a = self.machines["a"]
-        done = a.run(*ROTATE, "--timeout=3s")
-        self.assertEqual(done.returncode, 1, done)
-        self.assertRegex(done.stderr, "waiting for billing .client.: renew")
+        self.kill_when_it_says(a, "waiting for billing .client.: renew")
         self.assert_one_line(a.run("ballast", "credentials", "--out", "new"), "being rotated")
         self.assert_one_line(a.run("ballast", "invite"), "being rotated")
         a.output("ballast", "credentials", "--out", "app")
@@ -161,9 +168,7 @@ class JoinedTest(RotationCase):
     def test_6_a_machine_that_is_down_is_named_until_it_returns_or_is_locked_out(self):
         a, b, c = self.named("abc")
         self.kill(c)
-        done = a.run(*ROTATE, "--timeout=8s", "--force")
-        self.assertEqual(done.returncode, 1, done)
-        self.assertIn("'ballast node remove c'", done.stderr)
+        self.kill_when_it_says(a, "waiting for c .*'ballast node remove c'", "--force")
         self.assertRegex(b.output("ballast", "--json", "status"), "CODE_KEY_ROTATION")
         self.check_that_a_forged_report_does_not_count(c)
         c.start()
@@ -172,10 +177,9 @@ class JoinedTest(RotationCase):
 
         self.kill(c)
         a.output("ballast", "node", "remove", "c", "--no-wait")
-        done = a.run(*ROTATE, "--timeout=8s", "--force")
-        if done.returncode != 0:
-            a.output(*re.search("'(ballast credentials revoke .*)'", done.stderr)[1].split())
-            self.assertIn(FINISHED, a.output(*ROTATE, "--force"))
+        remedy = self.kill_when_it_says(a, "waiting for c .*'(ballast credentials revoke .*)'", "--force")
+        a.output(*remedy[1].split())
+        self.assertIn(FINISHED, a.output(*ROTATE, "--force"))
         self.assertNotEqual(keys.sealing_key(security(c)), keys.sealing_key(security(a)))
         c.start("--join", a.invite())
         self.load.add(c)

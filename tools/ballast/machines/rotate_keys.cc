@@ -39,8 +39,7 @@ std::string FinishedText(const api::KeyRotation& rotation) {
       file(rotation.sealing_key_id()), "\nkeep the old one as long as you keep earlier backups: ",
       file(rotation.previous_sealing_key_id()),
       "\nan old disk still reveals the secrets that it held: replace those of access keys, "
-      "webhooks, "
-      "destinations and OpenID providers, and any --cluster-secret\n"
+      "webhooks, destinations and OpenID providers, and any --cluster-secret\n"
       "check 'ballast credentials list' and 'ballast key list' for entries that you do not know\n"
       "renew clients' credentials once more, so that they stop trusting the old authority\n");
 }
@@ -107,13 +106,14 @@ class KeyRotator {
     while (state_.phase() != v1::ROTATION_PHASE_UNSPECIFIED) {
       if (shown_ != state_.phase() && !command_.options.quiet) Note(state_.progress());
       shown_ = state_.phase();
-      if (Waiting(/*clients=*/false).empty()) RETURN_IF_ERROR(UpdateOwnCredentials());
+      const bool servers_done = Waiting(/*clients=*/false).empty();
+      if (servers_done) RETURN_IF_ERROR(UpdateOwnCredentials());
       const std::vector<std::string> waiting = Waiting(clients);
       if (waiting.empty()) break;
       const absl::Duration waited = RealClock().SteadyNow() - begin;
       const bool expired = waited >= command_.options.timeout;
-      if (waiting != noted &&
-          (expired || (waited >= kWaitingNoteDelay && !command_.options.quiet))) {
+      const bool lasts = servers_done || waited >= kWaitingNoteDelay;
+      if (waiting != noted && (expired || (lasts && !command_.options.quiet))) {
         absl::c_for_each(noted = waiting, Note);
       }
       if (expired) {
@@ -132,8 +132,9 @@ class KeyRotator {
   // Once in each phase, when all servers have completed it.
   absl::Status UpdateOwnCredentials() {
     const std::optional<security::Credentials> own = GetProcessSecurity().credentials;
-    if (command_.client == nullptr || !own.has_value() || updated_ == state_.phase())
+    if (command_.client == nullptr || !own.has_value() || updated_ == state_.phase()) {
       return absl::OkStatus();
+    }
     updated_ = state_.phase();
     const std::string& directory = command_.options.credentials;
     if (directory.empty()) {
