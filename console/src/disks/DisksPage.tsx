@@ -9,6 +9,7 @@ import { useNavigate, useParams } from "react-router-dom";
 import { useIsStore } from "../access/queries";
 import { callAdmin, useSession } from "../api";
 import type { Machine } from "../cluster/machines";
+import { isWorthShowing } from "../cluster/masterGroups";
 import { Pending } from "../cluster/Pending";
 import { useClusterChange } from "../cluster/queries";
 import { Tasks } from "../cluster/Tasks";
@@ -17,6 +18,7 @@ import { formatCount, notifyError, PageHeader, Panel } from "../ui";
 import { DiskDetails } from "./DiskDetails";
 import { InviteDialog } from "./InviteDialog";
 import { MachineList } from "./MachineList";
+import { MasterGroupsPanel } from "./MasterGroupsPanel";
 import { type Removal, RemoveDialog } from "./RemoveDialog";
 
 function RebalanceButton({ running }: { running: boolean }) {
@@ -45,6 +47,7 @@ export function DisksPage() {
   const selected = cluster?.disks.find((disk) => disk.id === id);
   // Only a ballastd can be joined; the separate programs are added by starting them.
   const invitable = cluster?.status.members.some((member) => member.status?.node_storage);
+  const masterGroups = cluster?.status.master_groups;
   const removeMachine = ({ name }: Machine) => setRemoval({ kind: "machine", id: name, name });
   return (
     <>
@@ -75,6 +78,7 @@ export function DisksPage() {
             <Panel title="Background work">
               <Tasks cluster={cluster} />
             </Panel>
+            {masterGroups && isWorthShowing(masterGroups) && <MasterGroupsPanel view={masterGroups} />}
             <MachineList
               cluster={cluster}
               onRemove={admin && cluster.machines.length > 1 ? removeMachine : undefined}
