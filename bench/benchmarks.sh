@@ -122,6 +122,12 @@ bench_heartbeats() {
   run_script cluster/heartbeats.py "$@"
 }
 
+bench_master_groups() {
+  unpack_wrk
+  build_unless_given ballast ballastd
+  run_script cluster/master_groups.py "$@"
+}
+
 bench_meta() {
   build_programs shardctl master ballast meta_bench
   run_script metadata/meta.py "$@"

@@ -9,7 +9,7 @@ import sys
 import tempfile
 import time
 from pathlib import Path
-from typing import Any, Callable, Iterator
+from typing import Any, Callable, Iterable, Iterator
 
 from hosts import enter_namespaces
 from local_cluster import poll_until
@@ -22,7 +22,7 @@ Rows = list[dict[str, Any]]
 
 
 @contextlib.contextmanager
-def new_machines(arguments: argparse.Namespace, names: str, disks: int = 1) -> Iterator[list[Machine]]:
+def new_machines(arguments: argparse.Namespace, names: Iterable[str], disks: int = 1) -> Iterator[list[Machine]]:
     with tempfile.TemporaryDirectory(prefix="ballast-bench-", dir=arguments.directory) as directory:
         machines = [Machine(name, Path(directory), BINARIES, disks, in_memory=False) for name in names]
         try:

@@ -37,6 +37,11 @@ s3_region = "us-east-1"
 """
 
 
+def memory_bytes(pid: int) -> int:
+    """The anonymous resident memory of a process."""
+    return 1024 * sum(map(int, re.findall(r"RssAnon:\s*(\d+)", Path(f"/proc/{pid}/status").read_text())))
+
+
 class Store:
     """All requests go to the first machine, with HTTPS if `tls` is set."""
 
@@ -110,8 +115,7 @@ class Store:
 
     def memory_bytes(self) -> int:
         """The anonymous resident memory of all processes."""
-        statuses = "".join(Path(f"/proc/{process.pid}/status").read_text() for process in self._processes())
-        return 1024 * sum(map(int, re.findall(r"RssAnon:\s*(\d+)", statuses)))
+        return sum(memory_bytes(process.pid) for process in self._processes())
 
     def disk_bytes(self) -> dict[str, int]:
         """The allocated bytes of the first disk under ".", and those of each directory in it."""
