@@ -172,6 +172,10 @@ class Machine:
         """`ballast node list`, by name."""
         return {node["name"]: node for node in self.query("node", "list")["nodes"]}
 
+    def master_groups(self) -> Any:
+        """The groups of masters and their steps in progress."""
+        return self.query("node", "list").get("master_groups") or {}
+
     def leader(self, group: str = "master") -> str | None:
         """The name of the machine that leads the masters, or with "controller" the controllers."""
         return next((name for name, node in self.nodes().items() if node[group] == "leader"), None)
@@ -185,6 +189,11 @@ def has_designed_voters(nodes: dict[str, Any]) -> bool:
     return (all(node["alive"] and node["state"] == "active" for node in nodes.values()) and
             all((own.count("leader"), own.count("voter")) == (1, voters - 1) and own.count("learner") >= learners
                 for own in roles))
+
+
+def has_settled_groups(master_groups: Any, count: int) -> bool:
+    """Whether there are so many groups of masters, each has a leader, and no step is in progress."""
+    return bool(master_groups.get("settled")) and len(master_groups["groups"]) == count
 
 
 def start_separate_programs(machines: list[Machine]) -> None:

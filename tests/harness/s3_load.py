@@ -63,8 +63,11 @@ class Client(threading.Thread):
         self.requests = 0
         self.goal = 0  # of requests
 
+    def pause_seconds(self):
+        return PAUSE_SECONDS_WHILE_AWAITED if self.requests < self.goal else self.load.pause_seconds
+
     def run(self):
-        while not self.finishing.wait(PAUSE_SECONDS_WHILE_AWAITED if self.requests < self.goal else PAUSE_SECONDS):
+        while not self.finishing.wait(self.pause_seconds()):
             entry = self.load.choose(self.rng)
             if not entry.lock.acquire(blocking=False):
                 continue
@@ -110,6 +113,7 @@ class Load:
 
     def __init__(self, sizes=SIZES):
         self.sizes = sizes
+        self.pause_seconds = PAUSE_SECONDS  # of each client between its requests
         self.failures = []
         self._entries = []
         self._entries_lock = threading.Lock()
@@ -144,6 +148,10 @@ class Load:
             client.join()
         self._clients.clear()
         self.check()
+
+    def requests(self):
+        """How many times a key was read, written or both."""
+        return sum(client.requests for client in self._started)
 
     def abandon(self):
         self.release(*self._clients)
