@@ -173,6 +173,7 @@ nav:
           - internals/decisions/0038-identities.md
           - internals/decisions/0039-history-in-the-shard.md
           - internals/decisions/0040-standby-settings.md
+          - internals/decisions/0041-master-groups.md
           - internals/decisions/0042-key-rotation.md
   - Development:
       - source/CONTRIBUTING.md

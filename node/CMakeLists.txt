@@ -1,15 +1,16 @@
 # A whole store in one process.
-ballast_library(node_plan SOURCES cluster_plan.cc group_plan.cc seat_plan.cc DEPS client_group_count common_types)
+ballast_library(node_plan SOURCES cluster_plan.cc group_plan.cc recovery_plan.cc seat_plan.cc
+  DEPS client_group_count common_types)
 ballast_library(node_port_rotation SOURCES port_rotation.cc DEPS common_types)
 ballast_library(node_restart SOURCES restart.cc)
 ballast_library(node_minio_variables SOURCES minio_variables.cc DEPS common_cli)
 
 if(BALLAST_GRPC)
-  ballast_library(node_cluster SOURCES enrollment.cc join.cc node_keeper.cc recovery.cc start_wait.cc supervisor.cc
+  ballast_library(node_cluster SOURCES enrollment.cc group_driver.cc join.cc node_keeper.cc recovery.cc start_wait.cc supervisor.cc
     DEPS chunkserver_server client common_cli common_mirror master_server node_plan shardctl_server)
   ballast_binary(ballastd SOURCES backup_keeper.cc disk_access.cc disk_entries.cc disk_keeper.cc disk_keeper_add.cc
     disk_prefetch.cc disk_service.cc disk_survey.cc main.cc metadata_format.cc options.cc provisioning.cc start_settings.cc store.cc store_settling.cc
-    disk_keeper_metadata.cc former_member.cc metadata_directories.cc metadata_repair.cc peer_monitor.cc
+    disk_keeper_metadata.cc former_member.cc master_host.cc metadata_directories.cc metadata_repair.cc peer_monitor.cc
     health_metrics.cc node_metrics.cc
     minio_activity.cc minio_conversion.cc minio_settings.cc root_key.cc start_record.cc
     DEPS apply_provision disk_conversion node_minio_variables node_port_rotation s3_openid_settings

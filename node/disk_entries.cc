@@ -9,6 +9,7 @@
 #include "common/base/status_macros.h"
 #include "common/env/file_system.h"
 #include "common/env/private_files.h"
+#include "common/mirror/layout.h"
 #include "common/security/security_directory.h"
 #include "node/backup_keeper.h"
 #include "tools/backup/added_disks.h"
@@ -55,8 +56,9 @@ std::vector<std::string> SecurityDirectories(const std::vector<std::string>& dis
 }
 
 absl::Status DiscardMembership(FileSystem& fs, const std::vector<std::string>& disks) {
-  for (const char* name : {"mirror", "shardctl", "master", "security/cert.pem", "security/key.pem",
-                           "security/next-key.pem", "security/state"}) {
+  for (const char* name :
+       {"mirror", "shardctl", "master", mirror::kNextMasterName, mirror::kFormerMasterName,
+        "security/cert.pem", "security/key.pem", "security/next-key.pem", "security/state"}) {
     for (const std::string& disk : disks) {
       if (!HasEntry(disk, name)) continue;
       std::error_code error;

@@ -160,7 +160,8 @@ void DiskKeeper::OnFailure(size_t index, const absl::Status& status) {
   survey_.disks[index].problem = status;
 }
 
-void DiskKeeper::StartMaintenance(client::Client& client) {
+void DiskKeeper::StartMaintenance(client::Client& client, std::function<void()> each_round) {
+  each_round_ = std::move(each_round);
   maintenance_ = MakeThreadExecutor("disks");
   Tick(client);
   absl::MutexLock lock(&mu_);
@@ -206,6 +207,7 @@ void DiskKeeper::RefreshRegistry(ShardctlClient& controller) {
 
 void DiskKeeper::Tick(client::Client& client) {
   RefreshRegistry(client.controller());
+  each_round_();
   ReportChanges();
   mirror_.Maintain(MirrorGoal());
   ReportChanges();

@@ -54,7 +54,8 @@ class DiskKeeper : public OwnChunkServers {
   absl::Status StartServers(const Cluster& cluster, ShardctlClient& controller,
                             const StepRunner& run = nullptr);
   // Brings the metadata to its disks, then keeps doing so in the background until StopMaintenance.
-  void StartMaintenance(client::Client& client);
+  // `each_round` runs on that thread, and may use the mirror's blocking methods.
+  void StartMaintenance(client::Client& client, std::function<void()> each_round);
   void StopMaintenance();
   void StopServers();
 
@@ -128,6 +129,7 @@ class DiskKeeper : public OwnChunkServers {
       absent_;  // the list as it was at the start; only disks that were not found matter
   std::map<std::string, backup::AddedDisks> stored_added_;  // by the disk that has this list
   std::map<std::string, std::string> logged_problems_;
+  std::function<void()> each_round_;
   uint64_t config_version_ = 0;
   uint64_t ticks_ = 0;
   uint64_t scrubbed_at_ = 0;  // in ticks

@@ -10,6 +10,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/admin/cluster_nodes.h"
 #include "client/master/group_leader.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
@@ -19,6 +20,7 @@
 #include "common/mirror/layout.h"
 #include "common/mirror/restore_advice.h"
 #include "common/mirror/tree_copy.h"
+#include "common/raft/member_folder.h"
 #include "common/raft/snapshot_replacement.h"
 #include "common/rpc/server_call.h"
 #include "node/addresses.h"
@@ -91,14 +93,69 @@ std::string MetadataRepair::Directory(const std::string& service) const {
   return JoinPath(mirror_->root(), service);
 }
 
-absl::Status MetadataRepair::CheckOthers(bool caught_up) const {
+absl::Status MetadataRepair::Download(const std::string& service) {
+  FileSystem& fs = mirror_->file_system();
+  const std::string directory = Directory(service);
+  ASSIGN_OR_RETURN(const MemberIdentity identity, ReadMemberIdentity(fs, directory));
+  const uint32_t group = identity.group.value();
+  std::vector<std::string> peers;
+  v1::ListNodesRequest request;
+  request.set_stale_ok(true);
+  for (const std::string& controller :
+       group == 0 ? std::vector<std::string>() : Peers("shardctl")) {
+    const auto cluster = CallServer<v1::ListNodesResponse>(
+        *MakeChannel(controller), identity.cluster_id, request, kRepairCallTimeout);
+    if (!cluster.ok()) continue;
+    if (group != client::kNodeGroup && group <= cluster->layout().last_group_id() &&
+        client::FindGroup(cluster->layout(), group) == nullptr) {
+      return absl::DataLossError(absl::StrCat("group ", group, " has been merged into the others"));
+    }
+    peers = client::MasterAddresses(*cluster, v1::QueryResponse(), group);
+    break;
+  }
+  for (std::string& peer : Peers(service)) {
+    if (!absl::c_linear_search(peers, peer)) peers.push_back(std::move(peer));
+  }
+  return DownloadSnapshot(fs, directory, peers, stop_);
+}
+
+std::vector<v1::GetMembersResponse> MetadataRepair::OwnGroups() const {
   const security::StoredSecurity stored = security_.Get();
   ChannelPool channels;
-  for (const char* service : mirror::kServices) {
-    std::vector<std::string> addresses = Peers(service);
-    const v1::GetMembersResponse group = client::GroupLeader(channels, stored.cluster_id)
-                                             .Members(addresses)
-                                             .value_or(v1::GetMembersResponse());
+  const auto ask = [&](uint32_t group, const std::vector<std::string>& addresses) {
+    return client::GroupLeader(channels, stored.cluster_id, group)
+        .Members(addresses)
+        .value_or(v1::GetMembersResponse());
+  };
+  std::vector<v1::GetMembersResponse> groups = {ask(0, Peers("shardctl"))};
+  const v1::GroupMember* const leader = client::FindMember(groups[0], groups[0].node_id());
+  if (leader == nullptr) return groups;
+  const auto channel = channels.Get(leader->address());
+  const auto cluster = CallServer<v1::ListNodesResponse>(
+      *channel, stored.cluster_id, v1::ListNodesRequest(), kRepairCallTimeout);
+  const auto shards = CallServer<v1::QueryResponse>(*channel, stored.cluster_id, v1::QueryRequest(),
+                                                    kRepairCallTimeout);
+  if (!cluster.ok() || !shards.ok()) return {v1::GetMembersResponse()};
+  for (const uint32_t id : client::NodeGroups(cluster->layout())) {
+    std::vector<std::string> addresses = client::MasterAddresses(*cluster, *shards, id);
+    const bool only = cluster->layout().groups().empty();
+    if (only) {
+      const std::vector<std::string> known = Peers("master");
+      addresses.insert(addresses.begin(), known.begin(), known.end());
+    }
+    v1::GetMembersResponse group = ask(id, addresses);
+    const bool serves = client::FindGroup(*shards, id) != nullptr;
+    if (only || client::FindMember(group, stored.node_id) != nullptr ||
+        (serves && client::BelongsTo(cluster->layout(), *shards, id, stored.node_id))) {
+      groups.push_back(std::move(group));
+    }
+  }
+  return groups;
+}
+
+absl::Status MetadataRepair::CheckOthers(bool caught_up) const {
+  const security::StoredSecurity stored = security_.Get();
+  for (const v1::GetMembersResponse& group : OwnGroups()) {
     int margin = 0;
     bool behind = false;
     for (const v1::GroupMember& member : group.members()) {
@@ -168,7 +225,7 @@ absl::Status MetadataRepair::ReplaceSnapshot(const std::string& service) {
   if (!status.ok()) {
     if (!RequiresNewSnapshot(fs, directory) || Peers(service).empty()) return absl::OkStatus();
     status = AwaitCluster(on_waiting_, [&] {
-      RETURN_IF_ERROR(DownloadSnapshot(fs, directory, Peers(service), stop_));
+      RETURN_IF_ERROR(Download(service));
       return InstallDownloadedSnapshot(fs, directory);
     });
   }
@@ -238,9 +295,7 @@ absl::Status MetadataRepair::Repair() {
     RETURN_IF_ERROR(CheckOthers(/*caught_up=*/false));
   } else {
     const bool controller = !table_damaged_ && absl::StrContains(found.message(), "/shardctl/log/");
-    const char* const service = controller ? "shardctl" : "master";
-    RETURN_IF_ERROR(
-        DownloadSnapshot(mirror_->file_system(), Directory(service), Peers(service), stop_));
+    RETURN_IF_ERROR(Download(controller ? "shardctl" : "master"));
   }
   LogError("ballastd.metadata_damaged", {{"action", "restarting to take another node's copy"}});
   if (stop_.exchange(true)) return absl::OkStatus();

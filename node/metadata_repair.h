@@ -11,6 +11,7 @@
 #include "common/mirror/mirror.h"
 #include "common/security/security_directory.h"
 #include "node/start_wait.h"
+#include "protos/membership_service.pb.h"
 
 namespace ballast::standalone {
 
@@ -19,7 +20,7 @@ namespace ballast::standalone {
 //
 // A damaged snapshot or database is replaced by a verified download, and the log is kept. If a log is
 // damaged, both members start over as spares, which a leader has to admit (decision 0021). That waits
-// until both groups have a majority without this node, and the old files stay until it has caught up.
+// until its groups have a majority without this node, and the old files stay until it has caught up.
 //
 // One per process. The first three methods are the steps of a start, and may wait without limit
 // (CANCELLED after a stop signal). The arguments outlive it; the mirror only until Stop.
@@ -43,6 +44,7 @@ class MetadataRepair {
   // These are thread-safe.
   void OnServing() { serving_ = true; }  // from now on, a restart waits for requests in flight
   void OnDamagedTable() { table_damaged_ = true; }
+  void OnMasterReplaced() { table_damaged_ = false; }
   // Restarts the process if a leader has found that this node lacks entries that it acknowledged.
   void OnLogFailure(const absl::Status& status);
   bool damaged() const { return table_damaged_ && !Peers("master").empty(); }
@@ -51,7 +53,12 @@ class MetadataRepair {
   static void OnUnreadable(const absl::Status& status);
   std::vector<std::string> Peers(const std::string& service) const;
   std::string Directory(const std::string& service) const;
-  // OK if both groups have a leader and a majority without this node.
+  // From members of the service's group. DATA_LOSS: that group of masters no longer exists.
+  absl::Status Download(const std::string& service);
+  // The controllers and the groups of masters that count on this node, as their leaders report them;
+  // without members if there is no leader.
+  std::vector<v1::GetMembersResponse> OwnGroups() const;
+  // OK if all of those have a leader and a majority without this node.
   absl::Status CheckOthers(bool caught_up) const;
   absl::Status SetAside(const std::string& disk);
   absl::Status ReplaceSnapshot(const std::string& service);

@@ -33,10 +33,15 @@ ShardctlClientOptions MonitorClientOptions(const std::vector<std::string>& contr
   return options;
 }
 
+// A node that is no member of the group does not hear its leader.
+bool LacksLeader(const v1::GetMembersResponse& group) {
+  return group.leader_address().empty() && client::FindMember(group, group.node_id()) != nullptr;
+}
+
 }  // namespace
 
 PeerMonitor::PeerMonitor(Options options, const security::SecurityStore& security,
-                         shardctl::Server& controller, master::Server& master)
+                         shardctl::Server& controller, MasterHost& master)
     : options_(std::move(options)),
       security_(security),
       controller_(controller),
@@ -64,9 +69,11 @@ std::vector<std::string> PeerMonitor::unreachable() const {
 void PeerMonitor::Tick() {
   const bool secured = security_.Get().has_certificate();
   if (secured) {
-    const bool led = !controller_.members().leader_address().empty();
+    const bool led = !LacksLeader(controller_.members());
+    const bool masters_led = !LacksLeader(master_.members());
     ReportMajority(led);
-    if (!led || master_.members().leader_address().empty()) IntroduceMembers();
+    if (!led || !masters_led) IntroduceMembers();
+    if (led && !masters_led) IntroduceMovedMasters();
     if (controller_.members().members_size() > 1) RememberMembership(options_.disks, true);
     if (RealClock().SteadyNow() >= next_test_) {
       if (led) RefreshPorts();
@@ -130,9 +137,24 @@ void PeerMonitor::IntroduceMembers() {
     const auto peer =
         CallServer<v1::GetMembersResponse>(*MakeChannel(address), controller_.identity().cluster_id,
                                            v1::GetMembersRequest(), kMonitorTimeout);
-    if (!peer.ok() || peer->node_id() == masters.node_id()) continue;
+    if (!peer.ok() || peer->node_id() == controller_.identity().node.value()) continue;
     controller_.Introduce(NodeId(peer->node_id()), address);
     master_.Introduce(NodeId(peer->node_id()), master);
+  }
+}
+
+// A majority of one group can move while the controllers keep theirs.
+void PeerMonitor::IntroduceMovedMasters() {
+  if (RealClock().SteadyNow() < next_look_up_) return;
+  const auto cluster = cluster_.Call<v1::ListNodesResponse>(v1::ListNodesRequest());
+  next_look_up_ = RealClock().SteadyNow() + kMonitorTimeout;
+  if (!cluster.ok()) return;
+  const v1::GetMembersResponse masters = master_.members();
+  for (const v1::GroupMember& member : masters.members()) {
+    const v1::Node* const node = client::FindNode(*cluster, member.node_id());
+    if (node == nullptr || node->node_id() == masters.node_id()) continue;
+    const std::string address = PortBehind(node->address(), kMasterPortOffset);
+    if (address != member.address()) master_.Introduce(NodeId(node->node_id()), address);
   }
 }
 

@@ -11,9 +11,9 @@
 #include "common/env/executor.h"
 #include "common/rpc/shardctl_client.h"
 #include "common/security/security_directory.h"
+#include "node/master_host.h"
 #include "node/port_rotation.h"
 #include "protos/shardctl_service.pb.h"
-#include "services/master/server.h"
 #include "services/shardctl/server.h"
 
 namespace ballast::standalone {
@@ -32,7 +32,7 @@ class PeerMonitor {
   };
 
   PeerMonitor(Options options, const security::SecurityStore& security,
-              shardctl::Server& controller, master::Server& master);
+              shardctl::Server& controller, MasterHost& master);
   ~PeerMonitor();
 
   // host:port of other nodes' servers that accepted no connection at the last test.
@@ -42,14 +42,16 @@ class PeerMonitor {
   void Tick();
   void ReportMajority(bool led);
   void IntroduceMembers();
+  void IntroduceMovedMasters();
   void RefreshPorts();
 
   const Options options_;
   const security::SecurityStore& security_;
   shardctl::Server& controller_;
-  master::Server& master_;
+  MasterHost& master_;
   ShardctlClient cluster_;
   SteadyTime next_test_;
+  SteadyTime next_look_up_;                // of the masters' addresses
   std::optional<SteadyTime> next_report_;  // of a missing majority
   v1::WatchRequest watch_;                 // names what has been read
   v1::Registry registry_;

@@ -2,14 +2,19 @@
 #include "node/recovery.h"
 
 #include <set>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "client/admin/cluster_nodes.h"
+#include "client/admin/member_status.h"
+#include "client/master/grpc_master_api.h"
 #include "common/base/status_macros.h"
-#include "common/raft/member_folder.h"
 #include "common/raft/stored_members.h"
 #include "common/rpc/health_check.h"
+#include "common/rpc/shardctl_client.h"
 #include "common/types/error.h"
+#include "common/types/node_addresses.h"
+#include "node/recovery_plan.h"
 #include "services/master/server.h"
 #include "services/shardctl/server.h"
 
@@ -32,6 +37,68 @@ bool MajorityResponds(const v1::GetMembersResponse& group, uint32_t own_id) {
   return 2 * responding > voters;
 }
 
+absl::StatusOr<RecoveryPlan> PlanRecoveryOfBoth(const RecoveryFacts& facts) {
+  const uint32_t own_id = facts.controllers.node_id();
+  RecoveryPlan plan{.controller = true, .master = true, .evict = {}};
+  bool needed = false;
+  for (const v1::GetMembersResponse* const group : {&facts.controllers, &facts.masters}) {
+    if (client::FindMember(*group, own_id) == nullptr) {
+      return absl::FailedPreconditionError(
+          "--recover: this node holds no current metadata; recover from a voter or the learner");
+    }
+    needed = needed || !MajorityResponds(*group, own_id);
+    for (const v1::GroupMember& member : group->members()) plan.evict.insert(member.node_id());
+  }
+  if (!needed) {
+    return absl::FailedPreconditionError(
+        "--recover: a majority of the voters responds, so the cluster needs no recovery; start "
+        "without it");
+  }
+  plan.evict.erase(own_id);
+  return plan;
+}
+
+// Replaces the facts about the cluster by those of the controllers' leader, if there is one. That may
+// be a node that has been recovered, of which this one has not heard.
+absl::Status AskControllers(client::MasterApi& api, const security::StoredSecurity& stored,
+                            RecoveryFacts& facts) {
+  std::set<std::string> addresses(stored.controllers.begin(), stored.controllers.end());
+  for (const v1::Node& node : facts.cluster.nodes()) {
+    if (node.state() != v1::NODE_STATE_REMOVED) addresses.insert(node.address());
+  }
+  const std::vector<client::ControllerStatus> controllers =
+      client::AskControllers(api, {addresses.begin(), addresses.end()}, nullptr);
+  const client::ControllerStatus* const leader = client::LeaderOf(absl::MakeConstSpan(controllers));
+  if (leader == nullptr) return absl::OkStatus();
+  facts.controllers_have_leader = true;
+  ShardctlClient controller({.addresses = {leader->address}, .cluster_id = stored.cluster_id});
+  ASSIGN_OR_RETURN(facts.cluster, controller.Call<v1::ListNodesResponse>(v1::ListNodesRequest()));
+  ASSIGN_OR_RETURN(facts.shards, controller.Query(v1::QueryRequest()));
+  return absl::OkStatus();
+}
+
+void AskOtherMasters(client::MasterApi& api, RecoveryFacts& facts) {
+  v1::Configuration all;
+  v1::GroupInfo& listed = *all.add_groups();
+  for (const v1::Node& node : facts.cluster.nodes()) {
+    if (node.state() == v1::NODE_STATE_REMOVED || node.node_id() == facts.masters.node_id())
+      continue;
+    listed.add_masters()->set_address(WithPortOffset(node.address(), kMasterPortOffset));
+  }
+  for (const client::MemberStatus& master : client::AskMasters(api, all, nullptr)) {
+    if (master.status.ok()) facts.others.push_back(*master.status);
+  }
+}
+
+std::string NoteOn(const RecoveryPlan& plan, uint32_t group) {
+  return absl::StrCat("recovered: this node is the only voter of ",
+                      plan.controller ? "the shard controllers" : "",
+                      plan.controller && plan.master ? " and of " : "",
+                      plan.master ? absl::StrCat("group ", group) : "",
+                      " until others have caught up; recover any other group without a leader on "
+                      "one of its machines");
+}
+
 }  // namespace
 
 absl::Status CheckRecoveryConfirmed(const std::string& given, const Survey& survey) {
@@ -45,38 +112,45 @@ absl::Status CheckRecoveryConfirmed(const std::string& given, const Survey& surv
       survey.cluster_id));
 }
 
-absl::Status RecoverNode(FileSystem& fs, const std::string& root,
-                         security::SecurityStore& security) {
+absl::StatusOr<Recovery> RecoverNode(FileSystem& fs, const std::string& root,
+                                     security::SecurityStore& security) {
   shardctl::Options controller;
   controller.folder = JoinPath(root, "shardctl");
   master::Options master;
   master.folder = JoinPath(root, "master");
-  ASSIGN_OR_RETURN(const MemberIdentity identity, ReadMemberIdentity(fs, controller.folder));
-  const uint32_t own_id = identity.node.value();
-  std::set<uint32_t> others;
-  bool needed = false;
-  for (const std::string& folder : {controller.folder, master.folder}) {
-    ASSIGN_OR_RETURN(const v1::GetMembersResponse group, ReadStoredMembers(fs, folder));
-    if (client::FindMember(group, own_id) == nullptr) {
-      return absl::FailedPreconditionError(
-          "--recover: this node holds no current metadata; recover from a voter or the learner");
-    }
-    needed = needed || !MajorityResponds(group, own_id);
-    for (const v1::GroupMember& member : group.members()) others.insert(member.node_id());
+  const security::StoredSecurity stored = security.Get();
+  RecoveryFacts facts;
+  ASSIGN_OR_RETURN(facts.controllers, ReadStoredMembers(fs, controller.folder));
+  ASSIGN_OR_RETURN(facts.masters, ReadStoredMembers(fs, master.folder));
+  const bool is_controller =
+      client::FindMember(facts.controllers, facts.controllers.node_id()) != nullptr;
+  if (is_controller) {
+    RETURN_IF_ERROR(shardctl::ReadStoredCluster(fs, controller, facts.cluster, facts.shards));
   }
-  if (!needed) {
-    return absl::FailedPreconditionError(
-        "--recover: a majority of the voters responds, so the cluster needs no recovery; start "
-        "without it");
+  const auto several = [&] {
+    return stored.has_certificate() &&
+           (facts.masters.group_id() != client::kNodeGroup || MayHaveSeveralGroups(facts.cluster));
+  };
+  if (several() || (stored.has_certificate() && !is_controller)) {
+    const auto api = client::MakeGrpcMasterApi(stored.cluster_id, nullptr);
+    RETURN_IF_ERROR(AskControllers(*api, stored, facts));
+    AskOtherMasters(*api, facts);
   }
-  others.erase(own_id);
-  if (security.Get().has_certificate()) {
-    RETURN_IF_ERROR(security.Update([&](security::StoredSecurity& stored) {
-      stored.evict.insert(others.begin(), others.end());
+  ASSIGN_OR_RETURN(const RecoveryPlan plan,
+                   several() ? PlanRecovery(facts) : PlanRecoveryOfBoth(facts));
+  if (stored.has_certificate()) {
+    RETURN_IF_ERROR(security.Update([&](security::StoredSecurity& next) {
+      next.evict.insert(plan.evict.begin(), plan.evict.end());
     }));
   }
-  RETURN_IF_ERROR(master::Recover(fs, master));
-  return shardctl::Recover(fs, controller);
+  if (plan.master) RETURN_IF_ERROR(master::Recover(fs, master));
+  if (plan.controller) RETURN_IF_ERROR(shardctl::Recover(fs, controller));
+  if (several()) return Recovery{.alone = false, .note = NoteOn(plan, facts.masters.group_id())};
+  return Recovery{
+      .alone = true,
+      .note =
+          "recovered: this node is the only voter, and a write now needs only one copy; add "
+          "machines with 'ballast invite', then run 'ballast settings --min-replicas 2'"};
 }
 
 }  // namespace ballast::standalone

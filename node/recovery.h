@@ -4,6 +4,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "common/env/file_system.h"
 #include "common/security/security_directory.h"
 #include "node/disk_survey.h"
@@ -13,10 +14,16 @@ namespace ballast::standalone {
 // INVALID_ARGUMENT, naming the right value, unless `given` is the id of the surveyed store.
 absl::Status CheckRecoveryConfirmed(const std::string& given, const Survey& survey);
 
+struct Recovery {
+  bool alone = false;  // all other members of both groups are locked out
+  std::string note;    // for the operator
+};
+
 // `ballastd --recover`: makes this stopped node the only voter of both groups below `root`, and
-// records in `security` that the other members are to be locked out. Repeatable after a crash.
+// records in `security` that the other members are to be locked out. In a cluster that may have
+// several groups of masters, it follows recovery_plan.h instead. Repeatable after a crash.
 //   FAILED_PRECONDITION   this node holds no metadata, or a majority of the voters responds
-absl::Status RecoverNode(FileSystem& fs, const std::string& root,
-                         security::SecurityStore& security);
+absl::StatusOr<Recovery> RecoverNode(FileSystem& fs, const std::string& root,
+                                     security::SecurityStore& security);
 
 }  // namespace ballast::standalone

@@ -135,10 +135,11 @@ absl::Status Store::OpenDisks(FileSystem& fs, const StoreOptions& options, const
         {.replicas = options.replicas == 0 ? at_first : options.replicas, .intents = {}});
   }
   if (options.recover.empty()) return absl::OkStatus();
-  notes_.emplace_back(
-      "recovered: this node is the only voter, and a write now needs only one copy; add machines "
-      "with 'ballast invite', then run 'ballast settings --min-replicas 2'");
-  return RecoverNode(mirror_->file_system(), mirror_->root(), trust_->store());
+  ASSIGN_OR_RETURN(const Recovery recovery,
+                   RecoverNode(mirror_->file_system(), mirror_->root(), trust_->store()));
+  recovered_alone_ = recovery.alone;
+  notes_.push_back(recovery.note);
+  return absl::OkStatus();
 }
 
 absl::Status Store::StartServing(const StoreOptions& options, uint32_t replicas_at_first) {
@@ -172,13 +173,14 @@ absl::Status Store::StartServing(const StoreOptions& options, uint32_t replicas_
   RETURN_IF_ERROR(run([&]() -> absl::Status {
     ASSIGN_OR_RETURN(replicas_, ApplySettings(*client_, {options.replicas, options.erasure},
                                               replicas_at_first, notes_));
-    if (options.recover.empty()) return absl::OkStatus();
+    if (!recovered_alone_) return absl::OkStatus();
     v1::UpdateSettingsRequest request;
     request.set_min_replicas(1);
     return client_->controller().UpdateSettings(request).status();
   }));
   RETURN_IF_ERROR(run([&] { return JoinMasters(); }));
-  keeper_->StartMaintenance(*client_);
+  keeper_->StartMaintenance(
+      *client_, [this, &controller = client_->controller()] { master_->Follow(controller); });
   node_keeper_ =
       std::make_unique<NodeKeeper>(NodeKeeper::Self{.node_id = shardctl_->identity().node.value(),
                                                     .name = name,
@@ -374,7 +376,9 @@ absl::Status Store::StartMetadata(const StoreOptions& options, const OnFailure& 
                  .hosts_controller = true,
                  .on_locked_out = on_failure});
   master.shardctl = controllers_;
-  ASSIGN_OR_RETURN(master_, master::Server::Start(fs, master, on_failure));
+  master_ = std::make_unique<MasterHost>(*mirror_, *trust_, master, on_failure,
+                                         [this] { repair_->OnMasterReplaced(); });
+  RETURN_IF_ERROR(master_->Start());
   PeerMonitor::Options peers{
       .disks = {}, .controllers = controllers_, .given = options.controllers};
   for (const mirror::DiskState& disk : mirror_->states()) peers.disks.push_back(disk.path);
@@ -441,8 +445,8 @@ ErasureProfile Store::Profile() const {
 absl::Status Store::JoinMasters() {
   v1::JoinRequest request;
   v1::GroupInfo& own = *request.mutable_group();
-  own.set_group_id(master_->identity().group.value());
   const v1::GetMembersResponse members = master_->members();
+  own.set_group_id(members.group_id());
   if (members.version() != kFormattedVersion) return absl::OkStatus();  // its leader publishes them
   for (const v1::GroupMember& voter : members.members()) {
     v1::MasterAddress* const master = own.add_masters();

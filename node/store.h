@@ -18,6 +18,7 @@
 #include "node/backup_keeper.h"
 #include "node/disk_keeper.h"
 #include "node/disk_service.h"
+#include "node/master_host.h"
 #include "node/metadata_repair.h"
 #include "node/node_keeper.h"
 #include "node/peer_monitor.h"
@@ -135,6 +136,7 @@ class Store {
   std::vector<std::string> controllers_;
   std::vector<std::string> notes_;
   uint32_t replicas_ = 0;
+  bool recovered_alone_ = false;  // this start made the node the only one of its cluster that votes
   bool formatted_as_spare_ = false;  // this start completes a join
   std::unique_ptr<TrustAgent> trust_;
   std::unique_ptr<mirror::Mirror> mirror_;
@@ -142,7 +144,7 @@ class Store {
   std::unique_ptr<DiskKeeper> keeper_;
   std::unique_ptr<DiskService> disk_service_;
   std::unique_ptr<shardctl::Server> shardctl_;
-  std::unique_ptr<master::Server> master_;
+  std::unique_ptr<MasterHost> master_;
   std::unique_ptr<client::Client> client_;
   std::unique_ptr<NodeKeeper> node_keeper_;
   absl::Mutex monitor_mu_;

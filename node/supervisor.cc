@@ -1,22 +1,49 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/supervisor.h"
 
+#include <algorithm>
+#include <set>
+#include <utility>
+#include <vector>
+
 #include "client/admin/cluster_nodes.h"
 #include "client/admin/maintenance_client.h"
 #include "client/master/metadata_client.h"
 #include "common/base/log.h"
 #include "common/base/status_macros.h"
+#include "common/env/clock.h"
 #include "common/rpc/shardctl_client.h"
+#include "common/types/master_groups.h"
 #include "common/types/node_addresses.h"
 #include "node/cluster_plan.h"
+#include "node/group_plan.h"
 
 namespace ballast::standalone {
 namespace {
 
 constexpr absl::Duration kSupervisorCallLimit = absl::Seconds(2);
+constexpr absl::Duration kRestPerMachine = absl::Milliseconds(80);
+constexpr absl::Duration kBusyRestPerMachine = absl::Milliseconds(4);
+constexpr absl::Duration kRestMax = absl::Seconds(10);
 
 client::CallControl BriefControl() {
   return {nullptr, client::RetryLimits{.total = kSupervisorCallLimit}};
+}
+
+// A step reads lists that grow with the cluster.
+absl::Duration RestAfterIdleStep(const v1::ListNodesResponse& cluster,
+                                 const v1::QueryResponse& shards) {
+  int64_t machines = 0;
+  bool waits = !shards.moving().empty();
+  for (const v1::Node& node : cluster.nodes()) {
+    machines += node.state() == v1::NODE_STATE_ACTIVE ? 1 : 0;
+    waits |= node.state() == v1::NODE_STATE_LEAVING;
+  }
+  for (const v1::GroupLayout::Group& group : cluster.layout().groups()) {
+    waits |= group.state() != v1::GroupLayout::STATE_SERVING;
+  }
+  if (std::cmp_less(machines, 2 * kSeatsPerGroup)) return absl::ZeroDuration();
+  return std::min(kRestMax, machines * (waits ? kBusyRestPerMachine : kRestPerMachine));
 }
 
 }  // namespace
@@ -26,28 +53,22 @@ Supervisor::Supervisor(client::Client& client, uint32_t own_node_id, bool adapts
       own_node_id_(own_node_id),
       adapts_replicas_(adapts_replicas),
       controllers_(channels_, client.controller().cluster_id()),
-      masters_(channels_, client.controller().cluster_id()) {}
+      masters_(client.controller(), channels_) {}
 
 absl::StatusOr<bool> Supervisor::Step(const std::string& own_address) {
+  if (RealClock().SteadyNow() < rests_until_) return false;
   ShardctlClient& controller = client_.controller();
   ASSIGN_OR_RETURN(const auto controllers, controllers_.Members({own_address}));
-  ASSIGN_OR_RETURN(const auto current, controller.Query(v1::QueryRequest(), kSupervisorCallLimit));
-  std::vector<std::string> addresses = client::NodeGroupAddresses(current.configuration());
-  addresses.insert(addresses.begin(), WithPortOffset(own_address, kMasterPortOffset));
-  // After a change of all addresses, only the nodes' entries lead to the masters.
-  ASSIGN_OR_RETURN(const auto listed, controller.Call<v1::ListNodesResponse>(v1::ListNodesRequest(),
-                                                                             kSupervisorCallLimit));
-  for (const v1::Node& node : listed.nodes()) {
-    if (node.state() != v1::NODE_STATE_ACTIVE) continue;
-    addresses.push_back(WithPortOffset(node.address(), kMasterPortOffset));
-  }
-  ASSIGN_OR_RETURN(const auto masters, masters_.Members(addresses));
   // Fails while the configuration has only a previous address, which a change below corrects.
   const auto servers = client_.metadata().AskAnyGroup<v1::ListServersResponse>(
       v1::ListServersRequest(), BriefControl());
-  // Last: a node that rejoins takes over its servers before it reactivates them.
+  // After the servers: a node that rejoins takes over its servers before it reactivates them.
   ASSIGN_OR_RETURN(const auto cluster, controller.Call<v1::ListNodesResponse>(
                                            v1::ListNodesRequest(), kSupervisorCallLimit));
+  // After the layout: a group that is serving there, and absent here, has left.
+  ASSIGN_OR_RETURN(const auto shards, controller.Query(v1::QueryRequest(), kSupervisorCallLimit));
+  const GroupLeaders masters = masters_.FindLeaders(cluster, shards);
+  if (masters.empty()) return absl::UnavailableError("the masters have no leader");
   std::set<uint32_t> alive;
   for (const v1::Node& node : cluster.nodes()) {
     if (servers.ok() && node.state() == v1::NODE_STATE_ACTIVE &&
@@ -62,18 +83,27 @@ absl::StatusOr<bool> Supervisor::Step(const std::string& own_address) {
     failure.Update(outcome.status());
     changed |= outcome.value_or(false);
   };
-  note(Change(masters_, {cluster, alive, masters, kMasterPortOffset}));
+  for (const auto& [id, group] : masters) {
+    note(Change(masters_.leader(id), {cluster, alive, group, kMasterPortOffset,
+                                      client::FindGroup(cluster.layout(), id)}));
+  }
+  const GroupsView groups{cluster, shards, alive, masters};
+  // The members that were just read no longer hold after a change.
+  if (servers.ok() && !changed) note(masters_.Step(groups));
+  const bool masters_changed = changed;
   note(Change(controllers_, {cluster, alive, controllers, 0}));
   if (alive.size() > cluster.machines_provisioned()) failure.Update(AdaptReplicas(alive.size()));
   for (const v1::Node& node : cluster.nodes()) {
     if (!servers.ok() || node.state() != v1::NODE_STATE_LEAVING) continue;
     const bool is_member = client::FindMember(controllers, node.node_id()) != nullptr ||
-                           client::FindMember(masters, node.node_id()) != nullptr ||
-                           controllers.change_in_flight() || masters.change_in_flight();
-    note(AdvanceRemoval(node, *servers, is_member));
+                           controllers.change_in_flight() || masters_changed ||
+                           HoldsMetadata(groups, node.node_id());
+    note(AdvanceRemoval(node, *servers, is_member, !shards.moving().empty()));
   }
-  if (!changed) RETURN_IF_ERROR(failure);
-  return changed;
+  if (changed) return true;
+  RETURN_IF_ERROR(failure);
+  rests_until_ = RealClock().SteadyNow() + RestAfterIdleStep(cluster, shards);
+  return false;
 }
 
 absl::StatusOr<bool> Supervisor::Change(client::GroupLeader& leader, const GroupView& view) {
@@ -104,7 +134,7 @@ absl::Status Supervisor::AdaptReplicas(size_t machines) {
 // Servers are removed one per step: the cost of one is judged with the others still counting.
 absl::StatusOr<bool> Supervisor::AdvanceRemoval(const v1::Node& node,
                                                 const v1::ListServersResponse& servers,
-                                                bool is_member) {
+                                                bool is_member, bool shards_migrate) {
   const std::vector<v1::ServerStatus> own = client::ServersOfNode(node, servers);
   for (const v1::ServerStatus& server : own) {
     if (server.admin_state() == v1::SERVER_STATE_ACTIVE) {
@@ -122,6 +152,8 @@ absl::StatusOr<bool> Supervisor::AdvanceRemoval(const v1::Node& node,
     LogInfo("ballastd.node_removed", {{"node", node.name()}});
     return true;
   }
+  // The groups are asked one after another, so a shard that migrates could escape all of them.
+  if (shards_migrate && !node.forced()) return false;
   const v1::ServerStatus& server = own.front();
   ASSIGN_OR_RETURN(const v1::CheckRemovalResponse cost,
                    client_.maintenance().CheckRemoval(server.server_id(), BriefControl()));

@@ -6,11 +6,13 @@
 #include "absl/status/statusor.h"
 #include "client/client_parts.h"
 #include "client/master/group_leader.h"
+#include "common/base/steady_time.h"
 #include "node/cluster_plan.h"
+#include "node/group_driver.h"
 
 namespace ballast::standalone {
 
-// Carries out cluster_plan.h. It runs on the node whose controller leads, and keeps no state that
+// Carries out cluster_plan.h and group_plan.h. It runs on the node whose controller leads, and keeps no state that
 // matters: every step starts from what the cluster reports, and every change is conditional or
 // idempotent. Not thread-safe; blocks.
 class Supervisor {
@@ -24,9 +26,9 @@ class Supervisor {
  private:
   absl::StatusOr<bool> Change(client::GroupLeader& leader, const GroupView& view);
   absl::Status AdaptReplicas(size_t machines);
-  // `is_member`: of either group.
+  // `is_member`: of any group.
   absl::StatusOr<bool> AdvanceRemoval(const v1::Node& node, const v1::ListServersResponse& servers,
-                                      bool is_member);
+                                      bool is_member, bool shards_migrate);
   absl::Status SetServerState(const std::string& server_id, v1::ServerState state);
 
   client::Client& client_;
@@ -34,7 +36,8 @@ class Supervisor {
   const bool adapts_replicas_;
   ChannelPool channels_;
   client::GroupLeader controllers_;
-  client::GroupLeader masters_;
+  GroupDriver masters_;
+  SteadyTime rests_until_;
 };
 
 }  // namespace ballast::standalone

@@ -87,25 +87,39 @@ inline std::vector<uint32_t> NodeGroups(const v1::GroupLayout& layout) {
   return ids;
 }
 
-// Where masters of the group may be: as configured, and at the present addresses of those nodes and
-// of the ones with its seats.
+// Where masters of the group may be: at the present addresses of the nodes that the configuration
+// lists or that have its seats, and as configured.
 inline std::vector<std::string> MasterAddresses(const v1::ListNodesResponse& cluster,
                                                 const v1::QueryResponse& shards,
                                                 uint32_t group_id) {
-  std::vector<std::string> addresses = GroupAddresses(shards.configuration(), group_id);
-  const auto add = [&](uint32_t node_id) {
-    const v1::Node* const node = FindNode(cluster, node_id);
-    if (node == nullptr || node->state() == v1::NODE_STATE_REMOVED) return;
-    const std::string address = WithPortOffset(node->address(), kMasterPortOffset);
+  std::vector<std::string> addresses;
+  const auto add = [&](const std::string& address) {
     if (!absl::c_linear_search(addresses, address)) addresses.push_back(address);
   };
-  if (const v1::GroupInfo* const group = FindGroup(shards, group_id)) {
-    for (const v1::MasterAddress& master : group->masters()) add(master.node_id());
-  }
+  const auto add_node = [&](uint32_t node_id) {
+    const v1::Node* const node = FindNode(cluster, node_id);
+    if (node != nullptr && node->state() != v1::NODE_STATE_REMOVED) {
+      add(WithPortOffset(node->address(), kMasterPortOffset));
+    }
+  };
   if (const v1::GroupLayout::Group* const group = FindGroup(cluster.layout(), group_id)) {
-    absl::c_for_each(group->seats(), add);
+    absl::c_for_each(group->seats(), add_node);
+  }
+  if (const v1::GroupInfo* const group = FindGroup(shards, group_id)) {
+    for (const v1::MasterAddress& master : group->masters()) add_node(master.node_id());
+    for (const v1::MasterAddress& master : group->masters()) add(master.address());
   }
   return addresses;
+}
+
+// Whether the node has a seat in the group, or the configuration lists it there.
+inline bool BelongsTo(const v1::GroupLayout& layout, const v1::QueryResponse& shards,
+                      uint32_t group_id, uint32_t node_id) {
+  const v1::GroupLayout::Group* const seat = FindSeat(layout, node_id);
+  const v1::GroupInfo* const group = FindGroup(shards, group_id);
+  const auto is_node = [&](const v1::MasterAddress& master) { return master.node_id() == node_id; };
+  return (seat != nullptr && seat->group_id() == group_id) ||
+         (group != nullptr && absl::c_any_of(group->masters(), is_node));
 }
 
 // The node's chunk servers that have not been removed.

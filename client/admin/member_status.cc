@@ -90,6 +90,13 @@ void AskRoles(MasterApi& api, std::vector<MemberStatus>& members, Cancellation* 
   std::vector<MemberStatus> all;
   for (const absl::Span<const MemberStatus> listed : ByGroup(members)) {
     std::vector<MemberStatus> group(listed.begin(), listed.end());
+    for (MemberStatus& member : group) {
+      if (member.status.ok() && member.status->group_id() != 0 &&
+          member.status->group_id() != member.group) {
+        member.status =
+            absl::UnavailableError("a master of another group responds at this address");
+      }
+    }
     AskRolesOfGroup<v1::GetGroupStatusRequest>(
         api, group, {listed.front().group, "", absl::UnknownError("not asked")}, cancel);
     all.insert(all.end(), group.begin(), group.end());

@@ -47,9 +47,23 @@ void AssessVotes(const ClusterStatus& status, const Machines& machines, Findings
   std::set<const v1::Node*> idle;
   size_t voters =
       CountVoters(status, machines, absl::MakeConstSpan(status.controllers), wanted, idle);
-  for (const absl::Span<const MemberStatus> group : ByGroup(status.members)) {
-    if (group.front().group != kNodeGroup) continue;
-    voters = std::min(voters, CountVoters(status, machines, group, wanted, idle));
+  std::vector<absl::Span<const MemberStatus>> groups = ByGroup(status.members);
+  std::erase_if(groups, [&](absl::Span<const MemberStatus> group) {
+    return group.front().group != kNodeGroup &&
+           machines.NodeOfMember(group.front().address) == nullptr;
+  });
+  for (const absl::Span<const MemberStatus> group : groups) {
+    // Of several groups, each has its own machines, and the others are not expected to vote in it.
+    std::set<const v1::Node*> others;
+    const size_t own =
+        CountVoters(status, machines, group, wanted, groups.size() > 1 ? others : idle);
+    if (groups.size() == 1) voters = std::min(voters, own);
+    if (groups.size() == 1 || own >= wanted) continue;
+    const std::string name = absl::StrCat("group ", group.front().group);
+    findings.push_back(MakeFinding(Finding::CODE_TOO_FEW_VOTERS, Finding::SEVERITY_DEGRADED,
+                                   {Finding::Subject::KIND_GROUP, name},
+                                   absl::StrCat(name, " has ", own, " of ", wanted, " voters"),
+                                   {"if that lasts, start or add a spare machine"}));
   }
   for (const v1::Node* const node : idle) {
     findings.push_back(MakeFinding(

@@ -11,6 +11,9 @@ namespace ballast::mirror {
 inline constexpr char kRecordName[] = "mirror";
 // The mirrored directories.
 inline constexpr const char* kServices[] = {"master", "shardctl"};
+// Beside "master" while Mirror::ReplaceMaster runs.
+inline constexpr char kNextMasterName[] = "master.next";
+inline constexpr char kFormerMasterName[] = "master.former";
 
 // Only the length of such a file matters.
 inline bool IsReserve(absl::string_view path) { return absl::EndsWith(path, "/reserve"); }

@@ -292,22 +292,54 @@ absl::Status Mirror::AddCopy(size_t disk) {
   return disks_.Commit();
 }
 
-void Mirror::RepairMembers() {
-  for (const char* service : kServices) {
-    const std::vector<size_t> members = disks_.members();
-    if (members.size() < 2) return;
-    std::vector<std::string> directories;
-    directories.reserve(members.size());
-    for (const size_t disk : members) directories.push_back(JoinPath(disks_.path(disk), service));
-    const RepairResult result =
-        RepairCopies(*timed_, directories,
-                     {.gate = &files_.gate(),
-                      .still_current = [&] { return disks_.members() == members; },
-                      .stop = &stop_});
-    for (size_t i = 0; i < members.size(); ++i) {
-      if (!result.copies[i].ok()) disks_.Drop(members[i], result.copies[i]);
-    }
+void Mirror::RepairMembers(const char* service) {
+  const std::vector<size_t> members = disks_.members();
+  if (members.size() < 2) return;
+  std::vector<std::string> directories;
+  directories.reserve(members.size());
+  for (const size_t disk : members) directories.push_back(JoinPath(disks_.path(disk), service));
+  const RepairResult result =
+      RepairCopies(*timed_, directories,
+                   {.gate = &files_.gate(),
+                    .still_current = [&] { return disks_.members() == members; },
+                    .stop = &stop_});
+  for (size_t i = 0; i < members.size(); ++i) {
+    if (!result.copies[i].ok()) disks_.Drop(members[i], result.copies[i]);
   }
+}
+
+// Copies of two different logs could not be merged after a crash, so only one disk takes part.
+absl::Status Mirror::ReplaceMaster(
+    absl::FunctionRef<absl::Status(FileSystem&, const std::string& directory)> format,
+    absl::FunctionRef<void()> stop) {
+  RepairMembers("shardctl");
+  const size_t home = disks_.members().front();
+  const std::string& disk = disks_.path(home);
+  const std::string master = JoinPath(disk, "master");
+  const std::string next = JoinPath(disk, kNextMasterName);
+  RETURN_IF_ERROR(CheckCopy(home, "shardctl"));
+  RETURN_IF_ERROR(SettleMaster(*timed_, disk));
+  RETURN_IF_ERROR(format(*timed_, next));
+  // Without the marker, a copy that loses its record would be taken for a restored one.
+  RETURN_IF_ERROR(timed_->Open(JoinPath(next, kMirroredMarker), OpenMode::kCreate).status());
+  RETURN_IF_ERROR(timed_->SyncDir(next));
+  for (const size_t member : disks_.members()) {
+    if (member != home) RETURN_IF_ERROR(disks_.Retire(member));
+  }
+  if (disks_.members() != std::vector<size_t>{home}) {
+    return absl::UnavailableError(absl::StrCat(disk, " has failed"));
+  }
+  stop();
+  // Positions in the new log say nothing about the copies of earlier epochs.
+  disks_.RequestEpoch();
+  RETURN_IF_ERROR(disks_.Commit());
+  RETURN_IF_ERROR(timed_->Rename(master, JoinPath(disk, kFormerMasterName)));
+  care_[home].locks.erase(master);
+  RETURN_IF_ERROR(timed_->SyncDir(disk));
+  RETURN_IF_ERROR(SettleMaster(*timed_, disk));
+  verified_.reset();
+  Verify();  // ends a report of damage in the former directory
+  return LockCopy(*timed_, disk, care_[home].locks);
 }
 
 absl::Status Mirror::RepairTable(const std::string& path, const store::TableFile& table) {
@@ -326,29 +358,29 @@ absl::Status Mirror::RepairTable(const std::string& path, const store::TableFile
   return result.unrepairable;
 }
 
-absl::Status Mirror::CheckCopy(size_t disk) {
-  for (const char* service : kServices) {
-    const std::string directory = JoinPath(disks_.path(disk), service);
-    // Files may change during an attempt. Each leaves fewer tables for the one that pauses writers.
-    std::set<std::string> verified;
-    absl::Status checked = CheckMember(*timed_, directory, verified);
-    for (int passes = 1; !checked.ok() && !verified.empty() && passes < kPassesMax; ++passes) {
-      checked = CheckMember(*timed_, directory, verified);
-    }
-    if (checked.ok()) continue;
-    absl::MutexLock pause(&files_.gate());
-    RETURN_IF_ERROR(CheckMember(*timed_, directory, verified));
+absl::Status Mirror::CheckCopy(size_t disk, const char* service) {
+  const std::string directory = JoinPath(disks_.path(disk), service);
+  // Files may change during an attempt. Each leaves fewer tables for the one that pauses writers.
+  std::set<std::string> verified;
+  absl::Status checked = CheckMember(*timed_, directory, verified);
+  for (int passes = 1; !checked.ok() && !verified.empty() && passes < kPassesMax; ++passes) {
+    checked = CheckMember(*timed_, directory, verified);
   }
-  return absl::OkStatus();
+  if (checked.ok()) return checked;
+  absl::MutexLock pause(&files_.gate());
+  return CheckMember(*timed_, directory, verified);
 }
 
 bool Mirror::Verify() {
   if (verified_.has_value()) return *verified_;
-  RepairMembers();
+  for (const char* service : kServices) RepairMembers(service);
   std::map<size_t, absl::Status> failed;
   absl::Status checked;
   for (const size_t disk : disks_.members()) {
-    checked = stop_ ? absl::UnavailableError("stopping") : CheckCopy(disk);
+    checked = stop_ ? absl::UnavailableError("stopping") : absl::OkStatus();
+    for (const char* service : kServices) {
+      if (checked.ok()) checked = CheckCopy(disk, service);
+    }
     if (IsShortage(checked)) return false;
     if (checked.ok()) break;
     failed[disk] = checked;

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "common/mirror/disk_set.h"
 #include "common/mirror/metadata_directories.h"
@@ -36,8 +37,8 @@ struct Goal {
 //
 // Guarantees: any one member holds everything that was synced through file_system(). A copy is
 // overwritten only if the current ones provably contain all its acknowledged writes.
-// Concurrency: Maintain, AddDisk, Scrub and Seal block, and are called by one thread at a time while the file
-// system is in use; the other methods are thread-safe and never wait for a disk.
+// Concurrency: Maintain, AddDisk, ReplaceMaster, Scrub and Seal block, and are called by one thread at
+// a time while the file system is in use; the other methods are thread-safe and never wait for a disk.
 class Mirror {
  public:
   // Finds the current copies, repairs them from each other and begins an epoch. Other disks are left
@@ -74,6 +75,13 @@ class Mirror {
   absl::Status CheckPlace(const Place& place) const {
     return CheckMetadataDirectory(disks_.fs(), place, disks_.record());
   }
+  // Discards the master's directory for a new one, which `format` creates at the path that it is
+  // given. `stop` is called once that has succeeded, and must close all files of the master. After
+  // an error or a crash, the directory is wholly the old one or the new one. Only one disk keeps its
+  // copy, until the next Maintain.
+  absl::Status ReplaceMaster(
+      absl::FunctionRef<absl::Status(FileSystem&, const std::string& directory)> format,
+      absl::FunctionRef<void()> stop);
   // Reads all copies from their devices and repairs them from each other.
   void Scrub();
   // Repairs the copies of a table from each other, or drops the disks where that fails. `path` is one
@@ -111,8 +119,8 @@ class Mirror {
   absl::Status AddCopy(size_t disk);
   absl::Status GiveUpCopy(size_t disk);
   void ForgetVacated();
-  void RepairMembers();
-  absl::Status CheckCopy(size_t disk);
+  void RepairMembers(const char* service);
+  absl::Status CheckCopy(size_t disk, const char* service);
   // Repairs the members, and tells whether a start would succeed on the first. Once per round.
   bool Verify();
 

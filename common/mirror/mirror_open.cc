@@ -10,6 +10,7 @@
 #include "common/mirror/layout.h"
 #include "common/mirror/mirror.h"
 #include "common/mirror/segment_merge.h"
+#include "common/mirror/tree_copy.h"
 
 namespace ballast::mirror {
 
@@ -61,6 +62,7 @@ class Mirror::Opener {
       states_[i].path = path(i);
       states_[i].problem = LockCopy(fs_, path(i), care_[i].locks);
       if (absl::IsFailedPrecondition(states_[i].problem)) return states_[i].problem;
+      if (states_[i].problem.ok()) states_[i].problem = SettleMaster(fs_, path(i));
       ASSIGN_OR_RETURN(Finding finding, InspectDisk(fs_, path(i)));
       if (finding.record.has_value()) states_[i].epoch = finding.record->epoch;
       findings_.push_back(std::move(finding));

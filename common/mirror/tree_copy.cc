@@ -157,6 +157,22 @@ absl::Status RemoveCopy(FileSystem& fs, const std::string& disk) {
   return absl::OkStatus();
 }
 
+// The former directory is renamed only when the next one is complete.
+absl::Status SettleMaster(FileSystem& fs, const std::string& disk) {
+  const std::string master = JoinPath(disk, "master");
+  const std::string next = JoinPath(disk, kNextMasterName);
+  const std::string former = JoinPath(disk, kFormerMasterName);
+  const bool has_next = fs.Exists(next).value_or(false);
+  const bool has_former = fs.Exists(former).value_or(false);
+  if (!has_next && !has_former) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const bool has_master, fs.Exists(master));
+  if (has_next && has_former && !has_master) RETURN_IF_ERROR(fs.Rename(next, master));
+  RETURN_IF_ERROR(fs.SyncDir(disk));
+  RETURN_IF_ERROR(RemoveRecursively(fs, next));
+  RETURN_IF_ERROR(RemoveRecursively(fs, former));
+  return fs.SyncDir(disk);
+}
+
 uint64_t MeasureCopy(FileSystem& fs, const std::string& disk) {
   uint64_t bytes = 0;
   for (const char* service : kServices) bytes += MeasureTree(fs, JoinPath(disk, service));

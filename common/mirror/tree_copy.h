@@ -39,6 +39,9 @@ absl::Status CheckHasFilesOf(FileSystem& fs, const std::string& disk, const std:
 // Removes the mirrored directories, identities first.
 absl::Status RemoveCopy(FileSystem& fs, const std::string& disk);
 
+// Completes or undoes an interrupted Mirror::ReplaceMaster on this disk, and removes what it left.
+absl::Status SettleMaster(FileSystem& fs, const std::string& disk);
+
 // The sum of the lengths of the mirrored files.
 uint64_t MeasureCopy(FileSystem& fs, const std::string& disk);
 

@@ -52,6 +52,9 @@ absl::Status DownloadFrom(const std::string& peer, const MemberIdentity& identit
                                           *channel, identity.cluster_id, v1::GetMembersRequest(),
                                           kSourceProbeTimeout));
   if (source.node_id() == identity.node.value()) return absl::NotFoundError("it is this member");
+  if (source.group_id() != identity.group.value()) {
+    return absl::NotFoundError("it is a member of another group");
+  }
   v1::ReadSnapshotRequest request;
   using Sink = absl::FunctionRef<absl::Status(uint64_t, const std::string&)>;
   const auto read = [&](const std::string& name, uint64_t bytes_max, Sink sink) -> absl::Status {

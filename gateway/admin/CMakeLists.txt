@@ -2,15 +2,15 @@
 # The admin service.
 
 # Its contract, and its messages as JSON. No gRPC.
-ballast_library(admin_messages SOURCES command_json.cc contract.cc message_json.cc replication_report.cc request_checks.cc
+ballast_library(admin_messages SOURCES command_json.cc contract.cc group_report.cc message_json.cc replication_report.cc request_checks.cc
   views.cc
-  DEPS client_identities gateway_protos s3_policy)
+  DEPS client_group_count client_identities gateway_protos s3_policy)
 
 if(BALLAST_GRPC)
   ballast_library(admin_methods
     SOURCES methods/buckets.cc methods/call.cc methods/checks.cc methods/encryption.cc
             methods/key_history.cc methods/key_restorer.cc methods/undelete.cc methods/undo.cc
-            methods/maintenance.cc methods/members.cc methods/nodes.cc
+            methods/maintenance.cc methods/master_groups.cc methods/members.cc methods/nodes.cc
             methods/pools.cc methods/protection.cc methods/rewind.cc methods/secure.cc methods/server_lookup.cc
             methods/servers.cc methods/shards.cc methods/status.cc methods/webhooks.cc
             methods/rotation.cc methods/snapshots.cc

@@ -27,7 +27,9 @@
 #include "common/types/error.h"
 #include "services/shardctl/cluster_service.h"
 #include "services/shardctl/control/watch_calls.h"
+#include "services/shardctl/core/cluster_rules.h"
 #include "services/shardctl/core/config_machine.h"
+#include "services/shardctl/core/group_layout.h"
 #include "services/shardctl/pool_service.h"
 #include "services/shardctl/shardctl_service.h"
 
@@ -70,10 +72,26 @@ absl::Status Grow(FileSystem& fs, const Options& options) {
 }
 
 absl::Status Recover(FileSystem& fs, const Options& options) {
-  return RecoverMember(fs, options.folder, kService, options.advertise,
-                       [](const MemberIdentity& identity) {
-                         return std::make_unique<ConfigMachine>(identity.shard_count);
-                       });
+  return RecoverMember(
+      fs, options.folder, kService, options.advertise,
+      [](const MemberIdentity& identity) {
+        return std::make_unique<ConfigMachine>(identity.shard_count);
+      },
+      WithSkippedGroupIds);
+}
+
+absl::Status ReadStoredCluster(FileSystem& fs, const Options& options,
+                               v1::ListNodesResponse& cluster, v1::QueryResponse& shards) {
+  ASSIGN_OR_RETURN(const MemberIdentity identity, ReadMemberIdentity(fs, options.folder));
+  ConfigMachine machine(identity.shard_count);
+  RETURN_IF_ERROR(
+      RaftLog::ReadState(fs, LogOptionsOf(identity, JoinPath(options.folder, "log")), machine));
+  for (const auto& node : machine.cluster().nodes()) *cluster.add_nodes() = ToWire(node);
+  *cluster.mutable_layout() = ToWire(machine.cluster().layout());
+  if (const ShardConfig* const config = machine.FindConfig(machine.current_version())) {
+    *shards.mutable_configuration() = config->ToProto();
+  }
+  return absl::OkStatus();
 }
 
 struct Server::State {

@@ -9,7 +9,9 @@
 #include "absl/status/statusor.h"
 #include "common/env/file_system.h"
 #include "common/raft/member_folder.h"
+#include "protos/cluster_service.pb.h"
 #include "protos/membership_service.pb.h"
+#include "protos/shardctl_service.pb.h"
 #include "services/shardctl/options.h"
 
 namespace ballast::shardctl {
@@ -24,6 +26,11 @@ absl::Status Grow(FileSystem& fs, const Options& options);
 // RecoverMember (common/raft/stored_members.h) for options.folder and options.advertise. It does not
 // check whether the other voters are really lost.
 absl::Status Recover(FileSystem& fs, const Options& options);
+
+// The nodes, their layout and the current configuration in the log of options.folder, which is not
+// open, including entries that are not committed. Changes nothing. Errors: as ReadStoredMembers.
+absl::Status ReadStoredCluster(FileSystem& fs, const Options& options,
+                               v1::ListNodesResponse& cluster, v1::QueryResponse& shards);
 
 // A whole shard controller in one object: folder, log, machine, service, port.
 //

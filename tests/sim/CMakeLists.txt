@@ -15,6 +15,7 @@ ballast_test(chunk_sim_test LABEL sim
   DEPS sim_groups chunkserver_control common_raft_driver raft_shim_for_tests common_retry
        test_support)
 ballast_test(shard_sim_test LABEL sim SOURCES shard_cluster.cc shard_sim_test.cc DEPS sim_groups)
+ballast_test(group_sim_test LABEL sim SOURCES group_sim_test.cc group_world.cc DEPS node_plan shardctl_core test_support)
 ballast_test(sim_twins_test LABEL unit
   SOURCES sim_process.cc sim_twins_test.cc
   DEPS sim_groups)

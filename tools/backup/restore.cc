@@ -3,8 +3,10 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "common/base/status_macros.h"
@@ -18,6 +20,7 @@
 #include "tools/backup/converted_chunks.h"
 #include "tools/backup/disk_survey.h"
 #include "tools/backup/install.h"
+#include "tools/backup/merged_groups.h"
 #include "tools/backup/restore_keys.h"
 #include "tools/backup/shard_rebase.h"
 #include "tools/backup/verify.h"
@@ -206,21 +209,76 @@ absl::Status CopyImages(BackupReader& reader, GroupId group, const std::vector<G
   });
 }
 
+absl::Status BuildGroup(FileSystem& fs, const std::string& staging, const format::Header& header,
+                        const format::Group& group, const security::StoredSecurity& node,
+                        absl::FunctionRef<absl::Status(ImageSink)> write_images) {
+  return FormatMemberFromImages(
+      fs, JoinPath(staging, GroupDirectoryName(group.group_id())), IdentityOf(header, group, node),
+      SnapshotId{group.applied_index(), group.term()}, [&](ImageSink sink) -> absl::Status {
+        RETURN_IF_ERROR(sink(kLevelImageName,
+                             EncodeLevelRecord(std::max(group.feature_level(), kRebasedLevel))));
+        return write_images(sink);
+      });
+}
+
 absl::Status BuildGroups(FileSystem& fs, const std::string& staging, BackupReader& reader,
                          const std::vector<GroupId>& owners, Rebase rebase,
                          const security::StoredSecurity& node) {
   while (true) {
     ASSIGN_OR_RETURN(const std::optional<format::Group> group, reader.NextGroup());
     if (!group.has_value()) return absl::OkStatus();
-    const MemberIdentity identity = IdentityOf(reader.header(), *group, node);
-    RETURN_IF_ERROR(FormatMemberFromImages(
-        fs, JoinPath(staging, GroupDirectoryName(group->group_id())), identity,
-        SnapshotId{group->applied_index(), group->term()}, [&](ImageSink sink) -> absl::Status {
-          RETURN_IF_ERROR(sink(kLevelImageName,
-                               EncodeLevelRecord(std::max(group->feature_level(), kRebasedLevel))));
-          return CopyImages(reader, identity.group, owners, rebase, sink);
-        }));
+    RETURN_IF_ERROR(BuildGroup(fs, staging, reader.header(), *group, node, [&](ImageSink sink) {
+      return CopyImages(reader, GroupId(group->group_id()), owners, rebase, sink);
+    }));
   }
+}
+
+// The one master gets the controller's node, which in the backup need not be a member of group 1.
+std::vector<format::Group> MergedGroups(const std::vector<format::Group>& groups) {
+  std::vector<format::Group> merged = {groups[0], groups[1]};
+  merged[1].set_node_id(groups[0].node_id());
+  merged[1].set_address(WithPortOffset(groups[0].address(), kMasterPortOffset));
+  for (const format::Group& group : groups) {
+    merged[1].set_feature_level(std::max(merged[1].feature_level(), group.feature_level()));
+  }
+  return merged;
+}
+
+// As BuildGroups, for the two groups of MergedGroups.
+absl::Status BuildMergedGroups(FileSystem& fs, const std::string& staging, BackupReader& reader,
+                               const BackupContents& contents, Rebase rebase,
+                               const security::StoredSecurity& node) {
+  GroupMerger merger;
+  const auto copy_next_group = [&](ImageSink sink) -> absl::Status {
+    ASSIGN_OR_RETURN(const std::optional<format::Group> group, reader.NextGroup());
+    if (!group.has_value()) return absl::DataLossError("the backup has changed while it was read");
+    const uint32_t id = group->group_id();
+    std::set<std::string> rebased;
+    const auto merge_shard = [&](ShardId shard,
+                                 absl::string_view image) -> absl::StatusOr<std::string> {
+      rebased.insert(master::ShardImageName(shard));
+      ASSIGN_OR_RETURN(const std::string merged, merger.MergeShard(image));
+      return rebase(shard, merged);
+    };
+    // Drops the empty images of shards that the group once had.
+    const auto merge_rest = [&](const std::string& name, absl::string_view image) -> absl::Status {
+      if (rebased.contains(name)) return sink(name, image);
+      if (id > 1 || absl::StartsWith(name, "shard-")) return absl::OkStatus();
+      ASSIGN_OR_RETURN(const std::string merged,
+                       id == 0 ? merger.MergeController(image) : merger.MergeGroup(image));
+      return sink(name, merged);
+    };
+    return CopyImages(reader, GroupId(id), contents.owners, merge_shard, merge_rest);
+  };
+  for (const format::Group& group : MergedGroups(contents.groups)) {
+    RETURN_IF_ERROR(BuildGroup(fs, staging, reader.header(), group, node, [&](ImageSink sink) {
+      for (size_t i = 0; i < (group.group_id() == 0 ? 1 : contents.groups.size() - 1); ++i) {
+        RETURN_IF_ERROR(copy_next_group(sink));
+      }
+      return absl::OkStatus();
+    }));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -260,6 +318,8 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
 
   RETURN_IF_ERROR(CheckRestorable(contents, survey.disks, options));
   RETURN_IF_ERROR(CheckSealingKeys(fs, options.disks, contents.header));
+  const bool merges = contents.has_layout && !options.separate;
+  if (merges) report.groups = MergedGroups(contents.groups);
   ASSIGN_OR_RETURN(report.home, ChooseHome(survey.disks, options));
   const auto drop = [&](const std::string& key) {
     return options.drop_missing && report.missing_objects.contains(key);
@@ -282,7 +342,8 @@ absl::StatusOr<RestoreReport> Restore(FileSystem& fs, File& backup, const Restor
       !options.separate && outdated && ReplaceCredentials(fs, survey.disks, /*with_state=*/false);
   report.old_keys |= contents.rotating;
   const auto build = [&](const std::string& staging) -> absl::Status {
-    RETURN_IF_ERROR(BuildGroups(fs, staging, reader, contents.owners, rebase, node));
+    RETURN_IF_ERROR(merges ? BuildMergedGroups(fs, staging, reader, contents, rebase, node)
+                           : BuildGroups(fs, staging, reader, contents.owners, rebase, node));
     if (options.separate) return absl::OkStatus();
     // ballastd checks its disks against this file. The master replaces it once shardctl responds.
     return master::WriteRegistryFile(fs, JoinPath(staging, "master/registry"),

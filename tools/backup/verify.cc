@@ -24,6 +24,7 @@ absl::Status VerifyController(BackupReader& reader, BackupContents& contents) {
   if (configuration == nullptr) return Incomplete("it has no configuration");
   contents.owners = configuration->owners;
   contents.registry = machine.RegistryProto();
+  contents.has_layout = machine.cluster().has_layout();
   contents.secured = machine.cluster().mode() != v1::SECURITY_MODE_OPEN;
   contents.authority = machine.cluster().authority();
   contents.rotating = shardctl::IsRotating(machine.cluster());

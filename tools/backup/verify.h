@@ -19,6 +19,7 @@ struct BackupContents {
   std::vector<format::Group> groups;  // the controller first
   std::vector<GroupId> owners;        // index = shard
   v1::Registry registry;
+  bool has_layout = false;  // ballastd has formed groups, at any time
   bool secured = false;
   std::string authority;
   std::map<std::string, std::string> principals;  // their public keys, by id

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
+#include <map>
 #include <string>
 #include <vector>
 #include "absl/algorithm/container.h"
@@ -17,7 +18,9 @@
 #include "common/security/crypto.h"
 #include "common/security/join_token.h"
 #include "common/types/node_addresses.h"
+#include "gateway/admin/group_report.h"
 #include "gateway/admin/methods/call.h"
+#include "gateway/admin/methods/master_groups.h"
 #include "gateway/admin/methods/secure.h"
 #include "gateway/admin/request_checks.h"
 #include "protos/admin_machines.pb.h"
@@ -147,6 +150,22 @@ const char* SeatName(const absl::StatusOr<v1::GetMembersResponse>& group, uint32
   return member->voter() ? "voter" : "learner";
 }
 
+void SetMasterSeat(const v1::ListNodesResponse& cluster,
+                   const std::map<uint32_t, v1::GetMembersResponse>& leaders,
+                   api::Machine& machine) {
+  for (const auto& [id, group] : leaders) {
+    if (client::FindMember(group, machine.id()) == nullptr) continue;
+    machine.set_master_group(id);
+    machine.set_master(SeatName(group, machine.id()));
+    return;
+  }
+  const v1::GroupLayout::Group* const seat = client::FindSeat(cluster.layout(), machine.id());
+  if (seat != nullptr) machine.set_master_group(seat->group_id());
+  const bool known = seat != nullptr ? leaders.contains(seat->group_id())
+                                     : !leaders.empty() || !cluster.layout().groups().empty();
+  machine.set_master(known ? "none" : "unknown");
+}
+
 // Names take precedence over ids, and nodes that were not removed over those that were.
 absl::StatusOr<v1::Node> LookUpNode(const v1::ListNodesResponse& cluster, const std::string& what) {
   for (const v1::Node& node : cluster.nodes()) {
@@ -199,9 +218,15 @@ absl::StatusOr<api::ListNodesResponse> ListNodes(Call& call, const api::ListNode
   const auto controllers =
       client::GroupLeader(channels, call.cluster_id())
           .Members({current.controllers().begin(), current.controllers().end()});
-  const auto masters = client::GroupLeader(channels, call.cluster_id())
-                           .Members(client::NodeGroupAddresses(current.configuration()));
+  const auto leaders = AskGroupLeaders(call, cluster, current);
   api::ListNodesResponse response;
+  if (!cluster.nodes().empty()) {
+    v1::WatchRequest registry;
+    registry.set_after_config_version(current.configuration().version());
+    ASSIGN_OR_RETURN(const auto known, call.AskController<v1::WatchResponse>(registry));
+    *response.mutable_master_groups() =
+        ReportMasterGroups(cluster, current, known.registry().settings().master_groups(), leaders);
+  }
   for (const v1::Node& node : cluster.nodes()) {
     if (node.state() == v1::NODE_STATE_REMOVED && !request.all()) continue;
     // A group's leader notices silence sooner than the heartbeats do.
@@ -215,7 +240,7 @@ absl::StatusOr<api::ListNodesResponse> ListNodes(Call& call, const api::ListNode
     machine.set_state(NodeStateName(node.state()));
     machine.set_alive(seat != nullptr ? seat->responds() : client::HasLiveServer(node, servers));
     machine.set_controller(SeatName(controllers, node.node_id()));
-    machine.set_master(SeatName(masters, node.node_id()));
+    SetMasterSeat(cluster, leaders, machine);
     machine.set_disks(client::ServersOfNode(node, servers).size());
   }
   return response;

@@ -26,6 +26,7 @@
 #include "common/types/buckets.h"
 #include "common/types/reserved_keys.h"
 #include "gateway/admin/message_json.h"
+#include "gateway/admin/methods/master_groups.h"
 #include "gateway/admin/methods/rotation.h"
 #include "gateway/admin/methods/snapshots.h"
 #include "gateway/admin/replication_report.h"
@@ -100,6 +101,8 @@ absl::StatusOr<api::GetStatusResponse> GetStatus(Call& call, const api::GetStatu
   const client::Redundancy redundancy =
       client::GetRedundancy(call.client, status, groups, &call.cancel);
   api::GetStatusResponse response = StatusResponse(status, groups, &redundancy);
+  if (status.controller.ok() && !status.nodes.empty())
+    AddMasterGroups(call, response).IgnoreError();
   if (!response.has_outage()) AddBucketStatus(call, response);
   if (status.controller.ok()) AddRotationStatus(call, response);
   return response;

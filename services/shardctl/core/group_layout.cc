@@ -145,9 +145,17 @@ absl::Status CheckMayJoin(const StoredLayout& layout, uint32_t group_id,
                    " for a group of its own; choose one above ", layout.last_group_id()));
 }
 
-void SkipGroupIds(StoredLayout& layout) {
+absl::StatusOr<std::string> WithSkippedGroupIds(std::string image) {
+  v1::shardctl_log::Image parsed;
+  if (!parsed.ParseFromString(image)) return absl::DataLossError("shardctl image: unreadable");
+  const auto active = absl::c_count_if(parsed.cluster().nodes(), [](const auto& node) {
+    return node.state() == v1::NODE_STATE_ACTIVE;
+  });
+  if (!parsed.cluster().has_layout() && std::cmp_less(active, 2 * kSeatsPerGroup)) return image;
+  StoredLayout& layout = *parsed.mutable_cluster()->mutable_layout();
   layout.set_version(layout.version() + 1);
   layout.set_last_group_id(layout.last_group_id() + kSkippedGroupIds);
+  return parsed.SerializeAsString();
 }
 
 v1::GroupLayout ToWire(const StoredLayout& layout) {

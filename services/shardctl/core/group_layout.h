@@ -2,8 +2,10 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "common/types/shard_config.h"
 #include "protos/cluster_service.pb.h"
 #include "protos/shardctl_log.pb.h"
@@ -31,8 +33,9 @@ absl::Status CheckDroppedGroups(const v1::shardctl_log::GroupLayout& before,
 absl::Status CheckMayJoin(const v1::shardctl_log::GroupLayout& layout, uint32_t group_id,
                           const ShardConfig* config);
 
-// For state that continues from an old copy: skips the ids that were perhaps used since.
-void SkipGroupIds(v1::shardctl_log::GroupLayout& layout);
+// For a controller's image that may be out of date: skips the ids that groups may have got since.
+// The image of a cluster that is too small for a second group stays as it is. DATA_LOSS: unreadable.
+absl::StatusOr<std::string> WithSkippedGroupIds(std::string image);
 
 v1::GroupLayout ToWire(const v1::shardctl_log::GroupLayout& layout);
 

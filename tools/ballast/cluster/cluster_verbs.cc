@@ -47,7 +47,7 @@ absl::Status RunSettings(Command& command) {
 }
 
 // What can be set, in the order of --help.
-enum class Kind { kNumber, kBytes, kDuration, kSwitch };
+enum class Kind { kNumber, kBytes, kDuration, kSwitch, kNumberOrAuto };
 struct Setting {
   const char* flag;
   Kind kind;
@@ -82,12 +82,17 @@ constexpr Setting kSettings[] = {
      "on: rebalance in the background; off: only with 'ballast rebalance run'"},
     {"--scrub-days", Kind::kNumber, &v1::UpdateSettingsRequest::set_scrub_days,
      "Interval in days within which every chunk is read and verified, 1 to 365"},
+    {"--master-groups", Kind::kNumberOrAuto, &v1::UpdateSettingsRequest::set_master_groups,
+     "Groups of masters in a cluster of ballastd, 1 to 64, each on five machines; auto: one for "
+     "every six machines"},
 };
 
 absl::StatusOr<uint64_t> ParseSetting(const Setting& setting, const std::string& text) {
   switch (setting.kind) {
     case Kind::kNumber:
       return ParseCount(setting.flag, text);
+    case Kind::kNumberOrAuto:
+      return ParseCount(setting.flag, text == "auto" ? "0" : text);
     case Kind::kBytes:
       return ParseSize(setting.flag, text);
     case Kind::kSwitch:

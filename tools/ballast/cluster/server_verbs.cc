@@ -29,6 +29,7 @@
 #include "tools/ballast/cli_options.h"
 #include "tools/ballast/cluster/server_arguments.h"
 #include "tools/ballast/command.h"
+#include "tools/ballast/output/group_text.h"
 #include "tools/ballast/output/protection_text.h"
 #include "tools/ballast/output/text_output.h"
 #include "tools/ballast/verbs.h"
@@ -158,7 +159,8 @@ absl::Status RunStatus(Command& command) {
   command.failed = command.options.check &&
                    WorstSeverity({response.findings().begin(), response.findings().end()}) >=
                        v1::Finding::SEVERITY_UNKNOWN;
-  std::string text = RedundancyText(response) + StatusText(status);
+  std::string text =
+      RedundancyText(response) + StatusText(status) + MasterGroupsText(response.master_groups());
   for (api::GroupMaintenance group : response.maintenance()) {
     if (response.maintenance_size() > 1) absl::StrAppend(&text, "group ", group.group(), "\n");
     for (v1::DrainState& drain : *group.mutable_state()->mutable_drains()) {

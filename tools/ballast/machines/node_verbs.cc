@@ -15,6 +15,7 @@
 #include "gateway/admin/request_checks.h"
 #include "protos/admin_machines.pb.h"
 #include "tools/ballast/command.h"
+#include "tools/ballast/output/group_text.h"
 #include "tools/ballast/output/text_output.h"
 #include "tools/ballast/verbs.h"
 
@@ -54,16 +55,22 @@ absl::Status RunNodeList(Command& command, bool with_removed) {
   ASSIGN_OR_RETURN(const auto response, command.Call<api::ListNodesResponse>(request));
   Table table(std::vector(9, Table::Align::kLeft));
   table.Row({"id", "name", "address", "zone", "state", "alive", "controller", "master", "disks"});
+  const bool several = response.master_groups().groups_size() > 1;
+  const auto master = [several](const api::Machine& node) {
+    if (!several || node.master_group() == 0) return node.master();
+    return absl::StrCat(node.master() == "none" ? "joining" : node.master(), " (group ",
+                        node.master_group(), ")");
+  };
   for (const api::Machine& node : response.nodes()) {
     table.Row({absl::StrCat(node.id()), node.name(), node.address(), node.zone(), node.state(),
-               node.alive() ? "yes" : "NO", node.controller(), node.master(),
+               node.alive() ? "yes" : "NO", node.controller(), master(node),
                absl::StrCat(node.disks())});
   }
   return PrintEither(
       command, response,
       response.nodes().empty()
           ? "no nodes are registered; 'ballast invite' makes a ballastd the first one\n"
-          : table.ToString());
+          : table.ToString() + MasterGroupsText(response.master_groups()));
 }
 
 absl::Status AwaitRemoval(Command& command, const api::NodeRemoval& removal) {

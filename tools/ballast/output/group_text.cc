@@ -9,9 +9,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
-#include "tools/ballast/output/text_output.h"
 #include "common/base/byte_units.h"
 #include "common/base/printable.h"
+#include "tools/ballast/output/text_output.h"
 
 namespace ballast::client {
 namespace {
@@ -159,6 +159,20 @@ std::string MigrationsText(const v1::ListMigrationsResponse& migrations) {
                migration.waiting_for().empty() ? "-" : PrintableText(migration.waiting_for())});
   }
   return table.ToString();
+}
+
+std::string MasterGroupsText(const v1::admin::MasterGroups& groups) {
+  if (groups.groups_size() <= 1 && groups.wanted() <= 1 && groups.limit().empty()) return "";
+  const auto present = static_cast<uint32_t>(groups.groups_size());
+  std::string text = absl::StrCat(
+      "groups    ", present,
+      groups.wanted() == present ? "" : absl::StrCat(", changing to ", groups.wanted()),
+      groups.fixed() == 0 ? " (automatic)" : absl::StrCat(" (set to ", groups.fixed(), ")"),
+      groups.limit().empty() ? "" : ": ", PrintableText(groups.limit()), "\n");
+  for (const v1::admin::MasterGroups::Step& step : groups.steps()) {
+    absl::StrAppend(&text, "          ", PrintableText(step.text()), "\n");
+  }
+  return text;
 }
 
 std::string ArrivalText(const ArrivalProgress& progress) {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "client/admin/shard_arrival.h"
+#include "protos/admin_groups.pb.h"
 #include "protos/master_service.pb.h"
 #include "protos/shardctl_service.pb.h"
 
@@ -25,6 +26,10 @@ std::string ShardsText(const v1::QueryResponse& cluster, const std::vector<uint3
 std::string ShardText(const v1::ShardExplanation& shard);
 
 std::string MigrationsText(const v1::ListMigrationsResponse& migrations);
+
+// The number of groups in a cluster of ballastd, and the steps in progress. Empty while one group is all
+// that it has and wants.
+std::string MasterGroupsText(const v1::admin::MasterGroups& groups);
 
 // One line: how far the shards are that somebody waits for.
 std::string ArrivalText(const ArrivalProgress& progress);

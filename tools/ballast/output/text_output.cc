@@ -337,6 +337,8 @@ std::string SettingsText(const v1::Settings& settings) {
   limit("rebalance-mbps-total", settings.rebalance_total_mbps());
   table.Row({"rebalance-auto", settings.rebalance_auto() == 2 ? "off" : "on"});
   table.Row({"scrub-days", absl::StrCat(settings.scrub_days())});
+  table.Row({"master-groups",
+             settings.master_groups() == 0 ? "auto" : absl::StrCat(settings.master_groups())});
   return table.ToString();
 }
 

@@ -75,6 +75,20 @@ class MirroredStore {
     mirror->Maintain({.replicas = replicas, .intents = std::move(intents)});
   }
 
+  // Gives the master an empty log. The writes so far may then be gone.
+  absl::Status ReplaceMaster() {
+    acknowledged.clear();
+    const auto format = [this](FileSystem& files, const std::string& directory) {
+      const MemberIdentity identity{"master",   kCluster,  1,
+                                    GroupId(1), NodeId(1), {{NodeId(1), "host:2"}}};
+      return FormatMemberFolder(files, directory, identity, [&](const std::string& log) {
+        return RaftLog::Format(files, LogOptions(log));
+      });
+    };
+    RETURN_IF_ERROR(mirror->ReplaceMaster(format, [this] { process_.reset(); }));
+    return OpenLog(mirror->file_system(), mirror->root());
+  }
+
   // Whether all were acknowledged.
   bool Write(int count = 1) {
     for (int i = 0; i < count; ++i) {

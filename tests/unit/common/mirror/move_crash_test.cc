@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // A crash at every disk operation of a move to, between and from metadata directories.
 #include <algorithm>
+#include <set>
+#include <vector>
 
 #include "absl/strings/match.h"
+#include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/support/status_matchers.h"
 #include "tests/unit/common/mirror/crash_points.h"
@@ -59,6 +62,37 @@ void CheckEveryCrash(const Move& move) {
                   Settle(store, move.disks, move.to);
                 });
   EXPECT_GT(degraded_starts, 0);
+}
+
+TEST(MoveCrashTest, AReplacedMasterIsWhollyTheOldOrTheNewOne) {
+  const Paths disks = {"/a", "/b"};
+  std::vector<uint64_t> old_writes;
+  std::set<std::string> outcomes;
+  ForEveryCrash(
+      [&](MirroredStore& store) {
+        Settle(store, disks, {});
+        ASSERT_TRUE(store.Write(8) && store.Snapshot());
+        old_writes = store.acknowledged;
+      },
+      [&](MirroredStore& store) {
+        if (!store.ReplaceMaster().ok() || !store.Write()) return;
+        store.Maintain(2);
+        store.Write();
+      },
+      [&](MirroredStore& store) {
+        ASSERT_OK(store.Start(disks));
+        const auto identity = ReadMemberIdentity(store.mirror->file_system(),
+                                                 JoinPath(store.mirror->root(), "master"));
+        ASSERT_OK(identity.status());
+        outcomes.insert(identity->address());
+        if (identity->address() == "host:1") store.acknowledged = old_writes;
+        Settle(store, disks, {});
+        for (const std::string& disk : disks) {
+          EXPECT_THAT(*store.fs.List(disk), ::testing::ElementsAre("master", "mirror", "shardctl"));
+          ASSERT_OK(store.Start(disks));
+        }
+      });
+  EXPECT_EQ(outcomes.size(), 2U);
 }
 
 TEST(MoveCrashTest, FromOneDiskToOneDirectory) { CheckEveryCrash({{"/a"}, {}, {"/c"}, "/c"}); }

@@ -1,0 +1,181 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Ten machines with two groups of masters: the split, what works across groups, failures, and the merge."""
+
+import contextlib
+import datetime
+import json
+import re
+import shutil
+import unittest
+
+import machines_case
+from cluster_case import FULL
+from machines_case import MachinesCase
+from s3_load import BUCKET, s3_client
+
+VERSIONED, KEYS = "versions", [f"key-{number:02}" for number in range(24)]
+
+
+def groups_on(machine):
+    """Of the copies of its master's directory."""
+    groups = set()
+    for disk in machine.disks:
+        with contextlib.suppress(FileNotFoundError):
+            groups.add(re.search(r"\ngroup (\d+)", (disk / "master/identity").read_text())[1])
+    return groups
+
+
+class MasterGroupsTest(MachinesCase):
+    TIMEOUT_SECONDS = 1800
+
+    def running(self):
+        return [machine for machine in self.machines.values()
+                if "ballastd" in machine.processes and machine.processes["ballastd"].poll() is None]
+
+    def report(self):
+        """`ballast node list` fails during an election, which ends no wait."""
+        done = self.running()[0].run("ballast", "--json", "--timeout=10s", "node", "list")
+        return json.loads(done.stdout)["master_groups"] if done.returncode == 0 else {}
+
+    def wait_for_groups(self, count):
+        """Returns the machines of each group."""
+        report = self.wait_for(f"there are {count} groups", self.report,
+                               lambda seen: seen.get("settled") and len(seen["groups"]) == count and
+                               all(group["voters"] == 5 for group in seen["groups"]))
+        return [self.named(group["machines"]) for group in report["groups"]]
+
+    def add(self, name, **options):
+        machine = self.machine(name, **options)
+        machine.launch("--verbose", "--join", self.running()[0].invite())
+        return machine
+
+    def assert_versions(self, machine):
+        s3 = s3_client(machine)
+        pages = s3.get_paginator("list_object_versions").paginate(Bucket=VERSIONED, PaginationConfig={"PageSize": 7})
+        listed = [version for page in pages for version in page["Versions"]]
+        self.assertEqual([version["Key"] for version in listed], sorted(KEYS * 2))
+        for version in listed:
+            body = s3.get_object(Bucket=VERSIONED, Key=version["Key"], VersionId=version["VersionId"])["Body"].read()
+            self.assertEqual(body, f"{version['Key']} {int(version['IsLatest'])}".encode())
+            with self.assertRaisesRegex(s3.exceptions.ClientError, "AccessDenied|InvalidRequest"):
+                s3.delete_object(Bucket=VERSIONED, Key=version["Key"], VersionId=version["VersionId"])
+
+    def test_1_a_number_that_the_machines_do_not_allow_is_explained(self):
+        first = self.found("m0", "--verbose")
+        s3 = s3_client(first)
+        s3.create_bucket(Bucket=VERSIONED, ObjectLockEnabledForBucket=True)
+        until = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(days=1)
+        for number in range(2):
+            for key in KEYS:
+                s3.put_object(Bucket=VERSIONED, Key=key, Body=f"{key} {number}".encode(),
+                              ObjectLockMode="COMPLIANCE", ObjectLockRetainUntilDate=until)
+        self.assert_one_line(first.run("ballast", "settings", "--master-groups", "65"), "0 to 64", status=2)
+        self.assertEqual(first.query("settings", "--master-groups", "2")["master_groups"], 2)
+        for machine in [self.add(f"m{number}", disk_count=1 + number % 2) for number in range(1, 9)]:
+            machine.wait_serving()
+        self.wait_for_groups(1)
+        self.assertIn("1 (set to 2): 2 groups need 10 machines, and the cluster has 9",
+                      first.output("ballast", "node", "list"))
+
+    def test_2_the_tenth_machine_brings_the_second_group_while_the_spares_serve(self):
+        nodes = self.machines["m0"].nodes()
+        self.load.add(*self.named([name for name, node in nodes.items() if node["master"] == "none"][:2]))
+        self.add("m9", disk_count=2).wait_serving()
+        one, two = self.wait_for_groups(2)
+        self.assertEqual(set(one) | set(two), set(self.machines.values()))
+        report = self.machines["m0"].query("status")["master_groups"]
+        self.assertEqual([(group["id"], group["shards"]) for group in report["groups"]], [(1, 128), (2, 128)])
+        self.assertEqual({node["master_group"] for name, node in two[0].nodes().items()
+                          if self.machines[name] in two}, {2})
+        self.assert_versions(two[0])
+        self.load.advance()
+        self.wait_for_redundancy(two[0])
+        self.assertEqual(two[0].query("status")["redundancy"]["machine_losses"], 2)
+
+    @unittest.skipUnless(FULL, "runs with --full")
+    def test_3_a_member_of_the_second_group_repairs_its_snapshot_and_its_log(self):
+        victim = next(machine for machine in self.wait_for_groups(2)[1] if len(machine.disks) == 1)
+        self.kill(victim)
+        (victim.disks[0] / "master/log/damaged").touch()
+        victim.start()
+        self.assertIn("ballastd.metadata_repaired", victim.log())
+        self.kill(victim)
+        shutil.rmtree(victim.disks[0] / "master/log/wal")
+        victim.start()
+        self.assertIn("ballastd.metadata_reset", victim.log())
+        self.assertIn(victim, self.wait_for_groups(2)[1])
+        self.wait_for_redundancy(victim)
+
+    @unittest.skipUnless(FULL, "runs with --full")
+    def test_4_a_majority_of_the_second_group_changes_its_addresses(self):
+        self.load.finish()
+        nodes = self.machines["m0"].nodes()
+        moving = sorted(self.wait_for_groups(2)[1], key=lambda machine: nodes[machine.name]["controller"] != "none")[:3]
+        self.kill(*moving)
+        for number, machine in enumerate(moving):
+            machine.move_to(f"{machine.host.rsplit('.', 1)[0]}.{200 + number}")
+            machine.launch("--cluster-address", machine.address)
+        for machine in moving:
+            machine.wait_serving()
+        self.wait_for_groups(2)
+        self.wait_for_redundancy(moving[0])
+        self.load.verify(moving[0])
+
+    @unittest.skipUnless(FULL, "runs with --full")
+    def test_5_the_controllers_and_both_groups_are_recovered(self):
+        one, two = self.wait_for_groups(2)
+        self.wait_for_redundancy(one[0])
+        status = one[0].query("status")
+        nodes = one[0].nodes()
+        for group in (one, two):  # the controllers first
+            group.sort(key=lambda machine: nodes[machine.name]["controller"] not in ("leader", "voter"))
+        self.kill(*one[1:4], *two[:3])
+        two[3].stop()
+        self.assert_one_line(two[3].run("ballastd", "--recover", status["cluster_id"], *two[3].disks),
+                             "recover them first")
+        two[3].launch()
+        one[0].stop()
+        one[0].launch("--recover", status["cluster_id"])
+        self.wait_for("group 1 has a leader", self.report, lambda seen: seen and seen["groups"][0]["leader"])
+        self.kill(two[3])
+        two[3].start("--recover", status["cluster_id"])
+        one[0].wait_serving()
+        self.assertIn("only voter of the shard controllers and of group 1", one[0].greeting())
+        self.assertIn("only voter of group 2", two[3].greeting())
+        self.assert_versions(two[4])
+        for machine in (*one[1:4], *two[:3]):
+            machine.start("--join", one[0].invite(), "--cluster-address", machine.address)
+        self.wait_for_groups(2)
+        self.wait_for_redundancy(one[0])
+        self.load.verify(one[4])
+
+    def test_6_the_removal_of_a_machine_merges_the_groups(self):
+        one, two = self.wait_for_groups(2)
+        self.load.finish()
+        two[0].output("ballast", "backup", self.scratch / "backup")
+        self.load.add(one[0], two[0])
+        one[0].output("ballast", "node", "remove", one[1].name)
+        self.assertEqual(one[1].wait_exit(), 2)
+        self.wait_for_groups(1)
+        for machine in two:
+            self.wait_for(f"{machine} has discarded the group's metadata", lambda: groups_on(machine) == {"1"})
+        self.assert_versions(two[0])
+        self.load.verify(two[0])
+
+    def test_7_the_backup_of_two_groups_is_restored_as_one(self):
+        survivor = self.running()[-1]
+        self.kill(*self.running())
+        new = self.machine("new")
+        (new.disks[0] / "security").mkdir(mode=0o700)
+        shutil.copy(survivor.disks[0] / "security/sealing.key", new.disks[0] / "security")
+        for machine in (new, survivor):
+            machine.output("ballast", "restore", "--force", self.scratch / "backup", *machine.disks)
+            machine.start("--degraded", "--cluster-address", machine.address)
+            self.assert_versions(machine)
+            s3_client(machine).put_object(Bucket=BUCKET, Key="after", Body=b"the restore")
+            self.assertEqual([group["shard_count"] for group in machine.query("group", "list")["groups"]], [256])
+            machine.kill()
+
+
+if __name__ == "__main__":
+    machines_case.main()
