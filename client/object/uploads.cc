@@ -2,10 +2,13 @@
 #include "client/object/uploads.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <tuple>
 #include <utility>
+#include <vector>
 
+#include "client/object/all_shards.h"
 #include "client/object/draft_writer.h"
 #include "client/object/space_wait.h"
 #include "common/base/status_macros.h"
@@ -16,6 +19,24 @@ namespace {
 // The order of uploads.
 std::pair<std::string, uint64_t> Place(const v1::UploadInfo& upload) {
   return {upload.key(), upload.upload_id()};
+}
+
+// Asks the groups again while a migration makes them miss a shard.
+absl::StatusOr<std::map<GroupId, v1::ListUploadsResponse>> AskForAllUploads(
+    MetadataClient& metadata, const v1::ListUploadsRequest& request, Cancellation* cancel) {
+  RetryLoop loop(metadata.environment(), metadata.limits(), cancel);
+  while (true) {
+    ASSIGN_OR_RETURN(auto answers,
+                     metadata.AskGroups<v1::ListUploadsResponse>(request, CallControl{cancel, {}}));
+    ASSIGN_OR_RETURN(const uint32_t shard_count, metadata.routing().ShardCount());
+    std::vector<v1::ListUploadsResponse> coverage;
+    for (const auto& [group, answer] : answers) {
+      if (answer.shards().empty()) return answers;
+      coverage.emplace_back().set_shards(answer.shards());
+    }
+    if (CoverEachShardOnce(coverage, shard_count)) return answers;
+    if (!loop.AgainUnsent(Migrating())) return loop.Explain(Migrating());
+  }
 }
 
 }  // namespace
@@ -91,8 +112,7 @@ absl::StatusOr<UploadPage> Uploads::List(const std::string& prefix, const std::s
   request.set_after_key(after_key);
   request.set_after_upload_id(after_upload_id);
   request.set_limit(static_cast<uint32_t>(limit));
-  ASSIGN_OR_RETURN(const auto answers,
-                   metadata_.AskGroups<v1::ListUploadsResponse>(request, CallControl{cancel, {}}));
+  ASSIGN_OR_RETURN(const auto answers, AskForAllUploads(metadata_, request, cancel));
   UploadPage page;
   // Behind the end of the shortest page not everything is known.
   std::optional<std::pair<std::string, uint64_t>> end;

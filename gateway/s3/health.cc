@@ -11,6 +11,7 @@
 #include "common/base/status_macros.h"
 #include "common/env/clock.h"
 #include "common/rpc/shardctl_client.h"
+#include "common/types/error.h"
 
 namespace ballast::s3 {
 namespace {
@@ -103,8 +104,11 @@ HealthChecks::Observation HealthChecks::Probe(uint32_t last_min_replicas) {
   Observation seen = {.writable_servers = std::numeric_limits<uint32_t>::max(),
                       .min_replicas = min_replicas.value_or(last_min_replicas)};
   seen.metadata_available =
-      groups.ok() && std::all_of(groups->begin(), groups->end(),
-                                 [&](GroupId group) { return ProbeGroup(group, seen).ok(); });
+      groups.ok() && std::all_of(groups->begin(), groups->end(), [&](GroupId group) {
+        const absl::Status probed = ProbeGroup(group, seen);
+        return probed.ok() ||
+               ReasonOf(probed) == v1::REASON_UNKNOWN_GROUP;  // it has just been merged
+      });
   return seen;
 }
 

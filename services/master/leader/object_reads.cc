@@ -270,6 +270,7 @@ absl::Status ReadParts(const MasterMachine& machine, const v1::ListPartsRequest&
 void ReadUploads(const MasterMachine& machine, const v1::ListUploadsRequest& request,
                  v1::ListUploadsResponse& response) {
   const size_t limit = PageLimit(request.limit());
+  response.set_shards(ListedShards(machine));
   std::vector<const Draft*> found;
   machine.ForEachShard([&](const Shard& shard) {
     if (!shard.serving()) return;
