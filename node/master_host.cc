@@ -132,13 +132,13 @@ absl::Status MasterHost::Replace(MasterRole role) {
     stopped = true;
   });
   if (!stopped) return status;
-  if (status.ok()) {
-    on_replaced_();
-    status = Start();
+  // With whichever directory it has now. If that is none, the next start of the process settles it.
+  if (const absl::Status started = Start(); !started.ok()) {
+    on_failure_(started);
+    return started;
   }
-  // The next start of the process finds one of the two directories.
-  if (!status.ok()) on_failure_(status);
-  RETURN_IF_ERROR(status);
+  if (identity_.group.value() == from) return status;
+  on_replaced_();
   LogInfo("ballastd.master_reassigned", {{"from", from}, {"to", role.group}});
   return absl::OkStatus();
 }

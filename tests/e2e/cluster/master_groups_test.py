@@ -69,6 +69,8 @@ class MasterGroupsTest(MachinesCase):
             for key in KEYS:
                 s3.put_object(Bucket=VERSIONED, Key=key, Body=f"{key} {number}".encode(),
                               ObjectLockMode="COMPLIANCE", ObjectLockRetainUntilDate=until)
+        for key in KEYS:
+            s3.create_multipart_upload(Bucket=BUCKET, Key=key)
         self.assert_one_line(first.run("ballast", "settings", "--master-groups", "65"), "0 to 64", status=2)
         self.assertEqual(first.query("settings", "--master-groups", "2")["master_groups"], 2)
         for machine in [self.add(f"m{number}", disk_count=1 + number % 2) for number in range(1, 9)]:
@@ -81,6 +83,17 @@ class MasterGroupsTest(MachinesCase):
         nodes = self.machines["m0"].nodes()
         self.load.add(*self.named([name for name, node in nodes.items() if node["master"] == "none"][:2]))
         self.add("m9", disk_count=2).wait_serving()
+        s3, kinds = s3_client(self.machines["m0"]), set()
+
+        def observe():
+            for _ in range(5):
+                self.assertEqual([upload["Key"] for upload in
+                                  s3.list_multipart_uploads(Bucket=BUCKET, Prefix="key-")["Uploads"]], KEYS)
+            report = self.report()
+            kinds.update(step["kind"] for step in report.get("steps", []))
+            return report.get("settled")
+        self.wait_for("the shards have migrated", observe)
+        self.assertLessEqual(kinds, {"form", "split", "replace"})
         one, two = self.wait_for_groups(2)
         self.assertEqual(set(one) | set(two), set(self.machines.values()))
         report = self.machines["m0"].query("status")["master_groups"]
