@@ -2,14 +2,19 @@
 #pragma once
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
+#include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "client/master/metadata_client.h"
 #include "common/base/status_macros.h"
 #include "common/types/error.h"
+#include "common/types/limits.h"
 #include "common/types/shard_set.h"
 
 // Reads whose responses name the shards that they cover.
@@ -63,6 +68,66 @@ absl::StatusOr<std::vector<Response>> AskAllShards(MetadataClient& metadata, con
     if (!loop.AgainUnsent(Migrating())) return loop.Explain(Migrating());
     metadata.routing().Refresh(config.version).IgnoreError();
   }
+}
+
+// Asks all shards about `buckets`, in batches, and returns a sum for each. `parts(response)` has one element
+// for each bucket of the request, and `add(part, sum)` adds it.
+template <typename Sum, typename Request, typename Response, typename Parts, typename Add>
+absl::StatusOr<std::vector<Sum>> SumByBucket(MetadataClient& metadata,
+                                             const std::vector<std::string>& buckets,
+                                             const CallControl& control, Parts parts, Add add) {
+  std::vector<Sum> sums(buckets.size());
+  for (size_t first = 0; first < buckets.size(); first += kUsageBucketsMax) {
+    const size_t count = std::min(kUsageBucketsMax, buckets.size() - first);
+    Request request;
+    for (size_t i = 0; i < count; ++i) request.add_buckets(buckets[first + i]);
+    auto responses = AskAllShards<Response>(metadata, request, control);
+    RETURN_IF_ERROR(ExplainOldMaster(responses.status()));
+    for (Response& response : *responses) {
+      if (static_cast<size_t>(parts(response).size()) != count) {
+        return absl::InternalError("a master reported on other buckets");
+      }
+      size_t next = first;
+      for (const Sum& part : parts(response)) add(part, sums[next++]);
+    }
+  }
+  return sums;
+}
+
+// The order of versions and of deleted entries.
+inline bool IsListedBefore(const v1::ObjectInfo& a, const v1::ObjectInfo& b) {
+  return a.key() != b.key() ? a.key() < b.key() : a.generation() > b.generation();
+}
+
+template <typename Entry>
+struct MergedPage {
+  std::vector<Entry> entries;
+  bool more = false;
+};
+
+// Merges the groups' pages into one of up to `limit` entries. `entries_of(page)` are a page's, sorted by `is_before`.
+template <typename Entry, typename Page, typename Entries, typename Before>
+MergedPage<Entry> MergePages(std::vector<Page> pages, size_t limit, Entries entries_of,
+                             Before is_before) {
+  std::vector<Entry> all;
+  std::optional<Entry> last;  // beyond it, some group's entries are missing
+  for (Page& page : pages) {
+    auto& entries = entries_of(page);
+    if (page.more() && !entries.empty() &&
+        (!last.has_value() || is_before(*entries.rbegin(), *last))) {
+      last = *entries.rbegin();
+    }
+    for (Entry& entry : entries) all.push_back(std::move(entry));
+  }
+  if (pages.size() > 1) {
+    std::sort(all.begin(), all.end(), is_before);
+    const auto same = [&](const Entry& a, const Entry& b) { return !is_before(a, b); };
+    all.erase(std::unique(all.begin(), all.end(), same), all.end());  // common prefixes
+    std::erase_if(all, [&](const Entry& entry) { return last && is_before(*last, entry); });
+  }
+  const bool more = last.has_value() || all.size() > limit;
+  all.resize(std::min(all.size(), limit));
+  return {std::move(all), more};
 }
 
 }  // namespace ballast::client

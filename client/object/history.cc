@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <iterator>
 #include <limits>
 #include <utility>
 
@@ -50,8 +49,7 @@ void AddBacklog(const v1::GetReplicationBacklogResponse::Backlog& part,
 }
 
 bool IsEntryBefore(const v1::DeletedEntry& a, const v1::DeletedEntry& b) {
-  return a.object().key() != b.object().key() ? a.object().key() < b.object().key()
-                                              : a.object().generation() > b.object().generation();
+  return IsListedBefore(a.object(), b.object());
 }
 
 }  // namespace
@@ -64,49 +62,22 @@ absl::Status History::CheckSupported() {
 
 absl::StatusOr<std::vector<v1::GetHistoryResponse::Bucket>> History::Get(
     const std::vector<std::string>& buckets) {
-  std::vector<v1::GetHistoryResponse::Bucket> sums(buckets.size());
-  for (size_t first = 0; first < buckets.size(); first += kUsageBucketsMax) {
-    const size_t count = std::min(kUsageBucketsMax, buckets.size() - first);
-    v1::GetHistoryRequest request;
-    for (size_t i = 0; i < count; ++i) request.add_buckets(buckets[first + i]);
-    const auto responses =
-        AskAllShards<v1::GetHistoryResponse>(client_.metadata(), request, control_);
-    RETURN_IF_ERROR(ExplainOldMaster(responses.status()));
-    for (const v1::GetHistoryResponse& response : *responses) {
-      if (static_cast<size_t>(response.buckets_size()) != count) {
-        return absl::InternalError("a master reported the history of other buckets");
-      }
-      for (size_t i = 0; i < count; ++i) {
-        AddHistory(response.buckets(static_cast<int>(i)), sums[first + i]);
-      }
-    }
-  }
-  return sums;
+  return SumByBucket<v1::GetHistoryResponse::Bucket, v1::GetHistoryRequest, v1::GetHistoryResponse>(
+      client_.metadata(), buckets, control_,
+      [](const auto& response) -> auto& { return response.buckets(); }, AddHistory);
 }
 
 absl::StatusOr<v1::ListDeletedResponse> History::ListDeleted(
     const v1::ListDeletedRequest& request) {
   auto pages = AskAllShards<v1::ListDeletedResponse>(client_.metadata(), request, control_);
   RETURN_IF_ERROR(ExplainOldMaster(pages.status()));
-  std::vector<v1::DeletedEntry> all;
-  std::optional<v1::DeletedEntry> last;  // beyond it, some group's entries are missing
-  for (v1::ListDeletedResponse& page : *pages) {
-    if (page.more() && !page.entries().empty() &&
-        (!last.has_value() || IsEntryBefore(*page.entries().rbegin(), *last))) {
-      last = *page.entries().rbegin();
-    }
-    absl::c_move(*page.mutable_entries(), std::back_inserter(all));
-  }
-  if (pages->size() > 1) absl::c_sort(all, IsEntryBefore);
-  const size_t limit = request.limit() == 0 ? kListPageMax : request.limit();
-  v1::ListDeletedResponse merged;
-  merged.set_more(last.has_value() || all.size() > limit);
-  all.resize(std::min(all.size(), limit));
-  for (v1::DeletedEntry& entry : all) {
-    if (last.has_value() && IsEntryBefore(*last, entry)) break;
-    *merged.add_entries() = std::move(entry);
-  }
-  return merged;
+  auto merged = MergePages<v1::DeletedEntry>(
+      *std::move(pages), request.limit() == 0 ? kListPageMax : request.limit(),
+      [](auto& page) -> auto& { return *page.mutable_entries(); }, IsEntryBefore);
+  v1::ListDeletedResponse response;
+  response.set_more(merged.more);
+  for (v1::DeletedEntry& entry : merged.entries) *response.add_entries() = std::move(entry);
+  return response;
 }
 
 absl::StatusOr<v1::RestoreDeletedResponse> History::Restore(

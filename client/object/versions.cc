@@ -15,31 +15,14 @@
 namespace ballast::client {
 namespace {
 
-bool IsListedBefore(const v1::ObjectInfo& a, const v1::ObjectInfo& b) {
-  return a.key() != b.key() ? a.key() < b.key() : a.generation() > b.generation();
-}
-
-ListResult MergePages(std::vector<v1::ListVersionsResponse> pages, size_t limit) {
-  ListResult merged;
-  std::optional<v1::ObjectInfo> last;  // beyond it, some group's entries are missing
-  for (v1::ListVersionsResponse& page : pages) {
-    if (page.more() && !page.objects().empty() &&
-        (!last.has_value() || IsListedBefore(*page.objects().rbegin(), *last))) {
-      last = *page.objects().rbegin();
-    }
-    std::move(page.mutable_objects()->begin(), page.mutable_objects()->end(),
-              std::back_inserter(merged.objects));
-  }
-  std::vector<v1::ObjectInfo>& all = merged.objects;
-  if (pages.size() > 1) {
-    std::sort(all.begin(), all.end(), IsListedBefore);
-    const auto same = [](const auto& a, const auto& b) { return !IsListedBefore(a, b); };
-    all.erase(std::unique(all.begin(), all.end(), same), all.end());  // common prefixes
-    std::erase_if(all, [&](const auto& entry) { return last && IsListedBefore(*last, entry); });
-  }
-  merged.more = last.has_value() || all.size() > limit;
-  all.resize(std::min(all.size(), limit));
-  return merged;
+void AddUsage(const v1::BucketUsage& part, v1::BucketUsage& sum) {
+  sum.set_objects(sum.objects() + part.objects());
+  sum.set_object_bytes(sum.object_bytes() + part.object_bytes());
+  sum.set_noncurrent_versions(sum.noncurrent_versions() + part.noncurrent_versions());
+  sum.set_noncurrent_bytes(sum.noncurrent_bytes() + part.noncurrent_bytes());
+  sum.set_delete_markers(sum.delete_markers() + part.delete_markers());
+  sum.set_uploads(sum.uploads() + part.uploads());
+  sum.set_upload_bytes(sum.upload_bytes() + part.upload_bytes());
 }
 
 v1::DeleteObjectRequest ToRequest(const Deletion& deletion) {
@@ -90,7 +73,13 @@ absl::StatusOr<ListResult> Versions::List(const ListOptions& options,
   // While a master runs an older release, no bucket can be versioned.
   if (absl::IsUnimplemented(pages.status())) return client_.List(options);
   RETURN_IF_ERROR(pages.status());
-  return MergePages(*std::move(pages), limit);
+  auto merged = MergePages<v1::ObjectInfo>(
+      *std::move(pages), limit, [](auto& page) -> auto& { return *page.mutable_objects(); },
+      IsListedBefore);
+  ListResult result;
+  result.objects = std::move(merged.entries);
+  result.more = merged.more;
+  return result;
 }
 
 absl::Status Versions::ForEachPage(
@@ -182,32 +171,9 @@ absl::Status Versions::SetRules(const v1::SetBucketRulesRequest& request) {
 
 absl::StatusOr<std::vector<v1::BucketUsage>> Versions::Usage(
     const std::vector<std::string>& buckets) {
-  std::vector<v1::BucketUsage> sums(buckets.size());
-  for (size_t first = 0; first < buckets.size(); first += kUsageBucketsMax) {
-    const size_t count = std::min(kUsageBucketsMax, buckets.size() - first);
-    v1::GetUsageRequest request;
-    for (size_t i = 0; i < count; ++i) request.add_buckets(buckets[first + i]);
-    const auto responses =
-        AskAllShards<v1::GetUsageResponse>(client_.metadata(), request, control_);
-    RETURN_IF_ERROR(ExplainOldMaster(responses.status()));
-    for (const v1::GetUsageResponse& response : *responses) {
-      if (static_cast<size_t>(response.usage_size()) != count) {
-        return absl::InternalError("a master reported the usage of other buckets");
-      }
-      for (size_t i = 0; i < count; ++i) {
-        const v1::BucketUsage& part = response.usage(static_cast<int>(i));
-        v1::BucketUsage& sum = sums[first + i];
-        sum.set_objects(sum.objects() + part.objects());
-        sum.set_object_bytes(sum.object_bytes() + part.object_bytes());
-        sum.set_noncurrent_versions(sum.noncurrent_versions() + part.noncurrent_versions());
-        sum.set_noncurrent_bytes(sum.noncurrent_bytes() + part.noncurrent_bytes());
-        sum.set_delete_markers(sum.delete_markers() + part.delete_markers());
-        sum.set_uploads(sum.uploads() + part.uploads());
-        sum.set_upload_bytes(sum.upload_bytes() + part.upload_bytes());
-      }
-    }
-  }
-  return sums;
+  return SumByBucket<v1::BucketUsage, v1::GetUsageRequest, v1::GetUsageResponse>(
+      client_.metadata(), buckets, control_,
+      [](const auto& response) -> auto& { return response.usage(); }, AddUsage);
 }
 
 }  // namespace ballast::client
