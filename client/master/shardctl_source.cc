@@ -3,15 +3,23 @@
 
 #include <algorithm>
 
+#include "absl/time/time.h"
 #include "common/base/status_macros.h"
 
 namespace ballast::client {
+namespace {
+
+// No cancellation ends a refresh, so a cancelled call can wait this long.
+constexpr absl::Duration kRefreshTimeMax = absl::Seconds(10);
+
+}  // namespace
 
 absl::StatusOr<v1::Configuration> ShardctlSource::CurrentConfiguration() {
   absl::ReleasableMutexLock lock(&mu_);
   const bool known = known_.configuration.version() != 0;
   lock.Release();
-  return CurrentConfiguration(known ? refresh_limit_ : absl::InfiniteDuration());
+  return CurrentConfiguration(known ? std::min(refresh_limit_, kRefreshTimeMax)
+                                    : absl::InfiniteDuration());
 }
 
 absl::StatusOr<v1::Configuration> ShardctlSource::CurrentConfiguration(absl::Duration limit) {

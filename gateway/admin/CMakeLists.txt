@@ -13,7 +13,7 @@ if(BALLAST_GRPC)
             methods/maintenance.cc methods/members.cc methods/nodes.cc
             methods/pools.cc methods/protection.cc methods/rewind.cc methods/secure.cc methods/server_lookup.cc
             methods/servers.cc methods/shards.cc methods/status.cc methods/webhooks.cc
-            methods/snapshots.cc
+            methods/bucket_status.cc methods/snapshots.cc
             methods/destinations.cc methods/replication.cc methods/replication_progress.cc
     DEPS admin_identity_methods admin_messages client client_backup s3_endpoint replication)
   ballast_library(admin_identity_methods

@@ -68,14 +68,15 @@ std::string BoundTarget::Name() const {
   return absl::StrCat(bucket.name, " -> ", target.destination, "/", target.remote_bucket);
 }
 
-absl::StatusOr<BoundTargets> FindTargets(client::Client& client, const TargetSelection& selection) {
+absl::StatusOr<BoundTargets> FindTargets(client::Client& client, const TargetSelection& selection,
+                                         client::Cancellation* cancel) {
   BoundTargets found;
-  ASSIGN_OR_RETURN(found.store_rules, LoadStoreRules(client));
+  ASSIGN_OR_RETURN(found.store_rules, LoadStoreRules(client, cancel));
   std::vector<Bucket> buckets;
   if (selection.bucket.empty()) {
-    ASSIGN_OR_RETURN(buckets, Buckets(client).List());
+    ASSIGN_OR_RETURN(buckets, Buckets(client, cancel).List());
   } else {
-    ASSIGN_OR_RETURN(buckets.emplace_back(), Buckets(client).FindCurrent(selection.bucket));
+    ASSIGN_OR_RETURN(buckets.emplace_back(), Buckets(client, cancel).FindCurrent(selection.bucket));
   }
   for (const Bucket& bucket : buckets) {
     if (!bucket.view.empty()) continue;
@@ -133,7 +134,7 @@ absl::StatusOr<std::optional<ReplicationStatus>> MeasureAllProgress(client::Clie
     ASSIGN_OR_RETURN(const std::vector<StoreRule> rules, LoadStoreRules(client, cancel));
     if (rules.empty()) return std::nullopt;
   }
-  ASSIGN_OR_RETURN(const BoundTargets found, FindTargets(client, {}));
+  ASSIGN_OR_RETURN(const BoundTargets found, FindTargets(client, {}, cancel));
   ASSIGN_OR_RETURN(ReplicationStatus status, MeasureProgress(client, found, cancel));
   return std::optional(std::move(status));
 }

@@ -46,7 +46,8 @@ struct BoundTargets {
 };
 
 // NoSuchBucket if the selection names a missing one.
-absl::StatusOr<BoundTargets> FindTargets(client::Client& client, const TargetSelection& selection);
+absl::StatusOr<BoundTargets> FindTargets(client::Client& client, const TargetSelection& selection,
+                                         client::Cancellation* cancel = nullptr);
 
 // Of the targets of `found` that have rules, in their order. Without failures and destination_error.
 absl::StatusOr<v1::admin::ReplicationStatus> MeasureProgress(client::Client& client,

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <map>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 #include "absl/status/status.h"
@@ -22,15 +21,11 @@
 #include "common/base/crc32c.h"
 #include "common/base/status_macros.h"
 #include "common/cli/command_line.h"
-#include "common/env/optional_thread.h"
 #include "common/types/buckets.h"
 #include "common/types/reserved_keys.h"
 #include "gateway/admin/message_json.h"
-#include "gateway/admin/methods/snapshots.h"
-#include "gateway/admin/replication_report.h"
-#include "gateway/admin/standby/progress.h"
+#include "gateway/admin/methods/bucket_status.h"
 #include "gateway/admin/views.h"
-#include "gateway/replication/progress.h"
 #include "gateway/s3/observe/trace_filter.h"
 #include "protos/admin_cluster.pb.h"
 #include "protos/admin_machines.pb.h"
@@ -70,28 +65,6 @@ absl::StatusOr<api::DescribeResponse> Describe(Call& call, const api::DescribeRe
   return response;
 }
 
-// Snapshots and replication. A leader that has just lost its majority responds to no read, and the health of the
-// store is reported whether or not these succeed in time.
-void AddBucketStatus(Call& call, api::GetStatusResponse& response) {
-  client::Cancellation limit;
-  const client::Cancellation::Hook hook(&call.cancel, [&limit] { limit.Cancel(); });
-  std::vector<std::thread> timer;
-  const auto expire = [&limit] {
-    limit.WaitFor(absl::Seconds(10));
-    limit.Cancel();
-  };
-  if (!TryStartThread(timer, expire)) return;
-  Call brief{call.client, limit, call.timeout, call.controllers};
-  AddSnapshotStatus(brief, response).IgnoreError();
-  auto replication = s3::MeasureAllProgress(call.client, &limit);
-  if (replication.ok() && replication->has_value()) {
-    standby::AddProgress(call.client, "", 0, **replication).IgnoreError();
-    AddReplicationStatus(**replication, response);
-  }
-  limit.Cancel();
-  timer.front().join();
-}
-
 absl::StatusOr<api::GetStatusResponse> GetStatus(Call& call, const api::GetStatusRequest&) {
   ASSIGN_OR_RETURN(client::ClusterStatus status, call.client.Status(&call.cancel));
   DiscountOwnRecords(call, status);
@@ -99,7 +72,7 @@ absl::StatusOr<api::GetStatusResponse> GetStatus(Call& call, const api::GetStatu
   const client::Redundancy redundancy =
       client::GetRedundancy(call.client, status, groups, &call.cancel);
   api::GetStatusResponse response = StatusResponse(status, groups, &redundancy);
-  if (!response.has_outage()) AddBucketStatus(call, response);
+  if (!response.has_outage()) AddBucketStatus(call, absl::Seconds(10), response);
   return response;
 }
 

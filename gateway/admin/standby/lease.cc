@@ -19,8 +19,8 @@ absl::Status HeldByAnother() {
 
 }  // namespace
 
-absl::Status Lease::Read() {
-  absl::StatusOr<client::Records::Record> record = records_.Read(name_);
+absl::Status Lease::Read(client::Cancellation* cancel) {
+  absl::StatusOr<client::Records::Record> record = records_.Read(name_, cancel);
   if (absl::IsNotFound(record.status())) record = client::Records::Record();
   RETURN_IF_ERROR(record.status());
   if (record->generation != generation_) seen_ = RealClock().SteadyNow();

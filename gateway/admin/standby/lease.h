@@ -22,7 +22,7 @@ class Lease {
       : records_(client, directory), name_(std::move(name)) {}
 
   // Reads content(), without holding it. A missing or damaged record is an empty object.
-  absl::Status Read();
+  absl::Status Read(client::Cancellation* cancel = nullptr);
   // The same, and holds it. UNAVAILABLE while another does: call it again on this object.
   absl::Status Acquire();
 

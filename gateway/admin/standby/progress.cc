@@ -64,17 +64,18 @@ absl::StatusOr<std::string> DigestSettings(client::Client& client, client::Cance
 }
 
 absl::StatusOr<bool> AddProgress(client::Client& client, const std::string& destination,
-                                 uint64_t unix_ms, api::ReplicationStatus& status) {
-  ASSIGN_OR_RETURN(const std::vector<s3::StoreRule> rules, s3::LoadStoreRules(client));
+                                 uint64_t unix_ms, api::ReplicationStatus& status,
+                                 client::Cancellation* cancel) {
+  ASSIGN_OR_RETURN(const std::vector<s3::StoreRule> rules, s3::LoadStoreRules(client, cancel));
   bool is_done = true;
   std::string digest;
   for (const s3::StoreRule& rule : rules) {
     if (!destination.empty() && rule.destination != destination) continue;
     if (status.settings().empty()) {
-      ASSIGN_OR_RETURN(digest, DigestSettings(client));
+      ASSIGN_OR_RETURN(digest, DigestSettings(client, cancel));
     }
     Lease record(client, kTransferDirectory, rule.destination);
-    RETURN_IF_ERROR(record.Read());
+    RETURN_IF_ERROR(record.Read(cancel));
     const Transfer transfer = DecodeTransfer(record.content(), rule.id);
     api::SettingsProgress& progress = *status.add_settings();
     progress.set_destination(rule.destination);

@@ -38,6 +38,7 @@ absl::StatusOr<std::string> DigestSettings(client::Client& client,
 // Sets `status.settings`, for all destinations or only the named one. With `unix_ms`, changes after that time need not have
 // arrived. Returns whether nothing remains to be sent.
 absl::StatusOr<bool> AddProgress(client::Client& client, const std::string& destination,
-                                 uint64_t unix_ms, api::ReplicationStatus& status);
+                                 uint64_t unix_ms, api::ReplicationStatus& status,
+                                 client::Cancellation* cancel = nullptr);
 
 }  // namespace ballast::admin::standby

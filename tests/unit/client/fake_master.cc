@@ -81,6 +81,14 @@ void FakeMaster::OnCall(const std::string& method, std::function<void()> action)
   actions_[method] = std::move(action);
 }
 
+void FakeMaster::SetResponse(const google::protobuf::Descriptor* request, const Message& response) {
+  absl::MutexLock lock(&mu_);
+  handlers_[request] = [bytes = response.SerializeAsString()](const Message&, Message* out) {
+    CHECK(out->ParseFromString(bytes));
+    return absl::OkStatus();
+  };
+}
+
 void FakeMaster::ForgetSessions() {
   absl::MutexLock lock(&mu_);
   sessions_.clear();

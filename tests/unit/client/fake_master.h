@@ -55,6 +55,9 @@ class FakeMaster final : public MasterApi {
   void SetCluster(const FakeCluster& cluster);
   // Runs before every call of `method` (empty: of any without an action), without the lock.
   void OnCall(const std::string& method, std::function<void()> action);
+  // For a method that this class does not implement. Before any call of it.
+  void SetResponse(const google::protobuf::Descriptor* request,
+                   const google::protobuf::Message& response);
   void ForgetSessions();
   void EndDrafts();
   // Generations of `key` below the current one are no longer readable.
@@ -170,7 +173,7 @@ class FakeMaster final : public MasterApi {
                               v1::ListMigrationsResponse* response)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
-  // Set by the constructor.
+  // Set by the constructor and SetResponse.
   std::map<const google::protobuf::Descriptor*,
            std::function<absl::Status(const Message&, Message*)>>
       handlers_;

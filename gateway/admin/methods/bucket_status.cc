@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "gateway/admin/methods/bucket_status.h"
+
+#include <thread>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "client/public/cancellation.h"
+#include "common/env/optional_thread.h"
+#include "gateway/admin/methods/call.h"
+#include "gateway/admin/methods/snapshots.h"
+#include "gateway/admin/replication_report.h"
+#include "gateway/admin/standby/progress.h"
+#include "gateway/replication/progress.h"
+
+namespace ballast::admin {
+
+void AddBucketStatus(Call& call, absl::Duration timeout, api::GetStatusResponse& response) {
+  client::Cancellation limit;
+  const client::Cancellation::Hook hook(&call.cancel, [&limit] { limit.Cancel(); });
+  std::vector<std::thread> timer;
+  const auto expire = [&limit, timeout] {
+    limit.WaitFor(timeout);
+    limit.Cancel();
+  };
+  if (!TryStartThread(timer, expire)) return;
+  Call brief{call.client, limit, call.timeout, call.controllers};
+  AddSnapshotStatus(brief, response).IgnoreError();
+  auto replication = s3::MeasureAllProgress(call.client, &limit);
+  if (replication.ok() && replication->has_value()) {
+    standby::AddProgress(call.client, "", 0, **replication, &limit).IgnoreError();
+    AddReplicationStatus(**replication, response);
+  }
+  limit.Cancel();
+  timer.front().join();
+}
+
+}  // namespace ballast::admin
