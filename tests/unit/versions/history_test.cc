@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "services/master/maintenance/default_replicas_planner.h"
+#include "services/master/metadata/entry_notes.h"
+#include "services/master/metadata/image_records.h"
 #include "services/master/metadata/shard_rebase.h"
 #include "services/master/metadata/version_commands.h"
 #include "tests/support/version_model.h"
@@ -213,6 +215,32 @@ TEST_F(HistoryTest, ARestoreThatDropsAnObjectDoesNotExposeAnOlderVersion) {
   session = 0;
   Store("b");
   EXPECT_EQ(History(), "b* x a");
+}
+
+// A store below feature level 9 has no notes, and its masters would not know them.
+TEST_F(HistoryTest, TheMarkerOfARestoreHasNotesOnlyIfTheDroppedObjectHad) {
+  Enable();
+  for (const std::string key : {"b/plain", "b/noted"}) {
+    PutChunks(key, {10});
+    PutChunks(key, {10});
+  }
+  const std::string before = machine.TakeImage("shard-00000");
+  ImageReader reader(before);
+  ImageWriter writer;
+  mlog::EntryNotes notes;
+  notes.add_receipts()->set_target(7);
+  for (mlog::ImageRecord record; *reader.Next(record); writer.Append(record)) {
+    if (record.object().key() == "b/noted")
+      record.mutable_object()->set_notes(notes.SerializeAsString());
+  }
+  const auto image = RebaseShard(writer.Finish(), {}, [](const std::string& name) {
+    return name == "b/plain" || name == "b/noted";
+  });
+  ASSERT_OK(image);
+  ASSERT_OK(machine.RestoreImage("shard-00000", *image));
+  EXPECT_EQ(History(), "x* chunks x* chunks");
+  EXPECT_TRUE(shard().FindEntry("b/plain", std::nullopt)->notes().empty());
+  EXPECT_TRUE(NotesOf(*shard().FindEntry("b/noted", std::nullopt)).never_sent());
 }
 
 TEST_F(HistoryTest, UsageCountsVersionsAndParts) {

@@ -141,6 +141,42 @@ TEST(ShardMovesTest, AShardArrivesAsItIsWhileItIsWrittenTo) {
   from.machine.SetTap(nullptr);
 }
 
+// Otherwise its offset would apply to the next group's time, and could take the clock below zero.
+TEST(ShardMovesTest, TheLockClockContinuesAfterItsLastUseHasEnded) {
+  TestMachine first(1);
+  TestMachine second(1, /*owned=*/false, /*group=*/2);
+  ASSERT_THAT(second.Configure({1}), Succeeded());
+  const auto migrate = [](TestMachine& from, TestMachine& to, uint32_t group) {
+    ASSERT_THAT(from.Configure({group}), Succeeded());
+    ASSERT_THAT(to.Configure({group}), Succeeded());
+    const uint64_t version = to.machine.config_version().value();
+    const Fetch fetch(from, 0);
+    ASSERT_THAT(to.Apply(fetch.Receive(version, 0, 1 << 20)), Succeeded());
+    ASSERT_THAT(from.Apply(Freeze(0, version)), Succeeded());
+    ASSERT_THAT(to.Apply(fetch.Install(version)), Succeeded());
+    ASSERT_THAT(from.Apply(Release(0, version)), Succeeded());
+    from.machine.SetTap(nullptr);
+    mlog::Command finish = InShard(0);
+    finish.mutable_finish_shard()->set_version(version);
+    ASSERT_THAT(to.Apply(finish), Succeeded());
+  };
+  first.Put("b/k", "1");
+  mlog::Command replace = first.PutCommand("b/k", "2");
+  replace.mutable_undo()->set_default_window_ms(100);
+  ASSERT_THAT(first.Apply(replace), Succeeded());
+  second.now_ms = 1'000'000;
+  ASSERT_NO_FATAL_FAILURE(migrate(first, second, 2));
+  EXPECT_EQ(second.shard().ClockAt(second.now_ms), first.now_ms);
+
+  second.now_ms += 500;
+  mlog::Command expire;
+  expire.mutable_expire_deleted()->set_default_window_ms(100);
+  ASSERT_THAT(second.Apply(expire), Succeeded());
+  ASSERT_EQ(second.shard().deleted().stored_bytes(), 0u);
+  ASSERT_NO_FATAL_FAILURE(migrate(second, first, 1));
+  EXPECT_EQ(first.shard().ClockAt(first.now_ms), first.now_ms + 500);
+}
+
 // Its controller tells the one group that nobody owns the shard, and the other one who has it.
 TEST(ShardMovesTest, AShardThatWasKeptForNobodyGoesToItsNextOwner) {
   TestMachine from(1);
